@@ -44,13 +44,20 @@ export function compile(input: {
   readPreviousConf?: () => string;
 }): CompileResult {
   const previous = readPreviousClusterJson(input.previous);
-  const { cluster, root, diagnostics, spellingFixes } = readCluster({ ...input, previous: previous.json });
+  const { cluster, root, diagnostics, spellingFixes } = readCluster({
+    ...input,
+    previous: previous.json,
+  });
 
   if (previous.problem !== null) {
-    const broken = brokenPreviousDiagnostic(input.previousFile ?? 'generated/cluster.json', previous.problem);
+    const broken = brokenPreviousDiagnostic(
+      input.previousFile ?? 'generated/cluster.json',
+      previous.problem,
+    );
     return { files: null, clusterJson: null, diagnostics: [broken, ...diagnostics], spellingFixes };
   }
-  if (cluster === null || root === undefined) return { files: null, clusterJson: null, diagnostics, spellingFixes };
+  if (cluster === null || root === undefined)
+    return { files: null, clusterJson: null, diagnostics, spellingFixes };
 
   const before = {
     recordedDigests: parseDigestsFile(input.digestsFileText ?? ''),
@@ -60,7 +67,10 @@ export function compile(input: {
   return { ...emitCluster(cluster, before), diagnostics, spellingFixes };
 }
 
-const brokenPreviousDiagnostic = (file: string, { line, message }: { line: number; message: string }): Diagnostic => ({
+const brokenPreviousDiagnostic = (
+  file: string,
+  { line, message }: { line: number; message: string },
+): Diagnostic => ({
   code: 'E_PREVIOUS',
   severity: 'error',
   file,

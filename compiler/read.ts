@@ -6,10 +6,19 @@ import {
   severityOf,
   toDiagnostics,
 } from './diagnostics/diagnostic.ts';
-import { mergeValueAndCharacterFixes, normalizeYamlValueSpellings, type ValueSpellingFix } from './forms/clean-form.ts';
+import {
+  mergeValueAndCharacterFixes,
+  normalizeYamlValueSpellings,
+  type ValueSpellingFix,
+} from './forms/clean-form.ts';
 import type { Be, Cluster, Fe, Host } from './model/cluster.ts';
 import { monitoringKinds } from './monitoring/service-kinds.ts';
-import { type AllocatedPorts, allocatePorts, type PortRequest, readPreviousPorts } from './ports/allocate.ts';
+import {
+  type AllocatedPorts,
+  allocatePorts,
+  type PortRequest,
+  readPreviousPorts,
+} from './ports/allocate.ts';
 import { backupSettingsOf } from './rules/backup.ts';
 import { checkRules } from './rules/check-rules.ts';
 import { userConfLines } from './rules/conf.ts';
@@ -42,7 +51,12 @@ import {
   type UnvalidatedCluster,
   type UnvalidatedHost,
 } from './rules/unvalidated-cluster.ts';
-import { CLUSTER_SCHEMA, type ClusterValues, HOST_SCHEMA, type HostValues } from './schema/cluster-yaml.ts';
+import {
+  CLUSTER_SCHEMA,
+  type ClusterValues,
+  HOST_SCHEMA,
+  type HostValues,
+} from './schema/cluster-yaml.ts';
 import { relocateMisplacedKeys } from './schema/misplaced-keys.ts';
 import { repairMisparsedMappings } from './schema/repair-entries.ts';
 import { applyDefaults } from './schema/settings.ts';
@@ -84,7 +98,9 @@ export function readCluster(input: {
   const { text: written, findings: encodingFindings } = decodeClusterFile(input.text);
   const { text, replacements, toOriginalSpan } = normalizeSource(written);
   const diagnosticsOf = (findings: readonly ClusterYamlFinding[]): Diagnostic[] => {
-    const inFile = withinErrorLimit(findings).map(finding => mapFindingSpans(finding, toOriginalSpan));
+    const inFile = withinErrorLimit(findings).map(finding =>
+      mapFindingSpans(finding, toOriginalSpan),
+    );
     return toDiagnostics([...encodingFindings, ...inFile], input.file, written);
   };
 
@@ -100,10 +116,12 @@ export function readCluster(input: {
     };
 
   const otherTool = detectConfigOfAnotherTool(root, input.file);
-  if (otherTool !== undefined) return { cluster: null, diagnostics: diagnosticsOf([otherTool]), spellingFixes: [] };
+  if (otherTool !== undefined)
+    return { cluster: null, diagnostics: diagnosticsOf([otherTool]), spellingFixes: [] };
 
   const excess = checkLimits(root);
-  if (excess.length > 0) return { cluster: null, diagnostics: diagnosticsOf(excess), spellingFixes: [] };
+  if (excess.length > 0)
+    return { cluster: null, diagnostics: diagnosticsOf(excess), spellingFixes: [] };
 
   const canonical = canonicalize(root);
   const valueFixes = canonical.valueFixes.map(fix => ({ ...fix, at: toOriginalSpan(fix.at) }));
@@ -111,24 +129,40 @@ export function readCluster(input: {
 
   // The canonical form can have more machines, because a line of addresses becomes a list.
   const canonicalExcess = checkLimits(canonical.root);
-  if (canonicalExcess.length > 0) return { cluster: null, diagnostics: diagnosticsOf(canonicalExcess), spellingFixes };
+  if (canonicalExcess.length > 0)
+    return { cluster: null, diagnostics: diagnosticsOf(canonicalExcess), spellingFixes };
 
   const draft = readUnvalidatedCluster(canonical.root);
   const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previous, input));
-  const ruleFindings = [...checkRules(draft, validateAgainstSchema(canonical.root), input.previous), ...ports.findings];
-  const before = { clusterJson: input.previous, readConfText: input.readPreviousConf ?? (() => '') };
+  const ruleFindings = [
+    ...checkRules(draft, validateAgainstSchema(canonical.root), input.previous),
+    ...ports.findings,
+  ];
+  const before = {
+    clusterJson: input.previous,
+    readConfText: input.readPreviousConf ?? (() => ''),
+  };
   const findings = suppressFollowOnSizingFindings([
     ...canonical.findings,
     ...downgradeExistingSecretErrors(ruleFindings, text, before),
   ]);
   const diagnostics = diagnosticsOf(findings);
-  if (diagnostics.some(({ severity }) => severity === 'error')) return { cluster: null, diagnostics, spellingFixes };
+  if (diagnostics.some(({ severity }) => severity === 'error'))
+    return { cluster: null, diagnostics, spellingFixes };
 
   const cluster = clusterOf(draft, ports);
   const hostSpans = draft.hosts.map(host => host.at);
-  const conflicts = checkOtherClusters({ file: input.file, cluster }, hostSpans, input.others ?? []);
+  const conflicts = checkOtherClusters(
+    { file: input.file, cluster },
+    hostSpans,
+    input.others ?? [],
+  );
   if (conflicts.length > 0)
-    return { cluster: null, diagnostics: diagnosticsOf([...findings, ...conflicts]), spellingFixes };
+    return {
+      cluster: null,
+      diagnostics: diagnosticsOf([...findings, ...conflicts]),
+      spellingFixes,
+    };
 
   return { cluster, root: canonical.root, diagnostics, spellingFixes };
 }
@@ -169,7 +203,10 @@ function portRequest(draft: UnvalidatedCluster): PortRequest {
 }
 
 function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
-  const { cluster, starrocks, images, master_host, ...settings } = applyDefaults(CLUSTER_SCHEMA, draft);
+  const { cluster, starrocks, images, master_host, ...settings } = applyDefaults(
+    CLUSTER_SCHEMA,
+    draft,
+  );
   const version = starrocks.version ?? '';
 
   return {
@@ -192,7 +229,11 @@ function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
 }
 
 /** Returns the image of each service. Default images come from `images.registry`, if that is set. */
-function imagesOf(images: ClusterValues['images'], version: string, draft: UnvalidatedCluster): Cluster['images'] {
+function imagesOf(
+  images: ClusterValues['images'],
+  version: string,
+  draft: UnvalidatedCluster,
+): Cluster['images'] {
   const { registry, login: _login, ...named } = images;
   const inRegistry = (name: string): string => (registry === null ? name : `${registry}/${name}`);
   const defaultToolImages = [...monitoringKinds, 'keepalived' as const]
@@ -210,7 +251,11 @@ function imagesOf(images: ClusterValues['images'], version: string, draft: Unval
   };
 }
 
-function hostOf(host: UnvalidatedHost, ports: AllocatedPorts['be'][number], draft: UnvalidatedCluster): Host {
+function hostOf(
+  host: UnvalidatedHost,
+  ports: AllocatedPorts['be'][number],
+  draft: UnvalidatedCluster,
+): Host {
   const address = host.address?.value ?? '';
   const memory = planMemory(host);
   const settings = applyDefaults(HOST_SCHEMA, host);
@@ -236,7 +281,11 @@ function feOf(host: UnvalidatedHost, memory: MemoryPlan, draft: UnvalidatedClust
     role: host.fe,
     heap_mib: memory.heap_mib,
     container_memory: memory.fe_container_bytes,
-    conf: { ...sharedDataConfLines(draft), ...userConfLines(host.fe_conf), ...secretConfLines(host.fe_secrets) },
+    conf: {
+      ...sharedDataConfLines(draft),
+      ...userConfLines(host.fe_conf),
+      ...secretConfLines(host.fe_secrets),
+    },
     conf_ports: portNumbers({ ...sharedDataPorts(draft), ...confPortsOfFe(host.fe_conf) }),
     files: containerFiles(host.fe_files, 'fe'),
     secrets: secretEnvMapping(host.fe_secrets),
@@ -262,7 +311,10 @@ function beOf(
     storage: storageOf(host, be),
     conf: { ...userConfLines(conf), ...secretConfLines(host.be_secrets) },
     conf_ports: portNumbers(confPortsOfBe(conf)),
-    folders: { log: folderForBeInstance(be_log?.value, index), spill: folderForBeInstance(be_spill?.value, index) },
+    folders: {
+      log: folderForBeInstance(be_log?.value, index),
+      spill: folderForBeInstance(be_spill?.value, index),
+    },
     files: containerFiles(host.be_files, 'be'),
     secrets: secretEnvMapping(host.be_secrets),
   };
@@ -287,7 +339,10 @@ function storageOf(host: UnvalidatedHost, { index, storage }: UnvalidatedBe): Be
 const portNumbers = (ports: ConfPorts): Record<string, number> =>
   Object.fromEntries(Object.entries(ports).map(([name, { value }]) => [name, value]));
 
-function sshOf({ ssh_host, port, user, sudo, host_key, bastion }: HostValues['ssh'], address: string): SshAccess {
+function sshOf(
+  { ssh_host, port, user, sudo, host_key, bastion }: HostValues['ssh'],
+  address: string,
+): SshAccess {
   const { host, ...login } = bastion;
   return {
     host: ssh_host ?? address,
@@ -295,6 +350,7 @@ function sshOf({ ssh_host, port, user, sudo, host_key, bastion }: HostValues['ss
     user,
     sudo,
     host_key,
-    bastion: host === null ? null : { host, user: login.user, port: login.port, host_key: login.host_key },
+    bastion:
+      host === null ? null : { host, user: login.user, port: login.port, host_key: login.host_key },
   };
 }

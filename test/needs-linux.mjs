@@ -11,6 +11,10 @@ The commands that deploy a cluster also work on macOS and Windows.`);
 }
 
 if (process.platform !== 'linux')
-  refuse(`This system is ${{ darwin: 'macOS', win32: 'Windows' }[process.platform] ?? process.platform}.`);
-const server = createServer().on('error', ({ code }) => refuse(`Nothing can listen at 127.0.0.2 here: ${code}.`));
+  refuse(
+    `This system is ${{ darwin: 'macOS', win32: 'Windows' }[process.platform] ?? process.platform}.`,
+  );
+const server = createServer().on('error', ({ code }) =>
+  refuse(`Nothing can listen at 127.0.0.2 here: ${code}.`),
+);
 server.listen(0, '127.0.0.2', () => server.close());

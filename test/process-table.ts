@@ -14,6 +14,8 @@ export function processTable(): RunningProcess[] {
     .split('\n')
     .flatMap(line => {
       const match = /^ *(\d+) +(\d+) (.*)$/.exec(line);
-      return match === null ? [] : [{ pid: Number(match[1]), parent: Number(match[2]), command: match[3] ?? '' }];
+      return match === null
+        ? []
+        : [{ pid: Number(match[1]), parent: Number(match[2]), command: match[3] ?? '' }];
     });
 }

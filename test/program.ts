@@ -9,7 +9,9 @@ const VARIABLE = 'STARROCKS_HA_TEST_PROGRAM';
 /** Returns the words behind `node` that start the program from today's sources. */
 export function program(): readonly string[] {
   const built = process.env[VARIABLE];
-  return !built ? [resolve('compiler/run.mjs'), resolve('.github/actions/deploy/src/main.ts')] : [built];
+  return !built
+    ? [resolve('compiler/run.mjs'), resolve('.github/actions/deploy/src/main.ts')]
+    : [built];
 }
 
 /**
@@ -24,7 +26,9 @@ function hideOwnSshConfig(bin: string): void {
     .find(existsSync);
   if (ssh === undefined) return;
   mkdirSync(bin);
-  writeFileSync(join(bin, 'ssh'), `#!/bin/sh\nexec ${shellQuote(ssh)} -F /dev/null "$@"\n`, { mode: 0o755 });
+  writeFileSync(join(bin, 'ssh'), `#!/bin/sh\nexec ${shellQuote(ssh)} -F /dev/null "$@"\n`, {
+    mode: 0o755,
+  });
   process.env['PATH'] = bin + delimiter + path;
 }
 

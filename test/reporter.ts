@@ -1,6 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import type { RunnerTask, RunnerTestFile } from 'vitest';
-import { DefaultReporter, type TestCase, type TestModule, type TestSpecification } from 'vitest/node';
+import {
+  DefaultReporter,
+  type TestCase,
+  type TestModule,
+  type TestSpecification,
+} from 'vitest/node';
 import { isReal } from './lab/real-images.ts';
 
 /** What `.ci/tally.mjs` adds up. */
@@ -8,7 +13,11 @@ export interface TestedFile {
   readonly name: string;
   readonly seconds: number;
   readonly passed: number;
-  readonly tests: readonly { readonly title: string; readonly state: string; readonly seconds: number }[];
+  readonly tests: readonly {
+    readonly title: string;
+    readonly state: string;
+    readonly seconds: number;
+  }[];
   /** Tests that failed or were skipped, and errors outside of tests, each on one line. */
   readonly complaints: readonly string[];
 }
@@ -32,7 +41,8 @@ export class Reporter extends DefaultReporter {
     super.onTestRunStart(specifications);
     this.#files = specifications.length;
     this.#hasChosenTests =
-      this.ctx.config.testNamePattern !== undefined || specifications.some(({ testLines }) => testLines?.length);
+      this.ctx.config.testNamePattern !== undefined ||
+      specifications.some(({ testLines }) => testLines?.length);
     this.#began = this.#said = performance.now();
     this.log(` ${this.#files} test files\n`);
   }
@@ -65,19 +75,24 @@ export class Reporter extends DefaultReporter {
     super.reportSummary(files, errors);
   }
 
-  override onTestRunEnd(...[modules, errors, reason]: Parameters<DefaultReporter['onTestRunEnd']>): void {
+  override onTestRunEnd(
+    ...[modules, errors, reason]: Parameters<DefaultReporter['onTestRunEnd']>
+  ): void {
     super.onTestRunEnd(modules, errors, reason);
-    if (!this.#hasChosenTests && modules.some(hasSkippedTests)) this.#failForSkips(modules.filter(hasSkippedTests));
+    if (!this.#hasChosenTests && modules.some(hasSkippedTests))
+      this.#failForSkips(modules.filter(hasSkippedTests));
     const report = process.env['TEST_REPORT'];
     if (report === undefined) return;
     const files: TestedFile[] = modules.map(tested);
-    if (errors.length > 0) files.push({ name: '', seconds: 0, passed: 0, tests: [], complaints: errors.map(line) });
+    if (errors.length > 0)
+      files.push({ name: '', seconds: 0, passed: 0, tests: [], complaints: errors.map(line) });
     writeFileSync(report, JSON.stringify(files));
   }
 
   #failForSkips(modules: readonly TestModule[]): void {
     this.log(' This run fails, because it has skipped tests. .ci/run installs what they need.');
-    for (const module of modules) this.log(`   ${[module.relativeModuleId, ...reasonsToSkip(module)].join(': ')}`);
+    for (const module of modules)
+      this.log(`   ${[module.relativeModuleId, ...reasonsToSkip(module)].join(': ')}`);
     process.exitCode = 1;
   }
 }
@@ -94,7 +109,11 @@ const hasSkippedTests = (module: TestModule): boolean =>
 
 /** `describeUnless` names a suite that this machine cannot run `… (left out: REASON)`. */
 const reasonsToSkip = (module: TestModule): Set<string> =>
-  new Set([...module.children.allSuites()].flatMap(({ name }) => /\(left out: (.+)\)$/.exec(name)?.[1] ?? []));
+  new Set(
+    [...module.children.allSuites()].flatMap(
+      ({ name }) => /\(left out: (.+)\)$/.exec(name)?.[1] ?? [],
+    ),
+  );
 
 function tested(module: TestModule): TestedFile {
   const tests = [...module.children.allTests()];
@@ -103,9 +122,15 @@ function tested(module: TestModule): TestedFile {
     name: module.relativeModuleId,
     seconds: module.diagnostic().duration / 1000,
     passed: tests.filter(test => test.result().state === 'passed').length,
-    tests: tests.map(test => ({ title: test.name, state: test.result().state, seconds: secondsOf(test) })),
+    tests: tests.map(test => ({
+      title: test.name,
+      state: test.result().state,
+      seconds: secondsOf(test),
+    })),
     complaints: [
-      ...suites.flatMap(suite => suite.errors().map(error => `failed: ${module.relativeModuleId}: ${line(error)}`)),
+      ...suites.flatMap(suite =>
+        suite.errors().map(error => `failed: ${module.relativeModuleId}: ${line(error)}`),
+      ),
       ...tests.filter(test => test.result().state !== 'passed').map(complaintOf),
     ],
   };
@@ -119,7 +144,13 @@ function complaintOf(test: TestCase): string {
 }
 
 /** Enough of an error to know the cause where only the end of a log is left. Messages shorten what was found. */
-function line({ message = '', actual }: { readonly message?: string; readonly actual?: unknown }): string {
+function line({
+  message = '',
+  actual,
+}: {
+  readonly message?: string;
+  readonly actual?: unknown;
+}): string {
   const found = typeof actual === 'string' && actual !== 'undefined' ? `; found: ${actual}` : '';
   return `${message}${found}`.replace(/\s+/g, ' ').slice(0, 800);
 }

@@ -38,7 +38,8 @@ export default class StoryRunner extends TestRunner {
   override onBeforeTryTask(test: RunnerTask): void {
     super.onBeforeTryTask(test);
     const unmet = this.#prerequisitesOf(test).find(({ result }) => result?.state !== 'pass');
-    if (unmet !== undefined) throw new Error(`Not run: this test depends on "${unmet.name}", which did not pass.`);
+    if (unmet !== undefined)
+      throw new Error(`Not run: this test depends on "${unmet.name}", which did not pass.`);
   }
 
   #prerequisitesOf(test: RunnerTask): RunnerTask[] {
@@ -46,7 +47,10 @@ export default class StoryRunner extends TestRunner {
     const tests = testsIn(test.file);
     return tests
       .slice(0, tests.indexOf(test))
-      .filter(earlier => !this.#skippedInSource.has(earlier) && withAncestors(test).includes(storyOf(earlier)));
+      .filter(
+        earlier =>
+          !this.#skippedInSource.has(earlier) && withAncestors(test).includes(storyOf(earlier)),
+      );
   }
 }
 

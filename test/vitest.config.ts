@@ -9,7 +9,9 @@ import { LongFirst } from './sequencer.ts';
 export const textFiles = {
   name: 'text-files',
   load(id: string) {
-    return /\.(sh|yml|md|lua)$/.test(id) ? `export default ${JSON.stringify(readFileSync(id, 'utf8'))}` : undefined;
+    return /\.(sh|yml|md|lua)$/.test(id)
+      ? `export default ${JSON.stringify(readFileSync(id, 'utf8'))}`
+      : undefined;
   },
 };
 
@@ -19,7 +21,9 @@ export const fixedReleaseSeries = {
   enforce: 'pre' as const,
   load(id: string) {
     const fixed = new URL('unit/fixed-release-series.json', import.meta.url);
-    return id.endsWith('/compiler/releases/release-series.json') ? readFileSync(fixed, 'utf8') : undefined;
+    return id.endsWith('/compiler/releases/release-series.json')
+      ? readFileSync(fixed, 'utf8')
+      : undefined;
   },
 };
 
@@ -30,7 +34,9 @@ const isProject = readFileSync('README.md', 'utf8').startsWith('# starrocks-ha\n
 const FIRST_STORY = 'test/e2e/start.sandbox.test.ts';
 
 /** A rollout beside clients, a cancelled run, and what GitHub shows. */
-const STORIES = ['interruption', 'cancel', 'action', 'told-at-github'].map(name => `test/e2e/${name}.sandbox.test.ts`);
+const STORIES = ['interruption', 'cancel', 'action', 'told-at-github'].map(
+  name => `test/e2e/${name}.sandbox.test.ts`,
+);
 
 const UNIT_SETTINGS = {
   setupFiles: ['test/seed.ts', 'test/ways-out-serializer.ts'],
@@ -52,7 +58,9 @@ export default defineConfig({
     experimental: { fsModuleCache: !process.argv.includes('--no-cache') },
     // End-to-end tests wait more than they compute, and each file has machines at addresses of its own.
     // The projects below would not hear of --maxWorkers.
-    maxWorkers: Number(process.env['TEST_WORKERS'] ?? Math.min(4, Math.max(3, availableParallelism()))),
+    maxWorkers: Number(
+      process.env['TEST_WORKERS'] ?? Math.min(4, Math.max(3, availableParallelism())),
+    ),
     root: new URL('..', import.meta.url).pathname,
     // `script`, which gives a test its terminal, runs $SHELL, and that may be nologin.
     env: { SHELL: '/bin/sh' },
@@ -89,10 +97,17 @@ export default defineConfig({
           testTimeout: 60_000,
           hookTimeout: 60_000,
           // It imports JSON without saying so, which only a bundler takes.
-          server: { deps: { inline: [/@actions\/(languageservice|workflow-parser)/, /older-workflow-parser/] } },
+          server: {
+            deps: {
+              inline: [/@actions\/(languageservice|workflow-parser)/, /older-workflow-parser/],
+            },
+          },
         },
       },
-      { extends: true, test: { name: 'linters', include: isProject ? [LINTERS] : [], testTimeout: 60_000 } },
+      {
+        extends: true,
+        test: { name: 'linters', include: isProject ? [LINTERS] : [], testTimeout: 60_000 },
+      },
       {
         extends: true,
         plugins: [fixedReleaseSeries],
@@ -106,7 +121,12 @@ export default defineConfig({
       {
         extends: true,
         plugins: [fixedReleaseSeries],
-        test: { name: 'equipped', include: [...EQUIPPED_FILES], exclude: [OTHER_KINDS], ...UNIT_SETTINGS },
+        test: {
+          name: 'equipped',
+          include: [...EQUIPPED_FILES],
+          exclude: [OTHER_KINDS],
+          ...UNIT_SETTINGS,
+        },
       },
       // The same tests with the other shells that machines have.
       {
@@ -147,7 +167,12 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'browser', include: ['test/browser/**/*.test.ts'], testTimeout: 300_000, hookTimeout: 60_000 },
+        test: {
+          name: 'browser',
+          include: ['test/browser/**/*.test.ts'],
+          testTimeout: 300_000,
+          hookTimeout: 60_000,
+        },
       },
       {
         extends: true,
@@ -161,7 +186,12 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'vm', include: ['test/vm/*.vm.test.ts'], testTimeout: 1_800_000, hookTimeout: 900_000 },
+        test: {
+          name: 'vm',
+          include: ['test/vm/*.vm.test.ts'],
+          testTimeout: 1_800_000,
+          hookTimeout: 900_000,
+        },
       },
       { extends: true, test: { name: 'start', include: [FIRST_STORY], ...STORY_SETTINGS } },
       { extends: true, test: { name: 'story', include: STORIES, ...STORY_SETTINGS } },

@@ -7,7 +7,8 @@ import { type ShellFamily, shellLine } from './shell-words.ts';
 export const NPM_SCRIPT_NAMES: readonly string[] = scriptNames;
 
 /** Spells the call of any npm script, also of a user's own. */
-export const npmScriptCall = (script: string, words = ''): string => `npm run ${script}${words && ` -- ${words}`}`;
+export const npmScriptCall = (script: string, words = ''): string =>
+  `npm run ${script}${words && ` -- ${words}`}`;
 
 /** Spells a command as the manual does. */
 export const shortCommand = (words: string): string => `starrocks-ha ${words}`;
@@ -61,7 +62,13 @@ export const localPath = (path: string): string => spelling.pathAtPrompt?.(path)
 export type ClusterOptions = (command: string) => readonly string[];
 
 /** These commands are about the repository, or about a cluster that it does not have yet. */
-const WITHOUT_CLUSTER: ReadonlySet<string> = new Set(['init', 'update', 'migrate', 'import', 'look']);
+const WITHOUT_CLUSTER: ReadonlySet<string> = new Set([
+  'init',
+  'update',
+  'migrate',
+  'import',
+  'look',
+]);
 
 let clusterOptions: ClusterOptions | null = null;
 
@@ -72,7 +79,8 @@ const spelledCommands = new Map<string, readonly string[]>();
  * Returns the name and the arguments of a command that this process has spelled; undefined for any other text. Modules
  * build hints while they load, so a reader with another spelling, such as GitHub's form, begins with these words.
  */
-export const wordsOfSpelledCommand = (text: string): readonly string[] | undefined => spelledCommands.get(text);
+export const wordsOfSpelledCommand = (text: string): readonly string[] | undefined =>
+  spelledCommands.get(text);
 
 /** Makes all further commands name a cluster; null if they find it by themselves. */
 export function setClusterOfCommands(options: ClusterOptions | null): void {
@@ -85,11 +93,13 @@ function lineWithCluster([name = '', ...rest]: readonly string[]): string {
 }
 
 /** Spells a command that must start the repository's own program, however this one was called. */
-export const npmCommandWithCluster = (...words: readonly string[]): string => npmCommand(lineWithCluster(words));
+export const npmCommandWithCluster = (...words: readonly string[]): string =>
+  npmCommand(lineWithCluster(words));
 
 function spellWords(words: readonly string[]): string {
   const { program } = spelling;
-  const text = program === null ? npmCommandWithCluster(...words) : `${program} ${lineWithCluster(words)}`;
+  const text =
+    program === null ? npmCommandWithCluster(...words) : `${program} ${lineWithCluster(words)}`;
   spelledCommands.set(text, words);
   return text;
 }
@@ -110,25 +120,34 @@ function respelled(value: unknown, field: string): unknown {
 
   if (Array.isArray(value)) return value.map(item => respelled(item, field));
   const isPlainObject =
-    typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+    typeof value === 'object' &&
+    value !== null &&
+    Object.getPrototypeOf(value) === Object.prototype;
   if (!isPlainObject) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, respelled(item, key)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([key, item]) => [key, respelled(item, key)]),
+  );
 }
 
 /** A text from our source. The type checker refuses one into which a value was put. */
-type FixedText<Text extends string> = Record<never, never> extends Record<Text, true> ? never : Text;
+type FixedText<Text extends string> =
+  Record<never, never> extends Record<Text, true> ? never : Text;
 
 /**
  * Spells a command as the person has called the program: `starrocks-ha restart`, or `npm run repair -- restart`.
  * @param fixed the first words, with spaces between them
  * @param values each arrives as one argument, whatever it contains
  */
-export function spellCommand<Text extends string>(fixed: FixedText<Text>, ...values: readonly string[]): string {
+export function spellCommand<Text extends string>(
+  fixed: FixedText<Text>,
+  ...values: readonly string[]
+): string {
   return spellWords([...fixed.split(' '), ...values]);
 }
 
 /** The same between backticks, for use in a sentence. */
-export const quoteCommand: typeof spellCommand = (fixed, ...values) => `\`${spellCommand(fixed, ...values)}\``;
+export const quoteCommand: typeof spellCommand = (fixed, ...values) =>
+  `\`${spellCommand(fixed, ...values)}\``;
 
 /** Changes each `quoteCommand` in a text to npm's spelling, for a hint that goes into a file. Never pass it users' text. */
 export function withNpmCommands(hint: string): string {

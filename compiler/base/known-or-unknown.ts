@@ -14,7 +14,10 @@ export const unknownWithReason = (reason: string): KnownOrUnknown<never, never> 
   reason,
 });
 
-export const unknownWithCause = <Cause extends string>(cause: Cause, reason: string): KnownOrUnknown<never, Cause> => ({
+export const unknownWithCause = <Cause extends string>(
+  cause: Cause,
+  reason: string,
+): KnownOrUnknown<never, Cause> => ({
   known: false,
   reason,
   cause,
@@ -24,5 +27,7 @@ export const unknownWithCause = <Cause extends string>(cause: Cause, reason: str
 export const NOT_READ = unknownWithReason('it was not read');
 
 /** Derives a fact from another. It is unknown, for the same reason, if that one is. */
-export const mapKnown = <T, U>(fact: KnownOrUnknown<T>, derive: (value: T) => U): KnownOrUnknown<U> =>
-  fact.known ? knownValue(derive(fact.value)) : fact;
+export const mapKnown = <T, U>(
+  fact: KnownOrUnknown<T>,
+  derive: (value: T) => U,
+): KnownOrUnknown<U> => (fact.known ? knownValue(derive(fact.value)) : fact);

@@ -24,7 +24,9 @@ const windowsQuote = (text: string): string =>
     .replace(/\\+$/, '$&$&')}"`;
 
 /** zsh expands a word that begins with `=`, and PowerShell makes a list of a word with a comma. */
-const SHELLS: Readonly<Record<ShellFamily, { plainWord: RegExp; quote: (text: string) => string }>> = {
+const SHELLS: Readonly<
+  Record<ShellFamily, { plainWord: RegExp; quote: (text: string) => string }>
+> = {
   unix: { plainWord: /^(?!=)[\p{L}\p{N}_.,:/@+=…-]+$/u, quote: shellQuote },
   windows: { plainWord: /^[\p{L}\p{N}_.:/\\=…-]+$/u, quote: windowsQuote },
 };

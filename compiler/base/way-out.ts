@@ -63,7 +63,10 @@ export interface RemedyPhrase {
 }
 
 /** A template tag that joins remedies and plain text into one phrase. */
-export function phrase(texts: TemplateStringsArray, ...parts: readonly (RemedyPhrase | string)[]): RemedyPhrase {
+export function phrase(
+  texts: TemplateStringsArray,
+  ...parts: readonly (RemedyPhrase | string)[]
+): RemedyPhrase {
   let text = texts[0] ?? '';
   for (const [index, part] of parts.entries()) {
     if (typeof part === 'string') text += part;
@@ -79,7 +82,10 @@ export function phrase(texts: TemplateStringsArray, ...parts: readonly (RemedyPh
  * A template tag for one way out: way`If a disk is not mounted, ${byHand('mount', 'mount it')} and ${DEPLOY}.`
  * @throws if the sentence has no remedy
  */
-export function way(texts: TemplateStringsArray, ...parts: readonly (RemedyPhrase | string)[]): Advice {
+export function way(
+  texts: TemplateStringsArray,
+  ...parts: readonly (RemedyPhrase | string)[]
+): Advice {
   const { text, remedies } = phrase(texts, ...parts);
   if (remedies.length === 0) throw new Error(`this is no way out: ${text}`);
 
@@ -99,10 +105,15 @@ export function anyOf(...parts: readonly (Advice | string | null)[]): Advice {
 /** Returns the advice with its edits and manual work at this machine, for a trouble that is reported elsewhere. */
 export const adviceAt = (host: string, { hint, ways_out }: Advice): Advice => ({
   hint,
-  ways_out: ways_out.map(remedies => remedies.map(remedy => ('run' in remedy ? remedy : { host, ...remedy }))),
+  ways_out: ways_out.map(remedies =>
+    remedies.map(remedy => ('run' in remedy ? remedy : { host, ...remedy })),
+  ),
 });
 
-export const worded = (remedy: Remedy, text: string): RemedyPhrase => ({ remedies: [remedy], text });
+export const worded = (remedy: Remedy, text: string): RemedyPhrase => ({
+  remedies: [remedy],
+  text,
+});
 
 export const DEPLOY = worded({ run: 'deploy' }, 'deploy');
 export const RUN_AGAIN = worded({ run: 'again' }, 'run this again');
@@ -117,18 +128,26 @@ export function command(
   return worded({ run, ...place, ...(options && { options }) }, text);
 }
 
-const argumentsOf = ({ host, service }: RemedyPlace, options?: Readonly<Record<string, string>>): string[] =>
+const argumentsOf = (
+  { host, service }: RemedyPlace,
+  options?: Readonly<Record<string, string>>,
+): string[] =>
   Object.entries({ hosts: host, service, ...options }).flatMap(([name, value]) =>
     value === undefined ? [] : [name && `--${name}`, value].filter(Boolean),
   );
 
 /** Returns the name and the arguments of a remedy's command; undefined if it names none. */
 export const wordsOfRemedy = (remedy: Remedy): string[] | undefined =>
-  'run' in remedy && remedy.run !== 'again' ? [remedy.run, ...argumentsOf(remedy, remedy.options)] : undefined;
+  'run' in remedy && remedy.run !== 'again'
+    ? [remedy.run, ...argumentsOf(remedy, remedy.options)]
+    : undefined;
 
 /** A line of cluster.yaml, such as `allow_outage: true`. */
-export const yamlLine = (key: string, value: string | number | boolean, place: RemedyPlace = {}): RemedyPhrase =>
-  worded({ edit: 'set', key, value, ...place }, `\`${key}: ${value}\``);
+export const yamlLine = (
+  key: string,
+  value: string | number | boolean,
+  place: RemedyPlace = {},
+): RemedyPhrase => worded({ edit: 'set', key, value, ...place }, `\`${key}: ${value}\``);
 
 /** A key of cluster.yaml whose value the person chooses. */
 export const yamlKey = (key: string): RemedyPhrase => worded({ edit: 'set', key }, `\`${key}\``);
@@ -137,7 +156,8 @@ export const yamlKey = (key: string): RemedyPhrase => worded({ edit: 'set', key 
 export const yamlKeyUnder = (section: string, key: string): RemedyPhrase =>
   worded({ edit: 'set', key: `${section}.${key}` }, `\`${key}\` under \`${section}\``);
 
-export const revertKey = (key: string, text: string): RemedyPhrase => worded({ edit: 'revert', key }, text);
+export const revertKey = (key: string, text: string): RemedyPhrase =>
+  worded({ edit: 'revert', key }, text);
 
 export const byHand = (fix: ManualTask, text: string, place: RemedyPlace = {}): RemedyPhrase =>
   worded({ fix, ...place }, text);
@@ -145,7 +165,10 @@ export const byHand = (fix: ManualTask, text: string, place: RemedyPlace = {}): 
 export const waiting = (text: string): RemedyPhrase => worded({ wait: true }, text);
 
 /** A way out that is all manual work. */
-export const manualWay = (hint: string, fix: ManualTask = 'other'): Advice => ({ hint, ways_out: [[{ fix }]] });
+export const manualWay = (hint: string, fix: ManualTask = 'other'): Advice => ({
+  hint,
+  ways_out: [[{ fix }]],
+});
 
 /** A way out that is one remedy, with words of its own. */
 export const singleWay = (remedy: Remedy, hint: string): Advice => ({ hint, ways_out: [[remedy]] });

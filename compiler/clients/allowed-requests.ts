@@ -21,7 +21,10 @@ interface AllowedRequest {
 const ALLOWED_REQUESTS = {
   health: { methods: ['GET'], path: '/api/health' },
   load: { methods: ['PUT'], path: `(${TABLE}/_stream_load|/api/transaction/load)` },
-  transaction: { methods: ['POST', 'PUT'], path: '/api/transaction/(begin|prepare|commit|rollback)' },
+  transaction: {
+    methods: ['POST', 'PUT'],
+    path: '/api/transaction/(begin|prepare|commit|rollback)',
+  },
   load_state: { methods: ['GET'], path: `/api/${NAME}/get_load_state` },
   cancel_load: { methods: ['POST'], path: `${TABLE}/_cancel` },
   // The Flink connector asks for the nodes of a merge commit.
@@ -29,7 +32,10 @@ const ALLOWED_REQUESTS = {
   // The connectors of Flink and Spark ask these before they read from the BEs.
   query_plan: { methods: ['GET', 'POST'], path: `${TABLE}/_query_plan` },
   table: { methods: ['GET'], path: `${TABLE}/(_schema|_count)` },
-  table_v2: { methods: ['GET'], path: `/api/v2/catalogs/${NAME}/databases/${NAME}/tables/${NAME}/(schema|partition)` },
+  table_v2: {
+    methods: ['GET'],
+    path: `/api/v2/catalogs/${NAME}/databases/${NAME}/tables/${NAME}/(schema|partition)`,
+  },
   sql: { methods: ['POST'], path: `/api/v1/catalogs/${NAME}(/databases/${NAME})?/sql` },
 } as const satisfies Record<string, AllowedRequest>;
 
@@ -39,7 +45,8 @@ const ALLOWED_REQUESTS = {
  */
 const AMBIGUOUS_PATHS = ['/([.]|%2e){1,2}/', String.raw`[#;\\]`, '%(2f|5c|[01])'];
 
-const REFUSAL = 'This proxy forwards only loads, reads of tables and SQL. For other requests, use the port of an FE.';
+const REFUSAL =
+  'This proxy forwards only loads, reads of tables and SQL. For other requests, use the port of an FE.';
 
 /**
  * Returns the lines of haproxy.cfg that refuse all other requests. They define an ACL for the path of each allowed

@@ -1,6 +1,13 @@
 import { hostPort, isHostNameRatherThanIp } from '../contract/address.ts';
-import { AUXILIARY_SERVICE_DATA_FOLDERS, type AuxiliaryServiceName } from '../contract/cluster-json.ts';
-import { type ComposeService, leastPrivilegeComposeSettings, loggingAndLabels } from '../emit/compose.ts';
+import {
+  AUXILIARY_SERVICE_DATA_FOLDERS,
+  type AuxiliaryServiceName,
+} from '../contract/cluster-json.ts';
+import {
+  type ComposeService,
+  leastPrivilegeComposeSettings,
+  loggingAndLabels,
+} from '../emit/compose.ts';
 import { GENERATED_NOTICE, type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import { sha256 } from '../emit/sha256.ts';
 import type { ClientProxy, Cluster, Host } from '../model/cluster.ts';
@@ -22,7 +29,10 @@ const HAPROXY_CONFIG_FOLDER = '/usr/local/etc/haproxy';
 const openFilesLimit = ({ nofile }: Host['ulimits']): number => Math.min(50_000, nofile);
 
 /** Returns the HAProxy service of the host; none if the host is not in `clients.hosts`. */
-export function haproxyServices({ proxy, ulimits }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
+export function haproxyServices({
+  proxy,
+  ulimits,
+}: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
   if (proxy === null) return [];
 
   const service = {
@@ -33,7 +43,10 @@ export function haproxyServices({ proxy, ulimits }: Host): (readonly [AuxiliaryS
     ulimits: { nofile: { soft: openFilesLimit(ulimits), hard: openFilesLimit(ulimits) } },
     // Let open connections finish their work, but not for long: pooled connections never close by themselves.
     stop_grace_period: '30s',
-    volumes: [`./conf/haproxy:${HAPROXY_CONFIG_FOLDER}:ro`, `./data/haproxy:${AUXILIARY_SERVICE_DATA_FOLDERS.haproxy}`],
+    volumes: [
+      `./conf/haproxy:${HAPROXY_CONFIG_FOLDER}:ro`,
+      `./data/haproxy:${AUXILIARY_SERVICE_DATA_FOLDERS.haproxy}`,
+    ],
   };
   return [[HAPROXY_SERVICE, service]];
 }
@@ -42,12 +55,16 @@ export function haproxyServices({ proxy, ulimits }: Host): (readonly [AuxiliaryS
  * Returns the files that the HAProxy container mounts. A change of haproxy.sh restarts the container. The other files
  * are reloaded without a restart when they change.
  */
-export function haproxyFiles(cluster: Cluster, { address: ownAddress, proxy }: Host): MountedFile[] {
+export function haproxyFiles(
+  cluster: Cluster,
+  { address: ownAddress, proxy }: Host,
+): MountedFile[] {
   if (proxy === null) return [];
 
   // With a virtual IP (`clients.address`), list no other proxies, so that HAProxy closes its connections when it stops.
   // They must close before the IP moves to another machine, or their clients would wait for ever for an answer.
-  const otherProxies = proxy.address === null ? proxy.hosts.filter(host => host !== ownAddress) : [];
+  const otherProxies =
+    proxy.address === null ? proxy.hosts.filter(host => host !== ownAddress) : [];
   return [
     mountedFile('conf/haproxy/follow-loads.lua', followLoads),
     mountedFile('conf/haproxy/haproxy.cfg', haproxyConfig(cluster, ownAddress, proxy)),
@@ -61,7 +78,8 @@ export function haproxyFiles(cluster: Cluster, { address: ownAddress, proxy }: H
 const HEALTH_ADDRESS = '127.0.0.112';
 
 /** Returns the URL that keepalived polls to learn whether the local HAProxy can serve clients. */
-const haproxyHealthUrl = ({ http_port }: ClientProxy): string => `http://${HEALTH_ADDRESS}:${http_port}/health`;
+const haproxyHealthUrl = ({ http_port }: ClientProxy): string =>
+  `http://${HEALTH_ADDRESS}:${http_port}/health`;
 
 const healthFrontend = ({ http_port }: ClientProxy): string => `
 # keepalived asks here. A proxy that reaches no FE leaves the address to another one.
@@ -77,7 +95,11 @@ frontend health
  * Returns the text of haproxy.cfg. HAProxy forwards MySQL connections as plain TCP, so a client's TLS ends at the FE.
  * @param ownAddress the machine that gets this file
  */
-function haproxyConfig({ hosts, fe_ports }: Cluster, ownAddress: string, proxy: ClientProxy): string {
+function haproxyConfig(
+  { hosts, fe_ports }: Cluster,
+  ownAddress: string,
+  proxy: ClientProxy,
+): string {
   const { address, port, http_port } = proxy;
   const { query_port, http_port: health } = fe_ports;
 
@@ -87,7 +109,9 @@ function haproxyConfig({ hosts, fe_ports }: Cluster, ownAddress: string, proxy: 
       .map(fe => `  server ${fe} ${hostPort(fe, serverPort)}${options.replace('NAME', fe)}\n`)
       .join('');
   const names = hosts
-    .filter(host => isHostNameRatherThanIp(host.address) && (host.fe !== null || host.be.length > 0))
+    .filter(
+      host => isHostNameRatherThanIp(host.address) && (host.fe !== null || host.be.length > 0),
+    )
     .map(({ address: name }) => `  server ${name} ${hostPort(name, health)}\n`);
 
   // With a host name, listen on all addresses: the machine may resolve its own name to a loopback address.
@@ -191,7 +215,9 @@ const KEEPALIVED_CONFIG_FOLDER = '/etc/starrocks-keepalived';
  * Returns the keepalived service, which moves the clients' virtual IP between machines. Returns none on a host without
  * HAProxy, or if there is no such IP.
  */
-export function keepalivedServices({ proxy }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
+export function keepalivedServices({
+  proxy,
+}: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
   if (proxy === null || proxy.address === null) return [];
 
   const service = {

@@ -13,7 +13,9 @@ export function readFileOrThrowWithHint(file: string, hint: string): Buffer {
   try {
     return readFileSync(file);
   } catch (error) {
-    throw new CompilerUserError(`${file} cannot be read (${(error as NodeJS.ErrnoException).code}). ${hint}`);
+    throw new CompilerUserError(
+      `${file} cannot be read (${(error as NodeJS.ErrnoException).code}). ${hint}`,
+    );
   }
 }
 
@@ -24,7 +26,10 @@ export const readClusterFile = (file: string): Buffer =>
  * Runs a command and returns its exit code. Prints refusals and disk errors as one line instead of throwing them.
  * @param onFailure gets the text of such a line
  */
-export function runCompilerCommand(command: () => number, onFailure?: (text: string) => void): number {
+export function runCompilerCommand(
+  command: () => number,
+  onFailure?: (text: string) => void,
+): number {
   try {
     return command();
   } catch (error) {
@@ -32,7 +37,9 @@ export function runCompilerCommand(command: () => number, onFailure?: (text: str
     const isUserError = error instanceof CompilerUserError;
     if (!isUserError && code === undefined) throw error;
 
-    const text = isUserError ? message : `${path ?? 'The disk'}: ${code}. The old files are unchanged.`;
+    const text = isUserError
+      ? message
+      : `${path ?? 'The disk'}: ${code}. The old files are unchanged.`;
     // Further lines may be a draft of cluster.yaml, which must stay as it is.
     if (text.includes('\n')) process.stderr.write(`error: ${text}\n`);
     else writeMessage(process.stderr, `error: ${text}\n`);

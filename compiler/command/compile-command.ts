@@ -9,8 +9,18 @@ import type { Diagnostic } from '../diagnostics/diagnostic.ts';
 import { renderAsAnnotations, renderAsJson, renderForTerminal } from '../diagnostics/render.ts';
 import { summarizeSpellingFixes } from '../forms/describe-changes.ts';
 import { decodeText } from '../source/decode.ts';
-import { compareWithCompiled, type FileDifference, renderStaleFiles, renderWrittenFiles } from '../stale/difference.ts';
-import { CompilerUserError, printToStdout, readClusterFile, runCompilerCommand } from './command-io.ts';
+import {
+  compareWithCompiled,
+  type FileDifference,
+  renderStaleFiles,
+  renderWrittenFiles,
+} from '../stale/difference.ts';
+import {
+  CompilerUserError,
+  printToStdout,
+  readClusterFile,
+  runCompilerCommand,
+} from './command-io.ts';
 import {
   formatPathList,
   readCompiledConf,
@@ -89,7 +99,9 @@ function writeOrCheckOutput(
 
 function warnOfMisnamedClusterFiles(top: string): void {
   for (const file of misnamedClusterFiles(top))
-    process.stderr.write(`warning: ${replaceControlCharacters(file)} is not read. Name it cluster.yaml.\n`);
+    process.stderr.write(
+      `warning: ${replaceControlCharacters(file)} is not read. Name it cluster.yaml.\n`,
+    );
 }
 
 /**
@@ -99,7 +111,9 @@ export function readCompileContext({
   cluster,
   out,
 }: Pick<CompileOptions, 'cluster' | 'out'>): EarlierCompiles &
-  Required<Pick<Parameters<typeof compile>[0], 'wasNeverDeployed' | 'others' | 'readPreviousConf'>> {
+  Required<
+    Pick<Parameters<typeof compile>[0], 'wasNeverDeployed' | 'others' | 'readPreviousConf'>
+  > {
   return {
     ...readEarlierCompiles(out),
     wasNeverDeployed: hasNoGitHistory(out),
@@ -127,7 +141,8 @@ function writeOutput(
   if (isStale) replaceCompiledFolder(out, files ?? new Map(), foreign);
   if (options.json === true) return;
 
-  if (isStale && options.brief !== true) process.stdout.write(renderWrittenFiles(ownChanges, options.out));
+  if (isStale && options.brief !== true)
+    process.stdout.write(renderWrittenFiles(ownChanges, options.out));
   if (foreign.length > 0)
     process.stderr.write(
       `warning: the compiler did not write ${formatPathList(options.out, foreign)}. They stay for now: move them out of ${options.out}.\n`,
@@ -151,8 +166,12 @@ function filesInTheWayError(out: string, paths: readonly string[]): CompilerUser
  * Prints diagnostics with source excerpts to stderr, and in GitHub Actions also as annotations.
  * @param texts the content of each file that the diagnostics point into, by file name
  */
-export function printDiagnostics(diagnostics: readonly Diagnostic[], texts: ReadonlyMap<string, string>): void {
-  if (process.env['GITHUB_ACTIONS'] === 'true') process.stdout.write(renderAsAnnotations(diagnostics));
+export function printDiagnostics(
+  diagnostics: readonly Diagnostic[],
+  texts: ReadonlyMap<string, string>,
+): void {
+  if (process.env['GITHUB_ACTIONS'] === 'true')
+    process.stdout.write(renderAsAnnotations(diagnostics));
 
   const colour = process.stderr.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
   for (const [file, text] of texts) {
@@ -185,7 +204,10 @@ export const compileWithBriefOutput = (options: Pick<CompileOptions, 'cluster' |
   runCompilerCommand(() => runCompile({ ...options, brief: true }));
 
 /** Compiles once, and with `watch` again after each save. @returns the exit code of the first compile */
-export const compileOrWatch = (options: CompileOptions, onFailure?: (text: string) => void): number =>
+export const compileOrWatch = (
+  options: CompileOptions,
+  onFailure?: (text: string) => void,
+): number =>
   runCompilerCommand(() => {
     // Watch before the first compile, or a save during it would be lost.
     if (options.watch === true) watchCluster(options);

@@ -23,14 +23,22 @@ import { CompilerUserError } from './command-io.ts';
  * Returns the absolute path of the output folder (`--out`). It resolves symbolic links, because the compiler would
  * otherwise replace the link instead of the folder.
  */
-export function resolveOutFolder({ out, cluster }: { readonly out: string; readonly cluster: string }): string {
+export function resolveOutFolder({
+  out,
+  cluster,
+}: {
+  readonly out: string;
+  readonly cluster: string;
+}): string {
   const folder = existsSync(out) ? realpathSync(out) : resolve(out);
 
   // The compiler replaces the whole folder, so the folder must not hold the repository.
   for (const kept of [process.cwd(), dirname(resolve(cluster))]) {
     const inside = relative(folder, kept);
     if (inside === '' || !inside.startsWith('..'))
-      throw new CompilerUserError(`${out} holds more than compiled files. Name a folder of its own with --out FOLDER.`);
+      throw new CompilerUserError(
+        `${out} holds more than compiled files. Name a folder of its own with --out FOLDER.`,
+      );
   }
 
   return folder;
@@ -69,10 +77,14 @@ export function readCompiledFolder(
     for (const entry of readdirSync(join(folder, prefix), { withFileTypes: true })) {
       const path = `${prefix}${entry.name}`;
       if (entry.isDirectory()) visit(`${path}/`);
-      else if (!entry.isFile() || !compiled.has(path)) files.set(path, { text: null, mode: '0644' });
+      else if (!entry.isFile() || !compiled.has(path))
+        files.set(path, { text: null, mode: '0644' });
       else {
         const isExecutable = (statSync(join(folder, path)).mode & 0o100) !== 0;
-        files.set(path, { text: readFileSync(join(folder, path), 'utf8'), mode: isExecutable ? '0755' : '0644' });
+        files.set(path, {
+          text: readFileSync(join(folder, path), 'utf8'),
+          mode: isExecutable ? '0755' : '0644',
+        });
       }
     }
   };
@@ -97,9 +109,17 @@ export function readCompiledConf(folder: string): string {
  * Returns the paths of three temporary folders for replacing `out`: the new output, the old output, and output to be
  * deleted. They are siblings of `out`, so that they are on the same disk and can be swapped by renaming.
  */
-function swapFolders(out: string): { newOutputPath: string; oldOutputPath: string; trashPath: string } {
+function swapFolders(out: string): {
+  newOutputPath: string;
+  oldOutputPath: string;
+  trashPath: string;
+} {
   const sibling = (suffix: string): string => join(dirname(out), `.${basename(out)}.${suffix}`);
-  return { newOutputPath: sibling('next'), oldOutputPath: sibling('previous'), trashPath: sibling('rubbish') };
+  return {
+    newOutputPath: sibling('next'),
+    oldOutputPath: sibling('previous'),
+    trashPath: sibling('rubbish'),
+  };
 }
 
 const remove = (path: string): void => rmSync(path, { recursive: true, force: true });
@@ -112,12 +132,17 @@ export function replaceCompiledFolder(
 ): void {
   const { newOutputPath, oldOutputPath, trashPath } = swapFolders(out);
   try {
-    const folders = new Set([...files.keys(), ...foreign].map(path => dirname(join(newOutputPath, path))));
+    const folders = new Set(
+      [...files.keys(), ...foreign].map(path => dirname(join(newOutputPath, path))),
+    );
     for (const folder of folders) mkdirSync(folder, { recursive: true });
     for (const [path, { text, mode }] of files)
       writeFileSync(join(newOutputPath, path), text, { mode: Number.parseInt(mode, 8) });
     for (const path of foreign)
-      cpSync(join(out, path), join(newOutputPath, path), { preserveTimestamps: true, verbatimSymlinks: true });
+      cpSync(join(out, path), join(newOutputPath, path), {
+        preserveTimestamps: true,
+        verbatimSymlinks: true,
+      });
 
     if (existsSync(out)) renameSync(out, oldOutputPath);
     renameSync(newOutputPath, out);

@@ -25,7 +25,8 @@ interface Ports {
 
 const CLUSTER_JSON = 'cluster.json';
 
-const portsIn = (text: string | null): Ports | undefined => readPreviousClusterJson(text).json as Ports | undefined;
+const portsIn = (text: string | null): Ports | undefined =>
+  readPreviousClusterJson(text).json as Ports | undefined;
 
 /** Reads what the next compile into the folder `out` builds on. During a merge, that is the output of both parents. */
 export function readEarlierCompiles(out: string): EarlierCompiles {
@@ -40,10 +41,17 @@ export function readEarlierCompiles(out: string): EarlierCompiles {
   if (isMerging || hasConflicts) parents = SIDES_OF_MERGE;
   else if (isBroken) parents = commitsBeforeDamage(out);
 
-  const inParents = (name: string): string[] => parents.flatMap(parent => fileAt(out, parent, name) ?? []);
+  const inParents = (name: string): string[] =>
+    parents.flatMap(parent => fileAt(out, parent, name) ?? []);
   const parentTexts = [...new Set(inParents(CLUSTER_JSON))];
-  const [firstPorts, ...furtherPorts] = [...parentTexts.map(portsIn), lastPorts].flatMap(ports => ports ?? []);
-  const fromDisk = { previous: text, digestsFileText: onDisk(DIGESTS_FILE), writtenFiles: filesOfLastCompile(text) };
+  const [firstPorts, ...furtherPorts] = [...parentTexts.map(portsIn), lastPorts].flatMap(
+    ports => ports ?? [],
+  );
+  const fromDisk = {
+    previous: text,
+    digestsFileText: onDisk(DIGESTS_FILE),
+    writtenFiles: filesOfLastCompile(text),
+  };
   if (firstPorts === undefined) return fromDisk;
 
   const main = commitSharedWithMain(out, isMerging ? ['HEAD', 'MERGE_HEAD'] : ['HEAD']);
@@ -52,7 +60,11 @@ export function readEarlierCompiles(out: string): EarlierCompiles {
   if (parents.length === 0) return { ...fromDisk, previous: JSON.stringify(ports) };
 
   // The first line that fits a node counts, and the machines run main.
-  const digestsFiles = [fileAt(out, main, DIGESTS_FILE), ...inParents(DIGESTS_FILE), fromDisk.digestsFileText];
+  const digestsFiles = [
+    fileAt(out, main, DIGESTS_FILE),
+    ...inParents(DIGESTS_FILE),
+    fromDisk.digestsFileText,
+  ];
   const digestLines = new Set(digestsFiles.flatMap(file => file?.split('\n') ?? []));
   return {
     previous: JSON.stringify(ports),
@@ -66,11 +78,15 @@ export function readEarlierCompiles(out: string): EarlierCompiles {
  * @param previous the cluster.json on the disk
  * @param main the compiled folder of that commit, by path
  */
-export function earlierCompilesOfCommit(previous: string | null, main: ReadonlyMap<string, string>): EarlierCompiles {
+export function earlierCompilesOfCommit(
+  previous: string | null,
+  main: ReadonlyMap<string, string>,
+): EarlierCompiles {
   const ofMain = main.get(CLUSTER_JSON) ?? null;
   const ports = portsIn(previous);
   return {
-    previous: ports === undefined ? ofMain : JSON.stringify(withPortsOfMain(ports, portsIn(ofMain))),
+    previous:
+      ports === undefined ? ofMain : JSON.stringify(withPortsOfMain(ports, portsIn(ofMain))),
     digestsFileText: main.get(DIGESTS_FILE) ?? null,
     writtenFiles: filesOfLastCompile(previous),
   };
@@ -90,7 +106,9 @@ function withNodesOf(own: Ports, incoming: Ports): Ports {
   const incomingBackends = new Map(incoming.hosts.map(({ address, be }) => [address, be]));
   const hosts = uniqueBy([...own.hosts, ...incoming.hosts], ({ address }) => address).map(host => ({
     ...host,
-    be: uniqueBy([...host.be, ...(incomingBackends.get(host.address) ?? [])], ({ index }) => String(index)),
+    be: uniqueBy([...host.be, ...(incomingBackends.get(host.address) ?? [])], ({ index }) =>
+      String(index),
+    ),
   }));
   return { ...own, hosts };
 }
@@ -134,14 +152,19 @@ export function hasNoGitHistory(out: string): boolean {
   const isInRepository = ancestors.some(ancestor => existsSync(join(`${ancestor}${sep}`, '.git')));
   if (!isInRepository) return true;
 
-  return git(out, 'rev-parse', '--git-dir') !== null && git(out, 'rev-parse', '--verify', '--quiet', 'HEAD') === null;
+  return (
+    git(out, 'rev-parse', '--git-dir') !== null &&
+    git(out, 'rev-parse', '--verify', '--quiet', 'HEAD') === null
+  );
 }
 
 /** Returns the newest commit of the main branch that one of `heads` contains; HEAD if there is no such branch. */
 function commitSharedWithMain(out: string, heads: readonly string[]): string {
   // The workflows deploy main. origin/HEAD exists only after `git clone`, and origin/main only after a push.
   const base = (branch: string): string | null => git(out, 'merge-base', branch, ...heads);
-  return (base('origin/HEAD') ?? base('origin/main') ?? base('main') ?? base('master'))?.trim() ?? 'HEAD';
+  return (
+    (base('origin/HEAD') ?? base('origin/main') ?? base('main') ?? base('master'))?.trim() ?? 'HEAD'
+  );
 }
 
 const fileAt = (out: string, revision: string, name: string): string | null =>
@@ -149,6 +172,9 @@ const fileAt = (out: string, revision: string, name: string): string | null =>
 
 /** Runs git in a folder. Returns its output, or null if it fails. */
 function git(folder: string, ...words: string[]): string | null {
-  const { status, stdout } = spawnSync('git', ['-C', folder, ...words], { encoding: 'utf8', maxBuffer: 2 ** 28 });
+  const { status, stdout } = spawnSync('git', ['-C', folder, ...words], {
+    encoding: 'utf8',
+    maxBuffer: 2 ** 28,
+  });
   return status === 0 ? stdout : null;
 }

@@ -27,7 +27,8 @@ const FILE = 'cluster.yaml';
 const ALTERNATIVE_FILE = 'cluster.yml';
 
 /** Tells whether a path in a repository is that of a cluster file. */
-export const isClusterFile = (path: string): boolean => /^(clusters\/[^/]+\/)?cluster\.ya?ml$/.test(path);
+export const isClusterFile = (path: string): boolean =>
+  /^(clusters\/[^/]+\/)?cluster\.ya?ml$/.test(path);
 
 /** Finds all clusters of the repository in the folder `top`: the one at the top first, the others by name. */
 export function findClusters(top: string): ClusterLocation[] {
@@ -54,7 +55,9 @@ export function misnamedClusterFiles(top: string): string[] {
 const clusterFolders = (top: string): string[] => namesIn(join(top, CLUSTERS_FOLDER));
 
 const namesIn = (folder: string): string[] =>
-  statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true ? readdirSync(folder).sort() : [];
+  statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true
+    ? readdirSync(folder).sort()
+    : [];
 
 /** Returns the name and the paths of a cluster in the repository. The cluster need not exist yet. */
 export function clusterLocation(top: string, folder: string | null): ClusterLocation {
@@ -87,7 +90,11 @@ export function enclosingClusterFolder(
   path: string,
 ): { readonly repositoryRoot: string; readonly folderName: string } | null {
   // Walk up only as far as the repository's root, because the repository itself may be inside a folder `clusters`.
-  for (let folder = resolve(path); !isRoot(folder) && dirname(folder) !== folder; folder = dirname(folder)) {
+  for (
+    let folder = resolve(path);
+    !isRoot(folder) && dirname(folder) !== folder;
+    folder = dirname(folder)
+  ) {
     const parent = dirname(folder);
     if (basename(parent) === CLUSTERS_FOLDER && isRoot(dirname(parent)))
       return { repositoryRoot: dirname(parent), folderName: basename(folder) };
@@ -111,11 +118,15 @@ export function currentRepositoryRoot(): string {
   return resolve('.');
 }
 
-const isRoot = (folder: string): boolean => ['.git', '.github'].some(name => existsSync(join(folder, name)));
+const isRoot = (folder: string): boolean =>
+  ['.git', '.github'].some(name => existsSync(join(folder, name)));
 
 /** Finds the cluster's name, even in a cluster.yaml or cluster.json that is otherwise broken. */
 export const declaredClusterName = (text: string): string | null =>
-  normalizeValueOfKind('name', /^\s*["']?cluster["']?\s*:\s*["']?([\w. -]+)/m.exec(text)?.[1] ?? '') ?? null;
+  normalizeValueOfKind(
+    'name',
+    /^\s*["']?cluster["']?\s*:\s*["']?([\w. -]+)/m.exec(text)?.[1] ?? '',
+  ) ?? null;
 
 /** Reads the other clusters of the repository to which this cluster file belongs, without those that have errors. */
 export function otherClusters(clusterFile: string): OtherCluster[] {
@@ -125,7 +136,9 @@ export function otherClusters(clusterFile: string): OtherCluster[] {
   return findClusters(repositoryRootOf(clusterFile))
     .filter(({ clusterYamlPath }) => resolve(clusterYamlPath) !== resolve(clusterFile))
     .flatMap(({ clusterYamlPath, generatedFolder }) => {
-      const previous = readPreviousClusterJson(readTextIfExists(join(generatedFolder, 'cluster.json'))).json;
+      const previous = readPreviousClusterJson(
+        readTextIfExists(join(generatedFolder, 'cluster.json')),
+      ).json;
       const { cluster } = readCluster({
         file: clusterYamlPath,
         text: readFileSync(clusterYamlPath),

@@ -50,7 +50,10 @@ function runFormat({ cluster, check }: FormatOptions): number {
 }
 
 /** Prints the errors, and returns the refusal that ends the command. */
-function refusal(file: string, formatted: Exclude<FormatResult, { outcome: 'proven' }>): CompilerUserError {
+function refusal(
+  file: string,
+  formatted: Exclude<FormatResult, { outcome: 'proven' }>,
+): CompilerUserError {
   if (formatted.outcome === 'would differ')
     return new CompilerUserError(
       `${file} stays as it is: in its clean form, it would mean something else. It compiles as it is.`,
@@ -72,7 +75,11 @@ function describeEdits(passes: readonly FormatPass[]): string[] {
 
   const shownEdits = edits.length > MAX_LINES ? edits.slice(0, MAX_LINES - 1) : edits;
   const lines = shownEdits.map(({ from, to, text, before }) => {
-    const values = valueBeforeAndAfterFormatting(before, { at: { start: from, end: to }, canonicalYaml: text }, 64);
+    const values = valueBeforeAndAfterFormatting(
+      before,
+      { at: { start: from, end: to }, canonicalYaml: text },
+      64,
+    );
     return `line ${lineNumberAt(before, from)}: ${values.join(' → ')}`;
   });
 
@@ -80,4 +87,5 @@ function describeEdits(passes: readonly FormatPass[]): string[] {
   return hiddenCount > 0 ? [...lines, `… and ${hiddenCount} more`] : lines;
 }
 
-export const formatClusterFile = (options: FormatOptions): number => runCompilerCommand(() => runFormat(options));
+export const formatClusterFile = (options: FormatOptions): number =>
+  runCompilerCommand(() => runFormat(options));

@@ -31,17 +31,25 @@ export interface ImportOptions extends ImportOutputOptions {
   readonly version?: string;
 }
 
-function runImport(files: readonly string[], options: ImportOptions, overrides: ImportOverrides): number {
+function runImport(
+  files: readonly string[],
+  options: ImportOptions,
+  overrides: ImportOverrides,
+): number {
   if (files.length === 0)
-    throw new CompilerUserError('Name the app.env of each host, or a running cluster with --from ADDRESS.');
+    throw new CompilerUserError(
+      'Name the app.env of each host, or a running cluster with --from ADDRESS.',
+    );
 
   const [first = ''] = files;
-  if (files.length === 1 && isTopologyFile(first)) return importTopologyFile(first, options, overrides);
+  if (files.length === 1 && isTopologyFile(first))
+    return importTopologyFile(first, options, overrides);
 
   const hosts = files.map(findAppEnv).map(readHostEnv);
   const imported = importEnvFiles(hosts, options.version ?? null, overrides);
   const unreadFileNotes = hosts.flatMap(describeUnreadFiles);
-  if (imported.clusterYaml === null) throw refusalOf(imported, [...imported.problems, ...unreadFileNotes]);
+  if (imported.clusterYaml === null)
+    throw refusalOf(imported, [...imported.problems, ...unreadFileNotes]);
 
   refuseToOverwriteClusterFile(options);
   writeImportedFile({ ...imported, notes: [...imported.notes, ...unreadFileNotes] }, options);
@@ -56,13 +64,19 @@ function isTopologyFile(file: string): boolean {
   if (/\.(ya?ml|ini|json)$|(^|[/\\])(hosts|inventory)$/i.test(file)) return true;
   if (/\.env\b/i.test(basename(file))) return false;
 
-  return existsSync(file) && statSync(file).isFile() && isInventoryOrTopologyText(readTopologyText(file));
+  return (
+    existsSync(file) && statSync(file).isFile() && isInventoryOrTopologyText(readTopologyText(file))
+  );
 }
 
 const readTopologyText = (file: string): string =>
   decodeText(readFileOrThrowWithHint(file, 'Name a topology or an inventory.'));
 
-function importTopologyFile(file: string, { version, ...target }: ImportOptions, overrides: ImportOverrides): number {
+function importTopologyFile(
+  file: string,
+  { version, ...target }: ImportOptions,
+  overrides: ImportOverrides,
+): number {
   const imported = importTopology(readTopologyText(file), version ?? null, target.out, overrides);
   if (imported.clusterYaml === null) {
     const problems = imported.problems.map(problem => `${file}: ${problem}`);
@@ -70,7 +84,8 @@ function importTopologyFile(file: string, { version, ...target }: ImportOptions,
   }
 
   refuseToOverwriteClusterFile(target);
-  const reminder = 'The file does not say everything: check version, data folders, and settings of FEs and BEs.';
+  const reminder =
+    'The file does not say everything: check version, data folders, and settings of FEs and BEs.';
   writeImportedFile({ ...imported, notes: [...imported.notes, reminder] }, target);
   return 0;
 }
@@ -78,7 +93,10 @@ function importTopologyFile(file: string, { version, ...target }: ImportOptions,
 /**
  * Returns the error for a failed import. It includes the draft that does not compile, for a person to finish by hand.
  */
-function refusalOf({ uncompilableText }: ImportFailure, sentences: readonly string[]): CompilerUserError {
+function refusalOf(
+  { uncompilableText }: ImportFailure,
+  sentences: readonly string[],
+): CompilerUserError {
   const lines = [...sentences];
   if (uncompilableText !== undefined) {
     const draftLines = uncompilableText.trimEnd().split('\n');
@@ -104,15 +122,25 @@ export function writeImportedFile(
 ): void {
   if (out === '-') process.stdout.write(clusterYaml);
   else {
-    writeFileAtomically(out, clusterYaml.replaceAll('./compiler/cluster.schema.json', schemaPathFor(out)));
-    const next = existsSync(join(dirname(out), schemaPathFor(out))) ? quoteCommand('compile') : '`init` in its folder';
-    printToStdout(`${out} written: ${plural(machines.length, 'machine')}. Check it, then run ${next}.`);
+    writeFileAtomically(
+      out,
+      clusterYaml.replaceAll('./compiler/cluster.schema.json', schemaPathFor(out)),
+    );
+    const next = existsSync(join(dirname(out), schemaPathFor(out)))
+      ? quoteCommand('compile')
+      : '`init` in its folder';
+    printToStdout(
+      `${out} written: ${plural(machines.length, 'machine')}. Check it, then run ${next}.`,
+    );
   }
 
   const width = Math.max(...machines.map(({ address }) => address.length));
   for (const { address, nodesDescription } of machines)
-    process.stderr.write(`  ${address.padEnd(width)}  ${replaceControlCharacters(nodesDescription)}\n`);
-  for (const sentence of notes) process.stderr.write(`warning: ${replaceControlCharacters(sentence)}\n`);
+    process.stderr.write(
+      `  ${address.padEnd(width)}  ${replaceControlCharacters(nodesDescription)}\n`,
+    );
+  for (const sentence of notes)
+    process.stderr.write(`warning: ${replaceControlCharacters(sentence)}\n`);
 }
 
 const SCHEMAS = ['compiler/cluster.schema.json', '.github/actions/deploy/cluster.schema.json'];
@@ -122,20 +150,27 @@ const SCHEMAS = ['compiler/cluster.schema.json', '.github/actions/deploy/cluster
  * begins with `./` for a top-level cluster, and with `../../` for one in `clusters/`.
  */
 function schemaPathFor(file: string): string {
-  const top = ['.', '..', '../..'].find(above => schemasIn(join(dirname(file), above)).length > 0) ?? '.';
+  const top =
+    ['.', '..', '../..'].find(above => schemasIn(join(dirname(file), above)).length > 0) ?? '.';
   // Without a repository, name the file that `init` will write.
   const [schema = SCHEMAS[1]] = schemasIn(join(dirname(file), top));
   return `${top}/${schema}`;
 }
 
-const schemasIn = (folder: string): string[] => SCHEMAS.filter(schema => existsSync(join(folder, schema)));
+const schemasIn = (folder: string): string[] =>
+  SCHEMAS.filter(schema => existsSync(join(folder, schema)));
 
 /**
  * Returns the path of the app.env that a command-line argument means. The argument may also be the folder that holds
  * the file, and the file may be named app.env.txt, because Windows hides the `.txt`.
  */
 function findAppEnv(argument: string): string {
-  const candidates = [argument, `${argument}.txt`, join(argument, 'app.env'), join(argument, 'app.env.txt')];
+  const candidates = [
+    argument,
+    `${argument}.txt`,
+    join(argument, 'app.env'),
+    join(argument, 'app.env.txt'),
+  ];
   return candidates.find(file => existsSync(file) && !statSync(file).isDirectory()) ?? argument;
 }
 
@@ -153,7 +188,10 @@ function readHostEnv(file: string): HostEnvFiles {
     if (service !== undefined && !services.has(service)) services.set(service, name);
   }
 
-  return { appEnv, serviceEnvs: [...services.values()].map(name => read(join(dirname(file), name))) };
+  return {
+    appEnv,
+    serviceEnvs: [...services.values()].map(name => read(join(dirname(file), name))),
+  };
 }
 
 /** Returns a sentence that names the files in a machine's folder that the import did not read, or nothing. */
@@ -165,8 +203,13 @@ function describeUnreadFiles({ appEnv, serviceEnvs }: HostEnvFiles): string[] {
     .map(({ name }) => name)
     .sort();
 
-  return unreadNames.length === 0 ? [] : [`${folder}: not read: ${abbreviateList(unreadNames, 8)}.`];
+  return unreadNames.length === 0
+    ? []
+    : [`${folder}: not read: ${abbreviateList(unreadNames, 8)}.`];
 }
 
-export const importFiles = (files: string[], options: ImportOptions, overrides: ImportOverrides): number =>
-  runCompilerCommand(() => runImport(files, options, overrides));
+export const importFiles = (
+  files: string[],
+  options: ImportOptions,
+  overrides: ImportOverrides,
+): number => runCompilerCommand(() => runImport(files, options, overrides));

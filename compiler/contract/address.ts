@@ -10,10 +10,12 @@ const HOST_NAME = new RegExp(`^(?=.{1,253}$)(${LABEL}\\.)*${LABEL}$`);
 export const isHostName = (text: string): boolean => HOST_NAME.test(text);
 
 /** Only numbers, such as `1.10-12` or `10-12`; or two numbers first and no word last, such as `10.0.0.1a` or `10.0.0.x`. */
-const MISTYPED_ADDRESS = /^(\d[\d_-]*\.[\d._-]+|\d{1,3}-\d{1,3}|\d+\.\d+\.(.*\.)?(x+|(?![a-z]{2})[^.]+))$/i;
+const MISTYPED_ADDRESS =
+  /^(\d[\d_-]*\.[\d._-]+|\d{1,3}-\d{1,3}|\d+\.\d+\.(.*\.)?(x+|(?![a-z]{2})[^.]+))$/i;
 
 /** Whether a text that is no IPv4 address was probably meant as one, or as a range. `10.0.0.1.nip.io` was not. */
-export const looksLikeMistypedAddress = (text: string): boolean => MISTYPED_ADDRESS.test(text) && !isIpv4(text);
+export const looksLikeMistypedAddress = (text: string): boolean =>
+  MISTYPED_ADDRESS.test(text) && !isIpv4(text);
 
 export const MISTYPED_ADDRESS_HINT =
   'An address has four numbers up to 255. A range counts upwards in the last one: 192.168.1.108-112.';
@@ -30,7 +32,9 @@ const IPV4 = new RegExp(`^${OCTET}\\.${OCTET}\\.${OCTET}\\.${OCTET}$`);
 /** Returns the four numbers of an IPv4 address, or undefined for any other form, such as one with leading zeros. */
 export function parseIpv4(text: string): readonly [number, number, number, number] | undefined {
   const parts = IPV4.exec(text);
-  return parts === null ? undefined : [Number(parts[1]), Number(parts[2]), Number(parts[3]), Number(parts[4])];
+  return parts === null
+    ? undefined
+    : [Number(parts[1]), Number(parts[2]), Number(parts[3]), Number(parts[4])];
 }
 
 export const isIpv4 = (text: string): boolean => IPV4.test(text);
@@ -47,28 +51,37 @@ export function shortIpv6(text: string): string | undefined {
 }
 
 /** Puts an IPv6 address in brackets, for a URL or before a port. Other addresses stay as they are. */
-export const bracketIpv6 = (address: string): string => (isIpv6(address) ? `[${address}]` : address);
+export const bracketIpv6 = (address: string): string =>
+  isIpv6(address) ? `[${address}]` : address;
 
 /** Returns `10.0.0.1:9030` or `[fd00::1]:9030`, as StarRocks, URLs and people write it. */
-export const hostPort = (address: string, port: number): string => `${bracketIpv6(address)}:${port}`;
+export const hostPort = (address: string, port: number): string =>
+  `${bracketIpv6(address)}:${port}`;
 
 /** Splits `host:port`; an IPv6 host keeps its brackets. An IPv6 address without brackets never has a port. */
-export function splitPort(text: string): { readonly host: string; readonly port: string | undefined } {
+export function splitPort(text: string): {
+  readonly host: string;
+  readonly port: string | undefined;
+} {
   const [, host = text, port] = /^([^:]+|.*\]):(\d+)$/.exec(text) ?? [];
   return { host, port };
 }
 
 /** Makes up a host name from an IP address: `starrocks-10-0-0-1` for `10.0.0.1`. */
-export const hostNameDerivedFromIp = (address: string): string => `starrocks-${address.replaceAll(/[.:]/g, '-')}`;
+export const hostNameDerivedFromIp = (address: string): string =>
+  `starrocks-${address.replaceAll(/[.:]/g, '-')}`;
 
 /**
  * Returns a machine's folder below generated/. The colons of an IPv6 address become `+`, because git on Windows cannot
  * check out a path with a colon. This is reversible, because no address or host name contains a `+`.
  */
-export const generatedHostFolderPath = (address: string): string => `hosts/${address.replaceAll(':', '+')}`;
+export const generatedHostFolderPath = (address: string): string =>
+  `hosts/${address.replaceAll(':', '+')}`;
 
 /** Splits a path below generated/ into the machine and the path in its folder; undefined for a file of no machine. */
-export function splitHostFilePath(path: string): { readonly address: string; readonly path: string } | undefined {
+export function splitHostFilePath(
+  path: string,
+): { readonly address: string; readonly path: string } | undefined {
   const [, folder, pathInFolder] = /^hosts\/([^/]+)\/(.+)$/.exec(path) ?? [];
   if (folder === undefined || pathInFolder === undefined) return undefined;
 

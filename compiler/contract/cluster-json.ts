@@ -164,7 +164,9 @@ export interface BucketSettings extends Omit<SharedDataValues, 'location'> {
 }
 
 /** Where backups go, how often they are made and test-restored, and how many are kept. */
-export interface BackupSettings extends BucketSettings, Pick<BackupValues, 'every' | 'prove' | 'keep'> {
+export interface BackupSettings
+  extends BucketSettings,
+    Pick<BackupValues, 'every' | 'prove' | 'keep'> {
   /** The databases to back up; absent for all of them. */
   readonly databases?: readonly string[];
   /** Patterns such as `dw.tmp_*`; absent if there are none. */
@@ -189,7 +191,8 @@ export interface FirewallSettings {
   readonly by_default?: true;
 }
 
-export interface ClusterJson extends Pick<ClusterValues, 'default_replication_num' | 'allow_outage' | 'timeouts'> {
+export interface ClusterJson
+  extends Pick<ClusterValues, 'default_replication_num' | 'allow_outage' | 'timeouts'> {
   readonly format: 1;
   readonly cluster: string;
   /** StarRocks release, `3.3.18`. */
@@ -275,4 +278,8 @@ export const backupOverdueSeconds = (period: string): number => 1.5 * backupPeri
 export const STATISTICS_DATABASE = '_statistics_';
 
 /** The databases of StarRocks itself. They hold no data of users. */
-export const SYSTEM_DATABASES: readonly string[] = ['information_schema', 'sys', STATISTICS_DATABASE];
+export const SYSTEM_DATABASES: readonly string[] = [
+  'information_schema',
+  'sys',
+  STATISTICS_DATABASE,
+];

@@ -36,7 +36,10 @@ export function readClusterJson(text: string): ClusterJsonParseResult {
 
   const format = jsonField(parsed, 'format');
   if (typeof format === 'number' && format !== 1) {
-    return { cluster: null, problems: [`It has format ${format}, and this program reads format 1.`] };
+    return {
+      cluster: null,
+      problems: [`It has format ${format}, and this program reads format 1.`],
+    };
   }
 
   validateClusterJson ??= clusterJsonValidator();
@@ -79,7 +82,9 @@ let validateHost: ValidateFunction<CompiledHost> | undefined;
  * @returns null if the file does not have the host, or if its entry is not valid
  */
 export function readCompiledHost(text: string, address: string): CompiledHost | null {
-  const host = jsonArrayField(parseJson(text), 'hosts').find(entry => jsonField(entry, 'address') === address);
+  const host = jsonArrayField(parseJson(text), 'hosts').find(
+    entry => jsonField(entry, 'address') === address,
+  );
 
   const { definitions } = contract;
   validateHost ??= compileSchema<CompiledHost>({ ...definitions.host, definitions });
@@ -89,7 +94,10 @@ export function readCompiledHost(text: string, address: string): CompiledHost | 
 /** The cluster.json of an earlier compile (undefined if there is none), or its problem. */
 export type PreviousClusterJson =
   | { readonly json: unknown; readonly problem: null }
-  | { readonly json: undefined; readonly problem: { readonly line: number; readonly message: string } };
+  | {
+      readonly json: undefined;
+      readonly problem: { readonly line: number; readonly message: string };
+    };
 
 let validatePreviousPorts: ValidateFunction | undefined;
 
@@ -110,7 +118,10 @@ export function readPreviousClusterJson(text: string | null): PreviousClusterJso
   const where = error?.instancePath ? `\`${error.instancePath}\`` : 'it';
   return {
     json: undefined,
-    problem: { line: 1, message: `This is not what the compiler wrote: ${where} ${error?.message ?? 'is wrong'}.` },
+    problem: {
+      line: 1,
+      message: `This is not what the compiler wrote: ${where} ${error?.message ?? 'is wrong'}.`,
+    },
   };
 }
 

@@ -27,11 +27,17 @@ const WINDOW = /^(?:(\S+) +)?(\d\d?:\d\d)-(\d\d?:\d\d)(?: +(\S+))?$/;
 /** Reads any value but `FREEZE`. Without days, the window opens every day. */
 export function parseWeeklyWindow(text: string): WindowOrMistake {
   const match = WINDOW.exec(text);
-  if (match === null) return { mistake: 'It must have days, hours and a time zone, with a space between these only.' };
+  if (match === null)
+    return {
+      mistake: 'It must have days, hours and a time zone, with a space between these only.',
+    };
   const [, daysText = 'Sun-Sat', opens = '', closes = '', timeZone] = match;
 
   const days = parseDays(daysText);
-  if (days === null) return { mistake: `\`${daysText}\` names no days such as \`Sun\`, \`Mon-Fri\` or \`Tue,Thu\`.` };
+  if (days === null)
+    return {
+      mistake: `\`${daysText}\` names no days such as \`Sun\`, \`Mon-Fri\` or \`Tue,Thu\`.`,
+    };
 
   const opensAtMinute = minuteOfDay(opens);
   const closingMinute = minuteOfDay(closes);
@@ -41,9 +47,11 @@ export function parseWeeklyWindow(text: string): WindowOrMistake {
     return { mistake: 'It opens and closes at the same time. A whole day is `00:00-24:00`.' };
 
   if (timeZone === undefined) return { mistake: 'It has no time zone.' };
-  if (!isTimeZone(timeZone)) return { mistake: `\`${timeZone}\` is no time zone such as \`UTC\` or \`Asia/Tokyo\`.` };
+  if (!isTimeZone(timeZone))
+    return { mistake: `\`${timeZone}\` is no time zone such as \`UTC\` or \`Asia/Tokyo\`.` };
 
-  const closesAtMinute = closingMinute > opensAtMinute ? closingMinute : closingMinute + MINUTES_PER_DAY;
+  const closesAtMinute =
+    closingMinute > opensAtMinute ? closingMinute : closingMinute + MINUTES_PER_DAY;
   return { window: { days, opensAtMinute, closesAtMinute, timeZone } };
 }
 

@@ -21,7 +21,8 @@ export function awsDomainOf(region: string): string {
 }
 
 /** Whether an endpoint, with or without a scheme, is AWS' own S3. */
-export const isAwsEndpoint = (endpoint: string): boolean => AWS_S3_HOST.test(endpoint.toLowerCase());
+export const isAwsEndpoint = (endpoint: string): boolean =>
+  AWS_S3_HOST.test(endpoint.toLowerCase());
 
 /** With `true`, StarRocks names the bucket in the path of a request, and with `false` in the host name. */
 export const PATH_STYLE = 'aws.s3.enable_path_style_access';
@@ -69,7 +70,10 @@ export const lacksScheme = (properties: Properties): boolean =>
  * A backup is encrypted unless cluster.yaml says otherwise. Under `shared_data`, only a cluster that has had its
  * endpoint since 0.11.0 or earlier may lack the scheme, and its nodes use HTTP.
  */
-const DEFAULT_SCHEME: Readonly<Record<BucketKey, string>> = { backup: 'https', shared_data: 'http' };
+const DEFAULT_SCHEME: Readonly<Record<BucketKey, string>> = {
+  backup: 'https',
+  shared_data: 'http',
+};
 
 /**
  * Returns the properties as StarRocks and this program use them.
@@ -97,7 +101,8 @@ export const ENDPOINT_PROPERTIES: Properties = {
   gs: 'gcp.gcs.endpoint',
 };
 
-export const endpointPropertyOf = (location: string): string => ENDPOINT_PROPERTIES[location.replace(/:.*/s, '')] ?? '';
+export const endpointPropertyOf = (location: string): string =>
+  ENDPOINT_PROPERTIES[location.replace(/:.*/s, '')] ?? '';
 
 /** Returns the endpoint as a storage volume gets it; '' for the provider's default. */
 export const volumeEndpointOf = ({

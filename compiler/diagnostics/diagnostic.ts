@@ -133,22 +133,37 @@ export interface ClusterYamlFinding extends MessageAndHint {
 }
 
 /** Returns the finding with `mapSpan` applied to its own span and to the related ones. */
-export function mapFindingSpans(finding: ClusterYamlFinding, mapSpan: (span: Span) => Span): ClusterYamlFinding {
+export function mapFindingSpans(
+  finding: ClusterYamlFinding,
+  mapSpan: (span: Span) => Span,
+): ClusterYamlFinding {
   const mapped = { ...finding, at: mapSpan(finding.at) };
   if (finding.related === undefined) return mapped;
 
-  return { ...mapped, related: finding.related.map(place => ({ ...place, at: mapSpan(place.at) })) };
+  return {
+    ...mapped,
+    related: finding.related.map(place => ({ ...place, at: mapSpan(place.at) })),
+  };
 }
 
-const SEVERITY_BY_LETTER: Readonly<Record<string, DiagnosticSeverity>> = { E: 'error', W: 'warning', N: 'notice' };
+const SEVERITY_BY_LETTER: Readonly<Record<string, DiagnosticSeverity>> = {
+  E: 'error',
+  W: 'warning',
+  N: 'notice',
+};
 
-export const severityOf = (code: DiagnosticCode): DiagnosticSeverity => SEVERITY_BY_LETTER[code.charAt(0)] ?? 'error';
+export const severityOf = (code: DiagnosticCode): DiagnosticSeverity =>
+  SEVERITY_BY_LETTER[code.charAt(0)] ?? 'error';
 
 /**
  * Turns findings into diagnostics with lines and columns, in the order of the file, and merges those that say the same.
  * @param text the text to which the findings' offsets refer
  */
-export function toDiagnostics(findings: readonly ClusterYamlFinding[], file: string, text: string): Diagnostic[] {
+export function toDiagnostics(
+  findings: readonly ClusterYamlFinding[],
+  file: string,
+  text: string,
+): Diagnostic[] {
   const starts = lineStarts(text);
   const positionOf = (offset: number) => lineAndColumn(starts, offset);
 
@@ -170,7 +185,10 @@ export function toDiagnostics(findings: readonly ClusterYamlFinding[], file: str
     };
     if (finding.related === undefined) return diagnostic;
 
-    const related = finding.related.map(({ at, message }) => ({ ...positionOf(at.start), message }));
+    const related = finding.related.map(({ at, message }) => ({
+      ...positionOf(at.start),
+      message,
+    }));
     return { ...diagnostic, related };
   });
 
@@ -183,15 +201,21 @@ export function toDiagnostics(findings: readonly ClusterYamlFinding[], file: str
  */
 function sanitizeMessage(text: string, maxLength = 500): string {
   const masked = maskUrlPasswords(text);
-  return replaceControlCharacters(masked.length > maxLength ? `${masked.slice(0, maxLength - 1)}…` : masked);
+  return replaceControlCharacters(
+    masked.length > maxLength ? `${masked.slice(0, maxLength - 1)}…` : masked,
+  );
 }
 
 const MAX_HINT_LENGTH = 4000;
 
 /** People paste what a hint has in backticks. So such a text appears whole, or, in a huge hint, not at all. */
 function sanitizeHint(text: string): string {
-  const withoutLongQuotes = () => text.replaceAll(/`[^`]*`/g, quoted => (quoted.length > 200 ? '`…`' : quoted));
-  return sanitizeMessage(text.length > MAX_HINT_LENGTH ? withoutLongQuotes() : text, MAX_HINT_LENGTH);
+  const withoutLongQuotes = () =>
+    text.replaceAll(/`[^`]*`/g, quoted => (quoted.length > 200 ? '`…`' : quoted));
+  return sanitizeMessage(
+    text.length > MAX_HINT_LENGTH ? withoutLongQuotes() : text,
+    MAX_HINT_LENGTH,
+  );
 }
 
 function byPlace(a: Diagnostic, b: Diagnostic): number {
@@ -202,11 +226,15 @@ function byPlace(a: Diagnostic, b: Diagnostic): number {
 
 function lineStarts(text: string): number[] {
   const starts = [0];
-  for (let offset = text.indexOf('\n'); offset >= 0; offset = text.indexOf('\n', offset + 1)) starts.push(offset + 1);
+  for (let offset = text.indexOf('\n'); offset >= 0; offset = text.indexOf('\n', offset + 1))
+    starts.push(offset + 1);
   return starts;
 }
 
-function lineAndColumn(starts: readonly number[], offset: number): { line: number; column: number } {
+function lineAndColumn(
+  starts: readonly number[],
+  offset: number,
+): { line: number; column: number } {
   let low = 0;
   let high = starts.length - 1;
 
@@ -240,7 +268,9 @@ function mergeSimilarDiagnostics(diagnostics: readonly Diagnostic[]): Diagnostic
   }
 
   const merged = new Map([...groups.values()].flatMap(mergeGroup));
-  return diagnostics.flatMap(diagnostic => (merged.has(diagnostic) ? (merged.get(diagnostic) ?? []) : diagnostic));
+  return diagnostics.flatMap(diagnostic =>
+    merged.has(diagnostic) ? (merged.get(diagnostic) ?? []) : diagnostic,
+  );
 }
 
 /**
@@ -257,7 +287,9 @@ function mergeGroup(group: readonly Diagnostic[]): (readonly [Diagnostic, Diagno
 }
 
 function describeOtherLines(line: number, others: readonly Diagnostic[]): string {
-  const lines = [...new Set(others.map(diagnostic => diagnostic.line))].filter(otherLine => otherLine !== line);
+  const lines = [...new Set(others.map(diagnostic => diagnostic.line))].filter(
+    otherLine => otherLine !== line,
+  );
   if (lines.length === 0) return `${others.length + 1} times in this line`;
 
   const isAbbreviated = lines.length > MAX_LINES_NAMED;

@@ -19,7 +19,10 @@ export type MaskedLineReader = (number: number) => string;
  * Returns a function that reads lines of the file with their secrets masked.
  * @param diagnostics all diagnostics of the file
  */
-export function maskSecrets(lines: readonly string[], diagnostics: readonly Diagnostic[]): MaskedLineReader {
+export function maskSecrets(
+  lines: readonly string[],
+  diagnostics: readonly Diagnostic[],
+): MaskedLineReader {
   const reported = diagnostics.filter(({ code }) => SECRET_CODES.has(code));
   const parents = parentsOf(lines);
 
@@ -55,11 +58,17 @@ const SECRET_CODES: ReadonlySet<DiagnosticCode> = new Set([
 ]);
 
 function reportedSecretStart(line: string, { code, column, endColumn }: Diagnostic): number {
-  const [colon] = code.endsWith('CONF_SECRET') ? (/^\s*[:=]\s*/.exec(line.slice(endColumn - 1)) ?? []) : [];
+  const [colon] = code.endsWith('CONF_SECRET')
+    ? (/^\s*[:=]\s*/.exec(line.slice(endColumn - 1)) ?? [])
+    : [];
   return colon === undefined ? column - 1 : endColumn - 1 + colon.length;
 }
 
-function firstMatch(text: string, pattern: RegExp, isWanted: (match: RegExpExecArray) => boolean): number {
+function firstMatch(
+  text: string,
+  pattern: RegExp,
+  isWanted: (match: RegExpExecArray) => boolean,
+): number {
   for (const match of text.matchAll(pattern)) if (isWanted(match)) return match.index;
   return NO_SECRET;
 }
@@ -69,13 +78,16 @@ function firstMatch(text: string, pattern: RegExp, isWanted: (match: RegExpExecA
  * secret. `true`, `false` and the name of a password variable are not secrets.
  */
 function secretValueStart(line: string): number {
-  for (const { 0: key, 1: name = '', index } of line.matchAll(/(?<![\w.-])([\w.-]+)["']?\s*[:=]\s*(?=\S)/g)) {
+  for (const { 0: key, 1: name = '', index } of line.matchAll(
+    /(?<![\w.-])([\w.-]+)["']?\s*[:=]\s*(?=\S)/g,
+  )) {
     const value = line.slice(index + key.length);
     const word = /^\w+(?=\s*([,}#]|$))/.exec(value)?.[0] ?? '';
     if (word === 'true' || word === 'false' || isPasswordVariable(word)) continue;
 
     const quoted = /^(?:"[^"]*|'[^']*)/.exec(value)?.[0] ?? '';
-    if (holdsSecret(name, /^\S*/.exec(value)?.[0] ?? '') || isFileWithSecret(quoted)) return index + key.length;
+    if (holdsSecret(name, /^\S*/.exec(value)?.[0] ?? '') || isFileWithSecret(quoted))
+      return index + key.length;
   }
 
   return NO_SECRET;
@@ -94,7 +106,9 @@ const SECRETS_VALUE = /(?<=secrets["']?\s{0,9}:)\s*(?:\{(?:\$\{+[^}]*\}+|[^}])*|
 const OPENS_SECRETS = /secrets["']?\s*:[\s{[]*(#.*)?$/;
 
 function secretsMappingLeakStart(line: string): number {
-  const starts = [...line.matchAll(SECRETS_VALUE)].map(({ 0: value, index }) => index + firstNonVariable(value));
+  const starts = [...line.matchAll(SECRETS_VALUE)].map(
+    ({ 0: value, index }) => index + firstNonVariable(value),
+  );
   return starts.find(start => start !== NO_SECRET) ?? NO_SECRET;
 }
 
@@ -125,13 +139,17 @@ function parentsOf(lines: readonly string[]): (readonly number[])[] {
 /** Whether this line opens a block that is secret: the value of a key such as `password`, or a file with a secret. */
 function opensSecret(lines: readonly string[], index: number): boolean {
   const line = lines[index] ?? '';
-  const [, name, block] = /(?<![\w.-])([\w.-]+)["']?\s*:\s*([|>][\d+-]*\s*)?(?:#.*)?$/.exec(line) ?? [];
+  const [, name, block] =
+    /(?<![\w.-])([\w.-]+)["']?\s*:\s*([|>][\d+-]*\s*)?(?:#.*)?$/.exec(line) ?? [];
   if (name === undefined) return false;
   if (holdsSecret(name, '')) return true;
   if (block === undefined) return false;
 
-  const endsBlock = (laterLine: string): boolean => !isEmpty(laterLine) && indentOf(laterLine) <= indentOf(line);
-  const end = lines.findIndex((laterLine, laterIndex) => laterIndex > index && endsBlock(laterLine));
+  const endsBlock = (laterLine: string): boolean =>
+    !isEmpty(laterLine) && indentOf(laterLine) <= indentOf(line);
+  const end = lines.findIndex(
+    (laterLine, laterIndex) => laterIndex > index && endsBlock(laterLine),
+  );
   const blockLines = lines.slice(index + 1, end < 0 ? undefined : end);
   return isFileWithSecret(blockLines.map(blockLine => blockLine.trimStart()).join('\n'));
 }

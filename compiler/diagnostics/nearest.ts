@@ -17,7 +17,8 @@ export function nearestMatch(
     if (Math.abs(candidate.length - word.length) > limit) continue;
 
     const distance = editDistance(word.toLowerCase(), candidate.toLowerCase());
-    if (distance <= limit && distance < (best?.distance ?? Number.POSITIVE_INFINITY)) best = { candidate, distance };
+    if (distance <= limit && distance < (best?.distance ?? Number.POSITIVE_INFINITY))
+      best = { candidate, distance };
   }
 
   return best?.candidate;

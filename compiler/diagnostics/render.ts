@@ -11,7 +11,13 @@ type Colour = DiagnosticSeverity | 'frame' | 'strong';
 type Paint = (colour: Colour, text: string) => string;
 
 /** ANSI colour codes. */
-const COLOUR_CODES: Readonly<Record<Colour, number>> = { error: 91, warning: 93, notice: 96, frame: 94, strong: 1 };
+const COLOUR_CODES: Readonly<Record<Colour, number>> = {
+  error: 91,
+  warning: 93,
+  notice: 96,
+  frame: 94,
+  strong: 1,
+};
 
 /** An excerpt shows at most this many characters, because a line of a broken file can be a megabyte long. */
 const MAX_EXCERPT_WIDTH = 160;
@@ -25,12 +31,15 @@ export function renderForTerminal(
   text: string,
   colour: 'always' | 'never',
 ): string {
-  const paint: Paint = (name, plain) => (colour === 'always' ? `\x1b[${COLOUR_CODES[name]}m${plain}\x1b[0m` : plain);
+  const paint: Paint = (name, plain) =>
+    colour === 'always' ? `\x1b[${COLOUR_CODES[name]}m${plain}\x1b[0m` : plain;
   const lines = text.replace(/^\ufeff/, '').split(/\r?\n/);
   const lineAt = maskSecrets(lines, diagnostics);
 
   const blocks = diagnostics.map(diagnostic => diagnosticBlock(diagnostic, lineAt, paint));
-  return [...blocks, ...summary(diagnostics)].join('\n\n').concat(diagnostics.length > 0 ? '\n' : '');
+  return [...blocks, ...summary(diagnostics)]
+    .join('\n\n')
+    .concat(diagnostics.length > 0 ? '\n' : '');
 }
 
 function diagnosticBlock(diagnostic: Diagnostic, lineAt: MaskedLineReader, paint: Paint): string {
@@ -112,14 +121,17 @@ function annotationCommand({
     title: `${DIAGNOSTIC_TITLES[code]} (${code})`,
   });
 
-  const written = properties.map(([name, value]) => `${name}=${escapeProperty(String(value))}`).join(',');
+  const written = properties
+    .map(([name, value]) => `${name}=${escapeProperty(String(value))}`)
+    .join(',');
   return `::${severity} ${written}::${escapeData(`${message} ${hint}`)}\n`;
 }
 
 /** Escapes text for a GitHub workflow command. Unescaped, a value could end the command and begin another one. */
 const escapeData = (text: string): string =>
   text.replaceAll('%', '%25').replaceAll('\r', '%0D').replaceAll('\n', '%0A');
-const escapeProperty = (text: string): string => escapeData(text).replaceAll(':', '%3A').replaceAll(',', '%2C');
+const escapeProperty = (text: string): string =>
+  escapeData(text).replaceAll(':', '%3A').replaceAll(',', '%2C');
 
 /** Renders diagnostics for other programs: `{ "diagnostics": [...] }` and a line feed. */
 export function renderAsJson(diagnostics: readonly Diagnostic[]): string {

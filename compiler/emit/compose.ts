@@ -62,7 +62,12 @@ function containerCommand(
   if (Object.keys(secrets).length > 0)
     wrappers.push('bash', `${bin}/with-secrets.sh`, `${STATE_MOUNT}/${service}/secrets`);
   if (run_as !== null)
-    wrappers.push('bash', `${bin}/as-user.sh`, run_as, service === 'cn' ? beStateFolderName(service) : service);
+    wrappers.push(
+      'bash',
+      `${bin}/as-user.sh`,
+      run_as,
+      service === 'cn' ? beStateFolderName(service) : service,
+    );
 
   return [...wrappers, 'bash', `${bin}/${entrypoint}`];
 }
@@ -73,11 +78,15 @@ function containerCommand(
  */
 export const composeVolumes = (files: readonly ContainerFile[]): readonly unknown[] =>
   files.map(({ source, target, text }) =>
-    text === null ? { type: 'bind', source, target, bind: { create_host_path: false } } : `${source}:${target}:ro`,
+    text === null
+      ? { type: 'bind', source, target, bind: { create_host_path: false } }
+      : `${source}:${target}:ro`,
   );
 
 function processSettings(host: Host, kind: 'fe' | 'be'): ComposeService {
-  const environment = Object.entries(host[`${kind}_env`]).map(([name, value]) => escapedVariable(name, value));
+  const environment = Object.entries(host[`${kind}_env`]).map(([name, value]) =>
+    escapedVariable(name, value),
+  );
   const cpus = host.resources[`${kind}_cpus`];
 
   return {
@@ -91,7 +100,8 @@ function processSettings(host: Host, kind: 'fe' | 'be'): ComposeService {
 }
 
 /** Returns `NAME=value` with each `$` doubled, because Compose would read a single `$` as the start of a variable. */
-const escapedVariable = (name: string, value: string): string => `${name}=${value.replaceAll('$', '$$$$')}`;
+const escapedVariable = (name: string, value: string): string =>
+  `${name}=${value.replaceAll('$', '$$$$')}`;
 
 /**
  * Returns the Compose keys that all containers share.
@@ -130,7 +140,12 @@ export const leastPrivilegeComposeSettings = (
 const memoryNodesExtension = (memory_nodes: string | null): ComposeService =>
   memory_nodes === null ? {} : { 'x-memory-nodes': memory_nodes };
 
-function nodeLimits(name: string, prefix: string, grace: string, { ulimits, resources }: Host): ComposeService {
+function nodeLimits(
+  name: string,
+  prefix: string,
+  grace: string,
+  { ulimits, resources }: Host,
+): ComposeService {
   const { nofile: _nofile, nproc: _nproc, ...optionalLimits } = ulimits;
   const declaredLimits = Object.entries(optionalLimits).flatMap(([limit, value]) =>
     value === null ? [] : [[limit, { soft: value, hard: value }]],
@@ -152,7 +167,11 @@ function nodeLimits(name: string, prefix: string, grace: string, { ulimits, reso
 
 const LOG_FILES = 5;
 
-export const loggingAndLabels = (name: string, prefix: string, logSize = '500M'): ComposeService => ({
+export const loggingAndLabels = (
+  name: string,
+  prefix: string,
+  logSize = '500M',
+): ComposeService => ({
   logging: {
     driver: 'json-file',
     options: {

@@ -4,7 +4,11 @@
  */
 
 import { javaVersionOf } from '../releases/java.ts';
-import { FIRST_RELEASE_BY_FEATURE, isAtLeast, RECOMMENDED_RELEASE } from '../releases/release-table.ts';
+import {
+  FIRST_RELEASE_BY_FEATURE,
+  isAtLeast,
+  RECOMMENDED_RELEASE,
+} from '../releases/release-table.ts';
 import { GENERATED_NOTICE } from './mounted-file.ts';
 
 /** Seconds that a BE or compute node gets from SIGTERM until Docker kills it. */
@@ -101,7 +105,8 @@ const ADD_OPENS_OPTIONS = ['java.util', 'java.nio', 'sun.nio.ch']
  * folder when it starts.
  */
 const SPILL = {
-  'storage/spill': "On the disk of the first storage folder: StarRocks' own place for it is inside the container.",
+  'storage/spill':
+    "On the disk of the first storage folder: StarRocks' own place for it is inside the container.",
   'spill/data': 'In the folder that `folders.be_spill` names.',
 } as const;
 
@@ -144,7 +149,8 @@ export const splitJavaOptions = (line: string | null | undefined): string[] =>
   (line ?? '').split(' ').filter(option => option !== '');
 
 /** Puts a space before each option. */
-const withLeadingSpaces = (line: string | null): string => ['', ...splitJavaOptions(line)].join(' ');
+const withLeadingSpaces = (line: string | null): string =>
+  ['', ...splitJavaOptions(line)].join(' ');
 
 /**
  * Appends the user's `fe_conf` or `be_conf` lines, sorted, to a default conf text, and removes default lines with the
@@ -174,4 +180,5 @@ export const renderBeConf = (
   javaOptions: string | null = null,
   release = RECOMMENDED_RELEASE,
   spill: keyof typeof SPILL = 'storage/spill',
-): string => withOverrides(defaultBeConf(withLeadingSpaces(javaOptions), release, spill), overrides);
+): string =>
+  withOverrides(defaultBeConf(withLeadingSpaces(javaOptions), release, spill), overrides);

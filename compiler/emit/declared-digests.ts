@@ -40,7 +40,10 @@ export function hashDeclaredConfigPerHost(root: YamlNode): DeclaredConfigHashByH
     (Array.isArray(hosts) ? hosts : []).map(entry => {
       const host = typeof entry === 'object' && entry !== null ? entry : { address: entry };
       const address = 'address' in host ? String(host.address) : '';
-      return [address, sha256(`${shared}\n${canonicalJson(without(host, KEYS_WITHOUT_RESTART.host))}`)];
+      return [
+        address,
+        sha256(`${shared}\n${canonicalJson(without(host, KEYS_WITHOUT_RESTART.host))}`),
+      ];
     }),
   );
 }

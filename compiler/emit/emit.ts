@@ -1,5 +1,9 @@
 import { generatedHostFolderPath } from '../contract/address.ts';
-import { type ClusterJson, type CompiledHost, DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '../contract/cluster-json.ts';
+import {
+  type ClusterJson,
+  type CompiledHost,
+  DEFAULT_BE_DOWN_TOLERANCE_SECONDS,
+} from '../contract/cluster-json.ts';
 import { countOfBackends } from '../contract/max-unavailable.ts';
 import { FIREWALL_FILE, renderFirewallFile } from '../firewall/nftables.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
@@ -26,7 +30,10 @@ export interface EmittedCluster {
  * @param before the digests of the last compile, which services keep unless they need a restart
  * @throws if a shell, Compose or StarRocks would read a value as syntax, which means that a rule is missing
  */
-export function emitCluster(cluster: Cluster, before: DigestHistory = EMPTY_DIGEST_HISTORY): EmittedCluster {
+export function emitCluster(
+  cluster: Cluster,
+  before: DigestHistory = EMPTY_DIGEST_HISTORY,
+): EmittedCluster {
   const emitHost = createHostFolderRenderer(cluster, before);
   const files = new Map<string, EmittedFile>();
   const digestsByService = new Map<string, readonly RecordedServiceDigest[]>();
@@ -34,8 +41,10 @@ export function emitCluster(cluster: Cluster, before: DigestHistory = EMPTY_DIGE
   const hosts = cluster.hosts.map(host => {
     const emitted = emitHost(host);
     const folder = generatedHostFolderPath(host.address);
-    for (const { path, text, mode } of emitted.files) files.set(`${folder}/${path}`, { text, mode });
-    for (const [name, digests] of emitted.recordedDigests) digestsByService.set(`${host.address} ${name}`, digests);
+    for (const { path, text, mode } of emitted.files)
+      files.set(`${folder}/${path}`, { text, mode });
+    for (const [name, digests] of emitted.recordedDigests)
+      digestsByService.set(`${host.address} ${name}`, digests);
     return emitted.compiled;
   });
 
@@ -89,7 +98,9 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
  * Returns how long StarRocks waits for a BE that is down. Any FE may become the leader, so the lowest setting counts.
  */
 function beAwaitedSeconds(hosts: readonly Host[]): Pick<ClusterJson, 'be_awaited_seconds'> {
-  const written = hosts.flatMap(({ fe }) => (fe === null ? [] : [fe.conf['tablet_sched_be_down_tolerate_time_s']]));
+  const written = hosts.flatMap(({ fe }) =>
+    fe === null ? [] : [fe.conf['tablet_sched_be_down_tolerate_time_s']],
+  );
   if (written.every(value => value === undefined)) return {};
 
   const seconds = written.map(value => Number(value ?? DEFAULT_BE_DOWN_TOLERANCE_SECONDS));

@@ -24,7 +24,8 @@ export function renderEnvFile(env: EnvValues): string {
 
   for (const key in env) {
     const value = env[key];
-    if (!SAFE_ENV_VALUE.test(String(value))) throw new Error(`${key} would need quotes: ${JSON.stringify(value)}`);
+    if (!SAFE_ENV_VALUE.test(String(value)))
+      throw new Error(`${key} would need quotes: ${JSON.stringify(value)}`);
     text += `${key}=${value}\n`;
   }
 
@@ -42,7 +43,13 @@ export const withoutEnvKeys = (text: string, keys: ReadonlySet<string>): string 
  * Env variables that a node needs only to join the cluster. The digests leave them out, so that a new master_host
  * restarts no node. FE_QUERY_PORT is among them only for a BE, which uses it once; an FE listens on that port.
  */
-const FE_JOIN_KEYS = ['FE_INDEX', 'MASTER_HOST', 'MASTER_FE_HOST', 'MASTER_FE_EDIT_LOG_PORT', 'MASTER_FE_QUERY_PORT'];
+const FE_JOIN_KEYS = [
+  'FE_INDEX',
+  'MASTER_HOST',
+  'MASTER_FE_HOST',
+  'MASTER_FE_EDIT_LOG_PORT',
+  'MASTER_FE_QUERY_PORT',
+];
 const BE_JOIN_KEYS = ['FE_HOST', 'FE_QUERY_PORT'];
 
 /**
@@ -55,7 +62,8 @@ export const envKeysOutsideDigest = (path: string): ReadonlySet<string> =>
   new Set([...(path === 'starrocks-fe.env' ? FE_JOIN_KEYS : BE_JOIN_KEYS), ...DERIVED_KEYS]);
 
 /** Without this variable, the start script switches core files off. */
-const coreLimitEnv = ({ ulimits }: Host): EnvValues => (ulimits.core === null ? {} : { KEEPS_CORE_LIMIT: 1 });
+const coreLimitEnv = ({ ulimits }: Host): EnvValues =>
+  ulimits.core === null ? {} : { KEEPS_CORE_LIMIT: 1 };
 
 /** Whether the FE's metadata and the tablets of a BE are both in their default folders, and so on one disk. */
 const sharesDisk = ({ folders, be }: Host): boolean =>
@@ -71,7 +79,8 @@ export const renderAppEnv = (cluster: Cluster, host: Host): string =>
   });
 
 /** Returns FE_INDEX: 0 for the FE on `master_host`, which creates the cluster, and 1 for the FEs that join it. */
-const feIndex = (masterHost: string, localHost: string): 0 | 1 => (masterHost === localHost ? 0 : 1);
+const feIndex = (masterHost: string, localHost: string): 0 | 1 =>
+  masterHost === localHost ? 0 : 1;
 
 export const renderFeEnv = (cluster: Cluster, host: Host, fe: Fe): string =>
   renderEnvFile({
@@ -151,7 +160,8 @@ export function composeEnv(cluster: Cluster, host: Host, digests: DigestsByServi
     const prefix = beEnvPrefix(be.index);
     env[`${prefix}_IMAGE`] = cluster.images.be;
     env[`${prefix}_CONTAINER_MEMORY`] = be.container_memory;
-    for (const position of be.storage.keys()) env[`${prefix}_STORAGE_${position}`] = storageHostPath(be, position);
+    for (const position of be.storage.keys())
+      env[`${prefix}_STORAGE_${position}`] = storageHostPath(be, position);
     env[`${prefix}_STATE`] = beStateBackupHostPath(be);
     env[`${prefix}_DIGEST`] = digests[beServiceName(be.index)] ?? '';
   }

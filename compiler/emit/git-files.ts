@@ -2,7 +2,8 @@
 const FILE_BROWSER_FILES: readonly string[] = ['.DS_Store', 'Thumbs.db', 'desktop.ini'];
 
 /** @param path a name, or a path with slashes */
-export const isFileBrowserFile = (path: string): boolean => FILE_BROWSER_FILES.includes(path.replace(/.*\//s, ''));
+export const isFileBrowserFile = (path: string): boolean =>
+  FILE_BROWSER_FILES.includes(path.replace(/.*\//s, ''));
 
 /** The settings of git for generated/. They are in that folder, because the files at the top belong to the user. */
 export const GIT_FILES: ReadonlyMap<string, string> = new Map([

@@ -1,4 +1,9 @@
-import { haproxyFiles, haproxyServices, keepalivedFiles, keepalivedServices } from '../clients/proxy-services.ts';
+import {
+  haproxyFiles,
+  haproxyServices,
+  keepalivedFiles,
+  keepalivedServices,
+} from '../clients/proxy-services.ts';
 import { isHostNameRatherThanIp, isIpv6 } from '../contract/address.ts';
 import {
   APP_ENV_FILE_NAME,
@@ -31,10 +36,19 @@ import {
   renderEnvFile,
   renderFeEnv,
 } from './env-files.ts';
-import { type DigestHistory, digestsOfService, type RecordedServiceDigest } from './kept-digests.ts';
+import {
+  type DigestHistory,
+  digestsOfService,
+  type RecordedServiceDigest,
+} from './kept-digests.ts';
 import { embeddedFileMounts, type MountedFile, mountedFile } from './mounted-file.ts';
 import { composeServiceJson } from './service-digest.ts';
-import { beFolderName, beMountedFolders, beServiceName, feMountedFolders } from './service-folders.ts';
+import {
+  beFolderName,
+  beMountedFolders,
+  beServiceName,
+  feMountedFolders,
+} from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 
 /** A file of generated/, or of a host's folder there. */
@@ -53,7 +67,10 @@ export interface EmittedHost {
 }
 
 /** Returns a function that renders the folder of a host. */
-export function createHostFolderRenderer(cluster: Cluster, before: DigestHistory): (host: Host) => EmittedHost {
+export function createHostFolderRenderer(
+  cluster: Cluster,
+  before: DigestHistory,
+): (host: Host) => EmittedHost {
   // Most hosts have the same docker-compose.yml, and writing it as YAML for each of 1,000 hosts takes about two seconds.
   const composeTextsByServices = new Map<string, string>();
 
@@ -90,7 +107,11 @@ export function createHostFolderRenderer(cluster: Cluster, before: DigestHistory
       mountedFile('docker-compose.yml', compose),
     ];
     const files = [...mounted, ...unmounted].sort((a, b) => (a.path < b.path ? -1 : 1));
-    return { files, compiled: compiledHost(cluster, host, listFiles(files), digests), recordedDigests };
+    return {
+      files,
+      compiled: compiledHost(cluster, host, listFiles(files), digests),
+      recordedDigests,
+    };
   };
 }
 
@@ -109,7 +130,11 @@ function mountedFiles(cluster: Cluster, host: Host): MountedFile[] {
   return [
     ...(host.fe === null ? [] : feFiles(cluster, host, host.fe)),
     ...host.be.flatMap(be => beFiles(cluster, host, be)),
-    ...script('be-entrypoint.sh', rewriteIpv4TemplateForAddress(host.address, beEntrypoint), backends),
+    ...script(
+      'be-entrypoint.sh',
+      rewriteIpv4TemplateForAddress(host.address, beEntrypoint),
+      backends,
+    ),
     ...script('be-health-check.sh', beHealthCheck, backends),
     ...embeddedFileMounts(host.fe?.files ?? [], 'starrocks-fe'),
     // All BEs of a machine have the same extra files, so take those of the first.
@@ -132,10 +157,15 @@ const feFiles = (cluster: Cluster, host: Host, fe: Fe): MountedFile[] => [
   mountedFile('starrocks-fe.env', renderFeEnv(cluster, host, fe), 'starrocks-fe'),
   mountedFile(
     'conf/fe/fe.conf',
-    rewriteIpv4TemplateForAddress(host.address, renderFeConf(fe.conf, host.fe_java_options, cluster.version)),
+    rewriteIpv4TemplateForAddress(
+      host.address,
+      renderFeConf(fe.conf, host.fe_java_options, cluster.version),
+    ),
     'starrocks-fe',
   ),
-  ...script('fe-entrypoint.sh', rewriteIpv4TemplateForAddress(host.address, feEntrypoint), ['starrocks-fe']),
+  ...script('fe-entrypoint.sh', rewriteIpv4TemplateForAddress(host.address, feEntrypoint), [
+    'starrocks-fe',
+  ]),
 ];
 
 function beFiles(cluster: Cluster, host: Host, be: Be): MountedFile[] {
@@ -145,7 +175,11 @@ function beFiles(cluster: Cluster, host: Host, be: Be): MountedFile[] {
 
   return [
     mountedFile(`${name}.env`, renderBeEnv(cluster, host, be), name),
-    mountedFile(`conf/${beFolderName(be.index)}/${be.index === 'cn' ? 'cn' : 'be'}.conf`, conf, name),
+    mountedFile(
+      `conf/${beFolderName(be.index)}/${be.index === 'cn' ? 'cn' : 'be'}.conf`,
+      conf,
+      name,
+    ),
   ];
 }
 
@@ -180,7 +214,9 @@ function compiledHost(
     files,
     fe: host.fe === null ? null : compiledFe(cluster, host, host.fe, digests),
     be: host.be.map(be => compiledBe(cluster, host, be, digests)),
-    ...(auxiliaryServicesOnHost(host).length > 0 && { tools: compiledTools(cluster, host, digests) }),
+    ...(auxiliaryServicesOnHost(host).length > 0 && {
+      tools: compiledTools(cluster, host, digests),
+    }),
   };
 }
 
@@ -208,7 +244,12 @@ const optionalServiceKeys = (
   ...(memory_nodes !== null && { memory_nodes }),
 });
 
-const compiledFe = (cluster: Cluster, host: Host, fe: Fe, digests: DigestsByService): FeService => ({
+const compiledFe = (
+  cluster: Cluster,
+  host: Host,
+  fe: Fe,
+  digests: DigestsByService,
+): FeService => ({
   kind: 'fe',
   name: 'starrocks-fe',
   role: fe.role,
@@ -220,7 +261,12 @@ const compiledFe = (cluster: Cluster, host: Host, fe: Fe, digests: DigestsByServ
   ...optionalServiceKeys(fe, host.resources.memory_nodes),
 });
 
-const compiledBe = (cluster: Cluster, host: Host, be: Be, digests: DigestsByService): BeService => ({
+const compiledBe = (
+  cluster: Cluster,
+  host: Host,
+  be: Be,
+  digests: DigestsByService,
+): BeService => ({
   kind: 'be',
   name: beServiceName(be.index),
   index: be.index,
@@ -232,7 +278,11 @@ const compiledBe = (cluster: Cluster, host: Host, be: Be, digests: DigestsByServ
   ...optionalServiceKeys(be, be.memory_nodes),
 });
 
-const compiledTools = ({ images }: Cluster, host: Host, digests: DigestsByService): AuxiliaryService[] =>
+const compiledTools = (
+  { images }: Cluster,
+  host: Host,
+  digests: DigestsByService,
+): AuxiliaryService[] =>
   auxiliaryServicesOnHost(host).map(kind => ({
     kind,
     name: auxiliaryServiceName(kind),
@@ -246,11 +296,15 @@ function portsOf(
   { address, monitoring, proxy }: Host,
   kind: AuxiliaryServiceKind,
 ): Pick<AuxiliaryService, 'moving_address' | 'local_address' | 'port' | 'http_port'> {
-  if (kind === 'keepalived') return { moving_address: proxy?.address ?? '', port: proxy?.port ?? 0 };
+  if (kind === 'keepalived')
+    return { moving_address: proxy?.address ?? '', port: proxy?.port ?? 0 };
   if (kind === 'haproxy') return { port: proxy?.port ?? 0, http_port: proxy?.http_port ?? 0 };
 
   const local_address = monitoring?.addresses[kind] ?? address;
-  return { ...(local_address !== address && { local_address }), port: monitoring?.ports[kind] ?? 0 };
+  return {
+    ...(local_address !== address && { local_address }),
+    port: monitoring?.ports[kind] ?? 0,
+  };
 }
 
 type Replacements = readonly (readonly [from: string | RegExp, to: (match: string) => string])[];
@@ -276,7 +330,10 @@ const BY_IPV6: Replacements = [
  * for IPv4, and an IPv4 machine must get them unchanged, byte for byte.
  */
 export function rewriteIpv4TemplateForAddress(address: string, text: string): string {
-  return replacementsFor(address).reduce((rewritten, [from, to]) => rewritten.replace(from, to), text);
+  return replacementsFor(address).reduce(
+    (rewritten, [from, to]) => rewritten.replace(from, to),
+    text,
+  );
 }
 
 function replacementsFor(address: string): Replacements {

@@ -2,7 +2,12 @@ import { npmCommand } from '../base/command-text.ts';
 import type { ClusterJson, ServiceName } from '../contract/cluster-json.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { canonicalJson, type DeclaredConfigHashByHost } from './declared-digests.ts';
-import { hashEffectiveConfig, isDigestFromV010, type ServiceDigestInputs, serviceDigest } from './service-digest.ts';
+import {
+  hashEffectiveConfig,
+  isDigestFromV010,
+  type ServiceDigestInputs,
+  serviceDigest,
+} from './service-digest.ts';
 import { beServiceName } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 
@@ -57,7 +62,9 @@ export const CONTAINER_CHANGES: readonly ReleaseChangeNeedingNewContainer[] = [
   { release: '0.2.0', kind: 'be', benefit: 'a disk for spilled data' },
 ];
 
-export function nodeKindOfService(name: ServiceName): ReleaseChangeNeedingNewContainer['kind'] | null {
+export function nodeKindOfService(
+  name: ServiceName,
+): ReleaseChangeNeedingNewContainer['kind'] | null {
   if (name === 'starrocks-fe') return 'fe';
   return /^starrocks-(be|cn)/.test(name) ? 'be' : null;
 }
@@ -65,7 +72,8 @@ export function nodeKindOfService(name: ServiceName): ReleaseChangeNeedingNewCon
 /** Returns the changes in this program that force a restart of the service even if cluster.yaml is unchanged. */
 const forcedRestarts = (name: ServiceName): readonly ReleaseChangeNeedingNewContainer[] =>
   CONTAINER_CHANGES.filter(
-    ({ kind, forcedRestartReason }) => forcedRestartReason !== undefined && kind === nodeKindOfService(name),
+    ({ kind, forcedRestartReason }) =>
+      forcedRestartReason !== undefined && kind === nodeKindOfService(name),
   );
 
 /** Returns the reasons why the newest release in `CONTAINER_CHANGES` restarts the service; [] if it does not. */
@@ -88,7 +96,9 @@ ${RELEASE_LINE_PREFIX}${CONTAINER_CHANGES[0]?.release}
  * Returns the entries of `CONTAINER_CHANGES` that are newer than the release that wrote generated/.
  * @param files the contents of generated/, by path
  */
-export function containerChangesSince(files: ReadonlyMap<string, string>): readonly ReleaseChangeNeedingNewContainer[] {
+export function containerChangesSince(
+  files: ReadonlyMap<string, string>,
+): readonly ReleaseChangeNeedingNewContainer[] {
   const recordedRelease = files.get(DIGESTS_FILE)?.split(RELEASE_LINE_PREFIX)[1]?.split('\n')[0];
   // Without a release in digests.txt, tell 0.2.0 from 0.1.0 by monitoring/, which 0.1.0 did not write.
   const hasMonitoring = [...files.keys()].some(path => path.startsWith('monitoring/'));
@@ -134,12 +144,23 @@ export function parseDigestsFile(text: string): RecordedDigestsByService {
   const digestsByService = new Map<string, RecordedServiceDigest[]>();
 
   for (const line of text.split('\n')) {
-    const [, service = '', digest = '', effectiveConfigHash = '', declaredConfigHash = '', earlier] =
-      LINE.exec(line) ?? [];
+    const [
+      ,
+      service = '',
+      digest = '',
+      effectiveConfigHash = '',
+      declaredConfigHash = '',
+      earlier,
+    ] = LINE.exec(line) ?? [];
     if (service === '') continue;
 
     const records = digestsByService.get(service) ?? [];
-    records.push({ digest, effectiveConfigHash, declaredConfigHash, isFromOtherRelease: earlier !== undefined });
+    records.push({
+      digest,
+      effectiveConfigHash,
+      declaredConfigHash,
+      isFromOtherRelease: earlier !== undefined,
+    });
     digestsByService.set(service, records);
   }
 
@@ -173,7 +194,10 @@ export function updateDigestHistory(
 ): readonly RecordedServiceDigest[] {
   const same =
     known.find(({ effectiveConfigHash }) => effectiveConfigHash === now.effectiveConfigHash) ??
-    known.find(({ declaredConfigHash }) => declaredConfigHash !== '-' && declaredConfigHash === now.declaredConfigHash);
+    known.find(
+      ({ declaredConfigHash }) =>
+        declaredConfigHash !== '-' && declaredConfigHash === now.declaredConfigHash,
+    );
   const digest = same?.digest ?? now.digest;
 
   const current = { ...now, digest, isFromOtherRelease: digest !== now.digest };
@@ -195,7 +219,10 @@ const currentDigests = (
   release: string,
 ): Pick<RecordedServiceDigest, 'digest' | 'effectiveConfigHash'> => ({
   digest: withForcedRestarts(inputs.name, serviceDigest(inputs)),
-  effectiveConfigHash: withForcedRestarts(inputs.name, hashEffectiveConfig(inputs, release)).slice(0, 16),
+  effectiveConfigHash: withForcedRestarts(inputs.name, hashEffectiveConfig(inputs, release)).slice(
+    0,
+    16,
+  ),
 });
 
 /** Whether a container with this digest already runs this Compose service with these files, and so needs no restart. */
@@ -222,16 +249,27 @@ export function digestsOfService(
   before: DigestHistory,
 ): readonly RecordedServiceDigest[] {
   const { digest, effectiveConfigHash } = currentDigests(inputs, cluster.version);
-  const declaredConfigHash = hashDeclaredService(cluster, host, inputs.name, before.declaredConfigHashes);
+  const declaredConfigHash = hashDeclaredService(
+    cluster,
+    host,
+    inputs.name,
+    before.declaredConfigHashes,
+  );
   const key = `${host.address} ${inputs.name}`;
 
   const known = before.recordedDigests.get(key);
-  if (known !== undefined) return updateDigestHistory(known, { digest, effectiveConfigHash, declaredConfigHash });
+  if (known !== undefined)
+    return updateDigestHistory(known, { digest, effectiveConfigHash, declaredConfigHash });
 
   const last = before.previousDigestsByService.get(key);
   const isFromV010 = last !== undefined && last !== digest && isDigestFromV010(last, inputs);
   return [
-    { digest: isFromV010 ? last : digest, effectiveConfigHash, declaredConfigHash, isFromOtherRelease: isFromV010 },
+    {
+      digest: isFromV010 ? last : digest,
+      effectiveConfigHash,
+      declaredConfigHash,
+      isFromOtherRelease: isFromV010,
+    },
   ];
 }
 
@@ -261,7 +299,9 @@ export function digestsInClusterJson(json: unknown): ReadonlyMap<string, string>
   const hosts = (json as Pick<ClusterJson, 'hosts'> | undefined)?.hosts ?? [];
   return new Map(
     hosts.flatMap(({ address, fe, be }) =>
-      [...(fe == null ? [] : [fe]), ...be].map(({ name, digest }) => [`${address} ${name}`, digest] as const),
+      [...(fe == null ? [] : [fe]), ...be].map(
+        ({ name, digest }) => [`${address} ${name}`, digest] as const,
+      ),
     ),
   );
 }

@@ -143,9 +143,13 @@ export function toV020FileLayout(path: string, text: string): string {
     return line === undefined ? [] : [line];
   };
 
-  const knownLines = layout.flatMap(entry => (/^(#|$)/.test(entry) ? [entry] : entry.split(' ').flatMap(takeLine)));
+  const knownLines = layout.flatMap(entry =>
+    /^(#|$)/.test(entry) ? [entry] : entry.split(' ').flatMap(takeLine),
+  );
   const userLines =
-    userPart === '' ? [] : ['', '# From cluster.yaml:', ...linesWithoutCommentsOrBlanks(userPart).sort()];
+    userPart === ''
+      ? []
+      : ['', '# From cluster.yaml:', ...linesWithoutCommentsOrBlanks(userPart).sort()];
   return [...knownLines, ...settings.values(), ...userLines, ''].join('\n');
 }
 
@@ -155,7 +159,8 @@ export function toV020FileLayout(path: string, text: string): string {
  * @param json of the service, with relative paths
  */
 export function withoutConfinement(json: string): string {
-  const ownStateFolders = /"\.\/state\/[\w-]+:\/opt\/starrocks\/run\/state\/[\w-]+",("\.\/state\/cn:[^"]*",)?/;
+  const ownStateFolders =
+    /"\.\/state\/[\w-]+:\/opt\/starrocks\/run\/state\/[\w-]+",("\.\/state\/cn:[^"]*",)?/;
   if (!ownStateFolders.test(json)) return json;
 
   return json
@@ -168,13 +173,17 @@ export function withoutConfinement(json: string): string {
 /** Returns the hash of a mounted file, which becomes part of the digest of each service that mounts the file. */
 export function mountedFileDigest(path: string, text: string): string {
   const code = linesWithoutCommentsOrBlanks(text).join('\n');
-  const keptDigest = CHANGED_SCRIPTS[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];
+  const keptDigest =
+    CHANGED_SCRIPTS[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];
   if (keptDigest !== undefined) return keptDigest;
 
   if (path.startsWith('run/')) return sha256(code);
   if (path.startsWith('conf/grafana/datasources/')) return sha256(`${COMPILED}\n${code}\n`);
 
-  const oldText = text.replace(OWN_SECURITY_OPTIONS, OWN_SECURITY_OPTIONS.slice(SECURITY_MANAGER_OPTION.length));
+  const oldText = text.replace(
+    OWN_SECURITY_OPTIONS,
+    OWN_SECURITY_OPTIONS.slice(SECURITY_MANAGER_OPTION.length),
+  );
   return sha256(toV020FileLayout(path, oldText));
 }
 
@@ -223,7 +232,8 @@ export function fileDigestAsInV010(path: string, text: string, leftOut: readonly
     .replace(LINES_ADDED_SINCE, '')
     .replace(ADD_OPENS_LINE, () => V010_JAVA_OPTS_LINE)
     .replace(/^default_replication_num = .*\n/m, line => `${line}${nioLine}`);
-  if (leftOut.length === 0 || !path.endsWith('.conf')) return sha256([oldCompilerPart, ...userParts].join(separator));
+  if (leftOut.length === 0 || !path.endsWith('.conf'))
+    return sha256([oldCompilerPart, ...userParts].join(separator));
 
   const userLines = userParts.flatMap(part => part.split('\n').filter(line => line !== ''));
   const oldUserLines = [...userLines, ...leftOut].sort();
@@ -238,4 +248,7 @@ export const composeServiceAsInV010 = (rendered: string, address: string): strin
   rendered
     .replace(/"[^"]*\/data\/fe\/plugins:[^"]*",/, '')
     .replace('"--noproxy","*",', '')
-    .replace(',"logging":', `,"extra_hosts":["${hostNameDerivedFromIp(address)}:${address}"],"logging":`);
+    .replace(
+      ',"logging":',
+      `,"extra_hosts":["${hostNameDerivedFromIp(address)}:${address}"],"logging":`,
+    );

@@ -14,7 +14,11 @@ export interface MountedFile {
  * Describes a non-executable file that containers mount.
  * @param services the services that restart when the file changes
  */
-export const mountedFile = (path: string, text: string, ...services: ServiceName[]): MountedFile => ({
+export const mountedFile = (
+  path: string,
+  text: string,
+  ...services: ServiceName[]
+): MountedFile => ({
   path,
   text,
   mode: '0644',
@@ -22,7 +26,10 @@ export const mountedFile = (path: string, text: string, ...services: ServiceName
 });
 
 /** Returns the files to generate for those entries whose content is written inline in cluster.yaml. */
-export const embeddedFileMounts = (files: readonly ContainerFile[], ...services: ServiceName[]): MountedFile[] =>
+export const embeddedFileMounts = (
+  files: readonly ContainerFile[],
+  ...services: ServiceName[]
+): MountedFile[] =>
   files.flatMap(({ source, text }) =>
     text === null ? [] : [mountedFile(source.slice('./'.length), text, ...services)],
   );

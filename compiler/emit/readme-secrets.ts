@@ -22,7 +22,10 @@ function passwords({ user, password_env }: Cluster): ListedSecret[] {
   if (user === 'root') return [ofDeploys];
 
   const what = `the password of \`root\`, which is at first that of ${markdownCodeSpan(user)}`;
-  return [ofDeploys, { places: ['STARROCKS_ROOT_PASSWORD'], what, howToChange: `Run ${run('password --root')}.` }];
+  return [
+    ofDeploys,
+    { places: ['STARROCKS_ROOT_PASSWORD'], what, howToChange: `Run ${run('password --root')}.` },
+  ];
 }
 
 function variables({ hosts, registry_login, shared_data, backup }: Cluster): ListedSecret[] {
@@ -72,7 +75,8 @@ function files({ hosts }: Cluster): ListedSecret[] {
     {
       places: hosts.flatMap(({ monitoring }) => pathsOf(monitoring?.alertmanager_files ?? [])),
       what: '`alertmanager_files`, if they hold keys',
-      howToChange: 'Replace the file, and run `docker restart starrocks-alertmanager` on its machine.',
+      howToChange:
+        'Replace the file, and run `docker restart starrocks-alertmanager` on its machine.',
     },
   ];
 }
@@ -88,7 +92,9 @@ export function secretsText(cluster: Cluster): string {
   const rows = [SSH_KEY, ...passwords(cluster), ...variables(cluster), ...files(cluster)]
     .filter(({ places }) => places.length > 0)
     .map(({ places, what, howToChange }) => {
-      const names = [...new Set(places)].map(place => markdownCodeSpan(place).replaceAll('|', '\\|'));
+      const names = [...new Set(places)].map(place =>
+        markdownCodeSpan(place).replaceAll('|', '\\|'),
+      );
       return `| ${names.join(', ')} | ${what} | ${howToChange} |`;
     });
 

@@ -118,7 +118,17 @@ const table = (head: readonly string[], rows: readonly (readonly string[])[]): s
 
 /** Writes a row for each service, so that every BE instance has columns for its ports. */
 function machinesTable({ hosts, master_host }: Cluster): string {
-  const head = ['machine', 'location', 'service', 'role', 'be_port', 'be_http_port', 'heartbeat', 'brpc', 'starlet'];
+  const head = [
+    'machine',
+    'location',
+    'service',
+    'role',
+    'be_port',
+    'be_http_port',
+    'heartbeat',
+    'brpc',
+    'starlet',
+  ];
   const rows = hosts.flatMap(host => serviceRows(host, master_host));
   return table(head, rows);
 }
@@ -127,7 +137,8 @@ function serviceRows(host: Host, masterHost: string): string[][] {
   const place = [nameOf(host), escapeMarkdownText(host.labels.location ?? '')];
   const noPorts = ['', '', '', '', ''];
 
-  const feRows = host.fe === null ? [] : [[...place, 'starrocks-fe', feRoleLabel(host, masterHost), ...noPorts]];
+  const feRows =
+    host.fe === null ? [] : [[...place, 'starrocks-fe', feRoleLabel(host, masterHost), ...noPorts]];
   const beRows = host.be.map(({ index, ports }) => [
     ...place,
     beServiceName(index),
@@ -174,7 +185,8 @@ function clientEndpoints(cluster: Cluster): ClientEndpoints {
     };
 
   const { address, hosts, port, http_port } = proxy;
-  const withPort = (number: number): string => hosts.map(host => markdownCodeSpan(hostPort(host, number))).join(' or ');
+  const withPort = (number: number): string =>
+    hosts.map(host => markdownCodeSpan(hostPort(host, number))).join(' or ');
   return {
     addresses: address === null ? hosts : [address],
     port,
@@ -195,7 +207,10 @@ function connectText(cluster: Cluster): string {
   const node = cluster.shared_data === null ? 'BE' : 'compute node';
   const load =
     firstProxy(cluster) === undefined
-      ? { way: `the FE redirects to a ${node}, so the client must reach both`, curl: 'curl --location-trusted' }
+      ? {
+          way: `the FE redirects to a ${node}, so the client must reach both`,
+          curl: 'curl --location-trusted',
+        }
       : { way: `HAProxy passes it on to a ${node}`, curl: 'curl' };
 
   return `${description}
@@ -223,12 +238,15 @@ function passwordText({ user, password_env }: Cluster): string {
   return `Deploys log in as ${markdownCodeSpan(user)}, with the password in the variable ${markdownCodeSpan(password_env)}. On a new cluster, root has the same one until it is changed.`;
 }
 
-const firstProxy = ({ hosts }: Cluster): ClientProxy | undefined => hosts.flatMap(host => host.proxy ?? [])[0];
+const firstProxy = ({ hosts }: Cluster): ClientProxy | undefined =>
+  hosts.flatMap(host => host.proxy ?? [])[0];
 
 /** Returns the proxy settings if the cluster has `clients.address`; otherwise null. */
 function proxyWithVirtualIp(cluster: Cluster): (ClientProxy & { readonly address: string }) | null {
   const proxy = firstProxy(cluster);
-  return proxy === undefined || proxy.address === null ? null : { ...proxy, address: proxy.address };
+  return proxy === undefined || proxy.address === null
+    ? null
+    : { ...proxy, address: proxy.address };
 }
 
 /** The machines that run one kind of node. */
@@ -241,16 +259,21 @@ interface MachineGroup {
 
 function machineGroups(cluster: Cluster): MachineGroup[] {
   return NODE_KINDS.flatMap(kind => {
-    const nodesOn = (host: Host) => listeningNodesOf(cluster, host).filter(node => node.kind === kind);
+    const nodesOn = (host: Host) =>
+      listeningNodesOf(cluster, host).filter(node => node.kind === kind);
     const hosts = cluster.hosts.filter(host => nodesOn(host).length > 0);
     const name = `${kind.toUpperCase()} machines`;
     return hosts.length === 0 ? [] : { kind, name, hosts, nodes: hosts.flatMap(nodesOn) };
   });
 }
 
-const portNumbers = (ports: readonly NeededPort[]): string => ports.map(({ port }) => port).join(', ');
+const portNumbers = (ports: readonly NeededPort[]): string =>
+  ports.map(({ port }) => port).join(', ');
 
-const PROTOCOLS: Readonly<Partial<Record<NeededPort['portName'], string>>> = { query_port: 'MySQL', http_port: 'HTTP' };
+const PROTOCOLS: Readonly<Partial<Record<NeededPort['portName'], string>>> = {
+  query_port: 'MySQL',
+  http_port: 'HTTP',
+};
 
 /** Returns the rows for clients. Only those that load need the HTTP port of the BEs. */
 function clientRows(cluster: Cluster, { name, nodes }: MachineGroup): string[][] {
@@ -258,12 +281,15 @@ function clientRows(cluster: Cluster, { name, nodes }: MachineGroup): string[][]
   const loadPorts = ports.filter(({ portName }) => portName === 'be_http_port');
   const labelledPorts = ports
     .filter(port => !loadPorts.includes(port))
-    .map(({ port, portName }) => `${port} (${PROTOCOLS[portName] ?? escapeMarkdownText(portName)})`);
+    .map(
+      ({ port, portName }) => `${port} (${PROTOCOLS[portName] ?? escapeMarkdownText(portName)})`,
+    );
   const loaders = `clients that load${firstProxy(cluster) === undefined ? '' : ' without HAProxy'}`;
 
   const rows: string[][] = [];
   if (labelledPorts.length > 0) rows.push(['clients', name, labelledPorts.join(', ')]);
-  if (loadPorts.length > 0) rows.push([loaders, name, `${portNumbers(loadPorts)} (stream load is redirected there)`]);
+  if (loadPorts.length > 0)
+    rows.push([loaders, name, `${portNumbers(loadPorts)} (stream load is redirected there)`]);
   return rows;
 }
 
@@ -271,8 +297,14 @@ function clientRows(cluster: Cluster, { name, nodes }: MachineGroup): string[][]
 function portsToOpen(cluster: Cluster): string {
   const groups = machineGroups(cluster);
   const rowsFrom = (from: string, caller: Caller): string[][] =>
-    groups.map(({ name, nodes }) => [from, name, portNumbers(neededPorts(cluster, [caller], nodes))]);
-  const sshPorts = [...new Set(cluster.hosts.map(({ ssh: { port } }) => port))].sort((a, b) => a - b);
+    groups.map(({ name, nodes }) => [
+      from,
+      name,
+      portNumbers(neededPorts(cluster, [caller], nodes)),
+    ]);
+  const sshPorts = [...new Set(cluster.hosts.map(({ ssh: { port } }) => port))].sort(
+    (a, b) => a - b,
+  );
   const virtualIp = proxyWithVirtualIp(cluster);
 
   const rows = [
@@ -280,14 +312,22 @@ function portsToOpen(cluster: Cluster): string {
     ...groups.flatMap(({ name, kind }) => rowsFrom(name, kind)),
     ...cluster.hosts.flatMap(monitoringRows),
     ...cluster.hosts.flatMap(({ address, proxy }) =>
-      proxy === null ? [] : [proxyRow(address, proxy), ...rowsFrom(escapeMarkdownText(address), 'haproxy')],
+      proxy === null
+        ? []
+        : [proxyRow(address, proxy), ...rowsFrom(escapeMarkdownText(address), 'haproxy')],
     ),
     ...(virtualIp === null ? [] : [proxyRow(virtualIp.address, virtualIp)]),
     ...rowsFrom('Prometheus', 'prometheus'),
-    ['the machine that deploys', 'every machine', `${sshPorts.join(', ')} (SSH, which carries the SQL too)`],
+    [
+      'the machine that deploys',
+      'every machine',
+      `${sshPorts.join(', ')} (SSH, which carries the SQL too)`,
+    ],
   ];
 
-  const members = groups.map(({ name, hosts }) => `${name}: ${abbreviatedHostList(hosts)}.`).join(' ');
+  const members = groups
+    .map(({ name, hosts }) => `${name}: ${abbreviatedHostList(hosts)}.`)
+    .join(' ');
   const vrrp =
     virtualIp === null
       ? ''
@@ -299,7 +339,8 @@ function packetFilterText({ firewall }: Cluster): string {
   if (firewall === null)
     return 'The machines have no packet filter, so only your own firewalls close the ports without a login.';
 
-  const allowed = firewall.allow.length === 0 ? '' : ` and ${firewall.allow.map(markdownCodeSpan).join(', ')}`;
+  const allowed =
+    firewall.allow.length === 0 ? '' : ` and ${firewall.allow.map(markdownCodeSpan).join(', ')}`;
   return `Each machine also has the packet filter of \`${FIREWALL_FILE}\`, which admits only the cluster's machines${allowed} to the ports without a login. Loaders without HAProxy and your own Prometheus need an entry in \`firewall.allow\`.`;
 }
 
@@ -335,7 +376,9 @@ function abbreviatedHostList(hosts: readonly Host[]): string {
 }
 
 function byHandText({ hosts, master_host, password_env }: Cluster): string {
-  const folders = [...new Set(hosts.map(({ deploy_dir }) => deploy_dir))].map(markdownCodeSpan).join(' or ');
+  const folders = [...new Set(hosts.map(({ deploy_dir }) => deploy_dir))]
+    .map(markdownCodeSpan)
+    .join(' or ');
   return `Each folder under \`hosts/\` is self-contained. Copy it, with its dot file, to ${folders} on its machine and run
 \`docker compose up -d\` there, on the machines in any order.${
     password_env === null
@@ -389,7 +432,9 @@ function machineBox(host: Host, index: number, masterHost: string): string[] {
         `    b${index}x${be}[("${beServiceName(be).replace('starrocks-be', 'BE').replace('starrocks-cn', 'CN')}")]`,
     ),
     ...(host.monitoring === null ? [] : [`    m${index}["Prometheus, Alertmanager, Grafana"]`]),
-    ...(host.proxy === null ? [] : [`    p${index}["HAProxy${host.proxy.address === null ? '' : ', keepalived'}"]`]),
+    ...(host.proxy === null
+      ? []
+      : [`    p${index}["HAProxy${host.proxy.address === null ? '' : ', keepalived'}"]`]),
     '  end',
   ];
 }

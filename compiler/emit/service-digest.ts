@@ -51,7 +51,9 @@ export function isDigestFromV010(digest: string, inputs: ServiceDigestInputs): b
   const definition = composeServiceAsInV010(renderDefinition(inputs), address);
 
   return CONF_LINES_ONLY_IN_V010.some(lines => {
-    const hashed = digestInput(inputs, definition, (path, text) => fileDigestAsInV010(path, text, lines));
+    const hashed = digestInput(inputs, definition, (path, text) =>
+      fileDigestAsInV010(path, text, lines),
+    );
     return digest === sha256(hashed);
   });
 }
@@ -80,7 +82,9 @@ function digestInput(
 const renderDefinition = ({ definitionJson, env, deploy_dir }: ServiceDigestInputs): string =>
   withoutConfinement(definitionJson)
     // Skip `$$`, Compose's escape for a literal `$`: a name after it is not a variable.
-    .replace(/\$\$|\$\{([A-Z0-9_]+)\}/g, (match, name?: string) => (name === undefined ? match : String(env[name])))
+    .replace(/\$\$|\$\{([A-Z0-9_]+)\}/g, (match, name?: string) =>
+      name === undefined ? match : String(env[name]),
+    )
     // Make paths that begin with `./` absolute. An escaped quote is inside a value, and begins no path.
     .replace(/(?<!\\)"\.\//g, () => `"${deploy_dir}/`);
 
@@ -141,7 +145,9 @@ function effectiveDefinition(
   return {
     ...otherKeys,
     command: [...command.slice(0, extraHostsEnd).sort(), ...command.slice(extraHostsEnd)],
-    environment: environment.filter(variable => !isAppEnvVariable(variable.split('=')[0] ?? '')).sort(),
+    environment: environment
+      .filter(variable => !isAppEnvVariable(variable.split('=')[0] ?? ''))
+      .sort(),
     volumes: volumes
       .filter(volume => typeof volume === 'string' || !isUnusedScript(volume.target, referringText))
       .map(canonicalJson)
@@ -158,7 +164,9 @@ export function digestInputsFromHostFolder(
   name: ServiceName,
   files: ReadonlyMap<string, string>,
 ): ServiceDigestInputs {
-  const { services } = parse(files.get('docker-compose.yml') ?? '{}') as { services?: Record<string, object> };
+  const { services } = parse(files.get('docker-compose.yml') ?? '{}') as {
+    services?: Record<string, object>;
+  };
   const definition = composeServiceJson(services?.[name] ?? {});
 
   const mounted = host.files.flatMap(({ path, mode, service }): MountedFile[] => {

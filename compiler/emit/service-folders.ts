@@ -17,10 +17,12 @@ export function beServiceName(index: BeIndex): ServiceName {
 }
 
 /** `be`, `be-1` …, `cn`: the name of a BE's folders under conf/, log/ and data/. */
-export const beFolderName = (index: BeIndex): string => beServiceName(index).replace('starrocks-', '');
+export const beFolderName = (index: BeIndex): string =>
+  beServiceName(index).replace('starrocks-', '');
 
 /** The folder in state/ in which the start script of a BE or a compute node keeps its records. */
-export const beStateFolderName = (index: BeIndex): string => (index === 'cn' ? 'be-cn' : beFolderName(index));
+export const beStateFolderName = (index: BeIndex): string =>
+  index === 'cn' ? 'be-cn' : beFolderName(index);
 
 /**
  * The place of state/ in a container. A node gets only its own folders of it, because the others hold the secrets of
@@ -32,7 +34,8 @@ export const STATE_MOUNT = `${STARROCKS_ROOT}/run/state`;
 export const isConfFile = (path: string): boolean => /^conf\/[^/]+\/(fe|be|cn)\.conf$/.test(path);
 
 /** `BE`, `BE_1` …, `CN`: the prefix of a BE's variables in .env. */
-export const beEnvPrefix = (index: BeIndex): string => beFolderName(index).toUpperCase().replace('-', '_');
+export const beEnvPrefix = (index: BeIndex): string =>
+  beFolderName(index).toUpperCase().replace('-', '_');
 
 /** Path in the container of a BE's n-th storage folder, from 0. */
 export const storageContainerPath = (position: number): string =>
@@ -49,7 +52,9 @@ export const storageHostPath = (be: Be, position: number): string =>
 export const nodeStateBackupFolder = (data: string): string => `${data}.state`;
 
 export const beStateBackupHostPath = (be: Be): string =>
-  be.storage[0]?.path == null ? `./data/${beFolderName(be.index)}/state` : nodeStateBackupFolder(be.storage[0].path);
+  be.storage[0]?.path == null
+    ? `./data/${beFolderName(be.index)}/state`
+    : nodeStateBackupFolder(be.storage[0].path);
 
 /** Returns the paths on the machine from which an FE's metadata, state copy and log folders are mounted. */
 export const feMountSources = ({
@@ -60,7 +65,8 @@ export const feMountSources = ({
   log: fe_log ?? './log/fe',
 });
 
-export const beLogHostPath = ({ folders, index }: Be): string => folders.log ?? `./log/${beFolderName(index)}`;
+export const beLogHostPath = ({ folders, index }: Be): string =>
+  folders.log ?? `./log/${beFolderName(index)}`;
 
 const onMachine = (host: Host, source: string): string =>
   source.startsWith('./') ? `${host.deploy_dir}/${source.slice(2)}` : source;
@@ -73,7 +79,11 @@ export function feMountedFolders(host: Host): MountedFolder[] {
     { use: 'conf', host: onMachine(host, './conf/fe'), container: `${STARROCKS_ROOT}/run/conf/fe` },
     { use: 'scripts', host: onMachine(host, './run/bin'), container: `${STARROCKS_ROOT}/run/bin` },
     { use: 'state', host: onMachine(host, './state/fe'), container: `${STATE_MOUNT}/fe` },
-    { use: 'state-copy', host: onMachine(host, sources.state), container: `${STARROCKS_ROOT}/run/state-copy` },
+    {
+      use: 'state-copy',
+      host: onMachine(host, sources.state),
+      container: `${STARROCKS_ROOT}/run/state-copy`,
+    },
   ];
 }
 
@@ -88,15 +98,25 @@ export function beMountedFolders(host: Host, be: Be): MountedFolder[] {
     }),
   );
   const spill: MountedFolder[] =
-    be.folders.spill === null ? [] : [{ use: 'spill', host: be.folders.spill, container: BE_SPILL_MOUNT }];
+    be.folders.spill === null
+      ? []
+      : [{ use: 'spill', host: be.folders.spill, container: BE_SPILL_MOUNT }];
 
   return [
     ...storage,
     ...spill,
     { use: 'log', host: onMachine(host, beLogHostPath(be)), container: `${STARROCKS_ROOT}/be/log` },
-    { use: 'conf', host: onMachine(host, `./conf/${folder}`), container: `${STARROCKS_ROOT}/run/conf/be` },
+    {
+      use: 'conf',
+      host: onMachine(host, `./conf/${folder}`),
+      container: `${STARROCKS_ROOT}/run/conf/be`,
+    },
     { use: 'scripts', host: onMachine(host, './run/bin'), container: `${STARROCKS_ROOT}/run/bin` },
-    { use: 'state', host: onMachine(host, `./state/${state}`), container: `${STATE_MOUNT}/${state}` },
+    {
+      use: 'state',
+      host: onMachine(host, `./state/${state}`),
+      container: `${STATE_MOUNT}/${state}`,
+    },
     {
       use: 'state-copy',
       host: onMachine(host, beStateBackupHostPath(be)),

@@ -44,8 +44,11 @@ export function portsWithoutLogin(cluster: ClusterJson, host: CompiledHost): Por
   const ports = listeningNodesOf(cluster, host).flatMap(({ kind, ports }) =>
     Object.entries(ports).flatMap(([name, port]) => {
       // Of the two Arrow Flight servers, only that of an FE asks for a login.
-      const users = kind === 'fe' && name === 'arrow_flight_port' ? 'login' : USERS_BY_PORT[name as PortName];
-      return users === 'login' || port === host.ssh.port ? [] : { port, isForLoaders: users === 'loaders' };
+      const users =
+        kind === 'fe' && name === 'arrow_flight_port' ? 'login' : USERS_BY_PORT[name as PortName];
+      return users === 'login' || port === host.ssh.port
+        ? []
+        : { port, isForLoaders: users === 'loaders' };
     }),
   );
 
@@ -55,10 +58,15 @@ export function portsWithoutLogin(cluster: ClusterJson, host: CompiledHost): Por
 /** Returns the addresses that cluster.yaml gives to its machines, with the virtual IP. They may be host names. */
 export const declaredMemberAddresses = ({ hosts }: ClusterJson): string[] => [
   ...new Set(
-    hosts.flatMap(({ address, tools = [] }) => [address, ...tools.flatMap(tool => tool.moving_address ?? [])]),
+    hosts.flatMap(({ address, tools = [] }) => [
+      address,
+      ...tools.flatMap(tool => tool.moving_address ?? []),
+    ]),
   ),
 ];
 
 /** Returns the IP addresses among these, sorted and without duplicates. */
 export const sortedIpAddresses = (addresses: readonly string[]): string[] =>
-  [...new Set(addresses)].filter(address => !isHostNameRatherThanIp(address)).sort(compareAddresses);
+  [...new Set(addresses)]
+    .filter(address => !isHostNameRatherThanIp(address))
+    .sort(compareAddresses);

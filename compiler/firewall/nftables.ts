@@ -1,6 +1,11 @@
 import { isIpv6 } from '../contract/address.ts';
 import type { ClusterJson } from '../contract/cluster-json.ts';
-import { declaredMemberAddresses, type FilterRules, portsWithoutLogin, sortedIpAddresses } from './filter-rules.ts';
+import {
+  declaredMemberAddresses,
+  type FilterRules,
+  portsWithoutLogin,
+  sortedIpAddresses,
+} from './filter-rules.ts';
 
 export const FIREWALL_FILE = 'firewall.nft';
 
@@ -28,7 +33,9 @@ export function renderNftables({ closed, watched, members, allow }: FilterRules)
 
   // Each range has a rule of its own, because nftables refuses a set whose ranges overlap.
   const admissions = FAMILIES.flatMap(({ keyword, has }) => [
-    ...(members.some(has) ? [`${keyword} saddr ${setOf(members.filter(has))} accept comment "the cluster"`] : []),
+    ...(members.some(has)
+      ? [`${keyword} saddr ${setOf(members.filter(has))} accept comment "the cluster"`]
+      : []),
     ...allow.filter(has).map(range => `${keyword} saddr ${range} accept comment "firewall.allow"`),
   ]);
 
@@ -61,7 +68,10 @@ const HEADER = `# The packet filter of each machine, compiled from cluster.yaml.
 export function renderFirewallFile(cluster: ClusterJson): string | null {
   if (cluster.firewall === undefined) return null;
 
-  const machinesByPorts = new Map<string, { readonly closed: number[]; readonly addresses: string[] }>();
+  const machinesByPorts = new Map<
+    string,
+    { readonly closed: number[]; readonly addresses: string[] }
+  >();
   for (const host of cluster.hosts) {
     const closed = portsWithoutLogin(cluster, host).map(({ port }) => port);
     const group = machinesByPorts.get(String(closed)) ?? { closed, addresses: [] };

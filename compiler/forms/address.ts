@@ -1,4 +1,11 @@
-import { isHostNameRatherThanIp, isIpv4, isIpv6, parseIpv4, shortIpv6, splitPort } from '../contract/address.ts';
+import {
+  isHostNameRatherThanIp,
+  isIpv4,
+  isIpv6,
+  parseIpv4,
+  shortIpv6,
+  splitPort,
+} from '../contract/address.ts';
 import { isMachineAddress, stripLeadingZeros } from '../rules/addresses.ts';
 import { schemaDefinitions, topLevelSchemas } from '../schema/cluster-yaml.ts';
 
@@ -10,11 +17,14 @@ const DEFAULT_SERVICE_PORTS: ReadonlySet<number> = new Set([
   ...Object.values(schemaDefinitions).flatMap(definition =>
     'default' in definition && typeof definition.default === 'number' ? [definition.default] : [],
   ),
-  ...Object.values(topLevelSchemas.monitoring.properties.ports.properties).map(port => port.default),
+  ...Object.values(topLevelSchemas.monitoring.properties.ports.properties).map(
+    port => port.default,
+  ),
 ]);
 
 /** Matches an address with a network prefix (`10.0.0.5/24`), or a server with an optional `http://` and port. */
-const ADDRESS_FORMS = /^["']*(?:(?<member>[^/]+)\/(?<prefix>\d{1,3})|(?:http:\/\/)?(?<server>[^/]+?)\/?)["',;]*$/;
+const ADDRESS_FORMS =
+  /^["']*(?:(?<member>[^/]+)\/(?<prefix>\d{1,3})|(?:http:\/\/)?(?<server>[^/]+?)\/?)["',;]*$/;
 
 /**
  * Returns the host name or IP address in a text that names one machine. It drops leading zeros, a network prefix,
@@ -36,7 +46,9 @@ export function parseMachineAddress(
 
   const { host, port } = splitPort(server);
   if (port !== undefined && !ports.has(Number(port))) return undefined;
-  return normalizeIp(host) ?? (isHostNameRatherThanIp(host) && isMachineAddress(host) ? host : undefined);
+  return (
+    normalizeIp(host) ?? (isHostNameRatherThanIp(host) && isMachineAddress(host) ? host : undefined)
+  );
 }
 
 /** Like `parseMachineAddress`, but returns undefined for a host name. */

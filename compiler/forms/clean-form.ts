@@ -3,7 +3,13 @@ import { normalizeHostKey } from '../rules/ssh.ts';
 import { readVariableValue } from '../rules/variable-values.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import schema from '../schema/keys.json' with { type: 'json' };
-import { isConfMappingKind, resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from '../schema/keys.ts';
+import {
+  isConfMappingKind,
+  resolveSchemaRef,
+  type SchemaNode,
+  schemaOfKey,
+  schemaTypes,
+} from '../schema/keys.ts';
 import {
   childNode,
   integerValue,
@@ -39,7 +45,10 @@ export interface ValueSpellingFix {
  * @param root the file after `relocateMisplacedKeys`
  * @returns the new tree, which shares its unchanged nodes with `root`, and the replacements in the order of the file
  */
-export function normalizeYamlValueSpellings(root: YamlNode): { root: YamlNode; spellingFixes: ValueSpellingFix[] } {
+export function normalizeYamlValueSpellings(root: YamlNode): {
+  root: YamlNode;
+  spellingFixes: ValueSpellingFix[];
+} {
   const normalizer = new ValueNormalizer();
   const clean = normalizer.visit(root, schema);
   return { root: clean, spellingFixes: normalizer.spellingFixes() };
@@ -59,7 +68,8 @@ export function mergeValueAndCharacterFixes(
   let nextValue = 0;
   const outsideOfValues = characters.filter(({ from, to }) => {
     // A quote that is inserted at the end of a value belongs to it.
-    while ((values[nextValue]?.at.end ?? Number.POSITIVE_INFINITY) < Math.min(from + 1, to)) nextValue += 1;
+    while ((values[nextValue]?.at.end ?? Number.POSITIVE_INFINITY) < Math.min(from + 1, to))
+      nextValue += 1;
     return from < (values[nextValue]?.at.start ?? Number.POSITIVE_INFINITY);
   });
 
@@ -74,7 +84,10 @@ const CLIENTS_ADDRESS_SCHEMA: SchemaNode = topLevelSchemas.clients.properties.ad
 
 /** A pattern for the blanks, quotes and invisible characters that copying leaves around a path. */
 const LEFT_BY_COPY = '(?:[\\t\\r"\'„‚\\p{Zs}\\p{Cf}\\p{Pi}\\p{Pf}])*';
-const PATH = new RegExp(`^${LEFT_BY_COPY}(?:file://)?(/[^\\s/"'][^\\s"']*?)[,;，；]*${LEFT_BY_COPY}$`, 'u');
+const PATH = new RegExp(
+  `^${LEFT_BY_COPY}(?:file://)?(/[^\\s/"'][^\\s"']*?)[,;，；]*${LEFT_BY_COPY}$`,
+  'u',
+);
 
 class ValueNormalizer {
   /**
@@ -85,7 +98,10 @@ class ValueNormalizer {
    * YAML aliases let several keys use one value, and each key may read it differently. For each value, by its offset in
    * the file, this holds the first reading and whether all later readings agree with it.
    */
-  readonly #readingsByOffset = new Map<number, { readonly firstReading: YamlNode; allReadingsAgree: boolean }>();
+  readonly #readingsByOffset = new Map<
+    number,
+    { readonly firstReading: YamlNode; allReadingsAgree: boolean }
+  >();
   readonly #normalizedNodeCache = new Map<YamlNode, Map<SchemaNode, YamlNode>>();
 
   /**
@@ -106,7 +122,8 @@ class ValueNormalizer {
     const readings = this.#readingsByOffset.get(node.at.start);
     if (readings === undefined)
       this.#readingsByOffset.set(node.at.start, { firstReading: clean, allReadingsAgree: true });
-    else readings.allReadingsAgree &&= JSON.stringify(readings.firstReading) === JSON.stringify(clean);
+    else
+      readings.allReadingsAgree &&= JSON.stringify(readings.firstReading) === JSON.stringify(clean);
     return clean;
   }
 
@@ -119,23 +136,33 @@ class ValueNormalizer {
 
     const clean = this.#recordReading(node, this.#readNode(node, nodeSchema));
     if (node.kind !== 'scalar')
-      this.#normalizedNodeCache.set(node, new Map([...(cachedBySchema ?? []), [nodeSchema, clean]]));
+      this.#normalizedNodeCache.set(
+        node,
+        new Map([...(cachedBySchema ?? []), [nodeSchema, clean]]),
+      );
     return clean;
   }
 
   #readNode(node: YamlNode, nodeSchema: SchemaNode): YamlNode {
-    if (node.kind === 'list') return mapListItems(node, item => this.visit(item, nodeSchema.items ?? {}));
-    return node.kind === 'map' ? this.#readMapping(node, nodeSchema) : this.#readScalar(node, nodeSchema);
+    if (node.kind === 'list')
+      return mapListItems(node, item => this.visit(item, nodeSchema.items ?? {}));
+    return node.kind === 'map'
+      ? this.#readMapping(node, nodeSchema)
+      : this.#readScalar(node, nodeSchema);
   }
 
   #readMapping(node: MapNode, nodeSchema: SchemaNode): YamlNode {
     const { properties, 'x-kind': kind = '' } = nodeSchema;
     if (properties === undefined)
-      return mapEntryValues(node, (value, name) => this.#recordReading(value, this.#readLine(value, name, kind)));
+      return mapEntryValues(node, (value, name) =>
+        this.#recordReading(value, this.#readLine(value, name, kind)),
+      );
 
     const clean = mapEntryValues(node, (value, name) => {
       const keySchema = schemaOfKey(nodeSchema, name);
-      return keySchema === undefined || keySchema === CLIENTS_ADDRESS_SCHEMA ? value : this.visit(value, keySchema);
+      return keySchema === undefined || keySchema === CLIENTS_ADDRESS_SCHEMA
+        ? value
+        : this.visit(value, keySchema);
     });
     if (nodeSchema !== topLevelSchemas.clients) return clean;
 
@@ -153,7 +180,8 @@ class ValueNormalizer {
 
     // Keep 13.000 as text: YAML reads it as thirteen, but in many countries it means thirteen thousand.
     const types = schemaTypes(nodeSchema);
-    if (types.includes('integer') && /^\d+\.\d{3,}$/.test(node.sourceText)) return { ...node, value: node.sourceText };
+    if (types.includes('integer') && /^\d+\.\d{3,}$/.test(node.sourceText))
+      return { ...node, value: node.sourceText };
 
     const clean = normalizeScalar(node, nodeSchema);
     if (clean !== undefined) return this.#respell(node, clean);
@@ -168,7 +196,9 @@ class ValueNormalizer {
     if (node.kind !== 'scalar' || written === undefined) return node;
 
     const ports = (['port', 'http_port'] as const).map(
-      name => integerValue(childNode(clients, name))?.value ?? topLevelSchemas.clients.properties[name].default,
+      name =>
+        integerValue(childNode(clients, name))?.value ??
+        topLevelSchemas.clients.properties[name].default,
     );
     const address = parseMachineAddress(trimQuotesAndSeparators(written), new Set(ports));
     return address === undefined ? node : this.#respell(node, address);
@@ -181,7 +211,8 @@ class ValueNormalizer {
 
     const bare = withoutLineEnd(node);
     // An environment variable keeps its exact text: `True` must not become `true`.
-    if (kind === 'environment') return typeof node.value === 'boolean' ? { ...node, value: node.sourceText } : bare;
+    if (kind === 'environment')
+      return typeof node.value === 'boolean' ? { ...node, value: node.sourceText } : bare;
 
     const trimmed = typeof bare.value === 'string' ? bare.value.trim() : bare.sourceText;
     // No bucket property ends in `,` or `;`, so these are left over from a copied list.
@@ -223,13 +254,17 @@ function cleanLine(name: string, text: string, kind: string): PlainYamlValue | u
   if (kind === 'addresses') return parseIpAddress(trimQuotesAndSeparators(text));
 
   const variableResult = kind === 'sql_variables' ? readVariableValue(name, text) : {};
-  const { correctedText } = isConfMappingKind(kind) ? readConfValue(name, text, kind) : variableResult;
+  const { correctedText } = isConfMappingKind(kind)
+    ? readConfValue(name, text, kind)
+    : variableResult;
   return correctedText === undefined ? undefined : parseScalar(correctedText);
 }
 
 /** Removes the line break that ends a `|` or `>` block. */
 const withoutLineEnd = (node: ScalarNode): ScalarNode =>
-  typeof node.value === 'string' && node.value.endsWith('\n') ? { ...node, value: node.value.trimEnd() } : node;
+  typeof node.value === 'string' && node.value.endsWith('\n')
+    ? { ...node, value: node.value.trimEnd() }
+    : node;
 
 function joinLines(node: ScalarNode): ScalarNode {
   if (typeof node.value !== 'string' || !node.value.includes('\n')) return node;
@@ -239,8 +274,12 @@ function joinLines(node: ScalarNode): ScalarNode {
 }
 
 function nodeOf(clean: PlainYamlValue, at: Span): YamlNode {
-  if (typeof clean !== 'object') return { kind: 'scalar', at, value: clean, sourceText: String(clean) };
-  if (isPlainYamlList(clean)) return { kind: 'list', at, items: clean.map(item => nodeOf(item, at)) };
-  const entries = Object.entries(clean).map(([name, value]) => [name, { key: at, value: nodeOf(value, at) }] as const);
+  if (typeof clean !== 'object')
+    return { kind: 'scalar', at, value: clean, sourceText: String(clean) };
+  if (isPlainYamlList(clean))
+    return { kind: 'list', at, items: clean.map(item => nodeOf(item, at)) };
+  const entries = Object.entries(clean).map(
+    ([name, value]) => [name, { key: at, value: nodeOf(value, at) }] as const,
+  );
   return { kind: 'map', at, entries: new Map(entries) };
 }

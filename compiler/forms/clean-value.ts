@@ -18,12 +18,18 @@ export function matchesSchemaAsWritten(value: unknown, reference: SchemaNode): b
   const types = schemaTypes(schema);
   if (typeof value === 'boolean') return types.includes('boolean');
   if (typeof value === 'number') {
-    const hasType = types.includes('number') || (types.includes('integer') && Number.isInteger(value));
-    return hasType && value >= (schema.minimum ?? -Infinity) && value <= (schema.maximum ?? Infinity);
+    const hasType =
+      types.includes('number') || (types.includes('integer') && Number.isInteger(value));
+    return (
+      hasType && value >= (schema.minimum ?? -Infinity) && value <= (schema.maximum ?? Infinity)
+    );
   }
 
   if (typeof value !== 'string' || !types.includes('string')) return false;
-  return schema.enum?.includes(value) ?? (schema.pattern === undefined || patternFor(schema.pattern).test(value));
+  return (
+    schema.enum?.includes(value) ??
+    (schema.pattern === undefined || patternFor(schema.pattern).test(value))
+  );
 }
 
 const compiledPatterns = new Map<string, RegExp>();
@@ -39,13 +45,17 @@ export const NONE_SYNONYMS_PATTERN = 'none|null|nil|no|off|false|-|n/a|';
 const NONE_WORD = new RegExp(`^(${NONE_SYNONYMS_PATTERN})$`, 'i');
 
 /** Whether the text means "none". In place of a mapping, such a word must not be taken for a server or a folder. */
-export const isNoneWord = (text: string): boolean => NONE_WORD.test(text.trim().replace(/[,;]$/, ''));
+export const isNoneWord = (text: string): boolean =>
+  NONE_WORD.test(text.trim().replace(/[,;]$/, ''));
 
 /**
  * Converts a scalar to the canonical spelling that the schema wants.
  * @returns undefined if the value has that spelling already, or if its meaning is not clear
  */
-export function normalizeScalar(node: ScalarNode, reference: SchemaNode): PlainYamlValue | undefined {
+export function normalizeScalar(
+  node: ScalarNode,
+  reference: SchemaNode,
+): PlainYamlValue | undefined {
   if (node.value === null) return undefined;
 
   const schema = resolveSchemaRef(reference);
@@ -54,7 +64,8 @@ export function normalizeScalar(node: ScalarNode, reference: SchemaNode): PlainY
   const single = readSingleValue(node.value, text, schema);
   if (single !== undefined) return single === node.value ? undefined : single;
 
-  if (types.includes('array') && schema['x-default'] === 'none' && /^none$/i.test(text.trim())) return [];
+  if (types.includes('array') && schema['x-default'] === 'none' && /^none$/i.test(text.trim()))
+    return [];
   if (types.includes('array')) return readList(text, resolveSchemaRef(schema.items ?? {}));
   return types.includes('object') ? readMapping(text, schema) : undefined;
 }
@@ -67,9 +78,14 @@ export const allowsEmptyMapping = (schema: SchemaNode): boolean =>
   schema.type === 'object' && JSON.stringify(schema.default) === '{}';
 
 /** Parses a text from an imported file as the value of a cluster.yaml key. Returns undefined if the key refuses it. */
-export function parseAsSchemaValue(text: string, reference: SchemaNode): PlainYamlValue | undefined {
+export function parseAsSchemaValue(
+  text: string,
+  reference: SchemaNode,
+): PlainYamlValue | undefined {
   const node: ScalarNode = { kind: 'scalar', at: FILE_START, value: text, sourceText: text };
-  return normalizeScalar(node, reference) ?? (matchesSchemaAsWritten(text, reference) ? text : undefined);
+  return (
+    normalizeScalar(node, reference) ?? (matchesSchemaAsWritten(text, reference) ? text : undefined)
+  );
 }
 
 /**
@@ -112,12 +128,14 @@ function readSingleValue(
   const accepts = (clean: string): boolean => matchesSchemaAsWritten(clean, schema);
 
   // Always normalize an address. The schema has no pattern for addresses, because their rule gives better errors.
-  if (kind === 'address') return typeof value === 'string' ? (normalizeValueOfKind(kind, text) ?? value) : undefined;
+  if (kind === 'address')
+    return typeof value === 'string' ? (normalizeValueOfKind(kind, text) ?? value) : undefined;
   if (matchesSchemaAsWritten(value, schema) && !LOOSELY_DESCRIBED_KINDS.has(kind)) return value;
 
   if (types.includes('boolean')) {
     const truth = normalizeValueOfKind('truth', text);
-    if (truth !== undefined) return schema.pattern === '^none$' && truth === 'false' ? 'none' : truth === 'true';
+    if (truth !== undefined)
+      return schema.pattern === '^none$' && truth === 'false' ? 'none' : truth === 'true';
   }
 
   if (types.includes('integer') || types.includes('number')) {
@@ -131,12 +149,14 @@ function readSingleValue(
   if (schema.pattern === '^none$') return isNoneWord(text) || text === '0' ? 'none' : undefined;
 
   // Do not turn a boolean or a number into text, except for kinds that can look like a number, such as a size.
-  if (typeof value === 'boolean' || (typeof value === 'number' && !NUMBER_LIKE_KINDS.has(kind))) return undefined;
+  if (typeof value === 'boolean' || (typeof value === 'number' && !NUMBER_LIKE_KINDS.has(kind)))
+    return undefined;
   const normalized = normalizeValueOfKind(kind, text, accepts);
   if (normalized !== undefined) return normalized;
 
   const bare = trimQuotesAndSeparators(text, kind);
-  const isTextWithPattern = types.includes('string') && !types.includes('object') && schema.pattern !== undefined;
+  const isTextWithPattern =
+    types.includes('string') && !types.includes('object') && schema.pattern !== undefined;
   return isTextWithPattern && accepts(bare) ? bare : undefined;
 }
 
@@ -149,7 +169,9 @@ function readWord(text: string, schema: SchemaNode): string | undefined {
   if (allowedWord !== undefined || schema !== schemaDefinitions.fe) return allowedWord;
 
   if (isNoneWord(word) || word === '0') return 'none';
-  return word === '1' || FOLLOWER_SYNONYMS_PATTERN.split('|').includes(word) ? 'follower' : undefined;
+  return word === '1' || FOLLOWER_SYNONYMS_PATTERN.split('|').includes(word)
+    ? 'follower'
+    : undefined;
 }
 
 /** Reads a list from one text, whose entries have blanks, commas or semicolons between them. */
@@ -169,7 +191,9 @@ function readList(text: string, item: SchemaNode): PlainYamlValue | undefined {
 }
 
 function readListEntry(part: string, item: SchemaNode): PlainYamlValue | undefined {
-  return schemaTypes(item).includes('string') ? readSingleValue(part, part, item) : readMapping(part, item);
+  return schemaTypes(item).includes('string')
+    ? readSingleValue(part, part, item)
+    : readMapping(part, item);
 }
 
 /** Expands the short form of a mapping, such as `bastion: jump.internal` or `be: 2`. */
@@ -180,7 +204,8 @@ function readMapping(text: string, schema: SchemaNode): PlainYamlValue | undefin
 
   const [key = '', ...otherKeys] = required;
   const inner = properties[key];
-  if (inner === undefined || otherKeys.length > 0 || key === 'address' || isNoneWord(text)) return undefined;
+  if (inner === undefined || otherKeys.length > 0 || key === 'address' || isNoneWord(text))
+    return undefined;
   if (schema === schemaDefinitions.storage.items) return readFolder(text, schema);
 
   const keySchema = resolveSchemaRef(inner);
@@ -207,7 +232,10 @@ function readFolder(text: string, folder: SchemaNode): PlainYamlValue | undefine
   const values: Record<string, PlainYamlValue> = {};
   for (const [key = '', written = ''] of entries) {
     const schema = schemaOfKey(folder, key);
-    const value = schema === undefined ? undefined : readSingleValue(written, written, resolveSchemaRef(schema));
+    const value =
+      schema === undefined
+        ? undefined
+        : readSingleValue(written, written, resolveSchemaRef(schema));
     if (value === undefined) return undefined;
     values[key] = value;
   }
@@ -230,8 +258,11 @@ export function parseScalar(text: string): PlainYamlValue {
   return text === String(Number(text)) ? Number(text) : text;
 }
 
-export const isPlainYamlList = (value: PlainYamlValue): value is readonly PlainYamlValue[] => Array.isArray(value);
+export const isPlainYamlList = (value: PlainYamlValue): value is readonly PlainYamlValue[] =>
+  Array.isArray(value);
 
 /** Whether YAML reads the unquoted text as this string, and not as a number, a boolean or syntax. */
 const needsNoQuotes = (text: string): boolean =>
-  /^[A-Za-z0-9/.][A-Za-z0-9_./:@%+=-]*$/.test(text) && !text.endsWith(':') && parse(text, { version: '1.2' }) === text;
+  /^[A-Za-z0-9/.][A-Za-z0-9_./:@%+=-]*$/.test(text) &&
+  !text.endsWith(':') &&
+  parse(text, { version: '1.2' }) === text;

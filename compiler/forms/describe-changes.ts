@@ -8,7 +8,8 @@ import type { ValueSpellingFix } from './clean-form.ts';
 
 const COLUMNS = 80;
 
-const oneLine = (text: string): string => replaceControlCharacters(text.trim().replaceAll(/\s+/g, ' '));
+const oneLine = (text: string): string =>
+  replaceControlCharacters(text.trim().replaceAll(/\s+/g, ' '));
 
 function describeText(text: string): string {
   if (text === '') return 'nothing';
@@ -79,20 +80,25 @@ function cutAtDifference(before: string, after: string, width: number): readonly
  */
 function startOfDifference(before: string, after: string, context: number): number {
   let commonLength = 0;
-  while (commonLength < before.length && before.charAt(commonLength) === after.charAt(commonLength)) commonLength += 1;
+  while (commonLength < before.length && before.charAt(commonLength) === after.charAt(commonLength))
+    commonLength += 1;
   if (commonLength <= context) return 0;
 
   const wordStart = before.slice(commonLength - context, commonLength).search(/\W\w*$/);
   return commonLength - context + Math.max(wordStart, 0);
 }
 
-const cut = (text: string, width: number): string => (text.length > width ? `${text.slice(0, width - 1)}…` : text);
+const cut = (text: string, width: number): string =>
+  text.length > width ? `${text.slice(0, width - 1)}…` : text;
 
 /**
  * Returns an 80-column message that shows the first value that the compiler respelled, and counts the others. Returns
  * null if there is none.
  */
-export function summarizeSpellingFixes(fixes: readonly ValueSpellingFix[], text: string): string | null {
+export function summarizeSpellingFixes(
+  fixes: readonly ValueSpellingFix[],
+  text: string,
+): string | null {
   const [first] = fixes;
   if (first === undefined) return null;
 

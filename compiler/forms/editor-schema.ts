@@ -6,7 +6,11 @@ import {
   grammarNameForNumericKey,
   NONE_SYNONYMS_PATTERN,
 } from './clean-value.ts';
-import { caseInsensitivePattern, patternAllowingSurroundingQuotes, regexSourceForValueKind } from './value-kinds.ts';
+import {
+  caseInsensitivePattern,
+  patternAllowingSurroundingQuotes,
+  regexSourceForValueKind,
+} from './value-kinds.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -55,16 +59,24 @@ function withForms(node: SchemaNode): Json {
 
   const descriptive = Object.entries(rest).filter(([key]) => DESCRIPTIVE_KEYWORDS.has(key));
   const restrictive = Object.entries(rest).filter(([key]) => !DESCRIPTIVE_KEYWORDS.has(key));
-  return { ...Object.fromEntries(descriptive), anyOf: [{ ...Object.fromEntries(restrictive), ...inner }, ...forms] };
+  return {
+    ...Object.fromEntries(descriptive),
+    anyOf: [{ ...Object.fromEntries(restrictive), ...inner }, ...forms],
+  };
 }
 
 function withFormerNames(properties: Readonly<Record<string, SchemaNode>>): Json {
   const former = [...renamedKeys].flatMap(([name, presentName]) => {
     const node = Object.hasOwn(properties, presentName) ? properties[presentName] : undefined;
-    return node === undefined ? [] : [[name, { ...withForms(node), deprecationMessage: `Write \`${presentName}\`.` }]];
+    return node === undefined
+      ? []
+      : [[name, { ...withForms(node), deprecationMessage: `Write \`${presentName}\`.` }]];
   });
 
-  return Object.fromEntries([...Object.entries(properties).map(([name, node]) => [name, withForms(node)]), ...former]);
+  return Object.fromEntries([
+    ...Object.entries(properties).map(([name, node]) => [name, withForms(node)]),
+    ...former,
+  ]);
 }
 
 /** The schema of a string. Any text with a non-ASCII character passes, because the compiler replaces look-alikes. */
@@ -88,23 +100,33 @@ function formsOf(node: SchemaNode): Json[] {
   const { 'x-kind': kind = '' } = node;
   const types = schemaTypes(node);
   if (types.includes('integer') || types.includes('number'))
-    return [stringSchema(regexSourceForValueKind(grammarNameForNumericKey(node))), ...fractionForms(kind)];
+    return [
+      stringSchema(regexSourceForValueKind(grammarNameForNumericKey(node))),
+      ...fractionForms(kind),
+    ];
 
   const booleanForms = types.includes('boolean')
     ? [stringSchema(regexSourceForValueKind('truth')), { type: 'integer', enum: [0, 1] }]
     : [];
   const isScalar = !types.includes('object') && !types.includes('array');
-  if (isScalar && node.pattern !== undefined) return [...booleanForms, ...formsOfText(kind, node.pattern)];
+  if (isScalar && node.pattern !== undefined)
+    return [...booleanForms, ...formsOfText(kind, node.pattern)];
 
   // A list may be written as one text, and a mapping as the value of its only required key.
-  const hasOneRequiredKey = types.includes('object') && node.properties !== undefined && node.required?.length === 1;
-  if (types.includes('array') || (hasOneRequiredKey && !types.includes('string'))) return [stringSchema()];
+  const hasOneRequiredKey =
+    types.includes('object') && node.properties !== undefined && node.required?.length === 1;
+  if (types.includes('array') || (hasOneRequiredKey && !types.includes('string')))
+    return [stringSchema()];
 
-  return node.pattern === '^none$' ? [stringSchema(), { type: ['boolean', 'integer'] }] : booleanForms;
+  return node.pattern === '^none$'
+    ? [stringSchema(), { type: ['boolean', 'integer'] }]
+    : booleanForms;
 }
 
 function formsOfWords(words: readonly string[]): Json[] {
-  const alternatives = [...words, FOLLOWER_SYNONYMS_PATTERN, '0|1', NONE_SYNONYMS_PATTERN].join('|');
+  const alternatives = [...words, FOLLOWER_SYNONYMS_PATTERN, '0|1', NONE_SYNONYMS_PATTERN].join(
+    '|',
+  );
   return [
     stringSchema(patternAllowingSurroundingQuotes(caseInsensitivePattern(alternatives))),
     { type: ['boolean', 'integer'] },
@@ -112,13 +134,24 @@ function formsOfWords(words: readonly string[]): Json[] {
 }
 
 function formsOfText(kind: string, pattern: string): Json[] {
-  const byteCounts = ['share', 'size', 'memory'].includes(kind) ? [{ type: 'integer', minimum: 1_000_000 }] : [];
+  const byteCounts = ['share', 'size', 'memory'].includes(kind)
+    ? [{ type: 'integer', minimum: 1_000_000 }]
+    : [];
   const integers = ['cpuset', 'owner', 'database'].includes(kind) ? [{ type: 'integer' }] : [];
   // Every text may have blanks around it, or run over several lines.
-  const form = regexSourceForValueKind(kind) ?? patternAllowingSurroundingQuotes(pattern.replace(/^\^|\$$/g, ''));
+  const form =
+    regexSourceForValueKind(kind) ??
+    patternAllowingSurroundingQuotes(pattern.replace(/^\^|\$$/g, ''));
 
-  return [stringSchema(kind === 'host_key' ? undefined : form), ...fractionForms(kind), ...byteCounts, ...integers];
+  return [
+    stringSchema(kind === 'host_key' ? undefined : form),
+    ...fractionForms(kind),
+    ...byteCounts,
+    ...integers,
+  ];
 }
 
 const fractionForms = (kind: string): Json[] =>
-  ['share', 'portion'].includes(kind) ? [{ type: 'number', exclusiveMinimum: 0, exclusiveMaximum: 1 }] : [];
+  ['share', 'portion'].includes(kind)
+    ? [{ type: 'number', exclusiveMinimum: 0, exclusiveMaximum: 1 }]
+    : [];

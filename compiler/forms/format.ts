@@ -3,7 +3,14 @@ import { hashDeclaredConfigPerHost } from '../emit/declared-digests.ts';
 import { type ClusterYamlReadResult, readCluster } from '../read.ts';
 import { expandAddressRange } from '../rules/addresses.ts';
 import { decodeClusterFile } from '../source/decode.ts';
-import { applyEdits, childNode, listItems, type TextEdit, textValue, type YamlNode } from '../source/node.ts';
+import {
+  applyEdits,
+  childNode,
+  listItems,
+  type TextEdit,
+  textValue,
+  type YamlNode,
+} from '../source/node.ts';
 import { parseClusterYaml } from '../source/parse.ts';
 import type { ValueSpellingFix } from './clean-form.ts';
 
@@ -19,7 +26,11 @@ export type FormatResult =
   /**
    * The file does not compile (`fails`), or would not after formatting (`would fail`). `text` is the failing version.
    */
-  | { readonly outcome: 'fails' | 'would fail'; readonly text: string; readonly errors: readonly Diagnostic[] }
+  | {
+      readonly outcome: 'fails' | 'would fail';
+      readonly text: string;
+      readonly errors: readonly Diagnostic[];
+    }
   /** The file compiles, but formatting would change its meaning. */
   | { readonly outcome: 'would differ' };
 
@@ -28,7 +39,10 @@ export type FormatResult =
  * Comments, order, layout and line ends stay. The outcome is `proven` only if the new text compiles.
  * @param propose makes the new text, which is then checked
  */
-export function formatClusterYaml(input: Parameters<typeof readCluster>[0], propose = cleanForm): FormatResult {
+export function formatClusterYaml(
+  input: Parameters<typeof readCluster>[0],
+  propose = cleanForm,
+): FormatResult {
   const before = readCluster(input);
   const { text, findings } = decodeClusterFile(input.text);
   const failure = { outcome: 'fails', text, errors: errorsOf(before) } as const;
@@ -37,7 +51,8 @@ export function formatClusterYaml(input: Parameters<typeof readCluster>[0], prop
 
   const clean = propose(text, before.spellingFixes);
   const after = clean.text === text ? before : readCluster({ ...input, text: clean.text });
-  if (before.cluster !== null && meaningOf(before) !== meaningOf(after)) return { outcome: 'would differ' };
+  if (before.cluster !== null && meaningOf(before) !== meaningOf(after))
+    return { outcome: 'would differ' };
   if (after.cluster !== null) return { outcome: 'proven', ...clean };
 
   const knownCodes = new Set(failure.errors.map(({ code }) => code));
@@ -57,9 +72,13 @@ const meaningOf = ({ cluster, root }: ClusterYamlReadResult): string =>
 
 /** Formats the text without checking that its meaning stays the same, for a caller that compiles the result itself. */
 export const formatClusterYamlWithoutVerifying = (text: string): string =>
-  cleanForm(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).spellingFixes).text;
+  cleanForm(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).spellingFixes)
+    .text;
 
-function cleanForm(text: string, fixes: readonly ValueSpellingFix[]): { text: string; passes: FormatPass[] } {
+function cleanForm(
+  text: string,
+  fixes: readonly ValueSpellingFix[],
+): { text: string; passes: FormatPass[] } {
   const valuePass = { text, edits: fixes.map(fix => cleanEdit(text, fix)) };
   const withValues = applyEdits(text, valuePass.edits);
 
@@ -67,7 +86,10 @@ function cleanForm(text: string, fixes: readonly ValueSpellingFix[]): { text: st
   return { text: applyEdits(withValues, rangePass.edits), passes: [valuePass, rangePass] };
 }
 
-function cleanEdit(text: string, { at: { start, end }, canonicalYaml }: ValueSpellingFix): TextEdit {
+function cleanEdit(
+  text: string,
+  { at: { start, end }, canonicalYaml }: ValueSpellingFix,
+): TextEdit {
   const written = text.slice(start, end);
   // A `|` or `>` block includes its last line end, and may have a comment on its first line. Keep both.
   const comment = /^[|>]\S*([ \t]+#[^\r\n]*)/.exec(written)?.[1] ?? '';
@@ -81,7 +103,9 @@ function expandHostRanges(text: string): TextEdit[] {
   // A set, because an alias can make `clients.hosts` the same list as `hosts`.
   const lists = new Set([childNode(root, 'hosts'), childNode(childNode(root, 'clients'), 'hosts')]);
   return [...lists].flatMap(list =>
-    list === undefined ? [] : [...new Set(listItems(list))].flatMap(entry => expandRangeEntry(text, list, entry)),
+    list === undefined
+      ? []
+      : [...new Set(listItems(list))].flatMap(entry => expandRangeEntry(text, list, entry)),
   );
 }
 
@@ -92,7 +116,9 @@ function expandRangeEntry(text: string, list: YamlNode, entry: YamlNode): TextEd
 
   const { start } = entry.at;
   // Skip a range with an anchor: afterwards, its aliases would refer to only one of the machines.
-  const hasAnchor = [start, address.at.start].some(offset => /&\S+ +$/.test(lineBefore(text, offset)));
+  const hasAnchor = [start, address.at.start].some(offset =>
+    /&\S+ +$/.test(lineBefore(text, offset)),
+  );
   if (hasAnchor) return [];
 
   const before = lineBefore(text, start);
@@ -106,7 +132,8 @@ function expandRangeEntry(text: string, list: YamlNode, entry: YamlNode): TextEd
   return [{ from: start, to: address.at.end + tail.length, text: entries.join(separator) }];
 }
 
-const lineBefore = (text: string, offset: number): string => text.slice(text.lastIndexOf('\n', offset - 1) + 1, offset);
+const lineBefore = (text: string, offset: number): string =>
+  text.slice(text.lastIndexOf('\n', offset - 1) + 1, offset);
 
 const lineEndBefore = (text: string, offset: number): string =>
   text.charAt(text.lastIndexOf('\n', offset) - 1) === '\r' ? '\r\n' : '\n';

@@ -9,22 +9,36 @@ import { ENV_NAME_PATTERN } from '../rules/secret-detection.ts';
 import { parseIpAddress, parseMachineAddress } from './address.ts';
 
 /** KiB per unit. Counted in KiB, every realistic size is an exact number. */
-const KIB_PER_UNIT: Readonly<Record<string, number>> = { K: 1, M: 1024, G: 1024 ** 2, T: 1024 ** 3 };
+const KIB_PER_UNIT: Readonly<Record<string, number>> = {
+  K: 1,
+  M: 1024,
+  G: 1024 ** 2,
+  T: 1024 ** 3,
+};
 
 /**
  * Converts an amount of memory or disk to StarRocks' spelling: a whole number with `T`, `G` or `M`.
  * @param unit `K`, `M`, `G`, `T`, or '' for bytes
  * @param accepts tells whether the key allows a spelling, because some keys allow only some units
  */
-function normalizeSize(amount: string, unit: string, accepts: (text: string) => boolean): string | undefined {
+function normalizeSize(
+  amount: string,
+  unit: string,
+  accepts: (text: string) => boolean,
+): string | undefined {
   const kibibytes = Number(amount) * (KIB_PER_UNIT[unit.charAt(0).toUpperCase()] ?? 1 / 1024);
-  const units = ['T', 'G', 'M'].map(name => ({ name, count: kibibytes / (KIB_PER_UNIT[name] ?? 1) }));
+  const units = ['T', 'G', 'M'].map(name => ({
+    name,
+    count: kibibytes / (KIB_PER_UNIT[name] ?? 1),
+  }));
 
   // The unit that the user chose stays: 1024G is not written as 1T.
   const inWrittenUnit = units.filter(({ name }) => name === unit.charAt(0).toUpperCase());
   const exact = [...inWrittenUnit, ...units].filter(({ count }) => Number.isInteger(count));
   const roundedToMebibytes = units.filter(({ name, count }) => name === 'M' && count >= 1);
-  return [...exact, ...roundedToMebibytes].map(({ name, count }) => `${Math.floor(count)}${name}`).find(accepts);
+  return [...exact, ...roundedToMebibytes]
+    .map(({ name, count }) => `${Math.floor(count)}${name}`)
+    .find(accepts);
 }
 
 /** Returns the bytes of an amount with the unit `K`, `M`, `G` or `T`, or '' for bytes. They may have a fraction. */
@@ -63,7 +77,8 @@ export function parseDurationMs(text: string): number | undefined {
 
   const parts = [...text.matchAll(/([\d.]+) *([a-z]+)/gi)];
   return parts.reduce((sum, [, amount = '', unit = '']) => {
-    const [, unitMs = 0] = TIME_UNITS.find(([names]) => new RegExp(`^(?:${names})$`, 'i').test(unit)) ?? [];
+    const [, unitMs = 0] =
+      TIME_UNITS.find(([names]) => new RegExp(`^(?:${names})$`, 'i').test(unit)) ?? [];
     return sum + multiplyDecimal(amount, unitMs);
   }, 0);
 }
@@ -88,7 +103,10 @@ function normalizePeriod(text: string, accepts: (text: string) => boolean): stri
     .find(accepts);
 }
 
-type FormReader = (groups: readonly string[], accepts: (text: string) => boolean) => string | undefined;
+type FormReader = (
+  groups: readonly string[],
+  accepts: (text: string) => boolean,
+) => string | undefined;
 
 /**
  * One accepted spelling of a value: a pattern for the whole text, and a function that converts a match to the canonical
@@ -105,7 +123,10 @@ const AMOUNT_WITH_UNIT_PATTERNS = [
 ];
 
 const SIZE_WITH_UNIT_FORMS = AMOUNT_WITH_UNIT_PATTERNS.map(
-  (pattern): Form => [pattern, ([amount = '', unit = ''], accepts) => normalizeSize(amount, unit, accepts)],
+  (pattern): Form => [
+    pattern,
+    ([amount = '', unit = ''], accepts) => normalizeSize(amount, unit, accepts),
+  ],
 );
 
 /** A number without a unit counts as bytes only from seven digits on. With fewer, the unit is ambiguous. */
@@ -128,7 +149,12 @@ const listForm = (entry: string, separators: RegExp): Form => [
   ([list = '']) => list.replaceAll(separators, '$1'),
 ];
 
-const PERIODS: Readonly<Record<string, string>> = { hourly: '1h', daily: '1d', nightly: '1d', weekly: '1w' };
+const PERIODS: Readonly<Record<string, string>> = {
+  hourly: '1h',
+  daily: '1d',
+  nightly: '1d',
+  weekly: '1w',
+};
 
 const WHOLE_NUMBER_FORMS: readonly Form[] = [
   // At most two zeros after the point, because many countries write thirteen thousand as `13.000`.
@@ -142,7 +168,10 @@ const WHOLE_NUMBER_FORMS: readonly Form[] = [
   ['-1', () => '-1'],
 ];
 
-const FRACTION_FORM: Form = ['(0?\\.[0-9]{1,2}0*)', ([share = '']) => `${Math.round(Number(share) * 100)}%`];
+const FRACTION_FORM: Form = [
+  '(0?\\.[0-9]{1,2}0*)',
+  ([share = '']) => `${Math.round(Number(share) * 100)}%`,
+];
 const PERCENTAGE_FORM: Form = [
   `([0-9]+)(?:\\.0+)? *(?:%|${caseInsensitivePattern('percent')})`,
   ([percent = '']) => `${Number(percent)}%`,
@@ -167,7 +196,10 @@ const KINDS = {
   ],
   period: [
     [`(${DURATION_PATTERN})`, ([text = ''], accepts) => normalizePeriod(text, accepts)],
-    [`@?(${caseInsensitivePattern(Object.keys(PERIODS).join('|'))})`, ([word = '']) => PERIODS[word.toLowerCase()]],
+    [
+      `@?(${caseInsensitivePattern(Object.keys(PERIODS).join('|'))})`,
+      ([word = '']) => PERIODS[word.toLowerCase()],
+    ],
   ],
   size: SIZE_FORMS,
   /** The memory of a whole machine. */
@@ -175,7 +207,8 @@ const KINDS = {
     ...SIZE_WITH_UNIT_FORMS,
     [
       BYTE_COUNT_PATTERN,
-      ([count = ''], accepts) => (mayBeKibibytes(Number(count)) ? undefined : normalizeSize(count, '', accepts)),
+      ([count = ''], accepts) =>
+        mayBeKibibytes(Number(count)) ? undefined : normalizeSize(count, '', accepts),
     ],
   ],
   /** A size that is converted to an exact number of bytes. */
@@ -183,11 +216,16 @@ const KINDS = {
     (pattern): Form => [
       pattern,
       ([amount = '', unit = '']) =>
-        Number.isInteger(amountInBytes(amount, unit)) ? `${amountInBytes(amount, unit)}` : undefined,
+        Number.isInteger(amountInBytes(amount, unit))
+          ? `${amountInBytes(amount, unit)}`
+          : undefined,
     ],
   ),
   cpus: [
-    [`\\+?([0-9]*\\.?[0-9]+)(?: *${caseInsensitivePattern('(?:v?cpus?|cores?)')})?`, ([count]) => count],
+    [
+      `\\+?([0-9]*\\.?[0-9]+)(?: *${caseInsensitivePattern('(?:v?cpus?|cores?)')})?`,
+      ([count]) => count,
+    ],
     // Millicores, as in Kubernetes: `500m` is half a CPU.
     ['([0-9]+)m', ([count]) => String(Number(count) / 1000)],
   ],
@@ -226,7 +264,9 @@ const KINDS = {
     ],
   ],
   /** The name of a database, also as SQL writes it. */
-  database: [['(?:default_catalog\\.)?(?:`([^`]+)`|([^`]+))', ([quoted, plain]) => quoted ?? plain]],
+  database: [
+    ['(?:default_catalog\\.)?(?:`([^`]+)`|([^`]+))', ([quoted, plain]) => quoted ?? plain],
+  ],
   label: [
     [
       '([A-Za-z0-9_]+) *[:=] *([A-Za-z0-9_]+)',
@@ -243,29 +283,43 @@ const KINDS = {
   ],
   server: [
     ['\\[([0-9A-Fa-f:.]+)\\]', ([host]) => host],
-    ['(?:ssh://)?([A-Za-z0-9_.:-]+?)[./]?', ([host = '']) => (/^[\d.]+$/.test(host) ? parseIpAddress(host) : host)],
+    [
+      '(?:ssh://)?([A-Za-z0-9_.:-]+?)[./]?',
+      ([host = '']) => (/^[\d.]+$/.test(host) ? parseIpAddress(host) : host),
+    ],
   ],
   address: [['(.*)', ([text = '']) => parseMachineAddress(text)]],
   /** An IP address, or a range of them. */
   network: [
-    ['([0-9A-Fa-f:.]+)(/[0-9]+|)', ([address = '', prefix = '']) => `${shortIpv6(address) ?? address}${prefix}`],
+    [
+      '([0-9A-Fa-f:.]+)(/[0-9]+|)',
+      ([address = '', prefix = '']) => `${shortIpv6(address) ?? address}${prefix}`,
+    ],
   ],
   /** CPUs or NUMA nodes, as Docker takes them. */
   cpuset: [listForm('[0-9]+(?: *- *[0-9]+)?', / *([,-]) */g)],
   servers: [listForm('[A-Za-z0-9_.:-]+', / *(,) */g)],
   /** A numeric user id with an optional group id, such as `1000:1000`. */
-  owner: [['([0-9]+)(?: *: *([0-9]+))?', ([user, group]) => (group === undefined ? user : `${user}:${group}`)]],
+  owner: [
+    [
+      '([0-9]+)(?: *: *([0-9]+))?',
+      ([user, group]) => (group === undefined ? user : `${user}:${group}`),
+    ],
+  ],
   registry: [
     [
       '(docker://|https?://)?([^/ ]+)((?:/[^/ ]+)*)(/)?',
       // Refuse a URL whose path begins with `/v2`: that may be the registry's API prefix, or a real folder.
       ([scheme, server = '', folder = '', slash]) =>
-        (scheme ?? slash) !== undefined && /^\/v2(\/|$)/.test(folder) ? undefined : `${server}${folder.toLowerCase()}`,
+        (scheme ?? slash) !== undefined && /^\/v2(\/|$)/.test(folder)
+          ? undefined
+          : `${server}${folder.toLowerCase()}`,
     ],
   ],
 } satisfies Readonly<Record<string, readonly Form[]>>;
 
-const plainNumber = (digits: string): string => digits.replaceAll(/[_,]/g, '').replace(/^0+(?=\d)/, '');
+const plainNumber = (digits: string): string =>
+  digits.replaceAll(/[_,]/g, '').replace(/^0+(?=\d)/, '');
 
 const FORMS_BY_KIND: ReadonlyMap<string, readonly Form[]> = new Map(Object.entries(KINDS));
 const formRegExps = new Map<string, RegExp>();
@@ -312,7 +366,9 @@ export function normalizeValueOfKind(
 /** Returns a pattern for all texts that `normalizeValueOfKind` may take, or undefined for a kind that takes any. */
 export const regexSourceForValueKind = (kind: string): string | undefined => {
   const patterns = FORMS_BY_KIND.get(kind)?.map(([pattern]) => pattern);
-  return patterns === undefined ? undefined : patternAllowingSurroundingQuotes(patterns.join('|'), kind);
+  return patterns === undefined
+    ? undefined
+    : patternAllowingSurroundingQuotes(patterns.join('|'), kind);
 };
 
 /** Anchors a pattern, and allows the characters around it that `trimQuotesAndSeparators` removes. */

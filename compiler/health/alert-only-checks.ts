@@ -6,7 +6,8 @@
 import { anyOf, byHand, command, manualWay, way, worded } from '../base/way-out.ts';
 import { type AlertContext, type HealthCheck, timedOutScrapes } from './health-check.ts';
 
-const leader = ({ metricSelector }: AlertContext): string => metricSelector('node_info', { type: 'is_master' });
+const leader = ({ metricSelector }: AlertContext): string =>
+  metricSelector('node_info', { type: 'is_master' });
 
 const draining = ({ metricSelector }: AlertContext): string =>
   `${metricSelector('node_info', { type: 'be_node_num', state: 'decommissioned' })} > 0`;
@@ -42,7 +43,8 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
       comment:
         'An FE whose metrics time out may still lead. It does if the journal of another FE grows.\nIf all FEs time out, only StarRocksFeDown fires.',
       for: '1m',
-      summary: 'No FE has led the cluster {{ $labels.cluster }} for a minute: nobody can load data or change a table.',
+      summary:
+        'No FE has led the cluster {{ $labels.cluster }} for a minute: nobody can load data or change a table.',
     }),
   },
   {
@@ -66,7 +68,8 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     subject: 'cluster',
     modes: 'both',
     healthyStateText: 'an answer from each BE',
-    failsWhen: 'when a BE or compute node that is not in maintenance has not answered for 5 minutes',
+    failsWhen:
+      'when a BE or compute node that is not in maintenance has not answered for 5 minutes',
     whyItMatters:
       "A BE's tablets lack a replica then. Without a compute node, the others get its work, and must fill their caches.",
     advice: way`Run ${command('diagnose')}: it names the cause, and the command that repairs only this node.`,

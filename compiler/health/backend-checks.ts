@@ -18,12 +18,20 @@ import {
 const FILLING = 0.9;
 
 /** A BE takes no load into a disk that is beyond both limits. */
-const FLOOD_STAGE = { storage_flood_stage_usage_percent: 95, storage_flood_stage_left_capacity_bytes: 100 * 2 ** 30 };
+const FLOOD_STAGE = {
+  storage_flood_stage_usage_percent: 95,
+  storage_flood_stage_left_capacity_bytes: 100 * 2 ** 30,
+};
 
 /** The leader plans no load into a disk that is beyond both of its own limits (DiskInfo.exceedLimit). */
-const HARD_LIMIT = { storage_usage_hard_limit_percent: 95, storage_usage_hard_limit_reserve_bytes: 100 * 2 ** 30 };
+const HARD_LIMIT = {
+  storage_usage_hard_limit_percent: 95,
+  storage_usage_hard_limit_reserve_bytes: 100 * 2 ** 30,
+};
 
-const loadLimits = (setting: NodeFacts['runningSettingValue']): { percent: number; freeBytes: number }[] => [
+const loadLimits = (
+  setting: NodeFacts['runningSettingValue'],
+): { percent: number; freeBytes: number }[] => [
   {
     percent: setting('storage_flood_stage_usage_percent'),
     freeBytes: setting('storage_flood_stage_left_capacity_bytes'),
@@ -48,7 +56,10 @@ const describeDisk = (address: string, disk: FolderDisk): string =>
 
 const MAKE_ROOM = anyOf(
   way`Add a disk to ${yamlKey('be.storage')}, or a machine, and ${DEPLOY}.`,
-  manualWay('Or drop tables or partitions with `DROP … FORCE`: that gives up their rows for good.', 'free-space'),
+  manualWay(
+    'Or drop tables or partitions with `DROP … FORCE`: that gives up their rows for good.',
+    'free-space',
+  ),
 );
 
 /** Selects a metric of the disks that hold tablets. The advice for data disks would be wrong for a cache. */
@@ -67,7 +78,9 @@ const DISK_FILLING: HealthCheck<'be'> = {
   leaderSettingDefaults: HARD_LIMIT,
   judge: ({ address, disks, runningSettingValue }) =>
     judgeReading(disks, `the disks of ${address}`, folderDisks => {
-      const fillingDisk = folderDisks.find(disk => isFilling(disk) && !refusesLoads(disk, runningSettingValue));
+      const fillingDisk = folderDisks.find(
+        disk => isFilling(disk) && !refusesLoads(disk, runningSettingValue),
+      );
       return fillingDisk === undefined ? null : warning(describeDisk(address, fillingDisk));
     }),
   alert: context => ({
@@ -77,7 +90,8 @@ const DISK_FILLING: HealthCheck<'be'> = {
     for: '15m',
     summary:
       'The disk of {{ $labels.service }} on {{ $labels.host }} is {{ $value | humanizePercentage }} full ({{ $labels.path }} in the container).',
-    comment: 'Up to 90 % the data cache may fill the disk: above that it gives way (disk_high_level of the BE).',
+    comment:
+      'Up to 90 % the data cache may fill the disk: above that it gives way (disk_high_level of the BE).',
   }),
 };
 
@@ -117,7 +131,8 @@ export const DISK_FULL: HealthCheck<'be'> = {
     for: '1m',
     summary:
       'The disk of {{ $labels.service }} on {{ $labels.host }} has {{ $value | humanize1024 }}B left, and StarRocks loads nothing more into it ({{ $labels.path }} in the container).',
-    comment: 'These are the limits of StarRocks itself (storage_flood_stage_usage_percent and …_left_capacity_bytes).',
+    comment:
+      'These are the limits of StarRocks itself (storage_flood_stage_usage_percent and …_left_capacity_bytes).',
   }),
 };
 
@@ -127,7 +142,8 @@ export const CACHE_FULL: HealthCheck<'be'> = {
   modes: 'both',
   healthyStateText: 'room for its cache',
   warnsWhen: `when a disk with the cache of a compute node is more than ${100 * FILLING} % full`,
-  whyItMatters: 'The cache holds only copies, but queries get slower as it shrinks, and fail if they cannot spill.',
+  whyItMatters:
+    'The cache holds only copies, but queries get slower as it shrinks, and fail if they cannot spill.',
   advice: anyOf(
     manualWay('Delete files of other programs from that disk.', 'free-space'),
     way`Or lower ${yamlKeyUnder('be_conf', 'datacache_disk_size')}, or name a larger disk in ${yamlKey('cn.cache')}, and ${DEPLOY}.`,
@@ -140,11 +156,15 @@ export const CACHE_FULL: HealthCheck<'be'> = {
 };
 
 function brokenDiskPaths(samples: readonly MetricSample[]): KnownOrUnknown<string[]> {
-  const states = samples.filter(({ name, value }) => name === 'starrocks_be_disks_state' && Number.isFinite(value));
+  const states = samples.filter(
+    ({ name, value }) => name === 'starrocks_be_disks_state' && Number.isFinite(value),
+  );
   if (states.length === 0) return unknownWithReason('its metrics lack starrocks_be_disks_state');
 
   // Until its first report, a BE shows 0 for the state and for the size of every disk.
-  const hasReported = samples.some(({ name, value }) => name === 'starrocks_be_disks_total_capacity' && value > 0);
+  const hasReported = samples.some(
+    ({ name, value }) => name === 'starrocks_be_disks_total_capacity' && value > 0,
+  );
   if (!hasReported) return unknownWithReason('it has not reported them since its start');
 
   const broken = states.filter(({ value }) => value === 0);
@@ -159,12 +179,19 @@ export const DISK_BROKEN: HealthCheck<'be'> = {
   failsWhen:
     'when the BE has given up a disk that it cannot read or write. With the default of `max_percentage_of_error_disk`, the BE exits instead',
   whyItMatters: 'StarRocks rebuilds its replicas on other disks, as far as there are others.',
-  advice: manualWay('Look for I/O errors in be.WARNING and `dmesg` there, and repair or replace the disk.'),
+  advice: manualWay(
+    'Look for I/O errors in be.WARNING and `dmesg` there, and repair or replace the disk.',
+  ),
   metricNames: ['starrocks_be_disks_state', 'starrocks_be_disks_total_capacity'],
   judge: ({ address, metrics }) =>
     judgeReading(metrics, `the metrics of the BE on ${address}`, samples =>
-      judgeReading(brokenDiskPaths(samples), `the state of the disks of the BE on ${address}`, ([broken]) =>
-        broken === undefined ? null : failure(`The BE on ${address} no longer uses the disk ${broken}.`),
+      judgeReading(
+        brokenDiskPaths(samples),
+        `the state of the disks of the BE on ${address}`,
+        ([broken]) =>
+          broken === undefined
+            ? null
+            : failure(`The BE on ${address} no longer uses the disk ${broken}.`),
       ),
     ),
   alert: ({ metricSelector }) => ({

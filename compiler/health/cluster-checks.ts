@@ -1,6 +1,17 @@
 /** The health checks that are about no single kind of node: clocks, mounts, conf files and tablets. */
 import { abbreviateList, plural } from '../base/message-text.ts';
-import { anyOf, byHand, command, DEPLOY, manualWay, phrase, waiting, way, worded, yamlKey } from '../base/way-out.ts';
+import {
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  manualWay,
+  phrase,
+  waiting,
+  way,
+  worded,
+  yamlKey,
+} from '../base/way-out.ts';
 import {
   type ClusterFacts,
   failure,
@@ -25,7 +36,10 @@ export const WRONG_CLOCK: HealthCheck<'machine'> = {
   warnsWhen: `when the clock of a machine is more than ${MAX_CLOCK_DELTA_MS / 1000} s away from those of the followers`,
   failsWhen: 'if that machine has an FE',
   whyItMatters: `FEs refuse each other if their clocks differ by more than ${MAX_CLOCK_DELTA_MS / 1000} s, and times in logs and rows are wrong.`,
-  advice: manualWay('Start chrony or another NTP client on all machines, and correct the clock.', 'set-clock'),
+  advice: manualWay(
+    'Start chrony or another NTP client on all machines, and correct the clock.',
+    'set-clock',
+  ),
   frontendLoses: 'start',
   judge: ({ address, hasFrontend, clockOffset }) =>
     judgeReading(clockOffset, `the clock of ${address}`, offset => {
@@ -60,14 +74,20 @@ const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({
   whyItMatters: 'StarRocks ignores such a line silently.',
   advice: way`Correct the name under ${yamlKey(`${subject}_conf`)}, or delete the line.`,
   judge: ({ address, unknownConfKeys }: NodeFacts) =>
-    judgeReading(unknownConfKeys, `the settings of the ${subject.toUpperCase()} on ${address}`, keys =>
-      keys.length === 0
-        ? null
-        : warning(`The ${subject.toUpperCase()} on ${address} does not know ${abbreviateList(keys, 5)}.`),
+    judgeReading(
+      unknownConfKeys,
+      `the settings of the ${subject.toUpperCase()} on ${address}`,
+      keys =>
+        keys.length === 0
+          ? null
+          : warning(
+              `The ${subject.toUpperCase()} on ${address} does not know ${abbreviateList(keys, 5)}.`,
+            ),
     ),
 });
 
-const totalOf = (byTable: TabletsByTable): number => Object.values(byTable).reduce((sum, count) => sum + count, 0);
+const totalOf = (byTable: TabletsByTable): number =>
+  Object.values(byTable).reduce((sum, count) => sum + count, 0);
 
 /**
  * Returns a judge for the tablets with one kind of trouble.
@@ -85,7 +105,10 @@ const judgeTablets =
       if (count === 0) return null;
 
       const tables = abbreviateList(Object.keys(troubles[kind]).sort(), 5);
-      return toTrouble(`${plural(count, 'tablet has', 'tablets have')} ${description}, in ${tables}.`, troubles);
+      return toTrouble(
+        `${plural(count, 'tablet has', 'tablets have')} ${description}, in ${tables}.`,
+        troubles,
+      );
     });
 
 const START_BACKENDS = worded({ run: 'start' }, 'start the BEs that are down');
@@ -97,7 +120,8 @@ const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
   subject: 'cluster',
   modes: 'shared-nothing',
   healthyStateText: 'a readable replica of each tablet',
-  failsWhen: "when a tablet of a user's table or materialized view has no complete replica on a live BE",
+  failsWhen:
+    "when a tablet of a user's table or materialized view has no complete replica on a live BE",
   whyItMatters: 'Queries that read them fail.',
   advice: anyOf(
     manualWay('Mount the disks that are missing.', 'mount'),
@@ -115,7 +139,9 @@ const WAIT_FOR_COPIES = anyOf(
 );
 
 const warningWhileCopying = (message: string, { missing_replicas }: TabletTroubles): Trouble => ({
-  ...warning(`${message} ${plural(totalOf(missing_replicas), 'replica is', 'replicas are')} left to copy.`),
+  ...warning(
+    `${message} ${plural(totalOf(missing_replicas), 'replica is', 'replicas are')} left to copy.`,
+  ),
   advice: WAIT_FOR_COPIES,
 });
 
@@ -153,14 +179,17 @@ export const FEW_REPLICAS: HealthCheck<'cluster'> = {
   modes: 'shared-nothing',
   healthyStateText: 'as many replicas as `default_replication_num` in each table',
   warnsWhen: 'when a partition of a table has fewer replicas than `default_replication_num`',
-  whyItMatters: 'A table with one replica is lost with its machine, and loads into one with two can stop.',
+  whyItMatters:
+    'A table with one replica is lost with its machine, and loads into one with two can stop.',
   advice: way`To raise them, ${byHand('other', 'run the statements')} that ${command('status', {}, { details: '' })} prints.`,
   judge: ({ tablesBelowDefault, defaultReplicas }) =>
     judgeReading(tablesBelowDefault, 'the replicas of the tables', names => {
       if (names.length === 0) return null;
 
       const tablesKeep = plural(names.length, 'table keeps', 'tables keep');
-      return warning(`${tablesKeep} fewer than ${defaultReplicas} replicas: ${abbreviateList(names, 5)}.`);
+      return warning(
+        `${tablesKeep} fewer than ${defaultReplicas} replicas: ${abbreviateList(names, 5)}.`,
+      );
     }),
 };
 
@@ -170,7 +199,8 @@ export const ERROR_STATE: HealthCheck<'cluster'> = {
   modes: 'shared-nothing',
   healthyStateText: 'no replica in error state',
   warnsWhen: 'when a replica of a primary-key table is in error state',
-  whyItMatters: 'Such a replica serves no query and takes no write, and StarRocks counts its tablet as healthy.',
+  whyItMatters:
+    'Such a replica serves no query and takes no write, and StarRocks counts its tablet as healthy.',
   advice: manualWay(
     "`SHOW PROC '/statistic/DbId'` lists these tablets, and the DetailCmd of `SHOW TABLET` their replicas. If another replica is intact, set the broken one to bad with `ADMIN SET REPLICA STATUS`: StarRocks then replaces it.",
   ),
@@ -189,7 +219,9 @@ const REPLICAS_DIFFER: HealthCheck<'cluster'> = {
   ),
   judge: ({ inconsistentTablets }) =>
     judgeReading(inconsistentTablets, 'the replicas of the tablets', count =>
-      count === 0 ? null : warning(`${plural(count, 'tablet has', 'tablets have')} replicas with different data.`),
+      count === 0
+        ? null
+        : warning(`${plural(count, 'tablet has', 'tablets have')} replicas with different data.`),
     ),
 };
 

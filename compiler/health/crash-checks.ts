@@ -55,7 +55,8 @@ const crashCheck = (
     severity: 'warning',
     expr: `resets((${context.metricSelector('up', { ...target, maintenance: '' })}\n  unless ${timedOutScrapes(context, target)})[30m:15s]) >= ${MANY_RESTARTS}`,
     for: '1m',
-    summary: '{{ $labels.service }} on {{ $labels.host }} has gone down {{ $value }} times in 30 minutes.',
+    summary:
+      '{{ $labels.service }} on {{ $labels.host }} has gone down {{ $value }} times in 30 minutes.',
     comment:
       'A deploy or a reboot stays below this limit. A restart between two scrapes is not counted, nor is a timeout.',
   }),

@@ -77,14 +77,21 @@ const LAGGING: HealthCheck<'fe'> = {
   whyItMatters: 'It answers with old metadata, and could not lead at once.',
   advice: anyOf(
     way`Stop no other FE ${waiting('until it has caught up')}.`,
-    manualWay('If it stays behind, look for a slow disk under its metadata and a slow network to the leader.'),
+    manualWay(
+      'If it stays behind, look for a slow disk under its metadata and a slow network to the leader.',
+    ),
   ),
   frontendLoses: 'vote',
   judge: ({ address, journal }) =>
-    judgeReading(journal, `the journal of the FE on ${address}`, ({ isAlive, entriesBehindLeader }) =>
-      isAlive && entriesBehindLeader > MAX_ENTRIES_BEHIND
-        ? failure(`The FE on ${address} is ${formatCount(entriesBehindLeader)} journal entries behind the leader.`)
-        : null,
+    judgeReading(
+      journal,
+      `the journal of the FE on ${address}`,
+      ({ isAlive, entriesBehindLeader }) =>
+        isAlive && entriesBehindLeader > MAX_ENTRIES_BEHIND
+          ? failure(
+              `The FE on ${address} is ${formatCount(entriesBehindLeader)} journal entries behind the leader.`,
+            )
+          : null,
     ),
   alert: ({ metricSelector }) => ({
     name: 'StarRocksFollowerBehind',
@@ -96,8 +103,10 @@ or
   and on (cluster) max by (cluster) (delta(${metricSelector('starrocks_fe_max_journal_id')}[10m])) > 0
   unless on (host) ${metricSelector('node_info', { type: 'is_master' })})`,
     for: '5m',
-    summary: 'The metadata of the FE on {{ $labels.host }} is more than 5 minutes behind the leader.',
-    comment: 'The first part finds an FE that does not receive the journal, the second one that does not apply it.',
+    summary:
+      'The metadata of the FE on {{ $labels.host }} is more than 5 minutes behind the leader.',
+    comment:
+      'The first part finds an FE that does not receive the journal, the second one that does not apply it.',
   }),
 };
 
@@ -109,8 +118,10 @@ const JOURNAL_KEPT: HealthCheck<'fe'> = {
   subject: 'fe',
   modes: 'both',
   healthyStateText: 'a journal that is deleted after each image',
-  warnsWhen: 'when an FE that is down or in maintenance has missed `edit_log_roll_num` journal entries',
-  whyItMatters: 'The other FEs delete no journal that it lacks, so the disks of their metadata fill.',
+  warnsWhen:
+    'when an FE that is down or in maintenance has missed `edit_log_roll_num` journal entries',
+  whyItMatters:
+    'The other FEs delete no journal that it lacks, so the disks of their metadata fill.',
   advice: anyOf(
     singleWay({ run: 'start' }, 'Start that FE,'),
     way`or ${worded({ edit: 'remove-host' }, 'take it out of cluster.yaml')} and ${DEPLOY}.`,
@@ -118,10 +129,15 @@ const JOURNAL_KEPT: HealthCheck<'fe'> = {
   settingDefaults: IMAGE_INTERVAL,
   // CheckpointController.deleteOldJournals keeps all that any FE, dead or alive, has not replayed.
   judge: ({ address, journal, runningSettingValue }) =>
-    judgeReading(journal, `the journal of the FE on ${address}`, ({ isAlive, entriesBehindLeader }) =>
-      !isAlive && entriesBehindLeader >= runningSettingValue('edit_log_roll_num')
-        ? warning(`The FE on ${address} is away, and has missed ${formatCount(entriesBehindLeader)} journal entries.`)
-        : null,
+    judgeReading(
+      journal,
+      `the journal of the FE on ${address}`,
+      ({ isAlive, entriesBehindLeader }) =>
+        !isAlive && entriesBehindLeader >= runningSettingValue('edit_log_roll_num')
+          ? warning(
+              `The FE on ${address} is away, and has missed ${formatCount(entriesBehindLeader)} journal entries.`,
+            )
+          : null,
     ),
 };
 
@@ -134,7 +150,8 @@ const CHECKPOINT: HealthCheck<'fe'> = {
   modes: 'both',
   healthyStateText: 'a recent image of the metadata',
   warnsWhen: `when the last metadata image is ${OLD_IMAGE_MINUTES} minutes old, and the journal has since grown by twice \`edit_log_roll_num\` entries`,
-  whyItMatters: 'Without a new image the journal fills the disk, and each start of an FE replays all of it.',
+  whyItMatters:
+    'Without a new image the journal fills the disk, and each start of an FE replays all of it.',
   advice: anyOf(
     manualWay('Look for `checkpoint` in fe.log of each FE.'),
     way`An image needs a second copy of the metadata in the heap: raise ${worded({ edit: 'set', key: 'resources.fe_heap' }, '`fe_heap`')} if that is scarce.`,
@@ -149,7 +166,9 @@ const CHECKPOINT: HealthCheck<'fe'> = {
         `The leader on ${address} has written ${formatCount(entries)} journal entries since its last image.`,
       );
       if (seconds === DOES_NOT_APPLY) return trouble;
-      return judgeReading(seconds, description, age => (age >= OLD_IMAGE_MINUTES * 60 ? trouble : null));
+      return judgeReading(seconds, description, age =>
+        age >= OLD_IMAGE_MINUTES * 60 ? trouble : null,
+      );
     });
   },
   alert: ({ metricSelector, lowestSettingValue }) => ({
@@ -173,7 +192,11 @@ const HEAP_FULL_AFTER_COLLECTION = 0.85;
 const HEAP_STAYS_FULL = 0.8;
 
 function judgeHeap({ address, metrics }: NodeFacts): Trouble | null {
-  const judgeSample = (name: string, type: string, judge: (value: number) => Trouble | null): Trouble | null =>
+  const judgeSample = (
+    name: string,
+    type: string,
+    judge: (value: number) => Trouble | null,
+  ): Trouble | null =>
     judgeReading(sampleValue(metrics, name, type), `the metrics of the FE on ${address}`, judge);
 
   const judgeOldObjects = (heapBytes: number): Trouble | null =>
@@ -226,7 +249,8 @@ const CONNECTIONS: HealthCheck<'fe'> = {
   modes: 'both',
   healthyStateText: 'free connections',
   warnsWhen: `when the connections to an FE reach ${100 * MANY_CONNECTIONS} % of \`qe_max_connection\``,
-  failsWhen: 'when all connections are in use, or the FE refuses this program because of a connection limit',
+  failsWhen:
+    'when all connections are in use, or the FE refuses this program because of a connection limit',
   whyItMatters: 'An FE without a free connection refuses every login, also that of root.',
   advice: anyOf(
     manualWay('Close idle connections in the clients,'),
@@ -238,7 +262,9 @@ const CONNECTIONS: HealthCheck<'fe'> = {
   settingDefaults: { qe_max_connection: 4096 },
   judge: ({ address, metrics, runningSettingValue, loginRefusal }) => {
     // StarRocks goes on with counts and its own address, which differ between FEs that have the same trouble.
-    const answer = loginRefusal.known ? loginRefusal.value?.replace(/, connectionMap\..*/, '') : undefined;
+    const answer = loginRefusal.known
+      ? loginRefusal.value?.replace(/, connectionMap\..*/, '')
+      : undefined;
     if (answer !== undefined) return failure(`The FE on ${address} refuses logins: "${answer}".`);
 
     const total = sampleValue(metrics, 'starrocks_fe_connection_total');
@@ -272,7 +298,9 @@ function judgeUser(address: string, { user, open, limit }: UserConnections): Tro
     if (!isNearLimit) return null;
 
     const left = Math.max(0, allowed - open);
-    return warning(`The user ${user} has ${left} of ${allowed} connections to the FE on ${address} left.`);
+    return warning(
+      `The user ${user} has ${left} of ${allowed} connections to the FE on ${address} left.`,
+    );
   });
 }
 

@@ -1,6 +1,11 @@
 /** Defines a health check, and the facts that it may read. */
 
-import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '../base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  NOT_READ,
+  unknownWithReason,
+} from '../base/known-or-unknown.ts';
 import type { Advice } from '../base/way-out.ts';
 import type { ServiceName } from '../contract/cluster-json.ts';
 import type { StorageModes } from './storage-modes.ts';
@@ -64,9 +69,15 @@ export interface UserConnections {
 
 export interface FrontendFacts extends NodeFacts {
   /** For an FE that has joined: its place in the journal, by the leader's rows. */
-  readonly journal: FactOfSomeNodes<{ readonly isAlive: boolean; readonly entriesBehindLeader: number }>;
+  readonly journal: FactOfSomeNodes<{
+    readonly isAlive: boolean;
+    readonly entriesBehindLeader: number;
+  }>;
   /** For the leader: the journal entries and the time since its newest image of the metadata, if it has one. */
-  readonly sinceImage: FactOfSomeNodes<{ readonly entries: number; readonly seconds: FactOfSomeNodes<number> }>;
+  readonly sinceImage: FactOfSomeNodes<{
+    readonly entries: number;
+    readonly seconds: FactOfSomeNodes<number>;
+  }>;
   /** StarRocks' words, if it has refused the program's login for a limit of connections; otherwise null. */
   readonly loginRefusal: KnownOrUnknown<string | null>;
   /** The users with the most connections. */
@@ -211,10 +222,16 @@ export function judgeReading<T>(
 }
 
 /** Returns the value of the first sample with this name and `type` label; unknown if there is none. */
-export function sampleValue(metrics: NodeFacts['metrics'], name: string, type?: string): FactOfSomeNodes<number> {
+export function sampleValue(
+  metrics: NodeFacts['metrics'],
+  name: string,
+  type?: string,
+): FactOfSomeNodes<number> {
   if (metrics === DOES_NOT_APPLY || !metrics.known) return metrics;
 
-  const sample = metrics.value.find(metric => metric.name === name && metric.labels['type'] === type);
+  const sample = metrics.value.find(
+    metric => metric.name === name && metric.labels['type'] === type,
+  );
   return sample !== undefined && Number.isFinite(sample.value)
     ? knownValue(sample.value)
     : unknownWithReason(`they lack ${name}`);
@@ -222,7 +239,8 @@ export function sampleValue(metrics: NodeFacts['metrics'], name: string, type?: 
 
 export const formatGigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`;
 
-export const formatCount = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ',');
+export const formatCount = (count: number): string =>
+  String(count).replace(/\B(?=(\d{3})+$)/g, ',');
 
 /** A rule of Prometheus. */
 export interface AlertRule {
@@ -253,7 +271,10 @@ export interface AlertContext {
 }
 
 /** Selects the nodes whose metrics have timed out. A process that is gone refuses the connection at once. */
-export const timedOutScrapes = ({ metricSelector }: AlertContext, target: Readonly<Record<string, string>>): string =>
+export const timedOutScrapes = (
+  { metricSelector }: AlertContext,
+  target: Readonly<Record<string, string>>,
+): string =>
   `(${metricSelector('up', target)} == 0 and ${metricSelector('scrape_duration_seconds', target)} > 2)`;
 
 interface HealthCheckDefinition<Subject extends HealthSubject> {

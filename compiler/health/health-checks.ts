@@ -71,7 +71,9 @@ export function judgeLoads(
   if (!loads.known) return judgeHealth('load', loads);
 
   const accepted = acceptedLoadNames(acceptedWarnings);
-  return loads.value.flatMap(load => (accepted.includes(load.name) ? [] : judgeHealth('load', knownValue(load))));
+  return loads.value.flatMap(load =>
+    accepted.includes(load.name) ? [] : judgeHealth('load', knownValue(load)),
+  );
 }
 
 /** The same for materialized views. */
@@ -82,7 +84,9 @@ export function judgeViews(
   if (!views.known) return judgeHealth('view', views);
 
   const accepted = acceptedViewNames(acceptedWarnings);
-  return views.value.flatMap(view => (accepted.includes(view.name) ? [] : judgeHealth('view', knownValue(view))));
+  return views.value.flatMap(view =>
+    accepted.includes(view.name) ? [] : judgeHealth('view', knownValue(view)),
+  );
 }
 
 /** Returns the names of the metrics that the checks read of this kind of node. */
@@ -153,6 +157,6 @@ export function healthSettingValue(name: string, text: string | undefined): numb
 }
 
 /** The names that `accept_warnings` takes. */
-export const ACCEPTABLE_CHECK_NAMES: readonly string[] = HEALTH_CHECKS.flatMap(({ name, warnsWhen }) =>
-  warnsWhen === undefined ? [] : name,
+export const ACCEPTABLE_CHECK_NAMES: readonly string[] = HEALTH_CHECKS.flatMap(
+  ({ name, warnsWhen }) => (warnsWhen === undefined ? [] : name),
 );

@@ -9,7 +9,9 @@ const VIEW_CHECK_NAME = 'materialized-view-stale';
 export const UNKNOWN_PAUSE_REASON = 'StarRocks forgot the reason when the leader changed';
 
 const namesAcceptedFor = (check: string, acceptedWarnings: readonly string[]): string[] =>
-  acceptedWarnings.flatMap(entry => (entry.startsWith(`${check}/`) ? entry.slice(check.length + 1) : []));
+  acceptedWarnings.flatMap(entry =>
+    entry.startsWith(`${check}/`) ? entry.slice(check.length + 1) : [],
+  );
 
 /** Returns the jobs, as `database.job`, that `accept_warnings` names as `routine-load-paused/database.job`. */
 export const acceptedLoadNames = (acceptedWarnings: readonly string[]): string[] =>
@@ -22,7 +24,9 @@ export const acceptedViewNames = (acceptedWarnings: readonly string[]): string[]
 /** A job may be without progress for this long, beyond its `max_batch_interval`. */
 export const STALLED_LOAD_MINUTES = 5;
 
-const LOAD_TEXTS: Readonly<Record<StoppedLoad['state'], { readonly trouble: string; readonly cure: string }>> = {
+const LOAD_TEXTS: Readonly<
+  Record<StoppedLoad['state'], { readonly trouble: string; readonly cure: string }>
+> = {
   paused: {
     trouble: 'is paused',
     cure: 'Fix the cause, and run `RESUME ROUTINE LOAD`. After `recover`, that may load rows twice.',
@@ -65,7 +69,8 @@ export const STOPPED_LOAD: HealthCheck<'load'> = {
       expr: `${jobs('PAUSED')} > ${acceptedLoadNames(acceptedWarnings).length}
   or ${jobs('CANCELLED')} > ${jobs('CANCELLED', ' offset 1h')}`,
       for: '15m',
-      summary: '{{ $value }} routine loads of {{ $labels.cluster }} are paused or cancelled, and load nothing.',
+      summary:
+        '{{ $value }} routine loads of {{ $labels.cluster }} are paused or cancelled, and load nothing.',
       comment:
         'The metric counts jobs by state. It names none, and a job that cannot reach its source counts as running.',
     };

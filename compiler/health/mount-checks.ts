@@ -8,7 +8,8 @@ const MISSING_MOUNT: HealthCheck<'machine'> = {
   modes: 'both',
   healthyStateText: 'every disk and file that its containers mount',
   warnsWhen: 'when `/etc/fstab` lists a disk for a cache, logs or spilled rows that is not mounted',
-  failsWhen: 'when a node runs, and its data disk is not mounted or a file of `fe_files` or `be_files` is gone',
+  failsWhen:
+    'when a node runs, and its data disk is not mounted or a file of `fe_files` or `be_files` is gone',
   whyItMatters:
     'Without its data or a file, the node would not start again. Without another disk, it fills the root disk.',
   advice: manualWay('Mount the disk, or put the file back.', 'mount'),
@@ -27,8 +28,10 @@ const CHANGED_FILE: HealthCheck<'machine'> = {
   subject: 'machine',
   modes: 'both',
   healthyStateText: 'the mounted files with which its nodes have started',
-  warnsWhen: 'when a file of `fe_files` or `be_files` has changed on the machine since its node started',
-  whyItMatters: 'The node may still use the old content, such as a certificate that is about to expire.',
+  warnsWhen:
+    'when a file of `fe_files` or `be_files` has changed on the machine since its node started',
+  whyItMatters:
+    'The node may still use the old content, such as a certificate that is about to expire.',
   advice: way`Run ${command('restart')}. No deploy restarts a node for this.`,
   judge: ({ address, mounts }) =>
     judgeReading(mounts, `the mounts of ${address}`, ({ changed }) => {
@@ -37,7 +40,10 @@ const CHANGED_FILE: HealthCheck<'machine'> = {
       if (service === undefined) return null;
 
       const paths = joinWithAnd([...new Set(changed.map(({ path }) => path))]);
-      const restart = command('restart', { host: address, ...(services.length === 1 && { service }) });
+      const restart = command('restart', {
+        host: address,
+        ...(services.length === 1 && { service }),
+      });
       return {
         ...warning(`${paths} on ${address} changed after the start of ${joinWithAnd(services)}.`),
         advice: way`Run ${restart}. No deploy restarts a node for this.`,

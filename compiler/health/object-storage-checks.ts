@@ -1,7 +1,14 @@
 /** The health checks that only clusters with `shared_data` have. */
 
 import { anyOf, DEPLOY, manualWay, way, yamlKeyUnder } from '../base/way-out.ts';
-import { failure, formatCount, type HealthCheck, judgeReading, sampleValue, warning } from './health-check.ts';
+import {
+  failure,
+  formatCount,
+  type HealthCheck,
+  judgeReading,
+  sampleValue,
+  warning,
+} from './health-check.ts';
 
 const BUCKET: HealthCheck<'bucket'> = {
   name: 'bucket',
@@ -9,7 +16,8 @@ const BUCKET: HealthCheck<'bucket'> = {
   subject: 'bucket',
   modes: 'shared-data',
   healthyStateText: 'a bucket that accepts its keys',
-  failsWhen: 'when a machine of the cluster cannot list the objects in the bucket, or when `diagnose` cannot write one',
+  failsWhen:
+    'when a machine of the cluster cannot list the objects in the bucket, or when `diagnose` cannot write one',
   whyItMatters: 'Without its bucket, the cluster can neither write nor read beyond its caches.',
   advice: manualWay('Repair the storage, or deploy with new keys.'),
   judge: facts => {
@@ -30,7 +38,8 @@ const COMPACTION: HealthCheck<'fe'> = {
   healthyStateText: 'compaction that keeps up with the loads',
   warnsWhen: 'when the compaction score of a partition is above `lake_ingest_slowdown_threshold`',
   failsWhen: 'above `lake_compaction_score_upper_bound`',
-  whyItMatters: 'Queries get slower, and the leader first delays the loads into that partition, and then refuses them.',
+  whyItMatters:
+    'Queries get slower, and the leader first delays the loads into that partition, and then refuses them.',
   advice: anyOf(
     manualWay(
       'Find the table: `SELECT DB_NAME, TABLE_NAME, MAX_CS FROM information_schema.partitions_meta ORDER BY 3 DESC LIMIT 5`. Load in fewer and larger batches.',
@@ -40,15 +49,19 @@ const COMPACTION: HealthCheck<'fe'> = {
   metricNames: [COMPACTION_SCORE],
   settingDefaults: { lake_ingest_slowdown_threshold: 100, lake_compaction_score_upper_bound: 2000 },
   judge: ({ address, metrics, runningSettingValue }) =>
-    judgeReading(sampleValue(metrics, COMPACTION_SCORE), `the metrics of the FE on ${address}`, score => {
-      const slowdown = runningSettingValue('lake_ingest_slowdown_threshold');
-      const bound = runningSettingValue('lake_compaction_score_upper_bound');
-      const aboveLimitMessage = (limit: number): string =>
-        `A partition has the compaction score ${formatCount(score)}, above the limit of ${formatCount(limit)}.`;
+    judgeReading(
+      sampleValue(metrics, COMPACTION_SCORE),
+      `the metrics of the FE on ${address}`,
+      score => {
+        const slowdown = runningSettingValue('lake_ingest_slowdown_threshold');
+        const bound = runningSettingValue('lake_compaction_score_upper_bound');
+        const aboveLimitMessage = (limit: number): string =>
+          `A partition has the compaction score ${formatCount(score)}, above the limit of ${formatCount(limit)}.`;
 
-      if (bound > 0 && score > bound) return failure(aboveLimitMessage(bound));
-      return score > slowdown ? warning(aboveLimitMessage(slowdown)) : null;
-    }),
+        if (bound > 0 && score > bound) return failure(aboveLimitMessage(bound));
+        return score > slowdown ? warning(aboveLimitMessage(slowdown)) : null;
+      },
+    ),
   alert: ({ metricSelector, lowestSettingValue }) => ({
     name: 'StarRocksCompactionBehind',
     severity: 'warning',

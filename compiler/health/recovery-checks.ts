@@ -1,13 +1,22 @@
 /** The health checks for troubles that a manual recovery can leave behind. */
 
 import { anyOf, byHand, command, manualWay, way } from '../base/way-out.ts';
-import { failure, type HealthCheck, judgeReading, type MetricSample, warning } from './health-check.ts';
+import {
+  failure,
+  type HealthCheck,
+  judgeReading,
+  type MetricSample,
+  warning,
+} from './health-check.ts';
 
 const DELETE_AND_RESTART = way`${byHand('other', 'delete the line from `fe_conf`, and from conf/fe/fe.conf on that machine')}. Then run ${command('restart', { service: 'starrocks-fe' })}.`;
 
 /** Only this metric shows a second leader: each side's SHOW FRONTENDS may name the same leader (seen on real FEs). */
 export const callsItselfLeader = (metrics: readonly MetricSample[]): boolean =>
-  metrics.some(({ name, labels, value }) => name === 'node_info' && labels['type'] === 'is_master' && value === 1);
+  metrics.some(
+    ({ name, labels, value }) =>
+      name === 'node_info' && labels['type'] === 'is_master' && value === 1,
+  );
 
 const TWO_LEADERS: HealthCheck<'fe'> = {
   name: 'two-leaders',
@@ -39,7 +48,10 @@ const RECOVERY_SETTING: HealthCheck<'fe'> = {
   failsWhen: 'when an FE runs with `bdbje_reset_election_group` or `metadata_enable_recovery_mode`',
   whyItMatters:
     'With the reset flag, its next start makes a second leader. In recovery mode, a leader refuses every load.',
-  advice: anyOf('If a `recover` is unfinished, run it again: it removes the setting.', DELETE_AND_RESTART),
+  advice: anyOf(
+    'If a `recover` is unfinished, run it again: it removes the setting.',
+    DELETE_AND_RESTART,
+  ),
   switchNames: RECOVERY_SETTINGS,
   judge: ({ address, settingTexts }) =>
     judgeReading(settingTexts, `the settings of the FE on ${address}`, texts => {
@@ -61,8 +73,14 @@ const NO_AUTHENTICATION: HealthCheck<'fe'> = {
   switchNames: ['enable_auth_check'],
   judge: ({ address, settingTexts }) =>
     judgeReading(settingTexts, `the settings of the FE on ${address}`, texts =>
-      texts['enable_auth_check'] === 'false' ? warning(`The FE on ${address} takes any password.`) : null,
+      texts['enable_auth_check'] === 'false'
+        ? warning(`The FE on ${address} takes any password.`)
+        : null,
     ),
 };
 
-export const RECOVERY_CHECKS: readonly HealthCheck<'fe'>[] = [TWO_LEADERS, RECOVERY_SETTING, NO_AUTHENTICATION];
+export const RECOVERY_CHECKS: readonly HealthCheck<'fe'>[] = [
+  TWO_LEADERS,
+  RECOVERY_SETTING,
+  NO_AUTHENTICATION,
+];

@@ -24,7 +24,9 @@ import {
  * read them as the login, because a playbook may use them for anything.
  */
 const PLAYBOOK_VARIABLES: ReadonlySet<string> = new Set(
-  Object.values(SSH_KEY_SYNONYMS).flatMap(names => names.filter(name => !name.startsWith('ansible_'))),
+  Object.values(SSH_KEY_SYNONYMS).flatMap(names =>
+    names.filter(name => !name.startsWith('ansible_')),
+  ),
 );
 
 /**
@@ -37,7 +39,9 @@ export function serversOfInventory(inventory: AnsibleInventory): ImportedServer[
     name,
     servers: serversOn(name, machine, inventory, roles),
   }));
-  const importedNames = new Set(machines.filter(({ servers }) => servers.length > 0).map(({ name }) => name));
+  const importedNames = new Set(
+    machines.filter(({ servers }) => servers.length > 0).map(({ name }) => name),
+  );
 
   for (const group of inventory.groupsByName.values()) {
     const hasRole = withAncestorGroups([group]).some(ancestor => roles.has(ancestor));
@@ -65,15 +69,24 @@ function serversOn(
   if (origins.size === 0) return [];
 
   const feSettings = settingsForRole('fe', machine, groups, roles);
-  const host = keyTracker.take(feSettings, ['ansible_host', 'ansible_ssh_host'], text => text || undefined) ?? name;
+  const host =
+    keyTracker.take(feSettings, ['ansible_host', 'ansible_ssh_host'], text => text || undefined) ??
+    name;
   if (host.includes('{{'))
-    throw new ImportError(`The address of ${name} is an Ansible template. Write the address itself.`);
+    throw new ImportError(
+      `The address of ${name} is an Ansible template. Write the address itself.`,
+    );
 
   const hasFe = [...origins.keys()].some(isFeRole);
-  const variableRole = hasFe ? keyTracker.take(feSettings, ['role', 'fe_role'], feRoleFromWord) : undefined;
-  if (variableRole !== undefined && !origins.has(variableRole)) origins.set(variableRole, 'its variable for the role');
+  const variableRole = hasFe
+    ? keyTracker.take(feSettings, ['role', 'fe_role'], feRoleFromWord)
+    : undefined;
+  if (variableRole !== undefined && !origins.has(variableRole))
+    origins.set(variableRole, 'its variable for the role');
 
-  const [feRole, secondFeRole] = (['observer', 'leader', 'follower', 'fe'] as const).filter(role => origins.has(role));
+  const [feRole, secondFeRole] = (['observer', 'leader', 'follower', 'fe'] as const).filter(role =>
+    origins.has(role),
+  );
   if (feRole === 'observer' && secondFeRole !== undefined && secondFeRole !== 'fe')
     throw new ImportError(
       `${name} is an observer and a ${secondFeRole}, but a machine carries one FE. Remove it from one group.`,
@@ -83,7 +96,9 @@ function serversOn(
   return [feRole ?? 'fe', 'be' as const, 'cn' as const].flatMap(role => {
     const sourceSection = origins.get(role);
     if (sourceSection === undefined) return [];
-    return [{ role, address, sourceSection, settings: settingsForRole(role, machine, groups, roles) }];
+    return [
+      { role, address, sourceSection, settings: settingsForRole(role, machine, groups, roles) },
+    ];
   });
 }
 
@@ -106,7 +121,9 @@ function settingsForRole(
     return group.variables.filter(({ name }) => appliesToRole || name.startsWith('ansible_'));
   });
 
-  return [...machine.variables, ...groupVariables].filter(({ name }) => !PLAYBOOK_VARIABLES.has(name));
+  return [...machine.variables, ...groupVariables].filter(
+    ({ name }) => !PLAYBOOK_VARIABLES.has(name),
+  );
 }
 
 /** Returns `group fe`, or `group ssd in be` for a machine that is in a child group. */
@@ -170,7 +187,8 @@ function asRoleGroup(group: InventoryGroup): RoleGroup | null {
   // If the name has two FE roles, as `fe_observer` does, take the more specific one.
   const hasTwoFeRoles = roles.length === 2 && roles.every(isFeRole);
   const [role, secondRole] = hasTwoFeRoles ? roles.filter(feRole => feRole !== 'fe') : roles;
-  if (role === undefined || secondRole !== undefined || machinesOfGroups([group]).size === 0) return null;
+  if (role === undefined || secondRole !== undefined || machinesOfGroups([group]).size === 0)
+    return null;
 
   const otherWords = words.filter(word => !roleWords.includes(word));
   return {
@@ -182,7 +200,10 @@ function asRoleGroup(group: InventoryGroup): RoleGroup | null {
   };
 }
 
-function likelihoodOf(group: InventoryGroup, roleWords: readonly string[]): RoleGroup['starRocksLikelihood'] {
+function likelihoodOf(
+  group: InventoryGroup,
+  roleWords: readonly string[],
+): RoleGroup['starRocksLikelihood'] {
   if (withAncestorGroups([group]).some(({ name }) => STARROCKS.test(name))) return 'starrocks';
   return roleWords.every(word => GENERIC_GROUP_NAME.test(word)) ? 'common' : 'likely';
 }
@@ -194,7 +215,8 @@ function likelihoodOf(group: InventoryGroup, roleWords: readonly string[]): Role
 function groupRoles(groups: readonly InventoryGroup[]): RolesByGroup {
   const roleGroups = groups.flatMap(group => asRoleGroup(group) ?? []);
   const plausibleGroups = roleGroups.filter(
-    ({ hasWordsAfterRole, clusterNamePart }) => !hasWordsAfterRole || isWholeCluster(clusterNamePart, roleGroups),
+    ({ hasWordsAfterRole, clusterNamePart }) =>
+      !hasWordsAfterRole || isWholeCluster(clusterNamePart, roleGroups),
   );
   const candidates = withoutOtherPrograms(plausibleGroups);
 
@@ -208,11 +230,14 @@ function groupRoles(groups: readonly InventoryGroup[]): RolesByGroup {
 
 /** Whether the inventory has both an FE group and a BE or CN group for this cluster prefix, such as `prod_`. */
 function isWholeCluster(cluster: string, roleGroups: readonly RoleGroup[]): boolean {
-  const roles = roleGroups.filter(({ clusterNamePart }) => clusterNamePart === cluster).map(({ role }) => role);
+  const roles = roleGroups
+    .filter(({ clusterNamePart }) => clusterNamePart === cluster)
+    .map(({ role }) => role);
   return roles.some(isFeRole) && !roles.every(isFeRole);
 }
 
-const kindOf = ({ role }: RoleGroup): string => (isFeRole(role) && role !== 'observer' ? 'fe' : role);
+const kindOf = ({ role }: RoleGroup): string =>
+  isFeRole(role) && role !== 'observer' ? 'fe' : role;
 
 /** Whether a group stands for all nodes of its kind, as `fe` and `be` do, and not for a part, as `follower` does. */
 const coversItsKind = ({ role }: RoleGroup): boolean => role === 'fe' || !isFeRole(role);
@@ -228,15 +253,20 @@ function hasMachinesOutside({ group }: RoleGroup, otherGroups: readonly RoleGrou
  * servers, so `backend` holds no BEs either.
  */
 function withoutOtherPrograms(roleGroups: readonly RoleGroup[]): readonly RoleGroup[] {
-  const sureGroups = roleGroups.filter(({ starRocksLikelihood }) => starRocksLikelihood === 'starrocks');
+  const sureGroups = roleGroups.filter(
+    ({ starRocksLikelihood }) => starRocksLikelihood === 'starrocks',
+  );
   const sureGroupsLike = (group: RoleGroup): RoleGroup[] =>
     sureGroups.filter(sureGroup => kindOf(sureGroup) === kindOf(group));
   const doubtful = roleGroups.filter(
-    group => group.starRocksLikelihood === 'common' && hasMachinesOutside(group, sureGroupsLike(group)),
+    group =>
+      group.starRocksLikelihood === 'common' && hasMachinesOutside(group, sureGroupsLike(group)),
   );
 
   const hasForeignGroup = doubtful.some(group => sureGroupsLike(group).some(coversItsKind));
-  const hasSureCluster = sureGroups.some(({ clusterNamePart }) => isWholeCluster(clusterNamePart, sureGroups));
+  const hasSureCluster = sureGroups.some(({ clusterNamePart }) =>
+    isWholeCluster(clusterNamePart, sureGroups),
+  );
   if (!hasForeignGroup && !hasSureCluster) return roleGroups;
 
   return roleGroups.filter(group => !doubtful.includes(group));
@@ -254,11 +284,17 @@ function onlyCluster(candidates: readonly RoleGroup[]): string | undefined {
 
   // Ignore a group whose prefix only extends another's: `scale_fe` beside `fe` is not a second cluster.
   const extendsAnotherPrefix = (prefix: string): boolean =>
-    feGroups.some(({ clusterNamePart }) => clusterNamePart !== prefix && prefix.startsWith(clusterNamePart));
-  const [first, ...furtherGroups] = feGroups.filter(({ clusterNamePart }) => !extendsAnotherPrefix(clusterNamePart));
+    feGroups.some(
+      ({ clusterNamePart }) => clusterNamePart !== prefix && prefix.startsWith(clusterNamePart),
+    );
+  const [first, ...furtherGroups] = feGroups.filter(
+    ({ clusterNamePart }) => !extendsAnotherPrefix(clusterNamePart),
+  );
   if (first === undefined) return undefined;
 
-  const second = furtherGroups.find(({ clusterNamePart }) => clusterNamePart !== first.clusterNamePart);
+  const second = furtherGroups.find(
+    ({ clusterNamePart }) => clusterNamePart !== first.clusterNamePart,
+  );
   if (second !== undefined) throw twoClusters(first.group.name, second.group.name);
   return first.clusterNamePart;
 }
@@ -267,7 +303,10 @@ function onlyCluster(candidates: readonly RoleGroup[]): string | undefined {
  * Throws if an FE group contains the FEs of several clusters. Inventories have such groups when their playbook is run
  * on one cluster at a time.
  */
-function refuseClustersWithin(chosen: readonly RoleGroup[], roleGroups: readonly RoleGroup[]): void {
+function refuseClustersWithin(
+  chosen: readonly RoleGroup[],
+  roleGroups: readonly RoleGroup[],
+): void {
   const feGroups = chosen.filter(({ role }) => isFeRole(role));
   for (const { group } of feGroups) {
     const [first, second] = group.listingParentNames;
@@ -276,9 +315,14 @@ function refuseClustersWithin(chosen: readonly RoleGroup[], roleGroups: readonly
 
   const descendants = withDescendantGroups(feGroups.map(({ group }) => group));
   const subgroups = roleGroups.filter(
-    roleGroup => kindOf(roleGroup) === 'fe' && descendants.includes(roleGroup.group) && !chosen.includes(roleGroup),
+    roleGroup =>
+      kindOf(roleGroup) === 'fe' &&
+      descendants.includes(roleGroup.group) &&
+      !chosen.includes(roleGroup),
   );
-  const first = subgroups.find(({ clusterNamePart }) => isWholeCluster(clusterNamePart, roleGroups));
+  const first = subgroups.find(({ clusterNamePart }) =>
+    isWholeCluster(clusterNamePart, roleGroups),
+  );
   if (first === undefined) return;
 
   const second = subgroups.find(({ clusterNamePart }) => clusterNamePart !== first.clusterNamePart);
@@ -287,7 +331,8 @@ function refuseClustersWithin(chosen: readonly RoleGroup[], roleGroups: readonly
 
 const OWNER_CONFIDENCE = ['common', 'likely', 'starrocks'];
 
-const confidenceOf = ({ starRocksLikelihood }: RoleGroup): number => OWNER_CONFIDENCE.indexOf(starRocksLikelihood);
+const confidenceOf = ({ starRocksLikelihood }: RoleGroup): number =>
+  OWNER_CONFIDENCE.indexOf(starRocksLikelihood);
 
 /**
  * Throws if a vaguely named group, such as `backend`, has machines that a clearly named group of the same role, such as
@@ -297,7 +342,8 @@ function refuseRivals(chosen: readonly RoleGroup[], candidates: readonly RoleGro
   for (const suspect of chosen) {
     const rivals = rivalsOf(suspect, chosen, candidates);
     const [rival] = rivals;
-    const followerGroups = suspect.role === 'leader' ? chosen.filter(({ role }) => role === 'follower') : [];
+    const followerGroups =
+      suspect.role === 'leader' ? chosen.filter(({ role }) => role === 'follower') : [];
 
     if (rival !== undefined && hasMachinesOutside(suspect, [...rivals, ...followerGroups]))
       throw new ImportError(
@@ -307,18 +353,27 @@ function refuseRivals(chosen: readonly RoleGroup[], candidates: readonly RoleGro
 }
 
 /** Returns the groups of the suspect's kind that belong to StarRocks more surely than the suspect does. */
-function rivalsOf(suspect: RoleGroup, chosen: readonly RoleGroup[], candidates: readonly RoleGroup[]): RoleGroup[] {
+function rivalsOf(
+  suspect: RoleGroup,
+  chosen: readonly RoleGroup[],
+  candidates: readonly RoleGroup[],
+): RoleGroup[] {
   const isVagueLeaderGroup = suspect.starRocksLikelihood === 'common' && suspect.role === 'leader';
 
   return candidates.filter(rival => {
-    if (rival === suspect || kindOf(rival) !== kindOf(suspect) || !coversItsKind(rival)) return false;
+    if (rival === suspect || kindOf(rival) !== kindOf(suspect) || !coversItsKind(rival))
+      return false;
 
     const isClearer = confidenceOf(rival) > confidenceOf(suspect);
     if (chosen.includes(rival)) return isClearer || isVagueLeaderGroup;
 
     // A `scale_` group causes no conflict: StarRocks' own playbooks list machines that are yet to be added in
     // `scale_fe` and `scale_be`.
-    return isClearer && isWholeCluster(rival.clusterNamePart, candidates) && !rival.clusterNamePart.endsWith('scale_');
+    return (
+      isClearer &&
+      isWholeCluster(rival.clusterNamePart, candidates) &&
+      !rival.clusterNamePart.endsWith('scale_')
+    );
   });
 }
 

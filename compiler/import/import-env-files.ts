@@ -1,6 +1,12 @@
 import { BE_PORT_VARIABLES } from '../emit/env-files.ts';
 import { normalizeValueOfKind } from '../forms/value-kinds.ts';
-import { type BePortName, bePortNames, defaultPort, type FePortName, fePortNames } from '../ports/names.ts';
+import {
+  type BePortName,
+  bePortNames,
+  defaultPort,
+  type FePortName,
+  fePortNames,
+} from '../ports/names.ts';
 import { knownConfKeys } from '../releases/known-settings.ts';
 import { isReservedEnvName } from '../rules/environment.ts';
 import { normalizeToAscii, ZERO_WIDTH_CHARACTERS } from '../source/file-characters.ts';
@@ -24,7 +30,8 @@ interface EnvFile {
   readonly replacedLines: readonly { readonly line: number; readonly key: string }[];
 }
 
-const ASSIGNMENT = /^\s*(?:(?:export|set)\s+)?([A-Za-z_]\w*)\s*=\s*(?:(?:"([^"]*)"|'([^']*)')\s*(?:#.*)?|(.*))$/;
+const ASSIGNMENT =
+  /^\s*(?:(?:export|set)\s+)?([A-Za-z_]\w*)\s*=\s*(?:(?:"([^"]*)"|'([^']*)')\s*(?:#.*)?|(.*))$/;
 
 /** Removes a trailing comment. As in a shell and in Compose, a `#` inside a word does not begin one. */
 const withoutComment = (text: string): string => ` ${text}`.replace(/\s#.*$/, '').trim();
@@ -79,7 +86,13 @@ export function parseEnvFile(file: string, text: string): EnvFile {
     lineNumbers[key] = index + 1;
   }
 
-  return { file, values: { ...values }, lineNumbersByKey: { ...lineNumbers }, ignoredLineNumbers, replacedLines };
+  return {
+    file,
+    values: { ...values },
+    lineNumbersByKey: { ...lineNumbers },
+    ignoredLineNumbers,
+    replacedLines,
+  };
 }
 
 /** The value that a file gives to a key. */
@@ -92,16 +105,24 @@ interface EnvValueInFile {
 }
 
 /** Returns the values that the files give to any of the keys. An empty value counts as not set. */
-const envValuesInFiles = (files: readonly EnvFile[], ...keys: readonly string[]): EnvValueInFile[] =>
+const envValuesInFiles = (
+  files: readonly EnvFile[],
+  ...keys: readonly string[]
+): EnvValueInFile[] =>
   files.flatMap(({ file, values }) =>
-    keys.flatMap(key => (values[key] === undefined || values[key] === '' ? [] : [{ file, key, value: values[key] }])),
+    keys.flatMap(key =>
+      values[key] === undefined || values[key] === '' ? [] : [{ file, key, value: values[key] }],
+    ),
   );
 
 /**
  * Returns the first of the values, which should all be equal, or undefined if there are none.
  * @param problems receives a sentence about the first two files that disagree, with their values
  */
-function consistentEnvValue(claims: readonly EnvValueInFile[], problems: string[]): string | undefined {
+function consistentEnvValue(
+  claims: readonly EnvValueInFile[],
+  problems: string[],
+): string | undefined {
   const [first] = claims;
   if (first === undefined) return undefined;
 
@@ -119,7 +140,10 @@ const describeClaim = ({ file, key, value, isDefault }: EnvValueInFile): string 
 /**
  * Does the same as `consistentEnvValue` for whole numbers. Any other value is a problem, and the result is undefined.
  */
-function consistentEnvNumber(claims: readonly EnvValueInFile[], problems: string[]): number | undefined {
+function consistentEnvNumber(
+  claims: readonly EnvValueInFile[],
+  problems: string[],
+): number | undefined {
   const invalid = claims.find(({ value }) => !/^[0-9]{1,9}$/.test(value));
   if (invalid !== undefined) {
     problems.push(`${invalid.file}: ${invalid.key} is "${invalid.value}", but should be a number.`);
@@ -159,7 +183,8 @@ function describeUnimportedLines(
   used: ReadonlySet<string>,
 ): string[] {
   const keys = Object.entries(lineNumbersByKey);
-  if (keys.length === 0 && ignoredLineNumbers.length === 0) return [`${file} has no settings, so the defaults apply.`];
+  if (keys.length === 0 && ignoredLineNumbers.length === 0)
+    return [`${file} has no settings, so the defaults apply.`];
 
   const unimported = [
     ...keys.filter(([key]) => !used.has(key)).map(([key, line]) => ({ line, label: key })),
@@ -210,10 +235,23 @@ const feKeys: Readonly<Record<FePortName, readonly [string, ...string[]]>> = {
 };
 
 /** Keys that any of the files may have; some repeat the value of another key. */
-const commonKeys = ['KAFKA_HOST', 'DEFAULT_REPLICATION_NUM', 'MASTER_HOST', 'MASTER_FE_HOST', 'CLUSTER', 'HOST_IP'];
+const commonKeys = [
+  'KAFKA_HOST',
+  'DEFAULT_REPLICATION_NUM',
+  'MASTER_HOST',
+  'MASTER_FE_HOST',
+  'CLUSTER',
+  'HOST_IP',
+];
 const usedKeys = {
   appEnv: new Set([...commonKeys, 'LOCAL_HOST']),
-  fe: new Set([...commonKeys, 'FE_INDEX', 'FE_ROLE', 'FE_HEAP_MIB', ...Object.values(feKeys).flat()]),
+  fe: new Set([
+    ...commonKeys,
+    'FE_INDEX',
+    'FE_ROLE',
+    'FE_HEAP_MIB',
+    ...Object.values(feKeys).flat(),
+  ]),
   be: new Set([
     ...commonKeys,
     'BE_INDEX',
@@ -242,12 +280,24 @@ export function importEnvFiles(
   const confFile = machines.map(({ appEnv }) => appEnv).find(isConfFileText);
   if (confFile !== undefined) return { clusterYaml: null, problems: [confFileProblem(confFile)] };
 
-  const files = machines.flatMap(({ appEnv, fe, be }) => [appEnv, ...(fe === null ? [] : [fe]), ...be]);
-  const master = consistentEnvValue(envValuesInFiles(files, 'MASTER_HOST', 'MASTER_FE_HOST'), problems);
+  const files = machines.flatMap(({ appEnv, fe, be }) => [
+    appEnv,
+    ...(fe === null ? [] : [fe]),
+    ...be,
+  ]);
+  const master = consistentEnvValue(
+    envValuesInFiles(files, 'MASTER_HOST', 'MASTER_FE_HOST'),
+    problems,
+  );
   if (master === undefined)
-    problems.push(`MASTER_HOST is missing in ${hosts.map(({ appEnv }) => appEnv.file).join(', ')}.`);
+    problems.push(
+      `MASTER_HOST is missing in ${hosts.map(({ appEnv }) => appEnv.file).join(', ')}.`,
+    );
 
-  const replicas = consistentEnvNumber(envValuesInFiles(files, 'DEFAULT_REPLICATION_NUM'), problems);
+  const replicas = consistentEnvNumber(
+    envValuesInFiles(files, 'DEFAULT_REPLICATION_NUM'),
+    problems,
+  );
   const kafkaHost = consistentEnvValue(envValuesInFiles(files, 'KAFKA_HOST'), problems);
   const name = consistentEnvValue(envValuesInFiles(files, 'CLUSTER'), problems);
   const fePorts = portsOfFes(machines, problems);
@@ -256,7 +306,8 @@ export function importEnvFiles(
     entry: { address: addresses[index], ...hostEntryOf(machine, problems) },
     origins: originsOf(machine),
   }));
-  if (master === undefined || problems.length > 0) return { clusterYaml: null, problems: [...new Set(problems)] };
+  if (master === undefined || problems.length > 0)
+    return { clusterYaml: null, problems: [...new Set(problems)] };
 
   const cluster = {
     headerComment: title(version),
@@ -305,7 +356,9 @@ function readMachine({ appEnv, serviceEnvs }: HostEnvFiles, problems: string[]):
     return source === undefined ? null : parseEnvFile(source.file, source.text);
   };
 
-  const backendCount = serviceEnvs.filter(({ file }) => serviceOfEnvFile(file)?.startsWith('be')).length;
+  const backendCount = serviceEnvs.filter(({ file }) =>
+    serviceOfEnvFile(file)?.startsWith('be'),
+  ).length;
   const instances = Array.from({ length: backendCount }, (_, index) =>
     parseServiceEnv(index === 0 ? 'be' : `be-${index}`),
   );
@@ -327,7 +380,10 @@ function readMachine({ appEnv, serviceEnvs }: HostEnvFiles, problems: string[]):
 }
 
 /** Returns the FE ports, which must be the same on all FEs. */
-function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<Record<FePortName, number>> {
+function portsOfFes(
+  machines: readonly Machine[],
+  problems: string[],
+): Partial<Record<FePortName, number>> {
   const feFiles = machines.flatMap(({ fe }) => fe ?? []);
   const beFiles = machines.flatMap(({ be }) => be);
   const ports: Partial<Record<FePortName, number>> = {};
@@ -337,7 +393,14 @@ function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<R
     const written = envValuesInFiles(feFiles, ...feKeys[name]);
     const implied = feFiles
       .filter(({ values }) => values[key] === undefined)
-      .map(({ file }): EnvValueInFile => ({ file, key, value: String(defaultPort(name)), isDefault: true }));
+      .map(
+        ({ file }): EnvValueInFile => ({
+          file,
+          key,
+          value: String(defaultPort(name)),
+          isDefault: true,
+        }),
+      );
     const usedByBackends = name === 'query_port' ? envValuesInFiles(beFiles, 'FE_QUERY_PORT') : [];
 
     const port = consistentEnvNumber([...written, ...implied, ...usedByBackends], problems);
@@ -347,7 +410,11 @@ function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<R
   return ports;
 }
 
-function addressesOf(machines: readonly Machine[], master: string | undefined, problems: string[]): string[] {
+function addressesOf(
+  machines: readonly Machine[],
+  master: string | undefined,
+  problems: string[],
+): string[] {
   const filesByAddress = new Map<string, string>();
 
   for (const machine of machines) {
@@ -357,7 +424,9 @@ function addressesOf(machines: readonly Machine[], master: string | undefined, p
     const { appEnv, fe } = machine;
     const earlierFile = filesByAddress.get(address);
     if (earlierFile !== undefined)
-      problems.push(`${earlierFile} and ${appEnv.file} disagree: LOCAL_HOST is ${address} in both.`);
+      problems.push(
+        `${earlierFile} and ${appEnv.file} disagree: LOCAL_HOST is ${address} in both.`,
+      );
     filesByAddress.set(address, appEnv.file);
 
     if (fe?.values['FE_INDEX'] === '0' && address !== master)
@@ -369,21 +438,29 @@ function addressesOf(machines: readonly Machine[], master: string | undefined, p
   const addresses = machines.map(({ appEnv }) => appEnv.values['LOCAL_HOST'] ?? '');
   const isMasterMissing = master !== undefined && !filesByAddress.has(master);
   if (isMasterMissing && !addresses.includes(''))
-    problems.push(`MASTER_HOST is ${master}, but no file has it as LOCAL_HOST: name the app.env of that machine too.`);
+    problems.push(
+      `MASTER_HOST is ${master}, but no file has it as LOCAL_HOST: name the app.env of that machine too.`,
+    );
   return addresses;
 }
 
 /** Returns the address that a machine's files give. A missing or empty LOCAL_HOST is a problem. */
 function addressOf({ appEnv, fe, be }: Machine, problems: string[]): string | undefined {
   const serviceFiles = fe === null ? be : [fe, ...be];
-  const claims = [...envValuesInFiles([appEnv], 'LOCAL_HOST'), ...envValuesInFiles(serviceFiles, 'HOST_IP')];
+  const claims = [
+    ...envValuesInFiles([appEnv], 'LOCAL_HOST'),
+    ...envValuesInFiles(serviceFiles, 'HOST_IP'),
+  ];
   const address = consistentEnvValue(claims, problems);
 
   const { file, values, lineNumbersByKey, ignoredLineNumbers } = appEnv;
   if (values['LOCAL_HOST'] === '')
     problems.push(`LOCAL_HOST has no value in ${file}, line ${lineNumbersByKey['LOCAL_HOST']}.`);
   if (values['LOCAL_HOST'] === undefined) {
-    const unread = ignoredLineNumbers.length === 0 ? '' : ` Not KEY=value: line ${ignoredLineNumbers.join(', ')}.`;
+    const unread =
+      ignoredLineNumbers.length === 0
+        ? ''
+        : ` Not KEY=value: line ${ignoredLineNumbers.join(', ')}.`;
     problems.push(`${file} has no LOCAL_HOST.${unread}`);
   }
 
@@ -410,8 +487,13 @@ function hostEntryOf({ fe, be, fe_env, be_env }: Machine, problems: string[]): P
     ports: { ...defaultBePorts(), ...portsOfBe(file, problems) },
   }));
   const backends =
-    be.length > 1 ? { count: be.length, instances: [limitOf(firstFile), ...furtherInstances] } : limitOf(firstFile);
-  const heapMib = consistentEnvNumber(envValuesInFiles(fe === null ? [] : [fe], 'FE_HEAP_MIB'), problems);
+    be.length > 1
+      ? { count: be.length, instances: [limitOf(firstFile), ...furtherInstances] }
+      : limitOf(firstFile);
+  const heapMib = consistentEnvNumber(
+    envValuesInFiles(fe === null ? [] : [fe], 'FE_HEAP_MIB'),
+    problems,
+  );
 
   return withoutEmptyValues({
     fe: fe === null ? 'none' : roleUnlessFollower(fe, problems),
@@ -426,7 +508,9 @@ function hostEntryOf({ fe, be, fe_env, be_env }: Machine, problems: string[]): P
 function roleUnlessFollower({ file, values }: EnvFile, problems: string[]): 'observer' | undefined {
   const role = values['FE_ROLE']?.toLowerCase() ?? 'follower';
   if (role !== 'observer' && role !== 'follower')
-    problems.push(`${file}: FE_ROLE is "${values['FE_ROLE']}", but should be follower or observer.`);
+    problems.push(
+      `${file}: FE_ROLE is "${values['FE_ROLE']}", but should be follower or observer.`,
+    );
   return role === 'observer' ? role : undefined;
 }
 
@@ -441,4 +525,7 @@ function portsOfBe(file: EnvFile, problems: string[]): Partial<Record<BePortName
 }
 
 const defaultBePorts = (): Record<BePortName, number> =>
-  Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)])) as Record<BePortName, number>;
+  Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)])) as Record<
+    BePortName,
+    number
+  >;

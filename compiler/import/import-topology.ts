@@ -13,9 +13,19 @@ import { lineNumberAt } from '../source/node.ts';
 import { normalizeBlanksAndSigns } from '../source/normalize.ts';
 import { parseClusterYaml } from '../source/parse.ts';
 import { serversOfInventory } from './ansible-inventory.ts';
-import { AnsibleInventory, isIniInventory, readIniInventory, readYamlInventory } from './inventory.ts';
+import {
+  AnsibleInventory,
+  isIniInventory,
+  readIniInventory,
+  readYamlInventory,
+} from './inventory.ts';
 import { groupByKey, ImportedKeyTracker } from './ledger.ts';
-import { asPlainMapping, isPlainMapping, type PlainMapping, withoutEmptyValues } from './mapping.ts';
+import {
+  asPlainMapping,
+  isPlainMapping,
+  type PlainMapping,
+  withoutEmptyValues,
+} from './mapping.ts';
 import {
   feRoleFromWord,
   ImportError,
@@ -24,7 +34,12 @@ import {
   isFeRole,
   nodeKindOfRole,
 } from './server.ts';
-import { type ImportedCluster, type ImportOverrides, type ImportResult, writeClusterYamlOfFile } from './write.ts';
+import {
+  type ImportedCluster,
+  type ImportOverrides,
+  type ImportResult,
+  writeClusterYamlOfFile,
+} from './write.ts';
 
 /** Whether the text is a topology or an inventory rather than an env file. */
 export const isInventoryOrTopologyText = (text: string): boolean =>
@@ -57,7 +72,8 @@ export function importTopology(
   }
 }
 
-const TITLE = 'Imported from a file that does not say everything: check version, data folders and settings.';
+const TITLE =
+  'Imported from a file that does not say everything: check version, data folders and settings.';
 
 /**
  * Parses a file to import. Returns an `AnsibleInventory` for an Ansible inventory in INI or YAML, and the list of
@@ -73,7 +89,9 @@ export function parseInventoryOrTopology(
   if (isIniInventory(text)) return readIniInventory(text, keyTracker);
 
   const root = readYaml(text, out);
-  return isStarGoTopology(root) ? serversOfTopology(root, keyTracker) : readYamlInventory(root, keyTracker);
+  return isStarGoTopology(root)
+    ? serversOfTopology(root, keyTracker)
+    : readYamlInventory(root, keyTracker);
 }
 
 /**
@@ -83,13 +101,16 @@ export function parseInventoryOrTopology(
 function readYaml(text: string, out: string): PlainMapping {
   const { root } = parseClusterYaml(text);
   const tool = root === null ? undefined : detectUnimportableFile(root, out);
-  if (tool !== undefined) throw new ImportError(`This is ${tool.name}, which \`import\` does not read. ${tool.hint}`);
+  if (tool !== undefined)
+    throw new ImportError(`This is ${tool.name}, which \`import\` does not read. ${tool.hint}`);
 
   const document = parseDocument(text, { schema: 'failsafe', merge: true, prettyErrors: false });
   const [error] = document.errors;
   if (error?.code === 'DUPLICATE_KEY') throw duplicateKeyError(document, text, error.pos[0]);
   if (error !== undefined)
-    throw new ImportError(`Line ${lineNumberAt(text, error.pos[0])} is not valid YAML: ${error.message}.`);
+    throw new ImportError(
+      `Line ${lineNumberAt(text, error.pos[0])} is not valid YAML: ${error.message}.`,
+    );
 
   // Ansible and StarGo read YAML 1.1, in which a number with a leading zero is octal.
   visit(document, {
@@ -105,7 +126,9 @@ function readYaml(text: string, out: string): PlainMapping {
   try {
     return asPlainMapping(document.toJS({ reviver: (_, value) => value ?? '' }));
   } catch (cause) {
-    throw new ImportError(`An alias cannot be resolved: ${cause instanceof Error ? cause.message : cause}.`);
+    throw new ImportError(
+      `An alias cannot be resolved: ${cause instanceof Error ? cause.message : cause}.`,
+    );
   }
 }
 
@@ -121,7 +144,9 @@ function duplicateKeyError(document: Document, text: string, offset: number): Im
       const repeated = keys.find(({ start }) => start === offset);
       if (repeated === undefined) return undefined;
 
-      const lines = keys.filter(({ name }) => name === repeated.name).map(({ start }) => lineNumberAt(text, start));
+      const lines = keys
+        .filter(({ name }) => name === repeated.name)
+        .map(({ start }) => lineNumberAt(text, start));
       const cure = isCollection(repeated.value)
         ? `Write \`${repeated.name}\` once, with all of its entries below it.`
         : 'Keep the line with the value that the cluster has, and delete the others.';
@@ -139,14 +164,17 @@ function describeCluster(
   const machines = [...groupByKey(servers, ({ address }) => address)];
   const frontends = machines.flatMap(([, nodes]) => nodes.find(({ role }) => isFeRole(role)) ?? []);
   const bootstrapFe =
-    frontends.find(({ role }) => role === 'leader') ?? frontends.find(({ role }) => role !== 'observer');
+    frontends.find(({ role }) => role === 'leader') ??
+    frontends.find(({ role }) => role !== 'observer');
 
   if (bootstrapFe === undefined)
     throw new ImportError(
       'The file names no FE that votes: it needs `fe_servers`, or a group such as `fe` or `frontends`.',
     );
   if (servers.every(({ role }) => role !== 'be'))
-    keyTracker.note('The file names no BE. If the data is on object storage, describe it under `shared_data`.');
+    keyTracker.note(
+      'The file names no BE. If the data is on object storage, describe it under `shared_data`.',
+    );
 
   const hosts = machines.map(([address, nodes]) => ({
     entry: { address, ...new HostEntryBuilder(nodes, keyTracker).keys() },
@@ -181,7 +209,8 @@ function takeFePorts(
     const parsePort = (text: string) => parseAsSchemaValue(text, schemaDefinitions[name]);
     const port = keyTracker.take(bootstrapFe.settings, [name], parsePort) ?? defaultPort(name);
 
-    for (const fe of frontends) keyTracker.take(fe.settings, [name], text => parsePort(text) === port || undefined);
+    for (const fe of frontends)
+      keyTracker.take(fe.settings, [name], text => parsePort(text) === port || undefined);
     return [name, port];
   });
   return Object.fromEntries(ports);
@@ -211,7 +240,10 @@ function serversOfTopology(root: PlainMapping, keyTracker: ImportedKeyTracker): 
     Object.hasOwn(STARGO_SERVER_LISTS, part) || (part === 'global' && isPlainMapping(value));
   const unreadParts = Object.entries(root).filter(entry => !isRead(entry));
   keyTracker.enter({ section: 'the file', machine: null }, Object.fromEntries(unreadParts));
-  const shared = keyTracker.enter({ section: 'global', machine: null }, asPlainMapping(root['global']));
+  const shared = keyTracker.enter(
+    { section: 'global', machine: null },
+    asPlainMapping(root['global']),
+  );
 
   return Object.entries(STARGO_SERVER_LISTS).flatMap(([part, kind]) =>
     [root[part] || []].flat().map((entry, index): ImportedServer => {
@@ -270,12 +302,19 @@ class HostEntryBuilder {
     const settings = [...machineSettings, ...allSettings].filter(({ isConfLine }) => !isConfLine);
 
     const keyTracker = this.#keyTracker;
-    const user = keyTracker.take(settings, SSH_KEY_SYNONYMS.user, text => parseAsSchemaValue(text, SSH.user)) ?? 'root';
-    const port = keyTracker.take(settings, SSH_KEY_SYNONYMS.port, text => parseAsSchemaValue(text, SSH.port)) ?? 22;
+    const user =
+      keyTracker.take(settings, SSH_KEY_SYNONYMS.user, text =>
+        parseAsSchemaValue(text, SSH.user),
+      ) ?? 'root';
+    const port =
+      keyTracker.take(settings, SSH_KEY_SYNONYMS.port, text =>
+        parseAsSchemaValue(text, SSH.port),
+      ) ?? 22;
 
     // The import always turns sudo on for a user other than root. So leave a setting that turns it off unread, which
     // reports it to the user as not imported.
-    const fitsUser = (text: string): boolean => user === 'root' || parseAsSchemaValue(text, SSH.sudo) === true;
+    const fitsUser = (text: string): boolean =>
+      user === 'root' || parseAsSchemaValue(text, SSH.sudo) === true;
     keyTracker.take(settings, SSH_KEY_SYNONYMS.sudo, text => fitsUser(text) || undefined);
     return { user, port };
   }
@@ -284,7 +323,9 @@ class HostEntryBuilder {
   #onlyServer(kind: string, isOfKind: (role: ImportedRole) => boolean): ImportedServer | undefined {
     const [first, second] = this.#servers.filter(({ role }) => isOfKind(role));
     if (second !== undefined)
-      this.#keyTracker.note(`Not imported: the second ${kind} of ${second.address}. A machine carries one.`);
+      this.#keyTracker.note(
+        `Not imported: the second ${kind} of ${second.address}. A machine carries one.`,
+      );
     return first;
   }
 
@@ -293,11 +334,18 @@ class HostEntryBuilder {
     names: readonly string[],
     schema: SchemaNode,
   ): PlainYamlValue | undefined {
-    return this.#keyTracker.take(server?.settings ?? [], names, text => parseAsSchemaValue(text, schema));
+    return this.#keyTracker.take(server?.settings ?? [], names, text =>
+      parseAsSchemaValue(text, schema),
+    );
   }
 
-  #takeStorageFolders({ settings }: ImportedServer, schema: SchemaNode): PlainYamlValue | undefined {
-    return this.#keyTracker.takeList(settings, STORAGE_KEYS, text => parseAsSchemaValue(text, schema));
+  #takeStorageFolders(
+    { settings }: ImportedServer,
+    schema: SchemaNode,
+  ): PlainYamlValue | undefined {
+    return this.#keyTracker.takeList(settings, STORAGE_KEYS, text =>
+      parseAsSchemaValue(text, schema),
+    );
   }
 
   #takeHeap({ settings }: ImportedServer): PlainYamlValue | undefined {
@@ -320,7 +368,8 @@ class HostEntryBuilder {
     // Write the BE's ports and conf at the level of the host only if no other node would inherit them: a host's
     // `be_conf` applies to all its BEs and to its compute node.
     const { ports, be_conf, ...be } = first;
-    const isAlone = backends.length === 1 && (cn === undefined || Object.keys(be_conf).length === 0);
+    const isAlone =
+      backends.length === 1 && (cn === undefined || Object.keys(be_conf).length === 0);
     if (isAlone) return { be: withoutEmptyValues(be), ports, be_conf };
 
     return { be: { count: backends.length, instances: instances.map(withoutEmptyValues) } };
@@ -342,7 +391,11 @@ class HostEntryBuilder {
    */
   #takePorts(server: ImportedServer, position: number): PlainMapping {
     const ports = bePortNames.map((name): [string, PlainYamlValue | undefined] => {
-      const port = this.#takeValue(server, [name, ...(PORT_SYNONYMS[name] ?? [])], schemaDefinitions[name]);
+      const port = this.#takeValue(
+        server,
+        [name, ...(PORT_SYNONYMS[name] ?? [])],
+        schemaDefinitions[name],
+      );
       const isDefault = position === 0 && port === defaultPort(name);
       return [name, isDefault ? undefined : port];
     });
@@ -353,13 +406,20 @@ class HostEntryBuilder {
    * Returns the log or spill folder of the first BE. cluster.yaml derives the folders of further BEs from it, so a
    * further BE's folder that differs from the derived one is reported as not imported.
    */
-  #takeBackendFolder(backends: readonly ImportedServer[], names: readonly string[]): PlainYamlValue | undefined {
+  #takeBackendFolder(
+    backends: readonly ImportedServer[],
+    names: readonly string[],
+  ): PlainYamlValue | undefined {
     const [first, ...furtherBackends] = backends;
     const folder = this.#takeValue(first, names, FOLDERS.be_log);
     if (typeof folder !== 'string') return undefined;
 
     for (const [index, { settings }] of furtherBackends.entries())
-      this.#keyTracker.take(settings, names, text => text === folderForBeInstance(folder, index + 1) || undefined);
+      this.#keyTracker.take(
+        settings,
+        names,
+        text => text === folderForBeInstance(folder, index + 1) || undefined,
+      );
     return folder;
   }
 
@@ -373,7 +433,9 @@ class HostEntryBuilder {
       .filter(name => name === 'run_mode' || !whyConfKeyIsForbidden(name, `${kind}_conf`));
 
     const lines = names.map((name): [string, PlainYamlValue | undefined] => {
-      const text = this.#keyTracker.take(confLines, [name], value => (value.includes('{{') ? undefined : value));
+      const text = this.#keyTracker.take(confLines, [name], value =>
+        value.includes('{{') ? undefined : value,
+      );
       const isDefaultRunMode = name === 'run_mode' && text === 'shared_nothing';
       return [name, text === undefined || isDefaultRunMode ? undefined : parseScalar(text)];
     });

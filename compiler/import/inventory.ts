@@ -54,9 +54,14 @@ export class AnsibleInventory {
     child.parents.add(parent);
   }
 
-  addVariables(group: InventoryGroup, { ansible_group_priority: priority, ...variables }: PlainMapping): void {
+  addVariables(
+    group: InventoryGroup,
+    { ansible_group_priority: priority, ...variables }: PlainMapping,
+  ): void {
     if (priority !== undefined) group.priority = Number(priority);
-    group.variables.unshift(...this.keyTracker.enter({ section: `the group ${group.name}`, machine: null }, variables));
+    group.variables.unshift(
+      ...this.keyTracker.enter({ section: `the group ${group.name}`, machine: null }, variables),
+    );
   }
 
   /**
@@ -67,7 +72,8 @@ export class AnsibleInventory {
     for (const written of expandHostPattern(pattern)) {
       const { host, port } = splitPort(written);
       const name = /^\[(.*:.*:.*)\]$/.exec(host)?.[1] ?? host;
-      if (/[[\]]/.test(name)) throw new ImportError(`${pattern} is not an Ansible range. Write it as in db[1:3].`);
+      if (/[[\]]/.test(name))
+        throw new ImportError(`${pattern} is not an Ansible range. Write it as in db[1:3].`);
 
       const place = { section: 'the machines', machine: name };
       const isFirstMention = !this.machinesByName.has(name);
@@ -75,7 +81,8 @@ export class AnsibleInventory {
 
       if (port !== undefined) {
         // Ansible reads the port in `name:port` only at the first mention of a machine.
-        if (isFirstMention) machine.variables.push(...this.keyTracker.enter(place, { ansible_port: port }));
+        if (isFirstMention)
+          machine.variables.push(...this.keyTracker.enter(place, { ansible_port: port }));
         else if (!hasSshPort(machine, port))
           throw new ImportError(
             `Ansible ignores the port in ${written}, because ${name} appears above without it. Write \`ansible_port\`.`,
@@ -107,7 +114,10 @@ const hasSshPort = ({ variables }: InventoryMachine, port: string): boolean =>
  * Returns the groups with all their ancestors or descendants. A single loop suffices, because iterating a Set also visits
  * the entries that are added meanwhile, each once.
  */
-function reachableGroups(groups: Iterable<InventoryGroup>, direction: 'parents' | 'children'): InventoryGroup[] {
+function reachableGroups(
+  groups: Iterable<InventoryGroup>,
+  direction: 'parents' | 'children',
+): InventoryGroup[] {
   const reached = new Set(groups);
   for (const group of reached) for (const neighbor of group[direction]) reached.add(neighbor);
   return [...reached];
@@ -148,7 +158,8 @@ const RANGE = /\[(?:(\d*):(\d+)|([a-z]):([a-z]))(?::([1-9]\d*))?\]/i;
  * @throws ImportError if a range is empty or too large
  */
 function expandHostPattern(pattern: string): string[] {
-  const [range, fromNumber = '', toNumber, fromLetter = '', toLetter = '', step = '1'] = RANGE.exec(pattern) ?? [];
+  const [range, fromNumber = '', toNumber, fromLetter = '', toLetter = '', step = '1'] =
+    RANGE.exec(pattern) ?? [];
   if (range === undefined) return [pattern];
 
   const hasLeadingZero = /^0./.test(fromNumber);
@@ -163,7 +174,9 @@ function expandHostPattern(pattern: string): string[] {
   const names: string[] = [];
   for (let index = 0; index < count && names.length <= MAX_MACHINES; index += 1) {
     const position = first + index * Number(step);
-    const member = isAlphabetic ? LETTERS.charAt(position) : String(position).padStart(fromNumber.length, '0');
+    const member = isAlphabetic
+      ? LETTERS.charAt(position)
+      : String(position).padStart(fromNumber.length, '0');
     names.push(...expandHostPattern(pattern.replace(range, member)));
   }
 
@@ -215,7 +228,9 @@ export function readIniInventory(text: string, keyTracker: ImportedKeyTracker): 
   for (const { name, parents } of inventory.groupsByName.values()) {
     const [parent] = parents;
     if (parent !== undefined && !declaredGroups.has(name))
-      throw new ImportError(`[${parent.name}:children] names the group ${name}, which the file does not have.`);
+      throw new ImportError(
+        `[${parent.name}:children] names the group ${name}, which the file does not have.`,
+      );
   }
 
   return inventory;
@@ -231,8 +246,14 @@ const lineError = (lineNumber: number, complaint: string): ImportError =>
   new ImportError(`Line ${lineNumber} ${complaint}.`);
 
 /** Adds the variable, the machines or the child group of one line to the section's group. */
-function readSectionLine(inventory: AnsibleInventory, section: IniSection, line: string, lineNumber: number): void {
-  if (/^\[.*\]$/.test(line)) throw lineError(lineNumber, 'is not a group name. Write it as in [fe], without spaces');
+function readSectionLine(
+  inventory: AnsibleInventory,
+  section: IniSection,
+  line: string,
+  lineNumber: number,
+): void {
+  if (/^\[.*\]$/.test(line))
+    throw lineError(lineNumber, 'is not a group name. Write it as in [fe], without spaces');
 
   const { group, kind } = section;
   if (kind === 'vars') {
@@ -244,7 +265,8 @@ function readSectionLine(inventory: AnsibleInventory, section: IniSection, line:
   if (words === undefined) throw lineError(lineNumber, 'has a quote that is never closed');
 
   const [name = '', ...furtherWords] = words;
-  if (kind === 'hosts') inventory.addMachines(group, name, parseVariables(furtherWords, lineNumber));
+  if (kind === 'hosts')
+    inventory.addMachines(group, name, parseVariables(furtherWords, lineNumber));
   else if (furtherWords.length > 0) throw lineError(lineNumber, 'names more than one group');
   else inventory.addChild(group, inventory.group(name));
 }
@@ -256,8 +278,11 @@ function parseVariables(assignments: readonly string[], lineNumber: number): Pla
     return [name, parseIniValue(value)] as const;
   });
 
-  const repeated = variables.find(([name], index) => variables.findIndex(([other]) => other === name) < index);
-  if (repeated !== undefined) throw lineError(lineNumber, `sets ${repeated[0]} twice. Delete the wrong one`);
+  const repeated = variables.find(
+    ([name], index) => variables.findIndex(([other]) => other === name) < index,
+  );
+  if (repeated !== undefined)
+    throw lineError(lineNumber, `sets ${repeated[0]} twice. Delete the wrong one`);
   return Object.fromEntries(variables);
 }
 
@@ -282,7 +307,14 @@ const SCALAR = String.raw`${TEXT}|-?(?:(?:0|[1-9]\d*(?:_\d+)*)(?:\.\d+)?)|True|F
 const ITEMS = String.raw`\s*(?:(?:${SCALAR})\s*(?:,\s*(?:${SCALAR})\s*)*(?:,\s*)?)?`;
 const LITERAL = new RegExp(String.raw`^(?:(${SCALAR})|\[(${ITEMS})\]|(${ITEMS}))\s*(?:#.*)?$`);
 
-const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', '\\': '\\', '"': '"', "'": "'" };
+const ESCAPES: Readonly<Record<string, string>> = {
+  n: '\n',
+  t: '\t',
+  r: '\r',
+  '\\': '\\',
+  '"': '"',
+  "'": "'",
+};
 
 /**
  * Reads a value of an INI inventory as Ansible does: a Python literal, optionally followed by a comment. Anything else
@@ -293,7 +325,9 @@ function parseIniValue(written: string): string | string[] {
   if (scalar !== undefined) return scalarValue(scalar);
 
   const items = list ?? (tuple || undefined);
-  return items === undefined ? written : (items.match(new RegExp(SCALAR, 'g')) ?? []).map(scalarValue);
+  return items === undefined
+    ? written
+    : (items.match(new RegExp(SCALAR, 'g')) ?? []).map(scalarValue);
 }
 
 function scalarValue(literal: string): string {
@@ -306,7 +340,10 @@ function scalarValue(literal: string): string {
  * Reads an inventory of Ansible in YAML or JSON.
  * @throws ImportError if a pattern names no machines
  */
-export function readYamlInventory(root: PlainMapping, keyTracker: ImportedKeyTracker): AnsibleInventory {
+export function readYamlInventory(
+  root: PlainMapping,
+  keyTracker: ImportedKeyTracker,
+): AnsibleInventory {
   const inventory = new AnsibleInventory(keyTracker);
   for (const [name, body] of Object.entries(root)) addYamlGroup(inventory, name, body, 'all');
   return inventory;
@@ -315,16 +352,24 @@ export function readYamlInventory(root: PlainMapping, keyTracker: ImportedKeyTra
 /** An empty value, which the parser gives as '', counts as a mapping without keys. */
 const isMappingOrEmpty = (value: unknown): boolean => isPlainMapping(value) || value === '';
 
-function addYamlGroup(inventory: AnsibleInventory, name: string, body: unknown, parentName: string): InventoryGroup {
+function addYamlGroup(
+  inventory: AnsibleInventory,
+  name: string,
+  body: unknown,
+  parentName: string,
+): InventoryGroup {
   const { keyTracker } = inventory;
   const group = inventory.group(name);
-  if (!isMappingOrEmpty(body)) keyTracker.enter({ section: 'the file', machine: null }, { [name]: body });
+  if (!isMappingOrEmpty(body))
+    keyTracker.enter({ section: 'the file', machine: null }, { [name]: body });
 
   // The order counts: of two values for one variable, the later wins.
   for (const [key, value] of Object.entries(asPlainMapping(body))) {
     if (key === 'hosts') {
       for (const [pattern, hostBody] of members(value)) {
-        const variables = isMappingOrEmpty(hostBody) ? asPlainMapping(hostBody) : { 'its value': hostBody };
+        const variables = isMappingOrEmpty(hostBody)
+          ? asPlainMapping(hostBody)
+          : { 'its value': hostBody };
         inventory.addMachines(group, pattern, variables);
         if (parentName !== 'all') group.listingParentNames.add(parentName);
       }
@@ -343,4 +388,6 @@ function addYamlGroup(inventory: AnsibleInventory, name: string, body: unknown, 
 
 /** Returns the entries under `hosts` or `children`. Ansible wants a mapping, but people also write a name or a list. */
 const members = (written: unknown): [name: string, keys: unknown][] =>
-  [written || []].flat().flatMap(item => (isPlainMapping(item) ? Object.entries(item) : [[String(item), '']]));
+  [written || []]
+    .flat()
+    .flatMap(item => (isPlainMapping(item) ? Object.entries(item) : [[String(item), '']]));

@@ -33,7 +33,13 @@ export class ImportedKeyTracker {
     const record = (name: string, value: unknown, isConfLine: boolean): ImportedFileSetting => {
       const isList = Array.isArray(value) && value.every(item => typeof item === 'string');
       const valueText = typeof value === 'string' ? value.trim() : null;
-      const setting = { ...place, name, isConfLine, valueText, ...(isList && { listItems: value }) };
+      const setting = {
+        ...place,
+        name,
+        isConfLine,
+        valueText,
+        ...(isList && { listItems: value }),
+      };
 
       this.#unusedSettings.add(setting);
       return setting;
@@ -42,7 +48,9 @@ export class ImportedKeyTracker {
     return Object.entries(keys).flatMap(([name, value]) => {
       const holdsConfLines = name === 'config' && (isPlainMapping(value) || value === '');
       if (!holdsConfLines) return [record(name, value, false)];
-      return Object.entries(asPlainMapping(value)).map(([confKey, text]) => record(confKey, text, true));
+      return Object.entries(asPlainMapping(value)).map(([confKey, text]) =>
+        record(confKey, text, true),
+      );
     });
   }
 
@@ -56,7 +64,9 @@ export class ImportedKeyTracker {
     names: readonly string[],
     read: (text: string) => T | undefined,
   ): T | undefined {
-    return this.#takeFirst(settings, names, ({ valueText }) => (valueText === null ? undefined : read(valueText)));
+    return this.#takeFirst(settings, names, ({ valueText }) =>
+      valueText === null ? undefined : read(valueText),
+    );
   }
 
   /** Like `take`, for a setting that may also be a list. The entries are joined with `;`, as StarRocks writes them. */
@@ -95,10 +105,17 @@ export class ImportedKeyTracker {
 
   /** Returns the notes, and the names of all unused keys, but not their values: some are passwords. */
   sentences(): string[] {
-    const settingsByPlace = groupByKey(this.#unusedSettings, ({ section, machine }) => `${section}\n${machine}`);
+    const settingsByPlace = groupByKey(
+      this.#unusedSettings,
+      ({ section, machine }) => `${section}\n${machine}`,
+    );
     const places = [...settingsByPlace.values()].map(settings => {
       const names = settings.map(({ name, isConfLine }) => (isConfLine ? `config.${name}` : name));
-      return { section: settings[0]?.section, machine: settings[0]?.machine, names: [...new Set(names)].join(', ') };
+      return {
+        section: settings[0]?.section,
+        machine: settings[0]?.machine,
+        names: [...new Set(names)].join(', '),
+      };
     });
 
     // Machines with the same unused keys in one section share a sentence.

@@ -14,7 +14,8 @@ export const STOCK_FE_HEAP = renderSize(DEFAULT_FE_HEAP_BYTES_WITHOUT_BE);
 export const STOCK_MEM_LIMIT = `${BE_MEMORY_PERCENT_WITHOUT_FE}%`;
 
 /** Matches the keys that set how much of its logs a node keeps. */
-export const LOG_RETENTION_KEY = /_log_(delete_age|roll_num|roll_interval|roll_mode)$|^(profile_)?log_roll_size_mb$/;
+export const LOG_RETENTION_KEY =
+  /_log_(delete_age|roll_num|roll_interval|roll_mode)$|^(profile_)?log_roll_size_mb$/;
 
 /** Defaults of config.h that the table of live settings lacks. */
 const BE_LOG_DEFAULTS: ReadonlyMap<string, string> = new Map([
@@ -35,7 +36,10 @@ function replacedDefaults(kind: FeOrBe, release: string): ReplacedDefault[] {
   const text = (kind === 'fe' ? renderFeConf : renderBeConf)({}, null, release);
 
   return [...text.matchAll(/^(\w+) = (.*)$/gm)].flatMap(([, name = '', compiled = '']) => {
-    const stock = settingDefault(kind, name, release) ?? (kind === 'be' ? BE_LOG_DEFAULTS.get(name) : null) ?? null;
+    const stock =
+      settingDefault(kind, name, release) ??
+      (kind === 'be' ? BE_LOG_DEFAULTS.get(name) : null) ??
+      null;
     const isSettable = whyConfKeyIsForbidden(name, `${kind}_conf`) === undefined;
     return isSettable && stock !== compiled ? [{ name, stock, compiled }] : [];
   });
@@ -53,7 +57,11 @@ export const stockLogRetention = (kind: FeOrBe, release: string): Record<string,
  * Returns a sentence that names each default of StarRocks that the compiled conf file replaces; null if there is none.
  * @param settings the lines for which the node does not rely on the default
  */
-export function replacedDefaultsNote(kind: FeOrBe, release: string, settings: PlainMapping): string | null {
+export function replacedDefaultsNote(
+  kind: FeOrBe,
+  release: string,
+  settings: PlainMapping,
+): string | null {
   const changes = replacedDefaults(kind, release)
     .filter(({ name }) => !Object.hasOwn(settings, name))
     .map(({ name, stock, compiled }) => `${name} ${stock ?? 'default'} → ${compiled}`);
@@ -106,7 +114,9 @@ function withStockHeap(entry: PlainMapping): AnnotatedHost {
 
   // The compiler gives that heap to an FE that has its machine to itself.
   return {
-    entry: hasNodesOf(entry, 'be') ? { ...entry, resources: { ...resources, fe_heap: STOCK_FE_HEAP } } : entry,
+    entry: hasNodesOf(entry, 'be')
+      ? { ...entry, resources: { ...resources, fe_heap: STOCK_FE_HEAP } }
+      : entry,
     notes: [assumed(`heap, an FE gets StarRocks' ${STOCK_FE_HEAP}`, 'resources.fe_heap')],
   };
 }
@@ -123,9 +133,14 @@ function withStockMemLimit(entry: PlainMapping): AnnotatedHost {
   const key = entry['be'] === 'none' ? 'cn' : 'be';
   const tooMuch = `Beside a heap of ${STOCK_FE_HEAP}, that exceeds a machine below 80 GiB, which a deploy refuses: lower \`${key}.mem_limit\` there.`;
   return {
-    entry: hasNodesOf(entry, 'fe') ? { ...entry, [key]: { ...backends[0], mem_limit: STOCK_MEM_LIMIT } } : entry,
+    entry: hasNodesOf(entry, 'fe')
+      ? { ...entry, [key]: { ...backends[0], mem_limit: STOCK_MEM_LIMIT } }
+      : entry,
     notes: [
-      assumed(`memory limit, a ${key.toUpperCase()} gets StarRocks' ${STOCK_MEM_LIMIT}`, `${key}.mem_limit`),
+      assumed(
+        `memory limit, a ${key.toUpperCase()} gets StarRocks' ${STOCK_MEM_LIMIT}`,
+        `${key}.mem_limit`,
+      ),
       ...(hasNodesOf(entry, 'fe') ? [tooMuch] : []),
     ],
   };

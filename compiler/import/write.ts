@@ -12,7 +12,12 @@ import { RECOMMENDED_RELEASE } from '../releases/release-table.ts';
 import { holdsSecret, suggestEnvName } from '../rules/secret-detection.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { lineNumberAt } from '../source/node.ts';
-import { asPlainMapping, isPlainMapping, type PlainMapping, withoutEmptyValues } from './mapping.ts';
+import {
+  asPlainMapping,
+  isPlainMapping,
+  type PlainMapping,
+  withoutEmptyValues,
+} from './mapping.ts';
 import { withStockValues } from './stock-values.ts';
 
 /** Where the import found a machine's FE, BE and CN, as text for the user, such as `group fe` or `SHOW BACKENDS`. */
@@ -74,15 +79,26 @@ export type ImportResult = ImportSuccess | ImportFailure;
  * Renders an imported cluster as cluster.yaml, and checks that the text compiles. An optional setting that the compiler
  * refuses is left out and listed in the notes.
  */
-export function writeClusterYaml(imported: ImportedCluster, overrides: ImportOverrides = {}): ImportResult {
-  const entries = imported.hosts.map(({ entry }) => withSecretsAsVariables(withSshLogin(entry, overrides)));
+export function writeClusterYaml(
+  imported: ImportedCluster,
+  overrides: ImportOverrides = {},
+): ImportResult {
+  const entries = imported.hosts.map(({ entry }) =>
+    withSecretsAsVariables(withSshLogin(entry, overrides)),
+  );
   return writeUntilItCompiles({ ...imported, name: overrides.name ?? imported.name }, entries);
 }
 
 /** Like `writeClusterYaml`, for a file. A file names only some values, and the nodes have StarRocks' defaults for the others. */
-export function writeClusterYamlOfFile(imported: ImportedCluster, overrides: ImportOverrides): ImportResult {
+export function writeClusterYamlOfFile(
+  imported: ImportedCluster,
+  overrides: ImportOverrides,
+): ImportResult {
   const release = imported.version ?? RECOMMENDED_RELEASE;
-  const hosts = imported.hosts.map(({ entry, origins }) => ({ ...withStockValues(entry, release), origins }));
+  const hosts = imported.hosts.map(({ entry, origins }) => ({
+    ...withStockValues(entry, release),
+    origins,
+  }));
   return writeClusterYaml(
     { ...imported, hosts, notes: [...imported.notes, ...hosts.flatMap(({ notes }) => notes)] },
     overrides,
@@ -100,10 +116,15 @@ const sshLoginKeys = (user: unknown, port: unknown): PlainMapping => ({
   ...(port !== 22 && { port }),
 });
 
-function writeUntilItCompiles(imported: ImportedCluster, entries: readonly PlainMapping[]): ImportResult {
+function writeUntilItCompiles(
+  imported: ImportedCluster,
+  entries: readonly PlainMapping[],
+): ImportResult {
   const replication = replicationOf(imported, entries);
   const notes = [...new Set([...imported.notes, ...replication.notes, ...secretNotes(entries)])];
-  const text = renderHeader(imported.headerComment, notes) + renderBody(imported, entries, replication.replicas);
+  const text =
+    renderHeader(imported.headerComment, notes) +
+    renderBody(imported, entries, replication.replicas);
 
   const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
   if (cluster !== null) {
@@ -120,7 +141,10 @@ function writeUntilItCompiles(imported: ImportedCluster, entries: readonly Plain
   const reduced = dropRefusedSettings(entries, errors, optionalLines);
   if (reduced.notes.length === 0) return importFailure(errors, text);
 
-  return writeUntilItCompiles({ ...imported, notes: [...imported.notes, ...reduced.notes] }, reduced.entries);
+  return writeUntilItCompiles(
+    { ...imported, notes: [...imported.notes, ...reduced.notes] },
+    reduced.entries,
+  );
 }
 
 /** Returns the hosts' entries without the settings that have an error, and a note for each setting that was dropped. */
@@ -134,15 +158,20 @@ function dropRefusedSettings(
 
   for (const error of errors) {
     const refused = optionalLines.get(error.line);
-    const results = remainingEntries.map(entry => extractSettingLines(entry, line => isSameLine(line, refused)));
+    const results = remainingEntries.map(entry =>
+      extractSettingLines(entry, line => isSameLine(line, refused)),
+    );
     const addresses = results
       .filter(({ extractedLines }) => extractedLines.length > 0)
       .map(({ remainingEntry }) => String(remainingEntry['address']));
 
     if (addresses.length > 0) {
       const setting = `${refused?.parentKey}.${refused?.name}`;
-      const consequence = error.code === 'E_TIME_ZONE' ? ` Without it, the nodes run in UTC. ${error.hint}` : '';
-      notes.push(`Not imported: ${setting} of ${abbreviateList(addresses, 3)}. ${error.message}${consequence}`);
+      const consequence =
+        error.code === 'E_TIME_ZONE' ? ` Without it, the nodes run in UTC. ${error.hint}` : '';
+      notes.push(
+        `Not imported: ${setting} of ${abbreviateList(addresses, 3)}. ${error.message}${consequence}`,
+      );
     }
     remainingEntries = results.map(({ remainingEntry }) => remainingEntry);
   }
@@ -151,7 +180,9 @@ function dropRefusedSettings(
 }
 
 const isSameLine = (line: SettingLine, otherLine: SettingLine | undefined): boolean =>
-  line.parentKey === otherLine?.parentKey && line.name === otherLine.name && line.value === otherLine.value;
+  line.parentKey === otherLine?.parentKey &&
+  line.name === otherLine.name &&
+  line.value === otherLine.value;
 
 const importFailure = (errors: readonly Diagnostic[], uncompilableText: string): ImportFailure => ({
   clusterYaml: null,
@@ -171,13 +202,18 @@ const optionalLinesByNumber = (text: string): Map<number, SettingLine> =>
   );
 
 /** Returns all `name: value` lines that are nested under a key. */
-function nestedLinesIn(document: Document): { readonly line: SettingLine; readonly scalar: Scalar }[] {
+function nestedLinesIn(
+  document: Document,
+): { readonly line: SettingLine; readonly scalar: Scalar }[] {
   const lines: { line: SettingLine; scalar: Scalar }[] = [];
   visit(document, {
     Pair(_, { key, value: scalar }, path) {
       const parent = path.at(-2);
       if (isPair(parent) && isScalar(scalar))
-        lines.push({ line: { parentKey: String(parent.key), name: String(key), value: scalar.value }, scalar });
+        lines.push({
+          line: { parentKey: String(parent.key), name: String(key), value: scalar.value },
+          scalar,
+        });
     },
   });
   return lines;
@@ -194,10 +230,20 @@ const renderHeader = (title: string, notes: readonly string[]): string => {
   return `${lines.map(line => `# ${replaceControlCharacters(line)}`.trimEnd()).join('\n')}\n\n`;
 };
 
-function renderBody(imported: ImportedCluster, entries: readonly PlainMapping[], replicas: number): string {
+function renderBody(
+  imported: ImportedCluster,
+  entries: readonly PlainMapping[],
+  replicas: number,
+): string {
   const { defaults, hosts } = moveSharedSettingsToDefaults(entries);
-  const fePorts = fePortNames.map(name => [name, unlessDefault(imported.fe_ports[name], defaultPort(name))]);
-  const ports = withoutEmptyValues({ ...asPlainMapping(defaults['ports']), ...Object.fromEntries(fePorts) });
+  const fePorts = fePortNames.map(name => [
+    name,
+    unlessDefault(imported.fe_ports[name], defaultPort(name)),
+  ]);
+  const ports = withoutEmptyValues({
+    ...asPlainMapping(defaults['ports']),
+    ...Object.fromEntries(fePorts),
+  });
 
   const file = withoutEmptyValues({
     cluster: imported.name ?? 'starrocks',
@@ -206,7 +252,10 @@ function renderBody(imported: ImportedCluster, entries: readonly PlainMapping[],
       ...(imported.hasPassword === true && { password: true }),
     },
     master_host: imported.master_host,
-    default_replication_num: unlessDefault(replicas, topLevelSchemas.default_replication_num.default),
+    default_replication_num: unlessDefault(
+      replicas,
+      topLevelSchemas.default_replication_num.default,
+    ),
     kafka_host: unlessDefault(imported.kafka_host, topLevelSchemas.kafka_host.default),
     ...imported.otherKeys,
     defaults: withoutEmptyValues({ ...defaults, ports }),
@@ -225,17 +274,20 @@ function renderYaml(file: PlainMapping): string {
   const document = new Document(file, { aliasDuplicateObjects: false });
 
   for (const { line, scalar } of nestedLinesIn(document)) {
-    const needsEscapes = line.parentKey.endsWith('_env') && String(line.value).search(NOT_ASCII) >= 0;
+    const needsEscapes =
+      line.parentKey.endsWith('_env') && String(line.value).search(NOT_ASCII) >= 0;
     if (needsEscapes) scalar.type = 'QUOTE_DOUBLE';
   }
 
-  const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  const escaped = (unit: string): string =>
+    `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return document
     .toString({ lineWidth: 0, doubleQuotedAsJSON: true })
     .replace(/^ *\w+: ".*"$/gm, line => line.replace(NOT_ASCII, escaped));
 }
 
-const unlessDefault = <T>(value: T, byDefault: T): T | undefined => (value === byDefault ? undefined : value);
+const unlessDefault = <T>(value: T, byDefault: T): T | undefined =>
+  value === byDefault ? undefined : value;
 
 /**
  * Returns the number of replicas, lowered with a note if the cluster is too small for it. StarRocks puts each replica
@@ -250,24 +302,33 @@ function replicationOf(
     .filter(({ be }) => be !== 'none')
     .map(({ be }) => Number(asPlainMapping(be)['count'] ?? 1));
   const machineCount = backendCounts.length;
-  const limit = replicas === undefined ? machineCount : backendCounts.reduce((sum, count) => sum + count, 0);
+  const limit =
+    replicas === undefined ? machineCount : backendCounts.reduce((sum, count) => sum + count, 0);
 
   const isSharedData = otherKeys?.['shared_data'] !== undefined;
   if (requested <= limit || limit === 0 || isSharedData) return { replicas: requested, notes: [] };
 
   const lowered = replicas === undefined ? machineCount : `${machineCount} and not ${replicas}`;
   const reason = `only ${plural(machineCount, 'machine has', 'machines have')} a BE`;
-  return { replicas: machineCount, notes: [`\`default_replication_num\` is ${lowered}, because ${reason}.`] };
+  return {
+    replicas: machineCount,
+    notes: [`\`default_replication_num\` is ${lowered}, because ${reason}.`],
+  };
 }
 
-const describeMachines = ({ hosts, master_host }: Cluster, imported: ImportedCluster): ImportSuccess['machines'] =>
+const describeMachines = (
+  { hosts, master_host }: Cluster,
+  imported: ImportedCluster,
+): ImportSuccess['machines'] =>
   hosts.map(({ address, fe, be }, position) => {
     const origins = imported.hosts[position]?.origins ?? {};
     const backendCount = be.filter(({ index }) => index !== 'cn').length;
 
     const nodes: string[] = [];
-    if (fe !== null) nodes.push(`${address === master_host ? 'bootstrap' : fe.role} FE (${origins.fe})`);
-    if (backendCount > 0) nodes.push(`${backendCount === 1 ? 'BE' : `${backendCount} BEs`} (${origins.be})`);
+    if (fe !== null)
+      nodes.push(`${address === master_host ? 'bootstrap' : fe.role} FE (${origins.fe})`);
+    if (backendCount > 0)
+      nodes.push(`${backendCount === 1 ? 'BE' : `${backendCount} BEs`} (${origins.be})`);
     if (backendCount < be.length) nodes.push(`CN (${origins.cn})`);
     return { address, nodesDescription: nodes.join(', ') };
   });
@@ -317,7 +378,9 @@ export function moveSharedSettingsToDefaults(entries: readonly PlainMapping[]): 
   readonly defaults: PlainMapping;
   readonly hosts: readonly unknown[];
 } {
-  const shared = withoutEmptyValues(Object.fromEntries(DEFAULTS_KEYS.map(key => [key, sharedValue(key, entries)])));
+  const shared = withoutEmptyValues(
+    Object.fromEntries(DEFAULTS_KEYS.map(key => [key, sharedValue(key, entries)])),
+  );
   // If most machines have no FE, make that the default and mark the few that have one.
   const hasFewFes = entries.filter(({ fe }) => fe === 'none').length > entries.length / 2;
 
@@ -344,7 +407,9 @@ function withoutSharedValues(entry: PlainMapping, shared: PlainMapping): PlainMa
 
 /** Returns the part of a key's value that all hosts share; undefined unless the key applies to two hosts or more. */
 function sharedValue(key: string, entries: readonly PlainMapping[]): unknown {
-  const [first, ...otherValues] = entries.filter(entry => appliesToHost(key, entry)).map(entry => entry[key]);
+  const [first, ...otherValues] = entries
+    .filter(entry => appliesToHost(key, entry))
+    .map(entry => entry[key]);
   if (otherValues.length === 0) return undefined;
 
   if (!MERGED_KEYS.has(key)) {
@@ -383,7 +448,8 @@ const KEYS_WITH_LINES = /^((fe|be)_(conf|env|secrets)|folders|ulimits)$/;
  * its kind of storage without the setting.
  */
 const isOptionalSetting = ({ parentKey, name }: SettingLine): boolean =>
-  KEYS_WITH_LINES.test(parentKey) && (parentKey === 'folders' ? name.endsWith('_log') : name !== 'run_mode');
+  KEYS_WITH_LINES.test(parentKey) &&
+  (parentKey === 'folders' ? name.endsWith('_log') : name !== 'run_mode');
 
 /** Removes the settings that match `isTaken` from a host's entry and its BE instances, and returns both parts. */
 function extractSettingLines(
@@ -407,13 +473,16 @@ function extractSettingLines(
 
     const lines = Object.entries(nested).map(([name, value]) => ({ parentKey: key, name, value }));
     extractedLines.push(...lines.filter(isTaken));
-    return Object.fromEntries(lines.filter(line => !isTaken(line)).map(({ name, value }) => [name, value]));
+    return Object.fromEntries(
+      lines.filter(line => !isTaken(line)).map(({ name, value }) => [name, value]),
+    );
   };
 
   return { remainingEntry: remainingKeys(entry), extractedLines };
 }
 
-const trueIfEmpty = (keys: PlainMapping): PlainMapping | true => (Object.keys(keys).length === 0 ? true : keys);
+const trueIfEmpty = (keys: PlainMapping): PlainMapping | true =>
+  Object.keys(keys).length === 0 ? true : keys;
 
 /**
  * Moves each secret of a host to `fe_secrets` or `be_secrets`, with the name of an environment variable in place of its
@@ -422,7 +491,8 @@ const trueIfEmpty = (keys: PlainMapping): PlainMapping | true => (Object.keys(ke
 function withSecretsAsVariables(entry: PlainMapping): PlainMapping {
   const { remainingEntry, extractedLines } = extractSettingLines(
     entry,
-    ({ parentKey, name, value }) => /_(conf|env)$/.test(parentKey) && holdsSecret(name, String(value)),
+    ({ parentKey, name, value }) =>
+      /_(conf|env)$/.test(parentKey) && holdsSecret(name, String(value)),
   );
 
   const variables = (kind: string): PlainMapping =>
@@ -431,13 +501,21 @@ function withSecretsAsVariables(entry: PlainMapping): PlainMapping {
         .filter(({ parentKey }) => parentKey.startsWith(kind))
         .map(({ name }) => [name, suggestEnvName(name)]),
     );
-  return withoutEmptyValues({ ...remainingEntry, fe_secrets: variables('fe'), be_secrets: variables('be') });
+  return withoutEmptyValues({
+    ...remainingEntry,
+    fe_secrets: variables('fe'),
+    be_secrets: variables('be'),
+  });
 }
 
 /** Returns notes that tell the user which environment variables to set for the secrets of the FEs and of the BEs. */
 const secretNotes = (entries: readonly PlainMapping[]): string[] =>
   (['fe', 'be'] as const).flatMap(kind => {
-    const variables = new Set(entries.flatMap(entry => Object.values(asPlainMapping(entry[`${kind}_secrets`]))));
+    const variables = new Set(
+      entries.flatMap(entry => Object.values(asPlainMapping(entry[`${kind}_secrets`]))),
+    );
     const names = [...variables].join(', ');
-    return names === '' ? [] : [`Give the deploy the secrets of the ${kind.toUpperCase()}s as ${names}.`];
+    return names === ''
+      ? []
+      : [`Give the deploy the secrets of the ${kind.toUpperCase()}s as ${names}.`];
   });

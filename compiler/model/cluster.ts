@@ -9,16 +9,30 @@ import type {
   MonitoringKind,
   RegistryLogin,
 } from '../contract/cluster-json.ts';
-import type { BePorts, ClientsValues, ClusterValues, HostValues, MonitoringValues } from '../schema/cluster-yaml.ts';
+import type {
+  BePorts,
+  ClientsValues,
+  ClusterValues,
+  HostValues,
+  MonitoringValues,
+} from '../schema/cluster-yaml.ts';
 
-type ReplacedClusterKey = 'cluster' | 'starrocks' | 'master_host' | 'images' | 'accept_warnings' | 'firewall';
+type ReplacedClusterKey =
+  | 'cluster'
+  | 'starrocks'
+  | 'master_host'
+  | 'images'
+  | 'accept_warnings'
+  | 'firewall';
 type ClusterJsonKey = 'version' | 'master_host' | 'fe_ports' | 'password_env';
 
 /**
  * cluster.yaml with every default filled in and every rule checked. The emitters render it. Settings keep their names
  * from cluster.yaml and inherit their types from the schema; only derived values are declared here.
  */
-export interface Cluster extends Omit<ClusterValues, ReplacedClusterKey>, Pick<ClusterJson, ClusterJsonKey> {
+export interface Cluster
+  extends Omit<ClusterValues, ReplacedClusterKey>,
+    Pick<ClusterJson, ClusterJsonKey> {
   readonly name: string;
   /** True if cluster.yaml has neither `password` nor a deploy user. */
   readonly password_by_default: boolean;
@@ -45,7 +59,9 @@ export interface Cluster extends Omit<ClusterValues, ReplacedClusterKey>, Pick<C
 
 type ReplacedHostKey = 'ssh' | `${'fe' | 'be'}_${'conf' | 'files' | 'secrets'}`;
 
-export interface Host extends Omit<HostValues, ReplacedHostKey>, Pick<CompiledHost, 'address' | 'ssh'> {
+export interface Host
+  extends Omit<HostValues, ReplacedHostKey>,
+    Pick<CompiledHost, 'address' | 'ssh'> {
   readonly fe: Fe | null;
   readonly be: readonly Be[];
   /** The settings of Prometheus, Alertmanager and Grafana; null if this host does not run them. */

@@ -2,7 +2,11 @@ import { npmCommand, withNpmCommands } from '../base/command-text.ts';
 import { backupOverdueSeconds } from '../contract/cluster-json.ts';
 import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
 import type { AlertRule } from '../health/health-check.ts';
-import { HEALTH_CHECKS, healthSettingValue, LEADER_SETTING_NAMES } from '../health/health-checks.ts';
+import {
+  HEALTH_CHECKS,
+  healthSettingValue,
+  LEADER_SETTING_NAMES,
+} from '../health/health-checks.ts';
 import { holdsFor } from '../health/storage-modes.ts';
 import type { Cluster } from '../model/cluster.ts';
 import { seriesSelector } from './prometheus.ts';
@@ -66,7 +70,15 @@ export function renderAlertRules(cluster: Cluster): string {
 ${rules.map(ruleText).join('\n')}`;
 }
 
-const ruleText = ({ name, severity, expr, for: duration, summary, advice, comment }: AdvisedAlertRule): string =>
+const ruleText = ({
+  name,
+  severity,
+  expr,
+  for: duration,
+  summary,
+  advice,
+  comment,
+}: AdvisedAlertRule): string =>
   `${comment === undefined ? '' : `${comment.replace(/^/gm, '      # ')}\n`}      - alert: ${name}
         expr: |-
 ${expr.replace(/^/gm, '          ')}
@@ -96,13 +108,17 @@ export function healthAlertRules({
 
   return HEALTH_CHECKS.flatMap(check => {
     const isAccepted = accept_warnings.includes(check.name);
-    if (check.alert === undefined || isAccepted || !holdsFor(check.modes, { shared_data })) return [];
+    if (check.alert === undefined || isAccepted || !holdsFor(check.modes, { shared_data }))
+      return [];
 
-    const subjectConfs = check.subject === 'fe' || check.subject === 'be' ? confs[check.subject] : [];
+    const subjectConfs =
+      check.subject === 'fe' || check.subject === 'be' ? confs[check.subject] : [];
     const rule = check.alert({
-      metricSelector: (metric, labels = {}, matchers = []) => seriesSelector(metric, { cluster, ...labels }, matchers),
+      metricSelector: (metric, labels = {}, matchers = []) =>
+        seriesSelector(metric, { cluster, ...labels }, matchers),
       acceptedWarnings: accept_warnings,
-      lowestSettingValue: name => lowestValueIn(LEADER_SETTING_NAMES.has(name) ? confs.fe : subjectConfs, name),
+      lowestSettingValue: name =>
+        lowestValueIn(LEADER_SETTING_NAMES.has(name) ? confs.fe : subjectConfs, name),
     });
     return [{ ...rule, advice: withNpmCommands(check.advice.hint) }];
   });
@@ -117,7 +133,11 @@ function lowestValueIn(confs: readonly Readonly<Record<string, string>>[], name:
 type AlertedCluster = Pick<Cluster, 'name' | 'hosts' | 'accept_warnings' | 'shared_data'>;
 
 /** Returns the alert rules about backups, including a rule that fires if no backup is reported at all. */
-function backupAlertRules({ name: cluster, backup, shared_data }: Cluster): readonly AdvisedAlertRule[] {
+function backupAlertRules({
+  name: cluster,
+  backup,
+  shared_data,
+}: Cluster): readonly AdvisedAlertRule[] {
   if (backup === null) return [];
 
   const { every, prove } = backup;
@@ -151,7 +171,8 @@ function backupAlertRules({ name: cluster, backup, shared_data }: Cluster): read
       severity: 'warning',
       expr: flawed,
       for: '5m',
-      summary: 'The newest backup of {{ $labels.cluster }} lacks tables, is damaged, or has another gap.',
+      summary:
+        'The newest backup of {{ $labels.cluster }} lacks tables, is damaged, or has another gap.',
       advice: `Run \`${npmCommand('backup --list')}\`: it says what is wrong. Fix that, and run \`${npmCommand('backup')}\`.`,
     },
     ...(hasTestRestores ? [unproven] : []),

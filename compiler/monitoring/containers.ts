@@ -10,7 +10,12 @@ import {
   leastPrivilegeComposeSettings,
   loggingAndLabels,
 } from '../emit/compose.ts';
-import { embeddedFileMounts, GENERATED_NOTICE, type MountedFile, mountedFile } from '../emit/mounted-file.ts';
+import {
+  embeddedFileMounts,
+  GENERATED_NOTICE,
+  type MountedFile,
+  mountedFile,
+} from '../emit/mounted-file.ts';
 import type { Cluster, ContainerFile, Host, MonitoringSettings } from '../model/cluster.ts';
 import { renderAlertRules } from './alerts.ts';
 import { nodesDashboard, overviewDashboard } from './dashboards.ts';
@@ -18,7 +23,9 @@ import { prometheusConfig, prometheusTargets } from './prometheus.ts';
 import { auxiliaryServiceName, monitoringKinds } from './service-kinds.ts';
 
 /** Returns the services of Prometheus, Alertmanager and Grafana; none except on the monitoring host. */
-export function monitoringServices({ monitoring }: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
+export function monitoringServices({
+  monitoring,
+}: Host): (readonly [AuxiliaryServiceName, ComposeService])[] {
   if (monitoring === null) return [];
 
   const settingsByKind = {
@@ -42,10 +49,13 @@ const commonSettings = (kind: MonitoringKind): ComposeService => ({
 });
 
 /** Returns `address:port` on which a service listens. */
-export const monitoringEndpoint = ({ addresses, ports }: MonitoringSettings, kind: MonitoringKind): string =>
-  hostPort(addresses[kind], ports[kind]);
+export const monitoringEndpoint = (
+  { addresses, ports }: MonitoringSettings,
+  kind: MonitoringKind,
+): string => hostPort(addresses[kind], ports[kind]);
 
-const dataVolume = (kind: MonitoringKind): string => `./data/${kind}:${AUXILIARY_SERVICE_DATA_FOLDERS[kind]}`;
+const dataVolume = (kind: MonitoringKind): string =>
+  `./data/${kind}:${AUXILIARY_SERVICE_DATA_FOLDERS[kind]}`;
 
 const prometheusSettings = (monitoring: MonitoringSettings): ComposeService => ({
   command: [

@@ -25,8 +25,10 @@ const clusterSeries =
   (metric, labels = {}) =>
     seriesSelector(metric, { cluster, ...labels });
 
-const firingAlerts = (series: SeriesSelector, labels: Readonly<Record<string, string>> = {}): string =>
-  series('ALERTS', { alertstate: 'firing', ...labels });
+const firingAlerts = (
+  series: SeriesSelector,
+  labels: Readonly<Record<string, string>> = {},
+): string => series('ALERTS', { alertstate: 'firing', ...labels });
 
 const usedDiskShare = (series: SeriesSelector): string =>
   `max by (host, service) (1 - ${series('starrocks_be_disks_avail_capacity')} / ${series('starrocks_be_disks_total_capacity')})`;
@@ -121,7 +123,8 @@ function summaryRow({ name, backup, shared_data }: Cluster): DashboardRow {
       statPanel({
         title: 'Compaction score',
         modes: 'shared-data',
-        description: 'The highest score of any partition. By default, loads slow down above 100, and fail above 2,000.',
+        description:
+          'The highest score of any partition. By default, loads slow down above 100, and fail above 2,000.',
         query: { expr: compactionScore(name) },
         thresholds: { yellow: 100, red: 2000 },
       }),
@@ -158,10 +161,15 @@ function troublesRow({ name }: Cluster): DashboardRow {
       labelTablePanel({
         title: 'What is wrong',
         modes: 'both',
-        description: 'Alerts that fire now. What to do next is in the description of each alert, in Prometheus.',
+        description:
+          'Alerts that fire now. What to do next is in the description of each alert, in Prometheus.',
         query: { expr: alerts },
         columns: {
-          severity: { title: 'Severity', widthPixels: 80, colorsByValue: { critical: 'red', warning: 'yellow' } },
+          severity: {
+            title: 'Severity',
+            widthPixels: 80,
+            colorsByValue: { critical: 'red', warning: 'yellow' },
+          },
           alertname: { title: 'Alert' },
           host: { title: 'Host', widthPixels: 130 },
           service: { title: 'Service', widthPixels: 110 },
@@ -193,21 +201,36 @@ function queriesRow({ name }: Cluster): DashboardRow {
         title: 'Queries',
         modes: 'both',
         description: 'Queries per second on each FE.',
-        queries: [{ expr: `rate(${series('starrocks_fe_query_total')}[$__rate_interval])`, legend: '{{host}}' }],
+        queries: [
+          {
+            expr: `rate(${series('starrocks_fe_query_total')}[$__rate_interval])`,
+            legend: '{{host}}',
+          },
+        ],
         unit: 'reqps',
       }),
       timeSeriesPanel({
         title: 'Failed queries',
         modes: 'both',
         description: 'Queries per second that ended with an error.',
-        queries: [{ expr: `rate(${series('starrocks_fe_query_err')}[$__rate_interval])`, legend: '{{host}}' }],
+        queries: [
+          {
+            expr: `rate(${series('starrocks_fe_query_err')}[$__rate_interval])`,
+            legend: '{{host}}',
+          },
+        ],
         unit: 'reqps',
       }),
       timeSeriesPanel({
         title: 'Slow queries',
         modes: 'both',
         description: 'One query in a hundred takes longer than this.',
-        queries: [{ expr: series('starrocks_fe_query_latency_ms', { quantile: '0.99' }), legend: '{{host}}' }],
+        queries: [
+          {
+            expr: series('starrocks_fe_query_latency_ms', { quantile: '0.99' }),
+            legend: '{{host}}',
+          },
+        ],
         unit: 'ms',
       }),
     ],
@@ -226,8 +249,14 @@ function loadsRow({ name }: Cluster): DashboardRow {
         modes: 'both',
         description: 'Transactions per second that became visible, and that failed.',
         queries: [
-          { expr: `sum(rate(${series('starrocks_fe_txn_success')}[$__rate_interval]))`, legend: 'loaded' },
-          { expr: `sum(rate(${series('starrocks_fe_txn_failed')}[$__rate_interval]))`, legend: 'failed' },
+          {
+            expr: `sum(rate(${series('starrocks_fe_txn_success')}[$__rate_interval]))`,
+            legend: 'loaded',
+          },
+          {
+            expr: `sum(rate(${series('starrocks_fe_txn_failed')}[$__rate_interval]))`,
+            legend: 'failed',
+          },
         ],
         unit: 'ops',
         colorsBySeries: { loaded: 'green', failed: 'red' },
@@ -235,7 +264,8 @@ function loadsRow({ name }: Cluster): DashboardRow {
       timeSeriesPanel({
         title: 'Fullest disks',
         modes: 'both',
-        description: 'The fullest disk of each node, for the five fullest nodes. The data cache may take up to 90 %.',
+        description:
+          'The fullest disk of each node, for the five fullest nodes. The data cache may take up to 90 %.',
         queries: [
           {
             expr: `${diskUsed} and topk(5, last_over_time(${diskUsed}[$__range:1m] @ end()))`,
@@ -256,7 +286,12 @@ function loadsRow({ name }: Cluster): DashboardRow {
           },
         ],
         unit: 'none',
-        colorsBySeries: { RUNNING: 'green', NEED_SCHEDULE: 'blue', UNSTABLE: 'yellow', PAUSED: 'red' },
+        colorsBySeries: {
+          RUNNING: 'green',
+          NEED_SCHEDULE: 'blue',
+          UNSTABLE: 'yellow',
+          PAUSED: 'red',
+        },
       }),
     ],
   };
@@ -273,7 +308,8 @@ const chosenHostSeries =
 
 const perSecond = (selector: string): string => `rate(${selector}[$__rate_interval])`;
 
-const backendTitle = ({ shared_data }: Cluster): string => (shared_data === null ? 'BE' : 'Compute node');
+const backendTitle = ({ shared_data }: Cluster): string =>
+  shared_data === null ? 'BE' : 'Compute node';
 
 const BACKEND_LEGEND = '{{host}} {{service}}';
 
@@ -289,7 +325,12 @@ export function nodesDashboard(cluster: Cluster): string {
     title: `StarRocks ${name}: nodes`,
     link: { title: 'Is it well?', uid: uids.overview },
     dropDown: { name: 'host', label: 'Host', valuesQuery: hostsQuery },
-    rows: [frontendsRow(cluster), cpuAndMemoryRow(cluster), disksAndScansRow(cluster), storedDataRow(cluster)],
+    rows: [
+      frontendsRow(cluster),
+      cpuAndMemoryRow(cluster),
+      disksAndScansRow(cluster),
+      storedDataRow(cluster),
+    ],
   });
 }
 
@@ -303,7 +344,8 @@ function frontendsRow({ name }: Cluster): DashboardRow {
       timeSeriesPanel({
         title: 'FE: heap',
         modes: 'both',
-        description: 'Used part of the JVM heap. Near 100 %, raise resources.fe_heap in cluster.yaml.',
+        description:
+          'Used part of the JVM heap. Near 100 %, raise resources.fe_heap in cluster.yaml.',
         queries: [
           {
             expr: `${series('jvm_heap_size_bytes', { service: 'starrocks-fe', type: 'used' })} / ignoring (type) ${series('jvm_heap_size_bytes', { service: 'starrocks-fe', type: 'max' })}`,
@@ -380,7 +422,9 @@ function disksAndScansRow(cluster: Cluster): DashboardRow {
         title: `${node}: busiest disk`,
         modes: 'both',
         description: 'Part of the time in which the busiest disk of the machine was busy.',
-        queries: [{ expr: series('starrocks_be_max_disk_io_util_percent'), legend: BACKEND_LEGEND }],
+        queries: [
+          { expr: series('starrocks_be_max_disk_io_util_percent'), legend: BACKEND_LEGEND },
+        ],
         legend: 'ranking',
         unit: 'percent',
         max: 100,
@@ -389,7 +433,9 @@ function disksAndScansRow(cluster: Cluster): DashboardRow {
         title: `${node}: data read by queries`,
         modes: 'both',
         description: 'Bytes per second.',
-        queries: [{ expr: perSecond(series('starrocks_be_query_scan_bytes')), legend: BACKEND_LEGEND }],
+        queries: [
+          { expr: perSecond(series('starrocks_be_query_scan_bytes')), legend: BACKEND_LEGEND },
+        ],
         legend: 'ranking',
         unit: 'Bps',
       }),
@@ -423,7 +469,8 @@ function storedDataRow(cluster: Cluster): DashboardRow {
       timeSeriesPanel({
         title: 'BE: tablets',
         modes: 'shared-nothing',
-        description: 'The number falls while a BE drains. Each BE has its heartbeat_service_port here.',
+        description:
+          'The number falls while a BE drains. Each BE has its heartbeat_service_port here.',
         queries: [
           {
             // Show the counts only while the cluster has a leader: without one, every FE reports 0 tablets.

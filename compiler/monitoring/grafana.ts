@@ -194,15 +194,26 @@ export const labelTablePanel = (
   description: panel.description,
   queries: [panel.query],
   instant: true,
-  options: { frameIndex: 0, showHeader: true, sortBy: [{ displayName: panel.sortedBy, desc: false }] },
-  fieldConfig: { defaults: { noValue: panel.noDataText }, overrides: Object.values(panel.columns).map(columnOverride) },
+  options: {
+    frameIndex: 0,
+    showHeader: true,
+    sortBy: [{ displayName: panel.sortedBy, desc: false }],
+  },
+  fieldConfig: {
+    defaults: { noValue: panel.noDataText },
+    overrides: Object.values(panel.columns).map(columnOverride),
+  },
   transformations: [
     { id: 'filterFieldsByName', options: { include: { names: Object.keys(panel.columns) } } },
     {
       id: 'organize',
       options: {
-        indexByName: Object.fromEntries(Object.keys(panel.columns).map((name, index) => [name, index])),
-        renameByName: Object.fromEntries(Object.entries(panel.columns).map(([name, { title }]) => [name, title])),
+        indexByName: Object.fromEntries(
+          Object.keys(panel.columns).map((name, index) => [name, index]),
+        ),
+        renameByName: Object.fromEntries(
+          Object.entries(panel.columns).map(([name, { title }]) => [name, title]),
+        ),
       },
     },
   ],
@@ -210,12 +221,16 @@ export const labelTablePanel = (
 
 /** Styles a column. It resets `noValue`, or empty cells would show the text that is meant for an empty table. */
 function columnOverride({ title, widthPixels, colorsByValue = {} }: Column): object {
-  const options = Object.fromEntries(Object.entries(colorsByValue).map(([value, color]) => [value, { color }]));
+  const options = Object.fromEntries(
+    Object.entries(colorsByValue).map(([value, color]) => [value, { color }]),
+  );
   return override(title, {
     noValue: '',
     mappings: [{ type: 'value', options }],
     ...(widthPixels === undefined ? {} : { 'custom.width': widthPixels }),
-    ...(Object.keys(colorsByValue).length === 0 ? {} : { 'custom.cellOptions': { type: 'color-background' } }),
+    ...(Object.keys(colorsByValue).length === 0
+      ? {}
+      : { 'custom.cellOptions': { type: 'color-background' } }),
   });
 }
 
@@ -230,13 +245,21 @@ export const upDownTimelinePanel = (panel: PanelTexts & { readonly query: PanelQ
   description: panel.description,
   queries: [panel.query],
   instant: false,
-  options: { showValue: 'never', rowHeight: 0.8, legend: { ...LEGENDS.list, showLegend: false }, tooltip },
+  options: {
+    showValue: 'never',
+    rowHeight: 0.8,
+    legend: { ...LEGENDS.list, showLegend: false },
+    tooltip,
+  },
   fieldConfig: {
     defaults: {
       mappings: [
         {
           type: 'value',
-          options: { 0: { text: 'down', color: 'red', index: 0 }, 1: { text: 'up', color: 'green', index: 1 } },
+          options: {
+            0: { text: 'down', color: 'red', index: 0 },
+            1: { text: 'up', color: 'green', index: 1 },
+          },
         },
       ],
       custom: { fillOpacity: 80, lineWidth: 0 },
@@ -260,7 +283,11 @@ interface Dashboard {
   readonly title: string;
   readonly rows: readonly DashboardRow[];
   /** A drop-down at the top of the dashboard that filters by the values of a label. */
-  readonly dropDown?: { readonly name: string; readonly label: string; readonly valuesQuery: string };
+  readonly dropDown?: {
+    readonly name: string;
+    readonly label: string;
+    readonly valuesQuery: string;
+  };
   readonly link: { readonly title: string; readonly uid: string };
 }
 
@@ -271,7 +298,10 @@ const COLUMNS = 24;
 
 /** Returns a dashboard as JSON that Grafana imports or provisions. It takes its data from any Prometheus there. */
 export function renderDashboard({ cluster, uid, title, rows, dropDown, link }: Dashboard): string {
-  const shownRows = rows.map(row => ({ ...row, panels: row.panels.filter(({ modes }) => holdsFor(modes, cluster)) }));
+  const shownRows = rows.map(row => ({
+    ...row,
+    panels: row.panels.filter(({ modes }) => holdsFor(modes, cluster)),
+  }));
 
   const dashboard = {
     uid,
@@ -285,13 +315,20 @@ export function renderDashboard({ cluster, uid, title, rows, dropDown, link }: D
     time: { from: 'now-3h', to: 'now' },
     links: [linkTo(link)],
     annotations: { list: [] },
-    templating: { list: [SOURCE_CHOICE, ...(dropDown === undefined ? [] : [labelChoice(dropDown)])] },
+    templating: {
+      list: [SOURCE_CHOICE, ...(dropDown === undefined ? [] : [labelChoice(dropDown)])],
+    },
     panels: layOutPanels(shownRows),
   };
   return `${JSON.stringify(dashboard, null, 2)}\n`;
 }
 
-const SOURCE_CHOICE = { type: 'datasource', name: 'source', label: 'Prometheus', query: 'prometheus' };
+const SOURCE_CHOICE = {
+  type: 'datasource',
+  name: 'source',
+  label: 'Prometheus',
+  query: 'prometheus',
+};
 
 const labelChoice = ({ name, label, valuesQuery }: NonNullable<Dashboard['dropDown']>): object => ({
   type: 'query',
@@ -328,14 +365,20 @@ function layOutPanels(rows: readonly DashboardRow[]): object[] {
   for (const { heightGridUnits, panels: inRow } of rows) {
     const width = Math.floor(COLUMNS / inRow.length);
     for (const [index, panel] of inRow.entries())
-      panels.push(panelJson(panel, panels.length + 1, { x: index * width, y, w: width, h: heightGridUnits }));
+      panels.push(
+        panelJson(panel, panels.length + 1, { x: index * width, y, w: width, h: heightGridUnits }),
+      );
     y += heightGridUnits;
   }
 
   return panels;
 }
 
-function panelJson({ queries, instant, modes: _modes, ...panel }: Panel, id: number, gridPos: object): object {
+function panelJson(
+  { queries, instant, modes: _modes, ...panel }: Panel,
+  id: number,
+  gridPos: object,
+): object {
   const format = panel.type === 'table' ? 'table' : 'time_series';
   const targets = queries.map(({ expr, legend }, index) => ({
     refId: String.fromCharCode('A'.charCodeAt(0) + index),
@@ -352,7 +395,10 @@ function panelJson({ queries, instant, modes: _modes, ...panel }: Panel, id: num
 /**
  * Returns the Grafana uids of a cluster's two dashboards. They use a hash, because the cluster's name may be too long.
  */
-export function dashboardUids(cluster: string): { readonly overview: string; readonly nodes: string } {
+export function dashboardUids(cluster: string): {
+  readonly overview: string;
+  readonly nodes: string;
+} {
   const key = sha256(cluster).slice(0, 12);
   return { overview: `starrocks-overview-${key}`, nodes: `starrocks-nodes-${key}` };
 }

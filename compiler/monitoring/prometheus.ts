@@ -76,11 +76,20 @@ function targetsOf({ name, fe_ports }: Cluster, host: Host): string[] {
   );
   if (host.fe === null) return beTargets;
 
-  const feLabels = { ...commonLabels, service: 'starrocks-fe', role: host.fe.role, ...optionalLabels };
+  const feLabels = {
+    ...commonLabels,
+    service: 'starrocks-fe',
+    role: host.fe.role,
+    ...optionalLabels,
+  };
   return [renderTarget(host, fe_ports.http_port, feLabels), ...beTargets];
 }
 
-function renderTarget({ address }: Host, port: number, labels: Readonly<Record<string, string>>): string {
+function renderTarget(
+  { address }: Host,
+  port: number,
+  labels: Readonly<Record<string, string>>,
+): string {
   const listed = Object.entries(labels).map(([name, value]) => `${name}: ${JSON.stringify(value)}`);
   return `- targets: [${JSON.stringify(hostPort(address, port))}]\n  labels: { ${listed.join(', ')} }\n`;
 }

@@ -76,7 +76,10 @@ export function allocatePorts(request: PortRequest, previous: PreviousPorts): Al
   return { fe: portsByName(fe, fePortNames), be, findings: distinct(findings) };
 }
 
-type FePortClaim = Omit<PortClaim, 'at'> & { readonly settingName: FePortName; readonly at: Span | null };
+type FePortClaim = Omit<PortClaim, 'at'> & {
+  readonly settingName: FePortName;
+  readonly at: Span | null;
+};
 
 function portsOfFes(request: PortRequest, previous: PreviousPorts): FePortClaim[] {
   return fePortNames.map(name => {
@@ -84,14 +87,19 @@ function portsOfFes(request: PortRequest, previous: PreviousPorts): FePortClaim[
     const written = request.fe[name];
     const allocated = previous.fe[name];
 
-    if (written !== undefined) return { ...setting, port: written.value, origin: 'written', at: written.at };
-    if (allocated !== undefined) return { ...setting, port: allocated, origin: 'allocated', at: null };
+    if (written !== undefined)
+      return { ...setting, port: written.value, origin: 'written', at: written.at };
+    if (allocated !== undefined)
+      return { ...setting, port: allocated, origin: 'allocated', at: null };
     return { ...setting, port: defaultPort(name), origin: 'default', at: null };
   });
 }
 
 /** Reports collisions among the FE's own ports for one host only, because they are the same on every host. */
-function collisionsOfFes(fe: readonly FePortClaim[], { address, at }: HostRequest): ClusterYamlFinding[] {
+function collisionsOfFes(
+  fe: readonly FePortClaim[],
+  { address, at }: HostRequest,
+): ClusterYamlFinding[] {
   const claims = fe.map((claim): PortClaim => ({ ...claim, at: claim.at ?? at }));
   return claims.flatMap((claim, index) => {
     const earlier = claims.slice(0, index).find(({ port }) => port === claim.port);
@@ -101,7 +109,10 @@ function collisionsOfFes(fe: readonly FePortClaim[], { address, at }: HostReques
 
 /** Keeps the first of several equal findings, because a port in `defaults` causes the same collision on every host. */
 const distinct = (findings: readonly ClusterYamlFinding[]): ClusterYamlFinding[] =>
-  uniqueBy(findings, ({ code, at, message }) => `${code} ${at.start} ${message.replace(/^On \S+ /, '')}`);
+  uniqueBy(
+    findings,
+    ({ code, at, message }) => `${code} ${at.start} ${message.replace(/^On \S+ /, '')}`,
+  );
 
 function allocateHost(
   host: HostRequest,
@@ -123,7 +134,9 @@ function allocateHost(
   const avoided = new Set(fe.map(({ port }) => port));
   return host.be.map((instance, position) => {
     const fixed = fixedClaims[position] ?? [];
-    const missingNames = bePortNames.filter(name => !fixed.some(({ settingName }) => settingName === name));
+    const missingNames = bePortNames.filter(
+      name => !fixed.some(({ settingName }) => settingName === name),
+    );
     const chosen = missingNames.map(name => claimFreePort(instance, name, taken, avoided));
 
     const moved = chosen.filter(({ settingName, port }) => port !== defaultPort(settingName));
@@ -142,7 +155,9 @@ function immovableClaims(
   backendClaims: readonly PortClaim[],
 ): PortClaim[] {
   const standardFeClaims = fe.map(claim => ({ ...claim, at: claim.at ?? host.at }));
-  const feClaims = host.carriesFe ? [...standardFeClaims, ...confClaims(host.fe_conf_ports, 'the FE')] : [];
+  const feClaims = host.carriesFe
+    ? [...standardFeClaims, ...confClaims(host.fe_conf_ports, 'the FE')]
+    : [];
 
   return [
     ...feClaims,
@@ -164,7 +179,13 @@ function claimFreePort(
   let port = defaultPort(settingName);
   while (taken.has(port) || avoided.has(port) || isEphemeralPort(port)) port += 1;
 
-  const claim = { port, settingName, serviceLabel: beDisplayName(index), origin: 'default', at } as const;
+  const claim = {
+    port,
+    settingName,
+    serviceLabel: beDisplayName(index),
+    origin: 'default',
+    at,
+  } as const;
   taken.set(port, claim);
   return claim;
 }
@@ -182,7 +203,11 @@ const confClaims = (ports: InstanceRequest['conf_ports'], owner: string): PortCl
     at,
   }));
 
-function fixedPorts(address: string, instance: InstanceRequest, previous: PreviousPorts): PortClaim[] {
+function fixedPorts(
+  address: string,
+  instance: InstanceRequest,
+  previous: PreviousPorts,
+): PortClaim[] {
   const before = previous.beByInstanceKey.get(beInstanceKey(address, instance.index)) ?? {};
 
   return bePortNames.flatMap((name): PortClaim[] => {
@@ -190,8 +215,10 @@ function fixedPorts(address: string, instance: InstanceRequest, previous: Previo
     const written = instance.ports[name];
     const allocated = before[name];
 
-    if (written !== undefined) return [{ ...setting, port: written.value, origin: 'written', at: written.at }];
-    if (allocated !== undefined) return [{ ...setting, port: allocated, origin: 'allocated', at: instance.at }];
+    if (written !== undefined)
+      return [{ ...setting, port: written.value, origin: 'written', at: written.at }];
+    if (allocated !== undefined)
+      return [{ ...setting, port: allocated, origin: 'allocated', at: instance.at }];
     return [];
   });
 }
@@ -200,16 +227,25 @@ function portsByName<Name extends FePortName | BePortName>(
   claims: readonly { readonly settingName: string; readonly port: number }[],
   names: readonly Name[],
 ): Record<Name, number> {
-  const byName = new Map<string, number>(claims.map(({ settingName, port }) => [settingName, port]));
-  return Object.fromEntries(names.map(name => [name, byName.get(name) ?? defaultPort(name)])) as Record<Name, number>;
+  const byName = new Map<string, number>(
+    claims.map(({ settingName, port }) => [settingName, port]),
+  );
+  return Object.fromEntries(
+    names.map(name => [name, byName.get(name) ?? defaultPort(name)]),
+  ) as Record<Name, number>;
 }
 
-const ORIGIN_TEXTS = { written: '', allocated: ', as allocated before', default: ', the default' } as const;
+const ORIGIN_TEXTS = {
+  written: '',
+  allocated: ', as allocated before',
+  default: ', the default',
+} as const;
 
 function collision(address: string, first: PortClaim, second: PortClaim): ClusterYamlFinding {
   // Report the error at a port that is written in cluster.yaml, because the user can change it there. If both ports are
   // written, choose the later one.
-  const blamesFirst = first.origin === 'written' && (second.origin !== 'written' || first.at.start > second.at.start);
+  const blamesFirst =
+    first.origin === 'written' && (second.origin !== 'written' || first.at.start > second.at.start);
   const culprit = blamesFirst ? first : second;
   const rival = blamesFirst ? second : first;
 
@@ -222,14 +258,16 @@ function collision(address: string, first: PortClaim, second: PortClaim): Cluste
   };
 }
 
-const settingLabel = ({ settingName, serviceLabel }: PortClaim): string => `\`${settingName}\` of ${serviceLabel}`;
+const settingLabel = ({ settingName, serviceLabel }: PortClaim): string =>
+  `\`${settingName}\` of ${serviceLabel}`;
 
 const describeClaim = (claim: PortClaim): string =>
   `${settingLabel(claim)} is ${claim.port}${ORIGIN_TEXTS[claim.origin]}`;
 
 function collisionHint(culprit: PortClaim, { at, port }: PortClaim): string {
   const name = `\`${culprit.settingName}\``;
-  if (culprit.origin !== 'written') return `Give one of them another port: write ${name} under \`ports\`.`;
+  if (culprit.origin !== 'written')
+    return `Give one of them another port: write ${name} under \`ports\`.`;
   // Both ports come from the same line of `be_conf`, which applies to several BE instances.
   if (culprit.at === at)
     return `Give each instance a port of its own: \`be: { instances: [{}, { be_conf: { ${culprit.settingName}: ${port + 1} } }] }\`.`;
@@ -293,7 +331,8 @@ function portsOf<Name extends keyof FePorts | BePortName>(
   const ports: Partial<Record<Name, number>> = {};
   for (const name of names) {
     const port = jsonField(value, name);
-    const isValid = typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535;
+    const isValid =
+      typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535;
     if (isValid) ports[name] = port;
   }
   return ports;

@@ -12,7 +12,12 @@ export type NodeKind = (typeof NODE_KINDS)[number];
 /** The side that opens a connection. */
 export type Caller = NodeKind | 'clients' | 'haproxy' | 'prometheus';
 
-export type PortName = FePortName | BePortName | 'cloud_native_meta_port' | 'arrow_flight_port' | 'https_port';
+export type PortName =
+  | FePortName
+  | BePortName
+  | 'cloud_native_meta_port'
+  | 'arrow_flight_port'
+  | 'https_port';
 
 interface Connection {
   readonly from: readonly Caller[];
@@ -29,11 +34,21 @@ const WORKERS = ['be', 'cn'] as const;
 /** The names in the comments are those of StarRocks' sources. */
 const CONNECTIONS: readonly Connection[] = [
   // The journal, images of the metadata, and statements for the leader. A start script registers its node by SQL.
-  { from: ['fe'], to: ['fe'], ports: ['edit_log_port', 'http_port', 'rpc_port', 'query_port'], isVital: true },
+  {
+    from: ['fe'],
+    to: ['fe'],
+    ports: ['edit_log_port', 'http_port', 'rpc_port', 'query_port'],
+    isVital: true,
+  },
   { from: WORKERS, to: ['fe'], ports: ['rpc_port', 'query_port'], isVital: true },
   // Certificates of routine loads (small_file_mgr.cpp), and `information_schema.fe_metrics`.
   { from: WORKERS, to: ['fe'], ports: ['http_port'] },
-  { from: ['fe'], to: WORKERS, ports: ['heartbeat_service_port', 'be_port', 'brpc_port'], isVital: true },
+  {
+    from: ['fe'],
+    to: WORKERS,
+    ports: ['heartbeat_service_port', 'be_port', 'brpc_port'],
+    isVital: true,
+  },
   // An FE loads its own tables (StreamLoader.java), and takes a node off its blacklist only if this port answers too.
   { from: ['fe'], to: WORKERS, ports: ['be_http_port'] },
   // By default, an FE fetches the results for its Arrow Flight clients (ArrowFlightSqlTicketManager.java).
@@ -73,7 +88,10 @@ interface ClusterShape {
   readonly shared_data?: object | null;
 }
 
-export const listeningNodesOf = ({ fe_ports }: ClusterShape, { fe, be }: HostWithNodes): ListeningNode[] => [
+export const listeningNodesOf = (
+  { fe_ports }: ClusterShape,
+  { fe, be }: HostWithNodes,
+): ListeningNode[] => [
   ...(fe === null ? [] : [{ kind: 'fe' as const, ports: { ...fe_ports, ...fe.conf_ports } }]),
   ...be.map(
     ({ index, ports, conf_ports }): ListeningNode => ({
@@ -99,7 +117,8 @@ export function neededPorts(
 ): NeededPort[] {
   const connections = CONNECTIONS.filter(
     ({ from, onlyWithSharedData }) =>
-      from.some(caller => callers.includes(caller)) && (shared_data !== null || !onlyWithSharedData),
+      from.some(caller => callers.includes(caller)) &&
+      (shared_data !== null || !onlyWithSharedData),
   );
   const needs = connections.flatMap(({ to, ports, isVital = false }) =>
     ports.flatMap(portName =>

@@ -1,4 +1,14 @@
-import { isMap, isPair, isScalar, isSeq, type Node, type Pair, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml';
+import {
+  isMap,
+  isPair,
+  isScalar,
+  isSeq,
+  type Node,
+  type Pair,
+  parseDocument,
+  type YAMLMap,
+  type YAMLSeq,
+} from 'yaml';
 import type { BeIndex } from '../contract/cluster-json.ts';
 import { legacyPortName } from '../rules/renamed-keys.ts';
 import type { BePorts, FePorts } from '../schema/cluster-yaml.ts';
@@ -7,7 +17,11 @@ import { applyEdits, type TextEdit } from '../source/node.ts';
 /** Ports to write into cluster.yaml: those of all FEs, and those of BE instances. */
 export interface PortsToWrite {
   readonly fe: Partial<FePorts>;
-  readonly be: readonly { readonly address: string; readonly index: BeIndex; readonly ports: Partial<BePorts> }[];
+  readonly be: readonly {
+    readonly address: string;
+    readonly index: BeIndex;
+    readonly ports: Partial<BePorts>;
+  }[];
 }
 
 /**
@@ -24,9 +38,13 @@ class Unplaceable extends Error {}
  * @param text a cluster.yaml that compiles
  * @returns the new text, and the addresses (`defaults` for the FEs) whose ports the user must write by hand
  */
-export function rewritePorts(text: string, requested: PortsToWrite): { text: string; unplacedAddresses: string[] } {
+export function rewritePorts(
+  text: string,
+  requested: PortsToWrite,
+): { text: string; unplacedAddresses: string[] } {
   const root = parseDocument(text, { version: '1.2' }).contents;
-  if (!isMap(root)) return { text, unplacedAddresses: ['defaults', ...requested.be.map(({ address }) => address)] };
+  if (!isMap(root))
+    return { text, unplacedAddresses: ['defaults', ...requested.be.map(({ address }) => address)] };
 
   const edits: TextEdit[] = [];
   const unplaced: string[] = [];
@@ -40,10 +58,14 @@ export function rewritePorts(text: string, requested: PortsToWrite): { text: str
   };
 
   if (Object.keys(requested.fe).length > 0)
-    attempt('defaults', () => overlay(root, { defaults: { ports: requested.fe } }, text, 'master_host'));
+    attempt('defaults', () =>
+      overlay(root, { defaults: { ports: requested.fe } }, text, 'master_host'),
+    );
 
   const hosts = valueAt(root, 'hosts');
-  const entries = new Map((isSeq(hosts) ? hosts.items : []).toReversed().map(item => [addressOf(item), item]));
+  const entries = new Map(
+    (isSeq(hosts) ? hosts.items : []).toReversed().map(item => [addressOf(item), item]),
+  );
   for (const [address, tree] of treesByAddress(requested))
     attempt(address, () => editHost(root, { entry: entries.get(address), address }, tree, text));
 
@@ -67,7 +89,9 @@ function treesByAddress(requested: PortsToWrite): Map<string, { [key: string]: T
 }
 
 const instancesOf = (be: Tree | undefined): ReadonlyMap<number, Tree> =>
-  typeof be === 'object' && 'instances' in be && be['instances'] instanceof Map ? be['instances'] : new Map();
+  typeof be === 'object' && 'instances' in be && be['instances'] instanceof Map
+    ? be['instances']
+    : new Map();
 
 function editHost(
   root: YAMLMap,
@@ -79,7 +103,8 @@ function editHost(
   const defaults = valueAt(root, 'defaults');
   const be = isMap(entry) ? valueAt(entry, 'be') : undefined;
   const hasOwnInstances = isMap(be) && be.has('instances');
-  const inheritsInstances = !hasOwnInstances && isMap(defaults) && defaults.hasIn(['be', 'instances']);
+  const inheritsInstances =
+    !hasOwnInstances && isMap(defaults) && defaults.hasIn(['be', 'instances']);
   if ('be' in tree && inheritsInstances) throw new Unplaceable();
 
   if (isMap(entry)) return overlay(entry, tree, text);
@@ -99,7 +124,12 @@ function addressOf(item: unknown): unknown {
  * Returns the edits that write `tree` over a mapping.
  * @param after the key below which a new entry of a block mapping goes; by default it goes to the end
  */
-function overlay(map: YAMLMap, tree: { readonly [key: string]: Tree }, text: string, after?: string): TextEdit[] {
+function overlay(
+  map: YAMLMap,
+  tree: { readonly [key: string]: Tree },
+  text: string,
+  after?: string,
+): TextEdit[] {
   const edits: TextEdit[] = [];
   const missing: [string, Tree][] = [];
 
@@ -115,19 +145,22 @@ function overlay(map: YAMLMap, tree: { readonly [key: string]: Tree }, text: str
 
 function replaceValue(pair: Pair, value: Tree, text: string): TextEdit[] {
   const node = pair.value;
-  if (isMap(node) && typeof value === 'object' && !(value instanceof Map)) return overlay(node, asRecord(value), text);
+  if (isMap(node) && typeof value === 'object' && !(value instanceof Map))
+    return overlay(node, asRecord(value), text);
   if (isSeq(node) && value instanceof Map) return overlayList(node, value, text);
   if (!isScalar(node)) throw new Unplaceable();
 
   const [from, to] = rangeOf(node);
   // A mapping may replace only an empty value or `true`, as in `cn: true`. Replacing another scalar would lose it.
-  if (typeof value === 'object' && node.value !== null && node.value !== true) throw new Unplaceable();
+  if (typeof value === 'object' && node.value !== null && node.value !== true)
+    throw new Unplaceable();
 
   const needsSpace = from === to && text.charAt(from - 1) === ':';
   return [{ from, to, text: `${needsSpace ? ' ' : ''}${flow(value)}` }];
 }
 
-const asRecord = (value: object): { readonly [key: string]: Tree } => value as { readonly [key: string]: Tree };
+const asRecord = (value: object): { readonly [key: string]: Tree } =>
+  value as { readonly [key: string]: Tree };
 
 function overlayList(list: YAMLSeq, changes: ReadonlyMap<number, Tree>, text: string): TextEdit[] {
   const edits: TextEdit[] = [];
@@ -138,7 +171,8 @@ function overlayList(list: YAMLSeq, changes: ReadonlyMap<number, Tree>, text: st
     const value = changes.get(index);
     const item = list.items[index];
     if (index >= list.items.length) added.push(value === undefined ? '{}' : flow(value));
-    else if (value !== undefined && isMap(item)) edits.push(...overlay(item, asRecord(Object(value)), text));
+    else if (value !== undefined && isMap(item))
+      edits.push(...overlay(item, asRecord(Object(value)), text));
     else if (value !== undefined) throw new Unplaceable();
   }
 
@@ -146,12 +180,18 @@ function overlayList(list: YAMLSeq, changes: ReadonlyMap<number, Tree>, text: st
   return edits;
 }
 
-function insertEntries(map: YAMLMap, entries: readonly [string, Tree][], text: string, after?: string): TextEdit {
+function insertEntries(
+  map: YAMLMap,
+  entries: readonly [string, Tree][],
+  text: string,
+  after?: string,
+): TextEdit {
   const written = entries.map(([key, value]) => `${key}: ${flow(value)}`);
   const [first] = map.items;
   if (map.flow === true || first === undefined) return insertFlow(map, written, text);
 
-  const previous = (after === undefined ? undefined : pairOf(map, after)) ?? map.items.at(-1) ?? first;
+  const previous =
+    (after === undefined ? undefined : pairOf(map, after)) ?? map.items.at(-1) ?? first;
   return insertLines(endOfPair(previous), columnOf(rangeOf(first.key)[0], text), written, text);
 }
 
@@ -165,7 +205,11 @@ function insertItems(list: YAMLSeq, items: readonly string[], text: string): Tex
 }
 
 /** Inserts after the last element, or between the brackets of an empty collection. */
-function insertFlow(collection: YAMLMap | YAMLSeq, written: readonly string[], text: string): TextEdit {
+function insertFlow(
+  collection: YAMLMap | YAMLSeq,
+  written: readonly string[],
+  text: string,
+): TextEdit {
   const close = rangeOf(collection)[1] - 1;
   const last = collection.items.at(-1);
   if (last === undefined) return { from: close, to: close, text: ` ${written.join(', ')} ` };
@@ -179,7 +223,12 @@ function insertFlow(collection: YAMLMap | YAMLSeq, written: readonly string[], t
 }
 
 /** Inserts new lines below the line that holds `end`, so that a comment on that line stays there. */
-function insertLines(end: number, column: number, written: readonly string[], text: string): TextEdit {
+function insertLines(
+  end: number,
+  column: number,
+  written: readonly string[],
+  text: string,
+): TextEdit {
   const newline = text.includes('\r\n') ? '\r\n' : '\n';
   const lines = written.map(line => `${' '.repeat(column)}${line}`).join(newline);
   if (text.charAt(end - 1) === '\n') return { from: end, to: end, text: `${lines}${newline}` };
@@ -220,7 +269,9 @@ function rangeOf(node: unknown): readonly [number, number] {
 function flow(tree: Tree): string {
   if (typeof tree === 'number') return String(tree);
   if (tree instanceof Map) {
-    const items = Array.from({ length: Math.max(...tree.keys()) + 1 }, (_, index) => tree.get(index));
+    const items = Array.from({ length: Math.max(...tree.keys()) + 1 }, (_, index) =>
+      tree.get(index),
+    );
     return `[${items.map(item => (item === undefined ? '{}' : flow(item))).join(', ')}]`;
   }
   return `{ ${flowEntries(asRecord(tree))} }`;

@@ -2,7 +2,8 @@
 
 import { isAtLeast, RECOMMENDED_RELEASE, RELEASE_SERIES, releaseOfImage } from './release-table.ts';
 
-const OFFICIAL_NAME = /(?:^|\/)starrocks\/(?:fe|be|cn)-ubuntu:\d+\.\d+\.\d+(?:-rc\d+)?(?:@sha256:[0-9a-f]+)?$/;
+const OFFICIAL_NAME =
+  /(?:^|\/)starrocks\/(?:fe|be|cn)-ubuntu:\d+\.\d+\.\d+(?:-rc\d+)?(?:@sha256:[0-9a-f]+)?$/;
 
 /** Whether the image has the name and the tag of one that StarRocks publishes, also in a mirror or with a digest. */
 export const isNamedLikeOfficialImage = (image: string): boolean => OFFICIAL_NAME.test(image);

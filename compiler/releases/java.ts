@@ -35,7 +35,10 @@ const KNOWN_OPTIONS: ReadonlyMap<string, KnownJvmOption> = new Map(
   }),
 );
 
-const UNLOCK = { d: '-XX:+UnlockDiagnosticVMOptions', e: '-XX:+UnlockExperimentalVMOptions' } as const;
+const UNLOCK = {
+  d: '-XX:+UnlockDiagnosticVMOptions',
+  e: '-XX:+UnlockExperimentalVMOptions',
+} as const;
 
 export interface JvmOptionProblem {
   readonly option: string;
@@ -65,12 +68,18 @@ type ProblemOrNull = Omit<JvmOptionProblem, 'option'> | null;
 
 function jvmOptionProblem(option: string, java: number, before: readonly string[]): ProblemOrNull {
   const [, sign = '', name = '', value] = /^-XX:([+-]?)(\w+)(?:=(.*))?$/.exec(option) ?? [];
-  if (name === '') return removedInJava9Problem(option) ?? sizeProblem(option) ?? securityManagerProblem(option, java);
+  if (name === '')
+    return (
+      removedInJava9Problem(option) ?? sizeProblem(option) ?? securityManagerProblem(option, java)
+    );
 
   const knownOption = KNOWN_OPTIONS.get(name);
   if (knownOption === undefined) {
     const similarName = nearestMatch(name, [...KNOWN_OPTIONS.keys()], 2);
-    return { kind: 'strange', replacements: similarName === undefined ? [] : [option.replace(name, similarName)] };
+    return {
+      kind: 'strange',
+      replacements: similarName === undefined ? [] : [option.replace(name, similarName)],
+    };
   }
 
   const support = knownOption.supportByJavaVersion[java] ?? 'p';
@@ -113,7 +122,9 @@ const plainSize = (written: string): string => {
 
 function sizeProblem(option: string): ProblemOrNull {
   const [, name = '', value = ''] = /^(-X(?:ms|mx|mn|ss))(.*)$/.exec(option) ?? [];
-  return name === '' || NUMBER.test(value) ? null : { kind: 'refused', replacements: [`${name}${plainSize(value)}`] };
+  return name === '' || NUMBER.test(value)
+    ? null
+    : { kind: 'refused', replacements: [`${name}${plainSize(value)}`] };
 }
 
 function removedInJava9Problem(option: string): ProblemOrNull {
@@ -128,4 +139,6 @@ function removedInJava9Problem(option: string): ProblemOrNull {
  * fails.
  */
 const securityManagerProblem = (option: string, java: number): ProblemOrNull =>
-  java < 12 && /^-Djava\.security\.manager=(dis)?allow$/.test(option) ? { kind: 'refused', replacements: [] } : null;
+  java < 12 && /^-Djava\.security\.manager=(dis)?allow$/.test(option)
+    ? { kind: 'refused', replacements: [] }
+    : null;

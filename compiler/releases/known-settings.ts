@@ -1,6 +1,12 @@
 import names from './conf-names.json' with { type: 'json' };
 import defaults from './fe-defaults.json' with { type: 'json' };
-import { FIRST_RELEASE_BY_FEATURE, findReleaseSeries, isAtLeast, RELEASE_SERIES, seriesOf } from './release-table.ts';
+import {
+  FIRST_RELEASE_BY_FEATURE,
+  findReleaseSeries,
+  isAtLeast,
+  RELEASE_SERIES,
+  seriesOf,
+} from './release-table.ts';
 import table from './variable-defaults.json' with { type: 'json' };
 
 /**
@@ -9,11 +15,13 @@ import table from './variable-defaults.json' with { type: 'json' };
  * changed it, with null where the patches of a series differ. `*` stands for the FE's own folder, or for a value that
  * the FE derives from its machine. Any patch may change another default, so a value that differs proves nothing.
  */
-const FE_DEFAULTS: Readonly<Record<string, string | Readonly<Record<string, string | null>>>> = defaults;
+const FE_DEFAULTS: Readonly<Record<string, string | Readonly<Record<string, string | null>>>> =
+  defaults;
 
 const FE_CONF_KEYS: readonly string[] = Object.keys(FE_DEFAULTS);
 
-const entryOf = (name: string) => (Object.hasOwn(FE_DEFAULTS, name) ? FE_DEFAULTS[name] : undefined);
+const entryOf = (name: string) =>
+  Object.hasOwn(FE_DEFAULTS, name) ? FE_DEFAULTS[name] : undefined;
 
 /** Returns the defaults that a key has had in any series; none for a key that is not known. */
 function feDefaultsOfAllSeries(name: string): string[] {
@@ -50,7 +58,8 @@ function defaultOf(name: string, release: string): string | null {
   if (typeof known === 'string') return known;
 
   const changes = RELEASE_SERIES.filter(series => known[series.name] !== undefined);
-  const lastChange = changes.findLast(({ name: since }) => isAtLeast(release, `${since}.0`)) ?? changes[0];
+  const lastChange =
+    changes.findLast(({ name: since }) => isAtLeast(release, `${since}.0`)) ?? changes[0];
   if (lastChange === undefined) return null;
 
   const nextChange = changes[changes.indexOf(lastChange) + 1];
@@ -80,7 +89,12 @@ const BE_INTEGER_BITS: ReadonlyMap<string, bigint> = new Map([
  */
 export const knownConfKeys: Readonly<Record<ConfFile, ReadonlySet<string>>> = {
   fe_conf: new Set([...FE_CONF_KEYS, ...names.fe]),
-  be_conf: new Set([...BE_INTEGER_BITS.keys(), ...names.be_numbers, ...names.be_truths, ...names.be_others]),
+  be_conf: new Set([
+    ...BE_INTEGER_BITS.keys(),
+    ...names.be_numbers,
+    ...names.be_truths,
+    ...names.be_others,
+  ]),
 };
 
 /** The names of session variables, except those that are also keys of a conf file. */
@@ -129,7 +143,8 @@ function beValueKind(name: string): ConfValueKind | undefined {
     return /(?<!^starlet_.*)_(percent|num|count|bytes|port)$/.test(name) ? 'whole' : 'number';
   if (!BE_KEYS_BY_TYPE.others.has(name)) return undefined;
 
-  if (/^(datacache|block_cache)_(disk|mem)_size$|^storage_page_cache_limit$/.test(name)) return 'memory';
+  if (/^(datacache|block_cache)_(disk|mem)_size$|^storage_page_cache_limit$/.test(name))
+    return 'memory';
   return /^(enable|disable|ignore)_|_enabled?$/.test(name) ? 'truth' : undefined;
 }
 
@@ -149,7 +164,9 @@ export function maxConfInteger(file: ConfFile, name: string): bigint {
  * Keys for which an FE does not start with any value but `true` or `false` (ConfigBase.validateConfValue). For other
  * boolean keys it reads such a value as false.
  */
-export const STRICT_BOOLEAN_KEYS: ReadonlySet<string> = new Set(['http_request_ssl_verification_required']);
+export const STRICT_BOOLEAN_KEYS: ReadonlySet<string> = new Set([
+  'http_request_ssl_verification_required',
+]);
 
 /**
  * The StarRocks version from which the defaults of the SQL variables were taken, with SHOW GLOBAL VARIABLES on a new
@@ -231,9 +248,12 @@ export const S3_VOLUME_PROPERTIES: readonly string[] = [
 /** Returns those of `S3_VOLUME_PROPERTIES` that this release has. */
 export const s3VolumePropertiesOf = (release: string): readonly string[] =>
   S3_VOLUME_PROPERTIES.filter(
-    name => name !== 'aws.s3.use_web_identity_token_file' || isAtLeast(release, FIRST_RELEASE_BY_FEATURE.webIdentity),
+    name =>
+      name !== 'aws.s3.use_web_identity_token_file' ||
+      isAtLeast(release, FIRST_RELEASE_BY_FEATURE.webIdentity),
   );
 
 /** Whether this release may have properties that we do not know: one of 4.2 or later, or a patch newer than our table. */
 export const mayHaveMoreS3Properties = (release: string): boolean =>
-  isAtLeast(release, '4.2.0') || !isAtLeast(findReleaseSeries(release)?.newestPatch ?? release, release);
+  isAtLeast(release, '4.2.0') ||
+  !isAtLeast(findReleaseSeries(release)?.newestPatch ?? release, release);

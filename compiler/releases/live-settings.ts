@@ -132,7 +132,9 @@ export const takesEffectWithoutRestart = (node: FeOrBe, name: string, release: s
 
 /** Returns the value that a node of this release has without a line in its conf file; null if that is not known. */
 export const settingDefault = (node: FeOrBe, name: string, release: string): string | null =>
-  node === 'fe' ? feDefault(name, release) : (mutableBySeries.be.get(seriesOf(release))?.get(name) ?? null);
+  node === 'fe'
+    ? feDefault(name, release)
+    : (mutableBySeries.be.get(seriesOf(release))?.get(name) ?? null);
 
 /** BE settings that hold a floating-point number. A BE stores the new text even if it refuses it as a number. */
 export const BE_FLOAT_SETTINGS: ReadonlySet<string> = new Set(table.be_double);

@@ -41,16 +41,49 @@ export interface UnusableRelease {
 /** Releases that no cluster should run. */
 export const UNUSABLE_RELEASES: ReadonlyMap<string, UnusableRelease> = new Map([
   ['3.1.3', { replacementRelease: '3.1.4', why: 'was withdrawn' }],
-  ['3.1.10', { replacementRelease: '3.1.11', why: 'was withdrawn: it loses privileges of external catalogs' }],
-  ['3.2.4', { replacementRelease: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' }],
-  ['3.2.5', { replacementRelease: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' }],
-  ['3.3.1', { replacementRelease: '3.3.2', why: 'was withdrawn: it damages indexes of primary keys in an upgrade' }],
+  [
+    '3.1.10',
+    {
+      replacementRelease: '3.1.11',
+      why: 'was withdrawn: it loses privileges of external catalogs',
+    },
+  ],
+  [
+    '3.2.4',
+    { replacementRelease: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' },
+  ],
+  [
+    '3.2.5',
+    { replacementRelease: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' },
+  ],
+  [
+    '3.3.1',
+    {
+      replacementRelease: '3.3.2',
+      why: 'was withdrawn: it damages indexes of primary keys in an upgrade',
+    },
+  ],
   [
     '3.3.10',
-    { replacementRelease: '3.3.11', why: 'was withdrawn: it can lose metadata of clusters on object storage' },
+    {
+      replacementRelease: '3.3.11',
+      why: 'was withdrawn: it can lose metadata of clusters on object storage',
+    },
   ],
-  ['3.4.1', { replacementRelease: '3.4.2', why: 'was withdrawn: it can lose metadata of clusters on object storage' }],
-  ['4.1.0', { replacementRelease: '4.1.1', why: 'must not be used in containers: its BEs may not start there' }],
+  [
+    '3.4.1',
+    {
+      replacementRelease: '3.4.2',
+      why: 'was withdrawn: it can lose metadata of clusters on object storage',
+    },
+  ],
+  [
+    '4.1.0',
+    {
+      replacementRelease: '4.1.1',
+      why: 'must not be used in containers: its BEs may not start there',
+    },
+  ],
 ]);
 
 /** An upgrade to the series `targetSeries` needs `lowestRelease` or a later release of the series before. */
@@ -166,7 +199,8 @@ export const IRREVERSIBLE_SETTINGS: readonly IrreversibleSetting[] = [
  * Strips the build from a version that StarRocks reports: `3.3.18-0fee310` becomes `3.3.18`. A suffix such as `-rc01`
  * stays.
  */
-export const releaseWithoutBuild = (version: string): string => version.replace(/-(?!rc\d+$)[^-]*$/, '');
+export const releaseWithoutBuild = (version: string): string =>
+  version.replace(/-(?!rc\d+$)[^-]*$/, '');
 
 /** Returns the release in an image's tag, or null for a digest alone or a custom tag. */
 export const releaseOfImage = (image: string): string | null =>
@@ -178,9 +212,15 @@ export const isRelease = (text: string): boolean => /^\d+\.\d+\.\d+/.test(text);
 type Numbers = readonly [major: number, minor: number, patch: number, candidate: number];
 
 function releaseNumbers(release: string): Numbers {
-  const [, major, minor, patch, candidate] = /^(\d+)\.(\d+)\.(\d+)(?:-rc(\d+))?/.exec(release) ?? [];
+  const [, major, minor, patch, candidate] =
+    /^(\d+)\.(\d+)\.(\d+)(?:-rc(\d+))?/.exec(release) ?? [];
   // A release candidate is older than its release.
-  return [Number(major), Number(minor), Number(patch), Number(candidate ?? Number.POSITIVE_INFINITY)];
+  return [
+    Number(major),
+    Number(minor),
+    Number(patch),
+    Number(candidate ?? Number.POSITIVE_INFINITY),
+  ];
 }
 
 /** Returns a number below 0 if `a` is older than `b`, above 0 if it is newer, and 0 if both are the same. */
@@ -195,7 +235,8 @@ export function compareReleases(a: string, b: string): number {
   return 0;
 }
 
-export const isAtLeast = (release: string, lowest: string): boolean => compareReleases(release, lowest) >= 0;
+export const isAtLeast = (release: string, lowest: string): boolean =>
+  compareReleases(release, lowest) >= 0;
 
 /** Returns `4.1` for `4.1.8`. */
 export const seriesOf = (release: string): string => release.split('.').slice(0, 2).join('.');
@@ -213,13 +254,17 @@ export const isOfSeriesOrLater = (release: string, series: string): boolean =>
 
 /** Whether the series of this release is newer than the table, so that none of its limits and settings are known. */
 export const isOfUnknownSeries = (release: string): boolean =>
-  isRelease(release) && seriesOf(release) !== NEWEST_KNOWN_SERIES && isOfSeriesOrLater(release, NEWEST_KNOWN_SERIES);
+  isRelease(release) &&
+  seriesOf(release) !== NEWEST_KNOWN_SERIES &&
+  isOfSeriesOrLater(release, NEWEST_KNOWN_SERIES);
 
 /**
  * Returns the two series around a release whose own series StarRocks has left out, such as 3.5 and 4.0 for 3.6.0. Returns
  * null for a known series, and for one that is older or newer than the whole table.
  */
-export function seriesAroundGap(release: string): readonly [older: ReleaseSeries, newer: ReleaseSeries] | null {
+export function seriesAroundGap(
+  release: string,
+): readonly [older: ReleaseSeries, newer: ReleaseSeries] | null {
   if (findReleaseSeries(release) !== undefined) return null;
 
   const older = RELEASE_SERIES.findLast(({ newestPatch }) => isAtLeast(release, newestPatch));

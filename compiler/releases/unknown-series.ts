@@ -16,4 +16,5 @@ export const unknownSeriesNotice = (release: string): string =>
 export const rollbackConsent = (release: string): string => `rollback-from/${seriesOf(release)}`;
 
 /** Also true once the series is known: the entry then has no effect, but an update must not make it an error. */
-export const isRollbackConsent = (entry: string): boolean => /^rollback-from\/\d+\.\d+$/.test(entry);
+export const isRollbackConsent = (entry: string): boolean =>
+  /^rollback-from\/\d+\.\d+$/.test(entry);

@@ -14,7 +14,12 @@ import {
   seriesOf,
   UPGRADE_PREREQUISITES,
 } from './release-table.ts';
-import { rollbackConsent, UPDATE_PROGRAM, unknownSeriesClause, unknownSeriesNotice } from './unknown-series.ts';
+import {
+  rollbackConsent,
+  UPDATE_PROGRAM,
+  unknownSeriesClause,
+  unknownSeriesNotice,
+} from './unknown-series.ts';
 
 export interface VersionChangeObstacle {
   /** Why the version change is refused, as a clause without a full stop. */
@@ -29,14 +34,20 @@ export interface VersionChangeObstacle {
 }
 
 /** Whether a person has accepted the risk of this obstacle in cluster.yaml. */
-export const isOverruled = ({ consent }: VersionChangeObstacle, acceptedWarnings: readonly string[] = []): boolean =>
-  consent !== undefined && acceptedWarnings.includes(consent);
+export const isOverruled = (
+  { consent }: VersionChangeObstacle,
+  acceptedWarnings: readonly string[] = [],
+): boolean => consent !== undefined && acceptedWarnings.includes(consent);
 
 /**
  * Returns the reason why a node must not go from one release directly to the other, or null if it may.
  * @param kind a BE may go back further than an FE, because only FEs write metadata
  */
-export function directVersionChangeObstacle(kind: 'fe' | 'be', from: string, to: string): VersionChangeObstacle | null {
+export function directVersionChangeObstacle(
+  kind: 'fe' | 'be',
+  from: string,
+  to: string,
+): VersionChangeObstacle | null {
   if (!areNeighbours(seriesOf(from), seriesOf(to))) {
     return {
       why: 'StarRocks goes from one minor release to the next, and leaves none out',
@@ -57,7 +68,11 @@ export function metadataObstacle(writtenBy: string, reader: string): VersionChan
   if (isAtLeast(reader, writtenBy)) return null;
 
   // Known limits come first, because no consent overrules them.
-  return manualDowngrade(writtenBy, reader) ?? belowFloor(writtenBy, reader) ?? unknownLimits(writtenBy, reader);
+  return (
+    manualDowngrade(writtenBy, reader) ??
+    belowFloor(writtenBy, reader) ??
+    unknownLimits(writtenBy, reader)
+  );
 }
 
 /** Names the release to install first on a way that crosses several series. */
@@ -69,12 +84,15 @@ function firstStepAdvice(kind: 'fe' | 'be', from: string, to: string): string {
       areNeighbours(seriesOf(from), name) &&
       compareReleases(from, newestPatch) === direction,
   );
-  if (next === undefined) return `Write a release of ${guessNextSeries(from, to)}, deploy, and continue from there.`;
+  if (next === undefined)
+    return `Write a release of ${guessNextSeries(from, to)}, deploy, and continue from there.`;
 
   // The first step may have a condition of its own, which a person must meet first.
   const obstacle = directVersionChangeObstacle(kind, from, next.newestPatch);
   const hasCondition = obstacle !== null && obstacle.consent === undefined;
-  return hasCondition ? obstacle.advice : `Write ${next.newestPatch}, deploy, and continue from there.`;
+  return hasCondition
+    ? obstacle.advice
+    : `Write ${next.newestPatch}, deploy, and continue from there.`;
 }
 
 function majorAndMinor(release: string): readonly [major: number, minor: number] {
@@ -85,11 +103,14 @@ function majorAndMinor(release: string): readonly [major: number, minor: number]
 /** Names the series that follows that of `from` on the way to `to`, where the table does not have it. */
 function guessNextSeries(from: string, to: string): string {
   const [major, minor] = majorAndMinor(from);
-  if (isAtLeast(from, to)) return minor > 0 ? `${major}.${minor - 1}` : `the last series before ${major}.0`;
+  if (isAtLeast(from, to))
+    return minor > 0 ? `${major}.${minor - 1}` : `the last series before ${major}.0`;
 
   const nextMinor = `${major}.${minor + 1}`;
   const staysInMajor = majorAndMinor(to)[0] === major;
-  return staysInMajor ? nextMinor : `${nextMinor} (or of ${major + 1}.0, if StarRocks has no ${nextMinor})`;
+  return staysInMajor
+    ? nextMinor
+    : `${nextMinor} (or of ${major + 1}.0, if StarRocks has no ${nextMinor})`;
 }
 
 const areNeighbours = (first: string, second: string): boolean =>
@@ -111,7 +132,8 @@ function unmetPrerequisite(from: string, to: string): VersionChangeObstacle | nu
   if (seriesOf(from) === seriesOf(to)) return null;
 
   const unmet = UPGRADE_PREREQUISITES.find(
-    ({ targetSeries, lowestRelease }) => targetSeries === seriesOf(to) && !isAtLeast(from, lowestRelease),
+    ({ targetSeries, lowestRelease }) =>
+      targetSeries === seriesOf(to) && !isAtLeast(from, lowestRelease),
   );
   if (unmet === undefined) return null;
 
@@ -123,7 +145,8 @@ function unmetPrerequisite(from: string, to: string): VersionChangeObstacle | nu
 
 function manualDowngrade(from: string, to: string): VersionChangeObstacle | null {
   const manual = MANUAL_DOWNGRADES.find(
-    ({ sinceSeries }) => isOfSeriesOrLater(from, sinceSeries) && !isOfSeriesOrLater(to, sinceSeries),
+    ({ sinceSeries }) =>
+      isOfSeriesOrLater(from, sinceSeries) && !isOfSeriesOrLater(to, sinceSeries),
   );
   if (manual === undefined) return null;
 
@@ -150,7 +173,8 @@ function floorOf(from: string, to: string): DowngradeLimit | undefined {
   // A release candidate may already write the metadata of its release.
   const writer = from.replace(/-rc\d+$/, '');
   const binds = ({ sinceRelease, targetSeries }: DowngradeLimit): boolean =>
-    targetSeries === seriesOf(to) || (targetSeries !== seriesOf(sinceRelease) && !isOfSeriesOrLater(to, targetSeries));
+    targetSeries === seriesOf(to) ||
+    (targetSeries !== seriesOf(sinceRelease) && !isOfSeriesOrLater(to, targetSeries));
 
   return DOWNGRADE_LIMITS.filter(limit => isAtLeast(writer, limit.sinceRelease) && binds(limit))
     .sort((a, b) => compareReleases(a.lowestRelease, b.lowestRelease))
@@ -179,8 +203,13 @@ export function lowestDowngradeTarget(from: string, to: string): string | null {
 }
 
 /** Returns the BE settings that make a downgrade from release `from` to `to` impossible if they were ever turned on. */
-export const settingsBlockingDowngrade = (from: string, to: string): readonly IrreversibleSetting[] =>
-  IRREVERSIBLE_SETTINGS.filter(({ sinceRelease }) => isAtLeast(from, sinceRelease) && !isAtLeast(to, sinceRelease));
+export const settingsBlockingDowngrade = (
+  from: string,
+  to: string,
+): readonly IrreversibleSetting[] =>
+  IRREVERSIBLE_SETTINGS.filter(
+    ({ sinceRelease }) => isAtLeast(from, sinceRelease) && !isAtLeast(to, sinceRelease),
+  );
 
 /** Returns a sentence about a newer patch of the same series, about the end of the series, or that it is unknown. */
 export function newerPatchOrEndOfLifeNotice(release: string): string[] {
@@ -205,7 +234,11 @@ export function newerPatchOrEndOfLifeNotice(release: string): string[] {
 }
 
 /** Returns a warning if a deploy would refuse to undo the upgrade once an FE runs the newer release; otherwise null. */
-export function downgradeWarning(from: string, to: string, progress: 'planned' | 'begun' = 'planned'): string | null {
+export function downgradeWarning(
+  from: string,
+  to: string,
+  progress: 'planned' | 'begun' = 'planned',
+): string | null {
   const obstacle = metadataObstacle(to, from);
   if (obstacle === null) return null;
 

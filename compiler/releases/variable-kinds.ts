@@ -10,7 +10,9 @@ const DEFAULTS: ReadonlyMap<string, string> = new Map(Object.entries(defaults));
 
 /** Variables that SHOW VARIABLES hides or that 4.1 lacks, so that only their type in the source tells their kind. */
 const KINDS_BY_TYPE: ReadonlyMap<string, VariableKind> = new Map([
-  ...(['truth', 'whole', 'number'] as const).flatMap(kind => types[kind].map(name => [name, kind] as const)),
+  ...(['truth', 'whole', 'number'] as const).flatMap(kind =>
+    types[kind].map(name => [name, kind] as const),
+  ),
   ['time_zone', 'zone'],
 ]);
 
@@ -32,7 +34,8 @@ export function variableKind(name: string): VariableKind {
 }
 
 /** Whether `default` is one of the words that a variable takes, as it is for `exec_mode`. */
-export const takesWordDefault = (name: string): boolean => DEFAULTS.get(name)?.toLowerCase() === 'default';
+export const takesWordDefault = (name: string): boolean =>
+  DEFAULTS.get(name)?.toLowerCase() === 'default';
 
 /**
  * The words of variables for which SET GLOBAL takes any text. With another `spill_mode`, each query that may spill
@@ -95,7 +98,11 @@ const NAMES_BY_UNIT: Readonly<Record<VariableUnit, readonly string[]>> = {
     'tx_visible_wait_timeout',
     'wait_timeout',
   ],
-  ms: ['new_planner_optimize_timeout', 'optimizer_materialized_view_timelimit', 'runtime_filter_scan_wait_time'],
+  ms: [
+    'new_planner_optimize_timeout',
+    'optimizer_materialized_view_timelimit',
+    'runtime_filter_scan_wait_time',
+  ],
   bytes: [
     'big_query_log_scan_bytes_threshold',
     'column_view_concat_bytes_limit',

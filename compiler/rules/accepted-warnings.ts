@@ -7,13 +7,18 @@ import type { Located } from '../source/node.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Refuses names under `accept_warnings` that are no health check, or one that only fails. */
-export const checkAcceptedWarnings = ({ accept_warnings = [] }: UnvalidatedCluster): ClusterYamlFinding[] =>
+export const checkAcceptedWarnings = ({
+  accept_warnings = [],
+}: UnvalidatedCluster): ClusterYamlFinding[] =>
   accept_warnings.flatMap(entry => (entry === undefined ? [] : checkAcceptedName(entry)));
 
 function checkAcceptedName({ value, at }: Located<string>): ClusterYamlFinding[] {
-  if (ACCEPTABLE_CHECK_NAMES.includes(value) || isRollbackConsent(value) || namesLoadOrView(value)) return [];
+  if (ACCEPTABLE_CHECK_NAMES.includes(value) || isRollbackConsent(value) || namesLoadOrView(value))
+    return [];
 
-  const refuse = (message: string, hint: string): ClusterYamlFinding[] => [{ code: 'E_VALUE', at, message, hint }];
+  const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
+    { code: 'E_VALUE', at, message, hint },
+  ];
   const namedCheck = HEALTH_CHECKS.find(
     check => check.name === value || alertNameOf(check)?.toLowerCase() === value.toLowerCase(),
   );
@@ -24,7 +29,9 @@ function checkAcceptedName({ value, at }: Located<string>): ClusterYamlFinding[]
 
   const nearest = namedCheck?.name ?? nearestMatch(value, ACCEPTABLE_CHECK_NAMES, 3);
   const hint =
-    nearest === undefined ? `These warn: ${ACCEPTABLE_CHECK_NAMES.join(', ')}.` : `Did you mean \`${nearest}\`?`;
+    nearest === undefined
+      ? `These warn: ${ACCEPTABLE_CHECK_NAMES.join(', ')}.`
+      : `Did you mean \`${nearest}\`?`;
   return refuse(`No health check has the name \`${value}\`.`, hint);
 }
 

@@ -35,7 +35,10 @@ const NOT_A_MACHINE_NAME = /(^|\.)(\d+|0x[0-9a-f]*|localhost)$/i;
 /** Short forms of IPv6 addresses at which no machine reaches a node. */
 const UNUSABLE_IPV6: readonly (readonly [start: RegExp, why: string])[] = [
   [/^::1$/, 'is the address by which each machine refers to itself'],
-  [/^::ffff:[^:]+:[^:]+$/, 'is an IPv4 address in the form of IPv6, which StarRocks does not find on a machine'],
+  [
+    /^::ffff:[^:]+:[^:]+$/,
+    'is an IPv4 address in the form of IPv6, which StarRocks does not find on a machine',
+  ],
   [/^[\da-f]{0,2}:/, 'is a reserved address'],
   // StarRocks skips link-local addresses in NetUtils.getHosts.
   [/^fe[89ab].:/, 'is a link-local address, which StarRocks does not use'],
@@ -62,7 +65,9 @@ export const allAddressesValid = (hosts: readonly UnvalidatedHost[]): boolean =>
 
 /** True if no entry is a range or a list of addresses. Otherwise rules cannot count the machines. */
 export const hasNoAddressRanges = (hosts: readonly UnvalidatedHost[]): boolean =>
-  hosts.every(({ address }) => address === undefined || expandAddressRange(address.value) === undefined);
+  hosts.every(
+    ({ address }) => address === undefined || expandAddressRange(address.value) === undefined,
+  );
 
 export const isLoopback = (text: string): boolean => parseIpv4(text)?.[0] === 127;
 
@@ -70,8 +75,12 @@ export const isLoopback = (text: string): boolean => parseIpv4(text)?.[0] === 12
  * Refuses an SSH server that has only digits and dots but is not a valid IPv4 address. A resolver would read
  * `192.168.1` or `192.168.001.012` as the address of an unintended machine.
  */
-export const checkMalformedIpv4Server = (server: Located<string> | undefined): ClusterYamlFinding[] =>
-  server !== undefined && /^[\d.]+$/.test(server.value) && !isIpv4(server.value) ? checkMachineAddress(server) : [];
+export const checkMalformedIpv4Server = (
+  server: Located<string> | undefined,
+): ClusterYamlFinding[] =>
+  server !== undefined && /^[\d.]+$/.test(server.value) && !isIpv4(server.value)
+    ? checkMachineAddress(server)
+    : [];
 
 /** Refuses everything that cannot be the address or the name of a machine. */
 export function checkMachineAddress({ value, at }: Located<string>): ClusterYamlFinding[] {
@@ -79,9 +88,11 @@ export function checkMachineAddress({ value, at }: Located<string>): ClusterYaml
   if (octets !== undefined) return checkReservedIpv4(octets, value, at);
   if (isMachineAddress(value)) return [];
 
-  const refuse = (code: ClusterYamlFinding['code'], message: string, hint: string): ClusterYamlFinding[] => [
-    { code, at, message, hint },
-  ];
+  const refuse = (
+    code: ClusterYamlFinding['code'],
+    message: string,
+    hint: string,
+  ): ClusterYamlFinding[] => [{ code, at, message, hint }];
 
   const listed = expandAddressRange(value);
   if (listed !== undefined) {
@@ -104,14 +115,27 @@ export function checkMachineAddress({ value, at }: Located<string>): ClusterYaml
 
   const typo = correctAddressTypo(value);
   if (typo !== undefined)
-    return refuse('E_ADDRESS', `\`${value.slice(0, 60)}\` ${typo.typoDescription}.`, `Write ${typo.address}.`);
+    return refuse(
+      'E_ADDRESS',
+      `\`${value.slice(0, 60)}\` ${typo.typoDescription}.`,
+      `Write ${typo.address}.`,
+    );
 
   if (value.endsWith('.') && isMachineAddress(value.slice(0, -1)))
-    return refuse('E_ADDRESS', `\`${value.slice(0, 60)}\` ends with a dot.`, `Write \`${value.slice(0, -1)}\`.`);
+    return refuse(
+      'E_ADDRESS',
+      `\`${value.slice(0, 60)}\` ends with a dot.`,
+      `Write \`${value.slice(0, -1)}\`.`,
+    );
 
   if (/^\d+(\.\d+){3}\/\d+$/.test(value))
-    return refuse('E_ADDRESS', `\`${value}\` is a network, not the address of a machine.`, ONE_ENTRY_EACH_HINT);
-  if (/^[\w.-]+:\d+$/.test(value)) return refuse('E_ADDRESS', `\`${value}\` contains a port.`, NO_PORT_HINT);
+    return refuse(
+      'E_ADDRESS',
+      `\`${value}\` is a network, not the address of a machine.`,
+      ONE_ENTRY_EACH_HINT,
+    );
+  if (/^[\w.-]+:\d+$/.test(value))
+    return refuse('E_ADDRESS', `\`${value}\` contains a port.`, NO_PORT_HINT);
   if (/^\[?[\da-f]{0,4}:[\da-f]{0,4}:/i.test(value)) return explainBadIpv6(value, at);
 
   if (/^[\d.]+$/.test(value))
@@ -165,9 +189,11 @@ function explainBadIpv6(value: string, at: Span): ClusterYamlFinding[] {
   const { host, port } = splitPort(value);
   // Strip the brackets, and a zone (`%eth0`) or network prefix (`/64`) after the address.
   const short = shortIpv6(host.replaceAll(/^\[|[%/].*|\]$/g, ''));
-  const refuse = (code: ClusterYamlFinding['code'], why: string, hint: string): ClusterYamlFinding[] => [
-    { code, at, message: `\`${value.slice(0, 60)}\` ${why}.`, hint },
-  ];
+  const refuse = (
+    code: ClusterYamlFinding['code'],
+    why: string,
+    hint: string,
+  ): ClusterYamlFinding[] => [{ code, at, message: `\`${value.slice(0, 60)}\` ${why}.`, hint }];
 
   if (short === undefined)
     return refuse(
@@ -202,8 +228,11 @@ export function addressKind(address: string): 'name' | 'ipv4' | 'ipv6' {
  */
 function checkMixedKinds(addresses: readonly Located<string>[]): ClusterYamlFinding[] {
   const valid = addresses.filter(({ value }) => isMachineAddress(value));
-  const count = (kind: string): number => valid.filter(({ value }) => addressKind(value) === kind).length;
-  const [majorityKind = 'ipv4'] = (['ipv4', 'ipv6', 'name'] as const).toSorted((a, b) => count(b) - count(a));
+  const count = (kind: string): number =>
+    valid.filter(({ value }) => addressKind(value) === kind).length;
+  const [majorityKind = 'ipv4'] = (['ipv4', 'ipv6', 'name'] as const).toSorted(
+    (a, b) => count(b) - count(a),
+  );
   const minority = valid.filter(({ value }) => addressKind(value) !== majorityKind);
 
   return minority.map(({ value, at }): ClusterYamlFinding => {
@@ -281,20 +310,25 @@ const ADDRESS_RANGE = new RegExp(
   `^${FIRST_THREE_OCTETS}(?:\\[(?=.*\\])|\\{)?(\\d{1,3})\\s*(?:-|~|(?<=\\[\\d+):|\\.\\.|to)\\s*(?:\\1)?(\\d{1,3})[\\]}]?$`,
 );
 /** Matches a list of addresses that repeats only the last number, such as `192.168.1.10,11,12`. */
-const LAST_OCTET_LIST = new RegExp(`^${FIRST_THREE_OCTETS}[[{]?(\\d{1,3}(?:\\s*[,;]\\s*\\d{1,3})+)[\\]}]?$`);
+const LAST_OCTET_LIST = new RegExp(
+  `^${FIRST_THREE_OCTETS}[[{]?(\\d{1,3}(?:\\s*[,;]\\s*\\d{1,3})+)[\\]}]?$`,
+);
 
 /** Matches a range of host names, such as `db-[3:5].internal`, `db[01-12]` or `db-{3..5}`. */
 const NAME_RANGE = /^([\w.-]+)(?:\[(\d{1,3})[:-](\d{1,3})\]|\{(\d{1,3})\.\.(\d{1,3})\})([\w.-]*)$/;
 
 function expandNameRange(text: string): readonly string[] | undefined {
-  const [prefix, from = '', to, suffix] = (NAME_RANGE.exec(text) ?? []).slice(1).filter(part => part !== undefined);
+  const [prefix, from = '', to, suffix] = (NAME_RANGE.exec(text) ?? [])
+    .slice(1)
+    .filter(part => part !== undefined);
 
   const names = Array.from(
     { length: Number(to) - Number(from) + 1 },
     (_, index) => `${prefix}${String(Number(from) + index).padStart(from.length, '0')}${suffix}`,
   );
 
-  const isRange = names.length > 1 && names.every(name => isHostNameRatherThanIp(name) && isHostName(name));
+  const isRange =
+    names.length > 1 && names.every(name => isHostNameRatherThanIp(name) && isHostName(name));
   return isRange ? names : undefined;
 }
 
@@ -326,13 +360,18 @@ export const stripLeadingZeros = (text: string): string => text.replaceAll(/(?<!
  * Finds the address behind a typing or copying mistake.
  * @returns the address and the mistake, or undefined if no known mistake explains the text
  */
-export function correctAddressTypo(text: string): { typoDescription: string; address: string } | undefined {
+export function correctAddressTypo(
+  text: string,
+): { typoDescription: string; address: string } | undefined {
   if (text.length > MAX_ADDRESS_TEXT) return undefined;
 
   const typos: readonly (readonly [description: string, corrected: string])[] = [
     ['has leading zeros, which programs read as another address', stripLeadingZeros(text)],
     ['has letters that look like digits', text.replaceAll(/[oO]/g, '0').replaceAll(/[lI|]/g, '1')],
-    ['is followed by a comment that lacks its space or its `#`', text.replace(/\s*(#|\/\/|\().*$/, '')],
+    [
+      'is followed by a comment that lacks its space or its `#`',
+      text.replace(/\s*(#|\/\/|\().*$/, ''),
+    ],
     ['has a space in it', text.trim().replaceAll(/\s*\.\s*/g, '.')],
     ['has quotes within the quotes', text.replaceAll(/["']/g, '')],
     ['has a comma instead of a dot', text.replaceAll(',', '.')],
@@ -356,9 +395,12 @@ export function checkAddressIsListedInHosts(
 
   const entry = `{ address: ${value}, fe: none, ${shared_data === undefined ? 'be' : 'cn'}: none }`;
   const couldBeHost =
-    isMachineAddress(value) && hosts.every(({ address }) => addressKind(address?.value ?? '') === addressKind(value));
+    isMachineAddress(value) &&
+    hosts.every(({ address }) => addressKind(address?.value ?? '') === addressKind(value));
   const hint = couldBeHost
     ? `Add \`${entry}\` to \`hosts\`, or write the address of one of them.`
     : 'Write the address of one of the hosts.';
-  return [{ code, at, message: `\`${yamlKeyPath}\` is ${value}, which is not among the hosts.`, hint }];
+  return [
+    { code, at, message: `\`${yamlKeyPath}\` is ${value}, which is not among the hosts.`, hint },
+  ];
 }

@@ -3,7 +3,12 @@ import { isAwsEndpoint, lacksScheme } from '../contract/s3-endpoint.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '../releases/release-table.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
-import { applyDefaults, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
+import {
+  applyDefaults,
+  type ConfLines,
+  confLinesAsRecord,
+  confValueText,
+} from '../schema/settings.ts';
 import {
   BAD_PATH_SEGMENT_MESSAGE,
   checkBucketSettings,
@@ -49,7 +54,10 @@ export function checkBackupDatabases({ backup }: UnvalidatedCluster): ClusterYam
     ];
 
     if (meansAllDatabases(value) && names.length > 1)
-      return refuse('means every database, but has others beside it', 'Keep either that word or the names.');
+      return refuse(
+        'means every database, but has others beside it',
+        'Keep either that word or the names.',
+      );
 
     // As an entry of its own, `or` is a name. Entries that were split from one text share their place.
     const isPartOfText = names.filter(name => name.at.start === at.start).length > 1;
@@ -62,11 +70,17 @@ export function checkBackupDatabases({ backup }: UnvalidatedCluster): ClusterYam
   });
 }
 
-export function checkBackupSettings({ backup, shared_data, starrocks }: UnvalidatedCluster): ClusterYamlFinding[] {
+export function checkBackupSettings({
+  backup,
+  shared_data,
+  starrocks,
+}: UnvalidatedCluster): ClusterYamlFinding[] {
   if (backup?.location === undefined) return [];
 
   const { at, value } = backup.location;
-  const refuse = (message: string, hint: string): ClusterYamlFinding[] => [{ code: 'E_BACKUP', at, message, hint }];
+  const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
+    { code: 'E_BACKUP', at, message, hint },
+  ];
 
   const release = starrocks.version?.value;
   const { clusterSnapshots } = FIRST_RELEASE_BY_FEATURE;
@@ -99,7 +113,8 @@ export function checkBackupSettings({ backup, shared_data, starrocks }: Unvalida
     );
 
   // URLs drop `.`, `..` and empty folders, but buckets keep them, so the backup would be looked for in the wrong place.
-  if (hasDotOrEmptyPathSegment(value)) return refuse(BAD_PATH_SEGMENT_MESSAGE, 'Write the plain path in the bucket.');
+  if (hasDotOrEmptyPathSegment(value))
+    return refuse(BAD_PATH_SEGMENT_MESSAGE, 'Write the plain path in the bucket.');
 
   // Look for the bucket's keys only under `secrets`: a backup reads them from the environment, never from `properties`.
   const withoutProperties = { ...backup, properties: [] };
@@ -129,7 +144,8 @@ function checkScheme(properties: ConfLines): ClusterYamlFinding[] {
   const endpoint = confValueText(line.value);
   if (isAwsEndpoint(endpoint)) return [];
 
-  const message = 'The endpoint does not say whether backups are encrypted on their way to the bucket.';
+  const message =
+    'The endpoint does not say whether backups are encrypted on their way to the bucket.';
   const hint = `Write \`aws.s3.endpoint: "https://${endpoint}"\`. For a server without TLS, write \`aws.s3.endpoint: "http://${endpoint}"\`.`;
   return [{ code: 'E_BACKUP', at: line.value.at, message, hint }];
 }

@@ -3,7 +3,12 @@ import { AWS_REGION, isAwsEndpoint } from '../contract/s3-endpoint.ts';
 import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { S3_VOLUME_PROPERTIES } from '../releases/known-settings.ts';
-import { type ConfLine, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
+import {
+  type ConfLine,
+  type ConfLines,
+  confLinesAsRecord,
+  confValueText,
+} from '../schema/settings.ts';
 import type { Located } from '../source/node.ts';
 import { isSurelySecret, plaintextSecretFinding, suggestEnvName } from './secret-detection.ts';
 import { checkSecretReferences } from './secret-variables.ts';
@@ -37,7 +42,11 @@ export const checkBucketSettings = (bucket: BucketLines, owner: string): Cluster
   ...bucket.properties
     .filter(isSurelySecret)
     .map(({ name, key }) =>
-      plaintextSecretFinding(name, key, `Write \`secrets: { ${name}: ${suggestEnvName(name)} }\` instead.`),
+      plaintextSecretFinding(
+        name,
+        key,
+        `Write \`secrets: { ${name}: ${suggestEnvName(name)} }\` instead.`,
+      ),
     ),
   ...checkBucketAddress(bucket),
   ...checkPropertyNames(bucket, owner),
@@ -57,7 +66,9 @@ const checkPropertyNames = (bucket: BucketLines, owner: string): ClusterYamlFind
     if (intended === undefined) return [];
 
     return refuse(
-      hasBucketProperty(bucket, intended) ? `Delete the line: \`${intended}\` is there too.` : `Write \`${intended}\`.`,
+      hasBucketProperty(bucket, intended)
+        ? `Delete the line: \`${intended}\` is there too.`
+        : `Write \`${intended}\`.`,
     );
   });
 
@@ -102,14 +113,16 @@ function checkBucketAddress({ location, properties }: BucketAddressLines): Clust
 export const hasDotOrEmptyPathSegment = (location: string): boolean =>
   /\/\.{1,2}(\/|$)|[^/]\/{2,}[^/]/.test(location.replace(/^\w+:\/\/[^/]*/, ''));
 
-export const BAD_PATH_SEGMENT_MESSAGE = 'The location has a folder that is `.`, `..` or without a name.';
+export const BAD_PATH_SEGMENT_MESSAGE =
+  'The location has a folder that is `.`, `..` or without a name.';
 
 const formatError = (
   { at }: Pick<ClusterYamlFinding, 'at'>,
   reason: MessageAndHint | undefined,
 ): ClusterYamlFinding[] => (reason === undefined ? [] : [{ code: 'E_FORMAT', at, ...reason }]);
 
-const LOGIN_IN_URL_HINT = 'Write it without the login, and name the variables with the keys under `secrets`.';
+const LOGIN_IN_URL_HINT =
+  'Write it without the login, and name the variables with the keys under `secrets`.';
 
 /** Parses an S3 endpoint as a URL. The scheme is optional, as it is for StarRocks. */
 function parseEndpoint(endpoint: string): URL | undefined {
@@ -130,7 +143,10 @@ function checkLocation(
   if (/^\w+:\/\/[^/:@[]*:(?!\d+\/)[^@]*@/.test(location.value))
     return [plaintextSecretFinding('location', location.at, LOGIN_IN_URL_HINT)];
   if (/^\w+:\/\/.*\s/.test(location.value))
-    return formatError(location, { message: 'The location has a space.', hint: 'Choose a name without spaces.' });
+    return formatError(location, {
+      message: 'The location has a space.',
+      hint: 'Choose a name without spaces.',
+    });
 
   const [placeholder] = /<[^>]*>/.exec(location.value) ?? [];
   if (placeholder !== undefined)
@@ -152,22 +168,32 @@ function checkLocation(
   });
 }
 
-function checkEndpoint({ name, key, value }: ConfLine, bucket: string | undefined): ClusterYamlFinding[] {
+function checkEndpoint(
+  { name, key, value }: ConfLine,
+  bucket: string | undefined,
+): ClusterYamlFinding[] {
   const text = confValueText(value);
-  if (/^(\w+:\/\/)?[^/:@]*:(?!\/\/)[^@]*@/.test(text)) return [plaintextSecretFinding(name, key, LOGIN_IN_URL_HINT)];
+  if (/^(\w+:\/\/)?[^/:@]*:(?!\/\/)[^@]*@/.test(text))
+    return [plaintextSecretFinding(name, key, LOGIN_IN_URL_HINT)];
 
   const url = parseEndpoint(text);
   const hint = 'Write the server alone, such as `http://minio.internal:9000`.';
   // A URL parser skips some blanks, and reads `http:/minio` as a server named `http`.
   const isServerUrl =
-    url !== undefined && !/[\s?#,;]/.test(text) && !/^https?$/.test(url.hostname) && /^https?:$/.test(url.protocol);
+    url !== undefined &&
+    !/[\s?#,;]/.test(text) &&
+    !/^https?$/.test(url.hostname) &&
+    /^https?:$/.test(url.protocol);
   if (!isServerUrl) {
-    const why = /^s3[an]?:/i.test(text) ? 'is a bucket, which belongs in `location`' : 'is not the URL of one server';
+    const why = /^s3[an]?:/i.test(text)
+      ? 'is a bucket, which belongs in `location`'
+      : 'is not the URL of one server';
     return formatError(value, { message: `\`${name}\` ${why}.`, hint });
   }
 
   const server = name === 'aws.s3.endpoint' ? serverWithoutBucket(url, bucket) : undefined;
-  const isConsolePage = server === undefined && /^\/(browser|login|buckets)(\/|$)/.test(url.pathname);
+  const isConsolePage =
+    server === undefined && /^\/(browser|login|buckets)(\/|$)/.test(url.pathname);
   if (isConsolePage)
     return formatError(value, {
       message: `\`${name}\` is a page of the console of a storage server, not its API.`,
@@ -186,7 +212,10 @@ function checkEndpoint({ name, key, value }: ConfLine, bucket: string | undefine
  * If an endpoint URL contains the bucket's name, as a subdomain or as the first folder, returns the server without it.
  * Otherwise returns undefined.
  */
-function serverWithoutBucket({ host, pathname }: URL, bucket: string | undefined): string | undefined {
+function serverWithoutBucket(
+  { host, pathname }: URL,
+  bucket: string | undefined,
+): string | undefined {
   if (pathname.split('/')[1] === bucket) return host;
 
   const [, subdomain, server] = /^(.+?)\.((?:s3[.-]|oss-|cos\.|obs\.).+\..+)$/.exec(host) ?? [];

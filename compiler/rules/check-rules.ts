@@ -100,10 +100,16 @@ export function checkRules(
   const otherFindings = RULES.flatMap(rule => rule(draft, previous)).filter(
     ({ code }) => mistypedAddresses.length === 0 || code !== 'E_ADDRESS_NAME',
   );
-  const byRules = uniqueBy([...mistypedAddresses, ...otherFindings], finding => `${finding.code} ${placeKey(finding)}`);
+  const byRules = uniqueBy(
+    [...mistypedAddresses, ...otherFindings],
+    finding => `${finding.code} ${placeKey(finding)}`,
+  );
 
   const typeErrors = schemaFindings.filter(({ code }) => code === 'E_TYPE');
-  const byCharacters = withoutReportedPlaces(checkValueCharacters(draft), [...byRules, ...typeErrors]);
+  const byCharacters = withoutReportedPlaces(checkValueCharacters(draft), [
+    ...byRules,
+    ...typeErrors,
+  ]);
 
   const findings = [...byRules, ...byCharacters];
   return [...findings, ...withoutReportedPlaces(schemaFindings, findings)];

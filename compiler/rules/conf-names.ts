@@ -28,7 +28,8 @@ const distinctLines = (lines: ConfLines): ConfLines => uniqueBy(lines, line => l
 
 const checkKeyNames = (lines: ConfLines, file: ConfFile): ClusterYamlFinding[] =>
   lines.flatMap(({ name, key }): ClusterYamlFinding[] => {
-    if (!/^[a-z]/.test(name) || isCompilerOwnedKey(name) || knownConfKeys[file].has(name)) return [];
+    if (!/^[a-z]/.test(name) || isCompilerOwnedKey(name) || knownConfKeys[file].has(name))
+      return [];
 
     const hint = hintForUnknownKey(name, file);
     const message = `StarRocks ignores \`${name}\`: ${file.replace('_', '.')} has no such key.`;
@@ -41,7 +42,8 @@ const checkKeyNames = (lines: ConfLines, file: ConfFile): ClusterYamlFinding[] =
  */
 function hintForUnknownKey(name: string, file: ConfFile): string | undefined {
   if (NON_GLOBAL_VARIABLES.has(name)) return hintForFixedVariable(name);
-  if (sessionVariables.has(name)) return 'It is a SQL variable: write it under `variables`, at the top of the file.';
+  if (sessionVariables.has(name))
+    return 'It is a SQL variable: write it under `variables`, at the top of the file.';
   if (file === 'be_conf' && isStorageKey(name))
     return 'Object storage is described once, under `shared_data`: move it there.';
 
@@ -80,24 +82,40 @@ const nearestName = (name: string, names: ReadonlySet<string>): string | undefin
 function checkVariable({ name, key: at }: ConfLine): ClusterYamlFinding[] {
   if (NON_GLOBAL_VARIABLES.has(name))
     return [
-      { code: 'E_VALUE', at, message: `\`SET GLOBAL\` cannot change \`${name}\`.`, hint: hintForFixedVariable(name) },
+      {
+        code: 'E_VALUE',
+        at,
+        message: `\`SET GLOBAL\` cannot change \`${name}\`.`,
+        hint: hintForFixedVariable(name),
+      },
     ];
   if (knownSqlVariables.has(name)) return [];
 
   const message = `StarRocks has no variable \`${name}\`.`;
   const hint = hintForUnknownVariable(name);
   if (!/^[a-z][a-z0-9_]*$/.test(name))
-    return [{ code: 'E_VALUE', at, message, hint: hint ?? 'A name has lower-case letters, digits and `_`.' }];
+    return [
+      {
+        code: 'E_VALUE',
+        at,
+        message,
+        hint: hint ?? 'A name has lower-case letters, digits and `_`.',
+      },
+    ];
   return hint === undefined ? [] : [{ code: 'W_VARIABLE', at, message, hint }];
 }
 
 function hintForUnknownVariable(name: string): string | undefined {
-  const file = (['fe_conf', 'be_conf'] as const).find(confFile => knownConfKeys[confFile].has(name));
+  const file = (['fe_conf', 'be_conf'] as const).find(confFile =>
+    knownConfKeys[confFile].has(name),
+  );
   if (file !== undefined) return hintToMove(name, file, `defaults.${file}`);
 
   const nearest = nearestName(name.replace(/^(@@)?global[. ]/i, ''), knownSqlVariables);
   if (nearest === undefined) return undefined;
-  return NON_GLOBAL_VARIABLES.has(nearest) ? hintForFixedVariable(nearest) : `Did you mean \`${nearest}\`?`;
+  return NON_GLOBAL_VARIABLES.has(nearest)
+    ? hintForFixedVariable(nearest)
+    : `Did you mean \`${nearest}\`?`;
 }
 
 /** Warns of settings with which BEs write data that older releases cannot read. */
@@ -113,5 +131,12 @@ export const checkIrreversibleSettings = ({
       if (!isAtLeast(version?.value ?? '', setting.sinceRelease)) return [];
 
       const message = `With \`${name}\`, BEs write data that releases before ${seriesOf(setting.sinceRelease)} cannot read: you cannot roll back, even after you delete the line.`;
-      return [{ code: 'W_CONF_KEY', at: key, message, hint: 'Delete the line now if you may need to roll back.' }];
+      return [
+        {
+          code: 'W_CONF_KEY',
+          at: key,
+          message,
+          hint: 'Delete the line now if you may need to roll back.',
+        },
+      ];
     });

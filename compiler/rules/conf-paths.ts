@@ -7,7 +7,11 @@ import type { ConfLine, ConfLines } from '../schema/settings.ts';
 import { type Located, textValue } from '../source/node.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
 import { containerConfFolder, containerFiles, isAllowedFileMount } from './container-files.ts';
-import { checkEachHost, type UnvalidatedCluster, type UnvalidatedHost } from './unvalidated-cluster.ts';
+import {
+  checkEachHost,
+  type UnvalidatedCluster,
+  type UnvalidatedHost,
+} from './unvalidated-cluster.ts';
 
 type Kind = 'fe' | 'be';
 
@@ -26,7 +30,10 @@ export function checkConfPaths(draft: UnvalidatedCluster): ClusterYamlFinding[] 
 
 /** Warns of files that JVM options name and that a container does not have. A JVM may start and work without them. */
 export const checkJavaPaths = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
-  checkEachHost(draft, host => [...checkJavaPathsOfNode(host, 'fe'), ...checkJavaPathsOfNode(host, 'be')]);
+  checkEachHost(draft, host => [
+    ...checkJavaPathsOfNode(host, 'fe'),
+    ...checkJavaPathsOfNode(host, 'be'),
+  ]);
 
 function checkJavaPathsOfNode(host: UnvalidatedHost, kind: Kind): ClusterYamlFinding[] {
   const options = host[`${kind}_java_options`];
@@ -34,7 +41,9 @@ function checkJavaPathsOfNode(host: UnvalidatedHost, kind: Kind): ClusterYamlFin
   if (options === undefined || !hasNode) return [];
 
   const existsInContainer = containerPathTest(host[`${kind}_files`], kind);
-  const paths = splitJavaOptions(options.value).flatMap(option => READ_BY_JAVA.exec(option)?.[1] ?? []);
+  const paths = splitJavaOptions(options.value).flatMap(
+    option => READ_BY_JAVA.exec(option)?.[1] ?? [],
+  );
   const missing = [...new Set(paths)].filter(path => !existsInContainer(path));
   if (missing.length === 0) return checkOutputPaths(options, kind, existsInContainer);
 
@@ -47,7 +56,8 @@ function checkJavaPathsOfNode(host: UnvalidatedHost, kind: Kind): ClusterYamlFin
 }
 
 /** Matches the options with which a JVM does not start unless it can create the file that they name. */
-const OPENED_AT_START = /^(-Xloggc:|-Xlog:[^:]*:(?:file=)?|-XX:StartFlightRecording[=:](?:.*,)?filename=)(\/[^:,]*)/;
+const OPENED_AT_START =
+  /^(-Xloggc:|-Xlog:[^:]*:(?:file=)?|-XX:StartFlightRecording[=:](?:.*,)?filename=)(\/[^:,]*)/;
 
 /** Matches the options for output that is lost if the JVM cannot write it. */
 const WRITTEN_LATER =
@@ -64,11 +74,14 @@ function checkOutputPaths(
 ): ClusterYamlFinding[] {
   const logFolder = `${starRocksHome(kind)}/log`;
   const lost = splitJavaOptions(options.value).flatMap(option => {
-    const [matched = '', name = '', path] = OPENED_AT_START.exec(option) ?? WRITTEN_LATER.exec(option) ?? [];
+    const [matched = '', name = '', path] =
+      OPENED_AT_START.exec(option) ?? WRITTEN_LATER.exec(option) ?? [];
     if (path === undefined || existsInContainer(path)) return [];
 
     const file = /(?:Path|repository)=$/.test(name) ? '' : path.slice(path.lastIndexOf('/'));
-    return [{ option, path, corrected: `${name}${logFolder}${file}${option.slice(matched.length)}` }];
+    return [
+      { option, path, corrected: `${name}${logFolder}${file}${option.slice(matched.length)}` },
+    ];
   });
   if (lost.length === 0) return [];
 
@@ -107,7 +120,9 @@ function checkLines(lines: ConfLines, files: ConfLines, kind: Kind): ClusterYaml
       .replaceAll('/opt/starrocks/cn/', '/opt/starrocks/be/')
       .split(/[;,]/);
 
-    const missing = paths.find(path => path.startsWith('/') && !existsInContainer(path))?.replace(/(?<=.)\/+$/, '');
+    const missing = paths
+      .find(path => path.startsWith('/') && !existsInContainer(path))
+      ?.replace(/(?<=.)\/+$/, '');
     if (missing === undefined || isCompilerOwnedKey(name) || !/^[a-z]/.test(name)) return [];
 
     return [

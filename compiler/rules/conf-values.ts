@@ -1,6 +1,11 @@
 import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import { normalizeValueOfKind, parseBooleanWord, parseDurationMs } from '../forms/value-kinds.ts';
-import { type ConfFile, type ConfValueKind, confValueKind, maxConfInteger } from '../releases/known-settings.ts';
+import {
+  type ConfFile,
+  type ConfValueKind,
+  confValueKind,
+  maxConfInteger,
+} from '../releases/known-settings.ts';
 import type { ConfMappingKind } from '../schema/keys.ts';
 import { type ConfLines, confValueText } from '../schema/settings.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
@@ -15,8 +20,15 @@ export interface ConfValueCheckResult {
 }
 
 /** Refuses values that StarRocks reads in another way than people, or with which a node does not start. */
-export const checkConfValues = ({ hosts, shared_data, backup }: UnvalidatedCluster): ClusterYamlFinding[] => [
-  ...hosts.flatMap(({ fe_conf, be_conf }) => [...checkLines(fe_conf, 'fe_conf'), ...checkLines(be_conf, 'be_conf')]),
+export const checkConfValues = ({
+  hosts,
+  shared_data,
+  backup,
+}: UnvalidatedCluster): ClusterYamlFinding[] => [
+  ...hosts.flatMap(({ fe_conf, be_conf }) => [
+    ...checkLines(fe_conf, 'fe_conf'),
+    ...checkLines(be_conf, 'be_conf'),
+  ]),
   ...[shared_data, backup].flatMap(bucket => checkLines(bucket?.properties ?? [], 'volume')),
 ];
 
@@ -33,22 +45,37 @@ const CHECKED_BY_OTHER_RULES = /(_port|log_roll_(num|size_mb))$/;
  * Checks whether StarRocks reads a conf value as the user meant it.
  * @param name the key, which determines the kind of value
  */
-export function readConfValue(name: string, text: string, reader: ConfMappingKind): ConfValueCheckResult {
+export function readConfValue(
+  name: string,
+  text: string,
+  reader: ConfMappingKind,
+): ConfValueCheckResult {
   // `checkConf` already refuses a value that is too long.
-  if (text === '' || text.length > MAX_CONF_VALUE_LENGTH || text.includes('${') || isCompilerOwnedKey(name)) return {};
+  if (
+    text === '' ||
+    text.length > MAX_CONF_VALUE_LENGTH ||
+    text.includes('${') ||
+    isCompilerOwnedKey(name)
+  )
+    return {};
 
   const kind = kindOf(name, reader);
-  if (kind === undefined || kind === 'truth') return readBoolean(name, text, reader, kind === 'truth');
+  if (kind === undefined || kind === 'truth')
+    return readBoolean(name, text, reader, kind === 'truth');
 
   // Write `30.0` as `30` for a duration: a BE holds durations as integers, which take no fraction.
   const isDuration = TIME_UNIT_SUFFIXES.some(([suffix]) => suffix.test(name));
   const integer = isDuration ? /^0*(\d+)(?:\.0{1,2})?$/.exec(text)?.[1] : undefined;
   if (integer !== undefined && integer !== text) return { correctedText: integer };
 
-  const correctedText = NUMBER_FORMS[kind].pattern.test(text) ? text : plainNumberForKey(text, kind, name);
+  const correctedText = NUMBER_FORMS[kind].pattern.test(text)
+    ? text
+    : plainNumberForKey(text, kind, name);
   if (correctedText !== undefined) {
     const hasLimits = reader !== 'volume' && kind === 'whole' && !CHECKED_BY_OTHER_RULES.test(name);
-    const problem = hasLimits ? whyIntegerIsOutOfRange(name, text, correctedText, reader) : undefined;
+    const problem = hasLimits
+      ? whyIntegerIsOutOfRange(name, text, correctedText, reader)
+      : undefined;
     if (problem !== undefined) return { problem };
     return correctedText === text ? {} : { correctedText };
   }
@@ -60,7 +87,8 @@ export function readConfValue(name: string, text: string, reader: ConfMappingKin
   return { problem: { message, hint: hintForUnreadNumber(text, kind) } };
 }
 
-const nodeThatReads = (reader: ConfMappingKind): string => (reader === 'be_conf' ? 'a BE' : 'an FE');
+const nodeThatReads = (reader: ConfMappingKind): string =>
+  reader === 'be_conf' ? 'a BE' : 'an FE';
 
 /**
  * Returns the problem with an integer that does not fit into the type of its key, or undefined if it fits.
@@ -75,7 +103,10 @@ function whyIntegerIsOutOfRange(
 ): MessageAndHint | undefined {
   const largest = maxConfInteger(file, name);
   const smallest = -largest - 1n;
-  const fits = NUMBER_FORMS.whole.pattern.test(integer) && BigInt(integer) >= smallest && BigInt(integer) <= largest;
+  const fits =
+    NUMBER_FORMS.whole.pattern.test(integer) &&
+    BigInt(integer) >= smallest &&
+    BigInt(integer) <= largest;
   if (fits) return undefined;
 
   const { limit, bound, side } = integer.startsWith('-')
@@ -98,17 +129,25 @@ function kindOf(name: string, reader: ConfMappingKind): ConfValueKind | undefine
  * (ConfigBase.java, configbase.cpp).
  * @param isKnown true if the key is known to be boolean; for other keys, `1` may be a number
  */
-function readBoolean(name: string, text: string, reader: ConfMappingKind, isKnown: boolean): ConfValueCheckResult {
+function readBoolean(
+  name: string,
+  text: string,
+  reader: ConfMappingKind,
+  isKnown: boolean,
+): ConfValueCheckResult {
   const normalized = isKnown ? normalizeValueOfKind('truth', text) : undefined;
   const intended = normalized === undefined ? parseBooleanWord(text) : normalized === 'true';
   const isReadAsIntended =
-    reader === 'be_conf' ? /^(true|false|1|0)$/i.test(text) : /^true$/i.test(text) || intended === false;
+    reader === 'be_conf'
+      ? /^(true|false|1|0)$/i.test(text)
+      : /^true$/i.test(text) || intended === false;
   if (isReadAsIntended || (intended === undefined && !isKnown)) return {};
 
   if (isKnown && intended !== undefined) return { correctedText: String(intended) };
 
   const message = `\`${name}\` is the text \`${text}\`, which StarRocks does not read as ${intended ?? '`true` or `false`'}.`;
-  const hint = intended === undefined ? 'Write `true` or `false`.' : `Write \`${intended}\`, without quotes.`;
+  const hint =
+    intended === undefined ? 'Write `true` or `false`.' : `Write \`${intended}\`, without quotes.`;
   return { problem: { message, hint } };
 }
 
@@ -116,7 +155,10 @@ const NUMBER_FORMS = {
   whole: { pattern: /^-?\d+$/, description: 'a whole number' },
   number: { pattern: /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, description: 'a number' },
   // The syntax of a memory amount in StarRocks' parse_util.cpp; -1 means no limit.
-  memory: { pattern: /^(-1|\d+ *[B%]?|\d*\.?\d+ *[KMGT])$/i, description: 'an amount of memory or a percentage' },
+  memory: {
+    pattern: /^(-1|\d+ *[B%]?|\d*\.?\d+ *[KMGT])$/i,
+    description: 'an amount of memory or a percentage',
+  },
 };
 
 /** Suffixes of conf keys that name a unit of time, such as `_seconds`, each with that unit's length in milliseconds. */
@@ -139,7 +181,11 @@ const SIZE_UNIT_SUFFIXES: readonly (readonly [suffix: RegExp, bytes: number])[] 
  * Converts a value such as `30s` or `2G` to the plain number that StarRocks reads, in the unit that the key's name ends
  * with. Returns undefined if it cannot.
  */
-export function plainNumberForKey(text: string, kind: keyof typeof NUMBER_FORMS, name: string): string | undefined {
+export function plainNumberForKey(
+  text: string,
+  kind: keyof typeof NUMBER_FORMS,
+  name: string,
+): string | undefined {
   const isRead = (clean: string): boolean => NUMBER_FORMS[kind].pattern.test(clean);
 
   if (kind === 'memory') {
@@ -152,17 +198,20 @@ export function plainNumberForKey(text: string, kind: keyof typeof NUMBER_FORMS,
   const whole = normalizeValueOfKind('whole', text, isRead);
   if (whole !== undefined) return whole;
 
-  const [, bytesPerUnit = Number.NaN] = SIZE_UNIT_SUFFIXES.find(([suffix]) => suffix.test(name)) ?? [];
+  const [, bytesPerUnit = Number.NaN] =
+    SIZE_UNIT_SUFFIXES.find(([suffix]) => suffix.test(name)) ?? [];
   const size = (bytesIn(text) ?? Number.NaN) / bytesPerUnit;
   if (Number.isInteger(size)) return String(size);
 
   const [, msPerUnit] = TIME_UNIT_SUFFIXES.find(([suffix]) => suffix.test(name)) ?? [];
-  const duration = msPerUnit === undefined ? Number.NaN : (parseDurationMs(text) ?? Number.NaN) / msPerUnit;
+  const duration =
+    msPerUnit === undefined ? Number.NaN : (parseDurationMs(text) ?? Number.NaN) / msPerUnit;
   if (Number.isInteger(duration)) return String(duration);
 
   if (!/_percent(age)?$/.test(name)) return undefined;
 
-  const [, percent] = /^(\d+(?:\.\d+)?) *%$/.exec(normalizeValueOfKind('share', text) ?? text) ?? [];
+  const [, percent] =
+    /^(\d+(?:\.\d+)?) *%$/.exec(normalizeValueOfKind('share', text) ?? text) ?? [];
   return percent !== undefined && Number(percent) > 0 && isRead(percent) ? percent : undefined;
 }
 
@@ -176,5 +225,7 @@ function hintForUnreadNumber(text: string, kind: keyof typeof NUMBER_FORMS): str
   if (kind === 'memory') return 'For example `50G`.';
 
   const bytes = bytesIn(text);
-  return bytes === undefined ? `Write ${NUMBER_FORMS[kind].description}.` : `Write ${bytes}, if it counts bytes.`;
+  return bytes === undefined
+    ? `Write ${NUMBER_FORMS[kind].description}.`
+    : `Write ${bytes}, if it counts bytes.`;
 }

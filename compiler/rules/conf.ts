@@ -5,13 +5,22 @@ import { normalizeValueOfKind, parseBooleanWord } from '../forms/value-kinds.ts'
 import { bePortNames, fePortNames } from '../ports/names.ts';
 import { type ConfFile, STRICT_BOOLEAN_KEYS } from '../releases/known-settings.ts';
 import { isAtLeast } from '../releases/release-table.ts';
-import { type ConfLine, type ConfLines, confLinesAsRecord, confValueText } from '../schema/settings.ts';
+import {
+  type ConfLine,
+  type ConfLines,
+  confLinesAsRecord,
+  confValueText,
+} from '../schema/settings.ts';
 import type { Span, YamlNode } from '../source/node.ts';
 import { isReservedEnvName } from './environment.ts';
 import { hintForJavaOptsLine } from './java-options.ts';
 import { checkPlaintextConfSecrets, confSecrets } from './secret-detection.ts';
 import { checkStorageSecrets, hintToMigrateToSharedData, isStorageKey } from './storage-conf.ts';
-import { setsSharedDataRunMode, type UnvalidatedCluster, type UnvalidatedHost } from './unvalidated-cluster.ts';
+import {
+  setsSharedDataRunMode,
+  type UnvalidatedCluster,
+  type UnvalidatedHost,
+} from './unvalidated-cluster.ts';
 
 /** Keys that the compiler writes itself, each with the hint for the user. */
 const COMPILER_OWNED_KEYS: ReadonlyMap<string, string> = new Map(
@@ -26,8 +35,10 @@ const COMPILER_OWNED_KEYS: ReadonlyMap<string, string> = new Map(
     priority_networks: 'It is the address of the host: delete the line.',
     frontend_address: 'It is the address of the host: delete the line.',
     meta_dir: 'Write the folder on the machine as `folders.fe_meta`.',
-    run_mode: 'Delete the line: a cluster is on object storage if it has `shared_data`, and on BEs otherwise.',
-    drop_backend_after_decommission: 'A deploy drops a BE itself when it is drained: delete the line.',
+    run_mode:
+      'Delete the line: a cluster is on object storage if it has `shared_data`, and on BEs otherwise.',
+    drop_backend_after_decommission:
+      'A deploy drops a BE itself when it is drained: delete the line.',
     cluster_id: 'A node takes it from its cluster: delete the line.',
     plugin_dir: 'Plugins are in `deploy_dir`: delete the line.',
     spill_local_storage_dir: 'Write the folder on the machine as `folders.be_spill`.',
@@ -64,7 +75,11 @@ const repeatsCompilerPath = (name: string, value: YamlNode): boolean =>
 export const isCompilerOwnedKey = (key: string): boolean => COMPILER_OWNED_KEYS.has(key);
 
 /** Keys for manual recovery. If one stays in a conf file, it breaks the quorum or the metadata at a later start. */
-const RECOVERY_KEYS = ['bdbje_reset_election_group', 'metadata_failure_recovery', 'start_with_incomplete_meta'];
+const RECOVERY_KEYS = [
+  'bdbje_reset_election_group',
+  'metadata_failure_recovery',
+  'start_with_incomplete_meta',
+];
 
 /** If they are on, these keys lock the deploy out of the cluster, or the FEs out of each other. */
 const LOCK_OUT_KEYS: ReadonlyMap<string, MessageAndHint> = new Map(
@@ -126,7 +141,11 @@ const CONF_KEY = /^[a-z][a-z0-9_]*$/;
 export const MAX_CONF_VALUE_LENGTH = 1024;
 const CONF_VALUE = new RegExp(`^[ -~]{1,${MAX_CONF_VALUE_LENGTH}}$`);
 
-export function checkConf({ hosts, shared_data, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
+export function checkConf({
+  hosts,
+  shared_data,
+  starrocks: { version },
+}: UnvalidatedCluster): ClusterYamlFinding[] {
   const release = version?.value ?? '';
 
   return hosts.flatMap(host => {
@@ -159,14 +178,17 @@ interface Context {
  * Returns the user's settings for a conf file, without those that only repeat a path that the compiler writes anyway.
  */
 export const userConfLines = (conf: ConfLines): Record<string, string> =>
-  confLinesAsRecord(conf.filter(({ name, value }) => !repeatsCompilerPath(name, value)).map(withPlainFalse));
+  confLinesAsRecord(
+    conf.filter(({ name, value }) => !repeatsCompilerPath(name, value)).map(withPlainFalse),
+  );
 
 /**
  * Replaces a word such as `no` with `false` under a key for which an FE accepts only `true` or `false`. This changes
  * the conf file but not the hash of cluster.yaml, so no node restarts because of it.
  */
 const withPlainFalse = (line: ConfLine): ConfLine =>
-  STRICT_BOOLEAN_KEYS.has(line.name) && normalizeValueOfKind('truth', confValueText(line.value)) === 'false'
+  STRICT_BOOLEAN_KEYS.has(line.name) &&
+  normalizeValueOfKind('truth', confValueText(line.value)) === 'false'
     ? { ...line, value: { kind: 'scalar', at: line.value.at, value: false, sourceText: 'false' } }
     : line;
 
@@ -208,7 +230,11 @@ function isOnlyForComputeNode(key: Span, { host }: Context): boolean {
 }
 
 /** The keys of cluster.yaml that a compute node has in place of a BE's. */
-const KEYS_OF_COMPUTE_NODE = { ports: 'cn.ports', 'be.mem_limit': 'cn.mem_limit', 'be.storage': 'cn.cache' };
+const KEYS_OF_COMPUTE_NODE = {
+  ports: 'cn.ports',
+  'be.mem_limit': 'cn.mem_limit',
+  'be.storage': 'cn.cache',
+};
 
 const withKeysOfComputeNode = (hint: string): string =>
   Object.entries(KEYS_OF_COMPUTE_NODE).reduce(
@@ -219,9 +245,11 @@ const withKeysOfComputeNode = (hint: string): string =>
 function checkValue(name: string, value: YamlNode, file: ConfFile): ClusterYamlFinding[] {
   if (value.kind !== 'scalar' || typeof value.value !== 'string') return [];
 
-  const refuse = (code: ClusterYamlFinding['code'], message: string, hint: string): ClusterYamlFinding[] => [
-    { code, at: value.at, message, hint },
-  ];
+  const refuse = (
+    code: ClusterYamlFinding['code'],
+    message: string,
+    hint: string,
+  ): ClusterYamlFinding[] => [{ code, at: value.at, message, hint }];
 
   const [variable] = /\$\{(?!STARROCKS_HOME\})[^}]*\}/.exec(value.value) ?? [];
   if (variable !== undefined)
@@ -231,7 +259,8 @@ function checkValue(name: string, value: YamlNode, file: ConfFile): ClusterYamlF
       `Keep the whole value in a variable of the run: \`${kindOf(file)}_secrets: { ${name}: ${name.toUpperCase()} }\`.`,
     );
 
-  if (value.value === '') return refuse('E_TYPE', `\`${name}\` is empty.`, 'Write a value, or delete the line.');
+  if (value.value === '')
+    return refuse('E_TYPE', `\`${name}\` is empty.`, 'Write a value, or delete the line.');
   if (isPlainConfValue(value.value)) return [];
   return refuse(
     'E_CHARACTER',
@@ -247,13 +276,20 @@ function hintByValue(
   { file, release, host, isSharedData }: Context,
 ): string | undefined {
   const kind = kindOf(file);
-  if (name === 'run_mode' && file === 'fe_conf' && !isSharedData && setsSharedDataRunMode(host.fe_conf))
+  if (
+    name === 'run_mode' &&
+    file === 'fe_conf' &&
+    !isSharedData &&
+    setsSharedDataRunMode(host.fe_conf)
+  )
     return `${hintToMigrateToSharedData(host, release)} \`shared_data\` replaces this line, and those about the storage.`;
   if (name === 'storage_root_path' && (isSharedData || setsSharedDataRunMode(host.fe_conf)))
     return 'Compute nodes keep only a cache: write its folders as `cn.cache`.';
   if (name === 'LOG_DIR' && /^\/[\w./-]+$/.test(written))
     return `Write the folder on the machine as \`folders.${kind}_log\`.`;
-  return isJavaLine(name) && written !== '' ? hintForJavaOptsLine(written, kind, release) : undefined;
+  return isJavaLine(name) && written !== ''
+    ? hintForJavaOptsLine(written, kind, release)
+    : undefined;
 }
 
 const isJavaLine = (name: string): boolean => /^JAVA_OPTS(_|$)/.test(name);
@@ -268,7 +304,11 @@ function keyOfFolder(name: string, file: ConfFile): string | undefined {
  * Refuses a path inside the container as the value of a key that the compiler sets itself. The hint also says what to
  * do if the path is on the machine, because StarRocks without containers often keeps real data in /opt/starrocks.
  */
-function refuseContainerPath(name: string, path: string, file: ConfFile): MessageAndHint | undefined {
+function refuseContainerPath(
+  name: string,
+  path: string,
+  file: ConfFile,
+): MessageAndHint | undefined {
   if (!COMPILER_OWNED_KEYS.has(name) || !CONTAINER_PATH.test(path)) return undefined;
 
   const key = keyOfFolder(name, file);
@@ -280,11 +320,17 @@ function refuseContainerPath(name: string, path: string, file: ConfFile): Messag
 }
 
 /** Refuses a key that would lock the deploy out, unless it is switched off, which is its default. */
-function refuseLockOut(name: string, written: string, lines: ConfLines): MessageAndHint | undefined {
+function refuseLockOut(
+  name: string,
+  written: string,
+  lines: ConfLines,
+): MessageAndHint | undefined {
   if (written === '0' || parseBooleanWord(written) === false) return undefined;
 
   // Allow forced TLS if there is a keystore: the deploy and the scripts in the containers then connect with TLS.
-  const speaksTls = name === 'ssl_force_secure_transport' && lines.some(line => line.name === 'ssl_keystore_location');
+  const speaksTls =
+    name === 'ssl_force_secure_transport' &&
+    lines.some(line => line.name === 'ssl_keystore_location');
   return speaksTls ? undefined : LOCK_OUT_KEYS.get(name);
 }
 
@@ -298,7 +344,8 @@ function warnOfEmergencySetting(name: string, written: string, at: Span): Cluste
   const [value, effect] = EMERGENCY_SETTINGS.get(name) ?? [];
   if (value === undefined) return [];
 
-  const hasEmergencyValue = written === String(Number(value)) || parseBooleanWord(written) === value;
+  const hasEmergencyValue =
+    written === String(Number(value)) || parseBooleanWord(written) === value;
   if (!hasEmergencyValue) return [];
 
   const hint =
@@ -306,7 +353,12 @@ function warnOfEmergencySetting(name: string, written: string, at: Span): Cluste
   return [{ code: 'W_CONF_EMERGENCY', at, message: `\`${name}: ${value}\` ${effect}.`, hint }];
 }
 
-function warnOfRetiredKey(name: string, at: Span, file: ConfFile, release: string): ClusterYamlFinding[] {
+function warnOfRetiredKey(
+  name: string,
+  at: Span,
+  file: ConfFile,
+  release: string,
+): ClusterYamlFinding[] {
   const retired = Object.hasOwn(RETIRED_KEYS[file], name) ? RETIRED_KEYS[file][name] : undefined;
   if (retired === undefined || !isAtLeast(release, `${retired.ignoredSinceRelease}.0`)) return [];
 
@@ -315,7 +367,10 @@ function warnOfRetiredKey(name: string, at: Span, file: ConfFile, release: strin
       code: 'W_CONF_KEY',
       at,
       message: `StarRocks ignores \`${name}\` since ${retired.ignoredSinceRelease}.`,
-      hint: retired.replacementKey === null ? 'Delete the line.' : `Write \`${retired.replacementKey}\` instead.`,
+      hint:
+        retired.replacementKey === null
+          ? 'Delete the line.'
+          : `Write \`${retired.replacementKey}\` instead.`,
     },
   ];
 }
@@ -329,7 +384,10 @@ export function whyConfKeyIsForbidden(name: string, file: string): MessageAndHin
     ? `Write the heap of an FE as \`resources.fe_heap\`, and other options as \`${kindOf(file)}_java_options\`.`
     : COMPILER_OWNED_KEYS.get(name);
   if (hint !== undefined)
-    return { message: `\`${name}\` is written by the compiler and cannot be set in \`${file}\`.`, hint };
+    return {
+      message: `\`${name}\` is written by the compiler and cannot be set in \`${file}\`.`,
+      hint,
+    };
 
   if (RECOVERY_KEYS.includes(name)) {
     return {

@@ -5,7 +5,11 @@ import type { ContainerFile } from '../model/cluster.ts';
 import type { ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
 import { fileTextHasSecret, plaintextSecretFinding } from './secret-detection.ts';
-import { checkEachHost, type UnvalidatedCluster, type UnvalidatedHost } from './unvalidated-cluster.ts';
+import {
+  checkEachHost,
+  type UnvalidatedCluster,
+  type UnvalidatedHost,
+} from './unvalidated-cluster.ts';
 
 type Kind = 'fe' | 'be' | 'alertmanager';
 
@@ -49,7 +53,8 @@ function warnOfUnloadedJars(host: UnvalidatedHost, kind: 'fe' | 'be'): ClusterYa
   const settings = [host[`${kind}_java_options`], ...lines.map(({ value }) => textValue(value))];
 
   return files.flatMap(({ name, key }): ClusterYamlFinding[] => {
-    const isRefused = (whyNameIsRefused(name, kind) ?? misspeltFileName(name, kind, files)) !== undefined;
+    const isRefused =
+      (whyNameIsRefused(name, kind) ?? misspeltFileName(name, kind, files)) !== undefined;
     if (name.startsWith('/') || !name.endsWith('.jar') || isRefused) return [];
     if (settings.some(setting => setting?.value.includes(`/conf/${name}`))) return [];
 
@@ -70,7 +75,9 @@ function warnOfUnloadedJars(host: UnvalidatedHost, kind: 'fe' | 'be'): ClusterYa
  * the container.
  */
 export const isAllowedFileMount = (kind: Kind, target: string, source: string): boolean =>
-  whyNameIsRefused(target, kind) === undefined && isPath(source) && whyContentIsRefused(source, target) === undefined;
+  whyNameIsRefused(target, kind) === undefined &&
+  isPath(source) &&
+  whyContentIsRefused(source, target) === undefined;
 
 /** Refuses names and values that cannot become a file of the container, and warns of secrets. */
 export const checkFileEntries = (entries: ConfLines, kind: Kind): ClusterYamlFinding[] =>
@@ -79,10 +86,13 @@ export const checkFileEntries = (entries: ConfLines, kind: Kind): ClusterYamlFin
     if (nameProblem !== undefined) return [{ code: 'E_FILE_PLACE', at: key, ...nameProblem }];
 
     const written = textValue(value);
-    const contentProblem = written === undefined ? undefined : whyContentIsRefused(written.value, name);
-    if (contentProblem !== undefined) return [{ code: 'E_FILE_CONTENT', at: value.at, ...contentProblem }];
+    const contentProblem =
+      written === undefined ? undefined : whyContentIsRefused(written.value, name);
+    if (contentProblem !== undefined)
+      return [{ code: 'E_FILE_CONTENT', at: value.at, ...contentProblem }];
 
-    const hasSecret = written !== undefined && kind !== 'alertmanager' && fileTextHasSecret(written.value);
+    const hasSecret =
+      written !== undefined && kind !== 'alertmanager' && fileTextHasSecret(written.value);
     return hasSecret ? [plaintextSecretFinding(name, key)] : [];
   });
 
@@ -103,7 +113,11 @@ const comparableName = (name: string): string =>
     .replaceAll(/[_-]/g, '');
 
 /** Refuses a near miss of a file name that the program reads, unless the right name is there too. */
-function misspeltFileName(name: string, kind: Kind, entries: ConfLines): MessageAndHint | undefined {
+function misspeltFileName(
+  name: string,
+  kind: Kind,
+  entries: ConfLines,
+): MessageAndHint | undefined {
   const [, relativeName] = /^(?:(?:opt\/starrocks\/)?[fb]e\/)?conf\/(.+)$/.exec(name) ?? [];
   if (relativeName !== undefined)
     return {
@@ -116,7 +130,10 @@ function misspeltFileName(name: string, kind: Kind, entries: ConfLines): Message
   const intended = knownNames.find(knownName => comparableName(knownName) === nearest);
   if (intended === undefined || entries.some(entry => entry.name === intended)) return undefined;
 
-  return { message: `Only \`${intended}\` is read, and not \`${name}\`.`, hint: `Write \`${intended}\`.` };
+  return {
+    message: `Only \`${intended}\` is read, and not \`${name}\`.`,
+    hint: `Write \`${intended}\`.`,
+  };
 }
 
 /** Matches the paths in a container that a user's file must not be mounted over. */
@@ -126,7 +143,10 @@ const RESERVED_PATHS =
 function whyNameIsRefused(name: string, kind: Kind): MessageAndHint | undefined {
   if (kind === 'alertmanager') {
     if (/^\w[\w.-]*$/.test(name)) return undefined;
-    return { message: `\`${name}\` is not the name of a file.`, hint: 'Write for example `slack-url`.' };
+    return {
+      message: `\`${name}\` is not the name of a file.`,
+      hint: 'Write for example `slack-url`.',
+    };
   }
 
   if (!/^\/?\w[\w.-]*(\/\w[\w.-]*)*$/.test(name))
@@ -137,13 +157,21 @@ function whyNameIsRefused(name: string, kind: Kind): MessageAndHint | undefined 
 
   const target = targetOf(name, kind);
   if (target === `${containerConfFolder(kind)}/${kind}.conf`)
-    return { message: `\`${kind}.conf\` is written by the compiler.`, hint: `Write its lines under \`${kind}_conf\`.` };
+    return {
+      message: `\`${kind}.conf\` is written by the compiler.`,
+      hint: `Write its lines under \`${kind}_conf\`.`,
+    };
   if (target === '/etc/hosts')
-    return { message: 'Docker writes `/etc/hosts` of a container.', hint: 'Write the names under `extra_hosts`.' };
+    return {
+      message: 'Docker writes `/etc/hosts` of a container.',
+      hint: 'Write the names under `extra_hosts`.',
+    };
 
   const isInConfFolder = target.startsWith(`${containerConfFolder(kind)}/`);
   const isJar =
-    target.startsWith(`${starRocksHome(kind)}/lib/`) && target.endsWith('.jar') && !target.includes('/lib/udf/');
+    target.startsWith(`${starRocksHome(kind)}/lib/`) &&
+    target.endsWith('.jar') &&
+    !target.includes('/lib/udf/');
   if (isInConfFolder || isJar || !RESERVED_PATHS.test(target)) return undefined;
 
   return {
@@ -165,7 +193,8 @@ function whyContentIsRefused(written: string, name: string): MessageAndHint | un
   if (written.trim() === '') return { message: `\`${name}\` is empty.`, hint };
 
   if (isPath(written)) {
-    const isPlainPath = /^\/[A-Za-z0-9_.@+/-]+$/.test(written) && !/\/\.{1,2}(\/|$)|\/\/|\/$/.test(written);
+    const isPlainPath =
+      /^\/[A-Za-z0-9_.@+/-]+$/.test(written) && !/\/\.{1,2}(\/|$)|\/\/|\/$/.test(written);
     if (isPlainPath) return undefined;
 
     return {
@@ -176,11 +205,19 @@ function whyContentIsRefused(written: string, name: string): MessageAndHint | un
 
   if (/^\w+:\/\/\S+$/.test(written)) {
     const [, localPath] = /^file:\/\/(\/.+)$/.exec(written) ?? [];
-    return { message: `\`${written}\` is a URL.`, hint: localPath === undefined ? hint : `Write \`${localPath}\`.` };
+    return {
+      message: `\`${written}\` is a URL.`,
+      hint: localPath === undefined ? hint : `Write \`${localPath}\`.`,
+    };
   }
 
-  const isRelativeOrWindowsPath = /^(~|\.{1,2})?[\w.-]*(\/[\w.-]+)*\.\w+$|^\w+:\\\S+$/.test(written);
+  const isRelativeOrWindowsPath = /^(~|\.{1,2})?[\w.-]*(\/[\w.-]+)*\.\w+$|^\w+:\\\S+$/.test(
+    written,
+  );
   if (isRelativeOrWindowsPath)
-    return { message: `\`${written}\` is the path of a file that the compiler does not read.`, hint };
+    return {
+      message: `\`${written}\` is the path of a file that the compiler does not read.`,
+      hint,
+    };
   return undefined;
 }

@@ -4,7 +4,11 @@ import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import { confValueText } from '../schema/settings.ts';
 import { type Located, textValue } from '../source/node.ts';
 import { correctAddressTypo } from './addresses.ts';
-import { checkEachHost, type UnvalidatedCluster, type UnvalidatedHost } from './unvalidated-cluster.ts';
+import {
+  checkEachHost,
+  type UnvalidatedCluster,
+  type UnvalidatedHost,
+} from './unvalidated-cluster.ts';
 
 /**
  * Refuses CPU sets, users and limits that are well-formed, but with which the container or its node would not start.
@@ -24,7 +28,10 @@ export const checkContainerLimits = (draft: UnvalidatedCluster): ClusterYamlFind
 const CPUS = { name: 'CPU', count: 8192 };
 const NUMA_NODES = { name: 'NUMA node', count: 1024 };
 
-function checkCpuOrNodeSet(set: Located<string> | undefined, { name, count }: typeof CPUS): ClusterYamlFinding[] {
+function checkCpuOrNodeSet(
+  set: Located<string> | undefined,
+  { name, count }: typeof CPUS,
+): ClusterYamlFinding[] {
   if (set === undefined || !new RegExp(schemaDefinitions.cpuset.pattern).test(set.value)) return [];
 
   const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
@@ -38,7 +45,11 @@ function checkCpuOrNodeSet(set: Located<string> | undefined, { name, count }: ty
         `No machine has a ${name} ${Math.max(from, to)}: Linux counts them from 0 to at most ${count - 1}.`,
         'Write their numbers as `lscpu` lists them, not a bit mask.',
       );
-    if (from > to) return refuse(`The range ${range} ends before it begins.`, `Write ${to}-${from} in its place.`);
+    if (from > to)
+      return refuse(
+        `The range ${range} ends before it begins.`,
+        `Write ${to}-${from} in its place.`,
+      );
   }
 
   return [];
@@ -57,7 +68,12 @@ function checkOwner(owner: Located<string> | undefined): ClusterYamlFinding[] {
   if (/^(root|0)(:(root|0))?$/.test(owner.value)) {
     const hint = 'Delete `run_as`, and write it only at the machines that need another user.';
     return [
-      { code: 'E_FORMAT', at: owner.at, message: 'StarRocks runs as root unless `run_as` names another user.', hint },
+      {
+        code: 'E_FORMAT',
+        at: owner.at,
+        message: 'StarRocks runs as root unless `run_as` names another user.',
+        hint,
+      },
     ];
   }
 
@@ -72,7 +88,14 @@ function checkOwner(owner: Located<string> | undefined): ClusterYamlFinding[] {
   if (!hasIdOutOfRange) return [];
 
   const message = `Linux has no user and no group above ${LARGEST_ID}.`;
-  return [{ code: 'E_RANGE', at: owner.at, message, hint: 'Write the numbers that `id -u` and `id -g` print.' }];
+  return [
+    {
+      code: 'E_RANGE',
+      at: owner.at,
+      message,
+      hint: 'Write the numbers that `id -u` and `id -g` print.',
+    },
+  ];
 }
 
 /**
@@ -81,7 +104,11 @@ function checkOwner(owner: Located<string> | undefined): ClusterYamlFinding[] {
  */
 const MIN_OPEN_FILES = { key: 'min_file_descriptor_number', byDefault: 60_000 };
 
-function checkOpenFiles({ be, be_secrets, ulimits: { nofile } }: UnvalidatedHost): ClusterYamlFinding[] {
+function checkOpenFiles({
+  be,
+  be_secrets,
+  ulimits: { nofile },
+}: UnvalidatedHost): ClusterYamlFinding[] {
   const { key, byDefault } = MIN_OPEN_FILES;
   // Skip the check if `be_secrets` sets the minimum, because its value is then known only at deploy time.
   if (be_secrets.some(({ name }) => name === key)) return [];
@@ -107,19 +134,34 @@ export const checkExtraHosts = (draft: UnvalidatedCluster): ClusterYamlFinding[]
   checkEachHost(draft, ({ extra_hosts }) =>
     extra_hosts.flatMap(({ name, key, value }): ClusterYamlFinding[] => {
       const address = textValue(value)?.value ?? '';
-      const refuse = (at: ClusterYamlFinding['at'], message: string, hint: string): ClusterYamlFinding[] => [
-        { code: 'E_EXTRA_HOSTS', at, message, hint },
-      ];
+      const refuse = (
+        at: ClusterYamlFinding['at'],
+        message: string,
+        hint: string,
+      ): ClusterYamlFinding[] => [{ code: 'E_EXTRA_HOSTS', at, message, hint }];
 
       if (isIp(name) && address !== '')
-        return refuse(key, `\`${name}\` is an address, not a name.`, `Write \`${address}: ${name}\`.`);
+        return refuse(
+          key,
+          `\`${name}\` is an address, not a name.`,
+          `Write \`${address}: ${name}\`.`,
+        );
       if (!isHostName(name))
-        return refuse(key, `\`${name}\` is not a host name.`, 'Write one name, such as `namenode.internal`.');
+        return refuse(
+          key,
+          `\`${name}\` is not a host name.`,
+          'Write one name, such as `namenode.internal`.',
+        );
       if (name.toLowerCase() === 'localhost')
-        return refuse(key, '`localhost` is the container itself, which its health check asks.', 'Delete the line.');
+        return refuse(
+          key,
+          '`localhost` is the container itself, which its health check asks.',
+          'Delete the line.',
+        );
       if (address === '' || isIp(address)) return [];
 
-      const correction = correctAddressTypo(address)?.address ?? 'the address that the name stands for';
+      const correction =
+        correctAddressTypo(address)?.address ?? 'the address that the name stands for';
       return refuse(value.at, `\`${address}\` is not an IP address.`, `Write ${correction}.`);
     }),
   );

@@ -40,7 +40,8 @@ const COMPILER_VARIABLES: ReadonlySet<string> = new Set([
 ]);
 
 /** Variables that the start scripts of StarRocks set anew (start_fe.sh, start_backend.sh, common.sh). */
-const START_SCRIPT_VARIABLES = /^(STARROCKS_(HOME|ROOT)|DORIS_HOME|LOG_DIR|PID_DIR|UDF_RUNTIME_DIR|DATE)$/;
+const START_SCRIPT_VARIABLES =
+  /^(STARROCKS_(HOME|ROOT)|DORIS_HOME|LOG_DIR|PID_DIR|UDF_RUNTIME_DIR|DATE)$/;
 const JAVA_OPTIONS_VARIABLES = /^(JAVA_OPTS(_FOR_JDK_\w+)?|LIBHDFS_OPTS)$/;
 const HEAP_VARIABLES = /^FE_(ENABLE_AUTO_JVM_XMX_DETECT|JVM_XMX_PERCENTAGE)$/;
 
@@ -49,7 +50,8 @@ export const isJvmOptionsVariable = (name: string): boolean =>
   /^(JAVA_TOOL_OPTIONS|JDK_JAVA_OPTIONS|_JAVA_OPTIONS)$/.test(name);
 
 /** Variables that only the entrypoints of StarRocks' images read, which are for Kubernetes. */
-const KUBERNETES_VARIABLES = /^(HOST_TYPE|FE_SERVICE_NAME|CONFIGMAP_MOUNT_PATH|LOG_CONSOLE|POD_\w+)$/;
+const KUBERNETES_VARIABLES =
+  /^(HOST_TYPE|FE_SERVICE_NAME|CONFIGMAP_MOUNT_PATH|LOG_CONSOLE|POD_\w+)$/;
 
 function whyVariableIsRefused(name: string, owner: Owner): MessageAndHint | undefined {
   const refuse = (message: string, hint = 'Delete the line.'): MessageAndHint => ({
@@ -58,16 +60,22 @@ function whyVariableIsRefused(name: string, owner: Owner): MessageAndHint | unde
   });
 
   if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(name))
-    return refuse('is not the name of an environment variable.', 'A name holds letters, digits and `_`.');
-  if (COMPILER_VARIABLES.has(name)) return refuse(`is written by the compiler and cannot be set in \`${owner}\`.`);
+    return refuse(
+      'is not the name of an environment variable.',
+      'A name holds letters, digits and `_`.',
+    );
+  if (COMPILER_VARIABLES.has(name))
+    return refuse(`is written by the compiler and cannot be set in \`${owner}\`.`);
   if (JAVA_OPTIONS_VARIABLES.test(name))
     return refuse(
       'is replaced by the JVM options of the conf file.',
       `Write the options as \`${owner.slice(0, 2)}_java_options\`.`,
     );
-  if (HEAP_VARIABLES.test(name)) return refuse('sets the heap of the FE.', 'Write the heap as `resources.fe_heap`.');
+  if (HEAP_VARIABLES.test(name))
+    return refuse('sets the heap of the FE.', 'Write the heap as `resources.fe_heap`.');
   if (START_SCRIPT_VARIABLES.test(name)) return refuse("is set by StarRocks' own start scripts.");
-  if (KUBERNETES_VARIABLES.test(name)) return refuse("is read only by the entrypoints of StarRocks' images.");
+  if (KUBERNETES_VARIABLES.test(name))
+    return refuse("is read only by the entrypoints of StarRocks' images.");
   if (name === 'MYSQL_PWD')
     return refuse("is root's password, which no machine needs: the deploy registers the nodes.");
   if (owner.endsWith('secrets') && isJvmOptionsVariable(name))
@@ -77,10 +85,12 @@ function whyVariableIsRefused(name: string, owner: Owner): MessageAndHint | unde
 }
 
 /** Tells whether `fe_env` and `be_env` refuse a variable, because the compiler or StarRocks sets it. */
-export const isReservedEnvName = (name: string): boolean => whyVariableIsRefused(name, 'fe_env') !== undefined;
+export const isReservedEnvName = (name: string): boolean =>
+  whyVariableIsRefused(name, 'fe_env') !== undefined;
 
 /** Drops reserved variables: `fe_secrets` refuses them too, so no hint may suggest moving them there. */
-const withoutReserved = (variables: ConfLines): ConfLines => variables.filter(({ name }) => !isReservedEnvName(name));
+const withoutReserved = (variables: ConfLines): ConfLines =>
+  variables.filter(({ name }) => !isReservedEnvName(name));
 
 export const checkContainerEnvAndSecrets = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, ({ fe_env, be_env, fe_secrets, be_secrets }) => [

@@ -44,7 +44,17 @@ const SYSTEM_FOLDERS_IN_VAR = [
 ];
 const FOLDERS_EMPTIED_AT_BOOT = ['/tmp', '/var/tmp'];
 /** Folders that other programs use too. StarRocks may get a subfolder of one, but never the folder itself. */
-const SHARED_FOLDERS = ['/', '/home', '/media', '/mnt', '/opt', '/root', '/srv', '/var', '/var/lib'];
+const SHARED_FOLDERS = [
+  '/',
+  '/home',
+  '/media',
+  '/mnt',
+  '/opt',
+  '/root',
+  '/srv',
+  '/var',
+  '/var/lib',
+];
 
 /** Checks that each data folder is an absolute path, overlaps no other folder, and belongs to a single BE. */
 export function checkFolders(draft: UnvalidatedCluster): ClusterYamlFinding[] {
@@ -66,7 +76,8 @@ export function folderForBeInstance(folder: string | undefined, index: BeIndex):
   return index === 0 ? folder : `${folder}-${index}`;
 }
 
-const ownDataFolder = (deployDir: string, index: BeIndex): string => `${deployDir}/data/${beFolderName(index)}`;
+const ownDataFolder = (deployDir: string, index: BeIndex): string =>
+  `${deployDir}/data/${beFolderName(index)}`;
 
 /** Returns the folder in which a BE stores its data if cluster.yaml names none. */
 export const defaultStorageFolder = (deployDir: string, index: BeIndex): string =>
@@ -117,9 +128,14 @@ function checkStorageFolders(
     findings.push(...refusals);
     if (refusals.length > 0) continue;
 
-    if (overlaps(path.value, deployDir.value) && !isAmongOwnData(path.value, deployDir.value, index))
+    if (
+      overlaps(path.value, deployDir.value) &&
+      !isAmongOwnData(path.value, deployDir.value, index)
+    )
       findings.push(deployDirOverlapError(path, deployDir, alternative));
-    findings.push(...claimFolder(claimedFolders, { folder: path.value, ownerLabel: owner, at: path.at }, host));
+    findings.push(
+      ...claimFolder(claimedFolders, { folder: path.value, ownerLabel: owner, at: path.at }, host),
+    );
 
     // The BE keeps its state in a folder beside its first data folder, on the same disk.
     if (position === 0)
@@ -155,7 +171,9 @@ function serviceFolders({ folders, fe, be }: UnvalidatedHost): ServiceFolder[] {
     ...ifDeclared('fe_log', 'the FE'),
   ];
   const beFolders = (['be_log', 'be_spill'] as const).flatMap(name =>
-    be.flatMap(({ index }) => ifDeclared(name, beDisplayName(index), folder => folderForBeInstance(folder, index))),
+    be.flatMap(({ index }) =>
+      ifDeclared(name, beDisplayName(index), folder => folderForBeInstance(folder, index)),
+    ),
   );
   return fe === null ? beFolders : [...feFolders, ...beFolders];
 }
@@ -171,7 +189,13 @@ function checkServiceFolder(
   if (refusals.length > 0) return refusals;
 
   const overlapErrors = overlaps(folder, host.deploy_dir.value)
-    ? [deployDirOverlapError(path, host.deploy_dir, `leave \`${name}\` out: the folder is then in \`deploy_dir\``)]
+    ? [
+        deployDirOverlapError(
+          path,
+          host.deploy_dir,
+          `leave \`${name}\` out: the folder is then in \`deploy_dir\``,
+        ),
+      ]
     : [];
   return [...overlapErrors, ...claimFolder(claimedFolders, serviceFolder, host)];
 }
@@ -196,16 +220,24 @@ function refuseFolder(
       'Write the full path, starting with `/`.',
     );
   if (/\/\.{1,2}(\/|$)/.test(value))
-    return refuse(`\`${value}\` is not the plain form of a path.`, 'Write it without `.` and `..`.');
+    return refuse(
+      `\`${value}\` is not the plain form of a path.`,
+      'Write it without `.` and `..`.',
+    );
   if ([...SHARED_FOLDERS, ...allowed].includes(value))
     return refuse(
       `\`${value}\` is shared with other programs.`,
       `Write a folder in it, for example \`${value === '/' ? '' : value}/starrocks\`.`,
     );
   if (!isSandbox && FOLDERS_EMPTIED_AT_BOOT.some(folder => isWithin(value, folder)))
-    return refuse(`\`${value}\` is emptied when the machine boots.`, 'Write a folder on a disk that keeps its data.');
+    return refuse(
+      `\`${value}\` is emptied when the machine boots.`,
+      'Write a folder on a disk that keeps its data.',
+    );
   if (
-    [...SYSTEM_FOLDERS, ...SYSTEM_FOLDERS_IN_VAR].some(folder => isWithin(value, folder) && !allowed.includes(folder))
+    [...SYSTEM_FOLDERS, ...SYSTEM_FOLDERS_IN_VAR].some(
+      folder => isWithin(value, folder) && !allowed.includes(folder),
+    )
   )
     return refuse(
       `\`${value}\` is inside a system folder.`,
@@ -277,5 +309,6 @@ function deployDirOverlapError(
   };
 }
 
-const isWithin = (folder: string, outer: string): boolean => folder === outer || folder.startsWith(`${outer}/`);
+const isWithin = (folder: string, outer: string): boolean =>
+  folder === outer || folder.startsWith(`${outer}/`);
 const overlaps = (a: string, b: string): boolean => isWithin(a, b) || isWithin(b, a);

@@ -54,7 +54,9 @@ export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYa
   const plainVersion = value.replace(/^v/, '').replaceAll(/(?<=^|\.)0+(?=\d)/g, '');
   if (match === null || value !== plainVersion) {
     const hint =
-      match === null ? `Write three numbers, for example \`${suggestRelease(value)}\`.` : `Write \`${plainVersion}\`.`;
+      match === null
+        ? `Write three numbers, for example \`${suggestRelease(value)}\`.`
+        : `Write \`${plainVersion}\`.`;
     return [{ code: 'E_VERSION', at, message: `\`${value}\` is not a StarRocks version.`, hint }];
   }
 
@@ -120,7 +122,10 @@ export function registryLoginOf(
  * or has a dot, a port or a capital.
  */
 function checkRegistry(registry: Located<string> | undefined): ClusterYamlFinding[] {
-  if (registry === undefined || !new RegExp(topLevelSchemas.images.properties.registry.pattern).test(registry.value))
+  if (
+    registry === undefined ||
+    !new RegExp(topLevelSchemas.images.properties.registry.pattern).test(registry.value)
+  )
     return [];
 
   const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
@@ -135,11 +140,15 @@ function checkRegistry(registry: Located<string> | undefined): ClusterYamlFindin
     );
 
   const { host, port = '443' } = splitPort(server);
-  if (Number(port) < 1 || Number(port) > 65_535) return refuse(`${port} is not a port.`, 'Write one from 1 to 65535.');
+  if (Number(port) < 1 || Number(port) > 65_535)
+    return refuse(`${port} is not a port.`, 'Write one from 1 to 65535.');
 
   const isIpv6InBrackets = shortIpv6(/^\[(.*)\]$/.exec(host)?.[1] ?? '') !== undefined;
   if (isMachineAddress(host) || host === 'localhost' || isIpv6InBrackets) return [];
-  return refuse(`\`${host}\` is neither an IP address nor a host name.`, 'For example `mirror.internal:5000`.');
+  return refuse(
+    `\`${host}\` is neither an IP address nor a host name.`,
+    'For example `mirror.internal:5000`.',
+  );
 }
 
 /** Refuses `login` together with `over_ssh`, where only the deploying machine pulls, with its own Docker login. */
@@ -147,12 +156,23 @@ function checkLogin({ login, over_ssh }: UnvalidatedCluster['images']): ClusterY
   const at = login.user?.at;
   if (at === undefined || !over_ssh?.value) return [];
 
-  const message = 'With `over_ssh`, only the machine that runs the deploy pulls images, and `login` is for the others.';
-  return [{ code: 'E_IMAGE', at, message, hint: 'Delete `login`, and run `docker login` on that machine.' }];
+  const message =
+    'With `over_ssh`, only the machine that runs the deploy pulls images, and `login` is for the others.';
+  return [
+    {
+      code: 'E_IMAGE',
+      at,
+      message,
+      hint: 'Delete `login`, and run `docker login` on that machine.',
+    },
+  ];
 }
 
 /** Refuses an image without a fixed release, because it would upgrade a node at the node's next restart. */
-export function checkImages({ images, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
+export function checkImages({
+  images,
+  starrocks: { version },
+}: UnvalidatedCluster): ClusterYamlFinding[] {
   const nodeImages = [images.fe, images.be].flatMap(image => image ?? []);
   const toolImages = auxiliaryServiceKinds.flatMap(name => {
     const image = images[name];
@@ -197,8 +217,16 @@ function checkImageRole(
 function refuseDigestOverSsh({ value, at }: Located<string>): ClusterYamlFinding[] {
   if (!value.includes('@')) return [];
 
-  const message = 'An image that travels over SSH loses its digest, and machines would not find it.';
-  return [{ code: 'E_IMAGE', at, message, hint: 'Name it by its tag alone: the deploy compares its layers.' }];
+  const message =
+    'An image that travels over SSH loses its digest, and machines would not find it.';
+  return [
+    {
+      code: 'E_IMAGE',
+      at,
+      message,
+      hint: 'Name it by its tag alone: the deploy compares its layers.',
+    },
+  ];
 }
 
 /**

@@ -10,19 +10,31 @@ const IPV6_SINCE = '3.3.0';
 
 /** Refuses an IPv6 address in brackets, such as `- [fd00::1]`. People write it as in a URL, but YAML reads a list. */
 export function checkBracketedIpv6({ root }: UnvalidatedCluster): ClusterYamlFinding[] {
-  const places = listItems(childNode(root, 'hosts')).map(entry => childNode(entry, 'address') ?? entry);
+  const places = listItems(childNode(root, 'hosts')).map(
+    entry => childNode(entry, 'address') ?? entry,
+  );
 
   return [childNode(root, 'master_host'), ...places].flatMap((node): ClusterYamlFinding[] => {
     const [firstItem, ...otherItems] = listItems(node);
     const address = shortIpv6(textValue(firstItem)?.value ?? '');
     if (node === undefined || address === undefined || otherItems.length > 0) return [];
 
-    return [{ code: 'E_ADDRESS', at: node.at, message: 'In YAML, brackets make a list.', hint: `Write ${address}.` }];
+    return [
+      {
+        code: 'E_ADDRESS',
+        at: node.at,
+        message: 'In YAML, brackets make a list.',
+        hint: `Write ${address}.`,
+      },
+    ];
   });
 }
 
 /** Refuses what StarRocks cannot do on machines with IPv6 addresses. */
-export function checkIpv6({ hosts, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
+export function checkIpv6({
+  hosts,
+  starrocks: { version },
+}: UnvalidatedCluster): ClusterYamlFinding[] {
   const isIpv6Machine = (address = ''): boolean => isMachineAddress(address) && isIpv6(address);
   if (hosts.length === 0 || !hosts.every(({ address }) => isIpv6Machine(address?.value))) return [];
 

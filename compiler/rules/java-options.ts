@@ -27,32 +27,48 @@ interface Line extends JavaOptionsKey {
 }
 
 /** Refuses JVM options with which a node of the cluster's release does not start. */
-export function checkJavaOptions({ hosts, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
+export function checkJavaOptions({
+  hosts,
+  starrocks: { version },
+}: UnvalidatedCluster): ClusterYamlFinding[] {
   // Check options that many hosts inherit from `defaults` only once. Compare the key's name as well as the position,
   // because two keys may share one value through a YAML alias.
-  const lines = uniqueBy(hosts.flatMap(linesOf), line => `${line.name} ${line.optionsText.at.start}`);
+  const lines = uniqueBy(
+    hosts.flatMap(linesOf),
+    line => `${line.name} ${line.optionsText.at.start}`,
+  );
 
   const findings = lines.flatMap(line => {
     const options = splitJavaOptions(line.optionsText.value);
-    const misread = isJvmOptionsVariable(line.name) ? [] : options.filter(option => isMisread(option, line.kind));
+    const misread = isJvmOptionsVariable(line.name)
+      ? []
+      : options.filter(option => isMisread(option, line.kind));
     if (misread.length > 0) return [misreadOptionsError(misread, line, version?.value)];
     return checkLine(line, options, version?.value);
   });
 
-  return [...findings, ...hosts.flatMap(host => warnOfClosedArrowMemory(host, version?.value ?? ''))];
+  return [
+    ...findings,
+    ...hosts.flatMap(host => warnOfClosedArrowMemory(host, version?.value ?? '')),
+  ];
 }
 
 /** The option that StarRocks' page on Arrow Flight asks for. */
-const OPENS_NIO_TO_ARROW = '--add-opens=java.base/java.nio=org.apache.arrow.memory.core,ALL-UNNAMED';
+const OPENS_NIO_TO_ARROW =
+  '--add-opens=java.base/java.nio=org.apache.arrow.memory.core,ALL-UNNAMED';
 
 /** Arrow reads the inside of java.nio, which Java closes since 17. The compiler opens it only for BEs. */
 function warnOfClosedArrowMemory(host: UnvalidatedHost, release: string): ClusterYamlFinding[] {
-  const port = host.fe_conf.find(({ name, value }) => name === 'arrow_flight_port' && Number(confValueText(value)) > 0);
-  if (port === undefined || host.fe === null || !isRelease(release) || javaVersionOf(release) < 17) return [];
+  const port = host.fe_conf.find(
+    ({ name, value }) => name === 'arrow_flight_port' && Number(confValueText(value)) > 0,
+  );
+  if (port === undefined || host.fe === null || !isRelease(release) || javaVersionOf(release) < 17)
+    return [];
 
   const isOpen = linesOf(host).some(
     ({ kind, optionsText }) =>
-      kind === 'fe' && /--add-opens[= ]java\.base\/java\.nio=\S*ALL-UNNAMED/.test(optionsText.value),
+      kind === 'fe' &&
+      /--add-opens[= ]java\.base\/java\.nio=\S*ALL-UNNAMED/.test(optionsText.value),
   );
   if (isOpen) return [];
 
@@ -90,7 +106,9 @@ const SAFE_OPTION = /^-(?!-*$)[A-Za-z0-9_.:=/,@%+-]+$/;
  * query needs it, so a running cluster may have that typo.
  */
 const isMisread = (option: string, kind: Kind): boolean =>
-  !SAFE_OPTION.test(option) || /^-X(m[sxn]|ss).*,/.test(option) || (kind === 'fe' && /^-x(m[sxn]|ss)\d/.test(option));
+  !SAFE_OPTION.test(option) ||
+  /^-X(m[sxn]|ss).*,/.test(option) ||
+  (kind === 'fe' && /^-x(m[sxn]|ss)\d/.test(option));
 
 function misreadOptionsError(
   misread: readonly string[],
@@ -99,7 +117,9 @@ function misreadOptionsError(
 ): ClusterYamlFinding {
   const [firstOption, ...otherOptions] = misread.map(option => `\`${maskSecretOptions(option)}\``);
   const predicate =
-    otherOptions.length === 0 ? 'is not a JVM option' : `and ${otherOptions.length} more are not JVM options`;
+    otherOptions.length === 0
+      ? 'is not a JVM option'
+      : `and ${otherOptions.length} more are not JVM options`;
 
   return {
     code: 'E_CHARACTER',
@@ -131,7 +151,10 @@ function rewriteHint(written: string, key: JavaOptionsKey, release: string): str
   const kept = pasted.filter(option => SAFE_OPTION.test(option));
   const dropped = pasted.filter(option => !SAFE_OPTION.test(option));
 
-  return correctionHint(key, kept, faultsOf(key, kept, release)) + describeDroppedOptions(dropped, key.kind);
+  return (
+    correctionHint(key, kept, faultsOf(key, kept, release)) +
+    describeDroppedOptions(dropped, key.kind)
+  );
 }
 
 /**
@@ -157,7 +180,9 @@ function splitPastedOptions(written: string, kind: Kind): string[] {
  * of it.
  */
 const isStockOption = (option: string): boolean =>
-  /^-(Xlog:gc|Xloggc:|XX:ErrorFile=).*\$|^-Djava\.security\.policy=\$.*\/udf_security\.policy$/.test(option);
+  /^-(Xlog:gc|Xloggc:|XX:ErrorFile=).*\$|^-Djava\.security\.policy=\$.*\/udf_security\.policy$/.test(
+    option,
+  );
 
 const expandFolderVariables = (option: string, kind: Kind): string =>
   option
@@ -166,7 +191,10 @@ const expandFolderVariables = (option: string, kind: Kind): string =>
 
 /** Hides the values of secret properties, because messages end up in logs. */
 const maskSecretOptions = (options: string): string =>
-  secretProperties(options).reduce((shown, [name, value]) => shown.replace(`${name}=${value}`, `${name}=…`), options);
+  secretProperties(options).reduce(
+    (shown, [name, value]) => shown.replace(`${name}=${value}`, `${name}=…`),
+    options,
+  );
 
 /** Returns why an FE should not have an option, whatever its release. */
 function refuseForFe(option: string, name: string): Omit<ClusterYamlFinding, 'at'> | undefined {
@@ -195,10 +223,18 @@ interface Faults {
   readonly invalidOptions: readonly JvmOptionProblem[];
 }
 
-function faultsOf({ name, kind }: JavaOptionsKey, options: readonly string[], release: string): Faults {
-  const conflictingOptions = kind === 'fe' ? options.filter(option => refuseForFe(option, name) !== undefined) : [];
+function faultsOf(
+  { name, kind }: JavaOptionsKey,
+  options: readonly string[],
+  release: string,
+): Faults {
+  const conflictingOptions =
+    kind === 'fe' ? options.filter(option => refuseForFe(option, name) !== undefined) : [];
   const problems = isRelease(release) ? jvmOptionProblems(options, javaVersionOf(release)) : [];
-  return { conflictingOptions, invalidOptions: problems.filter(({ option }) => !conflictingOptions.includes(option)) };
+  return {
+    conflictingOptions,
+    invalidOptions: problems.filter(({ option }) => !conflictingOptions.includes(option)),
+  };
 }
 
 function checkLine(line: Line, options: readonly string[], release = ''): ClusterYamlFinding[] {
@@ -208,7 +244,9 @@ function checkLine(line: Line, options: readonly string[], release = ''): Cluste
   const java = javaVersionOf(release);
 
   // The JVM in a BE ignores unknown options (jni_helper.c of libhdfs), but any other fault keeps it from starting.
-  const fatal = invalidOptions.filter(({ kind }) => kind === 'refused' || (kind === 'unknown' && line.kind === 'fe'));
+  const fatal = invalidOptions.filter(
+    ({ kind }) => kind === 'refused' || (kind === 'unknown' && line.kind === 'fe'),
+  );
   const doubtful = invalidOptions.filter(problem => !fatal.includes(problem));
 
   const runtime = `Java ${java}, which runs StarRocks ${seriesOf(release)}`;
@@ -217,13 +255,18 @@ function checkLine(line: Line, options: readonly string[], release = ''): Cluste
     correctionHint(line, options, { conflictingOptions, invalidOptions: problems });
 
   if (fatal.length > 0) {
-    const message = [...reasonMessages, `${runtime}, does not start with ${listOptions(fatal)}.`].join(' ');
+    const message = [
+      ...reasonMessages,
+      `${runtime}, does not start with ${listOptions(fatal)}.`,
+    ].join(' ');
     return [{ code: 'E_VALUE', at, message, hint: hintFor(invalidOptions) }];
   }
 
   // Combine several reasons into one error, because only one error per position is shown.
   if (reasons.length > 1 && reasons.some(({ code }) => code === 'E_VALUE'))
-    return [{ code: 'E_VALUE', at, message: reasonMessages.join(' '), hint: hintFor(invalidOptions) }];
+    return [
+      { code: 'E_VALUE', at, message: reasonMessages.join(' '), hint: hintFor(invalidOptions) },
+    ];
   if (reasons.length > 0) return reasons.map(reason => ({ at, ...reason }));
   if (doubtful.length === 0) return [];
 
@@ -241,23 +284,29 @@ function correctionHint(
   options: readonly string[],
   { conflictingOptions, invalidOptions }: Faults,
 ): string {
-  const replacements = new Map(invalidOptions.map(problem => [problem.option, problem.replacements]));
+  const replacements = new Map(
+    invalidOptions.map(problem => [problem.option, problem.replacements]),
+  );
   const corrected = options
     .filter(option => !conflictingOptions.includes(option))
     .flatMap(option => replacements.get(option) ?? [option]);
   const line = maskSecretOptions([...new Set(corrected)].join(' '));
   const value = line.includes(',') ? `"${line}"` : line;
-  const lineHint = line === '' ? 'Delete the line.' : `Write \`${name}: ${value}\`${placementHint}.`;
+  const lineHint =
+    line === '' ? 'Delete the line.' : `Write \`${name}: ${value}\`${placementHint}.`;
 
   const mayBeOfOwnImage =
-    kind === 'fe' && invalidOptions.some(problem => problem.kind === 'strange' && problem.replacements.length === 0);
+    kind === 'fe' &&
+    invalidOptions.some(problem => problem.kind === 'strange' && problem.replacements.length === 0);
   const imageHint = mayBeOfOwnImage ? ' If it is an option of your own image, leave it.' : '';
   return `${lineHint}${heapHint(conflictingOptions)}${imageHint}`;
 }
 
 /** Returns a sentence that says where the heap size among these options belongs, or '' if they have none. */
 function heapHint(options: readonly string[]): string {
-  const maxHeap = options.findLast(option => /^-X(mx|X:Max)/.test(option))?.replace(/^-Xmx|^.*=/, '');
+  const maxHeap = options
+    .findLast(option => /^-X(mx|X:Max)/.test(option))
+    ?.replace(/^-Xmx|^.*=/, '');
   if (maxHeap === undefined) return '';
 
   const size = parseAsSchemaValue(maxHeap, schemaDefinitions.resources.properties.fe_heap);

@@ -17,7 +17,9 @@ const SHOWN_ERRORS = 20;
 
 /** Refuses a file that is too large in machines, in what they inherit, or in unknown keys. */
 export function checkLimits(root: YamlNode): ClusterYamlFinding[] {
-  return [checkMachineCount, checkExpandedDefaults, checkUnknownKeyCount].flatMap(check => check(root)).slice(0, 1);
+  return [checkMachineCount, checkExpandedDefaults, checkUnknownKeyCount]
+    .flatMap(check => check(root))
+    .slice(0, 1);
 }
 
 function checkMachineCount(root: YamlNode): ClusterYamlFinding[] {
@@ -58,7 +60,9 @@ const HAS_FREE_NAMES = /^extra_hosts$|_(env|files|secrets)$/;
 function checkUnknownKeyCount(root: YamlNode): ClusterYamlFinding[] {
   const ownKeys = new Set(schemaKeys().map(({ path }) => path.replace(/.*\./, '')));
   const isKnown = (name: string): boolean =>
-    [ownKeys, knownConfKeys.fe_conf, knownConfKeys.be_conf, knownSqlVariables].some(names => names.has(name));
+    [ownKeys, knownConfKeys.fe_conf, knownConfKeys.be_conf, knownSqlVariables].some(names =>
+      names.has(name),
+    );
 
   const placesByName = new Map<string, Span>();
   const collect = (node: YamlNode): void => {
@@ -77,11 +81,20 @@ function checkUnknownKeyCount(root: YamlNode): ClusterYamlFinding[] {
     3,
   );
   const message = `The file has ${placesByName.size} different keys that neither cluster.yaml nor StarRocks knows: ${names}.`;
-  return [{ code: 'E_FILE_SIZE', at, message, hint: 'Check whether another file was pasted into this one.' }];
+  return [
+    {
+      code: 'E_FILE_SIZE',
+      at,
+      message,
+      hint: 'Check whether another file was pasted into this one.',
+    },
+  ];
 }
 
 /** Returns the findings, or of too many errors the first ones and their number. */
-export function withinErrorLimit(findings: readonly ClusterYamlFinding[]): readonly ClusterYamlFinding[] {
+export function withinErrorLimit(
+  findings: readonly ClusterYamlFinding[],
+): readonly ClusterYamlFinding[] {
   const errors = findings.filter(({ code }) => code.startsWith('E_'));
   if (errors.length <= MAX_ERRORS) return findings;
 

@@ -13,18 +13,25 @@ export const checkLogLevel = (draft: UnvalidatedCluster): ClusterYamlFinding[] =
     ...checkLevelLines(be_conf, 'BE', BE_LOG_LEVELS),
   ]);
 
-const checkLevelLines = (lines: ConfLines, node: 'FE' | 'BE', levels: readonly string[]): ClusterYamlFinding[] =>
+const checkLevelLines = (
+  lines: ConfLines,
+  node: 'FE' | 'BE',
+  levels: readonly string[],
+): ClusterYamlFinding[] =>
   lines.flatMap((line): ClusterYamlFinding[] => {
     const written = confValueText(line.value);
     if (line.name !== 'sys_log_level' || levels.includes(written.toUpperCase())) return [];
 
-    const intended = levels.find(level => level.startsWith('WARN') && /^warn(ing)?$/i.test(written));
+    const intended = levels.find(
+      level => level.startsWith('WARN') && /^warn(ing)?$/i.test(written),
+    );
     return [
       {
         code: 'E_FORMAT',
         at: line.value.at,
         message: `\`${written}\` is not a log level of ${node === 'FE' ? 'an FE' : 'a BE'}, which would not start.`,
-        hint: intended === undefined ? `Write \`${levels.join('`, `')}\`.` : `Write \`${intended}\`.`,
+        hint:
+          intended === undefined ? `Write \`${levels.join('`, `')}\`.` : `Write \`${intended}\`.`,
       },
     ];
   });
@@ -49,8 +56,14 @@ const FE_RETENTION_FORMS: readonly (readonly [keys: RegExp, form: LogSettingForm
       example: '7d',
     },
   ],
-  [/_log_roll_interval$/, { pattern: /^(DAY|HOUR)$/i, validValuesText: '`DAY` or `HOUR`', example: 'DAY' }],
-  [/log_roll_(num|size_mb)$/, { pattern: /^[1-9]\d{0,6}$/, validValuesText: 'a number above 0', example: '10' }],
+  [
+    /_log_roll_interval$/,
+    { pattern: /^(DAY|HOUR)$/i, validValuesText: '`DAY` or `HOUR`', example: 'DAY' },
+  ],
+  [
+    /log_roll_(num|size_mb)$/,
+    { pattern: /^[1-9]\d{0,6}$/, validValuesText: 'a number above 0', example: '10' },
+  ],
 ];
 
 /** The valid values of a BE's `sys_log_roll_mode`. A BE exits at startup with any other (logconfig.cpp). */
@@ -62,12 +75,21 @@ const BE_ROLL_MODE_FORM: LogSettingForm = {
 
 /** Checks how long the logs stay, and warns where a setting has no effect. */
 export const checkLogRetention = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
-  checkEachHost(draft, ({ fe_conf, be_conf }) => [...checkFeRetention(fe_conf), ...checkBeRetention(be_conf)]);
+  checkEachHost(draft, ({ fe_conf, be_conf }) => [
+    ...checkFeRetention(fe_conf),
+    ...checkBeRetention(be_conf),
+  ]);
 
 const checkFeRetention = (lines: ConfLines): ClusterYamlFinding[] =>
   lines.flatMap(line => {
     if (line.name === 'sys_log_roll_mode')
-      return [noEffectWarning(line, 'an FE does not read it', 'Write `log_roll_size_mb` or `sys_log_roll_interval`.')];
+      return [
+        noEffectWarning(
+          line,
+          'an FE does not read it',
+          'Write `log_roll_size_mb` or `sys_log_roll_interval`.',
+        ),
+      ];
 
     const [, form] = FE_RETENTION_FORMS.find(([keys]) => keys.test(line.name)) ?? [];
     return form === undefined ? [] : checkForm(line, form);
@@ -77,11 +99,20 @@ const checkBeRetention = (lines: ConfLines): ClusterYamlFinding[] =>
   lines.flatMap(line => {
     if (line.name === 'sys_log_roll_mode') return checkForm(line, BE_ROLL_MODE_FORM);
     return /^sys_log_(roll_interval|delete_age)$/.test(line.name)
-      ? [noEffectWarning(line, 'a BE does not read it', 'Write `sys_log_roll_mode` or `sys_log_roll_num`.')]
+      ? [
+          noEffectWarning(
+            line,
+            'a BE does not read it',
+            'Write `sys_log_roll_mode` or `sys_log_roll_num`.',
+          ),
+        ]
       : [];
   });
 
-function checkForm(line: ConfLine, { pattern, validValuesText, example }: LogSettingForm): ClusterYamlFinding[] {
+function checkForm(
+  line: ConfLine,
+  { pattern, validValuesText, example }: LogSettingForm,
+): ClusterYamlFinding[] {
   const text = confValueText(line.value);
   if (pattern.test(text)) return [];
 
@@ -95,7 +126,11 @@ function checkForm(line: ConfLine, { pattern, validValuesText, example }: LogSet
   ];
 }
 
-const noEffectWarning = ({ name, key }: ConfLine, why: string, hint: string): ClusterYamlFinding => ({
+const noEffectWarning = (
+  { name, key }: ConfLine,
+  why: string,
+  hint: string,
+): ClusterYamlFinding => ({
   code: 'W_CONF_KEY',
   at: key,
   message: `\`${name}\` has no effect: ${why}.`,

@@ -2,7 +2,14 @@ import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { splitJavaOptions } from '../emit/conf.ts';
 import { beDisplayName } from '../ports/names.ts';
 import type { Located } from '../source/node.ts';
-import { gibibyte, mebibyte, parsePercentage, parseSize, parseSizeWithSourceSpan, renderSize } from './size.ts';
+import {
+  gibibyte,
+  mebibyte,
+  parsePercentage,
+  parseSize,
+  parseSizeWithSourceSpan,
+  renderSize,
+} from './size.ts';
 import {
   checkEachHost,
   hostMessagePrefix,
@@ -41,7 +48,9 @@ export function planMemory(host: UnvalidatedHost): MemoryPlan {
 /** Returns the `mem_limit` that means the same outside of a container with this limit, of which a BE takes its percentage. */
 export function memLimitOfContainer(limit: string, containerBytes: number): string {
   const percent = parsePercentage(limit);
-  return percent === undefined ? limit : `${Math.floor((containerBytes * percent) / 100 / mebibyte)}M`;
+  return percent === undefined
+    ? limit
+    : `${Math.floor((containerBytes * percent) / 100 / mebibyte)}M`;
 }
 
 export function checkMemory(draft: UnvalidatedCluster): ClusterYamlFinding[] {
@@ -51,7 +60,9 @@ export function checkMemory(draft: UnvalidatedCluster): ClusterYamlFinding[] {
 
     const total = parseSizeWithSourceSpan(host.resources.memory);
     const limitFindings =
-      total === undefined ? [...checkWithoutTotal(host), ...checkNumaPercentage(host)] : checkWithTotal(host, total);
+      total === undefined
+        ? [...checkWithoutTotal(host), ...checkNumaPercentage(host)]
+        : checkWithTotal(host, total);
     return [...limitFindings, ...checkInitialHeap(host)];
   });
 }
@@ -60,7 +71,11 @@ export function checkMemory(draft: UnvalidatedCluster): ClusterYamlFinding[] {
 const MIN_BYTES = { machine: gibibyte, node: 128 * mebibyte };
 
 function checkMinimums({ fe, be, resources }: UnvalidatedHost): ClusterYamlFinding[] {
-  const check = (key: string, written: Located<string> | undefined, minimum: number): ClusterYamlFinding[] => {
+  const check = (
+    key: string,
+    written: Located<string> | undefined,
+    minimum: number,
+  ): ClusterYamlFinding[] => {
     const size = parseSizeWithSourceSpan(written);
     if (size === undefined || size.value >= minimum) return [];
 
@@ -76,7 +91,9 @@ function checkMinimums({ fe, be, resources }: UnvalidatedHost): ClusterYamlFindi
   };
 
   return [
-    ...(fe === null && be.length === 0 ? [] : check('resources.memory', resources.memory, MIN_BYTES.machine)),
+    ...(fe === null && be.length === 0
+      ? []
+      : check('resources.memory', resources.memory, MIN_BYTES.machine)),
     ...(fe === null ? [] : check('resources.fe_heap', resources.fe_heap, MIN_BYTES.node)),
     ...be.flatMap(({ mem_limit }) => check('mem_limit', mem_limit, MIN_BYTES.node)),
   ];
@@ -108,7 +125,10 @@ function checkInitialHeap(host: UnvalidatedHost): ClusterYamlFinding[] {
   if (host.fe === null || options === undefined || !isTooLarge) return [];
 
   const message = `${hostMessagePrefix(host)}the FE would not start: \`-Xms\` (${describeBytes(initialHeap)}) is more than its heap (${describeBytes(maxHeap)}).`;
-  const size = initialHeap % gibibyte === 0 ? renderSize(initialHeap) : `${Math.ceil(initialHeap / mebibyte)}M`;
+  const size =
+    initialHeap % gibibyte === 0
+      ? renderSize(initialHeap)
+      : `${Math.ceil(initialHeap / mebibyte)}M`;
   const hint = `Write \`resources.fe_heap: ${size}\`, or a smaller \`-Xms\`.`;
   return [{ code: 'E_MEMORY', at: options.at, message, hint }];
 }
@@ -116,7 +136,10 @@ function checkInitialHeap(host: UnvalidatedHost): ClusterYamlFinding[] {
 const isInitialHeapOption = (option: string): boolean => option.startsWith('-Xms');
 
 const defaultPercentPerBe = ({ fe, be }: UnvalidatedHost): number =>
-  Math.floor((fe === null ? BE_MEMORY_PERCENT_WITHOUT_FE : BE_MEMORY_PERCENT_WITH_FE) / Math.max(be.length, 1));
+  Math.floor(
+    (fe === null ? BE_MEMORY_PERCENT_WITHOUT_FE : BE_MEMORY_PERCENT_WITH_FE) /
+      Math.max(be.length, 1),
+  );
 
 function planWithoutTotal(host: UnvalidatedHost): MemoryPlan {
   const { be, resources } = host;
@@ -128,7 +151,10 @@ function planWithoutTotal(host: UnvalidatedHost): MemoryPlan {
   return {
     heap_mib: Math.floor(heap / mebibyte),
     fe_container_bytes: 0,
-    be: be.map(({ mem_limit }) => ({ mem_limit: mem_limit?.value.toUpperCase() ?? `${percent}%`, container_bytes: 0 })),
+    be: be.map(({ mem_limit }) => ({
+      mem_limit: mem_limit?.value.toUpperCase() ?? `${percent}%`,
+      container_bytes: 0,
+    })),
   };
 }
 
@@ -156,7 +182,8 @@ function divideMemory(
   { fe, be, resources }: UnvalidatedHost,
   total: number,
 ): { feHeapBytes: number; beLimitBytes: number[] } {
-  const defaultHeap = Math.floor(Math.min(DEFAULT_FE_HEAP_BYTES_WITHOUT_BE, total / 4) / mebibyte) * mebibyte;
+  const defaultHeap =
+    Math.floor(Math.min(DEFAULT_FE_HEAP_BYTES_WITHOUT_BE, total / 4) / mebibyte) * mebibyte;
   const heap = fe === null ? 0 : (parseSizeWithSourceSpan(resources.fe_heap)?.value ?? defaultHeap);
 
   const declaredLimits = be.map(({ mem_limit }) =>
@@ -166,7 +193,10 @@ function divideMemory(
   const undeclaredCount = declaredLimits.filter(limit => limit === undefined).length;
   const share = (total * USABLE_SHARE - heap - declaredBytes) / Math.max(undeclaredCount, 1);
 
-  return { feHeapBytes: heap, beLimitBytes: declaredLimits.map(limit => roundDownToUnit(limit ?? Math.max(share, 0))) };
+  return {
+    feHeapBytes: heap,
+    beLimitBytes: declaredLimits.map(limit => roundDownToUnit(limit ?? Math.max(share, 0))),
+  };
 }
 
 function bytesOf(limit: string, total: number): number {
@@ -195,7 +225,9 @@ function checkWithTotal(
   const consumers = [
     ...(feHeapBytes > 0 ? [`${describeBytes(feHeapBytes)} of FE heap`] : []),
     ...beLimitBytes.flatMap((limit, position) =>
-      limit === 0 ? [] : `${describeBytes(limit)} for ${beDisplayName(host.be[position]?.index ?? 0)}`,
+      limit === 0
+        ? []
+        : `${describeBytes(limit)} for ${beDisplayName(host.be[position]?.index ?? 0)}`,
     ),
   ];
   const memory = `${hostMessagePrefix(host)}\`resources.memory\` (${describeBytes(total)})`;
@@ -247,4 +279,6 @@ function checkWithoutTotal(host: UnvalidatedHost): ClusterYamlFinding[] {
 }
 
 const describeBytes = (bytes: number): string =>
-  bytes >= gibibyte ? `${Number((bytes / gibibyte).toFixed(1))} GiB` : `${Math.floor(bytes / mebibyte)} MiB`;
+  bytes >= gibibyte
+    ? `${Number((bytes / gibibyte).toFixed(1))} GiB`
+    : `${Math.floor(bytes / mebibyte)} MiB`;

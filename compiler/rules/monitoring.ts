@@ -9,7 +9,10 @@ import { checkFileEntries, containerFiles } from './container-files.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Returns the monitoring settings if this address is the monitoring host; otherwise null. */
-export function monitoringOnHost(address: string, draft: UnvalidatedCluster): MonitoringSettings | null {
+export function monitoringOnHost(
+  address: string,
+  draft: UnvalidatedCluster,
+): MonitoringSettings | null {
   const { monitoring } = draft;
   if (monitoring?.host?.value !== address) return null;
 
@@ -27,7 +30,10 @@ export function monitoringOnHost(address: string, draft: UnvalidatedCluster): Mo
 /**
  * Returns the ports of Prometheus, Alertmanager and Grafana on this host by name, for the check for port collisions.
  */
-export function monitoringPorts(address: string, draft: UnvalidatedCluster): Readonly<Record<string, Located<number>>> {
+export function monitoringPorts(
+  address: string,
+  draft: UnvalidatedCluster,
+): Readonly<Record<string, Located<number>>> {
   const { monitoring } = draft;
   const ports = monitoringOnHost(address, draft)?.ports;
   const at = monitoring?.host?.at;
@@ -44,7 +50,10 @@ export function checkMonitoring(draft: UnvalidatedCluster): ClusterYamlFinding[]
   return [
     ...(host === undefined
       ? []
-      : checkAddressIsListedInHosts(host, draft, { code: 'E_MONITORING_HOST', yamlKeyPath: 'monitoring.host' })),
+      : checkAddressIsListedInHosts(host, draft, {
+          code: 'E_MONITORING_HOST',
+          yamlKeyPath: 'monitoring.host',
+        })),
     ...checkFileEntries(files, 'alertmanager'),
     ...checkAlertmanagerSecrets(files),
   ];
@@ -57,7 +66,8 @@ const SECRET_KEY =
   /\b(\w*(?:password|secret|token|token_id|credentials|(?:api|routing|service|user)_key|webhook_url|slack_api_url)|api_url(?=["']?\s*:\s*["']?https:\/\/hooks\.slack))["']?\s*:\s*[^\s#]/;
 
 /** Returns the first key with a secret in the text of a file of Alertmanager. */
-export const findAlertmanagerSecret = (file: string): string | undefined => SECRET_KEY.exec(file)?.[1];
+export const findAlertmanagerSecret = (file: string): string | undefined =>
+  SECRET_KEY.exec(file)?.[1];
 
 function checkAlertmanagerSecrets(files: ConfLines): ClusterYamlFinding[] {
   return files.flatMap(({ value }): ClusterYamlFinding[] => {

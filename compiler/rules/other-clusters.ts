@@ -43,4 +43,5 @@ const nameWithFile = ({ file, cluster }: OtherCluster): string => `${cluster.nam
 /**
  * Identifies a machine by its address and its SSH route, because separate networks can use the same private addresses.
  */
-const machineOf = ({ address, ssh }: Host): string => JSON.stringify([address, ssh.host, ssh.bastion?.host ?? null]);
+const machineOf = ({ address, ssh }: Host): string =>
+  JSON.stringify([address, ssh.host, ssh.bastion?.host ?? null]);

@@ -32,7 +32,8 @@ const OTHER_TOOLS: readonly OtherTool[] = [
   },
   {
     recognisesFile: root =>
-      hasAnyKey(root, 'apiVersion') || hasAnyKey(root, 'starRocksFeSpec', 'starRocksBeSpec', 'starrocksFESpec'),
+      hasAnyKey(root, 'apiVersion') ||
+      hasAnyKey(root, 'starRocksFeSpec', 'starRocksBeSpec', 'starrocksFESpec'),
     name: 'a Kubernetes manifest',
     hint: file =>
       `This program runs StarRocks on machines, without Kubernetes. To begin with the settings of that cluster, run ${quoteCommand('import --from ADDRESS --no-ssh --out', file, '--force')} with the address of an FE.`,
@@ -58,7 +59,10 @@ const OTHER_TOOLS: readonly OtherTool[] = [
  * Recognises a file of another program that `import` does not read.
  * @param out the cluster file to write
  */
-export function detectUnimportableFile(root: YamlNode, out: string): { name: string; hint: string } | undefined {
+export function detectUnimportableFile(
+  root: YamlNode,
+  out: string,
+): { name: string; hint: string } | undefined {
   const tool = OTHER_TOOLS.find(({ recognisesFile }) => recognisesFile(root));
   if (tool === undefined) return undefined;
 
@@ -70,7 +74,10 @@ export function detectUnimportableFile(root: YamlNode, out: string): { name: str
  * Returns one error if the file is meant for another tool, such as Ansible or Docker Compose. Without this check, the
  * user would get an error for each of its keys.
  */
-export function detectConfigOfAnotherTool(root: YamlNode, file: string): ClusterYamlFinding | undefined {
+export function detectConfigOfAnotherTool(
+  root: YamlNode,
+  file: string,
+): ClusterYamlFinding | undefined {
   const tool = OTHER_TOOLS.find(({ recognisesFile }) => recognisesFile(root));
   if (tool === undefined) return undefined;
 

@@ -30,7 +30,9 @@ const portsAmong = (lines: ConfLines, names: readonly string[]): ConfPorts =>
   Object.fromEntries(
     lines.flatMap(({ name, value }) => {
       const port = names.includes(name) ? integerValue(value) : undefined;
-      return port === undefined || port.value < 1 || port.value > MAX_PORT ? [] : [[name, port] as const];
+      return port === undefined || port.value < 1 || port.value > MAX_PORT
+        ? []
+        : [[name, port] as const];
     }),
   );
 
@@ -51,7 +53,9 @@ const checkPortValues = (lines: ConfLines, names: readonly string[]): ClusterYam
     if (port !== undefined && port >= -1 && port <= MAX_PORT) return [];
 
     const message = `\`${name}\` is not a port.`;
-    return [{ code: 'E_RANGE', at: value.at, message, hint: `Write a number from 1 to ${MAX_PORT}.` }];
+    return [
+      { code: 'E_RANGE', at: value.at, message, hint: `Write a number from 1 to ${MAX_PORT}.` },
+    ];
   });
 
 /** Warns of ports that Linux gives to outgoing connections: after a restart, a node may find its port taken. */
@@ -82,7 +86,9 @@ export function checkEphemeralPorts({
   if (first === undefined) return [];
 
   const names = [...new Set(distinct.map(([name, { value }]) => `\`${name}\` ${value}`))];
-  const immutable = [...new Set(distinct.flatMap(([name]) => (IMMUTABLE_PORTS.has(name) ? [`\`${name}\``] : [])))];
+  const immutable = [
+    ...new Set(distinct.flatMap(([name]) => (IMMUTABLE_PORTS.has(name) ? [`\`${name}\``] : []))),
+  ];
   const [, firstPort] = first;
   return [
     {
@@ -95,5 +101,7 @@ export function checkEphemeralPorts({
 }
 
 const IMMUTABLE_PORTS: ReadonlySet<string> = new Set(
-  [...fePortNames, ...bePortNames].filter(name => schemaDefinitions[name]['x-edit'].class === 'immutable'),
+  [...fePortNames, ...bePortNames].filter(
+    name => schemaDefinitions[name]['x-edit'].class === 'immutable',
+  ),
 );

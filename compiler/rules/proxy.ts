@@ -4,11 +4,18 @@ import type { ClientProxy } from '../model/cluster.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import { applyDefaults } from '../schema/settings.ts';
 import type { Located } from '../source/node.ts';
-import { checkAddressIsListedInHosts, checkMachineAddress, isLoopback, isMachineAddress } from './addresses.ts';
+import {
+  checkAddressIsListedInHosts,
+  checkMachineAddress,
+  isLoopback,
+  isMachineAddress,
+} from './addresses.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
-const proxyHostEntry = (address: string, { clients }: UnvalidatedCluster): Located<string> | undefined =>
-  clients?.hosts.find(host => host?.value === address);
+const proxyHostEntry = (
+  address: string,
+  { clients }: UnvalidatedCluster,
+): Located<string> | undefined => clients?.hosts.find(host => host?.value === address);
 
 /** Returns the proxy that the host with this address runs for clients; null for every other host. */
 export function proxyOnHost(address: string, draft: UnvalidatedCluster): ClientProxy | null {
@@ -20,7 +27,10 @@ export function proxyOnHost(address: string, draft: UnvalidatedCluster): ClientP
 }
 
 /** Returns the ports of HAProxy on this host by name, for the check for port collisions. */
-export function proxyPorts(address: string, draft: UnvalidatedCluster): Readonly<Record<string, Located<number>>> {
+export function proxyPorts(
+  address: string,
+  draft: UnvalidatedCluster,
+): Readonly<Record<string, Located<number>>> {
   const at = proxyHostEntry(address, draft)?.at;
   const proxy = proxyOnHost(address, draft);
   if (at === undefined || proxy === null) return {};
@@ -32,14 +42,19 @@ export function proxyPorts(address: string, draft: UnvalidatedCluster): Readonly
 }
 
 export const checkProxy = (draft: UnvalidatedCluster): ClusterYamlFinding[] => [
-  ...(draft.clients?.hosts ?? []).flatMap(host => (host === undefined ? [] : checkProxyHost(host, draft))),
+  ...(draft.clients?.hosts ?? []).flatMap(host =>
+    host === undefined ? [] : checkProxyHost(host, draft),
+  ),
   ...checkVirtualIp(draft),
 ];
 
 function checkProxyHost(entry: Located<string>, draft: UnvalidatedCluster): ClusterYamlFinding[] {
   const { host, port } = splitPort(entry.value);
   if (port === undefined)
-    return checkAddressIsListedInHosts(entry, draft, { code: 'E_CLIENTS_HOST', yamlKeyPath: 'clients.hosts' });
+    return checkAddressIsListedInHosts(entry, draft, {
+      code: 'E_CLIENTS_HOST',
+      yamlKeyPath: 'clients.hosts',
+    });
 
   const message = `\`clients.hosts\` has ${entry.value}, but the port is \`clients.port\`.`;
   const hint = `Write ${host} here, and \`port: ${port}\` beside \`hosts\` if no node has that port.`;
@@ -69,15 +84,22 @@ function checkVirtualIp({ clients, hosts }: UnvalidatedCluster): ClusterYamlFind
     );
   if (isHostNameRatherThanIp(value) && isMachineAddress(value))
     return refuse('but a virtual IP cannot be a host name', freeAddressHint);
-  if (/:.*:/.test(value) !== hasIpv6) return refuse(`which is no ${version} address`, freeAddressHint);
+  if (/:.*:/.test(value) !== hasIpv6)
+    return refuse(`which is no ${version} address`, freeAddressHint);
 
   const malformed = checkMachineAddress(clients.address);
   if (malformed.length > 0)
-    return malformed.map(finding => (finding.code === 'E_ADDRESS' ? finding : { ...finding, hint: freeAddressHint }));
+    return malformed.map(finding =>
+      finding.code === 'E_ADDRESS' ? finding : { ...finding, hint: freeAddressHint },
+    );
   if (isLoopback(value)) return refuse('which no other machine can reach', freeAddressHint);
 
   // Refuse a virtual IP that is a machine's own address: keepalived would move it away and cut off that machine.
-  const machineAddresses = hosts.flatMap(({ address, ssh }) => [address, ssh.ssh_host, ssh.bastion.host]);
+  const machineAddresses = hosts.flatMap(({ address, ssh }) => [
+    address,
+    ssh.ssh_host,
+    ssh.bastion.host,
+  ]);
   if (machineAddresses.some(address => address?.value === value))
     return refuse('which belongs to a machine', freeAddressHint);
 
@@ -90,5 +112,8 @@ function checkVirtualIp({ clients, hosts }: UnvalidatedCluster): ClusterYamlFind
   const mayHaveSecondHost =
     clients.hosts.includes(undefined) || new Set(clients.hosts.map(host => host?.value)).size > 1;
   if (mayHaveSecondHost) return [];
-  return refuse('but it has no second machine to move to', 'Add one to `clients.hosts`, or delete `address`.');
+  return refuse(
+    'but it has no second machine to move to',
+    'Add one to `clients.hosts`, or delete `address`.',
+  );
 }

@@ -2,7 +2,9 @@ import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import type { MapEntry, Span, YamlNode } from '../source/node.ts';
 
 /** Corrects the file name `alertmanager.yaml`, because Alertmanager reads only `alertmanager.yml`. */
-const ALERTMANAGER_FILE_NAMES: ReadonlyMap<string, string> = new Map([['alertmanager.yaml', 'alertmanager.yml']]);
+const ALERTMANAGER_FILE_NAMES: ReadonlyMap<string, string> = new Map([
+  ['alertmanager.yaml', 'alertmanager.yml'],
+]);
 
 /**
  * Maps former names of keys, this project's or StarRocks', to their present names. The outer key is the name of the
@@ -29,14 +31,18 @@ export const renamedKeys: ReadonlyMap<string, string> = new Map(
  * Gives old keys their present names, so that an old file keeps its meaning.
  * @returns the new file, a warning for each old name, and an error if the file has both names
  */
-export function renameLegacyKeys(root: YamlNode): { root: YamlNode; findings: ClusterYamlFinding[] } {
+export function renameLegacyKeys(root: YamlNode): {
+  root: YamlNode;
+  findings: ClusterYamlFinding[];
+} {
   const findings: ClusterYamlFinding[] = [];
   return { root: rename(root, '', findings), findings };
 }
 
 function rename(node: YamlNode, parentKey: string, findings: ClusterYamlFinding[]): YamlNode {
   if (node.kind === 'scalar') return node;
-  if (node.kind === 'list') return { ...node, items: node.items.map(item => rename(item, '[]', findings)) };
+  if (node.kind === 'list')
+    return { ...node, items: node.items.map(item => rename(item, '[]', findings)) };
 
   const entries = new Map<string, MapEntry>();
   for (const [name, { key, value }] of node.entries) {
@@ -62,7 +68,12 @@ const oldNameWarning = (name: string, presentName: string, at: Span): ClusterYam
   hint: `Write \`${presentName}\`.`,
 });
 
-const bothNamesError = (name: string, presentName: string, at: Span, presentKeyAt: Span): ClusterYamlFinding => ({
+const bothNamesError = (
+  name: string,
+  presentName: string,
+  at: Span,
+  presentKeyAt: Span,
+): ClusterYamlFinding => ({
   code: 'E_DUPLICATE_KEY',
   at,
   message: `\`${name}\` is ${ALERTMANAGER_FILE_NAMES.has(name) ? 'another' : 'the old'} name of \`${presentName}\`, which is written too.`,
@@ -72,5 +83,7 @@ const bothNamesError = (name: string, presentName: string, at: Span, presentKeyA
 
 /** Returns the former name of a port's key, or undefined. Editing ports needs it, because a file may still use it. */
 export function legacyPortName(port: string): string | undefined {
-  return [...(RENAMED_BY_PARENT.get('ports') ?? [])].find(([, presentName]) => presentName === port)?.[0];
+  return [...(RENAMED_BY_PARENT.get('ports') ?? [])].find(
+    ([, presentName]) => presentName === port,
+  )?.[0];
 }

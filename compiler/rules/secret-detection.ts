@@ -20,10 +20,12 @@ const ENV_NAME = new RegExp(`^${ENV_NAME_PATTERN}$`);
 export const isEnvVariableName = (name: string): boolean => ENV_NAME.test(name);
 
 /** The lines of `fe_secrets` or `be_secrets` that belong into the conf file. */
-export const confSecrets = (secrets: ConfLines): ConfLines => secrets.filter(({ name }) => !isEnvVariableName(name));
+export const confSecrets = (secrets: ConfLines): ConfLines =>
+  secrets.filter(({ name }) => !isEnvVariableName(name));
 
 /** The lines of `fe_secrets` or `be_secrets` that are environment variables. */
-export const envSecrets = (secrets: ConfLines): ConfLines => secrets.filter(({ name }) => isEnvVariableName(name));
+export const envSecrets = (secrets: ConfLines): ConfLines =>
+  secrets.filter(({ name }) => isEnvVariableName(name));
 
 /** The environment variable that we propose for a secret: `AWS_S3_SECRET_KEY` for `aws.s3.secret_key`. */
 export const suggestEnvName = (name: string): string => name.toUpperCase().replaceAll(/\W/g, '_');
@@ -31,7 +33,8 @@ export const suggestEnvName = (name: string): string => name.toUpperCase().repla
 export const isAwsAccessKey = (text: string): boolean => /^(AKIA|ASIA)[A-Z0-9]{16}$/.test(text);
 
 /** Further forms that only secrets have: a private key, a token of GitHub, a JSON web token, a login in a URL. */
-const SECRET_FORM = /-----BEGIN [A-Z ]*PRIVATE KEY|^gh[a-z]_\w{30,}$|^eyJ[\w-]+\.[\w-]+\.|:\/\/[^\s/:@]+:[^\s/@]+@/;
+const SECRET_FORM =
+  /-----BEGIN [A-Z ]*PRIVATE KEY|^gh[a-z]_\w{30,}$|^eyJ[\w-]+\.[\w-]+\.|:\/\/[^\s/:@]+:[^\s/@]+@/;
 
 export const isCertainSecret = (name: string, value: string): boolean =>
   isSecretKey(name) || isAwsAccessKey(value) || SECRET_FORM.test(value);
@@ -64,24 +67,31 @@ export function secretsIn(name: string, value: string): string[] {
 }
 
 /** Whether a setting or variable may hold a secret. Such a value is never displayed, and an import never writes it. */
-export const holdsSecret = (name: string, value: string): boolean => secretsIn(name, value).length > 0;
+export const holdsSecret = (name: string, value: string): boolean =>
+  secretsIn(name, value).length > 0;
 
 export const HIDDEN_VALUE = '…';
 
 /** Returns the value, or `…` if it may be a secret, because hints end up in logs. */
-export const hideIfSecret = (name: string, value: string): string => (holdsSecret(name, value) ? HIDDEN_VALUE : value);
+export const hideIfSecret = (name: string, value: string): string =>
+  holdsSecret(name, value) ? HIDDEN_VALUE : value;
 
 /**
  * Whether a line of cluster.yaml certainly holds a secret. This is stricter than `holdsSecret`, because a mere guess
  * must not keep a file from compiling.
  */
-export const isSurelySecret = ({ name, value }: ConfLine): boolean => isCertainSecret(name, confValueText(value));
+export const isSurelySecret = ({ name, value }: ConfLine): boolean =>
+  isCertainSecret(name, confValueText(value));
 
 /**
  * Returns a finding about a secret in cluster.yaml, without quoting the secret.
  * @param remedy says how to keep the secret out of git. If it is given the finding is an error, otherwise a warning.
  */
-export const plaintextSecretFinding = (name: string, at: Span, remedy?: string): ClusterYamlFinding => ({
+export const plaintextSecretFinding = (
+  name: string,
+  at: Span,
+  remedy?: string,
+): ClusterYamlFinding => ({
   code: remedy === undefined ? 'W_CONF_SECRET' : 'E_CONF_SECRET',
   at,
   message: `\`${name}\` holds a secret, and everybody who can read this repository can read it.`,
@@ -125,7 +135,11 @@ export const checkPlaintextConfSecrets = (
   ...conf
     .filter(isSurelySecret)
     .map(({ name, key }) =>
-      plaintextSecretFinding(name, key, `Write \`${kind}_secrets: { ${name}: ${suggestEnvName(name)} }\` instead.`),
+      plaintextSecretFinding(
+        name,
+        key,
+        `Write \`${kind}_secrets: { ${name}: ${suggestEnvName(name)} }\` instead.`,
+      ),
     ),
   ...(options === undefined
     ? []
@@ -167,4 +181,6 @@ export function downgradeExistingSecretErrors(
 }
 
 const bucketPropertyNames = (json: unknown): string[] =>
-  ['shared_data', 'backup'].flatMap(bucket => Object.keys(jsonField(jsonField(json, bucket), 'properties') ?? {}));
+  ['shared_data', 'backup'].flatMap(bucket =>
+    Object.keys(jsonField(jsonField(json, bucket), 'properties') ?? {}),
+  );

@@ -2,7 +2,13 @@ import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { parseBooleanWord } from '../forms/value-kinds.ts';
 import type { ConfLines } from '../schema/settings.ts';
 import { type Span, textValue } from '../source/node.ts';
-import { confSecrets, envSecrets, isAwsAccessKey, isEnvVariableName, suggestEnvName } from './secret-detection.ts';
+import {
+  confSecrets,
+  envSecrets,
+  isAwsAccessKey,
+  isEnvVariableName,
+  suggestEnvName,
+} from './secret-detection.ts';
 import { checkEachHost, type UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** The last clause of each hint about a secret that was found in cluster.yaml. */
@@ -14,7 +20,8 @@ const PASSWORD_NAME = /(PASSWORD|PASSWD|PASSPHRASE|PWD|SECRET|(^|_)(PASS|PW))\d?
  * Whether the text is surely the name of a password's environment variable, and not a password in capital letters. Only
  * a name may appear in a log.
  */
-export const isPasswordVariable = (text: string): boolean => isEnvVariableName(text) && PASSWORD_NAME.test(text);
+export const isPasswordVariable = (text: string): boolean =>
+  isEnvVariableName(text) && PASSWORD_NAME.test(text);
 
 /** Refuses a password in the file, because git keeps it for ever. The file may only name the variable that holds it. */
 export function checkPassword(draft: UnvalidatedCluster): ClusterYamlFinding[] {
@@ -66,7 +73,8 @@ function checkPasswordText(written: string, at: Span): ClusterYamlFinding[] {
       {
         code: 'W_PASSWORD_NAME',
         at,
-        message: '`password` names an environment variable, but the name does not look like that of a password.',
+        message:
+          '`password` names an environment variable, but the name does not look like that of a password.',
         hint: 'If this is the password itself, write `true`, put it into the secret STARROCKS_PASSWORD, and change it if it was in git. If it is a variable, rename it to `…_PASSWORD`.',
       },
     ];
@@ -75,7 +83,8 @@ function checkPasswordText(written: string, at: Span): ClusterYamlFinding[] {
     {
       code: 'E_PASSWORD',
       at,
-      message: '`password` says whether root has a password, but this looks like the password itself.',
+      message:
+        '`password` says whether root has a password, but this looks like the password itself.',
       hint: `Write \`true\` and put the password into the secret STARROCKS_PASSWORD; ${CHANGE_SECRET_HINT}`,
     },
   ];
@@ -84,7 +93,8 @@ function checkPasswordText(written: string, at: Span): ClusterYamlFinding[] {
 const ROOT = 'root';
 
 /** Returns the StarRocks user as which deploys log in. */
-export const deployUserOf = ({ starrocks: { user } }: UnvalidatedCluster): string => user?.value ?? ROOT;
+export const deployUserOf = ({ starrocks: { user } }: UnvalidatedCluster): string =>
+  user?.value ?? ROOT;
 
 /** Returns the name of the environment variable with the user's password, or null if root has none. */
 export function declaredPasswordEnvName(draft: UnvalidatedCluster): string | null {
@@ -95,10 +105,12 @@ export function declaredPasswordEnvName(draft: UnvalidatedCluster): string | nul
 
 /** Whether cluster.yaml leaves root's password to the default: it has neither `password` nor a deploy user. */
 export const isPasswordByDefault = (draft: UnvalidatedCluster): boolean =>
-  (draft.password?.kind !== 'scalar' || draft.password.value === null) && deployUserOf(draft) === ROOT;
+  (draft.password?.kind !== 'scalar' || draft.password.value === null) &&
+  deployUserOf(draft) === ROOT;
 
 /** Returns the name of the container's environment variable for a secret: `SECRET_` and the key, for a conf key. */
-const variableOf = (name: string): string => (isEnvVariableName(name) ? name : `SECRET_${name.toUpperCase()}`);
+const variableOf = (name: string): string =>
+  isEnvVariableName(name) ? name : `SECRET_${name.toUpperCase()}`;
 
 /**
  * Returns a conf line `key = ${SECRET_KEY}` for each secret conf key. StarRocks fills in the value from the
@@ -106,12 +118,16 @@ const variableOf = (name: string): string => (isEnvVariableName(name) ? name : `
  */
 export const secretConfLines = (secrets: ConfLines): Record<string, string> =>
   Object.fromEntries(
-    secrets.flatMap(({ name }) => (isEnvVariableName(name) ? [] : [[name, `\${${variableOf(name)}}`] as const])),
+    secrets.flatMap(({ name }) =>
+      isEnvVariableName(name) ? [] : [[name, `\${${variableOf(name)}}`] as const],
+    ),
   );
 
 /** Maps each secret variable of the container to the environment variable of the run that holds its value. */
 export const secretEnvMapping = (secrets: ConfLines): Record<string, string> =>
-  Object.fromEntries(secrets.map(({ name, value }) => [variableOf(name), textValue(value)?.value ?? '']));
+  Object.fromEntries(
+    secrets.map(({ name, value }) => [variableOf(name), textValue(value)?.value ?? '']),
+  );
 
 export const checkConfSecrets = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, ({ fe_conf, fe_env, fe_secrets, be_conf, be_env, be_secrets }) => [
@@ -127,10 +143,15 @@ const looksLikeSecretValue = (text: string): boolean =>
   !/KEY|SECRET|PASS|PWD|TOKEN|USER|ACCOUNT|S3|AWS/.test(text.replace(/^(AKIA|ASIA)\w*/, ''));
 
 /** Tells whether a text may be shown as the name of a variable that holds a secret. */
-export const isSafeVariableName = (text: string): boolean => isEnvVariableName(text) && !looksLikeSecretValue(text);
+export const isSafeVariableName = (text: string): boolean =>
+  isEnvVariableName(text) && !looksLikeSecretValue(text);
 
 /** Refuses a value that is not a variable name, and a key that is also set in `conf`. */
-export const checkSecretReferences = (secrets: ConfLines, conf: ConfLines, file: string): ClusterYamlFinding[] =>
+export const checkSecretReferences = (
+  secrets: ConfLines,
+  conf: ConfLines,
+  file: string,
+): ClusterYamlFinding[] =>
   secrets.flatMap(({ name, key, value }): ClusterYamlFinding[] => {
     const duplicate = conf.find(line => line.name === name);
     if (duplicate !== undefined) {

@@ -23,7 +23,9 @@ type DraftSharedData = NonNullable<UnvalidatedCluster['shared_data']>;
 /** The port at which an FE of a shared-data cluster answers compute nodes, by default. */
 export const META_PORT = 6090;
 
-export function sharedDataBucket({ shared_data: shared }: UnvalidatedCluster): BucketSettings | null {
+export function sharedDataBucket({
+  shared_data: shared,
+}: UnvalidatedCluster): BucketSettings | null {
   if (shared === undefined) return null;
 
   const { location, properties, secrets } = shared;
@@ -38,19 +40,29 @@ export function sharedDataBucket({ shared_data: shared }: UnvalidatedCluster): B
  * Returns the fe.conf settings of a shared-data cluster. They define no storage volume, because its credentials would
  * then be in fe.conf; the deploy creates the volume by SQL instead.
  */
-export const sharedDataConfLines = ({ shared_data }: UnvalidatedCluster): Readonly<Record<string, string>> =>
+export const sharedDataConfLines = ({
+  shared_data,
+}: UnvalidatedCluster): Readonly<Record<string, string>> =>
   shared_data === undefined
     ? {}
-    : { run_mode: 'shared_data', cloud_native_meta_port: `${META_PORT}`, enable_load_volume_from_conf: 'false' };
+    : {
+        run_mode: 'shared_data',
+        cloud_native_meta_port: `${META_PORT}`,
+        enable_load_volume_from_conf: 'false',
+      };
 
 export const sharedDataPorts = ({ shared_data, hostsKeyAt }: UnvalidatedCluster): ConfPorts =>
   shared_data === undefined ? {} : { cloud_native_meta_port: { value: META_PORT, at: hostsKeyAt } };
 
 /** @param previous parsed JSON of the previous cluster.json, or undefined */
-export function checkSharedData(draft: UnvalidatedCluster, previous: unknown): ClusterYamlFinding[] {
+export function checkSharedData(
+  draft: UnvalidatedCluster,
+  previous: unknown,
+): ClusterYamlFinding[] {
   const { shared_data: shared } = draft;
   const release = draft.starrocks.version?.value ?? '';
-  if (shared === undefined) return draft.hosts.flatMap(host => checkIgnoredObjectStorageConf(host, release));
+  if (shared === undefined)
+    return draft.hosts.flatMap(host => checkIgnoredObjectStorageConf(host, release));
 
   const volumeFindings = checkStorageVolume(shared, draft.starrocks.version?.value);
   const isVolumeRefused = volumeFindings.some(({ code }) => code.startsWith('E_'));
@@ -70,7 +82,10 @@ export function checkSharedData(draft: UnvalidatedCluster, previous: unknown): C
  * Refuses an endpoint that does not say whether it has TLS. Up to 0.11.0 it meant plain HTTP. A cluster that was
  * compiled with it depends on that meaning, and so only gets a warning while the endpoint stays the same.
  */
-function checkEndpointScheme({ properties }: DraftSharedData, previous: unknown): ClusterYamlFinding[] {
+function checkEndpointScheme(
+  { properties }: DraftSharedData,
+  previous: unknown,
+): ClusterYamlFinding[] {
   const line = properties.find(({ name }) => name === 'aws.s3.endpoint');
   if (line === undefined || !lacksScheme(confLinesAsRecord(properties))) return [];
 
@@ -79,11 +94,13 @@ function checkEndpointScheme({ properties }: DraftSharedData, previous: unknown)
   const hint = `For TLS, write \`aws.s3.endpoint: "https://${endpoint}"\`. For plain HTTP, write \`aws.s3.endpoint: "http://${endpoint}"\`.`;
 
   if (earlierEndpointWithoutScheme(previous) === endpoint) {
-    const message = 'The endpoint has no scheme, so the tables travel to the bucket in plain HTTP, without encryption.';
+    const message =
+      'The endpoint has no scheme, so the tables travel to the bucket in plain HTTP, without encryption.';
     return [{ code: 'W_SHARED_DATA', at, message, hint }];
   }
 
-  const message = 'The endpoint does not say whether the tables are encrypted on their way to the bucket.';
+  const message =
+    'The endpoint does not say whether the tables are encrypted on their way to the bucket.';
   return [{ code: 'E_SHARED_DATA', at, message, hint }];
 }
 
@@ -92,7 +109,10 @@ function earlierEndpointWithoutScheme(previous: unknown): string | undefined {
   const textOf = (name: string): string => String(jsonField(properties, name) ?? '');
 
   const endpoint = textOf('aws.s3.endpoint');
-  return lacksScheme({ 'aws.s3.endpoint': endpoint, 'aws.s3.enable_ssl': textOf('aws.s3.enable_ssl') })
+  return lacksScheme({
+    'aws.s3.endpoint': endpoint,
+    'aws.s3.enable_ssl': textOf('aws.s3.enable_ssl'),
+  })
     ? endpoint
     : undefined;
 }
@@ -114,7 +134,8 @@ const checkStorageInConf = (
 
 /** Returns the hint for a storage line in `fe_conf`. It says "delete" only if `shared_data` has the same value. */
 function moveLineHint(shared: DraftSharedData, line: SharedDataSetting | undefined): string {
-  const deleteHint = 'Delete the line: `location`, `properties` and `secrets` of `shared_data` say it.';
+  const deleteHint =
+    'Delete the line: `location`, `properties` and `secrets` of `shared_data` say it.';
   if (line === undefined) return deleteHint;
   if (line.parentKey === null) return 'Delete the line: a storage volume has no such property.';
 
@@ -182,16 +203,33 @@ const refuseBePorts = ({ root }: UnvalidatedCluster): ClusterYamlFinding[] =>
     }),
   );
 
-function refuseReplicas({ default_replication_num: { value, at } }: UnvalidatedCluster): ClusterYamlFinding[] {
+function refuseReplicas({
+  default_replication_num: { value, at },
+}: UnvalidatedCluster): ClusterYamlFinding[] {
   if (value === 1) return [];
 
   const message = `\`default_replication_num\` is ${value}, but on object storage StarRocks writes every tablet once.`;
-  return [{ code: 'E_SHARED_DATA', at, message, hint: 'Delete the line: the storage keeps its own copies.' }];
+  return [
+    {
+      code: 'E_SHARED_DATA',
+      at,
+      message,
+      hint: 'Delete the line: the storage keeps its own copies.',
+    },
+  ];
 }
 
 function checkHasComputeNode({ hosts, hostsKeyAt }: UnvalidatedCluster): ClusterYamlFinding[] {
-  if (hosts.length === 0 || !hasNoAddressRanges(hosts) || hosts.some(({ be }) => be.length > 0)) return [];
+  if (hosts.length === 0 || !hasNoAddressRanges(hosts) || hosts.some(({ be }) => be.length > 0))
+    return [];
 
   const message = 'No host has a compute node, so the cluster cannot store data.';
-  return [{ code: 'E_NO_BE', at: hostsKeyAt, message, hint: 'Remove `cn: none` from a host or from `defaults`.' }];
+  return [
+    {
+      code: 'E_NO_BE',
+      at: hostsKeyAt,
+      message,
+      hint: 'Remove `cn: none` from a host or from `defaults`.',
+    },
+  ];
 }

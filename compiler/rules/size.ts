@@ -13,7 +13,9 @@ export function parseSize(text: string): number | undefined {
 }
 
 /** Returns the bytes of a value of cluster.yaml, or undefined if it is not written or has another form. */
-export function parseSizeWithSourceSpan(written: Located<string> | undefined): Located<number> | undefined {
+export function parseSizeWithSourceSpan(
+  written: Located<string> | undefined,
+): Located<number> | undefined {
   const value = parseSize(written?.value ?? '');
   return written === undefined || value === undefined ? undefined : { value, at: written.at };
 }
@@ -27,5 +29,7 @@ export function parsePercentage(text: string): number | undefined {
 
 /** Renders bytes in the form that StarRocks parses, rounded down: `50G`, or `900M` below 1 GiB. */
 export function renderSize(bytes: number): string {
-  return bytes >= gibibyte ? `${Math.floor(bytes / gibibyte)}G` : `${Math.floor(bytes / mebibyte)}M`;
+  return bytes >= gibibyte
+    ? `${Math.floor(bytes / gibibyte)}G`
+    : `${Math.floor(bytes / mebibyte)}M`;
 }

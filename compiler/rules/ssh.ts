@@ -66,7 +66,8 @@ export function checkSsh({ hosts }: UnvalidatedCluster): ClusterYamlFinding[] {
 }
 
 const FINGERPRINT = /(?:^|\s)(SHA256:[A-Za-z0-9+/]{43})=?(?:\s|$)/;
-const PUBLIC_KEY = /(?:^|\s)(ssh-ed25519|ssh-rsa|ecdsa-sha2-nistp\d+)\s+([A-Za-z0-9+/][A-Za-z0-9+/=\s]*)/;
+const PUBLIC_KEY =
+  /(?:^|\s)(ssh-ed25519|ssh-rsa|ecdsa-sha2-nistp\d+)\s+([A-Za-z0-9+/][A-Za-z0-9+/=\s]*)/;
 
 /**
  * Returns a host key without the text around it: the comment of a .pub file, the host of a known_hosts line, or the

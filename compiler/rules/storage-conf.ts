@@ -9,7 +9,12 @@ import { s3VolumePropertiesOf } from '../releases/known-settings.ts';
 import { isRelease } from '../releases/release-table.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
 import { type BucketLines, propertyLike, volumePropertyName } from './bucket.ts';
-import { holdsSecret, isSurelySecret, plaintextSecretFinding, suggestEnvName } from './secret-detection.ts';
+import {
+  holdsSecret,
+  isSurelySecret,
+  plaintextSecretFinding,
+  suggestEnvName,
+} from './secret-detection.ts';
 import { checkStorageVolume } from './storage-volume.ts';
 import { setsSharedDataRunMode } from './unvalidated-cluster.ts';
 
@@ -45,25 +50,37 @@ interface FeLines {
  * Translates a storage line of fe.conf to its setting under `shared_data`. Returns undefined if no setting is needed,
  * as for the type of storage, which follows from the location.
  */
-export function toSharedDataSetting(line: ConfLine, host: FeLines, release: string): SharedDataSetting | undefined {
+export function toSharedDataSetting(
+  line: ConfLine,
+  host: FeLines,
+  release: string,
+): SharedDataSetting | undefined {
   const { fe_conf, fe_secrets } = host;
   // Also read `aws_s3_bucket`. StarRocks has no such key, but people write it.
   const bucket = fe_conf.find(({ name }) => name === 'aws_s3_bucket');
   const path = fe_conf.find(({ name }) => name === 'aws_s3_path');
   if (bucket !== undefined && (line === bucket || line === path))
-    return line === (path ?? bucket) ? { parentKey: 'location', value: bucketLocation(bucket, path) } : undefined;
+    return line === (path ?? bucket)
+      ? { parentKey: 'location', value: bucketLocation(bucket, path) }
+      : undefined;
 
   const value = confValueText(line.value);
   const scheme = SCHEME_BY_KEY.get(line.name);
   const name = propertyFor(line, host);
   if (name === line.name && scheme === undefined) return undefined;
-  if (scheme === undefined && name.startsWith('aws.s3.') && !s3VolumePropertiesOf(release).includes(name))
+  if (
+    scheme === undefined &&
+    name.startsWith('aws.s3.') &&
+    !s3VolumePropertiesOf(release).includes(name)
+  )
     return { parentKey: null };
 
   // For a secret, suggest a variable name and never copy the written value: it may be the secret itself, and hints end
   // up in logs.
   if (fe_secrets.includes(line) || holdsSecret(name, value))
-    return scheme === undefined ? { parentKey: 'secrets', name, value: suggestEnvName(name) } : undefined;
+    return scheme === undefined
+      ? { parentKey: 'secrets', name, value: suggestEnvName(name) }
+      : undefined;
 
   if (scheme === undefined) return { parentKey: 'properties', name, value };
   return { parentKey: 'location', value: value.includes('://') ? value : `${scheme}://${value}` };
@@ -94,7 +111,10 @@ export const storageConfLines = ({ fe_conf, fe_secrets }: FeLines): ConfLines =>
 
 /** Translates the storage lines of a host to the keys under `shared_data`, each at the place of its line. */
 function toStorageVolume(host: FeLines, release: string): BucketLines {
-  const translated = storageConfLines(host).map(line => ({ line, setting: toSharedDataSetting(line, host, release) }));
+  const translated = storageConfLines(host).map(line => ({
+    line,
+    setting: toSharedDataSetting(line, host, release),
+  }));
   const [location] = translated.flatMap(({ line, setting }) =>
     setting?.parentKey === 'location' ? { value: setting.value, at: line.value.at } : [],
   );
@@ -103,7 +123,9 @@ function toStorageVolume(host: FeLines, release: string): BucketLines {
     translated.flatMap(({ line, setting }): ConfLines => {
       if (setting?.parentKey !== key) return [];
       const { name, value } = setting;
-      return [{ ...line, name, value: { kind: 'scalar', at: line.value.at, value, sourceText: value } }];
+      return [
+        { ...line, name, value: { kind: 'scalar', at: line.value.at, value, sourceText: value } },
+      ];
     });
 
   return { location, properties: linesUnder('properties'), secrets: linesUnder('secrets') };
@@ -120,7 +142,9 @@ export function hintToMigrateToSharedData(host: FeLines, release: string): strin
 
   const faults = checkStorageVolume(volume, isRelease(release) ? release : undefined);
   const lineOf = ({ at }: ClusterYamlFinding): ConfLine | undefined =>
-    [...volume.properties, ...volume.secrets].find(({ key, value }) => at === key || at === value.at);
+    [...volume.properties, ...volume.secrets].find(
+      ({ key, value }) => at === key || at === value.at,
+    );
   const refused = new Set(faults.map(lineOf));
 
   const acceptedUnder = (key: 'properties' | 'secrets'): Record<string, PlainYamlValue> => {
@@ -142,7 +166,9 @@ export function hintToMigrateToSharedData(host: FeLines, release: string): strin
 
   return [
     `Write \`shared_data: ${proposal}\` at the top level.`,
-    ...(unsupportedKeys.length === 0 ? [] : [`A storage volume has no property for ${joinWithAnd(unsupportedKeys)}.`]),
+    ...(unsupportedKeys.length === 0
+      ? []
+      : [`A storage volume has no property for ${joinWithAnd(unsupportedKeys)}.`]),
     ...faults.map(fault => {
       const name = lineOf(fault)?.name;
       return `${name === undefined ? 'Then fix this' : `Add a corrected \`${name}\``}: ${fault.message} ${fault.hint}`;
@@ -151,12 +177,18 @@ export function hintToMigrateToSharedData(host: FeLines, release: string): strin
 }
 
 /** Warns of lines about object storage in a cluster that has none: its tables would silently be on BEs. */
-export function checkIgnoredObjectStorageConf(host: FeLines, release: string): ClusterYamlFinding[] {
+export function checkIgnoredObjectStorageConf(
+  host: FeLines,
+  release: string,
+): ClusterYamlFinding[] {
   const [first, ...otherLines] = storageConfLines(host);
   // Do not warn if `run_mode` asks for shared data: the error about that line already covers the storage lines.
   if (first === undefined || setsSharedDataRunMode(host.fe_conf)) return [];
 
-  const predicate = otherLines.length === 0 ? 'describes' : `and ${plural(otherLines.length, 'more line')} describe`;
+  const predicate =
+    otherLines.length === 0
+      ? 'describes'
+      : `and ${plural(otherLines.length, 'more line')} describe`;
   return [
     {
       code: 'W_CONF_KEY',

@@ -19,7 +19,10 @@ import {
 const FIRST_RELEASE_BY_SCHEME: Readonly<Record<string, string>> = { adls2: '3.4.1', gs: '3.5.1' };
 
 /** Checks the keys under `shared_data`: those that cluster.yaml has, and those that a hint is about to propose. */
-export const checkStorageVolume = (shared: BucketLines, version: string | undefined): ClusterYamlFinding[] => [
+export const checkStorageVolume = (
+  shared: BucketLines,
+  version: string | undefined,
+): ClusterYamlFinding[] => [
   ...checkLocation(shared, version),
   ...checkFolders(shared),
   ...checkEnabled(shared),
@@ -36,7 +39,14 @@ function checkLocation(shared: BucketLines, version: string | undefined): Cluste
   const since = FIRST_RELEASE_BY_SCHEME[scheme];
   if (since !== undefined && version !== undefined && !isAtLeast(version, since)) {
     const message = `StarRocks ${version} cannot store data at \`${scheme}://\`: that came with ${since}.`;
-    return [{ code: 'E_SHARED_DATA', at: location.at, message, hint: 'Choose a newer release, or another storage.' }];
+    return [
+      {
+        code: 'E_SHARED_DATA',
+        at: location.at,
+        message,
+        hint: 'Choose a newer release, or another storage.',
+      },
+    ];
   }
 
   return scheme === 's3' ? checkBucket(location, shared) : [];
@@ -49,7 +59,8 @@ function checkLocation(shared: BucketLines, version: string | undefined): Cluste
 function checkFolders({ location }: BucketLines): ClusterYamlFinding[] {
   if (location === undefined || !hasDotOrEmptyPathSegment(location.value)) return [];
 
-  const hint = 'Write the plain path before the first deploy. A cluster that runs with this location must keep it.';
+  const hint =
+    'Write the plain path before the first deploy. A cluster that runs with this location must keep it.';
   return [{ code: 'W_SHARED_DATA', at: location.at, message: BAD_PATH_SEGMENT_MESSAGE, hint }];
 }
 
@@ -67,7 +78,11 @@ function checkBucket(location: Located<string>, shared: BucketLines): ClusterYam
   const values = confLinesAsRecord(shared.properties);
   const isOn = (name: string): boolean =>
     hasProperty(name) && normalizeValueOfKind('truth', values[`aws.s3.${name}`] ?? '') !== 'false';
-  const otherLogins = ['use_instance_profile', 'use_aws_sdk_default_behavior', 'use_web_identity_token_file'];
+  const otherLogins = [
+    'use_instance_profile',
+    'use_aws_sdk_default_behavior',
+    'use_web_identity_token_file',
+  ];
   if (hasS3Keys(shared) || otherLogins.some(isOn)) return [];
 
   return refuse(
@@ -87,7 +102,9 @@ function refuseUnknownProperties(
   if (version === undefined || mayHaveMoreS3Properties(version)) return [];
 
   return [...properties, ...secrets]
-    .filter(({ name }) => name.startsWith('aws.s3.') && !s3VolumePropertiesOf(version).includes(name))
+    .filter(
+      ({ name }) => name.startsWith('aws.s3.') && !s3VolumePropertiesOf(version).includes(name),
+    )
     .map(({ name, key }) => ({
       code: 'E_UNKNOWN_KEY',
       at: key,
@@ -109,31 +126,41 @@ const checkEnabled = ({ properties }: BucketLines): ClusterYamlFinding[] =>
  * Refuses properties that a storage volume forgets (AwsCloudCredential.toFileStoreInfo), or that an FE refuses only after
  * the bootstrap. With `shared_data`, `backup` becomes a volume too.
  */
-export function checkVolumeProperties(bucket: BucketLines, code: 'E_SHARED_DATA' | 'E_BACKUP'): ClusterYamlFinding[] {
+export function checkVolumeProperties(
+  bucket: BucketLines,
+  code: 'E_SHARED_DATA' | 'E_BACKUP',
+): ClusterYamlFinding[] {
   const values = confLinesAsRecord(bucket.properties);
-  const isOn = (name: string): boolean => normalizeValueOfKind('truth', values[name] ?? 'false') === 'true';
-  const usesKeys = hasS3Keys(bucket) && !Object.keys(values).some(name => name.startsWith('aws.s3.use_') && isOn(name));
+  const isOn = (name: string): boolean =>
+    normalizeValueOfKind('truth', values[name] ?? 'false') === 'true';
+  const usesKeys =
+    hasS3Keys(bucket) &&
+    !Object.keys(values).some(name => name.startsWith('aws.s3.use_') && isOn(name));
   const hasFolder = /^s3:\/\/[^/]+\/+[^/]/.test(bucket.location?.value ?? '');
 
-  return [...bucket.properties, ...bucket.secrets].flatMap(({ name, key }): ClusterYamlFinding[] => {
-    const refuse = (message: string, hint: string): ClusterYamlFinding[] => [{ code, at: key, message, hint }];
-    if (values[name] === '') return [];
+  return [...bucket.properties, ...bucket.secrets].flatMap(
+    ({ name, key }): ClusterYamlFinding[] => {
+      const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
+        { code, at: key, message, hint },
+      ];
+      if (values[name] === '') return [];
 
-    if (name === 'aws.s3.session_token' && usesKeys)
-      return refuse(
-        `A storage volume does not keep \`${name}\`, so the nodes would get only the keys.`,
-        'Delete it, and use keys that need no token.',
-      );
-    if (name === 'aws.s3.iam_role_arn' && usesKeys)
-      return refuse(
-        `A storage volume does not keep \`${name}\` beside keys, so the nodes would not assume the role.`,
-        'Delete it, or let the machines assume the role with `aws.s3.use_instance_profile: true`.',
-      );
-    if (name === 'aws.s3.enable_partitioned_prefix' && isOn(name) && hasFolder)
-      return refuse(
-        `An FE refuses \`${name}\` for a location with a folder.`,
-        'Delete it, or name only the bucket under `location`.',
-      );
-    return [];
-  });
+      if (name === 'aws.s3.session_token' && usesKeys)
+        return refuse(
+          `A storage volume does not keep \`${name}\`, so the nodes would get only the keys.`,
+          'Delete it, and use keys that need no token.',
+        );
+      if (name === 'aws.s3.iam_role_arn' && usesKeys)
+        return refuse(
+          `A storage volume does not keep \`${name}\` beside keys, so the nodes would not assume the role.`,
+          'Delete it, or let the machines assume the role with `aws.s3.use_instance_profile: true`.',
+        );
+      if (name === 'aws.s3.enable_partitioned_prefix' && isOn(name) && hasFolder)
+        return refuse(
+          `An FE refuses \`${name}\` for a location with a folder.`,
+          'Delete it, or name only the bucket under `location`.',
+        );
+      return [];
+    },
+  );
 }

@@ -52,7 +52,8 @@ const OTHER_NAMES_BY_ZONE: Readonly<Record<string, string>> = {
   UTC: 'z',
 };
 
-const ANY_ZONE_HINT = 'Write the name of a zone, such as `Asia/Shanghai`: `timedatectl list-timezones` lists them.';
+const ANY_ZONE_HINT =
+  'Write the name of a zone, such as `Asia/Shanghai`: `timedatectl list-timezones` lists them.';
 
 /** Refuses a `TZ` that does not exist or misleads, and warns of one that disagrees with the variable `time_zone`. */
 export function checkTimeZones(draft: UnvalidatedCluster): ClusterYamlFinding[] {
@@ -72,7 +73,9 @@ export function checkTimeZones(draft: UnvalidatedCluster): ClusterYamlFinding[] 
 
 /** The schema reports a line without a plain value. */
 const lineNamed = (wanted: string, lines: ConfLines): ConfLine | undefined =>
-  lines.find(({ name, value }) => name === wanted && value.kind === 'scalar' && value.value !== null);
+  lines.find(
+    ({ name, value }) => name === wanted && value.kind === 'scalar' && value.value !== null,
+  );
 
 /** Matches an offset, with the letters before it: `+08:00`, `UTC+8`, `Etc/GMT-8`, `CST-8`. */
 const OFFSET = /^(Etc\/GMT|[A-Z]{3,5})? ?([+-]?)0?(\d\d?)(?::?(00|15|30|45))?$/i;
@@ -84,7 +87,12 @@ function whyZoneIsRefused(written: string): MessageAndHint | undefined {
 
   const [, letters, sign = '', hours, minutes = '00'] = OFFSET.exec(zone) ?? [];
   if (hours !== undefined)
-    return whyOffsetIsRefused(zone, letters, sign, minutes === '00' ? hours : `${hours}:${minutes}`);
+    return whyOffsetIsRefused(
+      zone,
+      letters,
+      sign,
+      minutes === '00' ? hours : `${hours}:${minutes}`,
+    );
   if (isZoneName(zone)) return undefined;
 
   const meant = zoneMeantBy(zone);
@@ -97,7 +105,9 @@ function whyZoneIsRefused(written: string): MessageAndHint | undefined {
 /** @param size hours, and minutes if there are any: `8` or `5:30` */
 function whyOffsetIsRefused(zone: string, letters: string | undefined, sign: string, size: string) {
   if (size === '0')
-    return letters === undefined ? { message: `\`${zone}\` is no time zone.`, hint: 'Write `UTC`.' } : undefined;
+    return letters === undefined
+      ? { message: `\`${zone}\` is no time zone.`, hint: 'Write `UTC`.' }
+      : undefined;
 
   // In `CST-8` and `EST5`, the letters say where the zone is, and both readers agree.
   const seemsLikeOffsetOfUtc = letters === undefined || /GMT|UTC/i.test(letters);
@@ -105,7 +115,10 @@ function whyOffsetIsRefused(zone: string, letters: string | undefined, sign: str
 
   const [seeming, opposite] = sign === '-' ? [`-${size}`, `+${size}`] : [`+${size}`, `-${size}`];
   const [meant, actual] = [ZONES_BY_OFFSET[seeming], ZONES_BY_OFFSET[opposite]];
-  const alternative = letters === undefined || actual === undefined ? '' : ` For UTC${opposite}, write \`${actual}\`.`;
+  const alternative =
+    letters === undefined || actual === undefined
+      ? ''
+      : ` For UTC${opposite}, write \`${actual}\`.`;
   return {
     message:
       letters === undefined
@@ -129,7 +142,8 @@ export function zoneNameOfJavaZone(zone: string): string {
 
 /** Node knows the zones that are newer than our list. It ignores capitals, so only its own spelling counts. */
 const isZoneName = (name: string): boolean =>
-  ZONE_NAMES.has(name) || (name.includes('/') && clockOf(name)?.resolvedOptions().timeZone === name);
+  ZONE_NAMES.has(name) ||
+  (name.includes('/') && clockOf(name)?.resolvedOptions().timeZone === name);
 
 function clockOf(timeZone: string): Intl.DateTimeFormat | undefined {
   try {
@@ -139,13 +153,16 @@ function clockOf(timeZone: string): Intl.DateTimeFormat | undefined {
   }
 }
 
-const placeOf = (zone: string): string => zone.replace(/.*\//, '').toLowerCase().replaceAll(' ', '_');
+const placeOf = (zone: string): string =>
+  zone.replace(/.*\//, '').toLowerCase().replaceAll(' ', '_');
 
 function zoneMeantBy(written: string): string | undefined {
   const place = placeOf(written);
   return (
     zones.names.find(name => name.toLowerCase() === written.toLowerCase()) ??
-    Object.entries(OTHER_NAMES_BY_ZONE).find(([, others]) => others.split(' ').includes(place))?.[0] ??
+    Object.entries(OTHER_NAMES_BY_ZONE).find(([, others]) =>
+      others.split(' ').includes(place),
+    )?.[0] ??
     zones.names.find(name => placeOf(name) === place) ??
     (written.includes('/') ? nearestMatch(written, zones.names, 2) : undefined)
   );
@@ -158,15 +175,21 @@ const SAMPLE_DAYS = [1_736_899_200_000, 1_752_537_600_000];
 function offsetsOf(zone: string): string | undefined {
   const clock = clockOf(zone);
   if (clock === undefined) return undefined;
-  return SAMPLE_DAYS.map(day => /GMT([+-][\d:]+)/.exec(clock.format(day))?.[1] ?? '+00:00').join(' ');
+  return SAMPLE_DAYS.map(day => /GMT([+-][\d:]+)/.exec(clock.format(day))?.[1] ?? '+00:00').join(
+    ' ',
+  );
 }
 
 const fixedOffsets = (sign: string, hours: string, minutes = '00'): string =>
-  SAMPLE_DAYS.map(() => `${Number(hours + minutes) === 0 ? '+' : sign}${hours.padStart(2, '0')}:${minutes}`).join(' ');
+  SAMPLE_DAYS.map(
+    () => `${Number(hours + minutes) === 0 ? '+' : sign}${hours.padStart(2, '0')}:${minutes}`,
+  ).join(' ');
 
 function offsetsOfTz(zone: string): string | undefined {
   const [, , sign, hours, minutes] = OFFSET.exec(zone) ?? [];
-  return hours === undefined ? offsetsOf(zone || 'UTC') : fixedOffsets(sign === '-' ? '+' : '-', hours, minutes);
+  return hours === undefined
+    ? offsetsOf(zone || 'UTC')
+    : fixedOffsets(sign === '-' ? '+' : '-', hours, minutes);
 }
 
 /** StarRocks counts offsets to the east, and takes `CST` for China (TimeUtils.java). */

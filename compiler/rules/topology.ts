@@ -2,17 +2,29 @@ import { plural } from '../base/message-text.ts';
 import { countOfBackends, lacksLabelsForWaves } from '../contract/max-unavailable.ts';
 import type { ClusterYamlFinding, DiagnosticCode } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
-import { addressKind, allAddressesValid, hasNoAddressRanges, isMachineAddress } from './addresses.ts';
-import { storageBackendsOfHost, type UnvalidatedCluster, type UnvalidatedHost } from './unvalidated-cluster.ts';
+import {
+  addressKind,
+  allAddressesValid,
+  hasNoAddressRanges,
+  isMachineAddress,
+} from './addresses.ts';
+import {
+  storageBackendsOfHost,
+  type UnvalidatedCluster,
+  type UnvalidatedHost,
+} from './unvalidated-cluster.ts';
 
 /** Checks that master_host is one of the hosts and has a follower, because an observer cannot bootstrap a cluster. */
 export function checkMasterHost({ master_host, hosts }: UnvalidatedCluster): ClusterYamlFinding[] {
-  if (master_host === undefined || !isMachineAddress(master_host.value) || hosts.length === 0) return [];
+  if (master_host === undefined || !isMachineAddress(master_host.value) || hosts.length === 0)
+    return [];
 
   const { value, at } = master_host;
   const host = hosts.find(({ address }) => address?.value === value);
   // `checkHostAddresses` already reports a mix of names, IPv4 and IPv6.
-  const hasHostOfSameKind = hosts.some(({ address }) => addressKind(address?.value ?? '') === addressKind(value));
+  const hasHostOfSameKind = hosts.some(
+    ({ address }) => addressKind(address?.value ?? '') === addressKind(value),
+  );
   if (host === undefined && !(allAddressesValid(hosts) && hasHostOfSameKind)) return [];
 
   if (host === undefined) {
@@ -23,7 +35,14 @@ export function checkMasterHost({ master_host, hosts }: UnvalidatedCluster): Clu
         ? 'Write the address of one of the hosts, or add this one to `hosts`.'
         : `Did you mean ${nearest}?`;
     const hint = `${fix} If you are removing that machine, name any follower that stays: no node restarts for it.`;
-    return [{ code: 'E_MASTER_HOST', at, message: `\`master_host\` is ${value}, which is not among the hosts.`, hint }];
+    return [
+      {
+        code: 'E_MASTER_HOST',
+        at,
+        message: `\`master_host\` is ${value}, which is not among the hosts.`,
+        hint,
+      },
+    ];
   }
 
   if (host.fe === 'follower') return [];
@@ -155,7 +174,9 @@ export function checkMaxUnavailable({
 }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (max_unavailable === undefined) return [];
 
-  const locations = hosts.flatMap(host => storageBackendsOfHost(host).map(() => host.labels.location?.value ?? null));
+  const locations = hosts.flatMap(host =>
+    storageBackendsOfHost(host).map(() => host.labels.location?.value ?? null),
+  );
   const count = countOfBackends(max_unavailable.value, locations.length);
   if (!lacksLabelsForWaves(count, default_replication_num.value, locations)) return [];
 
@@ -170,7 +191,12 @@ export function checkMaxUnavailable({
 }
 
 /** Refuses a host that runs no service, and reports settings for a BE that the host does not have. */
-export function checkServices({ hosts, monitoring, clients, shared_data }: UnvalidatedCluster): ClusterYamlFinding[] {
+export function checkServices({
+  hosts,
+  monitoring,
+  clients,
+  shared_data,
+}: UnvalidatedCluster): ClusterYamlFinding[] {
   const toolHosts = new Set([monitoring?.host, ...(clients?.hosts ?? [])].map(host => host?.value));
   return hosts.flatMap(host => [
     ...refuseSurplusInstances(host),
@@ -184,7 +210,10 @@ function checkPortsWithoutBe(host: UnvalidatedHost): ClusterYamlFinding[] {
   if (host.ports === undefined || storageBackendsOfHost(host).length > 0) return [];
 
   const message = `\`ports\` has no effect: ${host.address?.value ?? 'this host'} has no BE.`;
-  const hint = host.be.length > 0 ? 'Write the ports of the compute node under `cn.ports`.' : 'Delete the line.';
+  const hint =
+    host.be.length > 0
+      ? 'Write the ports of the compute node under `cn.ports`.'
+      : 'Delete the line.';
   return [{ code: 'W_PORTS', at: host.ports, message, hint }];
 }
 
@@ -194,7 +223,14 @@ function refuseSurplusInstances(host: UnvalidatedHost): ClusterYamlFinding[] {
 
   const count = storageBackendsOfHost(host).length;
   const message = `\`instances\` has an entry for BE ${count}, but \`count\` is ${count}, and the first BE is BE 0.`;
-  return [{ code: 'E_BE_INSTANCES', at: surplusInstanceAt, message, hint: 'Raise `count`, or delete the entry.' }];
+  return [
+    {
+      code: 'E_BE_INSTANCES',
+      at: surplusInstanceAt,
+      message,
+      hint: 'Raise `count`, or delete the entry.',
+    },
+  ];
 }
 
 function checkHasService({ fe, be, at, address }: UnvalidatedHost): ClusterYamlFinding[] {

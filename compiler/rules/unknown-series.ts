@@ -4,7 +4,9 @@ import { UPDATE_PROGRAM, unknownSeriesNotice } from '../releases/unknown-series.
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Warns of a release whose series is newer than this program. */
-export function checkSeriesIsKnown({ starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
+export function checkSeriesIsKnown({
+  starrocks: { version },
+}: UnvalidatedCluster): ClusterYamlFinding[] {
   if (version === undefined || !isOfUnknownSeries(version.value)) return [];
 
   const message = unknownSeriesNotice(version.value);

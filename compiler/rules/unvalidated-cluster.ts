@@ -92,7 +92,8 @@ export interface UnvalidatedBe extends Omit<ValuesWithSourceSpans<typeof BE_SCHE
   readonly storage: readonly DraftFolder[];
 }
 
-interface DraftFolder extends Partial<ValuesWithSourceSpans<typeof schemaDefinitions.storage>[number]> {
+interface DraftFolder
+  extends Partial<ValuesWithSourceSpans<typeof schemaDefinitions.storage>[number]> {
   readonly path: Located<string>;
 }
 
@@ -109,7 +110,8 @@ export function readUnvalidatedCluster(root: YamlNode): UnvalidatedCluster {
   const defaults = childNode(root, 'defaults');
 
   const hostEntries = listItems(childNode(root, 'hosts'));
-  const isSharedData = shared !== undefined || [defaults, ...hostEntries].some(hasSharedDataRunMode);
+  const isSharedData =
+    shared !== undefined || [defaults, ...hostEntries].some(hasSharedDataRunMode);
   const hostsKey = (root.kind === 'map' ? root.entries.get('hosts')?.key : undefined) ?? FILE_START;
 
   return {
@@ -139,7 +141,11 @@ function hasSharedDataRunMode(settings: YamlNode | undefined): boolean {
 }
 
 /** Reads the hosts. Most entries are a bare address, so `defaults` is read only once for all of those. */
-function hostsOf(entries: readonly YamlNode[], defaults: YamlNode | undefined, isShared: boolean): UnvalidatedHost[] {
+function hostsOf(
+  entries: readonly YamlNode[],
+  defaults: YamlNode | undefined,
+  isShared: boolean,
+): UnvalidatedHost[] {
   let defaultHost: UnvalidatedHost | undefined;
 
   return entries.map(entry => {
@@ -166,7 +172,11 @@ function withAddress(host: UnvalidatedHost, address: Located<string>): Unvalidat
  * Reads one entry of `hosts`, merged with `defaults`.
  * @param isShared true on object storage, where hosts get compute nodes instead of BEs
  */
-function hostOf(entry: YamlNode, defaults: YamlNode | undefined, isShared: boolean): UnvalidatedHost {
+function hostOf(
+  entry: YamlNode,
+  defaults: YamlNode | undefined,
+  isShared: boolean,
+): UnvalidatedHost {
   const hostMappings = entry.kind === 'map' ? [entry] : [];
   const own = readSettings(HOST_ONLY_SCHEMA, hostMappings);
   const values = readSettings(schemaDefinitions.defaults, [...hostMappings, defaults]);
@@ -229,14 +239,25 @@ function instancesOf(
       ...values,
       index,
       at: instance?.at ?? childNode(beSettings, 'count')?.at ?? at,
-      ports: readSettings(schemaDefinitions.ports, [childNode(instance, 'ports'), ...(index === 0 ? ports : [])]),
+      ports: readSettings(schemaDefinitions.ports, [
+        childNode(instance, 'ports'),
+        ...(index === 0 ? ports : []),
+      ]),
       conf: lines === undefined ? sharedLines : confLinesOf([lines, ...conf]),
-      storage: storage.flatMap(({ path, ...folder }) => (path === undefined ? [] : { ...folder, path })),
+      storage: storage.flatMap(({ path, ...folder }) =>
+        path === undefined ? [] : { ...folder, path },
+      ),
     };
   });
 
-  const instanceLines = instanceNodes.flatMap(instance => confLinesOf([childNode(instance, 'be_conf')]));
-  return { be: instances, be_conf: [...sharedLines, ...instanceLines], surplusInstanceAt: instanceNodes[count]?.at };
+  const instanceLines = instanceNodes.flatMap(instance =>
+    confLinesOf([childNode(instance, 'be_conf')]),
+  );
+  return {
+    be: instances,
+    be_conf: [...sharedLines, ...instanceLines],
+    surplusInstanceAt: instanceNodes[count]?.at,
+  };
 }
 
 /** Adds the compute node of the host, if it has one. The lines of `be_conf` hold for it too. */
@@ -247,7 +268,8 @@ function withComputeNode(
 ): Bes {
   const chosen = highestPriorityYamlNode(cn);
   const isSwitchedOff =
-    chosen !== undefined && (booleanValue(chosen)?.value === false || textValue(chosen)?.value === 'none');
+    chosen !== undefined &&
+    (booleanValue(chosen)?.value === false || textValue(chosen)?.value === 'none');
   const hasComputeNode = chosen === undefined ? hasCnByDefault : !isSwitchedOff;
   if (!hasComputeNode) return bes;
 
@@ -298,4 +320,6 @@ export function checkEachHost(
  * Whether the conf lines set a `run_mode` other than `shared_nothing`. Any other value may be a misspelt `shared_data`.
  */
 export const setsSharedDataRunMode = (conf: ConfLines): boolean =>
-  conf.some(line => line.name === 'run_mode' && !/^shared.?nothing$/i.test(confValueText(line.value)));
+  conf.some(
+    line => line.name === 'run_mode' && !/^shared.?nothing$/i.test(confValueText(line.value)),
+  );

@@ -65,7 +65,9 @@ export function checkValueCharacters({ root }: UnvalidatedCluster): ClusterYamlF
 
 function characterError(character: string, at: Span): ClusterYamlFinding {
   const isControl = character < ' ' || character > '~';
-  const name = CHARACTER_NAMES[character] ?? (isControl ? 'a control character' : `the character ${character}`);
+  const name =
+    CHARACTER_NAMES[character] ??
+    (isControl ? 'a control character' : `the character ${character}`);
 
   return {
     code: 'E_CHARACTER',
@@ -82,7 +84,8 @@ function visitTexts(
   onText: (value: string, at: Span, refused: RegExp) => void,
   parentKey = '',
 ): void {
-  if (node.kind === 'scalar' && typeof node.value === 'string') onText(node.value, node.at, refused);
+  if (node.kind === 'scalar' && typeof node.value === 'string')
+    onText(node.value, node.at, refused);
   if (node.kind === 'list') for (const item of node.items) visitTexts(item, refused, onText);
   if (node.kind === 'map') {
     for (const [key, entry] of node.entries) {
@@ -91,7 +94,8 @@ function visitTexts(
       // A conf line that is refused as a whole needs no second error.
       if (refused === REFUSED_IN_CONF && whyConfKeyIsForbidden(key, '') !== undefined) continue;
 
-      const refusedInValue = RELAXED_KEYS.get(`${parentKey}.${key}`) ?? RELAXED_KEYS.get(key) ?? refused;
+      const refusedInValue =
+        RELAXED_KEYS.get(`${parentKey}.${key}`) ?? RELAXED_KEYS.get(key) ?? refused;
       visitTexts(entry.value, refusedInValue, onText, key);
     }
   }

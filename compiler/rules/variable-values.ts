@@ -23,7 +23,14 @@ export const checkVariableValues = ({ variables }: UnvalidatedCluster): ClusterY
     if (value.kind === 'list' && name === 'sql_mode') return checkListOfModes(value);
     if (value.kind === 'map') {
       const hint = 'Write each variable directly below `variables`, as `name: value`.';
-      return [{ code: 'E_TYPE', at: value.at, message: `\`${name}\` has a mapping in place of a value.`, hint }];
+      return [
+        {
+          code: 'E_TYPE',
+          at: value.at,
+          message: `\`${name}\` has a mapping in place of a value.`,
+          hint,
+        },
+      ];
     }
 
     // The schema reports a missing value and a list.
@@ -40,15 +47,32 @@ function warnOfUnknownMode(value: ScalarNode): ClusterYamlFinding[] {
   if (unknown === undefined) return [];
 
   const nearest = nearestMatch(unknown, SQL_MODES, 2);
-  const hint = nearest === undefined ? 'The deploy fails unless your release has it.' : `Its name is ${nearest}.`;
-  return [{ code: 'W_VARIABLE', at: value.at, message: `\`sql_mode\` has the unknown mode \`${unknown}\`.`, hint }];
+  const hint =
+    nearest === undefined
+      ? 'The deploy fails unless your release has it.'
+      : `Its name is ${nearest}.`;
+  return [
+    {
+      code: 'W_VARIABLE',
+      at: value.at,
+      message: `\`sql_mode\` has the unknown mode \`${unknown}\`.`,
+      hint,
+    },
+  ];
 }
 
 function checkListOfModes({ items, at }: ListNode): ClusterYamlFinding[] {
   const modes = items.map(confValueText);
   if (!modes.every(mode => /^\w+$/.test(mode))) return [];
 
-  return [{ code: 'E_TYPE', at, message: '`sql_mode` is one text, not a list.', hint: `Write \`"${modes.join()}"\`.` }];
+  return [
+    {
+      code: 'E_TYPE',
+      at,
+      message: '`sql_mode` is one text, not a list.',
+      hint: `Write \`"${modes.join()}"\`.`,
+    },
+  ];
 }
 
 /** Java reads the names of time zones only with their capitals. */
@@ -57,32 +81,43 @@ const TIME_ZONE = new RegExp(
 );
 
 /** The texts that SET GLOBAL takes for each kind (VariableMgr.java). They reach it as they are written. */
-const TAKEN_AS_WRITTEN: Readonly<Record<Exclude<VariableKind, 'text'>, { pattern: RegExp; validValuesText: string }>> =
-  {
-    truth: { pattern: /^(true|false|on|off|1|0)$/i, validValuesText: '`true` or `false`' },
-    whole: { pattern: /^[+-]?\d{1,19}$/, validValuesText: 'a whole number' },
-    number: { pattern: /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, validValuesText: 'a number' },
-    time: {
-      pattern: /^(\d+ *([nN]anos|[mM]icros|[mM][sS]|[smhdSHD])|0+|-1)$/,
-      validValuesText: 'a time with its unit, such as `30s`',
-    },
-    zone: { pattern: TIME_ZONE, validValuesText: 'a time zone, such as `Asia/Shanghai` or `+08:00`' },
-    words: {
-      pattern: /^([\w+:/.-]+( *, *[\w+:/.-]+)*)?$/,
-      validValuesText: 'a word, or several with commas between them',
-    },
-  };
+const TAKEN_AS_WRITTEN: Readonly<
+  Record<Exclude<VariableKind, 'text'>, { pattern: RegExp; validValuesText: string }>
+> = {
+  truth: { pattern: /^(true|false|on|off|1|0)$/i, validValuesText: '`true` or `false`' },
+  whole: { pattern: /^[+-]?\d{1,19}$/, validValuesText: 'a whole number' },
+  number: { pattern: /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, validValuesText: 'a number' },
+  time: {
+    pattern: /^(\d+ *([nN]anos|[mM]icros|[mM][sS]|[smhdSHD])|0+|-1)$/,
+    validValuesText: 'a time with its unit, such as `30s`',
+  },
+  zone: { pattern: TIME_ZONE, validValuesText: 'a time zone, such as `Asia/Shanghai` or `+08:00`' },
+  words: {
+    pattern: /^([\w+:/.-]+( *, *[\w+:/.-]+)*)?$/,
+    validValuesText: 'a word, or several with commas between them',
+  },
+};
 
-const UNIT_TEXTS = { seconds: ' of seconds', ms: ' of milliseconds', bytes: ' of bytes', share: ' from 0 to 1' };
+const UNIT_TEXTS = {
+  seconds: ' of seconds',
+  ms: ' of milliseconds',
+  bytes: ' of bytes',
+  share: ' from 0 to 1',
+};
 
 /** Reads the value of a SQL variable by the kind of its default, with the forms of `fe_conf`. */
 export function readVariableValue(name: string, text: string): ConfValueCheckResult {
   const kind = variableKind(name);
   if (kind === 'text') return {};
 
-  const refuse = (why: string, hint: string) => ({ problem: { message: `\`${name}\` ${why}.`, hint } });
+  const refuse = (why: string, hint: string) => ({
+    problem: { message: `\`${name}\` ${why}.`, hint },
+  });
   if (/^default;?$/i.test(text) && !takesWordDefault(name))
-    return refuse('has the word `DEFAULT` as its value', "Delete the line: a deploy then sets StarRocks' default.");
+    return refuse(
+      'has the word `DEFAULT` as its value',
+      "Delete the line: a deploy then sets StarRocks' default.",
+    );
   if (text.length > MAX_CONF_VALUE_LENGTH)
     return refuse('is too long', `Write ${TAKEN_AS_WRITTEN[kind].validValuesText}.`);
 
@@ -90,11 +125,15 @@ export function readVariableValue(name: string, text: string): ConfValueCheckRes
   const clean = kind !== 'words' && /\d,\d/.test(text) ? undefined : cleanValue(name, kind, text);
   const words = UNCHECKED_VARIABLE_WORDS.get(name);
   if (words !== undefined && !words.includes(clean?.toLowerCase() ?? ''))
-    return refuse(`cannot be \`${text.slice(0, 60)}\``, `Write one of ${words.map(word => `\`${word}\``).join(', ')}.`);
+    return refuse(
+      `cannot be \`${text.slice(0, 60)}\``,
+      `Write one of ${words.map(word => `\`${word}\``).join(', ')}.`,
+    );
 
   if (clean !== undefined) {
     const range = violatedRange(name, Number(clean));
-    if (range !== undefined) return refuse(`is ${clean}, but must be ${range}`, `Write a number that is ${range}.`);
+    if (range !== undefined)
+      return refuse(`is ${clean}, but must be ${range}`, `Write a number that is ${range}.`);
     return clean === text ? {} : { correctedText: clean };
   }
 
@@ -106,23 +145,32 @@ export function readVariableValue(name: string, text: string): ConfValueCheckRes
   const expected = `${TAKEN_AS_WRITTEN[kind].validValuesText}${unit === undefined ? '' : UNIT_TEXTS[unit]}`;
   const withoutComment = cleanValue(name, kind, text.replace(/\s(--|\/\/|\/\*).*/s, ''));
   const isUsable =
-    withoutComment !== undefined && withoutComment !== '' && violatedRange(name, Number(withoutComment)) === undefined;
+    withoutComment !== undefined &&
+    withoutComment !== '' &&
+    violatedRange(name, Number(withoutComment)) === undefined;
   return refuse(
     `is ${expected}, not \`${text.slice(0, 60)}\``,
     isUsable ? `Write \`${withoutComment}\`.` : `Write ${expected}.`,
   );
 }
 
-function cleanValue(name: string, kind: keyof typeof TAKEN_AS_WRITTEN, written: string): string | undefined {
+function cleanValue(
+  name: string,
+  kind: keyof typeof TAKEN_AS_WRITTEN,
+  written: string,
+): string | undefined {
   const text = trimQuotesAndSeparators(written);
   if (TAKEN_AS_WRITTEN[kind].pattern.test(text)) return text;
   if (kind === 'words') return undefined;
-  if (kind === 'zone') return ZONES_WITHOUT_REGION.find(zone => zone.toLowerCase() === text.toLowerCase());
-  if (kind === 'time') return /[a-z]/i.test(text) ? normalizeValueOfKind('seconds', text)?.concat('s') : undefined;
+  if (kind === 'zone')
+    return ZONES_WITHOUT_REGION.find(zone => zone.toLowerCase() === text.toLowerCase());
+  if (kind === 'time')
+    return /[a-z]/i.test(text) ? normalizeValueOfKind('seconds', text)?.concat('s') : undefined;
   if (kind === 'truth') return normalizeValueOfKind('truth', text);
 
   const unit = variableUnit(name);
-  if (unit !== 'share') return plainNumberForKey(text, kind, unit === undefined ? name : `_${unit}`);
+  if (unit !== 'share')
+    return plainNumberForKey(text, kind, unit === undefined ? name : `_${unit}`);
 
   const percent = plainNumberForKey(/%|percent/i.test(text) ? text : '', kind, '_percent');
   // Move the point by an exponent, because 0.7 / 100 is not exact.

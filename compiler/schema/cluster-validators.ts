@@ -57,9 +57,11 @@ export const CLUSTER_SCHEMAS = {
   previousPortsValidator: [PREVIOUS_PORTS_SCHEMA, {}],
 } satisfies Record<string, [object, Options]>;
 
-export const clusterYamlValidator = (): ValidateFunction => compileSchema(...CLUSTER_SCHEMAS.clusterYamlValidator);
+export const clusterYamlValidator = (): ValidateFunction =>
+  compileSchema(...CLUSTER_SCHEMAS.clusterYamlValidator);
 
 export const clusterJsonValidator = (): ValidateFunction<ClusterJson> =>
   compileSchema(...CLUSTER_SCHEMAS.clusterJsonValidator);
 
-export const previousPortsValidator = (): ValidateFunction => compileSchema(...CLUSTER_SCHEMAS.previousPortsValidator);
+export const previousPortsValidator = (): ValidateFunction =>
+  compileSchema(...CLUSTER_SCHEMAS.previousPortsValidator);

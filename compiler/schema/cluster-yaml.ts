@@ -1,5 +1,9 @@
 import schema from './keys.json' with { type: 'json' };
-import type { ResolvedSchema, TypeInferredFromSchemaExamples, ValuesWithDefaults } from './settings.ts';
+import type {
+  ResolvedSchema,
+  TypeInferredFromSchemaExamples,
+  ValuesWithDefaults,
+} from './settings.ts';
 
 export const { definitions: schemaDefinitions, properties: topLevelSchemas } = schema;
 
@@ -43,10 +47,17 @@ type AsWritten<N> = N extends { readonly additionalProperties: { readonly type: 
       : TypeInferredFromSchemaExamples<N>;
 
 /** An entry of `hosts` that is written as a mapping rather than as a bare address. */
-export type HostYamlInput = Exclude<AsWritten<typeof schemaDefinitions.host>, string> & { address: string };
+export type HostYamlInput = Exclude<AsWritten<typeof schemaDefinitions.host>, string> & {
+  address: string;
+};
 export type BePortsYamlInput = AsWritten<typeof schemaDefinitions.ports>;
-export type StorageFolderYamlInput = AsWritten<typeof schemaDefinitions.storage.items> & { path: string };
-export type BeInstanceYamlInput = Omit<AsWritten<typeof schemaDefinitions.be.properties.instances.items>, 'storage'> & {
+export type StorageFolderYamlInput = AsWritten<typeof schemaDefinitions.storage.items> & {
+  path: string;
+};
+export type BeInstanceYamlInput = Omit<
+  AsWritten<typeof schemaDefinitions.be.properties.instances.items>,
+  'storage'
+> & {
   storage?: StorageFolderYamlInput[];
 };
 export type SharedDataYamlInput = AsWritten<typeof topLevelSchemas.shared_data>;

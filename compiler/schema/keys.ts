@@ -58,8 +58,10 @@ export const resolveSchemaRef = (node: SchemaNode): SchemaNode =>
   node.$ref === undefined ? node : (SCHEMA_BY_REFERENCE.get(node.$ref) ?? {});
 
 /** Returns the schema of a key of this mapping, or undefined if it has no such key. */
-export const schemaOfKey = ({ properties = {} }: SchemaNode, name: string): SchemaNode | undefined =>
-  Object.hasOwn(properties, name) ? properties[name] : undefined;
+export const schemaOfKey = (
+  { properties = {} }: SchemaNode,
+  name: string,
+): SchemaNode | undefined => (Object.hasOwn(properties, name) ? properties[name] : undefined);
 
 /**
  * The mappings of cluster.yaml whose entries go to StarRocks as settings. `volume` means the properties of a storage
@@ -71,7 +73,8 @@ export const isConfMappingKind = (kind = ''): kind is ConfMappingKind =>
   ['fe_conf', 'be_conf', 'volume'].includes(kind);
 
 /** Whether a mapping holds settings of StarRocks: the lines of a conf file, properties, or variables of SQL. */
-export const isSettingsKind = (kind = ''): boolean => isConfMappingKind(kind) || kind === 'sql_variables';
+export const isSettingsKind = (kind = ''): boolean =>
+  isConfMappingKind(kind) || kind === 'sql_variables';
 
 /**
  * Returns every key of cluster.yaml in the order of the schema, each mapping before its keys.
@@ -84,17 +87,23 @@ export function schemaKeys(): readonly SchemaKey[] {
 
 let cachedKeys: readonly SchemaKey[] | undefined;
 
-export const schemaKeyAt = (path: string): SchemaKey | undefined => schemaKeys().find(key => key.path === path);
+export const schemaKeyAt = (path: string): SchemaKey | undefined =>
+  schemaKeys().find(key => key.path === path);
 
 /** Returns the path of a key in the mapping at `path`. */
-export const childKeyPath = (path: string, name: string): string => (path === '' ? name : `${path}.${name}`);
+export const childKeyPath = (path: string, name: string): string =>
+  path === '' ? name : `${path}.${name}`;
 
 function keysOf(owner: SchemaNode, path: string): SchemaKey[] {
   return Object.entries(owner.properties ?? {}).flatMap(([name, reference]) => {
     const node = resolveSchemaRef(reference);
     const key = keyOf(owner, path, name, node);
     const item = node.items === undefined ? undefined : resolveSchemaRef(node.items);
-    return [key, ...keysOf(node, key.path), ...(item === undefined ? [] : keysOf(item, `${key.path}[]`))];
+    return [
+      key,
+      ...keysOf(node, key.path),
+      ...(item === undefined ? [] : keysOf(item, `${key.path}[]`)),
+    ];
   });
 }
 
@@ -170,12 +179,14 @@ export function parseKeyChangeImpact(written: KeyChangeAnnotation): KeyChangeImp
   if ((services !== null) !== needsServices) {
     throw new Error(`x-edit: ${name} ${services === null ? 'lacks' : 'has'} services`);
   }
-  if (name === 'immutable' && note === null) throw new Error('x-edit: immutable does not say what to do instead');
+  if (name === 'immutable' && note === null)
+    throw new Error('x-edit: immutable does not say what to do instead');
 
   return { class: name, services, redistributesMemory: shares, note };
 }
 
-const isEditClass = (name: string): name is KeyChangeImpactKind => Object.hasOwn(EDIT_CLAUSES, name);
+const isEditClass = (name: string): name is KeyChangeImpactKind =>
+  Object.hasOwn(EDIT_CLAUSES, name);
 
 function servicesOf(written: readonly string[]): KeyChangeImpact['services'] {
   const name = written.join(' and ');
@@ -199,6 +210,8 @@ export function describeKeyChangeImpact(edit: KeyChangeImpact): string {
   const { services, redistributesMemory, note } = edit;
   const servicePhrases = edit.class === 'rolling' ? ROLLS : RESTARTS;
   const servicesClause = services === null ? '' : ` ${servicePhrases[services]}`;
-  const memoryClause = redistributesMemory ? '; services of the same machine whose memory it changes restart too' : '';
+  const memoryClause = redistributesMemory
+    ? '; services of the same machine whose memory it changes restart too'
+    : '';
   return `${EDIT_CLAUSES[edit.class]}${servicesClause}${memoryClause}.${note === null ? '' : ` ${note}`}`;
 }

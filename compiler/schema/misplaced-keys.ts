@@ -34,7 +34,9 @@ function sshSynonyms(owner: string): Readonly<Record<string, string>> {
  */
 const BESIDE = '../';
 const MEMORY_SYNONYMS: Readonly<Record<string, string>> = {
-  ...Object.fromEntries(['fe_memory', 'fe_mem', 'fe_mem_limit', 'fe_xmx'].map(name => [name, 'fe_heap'])),
+  ...Object.fromEntries(
+    ['fe_memory', 'fe_mem', 'fe_mem_limit', 'fe_xmx'].map(name => [name, 'fe_heap']),
+  ),
   ...Object.fromEntries(
     ['be_memory', 'be_mem', 'be_mem_limit', 'be_memory_limit', 'mem_limit'].map(name => [
       name,
@@ -86,16 +88,27 @@ const KEY_SYNONYMS: Readonly<Record<string, Readonly<Record<string, string>>>> =
     ]),
   ),
   defaults: sshSynonyms('ssh.'),
-  'hosts[].ssh': { host: 'ssh_host', hostname: 'ssh_host', address: 'ssh_host', ip: 'ssh_host', ...sshSynonyms('') },
+  'hosts[].ssh': {
+    host: 'ssh_host',
+    hostname: 'ssh_host',
+    address: 'ssh_host',
+    ip: 'ssh_host',
+    ...sshSynonyms(''),
+  },
   'defaults.ssh': sshSynonyms(''),
-  ...Object.fromEntries(['hosts[].resources', 'defaults.resources'].map(owner => [owner, MEMORY_SYNONYMS])),
+  ...Object.fromEntries(
+    ['hosts[].resources', 'defaults.resources'].map(owner => [owner, MEMORY_SYNONYMS]),
+  ),
 };
 
 /**
  * Moves each misplaced or misnamed key to its right place, so that the mistake does not cause further errors.
  * @returns the corrected file, and for each such key an error that shows what to write
  */
-export function relocateMisplacedKeys(root: YamlNode): { root: YamlNode; findings: ClusterYamlFinding[] } {
+export function relocateMisplacedKeys(root: YamlNode): {
+  root: YamlNode;
+  findings: ClusterYamlFinding[];
+} {
   const relocator = new KeyRelocator();
   const relocated = relocator.visit(root, schema, '');
   return { root: relocator.applyMoves(relocated), findings: relocator.findings };
@@ -122,7 +135,8 @@ class KeyRelocator {
 
   visit(node: YamlNode, reference: SchemaNode, path: string): YamlNode {
     const schema = resolveSchemaRef(reference);
-    if (node.kind === 'list') return mapListItems(node, item => this.visit(item, schema.items ?? {}, `${path}[]`));
+    if (node.kind === 'list')
+      return mapListItems(node, item => this.visit(item, schema.items ?? {}, `${path}[]`));
     if (node.kind === 'scalar' || schema.properties === undefined) return node;
 
     let map: MapNode = { ...node, entries: new Map() };
@@ -144,14 +158,19 @@ class KeyRelocator {
 
   applyMoves(root: YamlNode): YamlNode {
     if (root.kind !== 'map') return root;
-    return this.#moves.reduce((map, { targetKeyPath, entry }) => withEntry(map, targetKeyPath, entry), root);
+    return this.#moves.reduce(
+      (map, { targetKeyPath, entry }) => withEntry(map, targetKeyPath, entry),
+      root,
+    );
   }
 
   /** Returns `owner` with the entry under the key that was meant. If that key is outside `owner`, notes a move instead. */
   #relocate(owner: MapNode, unknownEntry: UnknownEntry): MapNode {
     const { path, name, entry } = unknownEntry;
     // Do not move a key for which the schema validator has a more specific hint.
-    const target = hasSpecificUnknownKeyHint(path, name) ? undefined : this.#intendedKeyPath(path, name, entry.value);
+    const target = hasSpecificUnknownKeyHint(path, name)
+      ? undefined
+      : this.#intendedKeyPath(path, name, entry.value);
     if (target === undefined) return withEntry(owner, [name], entry);
 
     if (target.includes(BESIDE)) {
@@ -160,7 +179,9 @@ class KeyRelocator {
     }
 
     const isInsideOwner = path === '' || target.startsWith(`${path}.`);
-    const steps = (isInsideOwner && path !== '' ? target.slice(path.length + 1) : target).split('.');
+    const steps = (isInsideOwner && path !== '' ? target.slice(path.length + 1) : target).split(
+      '.',
+    );
     const role = feRoleFor(target, entry);
     const valueText = role ?? previewValue(entry.value, lastKeyOf(target));
     this.findings.push({
@@ -173,7 +194,9 @@ class KeyRelocator {
     });
 
     const corrected =
-      role === undefined ? entry : { ...entry, value: { ...entry.value, value: role, sourceText: role } as YamlNode };
+      role === undefined
+        ? entry
+        : { ...entry, value: { ...entry.value, value: role, sourceText: role } as YamlNode };
     if (isInsideOwner) return withEntry(owner, steps, corrected);
 
     this.#moves.push({ targetKeyPath: steps, entry: corrected });
@@ -201,23 +224,31 @@ class KeyRelocator {
     const namesakes = fittingKeys.filter(key => key.name === plainName);
     const below = namesakes.filter(key => path === '' || key.path.startsWith(`${path}.`));
     const candidates =
-      below.length > 0 ? below : namesakes.filter(key => !key.path.includes('[]') && !key.path.includes('.'));
+      below.length > 0
+        ? below
+        : namesakes.filter(key => !key.path.includes('[]') && !key.path.includes('.'));
     const depth = (key: SchemaKey): number => key.path.split('.').length;
     const [likeliest] = candidates.toSorted(
-      (a, b) => this.#countOtherRequiredKeys(a) - this.#countOtherRequiredKeys(b) || depth(a) - depth(b),
+      (a, b) =>
+        this.#countOtherRequiredKeys(a) - this.#countOtherRequiredKeys(b) || depth(a) - depth(b),
     );
     return likeliest?.path;
   }
 
   /** Counts the other required keys of the mapping that holds this key. */
   #countOtherRequiredKeys(key: SchemaKey): number {
-    const siblings = this.#keys.filter(({ parentPath, name }) => parentPath === key.parentPath && name !== key.name);
+    const siblings = this.#keys.filter(
+      ({ parentPath, name }) => parentPath === key.parentPath && name !== key.name,
+    );
     return siblings.filter(({ required }) => required).length;
   }
 }
 
 /** Reports an entry that belongs in a sibling of its mapping. `target` is its path from their common parent. */
-function belongsInSiblingError({ path, name, entry }: UnknownEntry, target: string): ClusterYamlFinding {
+function belongsInSiblingError(
+  { path, name, entry }: UnknownEntry,
+  target: string,
+): ClusterYamlFinding {
   const [key = '', inner] = target.split('.');
   return {
     code: 'E_UNKNOWN_KEY',
@@ -262,7 +293,11 @@ function hasShapeOf(value: YamlNode, types: readonly string[]): boolean {
 }
 
 /** Returns the mapping with an entry at a path below it. A value that is already there stays. */
-function withEntry(map: MapNode, [name = '', ...rest]: readonly string[], entry: MapEntry): MapNode {
+function withEntry(
+  map: MapNode,
+  [name = '', ...rest]: readonly string[],
+  entry: MapEntry,
+): MapNode {
   const existing = map.entries.get(name);
   if (rest.length === 0 && existing !== undefined) return map;
   if (rest.length === 0) return { ...map, entries: new Map([...map.entries, [name, entry]]) };

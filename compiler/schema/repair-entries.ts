@@ -12,7 +12,13 @@ import {
   type YamlNode,
 } from '../source/node.ts';
 import schema from './keys.json' with { type: 'json' };
-import { isSettingsKind, resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from './keys.ts';
+import {
+  isSettingsKind,
+  resolveSchemaRef,
+  type SchemaNode,
+  schemaOfKey,
+  schemaTypes,
+} from './keys.ts';
 import { guessFeRole, previewValue } from './suggestions.ts';
 
 /**
@@ -20,15 +26,23 @@ import { guessFeRole, previewValue } from './suggestions.ts';
  * `192.168.1.12: { fe: none }`, so that the mistake does not cause further errors.
  * @returns the corrected file, and an error for each such mapping that shows what to write
  */
-export function repairMisparsedMappings(root: YamlNode): { root: YamlNode; findings: ClusterYamlFinding[] } {
+export function repairMisparsedMappings(root: YamlNode): {
+  root: YamlNode;
+  findings: ClusterYamlFinding[];
+} {
   const findings: ClusterYamlFinding[] = [];
   return { root: repairNode(root, schema, findings), findings };
 }
 
-function repairNode(node: YamlNode, reference: SchemaNode, findings: ClusterYamlFinding[]): YamlNode {
+function repairNode(
+  node: YamlNode,
+  reference: SchemaNode,
+  findings: ClusterYamlFinding[],
+): YamlNode {
   const nodeSchema = resolveSchemaRef(reference);
   if (node.kind === 'scalar') return node;
-  if (node.kind === 'list') return mapListItems(node, item => repairNode(item, nodeSchema.items ?? {}, findings));
+  if (node.kind === 'list')
+    return mapListItems(node, item => repairNode(item, nodeSchema.items ?? {}, findings));
 
   const split = splitAtColons(node, findings);
   const list = schemaTypes(nodeSchema).includes('array')
@@ -39,7 +53,9 @@ function repairNode(node: YamlNode, reference: SchemaNode, findings: ClusterYaml
   const repaired = isSettingsKind(nodeSchema['x-kind'])
     ? withoutEquals(rejoinAtCommas(split, findings), findings)
     : withRequiredKey(split, nodeSchema, findings);
-  return mapEntryValues(repaired, (value, name) => repairNode(value, schemaOfKey(nodeSchema, name) ?? {}, findings));
+  return mapEntryValues(repaired, (value, name) =>
+    repairNode(value, schemaOfKey(nodeSchema, name) ?? {}, findings),
+  );
 }
 
 /** Repairs and reports a missing blank after a colon: YAML reads `{fe:observer}` as one key without a value. */
@@ -81,7 +97,10 @@ function rejoinAtCommas(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
 
     const { sourceText, at } = joined.get(previousName) ?? previous.value;
     const comma = entry.key.start - at.end > 1 ? ', ' : ',';
-    joined.set(previousName, scalar(`${sourceText}${comma}${name}`, { start: at.start, end: entry.key.end }));
+    joined.set(
+      previousName,
+      scalar(`${sourceText}${comma}${name}`, { start: at.start, end: entry.key.end }),
+    );
   }
 
   for (const [name, { sourceText: source, at }] of joined)
@@ -93,7 +112,10 @@ function rejoinAtCommas(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
     });
 
   if (joined.size === 0) return map;
-  return mapEntryValues({ ...map, entries: new Map(entries) }, (value, name) => joined.get(name) ?? value);
+  return mapEntryValues(
+    { ...map, entries: new Map(entries) },
+    (value, name) => joined.get(name) ?? value,
+  );
 }
 
 /**
@@ -122,10 +144,18 @@ const isUnquoted = (node: YamlNode | undefined): node is ScalarNode =>
  * Converts a mapping whose keys are addresses or folders, as in an Ansible inventory, to the list that cluster.yaml
  * expects, and reports the mistake. Returns null for any other mapping.
  */
-function convertToList(map: MapNode, item: SchemaNode, findings: ClusterYamlFinding[]): YamlNode | null {
+function convertToList(
+  map: MapNode,
+  item: SchemaNode,
+  findings: ClusterYamlFinding[],
+): YamlNode | null {
   const [requiredKey = ''] = item.required ?? [];
   const entries = [...map.entries];
-  if (entries.length === 0 || !entries.every(([name]) => keyImpliedByShorthandEntry(name) === requiredKey)) return null;
+  if (
+    entries.length === 0 ||
+    !entries.every(([name]) => keyImpliedByShorthandEntry(name) === requiredKey)
+  )
+    return null;
 
   const items = entries.map(([name, { key, value }]): YamlNode => {
     const entry: MapNode = { kind: 'map', at: key, entries: new Map([[name, { key, value }]]) };
@@ -155,7 +185,9 @@ function withRequiredKey(
 ): MapNode {
   const [requiredKey = ''] = required;
 
-  const shorthands = [...map.entries].filter(([name]) => keyImpliedByShorthandEntry(name) === requiredKey);
+  const shorthands = [...map.entries].filter(
+    ([name]) => keyImpliedByShorthandEntry(name) === requiredKey,
+  );
   const [shorthand] = shorthands;
   if (shorthand === undefined || shorthands.length > 1 || map.entries.has(requiredKey)) return map;
 
@@ -178,13 +210,17 @@ function withRequiredKey(
 }
 
 /** Finds the setting that a single word means: `observer` is a value of `fe`, and `SSD` one of `medium`. */
-function settingOf(value: YamlNode, properties: Readonly<Record<string, SchemaNode>>): [string, MapEntry][] {
+function settingOf(
+  value: YamlNode,
+  properties: Readonly<Record<string, SchemaNode>>,
+): [string, MapEntry][] {
   if (value.kind !== 'scalar' || isEmpty(value)) return [];
 
   for (const [name, reference] of Object.entries(properties)) {
     const { enum: words = [] } = resolveSchemaRef(reference);
     const word =
-      nearestMatch(value.sourceText, words, 1) ?? (name === 'fe' ? guessFeRole(value.sourceText) : undefined);
+      nearestMatch(value.sourceText, words, 1) ??
+      (name === 'fe' ? guessFeRole(value.sourceText) : undefined);
     if (word !== undefined) return [[name, { key: value.at, value: scalar(word, value.at) }]];
   }
 

@@ -20,7 +20,11 @@ export type ResolvedSchema<N, Key> = N extends { readonly $ref: string }
   ? SchemaDefinitions[Key & keyof SchemaDefinitions]
   : N;
 
-export type TypeInferredFromSchemaExamples<N> = N extends { readonly examples: readonly (infer E)[] } ? E : never;
+export type TypeInferredFromSchemaExamples<N> = N extends {
+  readonly examples: readonly (infer E)[];
+}
+  ? E
+  : never;
 
 /** The entries of a mapping that allows arbitrary keys, such as `fe_conf`. */
 export type ConfLines = readonly ConfLine[];
@@ -63,7 +67,10 @@ export const highestPriorityYamlNode = (nodes: YamlNodesByPriority): YamlNode | 
  * Reads the values that a schema describes.
  * @param nodes the mappings to read, by priority: for example a host, then `defaults`
  */
-export function readSettings<N extends SchemaNode>(schema: N, nodes: YamlNodesByPriority): ValuesWithSourceSpans<N> {
+export function readSettings<N extends SchemaNode>(
+  schema: N,
+  nodes: YamlNodesByPriority,
+): ValuesWithSourceSpans<N> {
   return readNode(schema, nodes) as ValuesWithSourceSpans<N>;
 }
 
@@ -90,7 +97,11 @@ function readNode(reference: SchemaNode, candidates: YamlNodesByPriority): unkno
 }
 
 /** Reads a scalar as the first of these types that it has. */
-function readScalar(node: YamlNode | undefined, types: readonly string[], pattern: string | undefined): unknown {
+function readScalar(
+  node: YamlNode | undefined,
+  types: readonly string[],
+  pattern: string | undefined,
+): unknown {
   const readText = pattern === FOLDER ? folderValue : textValue;
   return (
     (types.includes('string') ? readText(node) : undefined) ??
@@ -101,7 +112,9 @@ function readScalar(node: YamlNode | undefined, types: readonly string[], patter
 }
 
 const numberValue = (node: YamlNode | undefined): Located<number> | undefined =>
-  node?.kind === 'scalar' && typeof node.value === 'number' ? { value: node.value, at: node.at } : undefined;
+  node?.kind === 'scalar' && typeof node.value === 'number'
+    ? { value: node.value, at: node.at }
+    : undefined;
 
 /** The pattern of every key that is a folder on the machine. */
 const FOLDER = '^/[A-Za-z0-9_.@+/-]*$';
@@ -109,14 +122,18 @@ const FOLDER = '^/[A-Za-z0-9_.@+/-]*$';
 /** Reads a folder without doubled or trailing slashes. */
 function folderValue(node: YamlNode | undefined): Located<string> | undefined {
   const written = textValue(node);
-  return written && { ...written, value: written.value.replace(/\/{2,}/g, '/').replace(/(.)\/$/, '$1') };
+  return (
+    written && { ...written, value: written.value.replace(/\/{2,}/g, '/').replace(/(.)\/$/, '$1') }
+  );
 }
 
 /** Merges mappings. For each key, the first mapping that has it wins. */
 export const mergeMappings = (nodes: YamlNodesByPriority): MapNode => ({
   kind: 'map',
   at: FILE_START,
-  entries: new Map(nodes.toReversed().flatMap(node => (node?.kind === 'map' ? [...node.entries] : []))),
+  entries: new Map(
+    nodes.toReversed().flatMap(node => (node?.kind === 'map' ? [...node.entries] : [])),
+  ),
 });
 
 export const confLinesOf = (nodes: YamlNodesByPriority): ConfLines =>
@@ -147,7 +164,9 @@ function withDefaults(reference: SchemaNode, values: unknown): unknown {
   }
 
   if (Array.isArray(values))
-    return item === undefined ? confLinesAsRecord(values) : values.map(value => withDefaults(item, value));
+    return item === undefined
+      ? confLinesAsRecord(values)
+      : values.map(value => withDefaults(item, value));
   return (values as Located<unknown> | undefined)?.value ?? defaultValue;
 }
 

@@ -1,6 +1,11 @@
 import { parseIpAddress } from '../forms/address.ts';
 import { parseAsSchemaValue, parseScalar, toInlineYaml } from '../forms/clean-value.ts';
-import { fileTextHasSecret, HIDDEN_VALUE, holdsSecret, secretProperties } from '../rules/secret-detection.ts';
+import {
+  fileTextHasSecret,
+  HIDDEN_VALUE,
+  holdsSecret,
+  secretProperties,
+} from '../rules/secret-detection.ts';
 import { type MapNode, textValue, type YamlNode } from '../source/node.ts';
 import { schemaDefinitions } from './cluster-yaml.ts';
 import { resolveSchemaRef, type SchemaNode, schemaTypes } from './keys.ts';
@@ -22,12 +27,18 @@ function inlineValue(node: YamlNode, key: string): string {
   if (holdsSecret(key, node.kind === 'scalar' ? node.sourceText : '')) return HIDDEN_VALUE;
   if (node.kind === 'list') return `[${node.items.map(item => inlineValue(item, '')).join(', ')}]`;
   if (node.kind === 'map') {
-    const entries = [...node.entries].map(([name, { value }]) => `${name}: ${inlineValue(value, name)}`);
+    const entries = [...node.entries].map(
+      ([name, { value }]) => `${name}: ${inlineValue(value, name)}`,
+    );
     return entries.length === 0 ? '{}' : `{ ${entries.join(', ')} }`;
   }
 
   // The text of a file may hold a secret anywhere.
-  if (node.sourceText === '' || node.sourceText.includes('\n') || fileTextHasSecret(node.sourceText))
+  if (
+    node.sourceText === '' ||
+    node.sourceText.includes('\n') ||
+    fileTextHasSecret(node.sourceText)
+  )
     return HIDDEN_VALUE;
   return typeof node.value === 'string' ? toInlineYaml(node.value) : node.sourceText;
 }
@@ -41,18 +52,24 @@ function inlineValue(node: YamlNode, key: string): string {
 export function suggestValue(node: YamlNode, reference: SchemaNode): string | undefined {
   const schema = resolveSchemaRef(reference);
   const isList = schemaTypes(schema).includes('array');
-  if (node.kind === 'map') return isList ? suggestOneEntryList(node) : suggestOnlyWord(node, schema);
+  if (node.kind === 'map')
+    return isList ? suggestOneEntryList(node) : suggestOnlyWord(node, schema);
   if (node.kind === 'scalar' && isList) return suggestListWithoutDashes(node.sourceText, schema);
-  if (node.kind === 'scalar' && schema === schemaDefinitions.fe) return guessFeRole(node.sourceText);
+  if (node.kind === 'scalar' && schema === schemaDefinitions.fe)
+    return guessFeRole(node.sourceText);
   if (node.kind === 'scalar' && /^\d+( +\d+)+$/.test(node.sourceText))
     return suggestJoinedNumbers(node.sourceText.split(/ +/), schema);
 
   const parts = node.kind === 'list' ? node.items : [node];
-  const texts = parts.flatMap(part => (part.kind === 'scalar' && part.sourceText !== '' ? [part.sourceText] : []));
+  const texts = parts.flatMap(part =>
+    part.kind === 'scalar' && part.sourceText !== '' ? [part.sourceText] : [],
+  );
   // Suggest nothing unless all parts are plain values that fit into a hint of one line.
-  if (texts.length === 0 || texts.length < parts.length || texts.join().length > 150) return undefined;
+  if (texts.length === 0 || texts.length < parts.length || texts.join().length > 150)
+    return undefined;
 
-  if (schema.type === 'object' && schema.properties === undefined) return suggestMapping(texts, schema);
+  if (schema.type === 'object' && schema.properties === undefined)
+    return suggestMapping(texts, schema);
   if (node.kind !== 'list') return undefined;
 
   const [firstText = ''] = texts;
@@ -64,7 +81,10 @@ export function suggestValue(node: YamlNode, reference: SchemaNode): string | un
  * Joins blank-separated numbers with `:` for an owner, or `,` for CPUs. Two CPUs that are not neighbours get no
  * suggestion, because they may be the ends of a range.
  */
-function suggestJoinedNumbers(numbers: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
+function suggestJoinedNumbers(
+  numbers: readonly string[],
+  { 'x-kind': kind }: SchemaNode,
+): string | undefined {
   if (kind === 'owner') return numbers.length === 2 ? JSON.stringify(numbers.join(':')) : undefined;
 
   const isUnambiguous = numbers.length > 2 || Number(numbers[1]) - Number(numbers[0]) === 1;
@@ -81,14 +101,19 @@ function suggestOnlyWord({ entries }: MapNode, schema: SchemaNode): string | und
 
 /** Returns the list whose entries lack the blank after their dashes. YAML has joined them into one text. */
 function suggestListWithoutDashes(text: string, schema: SchemaNode): string | undefined {
-  const list = /^-\S+( -\S+)*$/.test(text) ? parseAsSchemaValue(text.replaceAll(/(^| )-/g, '$1'), schema) : undefined;
+  const list = /^-\S+( -\S+)*$/.test(text)
+    ? parseAsSchemaValue(text.replaceAll(/(^| )-/g, '$1'), schema)
+    : undefined;
   return list === undefined ? undefined : toInlineYaml(list);
 }
 
 type NamedValue = readonly [name: string, value: string];
 
 /** Converts lines in the form of another program to an inline YAML mapping for a hint, if each line is understood. */
-function suggestMapping(texts: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
+function suggestMapping(
+  texts: readonly string[],
+  { 'x-kind': kind }: SchemaNode,
+): string | undefined {
   const lines = texts.flatMap(text => text.trim().split('\n'));
 
   const valuesByLine = lines.map(line =>
@@ -98,7 +123,10 @@ function suggestMapping(texts: readonly string[], { 'x-kind': kind }: SchemaNode
 
   const entries = valuesByLine
     .flat()
-    .map(([name, value]) => `${name}: ${holdsSecret(name, value) ? '…' : toInlineYaml(parseScalar(value))}`);
+    .map(
+      ([name, value]) =>
+        `${name}: ${holdsSecret(name, value) ? '…' : toInlineYaml(parseScalar(value))}`,
+    );
   return `{ ${entries.join(', ')} }`;
 }
 
@@ -108,15 +136,19 @@ function namesInHostsLine(line: string): NamedValue[] {
   const address = parseIpAddress(first);
   if (address === undefined) return [];
 
-  const hasOnlyNames = names.every(name => /^[\w.-]+$/.test(name) && parseIpAddress(name) === undefined);
+  const hasOnlyNames = names.every(
+    name => /^[\w.-]+$/.test(name) && parseIpAddress(name) === undefined,
+  );
   return hasOnlyNames ? names.map(name => [name, address]) : [];
 }
 
 /** Reads `NAME=value` as Compose lists it, `some_name value`, or a statement that sets one setting or variable. */
 function assignmentIn(line: string): NamedValue[] {
-  const [, setting, statement] = /^(?:ADMIN SET FRONTEND CONFIG *\((.*)\)|SET (?:GLOBAL )?(.*?));?$/i.exec(line) ?? [];
+  const [, setting, statement] =
+    /^(?:ADMIN SET FRONTEND CONFIG *\((.*)\)|SET (?:GLOBAL )?(.*?));?$/i.exec(line) ?? [];
   const assignment = (setting ?? statement ?? line).trim();
-  const [, , name, written = ''] = /^(["']?)([\w.]+)\1(?: *= *|(?<=_\w+)[: ](?=[^\s=]+$))(.*)$/.exec(assignment) ?? [];
+  const [, , name, written = ''] =
+    /^(["']?)([\w.]+)\1(?: *= *|(?<=_\w+)[: ](?=[^\s=]+$))(.*)$/.exec(assignment) ?? [];
 
   // A second assignment must not become a part of the first value.
   if (name === undefined || /[\s,;][^\s,;=-][^\s,;=]* *=/.test(written)) return [];
@@ -124,7 +156,10 @@ function assignmentIn(line: string): NamedValue[] {
 }
 
 /** Joins the items of a list into one quoted string, for a key that wants several values in a single string. */
-function suggestJoinedText(texts: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
+function suggestJoinedText(
+  texts: readonly string[],
+  { 'x-kind': kind }: SchemaNode,
+): string | undefined {
   if (kind !== 'options' && kind !== 'cpuset' && kind !== 'servers') return undefined;
 
   const text = texts.join(kind === 'options' ? ' ' : ',');
@@ -148,10 +183,15 @@ const suggestOneEntryList = (node: MapNode): string | undefined =>
  */
 export function suggestServerKeys(text: string, hostKey: string): string | undefined {
   const [, user, plain, bracketed, port] =
-    /^(?:ssh:\/\/)?(?:([\w.-]+)@)?(?:([\w.-]+)|\[([\da-f:.]+)\])(?::(\d{1,5}))?\/?$/i.exec(text) ?? [];
+    /^(?:ssh:\/\/)?(?:([\w.-]+)@)?(?:([\w.-]+)|\[([\da-f:.]+)\])(?::(\d{1,5}))?\/?$/i.exec(text) ??
+    [];
   const host = plain ?? bracketed;
   if (host === undefined) return undefined;
 
-  const keys = [`${hostKey}: ${host}`, ...(port ? [`port: ${port}`] : []), ...(user ? [`user: ${user}`] : [])];
+  const keys = [
+    `${hostKey}: ${host}`,
+    ...(port ? [`port: ${port}`] : []),
+    ...(user ? [`user: ${user}`] : []),
+  ];
   return keys.join(', ');
 }

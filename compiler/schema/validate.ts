@@ -19,7 +19,9 @@ export function validateAgainstSchema(root: YamlNode): ClusterYamlFinding[] {
   // The cast is safe, because the schema has no keywords of its own that could fail.
   const errors = (validator.errors ?? []) as DefinedError[];
   // A value of the wrong type also fails `enum`, so report only the type.
-  const mistyped = new Set(errors.filter(({ keyword }) => keyword === 'type').map(({ instancePath }) => instancePath));
+  const mistyped = new Set(
+    errors.filter(({ keyword }) => keyword === 'type').map(({ instancePath }) => instancePath),
+  );
   return errors
     .filter(({ keyword, instancePath }) => keyword !== 'enum' || !mistyped.has(instancePath))
     .map(error => explainSchemaError(error, root));
@@ -62,7 +64,12 @@ function explainSchemaError(error: DefinedError, root: YamlNode): ClusterYamlFin
     case 'maximum':
       return outOfRangeError(place);
     case 'minItems':
-      return finding('E_VALUE', place, `${capitalize(place.displayName)} is empty.`, exampleHint(place));
+      return finding(
+        'E_VALUE',
+        place,
+        `${capitalize(place.displayName)} is empty.`,
+        exampleHint(place),
+      );
     default:
       return finding(
         'E_VALUE',
@@ -105,10 +112,20 @@ function locate(error: DefinedError, root: YamlNode): ErrorPlace {
     }
   }
 
-  return { node: node ?? root, displayName: name, keyPath: path, schema: (error.parentSchema ?? {}) as SchemaNode };
+  return {
+    node: node ?? root,
+    displayName: name,
+    keyPath: path,
+    schema: (error.parentSchema ?? {}) as SchemaNode,
+  };
 }
 
-function finding(code: DiagnosticCode, place: ErrorPlace, message: string, hint: string): ClusterYamlFinding {
+function finding(
+  code: DiagnosticCode,
+  place: ErrorPlace,
+  message: string,
+  hint: string,
+): ClusterYamlFinding {
   return { code, at: place.node.at, message, hint };
 }
 
@@ -119,12 +136,18 @@ function exampleHint(place: ErrorPlace): string {
 }
 
 function unknownKeyError(place: ErrorPlace, key: string): ClusterYamlFinding {
-  const at: Span = (place.node.kind === 'map' ? place.node.entries.get(key)?.key : undefined) ?? place.node.at;
+  const at: Span =
+    (place.node.kind === 'map' ? place.node.entries.get(key)?.key : undefined) ?? place.node.at;
   const message = `${capitalize(place.displayName)} has no key \`${key}\`.`;
 
   if (isPortOfAllFes(place.keyPath, key)) return fePortAtHostError(key, at);
   if (place.keyPath === 'images' && COMPUTE_NODES.includes(key))
-    return { code: 'E_UNKNOWN_KEY', at, message, hint: 'Delete it: compute nodes run the image of BEs, `images.be`.' };
+    return {
+      code: 'E_UNKNOWN_KEY',
+      at,
+      message,
+      hint: 'Delete it: compute nodes run the image of BEs, `images.be`.',
+    };
 
   const allowed = Object.keys(place.schema.properties ?? {}).map(name => `\`${name}\``);
   return {
@@ -175,14 +198,20 @@ function fePortAtHostError(key: string, at: Span): ClusterYamlFinding {
 function missingKeyError(place: ErrorPlace, key: string): ClusterYamlFinding {
   const [example] = schemaKeyAt(childKeyPath(place.keyPath, key))?.examples ?? [];
   const value = example === undefined ? '…' : toFlowYaml(example);
-  const dash = place.keyPath === 'hosts[]' ? ', or delete the dash if this belongs to the entry above' : '';
+  const dash =
+    place.keyPath === 'hosts[]' ? ', or delete the dash if this belongs to the entry above' : '';
 
   // The example's address is not one of this file's hosts, so the next compile would refuse it.
   const hint =
     key === 'master_host'
       ? 'Add `master_host`, with the address of a follower in `hosts`. That FE bootstraps the cluster.'
       : `Add \`${key}: ${value}\`${dash}.`;
-  return finding('E_MISSING_KEY', place, `${capitalize(place.displayName)} lacks \`${key}\`.`, hint);
+  return finding(
+    'E_MISSING_KEY',
+    place,
+    `${capitalize(place.displayName)} lacks \`${key}\`.`,
+    hint,
+  );
 }
 
 /** Writes an example of the schema in YAML's flow style. */
@@ -206,7 +235,12 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
 function wrongTypeError(place: ErrorPlace): ClusterYamlFinding {
   const { node, schema, displayName } = place;
   if (node.kind === 'scalar' && node.value === null)
-    return finding('E_TYPE', place, `${capitalize(displayName)} has no value.`, hintForMissingValue(place));
+    return finding(
+      'E_TYPE',
+      place,
+      `${capitalize(displayName)} has no value.`,
+      hintForMissingValue(place),
+    );
 
   const types = schemaTypes(schema);
   const expected =
@@ -216,20 +250,28 @@ function wrongTypeError(place: ErrorPlace): ClusterYamlFinding {
 
   // For a key like `be`, which takes a mapping or the word `none`, prefer the schema's own message to a list of types.
   const takesMappingOrScalar = types.includes('object') && types.length > 1;
-  const specificMessage = takesMappingOrScalar ? schema.patternErrorMessage : mistakeInListText(place);
-  const message = specificMessage ?? `${capitalize(displayName)} is ${expected}, not ${describeValue(node)}.`;
+  const specificMessage = takesMappingOrScalar
+    ? schema.patternErrorMessage
+    : mistakeInListText(place);
+  const message =
+    specificMessage ?? `${capitalize(displayName)} is ${expected}, not ${describeValue(node)}.`;
   return finding('E_TYPE', place, message, hintForType(types, place));
 }
 
 function hintForMissingValue(place: ErrorPlace): string {
   if (place.keyPath.endsWith('[]')) return 'Delete the dash, or write a value after it.';
-  return place.schema.examples === undefined ? 'Write one, or delete the line.' : exampleHint(place);
+  return place.schema.examples === undefined
+    ? 'Write one, or delete the line.'
+    : exampleHint(place);
 }
 
 /** A list may be written as one text. If that is refused, the cause is in an entry. */
 function mistakeInListText({ node, schema: { items } }: ErrorPlace): string | undefined {
-  if (items === undefined || node.kind !== 'scalar' || isNoneWord(node.sourceText)) return undefined;
-  return /^-\S/.test(node.sourceText) ? 'A space is missing after the dash.' : items.patternErrorMessage;
+  if (items === undefined || node.kind !== 'scalar' || isNoneWord(node.sourceText))
+    return undefined;
+  return /^-\S/.test(node.sourceText)
+    ? 'A space is missing after the dash.'
+    : items.patternErrorMessage;
 }
 
 function describeValue(node: YamlNode): string {
@@ -245,14 +287,19 @@ function hintForType(types: readonly string[], place: ErrorPlace): string {
   const { node, schema } = place;
   const suggestion = suggestValue(node, schema);
   // For `fe: [observer]`, show the key too, or the hint would look like the text that is already there.
-  const showsKey = node.kind !== 'scalar' && schema.enum !== undefined && !place.keyPath.endsWith('[]');
+  const showsKey =
+    node.kind !== 'scalar' && schema.enum !== undefined && !place.keyPath.endsWith('[]');
   const key = showsKey ? `${place.keyPath.split('.').at(-1)}: ` : '';
   if (suggestion !== undefined) return `Write \`${key}${suggestion}\`.`;
-  if (node.kind === 'scalar' && types.includes('object') && isNoneWord(node.sourceText)) return 'Delete it.';
+  if (node.kind === 'scalar' && types.includes('object') && isNoneWord(node.sourceText))
+    return 'Delete it.';
 
   // If the user wrote a number instead of text, show the form of that text: "write text" would not help.
-  const form = node.kind === 'scalar' && !types.includes('object') ? schema.patternErrorMessage : undefined;
-  return form === undefined ? exampleHint(place) : `${exampleHint(place).replace(/\.$/, '')}: ${uncapitalize(form)}`;
+  const form =
+    node.kind === 'scalar' && !types.includes('object') ? schema.patternErrorMessage : undefined;
+  return form === undefined
+    ? exampleHint(place)
+    : `${exampleHint(place).replace(/\.$/, '')}: ${uncapitalize(form)}`;
 }
 
 function unknownValueError(place: ErrorPlace): ClusterYamlFinding {
@@ -260,8 +307,16 @@ function unknownValueError(place: ErrorPlace): ClusterYamlFinding {
   const value = shortValueText(place.node);
   const nearest = nearestMatch(value, allowed) ?? suggestValue(place.node, place.schema);
   const list = allowed.map(name => `\`${name}\``).join(', ');
-  const hint = nearest === undefined ? `Write one of ${list}.` : `Did you mean \`${nearest}\`? Allowed: ${list}.`;
-  return finding('E_VALUE', place, `${capitalize(place.displayName)} cannot be \`${value}\`.`, hint);
+  const hint =
+    nearest === undefined
+      ? `Write one of ${list}.`
+      : `Did you mean \`${nearest}\`? Allowed: ${list}.`;
+  return finding(
+    'E_VALUE',
+    place,
+    `${capitalize(place.displayName)} cannot be \`${value}\`.`,
+    hint,
+  );
 }
 
 function outOfRangeError(place: ErrorPlace): ClusterYamlFinding {
@@ -272,7 +327,9 @@ function outOfRangeError(place: ErrorPlace): ClusterYamlFinding {
     'E_RANGE',
     place,
     `${capitalize(place.displayName)} is ${shortValueText(place.node)}, outside ${minimum} to ${maximum}.`,
-    isZeroBes ? 'For a machine without a BE, write `be: none`.' : `Write a number from ${minimum} to ${maximum}.`,
+    isZeroBes
+      ? 'For a machine without a BE, write `be: none`.'
+      : `Write a number from ${minimum} to ${maximum}.`,
   );
 }
 
@@ -283,4 +340,5 @@ function shortValueText(node: YamlNode): string {
 }
 
 /** Lowercases the first letter of a text, unless the text begins with an acronym such as `CPUs` or `NUMA`. */
-const uncapitalize = (text: string): string => text.replace(/^[A-Z](?![A-Z])/, letter => letter.toLowerCase());
+const uncapitalize = (text: string): string =>
+  text.replace(/^[A-Z](?![A-Z])/, letter => letter.toLowerCase());

@@ -13,7 +13,10 @@ const UTF_16_SIGNATURES: readonly (readonly [name: string, RegExp])[] = [
  * Decodes cluster.yaml, and reports a file that is too large or in another encoding than UTF-8.
  * @returns the text without its byte order mark; '' if the file is too large
  */
-export function decodeClusterFile(input: string | Uint8Array): { text: string; findings: ClusterYamlFinding[] } {
+export function decodeClusterFile(input: string | Uint8Array): {
+  text: string;
+  findings: ClusterYamlFinding[];
+} {
   if (input.length > MAX_FILE_BYTES) return { text: '', findings: [tooLargeError(input.length)] };
 
   const text = decodeText(input);

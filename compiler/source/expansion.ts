@@ -19,10 +19,11 @@ export function sizeOfNode(node: YamlNode): ExpandedSize {
 
   const entries = node.kind === 'map' ? [...node.entries] : [];
   const children = node.kind === 'list' ? node.items : entries.map(([, { value }]) => value);
-  return children
-    .map(sizeOfNode)
-    .reduce(
-      (sum, { values, characters }) => ({ values: sum.values + values, characters: sum.characters + characters }),
-      { values: 1, characters: entries.reduce((sum, [name]) => sum + name.length, 0) },
-    );
+  return children.map(sizeOfNode).reduce(
+    (sum, { values, characters }) => ({
+      values: sum.values + values,
+      characters: sum.characters + characters,
+    }),
+    { values: 1, characters: entries.reduce((sum, [name]) => sum + name.length, 0) },
+  );
 }

@@ -45,7 +45,11 @@ const INVISIBLE_CHARACTER_NAMES: Readonly<Record<string, string>> = {
 };
 
 /** Each character of `characters` looks like the one at the same position in `asciiTwins`. */
-const LOOK_ALIKES: readonly (readonly [description: string, characters: string, asciiTwins: string])[] = [
+const LOOK_ALIKES: readonly (readonly [
+  description: string,
+  characters: string,
+  asciiTwins: string,
+])[] = [
   ['a curly quote', '‘’‚‛′´', "''''''"],
   ['a curly quote', '“”„‟″«»', '"""""""'],
   ['a dash', '‐‑‒–—―−', '-------'],
@@ -76,7 +80,8 @@ export function describeCharacter(character: string): CharacterName {
     asciiReplacement,
   });
 
-  const spaceName = SPACE_NAMES[character] ?? (/\p{Zs}/u.test(character) ? 'a typographic space' : undefined);
+  const spaceName =
+    SPACE_NAMES[character] ?? (/\p{Zs}/u.test(character) ? 'a typographic space' : undefined);
   if (spaceName !== undefined) return named(spaceName, ' ');
 
   const invisibleName =
@@ -86,7 +91,8 @@ export function describeCharacter(character: string): CharacterName {
 
   for (const [description, characters, asciiTwins] of LOOK_ALIKES) {
     const twin = asciiTwins.charAt(characters.indexOf(character));
-    if (characters.includes(character)) return named(`${description} that looks like \`${twin}\``, twin);
+    if (characters.includes(character))
+      return named(`${description} that looks like \`${twin}\``, twin);
   }
 
   // Use Unicode normalization (NFKC) to find the plain character for bold letters and for the full-width forms that
@@ -95,7 +101,10 @@ export function describeCharacter(character: string): CharacterName {
   const plain = /[\p{No}…‥]/u.test(character) ? character : character.normalize('NFKC');
   const isFullWidth = /[\uff01-\uff5e]/.test(character);
   if (/^[\x21-\x7e]+$/.test(plain))
-    return named(isFullWidth ? `a full-width \`${plain}\`` : `a special form of \`${plain}\``, plain);
+    return named(
+      isFullWidth ? `a full-width \`${plain}\`` : `a special form of \`${plain}\``,
+      plain,
+    );
   return named(`the character \`${character}\``, '');
 }
 
@@ -104,7 +113,8 @@ export function describeCharacter(character: string): CharacterName {
  * another text than the compiler reads, and control characters would end up in env and conf files. Tabs, line feeds and
  * `\r` before a line feed are allowed, as in YAML.
  */
-const FORBIDDEN_CHARACTERS = /(?![\t\n\r])\p{Cc}|\r(?!\n)|[\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
+const FORBIDDEN_CHARACTERS =
+  /(?![\t\n\r])\p{Cc}|\r(?!\n)|[\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
 
 /** Matches non-ASCII and control characters, which no key or value of cluster.yaml needs. */
 const FOREIGN_CHARACTERS = /[^\t-\r -~]/gu;
@@ -132,8 +142,11 @@ export function checkFileCharacters(text: string): ClusterYamlFinding[] {
     const hasAsciiTwin = name.asciiReplacement !== '';
     const variable = variables.find(span => beginsWithin(at, span));
     if (!hasAsciiTwin && VISIBLE.test(character))
-      return variable === undefined ? meaningfulCharacterError(text, at) : needsEscapesError(text, variable);
-    if (hasAsciiTwin && variable !== undefined) return lookAlikeInVariableError(character, name, at);
+      return variable === undefined
+        ? meaningfulCharacterError(text, at)
+        : needsEscapesError(text, variable);
+    if (hasAsciiTwin && variable !== undefined)
+      return lookAlikeInVariableError(character, name, at);
 
     const kind = /^\w/.test(name.asciiReplacement) ? 'letters' : name.asciiReplacement || name.name;
     const firstName = firstNameByKind.get(kind) ?? name;
@@ -144,7 +157,8 @@ export function checkFileCharacters(text: string): ClusterYamlFinding[] {
   return uniqueBy(findings, ({ at }) => at.start);
 }
 
-const beginsWithin = (inner: Span, { start, end }: Span): boolean => start <= inner.start && inner.start < end;
+const beginsWithin = (inner: Span, { start, end }: Span): boolean =>
+  start <= inner.start && inner.start < end;
 
 /** A character outside printable ASCII, and its place. */
 export interface NonAsciiCharacter {
@@ -186,7 +200,9 @@ function isOwnLetter({ character, at }: NonAsciiCharacter, text: string): boolea
 
   const before = /\p{L}*$/u.exec(text.slice(Math.max(at.start - NEARBY, 0), at.start));
   const after = /^\p{L}*/u.exec(text.slice(at.start, at.start + NEARBY));
-  return /[\p{Script=Cyrillic}\p{Script=Greek}]/u.test(character) && !/[a-z]/i.test(`${before}${after}`);
+  return (
+    /[\p{Script=Cyrillic}\p{Script=Greek}]/u.test(character) && !/[a-z]/i.test(`${before}${after}`)
+  );
 }
 
 /** How many characters around a place are read for its word or its key. One line may list all machines. */
@@ -196,7 +212,10 @@ const NEARBY = 100;
  * Drops the characters that were found after the line of the first YAML syntax error, because embedded files, which may
  * hold them, cannot be recognised there. The user sees the syntax error first.
  */
-function untilSyntaxError(text: string, characters: readonly NonAsciiCharacter[]): readonly NonAsciiCharacter[] {
+function untilSyntaxError(
+  text: string,
+  characters: readonly NonAsciiCharacter[],
+): readonly NonAsciiCharacter[] {
   if (characters.length === 0) return characters;
 
   const [error] = parseDocument(text, { uniqueKeys: false, prettyErrors: false }).errors;
@@ -215,7 +234,10 @@ function findCharacters(text: string, pattern: RegExp, offset: number): NonAscii
  * Drops the characters that are inside files embedded in cluster.yaml.
  * @param characters in the order of the file
  */
-function outsideOfFiles(text: string, characters: readonly NonAsciiCharacter[]): NonAsciiCharacter[] {
+function outsideOfFiles(
+  text: string,
+  characters: readonly NonAsciiCharacter[],
+): NonAsciiCharacter[] {
   const files = locateInlineFileContents(text);
   let nextFile = 0;
   return characters.filter(({ at }) => {
@@ -225,7 +247,8 @@ function outsideOfFiles(text: string, characters: readonly NonAsciiCharacter[]):
 }
 
 /** Returns the position in cluster.yaml of each file that is embedded there, as under `fe_files`, in order. */
-export const locateInlineFileContents = (text: string): Span[] => valuesBelow(EMBEDDED_FILE_KEYS, text);
+export const locateInlineFileContents = (text: string): Span[] =>
+  valuesBelow(EMBEDDED_FILE_KEYS, text);
 
 /** Returns the spans of all values under `fe_env` and `be_env`, without their quotes. */
 export const locateEnvVariableValues = (text: string): Span[] =>
@@ -258,7 +281,9 @@ function findOutsideOfComments(text: string): NonAsciiCharacter[] {
     // If the closing quote is missing, it is probably one of the look-alikes, so the token does not count as quoted.
     const isQuoted = /^(["']).*\1$/s.test(token);
     const inToken = findCharacters(token, FOREIGN_CHARACTERS, offset);
-    characters.push(...inToken.map(character => (isQuoted ? { ...character, isQuoted } : character)));
+    characters.push(
+      ...inToken.map(character => (isQuoted ? { ...character, isQuoted } : character)),
+    );
   }
 
   return characters;
@@ -273,7 +298,10 @@ function describeKeystrokes(ascii: string): string {
   return `\`${ascii}\`${ascii === ':' ? ' and a space' : ''}`;
 }
 
-const characterError = ({ name, asciiReplacement }: CharacterName, at: Span): ClusterYamlFinding => ({
+const characterError = (
+  { name, asciiReplacement }: CharacterName,
+  at: Span,
+): ClusterYamlFinding => ({
   code: 'E_FILE_CHARACTER',
   at,
   message: `This is ${name}, which cluster.yaml may not contain here.`,
@@ -285,7 +313,16 @@ const characterError = ({ name, asciiReplacement }: CharacterName, at: Span): Cl
 
 const VISIBLE = /[\p{L}\p{N}\p{P}\p{S}]/u;
 
-const CHINESE_TIME_UNITS = { 毫秒: 'ms', 秒钟: 's', 秒: 's', 分钟: 'm', 个小时: 'h', 小时: 'h', 天: 'd', 周: 'w' };
+const CHINESE_TIME_UNITS = {
+  毫秒: 'ms',
+  秒钟: 's',
+  秒: 's',
+  分钟: 'm',
+  个小时: 'h',
+  小时: 'h',
+  天: 'd',
+  周: 'w',
+};
 
 /**
  * Reports the value around a character that has a meaning and no twin in ASCII. No hint may say to delete it: `10分钟`
@@ -303,7 +340,9 @@ function meaningfulCharacterError(text: string, at: Span): ClusterYamlFinding {
   );
   const schemaKey = schemaKeys().find(({ name }) => name === key);
   const takesTime =
-    schemaKey === undefined ? key !== undefined : schemaKey.kind === 'seconds' || schemaKey.kind === 'period';
+    schemaKey === undefined
+      ? key !== undefined
+      : schemaKey.kind === 'seconds' || schemaKey.kind === 'period';
   if (takesTime && parseDurationMs(asciiValue) !== undefined) {
     const start = at.start - head.length;
     return {
@@ -326,7 +365,11 @@ function meaningfulCharacterError(text: string, at: Span): ClusterYamlFinding {
  * Reports a look-alike character in an environment variable. The program that reads the variable may need this very
  * character or its ASCII twin, so the user must choose.
  */
-const lookAlikeInVariableError = (character: string, name: CharacterName, at: Span): ClusterYamlFinding => ({
+const lookAlikeInVariableError = (
+  character: string,
+  name: CharacterName,
+  at: Span,
+): ClusterYamlFinding => ({
   ...characterError(name, at),
   hint: `Type ${describeKeystrokes(name.asciiReplacement)} in its place. To keep it, write \`${unicodeEscape(character)}\` between double quotes.`,
 });
@@ -343,7 +386,8 @@ function needsEscapesError(text: string, value: Span): ClusterYamlFinding {
   return {
     code: 'E_FILE_CHARACTER',
     at: value,
-    message: 'This variable has characters outside ASCII, which cluster.yaml may contain here only as escapes.',
+    message:
+      'This variable has characters outside ASCII, which cluster.yaml may contain here only as escapes.',
     hint: `Put the value between double quotes, and write ${abbreviateList(escapes, 8) || 'each as `\\uXXXX`'}.`,
   };
 }

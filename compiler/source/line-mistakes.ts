@@ -49,7 +49,11 @@ const MAX_REPARSED_LENGTH = 100_000;
  * Checks whether the misindented line is really the earlier sibling, not the line at which the parser failed. In that
  * case the lines after the sibling are right, and the hint must not tell the user to move them all.
  */
-function findSiblingMistake(line: Line, beside: { sibling: Line; column: number }, text: string): LineMistake {
+function findSiblingMistake(
+  line: Line,
+  beside: { sibling: Line; column: number },
+  text: string,
+): LineMistake {
   const { sibling, column: nearestColumn } = beside;
   const formMistake = findFormMistake(sibling);
   if (formMistake !== undefined) return [formMistake[0], formMistake[1], sibling];
@@ -72,21 +76,33 @@ function findSiblingMistake(line: Line, beside: { sibling: Line; column: number 
   ];
 }
 
-function withLineAtColumn(text: string, { startOffset, dashAndTextColumns }: Line, column: number): string {
+function withLineAtColumn(
+  text: string,
+  { startOffset, dashAndTextColumns }: Line,
+  column: number,
+): string {
   const [indent = 0] = dashAndTextColumns;
   return text.slice(0, startOffset) + ' '.repeat(column) + text.slice(startOffset + indent);
 }
 
 /** Returns the offset of the first syntax error, or infinity if there is none. */
 const firstErrorOffset = (text: string): number =>
-  parseDocument(text, { prettyErrors: false, uniqueKeys: false }).errors[0]?.pos[0] ?? Number.POSITIVE_INFINITY;
+  parseDocument(text, { prettyErrors: false, uniqueKeys: false }).errors[0]?.pos[0] ??
+  Number.POSITIVE_INFINITY;
 
 /** Finds the line above with which a line was probably meant to align, and the column for both. */
-function intendedSibling(line: Line, above: readonly Line[]): { sibling: Line | undefined; column: number } {
+function intendedSibling(
+  line: Line,
+  above: readonly Line[],
+): { sibling: Line | undefined; column: number } {
   const [column = 0] = line.dashAndTextColumns;
-  const [nearest = 0] = openColumns(above).toSorted((a, b) => Math.abs(a - column) - Math.abs(b - column) || b - a);
+  const [nearest = 0] = openColumns(above).toSorted(
+    (a, b) => Math.abs(a - column) - Math.abs(b - column) || b - a,
+  );
   return {
-    sibling: above.findLast(({ dashAndTextColumns }) => dashAndTextColumns.includes(nearest)) ?? above.at(-1),
+    sibling:
+      above.findLast(({ dashAndTextColumns }) => dashAndTextColumns.includes(nearest)) ??
+      above.at(-1),
     column: nearest,
   };
 }
@@ -107,8 +123,12 @@ function blockLines(text: string): Line[] {
     const content = (commentStart < 0 ? afterDashes : afterDashes.slice(0, commentStart)).trimEnd();
     if (content === '' || content.startsWith('#') || /^(---|\.\.\.)$/.test(content)) return [];
 
-    const columns = [...dashes].flatMap((character, index) => (character === '-' ? [indent.length + index] : []));
-    return [{ startOffset, dashAndTextColumns: [...columns, indent.length + dashes.length], content }];
+    const columns = [...dashes].flatMap((character, index) =>
+      character === '-' ? [indent.length + index] : [],
+    );
+    return [
+      { startOffset, dashAndTextColumns: [...columns, indent.length + dashes.length], content },
+    ];
   });
 }
 
@@ -118,22 +138,36 @@ function leavesBracketOpen(lines: readonly Line[]): boolean {
 }
 
 function findFormMistake({ content }: Line): LineMistake {
-  if (/^(;|\/\/)/.test(content)) return ['A comment begins with `#`.', 'Write `#` at the beginning of this line.'];
+  if (/^(;|\/\/)/.test(content))
+    return ['A comment begins with `#`.', 'Write `#` at the beginning of this line.'];
 
   const [, mark, entry] = /^([-*•+])\s*(\w.*)$/.exec(content) ?? [];
   if (mark === '-') return ['A space is missing after the dash.', `Write \`- ${entry}\`.`];
   if (mark !== undefined)
-    return [`An entry of a list begins with a dash, not with \`${mark}\`.`, `Write \`- ${entry}\`.`];
+    return [
+      `An entry of a list begins with a dash, not with \`${mark}\`.`,
+      `Write \`- ${entry}\`.`,
+    ];
 
   const [, list, entries] = /^(\w+): - (.+)$/.exec(content) ?? [];
   if (list !== undefined)
-    return ['A list begins on the line below its key, or is written in brackets.', `Write \`${list}: [${entries}]\`.`];
+    return [
+      'A list begins on the line below its key, or is written in brackets.',
+      `Write \`${list}: [${entries}]\`.`,
+    ];
 
-  const [, outer = '', inner] = /^(\w+: )?(\w+: [^:,{["']+(?:, \w+: [^:,{["']+)*)$/.exec(content) ?? [];
+  const [, outer = '', inner] =
+    /^(\w+: )?(\w+: [^:,{["']+(?:, \w+: [^:,{["']+)*)$/.exec(content) ?? [];
   if (outer === 'location: ' && inner !== undefined && !inner.includes(', '))
-    return ['A location has no space after its colon.', `Write \`location: ${inner.replace(': ', ':')}\`.`];
+    return [
+      'A location has no space after its colon.',
+      `Write \`location: ${inner.replace(': ', ':')}\`.`,
+    ];
   if (inner !== undefined && (outer !== '' || inner.includes(', ')))
-    return ['Several keys on one line need braces.', `Write \`${withSecretHidden(`${outer}{ ${inner} }`)}\`.`];
+    return [
+      'Several keys on one line need braces.',
+      `Write \`${withSecretHidden(`${outer}{ ${inner} }`)}\`.`,
+    ];
 
   const [, key, sign = '', value = ''] = /^(\w+)(:|\s*=\s*|\s+|$)(.*)$/.exec(content) ?? [];
   if (key === undefined || (sign === ':' && /^(\s|$)/.test(value))) return undefined;
@@ -163,7 +197,8 @@ function findColumnMistake(line: Line, above: readonly Line[], text: string): Li
   if (beginsBlock) return undefined;
 
   const { sibling = previous, column: nearest } = intendedSibling(line, above);
-  const mistake = findKeyBelowValue(line, previous) ?? findDashMistake(line, above, { sibling, column: nearest });
+  const mistake =
+    findKeyBelowValue(line, previous) ?? findDashMistake(line, above, { sibling, column: nearest });
   if (mistake !== undefined || openColumns(above).includes(column)) return mistake;
 
   const siblingMistake = findSiblingMistake(line, { sibling, column: nearest }, text);
@@ -204,7 +239,11 @@ function findKeyBelowValue(line: Line, { dashAndTextColumns, content }: Line): L
  * Finds a missing or superfluous list dash.
  * @param beside the line above with which this one should align, and the column for both
  */
-function findDashMistake(line: Line, above: readonly Line[], beside: { sibling: Line; column: number }): LineMistake {
+function findDashMistake(
+  line: Line,
+  above: readonly Line[],
+  beside: { sibling: Line; column: number },
+): LineMistake {
   const hasDash = line.dashAndTextColumns.length > 1;
   if (!hasDash && !BEGINS_WITH_KEY.test(line.content)) {
     if (!/^[\w/{["']/.test(line.content)) return NEITHER_KEY_NOR_ENTRY;
@@ -218,7 +257,9 @@ function findDashMistake(line: Line, above: readonly Line[], beside: { sibling: 
   }
 
   // YAML lets a list's dashes stand in the same column as its key, so that column may hold both dashes and keys.
-  const keyLine = above.findLast(({ dashAndTextColumns }) => dashAndTextColumns.at(-1) === beside.column);
+  const keyLine = above.findLast(
+    ({ dashAndTextColumns }) => dashAndTextColumns.at(-1) === beside.column,
+  );
   const isBesideEntry = beside.column !== beside.sibling.dashAndTextColumns.at(-1);
   if (hasDash === isBesideEntry || (keyLine !== undefined && opensBlock(keyLine))) return undefined;
 
@@ -240,7 +281,8 @@ const opensBlock = ({ content }: Line): boolean => content.endsWith(':');
 function withSecretHidden(content: string): string {
   for (const { 0: key, 1: name = '', index } of content.matchAll(/([\w.-]*\w)["':=\s]+/g)) {
     const value = content.slice(index + key.length);
-    if (!/^(true|false)?$/.test(value) && holdsSecret(name, value)) return `${content.slice(0, index + key.length)}…`;
+    if (!/^(true|false)?$/.test(value) && holdsSecret(name, value))
+      return `${content.slice(0, index + key.length)}…`;
   }
 
   return content;
@@ -253,7 +295,9 @@ function openColumns(above: readonly Line[]): number[] {
   for (const { dashAndTextColumns, content } of above) {
     const [column = 0] = dashAndTextColumns;
     while ((open.at(-1) ?? -1) >= column) open.pop();
-    open.push(...(BEGINS_WITH_KEY.test(content) ? dashAndTextColumns : dashAndTextColumns.slice(0, -1)));
+    open.push(
+      ...(BEGINS_WITH_KEY.test(content) ? dashAndTextColumns : dashAndTextColumns.slice(0, -1)),
+    );
   }
 
   return open;

@@ -14,7 +14,8 @@ export interface Located<T> {
 export const FILE_START: Span = { start: 0, end: 0 };
 
 /** Returns the number of the line that holds an offset, from 1. */
-export const lineNumberAt = (text: string, offset: number): number => text.slice(0, offset).split('\n').length;
+export const lineNumberAt = (text: string, offset: number): number =>
+  text.slice(0, offset).split('\n').length;
 
 /**
  * Replaces the characters from `from` to `to` (exclusive) with `text`. It is an insertion if both offsets are equal.
@@ -39,14 +40,21 @@ export function applyEdits(text: string, edits: readonly TextEdit[]): string {
 }
 
 /** Returns the edit with `mapSpan` applied to its offsets. */
-export function mapEditOffsets({ from, to, text }: TextEdit, mapSpan: (span: Span) => Span): TextEdit {
+export function mapEditOffsets(
+  { from, to, text }: TextEdit,
+  mapSpan: (span: Span) => Span,
+): TextEdit {
   const { start, end } = mapSpan({ start: from, end: to });
   return { from: start, to: end, text };
 }
 
 /** Merges two lists of edits in the order of the text, and drops each of `edits` that begins inside one of `larger`. */
-export function mergeEditsDroppingOverlaps(edits: readonly TextEdit[], larger: readonly TextEdit[]): TextEdit[] {
-  const isCovered = (edit: TextEdit): boolean => larger.some(({ from, to }) => from <= edit.from && edit.from < to);
+export function mergeEditsDroppingOverlaps(
+  edits: readonly TextEdit[],
+  larger: readonly TextEdit[],
+): TextEdit[] {
+  const isCovered = (edit: TextEdit): boolean =>
+    larger.some(({ from, to }) => from <= edit.from && edit.from < to);
   return [...larger, ...edits.filter(edit => !isCovered(edit))].toSorted((a, b) => a.from - b.from);
 }
 
@@ -98,7 +106,10 @@ export function mapListItems(list: ListNode, change: (item: YamlNode) => YamlNod
 }
 
 /** Applies `change` to each value. Returns the same node if no value changes. */
-export function mapEntryValues(map: MapNode, change: (value: YamlNode, name: string) => YamlNode): MapNode {
+export function mapEntryValues(
+  map: MapNode,
+  change: (value: YamlNode, name: string) => YamlNode,
+): MapNode {
   const changed = [...map.entries].flatMap(([name, entry]): [string, MapEntry][] => {
     const value = change(entry.value, name);
     return value === entry.value ? [] : [[name, { ...entry, value }]];
@@ -108,7 +119,9 @@ export function mapEntryValues(map: MapNode, change: (value: YamlNode, name: str
 
 /** Returns a text and its place, or undefined for any other value, which the schema reports. */
 export function textValue(node: YamlNode | undefined): Located<string> | undefined {
-  return node?.kind === 'scalar' && typeof node.value === 'string' ? { value: node.value, at: node.at } : undefined;
+  return node?.kind === 'scalar' && typeof node.value === 'string'
+    ? { value: node.value, at: node.at }
+    : undefined;
 }
 
 /**
@@ -119,13 +132,21 @@ export function integerValue(node: YamlNode | undefined): Located<number> | unde
   if (node?.kind !== 'scalar') return undefined;
 
   const value =
-    typeof node.value === 'string' && /^\d[\d_]*$/.test(node.value) ? node.value.replaceAll('_', '') : node.value;
-  const isInteger = value !== null && typeof value !== 'boolean' && value !== '' && Number.isSafeInteger(Number(value));
+    typeof node.value === 'string' && /^\d[\d_]*$/.test(node.value)
+      ? node.value.replaceAll('_', '')
+      : node.value;
+  const isInteger =
+    value !== null &&
+    typeof value !== 'boolean' &&
+    value !== '' &&
+    Number.isSafeInteger(Number(value));
   return isInteger ? { value: Number(value), at: node.at } : undefined;
 }
 
 export function booleanValue(node: YamlNode | undefined): Located<boolean> | undefined {
-  return node?.kind === 'scalar' && typeof node.value === 'boolean' ? { value: node.value, at: node.at } : undefined;
+  return node?.kind === 'scalar' && typeof node.value === 'boolean'
+    ? { value: node.value, at: node.at }
+    : undefined;
 }
 
 /** Converts a node to JavaScript values, for the schema's validator. */

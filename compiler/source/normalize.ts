@@ -7,7 +7,13 @@ import {
   type NonAsciiCharacter,
   ZERO_WIDTH_CHARACTERS,
 } from './file-characters.ts';
-import { applyEdits, mapEditOffsets, mergeEditsDroppingOverlaps, type Span, type TextEdit } from './node.ts';
+import {
+  applyEdits,
+  mapEditOffsets,
+  mergeEditsDroppingOverlaps,
+  type Span,
+  type TextEdit,
+} from './node.ts';
 import { yamlTokens } from './tokens.ts';
 
 /** cluster.yaml after look-alike characters have been replaced. */
@@ -27,7 +33,11 @@ export interface NormalizedSource {
  */
 export function normalizeSource(written: string): NormalizedSource {
   // Remove all byte order marks. Concatenating files leaves them in the middle, where editors do not show them.
-  const marks = [...written.matchAll(/\ufeff/g)].map(({ index }) => ({ from: index, to: index + 1, text: '' }));
+  const marks = [...written.matchAll(/\ufeff/g)].map(({ index }) => ({
+    from: index,
+    to: index + 1,
+    text: '',
+  }));
   let source = applyCharacterEdits(written, marks);
 
   // Three passes, because comments and embedded files can be recognised only after the text before them is repaired.
@@ -39,7 +49,8 @@ export function normalizeSource(written: string): NormalizedSource {
   // These edits replace any character edit that they overlap, such as a no-break space beside `=`.
   for (const findEdits of [pastedConfEdits, quoteFlowValues]) {
     const edits = findEdits(source.text).map(edit => mapEditOffsets(edit, source.toOriginalSpan));
-    if (edits.length > 0) source = applyCharacterEdits(written, mergeEditsDroppingOverlaps(source.replacements, edits));
+    if (edits.length > 0)
+      source = applyCharacterEdits(written, mergeEditsDroppingOverlaps(source.replacements, edits));
   }
 
   return source.replacements.length === 0 ? source : sparingUserTexts(written, source);
@@ -73,10 +84,15 @@ export function normalizeBlanksAndSigns(written: string): string {
  * Drops the edits that would change an embedded file (except its indentation) or replace a character in a container
  * variable. This runs last, because only the normalized text shows where these values begin.
  */
-function sparingUserTexts(written: string, { text, replacements, toOriginalSpan }: NormalizedSource): NormalizedSource {
+function sparingUserTexts(
+  written: string,
+  { text, replacements, toOriginalSpan }: NormalizedSource,
+): NormalizedSource {
   const files = locateInlineFileContents(text).map(toOriginalSpan);
-  const isInFile = ({ from }: TextEdit): boolean => files.some(({ start, end }) => start <= from && from < end);
-  const isIndent = ({ from, to }: TextEdit): boolean => lineBefore(written, { start: from, end: to }).trim() === '';
+  const isInFile = ({ from }: TextEdit): boolean =>
+    files.some(({ start, end }) => start <= from && from < end);
+  const isIndent = ({ from, to }: TextEdit): boolean =>
+    lineBefore(written, { start: from, end: to }).trim() === '';
 
   const variables = locateEnvVariableValues(text).map(toOriginalSpan);
   const changesVariable = ({ from, to, text: inserted }: TextEdit): boolean =>
@@ -91,11 +107,15 @@ function sparingUserTexts(written: string, { text, replacements, toOriginalSpan 
 }
 
 function applyCharacterEdits(written: string, edits: readonly TextEdit[]): NormalizedSource {
-  if (edits.length === 0) return { text: written, replacements: edits, toOriginalSpan: span => span };
+  if (edits.length === 0)
+    return { text: written, replacements: edits, toOriginalSpan: span => span };
 
   const replacements = edits.toSorted((a, b) => a.from - b.from);
   const origins = originsOf(written, replacements);
-  const toOriginalSpan = ({ start, end }: Span): Span => ({ start: origins[start] ?? start, end: origins[end] ?? end });
+  const toOriginalSpan = ({ start, end }: Span): Span => ({
+    start: origins[start] ?? start,
+    end: origins[end] ?? end,
+  });
   return { text: applyEdits(written, replacements), replacements, toOriginalSpan };
 }
 
@@ -158,7 +178,9 @@ const readLetter: CharacterReader = ({ character, at, isQuoted }, text) => {
   if (asciiReplacement === '' || (isQuoted && /["'\\]/.test(asciiReplacement))) return undefined;
 
   const isDash =
-    asciiReplacement === '-' && lineBefore(text, at).trim() === '' && /[^\p{Pd}−]/u.test(text.charAt(at.end));
+    asciiReplacement === '-' &&
+    lineBefore(text, at).trim() === '' &&
+    /[^\p{Pd}−]/u.test(text.charAt(at.end));
   return isDash ? withBlank(asciiReplacement, text, at) : asciiReplacement;
 };
 
@@ -181,7 +203,11 @@ const CONF_ASSIGNMENT = new RegExp(
  */
 function pastedConfEdits(text: string): TextEdit[] {
   const edits: TextEdit[] = [];
-  let block: { readonly keyColumn: number; entryColumn?: number; isPastedConfLine?: boolean } | null = null;
+  let block: {
+    readonly keyColumn: number;
+    entryColumn?: number;
+    isPastedConfLine?: boolean;
+  } | null = null;
   let nextLineStart = 0;
 
   for (const line of text.split('\n')) {
@@ -193,10 +219,12 @@ function pastedConfEdits(text: string): TextEdit[] {
 
     if (block !== null && column > block.keyColumn) {
       block.entryColumn ??= column;
-      if (column === block.entryColumn) block.isPastedConfLine = confLineEdits(line, start).length > 0;
+      if (column === block.entryColumn)
+        block.isPastedConfLine = confLineEdits(line, start).length > 0;
       if (block.isPastedConfLine !== true) continue;
       // Remove extra indentation: a conf file ignores it, but YAML would append such a line to the value above.
-      if (column > block.entryColumn) edits.push({ from: start + block.entryColumn, to: start + column, text: '' });
+      if (column > block.entryColumn)
+        edits.push({ from: start + block.entryColumn, to: start + column, text: '' });
       edits.push(...confLineEdits(line, start));
       continue;
     }
@@ -212,7 +240,8 @@ function pastedConfEdits(text: string): TextEdit[] {
 
 function confLineEdits(line: string, start: number): TextEdit[] {
   // Skip lines over 4096 characters: no conf line is that long, and the pattern is slow on a megabyte of blanks.
-  const [, key, sign = '', value = ''] = line.length > 4096 ? [] : (CONF_ASSIGNMENT.exec(line) ?? []);
+  const [, key, sign = '', value = ''] =
+    line.length > 4096 ? [] : (CONF_ASSIGNMENT.exec(line) ?? []);
   if (key === undefined) return [];
 
   const from = start + key.length + sign.length;
@@ -222,15 +251,23 @@ function confLineEdits(line: string, start: number): TextEdit[] {
 
   const edits: TextEdit[] = [];
   if (assigningWords !== '')
-    edits.push({ from: start + wordsOffset, to: start + wordsOffset + assigningWords.length, text: '' });
+    edits.push({
+      from: start + wordsOffset,
+      to: start + wordsOffset + assigningWords.length,
+      text: '',
+    });
   edits.push(colon);
-  if (hasTrailingSeparator) edits.push({ from: from + value.length - 1, to: from + value.length, text: '' });
+  if (hasTrailingSeparator)
+    edits.push({ from: from + value.length - 1, to: from + value.length, text: '' });
   if (value === '' || /^["'#]/.test(value) || needsNoQuotes(value)) return edits;
 
   // Insert quotes around the value instead of replacing it, because the compiler prints replaced text and the value may
   // be a secret.
   const quoteOffsets = [0, ...[...value.matchAll(/'/g)].map(({ index }) => index), value.length];
-  return [...edits, ...quoteOffsets.map(offset => ({ from: from + offset, to: from + offset, text: "'" }))];
+  return [
+    ...edits,
+    ...quoteOffsets.map(offset => ({ from: from + offset, to: from + offset, text: "'" })),
+  ];
 }
 
 /** Whether YAML reads the unquoted value as a string, number or boolean. The compiler keeps the text of all three. */
@@ -248,7 +285,9 @@ const SPLIT_IN_FLOW_STYLE =
 
 /** Returns edits that quote such values, so that they mean the same between braces as on a line of their own. */
 function quoteFlowValues(text: string): TextEdit[] {
-  const values = new Map([...text.matchAll(SPLIT_IN_FLOW_STYLE)].map(({ 0: value, index }) => [index, value]));
+  const values = new Map(
+    [...text.matchAll(SPLIT_IN_FLOW_STYLE)].map(({ 0: value, index }) => [index, value]),
+  );
   // Skip the slow tokenizing if no value needs quotes, as in most files.
   if (values.size === 0) return [];
 

@@ -1,4 +1,13 @@
-import { type Document, isAlias, isMap, isScalar, isSeq, type ParsedNode, parseAllDocuments, type YAMLMap } from 'yaml';
+import {
+  type Document,
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  type ParsedNode,
+  parseAllDocuments,
+  type YAMLMap,
+} from 'yaml';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { type ExpandedSize, isWithinExpansionLimit } from './expansion.ts';
 import { checkFileCharacters } from './file-characters.ts';
@@ -14,9 +23,17 @@ const MAX_SYNTAX_ERRORS = 20;
  * @param text decoded, without byte order mark
  * @returns the root, or null and the findings that say why
  */
-export function parseClusterYaml(text: string): { root: YamlNode | null; findings: ClusterYamlFinding[] } {
+export function parseClusterYaml(text: string): {
+  root: YamlNode | null;
+  findings: ClusterYamlFinding[];
+} {
   // Run these checks before parsing, because the parser would report only confusing consequences of such a mistake.
-  for (const check of [checkTokenCount, checkPasteArtifacts, checkFileCharacters, checkNestingDepth]) {
+  for (const check of [
+    checkTokenCount,
+    checkPasteArtifacts,
+    checkFileCharacters,
+    checkNestingDepth,
+  ]) {
     const findings = check(text);
     if (findings.length > 0) return { root: null, findings };
   }
@@ -33,9 +50,11 @@ export function parseClusterYaml(text: string): { root: YamlNode | null; finding
   const [document, secondDocument] = Array.isArray(stream) ? stream : [];
 
   const findings = document === undefined ? [] : errorsOf(document, text);
-  if (secondDocument !== undefined) findings.push(refusal.secondDocumentError(secondDocument.range[0]));
+  if (secondDocument !== undefined)
+    findings.push(refusal.secondDocumentError(secondDocument.range[0]));
   if (findings.length > 0) return { root: null, findings };
-  if (document === undefined || isEmpty(document)) return { root: null, findings: [refusal.emptyFileError] };
+  if (document === undefined || isEmpty(document))
+    return { root: null, findings: [refusal.emptyFileError] };
 
   const conversion = new YamlConversion(text);
   const root = conversion.convert(document.contents, FILE_START);
@@ -54,12 +73,16 @@ function errorsOf(document: Document.Parsed, text: string): ClusterYamlFinding[]
 
   const errors = [...document.errors, ...document.warnings].toSorted((a, b) => a.pos[0] - b.pos[0]);
   // The other errors may follow from the first one. Report only those that are the same mistake in another place.
-  const similarErrors = errors.filter(({ code }) => code === errors[0]?.code).slice(0, MAX_SYNTAX_ERRORS);
+  const similarErrors = errors
+    .filter(({ code }) => code === errors[0]?.code)
+    .slice(0, MAX_SYNTAX_ERRORS);
   const findings = similarErrors.map(error => refusal.syntaxError(error, text));
   const findingsByOffset = new Map(findings.map(finding => [finding.at.start, finding]));
 
   const [first, ...others] = findingsByOffset.values();
-  return first === undefined ? [] : [first, ...others.filter(({ message }) => message === first.message)];
+  return first === undefined
+    ? []
+    : [first, ...others.filter(({ message }) => message === first.message)];
 }
 
 /** Converts the library's nodes to ours, and refuses YAML that cluster.yaml does not allow. */
@@ -92,14 +115,20 @@ class YamlConversion {
     this.#grow({ values: 1, characters: isScalar(source) ? at.end - at.start : 0 });
     const node = this.#convertContent(source, at);
     if (source.anchor !== undefined) {
-      const size = { values: this.#size.values - before.values, characters: this.#size.characters - before.characters };
+      const size = {
+        values: this.#size.values - before.values,
+        characters: this.#size.characters - before.characters,
+      };
       this.#anchors.set(source.anchor, { node, size });
     }
     return node;
   }
 
   #grow({ values, characters }: ExpandedSize): void {
-    this.#size = { values: this.#size.values + values, characters: this.#size.characters + characters };
+    this.#size = {
+      values: this.#size.values + values,
+      characters: this.#size.characters + characters,
+    };
   }
 
   /** Finds a value that swallows the next lines, which were meant to be entries but begin in the wrong column. */
@@ -117,11 +146,21 @@ class YamlConversion {
   }
 
   #convertContent(source: ParsedNode, at: Span): YamlNode {
-    if (isMap<ParsedNode, ParsedNode | null>(source)) return { kind: 'map', at, entries: this.#convertEntries(source) };
+    if (isMap<ParsedNode, ParsedNode | null>(source))
+      return { kind: 'map', at, entries: this.#convertEntries(source) };
     if (isSeq<ParsedNode>(source))
-      return { kind: 'list', at, items: source.items.map(item => this.convert(item, this.#dashSpanOf(item, at))) };
+      return {
+        kind: 'list',
+        at,
+        items: source.items.map(item => this.convert(item, this.#dashSpanOf(item, at))),
+      };
     if (!isScalar(source)) return { kind: 'scalar', at, value: null, sourceText: '' };
-    return { kind: 'scalar', at, value: scalarValue(source.value), sourceText: source.source ?? '' };
+    return {
+      kind: 'scalar',
+      at,
+      value: scalarValue(source.value),
+      sourceText: source.source ?? '',
+    };
   }
 
   /** Returns the place to report for an entry without a value: its dash. */
@@ -146,7 +185,8 @@ class YamlConversion {
       this.#grow({ values: 0, characters: name.length });
       const earlierEntry = entries.get(name);
       const value = this.convert(pair.value, key);
-      if (earlierEntry === undefined) entries.set(name, { key, value, lacksColon: pair.value === null });
+      if (earlierEntry === undefined)
+        entries.set(name, { key, value, lacksColon: pair.value === null });
       else this.findings.push(refusal.duplicateKeyError(name, earlierEntry.key, key));
     }
 
@@ -172,7 +212,8 @@ function spanOf(source: ParsedNode, owner: Span): Span {
 }
 
 function scalarValue(value: unknown): string | number | boolean | null {
-  if (typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean') return value;
+  if (typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean')
+    return value;
   return typeof value === 'bigint' ? Number(value) : null;
 }
 
@@ -186,7 +227,8 @@ interface PasteArtifact {
 const PASTE_ARTIFACTS: readonly PasteArtifact[] = [
   {
     linePattern: /^\s*(<{7}|\|{7}|={7}|>{7})(\s.*)?$/,
-    message: 'The file has an unresolved merge conflict: git wrote this line, and both versions follow below it.',
+    message:
+      'The file has an unresolved merge conflict: git wrote this line, and both versions follow below it.',
     hint: 'Keep the lines that you want, and delete the marks',
   },
   {
@@ -228,7 +270,9 @@ const LINE_NUMBER = /^\s*(\d+)(?:[:|.]|\s|$)/;
 
 /** Finds the line numbers that an editor, `cat -n` or `grep -n` shows before each line. */
 function checkCopiedLineNumbers(lines: readonly string[]): ClusterYamlFinding[] {
-  const numbers = lines.flatMap(line => (line.trim() === '' ? [] : [Number(LINE_NUMBER.exec(line)?.[1])]));
+  const numbers = lines.flatMap(line =>
+    line.trim() === '' ? [] : [Number(LINE_NUMBER.exec(line)?.[1])],
+  );
   const [first = Number.NaN] = numbers;
   const isAscending = numbers.every((number, index) => number > (numbers[index - 1] ?? first - 1));
   if (numbers.length < 2 || !isAscending) return [];
@@ -253,7 +297,9 @@ function checkPasteArtifacts(text: string): ClusterYamlFinding[] {
   if (lineNumberFindings.length > 0) return lineNumberFindings;
 
   return PASTE_ARTIFACTS.flatMap(({ linePattern, message, hint }): ClusterYamlFinding[] => {
-    const numbers = lines.flatMap((content, index) => (linePattern.test(content) ? [index + 1] : []));
+    const numbers = lines.flatMap((content, index) =>
+      linePattern.test(content) ? [index + 1] : [],
+    );
     const [firstLine] = numbers;
     if (firstLine === undefined) return [];
 
@@ -289,7 +335,8 @@ function checkTokenCount(text: string): ClusterYamlFinding[] {
     if (count <= MAX_KEYS_AND_VALUES) continue;
 
     const message = `The file has more than ${MAX_KEYS_AND_VALUES} keys and values.`;
-    const hint = 'Write settings of all hosts under `defaults`. A cluster may have at most 1000 machines.';
+    const hint =
+      'Write settings of all hosts under `defaults`. A cluster may have at most 1000 machines.';
     return [{ code: 'E_FILE_SIZE', at: { start: offset, end: offset + 1 }, message, hint }];
   }
   return [];
@@ -315,7 +362,8 @@ function checkNestingDepth(text: string): ClusterYamlFinding[] {
 
     // Wide indentation is harmless before a comment or a line end: terminals pad their lines.
     const isBlank = /^( +|#.*|\r?\n)$/.test(token);
-    if (flowDepth + blockDepth > MAX_DEPTH || (indent > MAX_INDENT && !isBlank)) return [tooDeepError(offset - indent)];
+    if (flowDepth + blockDepth > MAX_DEPTH || (indent > MAX_INDENT && !isBlank))
+      return [tooDeepError(offset - indent)];
 
     indent = isLineStart && /^ +$/.test(token) ? token.length : 0;
     isLineStart = token === '\n' || token === '\r\n';

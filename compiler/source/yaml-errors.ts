@@ -6,7 +6,8 @@ import { EXPANSION_LIMIT_TEXT } from './expansion.ts';
 import { findLineMistake } from './line-mistakes.ts';
 import { FILE_START, type Span } from './node.ts';
 
-export const REQUIRED_TOP_LEVEL_KEYS_HINT = 'Begin with `cluster`, `starrocks`, `master_host` and `hosts`.';
+export const REQUIRED_TOP_LEVEL_KEYS_HINT =
+  'Begin with `cluster`, `starrocks`, `master_host` and `hosts`.';
 
 export const emptyFileError: ClusterYamlFinding = {
   code: 'E_FILE_EMPTY',
@@ -66,15 +67,24 @@ export const aliasBombError = (at: Span): ClusterYamlFinding => ({
 });
 
 const PARSER_ERROR_TEXTS: Readonly<Record<string, readonly [message: string, hint: string]>> = {
-  BAD_INDENT: ['The indentation does not fit the lines above.', 'Begin keys of one mapping in the same column.'],
-  MISSING_CHAR: ['A quote, bracket or colon is missing here.', 'Close what was opened, and write `key: value`.'],
+  BAD_INDENT: [
+    'The indentation does not fit the lines above.',
+    'Begin keys of one mapping in the same column.',
+  ],
+  MISSING_CHAR: [
+    'A quote, bracket or colon is missing here.',
+    'Close what was opened, and write `key: value`.',
+  ],
   BAD_ALIAS: ['`*` begins a YAML alias, and is no pattern here.', 'Write each name in full.'],
   BAD_SCALAR_START: ['A value cannot begin with this character.', 'Put the value in quotes.'],
   BLOCK_AS_IMPLICIT_KEY: [
     'There are two colons on one line, as if a mapping began within a value.',
     'Put the value in quotes, or begin a new line.',
   ],
-  MULTILINE_IMPLICIT_KEY: ['A key runs over two lines.', 'Write `key: value`, with a space after the colon.'],
+  MULTILINE_IMPLICIT_KEY: [
+    'A key runs over two lines.',
+    'Write `key: value`, with a space after the colon.',
+  ],
   UNEXPECTED_TOKEN: [
     'The line should end here.',
     'Check whether a quote, a comma or a space after a colon is missing.',
@@ -101,16 +111,24 @@ const LINE_ERROR_CODES: ReadonlySet<string> = new Set([
  */
 export function syntaxError(error: YAMLError, text: string): ClusterYamlFinding {
   const [start, end] = error.pos;
-  if (error.code === 'TAB_AS_INDENT' || text.charAt(start) === '\t') return tabAsIndentError({ start, end: start + 1 });
+  if (error.code === 'TAB_AS_INDENT' || text.charAt(start) === '\t')
+    return tabAsIndentError({ start, end: start + 1 });
 
   const quote = /^Missing closing (["'])/.exec(error.message)?.[1];
   if (quote !== undefined) return unclosedQuoteError(text.lastIndexOf(quote, start - 1));
-  if (error.code === 'TAG_RESOLVE_FAILED') return tagError(/[^ ]*$/.exec(error.message)?.[0] ?? '', { start, end });
+  if (error.code === 'TAG_RESOLVE_FAILED')
+    return tagError(/[^ ]*$/.exec(error.message)?.[0] ?? '', { start, end });
 
-  const [backquoted, name] = /^`([\p{L}\p{N}_-]+)`(?=[\s,\]}]|$)/u.exec(text.slice(start, start + 300)) ?? [];
+  const [backquoted, name] =
+    /^`([\p{L}\p{N}_-]+)`(?=[\s,\]}]|$)/u.exec(text.slice(start, start + 300)) ?? [];
   if (backquoted !== undefined) {
     const at = { start, end: start + backquoted.length };
-    return { code: 'E_YAML_SYNTAX', at, message: 'YAML has no backquotes.', hint: `Write \`${name}\`.` };
+    return {
+      code: 'E_YAML_SYNTAX',
+      at,
+      message: 'YAML has no backquotes.',
+      hint: `Write \`${name}\`.`,
+    };
   }
 
   const followsClosingQuote = /^["'];/.test(text.slice(start - 1, start + 1));

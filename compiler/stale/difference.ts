@@ -50,7 +50,8 @@ export function compareWithCompiled(
 
   for (const [path, file] of compiled) {
     const existing = onDisk.get(path);
-    const kind = existing === undefined ? 'missing' : kindOfDifference(file, existing, written.get(path));
+    const kind =
+      existing === undefined ? 'missing' : kindOfDifference(file, existing, written.get(path));
     if (kind !== null) differences.push({ path, kind });
   }
 
@@ -76,7 +77,8 @@ function kindOfDifference(
   if (writtenHash === undefined) return 'in the way';
 
   // cluster.json has hashes only for files under hosts/. So a manual edit of any other file is reported as `outdated`.
-  const asWritten = writtenHash === null || (existing.text !== null && sha256(existing.text) === writtenHash);
+  const asWritten =
+    writtenHash === null || (existing.text !== null && sha256(existing.text) === writtenHash);
   return asWritten ? 'outdated' : 'edited';
 }
 
@@ -140,12 +142,24 @@ export function renderStaleFiles(
   return `${blocks.join('')}\n${staleFolderAdvice(differences, paths)}\n`;
 }
 
-function unifiedDiff(path: string, old: GeneratedFileOnDisk | undefined, fresh: EmittedFile | undefined): string {
+function unifiedDiff(
+  path: string,
+  old: GeneratedFileOnDisk | undefined,
+  fresh: EmittedFile | undefined,
+): string {
   if (fresh === undefined || old === undefined || old.text === null) return '';
 
-  const text = createTwoFilesPatch(`${path} (now)`, `${path} (compiled)`, old.text, fresh.text, '', '', {
-    headerOptions: FILE_HEADERS_ONLY,
-  });
+  const text = createTwoFilesPatch(
+    `${path} (now)`,
+    `${path} (compiled)`,
+    old.text,
+    fresh.text,
+    '',
+    '',
+    {
+      headerOptions: FILE_HEADERS_ONLY,
+    },
+  );
   // An edited file can hold control characters, and they must not move the cursor of the terminal.
   return text.split('\n').map(replaceControlCharacters).join('\n');
 }
@@ -154,7 +168,8 @@ function staleFolderAdvice(
   differences: readonly FileDifference[],
   { outFolder, clusterYamlPath }: { outFolder: string; clusterYamlPath: string },
 ): string {
-  const has = (...kinds: FileDifference['kind'][]) => differences.some(({ kind }) => kinds.includes(kind));
+  const has = (...kinds: FileDifference['kind'][]) =>
+    differences.some(({ kind }) => kinds.includes(kind));
 
   const lines = [`${outFolder} is stale: ${plural(differences.length, 'file')}.`];
   if (has('missing', 'edited', 'outdated', 'dropped'))
@@ -162,8 +177,11 @@ function staleFolderAdvice(
       `Run ${quoteCommand('compile')} and commit the result: it writes every file again from ${clusterYamlPath}.`,
     );
   if (has('edited'))
-    lines.push(`Make manual edits in ${clusterYamlPath} instead: the compiler overwrites files in ${outFolder}.`);
-  if (has('foreign', 'in the way')) lines.push(`Move files that the compiler did not write out of ${outFolder}.`);
+    lines.push(
+      `Make manual edits in ${clusterYamlPath} instead: the compiler overwrites files in ${outFolder}.`,
+    );
+  if (has('foreign', 'in the way'))
+    lines.push(`Move files that the compiler did not write out of ${outFolder}.`);
   return lines.join('\n');
 }
 
@@ -171,7 +189,10 @@ function staleFolderAdvice(
 const MAX_LISTED_LINES = 20;
 
 /** All other kinds have the sign `~`. */
-const SIGNS: Readonly<Partial<Record<FileDifference['kind'], string>>> = { missing: '+', dropped: '-' };
+const SIGNS: Readonly<Partial<Record<FileDifference['kind'], string>>> = {
+  missing: '+',
+  dropped: '-',
+};
 
 /**
  * Renders the output of a compile: every change, with a single line for a new or removed machine, or for monitoring.
@@ -190,7 +211,8 @@ export function renderWrittenFiles(differences: readonly FileDifference[], out: 
     line.endsWith('/') ? `${line} (${plural(count, 'file')})` : line,
   );
   const lines = [`${out}:`, ...changes.slice(0, MAX_LISTED_LINES)];
-  if (changes.length > MAX_LISTED_LINES) lines.push(`  and ${changes.length - MAX_LISTED_LINES} more`);
+  if (changes.length > MAX_LISTED_LINES)
+    lines.push(`  and ${changes.length - MAX_LISTED_LINES} more`);
   return lines.map(line => `${line}\n`).join('');
 }
 
@@ -209,7 +231,11 @@ export function gitPatch(
 
 const gitMode = (file: { readonly mode: '0644' | '0755' }): string => `10${file.mode}`;
 
-function filePatch(path: string, old: GeneratedFileOnDisk | undefined, fresh: EmittedFile | undefined): string {
+function filePatch(
+  path: string,
+  old: GeneratedFileOnDisk | undefined,
+  fresh: EmittedFile | undefined,
+): string {
   const head = [`diff --git a/${path} b/${path}`];
   if (old === undefined && fresh !== undefined) head.push(`new file mode ${gitMode(fresh)}`);
   if (old !== undefined && fresh === undefined) head.push(`deleted file mode ${gitMode(old)}`);
@@ -222,6 +248,8 @@ function filePatch(path: string, old: GeneratedFileOnDisk | undefined, fresh: Em
 
   const from = old === undefined ? '/dev/null' : `a/${path}`;
   const to = fresh === undefined ? '/dev/null' : `b/${path}`;
-  const hunks = createTwoFilesPatch(from, to, before, after, '', '', { headerOptions: OMIT_HEADERS });
+  const hunks = createTwoFilesPatch(from, to, before, after, '', '', {
+    headerOptions: OMIT_HEADERS,
+  });
   return `${head.join('\n')}\n--- ${from}\n+++ ${to}\n${hunks}`;
 }

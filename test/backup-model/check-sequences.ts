@@ -22,7 +22,12 @@ interface Search {
 }
 
 /** Plays and judges random sequences. */
-export async function checkSequences({ seed, runs, mostFailures, onProgress }: Search): Promise<Outcome> {
+export async function checkSequences({
+  seed,
+  runs,
+  mostFailures,
+  onProgress,
+}: Search): Promise<Outcome> {
   const counts = Object.fromEntries(Object.keys(SITUATIONS).map(name => [name, 0]));
   const failures = new Map<string, string>();
   for (let at = seed; at < seed + runs && failures.size < mostFailures; at++) {
@@ -51,7 +56,10 @@ async function failureText(seed: number, rule: string): Promise<string> {
 /** Leaves out steps and troubles for as long as the sequence breaks the same rule. */
 async function shrunk(sequence: Sequence, rule: string): Promise<Sequence> {
   const { keep, steps } = sequence;
-  const simpler = steps.flatMap((step, at) => [steps.toSpliced(at, 1), ...calm(step).map(one => steps.with(at, one))]);
+  const simpler = steps.flatMap((step, at) => [
+    steps.toSpliced(at, 1),
+    ...calm(step).map(one => steps.with(at, one)),
+  ]);
   for (const fewer of simpler.toReversed()) {
     const { complaint } = await play({ keep, steps: fewer });
     if (complaint?.rule === rule) return shrunk({ keep, steps: fewer }, rule);

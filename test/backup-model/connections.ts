@@ -13,7 +13,9 @@ export function sqlSession(starrocks: StarRocks, wire: Wire) {
     wire.pass(statement, READING.test(statement) ? 'reads' : 'changes');
     try {
       if (wire.refuses(statement))
-        throw new Refusal('Access denied; This sql is in blacklist (id: 0), please contact your admin');
+        throw new Refusal(
+          'Access denied; This sql is in blacklist (id: 0), please contact your admin',
+        );
       return starrocks.answer(statement);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
@@ -39,7 +41,11 @@ export function objectStore(bucket: Bucket, wire: Wire, onWrite: (key: string) =
     async read(key: string): Promise<Buffer> {
       const found = await find(key);
       if (found !== null) return found;
-      throw new DeployError({ code: 'E_STORAGE', message: `The bucket has no ${key}.`, hint: 'Look for it.' });
+      throw new DeployError({
+        code: 'E_STORAGE',
+        message: `The bucket has no ${key}.`,
+        hint: 'Look for it.',
+      });
     },
     async write(key: string, body: string | Buffer): Promise<void> {
       wire.pass(`PUT ${key}`, 'changes');
@@ -59,7 +65,11 @@ export function objectStore(bucket: Bucket, wire: Wire, onWrite: (key: string) =
     },
     async folders(begin: string): Promise<string[]> {
       wire.pass(`LIST ${begin}`, 'reads');
-      return [...new Set(bucket.keys(begin).flatMap(key => /^([^/]*)\//.exec(key.slice(begin.length))?.[1] ?? []))];
+      return [
+        ...new Set(
+          bucket.keys(begin).flatMap(key => /^([^/]*)\//.exec(key.slice(begin.length))?.[1] ?? []),
+        ),
+      ];
     },
   };
 }

@@ -74,7 +74,9 @@ export class Ledger {
 
   /** The backups that still have a manifest or its copy, the newest first. */
   get listed(): TrueBackup[] {
-    return this.backups.filter(one => this.has(one, 'manifest.json') || this.has(one, 'manifest.copy.json'));
+    return this.backups.filter(
+      one => this.has(one, 'manifest.json') || this.has(one, 'manifest.copy.json'),
+    );
   }
 
   has({ folder }: TrueBackup, file: string): boolean {
@@ -92,7 +94,9 @@ export class Ledger {
     const key = `${folder}rows.json`;
     if (this.spoiled.has(key)) return true;
     const counts = JSON.parse(this.#bucket.get(key)?.body.toString() ?? '{}');
-    return Object.values<number[]>(counts[database]?.[table] ?? {}).some(([, rows = 0]) => rows > 0);
+    return Object.values<number[]>(counts[database]?.[table] ?? {}).some(
+      ([, rows = 0]) => rows > 0,
+    );
   }
 
   isWhole(backup: TrueBackup): boolean {
@@ -111,7 +115,8 @@ export class Ledger {
   seeWritten(key: string, refused: string | null): void {
     const [, folder, name, file] = /^([^/]+\/(\d{8}T\d{6}Z)\/)(.+)$/.exec(key) ?? [];
     const object = this.#bucket.get(key);
-    if (folder === undefined || name === undefined || object === undefined || NOT_NEEDED.test(key)) return;
+    if (folder === undefined || name === undefined || object === undefined || NOT_NEEDED.test(key))
+      return;
     const { catalog } = this.#starrocks;
     const begun = this.#begun.get(name) ?? {
       tables: this.#tablesBeforeRun,
@@ -121,7 +126,8 @@ export class Ledger {
     };
     this.#begun.set(name, begun);
     begun.files.set(key, object.etag);
-    if (file === 'definitions.json') begun.rights = refused === 'SHOW ROLES' ? null : rightsIn(catalog);
+    if (file === 'definitions.json')
+      begun.rights = refused === 'SHOW ROLES' ? null : rightsIn(catalog);
     if (file === 'rows.json') begun.hasCounts = refused !== 'COUNT';
     if (file !== 'manifest.json') return;
     const backup = this.#truthOf({ name, folder }, begun, JSON.parse(object.body.toString()));
@@ -143,20 +149,28 @@ export class Ledger {
     const { chosen, databases } = manifest;
     const snapshots = Object.values(databases).map(({ snapshot }) => {
       const found = taken.get(snapshot);
-      if (found === undefined) throw new Error(`The manifest names ${snapshot}, which StarRocks never took.`);
+      if (found === undefined)
+        throw new Error(`The manifest names ${snapshot}, which StarRocks never took.`);
       return found;
     });
-    const all = snapshots.flatMap(one => one.tables.map(table => [`${one.database}.${table.name}`, table] as const));
+    const all = snapshots.flatMap(one =>
+      one.tables.map(table => [`${one.database}.${table.name}`, table] as const),
+    );
     const tables = new Map<string, Readonly<Table>>(all.filter(([name]) => isOfUsers(name)));
     const lasting = [...catalog.tablesByName().keys()].filter(name => atStart.has(name));
     const lacks = [
-      ...lasting.filter(name => isOfUsers(name) && (chosen?.includes(databaseOf(name)) ?? true) && !tables.has(name)),
+      ...lasting.filter(
+        name =>
+          isOfUsers(name) && (chosen?.includes(databaseOf(name)) ?? true) && !tables.has(name),
+      ),
       ...(rights === null ? ['users'] : []),
       // Without a table there is nothing to count: StarRocks has refused the count of another backup of that run.
       ...(hasCounts || tables.size === 0 ? [] : ['counts']),
       ...([...files.keys()].some(key => FILE_KINDS.image.test(key)) ? [] : ['image']),
     ];
-    const uploaded = snapshots.flatMap(one => one.files.map(({ key, etag }) => [key, etag] as const));
+    const uploaded = snapshots.flatMap(one =>
+      one.files.map(({ key, etag }) => [key, etag] as const),
+    );
     const clusterId = catalog.id;
     const admits = manifest.missing.map(({ what }) => what);
     return {
@@ -174,17 +188,27 @@ export class Ledger {
 
   /** @returns the key of the file; null if there is no such file */
   spoil({ how, file, at, of }: Spoiling): string | null {
-    const keysOf = ({ files, folder }: TrueBackup) => [...files.keys(), `${folder}manifest.copy.json`];
+    const keysOf = ({ files, folder }: TrueBackup) => [
+      ...files.keys(),
+      `${folder}manifest.copy.json`,
+    ];
     const finished = new Set((of === 'finished' ? this.listed : this.backups).flatMap(keysOf));
-    const among = of === 'finished' ? [...finished] : this.#bucket.keys('').filter(key => !finished.has(key));
-    const keys = among.filter(key => FILE_KINDS[file].test(key) && this.#bucket.get(key) !== undefined);
+    const among =
+      of === 'finished' ? [...finished] : this.#bucket.keys('').filter(key => !finished.has(key));
+    const keys = among.filter(
+      key => FILE_KINDS[file].test(key) && this.#bucket.get(key) !== undefined,
+    );
     const key = keys[at % keys.length];
     const body = key === undefined ? undefined : this.#bucket.get(key)?.body;
     if (key === undefined || body === undefined) return null;
     this.spoiled.add(key);
     if (how === 'vanishes') this.#bucket.delete(key);
     // The size stays, so only a digest or a reader notices.
-    else this.#bucket.put(key, Buffer.from(body.map((byte, index) => (index === 0 ? byte + 1 : byte))));
+    else
+      this.#bucket.put(
+        key,
+        Buffer.from(body.map((byte, index) => (index === 0 ? byte + 1 : byte))),
+      );
     return key;
   }
 }

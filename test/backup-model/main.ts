@@ -18,7 +18,12 @@ const onProgress = (played: number, found: readonly string[]): void => {
   for (; printed < found.length; printed++) process.stdout.write(`WRONG: ${found[printed]}\n\n`);
   if (played % 5000 === 0) process.stderr.write(`${played} sequences\n`);
 };
-const { counts, failures } = await checkSequences({ seed, runs, mostFailures: Number.POSITIVE_INFINITY, onProgress });
+const { counts, failures } = await checkSequences({
+  seed,
+  runs,
+  mostFailures: Number.POSITIVE_INFINITY,
+  onProgress,
+});
 const { user, system } = process.cpuUsage();
 const rare = Object.entries(counts).filter(([, count]) => count < Math.floor(runs / 1000));
 const lines = [

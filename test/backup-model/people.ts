@@ -54,7 +54,10 @@ export class People {
       case 'drop-user':
         return users.delete(act.user);
       case 'leave-write-check':
-        return this.#onTable({ kind: 'create-table', table: `${WRITE_CHECK_DATABASE}.acknowledged` });
+        return this.#onTable({
+          kind: 'create-table',
+          table: `${WRITE_CHECK_DATABASE}.acknowledged`,
+        });
       case 'rename-table':
         return this.#rename(act.table, act.to);
       default:
@@ -73,7 +76,13 @@ export class People {
   #overwrite(table: Table, kind: TableAct['kind']): void {
     const written = this.#starrocks.clock.now;
     if (kind === 'begin-overwrite')
-      table.temporaryPartition = { name: 'overwrite', id: this.#catalog.nextId(), version: 1, written, rows: [] };
+      table.temporaryPartition = {
+        name: 'overwrite',
+        id: this.#catalog.nextId(),
+        version: 1,
+        written,
+        rows: [],
+      };
     else {
       table.temporaryPartition = undefined;
       table.partitions = table.partitions.map((one, at) => this.#written(table, one, at, 'refill'));
@@ -85,13 +94,15 @@ export class People {
     const database = this.#catalog.databases.get(name.replace(/\..*/, ''));
     if (kind === 'create-table') {
       // A RESTORE that StarRocks has accepted writes over a table that appears in its first seconds. Nobody can help that.
-      const isFree = table === undefined && !(database?.job instanceof RestoreJob && database.job.isRunning);
+      const isFree =
+        table === undefined && !(database?.job instanceof RestoreJob && database.job.isRunning);
       if (isFree) this.#createTable(name);
       return isFree;
     }
     if (database === undefined || table === undefined) return false;
     if (kind === 'drop-table') database.tables = database.tables.filter(one => one !== table);
-    else if (kind === 'revoke') return this.#catalog.users.get('ann')?.reads.delete(table.id) === true;
+    else if (kind === 'revoke')
+      return this.#catalog.users.get('ann')?.reads.delete(table.id) === true;
     else if (kind === 'grant') this.#catalog.createUser('ann').reads.add(table.id);
     else if (table.isRestoring) return false;
     else if (kind.endsWith('-column')) return this.#alter(table, kind);
@@ -116,8 +127,10 @@ export class People {
     const { rows, version } = partition;
     const written = this.#starrocks.clock.now;
     const others = () => rows.map(() => this.#row(table.columns));
-    if (kind === 'truncate') return { ...partition, id: this.#catalog.nextId(), version: 1, written, rows: [] };
-    if (kind === 'refill') return { ...partition, id: this.#catalog.nextId(), written, rows: others() };
+    if (kind === 'truncate')
+      return { ...partition, id: this.#catalog.nextId(), version: 1, written, rows: [] };
+    if (kind === 'refill')
+      return { ...partition, id: this.#catalog.nextId(), written, rows: others() };
     if (at > 0) return partition;
     const now = kind === 'insert' ? [...rows, this.#row(table.columns)] : others();
     return { ...partition, version: version + 1, written, rows: now };

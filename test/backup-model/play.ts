@@ -66,7 +66,8 @@ class Stage {
 
   #perform(act: Act, when = ''): void {
     const hit = act.kind === 'spoil' ? this.#ledger.spoil(act) : this.#people.do(act);
-    if (typeof hit === 'string' && act.kind === 'spoil') this.#story.push(`${when}${hit} ${act.how}`);
+    if (typeof hit === 'string' && act.kind === 'spoil')
+      this.#story.push(`${when}${hit} ${act.how}`);
     else if (hit === true) this.#story.push(`${when}${plainText(act)}`);
   }
 
@@ -93,9 +94,23 @@ class Stage {
       else this.#story.push(indented(ending.text), `  exit ${ending.code}`);
       const { catalog } = starrocks;
       const earlier = { settled: this.#settled, hasLooseEnds: this.#looseEnds.has(catalog.id) };
-      return this.#judge({ command, from, before, catalog, ledger, ending, changes, refused, touched, ...earlier });
+      return this.#judge({
+        command,
+        from,
+        before,
+        catalog,
+        ledger,
+        ending,
+        changes,
+        refused,
+        touched,
+        ...earlier,
+      });
     } catch (error) {
-      return { rule: 'No run crashes', what: error instanceof Error ? `${error.stack}` : String(error) };
+      return {
+        rule: 'No run crashes',
+        what: error instanceof Error ? `${error.stack}` : String(error),
+      };
     }
   }
 
@@ -108,7 +123,9 @@ class Stage {
       this.#looseEnds.add(catalog.id);
     const backup = namedBackup(evidence);
     if (backup !== undefined && endedWith(evidence, 'restore', 0)) {
-      const copies = askedTables(command, backup).flatMap(([name]) => restoredCopy(evidence, backup, name) ?? []);
+      const copies = askedTables(command, backup).flatMap(
+        ([name]) => restoredCopy(evidence, backup, name) ?? [],
+      );
       for (const copy of copies) this.#settled.add(copy);
     }
     return complaint;

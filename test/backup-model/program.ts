@@ -19,7 +19,11 @@ import type { Command } from './steps.ts';
 import { Killed, type Wire } from './wire.ts';
 
 const CLUSTER = cluster([{}]);
-const PLACE = { location: 's3://backups/model', properties: { 'aws.s3.region': 'eu-central-1' }, secrets: {} };
+const PLACE = {
+  location: 's3://backups/model',
+  properties: { 'aws.s3.region': 'eu-central-1' },
+  secrets: {},
+};
 /** A job that hangs is given up after ten looks at it. */
 const PACE = { pollMs: 3000, stallLimitMs: 30_000 };
 
@@ -31,7 +35,11 @@ export class Program {
   /** The record of restores on the machines. It outlives the cluster, as it does if only the metadata is lost. */
   #record = '';
 
-  constructor(starrocks: StarRocks, ledger: Ledger, declared: Pick<BackupSettings, 'keep' | 'scratch_tables'>) {
+  constructor(
+    starrocks: StarRocks,
+    ledger: Ledger,
+    declared: Pick<BackupSettings, 'keep' | 'scratch_tables'>,
+  ) {
     this.#starrocks = starrocks;
     this.#ledger = ledger;
     this.#declared = declared;
@@ -50,16 +58,26 @@ export class Program {
 
   report(command: Command, from: string, wire: Wire): Promise<RunReport> {
     const { kind, what = '' } = command;
-    const [options, means] = [this.#options(command), { polling: PACE, access: this.#access(wire) }];
+    const [options, means] = [
+      this.#options(command),
+      { polling: PACE, access: this.#access(wire) },
+    ];
     if (kind === 'backup') return runBackup(options, means);
     if (kind === 'prove') return runTestRestore(options, means);
-    return runRestore(options, { scopeText: what, backupName: from, task: kind === 'swap' ? 'swap' : 'data' }, means);
+    return runRestore(
+      options,
+      { scopeText: what, backupName: from, task: kind === 'swap' ? 'swap' : 'data' },
+      means,
+    );
   }
 
   #options({ kind, dryRun, databases }: Command): RunOptions {
     const backup = { ...PLACE, every: '1d', prove: '7d', ...this.#declared } as const;
     const mode = kind === 'backup' || kind === 'prove' ? 'backup' : 'restore';
-    return runOptions({ ...CLUSTER, backup }, { mode, dryRun: dryRun === true, ...(databases && { databases }) });
+    return runOptions(
+      { ...CLUSTER, backup },
+      { mode, dryRun: dryRun === true, ...(databases && { databases }) },
+    );
   }
 
   #access(wire: Wire): BackupAccess {
@@ -71,8 +89,17 @@ export class Program {
       settings: PLACE,
       bucket,
       sql: sqlSession(this.#starrocks, wire),
-      metadataCopier: { beginUpload: async name => () => saveImage(bucket, name, wire), prepareDownload: notPlayed },
-      cluster: { identity, release: '4.1.8', liveBackendCount: 1, freeBytes: 2 ** 40, defaultReplicaCount: 1 },
+      metadataCopier: {
+        beginUpload: async name => () => saveImage(bucket, name, wire),
+        prepareDownload: notPlayed,
+      },
+      cluster: {
+        identity,
+        release: '4.1.8',
+        liveBackendCount: 1,
+        freeBytes: 2 ** 40,
+        defaultReplicaCount: 1,
+      },
       unreached: new Map(),
       connect: async () => wire.pass('connect', 'reads'),
       observe: async () => wire.pass('observe', 'reads'),
@@ -113,6 +140,9 @@ const endingOf = (report: RunReport): Ending => ({
   code: exitCodeOfReport(report),
   isRefusal: report.outcome === 'refused',
   headline: report.headline ?? '',
-  text: renderRunAsPlainText(report, 'never', { terminalWidth: Number.POSITIVE_INFINITY, showsAllColumns: false }),
+  text: renderRunAsPlainText(report, 'never', {
+    terminalWidth: Number.POSITIVE_INFINITY,
+    showsAllColumns: false,
+  }),
   beside: report.beside,
 });

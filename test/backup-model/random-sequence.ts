@@ -1,5 +1,13 @@
 import { createHash } from 'node:crypto';
-import { type Act, type Command, FILE_KINDS, type Moment, type Sequence, type Spoiling, type Step } from './steps.ts';
+import {
+  type Act,
+  type Command,
+  FILE_KINDS,
+  type Moment,
+  type Sequence,
+  type Spoiling,
+  type Step,
+} from './steps.ts';
 
 const TABLES = ['shop.orders', 'shop.gen', 'hr.staff'];
 
@@ -72,7 +80,14 @@ function episode(dice: Dice): Step[] {
     },
     () => {
       const spoilt = dice.chance(0.7) ? [spoiling(dice, 'unfinished')] : [];
-      return [...killed(dice, { kind: 'backup' }), ...spoilt, ...acts(), backup(dice), ...loss(dice), restore(dice)];
+      return [
+        ...killed(dice, { kind: 'backup' }),
+        ...spoilt,
+        ...acts(),
+        backup(dice),
+        ...loss(dice),
+        restore(dice),
+      ];
     },
     () => [spoiling(dice, 'finished'), ...dice.some(1, command), ...loss(dice), restore(dice)],
     () => {
@@ -90,15 +105,30 @@ function episode(dice: Dice): Step[] {
         { kind: 'leave-write-check' },
       ]);
       const backups = [backup(dice), ...dice.some(1, backup)];
-      return [{ kind: lost }, ...back, scratch, ...backups, ...dice.some(1, () => DROP_ALL), restore(dice)];
+      return [
+        { kind: lost },
+        ...back,
+        scratch,
+        ...backups,
+        ...dice.some(1, () => DROP_ALL),
+        restore(dice),
+      ];
     },
-    () => [...dice.some(1, (): Act => ({ kind: 'create-table', table: `${dice.table()}_tmp` })), besideJob(dice)],
+    () => [
+      ...dice.some(1, (): Act => ({ kind: 'create-table', table: `${dice.table()}_tmp` })),
+      besideJob(dice),
+    ],
     () => {
       const first = restore(dice);
       const uncounted: Command = { ...first, trouble: { kind: 'refused', query: 'COUNT' } };
       return [...loss(dice), uncounted, ...acts(), backup(dice), ...acts(), first];
     },
-    () => [...acts(), { kind: 'backup', databases: [dice.database()] }, ...loss(dice), restore(dice)],
+    () => [
+      ...acts(),
+      { kind: 'backup', databases: [dice.database()] },
+      ...loss(dice),
+      restore(dice),
+    ],
     // The newest proven backup always stays, so only a later one shows what retention does.
     () => [
       backup(dice),
@@ -136,7 +166,12 @@ function besideJob(dice: Dice): Command {
   const acts = [build(), ...dice.some(2, build)].flat();
   return {
     ...backup(dice),
-    trouble: { kind: 'job', acts, pause: 1 + dice.below(dice.one([6, 20, 200])), rounds: dice.one([1, 500, 500]) },
+    trouble: {
+      kind: 'job',
+      acts,
+      pause: 1 + dice.below(dice.one([6, 20, 200])),
+      rounds: dice.one([1, 500, 500]),
+    },
   };
 }
 
@@ -151,7 +186,15 @@ const loss = (dice: Dice): Act[] =>
     [{ kind: 'found-anew' }],
   ]);
 
-const CHANGES = ['insert', 'update', 'truncate', 'refill', 'add-column', 'drop-column', 'replace-column'] as const;
+const CHANGES = [
+  'insert',
+  'update',
+  'truncate',
+  'refill',
+  'add-column',
+  'drop-column',
+  'replace-column',
+] as const;
 
 function act(dice: Dice): Act {
   const original = dice.table();
@@ -208,7 +251,8 @@ const CHANGES_OF_RUN = { backup: 30, prove: 10, restore: 12, swap: 5 };
 
 const moment = (dice: Dice, { kind }: Command): Moment => ({
   // A real backup spends most of its time in the upload, which follows about its eighth change.
-  changes: kind === 'backup' && dice.chance(0.5) ? 6 + dice.below(5) : dice.below(CHANGES_OF_RUN[kind]),
+  changes:
+    kind === 'backup' && dice.chance(0.5) ? 6 + dice.below(5) : dice.below(CHANGES_OF_RUN[kind]),
   later: dice.one([0, dice.below(12)]),
 });
 

@@ -18,9 +18,15 @@ export class StagedStarRocks extends StarRocks {
 
   /** The number of rows, by database and table. */
   get rowCounts(): Record<string, RowsByTable> {
-    const count = ({ name, partitions }: Table) => [name, partitions.flatMap(({ rows }) => rows).length];
+    const count = ({ name, partitions }: Table) => [
+      name,
+      partitions.flatMap(({ rows }) => rows).length,
+    ];
     return Object.fromEntries(
-      [...this.catalog.databases].map(([name, { tables }]) => [name, Object.fromEntries(tables.map(count))]),
+      [...this.catalog.databases].map(([name, { tables }]) => [
+        name,
+        Object.fromEntries(tables.map(count)),
+      ]),
     );
   }
 
@@ -28,11 +34,14 @@ export class StagedStarRocks extends StarRocks {
   load(database: string, tables: RowsByTable, partitions: readonly string[] = ['p1']): void {
     const into = this.catalog.createDatabase(database);
     for (const [name, length] of Object.entries(tables)) {
-      if (into.tables.every(one => one.name !== name)) into.tables = [...into.tables, this.#newTable(name, partitions)];
+      if (into.tables.every(one => one.name !== name))
+        into.tables = [...into.tables, this.#newTable(name, partitions)];
       const table = this.catalog.table(database, name);
       const rows = Array.from({ length }, (_, id) => ({ id, v: id }));
       table.partitions = table.partitions.map(one =>
-        length + one.rows.length === 0 ? one : { ...one, rows, version: one.version + 1, written: this.clock.now },
+        length + one.rows.length === 0
+          ? one
+          : { ...one, rows, version: one.version + 1, written: this.clock.now },
       );
     }
   }
@@ -61,7 +70,9 @@ export class StagedStarRocks extends StarRocks {
 
   /** @param name a database, or a table as `sales.orders` */
   drop(name: string): void {
-    super.answer(name.includes('.') ? `DROP TABLE IF EXISTS ${name} FORCE` : `DROP DATABASE IF EXISTS ${name}`);
+    super.answer(
+      name.includes('.') ? `DROP TABLE IF EXISTS ${name} FORCE` : `DROP DATABASE IF EXISTS ${name}`,
+    );
   }
 
   /** Returns the row of a database's last job. */
@@ -76,7 +87,10 @@ export class StagedStarRocks extends StarRocks {
     database.job = this.begin(
       kind === 'backup'
         ? new BackupJob(this, database, now, order)
-        : new RestoreJob(this, database, now, { snapshot: takeSnapshot(order, database, []), tables: [] }),
+        : new RestoreJob(this, database, now, {
+            snapshot: takeSnapshot(order, database, []),
+            tables: [],
+          }),
     );
   }
 }
@@ -87,5 +101,8 @@ export function loseRows(table: Table): void {
 }
 
 export function spoilValues(table: Table): void {
-  table.partitions = table.partitions.map(one => ({ ...one, rows: one.rows.map(row => ({ ...row, v: -1 })) }));
+  table.partitions = table.partitions.map(one => ({
+    ...one,
+    rows: one.rows.map(row => ({ ...row, v: -1 })),
+  }));
 }

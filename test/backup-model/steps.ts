@@ -50,7 +50,12 @@ export type Trouble =
   | { readonly kind: 'killed'; readonly at: Moment }
   | { readonly kind: 'meanwhile'; readonly at: Moment; readonly act: Act }
   /** A job such as dbt repeats its acts, with up to `pause` requests of the run between two of them. */
-  | { readonly kind: 'job'; readonly acts: readonly Act[]; readonly pause: number; readonly rounds: number }
+  | {
+      readonly kind: 'job';
+      readonly acts: readonly Act[];
+      readonly pause: number;
+      readonly rounds: number;
+    }
   | { readonly kind: 'refused'; readonly query: 'COUNT' | 'SHOW ROLES' | 'image' };
 
 /** A run of the program. */
@@ -73,4 +78,5 @@ export interface Sequence {
   readonly steps: readonly Step[];
 }
 
-export const isCommand = (step: Step): step is Command => ['backup', 'prove', 'restore', 'swap'].includes(step.kind);
+export const isCommand = (step: Step): step is Command =>
+  ['backup', 'prove', 'restore', 'swap'].includes(step.kind);

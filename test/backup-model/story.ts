@@ -1,7 +1,10 @@
 import type { Command, Step, Trouble } from './steps.ts';
 
 /** Returns a command as a person would type it. @param from the name of the backup that it names */
-export function commandText({ kind, what, databases, dryRun }: Command, from: string | undefined): string {
+export function commandText(
+  { kind, what, databases, dryRun }: Command,
+  from: string | undefined,
+): string {
   const words = {
     backup: 'backup',
     prove: 'backup --prove',

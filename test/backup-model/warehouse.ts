@@ -29,6 +29,11 @@ export class Warehouse {
     const statements = wire.requests
       .filter(one => /^(?!GET |PUT |LIST |DELETE )[A-Z]/.test(one))
       .map(one => one.replaceAll('`', ''));
-    return { ...ending, statements, tables: [...(made?.tables.keys() ?? [])].sort(), missing: made?.admits ?? [] };
+    return {
+      ...ending,
+      statements,
+      tables: [...(made?.tables.keys() ?? [])].sort(),
+      missing: made?.admits ?? [],
+    };
   }
 }

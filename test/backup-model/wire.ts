@@ -29,20 +29,25 @@ export class Wire {
     this.#starrocks = starrocks;
     this.#trouble = trouble;
     this.#perform = perform;
-    this.#jobActs = trouble?.kind === 'job' ? Array.from({ length: trouble.rounds }, () => trouble.acts).flat() : [];
+    this.#jobActs =
+      trouble?.kind === 'job'
+        ? Array.from({ length: trouble.rounds }, () => trouble.acts).flat()
+        : [];
   }
 
   /** Call it before the request takes effect. @throws Killed */
   pass(request: string, effect: 'reads' | 'changes'): void {
     const trouble = this.#trouble;
-    const isNear = trouble !== undefined && 'at' in trouble && this.changes.length >= trouble.at.changes;
+    const isNear =
+      trouble !== undefined && 'at' in trouble && this.changes.length >= trouble.at.changes;
     if (isNear && this.#sinceChanges++ === trouble.at.later) {
       if (trouble.kind === 'killed') this.isKilled = true;
       else this.#perform(trouble.act);
     }
     if (trouble?.kind === 'job') this.#runJob(request, trouble.pause);
     if (this.isKilled) throw new Killed();
-    if (this.requests.push(request) > MOST_REQUESTS) throw new Error(`The run does not end: ${request}`);
+    if (this.requests.push(request) > MOST_REQUESTS)
+      throw new Error(`The run does not end: ${request}`);
     if (effect === 'changes') this.changes.push(request);
     this.#starrocks.clock.pass(REQUEST_MS);
     this.#starrocks.work();
@@ -56,7 +61,8 @@ export class Wire {
     if (request.includes('/metadata.tar')) this.endJob();
     if (this.changes.length === 0 || this.requests.length < this.#jobDue) return;
     for (const act of this.#jobActs.splice(0, 1)) this.#perform(act);
-    this.#jobDue = this.requests.length + 1 + (Number.parseInt(md5(`${this.#jobDue}`).slice(0, 4), 16) % pause);
+    this.#jobDue =
+      this.requests.length + 1 + (Number.parseInt(md5(`${this.#jobDue}`).slice(0, 4), 16) % pause);
   }
 
   /** Lets the trouble's job finish its round. */
@@ -69,7 +75,8 @@ export class Wire {
   /** Whether this run's trouble refuses the request. */
   refuses(request: string): boolean {
     const trouble = this.#trouble;
-    if (trouble?.kind !== 'refused' || !request.toUpperCase().includes(trouble.query.toUpperCase())) return false;
+    if (trouble?.kind !== 'refused' || !request.toUpperCase().includes(trouble.query.toUpperCase()))
+      return false;
     this.refused = trouble.query;
     return true;
   }

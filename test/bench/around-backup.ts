@@ -17,7 +17,10 @@ const FILL = isReal
       `${TABLE} (id BIGINT, a STRING, b STRING, c STRING) DISTRIBUTED BY HASH(id) BUCKETS 16`,
       `INSERT INTO sales.orders SELECT g, uuid(), uuid(), uuid() FROM TABLE(generate_series(1, ${ROWS})) t(g)`,
     ]
-  : [`${TABLE} (id BIGINT) PROPERTIES ("replication_num" = "1")`, 'INSERT INTO sales.orders VALUES (7)'];
+  : [
+      `${TABLE} (id BIGINT) PROPERTIES ("replication_num" = "1")`,
+      'INSERT INTO sales.orders VALUES (7)',
+    ];
 
 type Sql = (statement: string) => Promise<Row[]>;
 
@@ -35,9 +38,11 @@ export async function aroundBackup(): Promise<string[]> {
     const { backup } = s3;
     project.compile(clusterYaml(lab, { version, more: { backup } }));
     await project.run('deploy');
-    const sql: Sql = statement => query(lab.hosts[0]?.address ?? '', statement, { limitMs: 3_600_000 });
+    const sql: Sql = statement =>
+      query(lab.hosts[0]?.address ?? '', statement, { limitMs: 3_600_000 });
     // A new BE takes no table before its first report of its disks.
-    while (Number.parseFloat((await sql('SHOW BACKENDS'))[0]?.['TotalCapacity'] ?? '0') === 0) await sleep(200);
+    while (Number.parseFloat((await sql('SHOW BACKENDS'))[0]?.['TotalCapacity'] ?? '0') === 0)
+      await sleep(200);
     for (const statement of ['CREATE DATABASE sales', ...FILL]) await sql(statement);
     // Only the first run proves its backup.
     const first = await ours(project);
@@ -56,7 +61,9 @@ export async function aroundBackup(): Promise<string[]> {
   }
 }
 
-async function ours(project: Project): Promise<{ readonly seconds: number; readonly phases: string[] }> {
+async function ours(
+  project: Project,
+): Promise<{ readonly seconds: number; readonly phases: string[] }> {
   const start = performance.now();
   const taken = new Map<string, number>();
   let [phase, since] = ['starting', start];
@@ -66,7 +73,9 @@ async function ours(project: Project): Promise<{ readonly seconds: number; reado
     [phase, since] = [activity?.replace(/:.*| \d.*/, '') ?? phase, now];
   });
   if (problems[0] !== undefined) throw new Error(problems[0].message);
-  const phases = [...taken].filter(([, ms]) => ms >= 100).map(([name, ms]) => `  ${name}: ${(ms / 1000).toFixed(1)} s`);
+  const phases = [...taken]
+    .filter(([, ms]) => ms >= 100)
+    .map(([name, ms]) => `  ${name}: ${(ms / 1000).toFixed(1)} s`);
   return { seconds: (performance.now() - start) / 1000, phases };
 }
 
@@ -74,7 +83,8 @@ async function byHand(sql: Sql): Promise<number> {
   const start = performance.now();
   await sql('BACKUP SNAPSHOT `sales`.`by_hand` TO `backup_lab`');
   for (;;) {
-    const [{ SnapshotName: name, State: state, Status: status } = {}] = await sql('SHOW BACKUP FROM sales');
+    const [{ SnapshotName: name, State: state, Status: status } = {}] =
+      await sql('SHOW BACKUP FROM sales');
     if (name === 'by_hand' && state === 'FINISHED') return (performance.now() - start) / 1000;
     if (state === 'CANCELLED') throw new Error(status);
     await sleep(200);

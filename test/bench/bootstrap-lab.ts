@@ -43,7 +43,11 @@ export async function bootstrapLab(): Promise<string[]> {
 export async function* firstDeploy(): AsyncGenerator<string> {
   const available = await labAvailable();
   if (!available.ok) return yield `not measured: ${available.why}`;
-  const cluster = { version: storyRelease(), env: { STANDIN_START_MS: String(REAL_PACE) }, password: false };
+  const cluster = {
+    version: storyRelease(),
+    env: { STANDIN_START_MS: String(REAL_PACE) },
+    password: false,
+  };
   const ratios: number[] = [];
   for (const round of rounds(3)) {
     const plain = await onNewMachines(cluster, byHand);
@@ -51,13 +55,15 @@ export async function* firstDeploy(): AsyncGenerator<string> {
       report: await project.run('deploy'),
       refusals: await refusalsOfTable(lab),
     }));
-    const after = (time: string | null): number => (Date.parse(time ?? '') - Date.parse(report.started)) / 1000;
+    const after = (time: string | null): number =>
+      (Date.parse(time ?? '') - Date.parse(report.started)) / 1000;
     const ours = after(report.ended);
     ratios.push(ours / plain);
     yield `round ${round}: by hand ${plain.toFixed(1)} s; deploy: ${report.outcome} in ${ours.toFixed(1)} s`;
     for (const { title, started, ended } of report.steps)
       yield `  ${after(started).toFixed(1)} to ${after(ended).toFixed(1)} s: ${title}`;
-    if (refusals.length > 0) yield `  CREATE TABLE then failed ${refusals.length} times, 0.5 s apart: ${refusals[0]}`;
+    if (refusals.length > 0)
+      yield `  CREATE TABLE then failed ${refusals.length} times, 0.5 s apart: ${refusals[0]}`;
   }
   yield `a first deploy: ${median(ratios.sort((a, b) => a - b)).toFixed(2)} times the start of all at once by hand (median)`;
 }
@@ -90,10 +96,14 @@ async function onNewMachines<T>(
 async function byHand(project: Project, { hosts }: Lab): Promise<number> {
   const start = performance.now();
   await Promise.all(
-    hosts.map(host => must(host, `${copyCommand(project, host)} && cd ${host.deployDir} && docker compose up -d`)),
+    hosts.map(host =>
+      must(host, `${copyCommand(project, host)} && cd ${host.deployDir} && docker compose up -d`),
+    ),
   );
   const alive = async (nodes: string): Promise<number> =>
-    ((await ask(hosts[0]?.address ?? '', `SHOW ${nodes}`)) ?? []).filter(({ Alive }) => Alive === 'true').length;
+    ((await ask(hosts[0]?.address ?? '', `SHOW ${nodes}`)) ?? []).filter(
+      ({ Alive }) => Alive === 'true',
+    ).length;
   while ((await alive('FRONTENDS')) + (await alive('BACKENDS')) < 2 * hosts.length) {
     if (performance.now() - start > patience(180_000))
       throw new Error('The nodes that were started by hand form no cluster.');

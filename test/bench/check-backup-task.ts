@@ -5,7 +5,10 @@
 import { connect } from 'node:net';
 import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
 import { BucketClient } from '#deploy/features/backup/bucket/bucket-client.ts';
-import { checkSnapshotFiles, recordSnapshotFiles } from '#deploy/features/backup/bucket/snapshot-files.ts';
+import {
+  checkSnapshotFiles,
+  recordSnapshotFiles,
+} from '#deploy/features/backup/bucket/snapshot-files.ts';
 import { peakMib } from './peak-memory.ts';
 
 export type Task = keyof typeof tasks;
@@ -17,7 +20,11 @@ export interface TaskResult {
 }
 
 const [port, task] = process.argv.slice(2);
-const machine = { address: 'here', clock_skew_ms: 0, forward: async () => connect(Number(port), '127.0.0.1') };
+const machine = {
+  address: 'here',
+  clock_skew_ms: 0,
+  forward: async () => connect(Number(port), '127.0.0.1'),
+};
 const settings = {
   location: 's3://backups',
   properties: { 'aws.s3.endpoint': `http://127.0.0.1:${port}` },

@@ -16,9 +16,13 @@ export async function* checkBackup(): AsyncGenerator<string> {
   const server = await startListingServer(OBJECTS);
   const measure = async (task: Task): Promise<TaskResult> => {
     const words = ['compiler/run.mjs', 'test/bench/check-backup-task.ts', `${server.port}`, task];
-    const result: TaskResult = JSON.parse((await promisify(execFile)(process.execPath, words)).stdout);
+    const result: TaskResult = JSON.parse(
+      (await promisify(execFile)(process.execPath, words)).stdout,
+    );
     if (result.mib >= BACKUP_LIMIT_MIB)
-      throw new Error(`The task ${task} took ${result.mib} MiB. The limit is ${BACKUP_LIMIT_MIB} MiB.`);
+      throw new Error(
+        `The task ${task} took ${result.mib} MiB. The limit is ${BACKUP_LIMIT_MIB} MiB.`,
+      );
     return result;
   };
   try {
@@ -36,4 +40,5 @@ export async function* checkBackup(): AsyncGenerator<string> {
   }
 }
 
-const shown = ({ seconds, mib }: TaskResult): string => `${seconds.toFixed(1)} s, at most ${mib} MiB`;
+const shown = ({ seconds, mib }: TaskResult): string =>
+  `${seconds.toFixed(1)} s, at most ${mib} MiB`;

@@ -29,14 +29,17 @@ interface ClientCounts {
  * is killed. Needs Java 17, and HikariCP, SLF4J and Connector/J in CLASSPATH. The stand-in knows no labels.
  */
 export async function* clientRetry(): AsyncGenerator<string> {
-  if (!isReal || !process.env['CLASSPATH']) return yield 'not measured: it needs real StarRocks, and CLASSPATH';
+  if (!isReal || !process.env['CLASSPATH'])
+    return yield 'not measured: it needs real StarRocks, and CLASSPATH';
   const version = storyRelease();
   const lab = await startLab({ hosts: 3, docker: true });
   const project = new Project(lab.privateKey);
   try {
     await Promise.all([importStarRocks(lab, version), importProxies(lab)]);
     const more = { default_replication_num: 1, clients: { hosts: [lab.host(0).address] } };
-    project.compile(clusterYaml(lab, { version, more, host: (_host, at) => (at === 0 ? {} : { be: 'none' }) }));
+    project.compile(
+      clusterYaml(lab, { version, more, host: (_host, at) => (at === 0 ? {} : { be: 'none' }) }),
+    );
     project.commit('three FEs and one BE');
     await mustChange(project.run('deploy'));
     yield `StarRocks ${version}`;
@@ -85,7 +88,11 @@ async function* underFailovers(lab: Lab, project: Project): AsyncGenerator<strin
   try {
     await tenMoreRows();
     await mustChange(
-      project.run('restart', { hosts: [(await leader()).address], service: 'starrocks-fe', reason: 'a benchmark' }),
+      project.run('restart', {
+        hosts: [(await leader()).address],
+        service: 'starrocks-fe',
+        reason: 'a benchmark',
+      }),
     );
     yield 'restarted the leader';
     await tenMoreRows();

@@ -33,7 +33,9 @@ async function besideRelease(): Promise<string> {
       return (user + system) / 1e6;
     }),
   );
-  const [now = [], then = []] = compilers.map((_, at) => rounds.map(round => round[at] ?? 0).sort((a, b) => a - b));
+  const [now = [], then = []] = compilers.map((_, at) =>
+    rounds.map(round => round[at] ?? 0).sort((a, b) => a - b),
+  );
   return `1,000 hosts beside 0.2.0: ${(median(now) / median(then)).toFixed(2)} times its processor time of ${shown(then)}`;
 }
 

@@ -25,7 +25,11 @@ export async function deployFiles(): Promise<string[]> {
   const lab = await startLab({ hosts: HOSTS, docker: false });
   const project = new Project(lab.privateKey);
   try {
-    const times: Record<'ours' | 'floor' | 'openssh', number[]> = { ours: [], floor: [], openssh: [] };
+    const times: Record<'ours' | 'floor' | 'openssh', number[]> = {
+      ours: [],
+      floor: [],
+      openssh: [],
+    };
     for (let round = 0; round <= ROUNDS; round += 1) {
       project.compile(
         clusterYaml(lab, {
@@ -113,7 +117,12 @@ async function floor(lab: Lab, project: Project): Promise<void> {
           }),
         );
         client.once('error', reject);
-        client.connect({ host: host.address, username: 'root', privateKey: lab.privateKey, hostVerifier: () => true });
+        client.connect({
+          host: host.address,
+          username: 'root',
+          privateKey: lab.privateKey,
+          hostVerifier: () => true,
+        });
       });
       client.end();
     }),
@@ -123,7 +132,14 @@ async function floor(lab: Lab, project: Project): Promise<void> {
 async function openssh(lab: Lab, project: Project): Promise<void> {
   const known = `${project.folder}/bench_known_hosts`;
   await $({ quiet: true })`printf ${lab.knownHosts} > ${known}`;
-  const options = ['-i', lab.privateKeyFile, '-o', `UserKnownHostsFile=${known}`, '-o', 'StrictHostKeyChecking=yes'];
+  const options = [
+    '-i',
+    lab.privateKeyFile,
+    '-o',
+    `UserKnownHostsFile=${known}`,
+    '-o',
+    'StrictHostKeyChecking=yes',
+  ];
   await Promise.all(
     lab.hosts.map(host => {
       const folder = `${project.generated}/hosts/${host.address}`;

@@ -31,7 +31,8 @@ async function* withProgram(work: (run: Run) => Iterable<string>): AsyncIterable
       stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
       maxBuffer: 2 ** 28,
     });
-    if (status !== exitCode) throw new Error(`${words.join(' ')} ended with ${status}: ${output[2]?.subarray(0, 500)}`);
+    if (status !== exitCode)
+      throw new Error(`${words.join(' ')} ended with ${status}: ${output[2]?.subarray(0, 500)}`);
     return JSON.parse(String(output[3]));
   };
 
@@ -60,7 +61,9 @@ function costsAt(machines: number, run: Run): Record<string, Cost> {
     project.commit('Declare the cluster');
     return {
       compile: first,
-      'compile after a change': compile(text.replace('{ fe: none }', '{ fe: none, be_env: { TZ: Asia/Shanghai } }')),
+      'compile after a change': compile(
+        text.replace('{ fe: none }', '{ fe: none, be_env: { TZ: Asia/Shanghai } }'),
+      ),
       review: run(project.folder, 2, 'review', '--json'),
     };
   } finally {
@@ -96,5 +99,6 @@ export const refusals = (): AsyncIterable<string> =>
     } finally {
       project.remove();
     }
-    if (tooCostly.length > 0) throw new Error(`These refusals cost too much: ${tooCostly.join('; ')}`);
+    if (tooCostly.length > 0)
+      throw new Error(`These refusals cost too much: ${tooCostly.join('; ')}`);
   });

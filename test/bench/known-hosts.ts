@@ -16,14 +16,17 @@ export async function lookUpHosts(): Promise<string[]> {
   const keys = Array.from({ length: 3 }, () => keyPair().public.trim());
   const took = (count: number, named: (name: string, index: number) => string) => {
     const names = Array.from({ length: count }, (_, index) => address(index));
-    const text = names.flatMap((name, index) => keys.map(key => `${named(name, index)} ${key}\n`)).join('');
+    const text = names
+      .flatMap((name, index) => keys.map(key => `${named(name, index)} ${key}\n`))
+      .join('');
     return seconds(3, () => {
       const known = parseKnownHosts(text);
       indexHashedHosts(
         known,
         names.map(host => ({ host, port: 22 })),
       );
-      if (names.some(name => knownKeysOf(known, name, 22).keys.length !== 3)) throw new Error('a key was not found');
+      if (names.some(name => knownKeysOf(known, name, 22).keys.length !== 3))
+        throw new Error('a key was not found');
     });
   };
   const small = await took(1000, name => name);

@@ -1,7 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createConnection } from 'mysql2/promise';
 import { must } from '../lab/hardship.ts';
-import { type BookkeepingCluster, type CommandRun, onBookkeepers, TOLERATED_SECONDS } from './bookkeeper/cluster.ts';
+import {
+  type BookkeepingCluster,
+  type CommandRun,
+  onBookkeepers,
+  TOLERATED_SECONDS,
+} from './bookkeeper/cluster.ts';
 import { rounds } from './median.ts';
 import { bundleOfCommit } from './older-bundle.ts';
 import { unsafeRestarts } from './unsafe-restarts.ts';
@@ -57,7 +62,9 @@ async function* writersInRestart(cluster: BookkeepingCluster): AsyncGenerator<st
   const restart = ['restart', '--service', 'starrocks-be', '--reason', 'a benchmark'];
   for (const round of rounds(3)) {
     await cluster.settle();
-    yield* cluster.withFrontendFirst(writersBeside(cluster, `restart ${round} of all BEs`, restart));
+    yield* cluster.withFrontendFirst(
+      writersBeside(cluster, `restart ${round} of all BEs`, restart),
+    );
   }
   yield* cluster.withFrontendFirst(writersBesideCounting(cluster));
   yield* writersBeside(cluster, "a restart that competes for the FE's cores", restart);
@@ -66,7 +73,8 @@ async function* writersInRestart(cluster: BookkeepingCluster): AsyncGenerator<st
 /** The control: the measurement must show the long locks of a client that polls `/statistic`. */
 const writersBesideCounting = (cluster: BookkeepingCluster): AsyncGenerator<string> =>
   compareWriters(cluster, 'a client that polls /statistic', async () => {
-    for (let poll = 0; poll < 25; poll += 1) await cluster.total('TabletNum').then(() => sleep(200));
+    for (let poll = 0; poll < 25; poll += 1)
+      await cluster.total('TabletNum').then(() => sleep(200));
   });
 
 /** The drain of a large catalog goes on after the run, so both measurements have StarRocks' own work for it. */
@@ -78,7 +86,10 @@ async function* writersInDrain(cluster: BookkeepingCluster): AsyncGenerator<stri
   yield* writersBeside(cluster, "a watch of that drain that competes for the FE's cores", deploy);
 }
 
-const underWriter = <T>(cluster: BookkeepingCluster, work: () => Promise<T>): Promise<[result: T, ms: number[]]> =>
+const underWriter = <T>(
+  cluster: BookkeepingCluster,
+  work: () => Promise<T>,
+): Promise<[result: T, ms: number[]]> =>
   underLockingClient(cluster.frontend.address, 'd0.t0', work);
 
 /** Compares a writer during `work` with one after it, and returns the result of `work`. */
@@ -143,13 +154,18 @@ async function* statusWithDeadBackend(cluster: BookkeepingCluster): AsyncGenerat
   await cluster.tell(others, { clones: 'held' });
   await must(host, 'docker kill starrocks-be');
   await sleep(1000 * TOLERATED_SECONDS);
-  await waitUntil('tablets are unhealthy', async () => (await cluster.total('UnhealthyTabletNum')) > TABLETS / 2);
+  await waitUntil(
+    'tablets are unhealthy',
+    async () => (await cluster.total('UnhealthyTabletNum')) > TABLETS / 2,
+  );
   for (const _round of rounds(5)) {
     sweeps.push((await timed(bareSweep(cluster)))[1]);
     dead.push(await cluster.run('status'));
   }
   const [beyond, sweep] = [usualSeconds(dead) - usualSeconds(healthy), percentile(sweeps, 50)];
-  const namings = dead.flatMap(({ report }) => /[^"]*\bd\d+\.t\d+[^"]*/.exec(JSON.stringify(report)) ?? []);
+  const namings = dead.flatMap(
+    ({ report }) => /[^"]*\bd\d+\.t\d+[^"]*/.exec(JSON.stringify(report)) ?? [],
+  );
   yield `status with a BE long dead: ${(beyond / sweep).toFixed(2)} times the bare sweep beyond a healthy status`;
   yield `  the bare sweep: ${secondsText(sweeps)}`;
   yield `  healthy: ${runsText(healthy)}`;
@@ -162,9 +178,14 @@ async function* statusWithDeadBackend(cluster: BookkeepingCluster): AsyncGenerat
 
 /** One statement for each table, over one connection without SSH. */
 async function bareSweep(cluster: BookkeepingCluster): Promise<void> {
-  const connection = await createConnection({ host: cluster.frontend.address, port: 9030, user: 'root' });
+  const connection = await createConnection({
+    host: cluster.frontend.address,
+    port: 9030,
+    user: 'root',
+  });
   try {
-    for (const table of TABLES) await connection.query(`ADMIN SHOW REPLICA STATUS FROM ${table} WHERE STATUS != "OK"`);
+    for (const table of TABLES)
+      await connection.query(`ADMIN SHOW REPLICA STATUS FROM ${table} WHERE STATUS != "OK"`);
   } finally {
     connection.destroy();
   }
@@ -176,7 +197,8 @@ const usualSeconds = (runs: readonly CommandRun[]): number =>
     50,
   );
 
-const secondsText = (all: readonly number[]): string => `${all.map(one => one.toFixed(1)).join(', ')} s`;
+const secondsText = (all: readonly number[]): string =>
+  `${all.map(one => one.toFixed(1)).join(', ')} s`;
 
 function runsText(runs: readonly CommandRun[]): string {
   const ends = new Set(runs.map(({ report, code }) => `${report.outcome}, exit ${code}`));

@@ -23,8 +23,13 @@ function nameOf(at: number): string {
 function infoOf(objects: number): string {
   const tables = Array.from({ length: objects / PER_TABLE }, (_, table) => {
     const count = PER_TABLE / FILES.length;
-    const tablets = Object.fromEntries(Array.from({ length: count }, (_, at) => [FIRST_ID + table * count + at, []]));
-    return [`t${table}`, { id: FIRST_ID + table, partitions: { p: { version: 2, indexes: { t: { tablets } } } } }];
+    const tablets = Object.fromEntries(
+      Array.from({ length: count }, (_, at) => [FIRST_ID + table * count + at, []]),
+    );
+    return [
+      `t${table}`,
+      { id: FIRST_ID + table, partitions: { p: { version: 2, indexes: { t: { tablets } } } } },
+    ];
   });
   return JSON.stringify({ id: 1, backup_objects: Object.fromEntries(tables) });
 }
@@ -45,7 +50,8 @@ export async function startListingServer(objects: number): Promise<ListingServer
   const total = objects + own.length;
 
   const page = (query: URLSearchParams): string => {
-    const [, folder = '', begin = ''] = /^(.*?\/__ss_\w+\/)(.*)$/.exec(query.get('prefix') ?? '') ?? [];
+    const [, folder = '', begin = ''] =
+      /^(.*?\/__ss_\w+\/)(.*)$/.exec(query.get('prefix') ?? '') ?? [];
     let [at, high] = [Number(query.get('continuation-token')), total];
     while (at < high) {
       const middle = Math.floor((at + high) / 2);
@@ -71,6 +77,10 @@ export async function startListingServer(objects: number): Promise<ListingServer
     else response.end(written.get(pathname) ?? infoOf(objects));
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const listing = { port: (server.address() as AddressInfo).port, delayMs: 0, close: () => void server.close() };
+  const listing = {
+    port: (server.address() as AddressInfo).port,
+    delayMs: 0,
+    close: () => void server.close(),
+  };
   return listing;
 }

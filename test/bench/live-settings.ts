@@ -51,7 +51,10 @@ export async function liveSettings(): Promise<string[]> {
   };
   try {
     await cost();
-    const rows = ['| file | setting | restarts | seconds | failed probes |', '|---|---|---|---|---|'];
+    const rows = [
+      '| file | setting | restarts | seconds | failed probes |',
+      '|---|---|---|---|---|',
+    ];
     for (const [file, settings] of Object.entries(SETTINGS)) {
       for (const [name, value] of Object.entries(settings)) {
         defaults[file] = { ...defaults[file], [name]: value };

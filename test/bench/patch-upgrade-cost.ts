@@ -66,7 +66,9 @@ export async function* patchUpgradeCost(): AsyncGenerator<string> {
     (await WritingClient.begin(lab.hosts)).stop();
     await grownUp;
 
-    yield isReal ? `StarRocks ${from} to ${to}` : 'the stand-in, whose nodes restart much faster than real ones';
+    yield isReal
+      ? `StarRocks ${from} to ${to}`
+      : 'the stand-in, whose nodes restart much faster than real ones';
     const before = await costOfChange(stage, older, to);
     yield* costLines(OLDER.release, before);
 
@@ -89,7 +91,11 @@ export async function* patchUpgradeCost(): AsyncGenerator<string> {
 }
 
 /** @throws unless the command ends with 0 */
-async function runProgram({ lab, project }: Stage, program: string, words: readonly string[]): Promise<string> {
+async function runProgram(
+  { lab, project }: Stage,
+  program: string,
+  words: readonly string[],
+): Promise<string> {
   const env = { ...process.env, SSH_PRIVATE_KEY: lab.privateKey };
   const options = { cwd: project.folder, env, maxBuffer: 2 ** 26 };
   return (await promisify(execFile)(process.execPath, [program, ...words], options)).stdout;
@@ -108,11 +114,14 @@ async function costOfChange(stage: Stage, program: string, version: string): Pro
   await declare(stage, program, version);
 
   const beganAtMs = Date.now();
-  const [[report, seconds], sent] = await underSteadyClient(stage.lab.hosts, () => timed(deploy(stage, program)));
+  const [[report, seconds], sent] = await underSteadyClient(stage.lab.hosts, () =>
+    timed(deploy(stage, program)),
+  );
 
   const audited = await auditedStatements(stage.lab.hosts, beganAtMs);
   const statements = audited.filter(statement => !STATEMENT_OF_CLIENT.test(statement));
-  if (statements.length === audited.length) throw new Error("The audit logs lack the client's statements.");
+  if (statements.length === audited.length)
+    throw new Error("The audit logs lack the client's statements.");
   return { statements, seconds, report, failures: failuresText(sent) };
 }
 
@@ -129,13 +138,16 @@ const timesTheSteps = (cost: Cost): string => (cost.seconds / secondsOfNodeSteps
 
 function costLines(name: string, cost: Cost): string[] {
   const { statements, seconds, report, failures } = cost;
-  const since = (time: string | null) => secondsBetween(report.started, time).toFixed(1).padStart(6);
+  const since = (time: string | null) =>
+    secondsBetween(report.started, time).toFixed(1).padStart(6);
   return [
     `${name}: ${statements.length} statements in ${seconds.toFixed(0)} s, of which the nodes' steps took ${secondsOfNodeSteps(cost).toFixed(0)} s`,
     `  the client: failed ${failures}`,
     ...statementsByFrequency(statements)
       .slice(0, 20)
       .map(line => `  ${line}`),
-    ...report.steps.map(({ started, ended, title }) => `  ${since(started)} to ${since(ended)} s: ${title}`),
+    ...report.steps.map(
+      ({ started, ended, title }) => `  ${since(started)} to ${since(ended)} s: ${title}`,
+    ),
   ];
 }

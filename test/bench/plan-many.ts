@@ -1,7 +1,13 @@
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { cluster, deployed, emptyWorld, everything, tabletOn } from '../unit/planner/plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  emptyWorld,
+  everything,
+  tabletOn,
+} from '../unit/planner/plan/worlds.ts';
 import { seconds, shown } from './median.ts';
 
 /**
@@ -9,7 +15,10 @@ import { seconds, shown } from './median.ts';
  * process, the rollout takes 55 ms on Node 24 and 87 ms on Node 20 (medians of five).
  */
 export async function planMany(): Promise<string[]> {
-  const sketch = (conf: string, index: number) => ({ fe: index < 3 ? ('follower' as const) : null, be_conf: conf });
+  const sketch = (conf: string, index: number) => ({
+    fe: index < 3 ? ('follower' as const) : null,
+    be_conf: conf,
+  });
   const hosts = Array.from({ length: 300 }, (_, index) => index);
   const plain = cluster(hosts.map(index => sketch('', index)));
   const one = cluster(hosts.map(index => sketch(index === 7 ? 'changed' : '', index)));
@@ -24,10 +33,15 @@ export async function planMany(): Promise<string[]> {
       3 + 3 * ((at + Math.floor(at / 10_000)) % 100),
     ]),
   );
-  const replicas = knownValue({ unhealthy: [], healthy: knownValue(groups), versions_behind_by_table: {} });
+  const replicas = knownValue({
+    unhealthy: [],
+    healthy: knownValue(groups),
+    versions_behind_by_table: {},
+  });
   const loaded = { ...deployed(cluster(racked)), replicas };
   const upgrade = async (policy: Partial<ClusterJson>): Promise<string> => {
-    const plan = () => makePlan(cluster(racked, { ...policy, version: '3.3.19' }), loaded, everything);
+    const plan = () =>
+      makePlan(cluster(racked, { ...policy, version: '3.3.19' }), loaded, everything);
     const waves = plan().waves.filter(
       ({ steps: [step] }) => step?.action === 'upgrade' && step.service === 'starrocks-be',
     );

@@ -1,6 +1,12 @@
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { exploreStates, provePlan } from '#deploy/planner/prove/prove.ts';
-import { cluster, deployed, everything, type HostSketch, meets } from '../unit/planner/plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  type HostSketch,
+  meets,
+} from '../unit/planner/plan/worlds.ts';
 import { checkWorlds } from '../worlds/check-worlds.ts';
 import { median, seconds, shown } from './median.ts';
 
@@ -17,8 +23,12 @@ const WORLDS = 500;
 export async function provePlans(): Promise<string[]> {
   const small = nodes(5, 6, 'x');
   const world = meets(small, deployed(nodes(5, 6, '')));
-  const [one, two] = [1, 2].map(maxFaults => exploreStates(small, world, everything, { maxFaults, maxStates: 1e6 }));
-  const time = await seconds(3, () => exploreStates(small, world, everything, { maxFaults: 2, maxStates: 1e6 }));
+  const [one, two] = [1, 2].map(maxFaults =>
+    exploreStates(small, world, everything, { maxFaults, maxStates: 1e6 }),
+  );
+  const time = await seconds(3, () =>
+    exploreStates(small, world, everything, { maxFaults: 2, maxStates: 1e6 }),
+  );
   const large = nodes(3, 300, 'x');
   const wide = meets(large, deployed(nodes(3, 300, '')));
   const planned = await seconds(3, () => {

@@ -79,7 +79,9 @@ async function surveyCatalog(cluster: BookkeepingCluster, backendId: string): Pr
   const surveyPartition = async (path: string): Promise<void> => {
     for (const { IndexId } of await proc(path)) {
       const replicas = await proc(`${path}/${IndexId}`);
-      const troubled = Number(replicas.find(({ BackendId }) => BackendId === backendId)?.['TabletId']);
+      const troubled = Number(
+        replicas.find(({ BackendId }) => BackendId === backendId)?.['TabletId'],
+      );
       survey.tablets.push(...replicas.map(({ TabletId }) => Number(TabletId)));
       if (Number.isNaN(troubled)) continue;
       survey.troubled.push(troubled);
@@ -90,10 +92,15 @@ async function surveyCatalog(cluster: BookkeepingCluster, backendId: string): Pr
   const database = (await proc('/dbs')).find(({ DbName }) => DbName === 'shop')?.['DbId'];
   await proc('/statistic');
   await proc(`/statistic/${database}`);
-  for (const { GroupId } of await proc('/colocation_group')) await proc(`/colocation_group/${GroupId}`);
+  for (const { GroupId } of await proc('/colocation_group'))
+    await proc(`/colocation_group/${GroupId}`);
   for (const { TableId, TableName: table = '', Type } of await proc(`/dbs/${database}`)) {
     const status = `ADMIN SHOW REPLICA STATUS FROM \`shop\`.\`${table}\``;
-    survey.statements.push(status, `${status} WHERE STATUS != "OK"`, `SHOW TABLET FROM \`shop\`.\`${table}\``);
+    survey.statements.push(
+      status,
+      `${status} WHERE STATUS != "OK"`,
+      `SHOW TABLET FROM \`shop\`.\`${table}\``,
+    );
     for (const kind of Type === 'VIEW' ? [] : ['partitions', 'temp_partitions']) {
       const path = `/dbs/${database}/${TableId}/${kind}`;
       for (const { PartitionId: id = '' } of await proc(path)) {
@@ -108,12 +115,18 @@ async function surveyCatalog(cluster: BookkeepingCluster, backendId: string): Pr
 }
 
 /** Brings the cluster into one state after the other, and yields its name while it lasts. */
-async function* states(cluster: BookkeepingCluster, id: string, survey: Survey): AsyncGenerator<string> {
+async function* states(
+  cluster: BookkeepingCluster,
+  id: string,
+  survey: Survey,
+): AsyncGenerator<string> {
   const host = cluster.lab.host(3);
   const node = `BACKEND "${host.address}:9050"`;
   const counted = (column: string) =>
     waitUntil(`${column} rises`, async () =>
-      (await cluster.sql("SHOW PROC '/statistic'")).some(row => row['DbName'] === 'shop' && Number(row[column]) > 0),
+      (await cluster.sql("SHOW PROC '/statistic'")).some(
+        row => row['DbName'] === 'shop' && Number(row[column]) > 0,
+      ),
     );
   await cluster.configure('tablet_collect_interval_seconds', 1);
   await cluster.configure('tablet_sched_max_scheduling_tablets', -1);
@@ -164,7 +177,8 @@ async function* statesOfReplicas(
       async () => times.add((await cluster.backend(host))['Status']).size > 3,
     );
   };
-  const report = (change: Change) => cluster.tell([host], { tablets: troubled, change }).then(collected);
+  const report = (change: Change) =>
+    cluster.tell([host], { tablets: troubled, change }).then(collected);
   const mark = async (status: string): Promise<void> => {
     for (const tablet of troubled)
       await cluster.sql(
@@ -185,15 +199,24 @@ async function* statesOfReplicas(
   await report({ fault: 'error-state' });
   yield 'in error state';
   for (const partition of partitions)
-    await cluster.sql(`ADMIN SET TABLE shop.${partition.table} PARTITION (${partition.id}) VERSION TO 5`);
+    await cluster.sql(
+      `ADMIN SET TABLE shop.${partition.table} PARTITION (${partition.id}) VERSION TO 5`,
+    );
   await cluster.tell(cluster.lab.hosts.slice(0, 3), { tablets, change: { version: 5 } });
-  await cluster.tell([host], { tablets: tablets.filter(one => !troubled.includes(one)), change: { version: 5 } });
+  await cluster.tell([host], {
+    tablets: tablets.filter(one => !troubled.includes(one)),
+    change: { version: 5 },
+  });
   await report({ fault: null, version: 3 });
   yield 'lagging: version 3 of 5';
   await report({ fault: 'inconsistent', version: 5 });
 }
 
-async function answer(cluster: BookkeepingCluster, sql: string, login: { readonly user: string }): Promise<string> {
+async function answer(
+  cluster: BookkeepingCluster,
+  sql: string,
+  login: { readonly user: string },
+): Promise<string> {
   const connection = await createConnection({
     host: cluster.frontend.address,
     port: 9030,
@@ -203,10 +226,16 @@ async function answer(cluster: BookkeepingCluster, sql: string, login: { readonl
   try {
     const [rows, fields] = await connection.query({ sql, rowsAsArray: true });
     // The row of a missing replica ends early, and mysql2 reads on into the next packet.
-    const lines = (rows as unknown[][]).map(cells => cells.join('\t').replace(/(?<=\tMISSING)\t.*/s, ''));
+    const lines = (rows as unknown[][]).map(cells =>
+      cells.join('\t').replace(/(?<=\tMISSING)\t.*/s, ''),
+    );
     return [fields.map(({ name }) => name).join('\t'), ...lines].join('\n');
   } catch (error) {
-    const { errno, sqlState, message } = error as { errno: number; sqlState: string; message: string };
+    const { errno, sqlState, message } = error as {
+      errno: number;
+      sqlState: string;
+      message: string;
+    };
     return `ERROR ${errno} (${sqlState}): ${message}`;
   } finally {
     connection.destroy();

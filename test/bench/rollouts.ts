@@ -16,7 +16,13 @@ const PACE = { STANDIN_SPEED: '8', STANDIN_START_MS: '400', STANDIN_ELECTION_MS:
  * reads them back at its end.
  */
 export async function rollouts(): Promise<string[]> {
-  const sandbox = await Sandbox.start({ hosts: 3, first: 1, network: '127.0.27', version: OLDER, env: PACE });
+  const sandbox = await Sandbox.start({
+    hosts: 3,
+    first: 1,
+    network: '127.0.27',
+    version: OLDER,
+    env: PACE,
+  });
   const told = ['in the sandbox', ...(await overAll(sandbox).finally(() => sandbox.stop()))];
   const available = await labAvailable();
   if (!available.ok) return [...told, `not measured in the lab: ${available.why}`];
@@ -31,12 +37,17 @@ export async function rollouts(): Promise<string[]> {
 
 async function overAll(stage: Machines & { readonly privateKey: string }): Promise<string[]> {
   const project = new Project(stage.privateKey);
-  const run = async (name: string, options: ClusterOptions, mode: RunInput['mode'] = 'deploy'): Promise<string> => {
+  const run = async (
+    name: string,
+    options: ClusterOptions,
+    mode: RunInput['mode'] = 'deploy',
+  ): Promise<string> => {
     project.compile(clusterYaml(stage, options));
     project.commit(name);
     const start = performance.now();
     const { outcome, interruption } = await project.run(mode, { checkWrites: true, reason: name });
-    const told = interruption === undefined ? 'nothing was running yet' : interruptionText(interruption);
+    const told =
+      interruption === undefined ? 'nothing was running yet' : interruptionText(interruption);
     return `  ${name}, ${outcome} in ${((performance.now() - start) / 1000).toFixed(0)} s: ${told}`;
   };
   const defaults = { be_conf: { load_process_max_memory_limit_percent: '25' } };

@@ -35,7 +35,8 @@ export async function* statusBesideOlder(): AsyncIterable<string> {
   const [older, today] = [bundleOfCommit(OLDER.commit), join(folder, 'index.cjs')];
   try {
     await bundle(folder);
-    const version = (program: string) => () => costOf(program, ['--version'], { cwd: folder, key: '' });
+    const version = (program: string) => () =>
+      costOf(program, ['--version'], { cwd: folder, key: '' });
     yield `--version: ${await compare(version(older), version(today), OLDER)}`;
     for (const hosts of [3, 30]) {
       const result = await withCluster(older, { hosts, first: 101 }, before =>
@@ -54,7 +55,8 @@ export async function* doctorBesideOlder(): AsyncIterable<string> {
   const sandbox = await Sandbox.start({ hosts: 30, version: '4.1.8' });
   const [before, now] = [new Project(sandbox.privateKey), new Project(sandbox.privateKey)];
   const doctorOf = async (program: string, project: Project): Promise<Command> => {
-    const run = (word: string) => costOf(program, [word], { cwd: project.folder, key: sandbox.privateKey });
+    const run = (word: string) =>
+      costOf(program, [word], { cwd: project.folder, key: sandbox.privateKey });
     writeFileSync(join(project.folder, 'cluster.yaml'), withThreeFrontends(sandbox));
     await run('compile');
     project.commit('Declare the cluster');
@@ -123,7 +125,8 @@ async function withCluster<T>(
 ): Promise<T> {
   const sandbox = await Sandbox.start({ ...machines, version: '4.1.8' });
   const project = new Project(sandbox.privateKey);
-  const run = (...words: string[]) => costOf(program, words, { cwd: project.folder, key: sandbox.privateKey });
+  const run = (...words: string[]) =>
+    costOf(program, words, { cwd: project.folder, key: sandbox.privateKey });
   try {
     writeFileSync(join(project.folder, 'cluster.yaml'), withThreeFrontends(sandbox));
     await run('compile');
@@ -140,7 +143,11 @@ async function withCluster<T>(
 async function costOf(
   program: string,
   words: readonly string[],
-  { cwd, key, exitCode = 0 }: { readonly cwd: string; readonly key: string; readonly exitCode?: number },
+  {
+    cwd,
+    key,
+    exitCode = 0,
+  }: { readonly cwd: string; readonly key: string; readonly exitCode?: number },
 ): Promise<Result> {
   const start = performance.now();
   const { stdout } = await promisify(execFile)(
@@ -157,12 +164,19 @@ async function costOf(
   return {
     clock,
     output: stdout.replace(/(.*\n){2}$/, ''),
-    processors: times.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0),
+    processors: times.reduce(
+      (sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds),
+      0,
+    ),
   };
 }
 
 /** Runs both in turn after a warm-up, so that other work on the machine slows both alike. */
-async function compare(older: Command, today: Command, { release, rounds: count }: typeof OLDER): Promise<string> {
+async function compare(
+  older: Command,
+  today: Command,
+  { release, rounds: count }: typeof OLDER,
+): Promise<string> {
   const pairs: (readonly [Cost, Cost])[] = [];
   for (const round of [0, ...rounds(count)]) {
     const pair = [await older(), await today()] as const;

@@ -38,12 +38,14 @@ export async function underSteadyClient<T>(
   client.on('message', one => sent.push(one as Sent));
   const served = async (): Promise<boolean> => {
     const since = Date.now();
-    const isServed = () => KINDS.every(kind => sent.some(one => one.kind === kind && one.begin > since && !one.error));
+    const isServed = () =>
+      KINDS.every(kind => sent.some(one => one.kind === kind && one.begin > since && !one.error));
     while (!isServed() && Date.now() < since + SERVED_MS) await sleep(100);
     return isServed();
   };
   try {
-    if (!(await served())) throw new Error(`The client is not served: ${sent.findLast(one => one.error)?.error}`);
+    if (!(await served()))
+      throw new Error(`The client is not served: ${sent.findLast(one => one.error)?.error}`);
     const begin = Date.now();
     const result = await work();
     await served();

@@ -45,7 +45,12 @@ function session(): (sql: string) => Promise<void> {
     any.leave();
   };
   const connect = async (host: string): Promise<Connection> => {
-    const opened = await createConnection({ host, port: 9030, user: 'root', connectTimeout: ANSWER_MS });
+    const opened = await createConnection({
+      host,
+      port: 9030,
+      user: 'root',
+      connectTimeout: ANSWER_MS,
+    });
     return opened.on('error', () => drop(opened));
   };
   return async sql => {

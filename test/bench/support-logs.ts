@@ -20,7 +20,8 @@ function auditLines(): string {
       : `SELECT ${'o_totalprice, '.repeat(25)}o_comment FROM orders WHERE o_orderkey = ${at}`;
   return Array.from(
     { length: 2000 },
-    (_, at) => `${time} [query] |Client=10.0.0.9:${at}|User=bi|State=EOF|Time=${at}|Stmt=${statement(at)}|Digest=\n`,
+    (_, at) =>
+      `${time} [query] |Client=10.0.0.9:${at}|User=bi|State=EOF|Time=${at}|Stmt=${statement(at)}|Digest=\n`,
   ).join('');
 }
 
@@ -33,7 +34,16 @@ export async function* supportLogs(): AsyncGenerator<string> {
   const project = new Project(sandbox.privateKey);
   const peakMb = async (): Promise<number> => {
     const node = ['--require', resolve('test/bench/bookkeeper/print-peak.cjs'), 'index.cjs'];
-    const words = [...node, 'logs', '--since', '1d', '--out', 'support', '--identity', project.keepKey()];
+    const words = [
+      ...node,
+      'logs',
+      '--since',
+      '1d',
+      '--out',
+      'support',
+      '--identity',
+      project.keepKey(),
+    ];
     const { stderr } = await promisify(execFile)(process.execPath, words, { cwd: project.folder });
     return Math.ceil((Number(/VmHWM:\s*(\d+)/.exec(stderr)?.[1]) * 1024) / 1e6);
   };
@@ -47,13 +57,20 @@ export async function* supportLogs(): AsyncGenerator<string> {
     const packed = gzipSync(lines);
     for (let block = 0; block * lines.length * sandbox.hosts.length < LOG_BYTES; block += 1)
       for (const { deployDir } of sandbox.hosts)
-        appendFileSync(join(deployDir, `log/fe/fe.audit.log.20260101-${1 + (block % ROTATED_FILES)}.gz`), packed);
+        appendFileSync(
+          join(deployDir, `log/fe/fe.audit.log.20260101-${1 + (block % ROTATED_FILES)}.gz`),
+          packed,
+        );
     const peak = await peakMb();
     const bytes = sandbox.hosts
-      .map(({ address }) => statSync(join(project.folder, 'support', address, 'starrocks-fe/fe.audit.log')).size)
+      .map(
+        ({ address }) =>
+          statSync(join(project.folder, 'support', address, 'starrocks-fe/fe.audit.log')).size,
+      )
       .reduce((sum, size) => sum + size);
     yield `${(bytes / 1e9).toFixed(2)} GB of logs: at most ${peak} MB of memory`;
-    if (!(peak < LIMIT_MB && bytes >= LOG_BYTES)) throw new Error(`Expected all logs, in less than ${LIMIT_MB} MB.`);
+    if (!(peak < LIMIT_MB && bytes >= LOG_BYTES))
+      throw new Error(`Expected all logs, in less than ${LIMIT_MB} MB.`);
   } finally {
     await sandbox.stop();
     project.remove();

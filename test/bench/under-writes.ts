@@ -13,7 +13,13 @@ import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
 import { isReal } from '../lab/real-images.ts';
 import { importReleases, importStarRocks } from '../lab/starrocks-images.ts';
 import { median, rounds } from './median.ts';
-import { failuresText, KINDS, longestPause, type Sent, underSteadyClient } from './steady-client.ts';
+import {
+  failuresText,
+  KINDS,
+  longestPause,
+  type Sent,
+  underSteadyClient,
+} from './steady-client.ts';
 import { timed, until, waitForOwnTables } from './waits.ts';
 
 interface Shape {
@@ -27,7 +33,10 @@ const THREE_OF_EACH: Shape = { machines: 3, options: {} };
 const THREE_RACKS: Shape = {
   machines: 6,
   options: {
-    host: (_host, at) => ({ labels: { location: `rack:r${(at % 3) + 1}` }, ...(at > 0 && { fe: 'none' }) }),
+    host: (_host, at) => ({
+      labels: { location: `rack:r${(at % 3) + 1}` },
+      ...(at > 0 && { fe: 'none' }),
+    }),
     defaults: { fe_conf: { tablet_sched_repair_delay_factor_second: '1' } },
   },
 };
@@ -54,7 +63,10 @@ interface Deployed extends Measured {
 /** StarRocks' own values of the settings that the compiler changes for restarts of BEs. */
 const UNTUNED = {
   fe_conf: { tablet_sched_checker_interval_seconds: '20' },
-  be_conf: { graceful_exit_wait_for_frontend_heartbeat: 'false', loop_count_wait_fragments_finish: '2' },
+  be_conf: {
+    graceful_exit_wait_for_frontend_heartbeat: 'false',
+    loop_count_wait_fragments_finish: '2',
+  },
 } as const;
 
 /**
@@ -66,7 +78,10 @@ export function restartsOfBackends(): AsyncGenerator<string> {
   return onCluster([version], THREE_OF_EACH, async function* (stage) {
     const [ours, tuned, untuned]: [Deployed[], Measured[], Measured[]] = [[], [], []];
     for (const round of rounds(5)) {
-      const run = await deployed(stage, 'restart', { service: 'starrocks-be', reason: 'a benchmark' });
+      const run = await deployed(stage, 'restart', {
+        service: 'starrocks-be',
+        reason: 'a benchmark',
+      });
       yield* runLines(`round ${round}`, run);
       const byHand = await restartedByHand(stage.lab);
       yield* measuredLines(`round ${round}, the plain way with our settings`, byHand);
@@ -79,7 +94,8 @@ export function restartsOfBackends(): AsyncGenerator<string> {
       yield* measuredLines(`round ${round}, the plain way with StarRocks' settings`, byHand);
       untuned.push(byHand);
     }
-    const ratio = (plain: readonly Measured[]) => (usualSeconds(ours) / usualSeconds(plain)).toFixed(2);
+    const ratio = (plain: readonly Measured[]) =>
+      (usualSeconds(ours) / usualSeconds(plain)).toFixed(2);
     yield `a rolling restart of all BEs: ${totalText(ours)}`;
     yield `the plain way with our settings: ${totalText(tuned)}; ours takes ${ratio(tuned)} times as long`;
     yield `the plain way with StarRocks' settings: ${totalText(untuned)}; ours takes ${ratio(untuned)} times as long`;
@@ -109,7 +125,10 @@ export function changeOfRelease(): AsyncGenerator<string> {
 /** A rolling restart of six BEs in three racks under steady writes: a rack at a time, beside one BE at a time. */
 export function restartsByRack(): AsyncGenerator<string> {
   const version = storyRelease();
-  const restart = async (stage: Stage, more: NonNullable<ClusterOptions['more']>): Promise<Deployed> => {
+  const restart = async (
+    stage: Stage,
+    more: NonNullable<ClusterOptions['more']>,
+  ): Promise<Deployed> => {
     await deployQuietly(stage, { version, more });
     return deployed(stage, 'restart', { service: 'starrocks-be', reason: 'a benchmark' });
   };
@@ -132,7 +151,9 @@ export function restartsByRack(): AsyncGenerator<string> {
 
 /** Counts the waves that ran, not those of the plan: restarts that overlap are one wave. */
 function wavesText({ report }: Deployed): string {
-  const restarts = report.steps.filter(({ title, outcome }) => title.startsWith('restart ') && outcome === 'done');
+  const restarts = report.steps.filter(
+    ({ title, outcome }) => title.startsWith('restart ') && outcome === 'done',
+  );
   const firsts = restarts.filter(({ started }, at) =>
     restarts.slice(0, at).every(({ ended }) => String(ended) <= String(started)),
   );
@@ -150,11 +171,15 @@ async function* onCluster(
   const lab = await startLab({ hosts: shape.machines, docker: true });
   const stage = { lab, shape, project: new Project(lab.privateKey) };
   try {
-    await (releases.length === 1 ? importStarRocks(lab, releases[0]) : importReleases(lab, releases));
+    await (releases.length === 1
+      ? importStarRocks(lab, releases[0])
+      : importReleases(lab, releases));
     await deployQuietly(stage, { version: releases[0] });
     (await WritingClient.begin(lab.hosts)).stop();
     if (isReal) await waitForOwnTables(lab);
-    yield isReal ? `StarRocks ${releases[0]}` : 'the stand-in, whose periods are shorter than the plan expects';
+    yield isReal
+      ? `StarRocks ${releases[0]}`
+      : 'the stand-in, whose periods are shorter than the plan expects';
     yield* work(stage);
   } finally {
     stage.project.remove();
@@ -174,10 +199,16 @@ async function deployQuietly(stage: Stage, options: ClusterOptions): Promise<voi
   if (problem !== undefined) throw new Error(problem.message);
 }
 
-async function deployed({ lab, project }: Stage, mode: RunInput['mode'], input: Partial<RunInput>): Promise<Deployed> {
+async function deployed(
+  { lab, project }: Stage,
+  mode: RunInput['mode'],
+  input: Partial<RunInput>,
+): Promise<Deployed> {
   await settle(lab);
   const { timeline } = await project.run(mode, { ...input, dryRun: true });
-  const [[report, seconds], sent] = await underSteadyClient(lab.hosts, () => timed(project.run(mode, input)));
+  const [[report, seconds], sent] = await underSteadyClient(lab.hosts, () =>
+    timed(project.run(mode, input)),
+  );
   const estimate = Math.max(0, ...timeline.map(({ to }) => to));
   return { isWhole: report.outcome === 'changed', seconds, sent, report, estimate };
 }
@@ -185,7 +216,8 @@ async function deployed({ lab, project }: Stage, mode: RunInput['mode'], input: 
 async function restartedByHand(lab: Lab): Promise<Measured> {
   await settle(lab);
   const restartAll = async (): Promise<boolean> => {
-    for (const host of lab.hosts) if (!((await until(() => isHealthy(lab))) && (await restarted(host)))) return false;
+    for (const host of lab.hosts)
+      if (!((await until(() => isHealthy(lab))) && (await restarted(host)))) return false;
     return true;
   };
   const [[isWhole, seconds], sent] = await underSteadyClient(lab.hosts, () => timed(restartAll()));
@@ -194,7 +226,8 @@ async function restartedByHand(lab: Lab): Promise<Measured> {
 
 /** Returns whether the leader showed the BE alive again in time. */
 async function restarted(host: LabHost): Promise<boolean> {
-  const row = async () => (await ask(host.address, 'SHOW BACKENDS'))?.find(({ IP }) => IP === host.address);
+  const row = async () =>
+    (await ask(host.address, 'SHOW BACKENDS'))?.find(({ IP }) => IP === host.address);
   const before = (await row())?.['LastStartTime'];
   await must(host, 'docker restart starrocks-be');
   return until(async () => {
@@ -205,7 +238,8 @@ async function restarted(host: LabHost): Promise<boolean> {
 
 /** Each rollout begins with healthy tablets, which they become soonest while nobody writes. */
 async function settle(lab: Lab): Promise<void> {
-  if (!(await until(() => isHealthy(lab)))) throw new Error('The tablets stay unhealthy, although nobody writes.');
+  if (!(await until(() => isHealthy(lab))))
+    throw new Error('The tablets stay unhealthy, although nobody writes.');
 }
 
 async function isHealthy(lab: Lab): Promise<boolean> {
@@ -216,7 +250,8 @@ async function isHealthy(lab: Lab): Promise<boolean> {
 /** Returns the statements that ended while the node that the run had last begun to change was a BE. */
 function sentAtBackends({ report, sent }: Deployed): Sent[] {
   const steps = report.steps.filter(({ title }) => /^(up|down)grade /.test(title));
-  const changing = (at: number) => steps.findLast(({ started }) => Date.parse(started ?? '') <= at)?.service;
+  const changing = (at: number) =>
+    steps.findLast(({ started }) => Date.parse(started ?? '') <= at)?.service;
   return sent.filter(({ end }) => changing(end) === 'starrocks-be');
 }
 
@@ -227,7 +262,10 @@ function measuredLines(name: string, { isWhole, seconds, sent }: Measured): stri
   return [
     `${name}: ${isWhole ? 'ended' : 'DID NOT END'} after ${seconds.toFixed(0)} s`,
     `  the client: failed ${failuresText(sent)}; longest pauses: ${pauses.join(', ')}`,
-    ...firsts.map(({ kind, end, error }) => `    ${new Date(end).toISOString()} ${kind}: ${error?.slice(0, 160)}`),
+    ...firsts.map(
+      ({ kind, end, error }) =>
+        `    ${new Date(end).toISOString()} ${kind}: ${error?.slice(0, 160)}`,
+    ),
   ];
 }
 
@@ -237,17 +275,22 @@ function runLines(name: string, run: Deployed): string[] {
     ...measuredLines(name, run),
     ...(interruption === undefined ? [] : [`  the report: ${interruptionText(interruption)}`]),
     ...problems.map(({ code, message }) => `  ${code}: ${message}`),
-    ...(run.sent.some(({ error }) => error !== null) ? steps.map(step => `    ${step.started} ${step.title}`) : []),
+    ...(run.sent.some(({ error }) => error !== null)
+      ? steps.map(step => `    ${step.started} ${step.title}`)
+      : []),
   ];
 }
 
-const usualSeconds = (all: readonly Measured[]): number => median(all.map(one => one.seconds).sort((a, b) => a - b));
+const usualSeconds = (all: readonly Measured[]): number =>
+  median(all.map(one => one.seconds).sort((a, b) => a - b));
 
 const totalText = (all: readonly Measured[]): string =>
   `${all.filter(one => one.isWhole).length} of ${all.length} ended in one run, in ${usualSeconds(all).toFixed(0)} s (median); failed ${failuresText(all.flatMap(one => one.sent))}`;
 
 function pauseText({ report: { interruption }, sent }: Deployed): string {
-  const reported = [interruption?.inserts, interruption?.loads].map(one => one?.pauses.longest_seconds ?? Number.NaN);
+  const reported = [interruption?.inserts, interruption?.loads].map(
+    one => one?.pauses.longest_seconds ?? Number.NaN,
+  );
   const felt = Math.max(longestPause(sent, 'INSERTs'), longestPause(sent, 'loads'));
   return `${Math.max(...reported).toFixed(1)} s in the report, ${felt.toFixed(1)} s for the client`;
 }

@@ -34,9 +34,13 @@ export async function* unsafeRestarts(cluster: BookkeepingCluster): AsyncGenerat
 }
 
 /** Docker, and not the report, says whether the BE was stopped. If so, the benchmark ends with 1. */
-async function restart(cluster: BookkeepingCluster, ...timeouts: readonly string[]): Promise<string> {
+async function restart(
+  cluster: BookkeepingCluster,
+  ...timeouts: readonly string[]
+): Promise<string> {
   const host = cluster.lab.host(1);
-  const container = () => must(host, "docker inspect --format '{{.State.Running}} {{.State.StartedAt}}' starrocks-be");
+  const container = () =>
+    must(host, "docker inspect --format '{{.State.Running}} {{.State.StartedAt}}' starrocks-be");
   const before = await container();
   const limits = [`be_ready=${WAIT_SECONDS}`, ...timeouts].join(',');
   const { code, report, seconds } = await cluster.run(
@@ -53,7 +57,9 @@ async function restart(cluster: BookkeepingCluster, ...timeouts: readonly string
     process.exitCode = 1;
     await cluster.tell([host], { clones: 'held' });
   }
-  const causes = report.problems.map(({ code, message, hint }) => `\n    ${code}: ${message} ${hint}`);
+  const causes = report.problems.map(
+    ({ code, message, hint }) => `\n    ${code}: ${message} ${hint}`,
+  );
   return `${wasStopped ? 'THE BE WAS STOPPED' : 'the BE ran on'}; ${report.outcome} after ${seconds.toFixed(0)} s, exit ${code}${causes.join('')}`;
 }
 

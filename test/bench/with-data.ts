@@ -32,11 +32,18 @@ export async function* withData(): AsyncIterable<string> {
   }
 }
 
-async function* measure(lab: Lab, project: Project, { backup }: BackupBucket): AsyncIterable<string> {
+async function* measure(
+  lab: Lab,
+  project: Project,
+  { backup }: BackupBucket,
+): AsyncIterable<string> {
   const declare = (second: number, path: string): void => {
     const hosts = [lab.host(0), lab.host(second)];
-    const host = (_: unknown, at: number) => (at === 0 ? {} : { fe: false, be: { storage: [{ path }] } });
-    project.compile(clusterYaml(lab, { version, hosts, host, more: { backup, allow_outage: true } }));
+    const host = (_: unknown, at: number) =>
+      at === 0 ? {} : { fe: false, be: { storage: [{ path }] } };
+    project.compile(
+      clusterYaml(lab, { version, hosts, host, more: { backup, allow_outage: true } }),
+    );
     project.commit('another cluster.yaml');
   };
   declare(1, '/data/old');
@@ -67,13 +74,19 @@ async function* deploy(title: string, project: Project): AsyncIterable<string> {
   for (let deploys = 1; deploys <= 5; deploys += 1) {
     const { timeline } = await succeeding(project.run('plan'));
     const result = await timed(succeeding(project.run('deploy')));
-    yield* linesOf(`${title}, planned as ${Math.max(0, ...timeline.map(({ to }) => to))} s`, result);
+    yield* linesOf(
+      `${title}, planned as ${Math.max(0, ...timeline.map(({ to }) => to))} s`,
+      result,
+    );
     if (result[0].outcome !== 'draining') return;
   }
   throw new Error('The drain has not ended.');
 }
 
-const linesOf = (title: string, [{ outcome, steps }, seconds]: readonly [RunReport, number]): string[] => [
+const linesOf = (
+  title: string,
+  [{ outcome, steps }, seconds]: readonly [RunReport, number],
+): string[] => [
   `${title}: ${Math.round(seconds)} s, ${outcome}`,
   ...steps.flatMap(({ title: step, started, ended }) => {
     const own = (Date.parse(ended ?? '') - Date.parse(started ?? '')) / 1000;
@@ -97,7 +110,9 @@ const checksumOf = (lab: Lab, table: string): Promise<Row[]> =>
 /** Loads random text, which LZ4 cannot compress. */
 async function fill(lab: Lab): Promise<void> {
   await waitUntil('each BE has reported its disk', async () =>
-    (await sqlIn(lab, 'SHOW BACKENDS')).every(row => Number.parseFloat(row['TotalCapacity'] ?? '0') > 0),
+    (await sqlIn(lab, 'SHOW BACKENDS')).every(
+      row => Number.parseFloat(row['TotalCapacity'] ?? '0') > 0,
+    ),
   );
   await sqlIn(lab, 'CREATE DATABASE sales');
   await sqlIn(
@@ -108,11 +123,14 @@ async function fill(lab: Lab): Promise<void> {
     const text = randomBytes((ROWS_PER_LOAD * ROW_BYTES * 3) / 4).toString('base64');
     const rowAt = (_: unknown, at: number): string =>
       `${first + at}\t${text.slice(at * ROW_BYTES, (at + 1) * ROW_BYTES)}\n`;
-    const response = await fetch(`http://${lab.host(0).address}:8040/api/sales/orders/_stream_load`, {
-      method: 'PUT',
-      headers: { authorization: `Basic ${btoa('root:')}` },
-      body: Array.from({ length: ROWS_PER_LOAD }, rowAt).join(''),
-    });
+    const response = await fetch(
+      `http://${lab.host(0).address}:8040/api/sales/orders/_stream_load`,
+      {
+        method: 'PUT',
+        headers: { authorization: `Basic ${btoa('root:')}` },
+        body: Array.from({ length: ROWS_PER_LOAD }, rowAt).join(''),
+      },
+    );
     const answer = await response.text();
     if (JSON.parse(answer).Status !== 'Success') throw new Error(answer);
   }

@@ -68,7 +68,9 @@ export class Browser {
       stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'],
       detached: true,
     });
-    this.#ended = once(this.#child, 'exit').then(() => ({ error: { message: 'the browser ended' } }));
+    this.#ended = once(this.#child, 'exit').then(() => ({
+      error: { message: 'the browser ended' },
+    }));
     this.#commands = this.#child.stdio[3] as Writable;
     let rest = '';
     const answers = this.#child.stdio[4] as Readable;
@@ -84,11 +86,17 @@ export class Browser {
     else if (answer.method === 'Page.loadEventFired') this.#loaded.get(answer.sessionId ?? '')?.();
     else if (answer.method === 'Page.javascriptDialogOpening') {
       // A page that talks holds everything up; that it could is for the test to see.
-      this.#ask('Page.handleJavaScriptDialog', { accept: false }, answer.sessionId).catch(() => undefined);
+      this.#ask('Page.handleJavaScriptDialog', { accept: false }, answer.sessionId).catch(
+        () => undefined,
+      );
     }
   }
 
-  async #ask(method: string, params: object, sessionId?: string): Promise<Readonly<Record<string, unknown>>> {
+  async #ask(
+    method: string,
+    params: object,
+    sessionId?: string,
+  ): Promise<Readonly<Record<string, unknown>>> {
     const id = ++this.#last;
     const answered = new Promise<Answer>(done => this.#answers.set(id, done));
     this.#commands.write(`${JSON.stringify({ id, method, params, sessionId })}\0`);
@@ -108,7 +116,12 @@ export class Browser {
     const ask = (method: string, params: object = {}) => this.#ask(method, params, session);
     await ask('Page.enable');
     // The window is low, because a picture is never lower than its window.
-    await ask('Emulation.setDeviceMetricsOverride', { width, height: 100, deviceScaleFactor: 1, mobile: false });
+    await ask('Emulation.setDeviceMetricsOverride', {
+      width,
+      height: 100,
+      deviceScaleFactor: 1,
+      mobile: false,
+    });
     const loaded = new Promise<void>(done => this.#loaded.set(session, done));
     await ask('Page.navigate', { url: pathToFileURL(file).href });
     await loaded;
@@ -117,7 +130,8 @@ export class Browser {
       awaitPromise: true,
       returnByValue: true,
     });
-    if (exceptionDetails !== undefined) throw new Error(`the page's script: ${JSON.stringify(exceptionDetails)}`);
+    if (exceptionDetails !== undefined)
+      throw new Error(`the page's script: ${JSON.stringify(exceptionDetails)}`);
     const found = (result as { readonly value?: unknown }).value;
     const { cssContentSize } = await ask('Page.getLayoutMetrics');
     const { height } = cssContentSize as { readonly height: number };

@@ -4,4 +4,5 @@ import { hasBrowser } from './browser.ts';
 const obstacle = hasBrowser() ? null : 'chromium is missing';
 
 /** Declares a suite that needs a browser. */
-export const describeInBrowser = (name: string, tests: () => void): void => describeUnless(obstacle, name, tests);
+export const describeInBrowser = (name: string, tests: () => void): void =>
+  describeUnless(obstacle, name, tests);

@@ -25,18 +25,25 @@ pre { margin: 0; padding: 1px 16px; border-radius: 0; background: none; font-siz
 function additionHtml(base: string, head: string): string {
   const lines = diffLines(base, head).flatMap(({ added, value }) => {
     const texts = value.trimEnd().split('\n');
-    return added ? texts.map(text => `<pre class="added">+ ${text}</pre>`) : [`<pre>  ${texts.at(-1)}</pre>`];
+    return added
+      ? texts.map(text => `<pre class="added">+ ${text}</pre>`)
+      : [`<pre>  ${texts.at(-1)}</pre>`];
   });
   return lines.join('\n');
 }
 
 /** Returns the page that the picture must show today. It ends after the first table of the comment. */
 export function frontPictureHtml(): string {
-  const [, base = ''] = /```yaml\n(cluster:[\s\S]*?)```/.exec(readFileSync('README.md', 'utf8')) ?? [];
+  const [, base = ''] =
+    /```yaml\n(cluster:[\s\S]*?)```/.exec(readFileSync('README.md', 'utf8')) ?? [];
   const head = `${base}  - { address: 192.168.1.13, fe: none }\ndefaults: { be: { mem_limit: 48G } }\n`;
-  const comment = planComment(reviewChange(sides(base, head)), { commit: '9f2c41d07be3', baseCommit: '5a8e60c3d1f4' });
+  const comment = planComment(reviewChange(sides(base, head)), {
+    commit: '9f2c41d07be3',
+    baseCommit: '5a8e60c3d1f4',
+  });
   const [beginning] = /^## .*?\|\n\n/ms.exec(comment) ?? [];
-  if (beginning === undefined) throw new Error(`The comment has no headline with a table below it:\n${comment}`);
+  if (beginning === undefined)
+    throw new Error(`The comment has no headline with a table below it:\n${comment}`);
   return `<!doctype html><meta charset="utf-8"><style>${LOOK}${FRAMES}</style>
 <section><header>cluster.yaml</header>${additionHtml(base, head)}</section>
 <section><header><b>github-actions</b> commented</header><article>${commentHtml(beginning)}</article></section>`;
@@ -70,14 +77,19 @@ export function drawnHtml(): string | null {
   const png = readFileSync(FRONT_PICTURE);
   const at = png.indexOf(CHUNK_START);
   if (at < 0) return null;
-  return png.toString('utf8', at + CHUNK_START.length, at + CHUNK_TYPE_BYTES + png.readUInt32BE(at - 4));
+  return png.toString(
+    'utf8',
+    at + CHUNK_START.length,
+    at + CHUNK_TYPE_BYTES + png.readUInt32BE(at - 4),
+  );
 }
 
 /** Draws the picture anew if it is stale. Only then does it need a browser. @throws if there is none */
 export async function refreshFrontPicture(): Promise<void> {
   const html = frontPictureHtml();
   if (drawnHtml() === html) return;
-  if (!hasBrowser()) throw new Error(`${FRONT_PICTURE} is stale. Install chromium, and run this again.`);
+  if (!hasBrowser())
+    throw new Error(`${FRONT_PICTURE} is stale. Install chromium, and run this again.`);
   const browser = new Browser();
   try {
     const { picture } = await browser.look(html, WIDTH);

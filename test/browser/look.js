@@ -6,7 +6,9 @@ window.looked = (async () => {
   // As GitHub shows an alert.
   for (const quote of all('blockquote')) {
     const first = quote.querySelector('p');
-    const kind = /^\s*\[!(NOTE|TIP|IMPORTANT|WARNING|CAUTION)\]/.exec(first?.textContent ?? '')?.[1];
+    const kind = /^\s*\[!(NOTE|TIP|IMPORTANT|WARNING|CAUTION)\]/.exec(
+      first?.textContent ?? '',
+    )?.[1];
     if (kind === undefined) continue;
     quote.className = `alert ${kind.toLowerCase()}`;
     first.innerHTML = first.innerHTML.replace(/^\s*\[![A-Z]+\]\s*(<br>)?/, '');
@@ -54,7 +56,10 @@ window.looked = (async () => {
       rows: [...table.querySelectorAll('tbody tr')].map(tr => [...tr.children].map(text)),
       hidden: Math.max(0, table.scrollWidth - table.clientWidth),
     })),
-    folds: folds.map((fold, at) => ({ title: text(fold.querySelector('summary') ?? fold), closed: closed[at] })),
+    folds: folds.map((fold, at) => ({
+      title: text(fold.querySelector('summary') ?? fold),
+      closed: closed[at],
+    })),
     drawings,
     links: all('a')
       .filter(foreign)

@@ -27,7 +27,8 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
 
   async function look(name: string, markdown: string): Promise<Page> {
     const { page, picture } = await gitHubPage(browser, markdown);
-    if (pictures !== undefined) writeFileSync(join(pictures, `${name.replaceAll(' ', '-')}.png`), picture);
+    if (pictures !== undefined)
+      writeFileSync(join(pictures, `${name.replaceAll(' ', '-')}.png`), picture);
     return page;
   }
   const seen = new Map<string, Promise<Page>>();
@@ -61,14 +62,17 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
         expect(page.words).not.toMatch(/^\s*\||\| ?---|\*\*|<\/?\w+>|```|\[!/m);
         // Dangers come before anything else that one might stop reading at.
         const alert = page.order.findLastIndex(one => one === 'WARNING' || one === 'CAUTION');
-        if (alert >= 0) expect(page.order.slice(0, alert).filter(one => !/^[A-Z]+$|^h2$/.test(one))).toEqual([]);
+        if (alert >= 0)
+          expect(page.order.slice(0, alert).filter(one => !/^[A-Z]+$|^h2$/.test(one))).toEqual([]);
       },
     );
   });
 
   it('the plan to add a machine marks it as new in the diagram, and lists the steps in order', async () => {
     const page = await pageOf('growth of a machine');
-    expect(page.headings[0]).toBe('📝 analytics: adds 192.168.1.13 as FE follower and BE; restarts no node');
+    expect(page.headings[0]).toBe(
+      '📝 analytics: adds 192.168.1.13 as FE follower and BE; restarts no node',
+    );
     expect(page.alerts).toEqual([]);
     expect(cells(page, 'Machine')).toEqual(['192.168.1.13']);
     expect(cells(page, 'What').map(first)).toEqual([
@@ -78,7 +82,9 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
     const [cluster, time] = page.drawings;
     expect(cluster?.words.filter(word => /new/.test(word)).length).toBeGreaterThan(0);
     expect(cluster?.words.join(' ')).toContain('192.168.1.10');
-    expect(time?.words).toEqual(expect.arrayContaining(['192.168.1.13', 'join starrocks-fe', 'add starrocks-be']));
+    expect(time?.words).toEqual(
+      expect.arrayContaining(['192.168.1.13', 'join starrocks-fe', 'add starrocks-be']),
+    );
   });
 
   it('a plan with an outage shows the warning right under the headline', async () => {
@@ -101,7 +107,9 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
 
   it('an upgrade plan names the old and new release, and lists the steps in order', async () => {
     const page = await pageOf('upgrade');
-    expect(page.headings[0]).toContain('upgrades StarRocks from 3.3.18 to 3.4.10; restarts 3 FEs and 3 BEs');
+    expect(page.headings[0]).toContain(
+      'upgrades StarRocks from 3.3.18 to 3.4.10; restarts 3 FEs and 3 BEs',
+    );
     expect(cells(page, 'What').map(first)).toEqual([
       'upgrade 3 BEs, one at a time',
       'upgrade 2 FEs, one at a time',
@@ -115,14 +123,18 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
     expect(cells(page, 'What').map(first)).toEqual(['restart 30 BEs, one at a time']);
     expect(cells(page, 'Machines').map(plain)).toEqual(['192.168.1.10–39']);
     expect(cells(page, 'Takes about').map(squeezed)).toEqual(['15 min']);
-    const drawn = page.drawings.map(({ words }) => all.filter(address => words.some(word => word.includes(address))));
+    const drawn = page.drawings.map(({ words }) =>
+      all.filter(address => words.some(word => word.includes(address))),
+    );
     expect(drawn).toEqual([all, all]);
     expect(page.folds.at(-1)?.title).toBe('conf/be/be.conf on 192.168.1.10–39');
   });
 
   it('a plan without changes is a single line', async () => {
     const page = await pageOf('nothing to do');
-    expect(page.words.trim()).toBe('✅ analytics: changes nothing on any machine For commit 4f2a9c1d0b7e.');
+    expect(page.words.trim()).toBe(
+      '✅ analytics: changes nothing on any machine For commit 4f2a9c1d0b7e.',
+    );
   });
 
   it('a plan that would be refused shows the reason first', async () => {
@@ -140,7 +152,13 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
     );
     expect(page.words).toContain('no such env variable: NOPE\nStarRocksFE start failed');
     expect(page.folds).toEqual(
-      ['1 finding', '3 hosts', '3 steps, with reasons and times', 'SHOW FRONTENDS', 'SHOW BACKENDS'].map(title => ({
+      [
+        '1 finding',
+        '3 hosts',
+        '3 steps, with reasons and times',
+        'SHOW FRONTENDS',
+        'SHOW BACKENDS',
+      ].map(title => ({
         title,
         closed: true,
       })),
@@ -150,7 +168,9 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
   it('a rollout that failed midway counts the done, failed and unstarted steps', async () => {
     const page = await pageOf('deploy that failed on thirty hosts');
     expect(page.headings[0]).toBe('❌ analytics: deploy failed on 192.168.1.22');
-    expect(cells(page, 'Outcome').map(squeezed)[0]).toBe('✅ done: 12 ❌ failed: 1 ⏹️ not begun: 17');
+    expect(cells(page, 'Outcome').map(squeezed)[0]).toBe(
+      '✅ done: 12 ❌ failed: 1 ⏹️ not begun: 17',
+    );
   });
 
   describe('untrusted text', () => {
@@ -161,29 +181,36 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
       'drift issue': text => driftIssue(hostile(text), null, now)?.body ?? '',
     };
 
-    it.each(Object.keys(makers))('appears literally in a %s, and injects no HTML, links or structure', async name => {
-      const make = makers[name] ?? (() => '');
-      const texts = hostileTexts.map(text => text.slice(0, 80).trim());
-      const innocent = await look(`innocent ${name}`, make('innocent'));
-      // All on one page: whatever breaks out of its own part breaks the next one.
-      const page = await look(`hostile ${name}`, texts.map(make).join('\n\n'));
-      const each = <T>(make: (text: string) => readonly T[]): T[] => texts.flatMap(make);
-      const shown = (of: string, text: string): string =>
-        squeezed(of.replaceAll('innocent', () => escapeControlCharacters(text)));
-      expect([page.acting, page.links, page.beyond]).toEqual([[], [], 0]);
-      expect(page.order).toEqual(each(() => innocent.order));
-      expect(page.alerts.map(alert => squeezed(alert.text))).toEqual(
-        each(text => innocent.alerts.map(alert => shown(alert.text, text))),
-      );
-      expect(page.tables.map(table => whole(table).map(row => row.map(squeezed)))).toEqual(
-        each(text => innocent.tables.map(table => whole(table).map(row => row.map(cell => shown(cell, text))))),
-      );
-      expect(page.drawings.map(({ error, links }) => [error, links])).toEqual(
-        each(() => innocent.drawings.map(() => [null, 0])),
-      );
-      // And it was there to act.
-      expect(page.words).toContain('<script>alert(1)</script>');
-    });
+    it.each(Object.keys(makers))(
+      'appears literally in a %s, and injects no HTML, links or structure',
+      async name => {
+        const make = makers[name] ?? (() => '');
+        const texts = hostileTexts.map(text => text.slice(0, 80).trim());
+        const innocent = await look(`innocent ${name}`, make('innocent'));
+        // All on one page: whatever breaks out of its own part breaks the next one.
+        const page = await look(`hostile ${name}`, texts.map(make).join('\n\n'));
+        const each = <T>(make: (text: string) => readonly T[]): T[] => texts.flatMap(make);
+        const shown = (of: string, text: string): string =>
+          squeezed(of.replaceAll('innocent', () => escapeControlCharacters(text)));
+        expect([page.acting, page.links, page.beyond]).toEqual([[], [], 0]);
+        expect(page.order).toEqual(each(() => innocent.order));
+        expect(page.alerts.map(alert => squeezed(alert.text))).toEqual(
+          each(text => innocent.alerts.map(alert => shown(alert.text, text))),
+        );
+        expect(page.tables.map(table => whole(table).map(row => row.map(squeezed)))).toEqual(
+          each(text =>
+            innocent.tables.map(table =>
+              whole(table).map(row => row.map(cell => shown(cell, text))),
+            ),
+          ),
+        );
+        expect(page.drawings.map(({ error, links }) => [error, links])).toEqual(
+          each(() => innocent.drawings.map(() => [null, 0])),
+        );
+        // And it was there to act.
+        expect(page.words).toContain('<script>alert(1)</script>');
+      },
+    );
   });
 });
 
@@ -198,4 +225,5 @@ const first = (text = ''): string => text.split('\n')[0] ?? '';
 /** Without what keeps a range on its line. */
 const plain = (text = ''): string => text.replaceAll('\u2060', '');
 
-const ofStarRocks = ({ head }: Table): boolean => head.includes('ClusterId') || head.includes('HeartbeatPort');
+const ofStarRocks = ({ head }: Table): boolean =>
+  head.includes('ClusterId') || head.includes('HeartbeatPort');

@@ -10,7 +10,10 @@ import { selfUpdatePullRequestBody } from '#deploy/report/self-update-pull-reque
 import { sides, three, yaml } from '../unit/planner/review/sides.ts';
 import { report } from '../unit/report/sample.ts';
 
-export const context = { commit: '4f2a9c1d0b7e'.padEnd(40, '0'), baseCommit: '91c0ffee1234'.padEnd(40, '0') };
+export const context = {
+  commit: '4f2a9c1d0b7e'.padEnd(40, '0'),
+  baseCommit: '91c0ffee1234'.padEnd(40, '0'),
+};
 
 const conf = 'defaults: { be_conf: { load_process_max_memory_limit_percent: "5" } }\n';
 const one = 'default_replication_num: 1\n';
@@ -31,8 +34,18 @@ const failed: RunReport = report({
   outcome: 'failed',
   hosts: [
     { address: '10.88.0.11', outcome: 'applied', why: 'restart', services: ['starrocks-be'] },
-    { address: '10.88.0.12', outcome: 'failed', why: 'starrocks-fe was not ready in time', services: ['starrocks-fe'] },
-    { address: '10.88.0.13', outcome: 'not-reached', why: 'because of 10.88.0.12', services: ['starrocks-fe'] },
+    {
+      address: '10.88.0.12',
+      outcome: 'failed',
+      why: 'starrocks-fe was not ready in time',
+      services: ['starrocks-fe'],
+    },
+    {
+      address: '10.88.0.13',
+      outcome: 'not-reached',
+      why: 'because of 10.88.0.12',
+      services: ['starrocks-fe'],
+    },
   ],
   steps: [
     ...report().steps,
@@ -63,7 +76,10 @@ const failed: RunReport = report({
       step: 'restart starrocks-fe on 10.88.0.12',
       message: 'It was not ready within 300 s.',
       hint: 'Mend the conf in cluster.yaml and merge again.',
-      detail: ['com.starrocks.common.InvalidConfException: no such env variable: NOPE', 'StarRocksFE start failed'],
+      detail: [
+        'com.starrocks.common.InvalidConfException: no such env variable: NOPE',
+        'StarRocksFE start failed',
+      ],
     },
   ],
   diagnoses: [
@@ -165,7 +181,8 @@ const stale = checkSummary(
   {
     diagnostics: [],
     differences: [{ path: 'hosts/192.168.1.10/conf/be/be.conf', kind: 'outdated' }],
-    patch: '--- a/generated/hosts/192.168.1.10/conf/be/be.conf\n+++ b/generated/…\n@@ -1 +1 @@\n-a = 1\n+a = 2\n',
+    patch:
+      '--- a/generated/hosts/192.168.1.10/conf/be/be.conf\n+++ b/generated/…\n@@ -1 +1 @@\n-a = 1\n+a = 2\n',
   },
   'cluster.yaml',
   'generated',
@@ -179,13 +196,17 @@ export const pages = {
   upgrade: plan(yaml(three), yaml(three).replace('3.3.18', '3.4.10')),
   'thirty hosts': plan(yaml(thirty), yaml(thirty, conf)),
   'thirty hosts upgraded': plan(yaml(thirty), yaml(thirty).replace('3.3.18', '3.4.10')),
-  'thirty hosts refused': plan(yaml(thirty), yaml(thirty, 'defaults: { ports: { heartbeat_service_port: 19050 } }\n')),
+  'thirty hosts refused': plan(
+    yaml(thirty),
+    yaml(thirty, 'defaults: { ports: { heartbeat_service_port: 19050 } }\n'),
+  ),
   'update of the program': selfUpdatePullRequestBody({
     fromVersion: '0.2.0',
     toVersion: '0.3.0',
     releaseSource: 'acme/starrocks-ha',
     checksumSentence: `SHA-256 ${'4f'.repeat(32)}, as expected`,
-    changelog: '## 0.3.0\n\n- Deploys measure how long queries fail.\n- `look` tells which disks fill up.',
+    changelog:
+      '## 0.3.0\n\n- Deploys measure how long queries fail.\n- `look` tells which disks fill up.',
     workflowPatches: [
       workflowPatch({
         path: '.github/workflows/drift.yml',
@@ -205,6 +226,7 @@ export const pages = {
   'deploy that failed': jobSummary(failed),
   'deploy that failed on thirty hosts': jobSummary(failedOfThirty),
   'drift issue': driftIssue(drifted, null, '2026-11-23T12:00:00.000Z')?.body ?? '',
-  'drift issue of thirty hosts': driftIssue(stoppedBes, null, '2026-11-23T12:00:00.000Z')?.body ?? '',
+  'drift issue of thirty hosts':
+    driftIssue(stoppedBes, null, '2026-11-23T12:00:00.000Z')?.body ?? '',
   'stale generated': stale,
 } as const;

@@ -23,11 +23,18 @@ function standard({ required, default: value = '' }: Described): string {
 export const inputsTable = (): string =>
   table(
     ['input', 'default', 'meaning'],
-    Object.entries(action().inputs).map(([name, input]) => [code(name), standard(input), cell(input.description)]),
+    Object.entries(action().inputs).map(([name, input]) => [
+      code(name),
+      standard(input),
+      cell(input.description),
+    ]),
   );
 
 export const outputsTable = (): string =>
   table(
     ['output', 'meaning'],
-    Object.entries(action().outputs).map(([name, { description }]) => [code(name), cell(description)]),
+    Object.entries(action().outputs).map(([name, { description }]) => [
+      code(name),
+      cell(description),
+    ]),
   );

@@ -22,13 +22,18 @@ interface CodeGroup {
 /** Returns the groups of codes.yml by the names of their pages. */
 export const codeGroups = (): ReadonlyMap<string, CodeGroup> =>
   new Map(
-    Object.entries<CodeGroup>(parse(readFileSync(CODES, 'utf8'))).map(([name, group]) => [`codes-${name}.md`, group]),
+    Object.entries<CodeGroup>(parse(readFileSync(CODES, 'utf8'))).map(([name, group]) => [
+      `codes-${name}.md`,
+      group,
+    ]),
   );
 
 /** Returns the codes that an entry explains. */
-export const codesOf = (name: string, { also }: CodeEntry): string[] => (also === undefined ? [name] : [name, also]);
+export const codesOf = (name: string, { also }: CodeEntry): string[] =>
+  also === undefined ? [name] : [name, also];
 
-const sorted = ({ codes }: CodeGroup) => Object.entries(codes).toSorted(([one], [other]) => (one < other ? -1 : 1));
+const sorted = ({ codes }: CodeGroup) =>
+  Object.entries(codes).toSorted(([one], [other]) => (one < other ? -1 : 1));
 
 function groupPage(group: CodeGroup): string {
   const rows = sorted(group).map(([name, entry]) => [
@@ -36,7 +41,10 @@ function groupPage(group: CodeGroup): string {
     cell(entry.means),
     cell(entry.do),
   ]);
-  return generatedPage('src/codes.yml', group.title, [group.about, table(['code', 'means', 'do this'], rows)]);
+  return generatedPage('src/codes.yml', group.title, [
+    group.about,
+    table(['code', 'means', 'do this'], rows),
+  ]);
 }
 
 function indexPage(groups: ReadonlyMap<string, CodeGroup>): string {

@@ -7,7 +7,9 @@ const CODE = /\b[DENW]_[A-Z0-9_]*[A-Z0-9]\b/g;
 
 const entries = [...codeGroups().values()].flatMap(({ codes }) => Object.entries(codes));
 const explained = entries.flatMap(([name, entry]) => codesOf(name, entry));
-const used = new Set([...sourcesWithoutComments().values()].flatMap(text => text.match(CODE) ?? []));
+const used = new Set(
+  [...sourcesWithoutComments().values()].flatMap(text => text.match(CODE) ?? []),
+);
 
 describe(CODES, () => {
   it('explains every error code of the program: add the missing ones there, and run `npm run docs`', () => {
@@ -21,7 +23,9 @@ describe(CODES, () => {
   it('lists each error code once, with its meaning and what to do', () => {
     expect(explained.filter((name, at) => explained.indexOf(name) !== at)).toEqual([]);
     const isSentence = (text: string | undefined): boolean => text?.endsWith('.') === true;
-    expect(entries.filter(([, entry]) => !isSentence(entry.means) || !isSentence(entry.do))).toEqual([]);
+    expect(
+      entries.filter(([, entry]) => !isSentence(entry.means) || !isSentence(entry.do)),
+    ).toEqual([]);
   });
 });
 

@@ -6,7 +6,9 @@ import { code, table } from './markdown-table.ts';
 
 export const SCRIPT_NAMES = 'compiler/base/script-names.json';
 
-const names = COMMANDS.filter(({ npmScriptDocs }) => npmScriptDocs !== undefined).map(({ name }) => name);
+const names = COMMANDS.filter(({ npmScriptDocs }) => npmScriptDocs !== undefined).map(
+  ({ name }) => name,
+);
 
 const json = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 
@@ -17,10 +19,14 @@ const FROM_SOURCES = 'node compiler/run.mjs .github/actions/deploy/src/main.ts';
 /** Returns this project's package.json with a script for each command that wants one, and for no other command. */
 export function withCommandScripts(text: string): string {
   const manifest: { readonly scripts: Readonly<Record<string, string>> } = JSON.parse(text);
-  const others = Object.entries(manifest.scripts).filter(([, script]) => !script.startsWith(FROM_SOURCES));
+  const others = Object.entries(manifest.scripts).filter(
+    ([, script]) => !script.startsWith(FROM_SOURCES),
+  );
   const taken = others.filter(([name]) => names.includes(name)).map(([name]) => name);
   if (taken.length > 0)
-    throw new Error(`package.json uses the name of a command for another script: ${taken.join(', ')}`);
+    throw new Error(
+      `package.json uses the name of a command for another script: ${taken.join(', ')}`,
+    );
   return json({
     ...manifest,
     scripts: { ...npmScriptsForCommands(FROM_SOURCES, names), ...Object.fromEntries(others) },
@@ -47,5 +53,6 @@ export const COMMAND_TABLES = {
   describeCommands: () => table(HEAD, rowsOf('describe')),
   deployCommands: () => table(HEAD, rowsOf('deploy')),
   lookCommands: () => table(HEAD, rowsOf('look')),
-  otherCommands: () => table(HEAD, [...rowsOf('data'), ...rowsOf('byHand'), REPAIR_ROW, ...rowsOf('program')]),
+  otherCommands: () =>
+    table(HEAD, [...rowsOf('data'), ...rowsOf('byHand'), REPAIR_ROW, ...rowsOf('program')]),
 };

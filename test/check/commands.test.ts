@@ -19,7 +19,9 @@ it('every run mode has a CLI command of the same name', () => {
 });
 
 it('regenerating the command list keeps its order, drops deleted commands and appends new ones', () => {
-  const list = withAllCommands('export const COMMANDS = [SQL_COMMAND, DELETED_COMMAND, INIT_COMMAND];');
+  const list = withAllCommands(
+    'export const COMMANDS = [SQL_COMMAND, DELETED_COMMAND, INIT_COMMAND];',
+  );
   const names = list.slice(list.indexOf('= [')).match(/\w+_COMMAND/g);
   expect(names?.slice(0, 3)).toEqual(['SQL_COMMAND', 'INIT_COMMAND', 'BACKUP_COMMAND']);
   expect(names).toHaveLength(COMMANDS.length);

@@ -25,9 +25,9 @@ it.each(['index.cjs', 'licenses.txt'])(
 );
 
 it('the bundle loads no package from the repository in which it runs with the secrets', () => {
-  const loaded = [...readFileSync(program()[0] ?? '', 'utf8').matchAll(/(?<![\w'`])require\("([^"]+)"\)/g)].map(
-    ([, name = '']) => name,
-  );
+  const loaded = [
+    ...readFileSync(program()[0] ?? '', 'utf8').matchAll(/(?<![\w'`])require\("([^"]+)"\)/g),
+  ].map(([, name = '']) => name);
   expect(loaded).toContain('node:fs');
   expect(loaded.filter(name => !isBuiltin(name))).toEqual([]);
 });
@@ -38,10 +38,20 @@ it.runIf(process.platform === 'linux')(
     const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-dist-'));
     try {
       await bundle(folder);
-      const command = [process.execPath, join(folder, 'index.cjs'), 'compile', '--out', join(folder, 'generated')];
-      const { status, stderr } = spawnSync('bash', ['-c', 'ulimit -v 8000000 && exec "$@"', 'bash', ...command], {
-        encoding: 'utf8',
-      });
+      const command = [
+        process.execPath,
+        join(folder, 'index.cjs'),
+        'compile',
+        '--out',
+        join(folder, 'generated'),
+      ];
+      const { status, stderr } = spawnSync(
+        'bash',
+        ['-c', 'ulimit -v 8000000 && exec "$@"', 'bash', ...command],
+        {
+          encoding: 'utf8',
+        },
+      );
       expect([status, stderr.slice(0, 200)]).toEqual([0, '']);
     } finally {
       await rm(folder, { recursive: true });
@@ -60,11 +70,16 @@ timeouts: { lock: soon }
   try {
     await bundle(folder);
     await writeFile(join(folder, 'cluster.yaml'), text);
-    const { stderr } = spawnSync(process.execPath, ['index.cjs', 'compile'], { cwd: folder, encoding: 'utf8' });
+    const { stderr } = spawnSync(process.execPath, ['index.cjs', 'compile'], {
+      cwd: folder,
+      encoding: 'utf8',
+    });
     const { diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
     const sentences = diagnostics.flatMap(({ message, hint }) => [message, hint]);
     expect(diagnostics.length).toBeGreaterThan(3);
-    expect(sentences.filter(sentence => !stderr.replaceAll(/\s+/g, ' ').includes(sentence))).toEqual([]);
+    expect(
+      sentences.filter(sentence => !stderr.replaceAll(/\s+/g, ' ').includes(sentence)),
+    ).toEqual([]);
   } finally {
     await rm(folder, { recursive: true });
   }

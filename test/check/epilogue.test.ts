@@ -10,7 +10,8 @@ const DISKS_IN_MEMORY = 'its nodes have disks in memory, which a power cut would
 
 /** The stories without an epilogue, each with the reason. */
 const WITHOUT_EPILOGUE: Readonly<Record<string, string>> = {
-  'action.sandbox': 'it ends with files in generated/ that somebody has edited, which `status` refuses',
+  'action.sandbox':
+    'it ends with files in generated/ that somebody has edited, which `status` refuses',
   'alerts.sandbox': NO_CLUSTER,
   'as-user.lab': NO_CLUSTER,
   'by-name.lab': 'only the process of the test can resolve the names of its machines',
@@ -24,7 +25,8 @@ const WITHOUT_EPILOGUE: Readonly<Record<string, string>> = {
   'haproxy.sandbox': NO_CLUSTER,
   'honest-restore.lab': 'it ends with an SQL blacklist that refuses queries',
   'lab.lab': NO_CLUSTER,
-  'left-for-later.sandbox': 'it ends with a cluster.yaml that asks for more memory than a machine has',
+  'left-for-later.sandbox':
+    'it ends with a cluster.yaml that asks for more memory than a machine has',
   'life.sandbox': 'it ends with a machine that is off',
   'machine-refusals.sandbox': 'it sends operations that no plan would send',
   'manual-commands.sandbox': 'it ends with two of three machines lost',
@@ -32,7 +34,8 @@ const WITHOUT_EPILOGUE: Readonly<Record<string, string>> = {
   'missing-disks.lab': DISKS_IN_MEMORY,
   'monitoring.sandbox': 'it ends without a quorum',
   'move-data.lab': DISKS_IN_MEMORY,
-  'node-and-npm.sandbox': 'its independent tests repeat the first deploy of `install` with other versions of Node',
+  'node-and-npm.sandbox':
+    'its independent tests repeat the first deploy of `install` with other versions of Node',
   'other-ci.sandbox': 'it ends with a cluster.yaml that a deploy refuses',
   'real-run.lab': NO_CLUSTER,
   'recover.lab': 'it ends with two leaders',

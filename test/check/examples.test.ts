@@ -13,15 +13,23 @@ function yamlProblems(example: string): string[] {
   const value = parse(example);
   // The story `other-ci` runs the pipeline.
   if (value?.stages !== undefined) return [];
-  const workflow = Array.isArray(value) ? { jobs: { example: { 'runs-on': 'any', steps: value } } } : value;
+  const workflow = Array.isArray(value)
+    ? { jobs: { example: { 'runs-on': 'any', steps: value } } }
+    : value;
   if (workflow?.jobs !== undefined) {
     const file = { name: 'example.yml', content: stringify({ on: 'push', ...workflow }) };
     return parseWorkflow(file, new NoOperationTraceWriter())
       .context.errors.getErrors()
       .map(({ message }) => message);
   }
-  const { diagnostics } = compile({ file: 'cluster.yaml', text: withExample(FIRST_EXAMPLE, example), previous: null });
-  return diagnostics.filter(({ severity }) => severity !== 'notice').map(({ code, message }) => `${code} ${message}`);
+  const { diagnostics } = compile({
+    file: 'cluster.yaml',
+    text: withExample(FIRST_EXAMPLE, example),
+    previous: null,
+  });
+  return diagnostics
+    .filter(({ severity }) => severity !== 'notice')
+    .map(({ code, message }) => `${code} ${message}`);
 }
 
 const PLACEHOLDERS: Readonly<Record<string, string>> = { ADDRESS: '192.168.1.10', VERB: 'restart' };
@@ -32,7 +40,9 @@ const commandProblems = (shell: string): string[] =>
     const program = programOf(COMMANDS);
     for (const command of program.commands) command.action(() => undefined);
     for (const command of [program, ...program.commands])
-      command.exitOverride().configureOutput({ writeOut: () => undefined, writeErr: () => undefined });
+      command
+        .exitOverride()
+        .configureOutput({ writeOut: () => undefined, writeErr: () => undefined });
     try {
       program.parse(
         words.map(word => PLACEHOLDERS[word] ?? word),
@@ -40,7 +50,9 @@ const commandProblems = (shell: string): string[] =>
       );
       return [];
     } catch (error) {
-      return error instanceof CommanderError && error.exitCode === 0 ? [] : [`${words.join(' ')}: ${error}`];
+      return error instanceof CommanderError && error.exitCode === 0
+        ? []
+        : [`${words.join(' ')}: ${error}`];
     }
   });
 

@@ -18,13 +18,17 @@ export function codeOf(page: string, ...languages: readonly string[]): string[] 
 export const sidesOf = (diff: string): string[] =>
   [/^\+.*\n|^./gm, /^-.*\n|^./gm].map(dropped => diff.replace(dropped, ''));
 
-export const [FIRST_EXAMPLE = ''] = codeOf(readFileSync(`${MANUAL_FOLDER}/cluster-yaml.md`, 'utf8'), 'yaml');
+export const [FIRST_EXAMPLE = ''] = codeOf(
+  readFileSync(`${MANUAL_FOLDER}/cluster-yaml.md`, 'utf8'),
+  'yaml',
+);
 
 /** An example shows only the top-level keys that it adds to `file`, or replaces there. */
 export const withExample = (file: string, example: string): string =>
   /^cluster:/m.test(example) ? example : stringify({ ...parse(file), ...parse(example) });
 
-const START = /\bnpm run (?=[a-z])|\bnpx (?:--\S+ )*\S*starrocks-ha |(?<![\w/-])starrocks-ha (?=[a-z])|\bindex\.cjs /;
+const START =
+  /\bnpm run (?=[a-z])|\bnpx (?:--\S+ )*\S*starrocks-ha |(?<![\w/-])starrocks-ha (?=[a-z])|\bindex\.cjs /;
 const WORD = /(?:'[^']*'|"[^"]*"|[^\s'"|&;<>()#])+/g;
 const CALL = new RegExp(`(${START.source})((?:${WORD.source}(?: +|$|(?=[;)])))+)`, 'gm');
 
@@ -35,7 +39,9 @@ const CALL = new RegExp(`(${START.source})((?:${WORD.source}(?: +|$|(?=[;)])))+)
 export function callsIn(shell: string): string[][] {
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
   return [...shell.replaceAll('\\\n', ' ').matchAll(CALL)].flatMap(([call, start, rest = '']) => {
-    const words = (rest.match(WORD) ?? []).map(word => word.replace(/'([^']*)'|"([^"]*)"/g, '$1$2'));
+    const words = (rest.match(WORD) ?? []).map(word =>
+      word.replace(/'([^']*)'|"([^"]*)"/g, '$1$2'),
+    );
     if (start !== 'npm run ') return [words];
     const [name = '', separator = '--', ...args] = words;
     if (scripts[name] === undefined) throw new Error(`${call}: package.json has no such script`);
@@ -54,7 +60,10 @@ export const manualPage = (name: string): string =>
  * @throws unless exactly one block contains it
  */
 export function shBlock(page: string, part: string): string {
-  const [block, ...others] = new Set(codeOf(manualPage(page), 'sh').filter(one => one.includes(part)));
-  if (block === undefined || others.length > 0) throw new Error(`${page} must have one sh block with "${part}"`);
+  const [block, ...others] = new Set(
+    codeOf(manualPage(page), 'sh').filter(one => one.includes(part)),
+  );
+  if (block === undefined || others.length > 0)
+    throw new Error(`${page} must have one sh block with "${part}"`);
   return block;
 }

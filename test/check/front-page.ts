@@ -11,7 +11,9 @@ export function pagesTable(): string {
     const links = [...chapter.matchAll(/\[(.+?)\]\((.+?)\)/g)];
     return [
       chapter.slice(0, chapter.indexOf('\n')),
-      links.map(([, title, page]) => `[${title}](${dirname(MANUAL_INDEX_PATH)}/${page})`).join(' · '),
+      links
+        .map(([, title, page]) => `[${title}](${dirname(MANUAL_INDEX_PATH)}/${page})`)
+        .join(' · '),
     ];
   });
   return table(['topic', 'pages'], rows);

@@ -3,7 +3,9 @@ import { type Token, type Tokens, walkTokens } from 'marked';
 /** A heading's text as a reader sees it, without marks of Markdown. */
 const plain = (tokens: readonly Token[]): string =>
   tokens
-    .map(token => ('tokens' in token && token.tokens ? plain(token.tokens) : 'text' in token ? token.text : ''))
+    .map(token =>
+      'tokens' in token && token.tokens ? plain(token.tokens) : 'text' in token ? token.text : '',
+    )
     .join('');
 
 /** The anchors that GitHub gives to the headings of a page: the second `Ports` is `ports-1`. */

@@ -16,7 +16,11 @@ function description(check: HealthCheck): string {
   const sentences = [
     `${[warns && `Warns ${warns}`, fails && `${warns ? 'fails' : 'Fails'} ${fails}`].filter(Boolean).join(', and ')}.`,
     whyItMatters,
-    { both: '', 'shared-data': 'Only with `shared_data`.', 'shared-nothing': 'Not with `shared_data`.' }[check.modes],
+    {
+      both: '',
+      'shared-data': 'Only with `shared_data`.',
+      'shared-nothing': 'Not with `shared_data`.',
+    }[check.modes],
     frontendLoses && `An FE that fails this check ${costs[frontendLoses]}.`,
     alertSentence(check),
   ];
@@ -25,14 +29,18 @@ function description(check: HealthCheck): string {
 
 /** Hints are spelled for npm in this process, and the manual has the short spelling. */
 const withShortCommands = (hint: string): string =>
-  hint.replace(/npm run (?:repair -- )?([a-z]+)(?: --(?= ))?/g, (_call, name: string) => shortCommand(name));
+  hint.replace(/npm run (?:repair -- )?([a-z]+)(?: --(?= ))?/g, (_call, name: string) =>
+    shortCommand(name),
+  );
 
-const isAboutNode = ({ subject }: HealthCheck): boolean => ['fe', 'be', 'machine'].includes(subject);
+const isAboutNode = ({ subject }: HealthCheck): boolean =>
+  ['fe', 'be', 'machine'].includes(subject);
 
 /** Returns the manual's entry of a check. It does not repeat what the entry right above it says. */
 function entry(check: HealthCheck, above: HealthCheck | undefined): string {
   const hasSameHint = above?.advice.hint === check.advice.hint;
-  if (above === undefined || !hasSameHint) return `${description(check)}\n\n${withShortCommands(check.advice.hint)}`;
+  if (above === undefined || !hasSameHint)
+    return `${description(check)}\n\n${withShortCommands(check.advice.hint)}`;
 
   const link = `[\`${above.name}\`](#${above.name})`;
   const hasSameLimits = above.warnsWhen === check.warnsWhen && above.failsWhen === check.failsWhen;
@@ -44,7 +52,9 @@ function entry(check: HealthCheck, above: HealthCheck | undefined): string {
 /** Returns the manual's entry for each of these health checks that commands run. */
 function entries(heading: string, isListed: (check: HealthCheck) => boolean): string {
   const checks = HEALTH_CHECKS.filter(check => check.judge !== undefined && isListed(check));
-  return [`## ${heading}`, ...checks.map((check, index) => entry(check, checks[index - 1]))].join('\n\n');
+  return [`## ${heading}`, ...checks.map((check, index) => entry(check, checks[index - 1]))].join(
+    '\n\n',
+  );
 }
 
 export const nodeChecksText = (): string => entries('Checks of nodes and machines', isAboutNode);

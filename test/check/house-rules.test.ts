@@ -14,13 +14,16 @@ beforeAll(async () => {
   graph = await importGraph([`${action}/main.ts`]);
 });
 
-const [layerTable = ''] = /^\| group \| layer \|.*?\n\n/ms.exec(readFileSync(`${action}/README.md`, 'utf8')) ?? [];
+const [layerTable = ''] =
+  /^\| group \| layer \|.*?\n\n/ms.exec(readFileSync(`${action}/README.md`, 'utf8')) ?? [];
 
 /** The rows of the table of layers in the README, from top to bottom. Each links to a folder or a file. */
-const layers = [...layerTable.matchAll(/\]\(([^)]+)\) \| (.*) \|$/gm)].map(([, link = '', answers = '']) => ({
-  path: join(action, link),
-  isPure: answers.endsWith('Pure.'),
-}));
+const layers = [...layerTable.matchAll(/\]\(([^)]+)\) \| (.*) \|$/gm)].map(
+  ([, link = '', answers = '']) => ({
+    path: join(action, link),
+    isPure: answers.endsWith('Pure.'),
+  }),
+);
 
 /** Returns the row of the innermost folder that holds this file, or -1. */
 function layerOf(file: string): number {
@@ -37,8 +40,10 @@ const sources = (): string[] =>
   );
 
 const importsOf = (file: string): string[] =>
-  [...readFileSync(file, 'utf8').matchAll(/^(?:import|export)\b[^;'"]*?from '([.#][^']+\.ts)'/gm)].map(
-    ([, path = '']) => (path.startsWith('#compiler/') ? path.slice(1) : join(dirname(file), path)),
+  [
+    ...readFileSync(file, 'utf8').matchAll(/^(?:import|export)\b[^;'"]*?from '([.#][^']+\.ts)'/gm),
+  ].map(([, path = '']) =>
+    path.startsWith('#compiler/') ? path.slice(1) : join(dirname(file), path),
   );
 
 /**
@@ -48,7 +53,9 @@ function exportsOf(file: string): Set<string> {
   const found = readFileSync(file, 'utf8').matchAll(
     /^export (?:[a-z]+\*? )*\{([^}]*)\}|^export (?:abstract |async )?[a-z]+\*? (\w+)/gm,
   );
-  return new Set([...found].flatMap(([, list = '', name]) => name ?? list.match(/\w+(?=\s*(?:,|$))/g) ?? []));
+  return new Set(
+    [...found].flatMap(([, list = '', name]) => name ?? list.match(/\w+(?=\s*(?:,|$))/g) ?? []),
+  );
 }
 
 const importers = (wanted: RegExp): string[] =>
@@ -104,10 +111,14 @@ describe('the source code', () => {
   });
 
   it('of the compiler uses no clock, environment or randomness, and uses crypto only for hashes', () => {
-    expect(importers(/^(node:)?crypto$/).filter(inFolder('compiler'))).toEqual(['compiler/emit/sha256.ts']);
-    expect(users('compiler', ['Date', ...impureGlobals]).filter(file => !inFolder('compiler/command')(file))).toEqual(
-      [],
-    );
+    expect(importers(/^(node:)?crypto$/).filter(inFolder('compiler'))).toEqual([
+      'compiler/emit/sha256.ts',
+    ]);
+    expect(
+      users('compiler', ['Date', ...impureGlobals]).filter(
+        file => !inFolder('compiler/command')(file),
+      ),
+    ).toEqual([]);
   });
 
   it("does no I/O and reads no clock in the folders that the README's layer table marks as pure", () => {
@@ -154,7 +165,9 @@ describe('the source code', () => {
   });
 
   it('imports mysql2 only in remote/starrocks/', () => {
-    expect(importers(/^mysql2/).filter(file => !inFolder(`${action}/remote/starrocks`)(file))).toEqual([]);
+    expect(
+      importers(/^mysql2/).filter(file => !inFolder(`${action}/remote/starrocks`)(file)),
+    ).toEqual([]);
   });
 
   it('imports @actions/core only in action/job.ts', () => {
@@ -174,15 +187,24 @@ describe('the sources', () => {
       ...['joined_cluster_id', 'joining', 'founding', 'metadata_refused'],
     ];
     const field = String.raw`(?:(?<!\.)\.|\{ (?:\w+, )*)(?:${rawFields.join('|')})\b`;
-    const witness = new RegExp(String.raw`${field}|\bcontainer\??\.state\b|\bisVoter\b|\bmajority\(`);
-    const samples = ['node.row?.alive', '({ id, alive }) =>', "machine.fe.metadata === 'whole'", 'container?.state'];
+    const witness = new RegExp(
+      String.raw`${field}|\bcontainer\??\.state\b|\bisVoter\b|\bmajority\(`,
+    );
+    const samples = [
+      'node.row?.alive',
+      '({ id, alive }) =>',
+      "machine.fe.metadata === 'whole'",
+      'container?.state',
+    ];
     expect(samples.filter(line => !witness.test(line))).toEqual([]);
     const reads = sources()
       .filter(file => /planner\/(rules|world\/gates)\//.test(file))
       .flatMap(file =>
         readFileSync(file, 'utf8')
           .split('\n')
-          .flatMap(line => (witness.test(line.replace(/'[^']*'/g, '')) ? `${basename(file)}: ${line.trim()}` : [])),
+          .flatMap(line =>
+            witness.test(line.replace(/'[^']*'/g, '')) ? `${basename(file)}: ${line.trim()}` : [],
+          ),
       );
     expect(reads).toEqual([]);
   });
@@ -190,7 +212,8 @@ describe('the sources', () => {
   it('export no name twice', () => {
     const exporters = new Map<string, string[]>();
     for (const file of sources())
-      for (const name of exportsOf(file)) exporters.set(name, [...(exporters.get(name) ?? []), file]);
+      for (const name of exportsOf(file))
+        exporters.set(name, [...(exporters.get(name) ?? []), file]);
     expect(exporters.size).toBeGreaterThan(1000);
     expect([...exporters].filter(([, files]) => files.length > 1)).toEqual([]);
   });
@@ -201,7 +224,9 @@ describe('the sources', () => {
       String.raw`${sentence}(?: [!=]== |\??\.(?:includes|startsWith|endsWith)\()'[^']*[a-z]{2}|[a-z]{2}/i?\.test\([\w.?]*${sentence}\)`,
     );
     expect(
-      ["title === 'restart the leader'", '/podman/.test(docker.reason)'].map(line => comparison.test(line)),
+      ["title === 'restart the leader'", '/podman/.test(docker.reason)'].map(line =>
+        comparison.test(line),
+      ),
     ).toEqual([true, true]);
     expect(
       sources().flatMap(file =>
@@ -218,7 +243,8 @@ describe('the sources', () => {
     const byHand = new RegExp(
       String.raw`npm run|npx starrocks-ha|\bstarrocks-ha (${COMMANDS.map(one => one.name).join('|')})\b`,
     );
-    const withoutComments = (file: string): string => readFileSync(file, 'utf8').replace(/^\s*(\/\/|\/?\*).*/gm, '');
+    const withoutComments = (file: string): string =>
+      readFileSync(file, 'utf8').replace(/^\s*(\/\/|\/?\*).*/gm, '');
     expect(
       sources()
         .filter(file => byHand.test(withoutComments(file)))
@@ -234,10 +260,15 @@ describe('the sources', () => {
 it('every Vitest project is run by an npm test script', async () => {
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
   const { default: config } = await import('../vitest.config.ts');
-  const kinds = config.test?.projects?.map(project => (project as { test: { name: string } }).test.name);
-  const projectsOf = (name: string) => [...scripts[name].matchAll(/--project ([\w-]+)/g)].map(([, kind]) => kind);
+  const kinds = config.test?.projects?.map(
+    project => (project as { test: { name: string } }).test.name,
+  );
+  const projectsOf = (name: string) =>
+    [...scripts[name].matchAll(/--project ([\w-]+)/g)].map(([, kind]) => kind);
   const shortcuts = ['test:ci', 'test:unit'];
-  const parts = Object.keys(scripts).filter(name => /^test\b/.test(name) && !shortcuts.includes(name));
+  const parts = Object.keys(scripts).filter(
+    name => /^test\b/.test(name) && !shortcuts.includes(name),
+  );
   // `test:vm` starts Vitest from a program, which first builds the disk and closes the network.
   const [, projectOfVms] =
     /'--project',\s+'([\w-]+)'/.exec(readFileSync(scripts['test:vm'].split(' ')[2], 'utf8')) ?? [];

@@ -1,10 +1,23 @@
-import { type Document, isMap, isScalar, parseDocument, type Scalar, visit, type YAMLMap } from 'yaml';
-import { describeKeyChangeImpact, type KeyChangeAnnotation, parseKeyChangeImpact } from '#compiler/schema/keys.ts';
+import {
+  type Document,
+  isMap,
+  isScalar,
+  parseDocument,
+  type Scalar,
+  visit,
+  type YAMLMap,
+} from 'yaml';
+import {
+  describeKeyChangeImpact,
+  type KeyChangeAnnotation,
+  parseKeyChangeImpact,
+} from '#compiler/schema/keys.ts';
 
 const OPENING = '\n\nA change later ';
 
 /** What a person wrote of a key: without the sentence that `withHoverText` puts behind it. */
-export const writtenDescription = (description: string): string => description.split(OPENING)[0] ?? '';
+export const writtenDescription = (description: string): string =>
+  description.split(OPENING)[0] ?? '';
 
 /**
  * The schema's text with, at the end of each description, what a change of that key does on a cluster that runs: an
@@ -25,7 +38,10 @@ export function withHoverText(text: string): string {
   }, text);
 }
 
-function descriptionOf(node: YAMLMap, schema: Document): { at: Scalar; description: string } | null {
+function descriptionOf(
+  node: YAMLMap,
+  schema: Document,
+): { at: Scalar; description: string } | null {
   const edit = node.get('x-edit');
   const at = node.get('description', true);
   if (!isMap(edit) || !isScalar(at)) return null;

@@ -1,7 +1,9 @@
 import { build } from 'esbuild';
 
 /** Returns file → what it imports when it runs, for these files and everything that they import. */
-export async function importGraph(entryPoints: readonly string[]): Promise<Map<string, readonly string[]>> {
+export async function importGraph(
+  entryPoints: readonly string[],
+): Promise<Map<string, readonly string[]>> {
   const { metafile } = await build({
     entryPoints: [...entryPoints],
     bundle: true,
@@ -16,5 +18,10 @@ export async function importGraph(entryPoints: readonly string[]): Promise<Map<s
     loader: { '.sh': 'text', '.yml': 'text', '.md': 'text', '.lua': 'text' },
     logLevel: 'silent',
   });
-  return new Map(Object.entries(metafile.inputs).map(([file, input]) => [file, input.imports.map(one => one.path)]));
+  return new Map(
+    Object.entries(metafile.inputs).map(([file, input]) => [
+      file,
+      input.imports.map(one => one.path),
+    ]),
+  );
 }

@@ -17,13 +17,23 @@ interface Row {
   readonly later: string;
 }
 
-const shown = (value: unknown): string => code(stringify(value, { collectionStyle: 'flow', lineWidth: 0 }));
+const shown = (value: unknown): string =>
+  code(stringify(value, { collectionStyle: 'flow', lineWidth: 0 }));
 
 /** A mapping needs no example, because the rows of its keys have theirs. */
-function defaultOrExample({ default: standard, 'x-default': inWords, examples = [], properties }: SchemaNode): string {
+function defaultOrExample({
+  default: standard,
+  'x-default': inWords,
+  examples = [],
+  properties,
+}: SchemaNode): string {
   if (standard !== undefined) return shown(standard);
-  const example = examples[0] === undefined || properties !== undefined ? [] : [`e.g. ${shown(examples[0])}`];
-  return [...(inWords === undefined ? [] : [cell(inWords).replaceAll('<', '&lt;')]), ...example].join('; ');
+  const example =
+    examples[0] === undefined || properties !== undefined ? [] : [`e.g. ${shown(examples[0])}`];
+  return [
+    ...(inWords === undefined ? [] : [cell(inWords).replaceAll('<', '&lt;')]),
+    ...example,
+  ].join('; ');
 }
 
 /** Shorter than an editor's hover text, because `ABOUT_EFFECTS` says once what holds for all rows. */
@@ -98,11 +108,18 @@ function meaningOf(key: SchemaNode, path: string): string {
 /** The head of the column begins the sentence. */
 function later({ 'x-edit': written }: SchemaNode, path: string): string {
   if (written === undefined) return SEE_BELOW;
-  const { class: kind, services, redistributesMemory: shares, note } = parseKeyChangeImpact(written);
+  const {
+    class: kind,
+    services,
+    redistributesMemory: shares,
+    note,
+  } = parseKeyChangeImpact(written);
   const effect = services === null ? EFFECTS[kind] : `${EFFECTS[kind]} ${SERVICES[services]}`;
   const neighbours = services === null ? ', and restarts neighbours' : ' and neighbours';
   return cell(
-    [shares ? `${effect}${neighbours}` : effect, path in EXPLAINED_IN ? '' : note].filter(Boolean).join('. '),
+    [shares ? `${effect}${neighbours}` : effect, path in EXPLAINED_IN ? '' : note]
+      .filter(Boolean)
+      .join('. '),
   );
 }
 
@@ -112,7 +129,12 @@ function rows(owner: SchemaNode, prefix: string): Row[] {
     const key = resolveSchemaRef(reference);
     const path = `${prefix}${name}`;
     return [
-      { key: path, value: defaultOrExample(key), meaning: meaningOf(key, path), later: later(key, path) },
+      {
+        key: path,
+        value: defaultOrExample(key),
+        meaning: meaningOf(key, path),
+        later: later(key, path),
+      },
       ...rows(key, `${path}.`),
       ...(key.items === undefined ? [] : rows(resolveSchemaRef(key.items), `${path}[].`)),
     ];
@@ -139,7 +161,9 @@ const isOnlyOfHost = (key: string): boolean =>
 /** Names the keys right below a key that have their rows elsewhere. */
 const repeatedBelow = (owner: string): string =>
   [...keys]
-    .filter(key => key.startsWith(`${owner}.`) && !key.includes('.', owner.length + 1) && isRepeated(key))
+    .filter(
+      key => key.startsWith(`${owner}.`) && !key.includes('.', owner.length + 1) && isRepeated(key),
+    )
     .map(key => code(key.slice(owner.length + 1)))
     .join(', ');
 
@@ -164,7 +188,11 @@ const PAGES: readonly KeyPage[] = [
   {
     name: FIRST_PAGE,
     title: 'Cluster keys',
-    chapters: [CLUSTER, { heading: 'Images', keys: /^images\b/ }, { heading: 'Timeouts', keys: /^timeouts\b/ }],
+    chapters: [
+      CLUSTER,
+      { heading: 'Images', keys: /^images\b/ },
+      { heading: 'Timeouts', keys: /^timeouts\b/ },
+    ],
   },
   {
     name: 'keys-hosts.md',
@@ -219,7 +247,8 @@ const PAGES: readonly KeyPage[] = [
 const chapterOf = (key: string): Chapter =>
   PAGES.flatMap(page => page.chapters).find(chapter => chapter.keys?.test(key)) ?? CLUSTER;
 
-const rowsOf = (chapter: Chapter): Row[] => all.filter(({ key }) => !isRepeated(key) && chapterOf(key) === chapter);
+const rowsOf = (chapter: Chapter): Row[] =>
+  all.filter(({ key }) => !isRepeated(key) && chapterOf(key) === chapter);
 
 function chapterBlocks(chapter: Chapter): string[] {
   const rows = rowsOf(chapter);
@@ -268,4 +297,5 @@ const keyPage = (page: KeyPage): string =>
   ]);
 
 /** Returns the pages that describe every key once, by their names. */
-export const keyPages = (): ReadonlyMap<string, string> => new Map(PAGES.map(page => [page.name, keyPage(page)]));
+export const keyPages = (): ReadonlyMap<string, string> =>
+  new Map(PAGES.map(page => [page.name, keyPage(page)]));

@@ -34,24 +34,38 @@ describe('documentation links', () => {
   });
 
   it('lead from the front page to every other README', () => {
-    expect(linksOf('README.md')).toEqual(expect.arrayContaining(READMES.filter(page => page !== 'README.md')));
+    expect(linksOf('README.md')).toEqual(
+      expect.arrayContaining(READMES.filter(page => page !== 'README.md')),
+    );
   });
 
   it('lead from test/README.md to every test page', () => {
-    expect(linksOf('test/README.md').map(href => `test/${href}`)).toEqual(expect.arrayContaining(testPages()));
+    expect(linksOf('test/README.md').map(href => `test/${href}`)).toEqual(
+      expect.arrayContaining(testPages()),
+    );
   });
 
-  it.each(['README.md', MANUAL_INDEX_PATH])('lead from %s to every page of the manual in two clicks', start => {
-    const pagesAfter = (page: string): string[] =>
-      linksOf(page)
-        .map(href => join(dirname(page), href.replace(/#.*/, '')))
-        .filter(target => manualPages().includes(target));
-    const reached = new Set(pagesAfter(start).flatMap(page => [page, ...pagesAfter(page)]));
-    expect(manualPages().filter(page => !reached.has(page))).toEqual([]);
-  });
+  it.each(['README.md', MANUAL_INDEX_PATH])(
+    'lead from %s to every page of the manual in two clicks',
+    start => {
+      const pagesAfter = (page: string): string[] =>
+        linksOf(page)
+          .map(href => join(dirname(page), href.replace(/#.*/, '')))
+          .filter(target => manualPages().includes(target));
+      const reached = new Set(pagesAfter(start).flatMap(page => [page, ...pagesAfter(page)]));
+      expect(manualPages().filter(page => !reached.has(page))).toEqual([]);
+    },
+  );
 
   it('are checked against heading anchors built the way GitHub builds them', () => {
-    const page = lexer('# `cluster.yaml`, and *more*\n## Ports\n## Ports\n## E_OUTAGE: what now?\n');
-    expect([...headingSlugs(page)]).toEqual(['clusteryaml-and-more', 'ports', 'ports-1', 'e_outage-what-now']);
+    const page = lexer(
+      '# `cluster.yaml`, and *more*\n## Ports\n## Ports\n## E_OUTAGE: what now?\n',
+    );
+    expect([...headingSlugs(page)]).toEqual([
+      'clusteryaml-and-more',
+      'ports',
+      'ports-1',
+      'e_outage-what-now',
+    ]);
   });
 });

@@ -1,7 +1,11 @@
 import { readFileSync, statSync } from 'node:fs';
 import { lexer } from 'marked';
 import { describe, expect, it } from 'vitest';
-import { MANUAL_INDEX_PATH, MANUAL_PAGES, withMovedPageRedirects } from '#deploy/features/install/manual.ts';
+import {
+  MANUAL_INDEX_PATH,
+  MANUAL_PAGES,
+  withMovedPageRedirects,
+} from '#deploy/features/install/manual.ts';
 import { bundledReleaseFiles } from '#deploy/features/install/program-files.ts';
 import { planUpdate } from '#deploy/features/install/repository-update.ts';
 import { headingSlugs } from './heading-slugs.ts';
@@ -10,9 +14,12 @@ import { sourcesWithoutComments } from './sources.ts';
 
 const release = bundledReleaseFiles('');
 
-it.each(['README.md', MANUAL_INDEX_PATH, ...manualPages()])('%s has at most about 10 kB: split it by topic', page => {
-  expect(statSync(page).size).toBeLessThan(10_500);
-});
+it.each(['README.md', MANUAL_INDEX_PATH, ...manualPages()])(
+  '%s has at most about 10 kB: split it by topic',
+  page => {
+    expect(statSync(page).size).toBeLessThan(10_500);
+  },
+);
 
 it("every manual page ships to a cluster's repository at the same path: add a new one to features/install/manual.ts", () => {
   const pages = Object.fromEntries(
@@ -30,7 +37,10 @@ it("every manual page and heading that a message refers to ships to a cluster's 
     // The Markdown links of a command go into docs/commands.md, where links.test.ts follows them.
     .map(([path, text]) => (path.includes('/commands/') ? text.replace(/\]\([^)]+\)/g, '') : text))
     .flatMap(
-      text => text.match(/(?<=[ (])[\w./-]+\.md\b(#[\w-]+)?|(?<=["'`])[\w./-]+\.md\b(#[\w-]+)?(?=[ ,:])/g) ?? [],
+      text =>
+        text.match(
+          /(?<=[ (])[\w./-]+\.md\b(#[\w-]+)?|(?<=["'`])[\w./-]+\.md\b(#[\w-]+)?(?=[ ,:])/g,
+        ) ?? [],
     );
   const exists = (link: string): boolean => {
     const [path = '', heading] = link.split('#');
@@ -50,9 +60,14 @@ describe('a cluster repository whose README was written by release 0.2.0 or 0.3.
       mayWriteWorkflows: true,
     });
 
-  it.each(['prepare-machines', 'backups', 'bring-data-back', 'another-password-for-root', 'repair'])(
-    "still finds the anchor #%s in the manual's index",
-    id => expect(release.action[MANUAL_INDEX_PATH]).toContain(`<a id="${id}"></a>`),
+  it.each([
+    'prepare-machines',
+    'backups',
+    'bring-data-back',
+    'another-password-for-root',
+    'repair',
+  ])("still finds the anchor #%s in the manual's index", id =>
+    expect(release.action[MANUAL_INDEX_PATH]).toContain(`<a id="${id}"></a>`),
   );
 
   it('gets a redirect for each moved manual page when it updates', () => {
@@ -74,5 +89,7 @@ it('no command for patches lets dpkg ask a question', () => {
     path => readFileSync(path, 'utf8').match(/.*apt-get .*upgrade/g) ?? [],
   );
   expect(commands.length).toBeGreaterThanOrEqual(3);
-  expect(commands.filter(line => !/DEBIAN_FRONTEND=noninteractive .*--force-confold/.test(line))).toEqual([]);
+  expect(
+    commands.filter(line => !/DEBIAN_FRONTEND=noninteractive .*--force-confold/.test(line)),
+  ).toEqual([]);
 });

@@ -9,7 +9,10 @@ it('each page and section of the manual that a hint names exists', () => {
     ...text.matchAll(/(?:"([^"]+)" in )?the manual\S+ page "([^"]+)"/g),
   ]);
   const exists = ([, section, title]: RegExpExecArray): boolean =>
-    pages.some(lines => lines.includes(`# ${title}`) && (section === undefined || lines.includes(`## ${section}`)));
+    pages.some(
+      lines =>
+        lines.includes(`# ${title}`) && (section === undefined || lines.includes(`## ${section}`)),
+    );
   expect(named.length).toBeGreaterThan(5);
   expect(named.filter(one => !exists(one)).map(([words]) => words)).toEqual([]);
 });

@@ -11,12 +11,20 @@ const NEEDS_REAL_USERS = "the stand-in lacks these statements for other users' p
 
 /** The blocks that no test runs as they are written: the page, a part of the block, and the reason. */
 const NOT_RUN: readonly (readonly [string, string, string])[] = [
-  ['README.md', 'npm ci && npm start', 'it starts the tests themselves; the story `start` runs `npm start`'],
+  [
+    'README.md',
+    'npm ci && npm start',
+    'it starts the tests themselves; the story `start` runs `npm start`',
+  ],
   ['README.md', 'gh pr create', NEEDS_GITHUB],
   ['approvals.md', '.github/operators', NEEDS_GITHUB],
   ['approvals.md', 'reviewers', NEEDS_GITHUB],
   ['clients.md', 'mysql -h', "it opens the prompt of MySQL's client, which the tests do not have"],
-  ['clients.md', '_stream_load', "the sandbox has no virtual IP; the lab's story `clients` loads through one"],
+  [
+    'clients.md',
+    '_stream_load',
+    "the sandbox has no virtual IP; the lab's story `clients` loads through one",
+  ],
   [
     'disaster-recovery.md',
     '--accept-loss',
@@ -24,14 +32,22 @@ const NOT_RUN: readonly (readonly [string, string, string])[] = [
   ],
   ['github.md', 'gh auth token', NEEDS_GITHUB],
   ['github.md', 'gh secret set', NEEDS_GITHUB],
-  ['machines.md', 'transaction/rollback', 'it is a sample of a hint, which the story `held-drain` runs as printed'],
+  [
+    'machines.md',
+    'transaction/rollback',
+    'it is a sample of a hint, which the story `held-drain` runs as printed',
+  ],
   ['object-storage.md', '--cluster_snapshot', 'the stand-in cannot start from a snapshot'],
   ['pull-requests.md', 'compile.yml --ref', NEEDS_GITHUB],
   ['pull-requests.md', 'compile.yml\n', NEEDS_GITHUB],
   ['restore.md', 'SET PASSWORD FOR', NEEDS_REAL_USERS],
   ['runners.md', 'gh variable set', NEEDS_GITHUB],
   ['runners.md', 'systemctl enable', 'no machine of the tests runs systemd'],
-  ['schedules.md', 'systemctl enable', 'no machine of the tests runs systemd; a story runs the command of the unit'],
+  [
+    'schedules.md',
+    'systemctl enable',
+    'no machine of the tests runs systemd; a story runs the command of the unit',
+  ],
   ['settings.md', 'users.sql', NEEDS_REAL_USERS],
 ];
 
@@ -51,22 +67,35 @@ function followedBlock(page: string, heading: string): string | undefined {
 const runBlocks = readdirSync('test', { recursive: true, encoding: 'utf8' })
   .map(name => `test/${name}`)
   .filter(path => path.endsWith('.ts') && /\b(shBlock|follow)\(/.test(readFileSync(path, 'utf8')))
-  .flatMap(path => [...withoutComments(path).matchAll(/\b(shBlock|follow)\("([\w-]+\.md)",("(?:[^"\\]|\\.)*")/g)])
-  .map(([, call, page = '', part = '']) => (call === 'follow' ? followedBlock : shBlock)(page, JSON.parse(part)));
+  .flatMap(path => [
+    ...withoutComments(path).matchAll(/\b(shBlock|follow)\("([\w-]+\.md)",("(?:[^"\\]|\\.)*")/g),
+  ])
+  .map(([, call, page = '', part = '']) =>
+    (call === 'follow' ? followedBlock : shBlock)(page, JSON.parse(part)),
+  );
 
 it('a test runs each sh block of the manual, unless this file has the reason', () => {
-  const notRun = blocks.filter(({ text }) => !runBlocks.includes(text)).map(({ page, text }) => `${page}: ${text}`);
-  expect(notRun.sort()).toEqual(NOT_RUN.map(([page, part]) => `${page}: ${shBlock(page, part)}`).sort());
+  const notRun = blocks
+    .filter(({ text }) => !runBlocks.includes(text))
+    .map(({ page, text }) => `${page}: ${text}`);
+  expect(notRun.sort()).toEqual(
+    NOT_RUN.map(([page, part]) => `${page}: ${shBlock(page, part)}`).sort(),
+  );
 });
 
 it('no sh block has a comment, which zsh and cmd would take for arguments', () => {
-  const lines = [...pageTexts().values()].flatMap(page => codeOf(page, 'sh', 'bash')).flatMap(text => text.split('\n'));
+  const lines = [...pageTexts().values()]
+    .flatMap(page => codeOf(page, 'sh', 'bash'))
+    .flatMap(text => text.split('\n'));
   expect(lines.filter(line => /(^|\s)#(?!!)/.test(line))).toEqual([]);
 });
 
 it('no message of the program has a remark behind a command', () => {
   const remarks = [...sourcesWithoutComments()]
     .filter(([path]) => path.endsWith('.ts'))
-    .flatMap(([path, text]) => text.match(/.{0,40}[^\s"] {2,}# .{0,40}/g)?.map(line => `${path}: ${line}`) ?? []);
+    .flatMap(
+      ([path, text]) =>
+        text.match(/.{0,40}[^\s"] {2,}# .{0,40}/g)?.map(line => `${path}: ${line}`) ?? [],
+    );
   expect(remarks).toEqual([]);
 });

@@ -30,7 +30,8 @@ export function portsTable(): string {
         neededPorts(shape, [caller], [node]).map(({ port }) => port);
       const always = portsOf(onDisks);
       // A cluster on object storage has no BEs.
-      const all = caller === 'be' || node.kind === 'be' ? always : portsOf({ ...onDisks, shared_data: {} });
+      const all =
+        caller === 'be' || node.kind === 'be' ? always : portsOf({ ...onDisks, shared_data: {} });
       return all
         .sort((a, b) => a - b)
         .map(port => (always.includes(port) ? port : `${port}\\*`))

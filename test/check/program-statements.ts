@@ -26,7 +26,8 @@ function textsOf(file: string): string[] {
   const texts: string[] = [];
   new Visitor({
     Literal: ({ value }) => void (typeof value === 'string' && texts.push(value)),
-    TemplateLiteral: ({ quasis }) => void texts.push(quasis.map(({ value }) => value.cooked).join(COMPUTED)),
+    TemplateLiteral: ({ quasis }) =>
+      void texts.push(quasis.map(({ value }) => value.cooked).join(COMPUTED)),
   }).visit(parseSync(file, readFileSync(file, 'utf8')).program);
   return texts;
 }

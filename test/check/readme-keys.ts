@@ -14,7 +14,12 @@ import { refreshFrontPicture } from '../browser/front-picture.ts';
 import { misjudged } from '../unit/compiler/front/edits.ts';
 import { inputsTable, outputsTable } from './action-tables.ts';
 import { codePages } from './code-pages.ts';
-import { COMMAND_TABLES, SCRIPT_NAMES, scriptNamesText, withCommandScripts } from './command-scripts.ts';
+import {
+  COMMAND_TABLES,
+  SCRIPT_NAMES,
+  scriptNamesText,
+  withCommandScripts,
+} from './command-scripts.ts';
 import { pagesTable } from './front-page.ts';
 import { alertOnlyChecksText, dataChecksText, nodeChecksText } from './health-entries.ts';
 import { withHoverText } from './hover-text.ts';
@@ -46,22 +51,24 @@ const sourcePages = (): string[] => readdirSync(SOURCE_DOCS).map(name => `${SOUR
 /** Returns all documentation pages by their paths. */
 export const pageTexts = (): ReadonlyMap<string, string> =>
   new Map(
-    [...READMES, ...COMMUNITY_PAGES, ...manualPages(), ...testPages(), ...sourcePages()].map(path => [
-      path,
-      readFileSync(path, 'utf8'),
-    ]),
+    [...READMES, ...COMMUNITY_PAGES, ...manualPages(), ...testPages(), ...sourcePages()].map(
+      path => [path, readFileSync(path, 'utf8')],
+    ),
   );
 
 /** Returns the pages that are written whole, by their paths. */
 export const generatedPages = (): ReadonlyMap<string, string> =>
-  new Map([...keyPages(), ...codePages()].map(([name, text]) => [`${MANUAL_FOLDER}/${name}`, text]));
+  new Map(
+    [...keyPages(), ...codePages()].map(([name, text]) => [`${MANUAL_FOLDER}/${name}`, text]),
+  );
 
 export const REPAIR = '.github/workflows/repair.yml';
 export const ACTION = '.github/actions/deploy/action.yml';
 export const KEYS = 'compiler/schema/keys.json';
 /** What editors read: it also accepts the forms that the compiler takes. */
 export const SCHEMA = 'compiler/cluster.schema.json';
-export const schemaOf = (keys: string): string => `${JSON.stringify(editorSchema(JSON.parse(keys)), null, 2)}\n`;
+export const schemaOf = (keys: string): string =>
+  `${JSON.stringify(editorSchema(JSON.parse(keys)), null, 2)}\n`;
 
 /** By the name in the comments around each: `<!-- verbs: … -->` and `<!-- /verbs -->`. */
 export const TABLES: Readonly<Record<string, () => string>> = {

@@ -29,7 +29,9 @@ describe.each([...texts])('%s', (_path, text) => {
     const { scripts } = JSON.parse(await readFile('package.json', 'utf8'));
     const named = [...text.matchAll(/npm (?:run )?([a-z-]+)/g)].flatMap(match => match[1] ?? []);
     const others = ['ci', 'install', 'start', 'test'];
-    expect([...new Set(named)].filter(name => scripts[name] === undefined && !others.includes(name))).toEqual([]);
+    expect(
+      [...new Set(named)].filter(name => scripts[name] === undefined && !others.includes(name)),
+    ).toEqual([]);
   });
 });
 
@@ -41,12 +43,16 @@ it.each([...generatedPages()])(
 );
 
 it('each generated table appears on exactly one documentation page', () => {
-  const found = [...texts.values()].flatMap(text => [...text.matchAll(/<!-- (\w+):/g)].map(match => match[1]));
+  const found = [...texts.values()].flatMap(text =>
+    [...text.matchAll(/<!-- (\w+):/g)].map(match => match[1]),
+  );
   expect(found.toSorted()).toEqual(Object.keys(TABLES).toSorted());
 });
 
 it('the reference pages list every cluster.yaml key exactly once', () => {
-  const listed = [...[...keyPages().values()].join('').matchAll(/^\| `([^`]+)`/gm)].map(match => match[1] ?? '');
+  const listed = [...[...keyPages().values()].join('').matchAll(/^\| `([^`]+)`/gm)].map(
+    match => match[1] ?? '',
+  );
   expect(listed).toEqual([...new Set(listed)]);
   const lastPart = (key: string) => key.slice(key.lastIndexOf('.') + 1);
   expect(new Set(listed.map(lastPart))).toEqual(new Set(schemaKeys().map(({ name }) => name)));
@@ -64,7 +70,9 @@ it('README.md has the commands to try and to test it on its first screen', () =>
 
 it('README.md says what is not tested right after the commands to install, try and test it', () => {
   const firstScreen = texts.get('README.md')?.split('\n').slice(0, 24).join('\n');
-  expect(firstScreen).toMatch(/^npm install .*^npm ci && npm test\n```\n\n\*\*It has not yet run on /ms);
+  expect(firstScreen).toMatch(
+    /^npm install .*^npm ci && npm test\n```\n\n\*\*It has not yet run on /ms,
+  );
 });
 
 it('the picture in README.md shows what the program writes today: draw it anew with `npm run docs`', () => {
@@ -74,7 +82,9 @@ it('the picture in README.md shows what the program writes today: draw it anew w
 
 it('README.md says on its first screen that hosted runners reach no private address', () => {
   const lines = texts.get('README.md')?.split('\n') ?? [];
-  expect(lines.slice(0, 30).join(' ')).toContain("GitHub's hosted runners cannot reach private addresses.");
+  expect(lines.slice(0, 30).join(' ')).toContain(
+    "GitHub's hosted runners cannot reach private addresses.",
+  );
 });
 
 it("the schema's hover text says for every key what changing it later does: fix it with `npm run docs`", async () => {

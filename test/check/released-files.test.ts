@@ -8,6 +8,8 @@ const versions = Object.keys(released.releases) as OldRelease[];
 
 it('`migrate` knows every earlier release: add its commit to released-files.json', () => {
   const changelog = readFileSync('.github/actions/deploy/CHANGELOG.md', 'utf8');
-  const earlier = [...changelog.matchAll(/^## (\S+)$/gm)].flatMap(([, one = '']) => (one === VERSION ? [] : [one]));
+  const earlier = [...changelog.matchAll(/^## (\S+)$/gm)].flatMap(([, one = '']) =>
+    one === VERSION ? [] : [one],
+  );
   expect(earlier.filter(version => !versions.includes(version as OldRelease))).toEqual([]);
 });

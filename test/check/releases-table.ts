@@ -15,7 +15,8 @@ export function releasesTable(): string {
   return table(
     ['series', 'newest patch', 'fixes', 'from it back to'],
     tried.map(({ name, newestPatch, newestPatchDate, maintained }) => {
-      const before = RELEASE_SERIES[RELEASE_SERIES.findIndex(series => series.name === name) - 1]?.name ?? '';
+      const before =
+        RELEASE_SERIES[RELEASE_SERIES.findIndex(series => series.name === name) - 1]?.name ?? '';
       const floors = DOWNGRADE_LIMITS.filter(
         floor => isAtLeast(newestPatch, floor.sinceRelease) && floor.targetSeries === before,
       );

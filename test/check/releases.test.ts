@@ -36,7 +36,9 @@ describe('the table of StarRocks releases', () => {
 
   it('recommends a release that is maintained, usable, and not older than the oldest tested series', () => {
     expect(UNUSABLE_RELEASES.has(RECOMMENDED_RELEASE)).toBe(false);
-    expect(RELEASE_SERIES.find(one => one.name === seriesOf(RECOMMENDED_RELEASE))).toMatchObject({ maintained: true });
+    expect(RELEASE_SERIES.find(one => one.name === seriesOf(RECOMMENDED_RELEASE))).toMatchObject({
+      maintained: true,
+    });
     expect(isAtLeast(RECOMMENDED_RELEASE, `${OLDEST_TESTED_SERIES}.0`)).toBe(true);
   });
 
@@ -59,7 +61,9 @@ describe('the table of StarRocks releases', () => {
 
   it.each(['fe', 'be'] as const)('has live settings of the %s for each maintained series', node => {
     const maintained = RELEASE_SERIES.filter(series => series.maintained);
-    const lacking = maintained.filter(({ newestPatch }) => mutableSettings(node, newestPatch).length < 100);
+    const lacking = maintained.filter(
+      ({ newestPatch }) => mutableSettings(node, newestPatch).length < 100,
+    );
     expect(
       lacking.map(({ name }) => name),
       'run `npm run release-tables`',
@@ -69,7 +73,8 @@ describe('the table of StarRocks releases', () => {
   it('says for each series how far back it may go, because a deploy allows any rollback without a limit', () => {
     const isLimited = (series: string): boolean =>
       DOWNGRADE_LIMITS.some(
-        ({ sinceRelease, targetSeries }) => seriesOf(sinceRelease) === series && targetSeries !== series,
+        ({ sinceRelease, targetSeries }) =>
+          seriesOf(sinceRelease) === series && targetSeries !== series,
       ) || MANUAL_DOWNGRADES.some(({ sinceSeries }) => sinceSeries === series);
 
     const tested = names.slice(names.indexOf(OLDEST_TESTED_SERIES));

@@ -28,7 +28,8 @@ function functionsIn(script: string): ShellFunction[] {
   );
 }
 
-const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, word = '']) => word);
+const all = (text: string, pattern: RegExp): string[] =>
+  [...text.matchAll(pattern)].map(([, word = '']) => word);
 
 const assignedBy = ({ body }: ShellFunction): string[] => [
   ...all(body, /(?<![\w$-]|-v )([a-z_]+)=/g),
@@ -49,7 +50,9 @@ function breachesIn(script: string, constants = CONSTANTS): string[] {
   const sharingVariablesWith = (one: ShellFunction): ShellFunction[] =>
     one.isSubshell
       ? []
-      : functions.filter(caller => calls(caller, one)).flatMap(caller => [caller, ...sharingVariablesWith(caller)]);
+      : functions
+          .filter(caller => calls(caller, one))
+          .flatMap(caller => [caller, ...sharingVariablesWith(caller)]);
   const mayDie = (one: ShellFunction): boolean =>
     /\bdie /.test(one.body) || functions.some(callee => calls(one, callee) && mayDie(callee));
   const unheard = functions.filter(one => one.isSubshell && mayDie(one)).map(({ name }) => name);

@@ -32,9 +32,15 @@ function vitest(...args: string[]) {
 }
 
 it('a run that has skipped a test fails, and names the file and the reason', () => {
-  expect(vitest()).toMatchObject({ status: 1, stdout: expect.stringContaining('shell.test.js: fish is missing') });
+  expect(vitest()).toMatchObject({
+    status: 1,
+    stdout: expect.stringContaining('shell.test.js: fish is missing'),
+  });
 });
 
 it('tests that a person has not chosen fail no run', () => {
-  expect(vitest('-t', 'passes')).toMatchObject({ status: 0, stdout: expect.stringContaining('1 passed') });
+  expect(vitest('-t', 'passes')).toMatchObject({
+    status: 0,
+    stdout: expect.stringContaining('1 passed'),
+  });
 });

@@ -6,7 +6,8 @@ const snapshotFiles = readdirSync('test', { recursive: true, encoding: 'utf8' })
   .filter(file => file.endsWith('.snap'))
   .map(file => `test/${file}`);
 
-const testFileOf = (snapshotFile: string): string => snapshotFile.replace(/__snapshots__\/(.+)\.snap$/, '$1');
+const testFileOf = (snapshotFile: string): string =>
+  snapshotFile.replace(/__snapshots__\/(.+)\.snap$/, '$1');
 
 it('a missing or obsolete snapshot fails, also outside CI', () => {
   expect(config.test?.update).toBe('none');

@@ -18,10 +18,12 @@ const UNRECORDED: Readonly<Record<string, string>> = {
   'SELECT @@system_time_zone': 'a transcript has its answer only beside other columns',
   'SELECT COALESCE(MAX(…), 0) AS highest FROM …': RECOVERY,
   'CREATE STORAGE VOLUME … TYPE = … LOCATIONS = (…) COMMENT … PROPERTIES (…)': OBJECT_STORAGE,
-  'SELECT JOB_ID, STATE, ERROR_MESSAGE FROM information_schema.cluster_snapshot_jobs': OBJECT_STORAGE,
+  'SELECT JOB_ID, STATE, ERROR_MESSAGE FROM information_schema.cluster_snapshot_jobs':
+    OBJECT_STORAGE,
   "SELECT TABLE_SCHEMA, TABLE_NAME, IFNULL(get_json_string(PROPERTIES, '$.write_quorum'), 'MAJORITY') AS QUORUM FROM information_schema.tables_config":
     'the story `failing-writes` checks its answer on real nodes',
-  'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots': OBJECT_STORAGE,
+  'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots':
+    OBJECT_STORAGE,
 };
 
 /** Texts that begin as a statement does, and are parts of messages, or only recognise a statement. */
@@ -40,7 +42,9 @@ const recorded = readdirSync(TRANSCRIPTS, { recursive: true, encoding: 'utf8' })
 
 function isRecorded(statement: string): boolean {
   const parts = statement.replace(/;$/, '').split(COMPUTED);
-  const pattern = new RegExp(`^${parts.map(part => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('.*')}( |$)`);
+  const pattern = new RegExp(
+    `^${parts.map(part => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('.*')}( |$)`,
+  );
   return recorded.some(line => pattern.test(line));
 }
 

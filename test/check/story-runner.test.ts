@@ -75,7 +75,10 @@ beforeAll(() => {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, PRELUDE + tests);
   }
-  const settings = { cacheDir: join(folder, 'cache'), test: { runner: RUNNER, isolate: false, maxWorkers: 1 } };
+  const settings = {
+    cacheDir: join(folder, 'cache'),
+    test: { runner: RUNNER, isolate: false, maxWorkers: 1 },
+  };
   writeFileSync(join(folder, 'vitest.config.mjs'), `export default ${JSON.stringify(settings)}`);
   const args = ['run', '-t', 'chosen', '--reporter=json', '--outputFile=report.json'];
   spawnSync(process.execPath, ['node_modules/vitest/vitest.mjs', ...args], { cwd: folder });
@@ -86,11 +89,15 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 /** Returns for each test of the file its state, or the first line of its error. */
 function outcomesOf(file: keyof typeof FILES): Record<string, string> {
-  const tests = report.testResults.find(({ name }) => name.endsWith(`${file}.test.js`))?.assertionResults ?? [];
-  return Object.fromEntries(tests.map(test => [test.title, test.failureMessages?.[0]?.split('\n')[0] ?? test.status]));
+  const tests =
+    report.testResults.find(({ name }) => name.endsWith(`${file}.test.js`))?.assertionResults ?? [];
+  return Object.fromEntries(
+    tests.map(test => [test.title, test.failureMessages?.[0]?.split('\n')[0] ?? test.status]),
+  );
 }
 
-const blockedBy = (name: string): string => `Error: Not run: this test depends on "${name}", which did not pass.`;
+const blockedBy = (name: string): string =>
+  `Error: Not run: this test depends on "${name}", which did not pass.`;
 
 it('selecting an e2e test also runs the earlier tests of its file, except skipped ones', () => {
   expect(outcomesOf('e2e/chosen')).toEqual({

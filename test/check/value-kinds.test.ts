@@ -4,24 +4,40 @@ import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { regexSourceForValueKind } from '#compiler/forms/value-kinds.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import { isSettingsKind, resolveSchemaRef, type SchemaNode, schemaTypes } from '#compiler/schema/keys.ts';
+import {
+  isSettingsKind,
+  resolveSchemaRef,
+  type SchemaNode,
+  schemaTypes,
+} from '#compiler/schema/keys.ts';
 import { INPUT_KINDS } from '#deploy/action/job.ts';
 import type { CommandDefinition } from '#deploy/cli/command.ts';
 import { programOf } from '#deploy/cli/command-line.ts';
 import { COMMANDS } from '#deploy/cli/command-list.ts';
 
 /** The kinds that `clean-form.ts` and the rules read, without a list of forms. */
-const KINDS_WITH_OWN_READER = ['addresses', 'environment', 'files', 'host_key', 'options', 'variables', 'window'];
+const KINDS_WITH_OWN_READER = [
+  'addresses',
+  'environment',
+  'files',
+  'host_key',
+  'options',
+  'variables',
+  'window',
+];
 
 function keysWithoutKind(reference: SchemaNode, path: string): string[] {
   const node = resolveSchemaRef(reference);
   const { properties, items, pattern, 'x-kind': kind = '' } = node;
   if (items !== undefined) return keysWithoutKind(items, `${path}[]`);
   if (properties !== undefined)
-    return Object.entries(properties).flatMap(([name, inner]) => keysWithoutKind(inner, `${path}.${name}`));
+    return Object.entries(properties).flatMap(([name, inner]) =>
+      keysWithoutKind(inner, `${path}.${name}`),
+    );
   const hasKind =
     node.enum !== undefined ||
-    (kind === '' && schemaTypes(node).every(type => ['integer', 'number', 'boolean'].includes(type))) ||
+    (kind === '' &&
+      schemaTypes(node).every(type => ['integer', 'number', 'boolean'].includes(type))) ||
     (kind === 'word' && pattern !== undefined) ||
     regexSourceForValueKind(kind) !== undefined ||
     isSettingsKind(kind) ||
@@ -31,7 +47,11 @@ function keysWithoutKind(reference: SchemaNode, path: string): string[] {
 
 it('every cluster.yaml key declares its value type: give it an `x-kind`', () => {
   expect(keysWithoutKind(schema, '')).toEqual([]);
-  const properties = { a: { type: 'string' }, b: { type: 'object' }, c: { items: { type: 'string', 'x-kind': 'x' } } };
+  const properties = {
+    a: { type: 'string' },
+    b: { type: 'object' },
+    c: { items: { type: 'string', 'x-kind': 'x' } },
+  };
   expect(keysWithoutKind({ properties }, '')).toEqual(['.a', '.b', '.c[]']);
 });
 
@@ -39,7 +59,9 @@ it('every CLI option declares its value type: name it in its placeholder', () =>
   expect(() => programOf(COMMANDS)).not.toThrow();
   const options: CommandDefinition['declareOptions'] = command => command.option('--speed <knots>');
   expect(() =>
-    programOf([{ name: 'sail', summary: '', group: 'hidden', declareOptions: options, run: () => 0 }]),
+    programOf([
+      { name: 'sail', summary: '', group: 'hidden', declareOptions: options, run: () => 0 },
+    ]),
   ).toThrow('<knots>');
 });
 

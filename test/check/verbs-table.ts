@@ -7,7 +7,8 @@ const IN_WORKFLOWS = VERB_NAMES.filter(verb => FORM_VERBS.includes(verb));
 
 export const CHOICES: readonly string[] = FORM_VERBS;
 
-const linkTo = (text: string, page: string | undefined): string => (page === undefined ? text : `[${text}](${page})`);
+const linkTo = (text: string, page: string | undefined): string =>
+  page === undefined ? text : `[${text}](${page})`;
 
 const isCommand = (verb: string): boolean =>
   COMMANDS.some(({ name, npmScriptDocs }) => name === verb && npmScriptDocs !== undefined);
@@ -18,7 +19,10 @@ export function verbsTable(): string {
     linkTo(code(verb), VERB_DESCRIPTIONS[verb].manualPage),
     VERB_DESCRIPTIONS[verb].summary,
   ]);
-  const destroy = [code('destroy'), 'print the commands that delete a cluster; only you can run them'];
+  const destroy = [
+    code('destroy'),
+    'print the commands that delete a cluster; only you can run them',
+  ];
   const commands = FORM_VERBS.filter(verb => verb !== 'destroy' && isCommand(verb))
     .map(code)
     .join(', ');

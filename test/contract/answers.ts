@@ -30,10 +30,16 @@ export async function askContract(cluster: LabCluster, free: string): Promise<Ex
   const [follower = leader, other = leader] = cluster.hosts.filter(host => host !== leader);
   const rows = (statement: string) => cluster.sql(leader, statement);
   // StarRocks makes its own tables a minute after its start.
-  await becomes(async () => (await rows("SHOW PROC '/dbs'")).some(row => row['DbName'] === '_statistics_'), true);
-  const database = (await rows("SHOW PROC '/dbs'")).find(row => row['DbName'] === CLIENT_DATABASE)?.['DbId'] ?? '';
+  await becomes(
+    async () => (await rows("SHOW PROC '/dbs'")).some(row => row['DbName'] === '_statistics_'),
+    true,
+  );
+  const database =
+    (await rows("SHOW PROC '/dbs'")).find(row => row['DbName'] === CLIENT_DATABASE)?.['DbId'] ?? '';
   const orders =
-    (await rows(`SHOW PROC '/dbs/${database}'`)).find(row => row['TableName'] === 'orders')?.['TableId'] ?? '';
+    (await rows(`SHOW PROC '/dbs/${database}'`)).find(row => row['TableName'] === 'orders')?.[
+      'TableId'
+    ] ?? '';
   const [replica] = await rows(`ADMIN SHOW REPLICA STATUS FROM \`${CLIENT_DATABASE}\`.\`orders\``);
   const tablet = replica?.['TabletId'] ?? '';
   const [place] = await rows(`SHOW TABLET ${tablet}`);
@@ -45,7 +51,12 @@ export async function askContract(cluster: LabCluster, free: string): Promise<Ex
     index: place?.['IndexId'] ?? '',
     be: (await rows('SHOW BACKENDS'))[0]?.['BackendId'] ?? '',
   };
-  const addresses: Names = { leader: leader.address, follower: follower.address, other: other.address, free };
+  const addresses: Names = {
+    leader: leader.address,
+    follower: follower.address,
+    other: other.address,
+    free,
+  };
   const general = (text: string): string =>
     Object.entries(addresses)
       .reduce((all, [name, address]) => all.replaceAll(address, `{${name}}`), text)
@@ -54,17 +65,31 @@ export async function askContract(cluster: LabCluster, free: string): Promise<Ex
       .replace(/\.\w+ requires/, '.<table> requires');
   const exchanges: Exchange[] = [];
   for (const question of QUESTIONS) {
-    const sql = question.sql.replace(/\{(\w+)\}/g, (word, name: string) => ids[name] ?? addresses[name] ?? word);
-    exchanges.push({ question: question.sql, ...(await answer(follower.address, { ...question, sql }, general)) });
+    const sql = question.sql.replace(
+      /\{(\w+)\}/g,
+      (word, name: string) => ids[name] ?? addresses[name] ?? word,
+    );
+    exchanges.push({
+      question: question.sql,
+      ...(await answer(follower.address, { ...question, sql }, general)),
+    });
   }
-  for await (const [question, seen, read = /.+/g] of observations(cluster, { leader, follower, other })) {
+  for await (const [question, seen, read = /.+/g] of observations(cluster, {
+    leader,
+    follower,
+    other,
+  })) {
     const whole = general(seen);
     exchanges.push({ question, whole, columns: [], read: (whole.match(read) ?? []).join('\n') });
   }
   return exchanges;
 }
 
-async function answer(host: string, question: Question, general: (text: string) => string): Promise<Answer> {
+async function answer(
+  host: string,
+  question: Question,
+  general: (text: string) => string,
+): Promise<Answer> {
   const connection = await createConnection({
     host,
     port: QUERY_PORT,
@@ -75,12 +100,22 @@ async function answer(host: string, question: Question, general: (text: string) 
     // The program asks the leader, or has its statements forwarded.
     await connection.query('SET forward_to_leader = true');
     const [rows, fields] = await connection.query({ sql: question.sql, timeout: patience(10_000) });
-    return Array.isArray(rows) ? table(question, fields, rows as Row[]) : { whole: 'OK', columns: [], read: 'OK' };
+    return Array.isArray(rows)
+      ? table(question, fields, rows as Row[])
+      : { whole: 'OK', columns: [], read: 'OK' };
   } catch (error) {
-    const { errno, sqlState, message } = error as { errno: number; sqlState: string; message: string };
+    const { errno, sqlState, message } = error as {
+      errno: number;
+      sqlState: string;
+      message: string;
+    };
     const whole = general(`ERROR ${errno} (${sqlState}): ${message.replace(/\s+/g, ' ').trim()}`);
     // The program acts on the kind of an error. Of the other texts, it reads only that a value is invalid.
-    const read = ['ERROR', classifySqlError(message), ...(message.match(/Invalid value of config/) ?? [])].join(' ');
+    const read = [
+      'ERROR',
+      classifySqlError(message),
+      ...(message.match(/Invalid value of config/) ?? []),
+    ].join(' ');
     return { whole, columns: [], read };
   } finally {
     connection.destroy();

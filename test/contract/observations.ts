@@ -30,7 +30,11 @@ export async function* observations(cluster: LabCluster, hosts: Hosts): AsyncGen
   yield* frontendStops(hosts.follower);
 }
 
-async function get({ address }: LabHost, port: number, path: string): Promise<{ status: number; body: string }> {
+async function get(
+  { address }: LabHost,
+  port: number,
+  path: string,
+): Promise<{ status: number; body: string }> {
   const answer = await fetch(`http://${address}:${port}${path}`, { signal: timeLimit() });
   return { status: answer.status, body: await answer.text() };
 }
@@ -41,7 +45,13 @@ async function* httpPaths({ leader, follower }: Hosts): AsyncGenerator<Seen> {
     ['a follower', follower, FE_PORT, '/api/health', /.+/g],
     ['a follower', follower, FE_PORT, '/api/show_meta_info?action=SHOW_HA', /"role":"\w+"/g],
     ['the leader', leader, FE_PORT, '/api/show_meta_info?action=SHOW_HA', /"role":"\w+"/g],
-    ['the leader', leader, FE_PORT, '/metrics', /^starrocks_fe_job\{.*(SCHEMA_CHANGE|ROLLUP|BROKER.*"LOADING").*/gm],
+    [
+      'the leader',
+      leader,
+      FE_PORT,
+      '/metrics',
+      /^starrocks_fe_job\{.*(SCHEMA_CHANGE|ROLLUP|BROKER.*"LOADING").*/gm,
+    ],
     ['a BE', leader, BE_PORT, '/api/health', /.+/g],
   ] as const) {
     const { status, body } = await get(host, port, path);
@@ -50,16 +60,24 @@ async function* httpPaths({ leader, follower }: Hosts): AsyncGenerator<Seen> {
   }
 }
 
-async function* settingOfOneFe(cluster: LabCluster, { leader, follower }: Hosts): AsyncGenerator<Seen> {
+async function* settingOfOneFe(
+  cluster: LabCluster,
+  { leader, follower }: Hosts,
+): AsyncGenerator<Seen> {
   const path = '/api/_set_config?qe_slow_log_ms=4000&max_query_retry_time=many';
   for (const { user, password } of [DEPLOYER, { user: 'root', password: '' }]) {
     const headers = { authorization: `Basic ${btoa(`${user}:${password}`)}` };
-    await (await fetch(`http://${leader.address}:${FE_PORT}${path}`, { headers, signal: timeLimit() })).text();
+    await (
+      await fetch(`http://${leader.address}:${FE_PORT}${path}`, { headers, signal: timeLimit() })
+    ).text();
     const values = [leader, follower].map(async host => {
       const [row] = await cluster.sql(host, "ADMIN SHOW FRONTEND CONFIG LIKE 'qe_slow_log_ms'");
       return row?.['Value'];
     });
-    yield [`GET ${path} of the leader by ${user}: its value, and a follower's`, (await Promise.all(values)).join(' ')];
+    yield [
+      `GET ${path} of the leader by ${user}: its value, and a follower's`,
+      (await Promise.all(values)).join(' '),
+    ];
   }
 }
 
@@ -79,7 +97,8 @@ async function logged(host: LabHost, kind: 'fe' | 'be', pattern: RegExp): Promis
 
 async function* backendStops(cluster: LabCluster, { leader, other }: Hosts): AsyncGenerator<Seen> {
   const row = async (): Promise<string> => {
-    const found = (await cluster.sql(leader, 'SHOW BACKENDS')).find(one => one['IP'] === other.address) ?? {};
+    const found =
+      (await cluster.sql(leader, 'SHOW BACKENDS')).find(one => one['IP'] === other.address) ?? {};
     return ['Alive', 'StatusCode', 'ErrMsg'].map(name => `${name}=${found[name]}`).join(' | ');
   };
   const unhealthy = async (): Promise<boolean> => {
@@ -87,14 +106,20 @@ async function* backendStops(cluster: LabCluster, { leader, other }: Hosts): Asy
     return rows.find(one => one['DbName'] === CLIENT_DATABASE)?.['UnhealthyTabletNum'] !== '0';
   };
   const read = /Alive=\w+|is shutting down/g;
-  await must(other, 'docker update --restart no starrocks-be && docker kill --signal TERM starrocks-be');
+  await must(
+    other,
+    'docker update --restart no starrocks-be && docker kill --signal TERM starrocks-be',
+  );
   await closes(other, BE_PORT);
   yield ['SIGTERM to a BE: its row when its ports have closed', await row(), read];
   yield ['SIGTERM to a BE: its end', await exitCode(other, 'starrocks-be')];
   await becomes(async () => (await row()).startsWith('Alive=false'), true);
   yield ['SIGTERM to a BE: its row later', await row(), read];
   await becomes(unhealthy, true);
-  yield ['A BE is down and has missed writes: the replicas that are not OK', await laggingReplicas(cluster, leader)];
+  yield [
+    'A BE is down and has missed writes: the replicas that are not OK',
+    await laggingReplicas(cluster, leader),
+  ];
   await must(other, 'docker start starrocks-be');
   await opens(other, BE_PORT);
   await (await cluster.client()).end();
@@ -105,7 +130,8 @@ async function* backendStops(cluster: LabCluster, { leader, other }: Hosts): Asy
 /** Waits until the statement of the gates shows a replica that lags, and returns how such rows look. */
 async function laggingReplicas(cluster: LabCluster, leader: LabHost): Promise<string> {
   const lags = (row: Row): boolean => Number(row['Version']) < Number(row['CommittedVersion']);
-  const lagging = async () => (await cluster.sql(leader, showOddReplicasStatement(ORDERS, null))).filter(lags);
+  const lagging = async () =>
+    (await cluster.sql(leader, showOddReplicasStatement(ORDERS, null))).filter(lags);
   await becomes(async () => (await lagging()).length > 0, true);
   const lines = (await lagging()).map(row =>
     ['IsBad', 'State', 'Status'].map(name => `${name}=${row[name]}`).join(' | '),
@@ -118,9 +144,16 @@ async function* backendFails(host: LabHost): AsyncGenerator<Seen> {
   await must(host, `docker kill starrocks-be; cp ${conf} /root/be.conf`);
   for (const [line, pattern, read] of [
     ['be_service_threads = 1.5', /Invalid value.*\n.*/, /Invalid value of config/g],
-    ['min_file_descriptor_number = 8192', /File descriptor.*/, /File descriptor number is less than/g],
+    [
+      'min_file_descriptor_number = 8192',
+      /File descriptor.*/,
+      /File descriptor number is less than/g,
+    ],
   ] as const) {
-    await must(host, `{ cat /root/be.conf; echo '${line}'; } >${conf} && docker start starrocks-be`);
+    await must(
+      host,
+      `{ cat /root/be.conf; echo '${line}'; } >${conf} && docker start starrocks-be`,
+    );
     const ended = await exitCode(host, 'starrocks-be', 30);
     yield [`A BE starts with ${line}`, `${ended}\n${await logged(host, 'be', pattern)}`, read];
   }

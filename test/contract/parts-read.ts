@@ -18,7 +18,10 @@ const WORDS = wordsOfProgram();
  * Returns the answers as the program sees them. It reads columns by name, so a release may add, move or remove others.
  * @param model the stand-in's answers to the same questions, which have every column that the program reads
  */
-export function partsThatProgramReads(exchanges: readonly Exchange[], model: readonly Exchange[]): string {
+export function partsThatProgramReads(
+  exchanges: readonly Exchange[],
+  model: readonly Exchange[],
+): string {
   const texts = exchanges.map(({ question, columns, read }, index) => {
     const needed = (model[index]?.columns ?? []).filter(name =>
       (name.match(/\w+/g) ?? []).every(one => WORDS.has(one)),

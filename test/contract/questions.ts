@@ -8,7 +8,10 @@ import {
   setGlobalStatement,
 } from '#deploy/remote/starrocks/settings/global-variables.ts';
 import { mutableBeSettingsStatement } from '#deploy/remote/starrocks/settings/read-settings.ts';
-import { changedBeSettingsStatement, HAS_ADMIN_ROLE_SQL } from '#deploy/remote/starrocks/survey-statements.ts';
+import {
+  changedBeSettingsStatement,
+  HAS_ADMIN_ROLE_SQL,
+} from '#deploy/remote/starrocks/survey-statements.ts';
 import {
   showOddReplicasStatement,
   showReplicaStatusStatement,
@@ -56,8 +59,10 @@ const FRONTENDS = {
   forms: 'Name ClusterId ReplayedJournalId LastHeartbeat StartTime Version',
 };
 const BACKENDS = {
-  values: 'IP HeartbeatPort BePort HttpPort BrpcPort Alive SystemDecommissioned ClusterDecommissioned ErrMsg Location',
-  forms: 'BackendId LastStartTime LastHeartbeat TabletNum Version AvailCapacity MaxDiskUsedPct Status',
+  values:
+    'IP HeartbeatPort BePort HttpPort BrpcPort Alive SystemDecommissioned ClusterDecommissioned ErrMsg Location',
+  forms:
+    'BackendId LastStartTime LastHeartbeat TabletNum Version AvailCapacity MaxDiskUsedPct Status',
 };
 const ofFree = { where: ['IP', /\{free\}/] } as const;
 const setting = (name: string): Question => ({
@@ -85,7 +90,11 @@ const NODES: readonly Question[] = [
   { sql: "SHOW PROC '/frontends'", ...FRONTENDS },
   { sql: 'SHOW BACKENDS', ...BACKENDS },
   { sql: "SHOW PROC '/backends'", ...BACKENDS },
-  { sql: "SHOW PROC '/backends/{be}'", values: 'RootPath State StorageMedium', forms: 'TotalUsedPct TotalCapacity' },
+  {
+    sql: "SHOW PROC '/backends/{be}'",
+    values: 'RootPath State StorageMedium',
+    forms: 'TotalUsedPct TotalCapacity',
+  },
   { sql: "SHOW PROC '/'", values: 'name', where: ['name', /^(backends|frontends|dbs|statistic)$/] },
   { sql: "SHOW PROC '/compute_nodes'" },
 ];
@@ -98,7 +107,11 @@ const TABLES: readonly Question[] = [
     rowsVary: true,
   },
   { sql: "SHOW PROC '/dbs'", values: 'DbName', forms: 'DbId', rowsVary: true },
-  { sql: "SHOW PROC '/dbs/{database}'", values: 'TableName State Type', forms: 'TableId ReplicaCount' },
+  {
+    sql: "SHOW PROC '/dbs/{database}'",
+    values: 'TableName State Type',
+    forms: 'TableId ReplicaCount',
+  },
   {
     sql: showPartitionsStatement(ORDERS),
     values: 'PartitionName PartitionKey ReplicationNum',
@@ -110,7 +123,9 @@ const TABLES: readonly Question[] = [
     forms: 'TabletId BackendId Version CommittedVersion',
   },
   { sql: showReplicaStatusStatement(ORDERS, ['orders']), values: 'Status' },
-  { sql: `CREATE TABLE IF NOT EXISTS ${CLIENT_DATABASE}.thin (id BIGINT) PROPERTIES ("replication_num" = "1")` },
+  {
+    sql: `CREATE TABLE IF NOT EXISTS ${CLIENT_DATABASE}.thin (id BIGINT) PROPERTIES ("replication_num" = "1")`,
+  },
   // Older versions of the program ask this, and stories run them.
   {
     sql: "SELECT TABLE_SCHEMA, TABLE_NAME, get_json_string(PROPERTIES, '$.replication_num') AS REPLICAS FROM information_schema.tables_config WHERE get_json_string(PROPERTIES, '$.replication_num') IN ('1', '2') AND TABLE_SCHEMA <> '_statistics_' LIMIT 11",
@@ -141,14 +156,22 @@ const TABLES: readonly Question[] = [
 
 const TABLETS: readonly Question[] = [
   { sql: "SHOW PROC '/statistic/{database}'", values: 'UnhealthyTablets ErrorStateTablets' },
-  { sql: 'SHOW TABLET {tablet}', values: 'DbName TableName', forms: 'DbId TableId PartitionId IndexId' },
+  {
+    sql: 'SHOW TABLET {tablet}',
+    values: 'DbName TableName',
+    forms: 'DbId TableId PartitionId IndexId',
+  },
   { sql: 'SHOW TABLET 999999', values: 'DbName IndexId' },
   {
     sql: "SHOW PROC '/dbs/{database}/{table}/partitions/{partition}/{index}'",
     values: 'State LstFailedVersion',
     forms: 'TabletId ReplicaId BackendId Version',
   },
-  { sql: "SHOW PROC '/dbs/{database}/{table}/partitions/{partition}'", values: 'State', forms: 'IndexId' },
+  {
+    sql: "SHOW PROC '/dbs/{database}/{table}/partitions/{partition}'",
+    values: 'State',
+    forms: 'IndexId',
+  },
   {
     sql: "SHOW PROC '/dbs/{database}/{table}/partitions/{partition}/{index}/{tablet}'",
     values: 'IsBad IsErrorState',
@@ -168,12 +191,24 @@ const TABLETS: readonly Question[] = [
 const BLACKLIST: readonly Question[] = [
   ...each('ADD BACKEND BLACKLIST {be}', 'ADD BACKEND BLACKLIST {be}', 'ADD BACKEND BLACKLIST 99'),
   { sql: 'SHOW BACKEND BLACKLIST', values: 'AddBlackListType', forms: 'BackendId' },
-  ...each('DELETE BACKEND BLACKLIST {be}', 'DELETE BACKEND BLACKLIST {be}', 'SHOW BACKEND BLACKLIST'),
-  ...each('ADD COMPUTE NODE BLACKLIST 99', 'DELETE COMPUTE NODE BLACKLIST 99', 'SHOW COMPUTE NODE BLACKLIST'),
+  ...each(
+    'DELETE BACKEND BLACKLIST {be}',
+    'DELETE BACKEND BLACKLIST {be}',
+    'SHOW BACKEND BLACKLIST',
+  ),
+  ...each(
+    'ADD COMPUTE NODE BLACKLIST 99',
+    'DELETE COMPUTE NODE BLACKLIST 99',
+    'SHOW COMPUTE NODE BLACKLIST',
+  ),
 ];
 
 const SETTINGS: readonly Question[] = [
-  { sql: 'ADMIN SHOW FRONTEND CONFIG', values: 'Key Value', where: ['Key', /^(run_mode|query_port)$/] },
+  {
+    sql: 'ADMIN SHOW FRONTEND CONFIG',
+    values: 'Key Value',
+    where: ['Key', /^(run_mode|query_port)$/],
+  },
   setting('enable_validate_password'),
   { sql: 'ADMIN SET FRONTEND CONFIG ("tablet_sched_disable_balance" = "true")' },
   setting('tablet_sched_disable_balance'),
@@ -198,14 +233,20 @@ const SETTINGS: readonly Question[] = [
   {
     sql: changedBeSettingsStatement(1000),
     values: 'NAME VALUE DEFAULT',
-    where: ['NAME', /^(local_library_dir|s3_compatible_fs_list|plugin_path|datacache_skip_read_factor|min_file_.*)$/],
+    where: [
+      'NAME',
+      /^(local_library_dir|s3_compatible_fs_list|plugin_path|datacache_skip_read_factor|min_file_.*)$/,
+    ],
     rowsVary: true,
   },
   {
     sql: mutableBeSettingsStatement(['sys_log_level', 'be_port', 'no_such']),
     values: 'NAME VALUE DEFAULT',
     forms: 'BE_ID',
-    where: ['NAME', /^(sys_log_level|be_port|tablet_max_versions|streaming_load_max_mb|write_buffer_size)$/],
+    where: [
+      'NAME',
+      /^(sys_log_level|be_port|tablet_max_versions|streaming_load_max_mb|write_buffer_size)$/,
+    ],
     rowsVary: true,
   },
   { sql: beMetricsStatement(RECORDED_BE_METRICS), values: 'NAME LABELS', forms: 'BE_ID VALUE' },
@@ -217,13 +258,26 @@ const someVariables = {
 const setGlobals = (...values: readonly (readonly [string, string | null])[]): Question[] => [
   ...each(...values.map(([name, value]) => setGlobalStatement(name, value))),
   { sql: SHOW_GLOBAL_VARIABLES, values: 'Variable_name Value', ...someVariables },
-  { sql: SHOW_VERBOSE_VARIABLES, values: 'Variable_name Value Default_value Is_changed', ...someVariables },
+  {
+    sql: SHOW_VERBOSE_VARIABLES,
+    values: 'Variable_name Value Default_value Is_changed',
+    ...someVariables,
+  },
 ];
 
 const VARIABLES: readonly Question[] = [
   { sql: 'SET enable_show_all_variables = true' },
-  ...setGlobals(['query_timeout', '600'], ['enable_profile', 'on'], ['sql_mode', 'pipes_as_concat,only_full_group_by']),
-  ...setGlobals(['query_timeout', 'soon'], ['query_timeout', '0'], ['enable_profile', 'maybe'], ['time_zone', 'utc']),
+  ...setGlobals(
+    ['query_timeout', '600'],
+    ['enable_profile', 'on'],
+    ['sql_mode', 'pipes_as_concat,only_full_group_by'],
+  ),
+  ...setGlobals(
+    ['query_timeout', 'soon'],
+    ['query_timeout', '0'],
+    ['enable_profile', 'maybe'],
+    ['time_zone', 'utc'],
+  ),
   ...setGlobals(['sql_mode', 'ansi']),
   ...setGlobals(['sql_mode', 'traditional']),
   ...setGlobals(['query_timeout', null], ['enable_profile', null], ['sql_mode', null]),
@@ -259,7 +313,10 @@ const USERS: readonly Question[] = [
 ];
 
 const MEMBERSHIP: readonly Question[] = [
-  ...each('ALTER SYSTEM ADD FOLLOWER "{leader}:9010"', 'ALTER SYSTEM DROP FOLLOWER "{leader}:9010"'),
+  ...each(
+    'ALTER SYSTEM ADD FOLLOWER "{leader}:9010"',
+    'ALTER SYSTEM DROP FOLLOWER "{leader}:9010"',
+  ),
   ...['FOLLOWER', 'OBSERVER'].flatMap((role): Question[] => [
     { sql: `ALTER SYSTEM ADD ${role} "{free}:9010"` },
     { sql: 'SHOW FRONTENDS', values: 'Role Join Alive QueryPort StartTime Version', ...ofFree },
@@ -267,14 +324,22 @@ const MEMBERSHIP: readonly Question[] = [
   ]),
   { sql: 'ALTER SYSTEM ADD OBSERVER "nowhere.invalid:9010"' },
   { sql: 'ALTER SYSTEM ADD COMPUTE NODE "{free}:9050"' },
-  { sql: 'SHOW COMPUTE NODES', values: 'IP BePort Alive LastStartTime Version', forms: 'ComputeNodeId' },
+  {
+    sql: 'SHOW COMPUTE NODES',
+    values: 'IP BePort Alive LastStartTime Version',
+    forms: 'ComputeNodeId',
+  },
   ...each(
     'ALTER SYSTEM DROP COMPUTE NODE "{free}:9050"',
     'ALTER SYSTEM ADD BACKEND "{leader}:9050"',
     'ALTER SYSTEM ADD BACKEND "{free}:9050"',
     'ALTER SYSTEM MODIFY BACKEND "{free}:9050" SET ("labels.location" = "rack:r1")',
   ),
-  { sql: 'SHOW BACKENDS', values: 'BePort Alive LastStartTime TabletNum Version Location', ...ofFree },
+  {
+    sql: 'SHOW BACKENDS',
+    values: 'BePort Alive LastStartTime TabletNum Version Location',
+    ...ofFree,
+  },
   ...each(
     'ALTER SYSTEM MODIFY BACKEND "{free}:9050" SET ("labels.location" = "")',
     'ALTER SYSTEM MODIFY BACKEND HOST "{free}" TO "{free}0"',

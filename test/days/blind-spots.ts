@@ -15,21 +15,31 @@ export function blindSpotsOf(
   addresses: readonly string[],
 ): BlindSpot[] {
   const at = (place: number): BlindSpot => ({ host: addresses[place] ?? '' });
-  const losingDisks = backendPlacesIn(now).filter(one => was.hosts[one]?.disks === 2 && now.hosts[one]?.disks !== 2);
-  const isNodeDown = mishap?.kind === 'pruned container' || mishap?.kind === 'clone of a stopped BE';
-  const followersIn = (file: ClusterFile): number[] => placesIn(file, ({ fe }) => fe === 'follower');
+  const losingDisks = backendPlacesIn(now).filter(
+    one => was.hosts[one]?.disks === 2 && now.hosts[one]?.disks !== 2,
+  );
+  const isNodeDown =
+    mishap?.kind === 'pruned container' || mishap?.kind === 'clone of a stopped BE';
+  const followersIn = (file: ClusterFile): number[] =>
+    placesIn(file, ({ fe }) => fe === 'follower');
   const leavingOfTwo =
-    followersIn(was).length === 2 ? followersIn(was).filter(one => !followersIn(now).includes(one)) : [];
+    followersIn(was).length === 2
+      ? followersIn(was).filter(one => !followersIn(now).includes(one))
+      : [];
   const losesOneOfTwo = leavingOfTwo.length === 1 && followersIn(now).length === 1;
   const isOnlyFollowerPruned =
-    mishap?.kind === 'pruned container' && mishap.node === 'fe' && followersIn(was).join() === `${mishap.machine}`;
+    mishap?.kind === 'pruned container' &&
+    mishap.node === 'fe' &&
+    followersIn(was).join() === `${mishap.machine}`;
   return [
     ...(isClone(mishap) ? [at(now.hosts.length - 1)] : []),
     ...(mishap?.kind === 'loaded hand edit' ? [at(mishap.machine)] : []),
     // A node that is down starts with its new definition, so no restart has to wait.
     ...(isNodeDown ? [{ ...at(mishap.machine), code: 'E_OUTAGE' }] : []),
     // No run starts an FE that cluster.yaml no longer has, so nobody can let its successor join.
-    ...(isOnlyFollowerPruned && now.hosts[mishap.machine]?.fe == null ? [{ code: 'E_FOUNDING_REFUSED' }] : []),
+    ...(isOnlyFollowerPruned && now.hosts[mishap.machine]?.fe == null
+      ? [{ code: 'E_FOUNDING_REFUSED' }]
+      : []),
     // One of two followers leaves with an outage only if it is the leader.
     ...(losesOneOfTwo ? leavingOfTwo.map(place => ({ ...at(place), code: 'E_OUTAGE' })) : []),
     // The disk may hold tablets.

@@ -6,7 +6,16 @@ import type { Edit } from '../worlds/recipe.ts';
 
 /** The features that a commit switches on and off. The last three are written at hosts. */
 export const SWITCHES = [
-  ...(['password', 'deploy user', 'TLS', 'proxy', 'monitoring', 'secrets', 'variables', 'run_as'] as const),
+  ...([
+    'password',
+    'deploy user',
+    'TLS',
+    'proxy',
+    'monitoring',
+    'secrets',
+    'variables',
+    'run_as',
+  ] as const),
   ...(['racks', 'second BE', 'compute node'] as const),
 ];
 
@@ -25,17 +34,24 @@ export interface ClusterFile extends Draft {
   readonly resting?: number;
 }
 
-export type Change = Edit | { readonly kind: 'switch'; readonly feature: Switch; readonly at: number };
+export type Change =
+  | Edit
+  | { readonly kind: 'switch'; readonly feature: Switch; readonly at: number };
 
 /** Returns the indexes of the hosts that fit. */
-export const placesIn = ({ hosts }: Draft, fits: (host: DraftHost) => boolean = () => true): number[] =>
-  hosts.flatMap((host, index) => (host !== null && fits(host) ? index : []));
+export const placesIn = (
+  { hosts }: Draft,
+  fits: (host: DraftHost) => boolean = () => true,
+): number[] => hosts.flatMap((host, index) => (host !== null && fits(host) ? index : []));
 
 export const backendPlacesIn = (draft: Draft): number[] => placesIn(draft, ({ be }) => be > 0);
 
 export function withHostAt(file: ClusterFile, place: number, host: DraftHost | null): ClusterFile {
   const length = Math.max(file.hosts.length, place + 1);
-  return { ...file, hosts: Array.from({ length }, (_, at) => (at === place ? host : (file.hosts[at] ?? null))) };
+  return {
+    ...file,
+    hosts: Array.from({ length }, (_, at) => (at === place ? host : (file.hosts[at] ?? null))),
+  };
 }
 
 export function isSwitchedOn(file: ClusterFile, feature: Switch): boolean {
@@ -62,11 +78,19 @@ export function withChange(file: ClusterFile, change: Change): ClusterFile {
         isOn ? host : { ...host, location: `rack:${(place % 3) + 1}` },
       );
     case 'second BE':
-      return withEach((host, place) => ({ ...host, be: place === chosen ? 2 : Math.min(host.be, 1) }));
+      return withEach((host, place) => ({
+        ...host,
+        be: place === chosen ? 2 : Math.min(host.be, 1),
+      }));
     case 'compute node':
-      return withEach(({ cn: _, ...host }, place) => (place === chosen ? { ...host, cn: '' } : host));
+      return withEach(({ cn: _, ...host }, place) =>
+        place === chosen ? { ...host, cn: '' } : host,
+      );
     default:
-      return { ...file, features: isOn ? file.features.filter(one => one !== feature) : [...file.features, feature] };
+      return {
+        ...file,
+        features: isOn ? file.features.filter(one => one !== feature) : [...file.features, feature],
+      };
   }
 }
 
@@ -90,16 +114,26 @@ export const withFieldsOf = <T extends object>(now: T, source: T, fields: readon
   ]) as T;
 
 /** Takes back the commit that led from `before` to `after`. Later changes stay, unless they concern the same field. */
-export function withCommitReverted(now: ClusterFile, before: ClusterFile, after: ClusterFile): ClusterFile {
+export function withCommitReverted(
+  now: ClusterFile,
+  before: ClusterFile,
+  after: ClusterFile,
+): ClusterFile {
   const hosts = now.hosts.map((host, place) => {
     const [old = null, changed = null] = [before.hosts[place], after.hosts[place]];
     if (old === null || changed === null) return old === changed ? host : old;
     return host && withFieldsOf(host, old, differingFields(old, changed));
   });
-  const wasSwitched = (one: Feature): boolean => before.features.includes(one) !== after.features.includes(one);
-  const features = [...now.features.filter(one => !wasSwitched(one)), ...before.features.filter(wasSwitched)];
+  const wasSwitched = (one: Feature): boolean =>
+    before.features.includes(one) !== after.features.includes(one);
+  const features = [
+    ...now.features.filter(one => !wasSwitched(one)),
+    ...before.features.filter(wasSwitched),
+  ];
   return { ...withFieldsOf(now, before, differingFields(before, after)), hosts, features };
 }
 
 const differingFields = <T extends object>(one: T, other: T): string[] =>
-  Object.keys({ ...one, ...other }).filter(name => !isDeepStrictEqual(one[name as keyof T], other[name as keyof T]));
+  Object.keys({ ...one, ...other }).filter(
+    name => !isDeepStrictEqual(one[name as keyof T], other[name as keyof T]),
+  );

@@ -33,18 +33,28 @@ const releases = releasesOfRun('4.1.8', '4.1.9');
 const wanted: WantedDays | null = JSON.parse(process.env[DAYS_VARIABLE] ?? 'null');
 
 function playShortDay(): void {
-  it('a killed change and an unmounted disk end healthy, as the simulator predicts', LONGEST_DAY, async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-days-'));
-    const { end, why, predicted, story } = await playDay(SHORT_DAY, releases, folder);
-    expect([end, predicted], [why, ...story, `Logs: ${folder}`].join('\n')).toEqual(['healthy', 'healthy']);
-    expect(story.join('\n')).toMatch(/the runner is killed.*! disk-unmounted.*"fix":"mount".*the epilogue/s);
-    rmSync(folder, { recursive: true });
-  });
+  it(
+    'a killed change and an unmounted disk end healthy, as the simulator predicts',
+    LONGEST_DAY,
+    async () => {
+      const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-days-'));
+      const { end, why, predicted, story } = await playDay(SHORT_DAY, releases, folder);
+      expect([end, predicted], [why, ...story, `Logs: ${folder}`].join('\n')).toEqual([
+        'healthy',
+        'healthy',
+      ]);
+      expect(story.join('\n')).toMatch(
+        /the runner is killed.*! disk-unmounted.*"fix":"mount".*the epilogue/s,
+      );
+      rmSync(folder, { recursive: true });
+    },
+  );
 }
 
 function playDays({ seed, runs, day, folder }: WantedDays): void {
   const [release = '', next] = releases;
-  const step = next === undefined ? 'none' : seriesOf(next) === seriesOf(release) ? 'patch' : 'series';
+  const step =
+    next === undefined ? 'none' : seriesOf(next) === seriesOf(release) ? 'patch' : 'series';
   const days: readonly LabDay[] = day === null ? drawLabDays(seed, runs, step) : [JSON.parse(day)];
   const results: DayResult[] = [];
   const lines: string[] = [];
@@ -57,11 +67,22 @@ function playDays({ seed, runs, day, folder }: WantedDays): void {
       results.push(result);
       lines.push(lineOf(name, result));
       // After each day, because a job may reach its time limit.
-      writeFileSync(join(folder, SUMMARY_FILE), `${lines.join('\n')}\n\n${summaryOf(results, days.length)}`);
-      const story = [lineOf(name, result), result.why, JSON.stringify(one), ...result.story, `Logs: ${own}`];
+      writeFileSync(
+        join(folder, SUMMARY_FILE),
+        `${lines.join('\n')}\n\n${summaryOf(results, days.length)}`,
+      );
+      const story = [
+        lineOf(name, result),
+        result.why,
+        JSON.stringify(one),
+        ...result.story,
+        `Logs: ${own}`,
+      ];
       if (isFailure(result)) expect.fail(story.join('\n'));
     });
   }
 }
 
-describeInLab('bad days on real machines', () => (wanted === null ? playShortDay() : playDays(wanted)));
+describeInLab('bad days on real machines', () =>
+  wanted === null ? playShortDay() : playDays(wanted),
+);

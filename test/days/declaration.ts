@@ -27,4 +27,7 @@ export interface Declaration {
 export const CHANGE_MARK = 'CHANGED_TODAY';
 
 export const DEPLOY_DIR = '/opt/starrocks-ha';
-export const USUAL_FOLDERS = { fe: join(DEPLOY_DIR, 'data/fe/meta'), be: join(DEPLOY_DIR, 'data/be/storage') } as const;
+export const USUAL_FOLDERS = {
+  fe: join(DEPLOY_DIR, 'data/fe/meta'),
+  be: join(DEPLOY_DIR, 'data/be/storage'),
+} as const;

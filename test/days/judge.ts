@@ -43,7 +43,10 @@ export class LabJudge {
   judgeClusterIds({ clusterIds }: Pick<Sight, 'clusterIds'>): void {
     for (const id of clusterIds) this.#clusterIds.add(id);
     if (this.#clusterIds.size > 1)
-      throw new Harm('second-cluster', `FEs have shown the cluster ids ${[...this.#clusterIds].join(' and ')}`);
+      throw new Harm(
+        'second-cluster',
+        `FEs have shown the cluster ids ${[...this.#clusterIds].join(' and ')}`,
+      );
   }
 
   /** Judges a command that has found no fault, by what is seen afterwards. */
@@ -73,9 +76,14 @@ export class LabJudge {
     ];
     this.lostRows = lost.length;
     const [what, rows] =
-      Object.entries({ lost, doubled, 'never sent': neverSent }).find(([, all]) => all.length > 0) ?? [];
+      Object.entries({ lost, doubled, 'never sent': neverSent }).find(
+        ([, all]) => all.length > 0,
+      ) ?? [];
     if (rows !== undefined)
-      throw new Harm('lost-rows', `rows that are ${what} (${rows.length}): ${rows.slice(0, ROWS_SHOWN).join(', ')}`);
+      throw new Harm(
+        'lost-rows',
+        `rows that are ${what} (${rows.length}): ${rows.slice(0, ROWS_SHOWN).join(', ')}`,
+      );
     return excused;
   }
 
@@ -85,7 +93,9 @@ export class LabJudge {
       await playEpilogue(...words);
     } catch (error) {
       // Lost rows are the worse harm. A cluster that does not answer keeps the epilogue's own error.
-      await this.judgeRows([]).catch(other => (other instanceof Harm ? Promise.reject(other) : undefined));
+      await this.judgeRows([]).catch(other =>
+        other instanceof Harm ? Promise.reject(other) : undefined,
+      );
       throw new Harm('false-good-news', `the epilogue fails: ${(error as Error).message}`);
     }
   }

@@ -7,7 +7,12 @@ import { stageAfter } from '../worlds/operator/model/simulated-day.ts';
 import { type Edit, RELEASES, type Recipe } from '../worlds/recipe.ts';
 
 const LAB_FAULTS = [
-  ...(['machine-dies', 'machine-dies-and-gets-maintenance', 'majority-dies', 'machine-reinstalled'] as const),
+  ...([
+    'machine-dies',
+    'machine-dies-and-gets-maintenance',
+    'majority-dies',
+    'machine-reinstalled',
+  ] as const),
   ...(['machine-off', 'machine-unreachable', 'leader-cut-off'] as const),
   ...(['node-stopped', 'all-stopped', 'container-removed'] as const),
   ...(['data-lost', 'data-lost-under-running-be', 'disk-unmounted'] as const),
@@ -16,7 +21,15 @@ const LAB_FAULTS = [
 export type LabFault = (typeof LAB_FAULTS)[number];
 
 const LAB_EDITS: readonly Edit['kind'][] = [
-  ...(['conf', 'release', 'replication', 'master-moved', 'disk-added', 'data-moved', 'metadata-moved'] as const),
+  ...([
+    'conf',
+    'release',
+    'replication',
+    'master-moved',
+    'disk-added',
+    'data-moved',
+    'metadata-moved',
+  ] as const),
   ...(['host-added', 'host-removed', 'address-changed', 'role-changed'] as const),
   ...(['fe-added', 'fe-removed', 'be-added', 'be-removed'] as const),
   ...(['be-port-moved', 'fe-port-moved', 'query-port-moved'] as const),
@@ -41,12 +54,20 @@ const MODEL_RELEASES: Readonly<Record<NextRelease, (typeof RELEASES)[number]>> =
   none: '4.0.4',
 };
 
-export const recipeOf = (day: BadDay): Recipe => ({ ...day, before: [], after: [], live: false, monitoring: null });
+export const recipeOf = (day: BadDay): Recipe => ({
+  ...day,
+  before: [],
+  after: [],
+  live: false,
+  monitoring: null,
+});
 
 /** The same seed gives the same days, and a higher count only adds days. */
 export function drawLabDays(seed: number, count: number, next: NextRelease): LabDay[] {
   for (let drawn = 10 * count; ; drawn *= 2) {
-    const days = drawBadDays(seed, drawn).flatMap((day, index) => inLabSize(day, index, next) ?? []);
+    const days = drawBadDays(seed, drawn).flatMap(
+      (day, index) => inLabSize(day, index, next) ?? [],
+    );
     if (days.length >= count) return days.slice(0, count);
   }
 }
@@ -57,14 +78,21 @@ function inLabSize(
   index: number,
   next: NextRelease,
 ): LabDay | null {
-  if (drawn.fresh || drawn.shared_data || drawn.crashing !== null || !drawn.edits.every(isLabEdit)) return null;
+  if (drawn.fresh || drawn.shared_data || drawn.crashing !== null || !drawn.edits.every(isLabEdit))
+    return null;
   const { faults } = drawn;
   if (!faults.every(isLabFault)) return null;
   const hosts = drawn.hosts
     .filter((host, at) => at === 0 || host.fe !== null || host.be > 0)
     .slice(0, MOST_MACHINES)
-    .map(({ fe, be }, at) => (at === 0 || adopted ? FULL_MACHINE : { fe, be: Math.min(be, 1), rack: 0 }));
-  const pasts = ['bootstrapped', 'deployed by 0.6.0', hosts.length > 1 ? 'grown' : 'bootstrapped'] as const;
+    .map(({ fe, be }, at) =>
+      at === 0 || adopted ? FULL_MACHINE : { fe, be: Math.min(be, 1), rack: 0 },
+    );
+  const pasts = [
+    'bootstrapped',
+    'deployed by 0.6.0',
+    hosts.length > 1 ? 'grown' : 'bootstrapped',
+  ] as const;
   const day: LabDay = {
     ...drawn,
     past: adopted ? 'adopted' : (pasts[index % pasts.length] ?? 'bootstrapped'),
@@ -76,7 +104,8 @@ function inLabSize(
     // For some numbers, the model spares a machine.
     faults: faults.map(({ kind, at }) => ({ kind, at: kind === 'all-stopped' ? 1 : at })),
     // Otherwise a real FE has caught up before the operator arrives.
-    ...(lagging !== undefined && faults.some(({ kind }) => kind === 'majority-dies') && { lagging }),
+    ...(lagging !== undefined &&
+      faults.some(({ kind }) => kind === 'majority-dies') && { lagging }),
   };
   const { was, now } = drafts(recipeOf(day));
   return !isDeepStrictEqual(was, now) && fitsTheLab(now) && keepsMetadata(day) ? day : null;
@@ -102,7 +131,8 @@ function editInLabSize(edit: Edit): Edit {
 }
 
 /** No machine has several BEs, and one has a BE: a cluster without any does not compile. */
-const fitsTheLab = ({ hosts }: Draft): boolean => Math.max(...hosts.map(host => host?.be ?? 0)) === 1;
+const fitsTheLab = ({ hosts }: Draft): boolean =>
+  Math.max(...hosts.map(host => host?.be ?? 0)) === 1;
 
 /** A lab has no backup, so a day that destroys all metadata would leave nothing to judge. */
 const keepsMetadata = (day: BadDay): boolean => stageAfter(day).cluster.hasMetadata;

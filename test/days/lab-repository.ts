@@ -5,7 +5,12 @@ import { patience } from '../lab/real-images.ts';
 import type { DraftHost } from '../worlds/declared.ts';
 import { SimulatedRepository } from '../worlds/operator/model/repository.ts';
 import { RELEASES } from '../worlds/recipe.ts';
-import { CHANGE_MARK, type Declaration, type DeclaredMachine, USUAL_FOLDERS } from './declaration.ts';
+import {
+  CHANGE_MARK,
+  type Declaration,
+  type DeclaredMachine,
+  USUAL_FOLDERS,
+} from './declaration.ts';
 import { type LabDay, recipeOf } from './lab-days.ts';
 
 /** Without these, StarRocks lets minutes or hours pass before it repairs tablets, or erases a view's old partitions. */
@@ -68,7 +73,8 @@ export class LabRepository {
   ): (() => void) | null {
     const index = this.#hosts.findIndex(host => host.address === address);
     const release = 'value' in remedy ? this.#releases.indexOf(`${remedy.value}`) : -1;
-    const inModel = release < 0 ? remedy : { ...remedy, value: RELEASES[this.#day.release + release] ?? '' };
+    const inModel =
+      release < 0 ? remedy : { ...remedy, value: RELEASES[this.#day.release + release] ?? '' };
     return this.#model.prepare(
       inModel,
       index < 0 ? null : `10.0.0.${index + 1}`,
@@ -79,8 +85,11 @@ export class LabRepository {
   get declaration(): Declaration {
     const { hosts, release, query_port } = this.#model.draft;
     const real = this.#releases[release - this.#day.release];
-    if (real === undefined) throw new Error('The day changes the release, and the run has no images of that one.');
-    const machines = hosts.flatMap((host, index) => (host === null ? [] : this.#machineOf(host, index)));
+    if (real === undefined)
+      throw new Error('The day changes the release, and the run has no images of that one.');
+    const machines = hosts.flatMap((host, index) =>
+      host === null ? [] : this.#machineOf(host, index),
+    );
     return { release: real, queryPort: query_port, machines };
   }
 
@@ -88,7 +97,9 @@ export class LabRepository {
     const { draft, desired } = this.#model;
     const { release, queryPort, machines } = this.declaration;
     const { cluster = 'lab', defaults = LAB_DEFAULTS }: Partial<Imported> = this.imported ?? {};
-    const lostDisks = desired.hosts.flatMap(({ address, disks_lost }) => (disks_lost ? this.inLab(address) : []));
+    const lostDisks = desired.hosts.flatMap(({ address, disks_lost }) =>
+      disks_lost ? this.inLab(address) : [],
+    );
     const entries = machines.map(one => ({
       ...this.#hosts.find(({ address }) => address === one.address)?.entry,
       ...entryOf(one),
@@ -136,7 +147,8 @@ export class LabRepository {
 
   #hostAt(index: number): Named {
     const host = this.#hosts[index];
-    if (host === undefined) throw new Error(`The day needs more than the ${this.#hosts.length} machines of its lab.`);
+    if (host === undefined)
+      throw new Error(`The day needs more than the ${this.#hosts.length} machines of its lab.`);
     return host;
   }
 }
@@ -150,7 +162,10 @@ function entryOf({ fe, be, isInMaintenance }: DeclaredMachine): Yaml {
     ...(fe && fe.folders[0] !== USUAL_FOLDERS.fe && { folders: { fe_meta: fe.folders[0] } }),
     ...(be === null && { be: 'none' }),
     ...(be?.isChanged && { be_env: mark }),
-    ...(be && be.folders.join() !== USUAL_FOLDERS.be && { be: { storage: be.folders.map(path => ({ path })) } }),
+    ...(be &&
+      be.folders.join() !== USUAL_FOLDERS.be && {
+        be: { storage: be.folders.map(path => ({ path })) },
+      }),
     // A BE without this line keeps its last port, so the hint for a moved one asks for the line.
     ...(be && { ports: { heartbeat_service_port: be.port } }),
     ...(isInMaintenance && { maintenance: true }),

@@ -5,7 +5,14 @@ import { VERB_DESCRIPTIONS } from '#deploy/base/verbs.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { outputIn } from '../e2e/command-line.ts';
 import { patience } from '../lab/real-images.ts';
-import { type Command, type Inspection, isCommand, isLook, type Site, type Told } from '../worlds/operator/site.ts';
+import {
+  type Command,
+  type Inspection,
+  isCommand,
+  isLook,
+  type Site,
+  type Told,
+} from '../worlds/operator/site.ts';
 import { toldOfDiagnosis, toldOfFindings, toldOfProblem } from '../worlds/operator/told.ts';
 import type { LabJudge } from './judge.ts';
 import type { Machines, Work } from './machines.ts';
@@ -58,7 +65,9 @@ export class LabSite implements Site {
 
   addresses(of: 'machines' | 'frontends'): string[] {
     const { machines } = this.#at.repository.declaration;
-    return machines.filter(({ fe }) => of === 'machines' || fe !== null).map(({ address }) => address);
+    return machines
+      .filter(({ fe }) => of === 'machines' || fe !== null)
+      .map(({ address }) => address);
   }
 
   async run(command: Command): Promise<Told[]> {
@@ -73,10 +82,12 @@ export class LabSite implements Site {
     for (const { title, outcome, started } of report.steps)
       if (started !== null) log.push(`    ${title}${outcome === 'done' ? '' : ` (${outcome})`}`);
     this.#hasRunStep ||= report.steps.some(({ started }) => started !== null);
-    const isWhole = command.host === undefined && (command.run === 'deploy' || command.run === 'status');
+    const isWhole =
+      command.host === undefined && (command.run === 'deploy' || command.run === 'status');
     if (isWhole && GOOD_NEWS.includes(report.outcome)) this.#goodNews = command.run;
     const told = toldIn(report);
-    for (const { message, ways_out } of told) if (ways_out.flat().some(isAboutLoss)) judge.show(message);
+    for (const { message, ways_out } of told)
+      if (ways_out.flat().some(isAboutLoss)) judge.show(message);
     this.#lastHints = told.map(({ hint }) => hint).join('\n');
     return told;
   }
@@ -88,8 +99,10 @@ export class LabSite implements Site {
 
   #workFor(remedy: Exclude<Remedy, Command>, place: RemedyPlace): Work | null {
     const { repository, machines, judge } = this.#at;
-    if ('wait' in remedy) return this.#waitedInVain.has(this.#sight.state) ? null : () => this.#wait();
-    if ('fix' in remedy && remedy.fix === 'drop-tables') return this.#runFromHints(DROP_OF_OWN_TABLE);
+    if ('wait' in remedy)
+      return this.#waitedInVain.has(this.#sight.state) ? null : () => this.#wait();
+    if ('fix' in remedy && remedy.fix === 'drop-tables')
+      return this.#runFromHints(DROP_OF_OWN_TABLE);
     if ('fix' in remedy && remedy.fix === 'other') return this.#runFromHints(DROP_OF_DEAD_BACKEND);
     if ('fix' in remedy) {
       const work = machines.prepare(remedy.fix, place, this.#sight);
@@ -142,14 +155,17 @@ export class LabSite implements Site {
     this.#goodNews = undefined;
     // StarRocks repairs tablets by itself, and the model lets minutes pass for that.
     const { trouble, troubleOfNodes } = this.#sight;
-    if (trouble !== undefined && troubleOfNodes === undefined && this.#lostTables.size === 0) await this.#wait();
+    if (trouble !== undefined && troubleOfNodes === undefined && this.#lostTables.size === 0)
+      await this.#wait();
     const away = this.addresses('machines').find(address => this.fateOf(address) === 'away');
     const leftToDo = this.#sight.trouble ?? (away && `${away} is away`);
     return { leftToDo, isMetadataLost: false, tables, lostTables: this.lostTables };
   }
 
   async #watch(quietMs: number): Promise<void> {
-    this.#sight = this.#note(await this.#at.witness.watch(this.#at.repository.declaration, quietMs));
+    this.#sight = this.#note(
+      await this.#at.witness.watch(this.#at.repository.declaration, quietMs),
+    );
   }
 
   #note(sight: Sight): Sight {
@@ -181,14 +197,18 @@ export class LabSite implements Site {
   }
 
   lostMajority(): string[] {
-    const gone = this.#voters.filter(host => this.#at.machines.destroyed.has(`${host}/starrocks-fe`));
+    const gone = this.#voters.filter(host =>
+      this.#at.machines.destroyed.has(`${host}/starrocks-fe`),
+    );
     return 2 * gone.length < this.#voters.length ? [] : gone;
   }
 }
 
 export function wordsOf(command: Command): string[] {
   const { run, host, service, options } = command;
-  const needsReason = Object.entries(VERB_DESCRIPTIONS).some(([verb, one]) => verb === run && one.needsReason);
+  const needsReason = Object.entries(VERB_DESCRIPTIONS).some(
+    ([verb, one]) => verb === run && one.needsReason,
+  );
   const all = { hosts: host, service, ...(needsReason && { reason: 'advised' }), ...options };
   const flags = Object.entries(all).flatMap(([name, value]) =>
     value === undefined ? [] : [name && `--${name}`, value].filter(word => word !== ''),

@@ -22,20 +22,33 @@ export const SECRETS = {
   LAKE_TOKEN: 'token of a lake',
 };
 
-const LOGINS = [false, true].flatMap(tls => ['', SECRETS.STARROCKS_PASSWORD].map(password => ({ password, tls })));
+const LOGINS = [false, true].flatMap(tls =>
+  ['', SECRETS.STARROCKS_PASSWORD].map(password => ({ password, tls })),
+);
 
 /** These errors come before the statement is sent, so another login doubles no row. */
 const REFUSED_LOGIN = /Access denied for user|secure (transport|connection)/i;
 
 const LIMIT = { limitMs: patience(10_000) };
-const ROLES: Readonly<Record<string, string>> = { LEADER: 'follower', FOLLOWER: 'follower', OBSERVER: 'observer' };
-const VISIBLE_FEATURES = ['password', 'TLS', 'proxy', 'monitoring', 'variables'] as const satisfies Feature[];
+const ROLES: Readonly<Record<string, string>> = {
+  LEADER: 'follower',
+  FOLLOWER: 'follower',
+  OBSERVER: 'observer',
+};
+const VISIBLE_FEATURES = [
+  'password',
+  'TLS',
+  'proxy',
+  'monitoring',
+  'variables',
+] as const satisfies Feature[];
 
 const CREATE_KEYSTORE = `mkdir -p /etc/starrocks && cd /etc/starrocks &&
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db -days 365 -keyout key.pem -out cert.pem 2>/dev/null &&
   openssl pkcs12 -export -inkey key.pem -in cert.pem -out ${KEYSTORE} -passout pass:${SECRETS.KEYSTORE_PASSWORD} && chmod 644 ${KEYSTORE}`;
 
-const LIST_STARTS = "docker ps -q | xargs -r docker inspect --format '{{.Name}} {{.Id}} {{.State.StartedAt}}'";
+const LIST_STARTS =
+  "docker ps -q | xargs -r docker inspect --format '{{.Name}} {{.Id}} {{.State.StartedAt}}'";
 
 export class LifeMachines {
   readonly lab: Lab;
@@ -50,13 +63,21 @@ export class LifeMachines {
   }
 
   /** Gives the machines the images and files that any of these versions of cluster.yaml needs. */
-  async prepare(files: readonly ClusterFile[], [release = '', next = '']: readonly string[]): Promise<void> {
+  async prepare(
+    files: readonly ClusterFile[],
+    [release = '', next = '']: readonly string[],
+  ): Promise<void> {
     const { lab } = this;
-    const needs = (feature: Feature): boolean => files.some(({ features }) => features.includes(feature));
-    await (files.some(file => file.release > 0) ? importReleases(lab, [release, next]) : importStarRocks(lab, release));
+    const needs = (feature: Feature): boolean =>
+      files.some(({ features }) => features.includes(feature));
+    await (files.some(file => file.release > 0)
+      ? importReleases(lab, [release, next])
+      : importStarRocks(lab, release));
     if (needs('proxy')) await importProxies(lab);
     if (needs('monitoring')) await importTools(lab);
-    const names = lab.hosts.map((host, place) => `'${host.address} ${this.addresses[place]} ${host.name}'`).join(' ');
+    const names = lab.hosts
+      .map((host, place) => `'${host.address} ${this.addresses[place]} ${host.name}'`)
+      .join(' ');
     const commands = [
       ...(needs('host names') ? [`printf '%s\\n' '127.0.0.1 localhost' ${names} >/etc/hosts`] : []),
       ...(needs('TLS') ? [CREATE_KEYSTORE] : []),
@@ -89,7 +110,9 @@ export class LifeMachines {
 
   async #frontends(): Promise<{ readonly views: Row[][]; readonly leader: LabHost | undefined }> {
     const { hosts } = this.lab;
-    const views = await Promise.all(hosts.map(({ address }) => this.sqlAt(address, 'SHOW FRONTENDS').catch(() => [])));
+    const views = await Promise.all(
+      hosts.map(({ address }) => this.sqlAt(address, 'SHOW FRONTENDS').catch(() => [])),
+    );
     const leads = (place: number) =>
       views[place]?.some(row => row['Role'] === 'LEADER' && row['IP'] === this.addresses[place]);
     return { views, leader: hosts.find((_, place) => leads(place)) };
@@ -106,12 +129,16 @@ export class LifeMachines {
       ),
     );
     const { views, leader } = await this.#frontends();
-    const show = async (what: string): Promise<Row[]> => (leader ? this.sqlAt(leader.address, `SHOW ${what}`) : []);
+    const show = async (what: string): Promise<Row[]> =>
+      leader ? this.sqlAt(leader.address, `SHOW ${what}`) : [];
     const backends = await show('BACKENDS');
     const rows = [...(await show('FRONTENDS')), ...backends, ...(await show('COMPUTE NODES'))];
-    const timeout = (await show('GLOBAL VARIABLES')).find(row => row['Variable_name'] === 'query_timeout');
+    const timeout = (await show('GLOBAL VARIABLES')).find(
+      row => row['Variable_name'] === 'query_timeout',
+    );
     const login = this.#logins.get(leader?.address ?? '');
-    const runs = (service: string): boolean => Object.keys(starts).some(node => node.endsWith(` ${service}`));
+    const runs = (service: string): boolean =>
+      Object.keys(starts).some(node => node.endsWith(` ${service}`));
     const isOn = {
       password: Boolean(login?.password),
       TLS: login?.tls,
@@ -139,7 +166,8 @@ export class LifeMachines {
       const backends = Array((host?.be ?? 0) + Number(host?.cn !== undefined)).fill('backend');
       return [host?.fe ?? [], backends].flat().map(role => `${this.addresses[place]} ${role}`);
     });
-    const isOn = (one: Feature): boolean => (one === 'password' ? hasPassword(file) : file.features.includes(one));
+    const isOn = (one: Feature): boolean =>
+      one === 'password' ? hasPassword(file) : file.features.includes(one);
     const machines = this.addresses.filter((_, place) => file.hosts[place] != null);
     return { members, machines, features: VISIBLE_FEATURES.filter(isOn) };
   }
@@ -166,14 +194,21 @@ export class LifeMachines {
 
   /** Returns the syntax errors in the logs of the FEs. */
   rejectedStatements(): string[] {
-    const logs = this.lab.hosts.map(({ root, deployDir }) => join(root, deployDir, 'log/fe/fe.log')).filter(existsSync);
-    return [...new Set(logs.flatMap(log => readFileSync(log, 'utf8').match(/Getting syntax error.*/g) ?? []))];
+    const logs = this.lab.hosts
+      .map(({ root, deployDir }) => join(root, deployDir, 'log/fe/fe.log'))
+      .filter(existsSync);
+    return [
+      ...new Set(
+        logs.flatMap(log => readFileSync(log, 'utf8').match(/Getting syntax error.*/g) ?? []),
+      ),
+    ];
   }
 
   keepLogs(folder: string): void {
     for (const { root, deployDir, address } of this.lab.hosts) {
       const logs = join(root, deployDir, 'log');
-      if (existsSync(logs)) cpSync(logs, join(folder, address), { recursive: true, verbatimSymlinks: true });
+      if (existsSync(logs))
+        cpSync(logs, join(folder, address), { recursive: true, verbatimSymlinks: true });
     }
   }
 }

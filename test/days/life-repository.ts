@@ -6,7 +6,10 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { reviewChange } from '#deploy/planner/review/review.ts';
 import { readGeneratedTree } from '#deploy/remote/repository/check-generated.ts';
-import { clusterJsonFromFiles, fileTextsByPath } from '#deploy/remote/repository/compare-commits.ts';
+import {
+  clusterJsonFromFiles,
+  fileTextsByPath,
+} from '#deploy/remote/repository/compare-commits.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { type Clone, outputIn } from '../e2e/command-line.ts';
 import type { Project } from '../e2e/project.ts';
@@ -45,7 +48,11 @@ export class LifeRepository {
   constructor(project: Project, stage: Stage, bundle?: string) {
     this.stage = stage;
     this.#project = project;
-    this.#clone = { folder: project.folder, env: project.env, ...(bundle !== undefined && { bundle }) };
+    this.#clone = {
+      folder: project.folder,
+      env: project.env,
+      ...(bundle !== undefined && { bundle }),
+    };
   }
 
   async commit(file: ClusterFile, message: string): Promise<void> {
@@ -69,7 +76,10 @@ export class LifeRepository {
 
   /** Makes the last commit the base of later reviews. */
   async markDeployed(): Promise<void> {
-    this.#deployed = { commit: this.#git('rev-parse', 'HEAD').trim(), texts: await this.#compiledFiles() };
+    this.#deployed = {
+      commit: this.#git('rev-parse', 'HEAD').trim(),
+      texts: await this.#compiledFiles(),
+    };
   }
 
   /**
@@ -78,11 +88,23 @@ export class LifeRepository {
    */
   async review(): Promise<Answer | null> {
     if (this.#clone.bundle !== undefined || this.#deployed === undefined) return null;
-    const { exitCode, stdout, stdall } = await outputIn(this.#clone, ['review', '--base', this.#deployed.commit]);
+    const { exitCode, stdout, stdall } = await outputIn(this.#clone, [
+      'review',
+      '--base',
+      this.#deployed.commit,
+    ]);
     this.note(`$ review\n${stdall}\nExit code ${exitCode}`);
     const [baseTextsByPath, headTextsByPath] = [this.#deployed.texts, await this.#compiledFiles()];
-    const [base, head] = [clusterJsonFromFiles(baseTextsByPath, 'base'), clusterJsonFromFiles(headTextsByPath, 'head')];
-    const { headline, waves, problems, postponed } = reviewChange({ base, head, baseTextsByPath, headTextsByPath });
+    const [base, head] = [
+      clusterJsonFromFiles(baseTextsByPath, 'base'),
+      clusterJsonFromFiles(headTextsByPath, 'head'),
+    ];
+    const { headline, waves, problems, postponed } = reviewChange({
+      base,
+      head,
+      baseTextsByPath,
+      headTextsByPath,
+    });
     // The headline of a refusal may be about an earlier commit instead.
     const shown = problems[0]?.code ?? headline.replace(/\s+/g, '').slice(0, HEADLINE_START);
     expect(stdout.replace(/\s+/g, '')).toContain(shown);
@@ -90,7 +112,10 @@ export class LifeRepository {
       const placed = [...problems, ...postponed].filter(one => one.code === code);
       return placed.length > 0 ? placed : [{ code, host: null }];
     });
-    const nodes = [...waves.flatMap(({ steps }) => steps.map(nodeOfStep)), ...possibleLeadersThatRestart(stdout)];
+    const nodes = [
+      ...waves.flatMap(({ steps }) => steps.map(nodeOfStep)),
+      ...possibleLeadersThatRestart(stdout),
+    ];
     return { exitCode, objections, nodes };
   }
 
@@ -103,7 +128,12 @@ export class LifeRepository {
     running.stderr.on('data', (chunk: Buffer) => {
       watchdog.refresh();
       said += chunk;
-      if (interruption === undefined || work !== undefined || !said.includes(`${interruption.title}\n`)) return;
+      if (
+        interruption === undefined ||
+        work !== undefined ||
+        !said.includes(`${interruption.title}\n`)
+      )
+        return;
       running.child?.kill('SIGSTOP');
       work = interruption.work().finally(() => running.child?.kill('SIGCONT'));
     });
@@ -116,7 +146,12 @@ export class LifeRepository {
     if (!stdout.startsWith('{')) return { exitCode, objections: [], nodes: [], titles: [] };
     const { problems, waiting = [], steps }: RunReport = JSON.parse(stdout);
     const objections = [...problems, ...waiting];
-    return { exitCode, objections, nodes: steps.map(nodeOfStep), titles: steps.map(({ title }) => title) };
+    return {
+      exitCode,
+      objections,
+      nodes: steps.map(nodeOfStep),
+      titles: steps.map(({ title }) => title),
+    };
   }
 
   note(text: string): void {
@@ -132,4 +167,5 @@ export class LifeRepository {
   }
 }
 
-const nodeOfStep = ({ host, service }: Record<'host' | 'service', string | null>): string => `${host} ${service}`;
+const nodeOfStep = ({ host, service }: Record<'host' | 'service', string | null>): string =>
+  `${host} ${service}`;

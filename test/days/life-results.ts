@@ -17,7 +17,11 @@ export interface CommitResult {
 }
 
 /** One deploy is better than a way out, and that is better than any failure. */
-const RANKS: Partial<Record<CommitResult['end'], number>> = { deployed: 2, impossible: 2, 'way out': 1 };
+const RANKS: Partial<Record<CommitResult['end'], number>> = {
+  deployed: 2,
+  impossible: 2,
+  'way out': 1,
+};
 const rankOf = ({ end }: CommitResult): number => RANKS[end] ?? 0;
 
 export const isRight = (result: CommitResult): boolean => rankOf(result) > 0;
@@ -45,29 +49,47 @@ export interface PlayedVersion {
 }
 
 /** Returns a line for each commit that the earlier version has completed better, or that could not be compared. */
-export function regressionsOf(now: PlayedVersion, earlier: PlayedVersion, exceptions = WANTED_EXCEPTIONS): string[] {
-  const has = ({ changes }: PlayedVersion, line: string): boolean => changes.replace(/\s+/g, ' ').includes(line);
-  const wanted = exceptions.flatMap(({ code, line }) => (has(now, line) && !has(earlier, line) ? code : []));
+export function regressionsOf(
+  now: PlayedVersion,
+  earlier: PlayedVersion,
+  exceptions = WANTED_EXCEPTIONS,
+): string[] {
+  const has = ({ changes }: PlayedVersion, line: string): boolean =>
+    changes.replace(/\s+/g, ' ').includes(line);
+  const wanted = exceptions.flatMap(({ code, line }) =>
+    has(now, line) && !has(earlier, line) ? code : [],
+  );
   return earlier.results.flatMap((old, index) => {
     const own = now.results[index];
     if (old.end === NOT_PLAYED) return `commit ${index + 1} was not played`;
     if (own === undefined || rankOf(own) >= rankOf(old)) return [];
     const isWanted = isRight(own) && own.codes.every(code => wanted.includes(code));
-    return isWanted ? [] : `commit ${index + 1} was "${old.end}", and is now "${own.end}" (${own.codes.join(', ')})`;
+    return isWanted
+      ? []
+      : `commit ${index + 1} was "${old.end}", and is now "${own.end}" (${own.codes.join(', ')})`;
   });
 }
 
 export function describeCommit({ commit: { changes, reverts, mishap }, now }: Transition): string {
   const edits = changes.map(one =>
-    one.kind === 'switch' ? `${one.feature} ${isSwitchedOn(now, one.feature) ? 'on' : 'off'}` : one.kind,
+    one.kind === 'switch'
+      ? `${one.feature} ${isSwitchedOn(now, one.feature) ? 'on' : 'off'}`
+      : one.kind,
   );
-  return [reverts === undefined ? [] : `revert of ${reverts}`, edits, mishap?.kind ?? []].flat().join(', ');
+  return [reverts === undefined ? [] : `revert of ${reverts}`, edits, mishap?.kind ?? []]
+    .flat()
+    .join(', ');
 }
 
-export const lineOfCommit = ({ what, end, why, codes, seconds, rows }: CommitResult, index: number): string =>
+export const lineOfCommit = (
+  { what, end, why, codes, seconds, rows }: CommitResult,
+  index: number,
+): string =>
   `${String(index + 1).padStart(4)}. ${what}: ${[end, ...codes].join(', ')}; ${seconds} s, ${rows} rows${why && `\n      ${why}`}`;
 
 export function countsOfEnds(results: readonly CommitResult[]): string {
   const ends = results.map(({ end }) => end).sort();
-  return [...new Set(ends)].map(end => `${ends.filter(one => one === end).length} ${end}`).join(', ');
+  return [...new Set(ends)]
+    .map(end => `${ends.filter(one => one === end).length} ${end}`)
+    .join(', ');
 }

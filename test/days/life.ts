@@ -12,7 +12,10 @@ import {
 /** Something harmless that happens before or during the deploy of a commit. `machine` is an index in the lab. */
 export type Mishap = { readonly machine: number } & (
   | { readonly kind: 'broken connection'; readonly step: number }
-  | { readonly kind: 'hand edit' | 'loaded hand edit' | 'pruned container'; readonly node: 'fe' | 'be' }
+  | {
+      readonly kind: 'hand edit' | 'loaded hand edit' | 'pruned container';
+      readonly node: 'fe' | 'be';
+    }
   /** The commit adds a copy of the machine, as a further BE. */
   | { readonly kind: 'clone' | 'clone of a stopped BE' }
 );
@@ -45,7 +48,9 @@ export const isClone = (mishap: Mishap | undefined): boolean =>
 
 /** Returns the keys that the commit changes, although the manual's tables say that such a change "is refused". */
 export function impossibleKeysOf({ was, now }: Omit<Transition, 'commit'>): string[] {
-  const movesBackendPort = now.hosts.some((host, place) => host?.be && host.be_ports_moved && was.hosts[place]?.be);
+  const movesBackendPort = now.hosts.some(
+    (host, place) => host?.be && host.be_ports_moved && was.hosts[place]?.be,
+  );
   return [
     ...(movesBackendPort ? ['ports.heartbeat_service_port'] : []),
     ...(was.edit_log_port === now.edit_log_port ? [] : ['defaults.ports.edit_log_port']),
@@ -59,15 +64,22 @@ export function transitionsOf({ first, commits }: Life): Transition[] {
   let was = first;
   for (const commit of commits) {
     const reverted = commit.reverts === undefined ? undefined : transitions[commit.reverts - 1];
-    const begun = reverted === undefined ? was : withCommitReverted(was, reverted.was, reverted.now);
+    const begun =
+      reverted === undefined ? was : withCommitReverted(was, reverted.was, reverted.now);
     const changed = commit.changes.reduce(withChange, begun);
     const placed = commit.reusesMachines ? onFormerMachines(was, changed) : changed;
-    const original = commit.mishap && isClone(commit.mishap) ? was.hosts[commit.mishap.machine] : null;
-    const now = original ? withHostAt(placed, placed.hosts.length, { ...original, fe: null }) : placed;
+    const original =
+      commit.mishap && isClone(commit.mishap) ? was.hosts[commit.mishap.machine] : null;
+    const now = original
+      ? withHostAt(placed, placed.hosts.length, { ...original, fe: null })
+      : placed;
     transitions.push({ commit, was, now });
     if (impossibleKeysOf({ was, now }).length === 0) was = now;
   }
   return transitions;
 }
 
-export const filesOfLife = (life: Life): ClusterFile[] => [life.first, ...transitionsOf(life).map(({ now }) => now)];
+export const filesOfLife = (life: Life): ClusterFile[] => [
+  life.first,
+  ...transitionsOf(life).map(({ now }) => now),
+];

@@ -1,7 +1,13 @@
 /** Draws lives: a healthy cluster, and ten valid commits with some harmless mishaps. */
 
 import fc from 'fast-check';
-import { backendPlacesIn, type Change, type ClusterFile, placesIn, SWITCHES } from './cluster-file.ts';
+import {
+  backendPlacesIn,
+  type Change,
+  type ClusterFile,
+  placesIn,
+  SWITCHES,
+} from './cluster-file.ts';
 import {
   type Commit,
   impossibleKeysOf,
@@ -11,7 +17,14 @@ import {
   type Transition,
   transitionsOf,
 } from './life.ts';
-import { drawOrdinaryDays, EDIT_KINDS, editOf, lifeOfDay, NOT_ON_OBJECT_STORAGE, type Offer } from './ordinary-days.ts';
+import {
+  drawOrdinaryDays,
+  EDIT_KINDS,
+  editOf,
+  lifeOfDay,
+  NOT_ON_OBJECT_STORAGE,
+  type Offer,
+} from './ordinary-days.ts';
 import { compiles, paperYaml, replicasOf } from './ordinary-yaml.ts';
 
 const COMMITS = 10;
@@ -37,13 +50,21 @@ export const drawLives = (seed: number, count: number, offer: Offer): Life[] =>
 
 function drawLife(seed: number, reverts: number, offer: Offer): Life {
   const later = Array.from({ length: COMMITS - 2 }, (_, index) => index + 2);
-  const [reverting = []] = sample(fc.subarray(later, { minLength: reverts, maxLength: reverts }), seed, 1);
-  const kinds = Object.entries(MISHAP_WEIGHTS).flatMap(([kind, weight]) => Array(weight).fill(kind));
+  const [reverting = []] = sample(
+    fc.subarray(later, { minLength: reverts, maxLength: reverts }),
+    seed,
+    1,
+  );
+  const kinds = Object.entries(MISHAP_WEIGHTS).flatMap(([kind, weight]) =>
+    Array(weight).fill(kind),
+  );
   const draws = sample(fc.tuple(fc.nat(), fc.constantFrom(...kinds)), seed, COMMITS);
   let life = newCluster(seed, offer);
   for (const [index, [own, kind]] of draws.entries()) {
     const commits = reverting.includes(index) ? revertsIn(life) : editsIn(life, offer);
-    const troubled = fc.tuple(commits, mishapOf(kind)).map(([commit, mishap]) => ({ ...commit, ...mishap }));
+    const troubled = fc
+      .tuple(commits, mishapOf(kind))
+      .map(([commit, mishap]) => ({ ...commit, ...mishap }));
     // A small cluster has no room for some mishaps, and later commits can leave nothing to revert.
     life = withValidCommit(life, [troubled, commits, editsIn(life, offer)], own);
   }
@@ -53,7 +74,10 @@ function drawLife(seed: number, reverts: number, offer: Offer): Life {
 /** Adds a commit from the first of these choices that gives a valid one. */
 function withValidCommit(life: Life, choices: readonly fc.Arbitrary<Commit>[], seed: number): Life {
   for (const choice of choices) {
-    const longer = sample(choice, seed, 100).map(commit => ({ ...life, commits: [...life.commits, commit] }));
+    const longer = sample(choice, seed, 100).map(commit => ({
+      ...life,
+      commits: [...life.commits, commit],
+    }));
     const valid = longer.find(endsWithValidCommit);
     if (valid !== undefined) return valid;
   }
@@ -64,7 +88,11 @@ function withValidCommit(life: Life, choices: readonly fc.Arbitrary<Commit>[], s
 function newCluster(seed: number, offer: Offer): Life {
   for (const own of sample(fc.nat(), seed, 100)) {
     const [day] = drawOrdinaryDays(own, 1, offer);
-    if (day !== undefined && day.hosts.length <= MOST_MACHINES.atFirst && !day.features.includes('maintenance'))
+    if (
+      day !== undefined &&
+      day.hosts.length <= MOST_MACHINES.atFirst &&
+      !day.features.includes('maintenance')
+    )
       return { ...lifeOfDay(day), commits: [] };
   }
   throw new Error(`The seed ${seed} gives no cluster for a life.`);
@@ -76,7 +104,9 @@ const revertsIn = ({ commits }: Life): fc.Arbitrary<Commit> =>
 function editsIn({ first }: Life, { hasNextRelease }: Offer): fc.Arbitrary<Commit> {
   const leftOut: readonly string[] = [
     ...(hasNextRelease ? [] : ['release']),
-    ...(first.features.includes('object storage') ? [...NOT_ON_OBJECT_STORAGE, ...SWITCHES.slice(-3), 'be-added'] : []),
+    ...(first.features.includes('object storage')
+      ? [...NOT_ON_OBJECT_STORAGE, ...SWITCHES.slice(-3), 'be-added']
+      : []),
   ];
   const isOffered = (name: string): boolean => !leftOut.includes(name);
   const change: fc.Arbitrary<Change> = fc.oneof(
@@ -113,7 +143,8 @@ function endsWithValidCommit(life: Life): boolean {
   const { commit, was, now } = last;
   // An impossible change stands alone, because its revert would take the others with it.
   const isAlone = commit.changes.length === 1 && commit.mishap === undefined;
-  const movesPort = impossibleKeysOf(last).length > 0 || now.hosts.some(host => host?.be_ports_moved);
+  const movesPort =
+    impossibleKeysOf(last).length > 0 || now.hosts.some(host => host?.be_ports_moved);
   return (
     (isAlone || !movesPort) &&
     fitsTheLab(now) &&
@@ -137,6 +168,7 @@ function hasHarmlessMishap({ commit: { mishap }, was }: Transition): boolean {
   if (!('node' in mishap)) return !isClone(mishap) || hasBackend;
   if (mishap.node === 'be') return hasBackend;
   // A leader that loses its quorum can lose a write, so nobody stops one of two followers.
-  const takesQuorum = host.fe === 'follower' && placesIn(was, ({ fe }) => fe === 'follower').length === 2;
+  const takesQuorum =
+    host.fe === 'follower' && placesIn(was, ({ fe }) => fe === 'follower').length === 2;
   return host.fe !== null && (mishap.kind === 'hand edit' || !takesQuorum);
 }

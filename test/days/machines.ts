@@ -47,7 +47,11 @@ export class Machines {
 
   fateOf(address: string): 'there' | 'away' | 'gone' {
     const isIt = (host: LabHost) => host.address === address;
-    return [...this.#gone].some(isIt) ? 'gone' : [...this.#away.keys()].some(isIt) ? 'away' : 'there';
+    return [...this.#gone].some(isIt)
+      ? 'gone'
+      : [...this.#away.keys()].some(isIt)
+        ? 'away'
+        : 'there';
   }
 
   /** Returns what has happened, for the story. A fault passes by if its victim does not exist at this moment. */
@@ -68,7 +72,10 @@ export class Machines {
         this.#away.set(host, await refuseSsh(host));
         return host.address;
       case 'machine-reinstalled':
-        await must(host, `docker ps -aq | xargs -r docker rm -f && rm -rf ${DEPLOY_DIR} /data1 /data2`);
+        await must(
+          host,
+          `docker ps -aq | xargs -r docker rm -f && rm -rf ${DEPLOY_DIR} /data1 /data2`,
+        );
         this.#forgetData(host, FRONTEND, BACKEND);
         return host.address;
       default: {
@@ -80,17 +87,30 @@ export class Machines {
   }
 
   /** Returns the manual work; null if it is not needed there, or if no fault of a lab asks for it. */
-  prepare(task: ManualTask, { host: address, service }: RemedyPlace, { containers }: Sight): Work | null {
-    const hosts = this.#hosts.filter(host => (address ?? host.address) === host.address && !this.#gone.has(host));
+  prepare(
+    task: ManualTask,
+    { host: address, service }: RemedyPlace,
+    { containers }: Sight,
+  ): Work | null {
+    const hosts = this.#hosts.filter(
+      host => (address ?? host.address) === host.address && !this.#gone.has(host),
+    );
     const work = hosts.flatMap((host): Work[] => {
-      const container = containers.find(one => one.host === host.address && one.service === (service ?? FRONTEND));
+      const container = containers.find(
+        one => one.host === host.address && one.service === (service ?? FRONTEND),
+      );
       if (task === 'reconnect') return this.#away.has(host) ? [() => this.#bringBack(host)] : [];
       if (this.#off.has(host)) return [];
       if (task === 'mount')
-        return (service ? [service] : [FRONTEND, BACKEND]).flatMap(one => this.#unmounted.get(keyOf(host, one)) ?? []);
+        return (service ? [service] : [FRONTEND, BACKEND]).flatMap(
+          one => this.#unmounted.get(keyOf(host, one)) ?? [],
+        );
       if (address === undefined || container === undefined) return [];
-      if (task === 'remove-container') return [() => must(host, `docker rm -f ${container.service}`)];
-      return task === 'stop-container' && container.isRunning ? [() => stop(host, container.service)] : [];
+      if (task === 'remove-container')
+        return [() => must(host, `docker rm -f ${container.service}`)];
+      return task === 'stop-container' && container.isRunning
+        ? [() => stop(host, container.service)]
+        : [];
     });
     return work.length === 0 ? null : () => Promise.all(work.map(one => one()));
   }
@@ -99,9 +119,14 @@ export class Machines {
     await Promise.all([...this.#away.keys()].map(host => this.#bringBack(host)));
   }
 
-  async #strikeNode(kind: LabFault, host: LabHost, { service, folders }: Container): Promise<string> {
+  async #strikeNode(
+    kind: LabFault,
+    host: LabHost,
+    { service, folders }: Container,
+  ): Promise<string> {
     const key = keyOf(host, service);
-    const inEach = (command: string) => must(host, `for folder in ${folders.join(' ')}; do ${command} || exit; done`);
+    const inEach = (command: string) =>
+      must(host, `for folder in ${folders.join(' ')}; do ${command} || exit; done`);
     if (kind === 'container-removed') await must(host, `docker rm -f ${service}`);
     else if (kind !== 'data-lost-under-running-be') await stop(host, service);
     else if (service === FRONTEND) return `passes by ${key}`;
@@ -111,11 +136,14 @@ export class Machines {
       const disk = '"/var/unmounted$folder"';
       await inEach(`mkdir -p ${disk} && mv -T "$folder" ${disk} && mkdir "$folder"`);
       this.#unmounted.set(key, async () => {
-        if (this.#unmounted.delete(key)) await inEach(`mv "$folder" ${disk}.covered && mv ${disk} "$folder"`);
+        if (this.#unmounted.delete(key))
+          await inEach(`mv "$folder" ${disk}.covered && mv ${disk} "$folder"`);
       });
     } else if (kind === 'data-lost' || kind === 'data-lost-under-running-be') {
       // `rm -r` would race with a BE that writes on.
-      await inEach('find "$folder" -mindepth 1 -maxdepth 1 -exec mv -t "$(mktemp -d -p /var/tmp)" {} +');
+      await inEach(
+        'find "$folder" -mindepth 1 -maxdepth 1 -exec mv -t "$(mktemp -d -p /var/tmp)" {} +',
+      );
       this.#forgetData(host, service);
     }
     return key;
@@ -129,9 +157,13 @@ export class Machines {
   async #killMajority({ at, before, laggingBehind }: Blow): Promise<string> {
     const frontends = this.#frontendsIn(before);
     const survivor = frontends[at % frontends.length]?.host;
-    const others = frontends.flatMap(({ host, role }) => (host === survivor || role === 'OBSERVER' ? [] : host));
-    if (survivor === undefined || others.length === 0) return 'passes by: there is no other follower';
-    const lags = laggingBehind !== undefined && others.length > 1 && this.fateOf(survivor.address) === 'there';
+    const others = frontends.flatMap(({ host, role }) =>
+      host === survivor || role === 'OBSERVER' ? [] : host,
+    );
+    if (survivor === undefined || others.length === 0)
+      return 'passes by: there is no other follower';
+    const lags =
+      laggingBehind !== undefined && others.length > 1 && this.fateOf(survivor.address) === 'there';
     if (lags) await stop(survivor, FRONTEND);
     const missed = lags ? await furtherRows(laggingBehind) : 0;
     await Promise.all(others.map(host => this.#destroy(host)));
@@ -141,12 +173,16 @@ export class Machines {
 
   /** As in the model, a follower besides the leader stays in the quorum. */
   async #cutLeaderOff({ at, before }: Blow): Promise<string> {
-    const frontends = this.#frontendsIn(before).filter(({ host }) => this.fateOf(host.address) === 'there');
+    const frontends = this.#frontendsIn(before).filter(
+      ({ host }) => this.fateOf(host.address) === 'there',
+    );
     const leader = frontends.find(({ role }) => role === 'LEADER')?.host;
     const followers = frontends.filter(({ role }) => role === 'FOLLOWER');
     const follower = followers[at % followers.length]?.host;
-    if (leader === undefined || follower === undefined || followers.length < 2) return 'passes by: too few followers';
-    for (const { host } of frontends) if (host !== follower) this.#away.set(host, await refuseSsh(host));
+    if (leader === undefined || follower === undefined || followers.length < 2)
+      return 'passes by: too few followers';
+    for (const { host } of frontends)
+      if (host !== follower) this.#away.set(host, await refuseSsh(host));
     const [allowSsh, reconnect] = [this.#away.get(leader), await cutOff(leader, [follower])];
     this.#away.set(leader, () => Promise.all([allowSsh?.(), reconnect()]));
     return `${leader.address} from ${follower.address}`;
@@ -154,7 +190,9 @@ export class Machines {
 
   #frontendsIn({ members }: Sight): { host: LabHost; role: string | undefined }[] {
     return this.#hosts.flatMap(host =>
-      (members?.frontends ?? []).flatMap(row => (row['IP'] === host.address ? { host, role: row['Role'] } : [])),
+      (members?.frontends ?? []).flatMap(row =>
+        row['IP'] === host.address ? { host, role: row['Role'] } : [],
+      ),
     );
   }
 
@@ -205,6 +243,7 @@ const stop = (host: LabHost, services: string): Promise<unknown> =>
 /** Waits for some acknowledged rows, and returns their number. It is lower if the cluster takes no writes. */
 async function furtherRows(client: WritingClient): Promise<number> {
   const [before, late] = [client.written, performance.now() + patience(30_000)];
-  while (client.written < before + MISSED_ROWS && performance.now() < late) await sleep(patience(100));
+  while (client.written < before + MISSED_ROWS && performance.now() < late)
+    await sleep(patience(100));
   return client.written - before;
 }

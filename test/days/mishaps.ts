@@ -16,7 +16,10 @@ const PATIENCE = { timeout: patience(90_000), interval: patience(1000) };
 const HAND_EDIT = 'sys_log_roll_num = 7';
 
 /** Plays the mishap of a commit, unless it happens during the deploy. Resolves when the cluster has noticed it. */
-export async function playMishap({ commit: { mishap }, was, now }: Transition, machines: LifeMachines): Promise<void> {
+export async function playMishap(
+  { commit: { mishap }, was, now }: Transition,
+  machines: LifeMachines,
+): Promise<void> {
   if (mishap === undefined || mishap.kind === 'broken connection') return;
   const host = machines.lab.host(mishap.machine);
   const node = 'node' in mishap ? mishap.node : 'be';
@@ -25,7 +28,8 @@ export async function playMishap({ commit: { mishap }, was, now }: Transition, m
     vi.waitFor(async () => expect((await machines.look()).members).toHaveLength(count), PATIENCE);
   const stop = async (): Promise<void> => {
     const followers = members.filter(member => member.endsWith(' follower'));
-    const isOnlyFollower = node === 'fe' && followers.join() === `${machines.addresses[mishap.machine]} follower`;
+    const isOnlyFollower =
+      node === 'fe' && followers.join() === `${machines.addresses[mishap.machine]} follower`;
     await must(host, `docker stop starrocks-${node}`);
     await hasLiving(isOnlyFollower ? 0 : members.length - 1);
   };

@@ -29,7 +29,9 @@ const offer = { hasNextRelease: releases.length > 1, hasObjectStorage: !isReal }
 
 function livesOf({ seed, runs, day, livesAgainst }: Wanted): Life[] {
   if (day !== null) return [JSON.parse(day)];
-  return livesAgainst === undefined ? drawOrdinaryDays(seed, runs, offer).map(lifeOfDay) : drawLives(seed, runs, offer);
+  return livesAgainst === undefined
+    ? drawOrdinaryDays(seed, runs, offer).map(lifeOfDay)
+    : drawLives(seed, runs, offer);
 }
 
 function playRound(wanted: Wanted): void {
@@ -41,15 +43,20 @@ function playRound(wanted: Wanted): void {
     it(day === null ? `Seed ${seed}, ${name}` : 'The replay', { timeout }, async () => {
       const own = folder ?? mkdtempSync(join(tmpdir(), 'starrocks-ha-days-'));
       const faults = await (round ?? new Round(own, releases)).play(name, life, livesAgainst ?? []);
-      if (faults.length > 0) expect.fail([...faults, JSON.stringify(life), `Logs: ${join(own, name)}`].join('\n'));
+      if (faults.length > 0)
+        expect.fail([...faults, JSON.stringify(life), `Logs: ${join(own, name)}`].join('\n'));
       if (folder === null) rmSync(own, { recursive: true });
     });
   }
 }
 
 describeInLab('ordinary days and lives on real machines', () =>
-  describeWith([...PROXY_PROGRAMS, 'openssl', 'ss'], 'each commit is deployed as its review has said', () => {
-    const given = process.env[DAYS_VARIABLE];
-    for (const wanted of given === undefined ? FEW : [JSON.parse(given)]) playRound(wanted);
-  }),
+  describeWith(
+    [...PROXY_PROGRAMS, 'openssl', 'ss'],
+    'each commit is deployed as its review has said',
+    () => {
+      const given = process.env[DAYS_VARIABLE];
+      for (const wanted of given === undefined ? FEW : [JSON.parse(given)]) playRound(wanted);
+    },
+  ),
 );

@@ -29,8 +29,23 @@ export const FEATURES = Object.keys(RARITY_BY_FEATURE) as (keyof typeof RARITY_B
 
 /** No deploy may carry out the last four, and the review must say so. */
 export const EDIT_KINDS = [
-  ...(['frontends-moved', 'conf', 'host-added', 'master-replaced', 'role-changed', 'replication'] as const),
-  ...(['host-removed', 'release', 'fe-removed', 'data-moved', 'address-changed', 'be-added', 'location'] as const),
+  ...([
+    'frontends-moved',
+    'conf',
+    'host-added',
+    'master-replaced',
+    'role-changed',
+    'replication',
+  ] as const),
+  ...([
+    'host-removed',
+    'release',
+    'fe-removed',
+    'data-moved',
+    'address-changed',
+    'be-added',
+    'location',
+  ] as const),
   ...(['fe-added', 'metadata-moved', 'be-removed', 'master-moved', 'disk-added'] as const),
   ...(['machines-replaced', 'be-port-moved', 'fe-port-moved', 'query-port-moved'] as const),
 ] satisfies Edit['kind'][];
@@ -39,9 +54,15 @@ type EditKind = (typeof EDIT_KINDS)[number];
 const SOUND_KINDS = EDIT_KINDS.slice(0, -4);
 
 /** Compute nodes have no storage folders, and tables on object storage have no replicas. */
-export const NOT_ON_OBJECT_STORAGE: readonly EditKind[] = ['replication', 'data-moved', 'disk-added', 'location'];
+export const NOT_ON_OBJECT_STORAGE: readonly EditKind[] = [
+  'replication',
+  'data-moved',
+  'disk-added',
+  'location',
+];
 
-export interface OrdinaryDay extends Pick<ClusterFile, 'replication' | 'allow_outage' | 'features' | 'live' | 'lines'> {
+export interface OrdinaryDay
+  extends Pick<ClusterFile, 'replication' | 'allow_outage' | 'features' | 'live' | 'lines'> {
   readonly hosts: readonly HostRecipe[];
   readonly edits: readonly Edit[];
   /** Chooses the follower that leads. */
@@ -68,7 +89,12 @@ const machine: fc.Arbitrary<HostRecipe> = fc.record({
 export function editOf(kind: EditKind): fc.Arbitrary<Edit> {
   switch (kind) {
     case 'conf':
-      return fc.record({ kind: fc.constant(kind), of: fc.constantFrom('fe', 'be'), at, everywhere: fc.boolean() });
+      return fc.record({
+        kind: fc.constant(kind),
+        of: fc.constantFrom('fe', 'be'),
+        at,
+        everywhere: fc.boolean(),
+      });
     case 'host-added':
       return machine.map(host => ({ kind, host }));
     case 'release':
@@ -89,29 +115,50 @@ const dayWith = (first: EditKind, others: readonly EditKind[], features: readonl
       recipe,
       isUsual: fc.boolean(),
       edits: fc.tuple(editOf(first), fc.array(fc.oneof(...others.map(editOf)), { maxLength: 2 })),
-      lines: fc.array(fc.nat({ max: 99 }), { minLength: MOST_MACHINES.ofTheDay, maxLength: MOST_MACHINES.ofTheDay }),
+      lines: fc.array(fc.nat({ max: 99 }), {
+        minLength: MOST_MACHINES.ofTheDay,
+        maxLength: MOST_MACHINES.ofTheDay,
+      }),
       leader: at,
       resting: at,
     })
-    .map(({ recipe: { hosts, replication, allow_outage, live }, isUsual, edits, ...drawn }): OrdinaryDay => {
-      const machines = (isUsual ? [...THREE_MACHINES, ...hosts.slice(4)] : hosts)
-        .filter(({ fe, be }) => fe !== null || be > 0)
-        .slice(0, MOST_MACHINES.before)
-        .map(({ fe, be }, index) => ({ fe, be: Math.min(be, 1), rack: (index % 3) + 1 }));
-      const racked = <Host extends HostRecipe>(host: Host) =>
-        features.includes('racks') ? host : { ...host, rack: 0 };
-      return {
-        hosts: machines.map(racked),
-        replication: Math.min(replication, 3),
-        allow_outage,
-        features,
-        edits: edits.flat().map(edit => (edit.kind === 'host-added' ? { ...edit, host: racked(edit.host) } : edit)),
-        live,
-        ...drawn,
-      };
-    });
+    .map(
+      ({
+        recipe: { hosts, replication, allow_outage, live },
+        isUsual,
+        edits,
+        ...drawn
+      }): OrdinaryDay => {
+        const machines = (isUsual ? [...THREE_MACHINES, ...hosts.slice(4)] : hosts)
+          .filter(({ fe, be }) => fe !== null || be > 0)
+          .slice(0, MOST_MACHINES.before)
+          .map(({ fe, be }, index) => ({ fe, be: Math.min(be, 1), rack: (index % 3) + 1 }));
+        const racked = <Host extends HostRecipe>(host: Host) =>
+          features.includes('racks') ? host : { ...host, rack: 0 };
+        return {
+          hosts: machines.map(racked),
+          replication: Math.min(replication, 3),
+          allow_outage,
+          features,
+          edits: edits
+            .flat()
+            .map(edit =>
+              edit.kind === 'host-added' ? { ...edit, host: racked(edit.host) } : edit,
+            ),
+          live,
+          ...drawn,
+        };
+      },
+    );
 
-function morningOf({ hosts, replication, features, allow_outage, live, lines }: OrdinaryDay): ClusterFile {
+function morningOf({
+  hosts,
+  replication,
+  features,
+  allow_outage,
+  live,
+  lines,
+}: OrdinaryDay): ClusterFile {
   const { was } = drafts(recipeOf({ ...CALM_DAY, hosts, replication, release: 0 }));
   return { ...was, features, allow_outage, live, lines };
 }
@@ -128,24 +175,34 @@ export function lifeOfDay(day: OrdinaryDay): Life {
  */
 export function drawOrdinaryDays(seed: number, count: number, offer: Offer): OrdinaryDay[] {
   const kinds = EDIT_KINDS.filter(kind => kind !== 'release' || offer.hasNextRelease);
-  const phases = fc.sample(fc.nat({ max: 3 }), { seed, numRuns: kinds.length * FEATURES.length, unbiased: true });
+  const phases = fc.sample(fc.nat({ max: 3 }), {
+    seed,
+    numRuns: kinds.length * FEATURES.length,
+    unbiased: true,
+  });
   const seeds = fc.sample(fc.nat(), { seed, numRuns: count, unbiased: true });
   return seeds.map((own, index) => {
     const [turn, place] = [Math.floor(index / kinds.length), index % kinds.length];
     const first = kinds[place] ?? 'conf';
     const drawn = FEATURES.filter(
-      (feature, number) => (turn + (phases[place * FEATURES.length + number] ?? 0)) % RARITY_BY_FEATURE[feature] === 0,
+      (feature, number) =>
+        (turn + (phases[place * FEATURES.length + number] ?? 0)) % RARITY_BY_FEATURE[feature] === 0,
     );
     const isShared =
-      drawn.includes('object storage') && offer.hasObjectStorage && !NOT_ON_OBJECT_STORAGE.includes(first);
+      drawn.includes('object storage') &&
+      offer.hasObjectStorage &&
+      !NOT_ON_OBJECT_STORAGE.includes(first);
     const features = drawn.filter(feature => feature !== 'object storage' || isShared);
     const others = SOUND_KINDS.filter(
       kind => kinds.includes(kind) && !(isShared && NOT_ON_OBJECT_STORAGE.includes(kind)),
     );
     const validAmong = (numRuns: number) =>
-      fc.sample(dayWith(first, others, features), { seed: own, numRuns, unbiased: true }).find(isValid);
+      fc
+        .sample(dayWith(first, others, features), { seed: own, numRuns, unbiased: true })
+        .find(isValid);
     const day = validAmong(10) ?? validAmong(400);
-    if (day === undefined) throw new Error(`No valid day has the edit ${first} and ${features.join(', ')}.`);
+    if (day === undefined)
+      throw new Error(`No valid day has the edit ${first} and ${features.join(', ')}.`);
     return day;
   });
 }
@@ -153,17 +210,25 @@ export function drawOrdinaryDays(seed: number, count: number, offer: Offer): Ord
 /** Each edit changes the file, each file compiles, and enough BEs stay for the tables. */
 function isValid(day: OrdinaryDay): boolean {
   const was = morningOf(day);
-  const all = [was, ...day.edits.map((_, index) => day.edits.slice(0, index + 1).reduce(withChange, was))];
+  const all = [
+    was,
+    ...day.edits.map((_, index) => day.edits.slice(0, index + 1).reduce(withChange, was)),
+  ];
   const now = all.at(-1) ?? was;
   const backends = ({ hosts }: Draft): number[] => hosts.map(host => host?.be ?? 0);
   const staying = backends(now).reduce((sum, count) => sum + count, 0);
   if (now.hosts.length > MOST_MACHINES.ofTheDay || now.release > 1) return false;
-  if (all.some(draft => Math.max(...backends(draft)) !== 1) || staying < replicasOf(was)) return false;
+  if (all.some(draft => Math.max(...backends(draft)) !== 1) || staying < replicasOf(was))
+    return false;
   const texts = all.map(paperYaml);
   if (new Set(texts).size < texts.length) return false;
   // A machine in maintenance takes no change, and leaves enough others to work with.
   const resting = restingMachineOf(day);
-  if (day.features.includes('maintenance') && (resting === null || !keepsMachine(day, was, now, resting))) return false;
+  if (
+    day.features.includes('maintenance') &&
+    (resting === null || !keepsMachine(day, was, now, resting))
+  )
+    return false;
   return compiles(was) && compiles(now);
 }
 

@@ -74,14 +74,17 @@ export interface Evidence {
 }
 
 const listed = (names: readonly string[]): string => names.toSorted().join(', ') || 'none';
-const codesIn = (objections: readonly Objection[]): string => listed([...new Set(objections.map(({ code }) => code))]);
+const codesIn = (objections: readonly Objection[]): string =>
+  listed([...new Set(objections.map(({ code }) => code))]);
 
 /** Returns all breaches, the worst first. */
 export function judgeCommit(evidence: Evidence): Breach[] {
   const { effects, clusterId, deadEnd } = evidence;
   const reasons: Partial<Record<Breach['kind'], readonly string[]>> = {
     'lost-rows': evidence.wrongRows,
-    'second-cluster': effects.flatMap(({ after }) => after.clusterIds).filter(id => id !== clusterId),
+    'second-cluster': effects
+      .flatMap(({ after }) => after.clusterIds)
+      .filter(id => id !== clusterId),
     'other-identity': effects.flatMap(backendsWithOtherIds),
     'unnamed-restart': effects.flatMap(unnamedRestarts),
     ...(deadEnd === null ? differencesAtTheEnd(evidence) : { 'dead-end': [deadEnd] }),
@@ -94,18 +97,30 @@ export function judgeCommit(evidence: Evidence): Breach[] {
 
 /** A BE that is registered again loses its tablets. */
 const backendsWithOtherIds = ({ before, after }: Effect): string[] =>
-  Object.entries(before.backendIds).flatMap(([node, id]) => ((after.backendIds[node] ?? id) === id ? [] : node));
+  Object.entries(before.backendIds).flatMap(([node, id]) =>
+    (after.backendIds[node] ?? id) === id ? [] : node,
+  );
 
 const unnamedRestarts = ({ before, after, named }: Effect): string[] =>
   Object.keys(before.starts).filter(
     node => before.starts[node] !== after.starts[node] && named?.includes(node) === false,
   );
 
-function contradictions({ review, deploy, allCodes = [], blindSpots, isImpossible }: Evidence): string[] {
+function contradictions({
+  review,
+  deploy,
+  allCodes = [],
+  blindSpots,
+  isImpossible,
+}: Evidence): string[] {
   const isForeseeable = (one: Objection): boolean =>
-    !blindSpots.some(({ code = one.code, host = one.host }) => code === one.code && host === one.host);
+    !blindSpots.some(
+      ({ code = one.code, host = one.host }) => code === one.code && host === one.host,
+    );
   const hasNoSurprise = (one: Answer, other: Answer): boolean =>
-    one.objections.filter(isForeseeable).every(({ code }) => other.objections.some(known => known.code === code));
+    one.objections
+      .filter(isForeseeable)
+      .every(({ code }) => other.objections.some(known => known.code === code));
   const isWhole = deploy.objections.length === 0;
   const ending = `the deploy has the codes ${codesIn(deploy.objections)}, and ends with ${deploy.exitCode}`;
   if (isWhole !== (deploy.exitCode === 0)) return [ending];
@@ -115,12 +130,17 @@ function contradictions({ review, deploy, allCodes = [], blindSpots, isImpossibl
   // A deploy that fails at a clone may not plan the rest. A later command must then name what the review has named.
   const isCutShort = deploy.exitCode === 1 && !deploy.objections.some(isForeseeable);
   const isNamedLater =
-    isCutShort && review.objections.filter(isForeseeable).every(({ code }) => allCodes.includes(code));
+    isCutShort &&
+    review.objections.filter(isForeseeable).every(({ code }) => allCodes.includes(code));
   if ((hasNoSurprise(review, deploy) || isNamedLater) && hasNoSurprise(deploy, review)) return [];
   return [`the review has the codes ${codesIn(review.objections)}; ${ending}`];
 }
 
-function differencesAtTheEnd({ plan, found, declared }: Evidence): Partial<Record<Breach['kind'], string[]>> {
+function differencesAtTheEnd({
+  plan,
+  found,
+  declared,
+}: Evidence): Partial<Record<Breach['kind'], string[]>> {
   const differing = (part: keyof Shape): string[] =>
     listed(found[part]) === listed(declared[part])
       ? []

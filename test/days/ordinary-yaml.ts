@@ -40,7 +40,9 @@ export const hasPassword = ({ features }: ClusterFile): boolean =>
   features.includes('password') || features.includes('deploy user');
 
 export const replicasOf = (file: ClusterFile): number =>
-  file.features.includes('object storage') ? 1 : Math.min(file.replication, backendPlacesIn(file).length);
+  file.features.includes('object storage')
+    ? 1
+    : Math.min(file.replication, backendPlacesIn(file).length);
 
 const PAPER_STAGE: Stage = {
   machines: Array.from({ length: 11 }, (_, index) => ({
@@ -96,21 +98,32 @@ export function ordinaryClusterYaml(file: ClusterFile, stage: Stage): string {
         secrets: { 'aws.s3.access_key': 'S3_ID', 'aws.s3.secret_key': 'S3_KEY' },
       },
     }),
-    timeouts: { ssh: 20, query: 30, fe_ready: LIMIT_SECONDS, be_ready: LIMIT_SECONDS, drain: LIMIT_SECONDS },
+    timeouts: {
+      ssh: 20,
+      query: 30,
+      fe_ready: LIMIT_SECONDS,
+      be_ready: LIMIT_SECONDS,
+      drain: LIMIT_SECONDS,
+    },
   };
   return stringify(yaml, { aliasDuplicateObjects: false });
 }
 
 export const LIMIT_SECONDS = patience(90_000) / 1000;
 
-function defaultsOf({ features, edit_log_port, query_port }: ClusterFile, { machines }: Stage): Yaml {
+function defaultsOf(
+  { features, edit_log_port, query_port }: ClusterFile,
+  { machines }: Stage,
+): Yaml {
   const bastion = machines.at(-1);
   const hasTls = features.includes('TLS');
   return {
     ...LAB_DEFAULTS,
     ssh: {
       ...(features.includes('sudo') && { user: users.sudo, sudo: true }),
-      ...(features.includes('bastion') && { bastion: { host: bastion?.address, ...bastion?.entry.ssh } }),
+      ...(features.includes('bastion') && {
+        bastion: { host: bastion?.address, ...bastion?.entry.ssh },
+      }),
     },
     ...(features.includes('run_as') && { run_as: '1000:1000' }),
     ...(features.includes('secrets') && { be_secrets: { LAKE_TOKEN: 'LAKE_TOKEN' } }),
@@ -118,18 +131,27 @@ function defaultsOf({ features, edit_log_port, query_port }: ClusterFile, { mach
     be_conf: QUICK_REPAIR.be_conf,
     fe_conf: {
       ...QUICK_REPAIR.fe_conf,
-      ...(hasTls && { ssl_keystore_location: '/opt/starrocks/fe/conf/keystore.p12', ssl_force_secure_transport: true }),
+      ...(hasTls && {
+        ssl_keystore_location: '/opt/starrocks/fe/conf/keystore.p12',
+        ssl_force_secure_transport: true,
+      }),
     },
     ...(hasTls && {
       fe_files: { 'keystore.p12': KEYSTORE },
-      fe_secrets: { ssl_keystore_password: 'KEYSTORE_PASSWORD', ssl_key_password: 'KEYSTORE_PASSWORD' },
+      fe_secrets: {
+        ssl_keystore_password: 'KEYSTORE_PASSWORD',
+        ssl_key_password: 'KEYSTORE_PASSWORD',
+      },
     }),
   };
 }
 
 /** Only the first BE of a machine moves its data, or gets a further disk. */
 function backendsOf({ be: count, data, disks }: DraftHost): Yaml {
-  const folders = [data === undefined ? USUAL_FOLDERS.be : `${data}/be`, ...(disks === 2 ? ['/data2/be'] : [])];
+  const folders = [
+    data === undefined ? USUAL_FOLDERS.be : `${data}/be`,
+    ...(disks === 2 ? ['/data2/be'] : []),
+  ];
   const first = { storage: folders.map(path => ({ path })) };
   if (folders.join() === USUAL_FOLDERS.be) return count === 1 ? {} : { be: { count } };
   return { be: count === 1 ? first : { count, instances: [first] } };
@@ -143,7 +165,9 @@ function entryOf({ features, live }: ClusterFile, host: DraftHost): Yaml {
     fe: host.fe ?? 'none',
     ...(host.be === 0 ? { [kind]: 'none' } : backendsOf(host)),
     ...(host.cn !== undefined && { cn: true }),
-    ...(hasFe && host.fe_conf !== undefined && (live ? { fe_conf: { qe_slow_log_ms: 3000 } } : { fe_env: mark })),
+    ...(hasFe &&
+      host.fe_conf !== undefined &&
+      (live ? { fe_conf: { qe_slow_log_ms: 3000 } } : { fe_env: mark })),
     ...(host.be > 0 &&
       host.be_conf !== undefined &&
       (live ? { be_conf: { tablet_max_versions: 900 } } : { be_env: mark })),

@@ -55,7 +55,11 @@ export async function giveItAPast(setting: Setting): Promise<WritingClient> {
   const replicas = day.past === 'grown' ? 1 : repository.replicas;
   await createCluster(setting);
   const schema = { replicas, ...(isReal && { tables: TABLES_OF_EACH_KIND }) };
-  const client = await WritingClient.begin(cluster.hosts, cluster.project.env['STARROCKS_PASSWORD'], schema);
+  const client = await WritingClient.begin(
+    cluster.hosts,
+    cluster.project.env['STARROCKS_PASSWORD'],
+    schema,
+  );
   try {
     const createView = () => witness.sqlAt(cluster.host(0).address)(viewWith(repository.replicas));
     if (day.past !== 'grown') await createView();
@@ -105,10 +109,16 @@ function partsOfImport(clusterYaml: string): Imported {
 }
 
 /** Runs the script that a deploy prints for tables with too few replicas, and waits where it says so. */
-async function raiseReplicas({ cluster, repository, witness }: Setting, script: readonly string[]): Promise<void> {
+async function raiseReplicas(
+  { cluster, repository, witness }: Setting,
+  script: readonly string[],
+): Promise<void> {
   const sql = witness.sqlAt(cluster.host(0).address);
   const hasAllReplicas = async () =>
-    expect((await witness.look(repository.declaration)).trouble, 'before the day begins').toBeUndefined();
+    expect(
+      (await witness.look(repository.declaration)).trouble,
+      'before the day begins',
+    ).toBeUndefined();
   const waits = { timeout: patience(90_000), interval: patience(500) };
   for (const line of script) {
     if (line.startsWith('-- Wait until')) await vi.waitFor(hasAllReplicas, waits);

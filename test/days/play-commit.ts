@@ -64,7 +64,11 @@ export class PlayedCommit {
       declared: machines.shapeOf(isImpossible ? was : now),
       wrongRows: Object.values(await client.wrongRows()).flat(),
     });
-    const goodEnd = isImpossible ? 'impossible' : this.#effects.length === 1 ? 'deployed' : 'way out';
+    const goodEnd = isImpossible
+      ? 'impossible'
+      : this.#effects.length === 1
+        ? 'deployed'
+        : 'way out';
     const remarks = breaches.map(({ kind, why }) => `${kind}: ${why}`);
     if (commit.mishap?.kind === 'broken connection' && this.#connection === 'whole')
       remarks.push('no connection broke');
@@ -81,7 +85,8 @@ export class PlayedCommit {
     const file = impossibleKeysOf(this.#transition).length > 0 ? was : now;
     const { features, members } = await this.#lastSeen();
     const last = now.hosts.length - 1;
-    if (features.includes('password') && !hasPassword(file)) await machines.sql("SET PASSWORD = PASSWORD('')");
+    if (features.includes('password') && !hasPassword(file))
+      await machines.sql("SET PASSWORD = PASSWORD('')");
     if (isClone(commit.mishap) && !members.includes(`${machines.addresses[last]} backend`))
       await emptyDisks(machines.lab.host(last));
     await repository.commit({ ...file, allow_outage: true }, 'the rescue');
@@ -111,7 +116,9 @@ export class PlayedCommit {
         [deployed, this.#named] = [file, null];
       } else {
         const ways = answer.objections.flatMap(
-          one => possibleWays(one, { ...lab, file, deployed }).find(({ name }) => !taken.has(name)) ?? [],
+          one =>
+            possibleWays(one, { ...lab, file, deployed }).find(({ name }) => !taken.has(name)) ??
+            [],
         );
         if (ways.length === 0) break;
         repository.note(ways.map(({ name }) => `> ${name}`).join('\n'));
@@ -129,7 +136,10 @@ export class PlayedCommit {
       [file, answer] = [next, await this.#deploy()];
     }
     const hints = answer.objections.map(({ code, hint }) => `${code} ${hint}`);
-    return [...new Set(hints)].join(' ') || `the deploy ${answer.exitCode === null ? 'hangs' : 'gives no advice'}`;
+    return (
+      [...new Set(hints)].join(' ') ||
+      `the deploy ${answer.exitCode === null ? 'hangs' : 'gives no advice'}`
+    );
   }
 
   /** Does all but the edits. Returns the answer of a command that is refused; otherwise null. */
@@ -138,7 +148,8 @@ export class PlayedCommit {
     // Several refusals may print the same command.
     for (const deed of new Map(deeds.map(one => [JSON.stringify(one), one])).values()) {
       if ('sql' in deed) await machines.sql(deed.sql);
-      if ('shell' in deed) await must(machines.lab.host(machines.addresses.indexOf(deed.host)), deed.shell);
+      if ('shell' in deed)
+        await must(machines.lab.host(machines.addresses.indexOf(deed.host)), deed.shell);
       const answer = 'command' in deed ? await this.#runAdvised(deed.command) : null;
       if (answer !== null && answer.objections.length > 0) return answer;
     }
@@ -167,7 +178,9 @@ export class PlayedCommit {
     for (const { code } of answer.objections) this.#codes.add(code);
     if (this.#connection !== 'just broken') return answer;
     this.#connection = 'broken earlier';
-    return answer.objections.some(({ code }) => CODES_OF_A_BROKEN_CONNECTION.includes(code)) ? this.#deploy() : answer;
+    return answer.objections.some(({ code }) => CODES_OF_A_BROKEN_CONNECTION.includes(code))
+      ? this.#deploy()
+      : answer;
   }
 
   async #interruption(): Promise<Interruption | undefined> {
@@ -179,12 +192,18 @@ export class PlayedCommit {
     const work = async (): Promise<void> => {
       if (!(await breakConnection(machines.lab.host(mishap.machine)))) return;
       this.#connection = 'just broken';
-      repository.note(`! the connection to ${machines.addresses[mishap.machine]} breaks at: ${title}`);
+      repository.note(
+        `! the connection to ${machines.addresses[mishap.machine]} breaks at: ${title}`,
+      );
     };
     return title === undefined ? undefined : { title, work };
   }
 
-  async #watch(words: readonly string[], named: Effect['named'], interruption?: Interruption): Promise<RunAnswer> {
+  async #watch(
+    words: readonly string[],
+    named: Effect['named'],
+    interruption?: Interruption,
+  ): Promise<RunAnswer> {
     const before = await this.#lastSeen();
     const answer = await this.#cluster.repository.run(words, interruption);
     this.#effects.push({ before, after: await this.#cluster.machines.look(), named });

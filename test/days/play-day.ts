@@ -29,7 +29,11 @@ type End = Pick<DayResult, 'end' | 'why'>;
  * Plays a day in a lab of its own. Writes its story into the folder, and after a failure the reports and logs too.
  * @param releases the release with which the day begins, and the next one if the run has it
  */
-export async function playDay(day: LabDay, releases: readonly string[], folder: string): Promise<DayResult> {
+export async function playDay(
+  day: LabDay,
+  releases: readonly string[],
+  folder: string,
+): Promise<DayResult> {
   const begun = performance.now();
   const predicted = await liveThrough(day);
   const evidence = join(folder, 'evidence');
@@ -38,9 +42,22 @@ export async function playDay(day: LabDay, releases: readonly string[], folder: 
   try {
     const { end, why } = await played.play(releases).catch(endOfError);
     const seconds = Math.round((performance.now() - begun) / 1000);
-    const result = { end, why, predicted: endOf(predicted), seconds, story: played.story, ...played.rows };
-    writeFileSync(join(folder, 'story.txt'), `${[JSON.stringify(day), ...played.story, `${end} ${why}`].join('\n')}\n`);
-    writeFileSync(join(folder, 'predicted.txt'), `${[...predicted.story, result.predicted].join('\n')}\n`);
+    const result = {
+      end,
+      why,
+      predicted: endOf(predicted),
+      seconds,
+      story: played.story,
+      ...played.rows,
+    };
+    writeFileSync(
+      join(folder, 'story.txt'),
+      `${[JSON.stringify(day), ...played.story, `${end} ${why}`].join('\n')}\n`,
+    );
+    writeFileSync(
+      join(folder, 'predicted.txt'),
+      `${[...predicted.story, result.predicted].join('\n')}\n`,
+    );
     if (isFailure(result)) await played.keepLogs();
     else rmSync(evidence, { recursive: true });
     return result;
@@ -59,7 +76,9 @@ function stepsToKillIn({ killed, ...day }: LabDay): string[] {
   if (killed === null) return [];
   const stepAfter = (operations: number) =>
     stageAfter({ ...day, faults: [], killed: { ...killed, operations } }).interruptedStep ?? [];
-  return Array.from({ length: LATER_OPERATIONS }, (_, later) => killed.operations + later).flatMap(stepAfter);
+  return Array.from({ length: LATER_OPERATIONS }, (_, later) => killed.operations + later).flatMap(
+    stepAfter,
+  );
 }
 
 class PlayedDay {
@@ -109,7 +128,9 @@ class PlayedDay {
     }
     if (ending.kind !== 'healthy') return end;
     this.#tell('the epilogue');
-    const hosts = cluster.hosts.filter(({ address }) => site.addresses('machines').includes(address));
+    const hosts = cluster.hosts.filter(({ address }) =>
+      site.addresses('machines').includes(address),
+    );
     await judge.judgeEpilogue({ hosts, project: cluster.project }, client);
     judge.judgeClusterIds(await witness.look(repository.declaration));
     return end;
@@ -122,18 +143,29 @@ class PlayedDay {
     this.#lab = lab;
     const variables = { ...QUICK, ...RECOVERY_DEFAULTS.fe_env };
     const releases =
-      was.release === now.release || next === undefined ? ([release] as const) : ([release, next] as const);
-    await (releases.length === 1 ? importStarRocks(lab, release, variables) : importReleases(lab, releases, variables));
+      was.release === now.release || next === undefined
+        ? ([release] as const)
+        : ([release, next] as const);
+    await (releases.length === 1
+      ? importStarRocks(lab, release, variables)
+      : importReleases(lab, releases, variables));
     const [cluster, machines] = [new Cluster(lab), new Machines(lab.hosts)];
     this.#cluster = cluster;
     const password = day.password ? 'password of a bad day' : '';
     if (day.password) cluster.project.env = { STARROCKS_PASSWORD: password };
     const repository = new LabRepository(day, lab.hosts, releases);
-    return [{ day, lab, cluster, repository, witness: new Witness(() => machines.running, password) }, machines];
+    return [
+      { day, lab, cluster, repository, witness: new Witness(() => machines.running, password) },
+      machines,
+    ];
   }
 
   /** Kills the runner in the step, and strikes the nodes, that the simulator has chosen. Returns the last sight before. */
-  async #changeAndStrike(setting: Setting, machines: Machines, client: WritingClient): Promise<Sight> {
+  async #changeAndStrike(
+    setting: Setting,
+    machines: Machines,
+    client: WritingClient,
+  ): Promise<Sight> {
     const { day, cluster, repository } = setting;
     const { victims } = stageAfter(day);
     const commit = (edit: (() => void) | null) => {
@@ -205,7 +237,10 @@ class PlayedDay {
         mkdir -p ${log} && docker logs --tail 2000 "$name" >"${log}/$name.txt" 2>&1; done`);
       const folder = join(host.root, log);
       if (existsSync(folder))
-        cpSync(folder, join(this.#folder, host.address), { recursive: true, verbatimSymlinks: true });
+        cpSync(folder, join(this.#folder, host.address), {
+          recursive: true,
+          verbatimSymlinks: true,
+        });
       await host.kill();
     }
   }

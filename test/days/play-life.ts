@@ -25,12 +25,18 @@ interface Place {
 }
 
 /** Plays a life in a lab of its own. It ends early if a commit has failed, and the cluster cannot be rescued. */
-export async function playLife(life: Life, { releases, folder, bundle }: Place): Promise<CommitResult[]> {
+export async function playLife(
+  life: Life,
+  { releases, folder, bundle }: Place,
+): Promise<CommitResult[]> {
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'life.json'), `${JSON.stringify(life)}\n`);
   const [{ first }, files] = [life, filesOfLife(life)];
   const spare = Math.max(...files.map(({ hosts }) => hosts.length));
-  const lab = await startLab({ hosts: spare + 1 + Number(first.features.includes('bastion')), docker: true });
+  const lab = await startLab({
+    hosts: spare + 1 + Number(first.features.includes('bastion')),
+    docker: true,
+  });
   const [machines, project] = [new LifeMachines(lab, first), new Project(lab.privateKey)];
   let s3: S3Server | undefined;
   let client: WritingClient | undefined;
@@ -38,7 +44,10 @@ export async function playLife(life: Life, { releases, folder, bundle }: Place):
     await machines.prepare(files, releases);
     if (first.features.includes('object storage'))
       s3 = await startS3({ address: lab.subnet.replace('.0/24', '.1'), bucket: 'lake' });
-    project.env = { ...SECRETS, ...(s3 && { S3_ID: s3.keys.access_key, S3_KEY: s3.keys.secret_key }) };
+    project.env = {
+      ...SECRETS,
+      ...(s3 && { S3_ID: s3.keys.access_key, S3_KEY: s3.keys.secret_key }),
+    };
     const stage = {
       machines: lab.hosts,
       releases,
@@ -49,10 +58,18 @@ export async function playLife(life: Life, { releases, folder, bundle }: Place):
     repository.logFile = join(folder, 'commit-0.txt');
     client = await bootstrap(life, machines, repository);
     const [clusterId = ''] = (await machines.look()).clusterIds;
-    const results = await playCommits(life, { machines, repository, client, first, clusterId, spare }, folder);
+    const results = await playCommits(
+      life,
+      { machines, repository, client, first, clusterId, spare },
+      folder,
+    );
     if (!results.every(isRight)) machines.keepLogs(folder);
     // A version may take a rejected statement for an unknown fact and go on, so its results would prove too little.
-    if (!isReal) expect(machines.rejectedStatements().join('\n'), 'statements that the stand-in has rejected').toBe('');
+    if (!isReal)
+      expect(
+        machines.rejectedStatements().join('\n'),
+        'statements that the stand-in has rejected',
+      ).toBe('');
     return results;
   } catch (error) {
     return [{ ...notPlayed(error as Error), what: 'the bootstrap', seconds: 0, rows: 0 }];
@@ -67,14 +84,21 @@ export async function playLife(life: Life, { releases, folder, bundle }: Place):
 const notPlayed = ({ stack }: Error) => ({ end: NOT_PLAYED, why: `${stack}`, codes: [] }) as const;
 
 /** Builds the healthy cluster. Returns its client, which writes a row each second from now on. */
-async function bootstrap(life: Life, machines: LifeMachines, repository: LifeRepository): Promise<WritingClient> {
+async function bootstrap(
+  life: Life,
+  machines: LifeMachines,
+  repository: LifeRepository,
+): Promise<WritingClient> {
   const { resting, ...first } = life.first;
   const succeeds = async (words: readonly string[]) =>
     expect(await repository.run(words), words[0]).toMatchObject({ exitCode: 0 });
   await repository.commit(first, 'the new cluster');
   await succeeds(DEPLOY_WORDS);
   if (await machines.electLeader(first, life.leader))
-    await vi.waitFor(() => succeeds(['status', '--json']), { timeout: patience(90_000), interval: patience(500) });
+    await vi.waitFor(() => succeeds(['status', '--json']), {
+      timeout: patience(90_000),
+      interval: patience(500),
+    });
   if (resting !== undefined) await repository.commit(life.first, 'a machine goes into maintenance');
   await repository.markDeployed();
 
@@ -82,7 +106,9 @@ async function bootstrap(life: Life, machines: LifeMachines, repository: LifeRep
   // The stand-in's own table takes a replica on each BE that joins, up to three, and would keep a BE from leaving.
   const hasSample = !isReal && !first.features.includes('object storage');
   if (hasSample && filesOfLife(life).some(file => backendPlacesIn(file).length < 3))
-    await machines.sql(`ALTER TABLE \`shop\`.\`orders\` MODIFY PARTITION (*) SET ("replication_num" = "${replicas}")`);
+    await machines.sql(
+      `ALTER TABLE \`shop\`.\`orders\` MODIFY PARTITION (*) SET ("replication_num" = "${replicas}")`,
+    );
   return WritingClient.begin(
     machines.lab.hosts,
     '',
@@ -91,7 +117,11 @@ async function bootstrap(life: Life, machines: LifeMachines, repository: LifeRep
   );
 }
 
-async function playCommits(life: Life, cluster: LivingCluster, folder: string): Promise<CommitResult[]> {
+async function playCommits(
+  life: Life,
+  cluster: LivingCluster,
+  folder: string,
+): Promise<CommitResult[]> {
   const results: CommitResult[] = [];
   const transitions = transitionsOf(life);
   for (const [index, transition] of transitions.entries()) {

@@ -55,14 +55,20 @@ export function possibleWays(problem: Printed, situation: Situation): Way[] {
     const edited = withDeeds(file, deeds);
     const isOnlyEdit = deeds.length > 0 && deeds.every(deed => 'edit' in deed);
     if (isOnlyEdit && [file, deployed].map(paperYaml).includes(paperYaml(edited))) return [];
-    return compiles(edited) ? { name: `${problem.code} ${problem.host}: ${JSON.stringify(remedies)}`, deeds } : [];
+    return compiles(edited)
+      ? { name: `${problem.code} ${problem.host}: ${JSON.stringify(remedies)}`, deeds }
+      : [];
   });
 }
 
 /** Only refusals of the plan have their ways out as values. */
 function waysInWords({ hint }: Printed): WayOut[] {
-  if (/remove `maintenance: true`/.test(hint)) return [[{ edit: 'set', key: 'maintenance', value: false }]];
-  return [[{ fix: 'other' }], ...(/(deploy|run this) again/i.test(hint) ? [[{ run: 'again' } as const]] : [])];
+  if (/remove `maintenance: true`/.test(hint))
+    return [[{ edit: 'set', key: 'maintenance', value: false }]];
+  return [
+    [{ fix: 'other' }],
+    ...(/(deploy|run this) again/i.test(hint) ? [[{ run: 'again' } as const]] : []),
+  ];
 }
 
 const STATEMENT = /^(ALTER|SET|DROP) /;
@@ -72,7 +78,8 @@ const SHELL_COMMAND = /^(sudo|docker|mv|cd|mkdir|rm) /;
 function deedsFor(remedy: Remedy, problem: Printed, situation: Situation): Deed[] | null {
   const host = remedy.host ?? problem.host ?? '';
   if ('wait' in remedy) return [];
-  if ('run' in remedy) return remedy.run === 'deploy' || remedy.run === 'again' ? [] : [{ command: remedy }];
+  if ('run' in remedy)
+    return remedy.run === 'deploy' || remedy.run === 'again' ? [] : [{ command: remedy }];
   if ('edit' in remedy) {
     const edit = editFor(remedy, situation.addresses.indexOf(host), situation);
     return edit && [{ edit }];
@@ -85,7 +92,11 @@ function deedsFor(remedy: Remedy, problem: Printed, situation: Situation): Deed[
   return deeds.length === 0 ? null : deeds;
 }
 
-function editFor(remedy: Extract<Remedy, { edit: string }>, place: number, situation: Situation): FileEdit | null {
+function editFor(
+  remedy: Extract<Remedy, { edit: string }>,
+  place: number,
+  situation: Situation,
+): FileEdit | null {
   const { deployed, releases, spare } = situation;
   const old = deployed.hosts[place] ?? null;
   const atHost =
@@ -112,7 +123,10 @@ function editFor(remedy: Extract<Remedy, { edit: string }>, place: number, situa
       return old && atHost(host => withFieldsOf(host, old, ['disks', 'data', 'meta']));
     case 'revert hosts':
       return file =>
-        placesIn(deployed).reduce((edited, one) => withHostAt(edited, one, deployed.hosts[one] ?? null), file);
+        placesIn(deployed).reduce(
+          (edited, one) => withHostAt(edited, one, deployed.hosts[one] ?? null),
+          file,
+        );
     case 'add-host':
       return file => withHostAt(file, spare, { fe: 'follower', be: 1, be_ports_moved: false });
     default:

@@ -5,7 +5,8 @@ const unwrapped = (screen: string): string => screen.replace(/\s+/g, ' ');
 /** A review may also describe a deploy after an earlier commit. Returns its codes for machines that run the base commit. */
 export const codesAfterBase = (screen: string): string[] => [
   ...new Set(
-    unwrapped(screen).match(/(?<=If the base commit is deployed: )E_[A-Z_]+/g) ?? screen.match(/\bE_[A-Z_]+/g),
+    unwrapped(screen).match(/(?<=If the base commit is deployed: )E_[A-Z_]+/g) ??
+      screen.match(/\bE_[A-Z_]+/g),
   ),
 ];
 

@@ -20,7 +20,8 @@ import { SUMMARY_FILE } from './wanted-days.ts';
 const BUNDLE = '.github/actions/deploy/dist/index.cjs';
 const CHANGES = '.github/actions/deploy/CHANGELOG.md';
 
-const git = (...words: readonly string[]): Buffer => execFileSync('git', words, { maxBuffer: 2 ** 28 });
+const git = (...words: readonly string[]): Buffer =>
+  execFileSync('git', words, { maxBuffer: 2 ** 28 });
 
 /** @param version an earlier version, or any commit */
 const fileOfVersion = (version: string, path: string): Buffer =>
@@ -48,7 +49,9 @@ export class Round {
   /** Plays the life with this version and with the earlier ones. Returns a line for each fault. */
   async play(name: string, life: Life, earlier: readonly string[]): Promise<string[]> {
     const results = await this.#resultsOf(name, life);
-    const faults = results.flatMap((result, index) => (isRight(result) ? [] : lineOfCommit(result, index)));
+    const faults = results.flatMap((result, index) =>
+      isRight(result) ? [] : lineOfCommit(result, index),
+    );
     const commits = life.commits.slice(0, commitsToCompare(results));
     for (const version of commits.length === 0 ? [] : earlier) {
       const old = await this.#resultsOf(`${name}-${version}`, { ...life, commits }, version);
@@ -64,7 +67,8 @@ export class Round {
 
   async #resultsOf(name: string, life: Life, version?: string): Promise<readonly CommitResult[]> {
     const folder = join(this.#folder, name);
-    const { commit, results } = keptResultIn(folder, life) ?? (await this.#playIn(folder, life, version));
+    const { commit, results } =
+      keptResultIn(folder, life) ?? (await this.#playIn(folder, life, version));
     const player = version ?? 'This version';
     this.#resultsByVersion.set(player, [...(this.#resultsByVersion.get(player) ?? []), ...results]);
     this.#report([
@@ -93,7 +97,9 @@ export class Round {
   /** Writes the summary at once, because a job may reach its time limit. */
   #report(lines: readonly string[]): void {
     this.#lines.push(...lines);
-    const counts = [...this.#resultsByVersion].map(([player, results]) => `${player}: ${countsOfEnds(results)}`);
+    const counts = [...this.#resultsByVersion].map(
+      ([player, results]) => `${player}: ${countsOfEnds(results)}`,
+    );
     writeFileSync(join(this.#folder, SUMMARY_FILE), [...this.#lines, '', ...counts, ''].join('\n'));
   }
 }
@@ -106,5 +112,7 @@ function keptResultIn(folder: string, life: Life): KeptResult | null {
   if (!existsSync(file)) return null;
   const kept: KeptResult = JSON.parse(readFileSync(file, 'utf8'));
   if (JSON.stringify(kept.life) === JSON.stringify(life)) return kept;
-  throw new Error(`${folder} has the result of another life. Delete it, or name another folder in --report.`);
+  throw new Error(
+    `${folder} has the result of another life. Delete it, or name another folder in --report.`,
+  );
 }

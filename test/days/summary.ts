@@ -15,7 +15,8 @@ export interface DayResult {
   readonly story: readonly string[];
 }
 
-export const isFailure = ({ end }: DayResult): boolean => !['healthy', 'loss', 'general way out'].includes(end);
+export const isFailure = ({ end }: DayResult): boolean =>
+  !['healthy', 'loss', 'general way out'].includes(end);
 
 export const lineOf = (name: string, { end, predicted, rows, seconds }: DayResult): string =>
   `${name}: ${end} (predicted: ${predicted}), ${rows} rows, ${seconds} s`;
@@ -35,7 +36,9 @@ export function summaryOf(results: readonly DayResult[], wanted: number): string
     'dead ends': daysThatEnd('dead-end'),
     'days that needed the general way out': daysThatEnd('general way out'),
     'days whose faults destroyed a table, which was named': daysThatEnd('loss'),
-    'ends that the simulator had predicted': played.filter(({ end, predicted }) => end === predicted).length,
+    'ends that the simulator had predicted': played.filter(
+      ({ end, predicted }) => end === predicted,
+    ).length,
   };
   return Object.entries(counts)
     .map(([what, count]) => `${String(count).padStart(7)} ${what}\n`)

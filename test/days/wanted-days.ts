@@ -21,6 +21,8 @@ export const SUMMARY_FILE = 'summary.txt';
 export function namedDays(): ReadonlyMap<string, string> {
   const lines = readFileSync('test/days/named-days.jsonl', 'utf8').trimEnd().split('\n');
   return new Map(
-    lines.map(line => JSON.parse(line) as [string, unknown]).map(([name, day]) => [name, JSON.stringify(day)]),
+    lines
+      .map(line => JSON.parse(line) as [string, unknown])
+      .map(([name, day]) => [name, JSON.stringify(day)]),
   );
 }

@@ -4,7 +4,12 @@ import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 import { query, type Row } from '../faults/ask.ts';
 import type { LabHost } from '../lab/lab.ts';
 import { patience } from '../lab/real-images.ts';
-import { CHANGE_MARK, type Declaration, type DeclaredMachine, type DeclaredNode } from './declaration.ts';
+import {
+  CHANGE_MARK,
+  type Declaration,
+  type DeclaredMachine,
+  type DeclaredNode,
+} from './declaration.ts';
 
 export interface Container {
   readonly host: string;
@@ -61,7 +66,8 @@ export class Witness {
   }
 
   sqlAt(address: string): Sql {
-    return statement => query(address, statement, { password: this.#password, limitMs: patience(4000) });
+    return statement =>
+      query(address, statement, { password: this.#password, limitMs: patience(4000) });
   }
 
   /** Looks until the cluster has no trouble, or nothing has happened for `quietMs`. */
@@ -80,17 +86,23 @@ export class Witness {
 
   async look(declaration: Declaration): Promise<Sight> {
     const containers = (await Promise.all(this.#runningHosts().map(containersOn))).flat();
-    const frontends = containers.filter(({ service, isRunning }) => service === 'starrocks-fe' && isRunning);
+    const frontends = containers.filter(
+      ({ service, isRunning }) => service === 'starrocks-fe' && isRunning,
+    );
     const views = await Promise.all(frontends.map(({ host }) => this.#membersAt(host)));
     const members = views.find((view, at) => view?.leader === frontends[at]?.host) ?? null;
-    const clusterIds = [...new Set(views.flatMap(view => view?.frontends.map(row => row['ClusterId'] ?? '') ?? []))];
+    const clusterIds = [
+      ...new Set(views.flatMap(view => view?.frontends.map(row => row['ClusterId'] ?? '') ?? [])),
+    ];
     const [troubleOfNodes] = troublesOfNodes(declaration, containers, members);
     const tablets = members === null ? null : await this.#tablets(members).catch(() => null);
     const rows = [...(members?.frontends ?? []), ...(members?.backends ?? [])];
     const trouble =
       troubleOfNodes ??
       rows.flatMap(row => (row['Alive'] === 'true' ? [] : `a member on ${row['IP']} is dead`))[0] ??
-      (tablets?.every(({ isWhole }) => isWhole) ? await this.#troubleOfClients(members) : 'tablets lack replicas');
+      (tablets?.every(({ isWhole }) => isWhole)
+        ? await this.#troubleOfClients(members)
+        : 'tablets lack replicas');
     const state = JSON.stringify([
       trouble,
       rows.map(row => [
@@ -113,7 +125,9 @@ export class Witness {
       const replicas = await sql(`ADMIN SHOW REPLICA STATUS FROM ${quoted}`);
       for (const id of new Set(replicas.map(row => row['TabletId']))) {
         const own = replicas.filter(row => row['TabletId'] === id);
-        const holders = backends.filter(be => own.some(row => row['BackendId'] === be['BackendId']));
+        const holders = backends.filter(be =>
+          own.some(row => row['BackendId'] === be['BackendId']),
+        );
         const isWhole = own.every(row => row['Status'] === 'OK');
         tablets.push({ table: name, hosts: holders.map(be => be['IP'] ?? ''), isWhole });
       }
@@ -161,7 +175,9 @@ export async function containersOn(host: LabHost): Promise<Container[]> {
     isRunning: State.Status === 'running',
     image: Config.Image,
     variables: (Config.Env ?? []).map(pair => pair.replace(/=.*/s, '')),
-    folders: Mounts.flatMap(({ Source, Destination }) => (DATA_IN_CONTAINER.test(Destination) ? Source : [])),
+    folders: Mounts.flatMap(({ Source, Destination }) =>
+      DATA_IN_CONTAINER.test(Destination) ? Source : [],
+    ),
   }));
 }
 
@@ -172,8 +188,15 @@ export function troublesOfNodes(
   members: Members | null,
 ): string[] {
   if (members === null) return ['no FE leads'];
-  const differences = (kind: 'fe' | 'be', machine: DeclaredMachine, node: DeclaredNode, row?: Row): string[] => {
-    const container = containers.find(one => one.host === machine.address && one.service === `starrocks-${kind}`);
+  const differences = (
+    kind: 'fe' | 'be',
+    machine: DeclaredMachine,
+    node: DeclaredNode,
+    row?: Row,
+  ): string[] => {
+    const container = containers.find(
+      one => one.host === machine.address && one.service === `starrocks-${kind}`,
+    );
     if (!container?.isRunning) return ['does not run'];
     if (row?.['Alive'] !== 'true') return [row === undefined ? 'is no member' : 'is dead'];
     const isObserver = row['Role'] === 'OBSERVER';
@@ -192,16 +215,21 @@ export function troublesOfNodes(
   ] as const;
   return kinds.flatMap(([kind, rows, port]) => {
     const isRowOf = (machine: DeclaredMachine, row: Row) =>
-      row['IP'] === machine.address && (machine.isInMaintenance || row[port] === `${machine[kind]?.port}`);
+      row['IP'] === machine.address &&
+      (machine.isInMaintenance || row[port] === `${machine[kind]?.port}`);
     return [
       ...machines.flatMap(machine => {
         const node = machine[kind];
         if (node === null || machine.isInMaintenance) return [];
         const row = rows.find(one => isRowOf(machine, one));
-        return differences(kind, machine, node, row).map(text => `${machine.address}/starrocks-${kind} ${text}`);
+        return differences(kind, machine, node, row).map(
+          text => `${machine.address}/starrocks-${kind} ${text}`,
+        );
       }),
       ...rows.flatMap(row =>
-        machines.some(machine => isRowOf(machine, row)) ? [] : `${row['IP']}:${row[port]} is a member too many`,
+        machines.some(machine => isRowOf(machine, row))
+          ? []
+          : `${row['IP']}:${row[port]} is a member too many`,
       ),
     ];
   });

@@ -15,7 +15,9 @@ let runner: string;
 beforeAll(async () => {
   sandbox = await Sandbox.start({ hosts: 1, first: 141, env: { STANDIN_SPEED: '4' } });
   project = new Project(sandbox.privateKey);
-  project.compile(withStarrocks(sandbox.clusterYaml('default_replication_num: 1\n'), { password: true }));
+  project.compile(
+    withStarrocks(sandbox.clusterYaml('default_replication_num: 1\n'), { password: true }),
+  );
   runner = mkdtempSync(join(tmpdir(), 'starrocks-ha-runner-'));
 });
 
@@ -35,9 +37,14 @@ interface Ran {
 }
 
 async function action(inputs: Record<string, string>): Promise<Ran> {
-  const files = { GITHUB_OUTPUT: join(runner, 'output'), GITHUB_STEP_SUMMARY: join(runner, 'summary') };
+  const files = {
+    GITHUB_OUTPUT: join(runner, 'output'),
+    GITHUB_STEP_SUMMARY: join(runner, 'summary'),
+  };
   for (const file of Object.values(files)) writeFileSync(file, '');
-  const env = Object.fromEntries(Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value]));
+  const env = Object.fromEntries(
+    Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value]),
+  );
   const child = spawn(process.execPath, [resolve('.github/actions/deploy/dist/index.cjs')], {
     cwd: project.folder,
     env: {
@@ -57,10 +64,9 @@ async function action(inputs: Record<string, string>): Promise<Ran> {
   for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (log += chunk));
   const code = await new Promise<number | null>(done => child.once('close', done));
   const outputs = Object.fromEntries(
-    [...readFileSync(files.GITHUB_OUTPUT, 'utf8').matchAll(/^(.+?)<<(\S+)\n([\s\S]*?)\n\2$/gm)].map(match => [
-      match[1] ?? '',
-      match[3] ?? '',
-    ]),
+    [...readFileSync(files.GITHUB_OUTPUT, 'utf8').matchAll(/^(.+?)<<(\S+)\n([\s\S]*?)\n\2$/gm)].map(
+      match => [match[1] ?? '', match[3] ?? ''],
+    ),
   );
   return { code, log, outputs, summary: readFileSync(files.GITHUB_STEP_SUMMARY, 'utf8') };
 }
@@ -98,7 +104,12 @@ describe('the Action', () => {
       readFileSync(join(outputs['report'] ?? '', 'report.json'), 'utf8'),
     ].join('\n');
     const keyLine = sandbox.privateKey.split('\n')[1] ?? '';
-    for (const form of [PASSWORD, Buffer.from(PASSWORD).toString('base64'), encodeURIComponent(PASSWORD), keyLine]) {
+    for (const form of [
+      PASSWORD,
+      Buffer.from(PASSWORD).toString('base64'),
+      encodeURIComponent(PASSWORD),
+      keyLine,
+    ]) {
       expect(told).not.toContain(form);
     }
   });
@@ -119,7 +130,12 @@ describe('the Action', () => {
   });
 
   it('refuses a generated folder that somebody edited by hand, and says which file', async () => {
-    const file = join(project.generated, 'hosts', sandbox.hosts[0]?.address ?? '', 'conf/fe/fe.conf');
+    const file = join(
+      project.generated,
+      'hosts',
+      sandbox.hosts[0]?.address ?? '',
+      'conf/fe/fe.conf',
+    );
     const before = readFileSync(file, 'utf8');
     writeFileSync(file, `${before}\nqe_slow_log_ms = 1\n`);
     const { code, log } = await action(inputs('deploy'));

@@ -19,7 +19,10 @@ function story(): void {
 
   it('`status` fails for each node that could not start again, and `restart` stops none', async () => {
     const { outcome, findings } = await cluster.run('status');
-    const nodes = cluster.hosts.flatMap(({ address }) => [`${address}/starrocks-be`, `${address}/starrocks-fe`]);
+    const nodes = cluster.hosts.flatMap(({ address }) => [
+      `${address}/starrocks-be`,
+      `${address}/starrocks-fe`,
+    ]);
     const found = findings.filter(({ kind }) => kind === 'cannot-start').map(({ node }) => node);
     expect([outcome, found.sort()]).toEqual(['failed', nodes.sort()]);
     expect(codesOf(await cluster.run('restart', { reason: 'a test' }))).toContain('E_CANNOT_START');

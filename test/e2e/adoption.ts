@@ -25,7 +25,12 @@ const waits = { timeout: patience(90_000), interval: 500 };
  */
 export type Mounts = 'file' | 'script' | 'folder';
 
-async function runByHand(host: LabHost, kind: 'fe' | 'be', mounts: Mounts, more = ''): Promise<void> {
+async function runByHand(
+  host: LabHost,
+  kind: 'fe' | 'be',
+  mounts: Mounts,
+  more = '',
+): Promise<void> {
   const [there, home, image] = [host.deployDir, `/opt/starrocks/${kind}`, imageOf(kind, version)];
   const [folder, key] = kind === 'fe' ? ['meta', 'meta_dir'] : ['storage', 'storage_root_path'];
   const [conf, script] = [`${there}/conf/${kind}`, `${there}/run/bin/${kind}-entrypoint.sh`];
@@ -41,19 +46,25 @@ async function runByHand(host: LabHost, kind: 'fe' | 'be', mounts: Mounts, more 
     `docker run --rm -v ${conf}:/out ${image} cp -R ${home}/conf/${mounts === 'folder' ? '.' : `${kind}.conf`} /out`,
     `sed -i s/8192m/512m/ ${conf}/${kind}.conf`,
     `printf '\\n%s\\n' 'priority_networks = ${host.address}/32' '${key} = ${data}' >>${conf}/${kind}.conf`,
-    ...(mounts === 'script' ? [`mkdir -p ${there}/run/bin`, `echo 'exec ${start}' >${script}`] : []),
+    ...(mounts === 'script'
+      ? [`mkdir -p ${there}/run/bin`, `echo 'exec ${start}' >${script}`]
+      : []),
     `docker run -d --name starrocks-${kind} --network host --restart unless-stopped -v ${volumes.join(' -v ')} ${image} ` +
       (mounts === 'script' ? `bash /${kind}-entrypoint.sh` : start),
   ];
   await must(host, commands.join(' && '));
 }
 
-export async function startAllByHand(cluster: Cluster<LabHost>, machines: readonly Mounts[]): Promise<void> {
+export async function startAllByHand(
+  cluster: Cluster<LabHost>,
+  machines: readonly Mounts[],
+): Promise<void> {
   const first = cluster.host(0);
   const sql = (statement: string) => cluster.sql(first, statement);
   const become = (nodes: string, count: number) =>
     vi.waitFor(
-      async () => expect(column(await sql(`SHOW ${nodes}`), 'Alive')).toEqual(Array(count).fill('true')),
+      async () =>
+        expect(column(await sql(`SHOW ${nodes}`), 'Alive')).toEqual(Array(count).fill('true')),
       waits,
     );
   for (const [index, mounts] of machines.entries()) {
@@ -75,7 +86,10 @@ export interface MadeByHand {
 }
 
 /** Gives the suite that calls it a lab with such a cluster, and hands that to `ready` before the first test. */
-export function madeByHand(machines: readonly Mounts[], ready: (made: MadeByHand) => unknown): void {
+export function madeByHand(
+  machines: readonly Mounts[],
+  ready: (made: MadeByHand) => unknown,
+): void {
   let lab: Lab | undefined;
   let cluster: LabCluster | undefined;
 
@@ -87,7 +101,10 @@ export function madeByHand(machines: readonly Mounts[], ready: (made: MadeByHand
     await cluster.client();
     const clusterYaml = (await imported(cluster, lab.knownHosts)).clusterYaml;
     // The program's commands look for the host keys here.
-    cpSync(join(cluster.project.folder, 'known_hosts'), join(cluster.project.folder, KNOWN_HOSTS_FILE));
+    cpSync(
+      join(cluster.project.folder, 'known_hosts'),
+      join(cluster.project.folder, KNOWN_HOSTS_FILE),
+    );
     cluster.project.compile(clusterYaml);
     cluster.project.commit('from hand to git');
     await ready({ cluster, clusterYaml });
@@ -100,7 +117,10 @@ export function madeByHand(machines: readonly Mounts[], ready: (made: MadeByHand
 }
 
 /** Compiles cluster.yaml with version 0.6.0, and runs a command of that version, which must succeed. */
-export async function runOldVersion(project: Project, ...command: readonly string[]): Promise<void> {
+export async function runOldVersion(
+  project: Project,
+  ...command: readonly string[]
+): Promise<void> {
   const source = mkdtempSync(join(tmpdir(), 'starrocks-ha-source-'));
   const run = $({ cwd: project.folder, env: { ...process.env, ...project.env }, quiet: true });
   const old = (...words: readonly string[]) =>
@@ -121,7 +141,10 @@ export async function runOldVersion(project: Project, ...command: readonly strin
 }
 
 /** Adopts with version 0.6.0, which overwrote the files that the containers mount. Then compiles with this version. */
-export async function adoptWithOldVersion({ cluster: { project }, clusterYaml }: MadeByHand): Promise<void> {
+export async function adoptWithOldVersion({
+  cluster: { project },
+  clusterYaml,
+}: MadeByHand): Promise<void> {
   await runOldVersion(project, 'adopt', '--reason', 'from hand to git');
   project.compile(clusterYaml);
   project.commit('compiled by this version');
@@ -129,4 +152,8 @@ export async function adoptWithOldVersion({ cluster: { project }, clusterYaml }:
 
 /** Returns the text of the conf file that each container of the machine finds at its next start. */
 export const confsOf = (host: LabHost): Promise<string[]> =>
-  Promise.all(KINDS.map(async kind => (await host.run(`cat ${host.deployDir}/conf/${kind}/${kind}.conf`)).stdout));
+  Promise.all(
+    KINDS.map(
+      async kind => (await host.run(`cat ${host.deployDir}/conf/${kind}/${kind}.conf`)).stdout,
+    ),
+  );

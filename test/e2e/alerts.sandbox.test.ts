@@ -43,7 +43,10 @@ const tests = (): void => {
     const host = `hosts/${ADDRESS}`;
     for (const [path, file] of files ?? []) {
       mkdirSync(dirname(join(folder, path)), { recursive: true });
-      writeFileSync(join(folder, path), file.text.replace(/\b(for|\w+_interval): \d+[ms]$/gm, '$1: 500ms'));
+      writeFileSync(
+        join(folder, path),
+        file.text.replace(/\b(for|\w+_interval): \d+[ms]$/gm, '$1: 500ms'),
+      );
     }
     const { services } = parse(files?.get(`${host}/docker-compose.yml`)?.text ?? '');
     const options: string[] = services['starrocks-alertmanager'].command;

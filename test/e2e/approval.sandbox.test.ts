@@ -27,7 +27,10 @@ afterAll(async () => {
 const limit = (percent: number) => (_host: SandboxHost, index: number) =>
   index === 1 ? `, be_conf: { load_process_max_memory_limit_percent: "${percent}" }` : '';
 const wanted = (policy = '', more = '') =>
-  sandbox.clusterYaml(policy, (host, index) => `${limit(20)(host, index)}${index === 0 ? more : ''}`);
+  sandbox.clusterYaml(
+    policy,
+    (host, index) => `${limit(20)(host, index)}${index === 0 ? more : ''}`,
+  );
 
 /** Returns the output `approval` of the plan job, as deploy.yml passes it on. */
 async function approve(): Promise<string> {
@@ -38,7 +41,9 @@ async function approve(): Promise<string> {
 
 const containers = (): string[] =>
   sandbox.hosts.flatMap(one =>
-    one.engine.containers.map(c => `${one.address} ${c.service.name} ${c.id} ${c.startedAt} ${c.status}`),
+    one.engine.containers.map(
+      c => `${one.address} ${c.service.name} ${c.id} ${c.startedAt} ${c.status}`,
+    ),
   );
 const codes = (report: RunReport): string[] => report.problems.map(problem => problem.code);
 
@@ -89,7 +94,9 @@ describe('a deploy that waited for its approval', () => {
   it('runs the approved steps once no other step is needed', async () => {
     const [, , third] = sandbox.hosts;
     third?.engine.containers.find(one => one.service.name === 'starrocks-be')?.start();
-    await expect.poll(async () => (await project.run('status')).outcome, { timeout: 60_000 }).toBe('differs');
+    await expect
+      .poll(async () => (await project.run('status')).outcome, { timeout: 60_000 })
+      .toBe('differs');
     const report = await project.run('deploy', { encodedApproval: await approve() });
     expect([report.outcome, codes(report)]).toEqual(['changed', []]);
     expect(report.steps.filter(step => step.outcome === 'done').map(step => step.title)).toEqual([

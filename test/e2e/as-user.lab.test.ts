@@ -12,7 +12,14 @@ let root: string;
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'starrocks-ha-user-'));
   chmodSync(root, 0o755);
-  for (const folder of ['be/storage/data/7', 'be/storage/meta', 'be/conf', 'be/lib', 'run/state/be', 'run/state-copy'])
+  for (const folder of [
+    'be/storage/data/7',
+    'be/storage/meta',
+    'be/conf',
+    'be/lib',
+    'run/state/be',
+    'run/state-copy',
+  ])
     mkdirSync(join(root, folder), { recursive: true });
   for (const file of [
     'be/storage/meta/CURRENT',
@@ -38,10 +45,12 @@ describeInLab('a node that does not run as root', () => {
   it('takes ownership of its folders and of data written as root, but not of programs or secrets', () => {
     const { status, stdout, stderr } = run('id -u; echo more >"$STARROCKS_ROOT/be/pid"');
     expect([status, stderr]).toEqual([0, '']);
-    expect(stdout).toMatch(new RegExp(`be/storage now belongs to ${UID}:${UID}\\n(.*\\n)*${UID}\\n$`));
-    expect(['be/storage', 'be/storage/data/7/tablet', 'be/conf', 'be/lib', 'run/state/be'].map(owner)).toEqual(
-      Array(5).fill(UID),
+    expect(stdout).toMatch(
+      new RegExp(`be/storage now belongs to ${UID}:${UID}\\n(.*\\n)*${UID}\\n$`),
     );
+    expect(
+      ['be/storage', 'be/storage/data/7/tablet', 'be/conf', 'be/lib', 'run/state/be'].map(owner),
+    ).toEqual(Array(5).fill(UID));
     expect(['be/lib/starrocks_be', 'run/state/be/secrets'].map(owner)).toEqual([0, 0]);
   });
 

@@ -11,10 +11,15 @@ const TIME_AND_STATEMENT = String.raw`s/^.*\[query\] \|Timestamp=([0-9]+)\|Clien
  * Returns the first 60 characters of each statement that a client has sent to these FEs, as their audit logs have it.
  * @param sinceMs a time of `Date.now`
  */
-export async function auditedStatements(machines: readonly Machine[], sinceMs: number): Promise<string[]> {
+export async function auditedStatements(
+  machines: readonly Machine[],
+  sinceMs: number,
+): Promise<string[]> {
   const logs = await Promise.all(
     machines.map(machine =>
-      machine.run(`find ${machine.deployDir} -name 'fe.audit.log*' -exec sed -nE '${TIME_AND_STATEMENT}' {} +`),
+      machine.run(
+        `find ${machine.deployDir} -name 'fe.audit.log*' -exec sed -nE '${TIME_AND_STATEMENT}' {} +`,
+      ),
     ),
   );
 

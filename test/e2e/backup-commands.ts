@@ -56,9 +56,20 @@ export class BackupCommands {
   }
 
   #start(line: string, incident?: Incident) {
-    const words = [...program(), ...line.split(' '), '--yes', '--json', '--identity', this.#project.keepKey()];
+    const words = [
+      ...program(),
+      ...line.split(' '),
+      '--yes',
+      '--json',
+      '--identity',
+      this.#project.keepKey(),
+    ];
     const env = { PATH: process.env['PATH'], ...this.#project.env };
-    const child = spawn(process.execPath, words, { cwd: this.#project.folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(process.execPath, words, {
+      cwd: this.#project.folder,
+      env,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
     const said = { stdout: '', stderr: '' };
     let happened: Promise<unknown> | undefined;
     child.stdout.setEncoding('utf8').on('data', text => (said.stdout += text));
@@ -82,5 +93,7 @@ export class BackupCommands {
 /** Returns how each table has ended, by its name. */
 export const tableResults = ({ report }: Ended): Record<string, string> =>
   Object.fromEntries(
-    (report.results ?? []).flatMap(({ item, name, kind }) => (item === 'table' ? [[name, kind]] : [])),
+    (report.results ?? []).flatMap(({ item, name, kind }) =>
+      item === 'table' ? [[name, kind]] : [],
+    ),
   );

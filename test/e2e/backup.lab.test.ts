@@ -45,26 +45,37 @@ describeInLab('backups on real machines', () => {
     expect((await cluster.run('deploy')).outcome).toBe('changed');
     const restored = await cluster.project.restore('all');
     expect([restored.outcome, problemsOf(restored)]).toEqual(['differs', []]);
-    const starts = restored.dangers.flatMap(text => / again: (ALTER TABLE .*);$/.exec(text)?.[1] ?? []);
+    const starts = restored.dangers.flatMap(
+      text => / again: (ALTER TABLE .*);$/.exec(text)?.[1] ?? [],
+    );
     // The client may have written while its rows were counted.
     const usual =
       / again: ALTER|^Another cluster|^The backup has no number of rows for the partitions of (orders_of_a_client\.\w+,? )+that/;
     expect(restored.dangers.filter(text => !usual.test(text)).toSorted()).toEqual([
       "The restore created 'ann'@'%' with no password at all, so anybody can log in under that name.",
       "The restore created 'bob'@'10.%' with a password that nobody knows. They cannot log in before they get new passwords.",
-      expect.stringMatching(/^The restore created the role (senior, the role analyst|analyst, the role senior)\.$/),
+      expect.stringMatching(
+        /^The restore created the role (senior, the role analyst|analyst, the role senior)\.$/,
+      ),
       "The restore gave 'ann'@'%': IMPERSONATE ON USER 'bob'@'10.%'; analyst as default roles; the role analyst; the role db_admin.",
       "The restore gave 'bob'@'10.%': INSERT, SELECT ON TABLE sales.order WITH GRANT OPTION; SELECT ON TABLE sales.明细.",
       'The restore gave the role analyst: SELECT ON ALL TABLES IN DATABASE sales; SELECT ON MATERIALIZED VIEW sales.by_day; SELECT ON VIEW reports.top; SELECT ON VIEW sales.big.',
       'The restore gave the role senior: ALTER ON RESOURCE GROUP bi; CREATE VIEW ON DATABASE reports; the role analyst.',
     ]);
     const held = JSON.stringify(await treasuresOf(cluster));
-    for (const off of ['"dynamic_partition.enable" = "false"', '"partition_live_number" = "-1"', '"0 DAY"'])
+    for (const off of [
+      '"dynamic_partition.enable" = "false"',
+      '"partition_live_number" = "-1"',
+      '"0 DAY"',
+    ])
       expect(held).toContain(JSON.stringify(off).slice(1, -1));
     for (const statement of starts) await cluster.sql(cluster.host(0), statement);
     expect(await treasuresOf(cluster)).toEqual(before);
     const inForce = "SELECT is_role_in_session('analyst'), is_role_in_session('db_admin')";
-    const [roles = {}] = await query(cluster.host(0).address, inForce, { user: 'ann', limitMs: patience(30_000) });
+    const [roles = {}] = await query(cluster.host(0).address, inForce, {
+      user: 'ann',
+      limitMs: patience(30_000),
+    });
     expect(Object.values(roles)).toEqual(['1', '0']);
   });
 

@@ -58,7 +58,12 @@ afterAll(async () => {
 
 function wordsOf(command: string, options: readonly string[]): string[] {
   const { project } = cluster;
-  const files = ['--generated', project.generated, '--cluster', join(project.folder, 'cluster.yaml')];
+  const files = [
+    '--generated',
+    project.generated,
+    '--cluster',
+    join(project.folder, 'cluster.yaml'),
+  ];
   return [...program(), command, ...files, '--identity', project.keepKey(), ...options];
 }
 
@@ -70,17 +75,23 @@ function runWith(
 ): Promise<{ code: number; stdout: string }> {
   const words = wordsOf(command, options);
   return new Promise(done =>
-    execFile(process.execPath, words, { env: { PATH: process.env['PATH'], ...keys } }, (error, stdout, stderr) => {
-      said += stdout + stderr;
-      done({ code: Number(error?.code ?? 0), stdout });
-    }),
+    execFile(
+      process.execPath,
+      words,
+      { env: { PATH: process.env['PATH'], ...keys } },
+      (error, stdout, stderr) => {
+        said += stdout + stderr;
+        done({ code: Number(error?.code ?? 0), stdout });
+      },
+    ),
   );
 }
 
 const run = (command: string, ...options: readonly string[]) => runWith(KEYS, command, ...options);
 const backup = (...options: readonly string[]) => run('backup', ...options);
 
-const listed = async (): Promise<BackupManifest[]> => JSON.parse((await backup('--list', '--json')).stdout);
+const listed = async (): Promise<BackupManifest[]> =>
+  JSON.parse((await backup('--list', '--json')).stdout);
 
 it('`backup --dry-run` says what it would copy, and `backup --list` says that there is no backup yet', async () => {
   const { code, stdout } = await backup('--dry-run');
@@ -102,10 +113,15 @@ it('a killed backup is not listed, and the next run completes it from the same s
   expect(await listed()).toEqual([]);
   const [begun] = await cluster.sql(cluster.host(1), 'SHOW BACKUP');
   const { code, stdout } = await backup();
-  expect([code, stdout], said).toEqual([0, expect.stringContaining('lab: backed up 1 database with 1 table')]);
+  expect([code, stdout], said).toEqual([
+    0,
+    expect.stringContaining('lab: backed up 1 database with 1 table'),
+  ]);
   expect(stdout).toMatch(/This run completed the backup \w+, which is as of/);
   const [manifest] = await listed();
-  expect(Object.values(manifest?.databases ?? {}).map(({ snapshot }) => snapshot)).toContain(begun?.['SnapshotName']);
+  expect(Object.values(manifest?.databases ?? {}).map(({ snapshot }) => snapshot)).toContain(
+    begun?.['SnapshotName'],
+  );
 });
 
 it('a backup is verified by a trial restore that is dropped afterwards, and Prometheus gets its timestamp', async () => {
@@ -113,8 +129,12 @@ it('a backup is verified by a trial restore that is dropped afterwards, and Prom
   expect(said).toMatch(/run a test restore .* came back with all \d+ rows?, and their values/);
   const databases = await cluster.sql(cluster.host(0), "SHOW PROC '/dbs'");
   expect(databases.filter(({ DbName: name }) => name?.startsWith('backup_proof_'))).toEqual([]);
-  const { stdout } = await cluster.host(1).run(`cat ${cluster.host(1).deployDir}/conf/prometheus/backups.yml`);
-  expect(stdout).toMatch(/record: starrocks_last_proven_backup_timestamp_seconds\n +expr: vector\(\d{10}\)/);
+  const { stdout } = await cluster
+    .host(1)
+    .run(`cat ${cluster.host(1).deployDir}/conf/prometheus/backups.yml`);
+  expect(stdout).toMatch(
+    /record: starrocks_last_proven_backup_timestamp_seconds\n +expr: vector\(\d{10}\)/,
+  );
   expect((await backup('--list', '--rules')).stdout).toBe(stdout);
 });
 
@@ -125,12 +145,17 @@ it('a backup survives a restart of the leader during the upload, and uses a new 
     if (activity?.endsWith('uploading')) struck ??= leader.run('docker restart starrocks-fe');
   });
   expect([struck === null, report.outcome, problemsOf(report)]).toEqual([false, 'changed', []]);
-  const names = (await listed()).map(({ databases }) => Object.values(databases).map(({ snapshot }) => snapshot));
+  const names = (await listed()).map(({ databases }) =>
+    Object.values(databases).map(({ snapshot }) => snapshot),
+  );
   expect([names.length, new Set(names.flat()).size]).toEqual([2, 2]);
 });
 
 const rowsOf = async (table: string): Promise<string | undefined> => {
-  const [row] = await cluster.sql(cluster.host(0), `SELECT COUNT(DISTINCT id) AS found FROM ${table} WHERE id <= 99`);
+  const [row] = await cluster.sql(
+    cluster.host(0),
+    `SELECT COUNT(DISTINCT id) AS found FROM ${table} WHERE id <= 99`,
+  );
   return row?.['found'];
 };
 
@@ -163,7 +188,10 @@ it('`restore` swaps the restored table in after a confirmation that names it, an
 it('`restore --metadata` puts the FE metadata into a new folder beside the current one', async () => {
   const [{ name = '', metadata } = {}] = await listed();
   const { code, stdout } = await run('restore', '--metadata');
-  expect([code, stdout], said).toEqual([0, expect.stringContaining(`/meta.backup-${name} on ${metadata?.host}.`)]);
+  expect([code, stdout], said).toEqual([
+    0,
+    expect.stringContaining(`/meta.backup-${name} on ${metadata?.host}.`),
+  ]);
   const meta = `${cluster.hosts.find(({ address }) => address === metadata?.host)?.deployDir}/data/fe/meta`;
   const text = (path: string) => readFileSync(path, 'utf8');
   expect(text(`${meta}.backup-${name}/image/VERSION`)).toBe(text(`${meta}/image/VERSION`));
@@ -192,19 +220,33 @@ it('`restore` fails if the bucket has lost a file, and the backup list and Prome
   expect([code, stdout]).toEqual([1, expect.stringContaining('E_ROWS_LOST')]);
   expect(stdout).toMatch(/The backup \w+ is damaged: in sales\.orders/);
   expect((await backup('--list')).stdout).toContain('DAMAGED: in sales.orders');
-  const told = await cluster.host(1).run(`cat ${cluster.host(1).deployDir}/conf/prometheus/backups.yml`);
+  const told = await cluster
+    .host(1)
+    .run(`cat ${cluster.host(1).deployDir}/conf/prometheus/backups.yml`);
   expect(told.stdout).toContain('starrocks_incomplete_backup_timestamp_seconds');
 });
 
 it('`restore --from` brings a table back from an S3 path with read-only keys', async () => {
   const [, { name = '' } = {}] = await listed();
-  const keys = { RESTORE_ACCESS_KEY: s3.reader.access_key, RESTORE_SECRET_KEY: s3.reader.secret_key };
-  const { code, stdout } = await runWith(keys, 'restore', 'sales.orders', '--from', `s3://backups/of/all/lab/${name}`);
-  expect([code, stdout]).toEqual([0, expect.stringContaining(`as sales.orders_restored from the backup ${name}`)]);
-  expect([await rowsOf('sales.orders_restored'), await cluster.sql(cluster.host(0), 'SHOW REPOSITORIES')]).toEqual([
-    '1',
-    [],
+  const keys = {
+    RESTORE_ACCESS_KEY: s3.reader.access_key,
+    RESTORE_SECRET_KEY: s3.reader.secret_key,
+  };
+  const { code, stdout } = await runWith(
+    keys,
+    'restore',
+    'sales.orders',
+    '--from',
+    `s3://backups/of/all/lab/${name}`,
+  );
+  expect([code, stdout]).toEqual([
+    0,
+    expect.stringContaining(`as sales.orders_restored from the backup ${name}`),
   ]);
+  expect([
+    await rowsOf('sales.orders_restored'),
+    await cluster.sql(cluster.host(0), 'SHOW REPOSITORIES'),
+  ]).toEqual(['1', []]);
   expect(said).not.toContain(keys.RESTORE_SECRET_KEY);
 });
 

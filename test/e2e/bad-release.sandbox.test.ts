@@ -36,7 +36,9 @@ it('FEs that were stopped because they all exit at one journal entry get the nex
   }
 
   const failed = await project.run('deploy');
-  expect(failed.problems.map(({ message }) => message)).toEqual([expect.stringContaining('has refused its metadata')]);
+  expect(failed.problems.map(({ message }) => message)).toEqual([
+    expect.stringContaining('has refused its metadata'),
+  ]);
   expect(failed.problems[0]?.hint).toContain(`a newer patch of ${seriesOf(RECOMMENDED_RELEASE)}`);
 
   for (const host of sandbox.hosts) await host.run('docker stop starrocks-fe');

@@ -16,7 +16,9 @@ describeInLab('blacklisting BEs before their restart', () => {
 
   /** A BE reads this setting only when it starts. */
   const declare = (percent: number) =>
-    cluster.declare({ host: () => ({ be_conf: { load_process_max_memory_limit_percent: String(percent) } }) });
+    cluster.declare({
+      host: () => ({ be_conf: { load_process_max_memory_limit_percent: String(percent) } }),
+    });
 
   /** Returns for each FE the ids that somebody has put on its blacklist. */
   const entries = () =>
@@ -29,9 +31,9 @@ describeInLab('blacklisting BEs before their restart', () => {
     );
 
   const idOf = async (index: number) =>
-    (await cluster.sql(cluster.host(0), 'SHOW BACKENDS')).find(row => row['IP'] === cluster.host(index).address)?.[
-      'BackendId'
-    ];
+    (await cluster.sql(cluster.host(0), 'SHOW BACKENDS')).find(
+      row => row['IP'] === cluster.host(index).address,
+    )?.['BackendId'];
 
   const blacklistFindings = async () =>
     (await cluster.run('status')).findings.flatMap(({ kind, severity, node }) =>
@@ -41,7 +43,9 @@ describeInLab('blacklisting BEs before their restart', () => {
   it('status names a BE that a killed run has left on the blacklist', async () => {
     const id = await idOf(0);
     declare(20);
-    await killedAt(cluster.project, /restart starrocks-be on/, () => closes(cluster.host(0), BE_PORT));
+    await killedAt(cluster.project, /restart starrocks-be on/, () =>
+      closes(cluster.host(0), BE_PORT),
+    );
     expect(await entries()).toEqual([[id], [id], [id]]);
     await becomes(blacklistFindings, [`error ${cluster.host(0).address}/starrocks-be`]);
   });
@@ -63,7 +67,9 @@ describeInLab('blacklisting BEs before their restart', () => {
     expect(await blacklistFindings()).toEqual([`warning ${third}/starrocks-be`]);
     declare(25);
     const report = await cluster.run('deploy');
-    expect(titlesOf(report).filter(title => title.startsWith('restart'))).toEqual([`restart starrocks-be on ${third}`]);
+    expect(titlesOf(report).filter(title => title.startsWith('restart'))).toEqual([
+      `restart starrocks-be on ${third}`,
+    ]);
     expect(laterOf(report)).toEqual([0, 1].map(index => `E_GATE ${cluster.host(index).address}`));
     expect(await entries()).toEqual([[], [id], []]);
     await cluster.sql(cluster.host(1), `DELETE BACKEND BLACKLIST ${id}`);

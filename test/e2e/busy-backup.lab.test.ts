@@ -26,8 +26,16 @@ const drop = (table: string): string => `DROP TABLE IF EXISTS dw.${table} FORCE`
 /** The three ways in which dbt builds a model. */
 const DBT_RUN = [
   [drop('recreated'), ...create('recreated')],
-  [...create('renamed__dbt_tmp'), drop('renamed'), 'ALTER TABLE dw.renamed__dbt_tmp RENAME renamed'],
-  [...create('overwritten__dbt_tmp'), 'INSERT OVERWRITE dw.overwritten VALUES (8)', drop('overwritten__dbt_tmp')],
+  [
+    ...create('renamed__dbt_tmp'),
+    drop('renamed'),
+    'ALTER TABLE dw.renamed__dbt_tmp RENAME renamed',
+  ],
+  [
+    ...create('overwritten__dbt_tmp'),
+    'INSERT OVERWRITE dw.overwritten VALUES (8)',
+    drop('overwritten__dbt_tmp'),
+  ],
 ].flat();
 /** Stands for dbt's own work between two statements. */
 const PAUSE_MS = 300;
@@ -87,9 +95,14 @@ describeInLab("ten backups beside a loop of dbt's statements", () => {
     cluster.declare({ more: { backup: s3.backup } });
     expect(problemsOf(await cluster.run('deploy'))).toEqual([]);
     // A new BE takes no table before its first report of its disks.
-    const capacity = async () => Number.parseFloat((await sql('SHOW BACKENDS'))[0]?.['TotalCapacity'] ?? '0');
+    const capacity = async () =>
+      Number.parseFloat((await sql('SHOW BACKENDS'))[0]?.['TotalCapacity'] ?? '0');
     await expect.poll(capacity, { timeout: patience(30_000), interval: 500 }).toBeGreaterThan(0);
-    for (const statement of [PATIENT_PLANNER, 'CREATE DATABASE dw', ...[...LEFT_ALONE, ...REBUILT].flatMap(create)])
+    for (const statement of [
+      PATIENT_PLANNER,
+      'CREATE DATABASE dw',
+      ...[...LEFT_ALONE, ...REBUILT].flatMap(create),
+    ])
       await sql(statement);
   });
 
@@ -99,7 +112,9 @@ describeInLab("ten backups beside a loop of dbt's statements", () => {
       const { code, report, screen } = await commands.run('backup', [/reading users/, startLoop]);
       const [name] = /\d{8}T\d{6}Z/.exec(report.headline ?? '') ?? expect.unreachable(screen);
       const { databases, missing }: BackupManifest = readJson(`${name}/manifest.json`);
-      const inSnapshot = Object.keys(readJson(`__ss_${databases['dw']?.snapshot}/__info_`).backup_objects);
+      const inSnapshot = Object.keys(
+        readJson(`__ss_${databases['dw']?.snapshot}/__info_`).backup_objects,
+      );
       const held = inSnapshot.filter(table => databases['dw']?.tables.includes(table));
       expect(held, screen).toEqual(expect.arrayContaining(LEFT_ALONE));
       for (const table of REBUILT.filter(one => !held.includes(one)))
@@ -117,14 +132,23 @@ describeInLab("ten backups beside a loop of dbt's statements", () => {
     isLooping = false;
     const rounds = await loop;
     expect(rounds).toBeGreaterThanOrEqual(10);
-    const held = REBUILT.map(table => `${table} in ${heldTables.filter(one => one === table).length}`);
-    process.stdout.write(`Beside ${rounds} runs of dbt: ${held.join(', ')} of 10 backups, and named by the others.\n`);
+    const held = REBUILT.map(
+      table => `${table} in ${heldTables.filter(one => one === table).length}`,
+    );
+    process.stdout.write(
+      `Beside ${rounds} runs of dbt: ${held.join(', ')} of 10 backups, and named by the others.\n`,
+    );
   });
 
   it('the last backup comes back, and its sources have the rows that the first one has counted', async () => {
     const restored = await commands.run('restore dw');
-    const verified = Object.fromEntries(LEFT_ALONE.map(table => [`dw_restored.${table}`, 'verified']));
-    expect([problemsOf(restored.report), tableResults(restored)], restored.screen).toMatchObject([[], verified]);
+    const verified = Object.fromEntries(
+      LEFT_ALONE.map(table => [`dw_restored.${table}`, 'verified']),
+    );
+    expect([problemsOf(restored.report), tableResults(restored)], restored.screen).toMatchObject([
+      [],
+      verified,
+    ]);
   });
 
   epilogue(() => cluster);

@@ -47,21 +47,35 @@ describeInLab('a cluster of three machines that was made by hand', () => {
     await vi.waitFor(() => sql('SHOW FRONTENDS'), waits);
     for (const host of [second, third]) {
       await sql(`ALTER SYSTEM ADD FOLLOWER '${host.address}:9010'`);
-      await run(host, 'fe', `-e TZ=Asia/Tokyo -v /data/fe:/data/fe ${mounted('fe')}`, `--helper ${first.address}:9010`);
-      const alive = async () => column(await sql('SHOW FRONTENDS'), 'Alive').filter(one => one === 'true').length;
+      await run(
+        host,
+        'fe',
+        `-e TZ=Asia/Tokyo -v /data/fe:/data/fe ${mounted('fe')}`,
+        `--helper ${first.address}:9010`,
+      );
+      const alive = async () =>
+        column(await sql('SHOW FRONTENDS'), 'Alive').filter(one => one === 'true').length;
       await vi.waitFor(async () => expect(await alive()).toBe(host === second ? 2 : 3), waits);
     }
 
     const disks = 'storage_root_path = /data/be,medium:SSD;/disk2/be';
     await conf(second, 'be', '', network, disks);
     await must(second, "printf '<configuration/>\\n' >/etc/starrocks/hdfs-site.xml");
-    await run(first, 'be', '-v /data/be:/opt/starrocks/be/storage --add-host namenode.internal:10.1.2.3');
+    await run(
+      first,
+      'be',
+      '-v /data/be:/opt/starrocks/be/storage --add-host namenode.internal:10.1.2.3',
+    );
     const site = '-v /etc/starrocks/hdfs-site.xml:/opt/starrocks/be/conf/hdfs-site.xml';
     await run(second, 'be', `-v /data/be:/data/be -v /disk2/be:/disk2/be ${site} ${mounted('be')}`);
     await run(third, 'be', '-v /data/be:/opt/starrocks/be/storage -e AWS_REGION=eu-central-1');
-    for (const { address } of cluster.hosts) await sql(`ALTER SYSTEM ADD BACKEND '${address}:9050'`);
+    for (const { address } of cluster.hosts)
+      await sql(`ALTER SYSTEM ADD BACKEND '${address}:9050'`);
     const live = ['true', 'true', 'true'];
-    await vi.waitFor(async () => expect(column(await sql('SHOW BACKENDS'), 'Alive')).toEqual(live), waits);
+    await vi.waitFor(
+      async () => expect(column(await sql('SHOW BACKENDS'), 'Alive')).toEqual(live),
+      waits,
+    );
     await cluster.client();
 
     const before = await cluster.containers();
@@ -69,21 +83,24 @@ describeInLab('a cluster of three machines that was made by hand', () => {
     expect(notes).toEqual(notesOnStockConf(version));
     // The image sets it, not a person.
     expect(clusterYaml).not.toContain('STANDIN_SPEED');
-    const undecided = withoutFirewallLine(clusterYaml).replace('cluster: starrocks', 'cluster: lab');
+    const undecided = withoutFirewallLine(clusterYaml).replace(
+      'cluster: starrocks',
+      'cluster: lab',
+    );
     cluster.project.compile(undecided);
     cluster.project.commit('from hand to git');
     const report = await cluster.run('adopt', { reason: 'from hand to git' });
     expect([report.problems, report.outcome]).toEqual([[], 'changed']);
     // These deploys only save the list of FEs on the machines and set the packet filters, and restart nothing.
     const { outcome, findings } = await cluster.deploy();
-    expect([outcome, findings.flatMap(({ kind, needs_decision }) => (needs_decision ? kind : []))]).toEqual([
-      'differs',
-      ['ports-undecided'],
-    ]);
-    expect([await takesConnection(first.address, 9020), await takesConnection(first.address, 8040)]).toEqual([
-      false,
-      true,
-    ]);
+    expect([
+      outcome,
+      findings.flatMap(({ kind, needs_decision }) => (needs_decision ? kind : [])),
+    ]).toEqual(['differs', ['ports-undecided']]);
+    expect([
+      await takesConnection(first.address, 9020),
+      await takesConnection(first.address, 8040),
+    ]).toEqual([false, true]);
     cluster.project.compile(`${undecided}firewall: true\n`);
     cluster.project.commit('close all ports');
     await cluster.deploy();

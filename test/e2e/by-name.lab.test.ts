@@ -30,7 +30,11 @@ function story(): void {
     cluster = new LabCluster(lab);
     names = lab.hosts.map(nameOf);
     const lines = lab.hosts.map(host => `'${host.address} ${nameOf(host)} ${host.name}'`).join(' ');
-    await Promise.all(lab.hosts.map(host => must(host, `printf '%s\\n' '127.0.0.1 localhost' ${lines} >/etc/hosts`)));
+    await Promise.all(
+      lab.hosts.map(host =>
+        must(host, `printf '%s\\n' '127.0.0.1 localhost' ${lines} >/etc/hosts`),
+      ),
+    );
     // The runner knows the names too, and /etc/hosts of this machine stays as it is.
     const { lookup } = dns;
     vi.spyOn(dns, 'lookup').mockImplementation((name, ...others) =>
@@ -52,7 +56,8 @@ function story(): void {
   it('an FQDN cluster is imported with its host names, and adopted without a restart', async () => {
     const [first, ...others] = [cluster.host(0), cluster.host(1), cluster.host(2)] as const;
     const sql = (statement: string) => cluster.sql(first, statement);
-    const alive = async (nodes: string) => column(await sql(`SHOW ${nodes}`), 'Alive').filter(one => one === 'true');
+    const alive = async (nodes: string) =>
+      column(await sql(`SHOW ${nodes}`), 'Alive').filter(one => one === 'true');
     const fe = `-v /data/fe:/opt/starrocks/fe/meta ${mounted('fe')}`;
     await Promise.all(cluster.hosts.map(host => conf(host, 'fe', 's/8192m/512m/')));
     await run(first, 'fe', fe, '--host_type FQDN');
@@ -61,9 +66,12 @@ function story(): void {
       await sql(`ALTER SYSTEM ADD FOLLOWER '${nameOf(host)}:9010'`);
       await run(host, 'fe', fe, `--host_type FQDN --helper ${nameOf(first)}:9010`);
     }
-    await Promise.all(cluster.hosts.map(host => run(host, 'be', '-v /data/be:/opt/starrocks/be/storage')));
+    await Promise.all(
+      cluster.hosts.map(host => run(host, 'be', '-v /data/be:/opt/starrocks/be/storage')),
+    );
     for (const name of names) await sql(`ALTER SYSTEM ADD BACKEND '${name}:9050'`);
-    for (const nodes of ['FRONTENDS', 'BACKENDS']) await becomes(() => alive(nodes), ['true', 'true', 'true']);
+    for (const nodes of ['FRONTENDS', 'BACKENDS'])
+      await becomes(() => alive(nodes), ['true', 'true', 'true']);
     await cluster.client();
 
     const before = await cluster.containers();
@@ -87,9 +95,16 @@ function story(): void {
       expect(column(rows, 'IP').toSorted()).toEqual(names);
       expect(column(rows, 'Version').map(one => one.split('-')[0])).toEqual([next, next, next]);
     }
-    expect(column(report.proxies ?? [], 'State')).toEqual(['answers', 'answers', 'answers', 'answers']);
+    expect(column(report.proxies ?? [], 'State')).toEqual([
+      'answers',
+      'answers',
+      'answers',
+      'answers',
+    ]);
     expect((await cluster.run('deploy')).outcome).toBe('unchanged');
   });
 }
 
-describeInLab("a cluster in StarRocks' FQDN mode", () => describeWith(PROXY_PROGRAMS, 'that was made by hand', story));
+describeInLab("a cluster in StarRocks' FQDN mode", () =>
+  describeWith(PROXY_PROGRAMS, 'that was made by hand', story),
+);

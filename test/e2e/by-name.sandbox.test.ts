@@ -38,6 +38,8 @@ it('a deploy is refused if a machine cannot resolve the other host names, and th
   cluster.declare({ host: (_, at) => (at === 3 ? { be_conf: { be_service_threads: '70' } } : {}) });
   const report = await cluster.run('deploy');
   expect([report.outcome, codesOf(report)]).toEqual(['refused', ['E_NAMES']]);
-  expect(report.problems[0]?.message).toContain('db-4.sandbox knows no address of db-1.sandbox, db-2.sandbox');
+  expect(report.problems[0]?.message).toContain(
+    'db-4.sandbox knows no address of db-1.sandbox, db-2.sandbox',
+  );
   expect(await cluster.containers()).toEqual(before);
 });

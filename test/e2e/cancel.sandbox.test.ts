@@ -1,5 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { chmodSync, existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -31,8 +39,12 @@ afterAll(async () => {
 
 /** The second machine has no FE, so a run locks only the first machine besides it. */
 const yaml = (percent: number): string =>
-  sandbox.clusterYaml('default_replication_num: 1\nallow_outage: true\ntimeouts: { query: 90 }\n', (_host, index) =>
-    index === 1 ? `, fe: none, be_conf: { load_process_max_memory_limit_percent: "${percent}" }` : '',
+  sandbox.clusterYaml(
+    'default_replication_num: 1\nallow_outage: true\ntimeouts: { query: 90 }\n',
+    (_host, index) =>
+      index === 1
+        ? `, fe: none, be_conf: { load_process_max_memory_limit_percent: "${percent}" }`
+        : '',
   );
 
 const host = (index: number): SandboxHost => sandbox.host(index);
@@ -64,7 +76,10 @@ class SlowDocker {
   }
 }
 
-const files = () => ({ GITHUB_OUTPUT: join(runner, 'output'), GITHUB_STEP_SUMMARY: join(runner, 'summary') });
+const files = () => ({
+  GITHUB_OUTPUT: join(runner, 'output'),
+  GITHUB_STEP_SUMMARY: join(runner, 'summary'),
+});
 
 /** The output of the step. */
 let log = '';
@@ -85,7 +100,9 @@ function beginDeploy(): { child: ChildProcess; over: Promise<number | null> } {
       GITHUB_ACTOR: 'ada',
       INPUT_CLUSTER: cluster,
       ...files(),
-      ...Object.fromEntries(Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value])),
+      ...Object.fromEntries(
+        Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value]),
+      ),
     },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -93,7 +110,8 @@ function beginDeploy(): { child: ChildProcess; over: Promise<number | null> } {
   return { child, over: new Promise(done => child.once('close', done)) };
 }
 
-const kept = (name: string): string => readFileSync(join(runner, 'starrocks-ha-deploy', name), 'utf8');
+const kept = (name: string): string =>
+  readFileSync(join(runner, 'starrocks-ha-deploy', name), 'utf8');
 const report = () => JSON.parse(kept('report.json'));
 const told = (steps: readonly { readonly title: string; readonly outcome: string }[]): string[] =>
   steps.map(({ title, outcome }) => `${outcome}: ${title}`);
@@ -106,7 +124,9 @@ describe('a deploy that is cancelled while a machine is busy', () => {
     docker = new SlowDocker();
     const { child, over } = beginDeploy();
     await vi.waitUntil(() => docker.hangs, { timeout: 60_000 });
-    expect(readFileSync(files().GITHUB_OUTPUT, 'utf8')).toContain(join(runner, 'starrocks-ha-deploy'));
+    expect(readFileSync(files().GITHUB_OUTPUT, 'utf8')).toContain(
+      join(runner, 'starrocks-ha-deploy'),
+    );
     expect(report()).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_CUT_OFF' }] });
     child.kill('SIGINT');
     expect(await over).toBe(1);
@@ -116,20 +136,35 @@ describe('a deploy that is cancelled while a machine is busy', () => {
     expect(docker.hangs).toBe(true);
     expect(report()).toMatchObject({
       outcome: 'failed',
-      problems: [{ code: 'E_CANCELLED', host: '127.0.0.162', step: 'restart starrocks-be on 127.0.0.162' }],
+      problems: [
+        { code: 'E_CANCELLED', host: '127.0.0.162', step: 'restart starrocks-be on 127.0.0.162' },
+      ],
     });
-    expect(told(report().steps)).toEqual(['done: prepare 127.0.0.162', 'running: restart starrocks-be on 127.0.0.162']);
+    expect(told(report().steps)).toEqual([
+      'done: prepare 127.0.0.162',
+      'running: restart starrocks-be on 127.0.0.162',
+    ]);
     expect(report().frontends.length).toBe(1);
-    expect(readFileSync(files().GITHUB_STEP_SUMMARY, 'utf8')).toContain('which the machine finishes under its lock');
+    expect(readFileSync(files().GITHUB_STEP_SUMMARY, 'utf8')).toContain(
+      'which the machine finishes under its lock',
+    );
     expect(readFileSync(files().GITHUB_OUTPUT, 'utf8')).toMatch(/outcome<<\S+\nfailed\n/);
   });
 
   it('leaves its audit record in the artifact, with the node list from before the run', () => {
     const record = JSON.parse(kept('record.json'));
-    expect(record).toMatchObject({ mode: 'deploy', outcome: 'failed', actor: 'ada', repository: 'acme/infra' });
+    expect(record).toMatchObject({
+      mode: 'deploy',
+      outcome: 'failed',
+      actor: 'ada',
+      repository: 'acme/infra',
+    });
     expect(told(record.steps)).toEqual(told(report().steps));
-    expect(record.problems).toEqual([expect.stringMatching(/^E_CANCELLED: .+ in the middle of starting/)]);
-    const alive = (rows: Record<string, string>[]) => rows.map(row => [row['IP'], row['Alive']]).toSorted();
+    expect(record.problems).toEqual([
+      expect.stringMatching(/^E_CANCELLED: .+ in the middle of starting/),
+    ]);
+    const alive = (rows: Record<string, string>[]) =>
+      rows.map(row => [row['IP'], row['Alive']]).toSorted();
     expect(alive(record.before.backends)).toEqual([
       ['127.0.0.161', 'true'],
       ['127.0.0.162', 'true'],
@@ -140,7 +175,12 @@ describe('a deploy that is cancelled while a machine is busy', () => {
     const [before] = host(1).engine.containers.map(container => container.id);
     let waited = false;
     const next = project.run('deploy', {}, ({ activity }) => {
-      if (activity?.startsWith('waiting for the lock of https://github.com/acme/infra/actions/runs/7') !== true) return;
+      if (
+        activity?.startsWith(
+          'waiting for the lock of https://github.com/acme/infra/actions/runs/7',
+        ) !== true
+      )
+        return;
       waited = true;
       docker.letGo();
     });
@@ -148,7 +188,10 @@ describe('a deploy that is cancelled while a machine is busy', () => {
     expect([problems, waited]).toEqual([[], true]);
     // The run planned this before it waited, and found under the lock that it was already done.
     expect(host(1).engine.containers.map(container => container.id)).not.toEqual([before]);
-    expect([outcome, told(steps).filter(step => step.includes('restart'))]).toEqual(['unchanged', []]);
+    expect([outcome, told(steps).filter(step => step.includes('restart'))]).toEqual([
+      'unchanged',
+      [],
+    ]);
     expect((await project.run('status')).outcome).toBe('converged');
   });
 
@@ -165,10 +208,12 @@ describe('a deploy that is cancelled while a machine is busy', () => {
     docker.turnHostile();
     expect(await beginDeploy().over).toBe(1);
     expect(log).toContain('# #[stop-commands]t');
-    const commands = log.split(/\r?\n/).filter(line => line.trimStart().startsWith('::') || line.includes('##['));
+    const commands = log
+      .split(/\r?\n/)
+      .filter(line => line.trimStart().startsWith('::') || line.includes('##['));
     // Our own annotations may contain it, because the runner ignores commands after the first `::`.
-    expect(commands.filter(line => !/^::(error|warning) title=|^::error::sandbox[: ]/.test(line))).toEqual(
-      commands.filter(line => line.startsWith('::add-mask::')),
-    );
+    expect(
+      commands.filter(line => !/^::(error|warning) title=|^::error::sandbox[: ]/.test(line)),
+    ).toEqual(commands.filter(line => line.startsWith('::add-mask::')));
   });
 });

@@ -9,7 +9,9 @@ export interface Place {
 
 /** Whether a new client gets an answer there. It gives up early, so that the next try sees a change at once. */
 export async function isServed(place: Place): Promise<boolean> {
-  const connection = await createConnection({ ...place, user: 'root', connectTimeout: 500 }).catch(() => null);
+  const connection = await createConnection({ ...place, user: 'root', connectTimeout: 500 }).catch(
+    () => null,
+  );
   if (connection === null) return false;
   return connection
     .query('SELECT 1')
@@ -27,8 +29,13 @@ export async function isServed(place: Place): Promise<boolean> {
 async function loggedIn({ host, port }: Place): Promise<Connection> {
   const stream = connect({ host, port, noDelay: true });
   let tenths = 0;
-  const clock = setInterval(() => ++tenths === 50 && stream.destroy(new Error('no answer within 5 s')), 100);
-  return createConnection({ stream, user: 'root', connectTimeout: 0 }).finally(() => clearInterval(clock));
+  const clock = setInterval(
+    () => ++tenths === 50 && stream.destroy(new Error('no answer within 5 s')),
+    100,
+  );
+  return createConnection({ stream, user: 'root', connectTimeout: 0 }).finally(() =>
+    clearInterval(clock),
+  );
 }
 
 interface Answers {
@@ -41,7 +48,10 @@ interface Answers {
  * Plays clients while `work` runs: each connects, asks a question and leaves, and the next one comes at once.
  * @param places where they connect; each client tries them in this order, as one with several addresses does
  */
-export async function withClients(places: readonly Place[], work: () => Promise<unknown>): Promise<Answers> {
+export async function withClients(
+  places: readonly Place[],
+  work: () => Promise<unknown>,
+): Promise<Answers> {
   let isOver = false;
   let answered = 0;
   const failures: string[] = [];

@@ -30,7 +30,9 @@ function story(): void {
     // An FE prepares its exit for 5 s, of which a proxy needs one.
     await Promise.all([importStarRocks(lab, version, { STANDIN_SPEED: '3' }), importProxies(lab)]);
     await Promise.all(
-      lab.hosts.map(host => must(host, 'for n in 9 10; do docker tag haproxy:3.4.8 haproxy:3.4.$n; done')),
+      lab.hosts.map(host =>
+        must(host, 'for n in 9 10; do docker tag haproxy:3.4.8 haproxy:3.4.$n; done'),
+      ),
     );
     cluster = new LabCluster(lab, { version });
     [first, second, third] = [cluster.host(0), cluster.host(1), cluster.host(2)];
@@ -47,44 +49,62 @@ function story(): void {
     const hosts = cluster.hosts.slice(0, proxies).map(({ address }) => address);
     cluster.declare({
       defaults: { fe_conf: { qe_max_connection: connections } },
-      more: { clients: { hosts, ...(moves && { address: moving.host }) }, images: { haproxy: image } },
+      more: {
+        clients: { hosts, ...(moves && { address: moving.host }) },
+        images: { haproxy: image },
+      },
     });
   }
 
-  const holders = (among: readonly LabHost[] = cluster.hosts): Promise<string[]> => holdersOf(moving.host, among);
+  const holders = (among: readonly LabHost[] = cluster.hosts): Promise<string[]> =>
+    holdersOf(moving.host, among);
 
   /** Counts for each of these machines how often its keepalived has taken the address. */
   const takeovers = (among: readonly LabHost[]): Promise<number[]> =>
     Promise.all(
       among.map(
-        async host => (await must(host, 'docker logs starrocks-keepalived 2>&1')).split('MASTER STATE').length - 1,
+        async host =>
+          (await must(host, 'docker logs starrocks-keepalived 2>&1')).split('MASTER STATE').length -
+          1,
       ),
     );
 
   const errors = async (): Promise<string[]> =>
-    (await cluster.run('status')).findings.flatMap(({ severity, found }) => (severity === 'error' ? found : []));
+    (await cluster.run('status')).findings.flatMap(({ severity, found }) =>
+      severity === 'error' ? found : [],
+    );
 
-  const about = (service: string, titles: readonly string[]): string[] => titles.filter(one => one.includes(service));
+  const about = (service: string, titles: readonly string[]): string[] =>
+    titles.filter(one => one.includes(service));
 
   it('the proxies start after the cluster, forward HTTP, and are listed in the report with their URLs', async () => {
     declare({});
     const report = await cluster.deploy();
     await cluster.sql(first, PATIENT_PLANNER);
-    expect(titlesOf(report).slice(-2)).toEqual([first, second].map(one => `start starrocks-haproxy on ${one.address}`));
+    expect(titlesOf(report).slice(-2)).toEqual(
+      [first, second].map(one => `start starrocks-haproxy on ${one.address}`),
+    );
     expect(report.proxies).toEqual(
-      [first, second].map(one => ({ 'For clients': 'haproxy', URL: `mysql://${one.address}:3306`, State: 'answers' })),
+      [first, second].map(one => ({
+        'For clients': 'haproxy',
+        URL: `mysql://${one.address}:3306`,
+        State: 'answers',
+      })),
     );
     const answer = await fetch(`http://${first.address}:8080/api/health`);
     expect(await answer.json()).toMatchObject({ status: 'OK' });
   });
 
   it('a proxy accepts a Stream Load from a client that follows no redirect', async () => {
-    const answer = await fetch(`http://${first.address}:8080/api/${CLIENT_DATABASE}/stock/_stream_load`, {
-      method: 'PUT',
-      headers: { authorization: `Basic ${btoa('root:')}` },
-      body: '0\n',
-      redirect: 'error',
-    });
+    const answer = await fetch(
+      `http://${first.address}:8080/api/${CLIENT_DATABASE}/stock/_stream_load`,
+      {
+        method: 'PUT',
+        headers: { authorization: `Basic ${btoa('root:')}` },
+        body: '0\n',
+        redirect: 'error',
+      },
+    );
     expect(await answer.json()).toMatchObject({ Status: 'Success' });
   });
 
@@ -139,7 +159,10 @@ function story(): void {
     const leader = await cluster.leader();
     const follower = cluster.hosts.find(host => host !== leader) ?? leader;
     const { answered, failures } = await withClients([moving], async () => {
-      await must(follower, "docker exec starrocks-fe sh -c 'kill -9 $(cat /opt/starrocks/fe/bin/fe.pid)' || true");
+      await must(
+        follower,
+        "docker exec starrocks-fe sh -c 'kill -9 $(cat /opt/starrocks/fe/bin/fe.pid)' || true",
+      );
       await cluster.answers();
     });
     // A question that this FE was answering is lost with it.
@@ -147,11 +170,15 @@ function story(): void {
     expect(answered).toBeGreaterThan(20);
   });
 
-  it('the virtual IP moves when its machine loses power, and does not move back', async ({ annotate }) => {
+  it('the virtual IP moves when its machine loses power, and does not move back', async ({
+    annotate,
+  }) => {
     const begin = performance.now();
     await first.kill();
     await becomes(() => isServed(moving), true);
-    await annotate(`Clients were served again after ${((performance.now() - begin) / 1000).toFixed(1)} s.`);
+    await annotate(
+      `Clients were served again after ${((performance.now() - begin) / 1000).toFixed(1)} s.`,
+    );
     expect(await holders([second, third])).toEqual([second.name]);
     await first.boot();
     await becomes(errors, []);
@@ -179,7 +206,9 @@ function story(): void {
   });
 
   it('the virtual IP moves to the other proxy when HAProxy stops', async () => {
-    const [holder, other] = (await holders()).includes(first.name) ? [first, second] : [second, first];
+    const [holder, other] = (await holders()).includes(first.name)
+      ? [first, second]
+      : [second, first];
     await must(holder, 'docker stop starrocks-haproxy');
     await becomes(holders, [other.name]);
     await must(holder, 'docker start starrocks-haproxy');
@@ -190,7 +219,9 @@ function story(): void {
     await becomes(errors, [`it is on ${first.address} and ${second.address}`]);
     await must(second, 'docker kill starrocks-keepalived');
     await open();
-    expect(await errors()).toContain(`keepalived was killed, and has left ${moving.host} on the machine`);
+    expect(await errors()).toContain(
+      `keepalived was killed, and has left ${moving.host} on the machine`,
+    );
     await cluster.deploy();
     expect(await holders()).toEqual([first.name]);
   });
@@ -206,4 +237,6 @@ function story(): void {
   epilogue(() => cluster);
 }
 
-describeInLab('the HAProxy proxies for clients', () => describeWith(PROXY_PROGRAMS, 'in their real programs', story));
+describeInLab('the HAProxy proxies for clients', () =>
+  describeWith(PROXY_PROGRAMS, 'in their real programs', story),
+);

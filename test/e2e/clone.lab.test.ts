@@ -34,7 +34,8 @@ describeInLab('a machine is cloned, and the clone is added to cluster.yaml', () 
     declare(1);
     await cluster.deploy();
     await must(original, `docker pause ${NODES}`);
-    for (const path of [original.deployDir, DISK]) await $`cp -aT ${original.root}${path} ${clone.root}${path}`;
+    for (const path of [original.deployDir, DISK])
+      await $`cp -aT ${original.root}${path} ${clone.root}${path}`;
     await must(original, `docker unpause ${NODES}`);
     // Docker starts the copied containers when a clone boots.
     await must(clone, `cd ${clone.deployDir} && docker compose up -d`);
@@ -47,8 +48,13 @@ describeInLab('a machine is cloned, and the clone is added to cluster.yaml', () 
   async function refusedDeploy(expected: 'failed' | 'refused'): Promise<string> {
     const { outcome, problems, waiting = [] } = await cluster.run('deploy');
     const refusals = [...problems, ...waiting];
-    expect([outcome, refusals]).toMatchObject([expected, [{ code: 'E_CLONE', host: cluster.host(1).address }]]);
-    expect(await backends()).toMatchObject([{ BackendId: originalId, IP: cluster.host(0).address, Alive: 'true' }]);
+    expect([outcome, refusals]).toMatchObject([
+      expected,
+      [{ code: 'E_CLONE', host: cluster.host(1).address }],
+    ]);
+    expect(await backends()).toMatchObject([
+      { BackendId: originalId, IP: cluster.host(0).address, Alive: 'true' },
+    ]);
     return refusals[0]?.hint ?? '';
   }
 
@@ -67,7 +73,9 @@ describeInLab('a machine is cloned, and the clone is added to cluster.yaml', () 
       await must(cluster.host(1), line);
     const report = await cluster.deploy();
     expect(column(report.backends, 'Alive')).toEqual(['true', 'true']);
-    expect((await backends()).find(row => row['BackendId'] === originalId)?.['IP']).toBe(cluster.host(0).address);
+    expect((await backends()).find(row => row['BackendId'] === originalId)?.['IP']).toBe(
+      cluster.host(0).address,
+    );
     const [count = {}] = await cluster.sql(
       cluster.host(0),
       'SELECT COUNT(DISTINCT id) AS found FROM scratch.single WHERE id <= 1',

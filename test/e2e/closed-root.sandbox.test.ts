@@ -68,10 +68,17 @@ describe('a new cluster', () => {
 
   it('has the password in no file of the first machine, and keeps no first image in state/', () => {
     const { deployDir } = cluster.host(0);
-    const files = readdirSync(deployDir, { recursive: true, withFileTypes: true }).filter(entry => entry.isFile());
-    const holdsPassword = (path: string) => formsOf(PASSWORD).some(form => readFileSync(path, 'latin1').includes(form));
-    const ofDeploy = files.map(file => join(file.parentPath, file.name)).filter(path => !path.includes('/data/'));
-    expect(ofDeploy.filter(path => path.endsWith('/first-image') || holdsPassword(path))).toEqual([]);
+    const files = readdirSync(deployDir, { recursive: true, withFileTypes: true }).filter(entry =>
+      entry.isFile(),
+    );
+    const holdsPassword = (path: string) =>
+      formsOf(PASSWORD).some(form => readFileSync(path, 'latin1').includes(form));
+    const ofDeploy = files
+      .map(file => join(file.parentPath, file.name))
+      .filter(path => !path.includes('/data/'));
+    expect(ofDeploy.filter(path => path.endsWith('/first-image') || holdsPassword(path))).toEqual(
+      [],
+    );
   });
 
   it('refuses a later command without the variable', async () => {
@@ -106,11 +113,16 @@ describe('a running cluster whose root has no password', () => {
     cluster.project.env = { STARROCKS_PASSWORD: PASSWORD };
     cluster.declare({ password: 'default', defaults: { fe_conf: { qe_slow_log_ms: 3000 } } });
     const report = await cluster.deploy();
-    expect(titlesOf(report)).toEqual(expect.arrayContaining([expect.stringContaining('starrocks-fe')]));
+    expect(titlesOf(report)).toEqual(
+      expect.arrayContaining([expect.stringContaining('starrocks-fe')]),
+    );
     expect([exitCodeOfReport(report), await tryLogin('')]).toEqual([2, 'admitted']);
 
     cluster.project.env = { STARROCKS_PASSWORD_NEW: PASSWORD };
-    expect([codesOf(await cluster.run('password')), await tryLogin('')]).toEqual([['E_PASSWORD_MISSING'], 'admitted']);
+    expect([codesOf(await cluster.run('password')), await tryLogin('')]).toEqual([
+      ['E_PASSWORD_MISSING'],
+      'admitted',
+    ]);
   });
 
   it('names the clients that a password would lock out', async () => {
@@ -122,14 +134,21 @@ describe('a running cluster whose root has no password', () => {
   it.each([
     [false, [], 'admitted'],
     [true, ["set root's password"], 'ER_ACCESS_DENIED_ERROR'],
-  ])('is as declared after `password: %s`, without a restart', async (password, titles, withoutPassword) => {
-    cluster.project.env = { STARROCKS_PASSWORD: PASSWORD };
-    const before = await cluster.containers();
-    cluster.declare({ password, defaults: { fe_conf: { qe_slow_log_ms: 3000 } } });
-    const report = await cluster.deploy();
-    expect([exitCodeOfReport(report), titlesOf(report), await tryLogin('')]).toEqual([0, titles, withoutPassword]);
-    expect(await cluster.touchedSince(before)).toEqual([]);
-  });
+  ])(
+    'is as declared after `password: %s`, without a restart',
+    async (password, titles, withoutPassword) => {
+      cluster.project.env = { STARROCKS_PASSWORD: PASSWORD };
+      const before = await cluster.containers();
+      cluster.declare({ password, defaults: { fe_conf: { qe_slow_log_ms: 3000 } } });
+      const report = await cluster.deploy();
+      expect([exitCodeOfReport(report), titlesOf(report), await tryLogin('')]).toEqual([
+        0,
+        titles,
+        withoutPassword,
+      ]);
+      expect(await cluster.touchedSince(before)).toEqual([]);
+    },
+  );
 });
 
 epilogue(() => cluster);

@@ -35,7 +35,8 @@ describeInLab('a cluster with every default, seen from outside', () => {
   let lab: Lab;
   let outsider: string;
 
-  const UFW_RULES = 'for program in iptables ip6tables; do $program -S | grep -v STARROCKS-HA; done';
+  const UFW_RULES =
+    'for program in iptables ip6tables; do $program -S | grep -v STARROCKS-HA; done';
   let ufwRulesBefore: string[];
   const ufwRules = () => Promise.all(lab.hosts.slice(0, 2).map(host => must(host, UFW_RULES)));
 
@@ -46,7 +47,8 @@ describeInLab('a cluster with every default, seen from outside', () => {
     await importProxies(lab);
 
     await must(lab.host(1), 'rm "$(command -v nft)"');
-    for (const host of lab.hosts.slice(0, 2)) await must(host, 'ufw allow 1:65535/tcp && ufw --force enable');
+    for (const host of lab.hosts.slice(0, 2))
+      await must(host, 'ufw allow 1:65535/tcp && ufw --force enable');
     ufwRulesBefore = await ufwRules();
     await must(
       lab.host(3),
@@ -57,7 +59,8 @@ describeInLab('a cluster with every default, seen from outside', () => {
   const sql = (statement: string) =>
     query(lab.host(0).address, statement, { password: PASSWORD, limitMs: patience(30_000) });
   let rows = 0;
-  const load = (port: number) => streamLoad(`${lab.host(0).address}:${port}`, 'sales.orders', `${++rows}`, PASSWORD);
+  const load = (port: number) =>
+    streamLoad(`${lab.host(0).address}:${port}`, 'sales.orders', `${++rows}`, PASSWORD);
 
   function declare(machines: number, firewall: ClusterOptions['firewall'] = 'default'): void {
     cluster.declare({
@@ -66,7 +69,10 @@ describeInLab('a cluster with every default, seen from outside', () => {
       hosts: lab.hosts.slice(0, machines),
       host: (_, index) => (index === 3 ? { fe: 'none' } : {}),
       defaults: { fe_conf: QUICK_TABLET_REPAIR },
-      more: { clients: { hosts: [lab.host(0).address] }, timeouts: { drain: patience(120_000) / 1000 } },
+      more: {
+        clients: { hosts: [lab.host(0).address] },
+        timeouts: { drain: patience(120_000) / 1000 },
+      },
     });
   }
 
@@ -83,7 +89,8 @@ describeInLab('a cluster with every default, seen from outside', () => {
     return titles;
   }
 
-  const filterTitles = (...hosts: LabHost[]) => hosts.map(({ address }) => `set the packet filter on ${address}`);
+  const filterTitles = (...hosts: LabHost[]) =>
+    hosts.map(({ address }) => `set the packet filter on ${address}`);
 
   it('refuses a new machine that cannot have a filter, with both ways out', async () => {
     declare(3);
@@ -96,32 +103,44 @@ describeInLab('a cluster with every default, seen from outside', () => {
   });
 
   it('is closed during its bootstrap, and says how loads get in', async () => {
-    await expectClosedDuring(async () => expect((await cluster.deploy()).advice.join()).toContain('Stream Load'));
-    await expect(query(lab.host(0).address, 'SHOW FRONTENDS', { limitMs: 10_000 })).rejects.toThrow('Access denied');
+    await expectClosedDuring(async () =>
+      expect((await cluster.deploy()).advice.join()).toContain('Stream Load'),
+    );
+    await expect(query(lab.host(0).address, 'SHOW FRONTENDS', { limitMs: 10_000 })).rejects.toThrow(
+      'Access denied',
+    );
   });
 
   it('uses nftables where it can, and leaves the rules of ufw alone', async () => {
     expect(await must(lab.host(0), 'nft list tables')).toContain('inet starrocks_ha');
-    expect(await must(lab.host(1), 'ip6tables -S STARROCKS-HA')).toContain('--dport 9020 -j REJECT');
+    expect(await must(lab.host(1), 'ip6tables -S STARROCKS-HA')).toContain(
+      '--dport 9020 -j REJECT',
+    );
     expect(await ufwRules()).toEqual(ufwRulesBefore);
   });
 
   it('gives an outsider neither the settings of a BE, nor the token and the metadata through the proxy', async () => {
     const at = (port: number, path: string) => `http://${lab.host(0).address}:${port}${path}`;
-    await expect(fetch(at(8040, '/api/update_config?sys_log_level=INFO'), { method: 'POST' })).rejects.toThrow();
+    await expect(
+      fetch(at(8040, '/api/update_config?sys_log_level=INFO'), { method: 'POST' }),
+    ).rejects.toThrow();
     for (const path of ['/version', '/image?version=1&image_format_version=v2'])
       expect((await fetch(at(8080, path))).status).toBe(403);
   });
 
   it('takes a load through the proxy, and `diagnose` explains a load that fails at its redirect', async () => {
     await sql('CREATE DATABASE sales');
-    await sql('CREATE TABLE sales.orders (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 3');
+    await sql(
+      'CREATE TABLE sales.orders (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 3',
+    );
     expect(await load(8080)).toBe('Success');
     expect(await load(8030)).toContain('port 8040');
 
     const { outcome, dangers } = await cluster.run('diagnose');
     expect(outcome).toBe('converged');
-    expect(dangers.join()).toContain(`${lab.host(1).address}, ${lab.host(2).address} has refused ${outsider} (8040, `);
+    expect(dangers.join()).toContain(
+      `${lab.host(1).address}, ${lab.host(2).address} has refused ${outsider} (8040, `,
+    );
     expect(dangers.join()).toContain(`\`firewall: { allow: [${outsider}] }\``);
   });
 
@@ -156,7 +175,12 @@ describeInLab('a cluster with every default, seen from outside', () => {
     expect(await reaches(lab.host(3), lab.host(0))).toBe(false);
     declare(4);
     await expectClosedDuring(async () => {
-      expect(column((await cluster.deploy()).backends, 'Alive')).toEqual(['true', 'true', 'true', 'true']);
+      expect(column((await cluster.deploy()).backends, 'Alive')).toEqual([
+        'true',
+        'true',
+        'true',
+        'true',
+      ]);
     });
     for (const host of lab.hosts) expect(await reaches(lab.host(3), host)).toBe(true);
   });
@@ -180,9 +204,9 @@ describeInLab('a cluster with every default, seen from outside', () => {
     declare(3, false);
     await deployWithoutRestart();
     for (const host of lab.hosts.slice(0, 3)) {
-      expect((await host.run('nft list tables; iptables-save; ip6tables-save; ls /etc')).stdout).not.toMatch(
-        /starrocks/i,
-      );
+      expect(
+        (await host.run('nft list tables; iptables-save; ip6tables-save; ls /etc')).stdout,
+      ).not.toMatch(/starrocks/i);
       expect(await takesConnection(host.address, 9020)).toBe(true);
     }
   });

@@ -54,7 +54,9 @@ export function clusterYaml(machines: Machines, options: ClusterOptions = {}): s
     defaults: merge(
       {
         ...LAB_DEFAULTS,
-        ...(bastion === null ? {} : { ssh: { bastion: { host: bastion.address, host_key: bastion.hostKey } } }),
+        ...(bastion === null
+          ? {}
+          : { ssh: { bastion: { host: bastion.address, host_key: bastion.hostKey } } }),
       },
       options.defaults ?? {},
     ),
@@ -63,7 +65,10 @@ export function clusterYaml(machines: Machines, options: ClusterOptions = {}): s
 }
 
 /** Replaces the line `starrocks` in a text of `Sandbox.clusterYaml`. */
-export function withStarrocks(text: string, options: Pick<ClusterOptions, 'version' | 'password'>): string {
+export function withStarrocks(
+  text: string,
+  options: Pick<ClusterOptions, 'version' | 'password'>,
+): string {
   const { version = RECOMMENDED_RELEASE, password = false } = options;
   return text.replace(
     /^starrocks: .*$/m,
@@ -72,7 +77,8 @@ export function withStarrocks(text: string, options: Pick<ClusterOptions, 'versi
 }
 
 /** Returns the file without `firewall: false`, for the default, or for version 0.11.0 and earlier, which lack that key. */
-export const withoutFirewallLine = (text: string): string => text.replace(/^firewall: false\n/m, '');
+export const withoutFirewallLine = (text: string): string =>
+  text.replace(/^firewall: false\n/m, '');
 
 /** A key of `more` replaces that of `base`, but `ssh` and `be_conf` keep the lines of both. */
 function merge(base: Yaml, more: Yaml): Yaml {

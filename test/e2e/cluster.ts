@@ -14,7 +14,13 @@ export const [EDIT_LOG_PORT, QUERY_PORT, BE_PORT] = [9010, 9030, 8040] as const;
 
 /** Short limits, because the tests spend most of a fault waiting. */
 const nodeReady = patience(60_000) / 1000;
-const timeouts = { ssh: isReal ? 20 : 5, query: isReal ? 30 : 10, fe_ready: nodeReady, be_ready: nodeReady, lock: 90 };
+const timeouts = {
+  ssh: isReal ? 20 : 5,
+  query: isReal ? 30 : 10,
+  fe_ready: nodeReady,
+  be_ready: nodeReady,
+  lock: 90,
+};
 
 /** A machine of the sandbox or of a lab. */
 export interface Machine extends Named {
@@ -77,7 +83,11 @@ export class Cluster<Host extends Machine = Machine> {
 
   /** Writes, compiles and commits cluster.yaml. */
   declare(options: ClusterOptions = {}): void {
-    const limits = { ...timeouts, ...this.#options.limits, ...(options.more?.['timeouts'] as object | undefined) };
+    const limits = {
+      ...timeouts,
+      ...this.#options.limits,
+      ...(options.more?.['timeouts'] as object | undefined),
+    };
     const more = { ...options.more, timeouts: limits };
     this.project.compile(clusterYaml(this.#stage, { ...this.#options, ...options, more }));
     this.project.commit('another cluster.yaml');
@@ -99,7 +109,8 @@ export class Cluster<Host extends Machine = Machine> {
         struck = fault(this.at(event.host));
     };
     const report = await this.project.run('deploy', {}, doing);
-    if (struck === null) throw new Error(`no step ${title} began: ${problemsOf(report).join('; ')}`);
+    if (struck === null)
+      throw new Error(`no step ${title} began: ${problemsOf(report).join('; ')}`);
     await struck;
     return report;
   }
@@ -125,7 +136,9 @@ export class Cluster<Host extends Machine = Machine> {
   async settles(): Promise<void> {
     const faults = async () => {
       const { outcome, findings } = await this.run('status');
-      const errors = findings.filter(({ kind, severity }) => severity === 'error' || kind === 'missing');
+      const errors = findings.filter(
+        ({ kind, severity }) => severity === 'error' || kind === 'missing',
+      );
       return { hasFailed: outcome === 'failed', errors: errors.map(({ message }) => message) };
     };
     await becomes(faults, { hasFailed: false, errors: [] });
@@ -135,7 +148,10 @@ export class Cluster<Host extends Machine = Machine> {
   async answers(): Promise<void> {
     const alive = async () => {
       const { hosts, frontends } = await this.run('status');
-      return hosts.every(one => one.outcome !== 'failed') && frontends.every(row => row['Alive'] === 'true');
+      return (
+        hosts.every(one => one.outcome !== 'failed') &&
+        frontends.every(row => row['Alive'] === 'true')
+      );
     };
     await becomes(alive, true);
   }
@@ -164,7 +180,9 @@ export class Cluster<Host extends Machine = Machine> {
   async containers(hosts: readonly Machine[] = this.hosts): Promise<string[]> {
     const command =
       "docker ps -aq --no-trunc | xargs -r docker inspect --format '{{.Name}} {{.Id}} {{.State.StartedAt}}'";
-    const seen = await Promise.all(hosts.map(async host => ({ host, text: (await host.run(command)).stdout })));
+    const seen = await Promise.all(
+      hosts.map(async host => ({ host, text: (await host.run(command)).stdout })),
+    );
     return seen
       .flatMap(({ host, text }) =>
         text
@@ -186,21 +204,28 @@ export class Cluster<Host extends Machine = Machine> {
     await becomes(() => this.#unrecordedMembers(), '');
     const own = "! -path './data/*/*' ! -path './log/*/*' ! -name 'starrocks-ha.stamp*'";
     const command = `find . ${own} \\( -type f -printf '%p %m %T@\\n' -o -print \\); find . -type f ${own} -exec sha256sum {} +`;
-    const seen = await Promise.all(this.hosts.map(host => host.run(`cd ${host.deployDir} && { ${command}; }`)));
+    const seen = await Promise.all(
+      this.hosts.map(host => host.run(`cd ${host.deployDir} && { ${command}; }`)),
+    );
     return seen.map(({ stdout }) => stdout);
   }
 
   /** A new node's start script records the membership by itself, and may do so after the deploy that added the node. */
   async #unrecordedMembers(): Promise<string> {
-    const command = 'for node in state/fe state/be; do [ ! -d $node ] || [ -e $node/member ] || echo $PWD/$node; done';
-    const seen = await Promise.all(this.hosts.map(host => host.run(`cd ${host.deployDir} && ${command}`)));
+    const command =
+      'for node in state/fe state/be; do [ ! -d $node ] || [ -e $node/member ] || echo $PWD/$node; done';
+    const seen = await Promise.all(
+      this.hosts.map(host => host.run(`cd ${host.deployDir} && ${command}`)),
+    );
     return seen.map(({ stdout }) => stdout).join('');
   }
 
   /** Returns the cluster ids in the metadata on the machines; two ids would mean a second cluster. */
   async clusterIds(hosts: readonly Machine[] = this.hosts): Promise<string[]> {
     const file = 'data/fe/meta/image/VERSION';
-    const seen = await Promise.all(hosts.map(host => host.run(`sed -n 's/^clusterId=//p' ${host.deployDir}/${file}`)));
+    const seen = await Promise.all(
+      hosts.map(host => host.run(`sed -n 's/^clusterId=//p' ${host.deployDir}/${file}`)),
+    );
     return [...new Set(seen.map(({ stdout }) => stdout.trim()).filter(id => id !== ''))];
   }
 
@@ -220,10 +245,13 @@ export class Cluster<Host extends Machine = Machine> {
   }
 }
 
-export const problemsOf = (report: RunReport): string[] => report.problems.map(one => `${one.code} ${one.message}`);
-export const codesOf = (report: RunReport): string[] => report.problems.map(problem => problem.code);
+export const problemsOf = (report: RunReport): string[] =>
+  report.problems.map(one => `${one.code} ${one.message}`);
+export const codesOf = (report: RunReport): string[] =>
+  report.problems.map(problem => problem.code);
 /** Codes and machines of what is left for a later run. */
-export const laterOf = ({ waiting = [] }: RunReport): string[] => waiting.map(({ code, host }) => `${code} ${host}`);
+export const laterOf = ({ waiting = [] }: RunReport): string[] =>
+  waiting.map(({ code, host }) => `${code} ${host}`);
 export const titlesOf = (report: RunReport): string[] => report.steps.map(step => step.title);
 /** Returns the failed probes by FE, and the numbers of gaps for queries and for writes. */
 export const noticedBy = ({ interruption }: RunReport): unknown[] => [
@@ -233,7 +261,8 @@ export const noticedBy = ({ interruption }: RunReport): unknown[] => [
 ];
 
 export const outcomesOf = (report: RunReport): string[] => report.hosts.map(one => one.outcome);
-export const column = (rows: RunReport['frontends'], name: string): string[] => rows.map(row => row[name] ?? '');
+export const column = (rows: RunReport['frontends'], name: string): string[] =>
+  rows.map(row => row[name] ?? '');
 
 /**
  * Polls until this is the answer. `expect.poll` belongs to one test and does not work for tests that run side by side.
@@ -258,16 +287,23 @@ export interface Fewest {
 }
 
 /** Resolves as soon as the port closes, which means that the step has begun. */
-export const closes = (host: Machine, port: number): Promise<void> => portBecomes(host, port, 'closed');
+export const closes = (host: Machine, port: number): Promise<void> =>
+  portBecomes(host, port, 'closed');
 
 /** Resolves as soon as the port is open. */
-export const opens = (host: Machine, port: number): Promise<void> => portBecomes(host, port, 'open');
+export const opens = (host: Machine, port: number): Promise<void> =>
+  portBecomes(host, port, 'open');
 
-async function portBecomes({ address }: Machine, port: number, wanted: 'open' | 'closed'): Promise<void> {
+async function portBecomes(
+  { address }: Machine,
+  port: number,
+  wanted: 'open' | 'closed',
+): Promise<void> {
   const limitMs = patience(150_000);
   const late = performance.now() + limitMs;
   while ((await isOpen(address, port)) !== (wanted === 'open')) {
-    if (performance.now() > late) throw new Error(`${address}:${port} is not ${wanted} after ${limitMs / 1000} s`);
+    if (performance.now() > late)
+      throw new Error(`${address}:${port} is not ${wanted} after ${limitMs / 1000} s`);
     await sleep(20);
   }
 }
@@ -275,12 +311,18 @@ async function portBecomes({ address }: Machine, port: number, wanted: 'open' | 
 const PATIENCE_MS = 400;
 
 /** Counts the FEs and BEs whose ports are open while `work` runs, without the deploy. */
-export async function watched<T>(hosts: readonly Machine[], work: () => Promise<T>): Promise<[T, Fewest]> {
+export async function watched<T>(
+  hosts: readonly Machine[],
+  work: () => Promise<T>,
+): Promise<[T, Fewest]> {
   let over = false;
   let fewest: Fewest = { frontends: hosts.length, backends: hosts.length };
   const watch = async () => {
     while (!over) {
-      const [frontends, backends] = await Promise.all([count(hosts, QUERY_PORT), count(hosts, BE_PORT)]);
+      const [frontends, backends] = await Promise.all([
+        count(hosts, QUERY_PORT),
+        count(hosts, BE_PORT),
+      ]);
       fewest = {
         frontends: Math.min(fewest.frontends, frontends),
         backends: Math.min(fewest.backends, backends),

@@ -26,8 +26,16 @@ export async function runIn(
 export function outputIn(clone: Clone, words: readonly string[]): ProcessPromise {
   const identity = clone.keepKey === undefined ? [] : ['--identity', clone.keepKey()];
   // A `Project` keeps the host keys here, and not where the commands look for them.
-  const known = existsSync(join(clone.folder, 'known_hosts')) ? ['--known-hosts', 'known_hosts'] : [];
+  const known = existsSync(join(clone.folder, 'known_hosts'))
+    ? ['--known-hosts', 'known_hosts']
+    : [];
   const env = { ...process.env, ...clone.env, NO_COLOR: '1' };
-  const run = $({ cwd: clone.folder, env, stdio: ['ignore', 'pipe', 'pipe'], nothrow: true, quiet: true });
+  const run = $({
+    cwd: clone.folder,
+    env,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    nothrow: true,
+    quiet: true,
+  });
   return run`${process.execPath} ${clone.bundle ?? program()} ${words} ${identity} ${known}`;
 }

@@ -57,9 +57,16 @@ const forms = (): readonly string[] => [
 ];
 
 beforeAll(async () => {
-  sandbox = await Sandbox.start({ hosts: 3, first: 181, version: OLDEST_RELEASE, env: { STANDIN_SPEED: '4' } });
+  sandbox = await Sandbox.start({
+    hosts: 3,
+    first: 181,
+    version: OLDEST_RELEASE,
+    env: { STANDIN_SPEED: '4' },
+  });
   project = new Project(sandbox.privateKey);
-  project.compile(withStarrocks(sandbox.clusterYaml(), { version: OLDEST_RELEASE, password: true }));
+  project.compile(
+    withStarrocks(sandbox.clusterYaml(), { version: OLDEST_RELEASE, password: true }),
+  );
   project.commit('three machines');
   runner = mkdtempSync(join(tmpdir(), 'starrocks-ha-person-'));
   key = lockedKey(sandbox.privateKey, PASSPHRASE);
@@ -95,8 +102,17 @@ const person = (): Env => ({
   ...SECRETS,
 });
 
-function begin(program: string, args: readonly string[], env: Env): { child: ChildProcess; over: Promise<Ran> } {
-  const child = spawn(program, args, { cwd: resolve('.'), env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+function begin(
+  program: string,
+  args: readonly string[],
+  env: Env,
+): { child: ChildProcess; over: Promise<Ran> } {
+  const child = spawn(program, args, {
+    cwd: resolve('.'),
+    env,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    detached: true,
+  });
   let stdout = '';
   let stderr = '';
   child.stdout.on('data', chunk => (stdout += chunk));
@@ -120,10 +136,21 @@ const files = (of: Project = project): string[] => [
 ];
 
 /** The words behind `npm` that do one thing by hand. */
-const words = (verb: string, args: readonly string[]): string[] => ['run', '--silent', 'repair', '--', verb, ...args];
+const words = (verb: string, args: readonly string[]): string[] => [
+  'run',
+  '--silent',
+  'repair',
+  '--',
+  verb,
+  ...args,
+];
 
 /** Runs a command without npm, which takes half of the time. The output must never contain a stack trace or colours. */
-async function command(verb: string, args: readonly string[] = files(), env: Env = person()): Promise<Ran> {
+async function command(
+  verb: string,
+  args: readonly string[] = files(),
+  env: Env = person(),
+): Promise<Ran> {
   const ran = await begin(process.execPath, [...program(), verb, ...args], env).over;
   expect(ran.stdout + ran.stderr).not.toMatch(/\n\s+at .+:\d+/);
   expect(ran.stdout + ran.stderr).not.toContain('\u001b');
@@ -159,7 +186,11 @@ describe('the command line, before anything is deployed', () => {
   independentTests();
 
   it('history says that no run has changed anything yet', async () => {
-    expect(await command('history')).toEqual({ code: 0, stdout: 'No run has changed anything yet.\n', stderr: '' });
+    expect(await command('history')).toEqual({
+      code: 0,
+      stdout: 'No run has changed anything yet.\n',
+      stderr: '',
+    });
     expect(await json('history')).toEqual([]);
   });
 
@@ -189,8 +220,12 @@ describe('the command line, before anything is deployed', () => {
 
   it('doctor prints a result that all machines share once, and only counts the checks that pass', async () => {
     const { stdout } = await command('doctor');
-    expect(stdout).toMatch(/^ok {6}here {2}private key: the key in SSH_PRIVATE_KEY \(SHA256:\S+\) can be used$/m);
-    expect(stdout).toMatch(new RegExp(`^ok {6}${addresses().join(', ')} {2}\\d+ checks each$`, 'm'));
+    expect(stdout).toMatch(
+      /^ok {6}here {2}private key: the key in SSH_PRIVATE_KEY \(SHA256:\S+\) can be used$/m,
+    );
+    expect(stdout).toMatch(
+      new RegExp(`^ok {6}${addresses().join(', ')} {2}\\d+ checks each$`, 'm'),
+    );
     expect(stdout.match(/Compose v2/g)).toBe(null);
     // Whatever settings this machine lacks, one command writes all of them.
     expect(stdout.match(/sudo sysctl -p/g)?.length ?? 1).toBe(1);
@@ -201,7 +236,9 @@ describe('the command line, before anything is deployed', () => {
     const { code, stdout } = await command('doctor', files(), without('SSH_PRIVATE_KEY'));
     expect([code, stdout]).toEqual([
       2,
-      expect.stringMatching(/^FAIL {4}here {2}private key: No SSH key was found: .+\n +Load a key/m),
+      expect.stringMatching(
+        /^FAIL {4}here {2}private key: No SSH key was found: .+\n +Load a key/m,
+      ),
     ]);
     expect(stdout).toContain('no machine was checked: 1 to fix');
     // Who has no repository on GitHub reads nothing about it.
@@ -210,7 +247,9 @@ describe('the command line, before anything is deployed', () => {
 
   it('doctor --github shows only the GitHub settings and the commands that create them', async () => {
     const { stdout } = await command('doctor', [...files(), '--github']);
-    expect(stdout).toMatch(/^\? {7}GitHub {2}environments, secrets and the runner: this clone has no origin/);
+    expect(stdout).toMatch(
+      /^\? {7}GitHub {2}environments, secrets and the runner: this clone has no origin/,
+    );
     expect(stdout).toContain('gh secret set SSH_PRIVATE_KEY --env starrocks');
     expect(stdout).not.toContain('127.0.0.');
   });
@@ -225,14 +264,19 @@ describe('the command line, before anything is deployed', () => {
 
   it('doctor reports an SSH key whose passphrase is missing', async () => {
     const { code, stdout } = await command('doctor', files(), without('SSH_PASSPHRASE'));
-    expect([code, stdout]).toEqual([2, expect.stringMatching(/^FAIL {4}here {2}private key: .+passphrase/m)]);
+    expect([code, stdout]).toEqual([
+      2,
+      expect.stringMatching(/^FAIL {4}here {2}private key: .+passphrase/m),
+    ]);
   });
 
   it('doctor reports a missing root password, and still checks the machines', async () => {
     const { code, stdout } = await command('doctor', files(), without('STARROCKS_PASSWORD'));
     expect([code, stdout]).toEqual([
       2,
-      expect.stringMatching(/^FAIL {4}here {2}password of root: .+is not set\n.+\n +export STARROCKS_PASSWORD=…$/m),
+      expect.stringMatching(
+        /^FAIL {4}here {2}password of root: .+is not set\n.+\n +export STARROCKS_PASSWORD=…$/m,
+      ),
     ]);
     expect(stdout).toContain('and 3 machines');
   });
@@ -245,7 +289,9 @@ describe('the command line, before anything is deployed', () => {
       const { code, stdout } = await command('doctor', files(other));
       expect([code, stdout]).toEqual([
         2,
-        expect.stringMatching(/^FAIL {4}here {2}host keys: unknown for .+\n +npm run trust -- .*--generated /m),
+        expect.stringMatching(
+          /^FAIL {4}here {2}host keys: unknown for .+\n +npm run trust -- .*--generated /m,
+        ),
       ]);
       // It is said once.
       expect(stdout.match(/npm run trust/g)).toHaveLength(1);
@@ -257,13 +303,19 @@ describe('the command line, before anything is deployed', () => {
 
   it('drift exits with 2 and plans to create the cluster', async () => {
     const { code, stdout } = await command('drift');
-    expect([code, stdout]).toEqual([2, expect.stringContaining('planned   bootstrap the cluster on 127.0.0.181')]);
+    expect([code, stdout]).toEqual([
+      2,
+      expect.stringContaining('planned   bootstrap the cluster on 127.0.0.181'),
+    ]);
   });
 });
 
 describe('a cluster that the Action has deployed', () => {
   it('comes up with a password and a key that has a passphrase', async () => {
-    const outputs = { GITHUB_OUTPUT: join(runner, 'output'), GITHUB_STEP_SUMMARY: join(runner, 'summary') };
+    const outputs = {
+      GITHUB_OUTPUT: join(runner, 'output'),
+      GITHUB_STEP_SUMMARY: join(runner, 'summary'),
+    };
     for (const file of Object.values(outputs)) writeFileSync(file, '');
     const inputs = {
       mode: 'deploy',
@@ -282,7 +334,9 @@ describe('a cluster that the Action has deployed', () => {
       GITHUB_RUN_ID: '7',
       GITHUB_ACTOR: 'grace',
       ...outputs,
-      ...Object.fromEntries(Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value])),
+      ...Object.fromEntries(
+        Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value]),
+      ),
     }).over;
     expect([code, stderr]).toEqual([0, '']);
     expect(stdout).toContain(deployedOn('sandbox', 3, 3));
@@ -307,20 +361,28 @@ describe('a cluster that the Action has deployed', () => {
     expect([code, stdout]).toEqual([0, expect.stringContaining(allNodesRun(3))]);
   });
 
-  it.each(['register', 'drop', 'adopt'])('needs no change from `%s`, which touches no container', async verb => {
-    const before = containers();
-    const { code, stdout } = await command(verb, [...files(), '--reason', 'a look', '--yes']);
-    const unchanged = addresses().map(address => `${address}  unchanged\n`);
-    expect([code, stdout]).toEqual([0, expect.stringContaining(unchanged.join(''))]);
-    expect(containers()).toEqual(before);
-  });
+  it.each(['register', 'drop', 'adopt'])(
+    'needs no change from `%s`, which touches no container',
+    async verb => {
+      const before = containers();
+      const { code, stdout } = await command(verb, [...files(), '--reason', 'a look', '--yes']);
+      const unchanged = addresses().map(address => `${address}  unchanged\n`);
+      expect([code, stdout]).toEqual([0, expect.stringContaining(unchanged.join(''))]);
+      expect(containers()).toEqual(before);
+    },
+  );
 
   it('has a history that shows who deployed what, from which workflow run and commit', async () => {
     const { code, stdout, stderr } = await command('history', [...files(), '--details']);
     expect([code, stderr]).toEqual([0, '']);
-    const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: project.folder, encoding: 'utf8' }).slice(0, 12);
+    const commit = execFileSync('git', ['rev-parse', 'HEAD'], {
+      cwd: project.folder,
+      encoding: 'utf8',
+    }).slice(0, 12);
     expect(stdout).toMatch(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC {2}deploy: changed$/m);
-    expect(stdout).toContain(`  by grace, https://github.com/acme/infra/actions/runs/7, commit ${commit}\n`);
+    expect(stdout).toContain(
+      `  by grace, https://github.com/acme/infra/actions/runs/7, commit ${commit}\n`,
+    );
     expect(stdout).toContain('  done: bootstrap the cluster on 127.0.0.181\n');
     expect(stdout).toContain(`  kept on ${addresses().join(', ')}\n`);
   });
@@ -344,13 +406,18 @@ describe('an operator', () => {
     const failed = await command('exec', [...reach(), '--hosts', '127.0.0.182,127.0.0.183', text]);
     expect([failed.code, failed.stdout]).toEqual([1, '']);
     expect(failed.stderr).toMatch(/^127\.0\.0\.183 {2}to stderr$/m);
-    expect(failed.stderr).toMatch(/^The command failed on 1 of 2 machines:\n127\.0\.0\.182: exit code 7\n$/m);
+    expect(failed.stderr).toMatch(
+      /^The command failed on 1 of 2 machines:\n127\.0\.0\.182: exit code 7\n$/m,
+    );
   });
 
   /** Runs `exec` behind a shell command that writes its input. */
   const piped = (writer: string, ...args: readonly string[]): Promise<Ran> =>
-    begin('sh', ['-c', `${writer} | "$@"`, 'sh', process.execPath, ...program(), 'exec', ...reach(), ...args], person())
-      .over;
+    begin(
+      'sh',
+      ['-c', `${writer} | "$@"`, 'sh', process.execPath, ...program(), 'exec', ...reach(), ...args],
+      person(),
+    ).over;
 
   it.each([[[]], [['--service', 'starrocks-be']]])(
     'pipes a key into `exec` %j, and every machine gets it',
@@ -366,15 +433,25 @@ describe('an operator', () => {
   it('gets a long input to the other machines if the command on one machine does not read it', async () => {
     const text = 'test "$(basename "$HOME")" = 127.0.0.182 || wc -c';
     const { code, stdout } = await piped('head -c 5000000 /dev/zero', text);
-    expect([code, stdout.trim().split('\n').toSorted()]).toEqual([0, ['127.0.0.181  5000000', '127.0.0.183  5000000']]);
+    expect([code, stdout.trim().split('\n').toSorted()]).toEqual([
+      0,
+      ['127.0.0.181  5000000', '127.0.0.183  5000000'],
+    ]);
   });
 
   it('gets an end of `exec` although its input has none', async () => {
-    expect((await piped('yes', 'head -n 1')).stderr).toBe('The command succeeded on all 3 machines.\n');
+    expect((await piped('yes', 'head -n 1')).stderr).toBe(
+      'The command succeeded on all 3 machines.\n',
+    );
   });
 
   it('runs `exec` in the containers of a service, and gets an error if no machine has that service', async () => {
-    const inside = await command('exec', [...reach(), '--service', 'starrocks-be', 'test -e /opt/starrocks/be']);
+    const inside = await command('exec', [
+      ...reach(),
+      '--service',
+      'starrocks-be',
+      'test -e /opt/starrocks/be',
+    ]);
     expect(inside.stderr).toBe('The command succeeded on all 3 machines.\n');
     const nowhere = await command('exec', [...reach(), '--service', 'starrocks-cn', 'true']);
     expect([nowhere.code, nowhere.stderr]).toEqual([1, expect.stringContaining('E_NO_MACHINE')]);
@@ -405,17 +482,30 @@ describe('an operator', () => {
     const { code, stdout } = await command('sql', ['--address', '127.0.0.182', 'SELECT 1']);
     expect([code, stdout]).toEqual([0, '1\n1\n']);
     const hosts = join(runner, 'known_hosts');
-    writeFileSync(hosts, sandbox.hosts.map(one => `[${one.address}]:${one.sshPort} ${one.hostKey.trim()}\n`).join(''));
+    writeFileSync(
+      hosts,
+      sandbox.hosts.map(one => `[${one.address}]:${one.sshPort} ${one.hostKey.trim()}\n`).join(''),
+    );
     const elsewhere = ['--address', '127.0.0.182', '--ssh-port', '19022', '--known-hosts', hosts];
-    expect((await command('exec', [...elsewhere, 'true'])).stderr).toBe('The command succeeded on all 3 machines.\n');
+    expect((await command('exec', [...elsewhere, 'true'])).stderr).toBe(
+      'The command succeeded on all 3 machines.\n',
+    );
   });
 
   it('follows the logs of chosen nodes through a restart and a lost connection, until Ctrl-C', async () => {
-    const wanted = ['--follow', '--service', 'starrocks-be', '--grep', 'STARTED SUCCESSFULLY', ...files()];
+    const wanted = [
+      '--follow',
+      '--service',
+      'starrocks-be',
+      '--grep',
+      'STARTED SUCCESSFULLY',
+      ...files(),
+    ];
     const { child, over } = begin(process.execPath, [...program(), 'logs', ...wanted], person());
     let seen = '';
     child.stdout?.on('data', chunk => (seen += chunk));
-    const starts = () => seen.match(/^127\.0\.0\.182 be {2}.*BE started successfully$/gm)?.length ?? 0;
+    const starts = () =>
+      seen.match(/^127\.0\.0\.182 be {2}.*BE started successfully$/gm)?.length ?? 0;
     const restart = () => host(1).run('docker restart starrocks-be');
     try {
       await vi.waitUntil(() => starts() === 1, { timeout: 30_000 });
@@ -436,7 +526,8 @@ describe('an operator', () => {
     expect(stderr).toContain('127.0.0.182 be  connected again\n');
     // Nothing is told twice, and nothing stays behind on the machines.
     expect(starts()).toBe(3);
-    const followers = async () => (await host(1).run('pgrep -f "$HOME/bin/docker logs [-]-follow"')).stdout;
+    const followers = async () =>
+      (await host(1).run('pgrep -f "$HOME/bin/docker logs [-]-follow"')).stdout;
     await expect.poll(followers).toBe('');
   });
 
@@ -462,10 +553,15 @@ describe('an operator', () => {
     await type(`${PASSWORD}\r`, READY);
     await type('SELECT\r', /-> \S*$/);
     await type('1;\r', /1 row .+sandbox> \S*$/s);
-    const leader = sandbox.hosts.find(({ address }) => said.includes(`Connected to ${address} as root`));
+    const leader = sandbox.hosts.find(({ address }) =>
+      said.includes(`Connected to ${address} as root`),
+    );
     child.stdin.write('SELECT sleep(100);\r');
     const runningQueries = async () => {
-      const rows = await query(leader?.address ?? '', 'SHOW PROCESSLIST', { password: PASSWORD, limitMs: 30_000 });
+      const rows = await query(leader?.address ?? '', 'SHOW PROCESSLIST', {
+        password: PASSWORD,
+        limitMs: 30_000,
+      });
       return rows.filter(row => row['Command'] === 'Query').length;
     };
     // SHOW PROCESSLIST lists itself too.
@@ -487,7 +583,10 @@ describe('restart', () => {
     const { frontends, backends } = await json('status');
     const of = (rows: Record<string, string>[], kind: string, column: string) =>
       rows.map(row => [`${kind} ${row['IP']}`, row[column] ?? '']);
-    return Object.fromEntries([...of(frontends, 'FE', 'StartTime'), ...of(backends, 'BE', 'LastStartTime')]);
+    return Object.fromEntries([
+      ...of(frontends, 'FE', 'StartTime'),
+      ...of(backends, 'BE', 'LastStartTime'),
+    ]);
   };
 
   it('is refused without --reason, and changes nothing', async () => {
@@ -505,38 +604,56 @@ describe('restart', () => {
     const before = await starts();
     const others = containers().filter(one => !one.startsWith('127.0.0.182 starrocks-be'));
     const started = vi.spyOn(container(1, 'starrocks-be'), 'start');
-    const { code, stdout } = await command('restart', [...files(), ...wanted, '--reason', 'it felt slow', '--yes']);
-    expect([code, stdout]).toEqual([0, expect.stringMatching(/^done {6}restart starrocks-be on 127\.0\.0\.182 /)]);
+    const { code, stdout } = await command('restart', [
+      ...files(),
+      ...wanted,
+      '--reason',
+      'it felt slow',
+      '--yes',
+    ]);
+    expect([code, stdout]).toEqual([
+      0,
+      expect.stringMatching(/^done {6}restart starrocks-be on 127\.0\.0\.182 /),
+    ]);
     expect(started).toHaveBeenCalledTimes(1);
     const after = await starts();
-    expect(Object.keys(after).filter(name => after[name] !== before[name])).toEqual(['BE 127.0.0.182']);
+    expect(Object.keys(after).filter(name => after[name] !== before[name])).toEqual([
+      'BE 127.0.0.182',
+    ]);
     expect(Object.keys(after).length).toBe(6);
     expect(containers().filter(one => others.includes(one))).toEqual(others);
   });
 
   it('is recorded with its reason and its user, in the history of the affected machine only', async () => {
-    const [first, ...earlier] = (await command('history', [...files(), '--details'])).stdout.split('\n\n');
+    const [first, ...earlier] = (await command('history', [...files(), '--details'])).stdout.split(
+      '\n\n',
+    );
     expect(first?.split('\n').slice(1)).toEqual([
       expect.stringMatching(/^ {2}by ada@laptop, commit [0-9a-f]{12}$/),
       '  why: it felt slow',
       expect.stringMatching(/^ {2}what: restarts 1 BE on [\d.]+$/),
       '  done: restart starrocks-be on 127.0.0.182',
-      expect.stringMatching(/^ {2}During the run, \d+ of \d+ reads failed.*\. Writes were not tested\./),
+      expect.stringMatching(
+        /^ {2}During the run, \d+ of \d+ reads failed.*\. Writes were not tested\./,
+      ),
       '  kept on 127.0.0.182 and the FE machines',
     ]);
     expect(earlier.at(-2)).toContain('deploy: changed');
     const elsewhere = await json('history', '--hosts', '127.0.0.183');
     const rollouts = elsewhere.filter((run: { mode: string }) => run.mode !== 'exec');
-    expect(rollouts.map((run: { mode: string; hosts: string[] }) => [run.mode, run.hosts])).toEqual([
-      ['deploy', ['127.0.0.183']],
-    ]);
+    expect(rollouts.map((run: { mode: string; hosts: string[] }) => [run.mode, run.hosts])).toEqual(
+      [['deploy', ['127.0.0.183']]],
+    );
   });
 
   it('is shown by `history` even while another machine is unreachable, and that machine is named', async () => {
     await host(2).closeSsh();
     const { code, stdout, stderr } = await command('history');
     await host(2).openSsh();
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/^connect: E_UNREACHABLE \[?127\.0\.0\.183\b/m)]);
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringMatching(/^connect: E_UNREACHABLE \[?127\.0\.0\.183\b/m),
+    ]);
     expect(stdout).toContain('(restart: changed): it felt slow');
   });
 });
@@ -547,17 +664,26 @@ describe('a BE that somebody stops', () => {
     expect((await command('stop', wanted)).stderr).toContain('E_NO_REASON');
     expect(container(2, 'starrocks-be').status).toBe('running');
     const { code, stdout } = await command('stop', [...wanted, '--reason', 'a new disk', '--yes']);
-    expect([code, stdout]).toEqual([0, expect.stringContaining('sandbox: stop finished on 1 host.')]);
+    expect([code, stdout]).toEqual([
+      0,
+      expect.stringContaining('sandbox: stop finished on 1 host.'),
+    ]);
     expect(container(2, 'starrocks-be').status).toBe('exited');
   });
 
   it('makes `drift` exit with 2 and name the difference', async () => {
     const { code, stdout } = await command('drift');
-    expect([code, stdout]).toEqual([2, expect.stringContaining('planned   start starrocks-be on 127.0.0.183: ')]);
+    expect([code, stdout]).toEqual([
+      2,
+      expect.stringContaining('planned   start starrocks-be on 127.0.0.183: '),
+    ]);
     // The leader marks it dead only after some heartbeats.
     expect(stdout).toMatch(/^127\.0\.0\.183\/starrocks-be: (silent|dead): expected /m);
     const report = await json('drift');
-    expect(report).toMatchObject({ outcome: 'differs', steps: [{ title: 'start starrocks-be on 127.0.0.183' }] });
+    expect(report).toMatchObject({
+      outcome: 'differs',
+      steps: [{ title: 'start starrocks-be on 127.0.0.183' }],
+    });
   });
 
   it('is named by `diagnose` with the cause D_STOPPED', async () => {
@@ -567,7 +693,9 @@ describe('a BE that somebody stops', () => {
       expect.stringMatching(/^127\.0\.0\.183\/starrocks-be: D_STOPPED Somebody stopped it/m),
     ]);
     expect(stdout).toMatch(/^sandbox .*the BE on 127\.0\.0\.183 is down\./);
-    expect((await json('diagnose')).diagnoses).toMatchObject([{ node: '127.0.0.183/starrocks-be', code: 'D_STOPPED' }]);
+    expect((await json('diagnose')).diagnoses).toMatchObject([
+      { node: '127.0.0.183/starrocks-be', code: 'D_STOPPED' },
+    ]);
   });
 
   it('comes back with `start`, and the cluster is healthy again', async () => {
@@ -588,13 +716,18 @@ describe('logs', () => {
   const log = () => join(host(0).deployDir, 'log/fe/fe.log');
 
   it('are written into a folder, one file each, with secrets redacted', async () => {
-    appendFileSync(log(), `first line\nSET PASSWORD = ${PASSWORD}; url=${encodeURIComponent(PASSWORD)}\nlast line\n`);
+    appendFileSync(
+      log(),
+      `first line\nSET PASSWORD = ${PASSWORD}; url=${encodeURIComponent(PASSWORD)}\nlast line\n`,
+    );
     const out = join(runner, 'logs');
     const { code, stdout, stderr } = await command('logs', [...files(), '--out', out]);
     expect([code, stderr]).toEqual([0, expect.stringMatching(/\d logs? of sandbox read\.$/m)]);
     const file = join(out, '127.0.0.181/starrocks-fe/fe.log');
     expect(stdout.split('\n')).toContain(file);
-    expect(readFileSync(file, 'utf8')).toContain('first line\nSET PASSWORD = ***; url=***\nlast line\n');
+    expect(readFileSync(file, 'utf8')).toContain(
+      'first line\nSET PASSWORD = ***; url=***\nlast line\n',
+    );
   });
 
   it('are returned as JSON with --json', async () => {
@@ -621,7 +754,10 @@ describe('logs', () => {
     appendFileSync(log(), 'a line\n');
     const { code, stderr } = await command('logs', [...files(), '--out', join(runner, 'summary')]);
     writeFileSync(log(), '');
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/E_OUT .+ENOTDIR\.\n +Give another folder/)]);
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringMatching(/E_OUT .+ENOTDIR\.\n +Give another folder/),
+    ]);
   });
 });
 
@@ -656,7 +792,15 @@ describe('the `unlock` command', () => {
       '#!/bin/sh\n[ "$1" != restart ] || { : >"$0.hangs"; exec sleep 600; }\nexec "$0.real" "$@"\n',
     );
     chmodSync(docker, 0o755);
-    const wanted = ['--hosts', '127.0.0.182', '--service', 'starrocks-be', '--reason', 'Docker will hang', '--yes'];
+    const wanted = [
+      '--hosts',
+      '127.0.0.182',
+      '--service',
+      'starrocks-be',
+      '--reason',
+      'Docker will hang',
+      '--yes',
+    ];
     const { child, over } = begin('npm', words('restart', [...files(), ...wanted]), person());
     try {
       await vi.waitUntil(() => existsSync(`${docker}.hangs`), { timeout: 60_000 });
@@ -673,8 +817,17 @@ describe('the `unlock` command', () => {
           /^unlock: E_LOCKED 127\.0\.0\.182 is locked by .*ada@laptop .+which still runs: .*sleep \(\d+\).*\n +Wait until that run ends/m,
         ),
       ]);
-      const second = await command('restart', [...files(), ...wanted, '--timeouts', 'lock=0', '--yes']);
-      expect([second.code, second.stdout]).toEqual([1, expect.stringMatching(/E_LOCKED .+ada@laptop \(ada, commit /)]);
+      const second = await command('restart', [
+        ...files(),
+        ...wanted,
+        '--timeouts',
+        'lock=0',
+        '--yes',
+      ]);
+      expect([second.code, second.stdout]).toEqual([
+        1,
+        expect.stringMatching(/E_LOCKED .+ada@laptop \(ada, commit /),
+      ]);
       expect([isFree(0), isFree(1)]).toEqual([false, false]);
     } finally {
       process.kill(-(child.pid ?? 0), 'SIGKILL');
@@ -688,7 +841,9 @@ describe('the `unlock` command', () => {
     const freed = await free();
     expect([freed.code, freed.stdout]).toEqual([
       0,
-      expect.stringMatching(/The lock of 127\.0\.0\.182, held by ada@laptop .+ is free\. .+stopped: .*sleep \(\d+\)/),
+      expect.stringMatching(
+        /The lock of 127\.0\.0\.182, held by ada@laptop .+ is free\. .+stopped: .*sleep \(\d+\)/,
+      ),
     ]);
     expect(isFree(1)).toBe(true);
     // The killed run had taken the BE out for its restart.
@@ -705,26 +860,36 @@ describe('the `unlock` command', () => {
       why: 'its run is gone',
       hosts: ['127.0.0.182'],
     });
-    expect(last.notes).toEqual([expect.stringMatching(/^The lock of 127\.0\.0\.182, held by .+ stopped: .*sleep/)]);
+    expect(last.notes).toEqual([
+      expect.stringMatching(/^The lock of 127\.0\.0\.182, held by .+ stopped: .*sleep/),
+    ]);
   });
 
   it('leaves the BE that the killed run blacklisted to the next deploy, which takes it off the blacklist', async () => {
     const { steps } = await json('deploy', '--yes');
-    expect(steps).toMatchObject([{ title: 'take starrocks-be on 127.0.0.182 off the blacklist', outcome: 'done' }]);
+    expect(steps).toMatchObject([
+      { title: 'take starrocks-be on 127.0.0.182 off the blacklist', outcome: 'done' },
+    ]);
     expect((await command('drift')).code).toBe(0);
   });
 
   it('fails and names the process if the lock holder ignores SIGTERM', async () => {
-    const holder = spawn('flock', [lock(2), 'sh', '-c', 'trap "" TERM; echo; while :; do sleep 1; done'], {
-      stdio: ['ignore', 'pipe', 'ignore'],
-      detached: true,
-    });
+    const holder = spawn(
+      'flock',
+      [lock(2), 'sh', '-c', 'trap "" TERM; echo; while :; do sleep 1; done'],
+      {
+        stdio: ['ignore', 'pipe', 'ignore'],
+        detached: true,
+      },
+    );
     try {
       await new Promise(heard => holder.stdout?.once('data', heard));
       const { code, stdout } = await free();
       expect([code, stdout]).toEqual([
         1,
-        expect.stringMatching(/^unlock: E_LOCKED The lock of 127\.0\.0\.183, .+could not be freed: .*sh \(\d+\)/m),
+        expect.stringMatching(
+          /^unlock: E_LOCKED The lock of 127\.0\.0\.183, .+could not be freed: .*sh \(\d+\)/m,
+        ),
       ]);
       expect(isFree(2)).toBe(false);
       const report = await json('unlock', '--dry-run');
@@ -768,7 +933,9 @@ describe('the `destroy` command', () => {
     sandbox.hosts.flatMap(one =>
       every(one.deployDir).map(file => {
         const path = relative(one.deployDir, file);
-        const digest = /^(data|log)\//.test(path) ? '' : createHash('sha256').update(readFileSync(file)).digest('hex');
+        const digest = /^(data|log)\//.test(path)
+          ? ''
+          : createHash('sha256').update(readFileSync(file)).digest('hex');
         return `${one.address} ${path.replace(/\w+\.jdb$/, 'NUMBER.jdb')} ${digest}`;
       }),
     );
@@ -794,10 +961,24 @@ describe('the `destroy` command', () => {
   });
 
   it('prints commands for the chosen hosts only, and refuses a host that is not in the cluster', async () => {
-    const one = await command('destroy', ['--generated', project.generated, '--hosts', '127.0.0.182']);
+    const one = await command('destroy', [
+      '--generated',
+      project.generated,
+      '--hosts',
+      '127.0.0.182',
+    ]);
     expect(one.stdout.match(/^# 127.+$/gm)).toEqual(['# 127.0.0.182: starrocks-be, starrocks-fe']);
-    const none = await command('destroy', ['--generated', project.generated, '--hosts', '127.0.0.9']);
-    expect([none.code, none.stdout, none.stderr]).toEqual([1, '', expect.stringContaining('E_UNKNOWN_HOST')]);
+    const none = await command('destroy', [
+      '--generated',
+      project.generated,
+      '--hosts',
+      '127.0.0.9',
+    ]);
+    expect([none.code, none.stdout, none.stderr]).toEqual([
+      1,
+      '',
+      expect.stringContaining('E_UNKNOWN_HOST'),
+    ]);
   });
 
   it('prints a script that deletes nothing on the local machine when it is pasted and SSH fails', async () => {
@@ -810,7 +991,10 @@ describe('the `destroy` command', () => {
     })) {
       writeFileSync(join(bin, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
     }
-    const pasted = spawn('sh', { env: { PATH: `${bin}:${process.env['PATH']}` }, stdio: ['pipe', 'ignore', 'pipe'] });
+    const pasted = spawn('sh', {
+      env: { PATH: `${bin}:${process.env['PATH']}` },
+      stdio: ['pipe', 'ignore', 'pipe'],
+    });
     pasted.stdin.end(stdout);
     let complaints = '';
     pasted.stderr.on('data', chunk => (complaints += chunk));
@@ -819,7 +1003,11 @@ describe('the `destroy` command', () => {
   });
 
   it('exits with 0 when the reader of its output closes the pipe early', async () => {
-    const { child, over } = begin('npm', words('destroy', ['--generated', project.generated]), person());
+    const { child, over } = begin(
+      'npm',
+      words('destroy', ['--generated', project.generated]),
+      person(),
+    );
     child.stdout?.destroy();
     expect(await over).toMatchObject({ code: 0, stderr: '' });
   });
@@ -834,7 +1022,9 @@ describe('the password of root, the SSH key and its passphrase', () => {
   const holding = (folder: string, wanted: readonly string[]): string[] =>
     every(folder).flatMap(file => {
       const text = readFileSync(file);
-      return wanted.filter(form => text.includes(form)).map(form => `${relative(folder, file)}: ${form}`);
+      return wanted
+        .filter(form => text.includes(form))
+        .map(form => `${relative(folder, file)}: ${form}`);
     });
 
   it('are in no file on any machine, in no report, and in nothing that was printed', () => {
@@ -842,7 +1032,9 @@ describe('the password of root, the SSH key and its passphrase', () => {
     expect(every(hosts).length).toBeGreaterThan(100);
     expect(holding(hosts, forms())).toEqual([]);
     expect(holding(project.folder, forms())).toEqual([]);
-    expect(every(runner).map(file => relative(runner, file))).toContain('starrocks-ha-deploy/report.json');
+    expect(every(runner).map(file => relative(runner, file))).toContain(
+      'starrocks-ha-deploy/report.json',
+    );
     expect(holding(runner, forms())).toEqual([]);
     // These lines tell a runner which secrets to mask in its log, so they must contain them.
     const printed = said.replace(/^::add-mask::.*$/gm, '');
@@ -851,7 +1043,9 @@ describe('the password of root, the SSH key and its passphrase', () => {
   });
 
   it("are stored only as the password's hash, in the metadata of the FEs", () => {
-    const found = holding(join(sandbox.folder, 'hosts'), [HASH]).map(one => one.split(': ')[0] ?? '');
+    const found = holding(join(sandbox.folder, 'hosts'), [HASH]).map(
+      one => one.split(': ')[0] ?? '',
+    );
     expect(new Set(found.map(file => file.split('/')[0]))).toEqual(new Set(addresses()));
     expect(found.filter(file => !/^[\d.]+\/starrocks-ha\/data\/fe\/meta\//.test(file))).toEqual([]);
   });

@@ -23,12 +23,15 @@ const declare = (
     hosts: hosts.map(index => cluster.host(index)),
     host: (_, index) => {
       if (index < 2) return {};
-      return index === 2 ? { cn: { be_conf: conf } } : { fe: 'none', be: 'none', cn: { be_conf: conf } };
+      return index === 2
+        ? { cn: { be_conf: conf } }
+        : { fe: 'none', be: 'none', cn: { be_conf: conf } };
     },
   });
 
 /** Returns the titles of the steps about a service, so without uploads and notes. */
-const nodes = (report: RunReport): string[] => titlesOf(report).filter(title => title.includes('starrocks-'));
+const nodes = (report: RunReport): string[] =>
+  titlesOf(report).filter(title => title.includes('starrocks-'));
 
 describe('compute nodes', () => {
   it('join with the first deploy, beside a BE and on machines of their own', async () => {
@@ -42,7 +45,9 @@ describe('compute nodes', () => {
 
   it('restart one after the other when their settings change, and no other node restarts', async () => {
     declare(CONF);
-    expect(nodes(await cluster.deploy())).toEqual([2, 3, 4].map(index => `restart starrocks-cn on ${address(index)}`));
+    expect(nodes(await cluster.deploy())).toEqual(
+      [2, 3, 4].map(index => `restart starrocks-cn on ${address(index)}`),
+    );
   });
 
   it('are started again when they are down', async () => {

@@ -44,13 +44,18 @@ function story(): void {
 
   /** Returns the words that a script prints in a container, as root. */
   const printedIn = async (machine: number, container: string, script: string): Promise<string[]> =>
-    (await must(cluster.host(machine), `docker exec ${container} sh -c '${script}'`)).split(/\s+/).filter(Boolean);
+    (await must(cluster.host(machine), `docker exec ${container} sh -c '${script}'`))
+      .split(/\s+/)
+      .filter(Boolean);
 
   const visibleSecrets = (machine: number, container: string) =>
     printedIn(machine, container, `cd ${RUN}/state && ls */secrets`);
 
   const openDataFolders = (): Promise<string> =>
-    must(cluster.host(0), `cd ${cluster.host(0).deployDir} && find data/*/* state/*/ -maxdepth 0 -perm /o=rwx`);
+    must(
+      cluster.host(0),
+      `cd ${cluster.host(0).deployDir} && find data/*/* state/*/ -maxdepth 0 -perm /o=rwx`,
+    );
 
   it('version 0.10.0 leaves the data open, and lets a BE read the secrets of all nodes', async () => {
     const { project } = cluster;
@@ -60,9 +65,16 @@ function story(): void {
     declare('default');
     rmSync(project.generated, { recursive: true });
 
-    expect(await runIn({ folder: project.folder, env: {}, bundle }, 'compile')).toMatchObject({ code: 0 });
+    expect(await runIn({ folder: project.folder, env: {}, bundle }, 'compile')).toMatchObject({
+      code: 0,
+    });
     project.commit('Compile with 0.10.0');
-    const oldClone = { folder: project.folder, env: project.env, keepKey: () => project.keepKey(), bundle };
+    const oldClone = {
+      folder: project.folder,
+      env: project.env,
+      keepKey: () => project.keepKey(),
+      bundle,
+    };
     const { code, screen } = await runIn(oldClone, 'deploy', '--yes');
     rmSync(oldProgram, { recursive: true });
 
@@ -82,7 +94,10 @@ function story(): void {
     expect(await openDataFolders()).toBe('');
     expect(await cluster.containers()).toEqual(before);
     const listAs = (uid: number, folder: string) =>
-      must(host, `setpriv --reuid ${uid} --regid ${uid} --clear-groups ls ${host.deployDir}/${folder}`);
+      must(
+        host,
+        `setpriv --reuid ${uid} --regid ${uid} --clear-groups ls ${host.deployDir}/${folder}`,
+      );
     expect(await listAs(4711, 'data/fe/meta')).toContain('image');
     expect(await listAs(65_534, 'log/fe')).toContain('fe.log');
   });
@@ -98,9 +113,15 @@ function story(): void {
     for (const [machine, container, ownFolders] of NODES) {
       const writable = `for folder in ${RUN}/bin ${RUN}/conf/*; do ! touch $folder/new || echo $folder; done`;
       expect(await printedIn(machine, container, `ls ${RUN}/state`), container).toEqual(ownFolders);
-      expect(await visibleSecrets(machine, container), container).toEqual([`${ownFolders.at(-1)}/secrets`]);
+      expect(await visibleSecrets(machine, container), container).toEqual([
+        `${ownFolders.at(-1)}/secrets`,
+      ]);
       expect(await printedIn(machine, container, writable), container).toEqual([]);
-      const status = await printedIn(machine, container, 'grep -E "^(Uid|NoNewPrivs)" /proc/1/status');
+      const status = await printedIn(
+        machine,
+        container,
+        'grep -E "^(Uid|NoNewPrivs)" /proc/1/status',
+      );
       expect(status.join(' '), container).toMatch(/^Uid: 1000 .* NoNewPrivs: 1$/);
     }
   });

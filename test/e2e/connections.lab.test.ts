@@ -13,7 +13,8 @@ const LIMIT = 50;
 
 describeInLab('a client connection pool that leaks', () => {
   let cluster: LabCluster;
-  const declare = (qe_max_connection: number) => cluster.declare({ defaults: { fe_conf: { qe_max_connection } } });
+  const declare = (qe_max_connection: number) =>
+    cluster.declare({ defaults: { fe_conf: { qe_max_connection } } });
   inOwnLab({ machines: 3, version: storyRelease() }, made => {
     cluster = made;
     declare(LIMIT);
@@ -28,7 +29,11 @@ describeInLab('a client connection pool that leaks', () => {
   /** Takes all connections of this FE. Other clients hold one for a moment now and then. */
   async function fill({ address }: LabHost): Promise<void> {
     for (let held = 0; held < LIMIT; ) {
-      const connection = await createConnection({ host: address, port: QUERY_PORT, user: 'root' }).catch(error => {
+      const connection = await createConnection({
+        host: address,
+        port: QUERY_PORT,
+        user: 'root',
+      }).catch(error => {
         expect(error.message).toMatch(/connection limit/);
         return sleep(100, null);
       });
@@ -42,7 +47,12 @@ describeInLab('a client connection pool that leaks', () => {
   async function allCommandsNameTheLimit(): Promise<string> {
     const modes = ['status', 'drift', 'diagnose', 'plan'] as const;
     const reports = await Promise.all(modes.map(mode => cluster.run(mode)));
-    expect(reports.map(({ outcome }) => outcome)).toEqual(['failed', 'differs', 'differs', 'failed']);
+    expect(reports.map(({ outcome }) => outcome)).toEqual([
+      'failed',
+      'differs',
+      'differs',
+      'failed',
+    ]);
     for (const { findings, diagnoses } of reports) {
       const said = JSON.stringify([findings, diagnoses]);
       expect(said).toContain(`Reach cluster-wide connection limit, qe_max_connection=${LIMIT}`);
@@ -66,13 +76,19 @@ describeInLab('a client connection pool that leaks', () => {
 
   it('makes status, drift, diagnose and plan quote the connection limit when all FEs are full', async () => {
     await Promise.all(followers.map(fill));
-    expect(await allCommandsNameTheLimit()).toContain('may fail reads and writes: 3 of 3 FEs have no free connection');
+    expect(await allCommandsNameTheLimit()).toContain(
+      'may fail reads and writes: 3 of 3 FEs have no free connection',
+    );
   });
 
   it('does not prevent `restart` of a full FE, which frees its connections', async () => {
     const chosen = followers.slice(0, 1);
     const hosts = chosen.map(({ address }) => address);
-    const report = await cluster.run('restart', { hosts, service: 'starrocks-fe', reason: 'no connection is free' });
+    const report = await cluster.run('restart', {
+      hosts,
+      service: 'starrocks-fe',
+      reason: 'no connection is free',
+    });
     expect([report.outcome, problemsOf(report)]).toEqual(['changed', []]);
     expect(titlesOf(report)).toEqual([`restart starrocks-fe on ${hosts}`]);
     await Promise.all(chosen.map(fill));
@@ -83,7 +99,9 @@ describeInLab('a client connection pool that leaks', () => {
     declare(2 * LIMIT);
     expect((await cluster.run('plan')).outcome).toBe('differs');
     const restarts = titlesOf(await cluster.deploy()).filter(title => title.startsWith('restart'));
-    expect(restarts).toEqual([...followers, leader].map(({ address }) => `restart starrocks-fe on ${address}`));
+    expect(restarts).toEqual(
+      [...followers, leader].map(({ address }) => `restart starrocks-fe on ${address}`),
+    );
     expect((await cluster.run('status')).outcome).toBe('converged');
   });
 

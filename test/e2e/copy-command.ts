@@ -8,6 +8,8 @@ export function copyCommand(
   { generated }: Project,
   { address, deployDir }: Pick<Machine, 'address' | 'deployDir'>,
 ): string {
-  const files = execFileSync('tar', ['-c', '-C', join(generated, 'hosts', address), '.']).toString('base64');
+  const files = execFileSync('tar', ['-c', '-C', join(generated, 'hosts', address), '.']).toString(
+    'base64',
+  );
   return `mkdir -p ${deployDir} && echo ${files} | base64 -d | tar -x -C ${deployDir}`;
 }

@@ -28,7 +28,10 @@ afterAll(async () => {
 const LIMIT = 300;
 
 const yaml = (conf: string): string =>
-  sandbox.clusterYaml(`default_replication_num: 1\nallow_outage: true\ntimeouts: { be_ready: ${LIMIT} }\n`, () => conf);
+  sandbox.clusterYaml(
+    `default_replication_num: 1\nallow_outage: true\ntimeouts: { be_ready: ${LIMIT} }\n`,
+    () => conf,
+  );
 
 it('a BE in a crash loop is reported long before the timeout, with the cause and the log line that shows it', async () => {
   project.compile(yaml(''));
@@ -39,14 +42,18 @@ it('a BE in a crash loop is reported long before the timeout, with the cause and
   expect([outcome, problems.map(one => one.code)]).toEqual(['failed', ['E_NOT_READY']]);
   expect(problems[0]?.message).toMatch(/starrocks-be stops soon after each start: \d+ times/);
   expect(problems[0]?.hint).toContain('The process does not understand a line of its conf.');
-  expect(problems[0]?.detail?.join('\n')).toContain("Invalid value of config 'datacache_disk_high_level': ' 1.5'");
+  expect(problems[0]?.detail?.join('\n')).toContain(
+    "Invalid value of config 'datacache_disk_high_level': ' 1.5'",
+  );
   expect(diagnoses[0]?.code).toBe('D_CONF');
 });
 
 it('`diagnose` names the crash of an FE that works again', async () => {
   project.compile(yaml(''));
   expect((await project.run('deploy')).outcome).toBe('changed');
-  expect((await project.run('diagnose')).dangers).not.toContainEqual(expect.stringContaining('exited'));
+  expect((await project.run('diagnose')).dangers).not.toContainEqual(
+    expect.stringContaining('exited'),
+  );
 
   const [host] = sandbox.hosts;
   const crashOnce = `mkdir ${host?.folder}/crashed && echo java.lang.OutOfMemoryError: Java heap space && exit 1`;
@@ -57,7 +64,9 @@ it('`diagnose` names the crash of an FE that works again', async () => {
     .poll(() => project.run('diagnose'), { timeout: 90_000, interval: 2000 })
     .toMatchObject({
       outcome: 'converged',
-      dangers: expect.arrayContaining([expect.stringMatching(/starrocks-fe exited.*Java heap space.*fe_heap/)]),
+      dangers: expect.arrayContaining([
+        expect.stringMatching(/starrocks-fe exited.*Java heap space.*fe_heap/),
+      ]),
     });
 });
 

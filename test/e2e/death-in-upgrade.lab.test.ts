@@ -48,7 +48,9 @@ describeInLab('one of three machines dies for good in an upgrade', () => {
     await becomes(livingReleases, [[older, older], [older, newer].sort()]);
 
     const { problems } = await cluster.run('plan');
-    expect(problems.find(({ host }) => host === victim.address)?.hint).toContain('replace its address in cluster.yaml');
+    expect(problems.find(({ host }) => host === victim.address)?.hint).toContain(
+      'replace its address in cluster.yaml',
+    );
   }
 
   /** Follows the hint: one edit of cluster.yaml, and one deploy. */
@@ -58,7 +60,8 @@ describeInLab('one of three machines dies for good in an upgrade', () => {
     const report = await cluster.deploy();
     const addresses = hosts.map(({ address }) => address).sort();
     expect([report.outcome, report.waiting ?? []]).toEqual(['changed', []]);
-    for (const rows of [report.frontends, report.backends]) expect(column(rows, 'IP').sort()).toEqual(addresses);
+    for (const rows of [report.frontends, report.backends])
+      expect(column(rows, 'IP').sort()).toEqual(addresses);
     await expectRelease(cluster, version, hosts);
 
     const client = await cluster.client();
@@ -75,7 +78,12 @@ describeInLab('one of three machines dies for good in an upgrade', () => {
 
   it('one deploy replaces the machine, and then rolls that BE back', async () => {
     const [first, dead, successor] = [cluster.host(0), cluster.host(1), cluster.host(3)];
-    expect(stepsLike(await replace(dead, successor, older), /^(add|remove) starrocks-be|^(up|down)grade/)).toEqual([
+    expect(
+      stepsLike(
+        await replace(dead, successor, older),
+        /^(add|remove) starrocks-be|^(up|down)grade/,
+      ),
+    ).toEqual([
       `add starrocks-be on ${successor.address}`,
       `remove starrocks-be on ${dead.address}`,
       `downgrade starrocks-be on ${first.address}`,
@@ -89,15 +97,17 @@ describeInLab('one of three machines dies for good in an upgrade', () => {
 
   it('one deploy replaces that machine and finishes the upgrade, with no new FE before the last BE', async () => {
     const [dead, last, successor] = [cluster.host(2), cluster.host(3), cluster.host(4)];
-    expect(stepsLike(await replace(dead, successor, newer), /^(add|join|remove|upgrade) /)).toEqual([
-      `add starrocks-be on ${successor.address}`,
-      `remove starrocks-be on ${dead.address}`,
-      `upgrade starrocks-be on ${last.address}`,
-      `join starrocks-fe on ${successor.address}`,
-      `remove starrocks-fe on ${dead.address}`,
-      expect.stringMatching(/^upgrade starrocks-fe/),
-      expect.stringMatching(/^upgrade starrocks-fe/),
-    ]);
+    expect(stepsLike(await replace(dead, successor, newer), /^(add|join|remove|upgrade) /)).toEqual(
+      [
+        `add starrocks-be on ${successor.address}`,
+        `remove starrocks-be on ${dead.address}`,
+        `upgrade starrocks-be on ${last.address}`,
+        `join starrocks-fe on ${successor.address}`,
+        `remove starrocks-fe on ${dead.address}`,
+        expect.stringMatching(/^upgrade starrocks-fe/),
+        expect.stringMatching(/^upgrade starrocks-fe/),
+      ],
+    );
   });
 
   it('every acknowledged row is on all replicas', async () => {

@@ -43,12 +43,15 @@ describeInLab('diagnosing real machines', () => {
     }
     return all.filter(one => one.node === node);
   };
-  const codes = async (node: string): Promise<string[]> => (await diagnoses(node)).map(one => one.code);
+  const codes = async (node: string): Promise<string[]> =>
+    (await diagnoses(node)).map(one => one.code);
   /** Uses the checkout of a person who logs in to the last machine without sudo rights. */
   const withoutSudo = async <T>(use: (other: Cluster['project']) => Promise<T>): Promise<T> => {
     const other = new LabCluster(lab, { version });
     try {
-      other.declare({ host: one => (one === host(2) ? { ssh: { user: users.plain, sudo: true } } : {}) });
+      other.declare({
+        host: one => (one === host(2) ? { ssh: { user: users.plain, sudo: true } } : {}),
+      });
       return await use(other.project);
     } finally {
       other.remove();
@@ -56,14 +59,20 @@ describeInLab('diagnosing real machines', () => {
   };
   const doctor = (): Promise<ReturnType<typeof checkAsJson>[]> =>
     withoutSudo(async other => {
-      const files = ['--cluster', join(other.folder, 'cluster.yaml'), '--generated', other.generated];
+      const files = [
+        '--cluster',
+        join(other.folder, 'cluster.yaml'),
+        '--generated',
+        other.generated,
+      ];
       const { stdout } = await $({
         env: { ...process.env, SSH_PRIVATE_KEY: lab.privateKey },
         nothrow: true,
       })`npm run --silent doctor -- --json ${files} --known-hosts ${join(other.folder, 'known_hosts')}`;
       return JSON.parse(stdout);
     });
-  const eventually = (node: string, code: string) => becomes(async () => (await codes(node)).includes(code), true);
+  const eventually = (node: string, code: string) =>
+    becomes(async () => (await codes(node)).includes(code), true);
   const well = () => becomes(async () => (await cluster.run('diagnose')).diagnoses, []);
   /** Waits for this diagnosis, runs the command of its advice on the machine, and answers its questions with yes. */
   const followAdvice = async (machine: LabHost, service: string, code: string): Promise<void> => {
@@ -93,7 +102,10 @@ describeInLab('diagnosing real machines', () => {
   it('advises a command after which an FE no longer waits for a silent name server', async () => {
     const leader = await cluster.leader();
     const machine = leader === host(1) ? host(2) : host(1);
-    await must(machine, `lines=$(sed 's/^${machine.address} /127.0.1.1 /' /etc/hosts); echo "$lines" >/etc/hosts`);
+    await must(
+      machine,
+      `lines=$(sed 's/^${machine.address} /127.0.1.1 /' /etc/hosts); echo "$lines" >/etc/hosts`,
+    );
     const answerAgain = await silenceNameServers(machine);
     const thaw = await freeze(machine, 'starrocks-fe');
     await followAdvice(machine, 'starrocks-fe', 'D_REVERSE_LOOKUP');
@@ -110,7 +122,9 @@ describeInLab('diagnosing real machines', () => {
 
   it('names a BE that somebody stopped, and the process that holds the port of another BE', async () => {
     await Promise.all([host(1), host(2)].map(one => one.run('docker stop starrocks-be')));
-    const { stdout: pid } = await host(2).run('cd /tmp; nohup python3 -m http.server 9050 >/dev/null 2>&1 & echo $!');
+    const { stdout: pid } = await host(2).run(
+      'cd /tmp; nohup python3 -m http.server 9050 >/dev/null 2>&1 & echo $!',
+    );
     await opens(host(2), 9050);
     await host(2).run('docker start starrocks-be');
     const found = await cluster.run('diagnose');
@@ -138,7 +152,10 @@ describeInLab('diagnosing real machines', () => {
         `docker stop -t 1 starrocks-be; cd /opt/starrocks-ha/data/be/storage; ${id} cluster_id; docker start starrocks-be`,
       );
     // This is less than any of its processes needs.
-    await Promise.all([limited('8m'), storageOf(`cp cluster_id /root/kept; printf 424242-${version} >`)]);
+    await Promise.all([
+      limited('8m'),
+      storageOf(`cp cluster_id /root/kept; printf 424242-${version} >`),
+    ]);
     await eventually(`${host(1).address}/starrocks-be`, 'D_OOM');
     await eventually(`${host(2).address}/starrocks-be`, 'D_CLUSTER_ID');
     await Promise.all([limited('2g'), storageOf('cp /root/kept')]);
@@ -151,13 +168,18 @@ describeInLab('diagnosing real machines', () => {
     if (other === undefined) throw new Error('there is a follower');
     // Both ways are cut: a third FE that reaches all would take the lead, and the BE would be alive again.
     const routes = async (verb: 'add' | 'del') => {
-      for (const one of lab.hosts) if (one !== other) await other.run(`ip route ${verb} unreachable ${one.address}/32`);
+      for (const one of lab.hosts)
+        if (one !== other) await other.run(`ip route ${verb} unreachable ${one.address}/32`);
     };
     await routes('add');
     await eventually(`${other.address}/starrocks-be`, 'D_BLOCKED');
-    const [blocked] = (await diagnoses(`${other.address}/starrocks-be`)).filter(one => one.code === 'D_BLOCKED');
+    const [blocked] = (await diagnoses(`${other.address}/starrocks-be`)).filter(
+      one => one.code === 'D_BLOCKED',
+    );
     await routes('del');
-    expect(blocked?.seen).toContain(`${other.address} cannot reach ${leader.address}:9030 (query_port)`);
+    expect(blocked?.seen).toContain(
+      `${other.address} cannot reach ${leader.address}:9030 (query_port)`,
+    );
     await well();
   });
 
@@ -199,8 +221,11 @@ describeInLab('diagnosing real machines', () => {
     it('names a wrong clock, and an FE that is registered with another edit_log_port', async () => {
       const stranger = `${host(1).address.replace(/\d+$/, '250')}:9011`;
       const date = '/usr/local/bin/date';
-      const fast = 'case $* in +%s) echo "$(($(/usr/bin/date +%s) + 60))" ;; *) exec /usr/bin/date "$@" ;; esac';
-      await host(1).run(`printf '#!/bin/sh\\n%s\\n' '${fast}' >${date}; chmod +x ${date}; docker stop starrocks-fe`);
+      const fast =
+        'case $* in +%s) echo "$(($(/usr/bin/date +%s) + 60))" ;; *) exec /usr/bin/date "$@" ;; esac';
+      await host(1).run(
+        `printf '#!/bin/sh\\n%s\\n' '${fast}' >${date}; chmod +x ${date}; docker stop starrocks-fe`,
+      );
       await cluster.elects(host(1));
       const leader = await cluster.leader();
       await cluster.sql(leader, `ALTER SYSTEM ADD OBSERVER "${stranger}"`);
@@ -209,7 +234,9 @@ describeInLab('diagnosing real machines', () => {
       await host(1).run(`rm ${date}`);
       expect(Object.fromEntries(found.map(one => [one.code, one.seen]))).toMatchObject({
         D_CLOCK: expect.stringMatching(/^The clock of \S+ is (59|60|61)\.\d s away from that of /),
-        D_FE_PORTS_DIFFER: expect.stringMatching(/^edit_log_port differs between the FEs: (9010, 9011|9011, 9010)$/),
+        D_FE_PORTS_DIFFER: expect.stringMatching(
+          /^edit_log_port differs between the FEs: (9010, 9011|9011, 9010)$/,
+        ),
       });
     });
 
@@ -226,17 +253,25 @@ describeInLab('diagnosing real machines', () => {
     it('names disks that are too small, and a CPU without AVX2 for the BE', async () => {
       await host(1).run('docker stop starrocks-fe starrocks-be');
       for (const folder of [meta, storage]) await host(1).fillDisk(folder, 64 * 2 ** 20);
-      await host(1).run("sed 's/avx2//' /proc/cpuinfo >/root/cpuinfo; mount --bind /root/cpuinfo /proc/cpuinfo");
+      await host(1).run(
+        "sed 's/avx2//' /proc/cpuinfo >/root/cpuinfo; mount --bind /root/cpuinfo /proc/cpuinfo",
+      );
       await host(1).run('docker start starrocks-fe');
       await eventually(fe(), 'D_META_DISK');
-      expect(await codes(`${host(1).address}/starrocks-be`)).toEqual(['D_NO_AVX2', 'D_STORAGE_DISK', 'D_STOPPED']);
+      expect(await codes(`${host(1).address}/starrocks-be`)).toEqual([
+        'D_NO_AVX2',
+        'D_STORAGE_DISK',
+        'D_STOPPED',
+      ]);
       await host(1).run(`docker stop starrocks-fe; umount ${meta} ${storage} /proc/cpuinfo`);
       await host(1).run('docker start starrocks-be');
     });
 
     it('names a wrong --helper that somebody gave to an FE that has metadata', async () => {
       const helper = `${host(1).address.replace(/\d+$/, '250')}:9010`;
-      await started(`cp ${script} /root/script; sed -i 's/^      start$/      start --helper ${helper}/' ${script}`);
+      await started(
+        `cp ${script} /root/script; sed -i 's/^      start$/      start --helper ${helper}/' ${script}`,
+      );
       await eventually(fe(), 'D_WRONG_HELPER');
       await started(`cp /root/script ${script}`);
       await well();
@@ -256,7 +291,10 @@ describeInLab('diagnosing real machines', () => {
     const lost = { code: 'D_QUORUM_LOST', seen: '1 of 3 followers run, and 2 are needed' };
     // The remaining FE needs a moment to notice.
     await expect
-      .poll(() => diagnoses(`${host(0).address}/starrocks-fe`), { timeout: patience(60_000), interval: 1000 })
+      .poll(() => diagnoses(`${host(0).address}/starrocks-fe`), {
+        timeout: patience(60_000),
+        interval: 1000,
+      })
       .toContainEqual(expect.objectContaining(lost));
     await Promise.all([host(1), host(2)].map(one => one.run('docker start starrocks-fe')));
     await well();
@@ -272,10 +310,14 @@ describeInLab('diagnosing real machines', () => {
   it('with `logs` returns the FE container log of every machine', async () => {
     const { logs } = await cluster.run('logs');
     for (const one of lab.hosts) {
-      const { text = '' } = logs.find(({ name }) => name === `${one.address}/starrocks-fe/container.log`) ?? {};
+      const { text = '' } =
+        logs.find(({ name }) => name === `${one.address}/starrocks-fe/container.log`) ?? {};
       // A real FE writes so much that its start is no longer among the last lines.
-      const line = text.split('\n').findLast(said => said.includes(' INFO ')) ?? 'no line of the FE';
-      expect(await must(one, `docker logs starrocks-fe 2>&1 | grep -F -m 1 -e ${shellQuote(line)}`)).toBe(line.trim());
+      const line =
+        text.split('\n').findLast(said => said.includes(' INFO ')) ?? 'no line of the FE';
+      expect(
+        await must(one, `docker logs starrocks-fe 2>&1 | grep -F -m 1 -e ${shellQuote(line)}`),
+      ).toBe(line.trim());
     }
   });
 });

@@ -10,7 +10,11 @@ import type { ClusterOptions } from './cluster-yaml.ts';
 type Code = Diagnosis['code'];
 type Service = 'starrocks-fe' | 'starrocks-be';
 
-async function docker(host: SandboxHost, command: 'start' | 'stop' | 'rm -f', service: Service): Promise<void> {
+async function docker(
+  host: SandboxHost,
+  command: 'start' | 'stop' | 'rm -f',
+  service: Service,
+): Promise<void> {
   const { code, stderr } = await host.run(`docker ${command} ${service}`);
   expect([code, stderr]).toEqual([0, '']);
 }
@@ -63,7 +67,9 @@ const troubles: readonly Trouble[] = [
   [
     'a line of an env file that is none',
     'starrocks-be',
-    meanwhile('starrocks-be', host => appendFileSync(join(host.deployDir, 'starrocks-be.env'), 'BE_PORT 9060\n')),
+    meanwhile('starrocks-be', host =>
+      appendFileSync(join(host.deployDir, 'starrocks-be.env'), 'BE_PORT 9060\n'),
+    ),
     ['D_CONF', 'D_CRASHES'],
   ],
   [
@@ -80,7 +86,12 @@ const troubles: readonly Trouble[] = [
     meanwhile('starrocks-be', host => remove(host, 'data/be/storage')),
     ['D_DATA_LOST'],
   ],
-  ['a BE whose row somebody dropped', 'starrocks-be', drop('BACKEND', 9050), ['D_WAITS_TO_BE_ADDED']],
+  [
+    'a BE whose row somebody dropped',
+    'starrocks-be',
+    drop('BACKEND', 9050),
+    ['D_WAITS_TO_BE_ADDED'],
+  ],
   [
     'a process that does not listen',
     'starrocks-be',
@@ -115,7 +126,10 @@ const troubles: readonly Trouble[] = [
     'a process that hangs',
     'starrocks-fe',
     async ({ engine: { containers } }) => {
-      await vi.waitUntil(() => containers.every(one => one.health === 'healthy'), { timeout: 30_000, interval: 100 });
+      await vi.waitUntil(() => containers.every(one => one.health === 'healthy'), {
+        timeout: 30_000,
+        interval: 100,
+      });
       for (const { pid } of containers) process.kill(-pid, 'SIGSTOP');
     },
     ['D_SLOW'],
@@ -154,7 +168,10 @@ async function eventually(expected: Readonly<Record<string, readonly Code[]>>): 
 }
 
 /** Returns the machines that another checkout cannot log in to, with the causes. */
-async function shut(privateKey: string, options: ClusterOptions): Promise<readonly (readonly [string, Code])[]> {
+async function shut(
+  privateKey: string,
+  options: ClusterOptions,
+): Promise<readonly (readonly [string, Code])[]> {
   const other = new Cluster({ hosts: sandbox.hosts, privateKey });
   try {
     other.declare(options);
@@ -180,12 +197,21 @@ describe('diagnosing a cluster', () => {
     cluster?.remove();
   });
 
-  const node = (index: number, service: Service): string => `${sandbox.host(index).address}/${service}`;
+  const node = (index: number, service: Service): string =>
+    `${sandbox.host(index).address}/${service}`;
 
   it('reports only that nothing is deployed after a first deploy that could not pull an image', async () => {
-    cluster.declare({ hosts: [sandbox.host(0)], more: { images: { be: 'starrocks/be-ubuntu:none' } } });
+    cluster.declare({
+      hosts: [sandbox.host(0)],
+      more: { images: { be: 'starrocks/be-ubuntu:none' } },
+    });
     const { outcome, problems, findings, diagnoses } = await cluster.run('deploy');
-    expect([outcome, problems.map(one => one.code), findings, diagnoses]).toEqual(['failed', ['E_IMAGE'], [], []]);
+    expect([outcome, problems.map(one => one.code), findings, diagnoses]).toEqual([
+      'failed',
+      ['E_IMAGE'],
+      [],
+      [],
+    ]);
     expect((await cluster.run('diagnose')).diagnoses.map(one => [one.node, one.code])).toEqual([
       ['cluster', 'D_NOT_DEPLOYED'],
     ]);
@@ -199,7 +225,9 @@ describe('diagnosing a cluster', () => {
 
   it('names an SSH key that the machines reject, and a host key that differs from the pinned one', async () => {
     const all = sandbox.hosts.map(host => host.address);
-    expect(await shut(keyPair().private, declared)).toEqual(all.map(address => [address, 'D_LOGIN']));
+    expect(await shut(keyPair().private, declared)).toEqual(
+      all.map(address => [address, 'D_LOGIN']),
+    );
     const { ssh } = sandbox.host(0).entry;
     const another: ClusterOptions = {
       host: (host, index) => ({ ...declared.host?.(host, index), ...(index === 1 && { ssh }) }),
@@ -211,20 +239,35 @@ describe('diagnosing a cluster', () => {
     await sandbox.host(1).closeSsh();
     const { diagnoses } = await cluster.run('diagnose');
     await sandbox.host(1).openSsh();
-    expect(diagnoses.map(one => [one.node, one.code])).toEqual([[sandbox.host(1).address, 'D_SSH_REFUSED']]);
+    expect(diagnoses.map(one => [one.node, one.code])).toEqual([
+      [sandbox.host(1).address, 'D_SSH_REFUSED'],
+    ]);
   });
 
   it('names a BE that somebody renamed from its address to a host name', async () => {
     const { address } = sandbox.host(0);
-    await cluster.sql(sandbox.host(0), `ALTER SYSTEM MODIFY BACKEND HOST "${address}" TO "be1.example"`);
+    await cluster.sql(
+      sandbox.host(0),
+      `ALTER SYSTEM MODIFY BACKEND HOST "${address}" TO "be1.example"`,
+    );
     const { diagnoses } = await cluster.run('diagnose');
-    await cluster.sql(sandbox.host(0), `ALTER SYSTEM MODIFY BACKEND HOST "be1.example" TO "${address}"`);
-    expect(diagnoses.map(one => [one.node, one.code])).toEqual([[node(0, 'starrocks-be'), 'D_RENAMED']]);
+    await cluster.sql(
+      sandbox.host(0),
+      `ALTER SYSTEM MODIFY BACKEND HOST "be1.example" TO "${address}"`,
+    );
+    expect(diagnoses.map(one => [one.node, one.code])).toEqual([
+      [node(0, 'starrocks-be'), 'D_RENAMED'],
+    ]);
   });
 
   it('names the right cause on each of twelve machines with different faults', async () => {
-    await Promise.all(troubles.map(([, , happens], at) => happens(sandbox.host(FIRST_TROUBLE + at))));
-    const expected = troubles.map(([, service, , codes], at) => [node(FIRST_TROUBLE + at, service), codes]);
+    await Promise.all(
+      troubles.map(([, , happens], at) => happens(sandbox.host(FIRST_TROUBLE + at))),
+    );
+    const expected = troubles.map(([, service, , codes], at) => [
+      node(FIRST_TROUBLE + at, service),
+      codes,
+    ]);
     await eventually(Object.fromEntries(expected));
     // Nobody repairs these machines.
     await Promise.all(troubles.map((_, at) => sandbox.host(FIRST_TROUBLE + at).engine.clear()));

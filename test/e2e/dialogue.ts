@@ -49,7 +49,8 @@ export function dialogue(
 
     const known = Object.keys(answers).find(part => question.includes(part));
     // Ctrl-C ends what nobody knows an answer to.
-    if (known === undefined) silence = setTimeout(() => reply(question, '\u0003'), SILENCE_AFTER_QUESTION_MS);
+    if (known === undefined)
+      silence = setTimeout(() => reply(question, '\u0003'), SILENCE_AFTER_QUESTION_MS);
     else reply(known, `${answers[known]}\n`);
   });
   return new Promise(done =>

@@ -23,12 +23,17 @@ ${more}`;
  */
 export function dockerContract(machine: () => Machine): void {
   const folder = () => machine().deployDir;
-  const docker = (...args: string[]) => machine().run(['docker', ...args].map(shellQuote).join(' '));
-  const write = (file: string, text: string) => machine().run(`printf %s ${shellQuote(text)} >${folder()}/${file}`);
-  const compose = (...args: string[]) => docker('compose', '--project-directory', folder(), ...args);
+  const docker = (...args: string[]) =>
+    machine().run(['docker', ...args].map(shellQuote).join(' '));
+  const write = (file: string, text: string) =>
+    machine().run(`printf %s ${shellQuote(text)} >${folder()}/${file}`);
+  const compose = (...args: string[]) =>
+    docker('compose', '--project-directory', folder(), ...args);
   const up = () => compose('up', '-d', '--no-deps', '--pull', 'never', 'starrocks-fe');
-  const inspect = async (format: string) => (await docker('inspect', '--format', format, 'starrocks-fe')).stdout.trim();
-  const id = async (): Promise<string> => JSON.parse((await docker('inspect', 'starrocks-fe')).stdout)[0].Id;
+  const inspect = async (format: string) =>
+    (await docker('inspect', '--format', format, 'starrocks-fe')).stdout.trim();
+  const id = async (): Promise<string> =>
+    JSON.parse((await docker('inspect', 'starrocks-fe')).stdout)[0].Id;
   const env = (digest: string) =>
     write('.env', `FE_IMAGE=${IMAGE}\nFE_DIGEST=${digest}\nCOMPOSE_PROJECT_NAME=contract\n`);
 
@@ -39,13 +44,17 @@ export function dockerContract(machine: () => Machine): void {
   });
 
   it('Docker prints the versions of the Engine and of Compose', async () => {
-    expect((await docker('version', '--format', '{{.Server.Version}}')).stdout).toMatch(/^\d+\.\d+/);
+    expect((await docker('version', '--format', '{{.Server.Version}}')).stdout).toMatch(
+      /^\d+\.\d+/,
+    );
     expect((await docker('version')).code).toBe(0);
     expect((await docker('compose', 'version', '--short')).stdout).toMatch(/^v?2\.\d+/);
   });
 
   it('`docker inspect` fails for a container or an image that does not exist', async () => {
-    expect((await docker('inspect', '--format', '{{.State.Running}}', 'starrocks-fe')).code).toBe(1);
+    expect((await docker('inspect', '--format', '{{.State.Running}}', 'starrocks-fe')).code).toBe(
+      1,
+    );
     expect((await docker('image', 'inspect', '--format', '{{.Id}}', 'no/such:1.0.0')).code).toBe(1);
   });
 
@@ -54,7 +63,9 @@ export function dockerContract(machine: () => Machine): void {
     const run = (script: string) =>
       docker('run', '--rm', '--network', 'none', '--entrypoint', 'bash', image, '-c', script);
 
-    expect((await run('bash /opt/starrocks/fe/bin/show_fe_version.sh')).stdout).toMatch(/^Build version: 3\.3\.18$/m);
+    expect((await run('bash /opt/starrocks/fe/bin/show_fe_version.sh')).stdout).toMatch(
+      /^Build version: 3\.3\.18$/m,
+    );
     expect((await run('bash /opt/starrocks/be/bin/show_be_version.sh')).code).toBe(127);
   });
 
@@ -72,15 +83,28 @@ export function dockerContract(machine: () => Machine): void {
     expect(started.code, started.stderr).toBe(0);
     expect(await inspect('{{.State.Running}}')).toBe('true');
     expect(await inspect('{{index .Config.Labels "starrocks-ha.digest"}}')).toBe('one');
-    expect(await inspect('{{.Id}} {{index .Config.Labels "starrocks-ha.digest"}}')).toBe(`${await id()} one`);
-    const state = '{{.State.Status}} {{.State.ExitCode}} {{.State.OOMKilled}} {{.RestartCount}} {{.State.Error}}';
-    const probed = await docker('inspect', '--type', 'container', '--format', state, 'starrocks-fe');
+    expect(await inspect('{{.Id}} {{index .Config.Labels "starrocks-ha.digest"}}')).toBe(
+      `${await id()} one`,
+    );
+    const state =
+      '{{.State.Status}} {{.State.ExitCode}} {{.State.OOMKilled}} {{.RestartCount}} {{.State.Error}}';
+    const probed = await docker(
+      'inspect',
+      '--type',
+      'container',
+      '--format',
+      state,
+      'starrocks-fe',
+    );
     expect(probed.stdout.trimEnd()).toBe('running 0 false 0');
     const mounts = (await inspect('{{range .Mounts}}{{.Destination}} {{.Source}}{{"\\n"}}{{end}}'))
       .split('\n')
       .filter(line => line !== '')
       .sort();
-    expect(mounts).toEqual([`/opt/starrocks/fe/meta ${folder()}/data`, `/opt/starrocks/run/conf/fe ${folder()}/conf`]);
+    expect(mounts).toEqual([
+      `/opt/starrocks/fe/meta ${folder()}/data`,
+      `/opt/starrocks/run/conf/fe ${folder()}/conf`,
+    ]);
   });
 
   it('`compose up` fails for a missing file only if the service that it starts mounts it', async () => {
@@ -97,7 +121,10 @@ export function dockerContract(machine: () => Machine): void {
     const started = await up();
     await write('docker-compose.yml', service());
 
-    expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('path does not exist: /no/file')]);
+    expect([refused.code, refused.stderr]).toEqual([
+      1,
+      expect.stringContaining('path does not exist: /no/file'),
+    ]);
     expect(started.code, started.stderr).toBe(0);
   });
 
@@ -135,17 +162,27 @@ export function dockerContract(machine: () => Machine): void {
     expect(Object.values(listed).map(value => typeof value)).toEqual(fields.map(() => 'string'));
     const idsNamed = async (part: string) =>
       (await docker('ps', '-aq', '--no-trunc', '--filter', `name=${part}`)).stdout;
-    expect([await idsNamed('starrocks-'), await idsNamed('other-')]).toEqual([`${await id()}\n`, '']);
-    expect(await inspect('{{.Name}} {{.Id}} {{.State.StartedAt}}')).toMatch(/^\/starrocks-fe \w{64} \d{4}-\S+Z$/);
+    expect([await idsNamed('starrocks-'), await idsNamed('other-')]).toEqual([
+      `${await id()}\n`,
+      '',
+    ]);
+    expect(await inspect('{{.Name}} {{.Id}} {{.State.StartedAt}}')).toMatch(
+      /^\/starrocks-fe \w{64} \d{4}-\S+Z$/,
+    );
     expect(listed.Labels.split(',')).toContain('starrocks-ha.cluster=contract');
-    await expect.poll(async () => (await docker('logs', '--tail', '5', 'starrocks-fe')).stdout).toContain('started');
+    await expect
+      .poll(async () => (await docker('logs', '--tail', '5', 'starrocks-fe')).stdout)
+      .toContain('started');
   });
 
   it('`docker logs --since --until` shows only the lines between these times', async () => {
     const at = (hours: number): string => new Date(Date.now() + hours * 3_600_000).toISOString();
     const between = async (since: number, until: number) =>
       (await docker('logs', '--since', at(since), '--until', at(until), 'starrocks-fe')).stdout;
-    expect([await between(-2, -1), await between(-1, 0)]).toEqual(['', expect.stringContaining('started')]);
+    expect([await between(-2, -1), await between(-1, 0)]).toEqual([
+      '',
+      expect.stringContaining('started'),
+    ]);
   });
 
   it('`compose up --no-start` creates a container, which keeps the NUMA nodes that `docker update` gives it', async () => {
@@ -155,7 +192,10 @@ export function dockerContract(machine: () => Machine): void {
     expect([await inspect('{{.State.Running}}'), (await make()).code]).toEqual(['false', 0]);
     const before = await id();
     const refused = await docker('update', '--cpuset-mems', '99', 'starrocks-fe');
-    expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('memory nodes are not available')]);
+    expect([refused.code, refused.stderr]).toEqual([
+      1,
+      expect.stringContaining('memory nodes are not available'),
+    ]);
     expect((await docker('update', '--cpuset-mems', '0', 'starrocks-fe')).code).toBe(0);
     expect((await up()).code).toBe(0);
     expect([await id(), await inspect('{{.State.Running}}')]).toEqual([before, 'true']);
@@ -189,25 +229,35 @@ export function dockerContract(machine: () => Machine): void {
 
   it('`compose up` fails for a missing image, and leaves the running container alone', async () => {
     const before = await id();
-    await write('.env', 'FE_IMAGE=starrocks/fe-ubuntu:9.9.9\nFE_DIGEST=three\nCOMPOSE_PROJECT_NAME=contract\n');
+    await write(
+      '.env',
+      'FE_IMAGE=starrocks/fe-ubuntu:9.9.9\nFE_DIGEST=three\nCOMPOSE_PROJECT_NAME=contract\n',
+    );
     expect((await up()).code).not.toBe(0);
     expect([await id(), await inspect('{{.State.Running}}')]).toEqual([before, 'true']);
   });
 
   it('`docker exec` runs a program in a container and returns its exit code', async () => {
     const path = '/opt/starrocks/fe/meta';
-    expect((await docker('exec', 'starrocks-fe', 'sh', '-c', `echo here >${path}/written`)).code).toBe(0);
-    expect((await machine().run(`cat ${folder()}/data/written && rm ${folder()}/data/written`)).stdout).toBe('here\n');
+    expect(
+      (await docker('exec', 'starrocks-fe', 'sh', '-c', `echo here >${path}/written`)).code,
+    ).toBe(0);
+    expect(
+      (await machine().run(`cat ${folder()}/data/written && rm ${folder()}/data/written`)).stdout,
+    ).toBe('here\n');
     expect((await docker('exec', 'starrocks-fe', 'sh', '-c', 'exit 3')).code).toBe(3);
   });
 
   it('`docker cp` copies a folder out of a container under another name, and fails for a missing folder', async () => {
     const fill = 'mkdir -p /opt/starrocks/fe/kept/1 && echo jar >/opt/starrocks/fe/kept/1/a.jar';
     expect((await docker('exec', 'starrocks-fe', 'sh', '-c', fill)).code).toBe(0);
-    const copy = (path: string) => docker('cp', `starrocks-fe:/opt/starrocks/fe/${path}`, `${folder()}/copy`);
+    const copy = (path: string) =>
+      docker('cp', `starrocks-fe:/opt/starrocks/fe/${path}`, `${folder()}/copy`);
     expect((await copy('nothing')).code).toBe(1);
     expect((await copy('kept')).code).toBe(0);
-    expect((await machine().run(`cat ${folder()}/copy/1/a.jar && rm -r ${folder()}/copy`)).stdout).toBe('jar\n');
+    expect(
+      (await machine().run(`cat ${folder()}/copy/1/a.jar && rm -r ${folder()}/copy`)).stdout,
+    ).toBe('jar\n');
   });
 
   it('`docker stop` keeps a container stopped whose process has just exited by itself', async () => {
@@ -237,7 +287,8 @@ export function dockerContract(machine: () => Machine): void {
   });
 
   it('`docker rm` removes a running container only with -f, and leaves its mounted folders', async () => {
-    const isThere = async () => (await docker('inspect', '--format', '{{.State.Running}}', 'starrocks-fe')).code === 0;
+    const isThere = async () =>
+      (await docker('inspect', '--format', '{{.State.Running}}', 'starrocks-fe')).code === 0;
     expect([(await docker('rm', 'starrocks-fe')).code, await isThere()]).toEqual([1, true]);
     await docker('stop', 'starrocks-fe');
     expect([(await docker('rm', 'starrocks-fe')).code, await isThere()]).toEqual([0, false]);

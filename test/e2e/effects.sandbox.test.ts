@@ -36,12 +36,17 @@ function declare(
   policy = 'timeouts: { query: 60 }\n',
   starrocks: Parameters<typeof withStarrocks>[1] = { version: OLDEST_RELEASE },
 ): void {
-  const yaml = sandbox.clusterYaml(policy, one => perHost(sandbox.hosts.indexOf(one)), names.map(host));
+  const yaml = sandbox.clusterYaml(
+    policy,
+    one => perHost(sandbox.hosts.indexOf(one)),
+    names.map(host),
+  );
   project.compile(withStarrocks(yaml, starrocks));
   project.commit('another cluster.yaml');
 }
 
-const kindOf = (operation: Operation): string => (operation.kind === 'sql' ? operation.statement.kind : operation.kind);
+const kindOf = (operation: Operation): string =>
+  operation.kind === 'sql' ? operation.statement.kind : operation.kind;
 
 /** Deploys, and checks that every operation did what the model says. @returns the kinds of the operations, in order */
 async function deployed(input: Partial<RunInput> = {}): Promise<string[]> {
@@ -55,7 +60,8 @@ async function deployed(input: Partial<RunInput> = {}): Promise<string[]> {
 const LEAVES = ['writeBlacklisted', 'addToBlacklist', 'awaitLoads'];
 const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
 
-const addresses = (...indexes: readonly number[]): string[] => indexes.map(index => host(index).address);
+const addresses = (...indexes: readonly number[]): string[] =>
+  indexes.map(index => host(index).address);
 
 describe("each operation changes the machines and the node list as the planner's model predicts", {
   timeout: 300_000,
@@ -63,7 +69,14 @@ describe("each operation changes the machines and the node list as the planner's
   it('in a bootstrap', async () => {
     declare([0, 1, 2]);
     const done = await deployed();
-    expect([...new Set(done)].sort()).toEqual(['activate', 'addBackend', 'addFollower', 'pull', 'stage', 'writeState']);
+    expect([...new Set(done)].sort()).toEqual([
+      'activate',
+      'addBackend',
+      'addFollower',
+      'pull',
+      'stage',
+      'writeState',
+    ]);
     expect(done.filter(kind => kind === 'activate').length).toBe(6);
   });
 
@@ -74,7 +87,14 @@ describe("each operation changes the machines and the node list as the planner's
       ', fe_conf: { qe_max_connection: "4000" }',
     ];
     declare([0, 1, 2], index => conf[index] ?? '');
-    expect(await deployed()).toEqual(['stage', 'stage', ...LEAVES, 'activate', ...RETURNS, 'activate']);
+    expect(await deployed()).toEqual([
+      'stage',
+      'stage',
+      ...LEAVES,
+      'activate',
+      ...RETURNS,
+      'activate',
+    ]);
   });
 
   it('when the connection is cut while a BE is restarted, and in the run after that', async () => {
@@ -95,13 +115,21 @@ describe("each operation changes the machines and the node list as the planner's
 
   it('when the cluster grows by a machine', async () => {
     declare([0, 1, 2, 3]);
-    expect(await deployed()).toEqual(expect.arrayContaining(['writeState', 'addFollower', 'addBackend']));
+    expect(await deployed()).toEqual(
+      expect.arrayContaining(['writeState', 'addFollower', 'addBackend']),
+    );
   });
 
   it('when a BE is drained', async () => {
     declare([0, 1, 2, 3], index => (index === 3 ? ', be: none' : ''));
     expect(await deployed()).toEqual(
-      expect.arrayContaining(['decommissionBackend', 'stop', 'removeContainer', 'retire', 'dropBackend']),
+      expect.arrayContaining([
+        'decommissionBackend',
+        'stop',
+        'removeContainer',
+        'retire',
+        'dropBackend',
+      ]),
     );
   });
 
@@ -121,7 +149,8 @@ describe("each operation changes the machines and the node list as the planner's
   });
 
   it('in a cold start', async () => {
-    for (const one of sandbox.hosts) for (const container of one.engine.containers) await container.stop();
+    for (const one of sandbox.hosts)
+      for (const container of one.engine.containers) await container.stop();
     expect(await deployed()).toEqual(Array.from({ length: 6 }, () => 'activate'));
     const { frontends } = await project.run('status');
     expect(frontends.map(row => row['IP']).sort()).toEqual(addresses(0, 1, 2));
@@ -148,13 +177,20 @@ describe("each operation changes the machines and the node list as the planner's
     const wantReplicas = (count: number) =>
       ask(host(0).address, `ALTER TABLE shop.orders SET ("replication_num" = "${count}")`);
     await wantReplicas(2);
-    expect(await ask(host(0).address, `ALTER SYSTEM DECOMMISSION BACKEND "${node}"`)).not.toBeNull();
+    expect(
+      await ask(host(0).address, `ALTER SYSTEM DECOMMISSION BACKEND "${node}"`),
+    ).not.toBeNull();
     expect(await deployed()).toContain('cancelDecommission');
     await wantReplicas(3);
   });
 
   it('when somebody restarts a service without changing it', async () => {
-    const input = { mode: 'restart', hosts: [host(1).address], service: 'starrocks-be', reason: 'a test' } as const;
+    const input = {
+      mode: 'restart',
+      hosts: [host(1).address],
+      service: 'starrocks-be',
+      reason: 'a test',
+    } as const;
     expect(await deployed(input)).toEqual([...LEAVES, 'restart', ...RETURNS]);
   });
 
@@ -166,7 +202,9 @@ describe("each operation changes the machines and the node list as the planner's
     await lost.engine.containers.find(one => one.service.name === 'starrocks-fe')?.stop();
     rmSync(join(lost.deployDir, 'data/fe/meta'), { recursive: true });
     mkdirSync(join(lost.deployDir, 'data/fe/meta'));
-    expect(await deployed()).toEqual(expect.arrayContaining(['writeState', 'activate', 'addFollower']));
+    expect(await deployed()).toEqual(
+      expect.arrayContaining(['writeState', 'activate', 'addFollower']),
+    );
   });
 
   const labelled = (index: number) => `, labels: { location: "rack:r${index}" }`;
@@ -174,7 +212,15 @@ describe("each operation changes the machines and the node list as the planner's
 
   it('when the StarRocks version changes', async () => {
     declare([0, 1, 2], labelled, kafka, { version: SECOND_OLDEST_RELEASE });
-    const kinds = ['stage', 'pull', 'writeSwitches', 'setSwitches', 'createImage', 'copyMetadata', 'activate'];
+    const kinds = [
+      'stage',
+      'pull',
+      'writeSwitches',
+      'setSwitches',
+      'createImage',
+      'copyMetadata',
+      'activate',
+    ];
     expect(new Set(await deployed())).toEqual(new Set([...kinds, ...LEAVES, ...RETURNS]));
   });
 

@@ -39,12 +39,20 @@ describeInLab('in an emergency', () => {
     cluster.declare({ more: { defaults }, host: one => (one === host ? hidden : { be_conf }) });
     const report = await cluster.run('deploy');
     expect(codesOf(report)).toEqual(['E_NOT_READY']);
-    expect(report.problems[0]?.detail?.join('\n')).toMatch(/File descriptor number is less than \S+ Please use/);
-    expect(report.diagnoses[0]).toMatchObject({ node: `${host.address}/starrocks-be`, code: 'D_OPEN_FILES' });
+    expect(report.problems[0]?.detail?.join('\n')).toMatch(
+      /File descriptor number is less than \S+ Please use/,
+    );
+    expect(report.diagnoses[0]).toMatchObject({
+      node: `${host.address}/starrocks-be`,
+      code: 'D_OPEN_FILES',
+    });
 
     cluster.declare({ defaults: TWO_DISKS });
     await cluster.deploy();
-    const starts = await must(host, `cat ${host.deployDir}/log/be/be.INFO* | grep -c 'BE exited successfully'`);
+    const starts = await must(
+      host,
+      `cat ${host.deployDir}/log/be/be.INFO* | grep -c 'BE exited successfully'`,
+    );
     expect(Number(starts)).toBeGreaterThan(0);
   });
 
@@ -55,7 +63,9 @@ describeInLab('in an emergency', () => {
     await must(host, 'find /data/disk2 -mindepth 1 -delete');
     expect((await cluster.run('status')).outcome).toBe('failed');
     const { diagnoses } = await cluster.run('diagnose');
-    expect(diagnoses).toMatchObject([{ node: `${host.address}/starrocks-be`, code: 'D_DATA_LOST' }]);
+    expect(diagnoses).toMatchObject([
+      { node: `${host.address}/starrocks-be`, code: 'D_DATA_LOST' },
+    ]);
     const report = await cluster.deploy();
     expect(titlesOf(report)[0]).toBe(`stop starrocks-be on ${host.address}`);
     await isWell();

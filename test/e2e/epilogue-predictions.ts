@@ -17,14 +17,18 @@ export function predictionsOn(screen: string): MachineLine[] {
   const lines = machineLines(screen);
   if (lines.length === 0) throw new Error('There is no table of machines.');
   const meanings = lines.map(({ prediction }) => meaningOf(prediction));
-  if (screen.includes(SURVIVES) && !meanings.every(goesOn)) throw new Error(`The table contradicts "${SURVIVES}"`);
+  if (screen.includes(SURVIVES) && !meanings.every(goesOn))
+    throw new Error(`The table contradicts "${SURVIVES}"`);
   return lines;
 }
 
 /** A cell may go on in the next lines. */
 function machineLines(screen: string): MachineLine[] {
-  const [header = '', ...rows] = /^MACHINE .* IF IT FAILS(\n.+)+/m.exec(screen)?.[0].split('\n') ?? [];
-  const [role, next, prediction] = [/ FE /, / (BE|CN) /, / IF IT FAILS/].map(title => header.search(title) + 1);
+  const [header = '', ...rows] =
+    /^MACHINE .* IF IT FAILS(\n.+)+/m.exec(screen)?.[0].split('\n') ?? [];
+  const [role, next, prediction] = [/ FE /, / (BE|CN) /, / IF IT FAILS/].map(
+    title => header.search(title) + 1,
+  );
   return rows
     .join('\n')
     .split(/\n(?=\S)/)
@@ -44,7 +48,9 @@ export function machineOfAnotherRole(
 ): MachineLine | undefined {
   const roleOf = ({ role, hasBackend, prediction }: MachineLine): string =>
     `${role} ${hasBackend} ${meaningOf(prediction).kind}`;
-  return lines.find(line => lost.every(one => one.machine !== line.machine && roleOf(one) !== roleOf(line)));
+  return lines.find(line =>
+    lost.every(one => one.machine !== line.machine && roleOf(one) !== roleOf(line)),
+  );
 }
 
 /** Tables that may fail: those with these names, and so many others. */
@@ -59,20 +65,29 @@ export type Meaning =
   | { readonly kind: 'outage of tables' | 'no loads'; readonly tables: Tables };
 
 /** Whether all queries and all loads work without that machine. */
-export const goesOn = ({ kind }: Meaning): boolean => kind === 'nothing stops' || kind === 'election';
+export const goesOn = ({ kind }: Meaning): boolean =>
+  kind === 'nothing stops' || kind === 'election';
 
 /** Throws for words that promise nothing that a client could check, and for words that are new. */
 export function meaningOf(prediction: string): Meaning {
   // The clients of an epilogue create no partition. The story `failing-writes` tries that.
   const ofPartitions = '(new partitions fail|some new partitions may fail)';
-  if (new RegExp(`^(nothing stops|${ofPartitions})$`).test(prediction)) return { kind: 'nothing stops' };
-  if (new RegExp(`^(\\d+ to|about) \\d+ s without a leader(, and ${ofPartitions})?$`).test(prediction))
+  if (new RegExp(`^(nothing stops|${ofPartitions})$`).test(prediction))
+    return { kind: 'nothing stops' };
+  if (
+    new RegExp(`^(\\d+ to|about) \\d+ s without a leader(, and ${ofPartitions})?$`).test(prediction)
+  )
     return { kind: 'election' };
-  if (/^outage: (no other FE can lead|\d+ of \d+ voting FEs left|no other (BEs|CNs) run)$/.test(prediction))
+  if (
+    /^outage: (no other FE can lead|\d+ of \d+ voting FEs left|no other (BEs|CNs) run)$/.test(
+      prediction,
+    )
+  )
     return { kind: 'whole outage' };
   const [, effect, list = ''] = /^(outage possible|loads may fail): (.+)$/.exec(prediction) ?? [];
   const tables = tablesIn(list);
-  if (tables === null) throw new Error(`The epilogue does not understand the prediction "${prediction}".`);
+  if (tables === null)
+    throw new Error(`The epilogue does not understand the prediction "${prediction}".`);
   return { kind: effect === 'outage possible' ? 'outage of tables' : 'no loads', tables };
 }
 
@@ -102,7 +117,10 @@ export function surprises(meaning: Meaning, { queries, loads }: Failures): strin
     case 'election':
       return [...beyond(NO_TABLE, 'query of', queries), ...beyond(NO_TABLE, 'load into', loads)];
     case 'no loads':
-      return [...beyond(NO_TABLE, 'query of', queries), ...beyond(meaning.tables, 'load into', loads)];
+      return [
+        ...beyond(NO_TABLE, 'query of', queries),
+        ...beyond(meaning.tables, 'load into', loads),
+      ];
     // The cell has room only for the worst effect, so it says nothing about loads.
     case 'outage of tables':
       return beyond(meaning.tables, 'query of', queries);
@@ -112,7 +130,13 @@ export function surprises(meaning: Meaning, { queries, loads }: Failures): strin
   }
 }
 
-function beyond({ named, others }: Tables, statement: string, failed: ReadonlyMap<string, string>): string[] {
+function beyond(
+  { named, others }: Tables,
+  statement: string,
+  failed: ReadonlyMap<string, string>,
+): string[] {
   const unnamed = [...failed].filter(([table]) => !named.includes(table));
-  return unnamed.length > others ? unnamed.map(([table, error]) => `${statement} ${table}: ${error}`) : [];
+  return unnamed.length > others
+    ? unnamed.map(([table, error]) => `${statement} ${table}: ${error}`)
+    : [];
 }

@@ -33,7 +33,10 @@ export async function userTables(sql: Sql): Promise<UserTable[]> {
 }
 
 /** Returns, by table, its rows with all their values, in an order that does not depend on the replica that answers. */
-export async function contentsOf(tables: readonly UserTable[], sql: Sql): Promise<Record<string, string[]>> {
+export async function contentsOf(
+  tables: readonly UserTable[],
+  sql: Sql,
+): Promise<Record<string, string[]>> {
   const contents: Record<string, string[]> = {};
   for (const { name, quoted } of tables)
     contents[name] = (await sql(allRowsOf(quoted))).map(row => JSON.stringify(row)).sort();
@@ -44,7 +47,10 @@ export async function contentsOf(tables: readonly UserTable[], sql: Sql): Promis
  * Reads each table, and loads into it, through each of these FEs. The load has no rows, so it leaves the table as its
  * story made it. StarRocks still refuses it if any tablet lacks the replicas for a write (OlapTableSink.java).
  */
-export async function failuresIn(tables: readonly UserTable[], frontends: readonly Sql[]): Promise<Failures> {
+export async function failuresIn(
+  tables: readonly UserTable[],
+  frontends: readonly Sql[],
+): Promise<Failures> {
   const [queries, loads] = [new Map<string, string>(), new Map<string, string>()];
   const tryAll = async (sql: Sql): Promise<void> => {
     for (const { name, quoted, takesLoads } of tables) {

@@ -61,15 +61,18 @@ export function epilogue(ending: () => Ending): void {
 
     it('the loss of a machine costs clients no more than `status` has predicted', async () => {
       const left = ending();
-      client = await (left.client?.() ?? WritingClient.begin(left.hosts, left.project.env['STARROCKS_PASSWORD']));
+      client = await (left.client?.() ??
+        WritingClient.begin(left.hosts, left.project.env['STARROCKS_PASSWORD']));
       await client.resume();
       cluster = await Outside.of(left, client);
       await cluster.losesEachMachine();
     });
 
-    it('the cluster returns by itself after all machines have lost power', () => cluster.returnsAfterPowerCut());
+    it('the cluster returns by itself after all machines have lost power', () =>
+      cluster.returnsAfterPowerCut());
 
-    it('takes further rows, and has every acknowledged row exactly once', () => cluster.hasAllRows());
+    it('takes further rows, and has every acknowledged row exactly once', () =>
+      cluster.hasAllRows());
   });
 }
 
@@ -108,7 +111,8 @@ class Outside {
 
   async losesEachMachine(): Promise<void> {
     if (chosenMachines === 'roles') return this.#losesOneOfEachRole();
-    for (const machine of this.machines.slice(0, Number(chosenMachines))) await this.#losesAndRegains(machine);
+    for (const machine of this.machines.slice(0, Number(chosenMachines)))
+      await this.#losesAndRegains(machine);
   }
 
   /** An election changes the roles, so each machine is chosen from the newest table. */
@@ -124,9 +128,10 @@ class Outside {
     const [meaning, others] = [meaningOf(prediction), this.#frontends(machine)];
     const claim = `${machine} is off, and \`status\` had said "${prediction}"`;
     if (goesOn(meaning))
-      expect((await leaderOf(firstOf(this.#frontends()))) === machine, `${machine} leads: "${prediction}"`).toBe(
-        meaning.kind === 'election',
-      );
+      expect(
+        (await leaderOf(firstOf(this.#frontends()))) === machine,
+        `${machine} leads: "${prediction}"`,
+      ).toBe(meaning.kind === 'election');
 
     await this.#host(machine).kill();
     if (meaning.kind === 'election')
@@ -134,10 +139,12 @@ class Outside {
         expect([machine, undefined]).not.toContain(await leaderOf(firstOf(others)));
       });
     // Without a leader, each statement waits for its limit, and one table is proof enough.
-    const tables = meaning.kind === 'whole outage' ? this.#tables.filter(isOfClient).slice(0, 1) : this.#tables;
+    const tables =
+      meaning.kind === 'whole outage' ? this.#tables.filter(isOfClient).slice(0, 1) : this.#tables;
     await waitFor(claim, AFTER_A_FAILURE, async () => {
       if (meaning.kind !== 'whole outage') await expectNoticed(machine, firstOf(others));
-      if (others.length > 0) expect(surprises(meaning, await failuresIn(tables, others))).toEqual([]);
+      if (others.length > 0)
+        expect(surprises(meaning, await failuresIn(tables, others))).toEqual([]);
     });
     if (goesOn(meaning)) await this.#takesRows(claim);
 
@@ -147,8 +154,12 @@ class Outside {
 
   async returnsAfterPowerCut(): Promise<void> {
     // Machines that have only a proxy or the monitoring are not in the table.
-    const words = readFileSync(join(this.#ending.project.folder, 'cluster.yaml'), 'utf8').split(/[\s,'"[\]{}]+/);
-    const hosts = this.#ending.hosts.filter(({ address }) => [...this.machines, ...words].includes(address));
+    const words = readFileSync(join(this.#ending.project.folder, 'cluster.yaml'), 'utf8').split(
+      /[\s,'"[\]{}]+/,
+    );
+    const hosts = this.#ending.hosts.filter(({ address }) =>
+      [...this.machines, ...words].includes(address),
+    );
     await Promise.all(hosts.map(host => host.kill()));
     await Promise.all(hosts.map(host => host.boot()));
     await this.#becomesHealthy('the power cut');
@@ -167,7 +178,8 @@ class Outside {
       // `status` would take the processors from the nodes that start.
       if (this.#lines.length > 0) await this.#expectServed();
       const lines = await this.#status();
-      if (this.#lines.length > 0) expect(lines.map(({ machine }) => machine)).toEqual(this.machines);
+      if (this.#lines.length > 0)
+        expect(lines.map(({ machine }) => machine)).toEqual(this.machines);
       this.#lines = lines;
       if (this.#tables.length === 0) await this.#expectServed();
     });
@@ -204,7 +216,10 @@ class Outside {
   }
 
   #frontends(except?: string): Sql[] {
-    const login = { password: this.#ending.project.env['STARROCKS_PASSWORD'] ?? '', limitMs: patience(5000) };
+    const login = {
+      password: this.#ending.project.env['STARROCKS_PASSWORD'] ?? '',
+      limitMs: patience(5000),
+    };
     return this.#lines
       .filter(({ machine, role }) => role !== '' && machine !== except)
       .map(({ machine }) => this.#host(machine))
@@ -213,13 +228,16 @@ class Outside {
 
   #host(machine: string): Powered {
     const found = this.#ending.hosts.find(({ address }) => address === machine);
-    return found ?? expect.unreachable(`\`status\` shows ${machine}, and the story has no such machine`);
+    return (
+      found ?? expect.unreachable(`\`status\` shows ${machine}, and the story has no such machine`)
+    );
   }
 }
 
 const isOfClient = ({ name }: UserTable): boolean => name.startsWith(`${CLIENT_DATABASE}.`);
 
-const firstOf = ([first]: readonly Sql[]): Sql => first ?? expect.unreachable('no machine that is on has an FE');
+const firstOf = ([first]: readonly Sql[]): Sql =>
+  first ?? expect.unreachable('no machine that is on has an FE');
 
 const leaderOf = async (sql: Sql): Promise<string | undefined> =>
   (await sql('SHOW FRONTENDS')).find(row => row['Role'] === 'LEADER')?.['IP'];
@@ -231,11 +249,16 @@ async function expectNoticed(machine: string, sql: Sql): Promise<void> {
 }
 
 /** Repeats `check` until it passes, or throws its last error under this title. On real StarRocks, prints how long it took. */
-async function waitFor(title: string, limits: typeof AFTER_A_BOOT, check: () => Promise<void>): Promise<void> {
+async function waitFor(
+  title: string,
+  limits: typeof AFTER_A_BOOT,
+  check: () => Promise<void>,
+): Promise<void> {
   const begun = performance.now();
   await vi.waitFor(check, limits).catch((error: Error) => {
     error.message = `${title}: ${error.message}`;
     throw error;
   });
-  if (isReal) process.stdout.write(` ${Math.round((performance.now() - begun) / 1000)} s: ${title}\n`);
+  if (isReal)
+    process.stdout.write(` ${Math.round((performance.now() - begun) / 1000)} s: ${title}\n`);
 }

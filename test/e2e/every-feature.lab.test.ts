@@ -79,13 +79,20 @@ describeInLab(`every feature, in the order of the seed ${SEED}`, () => {
         ...(added.has('run_as') && { run_as: '1000' }),
         ...(added.has('TLS') && {
           fe_files: { 'keystore.p12': KEYSTORE },
-          fe_secrets: { ssl_keystore_password: 'KEYSTORE_PASSWORD', ssl_key_password: 'KEYSTORE_PASSWORD' },
+          fe_secrets: {
+            ssl_keystore_password: 'KEYSTORE_PASSWORD',
+            ssl_key_password: 'KEYSTORE_PASSWORD',
+          },
           fe_conf: { ssl_keystore_location: '/opt/starrocks/fe/conf/keystore.p12' },
         }),
       },
       more: {
         allow_outage: true,
-        starrocks: { version, password: hasPassword(), ...(added.has('deploy user') && { user: 'starrocks_ha' }) },
+        starrocks: {
+          version,
+          password: hasPassword(),
+          ...(added.has('deploy user') && { user: 'starrocks_ha' }),
+        },
         ...(added.has('backups') && { backup: s3.backup }),
         ...(added.has('proxy') && { clients: { hosts: [second] } }),
         ...(added.has('monitoring') && { monitoring: { host: second } }),
@@ -102,7 +109,10 @@ describeInLab(`every feature, in the order of the seed ${SEED}`, () => {
     });
 
   function expectGreen(report: RunReport): RunReport {
-    const said = [...problemsOf(report), ...report.findings.map(({ kind, found }) => `${kind}: ${found}`)];
+    const said = [
+      ...problemsOf(report),
+      ...report.findings.map(({ kind, found }) => `${kind}: ${found}`),
+    ];
     expect(exitCodeOfReport(report), `${report.mode}: ${said.join('; ')}`).toBe(0);
     return report;
   }
@@ -115,7 +125,9 @@ describeInLab(`every feature, in the order of the seed ${SEED}`, () => {
 
     const work = await findScheduledWork(cluster.project.input('deploy'), cluster.project.env);
     const report =
-      work.kind === 'idle' ? null : await cluster.run('deploy', { ...work.input, windowUse: 'only-waiting' });
+      work.kind === 'idle'
+        ? null
+        : await cluster.run('deploy', { ...work.input, windowUse: 'only-waiting' });
     clock.mockRestore();
     return report;
   }
@@ -126,8 +138,12 @@ describeInLab(`every feature, in the order of the seed ${SEED}`, () => {
 
     const missingRoles = report.findings.find(({ kind }) => kind === 'backup-roles-missing');
     if (missingRoles !== undefined) {
-      expect([exitCodeOfReport(report), ORDER.indexOf('backups') > ORDER.indexOf('deploy user')]).toEqual([2, true]);
-      for (const [statement] of missingRoles.hint.matchAll(/(GRANT|SET) [^;]+/g)) await asRoot(statement);
+      expect([
+        exitCodeOfReport(report),
+        ORDER.indexOf('backups') > ORDER.indexOf('deploy user'),
+      ]).toEqual([2, true]);
+      for (const [statement] of missingRoles.hint.matchAll(/(GRANT|SET) [^;]+/g))
+        await asRoot(statement);
       report = await cluster.run('deploy');
     }
 
@@ -145,8 +161,11 @@ describeInLab(`every feature, in the order of the seed ${SEED}`, () => {
     const targets = groups.flatMap(group => group.targets);
     expect(targets).toHaveLength(3);
     for (const target of targets)
-      expect(await must(host, `curl -sf -m 20 --noproxy '*' http://${target}/metrics`)).toContain('starrocks_');
-    if (added.has('backups')) expect(await must(host, `cat ${folder}/backups.yml`)).toContain('record:');
+      expect(await must(host, `curl -sf -m 20 --noproxy '*' http://${target}/metrics`)).toContain(
+        'starrocks_',
+      );
+    if (added.has('backups'))
+      expect(await must(host, `cat ${folder}/backups.yml`)).toContain('record:');
   }
 
   async function runStandingJobs(): Promise<void> {

@@ -19,7 +19,8 @@ describeInLab('two BEs on one machine, each with a disk of its own', () => {
       host,
       `docker stop ${BACKENDS.join(' ')} && mv /data1 /data0 && mv /data2 /data1 && mv /data0 /data2 && docker start ${BACKENDS.join(' ')}`,
     );
-  const tablets = () => must(host, "find /data[12]/be/data -mindepth 2 -maxdepth 2 -printf '%f\\n' | sort");
+  const tablets = () =>
+    must(host, "find /data[12]/be/data -mindepth 2 -maxdepth 2 -printf '%f\\n' | sort");
 
   inOwnLab({ machines: 1, version: storyRelease() }, async made => {
     cluster = made;
@@ -28,17 +29,27 @@ describeInLab('two BEs on one machine, each with a disk of its own', () => {
     cluster.declare({
       host: () => ({
         root_disk: true,
-        be: { instances: ['/data1/be', '/data2/be'].map(path => ({ storage: [{ path }], mem_limit: '30%' })) },
+        be: {
+          instances: ['/data1/be', '/data2/be'].map(path => ({
+            storage: [{ path }],
+            mem_limit: '30%',
+          })),
+        },
       }),
     });
     await cluster.deploy();
   });
 
   it('get their ids from a deploy, without a restart, if an older start script has started them', async () => {
-    await must(host, `rm /data[12]/be/starrocks-ha.owner ${host.deployDir}/state/be*/starrocks-ha.owner`);
+    await must(
+      host,
+      `rm /data[12]/be/starrocks-ha.owner ${host.deployDir}/state/be*/starrocks-ha.owner`,
+    );
     const before = await cluster.containers();
     expect(titlesOf(await cluster.deploy())).toEqual(
-      BACKENDS.map(name => `write an owner file into the storage folders of ${name} on ${host.address}`),
+      BACKENDS.map(
+        name => `write an owner file into the storage folders of ${name} on ${host.address}`,
+      ),
     );
     expect(await cluster.containers()).toEqual(before);
   });
@@ -47,7 +58,10 @@ describeInLab('two BEs on one machine, each with a disk of its own', () => {
     await exchangeDisks();
     const before = await tablets();
     for (const name of BACKENDS)
-      await becomes(async () => (await host.run(`docker logs ${name} 2>&1`)).stdout.includes('NOT STARTED'), true);
+      await becomes(
+        async () => (await host.run(`docker logs ${name} 2>&1`)).stdout.includes('NOT STARTED'),
+        true,
+      );
     const report = await cluster.run('deploy');
     expect([codesOf(report), titlesOf(report)]).toEqual([['E_MISPLACED', 'E_MISPLACED'], []]);
     const { diagnoses } = await cluster.run('diagnose');

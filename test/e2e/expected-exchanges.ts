@@ -1,7 +1,12 @@
 /** The exchanges that a deploy may have with a machine. `a + b` are two requests that travel together. */
 
 /** An FE machine that a run does not change is only locked, and keeps the record of the run. */
-export const EXCHANGES_OF_BYSTANDER: readonly string[] = ['command', 'session', 'lock', 'record + release'];
+export const EXCHANGES_OF_BYSTANDER: readonly string[] = [
+  'command',
+  'session',
+  'lock',
+  'record + release',
+];
 
 /** The exchanges with a machine on which these services restart with new files. */
 export const exchangesOfRestart = (...services: readonly string[]): string[] => [
@@ -33,7 +38,8 @@ export function requestsOfBeRestart(machines: number): string[] {
 /** The counters in the report of that deploy. */
 export function countersOfBeRestart(machines: number): Record<string, number> {
   const requests = requestsOfBeRestart(machines);
-  const countOf = (name: string): number => requests.filter(request => request.startsWith(name)).length;
+  const countOf = (name: string): number =>
+    requests.filter(request => request.startsWith(name)).length;
 
   const counts = ['lock', 'stage', 'activate', 'record'].map(name => [name, countOf(name)]);
   return { connections: machines, ...Object.fromEntries(counts) };

@@ -8,7 +8,8 @@ import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { storyRelease } from './played-releases.ts';
 
-const dayAfter = (days: number): string => new Date(Date.now() + days * 86_400_000).toISOString().slice(0, 10);
+const dayAfter = (days: number): string =>
+  new Date(Date.now() + days * 86_400_000).toISOString().slice(0, 10);
 const [TODAY, TOMORROW] = [dayAfter(0), dayAfter(1)];
 
 const plainTable = (name: string, replicas: number, properties = ''): string =>
@@ -52,10 +53,18 @@ const TRIALS: readonly Trial[] = [
   trial('writes', 'fails', 'INSERT INTO witness.ledger VALUES (1)'),
   trial('new_partitions', 'fails', 'INSERT OVERWRITE witness.orders VALUES (2)'),
   ...onlyOnRealNodes(
-    trial('reads', 'works', 'SELECT COUNT(*) FROM witness.orders o JOIN witness.events e ON o.id = e.id'),
+    trial(
+      'reads',
+      'works',
+      'SELECT COUNT(*) FROM witness.orders o JOIN witness.events e ON o.id = e.id',
+    ),
     trial('writes', 'works', `INSERT INTO witness.events VALUES ('${TODAY}', 2)`),
     trial('new_partitions', 'fails', `INSERT INTO witness.events VALUES ('${TOMORROW}', 3)`),
-    trial('new_partitions', 'fails', 'REFRESH MATERIALIZED VIEW witness.totals FORCE WITH SYNC MODE'),
+    trial(
+      'new_partitions',
+      'fails',
+      'REFRESH MATERIALIZED VIEW witness.totals FORCE WITH SYNC MODE',
+    ),
     trial('writes', 'works', 'INSERT INTO witness.loose VALUES (1), (2), (3), (4), (5), (6)'),
     trial('writes', 'works', 'INSERT INTO witness.grouped VALUES (1), (2), (3), (4), (5), (6)'),
     trial('new_partitions', 'works', 'INSERT OVERWRITE witness.loose VALUES (7)'),
@@ -74,10 +83,13 @@ describeInLab('the verdict beside a client that tries each kind of write', () =>
   });
 
   const livingBackends = async () =>
-    (await cluster.sql(cluster.host(0), 'SHOW BACKENDS')).filter(row => row['Alive'] === 'true').length;
+    (await cluster.sql(cluster.host(0), 'SHOW BACKENDS')).filter(row => row['Alive'] === 'true')
+      .length;
 
   async function succeeds({ statement }: Trial): Promise<boolean> {
-    const answer = await query(cluster.host(0).address, statement, { limitMs: patience(20_000) }).then(
+    const answer = await query(cluster.host(0).address, statement, {
+      limitMs: patience(20_000),
+    }).then(
       () => null,
       (error: Error) => error.message,
     );
@@ -87,8 +99,13 @@ describeInLab('the verdict beside a client that tries each kind of write', () =>
 
   it('`status` of the healthy cluster knows the table that needs all its replicas', async () => {
     const { machines = [], assessment } = await cluster.run('status');
-    expect(assessment).toMatchObject({ new_partitions: { answer: 'yes' }, survives_any_loss: false });
-    expect(machines.map(({ if_it_fails }) => if_it_fails.why)).toEqual(Array(3).fill('loads may fail: witness.ledger'));
+    expect(assessment).toMatchObject({
+      new_partitions: { answer: 'yes' },
+      survives_any_loss: false,
+    });
+    expect(machines.map(({ if_it_fails }) => if_it_fails.why)).toEqual(
+      Array(3).fill('loads may fail: witness.ledger'),
+    );
   });
 
   it('with one of three BEs down, `status` and `look` name the writes that fail', async () => {
@@ -103,13 +120,20 @@ describeInLab('the verdict beside a client that tries each kind of write', () =>
     expect.soft(status.outcome).toBe('failed');
     for (const text of [verdict, look.stdout.replaceAll('\n', ' ')]) {
       expect.soft(text).toContain('cannot take writes into witness.ledger: the BE on');
-      expect.soft(text).toContain('INSERT OVERWRITE, refreshes of views and loads that need a new partition fail');
-      if (isReal) expect.soft(text).toContain(`witness.events needs a new partition for rows from ${TOMORROW} on.`);
+      expect
+        .soft(text)
+        .toContain('INSERT OVERWRITE, refreshes of views and loads that need a new partition fail');
+      if (isReal)
+        expect
+          .soft(text)
+          .toContain(`witness.events needs a new partition for rows from ${TOMORROW} on.`);
     }
 
     for (const one of TRIALS) {
       const { failing, at_risk } = status.assessment?.[one.ability] ?? expect.unreachable();
-      const isPromised = [failing, at_risk].every(tables => tables !== 'all' && !tables.includes(one.table));
+      const isPromised = [failing, at_risk].every(
+        tables => tables !== 'all' && !tables.includes(one.table),
+      );
       const isRuledOut = failing === 'all' || failing.includes(one.table);
       const works = one.worksWithoutOneBackend;
       expect

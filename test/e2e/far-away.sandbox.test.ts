@@ -28,7 +28,11 @@ it('a cluster behind a link with varying latency is created and changed as usual
   const be_conf = { load_process_max_memory_limit_percent: '21' };
   cluster.declare({ host: (_host, index) => (index === 1 ? { be_conf } : {}) });
   const report = await cluster.deploy();
-  expect([report.outcome, problemsOf(report), report.interruption?.failed]).toEqual(['changed', [], {}]);
+  expect([report.outcome, problemsOf(report), report.interruption?.failed]).toEqual([
+    'changed',
+    [],
+    {},
+  ]);
   expect(titlesOf(report)).toContain(`restart starrocks-be on ${cluster.host(1).address}`);
 });
 

@@ -43,13 +43,19 @@ describeInLab('a cluster of several machines', () => {
       });
 
       /** Declares a change that restarts the BE of the second machine. */
-      const wantsBe = (value: string, more: (host: Named) => object = () => ({})): ClusterOptions => ({
+      const wantsBe = (
+        value: string,
+        more: (host: Named) => object = () => ({}),
+      ): ClusterOptions => ({
         host: host => ({
-          ...(host === faulty.host(1) ? { be_conf: { load_process_max_memory_limit_percent: value } } : {}),
+          ...(host === faulty.host(1)
+            ? { be_conf: { load_process_max_memory_limit_percent: value } }
+            : {}),
           ...more(host),
         }),
       });
-      const only = (index: number, ssh: object) => (host: Named) => (host === faulty.host(index) ? { ssh } : {});
+      const only = (index: number, ssh: object) => (host: Named) =>
+        host === faulty.host(index) ? { ssh } : {};
 
       it('is brought up', async () => {
         faulty.declare();
@@ -141,21 +147,25 @@ describeInLab('a cluster of several machines', () => {
         const lost = faulty.host(0);
         const [id] = await faulty.clusterIds();
         const meta = `${lost.deployDir}/data/fe/meta`;
-        await lost.run(`docker stop starrocks-fe && mv ${meta} ${lost.deployDir}.lost && mkdir ${meta}`);
+        await lost.run(
+          `docker stop starrocks-fe && mv ${meta} ${lost.deployDir}.lost && mkdir ${meta}`,
+        );
         await faulty.elects(lost);
         const report = await faulty.deploy();
         expect(titlesOf(report)).toContain(`join starrocks-fe on ${lost.address}`);
-        expect([await faulty.clusterIds(), new Set(column(report.frontends, 'ClusterId'))]).toEqual([
-          [id],
-          new Set([id]),
-        ]);
+        expect([await faulty.clusterIds(), new Set(column(report.frontends, 'ClusterId'))]).toEqual(
+          [[id], new Set([id])],
+        );
       });
 
       it('rejoins an FE that somebody dropped and added again, after moving its old metadata aside', async () => {
         const leader = await faulty.leader();
         const other = faulty.hosts.find(host => host !== leader);
         for (const verb of ['DROP', 'ADD']) {
-          await faulty.sql(leader, `ALTER SYSTEM ${verb} FOLLOWER "${other?.address}:${EDIT_LOG_PORT}"`);
+          await faulty.sql(
+            leader,
+            `ALTER SYSTEM ${verb} FOLLOWER "${other?.address}:${EDIT_LOG_PORT}"`,
+          );
         }
         const report = await faulty.deploy();
         expect(titlesOf(report)).toEqual([
@@ -167,9 +177,12 @@ describeInLab('a cluster of several machines', () => {
       });
 
       it('is started together after a full stop: all FEs first, then BEs', async () => {
-        await Promise.all(faulty.hosts.map(host => host.run('docker stop starrocks-fe starrocks-be')));
+        await Promise.all(
+          faulty.hosts.map(host => host.run('docker stop starrocks-fe starrocks-be')),
+        );
         const starts = titlesOf(await faulty.deploy()).filter(title => title.startsWith('start '));
-        const all = (service: string) => faulty.hosts.map(host => `start ${service} on ${host.address}`);
+        const all = (service: string) =>
+          faulty.hosts.map(host => `start ${service} on ${host.address}`);
         expect(starts.slice(0, faulty.hosts.length).sort()).toEqual(all('starrocks-fe'));
         expect(starts.slice(faulty.hosts.length).sort()).toEqual(all('starrocks-be'));
         expect(await faulty.clusterIds()).toHaveLength(1);
@@ -177,9 +190,13 @@ describeInLab('a cluster of several machines', () => {
 
       it('refuses to start a BE whose storage is gone', async () => {
         const storage = `${there}/data/be/storage`;
-        await faulty.host(2).run(`docker stop starrocks-be && mv ${storage} /opt/away && mkdir ${storage}`);
+        await faulty
+          .host(2)
+          .run(`docker stop starrocks-be && mv ${storage} /opt/away && mkdir ${storage}`);
         const report = await faulty.run('deploy');
-        await faulty.host(2).run(`rmdir ${storage} && mv /opt/away ${storage} && docker start starrocks-be`);
+        await faulty
+          .host(2)
+          .run(`rmdir ${storage} && mv /opt/away ${storage} && docker start starrocks-be`);
         expect([report.outcome, codesOf(report)]).toEqual(['refused', ['E_STORAGE_LOST']]);
         expect(report.problems[0]?.host).toBe(faulty.host(2).address);
         await faulty.settles();
@@ -196,7 +213,9 @@ describeInLab('a cluster of several machines', () => {
         await Promise.all(away.map(host => host.run('docker stop starrocks-fe')));
         faulty.declare({ ...wantsBe('30'), defaults: { fe_conf: { qe_max_connection: '3000' } } });
         const report = await faulty.deploy();
-        const [first, second] = report.steps.filter(step => step.title.startsWith('start starrocks-fe'));
+        const [first, second] = report.steps.filter(step =>
+          step.title.startsWith('start starrocks-fe'),
+        );
         expect([first?.host, second?.host].sort()).toEqual(away.map(host => host.address).sort());
         expect(Date.parse(second?.started ?? '')).toBeLessThan(Date.parse(first?.ended ?? ''));
       });
@@ -206,14 +225,18 @@ describeInLab('a cluster of several machines', () => {
         const id = await faulty.clusterIds();
         const meta = `${there}/data/fe/meta`;
         await Promise.all(
-          away.map(host => host.run(`docker stop starrocks-fe && mv ${meta} /opt/kept && mkdir ${meta}`)),
+          away.map(host =>
+            host.run(`docker stop starrocks-fe && mv ${meta} /opt/kept && mkdir ${meta}`),
+          ),
         );
         await faulty.loses();
         const report = await faulty.run('deploy');
         expect([report.outcome, codesOf(report)]).toEqual(['refused', ['E_MAJORITY_LOST']]);
         expect(report.problems[0]?.hint).toContain('recover --lost');
         await Promise.all(
-          away.map(host => host.run(`rmdir ${meta} && mv /opt/kept ${meta} && docker start starrocks-fe`)),
+          away.map(host =>
+            host.run(`rmdir ${meta} && mv /opt/kept ${meta} && docker start starrocks-fe`),
+          ),
         );
         await faulty.settles();
         expect(await faulty.clusterIds()).toEqual(id);
@@ -247,11 +270,15 @@ describeInLab('a cluster of several machines', () => {
 
       const last = () => shaped.host(3);
       const rack = (host: Named) => `rack:r${host.address.split('.').at(-1)}`;
-      const disks = (...names: string[]) => ({ storage: names.map(name => ({ path: `/data/${name}` })) });
+      const disks = (...names: string[]) => ({
+        storage: names.map(name => ({ path: `/data/${name}` })),
+      });
       const declare = (entry: object, more: object = {}, hosts = shaped.hosts) =>
         shaped.declare({
           hosts,
-          defaults: { fe_conf: { ...QUICK_TABLET_REPAIR, tablet_sched_be_down_tolerate_time_s: '60' } },
+          defaults: {
+            fe_conf: { ...QUICK_TABLET_REPAIR, tablet_sched_be_down_tolerate_time_s: '60' },
+          },
           host: host => ({
             labels: { location: rack(host) },
             ...(host === last() ? { be: disks('disk1'), ...entry } : {}),
@@ -274,14 +301,22 @@ describeInLab('a cluster of several machines', () => {
 
       it('turns its observer into a follower, and moves the old metadata aside', async () => {
         declare({});
-        expect(roles(await shaped.deploy())).toEqual(['FOLLOWER', 'FOLLOWER', 'FOLLOWER', 'FOLLOWER']);
+        expect(roles(await shaped.deploy())).toEqual([
+          'FOLLOWER',
+          'FOLLOWER',
+          'FOLLOWER',
+          'FOLLOWER',
+        ]);
         const aside = await last().run(`ls -d ${there}/data/fe/meta.aside-*`);
         expect(aside.stdout.trim().split('\n')).toHaveLength(1);
       });
 
       /** While it balances, StarRocks moves tablets to a new disk within half a minute. */
       const balance = async (on: boolean) =>
-        shaped.sql(await shaped.leader(), `ADMIN SET FRONTEND CONFIG ("tablet_sched_disable_balance" = "${!on}")`);
+        shaped.sql(
+          await shaped.leader(),
+          `ADMIN SET FRONTEND CONFIG ("tablet_sched_disable_balance" = "${!on}")`,
+        );
 
       it('gives one BE a second disk and restarts that one only', async () => {
         const before = await shaped.containers();
@@ -311,10 +346,14 @@ describeInLab('a cluster of several machines', () => {
 
       it('removes and re-adds a BE with empty disks, once the other BEs have all its tablets', async () => {
         declare({ be: disks('disk1', 'disk2') });
-        await last().run('docker stop starrocks-be && mkdir /opt/lost && mv /data/disk1 /data/disk2 /opt/lost');
+        await last().run(
+          'docker stop starrocks-be && mkdir /opt/lost && mv /data/disk1 /data/disk2 /opt/lost',
+        );
         await last().run('mkdir /data/disk1 /data/disk2');
         const seen = async () => {
-          const row = (await shaped.run('status')).backends.find(one => one['IP'] === last().address);
+          const row = (await shaped.run('status')).backends.find(
+            one => one['IP'] === last().address,
+          );
           return [row?.['Alive'], row?.['TabletNum']];
         };
         await becomes(seen, ['false', '0']);
@@ -335,7 +374,9 @@ describeInLab('a cluster of several machines', () => {
       it('removes a machine although the run is killed during the drain, and keeps its data marked as retired', async () => {
         const leader = await shaped.leader();
         const drains = async () =>
-          expect(column(await shaped.sql(leader, 'SHOW BACKENDS'), 'SystemDecommissioned')).toContain('true');
+          expect(
+            column(await shaped.sql(leader, 'SHOW BACKENDS'), 'SystemDecommissioned'),
+          ).toContain('true');
         declare({}, {}, shaped.hosts.slice(0, 3));
         const report = await shaped.observed(isOf(last()), async () => {
           await killedAt(shaped.project, /drain starrocks-be on/, () =>
@@ -344,7 +385,10 @@ describeInLab('a cluster of several machines', () => {
           return shaped.deploy();
         });
         expect(report.outcome).toBe('changed');
-        expect([column(report.frontends, 'IP').length, column(report.backends, 'IP').length]).toEqual([3, 3]);
+        expect([
+          column(report.frontends, 'IP').length,
+          column(report.backends, 'IP').length,
+        ]).toEqual([3, 3]);
         expect((await last().run('docker ps -aq')).stdout).toBe('');
         const left = await last().run('ls -d /data/disk1 /data/disk1.retired /data/disk2.retired');
         expect(left.stdout.trim().split('\n')).toHaveLength(3);

@@ -4,7 +4,13 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { $ } from 'zx';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { allowOnly, type Rule, rulesOfReadme, type Tried, triedConnections } from '../lab/firewall.ts';
+import {
+  allowOnly,
+  type Rule,
+  rulesOfReadme,
+  type Tried,
+  triedConnections,
+} from '../lab/firewall.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
 import { isReal, patience } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
@@ -30,17 +36,24 @@ describeInLab('a cluster behind firewalls that pass only the rules of generated/
 
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
   const rowsOfJoin = async (): Promise<string[]> =>
-    (await sql('SELECT COUNT(*) AS n FROM sales.orders a JOIN [shuffle] sales.orders b ON a.id = b.id + 1')).map(
-      row => `${row['n']}`,
-    );
+    (
+      await sql(
+        'SELECT COUNT(*) AS n FROM sales.orders a JOIN [shuffle] sales.orders b ON a.id = b.id + 1',
+      )
+    ).map(row => `${row['n']}`);
 
   function declare(machines: number): void {
     const roles = [{ be: 'none' }, { fe: 'observer', be: 'none' }];
     cluster.declare({
       hosts: cluster.hosts.slice(0, machines),
-      host: host => roles[cluster.hosts.findIndex(({ address }) => address === host.address)] ?? { fe: 'none' },
+      host: host =>
+        roles[cluster.hosts.findIndex(({ address }) => address === host.address)] ?? { fe: 'none' },
       defaults: { fe_conf: QUICK_TABLET_REPAIR },
-      more: { default_replication_num: 2, backup: s3.backup, timeouts: { drain: patience(120_000) / 1000 } },
+      more: {
+        default_replication_num: 2,
+        backup: s3.backup,
+        timeouts: { drain: patience(120_000) / 1000 },
+      },
     });
   }
 
@@ -72,10 +85,21 @@ describeInLab('a cluster behind firewalls that pass only the rules of generated/
     // The deploy has tried every port itself. From here on, only the nodes connect to each other.
     await allowOnly(lab.hosts, rules);
     await sql('CREATE DATABASE sales');
-    await sql('CREATE TABLE sales.orders (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 3');
+    await sql(
+      'CREATE TABLE sales.orders (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 3',
+    );
     const input = Array.from({ length: ROWS }, (_, at) => `${at + 1}\n`).join('');
     const url = `http://${cluster.host(1).address}:8030/api/sales/orders/_stream_load`;
-    const curl = ['-sS', '--noproxy', '*', '--location-trusted', '-u', 'root:', '-H', 'Expect: 100-continue'];
+    const curl = [
+      '-sS',
+      '--noproxy',
+      '*',
+      '--location-trusted',
+      '-u',
+      'root:',
+      '-H',
+      'Expect: 100-continue',
+    ];
     const { stdout } = await $({ input })`curl ${curl} -X PUT --data-binary @- ${url}`;
     expect(JSON.parse(stdout)).toMatchObject({ Status: 'Success' });
     // The stand-in knows no joins.
@@ -101,8 +125,12 @@ describeInLab('a cluster behind firewalls that pass only the rules of generated/
     if (isReal) process.stdout.write(`Rules that were used:\n${used.join('\n')}\n`);
     expect(tried.filter(one => !rules.some(rule => allows(rule, one)))).toEqual([]);
     // The BEs of the stand-in copy no files, and send each other no rows.
-    const amongBackends = isReal ? [8040, 8060, 9060].map(port => `BE machines to BE machines: ${port}`) : [];
-    expect(used).toEqual(expect.arrayContaining(['FE machines to BE machines: 9050', ...amongBackends]));
+    const amongBackends = isReal
+      ? [8040, 8060, 9060].map(port => `BE machines to BE machines: ${port}`)
+      : [];
+    expect(used).toEqual(
+      expect.arrayContaining(['FE machines to BE machines: 9050', ...amongBackends]),
+    );
   });
 
   it('`doctor` names each port between the machines when it alone is closed', async () => {

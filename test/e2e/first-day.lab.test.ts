@@ -20,7 +20,12 @@ const version = storyRelease();
  * Settings that all machines of a lab share with this one. Each machine gets files in their place; those below `net` are its
  * own.
  */
-const SHARED = { 'vm/swappiness': 60, 'vm/overcommit_memory': 0, 'vm/max_map_count': 65_530, 'kernel/pid_max': 32_768 };
+const SHARED = {
+  'vm/swappiness': 60,
+  'vm/overcommit_memory': 0,
+  'vm/max_map_count': 65_530,
+  'kernel/pid_max': 32_768,
+};
 
 /** Does what systemd would. */
 const SYSTEMCTL = `#!/bin/sh
@@ -54,8 +59,11 @@ describeInLab('setting up a first cluster on real machines whose Docker is stopp
   it('needs only `init` and `deploy` to get a running cluster and the address to connect to', async () => {
     const env = { HOME: home, SSH_PRIVATE_KEY: lab.privateKey };
     writeFileSync(join(home, '.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
-    const run = (words: readonly string[], answers: Readonly<Record<string, string>>, cwd: string) =>
-      dialogue([process.execPath, ...program(), ...words], answers, { cwd, env });
+    const run = (
+      words: readonly string[],
+      answers: Readonly<Record<string, string>>,
+      cwd: string,
+    ) => dialogue([process.execPath, ...program(), ...words], answers, { cwd, env });
     const made = await run(
       ['init', 'analytics'],
       {

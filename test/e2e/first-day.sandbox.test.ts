@@ -22,7 +22,10 @@ beforeAll(async () => {
   home = join(sandbox.folder, 'person');
   env = { ...installCommand(home), SSH_PRIVATE_KEY: sandbox.privateKey };
   // As if ~/.ssh/config named the port, which ssh reads in the home of the real user.
-  writeFileSync(join(home, 'bin', 'ssh'), `#!/bin/sh\necho 'user ada\nport ${sandbox.host(0).sshPort}'\n`);
+  writeFileSync(
+    join(home, 'bin', 'ssh'),
+    `#!/bin/sh\necho 'user ada\nport ${sandbox.host(0).sshPort}'\n`,
+  );
   chmodSync(join(home, 'bin', 'ssh'), 0o755);
   writeFileSync(join(home, '.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
 });
@@ -30,7 +33,8 @@ afterAll(() => sandbox?.stop());
 
 const repository = (): string => join(home, 'analytics');
 const addresses = () => sandbox.hosts.map(({ address }) => address);
-const changesOn = (at: number): string => readFileSync(join(sandbox.host(at).folder, 'machine/done'), 'utf8');
+const changesOn = (at: number): string =>
+  readFileSync(join(sandbox.host(at).folder, 'machine/done'), 'utf8');
 
 it('`init` asks for addresses, user and folder, and proposes what it has seen on the machines', async () => {
   const { code, text, questions } = await dialogue(
@@ -100,7 +104,8 @@ it('`deploy` prepares the machines, commits, and ends with the address to connec
   ]);
   expect(text).toContain(allNodesRun(3));
   // README.md shows parts of this output. The estimate depends on the release of StarRocks.
-  const [, shown] = /```text\n(To prepare [\s\S]*?)```/.exec(readFileSync('README.md', 'utf8')) ?? [];
+  const [, shown] =
+    /```text\n(To prepare [\s\S]*?)```/.exec(readFileSync('README.md', 'utf8')) ?? [];
   const words = (screen: string): string =>
     stripVTControlCharacters(screen)
       .replace(/\s+/g, ' ')
@@ -109,7 +114,9 @@ it('`deploy` prepares the machines, commits, and ends with the address to connec
   // After an answer, the terminal also gets a live view that is erased again.
   const parts = shown?.split(/\n…\n|(?<=\] y)\n(?!…)/);
   expect(parts?.filter(part => !words(text).includes(words(part)))).toEqual([]);
-  expect(text.trimEnd().split('\n').at(-1)).toBe('To connect: mysql -h 127.0.41.1 -P 9030 -u root -p');
+  expect(text.trimEnd().split('\n').at(-1)).toBe(
+    'To connect: mysql -h 127.0.41.1 -P 9030 -u root -p',
+  );
   env = { ...env, STARROCKS_PASSWORD: 'sesame' };
   for (const at of [0, 1, 2]) {
     expect(changesOn(at)).toMatch(
@@ -118,10 +125,20 @@ it('`deploy` prepares the machines, commits, and ends with the address to connec
     expect(changesOn(at)).toContain('swapoff -a');
   }
   const settings = join(sandbox.host(0).folder, 'machine/etc/sysctl.d/90-starrocks.conf');
-  expect(readFileSync(settings, 'utf8')).toMatch(/^vm\.swappiness = 0\nvm\.overcommit_memory = 1\n/);
-  const log = execFileSync('git', ['log', '--format=%an: %s', '--name-only'], { cwd: repository(), encoding: 'utf8' });
+  expect(readFileSync(settings, 'utf8')).toMatch(
+    /^vm\.swappiness = 0\nvm\.overcommit_memory = 1\n/,
+  );
+  const log = execFileSync('git', ['log', '--format=%an: %s', '--name-only'], {
+    cwd: repository(),
+    encoding: 'utf8',
+  });
   expect(log).toMatch(/^ada: analytics: bootstraps the cluster on 3 machines/);
-  for (const file of ['cluster.yaml', 'generated/cluster.json', '.github/known_hosts', 'package.json'])
+  for (const file of [
+    'cluster.yaml',
+    'generated/cluster.json',
+    '.github/known_hosts',
+    'package.json',
+  ])
     expect(log).toContain(`\n${file}\n`);
 });
 
@@ -143,7 +160,10 @@ it('a declined deploy leaves no commit', async () => {
     { 'Commit it?': 'y', 'Do this?': 'n' },
     { cwd: repository(), env },
   );
-  const commits = execFileSync('git', ['rev-list', '--count', 'HEAD'], { cwd: repository(), encoding: 'utf8' });
+  const commits = execFileSync('git', ['rev-list', '--count', 'HEAD'], {
+    cwd: repository(),
+    encoding: 'utf8',
+  });
   expect([code, commits], text).toEqual([2, '1\n']);
 });
 

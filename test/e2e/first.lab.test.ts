@@ -22,7 +22,9 @@ describeInLab('the first deploy of a cluster on real machines', () => {
     lab = await startLab({ hosts: 2, docker: true, ...options });
     // One of them as Ubuntu since 25.10: with uutils in place of GNU's coreutils.
     if (!withoutUutils) {
-      const replaced = await lab.hosts.at(-1)?.run(`cp -d --remove-destination ${uutils}/* /usr/bin`);
+      const replaced = await lab.hosts
+        .at(-1)
+        ?.run(`cp -d --remove-destination ${uutils}/* /usr/bin`);
       expect(replaced).toMatchObject({ code: 0, stderr: '' });
     }
     await importStarRocks(lab, version);
@@ -84,7 +86,10 @@ describeInLab('the first deploy of a cluster on real machines', () => {
       const { project, hosts } = cluster;
       const [first, second] = hosts;
       project.env = { STARROCKS_PASSWORD: PASSWORD };
-      cluster.declare({ password: true, host: host => (host === first ? { be: { count: 2 } } : {}) });
+      cluster.declare({
+        password: true,
+        host: host => (host === first ? { be: { count: 2 } } : {}),
+      });
       await killedAt(project, /set root's password/);
       const report = await cluster.deploy();
       expectWhole(report, 2, 3);
@@ -97,7 +102,9 @@ describeInLab('the first deploy of a cluster on real machines', () => {
       project.env = { STARROCKS_PASSWORD: 'another' };
       expect(codesOf(await cluster.run('plan'))).toEqual(['E_PASSWORD_WRONG']);
       project.env = {};
-      await expect(cluster.run('plan')).rejects.toMatchObject({ problem: { code: 'E_PASSWORD_MISSING' } });
+      await expect(cluster.run('plan')).rejects.toMatchObject({
+        problem: { code: 'E_PASSWORD_MISSING' },
+      });
     });
 
     it('leaves the root password in no file, process argument or container log on the machines', async () => {

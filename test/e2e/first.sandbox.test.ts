@@ -66,20 +66,35 @@ describe('a first deploy', () => {
           ssl_keystore_location: '/opt/starrocks/fe/conf/keystore.p12',
           ssl_force_secure_transport: true,
         },
-        fe_secrets: { ssl_keystore_password: 'KEYSTORE_PASSWORD', AWS_SECRET_ACCESS_KEY: 'REGISTRY_TOKEN' },
-        folders: { fe_meta: `${host(index).folder}/disk/meta`, be_spill: `${host(index).folder}/disk/spill` },
+        fe_secrets: {
+          ssl_keystore_password: 'KEYSTORE_PASSWORD',
+          AWS_SECRET_ACCESS_KEY: 'REGISTRY_TOKEN',
+        },
+        folders: {
+          fe_meta: `${host(index).folder}/disk/meta`,
+          be_spill: `${host(index).folder}/disk/spill`,
+        },
       }),
     });
-    await expect(cluster.run('deploy')).rejects.toMatchObject({ problem: { code: 'E_SECRET_MISSING' } });
+    await expect(cluster.run('deploy')).rejects.toMatchObject({
+      problem: { code: 'E_SECRET_MISSING' },
+    });
     cluster.project.env = { KEYSTORE_PASSWORD, REGISTRY_TOKEN: 'hunter3' };
     const missing = await cluster.run('deploy');
-    expect(missing.problems[0]).toMatchObject({ code: 'E_FILE_MISSING', message: expect.stringContaining(keystore) });
+    expect(missing.problems[0]).toMatchObject({
+      code: 'E_FILE_MISSING',
+      message: expect.stringContaining(keystore),
+    });
     makeKeystore(keystore, KEYSTORE_PASSWORD);
     expectWhole(await cluster.deploy(), 2);
     const fe = host(0).engine.containers.find(({ service }) => service.name === 'starrocks-fe');
-    const inside = (path: string) => readFileSync(join(host(0).folder, 'containers/starrocks-fe/starrocks', path));
+    const inside = (path: string) =>
+      readFileSync(join(host(0).folder, 'containers/starrocks-fe/starrocks', path));
     const environment = readFileSync(`/proc/${fe?.pid}/environ`, 'utf8').split('\0');
-    const secrets = [`SECRET_SSL_KEYSTORE_PASSWORD=${KEYSTORE_PASSWORD}`, 'AWS_SECRET_ACCESS_KEY=hunter3'];
+    const secrets = [
+      `SECRET_SSL_KEYSTORE_PASSWORD=${KEYSTORE_PASSWORD}`,
+      'AWS_SECRET_ACCESS_KEY=hunter3',
+    ];
     const expected = ['TZ=Asia/Shanghai', 'PRICE=$5 # ${A}', ...secrets];
     expect(environment).toEqual(expect.arrayContaining(expected));
     expect(Object.keys(fe?.service.env ?? {})).toEqual(['TZ', 'PRICE']);
@@ -114,7 +129,9 @@ describe('a first deploy', () => {
       `No FE could be asked, and a new cluster cannot be bootstrapped: ${host(1).address} does not answer (it is in maintenance), so it may carry the cluster's metadata.`,
     );
     expect(containers()).toEqual([]);
-    expect(cluster.hosts.map((one, index) => one.connections - (before[index] ?? 0))).toEqual([1, 0]);
+    expect(cluster.hosts.map((one, index) => one.connections - (before[index] ?? 0))).toEqual([
+      1, 0,
+    ]);
   });
 });
 

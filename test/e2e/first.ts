@@ -11,7 +11,10 @@ export function expectWhole(
 ): void {
   expect([problems, findings.filter(finding => finding.severity === 'error')]).toEqual([[], []]);
   const alive = (count: number) => Array.from({ length: count }, () => 'true');
-  expect([column(frontends, 'Join'), column(frontends, 'Alive')]).toEqual([alive(machines), alive(machines)]);
+  expect([column(frontends, 'Join'), column(frontends, 'Alive')]).toEqual([
+    alive(machines),
+    alive(machines),
+  ]);
   expect(column(backends, 'Alive')).toEqual(alive(bes));
   expect(new Set(column(frontends, 'ClusterId')).size).toBe(1);
 }

@@ -36,7 +36,9 @@ describeInLab('a cluster that grows from one machine to three', () => {
     await cluster.deploy();
     await sql('CREATE DATABASE sales');
     for (const [table, shape] of Object.entries(TABLES)) {
-      await sql(`CREATE TABLE ${table} (id BIGINT NOT NULL, amount BIGINT) DUPLICATE KEY (id) ${shape}`);
+      await sql(
+        `CREATE TABLE ${table} (id BIGINT NOT NULL, amount BIGINT) DUPLICATE KEY (id) ${shape}`,
+      );
       await sql(`INSERT INTO ${table} SELECT g, 7 * g FROM TABLE(generate_series(1, 20)) t(g)`);
     }
   });
@@ -64,7 +66,9 @@ describeInLab('a cluster that grows from one machine to three', () => {
   it('the last statements put the colocated tables back into their group', async () => {
     for (const statement of statementsIn(later)) await sql(statement);
     for (const table of ['sales.parts', 'sales.suppliers'])
-      expect((await sql(`SHOW CREATE TABLE ${table}`))[0]?.['Create Table']).toContain('"colocate_with" = "parts"');
+      expect((await sql(`SHOW CREATE TABLE ${table}`))[0]?.['Create Table']).toContain(
+        '"colocate_with" = "parts"',
+      );
   });
 
   epilogue(() => cluster);

@@ -1,7 +1,15 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { Agent, createServer, get, type IncomingMessage, type RequestOptions, request, type Server } from 'node:http';
+import {
+  Agent,
+  createServer,
+  get,
+  type IncomingMessage,
+  type RequestOptions,
+  request,
+  type Server,
+} from 'node:http';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -11,7 +19,12 @@ import { haproxyFiles } from '#compiler/clients/proxy-services.ts';
 import { killGroup } from '../sandbox/docker/container.ts';
 import { independentTests } from '../story-runner.ts';
 import { cluster, host } from '../unit/compiler/back/sample.ts';
-import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../unit/remote/starrocks/fake-loads.ts';
+import {
+  type FakeHttp,
+  fakeBeHttp,
+  fakeFeHttp,
+  type HttpAnswer,
+} from '../unit/remote/starrocks/fake-loads.ts';
 
 /** Real HAProxy with the compiled files, before web servers that play FEs and BEs. */
 const at = (last: number): string => `127.0.93.${last}`;
@@ -40,7 +53,8 @@ afterEach(async () => {
 /** @param showHa what the FE says of the leader, and after how many milliseconds */
 async function startFe(address: string, { master = 'db-1', ms = 0 } = {}): Promise<void> {
   const server = createServer(({ url = '' }, response) => {
-    if (url.includes('SHOW_HA')) setTimeout(() => response.end(JSON.stringify({ master })), ms).unref();
+    if (url.includes('SHOW_HA'))
+      setTimeout(() => response.end(JSON.stringify({ master })), ms).unref();
     else response.setHeader('connection', 'close').end(address);
   });
   servers.push(server);
@@ -51,7 +65,9 @@ const knowNames = (lines: string): void => writeFileSync(join(folder, 'hosts'), 
 
 /** The proxy knows no names but those of `knowNames`. */
 function startProxy(frontends: readonly string[], names = ''): void {
-  const own = host(PROXY, { proxy: { address: null, port: 3306, http_port: 8080, hosts: [PROXY] } });
+  const own = host(PROXY, {
+    proxy: { address: null, port: 3306, http_port: 8080, hosts: [PROXY] },
+  });
   for (const file of haproxyFiles(cluster({ hosts: frontends.map(address => host(address)) }), own))
     writeFileSync(join(folder, basename(file.path)), file.text.replace('inter 5s', 'inter 200ms'));
   knowNames(names);
@@ -71,7 +87,9 @@ async function drained(): Promise<string[]> {
   const socket = connect(join(folder, 'admin.sock'));
   socket.write('show stat\n');
   const rows = (await text(socket).catch(() => '')).split('\n').map(row => row.split(','));
-  return rows.flatMap(([backend, name = '', ...rest]) => (backend === 'mysql' && rest.includes('DRAIN') ? [name] : []));
+  return rows.flatMap(([backend, name = '', ...rest]) =>
+    backend === 'mysql' && rest.includes('DRAIN') ? [name] : [],
+  );
 }
 
 const servedBy = (): Promise<string> =>
@@ -109,9 +127,17 @@ describe.skipIf(!canRun)('HAProxy', () => {
 const LOAD = '/api/sales/orders/_stream_load';
 
 /** @param answer to everything but the checks of HAProxy */
-async function startFeThat(address: string, answer: (request: IncomingMessage) => HttpAnswer): Promise<void> {
+async function startFeThat(
+  address: string,
+  answer: (request: IncomingMessage) => HttpAnswer,
+): Promise<void> {
   const isCheck = ({ url = '' }: IncomingMessage) => /health|SHOW_HA/.test(url);
-  nodes.push(await fakeFeHttp(one => (isCheck(one) ? { body: 'well' } : answer(one)), { host: address, port: 8030 }));
+  nodes.push(
+    await fakeFeHttp(one => (isCheck(one) ? { body: 'well' } : answer(one)), {
+      host: address,
+      port: 8030,
+    }),
+  );
 }
 
 /** Its answer tells what has arrived. */
@@ -128,12 +154,21 @@ const redirectTo =
 
 async function startServingProxy(frontends: readonly string[], names = ''): Promise<void> {
   startProxy(frontends, names);
-  await expect.poll(async () => (await send({ method: 'GET', path: '/api/health' })).body, PATIENT).toBe('well');
+  await expect
+    .poll(async () => (await send({ method: 'GET', path: '/api/health' })).body, PATIENT)
+    .toBe('well');
 }
 
 /** A client that follows no redirect. */
 async function send(options: RequestOptions, rows = '') {
-  const sent = request({ host: PROXY, port: 8080, agent: false, method: 'PUT', path: LOAD, ...options });
+  const sent = request({
+    host: PROXY,
+    port: 8080,
+    agent: false,
+    method: 'PUT',
+    path: LOAD,
+    ...options,
+  });
   sent.on('error', () => undefined).end(rows);
   const [response] = (await once(sent, 'response')) as [IncomingMessage];
   const body = await text(response);
@@ -159,7 +194,12 @@ describe.skipIf(!canRun)('HAProxy, for Stream Loads,', () => {
       expect(body).toEqual({ at: be, url: LOAD, bytes: 1_000_000, columns: 30_000 });
     }
     const authorization = `Basic ${btoa('app:secret')}`;
-    expect(seen[0]).toMatchObject({ ...options.headers, authorization, expect: '100-continue', 'content-length': '0' });
+    expect(seen[0]).toMatchObject({
+      ...options.headers,
+      authorization,
+      expect: '100-continue',
+      'content-length': '0',
+    });
   });
 
   it('finds a BE by its name, and by an address of IPv6', async () => {
@@ -176,13 +216,23 @@ describe.skipIf(!canRun)('HAProxy, for Stream Loads,', () => {
     await startFeThat(at(1), redirectTo(`${at(2)}:8030`));
     await startFeThat(at(2), one => {
       steps.push(one.url ?? '');
-      return one.url?.endsWith('commit') ? { body: { Status: 'OK' } } : redirectTo(`${at(11)}:8040`)(one);
+      return one.url?.endsWith('commit')
+        ? { body: { Status: 'OK' } }
+        : redirectTo(`${at(11)}:8040`)(one);
     });
     await startServingProxy([at(1), at(2)]);
-    const [begin, load, commit] = ['/api/transaction/begin', '/api/transaction/load', '/api/transaction/commit'];
+    const [begin, load, commit] = [
+      '/api/transaction/begin',
+      '/api/transaction/load',
+      '/api/transaction/commit',
+    ];
     // The proxy chooses the first FE by chance.
     for (let time = 0; time < 10; time += 1) {
-      expect((await send({ method: 'POST', path: begin })).body).toEqual({ at: at(11), url: begin, bytes: 0 });
+      expect((await send({ method: 'POST', path: begin })).body).toEqual({
+        at: at(11),
+        url: begin,
+        bytes: 0,
+      });
       expect((await send({ path: load }, '1\n')).body).toEqual({ at: at(11), url: load, bytes: 2 });
       expect((await send({ method: 'POST', path: commit })).body).toEqual({ Status: 'OK' });
       expect(steps.splice(0)).toEqual([begin, load, commit]);
@@ -193,21 +243,33 @@ describe.skipIf(!canRun)('HAProxy, for Stream Loads,', () => {
     const path = '/api/sales/get_load_state?label=a';
     await startFeThat(at(1), redirectTo(`${at(3)}:8030`));
     await startFeThat(at(2), redirectTo(`${at(3)}:8030`));
-    await startFeThat(at(3), ({ url, headers }) => ({ body: { url, login: headers.authorization } }));
+    await startFeThat(at(3), ({ url, headers }) => ({
+      body: { url, login: headers.authorization },
+    }));
     await startServingProxy([at(1), at(2), at(3)]);
     for (let client = 20; client < 30; client += 1) {
-      const { status, body } = await send({ method: 'GET', path, auth: 'app:secret', localAddress: at(client) });
+      const { status, body } = await send({
+        method: 'GET',
+        path,
+        auth: 'app:secret',
+        localAddress: at(client),
+      });
       expect([status, body]).toEqual([200, { url: path, login: `Basic ${btoa('app:secret')}` }]);
     }
   });
 
   it("passes an FE's refusal on to the client, and also a redirect to a BE that the proxy cannot reach", async () => {
     const away = [`http://${at(13)}:8040${LOAD}`, `http://db-9:8040${LOAD}`];
-    const answers: HttpAnswer[] = [{ status: 401, body: 'denied' }, ...away.map(location => ({ location })), 'cut'];
+    const answers: HttpAnswer[] = [
+      { status: 401, body: 'denied' },
+      ...away.map(location => ({ location })),
+      'cut',
+    ];
     await startFeThat(at(1), () => answers.shift() ?? {});
     await startServingProxy([at(1)]);
     expect(await send({}, '1')).toEqual({ status: 401, body: 'denied' });
-    for (const location of away) expect(await send({}, '1')).toEqual({ status: 307, location, body: '' });
+    for (const location of away)
+      expect(await send({}, '1')).toEqual({ status: 307, location, body: '' });
     expect((await send({}, '1')).status).toBe(502);
   });
 
@@ -240,7 +302,9 @@ describe.skipIf(!canRun)('HAProxy, for Stream Loads,', () => {
 async function sendRaw(requests: string): Promise<number[]> {
   const socket = connect(8080, PROXY);
   socket.write(requests);
-  return [...(await text(socket)).matchAll(/HTTP\/1\.\d (\d{3}) /g)].map(([, status]) => Number(status));
+  return [...(await text(socket)).matchAll(/HTTP\/1\.\d (\d{3}) /g)].map(([, status]) =>
+    Number(status),
+  );
 }
 
 /** @param line the method and the target */
@@ -289,12 +353,23 @@ describe.skipIf(!canRun)('HAProxy, whose address an FE trusts,', () => {
 
   it('refuses the paths that trust an address or need no login, and says where to go', async () => {
     const arrived = await startBeforeTrustingFe();
-    const trusting = 'image?version=1 info version put journal_id role check dump dump_starmgr service_id'.split(' ');
+    const trusting =
+      'image?version=1 info version put journal_id role check dump dump_starmgr service_id'.split(
+        ' ',
+      );
     const withoutLogin = [
-      ...'bootstrap connection get_small_file idle_status memory_usage oauth2 query/progress show_data'.split(' '),
-      ...'show_meta_info show_runtime_info v2/feature v2/get_cluster_snapshot_restore_state'.split(' '),
+      ...'bootstrap connection get_small_file idle_status memory_usage oauth2 query/progress show_data'.split(
+        ' ',
+      ),
+      ...'show_meta_info show_runtime_info v2/feature v2/get_cluster_snapshot_restore_state'.split(
+        ' ',
+      ),
     ];
-    const ofBackends = ['GET /api/_stop_be', 'POST /api/update_config', 'GET /api/_load_error_log?file=a'];
+    const ofBackends = [
+      'GET /api/_stop_be',
+      'POST /api/update_config',
+      'GET /api/_load_error_log?file=a',
+    ];
     const lines = [
       ...[...trusting, 'metrics', ''].map(path => `GET /${path}`),
       ...withoutLogin.map(path => `GET /api/${path}`),
@@ -312,13 +387,47 @@ describe.skipIf(!canRun)('HAProxy, whose address an FE trusts,', () => {
   it('refuses other spellings of a forbidden path, and paths that only begin or end like an allowed one', async () => {
     const arrived = await startBeforeTrustingFe();
     const targets = [
-      ...['//version', '/./version', '/%76ersion', '/version/', '/version;/api/health', '/version?/api/health'],
-      ...['/api/../version', '/api/health/../../version', '/api/%2e%2e/version', '/version#/api/health'],
-      ...['/api/show_data?/get_load_state', '/api/show_data#/get_load_state', '/api/show_data;/get_load_state'],
-      ...['/api/../get_load_state', '/api/%2E./get_load_state', '/api//get_load_state', '/api/sales/./_schema'],
-      ...['/api/..%2Fversion/get_load_state', '/api/..\\version/get_load_state', '/api/..%5cversion/get_load_state'],
-      ...['/api/show_data%00/get_load_state', '/api/show_data\t/get_load_state', '/api/sales/get_load_state/x'],
-      ...[`http://${PROXY}:8080/version`, `http://${PROXY}:8080/api/sales/get_load_state`, 'version', '*'],
+      ...[
+        '//version',
+        '/./version',
+        '/%76ersion',
+        '/version/',
+        '/version;/api/health',
+        '/version?/api/health',
+      ],
+      ...[
+        '/api/../version',
+        '/api/health/../../version',
+        '/api/%2e%2e/version',
+        '/version#/api/health',
+      ],
+      ...[
+        '/api/show_data?/get_load_state',
+        '/api/show_data#/get_load_state',
+        '/api/show_data;/get_load_state',
+      ],
+      ...[
+        '/api/../get_load_state',
+        '/api/%2E./get_load_state',
+        '/api//get_load_state',
+        '/api/sales/./_schema',
+      ],
+      ...[
+        '/api/..%2Fversion/get_load_state',
+        '/api/..\\version/get_load_state',
+        '/api/..%5cversion/get_load_state',
+      ],
+      ...[
+        '/api/show_data%00/get_load_state',
+        '/api/show_data\t/get_load_state',
+        '/api/sales/get_load_state/x',
+      ],
+      ...[
+        `http://${PROXY}:8080/version`,
+        `http://${PROXY}:8080/api/sales/get_load_state`,
+        'version',
+        '*',
+      ],
     ];
     const lines = [
       ...targets.map(target => `GET ${target}`),
@@ -334,7 +443,9 @@ describe.skipIf(!canRun)('HAProxy, whose address an FE trusts,', () => {
     const arrived = await startBeforeTrustingFe();
     const allowed = 'GET /api/sales/orders/_schema';
     for (const headers of ['', 'connection: upgrade\r\nupgrade: other\r\n'])
-      expect(await sendRaw(rawRequest(allowed, headers) + rawRequest('GET /version'))).toEqual([200, 403]);
+      expect(await sendRaw(rawRequest(allowed, headers) + rawRequest('GET /version'))).toEqual([
+        200, 403,
+      ]);
     expect(arrived).toEqual([allowed, allowed]);
   });
 });

@@ -10,7 +10,15 @@ import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { ask } from '../faults/ask.ts';
 import { observed } from '../faults/lab-sample.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { cutOff, delayPackets, freeze, losePackets, type Relief, replace, setAhead } from '../lab/hardship.ts';
+import {
+  cutOff,
+  delayPackets,
+  freeze,
+  losePackets,
+  type Relief,
+  replace,
+  setAhead,
+} from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { program } from '../program.ts';
@@ -24,7 +32,9 @@ const version = storyRelease();
 
 /** Returns the FEs that failed a client, without those in trouble, and the gaps in which no FE answered. */
 const noticedBesides = (hosts: readonly LabHost[], { interruption }: RunReport): string[] => [
-  ...Object.keys(interruption?.failed ?? {}).filter(fe => !hosts.some(({ address }) => address === fe)),
+  ...Object.keys(interruption?.failed ?? {}).filter(
+    fe => !hosts.some(({ address }) => address === fe),
+  ),
   ...Array.from({ length: interruption?.reads.count ?? 1 }, () => 'no FE answered'),
 ];
 
@@ -50,7 +60,8 @@ describeInLab('a rolling deploy under faults', () => {
   const roles = async (): Promise<readonly [LabHost, LabHost, LabHost]> => {
     const leader = await cluster.leader();
     const [first, second] = cluster.hosts.filter(host => host !== leader);
-    if (first === undefined || second === undefined) throw new Error('the cluster needs three machines');
+    if (first === undefined || second === undefined)
+      throw new Error('the cluster needs three machines');
     return [leader, first, second];
   };
 
@@ -62,9 +73,13 @@ describeInLab('a rolling deploy under faults', () => {
   let changes = 0;
   const changeBe = (host: LabHost, more: object = {}) => {
     changes += 1;
-    declare(host, { be_conf: { load_process_max_memory_limit_percent: String(20 + changes) }, ...more });
+    declare(host, {
+      be_conf: { load_process_max_memory_limit_percent: String(20 + changes) },
+      ...more,
+    });
   };
-  const changeFe = (host: LabHost) => declare(host, { fe_conf: { qe_max_connection: String(4000 + changes) } });
+  const changeFe = (host: LabHost) =>
+    declare(host, { fe_conf: { qe_max_connection: String(4000 + changes) } });
 
   interface Trouble {
     readonly begin: () => Promise<Relief>;
@@ -78,7 +93,10 @@ describeInLab('a rolling deploy under faults', () => {
    * Deploys. Before the first node stops, `begin` must have ended: on a busy machine, that node could be back before a
    * trouble that began beside its restart.
    */
-  const deployAfter = async (begin: () => Promise<unknown>, onProgress?: ProgressCallback): Promise<RunReport> => {
+  const deployAfter = async (
+    begin: () => Promise<unknown>,
+    onProgress?: ProgressCallback,
+  ): Promise<RunReport> => {
     let begun: Promise<unknown> | undefined;
     const real = ClusterMachines.prototype.run;
     const spy = vi.spyOn(ClusterMachines.prototype, 'run').mockImplementation(async function (
@@ -94,7 +112,11 @@ describeInLab('a rolling deploy under faults', () => {
   };
 
   /** Returns the report, and the restarts that began during the trouble. */
-  const deployIn = async ({ begin, until, touches }: Trouble): Promise<readonly [RunReport, readonly string[]]> => {
+  const deployIn = async ({
+    begin,
+    until,
+    touches,
+  }: Trouble): Promise<readonly [RunReport, readonly string[]]> => {
     let relief: Relief | undefined;
     let relieved: Promise<unknown> | undefined;
     const relieve = () => {
@@ -104,7 +126,8 @@ describeInLab('a rolling deploy under faults', () => {
     const during: string[] = [];
     const follow: ProgressCallback = ({ activity }) => {
       if (activity?.startsWith('restart ') && relieved === undefined) during.push(activity);
-      if (activity?.startsWith('waiting ') && activity.includes(`${until.address}/starrocks-fe`)) void relieve();
+      if (activity?.startsWith('waiting ') && activity.includes(`${until.address}/starrocks-fe`))
+        void relieve();
     };
     const start = async () => {
       relief = await begin();
@@ -168,7 +191,9 @@ describeInLab('a rolling deploy under faults', () => {
     const relieves = await Promise.all([...late, ...[first, second].map(losePackets)]);
     changeBe(first, { resources: { be_cpus: 0.1 } });
     changeFe(second);
-    const report = await cluster.deploy().finally(() => Promise.all(relieves.map(relieve => relieve())));
+    const report = await cluster
+      .deploy()
+      .finally(() => Promise.all(relieves.map(relieve => relieve())));
     expect([report.outcome, codesOf(report)]).toEqual(['changed', []]);
     expect(noticedBesides([first, second], report)).toEqual([]);
   });
@@ -183,7 +208,9 @@ describeInLab('a rolling deploy under faults', () => {
     changeBe(other);
     expect(codesOf(await cluster.run('deploy'))).toContain('E_HOST_KEY_CHANGED');
 
-    const others = (await readFile(known, 'utf8')).split('\n').filter(line => !line.startsWith(`${dead.address} `));
+    const others = (await readFile(known, 'utf8'))
+      .split('\n')
+      .filter(line => !line.startsWith(`${dead.address} `));
     await writeFile(known, others.join('\n'));
     const { generated } = cluster.project;
     const trust = ['trust', '--yes', '--generated', generated, '--known-hosts', known];
@@ -193,7 +220,8 @@ describeInLab('a rolling deploy under faults', () => {
     declare(dead, { disks_lost: true });
 
     const unhealthy: Promise<string | undefined>[] = [];
-    const count = async () => (await ask(leader.address, "SHOW PROC '/statistic'"))?.at(-1)?.['UnhealthyTabletNum'];
+    const count = async () =>
+      (await ask(leader.address, "SHOW PROC '/statistic'"))?.at(-1)?.['UnhealthyTabletNum'];
     const report = await cluster.project.run('deploy', {}, ({ activity }) => {
       if (activity?.startsWith('restart ')) unhealthy.push(count());
     });

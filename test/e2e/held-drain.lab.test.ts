@@ -27,7 +27,8 @@ describeInLab('a drain that a prepared transaction and a colocated table hold', 
     });
 
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
-  const drain = async () => (await cluster.run('status')).findings.find(({ kind }) => kind === 'draining');
+  const drain = async () =>
+    (await cluster.run('status')).findings.find(({ kind }) => kind === 'draining');
   const heldBy = async () => /held by (.*)/.exec((await drain())?.found ?? '')?.[1];
 
   /** Without a terminal, curl reads root's empty password from its input. */
@@ -47,10 +48,13 @@ describeInLab('a drain that a prepared transaction and a colocated table hold', 
   }
 
   async function machineWithReplicasOf(...tables: readonly string[]): Promise<LabHost> {
-    const held = await Promise.all(tables.map(table => sql(`ADMIN SHOW REPLICA STATUS FROM \`live\`.\`${table}\``)));
+    const held = await Promise.all(
+      tables.map(table => sql(`ADMIN SHOW REPLICA STATUS FROM \`live\`.\`${table}\``)),
+    );
     const found = (await sql('SHOW BACKENDS')).find(
       ({ IP, BackendId }) =>
-        IP !== cluster.host(0).address && held.every(rows => rows.some(row => row['BackendId'] === BackendId)),
+        IP !== cluster.host(0).address &&
+        held.every(rows => rows.some(row => row['BackendId'] === BackendId)),
     );
     return cluster.at(found?.['IP']);
   }
@@ -75,10 +79,14 @@ describeInLab('a drain that a prepared transaction and a colocated table hold', 
     expect((await cluster.deploy()).outcome).toBe('draining');
     await becomes(heldBy, 'an open transaction and colocated tables');
 
-    const named = expect.stringMatching(/transaction job-7 in the database live, open for \d+ .*\(live\.paired\)/);
+    const named = expect.stringMatching(
+      /transaction job-7 in the database live, open for \d+ .*\(live\.paired\)/,
+    );
     const found = expect.not.stringContaining('to go');
     expect(await drain()).toMatchObject({ found, hint: named });
-    expect((await cluster.deploy()).findings).toContainEqual(expect.objectContaining({ found, hint: named }));
+    expect((await cluster.deploy()).findings).toContainEqual(
+      expect.objectContaining({ found, hint: named }),
+    );
     expect((await cluster.run('drop', { reason: 'it takes too long' })).problems).toMatchObject([
       { code: 'E_TABLETS', hint: named },
     ]);
@@ -90,10 +98,13 @@ describeInLab('a drain that a prepared transaction and a colocated table hold', 
   });
 
   it('the BE leaves with the printed setting', async () => {
-    const [, name = '', value = ''] = /`(\w+): (\w+)` under `fe_conf`/.exec((await drain())?.hint ?? '') ?? [];
+    const [, name = '', value = ''] =
+      /`(\w+): (\w+)` under `fe_conf`/.exec((await drain())?.hint ?? '') ?? [];
     fe_conf[name] = value;
     declare(patience(60_000) / 1000);
-    expect(column((await cluster.deploy()).backends, 'IP').sort()).toEqual(hosts.map(({ address }) => address).sort());
+    expect(column((await cluster.deploy()).backends, 'IP').sort()).toEqual(
+      hosts.map(({ address }) => address).sort(),
+    );
   });
 
   epilogue(() => cluster);

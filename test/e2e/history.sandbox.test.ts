@@ -1,4 +1,12 @@
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
@@ -68,7 +76,9 @@ it('history names the values, the person and the commit of a deploy', async () =
   const screen = await history();
   expect(screen).toContain('qe_slow_log_ms 5000 → 3000');
   expect(screen).toContain(`by ${PERSON}@pc (deploy: changed): another cluster.yaml`);
-  expect(JSON.parse((await host.run(`cat ${host.deployDir}/state/deployed.json`)).stdout).run).toBe(`${PERSON}@pc`);
+  expect(JSON.parse((await host.run(`cat ${host.deployDir}/state/deployed.json`)).stdout).run).toBe(
+    `${PERSON}@pc`,
+  );
   await run([
     'sql',
     'CREATE DATABASE sales; CREATE TABLE sales.orders (id BIGINT) DUPLICATE KEY(id) DISTRIBUTED BY HASH(id) BUCKETS 1; INSERT INTO sales.orders VALUES (1)',
@@ -87,7 +97,10 @@ it('a dry run leaves no record', async () => {
 it.each(RECORDED_TASKS)('%j leaves one record', async (words, shown) => {
   const before = await records();
   if (words.includes('--yes')) {
-    const unconfirmed = await outputIn(project, [...words.filter(word => word !== '--yes'), '--json']);
+    const unconfirmed = await outputIn(project, [
+      ...words.filter(word => word !== '--yes'),
+      '--json',
+    ]);
     expect(JSON.parse(unconfirmed.stdout)).toMatchObject({ problems: [{ code: 'E_NO_CONSENT' }] });
   }
 
@@ -119,13 +132,19 @@ it('exec works, and warns, if its record cannot be written', async () => {
   rmSync(folder, { recursive: true });
   writeFileSync(folder, '');
   const { stdout, stderr } = await run(['exec', 'echo works']);
-  expect([stdout, stderr]).toEqual([`${host.address}  works\n`, expect.stringContaining('could not be written')]);
+  expect([stdout, stderr]).toEqual([
+    `${host.address}  works\n`,
+    expect.stringContaining('could not be written'),
+  ]);
   rmSync(folder);
   mkdirSync(folder);
 });
 
 it('history shows changes by SQL and a hand edit, each with its time', async () => {
-  await run(['sql', 'ADMIN SET FRONTEND CONFIG ("qe_slow_log_ms" = "77"); SET GLOBAL query_timeout = 12']);
+  await run([
+    'sql',
+    'ADMIN SET FRONTEND CONFIG ("qe_slow_log_ms" = "77"); SET GLOBAL query_timeout = 12',
+  ]);
   appendFileSync(join(host.deployDir, 'conf/be/be.conf'), 'be_service_threads = 65\n');
   const screen = await history();
   for (const event of [
@@ -137,12 +156,16 @@ it('history shows changes by SQL and a hand edit, each with its time', async () 
 });
 
 it('history needs no password', async () => {
-  expect(await history({ STARROCKS_PASSWORD: '' })).toMatch(/qe_slow_log_ms = 77.*STARROCKS_PASSWORD is not set/);
+  expect(await history({ STARROCKS_PASSWORD: '' })).toMatch(
+    /qe_slow_log_ms = 77.*STARROCKS_PASSWORD is not set/,
+  );
 });
 
 it('history works while no FE answers', async () => {
   await host.run('docker stop starrocks-fe');
-  expect(await history()).toMatch(/starrocks-fe on \S+ is down.*was edited.*5000 → 3000.*no leader answers/);
+  expect(await history()).toMatch(
+    /starrocks-fe on \S+ is down.*was edited.*5000 → 3000.*no leader answers/,
+  );
 });
 
 const auditLog = `${host.address}/starrocks-fe/fe.audit.log`;
@@ -153,12 +176,15 @@ it('logs collects the files for support while no FE answers, and says what they 
     `needle ${NEW_PASSWORD} IDENTIFIED BY 'other'\n${'hay\n'.repeat(900_000)}`,
   );
   const { stderr } = await run(wordsOf(shBlock('troubleshooting.md', '--out').replace('../', '')));
-  const read = (name: string): string => readFileSync(join(project.folder, 'support', name), 'utf8');
+  const read = (name: string): string =>
+    readFileSync(join(project.folder, 'support', name), 'utf8');
   expect(stderr).toContain("users' own data");
   expect(/needle.*/.exec(read(auditLog))?.[0]).toBe("needle *** IDENTIFIED BY '***'");
   expect(read(`${host.address}/conf/be/be.conf`)).toContain('be_service_threads = 65');
   expect(read('history.txt')).toContain('5000 → 3000');
-  expect(read('index.txt')).toMatch(/fe\.audit\.log.*Cut or not read:\n {2}status\.txt: lacks the tables/s);
+  expect(read('index.txt')).toMatch(
+    /fe\.audit\.log.*Cut or not read:\n {2}status\.txt: lacks the tables/s,
+  );
 });
 
 it('logs replaces its own folder, but no file of somebody else', async () => {
@@ -203,13 +229,23 @@ it('a deploy starts the FE again', async () => {
 });
 
 it('doctor --fix leaves a record on a machine that no deploy has touched', async () => {
-  const bare = await Sandbox.start({ hosts: 1, network: host.address.replace(/\.\d+$/, ''), first: 50, bare: true });
+  const bare = await Sandbox.start({
+    hosts: 1,
+    network: host.address.replace(/\.\d+$/, ''),
+    first: 50,
+    bare: true,
+  });
   const clone = new Project(bare.privateKey);
   onTestFinished(() => bare.stop().finally(() => clone.remove()));
   clone.compile(bare.clusterYaml('default_replication_num: 1\n'));
   await outputIn(clone, ['doctor', '--fix', '--yes']);
-  const docker = expect.objectContaining({ title: expect.stringContaining('Docker'), outcome: 'done' });
-  expect(await records(clone)).toMatchObject([{ mode: 'doctor', steps: expect.arrayContaining([docker]) }]);
+  const docker = expect.objectContaining({
+    title: expect.stringContaining('Docker'),
+    outcome: 'done',
+  });
+  expect(await records(clone)).toMatchObject([
+    { mode: 'doctor', steps: expect.arrayContaining([docker]) },
+  ]);
 });
 
 epilogue(() => cluster);

@@ -45,7 +45,8 @@ describeInLab('a restore reports what it restored, and exits with 0 only for ver
   let [whole, damaged, scratch] = ['', '', ''];
 
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
-  const valuesOf = async (statement: string, column: string) => (await sql(statement)).map(row => row[column]);
+  const valuesOf = async (statement: string, column: string) =>
+    (await sql(statement)).map(row => row[column]);
   const idsOf = (name: string) => valuesOf(`SELECT * FROM ${name} ORDER BY id`, 'id');
   const columnsOf = (name: string) => valuesOf(`DESC \`shop\`.\`${name}\``, 'Field');
   const databases = () => valuesOf("SHOW PROC '/dbs'", 'DbName');
@@ -100,7 +101,9 @@ describeInLab('a restore reports what it restored, and exits with 0 only for ver
     await becomes(() => valuesOf('SHOW BACKUP FROM shop', 'State'), ['FINISHED']);
     const [snapshot] = await valuesOf('SHOW BACKUP FROM shop', 'SnapshotName');
     const [{ PARTITION_ID: partition } = {}] = (
-      await sql("SELECT TABLE_NAME, PARTITION_ID FROM information_schema.partitions_meta WHERE DB_NAME = 'shop'")
+      await sql(
+        "SELECT TABLE_NAME, PARTITION_ID FROM information_schema.partitions_meta WHERE DB_NAME = 'shop'",
+      )
     ).filter(row => row['TABLE_NAME'] === 'prices');
     s3.lose(new RegExp(String.raw`__ss_${snapshot}/.*/__part_${partition}/.*\.dcgs_snapshot\.`));
     const { code, report, screen } = await commands.run('backup');
@@ -132,7 +135,10 @@ describeInLab('a restore reports what it restored, and exits with 0 only for ver
   });
 
   it('the test table of a killed `deploy --check-writes` is not backed up, and displaces no older backup', async () => {
-    await send('CREATE DATABASE starrocks_ha_write_check', ...table('starrocks_ha_write_check.acknowledged'));
+    await send(
+      'CREATE DATABASE starrocks_ha_write_check',
+      ...table('starrocks_ha_write_check.acknowledged'),
+    );
     await commands.run('backup');
     const held = (await commands.list()).flatMap(({ name, databases }) =>
       Object.keys(databases).map(one => `${name} ${one}`),
@@ -147,14 +153,20 @@ describeInLab('a restore reports what it restored, and exits with 0 only for ver
     const [{ JobId: job } = {}] = await sql('SHOW RESTORE FROM shop');
     const restored = await commands.run(`restore all --from ${whole}`);
     const { code, report, screen } = restored;
-    const verified = { 'shop.hits': 'verified', 'shop.orders': 'verified', 'shop.prices': 'verified' };
+    const verified = {
+      'shop.hits': 'verified',
+      'shop.orders': 'verified',
+      'shop.prices': 'verified',
+    };
     expect([code, tableResults(restored)], screen).toEqual([2, verified]);
     expect(await sql('SHOW RESTORE FROM shop')).toMatchObject([{ JobId: job, State: 'FINISHED' }]);
     for (const name of Object.keys(verified)) expect(await idsOf(name)).toEqual(['1', '2', '3']);
     expect(await databases()).not.toContain('marker');
     for (const view of ['odd.sly', 'odd.rest'])
       await expect(sql(`SHOW CREATE TABLE ${view}`)).rejects.toThrow(/not found/);
-    expect(report.results?.filter(({ name }) => name.includes('odd.sly'))).toMatchObject([{ kind: 'left-out' }]);
+    expect(report.results?.filter(({ name }) => name.includes('odd.sly'))).toMatchObject([
+      { kind: 'left-out' },
+    ]);
     // The grants come after the views.
     expect(await valuesOf('SHOW GRANTS FOR ann', 'Grants')).toEqual([
       expect.stringContaining('SELECT ON TABLE shop.orders'),
@@ -197,7 +209,9 @@ describeInLab('a restore reports what it restored, and exits with 0 only for ver
     await sql('SET GLOBAL sql_select_limit = 9223372036854775807');
     expect(Object.values(tableResults(restored))).toEqual(['verified']);
     expect(await idsOf('shop.orders_restored')).toEqual(['1', '2', '3']);
-    expect((await commands.list()).flatMap(backup => (backup.damaged ? backup.name : []))).toEqual([damaged]);
+    expect((await commands.list()).flatMap(backup => (backup.damaged ? backup.name : []))).toEqual([
+      damaged,
+    ]);
   });
 
   it('a restored table that somebody has emptied is not swapped in', async () => {
@@ -220,6 +234,9 @@ describeInLab('a restore reports what it restored, and exits with 0 only for ver
     ]);
     expect(screen).not.toContain('--swap');
     await isRefused('restore shop.hits --swap');
-    expect([await idsOf('shop.hits'), await idsOf('shop.hits_restored')]).toEqual([['1'], ['1', '2', '3']]);
+    expect([await idsOf('shop.hits'), await idsOf('shop.hits_restored')]).toEqual([
+      ['1'],
+      ['1', '2', '3'],
+    ]);
   });
 });

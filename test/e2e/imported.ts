@@ -14,7 +14,9 @@ import type { Cluster } from './cluster.ts';
  * be.conf it does so only for a release whose BEs can wait for their queries before they stop.
  */
 export function notesOnStockConf(version: string): unknown[] {
-  const kinds = renderBeConf({}, null, version).includes('loop_count_wait_fragments_finish') ? ['fe', 'be'] : ['fe'];
+  const kinds = renderBeConf({}, null, version).includes('loop_count_wait_fragments_finish')
+    ? ['fe', 'be']
+    : ['fe'];
   return kinds.map(kind => expect.stringMatching(`^The compiled ${kind}.conf changes `));
 }
 

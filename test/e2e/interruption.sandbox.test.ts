@@ -30,7 +30,10 @@ it('clients see no interruption while a BE or a follower restarts', async () => 
     // On a busy machine there are few probes, but each FE is asked more than once.
     expect(report.interruption?.probes).toBeGreaterThan(cluster.hosts.length);
     expect(report.interruption?.be_reads?.tried).toBeGreaterThan(0);
-    expect([report.interruption?.be_reads?.failed, report.interruption?.inserts]).toEqual([0, undefined]);
+    expect([report.interruption?.be_reads?.failed, report.interruption?.inserts]).toEqual([
+      0,
+      undefined,
+    ]);
   }
 });
 

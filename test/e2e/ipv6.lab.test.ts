@@ -36,14 +36,18 @@ function story(): void {
   const addresses = (): string[] => cluster.hosts.map(({ address }) => address);
   const declare = (): void =>
     cluster.declare({
-      more: { clients: { hosts: addresses(), address: lab.freeAddress }, monitoring: { host: addresses()[2] } },
+      more: {
+        clients: { hosts: addresses(), address: lab.freeAddress },
+        monitoring: { host: addresses()[2] },
+      },
     });
 
   it('a deploy creates an IPv6 cluster with monitoring and a virtual IP', async () => {
     declare();
     const report = await cluster.deploy();
     expectWhole(report, 3);
-    for (const rows of [report.frontends, report.backends]) expect(column(rows, 'IP').toSorted()).toEqual(addresses());
+    for (const rows of [report.frontends, report.backends])
+      expect(column(rows, 'IP').toSorted()).toEqual(addresses());
     expect(column(report.tools ?? [], 'State')).toEqual(['answers', 'answers', 'answers']);
     expect(report.proxies).toContainEqual({
       'For clients': `keepalived on ${addresses()[0]} (has the virtual IP)`,
@@ -51,14 +55,17 @@ function story(): void {
       State: 'answers',
     });
     // Nodes must go on calling each other from the addresses by which they are registered.
-    expect(await must(cluster.host(0), `ip route get ${addresses()[1]}`)).toContain(`src ${addresses()[0]} `);
+    expect(await must(cluster.host(0), `ip route get ${addresses()[1]}`)).toContain(
+      `src ${addresses()[0]} `,
+    );
     expect((await cluster.run('deploy')).outcome).toBe('unchanged');
   });
 
   it('the BE of the first machine keeps its id when that machine boots with another IPv6 address', async () => {
     const [moves, ...others] = [cluster.host(0), cluster.host(1), cluster.host(2)] as const;
     const { address: old } = moves;
-    const oldRow = async () => (await cluster.sql(others[0], 'SHOW BACKENDS')).find(row => row['IP'] === old) ?? {};
+    const oldRow = async () =>
+      (await cluster.sql(others[0], 'SHOW BACKENDS')).find(row => row['IP'] === old) ?? {};
     const { BackendId: id } = await oldRow();
 
     await moves.kill();
@@ -72,8 +79,12 @@ function story(): void {
     declare();
     const report = await cluster.deploy();
     expectWhole(report, 3);
-    expect(report.backends.find(row => row['IP'] === moves.address)?.['BackendId']).toBe(String(id));
-    expect(titlesOf(report)).toContain(`register starrocks-be with its new address ${moves.address}`);
+    expect(report.backends.find(row => row['IP'] === moves.address)?.['BackendId']).toBe(
+      String(id),
+    );
+    expect(titlesOf(report)).toContain(
+      `register starrocks-be with its new address ${moves.address}`,
+    );
     expect(await holdersOf(lab.freeAddress, cluster.hosts)).toHaveLength(1);
     expect((await cluster.run('deploy')).outcome).toBe('unchanged');
   });
@@ -89,7 +100,8 @@ function story(): void {
     await Promise.all([conf(host, 'fe', 's/8192m/512m/', network), conf(host, 'be', '', network)]);
     await run(host, 'fe', `-v /data/fe:/opt/starrocks/fe/meta ${mounted('fe')}`);
     await run(host, 'be', `-v /data/be:/opt/starrocks/be/storage ${mounted('be')}`);
-    const alive = async (nodes: string) => column(await cluster.sql(host, `SHOW ${nodes}`), 'Alive');
+    const alive = async (nodes: string) =>
+      column(await cluster.sql(host, `SHOW ${nodes}`), 'Alive');
     await becomes(() => alive('FRONTENDS'), ['true']);
     await cluster.sql(host, `ALTER SYSTEM ADD BACKEND '[${host.address}]:9050'`);
     await becomes(() => alive('BACKENDS'), ['true']);
@@ -108,4 +120,6 @@ function story(): void {
   epilogue(() => cluster);
 }
 
-describeInLab('machines that have only IPv6 addresses', () => describeWith(PROXY_PROGRAMS, 'on real hosts', story));
+describeInLab('machines that have only IPv6 addresses', () =>
+  describeWith(PROXY_PROGRAMS, 'on real hosts', story),
+);

@@ -50,10 +50,15 @@ describe('running backup jobs', () => {
       'DROP TABLE IF EXISTS old.orders FORCE',
     ])
       await cluster.sql(leader, statement);
-    await expect.poll(() => cluster.sql(leader, 'SHOW BACKUP')).toMatchObject([{ State: 'CANCELLED' }]);
+    await expect
+      .poll(() => cluster.sql(leader, 'SHOW BACKUP'))
+      .toMatchObject([{ State: 'CANCELLED' }]);
     cluster.declare(memory(20));
     const waiting = 'waiting until these have finished: 1 backup';
-    const { report, waits } = await runDuring('BACKUP SNAPSHOT sales.monday_* TO store ON (orders)', waiting);
+    const { report, waits } = await runDuring(
+      'BACKUP SNAPSHOT sales.monday_* TO store ON (orders)',
+      waiting,
+    );
     expect([report.outcome, problemsOf(report), waits]).toEqual(['changed', [], [waiting]]);
     expect(report.dangers.join('\n')).not.toContain('backup');
   });
@@ -86,9 +91,9 @@ describe('ALTER jobs', () => {
     cluster.declare({ ...memory(23), more: { timeouts: { jobs: 1 } } });
     const { report } = await run('never');
     expect([report.outcome, codesOf(report)]).toEqual(['failed', ['E_JOBS_RUNNING']]);
-    expect(report.steps.filter(step => step.title.startsWith('restart ')).map(step => step.outcome)).not.toContain(
-      'done',
-    );
+    expect(
+      report.steps.filter(step => step.title.startsWith('restart ')).map(step => step.outcome),
+    ).not.toContain('done');
   });
 });
 

@@ -63,7 +63,10 @@ export class KafkaShop {
       // A new BE takes no table before its first report of its disks, and no job until the leader has counted its slots.
       const soon = { timeout: patience(30_000), interval: 1000 };
       await vi.waitFor(() => this.#sql(table), soon);
-      await vi.waitFor(() => this.#createJob(name, '"property.kafka_default_offsets" = "OFFSET_BEGINNING"'), soon);
+      await vi.waitFor(
+        () => this.#createJob(name, '"property.kafka_default_offsets" = "OFFSET_BEGINNING"'),
+        soon,
+      );
     }
   }
 
@@ -75,7 +78,9 @@ export class KafkaShop {
 
   /** Does what a screen says, with the original clauses where it asks for them, and notes its doubts. */
   async follow(screen: string): Promise<void> {
-    for (const [statement, name] of screen.matchAll(/^[A-Z]+ ROUTINE LOAD (?:FOR )?`shop`\.`(\w+)`.*;$/gm))
+    for (const [statement, name] of screen.matchAll(
+      /^[A-Z]+ ROUTINE LOAD (?:FOR )?`shop`\.`(\w+)`.*;$/gm,
+    ))
       await this.#sql(statement.replace('<your clauses>', FEEDS[name as Feed].clauses));
     for (const [, name, count] of screen.matchAll(
       /routine load shop\.(\w+) .* up to (\d+) message.* printed statement/g,
@@ -94,21 +99,32 @@ export class KafkaShop {
   }
 
   async states(): Promise<Record<string, string | undefined>> {
-    return Object.fromEntries((await this.#sql('SHOW ROUTINE LOAD FROM shop')).map(row => [row['Name'], row['State']]));
+    return Object.fromEntries(
+      (await this.#sql('SHOW ROUTINE LOAD FROM shop')).map(row => [row['Name'], row['State']]),
+    );
   }
 
   /** Waits for every message that was sent until now. No row may be wrong, nor doubled beyond the printed doubt. */
   async expectEachMessageOnce(names: readonly Feed[] = NAMES): Promise<void> {
     const due = this.#sent;
     for (const name of names) {
-      const rowsUpTo = (length: number) => Array.from({ length }, (_, at) => FEEDS[name].row(at + 1));
+      const rowsUpTo = (length: number) =>
+        Array.from({ length }, (_, at) => FEEDS[name].row(at + 1));
       const readAll = async (): Promise<number[]> => {
-        const found = (await this.#sql(`SELECT * FROM shop.${name} LIMIT 1000000`)).map(row => Number(row['id']));
+        const found = (await this.#sql(`SELECT * FROM shop.${name} LIMIT 1000000`)).map(row =>
+          Number(row['id']),
+        );
         const present = new Set(found);
-        expect(rowsUpTo(due).filter(row => !present.has(row)).length, `rows that ${name} lacks`).toBe(0);
+        expect(
+          rowsUpTo(due).filter(row => !present.has(row)).length,
+          `rows that ${name} lacks`,
+        ).toBe(0);
         return found;
       };
-      const rows = await vi.waitFor(readAll, { timeout: patience(30_000), interval: patience(400) });
+      const rows = await vi.waitFor(readAll, {
+        timeout: patience(30_000),
+        interval: patience(400),
+      });
       const right = new Set(rowsUpTo(this.#sent));
       expect(
         rows.filter(row => !right.has(row)),
@@ -124,7 +140,10 @@ export class KafkaShop {
   async expectOffsetsInKafka(): Promise<void> {
     for (const { CustomProperties = '' } of await this.#sql('SHOW ROUTINE LOAD FROM shop')) {
       const total = async () =>
-        (await this.kafka.offsetsOf(JSON.parse(CustomProperties)['group.id'])).reduce((sum, one) => sum + one, 0);
+        (await this.kafka.offsetsOf(JSON.parse(CustomProperties)['group.id'])).reduce(
+          (sum, one) => sum + one,
+          0,
+        );
       await expect.poll(total, { timeout: patience(20_000) }).toBe(this.#sent);
     }
   }

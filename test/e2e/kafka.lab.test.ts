@@ -44,10 +44,10 @@ function withMachinesAndKafka(hosts: number): void {
 
 async function succeeds(mode: 'deploy' | 'stop' | 'start'): Promise<void> {
   const report = await cluster.run(mode, { reason: 'the story' });
-  expect([report.outcome, problemsOf(report)], JSON.stringify([report.problems, report.findings])).toEqual([
-    'changed',
-    [],
-  ]);
+  expect(
+    [report.outcome, problemsOf(report)],
+    JSON.stringify([report.problems, report.findings]),
+  ).toEqual(['changed', []]);
 }
 
 /** Returns what `status` would say of the jobs in ten minutes, if StarRocks still showed what it shows now. */
@@ -96,7 +96,9 @@ describeInLab('loads from Kafka into one machine', () => {
     await sql('PAUSE ROUTINE LOAD FOR shop.totals');
     await succeeds('stop');
     const { steps } = await cluster.run('start', { reason: 'the story', dryRun: true });
-    expect(steps).toContainEqual(expect.objectContaining({ title: 'resume routine loads', outcome: 'planned' }));
+    expect(steps).toContainEqual(
+      expect.objectContaining({ title: 'resume routine loads', outcome: 'planned' }),
+    );
     await succeeds('start');
     expect(await shop.states()).toEqual({ events: 'RUNNING', totals: 'PAUSED' });
     const { findings } = await cluster.run('status');
@@ -109,15 +111,20 @@ describeInLab('loads from Kafka into one machine', () => {
 
   it('`status` names the jobs that were idle once, and then fall behind', async () => {
     const jobs = () => sql('SHOW ROUTINE LOAD FROM shop');
-    const sayIdle = async () => column(await jobs(), 'OtherMsg').every(text => text?.includes('no new data'));
-    const limitTasks = (bytes: number) => sql(`ADMIN SET FRONTEND CONFIG ("max_routine_load_batch_size" = "${bytes}")`);
+    const sayIdle = async () =>
+      column(await jobs(), 'OtherMsg').every(text => text?.includes('no new data'));
+    const limitTasks = (bytes: number) =>
+      sql(`ADMIN SET FRONTEND CONFIG ("max_routine_load_batch_size" = "${bytes}")`);
     shop.isSending = false;
     await shop.expectEachMessageOnce();
     await becomes(sayIdle, true);
     expect(await warningsInTenMinutes()).toEqual([]);
     await limitTasks(1);
     shop.send(1500);
-    await becomes(async () => column(await jobs(), 'OffsetLag').every(lag => /\d{3}/.test(lag ?? '')), true);
+    await becomes(
+      async () => column(await jobs(), 'OffsetLag').every(lag => /\d{3}/.test(lag ?? '')),
+      true,
+    );
     const behind = expect.stringMatching(/does not keep up: [\d,]+ messages wait/);
     expect([await warningsInTenMinutes(), await sayIdle()]).toEqual([[behind, behind], true]);
     await limitTasks(2 ** 32);
@@ -143,14 +150,21 @@ describeInLab('loads from Kafka into one machine', () => {
   });
 
   it('both jobs run after an upgrade, and the new one still computes the same', async () => {
-    cluster.declare({ version: next, more: { allow_outage: true, backup: { ...s3.backup, pause_loads: true } } });
+    cluster.declare({
+      version: next,
+      more: { allow_outage: true, backup: { ...s3.backup, pause_loads: true } },
+    });
     await succeeds('deploy');
     await shop.expectEachMessageOnce();
   });
 
   it('the dry run of a backup shows its pause, and pauses nothing', async () => {
     const { steps } = await cluster.run('backup', { dryRun: true });
-    expect(steps.slice(1, 4)).toMatchObject([{ title: 'pause routine loads' }, {}, { title: 'resume routine loads' }]);
+    expect(steps.slice(1, 4)).toMatchObject([
+      { title: 'pause routine loads' },
+      {},
+      { title: 'resume routine loads' },
+    ]);
     expect(await shop.states()).toEqual({ events: 'RUNNING', totals: 'RUNNING' });
   });
 
@@ -198,10 +212,14 @@ describeInLab('loads from Kafka while a dead machine is replaced', () => {
     expect(problemsOf(await cluster.run('stop', one))).toEqual([]);
     await sql('PAUSE ROUTINE LOAD FOR shop.totals');
     await must(cluster.host(0), 'docker restart starrocks-fe');
-    const reasons = async () => column(await sql('SHOW ROUTINE LOAD FROM shop'), 'ReasonOfStateChanged').join();
+    const reasons = async () =>
+      column(await sql('SHOW ROUTINE LOAD FROM shop'), 'ReasonOfStateChanged').join();
     await becomes(async () => (await reasons().catch(() => 'pauses')).includes('pauses'), false);
     const report = await cluster.run('start', one);
-    expect([codesOf(report), report.statements]).toEqual([['E_LOADS'], ['RESUME ROUTINE LOAD FOR `shop`.`totals`;']]);
+    expect([codesOf(report), report.statements]).toEqual([
+      ['E_LOADS'],
+      ['RESUME ROUTINE LOAD FOR `shop`.`totals`;'],
+    ]);
     expect(await shop.states()).toEqual({ events: 'RUNNING', totals: 'PAUSED' });
     await shop.follow(report.statements?.join('\n') ?? '');
     await shop.expectEachMessageOnce();
@@ -212,8 +230,13 @@ describeInLab('loads from Kafka while a dead machine is replaced', () => {
     await becomes(async () => column(await sql('SHOW BACKENDS'), 'Alive').includes('false'), true);
     declare(0, 1, 3);
     await succeeds('deploy');
-    expect(column(await sql('SHOW BACKENDS'), 'IP').sort()).toEqual([0, 1, 3].map(at => cluster.host(at).address));
-    await becomes(async () => (await sql("SHOW PROC '/statistic'")).at(-1)?.['UnhealthyTabletNum'], '0');
+    expect(column(await sql('SHOW BACKENDS'), 'IP').sort()).toEqual(
+      [0, 1, 3].map(at => cluster.host(at).address),
+    );
+    await becomes(
+      async () => (await sql("SHOW PROC '/statistic'")).at(-1)?.['UnhealthyTabletNum'],
+      '0',
+    );
     await shop.expectEachMessageOnce();
   });
 });
@@ -249,11 +272,10 @@ describeInLab('loads from Kafka after `recover` from an FE that has lagged', () 
       ? await repairIn(cluster, `${command} --accept-loss`)
       : first;
     const told = report.dangers.join('\n');
-    expect([problemsOf(report), report.statements, told.match(/Do not resume/g)?.length], told).toEqual([
-      [],
-      undefined,
-      2,
-    ]);
+    expect(
+      [problemsOf(report), report.statements, told.match(/Do not resume/g)?.length],
+      told,
+    ).toEqual([[], undefined, 2]);
     await shop.follow(told);
     await shop.expectEachMessageOnce();
   });

@@ -38,6 +38,8 @@ export function killedAt(
   runner.stdout.on('data', hear);
   runner.stderr.on('data', hear);
   return new Promise((resolve, reject) =>
-    runner.once('exit', (_code, signal) => (signal === 'SIGKILL' ? resolve() : reject(new Error(said)))),
+    runner.once('exit', (_code, signal) =>
+      signal === 'SIGKILL' ? resolve() : reject(new Error(said)),
+    ),
   );
 }

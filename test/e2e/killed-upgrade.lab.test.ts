@@ -41,8 +41,12 @@ describeInLab('an upgrade is killed while it has an FE stopped', () => {
 
   async function stoppedFrontends(): Promise<string[]> {
     const command = "docker inspect --format '{{.State.Status}}' starrocks-fe";
-    const states = await Promise.all(cluster.hosts.map(async host => (await host.run(command)).stdout.trim()));
-    return cluster.hosts.flatMap(({ address }, index) => (states[index] === 'running' ? [] : address));
+    const states = await Promise.all(
+      cluster.hosts.map(async host => (await host.run(command)).stdout.trim()),
+    );
+    return cluster.hosts.flatMap(({ address }, index) =>
+      states[index] === 'running' ? [] : address,
+    );
   }
 
   it('is in progress while its run lives', async () => {
@@ -62,10 +66,17 @@ describeInLab('an upgrade is killed while it has an FE stopped', () => {
 
   it('is the cause that diagnose gives for the stopped FE', async () => {
     const [address] = await stoppedFrontends();
-    const causes = async () => (await cluster.run('diagnose')).diagnoses.filter(({ code }) => code === 'D_STOPPED');
+    const causes = async () =>
+      (await cluster.run('diagnose')).diagnoses.filter(({ code }) => code === 'D_STOPPED');
     await becomes(
       async () => (await causes()).map(({ node, cause, todo }) => [node, cause, todo]),
-      [[`${address}/starrocks-fe`, expect.stringContaining('unfinished run'), 'Deploy to finish it, or revert.']],
+      [
+        [
+          `${address}/starrocks-fe`,
+          expect.stringContaining('unfinished run'),
+          'Deploy to finish it, or revert.',
+        ],
+      ],
     );
   });
 
@@ -73,7 +84,10 @@ describeInLab('an upgrade is killed while it has an FE stopped', () => {
     await cluster.deploy();
     await expectRelease(cluster, newer, cluster.hosts);
 
-    expect(await history()).toEqual({ runs: ['changed', 'stopped at node 4 of 6', 'changed'], events: [] });
+    expect(await history()).toEqual({
+      runs: ['changed', 'stopped at node 4 of 6', 'changed'],
+      events: [],
+    });
     const lists = await Promise.all(
       cluster.hosts.map(host => host.run(`cat ${host.deployDir}/state/history/open-runs`)),
     );

@@ -6,7 +6,8 @@ import { becomes, Cluster, type Options } from './cluster.ts';
 import { WritingClient } from './writing-client.ts';
 
 /** Warnings about the disks of this machine, or about what a story declares. No release of StarRocks causes them. */
-const OF_THE_SURROUNDINGS = /^(meta-disk|disk-filling|certificate|connections|no-(new|proven)-backup)$/;
+const OF_THE_SURROUNDINGS =
+  /^(meta-disk|disk-filling|certificate|connections|no-(new|proven)-backup)$/;
 
 /** Lines of `fe_conf`. Without them, StarRocks lets 15 minutes pass before it copies the replicas of a dead BE. */
 export const QUICK_TABLET_REPAIR = {
@@ -43,7 +44,9 @@ export class LabCluster extends Cluster<LabHost> {
 
   async #warnings(): Promise<RunReport['findings']> {
     const { findings } = await this.run('status');
-    return findings.filter(({ kind, severity }) => severity === 'warning' && !OF_THE_SURROUNDINGS.test(kind));
+    return findings.filter(
+      ({ kind, severity }) => severity === 'warning' && !OF_THE_SURROUNDINGS.test(kind),
+    );
   }
 
   override wipe(): Promise<void> {
@@ -71,7 +74,9 @@ export class LabCluster extends Cluster<LabHost> {
     );
     await sql('INSERT INTO scratch.single VALUES (1)');
     const [replica] = await sql('ADMIN SHOW REPLICA STATUS FROM `scratch`.`single`');
-    return this.at((await sql('SHOW BACKENDS')).find(row => row['BackendId'] === replica?.['BackendId'])?.['IP']);
+    return this.at(
+      (await sql('SHOW BACKENDS')).find(row => row['BackendId'] === replica?.['BackendId'])?.['IP'],
+    );
   }
 }
 
@@ -93,7 +98,9 @@ export function inOwnLab(
 
   beforeAll(async () => {
     lab = await startLab({ hosts: machines, docker: true });
-    await (next === undefined ? importStarRocks(lab, options.version) : importReleases(lab, [options.version, next]));
+    await (next === undefined
+      ? importStarRocks(lab, options.version)
+      : importReleases(lab, [options.version, next]));
     cluster = new LabCluster(lab, options);
     await ready(cluster, lab);
   });

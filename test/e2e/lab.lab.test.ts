@@ -66,10 +66,14 @@ describeInLab('a test lab of three hosts', () => {
     expect(up.code, up.stderr).toBe(0);
     // Only the image has this script, so a health check that runs in the outer root cannot find it.
     expect(await host.run('docker exec tiny bash /probe')).toEqual(result('inside\n'));
-    expect(await host.run(`docker exec tiny bash -c '[[ $(</proc/net/fib_trie) == *${host.address}* ]]'`)).toEqual(
-      result(''),
+    expect(
+      await host.run(
+        `docker exec tiny bash -c '[[ $(</proc/net/fib_trie) == *${host.address}* ]]'`,
+      ),
+    ).toEqual(result(''));
+    expect(await host.run('docker run --rm --network host tiny:1 bash /probe')).toEqual(
+      result('inside\n'),
     );
-    expect(await host.run('docker run --rm --network host tiny:1 bash /probe')).toEqual(result('inside\n'));
   });
 
   it('shows the containers of a host to that host only', async () => {
@@ -92,7 +96,9 @@ describeInLab('a test lab of three hosts', () => {
   it("keeps a host's disk over a simulated power loss, but not its /run or its processes", async () => {
     const [host] = pair(lab);
     await composeUp(host);
-    await host.run('mkdir -p /opt/starrocks-ha && echo kept >/opt/starrocks-ha/file && echo lost >/run/file');
+    await host.run(
+      'mkdir -p /opt/starrocks-ha && echo kept >/opt/starrocks-ha/file && echo lost >/run/file',
+    );
     const before = await host.run('docker inspect -f "{{.Id}} {{.State.StartedAt}}" tiny');
     await host.kill();
     expect(await ssh(lab, host, 'true')).toMatchObject({ code: 255 });
@@ -123,13 +129,20 @@ describeInLab('a test lab of three hosts', () => {
     await host.run('mkdir -p /opt/full && echo kept >/opt/full/file');
     await host.fillDisk('/opt/full', 1024 * 1024);
     expect(await host.run('cat /opt/full/file')).toEqual(result('kept\n'));
-    expect((await host.run('cp /etc/passwd /opt/full/more')).stderr).toContain('No space left on device');
+    expect((await host.run('cp /etc/passwd /opt/full/more')).stderr).toContain(
+      'No space left on device',
+    );
     expect(await host.run('echo elsewhere >/opt/elsewhere')).toEqual(result(''));
   });
 
   it('describes itself as a cluster.yaml', () => {
-    const cluster = parse(clusterYaml(lab, { host: host => (host === lab.hosts[2] ? { fe: 'none' } : {}) }));
-    const [first, second, third] = lab.hosts.map(({ address, hostKey }) => ({ address, ssh: { host_key: hostKey } }));
+    const cluster = parse(
+      clusterYaml(lab, { host: host => (host === lab.hosts[2] ? { fe: 'none' } : {}) }),
+    );
+    const [first, second, third] = lab.hosts.map(({ address, hostKey }) => ({
+      address,
+      ssh: { host_key: hostKey },
+    }));
     expect(cluster).toEqual({
       cluster: 'lab',
       starrocks: { version: RECOMMENDED_RELEASE, password: false },
@@ -157,10 +170,15 @@ describeInLab('a test lab of three hosts', () => {
     const root = unpackedAt(images, '4.1.8', 'fe');
     await shell({ cwd: folder })`touch empty && tar -cf empty.tar empty`;
     const saved = JSON.parse(await readFile(`${root}.json`, 'utf8'));
-    await second.importImage({ file: join(folder, 'empty.tar'), name: 'linked:1', config: saved, linksTo: root });
-    expect(await second.run(`docker run --rm --network none linked:1 '. /probe; echo "$WORDS"'`)).toEqual(
-      result('inside\ntwo "words"\n'),
-    );
+    await second.importImage({
+      file: join(folder, 'empty.tar'),
+      name: 'linked:1',
+      config: saved,
+      linksTo: root,
+    });
+    expect(
+      await second.run(`docker run --rm --network none linked:1 '. /probe; echo "$WORDS"'`),
+    ).toEqual(result('inside\ntwo "words"\n'));
   });
 });
 
@@ -182,7 +200,9 @@ describeInLab('a test lab behind a bastion', () => {
     expect(await ssh(lab, bastion, 'hostname')).toEqual(result('bastion\n'));
     expect(await ssh(lab, host, 'hostname')).toMatchObject({ code: 255 });
     const jump = `ssh ${(await sshArguments(lab)).join(' ')} -W %h:%p root@${bastion.address}`;
-    expect(await ssh(lab, host, 'hostname', 'root', ['-o', `ProxyCommand=${jump}`])).toEqual(result('host-1\n'));
+    expect(await ssh(lab, host, 'hostname', 'root', ['-o', `ProxyCommand=${jump}`])).toEqual(
+      result('host-1\n'),
+    );
     expect(await canReach(host, other)).toBe(true);
   });
 
@@ -191,8 +211,12 @@ describeInLab('a test lab behind a bastion', () => {
   });
 
   it('names the bastion in its cluster.yaml', () => {
-    const { defaults } = parse(clusterYaml(lab)) as { readonly defaults: { readonly ssh: unknown } };
-    expect(defaults.ssh).toEqual({ bastion: { host: lab.bastion?.address, host_key: lab.bastion?.hostKey } });
+    const { defaults } = parse(clusterYaml(lab)) as {
+      readonly defaults: { readonly ssh: unknown };
+    };
+    expect(defaults.ssh).toEqual({
+      bastion: { host: lab.bastion?.address, host_key: lab.bastion?.hostKey },
+    });
   });
 });
 
@@ -223,12 +247,18 @@ describeInLab('the shutdown of a test lab', () => {
   });
 
   it('happens when the process that started the lab is killed, and the next lab removes the leftovers', async () => {
-    const child = spawn(process.execPath, ['compiler/run.mjs', 'test/lab/hanging-lab.ts', '/dev/null', '--docker'], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
+    const child = spawn(
+      process.execPath,
+      ['compiler/run.mjs', 'test/lab/hanging-lab.ts', '/dev/null', '--docker'],
+      {
+        stdio: ['ignore', 'pipe', 'inherit'],
+      },
+    );
     const subnet = await new Promise<string>((resolve, reject) => {
       child.stdout.once('data', (line: Buffer) => resolve(line.toString()));
-      child.once('exit', code => reject(new Error(`the process of the lab has ended with ${code}`)));
+      child.once('exit', code =>
+        reject(new Error(`the process of the lab has ended with ${code}`)),
+      );
     });
     const name = nameOf({ subnet });
     const processes = await processesOf(name);
@@ -244,7 +274,8 @@ describeInLab('the shutdown of a test lab', () => {
 
 function pair(lab: Lab): readonly [LabHost, LabHost] {
   const [first, second] = lab.hosts;
-  if (first === undefined || second === undefined) throw new Error('the lab has fewer than two hosts');
+  if (first === undefined || second === undefined)
+    throw new Error('the lab has fewer than two hosts');
   return [first, second];
 }
 
@@ -260,11 +291,14 @@ async function ssh(
   more: readonly string[] = [],
 ): Promise<CommandResult> {
   const options = [...(await sshArguments(lab)), ...more];
-  const { exitCode, stdout, stderr } = await shell`ssh ${options} ${user}@${host.address} ${command}`.nothrow();
+  const { exitCode, stdout, stderr } =
+    await shell`ssh ${options} ${user}@${host.address} ${command}`.nothrow();
   return { code: exitCode ?? -1, stdout, stderr };
 }
 
-async function sshArguments(lab: Pick<Lab, 'privateKeyFile' | 'knownHosts'>): Promise<readonly string[]> {
+async function sshArguments(
+  lab: Pick<Lab, 'privateKeyFile' | 'knownHosts'>,
+): Promise<readonly string[]> {
   const knownHosts = join(folder, 'known_hosts');
   await writeFile(knownHosts, lab.knownHosts);
   const options = [
@@ -318,8 +352,12 @@ function nameOf(lab: Pick<Lab, 'subnet'>): string {
 
 /** Processes of a lab's network namespaces, each as `pid command line`. */
 async function processesOf(name: string): Promise<readonly string[]> {
-  const namespaces = (await readdir('/run/netns')).filter(namespace => namespace.startsWith(`${name}-`));
-  const pids = await Promise.all(namespaces.map(namespace => shell`ip netns pids ${namespace}`.nothrow().lines()));
+  const namespaces = (await readdir('/run/netns')).filter(namespace =>
+    namespace.startsWith(`${name}-`),
+  );
+  const pids = await Promise.all(
+    namespaces.map(namespace => shell`ip netns pids ${namespace}`.nothrow().lines()),
+  );
   return pids.flat();
 }
 

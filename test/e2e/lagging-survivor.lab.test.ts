@@ -25,7 +25,8 @@ describeInLab('a survivor that has lagged, and whose BE lacks its disk', () => {
     cluster.declare({ defaults: RECOVERY_DEFAULTS });
   });
 
-  const sql = (host: LabHost, statement: string) => query(host.address, statement, { limitMs: patience(20_000) });
+  const sql = (host: LabHost, statement: string) =>
+    query(host.address, statement, { limitMs: patience(20_000) });
 
   /** Inserts rows that get their key from StarRocks. A row that gets the key of another one replaces it. */
   async function expectFurtherTickets(host: LabHost): Promise<void> {
@@ -49,7 +50,10 @@ describeInLab('a survivor that has lagged, and whose BE lacks its disk', () => {
     await becomes(async () => client.written >= wanted, true);
     // A write that is under way when the FEs go could reach only some tablets.
     await client.end();
-    await Promise.all([burnt.kill(), must(wiped, `docker kill starrocks-fe starrocks-be && rm -r ${META}/*`)]);
+    await Promise.all([
+      burnt.kill(),
+      must(wiped, `docker kill starrocks-fe starrocks-be && rm -r ${META}/*`),
+    ]);
     command = await advisedRecoveryOf(cluster);
   });
 
@@ -64,7 +68,9 @@ describeInLab('a survivor that has lagged, and whose BE lacks its disk', () => {
     let report = await repairIn(cluster, command);
     // StarRocks creates tables of its own in its first minutes.
     if (codesOf(report).includes('E_RECOVERY_LOSS')) {
-      expect(report.problems[0]?.detail?.filter(loss => !/_statistics_|unknown table/.test(loss))).toEqual([]);
+      expect(
+        report.problems[0]?.detail?.filter(loss => !/_statistics_|unknown table/.test(loss)),
+      ).toEqual([]);
       report = await repairIn(cluster, `${command} --accept-loss`);
     }
     expect(problemsOf(report)).toEqual([]);
@@ -79,7 +85,9 @@ describeInLab('a survivor that has lagged, and whose BE lacks its disk', () => {
     await burnt.boot();
     const report = await repairIn(cluster, 'deploy');
     expect(problemsOf(report)).toEqual([]);
-    expect(titlesOf(report)).toContain(`move the old data of starrocks-be on ${burnt.address} aside`);
+    expect(titlesOf(report)).toContain(
+      `move the old data of starrocks-be on ${burnt.address} aside`,
+    );
     await must(burnt, `ls ${STORAGE}/starrocks-ha-moved.aside-*/cluster_id`);
     await must(survivor, `test ! -e ${HOME}/state/fe/uncompared`);
     await expectFurtherTickets(survivor);

@@ -16,13 +16,17 @@ describeInLab('tablets that are down to their last replica', () => {
   const declare = (drainSeconds: number, emptied?: LabHost): void =>
     cluster.declare({
       hosts,
-      host: (host, at) => ({ [at === 0 ? 'be' : 'fe']: 'none', ...(host === emptied && { disks_lost: true }) }),
+      host: (host, at) => ({
+        [at === 0 ? 'be' : 'fe']: 'none',
+        ...(host === emptied && { disks_lost: true }),
+      }),
       defaults: { fe_conf: QUICK_TABLET_REPAIR, be_conf: { report_tablet_interval_seconds: '10' } },
       more: { timeouts: { drain: drainSeconds } },
     });
 
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
-  const deadBackends = async () => (await sql('SHOW BACKENDS')).filter(row => row['Alive'] === 'false').length;
+  const deadBackends = async () =>
+    (await sql('SHOW BACKENDS')).filter(row => row['Alive'] === 'false').length;
 
   inOwnLab({ machines: 5, version: storyRelease(), limits: { ssh: 8 } }, async made => {
     cluster = made;

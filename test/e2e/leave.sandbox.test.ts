@@ -25,7 +25,10 @@ const declare = (names: readonly number[], last = {}, drain = 60): void =>
     more: { timeouts: { drain } },
   });
 const setTablets = (most: number) =>
-  cluster.sql(host(0), `ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "${most}")`);
+  cluster.sql(
+    host(0),
+    `ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "${most}")`,
+  );
 
 describe('a cluster of five machines', () => {
   it('removes two machines in an order that keeps quorum and replicas, and marks their data as retired', async () => {
@@ -34,7 +37,9 @@ describe('a cluster of five machines', () => {
     declare([0, 1, 2]);
     const report = await cluster.deploy();
     const remembers = titlesOf(report).filter(title => title.startsWith('save the list of FEs'));
-    expect(remembers.sort()).toEqual([0, 1, 2].map(index => `save the list of FEs on ${host(index).address}`));
+    expect(remembers.sort()).toEqual(
+      [0, 1, 2].map(index => `save the list of FEs on ${host(index).address}`),
+    );
     const others = titlesOf(report).filter(title => !title.startsWith('save the list of FEs'));
     // Two BEs drain at the same time, and the one that is empty first is removed first.
     const inOrder = [...others.slice(0, 4), ...others.slice(4).sort()];
@@ -49,12 +54,18 @@ describe('a cluster of five machines', () => {
       `remove starrocks-be on ${host(4).address}`,
     ]);
     expect([report.outcome, report.findings]).toEqual(['changed', []]);
-    expect(Object.keys(members(report)).sort()).toEqual([0, 1, 2].map(index => host(index).address));
-    expect(report.backends.map(row => row['IP']).sort()).toEqual([0, 1, 2].map(index => host(index).address));
+    expect(Object.keys(members(report)).sort()).toEqual(
+      [0, 1, 2].map(index => host(index).address),
+    );
+    expect(report.backends.map(row => row['IP']).sort()).toEqual(
+      [0, 1, 2].map(index => host(index).address),
+    );
     expect(report.hosts.slice(3).map(one => one.outcome)).toEqual(['applied', 'applied']);
     for (const index of [3, 4]) {
       expect(host(index).engine.containers).toEqual([]);
-      expect(readdirSync(at(index, 'data/fe')).filter(name => name.startsWith('meta.aside-'))).toHaveLength(1);
+      expect(
+        readdirSync(at(index, 'data/fe')).filter(name => name.startsWith('meta.aside-')),
+      ).toHaveLength(1);
       expect(JSON.parse(readFileSync(at(index, 'data/be/storage.retired'), 'utf8'))).toMatchObject({
         cluster: 'lab',
       });
@@ -88,7 +99,10 @@ describe('a cluster of five machines', () => {
     const draining = await cluster.deploy();
     expect([draining.outcome, draining.findings]).toMatchObject([
       'draining',
-      [{ kind: 'draining', severity: 'warning', node: `${host(3).address}:9050` }, { kind: 'set-by-hand' }],
+      [
+        { kind: 'draining', severity: 'warning', node: `${host(3).address}:9050` },
+        { kind: 'set-by-hand' },
+      ],
     ]);
     expect((await cluster.run('drift')).outcome).toBe('draining');
     declare([0, 1, 2, 3]);
@@ -103,7 +117,8 @@ describe('a cluster of five machines', () => {
   it('removes the BE of a machine that keeps its FE, even if the drain takes several runs', async () => {
     declare([0, 1, 2, 3], { be: 'none' }, 1);
     const outcomes = [(await cluster.deploy()).outcome];
-    while (outcomes.at(-1) === 'draining' && outcomes.length < 60) outcomes.push((await cluster.deploy()).outcome);
+    while (outcomes.at(-1) === 'draining' && outcomes.length < 60)
+      outcomes.push((await cluster.deploy()).outcome);
     expect(outcomes.at(-1)).toBe('changed');
     expect(host(3).engine.containers.map(one => one.service.name)).toEqual(['starrocks-fe']);
   });
@@ -124,7 +139,9 @@ describe('a cluster of five machines', () => {
   it('elects a new leader when the leader that bootstrapped the cluster is removed', async () => {
     declare([1, 2, 3]);
     const report = await cluster.deploy();
-    expect(Object.keys(members(report)).sort()).toEqual([1, 2, 3].map(index => host(index).address));
+    expect(Object.keys(members(report)).sort()).toEqual(
+      [1, 2, 3].map(index => host(index).address),
+    );
     expect(Object.values(members(report)).filter(role => role === 'LEADER')).toHaveLength(1);
     expect(host(0).engine.containers).toEqual([]);
     expect((await cluster.deploy()).outcome).toBe('unchanged');
@@ -133,7 +150,8 @@ describe('a cluster of five machines', () => {
   it('drops the nodes of a dead machine by SQL alone, once the leader sees them as dead', async () => {
     declare([1, 2, 3, 4]);
     await cluster.deploy();
-    const history = async () => (await readRunHistory(await cluster.project.prepare('status'))).runs;
+    const history = async () =>
+      (await readRunHistory(await cluster.project.prepare('status'))).runs;
     const before = (await history()).length;
     await host(4).kill();
     declare([1, 2, 3]);
@@ -141,7 +159,11 @@ describe('a cluster of five machines', () => {
       .poll(async () => (await cluster.run('deploy')).outcome, { timeout: 120_000, interval: 1000 })
       .toBe('changed');
     const report = await cluster.deploy();
-    expect([report.outcome, Object.keys(members(report)).length, report.backends.length]).toEqual(['unchanged', 3, 3]);
+    expect([report.outcome, Object.keys(members(report)).length, report.backends.length]).toEqual([
+      'unchanged',
+      3,
+      3,
+    ]);
     // A run does what it may at that moment, and leaves the rest for the next one.
     const runs = (await history()).toReversed().slice(before);
     const gone = host(4).address;
@@ -160,7 +182,9 @@ describe('a cluster of five machines', () => {
     await host(4).boot();
     expect(host(4).engine.containers.map(({ status }) => status)).toEqual(['running', 'running']);
     const { address } = host(4);
-    const told = expect.stringMatching(`^${address} has left the cluster, but .+docker rm -f starrocks-fe`);
+    const told = expect.stringMatching(
+      `^${address} has left the cluster, but .+docker rm -f starrocks-fe`,
+    );
     for (const mode of ['status', 'drift'] as const) {
       const { outcome, dangers, machines } = await cluster.run(mode);
       expect([mode, outcome, dangers]).toEqual([mode, 'differs', expect.arrayContaining([told])]);
@@ -169,14 +193,20 @@ describe('a cluster of five machines', () => {
       expect((machines ?? []).map(one => one.address)).not.toContain(address);
     }
     const report = await cluster.deploy();
-    expect(titlesOf(report).sort()).toEqual([`remove starrocks-be on ${address}`, `remove starrocks-fe on ${address}`]);
+    expect(titlesOf(report).sort()).toEqual([
+      `remove starrocks-be on ${address}`,
+      `remove starrocks-fe on ${address}`,
+    ]);
     expect(host(4).engine.containers).toEqual([]);
     expect((await cluster.run('status')).dangers).not.toContainEqual(told);
   });
 
   it('removes a dead machine that was in maintenance', async () => {
     const declareLast = (keys: object): void =>
-      cluster.declare({ hosts: [1, 2, 3, 4].map(host), host: one => (one === host(4) ? { ...keys } : {}) });
+      cluster.declare({
+        hosts: [1, 2, 3, 4].map(host),
+        host: one => (one === host(4) ? { ...keys } : {}),
+      });
     declareLast({});
     await cluster.deploy();
     await host(4).kill();
@@ -214,7 +244,8 @@ describe('a BE with three disks', () => {
   const declareDisks = (more = {}): void =>
     cluster.declare({
       hosts: [0, 1, 2].map(host),
-      host: one => (one === host(0) ? { be: { storage: disks.map(at => ({ path: disk(at) })) }, ...more } : {}),
+      host: one =>
+        one === host(0) ? { be: { storage: disks.map(at => ({ path: disk(at) })) }, ...more } : {},
     });
 
   /** As after broken disks: the machine starts again, with empty ones in their places. */
@@ -245,7 +276,9 @@ describe('a BE with three disks', () => {
     ]);
     await expect.poll(tablets, { timeout: 60_000 }).toEqual(whole);
     // From now on, the start script watches over the new disk too.
-    await expect.poll(() => readFileSync(at(0, 'state/be/member'), 'utf8').trim().split('\n')).toHaveLength(4);
+    await expect
+      .poll(() => readFileSync(at(0, 'state/be/member'), 'utf8').trim().split('\n'))
+      .toHaveLength(4);
   });
 
   it('is an error in status, drift and diagnose if a disk is emptied while it runs, and a deploy stops it first', async () => {
@@ -255,7 +288,10 @@ describe('a BE with three disks', () => {
     const findings = [{ kind: 'data-lost', severity: 'error', node }];
     expect(await cluster.run('status')).toMatchObject({ outcome: 'failed', findings });
     expect(await cluster.run('drift')).toMatchObject({ outcome: 'differs', findings });
-    expect((await cluster.run('diagnose')).diagnoses[0]).toMatchObject({ node, code: 'D_DATA_LOST' });
+    expect((await cluster.run('diagnose')).diagnoses[0]).toMatchObject({
+      node,
+      code: 'D_DATA_LOST',
+    });
     expect(titlesOf(await cluster.deploy())).toEqual([
       `stop starrocks-be on ${host(0).address}`,
       `give up the lost data of starrocks-be on ${host(0).address}`,
@@ -263,16 +299,22 @@ describe('a BE with three disks', () => {
       `close the data folders on ${host(0).address} to other accounts`,
     ]);
     await expect.poll(tablets, { timeout: 60_000 }).toEqual(whole);
-    await expect.poll(() => readFileSync(at(0, 'state/be/member'), 'utf8').trim().split('\n')).toHaveLength(4);
+    await expect
+      .poll(() => readFileSync(at(0, 'state/be/member'), 'utf8').trim().split('\n'))
+      .toHaveLength(4);
   });
 
   it('starts after losing all disks only if cluster.yaml says that the data is lost', async () => {
     await lose(...disks);
-    expect((await cluster.run('deploy')).problems.map(({ code }) => code)).toEqual(['E_STORAGE_LOST']);
+    expect((await cluster.run('deploy')).problems.map(({ code }) => code)).toEqual([
+      'E_STORAGE_LOST',
+    ]);
     declareDisks({ disks_lost: true });
     expect((await cluster.deploy()).outcome).toBe('changed');
     await expect.poll(tablets, { timeout: 60_000 }).toEqual(whole);
-    expect((await cluster.run('status')).findings).toMatchObject([{ kind: 'disks-lost-set', severity: 'warning' }]);
+    expect((await cluster.run('status')).findings).toMatchObject([
+      { kind: 'disks-lost-set', severity: 'warning' },
+    ]);
   });
 });
 

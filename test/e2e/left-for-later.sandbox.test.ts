@@ -17,7 +17,8 @@ const declare = (hosts: number, percent: string, more = {}): void =>
     more: { default_replication_num: 2, ...more },
   });
 const later = (...hosts: number[]) => hosts.map(index => `E_OUTAGE ${cluster.host(index).address}`);
-const confOf = (index: number) => readFileSync(join(cluster.host(index).deployDir, 'conf/be/be.conf'), 'utf8');
+const confOf = (index: number) =>
+  readFileSync(join(cluster.host(index).deployDir, 'conf/be/be.conf'), 'utf8');
 
 describe('a cluster with two replicas of each tablet', () => {
   it('starts a stopped BE, and postpones the restarts of the other BEs, which would cause an outage', async () => {
@@ -28,25 +29,39 @@ describe('a cluster with two replicas of each tablet', () => {
     declare(3, '25');
     const before = await cluster.containers();
     const report = await cluster.run('deploy');
-    expect([report.outcome, exitCodeOfReport(report), problemsOf(report)]).toEqual(['differs', 2, []]);
+    expect([report.outcome, exitCodeOfReport(report), problemsOf(report)]).toEqual([
+      'differs',
+      2,
+      [],
+    ]);
     expect(titlesOf(report)).toContain(`start starrocks-be on ${stopped.address}`);
     expect(await cluster.touchedSince(before)).toEqual([`${stopped.address} starrocks-be`]);
     expect(laterOf(report)).toEqual(later(0, 1));
-    expect(renderRunAsPlainText(report, 'never')).toContain('Write `allow_outage: true` into cluster.yaml');
+    expect(renderRunAsPlainText(report, 'never')).toContain(
+      'Write `allow_outage: true` into cluster.yaml',
+    );
     expect([0, 1, 2].map(index => confOf(index).includes('25'))).toEqual([false, false, true]);
   });
 
   it('grows by a machine while the restarts stay postponed', async () => {
     declare(4, '25');
     const report = await cluster.run('deploy');
-    expect([report.outcome, problemsOf(report), laterOf(report)]).toEqual(['differs', [], later(0, 1)]);
+    expect([report.outcome, problemsOf(report), laterOf(report)]).toEqual([
+      'differs',
+      [],
+      later(0, 1),
+    ]);
     expect(column(report.backends, 'Alive')).toEqual(['true', 'true', 'true', 'true']);
   });
 
   it('is not changed by the next deploy, which lists the same postponed restarts', async () => {
     const before = await cluster.files();
     const report = await cluster.run('deploy');
-    expect([report.outcome, titlesOf(report), laterOf(report)]).toEqual(['differs', [], later(0, 1)]);
+    expect([report.outcome, titlesOf(report), laterOf(report)]).toEqual([
+      'differs',
+      [],
+      later(0, 1),
+    ]);
     expect(await cluster.files()).toEqual(before);
   });
 
@@ -68,7 +83,11 @@ describe('a cluster with two replicas of each tablet', () => {
     });
     const before = await cluster.containers();
     const plan = await cluster.run('plan');
-    expect([plan.outcome, codesOf(plan), hasChanges(plan)]).toEqual(['refused', ['E_MEMORY'], true]);
+    expect([plan.outcome, codesOf(plan), hasChanges(plan)]).toEqual([
+      'refused',
+      ['E_MEMORY'],
+      true,
+    ]);
     const report = await cluster.run('deploy');
     expect([report.outcome, exitCodeOfReport(report), codesOf(report), laterOf(report)]).toEqual([
       'failed',

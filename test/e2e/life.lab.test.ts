@@ -32,7 +32,8 @@ const version = storyRelease(NEWEST_RELEASE);
 
 /** The second machine's BE has this conf until the leader is restarted. */
 const changedBe: ClusterOptions = {
-  host: (_host, index) => (index === 1 ? { be_conf: { load_process_max_memory_limit_percent: '20' } } : {}),
+  host: (_host, index) =>
+    index === 1 ? { be_conf: { load_process_max_memory_limit_percent: '20' } } : {},
 };
 const aliveOf = (count: number): string[] => Array.from({ length: count }, () => 'true');
 
@@ -57,7 +58,10 @@ describeInLab('a cluster on real machines', () => {
     cluster.declare({ hosts: three() });
     const { outcome, frontends, backends } = await cluster.deploy();
     expect(outcome).toBe('changed');
-    expect([column(frontends, 'Join'), column(frontends, 'Alive')]).toEqual([aliveOf(3), aliveOf(3)]);
+    expect([column(frontends, 'Join'), column(frontends, 'Alive')]).toEqual([
+      aliveOf(3),
+      aliveOf(3),
+    ]);
     expect(column(backends, 'Alive')).toEqual(aliveOf(3));
     expect(frontends.find(row => row['Role'] === 'LEADER')?.['IP']).toBe(cluster.host(0).address);
     expect(new Set(column(frontends, 'ClusterId')).size).toBe(1);
@@ -73,7 +77,11 @@ describeInLab('a cluster on real machines', () => {
 
   it('is not changed by a dry run, which lists the steps for a changed BE and a fourth machine', async () => {
     const [founder, changed, , fourth] = cluster.hosts.map(host => host.address);
-    const machines = async () => [await cluster.containers(), await cluster.files(), await identities(founder ?? '')];
+    const machines = async () => [
+      await cluster.containers(),
+      await cluster.files(),
+      await identities(founder ?? ''),
+    ];
     const before = await machines();
     cluster.declare(changedBe);
     const report = await cluster.run('deploy', { dryRun: true });
@@ -111,7 +119,10 @@ describeInLab('a cluster on real machines', () => {
       await killedAt(cluster.project, /join starrocks-fe on/, () => opens(fourth, EDIT_LOG_PORT));
       return cluster.deploy();
     });
-    expect([column(frontends, 'Alive'), column(backends, 'Alive')]).toEqual([aliveOf(4), aliveOf(4)]);
+    expect([column(frontends, 'Alive'), column(backends, 'Alive')]).toEqual([
+      aliveOf(4),
+      aliveOf(4),
+    ]);
     expect((await cluster.touchedSince(before)).every(isNew)).toBe(true);
   });
 
@@ -139,11 +150,14 @@ describeInLab('a cluster on real machines', () => {
     const leader = await cluster.leader();
     cluster.declare({ defaults: { fe_conf: { qe_max_connection: '3000' } } });
     const answers: [string, unknown][] = [];
-    const { report, trace } = await traced(await cluster.project.prepare('deploy'), async operation => {
-      if (operation.kind !== 'activate') return;
-      const rows = await cluster.sql(cluster.at(operation.host), 'SELECT sleep(2)').catch(String);
-      answers.push([operation.host, rows]);
-    });
+    const { report, trace } = await traced(
+      await cluster.project.prepare('deploy'),
+      async operation => {
+        if (operation.kind !== 'activate') return;
+        const rows = await cluster.sql(cluster.at(operation.host), 'SELECT sleep(2)').catch(String);
+        answers.push([operation.host, rows]);
+      },
+    );
     expect([report.outcome, problemsOf(report)]).toEqual(['changed', []]);
     expect(trace.flatMap(({ deviations }) => deviations)).toEqual([]);
     expect(answers.map(([, rows]) => rows)).toEqual(cluster.hosts.map(() => [{ 'sleep(2)': '1' }]));
@@ -156,7 +170,12 @@ describeInLab('a cluster on real machines', () => {
       defaults: { fe_conf: { qe_max_connection: '3000' }, ssh: { user: users.sudo, sudo: true } },
       host: (_host, index) => (index === 1 ? { be_conf } : {}),
     });
-    expect(outcomesOf(await cluster.deploy())).toEqual(['unchanged', 'applied', 'unchanged', 'unchanged']);
+    expect(outcomesOf(await cluster.deploy())).toEqual([
+      'unchanged',
+      'applied',
+      'unchanged',
+      'unchanged',
+    ]);
   });
 
   let declared = '';
@@ -194,7 +213,9 @@ describeInLab('a cluster on real machines', () => {
 
   it('is rebooted machine by machine, and clients find an FE that answers all the time', async () => {
     const boots = async () => {
-      const ids = await Promise.all(cluster.hosts.map(host => host.run('cat /proc/sys/kernel/random/boot_id')));
+      const ids = await Promise.all(
+        cluster.hosts.map(host => host.run('cat /proc/sys/kernel/random/boot_id')),
+      );
       return ids.map(({ stdout }) => stdout);
     };
     const before = await boots();
@@ -214,9 +235,13 @@ describeInLab('a cluster on real machines', () => {
       await ask(leader.address, `ALTER SYSTEM DROP FOLLOWER "${first?.address}:9010"`);
       await ask(leader.address, `ALTER SYSTEM DROP BACKEND "${first?.address}:9050" FORCE`);
       await cluster.run('status');
-      await second?.run('docker kill starrocks-fe starrocks-be; rm -r /opt/starrocks-ha/data/be/storage');
+      await second?.run(
+        'docker kill starrocks-fe starrocks-be; rm -r /opt/starrocks-ha/data/be/storage',
+      );
       await third?.run('docker kill starrocks-fe starrocks-be');
-      await first?.run("sed -i 's/^clusterId=.*/clusterId=7/' /opt/starrocks-ha/data/fe/meta/image/VERSION");
+      await first?.run(
+        "sed -i 's/^clusterId=.*/clusterId=7/' /opt/starrocks-ha/data/fe/meta/image/VERSION",
+      );
     });
     const kinds = [
       'a second cluster was founded',

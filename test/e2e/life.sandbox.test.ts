@@ -3,7 +3,16 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
-import { becomes, Cluster, codesOf, column, laterOf, outcomesOf, problemsOf, titlesOf } from './cluster.ts';
+import {
+  becomes,
+  Cluster,
+  codesOf,
+  column,
+  laterOf,
+  outcomesOf,
+  problemsOf,
+  titlesOf,
+} from './cluster.ts';
 import type { Named } from './cluster-yaml.ts';
 import { Exchanges } from './exchanges.ts';
 import { EXCHANGES_OF_BYSTANDER, exchangesOfRestart } from './expected-exchanges.ts';
@@ -33,7 +42,9 @@ const host = (index: number): SandboxHost => cluster.host(index);
 /** The exchanges of a changed machine: at most six for each service, and two more for a BE's note about the blacklist. */
 function changing(...services: string[]): string[] {
   const all = exchangesOfRestart(...services);
-  expect(all.filter(asked => !asked.startsWith('writeBlacklisted')).length / services.length).toBeLessThanOrEqual(6);
+  expect(
+    all.filter(asked => !asked.startsWith('writeBlacklisted')).length / services.length,
+  ).toBeLessThanOrEqual(6);
   return all;
 }
 
@@ -56,7 +67,9 @@ describe('a cluster of several machines', () => {
     await cluster.deploy();
     const asked = exchanges.at(host(1).address, 0);
     // Both start at the same time, so the second request may travel with the first.
-    const activations = asked.flatMap(one => one.split(' + ')).filter(one => one.startsWith('activate'));
+    const activations = asked
+      .flatMap(one => one.split(' + '))
+      .filter(one => one.startsWith('activate'));
     expect(activations.sort()).toEqual(['activate starrocks-be', 'activate starrocks-fe']);
     expect(asked.length).toBeLessThanOrEqual(2 * 6);
     expect([0, 1, 2].map(index => exchanges.at(host(index).address))).toEqual([
@@ -79,7 +92,10 @@ describe('a cluster of several machines', () => {
 
   it('gets no connection to a machine in maintenance, and postpones FE restarts that would lose the majority', async () => {
     const declare = (ms: number) =>
-      cluster.declare({ ...slowLog(ms), host: (_host, index) => (index === 3 ? { maintenance: true } : {}) });
+      cluster.declare({
+        ...slowLog(ms),
+        host: (_host, index) => (index === 3 ? { maintenance: true } : {}),
+      });
     const [before, connections] = [await cluster.containers(), host(3).connections];
     declare(4000);
     const resting = await cluster.deploy();
@@ -101,9 +117,13 @@ describe('a cluster of several machines', () => {
   it('is not touched while a changed machine cannot reach the others', async () => {
     cluster.declare(limited(0, 2));
     const bash = join(host(2).folder, 'bin/bash');
-    writeFileSync(bash, '#!/bin/sh\ncase $* in */dev/tcp/*) echo done ;; *) exec /bin/bash "$@" ;; esac\n', {
-      mode: 0o755,
-    });
+    writeFileSync(
+      bash,
+      '#!/bin/sh\ncase $* in */dev/tcp/*) echo done ;; *) exec /bin/bash "$@" ;; esac\n',
+      {
+        mode: 0o755,
+      },
+    );
     const before = await cluster.containers();
     const report = await cluster.run('deploy', { hosts: [host(2).address] });
     rmSync(bash);
@@ -118,13 +138,14 @@ describe('a cluster of several machines', () => {
   });
 
   it('is changed only on the machine that --hosts names, although another machine differs too', async () => {
-    const conf = (index: number) => readFileSync(join(host(index).deployDir, 'conf/be/be.conf'), 'utf8');
+    const conf = (index: number) =>
+      readFileSync(join(host(index).deployDir, 'conf/be/be.conf'), 'utf8');
     const [before, confBefore] = [await cluster.containers(), conf(0)];
     const report = await cluster.run('deploy', { hosts: [host(2).address] });
-    expect([problemsOf(report), titlesOf(report).filter(title => !title.startsWith('prepare'))]).toEqual([
-      [],
-      [`restart starrocks-be on ${host(2).address}`],
-    ]);
+    expect([
+      problemsOf(report),
+      titlesOf(report).filter(title => !title.startsWith('prepare')),
+    ]).toEqual([[], [`restart starrocks-be on ${host(2).address}`]]);
     expect(await cluster.touchedSince(before)).toEqual([`${host(2).address} starrocks-be`]);
     expect([conf(0), conf(2)]).toEqual([
       confBefore,
@@ -139,7 +160,9 @@ describe('a cluster of several machines', () => {
     await cluster.deploy();
     expect((await cluster.run('plan')).steps).toEqual([]);
     const told = cluster.hosts.map(one => readFileSync(join(one.deployDir, 'app.env'), 'utf8'));
-    expect(told.map(text => /^KAFKA_HOST=(.*)$/m.exec(text)?.[1])).toEqual(cluster.hosts.map(() => '10.9.9.9'));
+    expect(told.map(text => /^KAFKA_HOST=(.*)$/m.exec(text)?.[1])).toEqual(
+      cluster.hosts.map(() => '10.9.9.9'),
+    );
     expect(await cluster.containers()).toEqual(before);
   });
 
@@ -147,7 +170,10 @@ describe('a cluster of several machines', () => {
     const lost = host(3);
     const rowOf = (report: RunReport) => report.backends.find(row => row['IP'] === lost.address);
     const storage = join(lost.deployDir, 'data/be/storage');
-    const [before, ids] = [await cluster.containers(), column((await cluster.run('status')).backends, 'BackendId')];
+    const [before, ids] = [
+      await cluster.containers(),
+      column((await cluster.run('status')).backends, 'BackendId'),
+    ];
     await lost.run(`docker stop starrocks-be && rm -r ${storage} && mkdir ${storage}`);
     const seen = async () => {
       const row = rowOf(await cluster.run('status'));
@@ -175,11 +201,20 @@ describe('a cluster of several machines', () => {
     const awaited = `waiting until the leader shows ${other?.address}/starrocks-fe alive`;
     const told = new Set<string | null>();
     signal('SIGSTOP');
-    const report = await cluster.project.run('deploy', { timeoutOverrides: 'query=3' }, ({ activity }) => {
-      if (activity === awaited && !told.has(activity)) signal('SIGCONT');
-      told.add(activity);
-    });
-    expect([problemsOf(report), report.findings, titlesOf(report), report.outcome]).toEqual([[], [], [], 'unchanged']);
+    const report = await cluster.project.run(
+      'deploy',
+      { timeoutOverrides: 'query=3' },
+      ({ activity }) => {
+        if (activity === awaited && !told.has(activity)) signal('SIGCONT');
+        told.add(activity);
+      },
+    );
+    expect([problemsOf(report), report.findings, titlesOf(report), report.outcome]).toEqual([
+      [],
+      [],
+      [],
+      'unchanged',
+    ]);
     expect(told).toContain(awaited);
   });
 
@@ -188,7 +223,9 @@ describe('a cluster of several machines', () => {
     const { host_key } = other.entry.ssh;
     cluster.declare({ host: one => (one === changed ? { ssh: { host_key } } : {}) });
     const report = await cluster.run('plan');
-    expect(report.problems.find(problem => problem.host === changed.address)?.code).toBe('E_HOST_KEY_CHANGED');
+    expect(report.problems.find(problem => problem.host === changed.address)?.code).toBe(
+      'E_HOST_KEY_CHANGED',
+    );
   });
 
   it('refuses a change of the edit_log_port of its FEs', async () => {
@@ -213,7 +250,13 @@ describe('a cluster of several machines', () => {
     });
     const report = await cluster.run('deploy');
     expect(report.problems).toMatchObject([{ code: 'E_UNREACHABLE', host: host(0).address }]);
-    expect(outcomesOf(report)).toEqual(['failed', 'unchanged', 'unchanged', 'unchanged', 'applied']);
+    expect(outcomesOf(report)).toEqual([
+      'failed',
+      'unchanged',
+      'unchanged',
+      'unchanged',
+      'applied',
+    ]);
     expect(report.backends.find(row => row['IP'] === added.address)?.['Alive']).toBe('true');
   });
 });

@@ -10,7 +10,11 @@ import { Project } from './project.ts';
 let sandbox: Sandbox;
 let project: Project;
 
-const env = { STANDIN_SPEED: '12', STANDIN_TABLETS: '60', STANDIN_FATAL_SETTING: 'compact_threads=32' };
+const env = {
+  STANDIN_SPEED: '12',
+  STANDIN_TABLETS: '60',
+  STANDIN_FATAL_SETTING: 'compact_threads=32',
+};
 
 beforeAll(async () => {
   sandbox = await Sandbox.start({ hosts: 3, first: 71, env });
@@ -31,14 +35,21 @@ function declare(more: string, topLines = ''): void {
 }
 
 const containers = () =>
-  sandbox.hosts.flatMap(({ engine }) => engine.containers.map(({ id, startedAt }) => `${id} ${startedAt}`));
+  sandbox.hosts.flatMap(({ engine }) =>
+    engine.containers.map(({ id, startedAt }) => `${id} ${startedAt}`),
+  );
 const valueOn = async (address: string, name: string) =>
   (await ask(address, `ADMIN SHOW FRONTEND CONFIG LIKE '${name}'`))?.[0]?.['Value'];
-const valuesOf = (name: string) => Promise.all(sandbox.hosts.map(({ address }) => valueOn(address, name)));
+const valuesOf = (name: string) =>
+  Promise.all(sandbox.hosts.map(({ address }) => valueOn(address, name)));
 
 async function restartFrontend(): Promise<void> {
   await sandbox.host(1).run('docker restart starrocks-fe');
-  await becomes(async () => (await project.run('status')).findings.filter(({ severity }) => severity === 'error'), []);
+  await becomes(
+    async () =>
+      (await project.run('status')).findings.filter(({ severity }) => severity === 'error'),
+    [],
+  );
 }
 
 describe('a setting that StarRocks can change at runtime', { timeout: 300_000 }, () => {
@@ -46,7 +57,10 @@ describe('a setting that StarRocks can change at runtime', { timeout: 300_000 },
     const before = containers();
     declare(', fe_conf: { qe_slow_log_ms: 3000 }');
     const { problems, headline, steps } = await project.run('deploy');
-    expect([problems, headline]).toEqual([[], 'sets qe_slow_log_ms = 3000 live on 3 FEs; restarts no node']);
+    expect([problems, headline]).toEqual([
+      [],
+      'sets qe_slow_log_ms = 3000 live on 3 FEs; restarts no node',
+    ]);
     expect(steps.filter(({ outcome }) => outcome !== 'done')).toEqual([]);
     expect(await valuesOf('qe_slow_log_ms')).toEqual(['3000', '3000', '3000']);
     expect((await project.run('deploy')).outcome).toBe('unchanged');
@@ -61,15 +75,23 @@ describe('a setting that StarRocks can change at runtime', { timeout: 300_000 },
     const before = containers();
     declare(', fe_conf: { qe_slow_log_ms: 3000 }, be_conf: { tablet_max_versions: 900 }');
     const { problems, headline } = await project.run('deploy');
-    expect([problems, headline]).toEqual([[], 'sets tablet_max_versions = 900 live on 3 BEs; restarts no node']);
+    expect([problems, headline]).toEqual([
+      [],
+      'sets tablet_max_versions = 900 live on 3 BEs; restarts no node',
+    ]);
     expect((await project.run('deploy')).outcome).toBe('unchanged');
     expect(containers()).toEqual(before);
   });
 
   it('keeps its value after an FE crashes', async () => {
     const [{ engine, address } = sandbox.host(0)] = sandbox.hosts;
-    process.kill(engine.containers.find(({ service }) => service.name === 'starrocks-fe')?.pid ?? 0, 'SIGKILL');
-    await expect.poll(() => valueOn(address, 'qe_slow_log_ms').catch(() => null), { timeout: 60_000 }).toBe('3000');
+    process.kill(
+      engine.containers.find(({ service }) => service.name === 'starrocks-fe')?.pid ?? 0,
+      'SIGKILL',
+    );
+    await expect
+      .poll(() => valueOn(address, 'qe_slow_log_ms').catch(() => null), { timeout: 60_000 })
+      .toBe('3000');
     expect((await project.run('deploy')).outcome).toBe('unchanged');
   });
 
@@ -93,14 +115,19 @@ describe('a setting that StarRocks can change at runtime', { timeout: 300_000 },
     expect((await project.run('deploy')).problems).toEqual([]);
     expect(await valuesOf('qe_slow_log_ms')).toEqual(['5000', '5000', '5000']);
     expect(containers()).toEqual(before);
-    for (const { deployDir } of sandbox.hosts) expect(readFileSync(join(deployDir, 'state/live'), 'utf8')).toBe('');
+    for (const { deployDir } of sandbox.hosts)
+      expect(readFileSync(join(deployDir, 'state/live'), 'utf8')).toBe('');
   });
 
   it('also if it is `default_replication_num`, which an FE keeps after a crash', async () => {
     const before = containers();
     declare('', 'default_replication_num: 2\n');
     const { problems, headline } = await project.run('deploy');
-    expect([problems, headline, containers()]).toEqual([[], expect.stringContaining('3 → 2 live on 3 FEs'), before]);
+    expect([problems, headline, containers()]).toEqual([
+      [],
+      expect.stringContaining('3 → 2 live on 3 FEs'),
+      before,
+    ]);
     await restartFrontend();
     expect(await valuesOf('default_replication_num')).toEqual(['2', '2', '2']);
     expect((await project.run('deploy')).outcome).toBe('unchanged');
@@ -115,12 +142,19 @@ describe('a setting that StarRocks can change at runtime', { timeout: 300_000 },
     const { problems, outcome, backends } = await project.run('deploy');
     expect([outcome, problems]).toMatchObject([
       'failed',
-      [{ code: 'E_SETTING_HARMS', message: expect.stringMatching(/compact_threads = 32\. It works with its old/) }],
+      [
+        {
+          code: 'E_SETTING_HARMS',
+          message: expect.stringMatching(/compact_threads = 32\. It works with its old/),
+        },
+      ],
     ]);
     expect(containers().filter(one => !before.includes(one))).toHaveLength(1);
     expect(backends.map(row => row['Alive'])).toEqual(['true', 'true', 'true']);
     for (const { deployDir } of sandbox.hosts)
-      expect(readFileSync(join(deployDir, 'conf/be/be.conf'), 'utf8')).not.toContain('compact_threads');
+      expect(readFileSync(join(deployDir, 'conf/be/be.conf'), 'utf8')).not.toContain(
+        'compact_threads',
+      );
     declare('');
     // The failed run is unfinished until a deploy ends it.
     expect(await project.run('deploy')).toMatchObject({ problems: [], steps: [] });
@@ -129,7 +163,8 @@ describe('a setting that StarRocks can change at runtime', { timeout: 300_000 },
 });
 
 describe('a line that somebody adds to fe.conf', { timeout: 300_000 }, () => {
-  const edit = (line: string) => appendFileSync(join(sandbox.host(1).deployDir, 'conf/fe/fe.conf'), `${line}\n`);
+  const edit = (line: string) =>
+    appendFileSync(join(sandbox.host(1).deployDir, 'conf/fe/fe.conf'), `${line}\n`);
 
   /** Deploys, and returns how many containers have started for that. */
   async function undo(): Promise<number> {
@@ -144,7 +179,9 @@ describe('a line that somebody adds to fe.conf', { timeout: 300_000 }, () => {
     const folder = join(sandbox.host(1).deployDir, 'replaced/');
     edit('qe_max_connection = 77');
     const { dangers } = await project.run('status');
-    expect(dangers).toEqual([expect.stringMatching(new RegExp(`qe_max_connection = 77.*${folder}`))]);
+    expect(dangers).toEqual([
+      expect.stringMatching(new RegExp(`qe_max_connection = 77.*${folder}`)),
+    ]);
     expect(await undo()).toBe(0);
     expect(readdirSync(join(folder, 'conf/fe'))).toHaveLength(1);
   });
@@ -162,10 +199,20 @@ describe('a line that somebody adds to fe.conf', { timeout: 300_000 }, () => {
     const before = containers();
     declare(', fe_conf: { qe_slow_log_ms: 3000 }');
     for (const verb of ['deploy', 'status'] as const)
-      expect(await project.run(verb)).toMatchObject({ problems: [], waiting: [{ code: 'E_SETTING_DRIFT' }] });
-    expect([containers(), await valuesOf('qe_slow_log_ms')]).toEqual([before, ['3000', '3000', '3000']]);
+      expect(await project.run(verb)).toMatchObject({
+        problems: [],
+        waiting: [{ code: 'E_SETTING_DRIFT' }],
+      });
+    expect([containers(), await valuesOf('qe_slow_log_ms')]).toEqual([
+      before,
+      ['3000', '3000', '3000'],
+    ]);
     edit('qe_max_connection = 79');
-    const request = { hosts: [sandbox.host(1).address], service: 'starrocks-fe', reason: 'hand edit' } as const;
+    const request = {
+      hosts: [sandbox.host(1).address],
+      service: 'starrocks-fe',
+      reason: 'hand edit',
+    } as const;
     expect((await project.run('restart', request)).problems).toEqual([]);
     expect((await project.run('drift')).outcome).toBe('converged');
     expect(await valuesOf('qe_max_connection')).not.toContain('78');

@@ -9,7 +9,8 @@ import { KafkaShop } from './kafka-shop.ts';
 
 const password = 'a-password-for-loads';
 const cluster = await clusterInSandbox({ env: { STANDIN_SPEED: '8' } });
-const sql = (statement: string) => query(cluster.host(0).address, statement, { password, limitMs: 30_000 });
+const sql = (statement: string) =>
+  query(cluster.host(0).address, statement, { password, limitMs: 30_000 });
 const shop = await KafkaShop.start('127.0.0.1', sql);
 afterAll(() => shop.stop());
 
@@ -47,12 +48,17 @@ describe('routine loads on three machines', () => {
     shop.kafka.send('totals', 0, 'garbage');
     await becomes(() => shop.states(), { events: 'RUNNING', totals: 'PAUSED' });
     for (const mode of ['status', 'drift', 'deploy'] as const)
-      expect(await warnedJobs(mode)).toEqual([expect.stringContaining('shop.totals is paused: Current error rows')]);
+      expect(await warnedJobs(mode)).toEqual([
+        expect.stringContaining('shop.totals is paused: Current error rows'),
+      ]);
   });
 
   it('a reboot of all machines keeps the other job running, and names this one', async () => {
     const { problems, findings } = await cluster.run('reboot', { reason });
-    expect([problems, findings]).toMatchObject([[], [{ found: expect.stringContaining('shop.totals is paused') }]]);
+    expect([problems, findings]).toMatchObject([
+      [],
+      [{ found: expect.stringContaining('shop.totals is paused') }],
+    ]);
     expect(await shop.states()).toEqual({ events: 'RUNNING', totals: 'PAUSED' });
   });
 

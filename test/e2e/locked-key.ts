@@ -8,7 +8,9 @@ export function lockedKey(plain: string, passphrase: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-key-'));
   const file = join(folder, 'key');
   writeFileSync(file, plain, { mode: 0o600 });
-  execFileSync('ssh-keygen', ['-q', '-p', '-a', '1', '-P', '', '-N', passphrase, '-f', file], { stdio: 'pipe' });
+  execFileSync('ssh-keygen', ['-q', '-p', '-a', '1', '-P', '', '-N', passphrase, '-f', file], {
+    stdio: 'pipe',
+  });
   const locked = readFileSync(file, 'utf8');
   rmSync(folder, { recursive: true });
   return locked;

@@ -12,12 +12,16 @@ const host = cluster.host(0);
 /** Ends the shell that holds the machine's lock, as a minute without a ping does. Its SSH connection stays. */
 function endLock(): void {
   const find = 'find /proc/[0-9]*/fd/9 -maxdepth 0 -lname "$1" 2>/dev/null | cut -d / -f 3';
-  const holders = execFileSync('sh', ['-c', find, 'sh', `${host.deployDir}/.lock`], { encoding: 'utf8' });
+  const holders = execFileSync('sh', ['-c', find, 'sh', `${host.deployDir}/.lock`], {
+    encoding: 'utf8',
+  });
   for (const pid of holders.match(/\d+/g) ?? []) process.kill(Number(pid), 'SIGKILL');
 }
 
 const queryTimeout = async (): Promise<unknown> =>
-  (await cluster.sql(host, 'SHOW GLOBAL VARIABLES')).find(row => row['Variable_name'] === 'query_timeout')?.['Value'];
+  (await cluster.sql(host, 'SHOW GLOBAL VARIABLES')).find(
+    row => row['Variable_name'] === 'query_timeout',
+  )?.['Value'];
 
 describe('a run that loses its locks', () => {
   it('sends no statement, says why, and leaves a record', async () => {

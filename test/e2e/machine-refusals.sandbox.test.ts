@@ -11,7 +11,11 @@ import { clusterInSandbox } from './cluster-in-sandbox.ts';
 const cluster = await clusterInSandbox({ hosts: 1 });
 const { address: host, deployDir } = cluster.host(0);
 
-type Attempt = readonly [answer: 'refused' | 'done', kind: MachineOperation['kind'], fields?: object];
+type Attempt = readonly [
+  answer: 'refused' | 'done',
+  kind: MachineOperation['kind'],
+  fields?: object,
+];
 
 /** Sends each operation to the machine, with the right values for its BE unless `fields` has others. */
 async function expectAnswers(attempts: readonly Attempt[]): Promise<void> {

@@ -64,11 +64,16 @@ describeInLab('a real machine', () => {
 
     it('fails the deploy with install instructions if it has no Docker, and nothing is written there', async () => {
       const programs = '/usr/local/bin/docker /usr/bin/docker';
-      await host.run(`for one in ${programs}; do [ ! -e $one ] || mount --bind /dev/null $one; done`);
+      await host.run(
+        `for one in ${programs}; do [ ! -e $one ] || mount --bind /dev/null $one; done`,
+      );
       const problems = await deploy();
       await host.run(`umount ${programs}`);
       expect(problems.map(problem => [problem.code, problem.message])).toEqual([
-        ['E_DOCKER', expect.stringContaining(`cannot be used on ${host.address}: docker is not installed.`)],
+        [
+          'E_DOCKER',
+          expect.stringContaining(`cannot be used on ${host.address}: docker is not installed.`),
+        ],
       ]);
       expect(problems[0]?.hint).toMatch(/^Install Docker Engine and the Compose plugin/);
       expect((await host.run('ls -A /opt')).stdout).not.toContain('starrocks-ha');
@@ -87,7 +92,9 @@ describeInLab('a real machine', () => {
       const refused = await deploy(unpinned);
       await writeFile(known, `${host.address} ${key}\n`);
       const trusted = await cluster.run('plan');
-      await host.run('cd /etc/ssh && mv lab_host_key.old lab_host_key && kill -HUP $(pgrep -o -x sshd)');
+      await host.run(
+        'cd /etc/ssh && mv lab_host_key.old lab_host_key && kill -HUP $(pgrep -o -x sshd)',
+      );
       await rm(known);
       expect(refused.map(problem => problem.code)).toEqual(['E_HOST_KEY_CHANGED']);
       expect(refused[0]?.message).toMatch(
@@ -95,13 +102,19 @@ describeInLab('a real machine', () => {
           `shows the ssh-ed25519 host key ${escaped(shown)}, but known_hosts has SHA256:\\S+: another machine answers`,
         ),
       );
-      expect(refused[0]?.hint).toMatch(/only if the machine was reinstalled: delete its lines .* `npm run trust`/);
+      expect(refused[0]?.hint).toMatch(
+        /only if the machine was reinstalled: delete its lines .* `npm run trust`/,
+      );
       expect([trusted.problems, trusted.outcome]).toEqual([[], 'differs']);
     });
 
     it('fails the deploy if it cannot pull the image, and no container is created', async () => {
-      const problems = await deploy({ more: { images: { fe: 'localhost:1/no-such-image:1.0.0' } } });
-      expect(problems.map(problem => problem.code)).toEqual([expect.stringMatching(/^E_(IMAGE|REGISTRY)$/)]);
+      const problems = await deploy({
+        more: { images: { fe: 'localhost:1/no-such-image:1.0.0' } },
+      });
+      expect(problems.map(problem => problem.code)).toEqual([
+        expect.stringMatching(/^E_(IMAGE|REGISTRY)$/),
+      ]);
       expect((await host.run('docker ps -aq')).stdout).toBe('');
     });
 
@@ -109,7 +122,9 @@ describeInLab('a real machine', () => {
       const options = { defaults: { deploy_dir: '/srv/starrocks', ssh: { user: users.plain } } };
       const message = expect.stringContaining(`${users.plain} is not root on ${host.address}.`);
       const problems = await deploy(options);
-      expect(problems).toMatchObject([{ code: 'E_NOT_ROOT', message, hint: expect.stringContaining('sudo: true') }]);
+      expect(problems).toMatchObject([
+        { code: 'E_NOT_ROOT', message, hint: expect.stringContaining('sudo: true') },
+      ]);
       await host.run(`mkdir -p /srv/starrocks && usermod -aG docker ${users.plain}`);
       const permitted = await deploy(options);
       await host.run(`gpasswd -d ${users.plain} docker`);
@@ -121,7 +136,12 @@ describeInLab('a real machine', () => {
       const problems = await deploy({ defaults: { deploy_dir: '/srv/fixed' } });
       await host.run('umount /srv/fixed');
       expect(problems.map(problem => [problem.code, problem.message])).toEqual([
-        ['E_READ_ONLY', expect.stringContaining(`/srv/fixed on ${host.address} is on a file system that is mounted`)],
+        [
+          'E_READ_ONLY',
+          expect.stringContaining(
+            `/srv/fixed on ${host.address} is on a file system that is mounted`,
+          ),
+        ],
       ]);
       expect(problems[0]?.hint).toContain('`dmesg`');
       expect((await host.run('docker ps -aq')).stdout).toBe('');
@@ -136,7 +156,9 @@ describeInLab('a real machine', () => {
         host: () => ({ fe: 'follower' }),
       });
       await host.run('umount /srv/full');
-      expect(problems.map(problem => problem.code)).toEqual([expect.stringMatching(/^E_DISK_FULL$/)]);
+      expect(problems.map(problem => problem.code)).toEqual([
+        expect.stringMatching(/^E_DISK_FULL$/),
+      ]);
       expect((await host.run('docker ps -aq')).stdout).toBe('');
     });
 
@@ -157,7 +179,10 @@ describeInLab('a real machine', () => {
       const sql = (statement: string) => cluster.sql(host, statement);
       await vi.waitFor(() => sql(`ALTER SYSTEM ADD BACKEND '${host.address}:9050'`), waits);
       await runByHand('be', 'storage');
-      await vi.waitFor(async () => expect(column(await sql('SHOW BACKENDS'), 'Alive')).toEqual(['true']), waits);
+      await vi.waitFor(
+        async () => expect(column(await sql('SHOW BACKENDS'), 'Alive')).toEqual(['true']),
+        waits,
+      );
       await cluster.client();
     });
 
@@ -197,7 +222,9 @@ describeInLab('a real machine', () => {
       cluster.declare({ ...outage, defaults: { fe_conf: { qe_slow_log_ms: '777' } } });
       const report = await cluster.run('adopt', { reason: 'a test' });
       expect(report.outcome).toBe('refused');
-      expect(problemsOf(report).join()).toContain('fe.conf: qe_slow_log_ms is unset instead of 777');
+      expect(problemsOf(report).join()).toContain(
+        'fe.conf: qe_slow_log_ms is unset instead of 777',
+      );
     });
 
     it('is adopted without a restart when nothing differs, and then matches cluster.yaml', async () => {
@@ -212,7 +239,10 @@ describeInLab('a real machine', () => {
 
     it('is changed by normal deploys after its adoption, and keeps its data', async () => {
       const before = await cluster.clusterIds();
-      cluster.declare({ ...outage, defaults: { be_conf: { load_process_max_memory_limit_percent: '20' } } });
+      cluster.declare({
+        ...outage,
+        defaults: { be_conf: { load_process_max_memory_limit_percent: '20' } },
+      });
       const report = await cluster.deploy();
       expect([report.outcome, column(report.backends, 'Alive')]).toEqual(['changed', ['true']]);
       expect(await cluster.clusterIds()).toEqual(before);

@@ -22,9 +22,15 @@ const inRepository = (...names: string[]): string => join(sandbox.folder, 'analy
 beforeAll(async () => {
   sandbox = await Sandbox.start({ network: NETWORK, first: 10, hosts: 3, ...EMPTY_STARROCKS });
   s3 = await startS3({ address: `${NETWORK}.20`, bucket: 'backups', keys: BUCKET_KEYS });
-  writeFileSync(join(sandbox.folder, '.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
+  writeFileSync(
+    join(sandbox.folder, '.gitconfig'),
+    '[user]\nname = ada\nemail = ada@example.org\n',
+  );
   mkdirSync(inRepository());
-  writeFileSync(inRepository('cluster.yaml'), sandbox.clusterYaml().replace(/^cluster: .*/m, 'cluster: production'));
+  writeFileSync(
+    inRepository('cluster.yaml'),
+    sandbox.clusterYaml().replace(/^cluster: .*/m, 'cluster: production'),
+  );
 });
 
 afterAll(async () => {
@@ -59,7 +65,8 @@ async function restartedBy(commands: string): Promise<string[]> {
     Promise.all(
       nodes.map(
         async ({ host, kind }) =>
-          JSON.parse((await host.run(`docker inspect starrocks-${kind}`)).stdout)[0].State.StartedAt,
+          JSON.parse((await host.run(`docker inspect starrocks-${kind}`)).stdout)[0].State
+            .StartedAt,
       ),
     );
   const before = await starts();
@@ -80,15 +87,20 @@ it('a folder with a cluster.yaml becomes a cluster', async () => {
 });
 
 it('further deploys, and an adoption of its own containers, restart nothing', async () => {
-  expect(await restartedBy(shBlock('deploy.md', 'starrocks-ha plan') + shBlock('import.md', 'adopt'))).toEqual([]);
+  expect(
+    await restartedBy(shBlock('deploy.md', 'starrocks-ha plan') + shBlock('import.md', 'adopt')),
+  ).toEqual([]);
 });
 
 it('production is deployed by its name', async () => {
-  expect(await paste(shBlock('several-clusters.md', '--cluster production'))).toContain('3 FEs and 3 BEs');
+  expect(await paste(shBlock('several-clusters.md', '--cluster production'))).toContain(
+    '3 FEs and 3 BEs',
+  );
 });
 
 it('a statement and a script reach the cluster', async () => {
-  const script = 'CREATE DATABASE sales; CREATE TABLE sales.orders (id BIGINT); INSERT INTO sales.orders VALUES (7);';
+  const script =
+    'CREATE DATABASE sales; CREATE TABLE sales.orders (id BIGINT); INSERT INTO sales.orders VALUES (7);';
   writeFileSync(inRepository('script.sql'), script);
   expect(await paste(shBlock('commands.md', 'script.sql'))).toContain('LastHeartbeat');
   expect(await sql(COUNT_ORDERS)).toEqual([{ found: '1' }]);
@@ -96,7 +108,10 @@ it('a statement and a script reach the cluster', async () => {
 
 it('the state and the logs are shown, until Ctrl-C', async () => {
   expect(await paste(shBlock('json.md', 'status --json'))).toContain('"outcome": "converged"');
-  const logs = shBlock('troubleshooting.md', '--follow').replace(/.*--follow.*/, 'timeout -s INT 10 $& </dev/null');
+  const logs = shBlock('troubleshooting.md', '--follow').replace(
+    /.*--follow.*/,
+    'timeout -s INT 10 $& </dev/null',
+  );
   expect(await paste(logs, { exitCode: 124 })).toContain('starrocks-be');
 });
 
@@ -121,18 +136,18 @@ it('the restarts take the nodes that they name', async () => {
 });
 
 /** The machines of a sandbox share this computer's folders, so each keeps such files in its home. */
-const inHomes = (commands: string): string => commands.replace(/\/srv\/jars|\/etc\/starrocks/g, '~/files');
-const fileOn = (host: SandboxHost, name: string): string => join(sandbox.folder, 'hosts', host.address, 'files', name);
+const inHomes = (commands: string): string =>
+  commands.replace(/\/srv\/jars|\/etc\/starrocks/g, '~/files');
+const fileOn = (host: SandboxHost, name: string): string =>
+  join(sandbox.folder, 'hosts', host.address, 'files', name);
 
 it('a driver reaches all machines, byte for byte', async () => {
   const driver = randomBytes(300_000);
   writeFileSync(inRepository('driver.jar'), driver);
   await paste(`${inHomes(shBlock('catalogs.md', 'driver.jar'))}rm driver.jar`);
-  expect(sandbox.hosts.map(host => readFileSync(fileOn(host, 'driver.jar')).equals(driver))).toEqual([
-    true,
-    true,
-    true,
-  ]);
+  expect(
+    sandbox.hosts.map(host => readFileSync(fileOn(host, 'driver.jar')).equals(driver)),
+  ).toEqual([true, true, true]);
 });
 
 it('a changed keystore is a warning, until the renewal has restarted the FEs', async () => {
@@ -141,7 +156,10 @@ it('a changed keystore is a warning, until the renewal has restarted the FEs', a
   const entry = `address: ${host.address},`;
   const yaml = readFileSync(inRepository('cluster.yaml'), 'utf8');
   writeFileSync(keystore, 'first');
-  writeFileSync(inRepository('cluster.yaml'), yaml.replace(entry, `${entry} fe_files: { keystore.p12: ${keystore} },`));
+  writeFileSync(
+    inRepository('cluster.yaml'),
+    yaml.replace(entry, `${entry} fe_files: { keystore.p12: ${keystore} },`),
+  );
   await paste('starrocks-ha deploy');
 
   writeFileSync(keystore, 'second');
@@ -160,18 +178,25 @@ it('a drill restarts all nodes', async () => {
 
 it('so does the installed command', async () => {
   // The story `install` runs the first line.
-  expect(await restartedBy(shBlock('commands.md', '--dry-run').replace(/^npm install .*/, ''))).toEqual(ALL_NODES);
+  expect(
+    await restartedBy(shBlock('commands.md', '--dry-run').replace(/^npm install .*/, '')),
+  ).toEqual(ALL_NODES);
 });
 
 it('two machines reboot, and an FE rejoins', async () => {
   // The machines of a sandbox share the packages of this computer.
-  expect(await restartedBy(shBlock('repair.md', 'reboot').replaceAll('apt-get', 'echo'))).toEqual(ALL_NODES.slice(2));
+  expect(await restartedBy(shBlock('repair.md', 'reboot').replaceAll('apt-get', 'echo'))).toEqual(
+    ALL_NODES.slice(2),
+  );
   await sandbox.host(2).run('docker stop starrocks-fe');
   expect(await restartedBy(shBlock('repair.md', 'rejoin'))).toEqual(['fe2']);
 });
 
 it('a rack of one machine stops and starts', async () => {
-  const commands = shBlock('racks.md', 'stop').replaceAll('10.0.3.1,10.0.3.2', sandbox.host(1).address);
+  const commands = shBlock('racks.md', 'stop').replaceAll(
+    '10.0.3.1,10.0.3.2',
+    sandbox.host(1).address,
+  );
   expect(await restartedBy(commands)).toEqual(['be0', 'fe1', 'be1', 'be2']);
 });
 
@@ -182,10 +207,17 @@ it('a machine goes down for maintenance', async () => {
 
 it('a backup is listed', async () => {
   const properties = { 'aws.s3.endpoint': s3.endpoint };
-  const secrets = { 'aws.s3.access_key': 'BACKUP_ACCESS_KEY', 'aws.s3.secret_key': 'BACKUP_SECRET_KEY' };
+  const secrets = {
+    'aws.s3.access_key': 'BACKUP_ACCESS_KEY',
+    'aws.s3.secret_key': 'BACKUP_SECRET_KEY',
+  };
   const backup = { location: 's3://backups/starrocks', properties, secrets };
   appendFileSync(inRepository('cluster.yaml'), `backup: ${JSON.stringify(backup)}\n`);
-  const commands = [shBlock('backup.md', 'export'), shBlock('backup.md', 'git commit'), shBlock('json.md', '--list')];
+  const commands = [
+    shBlock('backup.md', 'export'),
+    shBlock('backup.md', 'git commit'),
+    shBlock('json.md', '--list'),
+  ];
   expect(await paste(commands.join(''))).toContain('"orders"');
 });
 
@@ -197,7 +229,8 @@ it('the commands of the timers make a backup and report a stopped BE, without a 
     ?.join(' ')
     .replaceAll("'", '');
   const [backup = 'false', drift = 'false'] = [...files.matchAll(/@(\w+)\.timer/g)].map(
-    ([, instance = '']) => `set -o pipefail\n${secrets} ${command.replace('%i', instance)} </dev/null 2>&1 | cat`,
+    ([, instance = '']) =>
+      `set -o pipefail\n${secrets} ${command.replace('%i', instance)} </dev/null 2>&1 | cat`,
   );
   expect(await paste(backup)).toContain('backed up 1 database');
   await paste(drift);
@@ -212,14 +245,17 @@ it('a password is exported without appearing on the screen', async () => {
 });
 
 it('a branch resolves its conflicts in generated/ with one compile', async () => {
-  const change = (edit: string) => `sed -i '${edit}' cluster.yaml\nstarrocks-ha compile\ngit commit -qam edit\n`;
+  const change = (edit: string) =>
+    `sed -i '${edit}' cluster.yaml\nstarrocks-ha compile\ngit commit -qam edit\n`;
   await paste(
     `git clone -q . ../main\ngit clone -q ../main ../branch\ncd ../main\n${change('$a default_replication_num: 2')}`,
   );
   const cwd = inRepository('../branch');
   await paste(change('/^starrocks:/s/[0-9]*\\.[0-9]*\\.[0-9]*/4.1.7/'), { cwd });
   const commands = shBlock('pull-requests.md', 'git merge').replace('\n', '; ');
-  expect(await paste(`${commands}starrocks-ha compile --check\ngit diff --quiet HEAD`, { cwd })).toContain('CONFLICT');
+  expect(
+    await paste(`${commands}starrocks-ha compile --check\ngit diff --quiet HEAD`, { cwd }),
+  ).toContain('CONFLICT');
 });
 
 it("other tools' files are imported", async () => {
@@ -253,20 +289,39 @@ it('the status fails while a machine is dead', async () => {
 
 it('the last FE recovers the cluster', async () => {
   await sandbox.host(1).kill();
-  await expect.poll(() => paste('starrocks-ha plan || :'), { timeout: 120_000 }).toContain('recover');
-  expect(await paste(shBlock('disaster-recovery.md', 'has burnt'), { exitCode: 1 })).toContain('the outage goes on');
-  expect(await sql('SHOW FRONTENDS')).toMatchObject([{ IP: sandbox.host(2).address, Role: 'LEADER' }]);
+  await expect
+    .poll(() => paste('starrocks-ha plan || :'), { timeout: 120_000 })
+    .toContain('recover');
+  expect(await paste(shBlock('disaster-recovery.md', 'has burnt'), { exitCode: 1 })).toContain(
+    'the outage goes on',
+  );
+  expect(await sql('SHOW FRONTENDS')).toMatchObject([
+    { IP: sandbox.host(2).address, Role: 'LEADER' },
+  ]);
 });
 
 it('a second cluster is deployed by its name, and restores the backup of the first', async () => {
-  const staging = await Sandbox.start({ network: NETWORK, first: 40, hosts: 1, ...EMPTY_STARROCKS });
+  const staging = await Sandbox.start({
+    network: NETWORK,
+    first: 40,
+    hosts: 1,
+    ...EMPTY_STARROCKS,
+  });
   onTestFinished(() => staging.stop());
   const host = staging.host(0);
   const answers = `--hosts ${host.address} --ssh-user root --ssh-port ${host.sshPort} --data ${host.deployDir} --yes`;
-  await paste(`${shBlock('several-clusters.md', 'init').trim()} ${answers}`, { key: staging.privateKey });
+  await paste(`${shBlock('several-clusters.md', 'init').trim()} ${answers}`, {
+    key: staging.privateKey,
+  });
   await paste(shBlock('several-clusters.md', 'read -rs'), { key: staging.privateKey });
-  await paste(shBlock('several-clusters.md', 'status --cluster staging'), { key: staging.privateKey });
+  await paste(shBlock('several-clusters.md', 'status --cluster staging'), {
+    key: staging.privateKey,
+  });
   const inStaging = { cwd: inRepository('clusters/staging'), key: staging.privateKey, exitCode: 2 };
-  expect(await paste(shBlock('restore.md', 'RESTORE_ACCESS_KEY'), inStaging)).toContain('got fewer replicas');
-  expect(await query(host.address, COUNT_ORDERS, { password: PASSWORD, limitMs: 30_000 })).toEqual([{ found: '1' }]);
+  expect(await paste(shBlock('restore.md', 'RESTORE_ACCESS_KEY'), inStaging)).toContain(
+    'got fewer replicas',
+  );
+  expect(await query(host.address, COUNT_ORDERS, { password: PASSWORD, limitMs: 30_000 })).toEqual([
+    { found: '1' },
+  ]);
 });

@@ -27,7 +27,10 @@ export interface Terminal {
 }
 
 /** Types commands of the manual into a terminal, where `starrocks-ha` and npx start this checkout's program. Returns the screen. */
-export async function typeInTerminal(commands: string, { cwd, env, exitCode }: Terminal): Promise<string> {
+export async function typeInTerminal(
+  commands: string,
+  { cwd, env, exitCode }: Terminal,
+): Promise<string> {
   const local = commands.replace(
     /npx \S+ \S+starrocks-ha/g,
     [process.execPath, ...program()].map(shellQuote).join(' '),

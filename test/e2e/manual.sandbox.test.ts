@@ -29,7 +29,10 @@ beforeAll(async () => {
   const place = { network: IN_SANDBOX.slice(0, -1), first: 10, hosts: 5 };
   sandbox = await Sandbox.start({ ...place, version: '4.1.7', env: { STANDIN_TABLES: 'none' } });
   s3 = await startS3({ address: `${IN_SANDBOX}20`, bucket: 'backups', keys: BUCKET_KEYS });
-  writeFileSync(join(sandbox.folder, '.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
+  writeFileSync(
+    join(sandbox.folder, '.gitconfig'),
+    '[user]\nname = ada\nemail = ada@example.org\n',
+  );
 });
 
 afterAll(async () => {
@@ -41,27 +44,42 @@ const inSandbox = (text: string): string => text.replaceAll(IN_MANUAL, IN_SANDBO
 
 function sectionOf(page: string, heading: string): string {
   const sections = inSandbox(manualPage(page)).split(/^## /m);
-  return sections.find(one => one.startsWith(heading)) ?? expect.unreachable(`${page} has no section ${heading}`);
+  return (
+    sections.find(one => one.startsWith(heading)) ??
+    expect.unreachable(`${page} has no section ${heading}`)
+  );
 }
 
 /** Returns the block at this index among a section's blocks in that language. */
 const blockOf = (section: string, language: string, index: number): string =>
-  codeOf(section, language).at(index) ?? expect.unreachable(`the section has no such ${language} block`);
+  codeOf(section, language).at(index) ??
+  expect.unreachable(`the section has no such ${language} block`);
 
-const isMapping = (value: unknown): value is Record<string, unknown> => value?.constructor === Object;
+const isMapping = (value: unknown): value is Record<string, unknown> =>
+  value?.constructor === Object;
 
 const merged = (old: unknown, added: unknown): unknown =>
   isMapping(old) && isMapping(added)
-    ? { ...old, ...Object.fromEntries(Object.entries(added).map(([key, value]) => [key, merged(old[key], value)])) }
+    ? {
+        ...old,
+        ...Object.fromEntries(
+          Object.entries(added).map(([key, value]) => [key, merged(old[key], value)]),
+        ),
+      }
     : added;
 
 /** Merges lines into cluster.yaml. The machines of a sandbox share one disk, so each also gets its own folder. */
 function edit(lines: unknown, deletedKeys: readonly string[] = []): void {
   const file = join(repository(), 'cluster.yaml');
-  const cluster = merged(parse(readFileSync(file, 'utf8')), lines) as { hosts: (string | { address: string })[] };
+  const cluster = merged(parse(readFileSync(file, 'utf8')), lines) as {
+    hosts: (string | { address: string })[];
+  };
   const hosts = cluster.hosts
     .map(host => (typeof host === 'string' ? { address: host } : host))
-    .map(host => ({ ...host, deploy_dir: sandbox.hosts.find(({ address }) => address === host.address)?.deployDir }));
+    .map(host => ({
+      ...host,
+      deploy_dir: sandbox.hosts.find(({ address }) => address === host.address)?.deployDir,
+    }));
   const kept = Object.entries({ ...cluster, hosts }).filter(([key]) => !deletedKeys.includes(key));
   writeFileSync(file, stringify(Object.fromEntries(kept)));
 }
@@ -88,7 +106,11 @@ const comparable = (screen: string): string =>
  * Does what a section shows before its output, expects each part of that output, and returns the screen.
  * @param own the values that a person puts in the place of the example's
  */
-async function follow(page: string, heading: string, { own = {}, exitCode = 0 } = {}): Promise<string> {
+async function follow(
+  page: string,
+  heading: string,
+  { own = {}, exitCode = 0 } = {},
+): Promise<string> {
   const section = sectionOf(page, heading);
   const task = section.slice(0, section.indexOf('```text'));
   const lines = [...codeOf(task, 'yaml'), ...codeOf(task, 'diff').flatMap(sidesOf)].at(-1);
@@ -116,7 +138,8 @@ async function follow(page: string, heading: string, { own = {}, exitCode = 0 } 
 const sql = (statement: string, password = PASSWORD) =>
   query(sandbox.host(1).address, statement, { password, limitMs: 30_000 });
 
-const column = async (statement: string, name: string) => (await sql(statement)).map(row => row[name]).toSorted();
+const column = async (statement: string, name: string) =>
+  (await sql(statement)).map(row => row[name]).toSorted();
 
 describe('a cluster on one machine', () => {
   const growing = (): string => sectionOf('machines.md', 'From one machine to three');
@@ -153,7 +176,10 @@ describe('a cluster on one machine', () => {
   it('is called safe after the printed statements', async () => {
     const [now = '', later = ''] = blockOf(growing(), 'text', 0).split(/^(?=-- Wait)/m);
     await run(now);
-    await vi.waitFor(async () => expect(await status()).toContain(safe()), { timeout: 120_000, interval: 2000 });
+    await vi.waitFor(async () => expect(await status()).toContain(safe()), {
+      timeout: 120_000,
+      interval: 2000,
+    });
     await run(later);
     expect(await status()).toContain(safe());
   });
@@ -161,9 +187,13 @@ describe('a cluster on one machine', () => {
 
 it('after `init --yes`, a deploy needs a password, or a line that does without one', async () => {
   const init = inSandbox(shBlock('ssh.md', '--ssh-user ubuntu')).replace('ubuntu', 'root');
-  await type(`${init.trim()} --ssh-port ${bastion().sshPort} --version 4.1.7 --yes`, { cwd: sandbox.folder });
+  await type(`${init.trim()} --ssh-port ${bastion().sshPort} --version 4.1.7 --yes`, {
+    cwd: sandbox.folder,
+  });
   edit({ defaults: { resources: SMALL } });
-  expect(await type('npm run compile && npm run deploy </dev/null', { exitCode: 1 })).toContain('E_PASSWORD_MISSING');
+  expect(await type('npm run compile && npm run deploy </dev/null', { exitCode: 1 })).toContain(
+    'E_PASSWORD_MISSING',
+  );
 
   edit({ starrocks: { password: false } });
   expect(await type('npm run deploy')).toContain('root has no password');
@@ -174,27 +204,36 @@ it('an import into an empty folder gives a repository that compiles', async () =
   const cwd = join(sandbox.folder, 'empty');
   mkdirSync(cwd);
   const commands = inSandbox(shBlock('import.md', 'mkdir analytics'));
-  const seen = await type(`${commands.replace('--ssh-user', `--ssh-port ${bastion().sshPort} $&`)}npm run compile`, {
-    cwd,
-  });
+  const seen = await type(
+    `${commands.replace('--ssh-user', `--ssh-port ${bastion().sshPort} $&`)}npm run compile`,
+    {
+      cwd,
+    },
+  );
   expect(seen).toMatch(/`init` in its folder.*npm run repair -- adopt/s);
 });
 
 it('a deploy goes through a bastion', async () => {
-  const own = { defaults: { ssh: { bastion: { host: bastion().address, port: bastion().sshPort } } } };
+  const own = {
+    defaults: { ssh: { bastion: { host: bastion().address, port: bastion().sshPort } } },
+  };
   await follow('ssh.md', 'Connect through a bastion', { own });
   expect(bastion().connections).toBeGreaterThan(1);
 });
 
 it('root gets a password', async () => {
-  const seen = await follow('passwords.md', 'Give root a password', { own: { starrocks: { version: '4.1.7' } } });
+  const seen = await follow('passwords.md', 'Give root a password', {
+    own: { starrocks: { version: '4.1.7' } },
+  });
   expect(comparable(seen)).not.toContain('anyone who reaches');
   await expect(sql('SELECT 1', '')).rejects.toThrow('Access denied');
 });
 
 it('a setting changes', async () => {
   await follow('settings.md', 'Change a setting');
-  expect(await column("ADMIN SHOW FRONTEND CONFIG LIKE 'qe_slow_log_ms'", 'Value')).toEqual(['3000']);
+  expect(await column("ADMIN SHOW FRONTEND CONFIG LIKE 'qe_slow_log_ms'", 'Value')).toEqual([
+    '3000',
+  ]);
 });
 
 it.each([
@@ -202,17 +241,23 @@ it.each([
   ['a rollback', '4.1.7', () => follow('upgrade.md', 'Roll back')],
 ])('%s ends with all FEs on %s', async (_what, release, change) => {
   await change();
-  expect(await column('SHOW FRONTENDS', 'Version')).toEqual(Array(3).fill(expect.stringContaining(release)));
+  expect(await column('SHOW FRONTENDS', 'Version')).toEqual(
+    Array(3).fill(expect.stringContaining(release)),
+  );
 });
 
 it('a table is backed up, and comes back with the rows of the backup', async () => {
   await sql('CREATE DATABASE sales');
   await sql('CREATE TABLE sales.orders (id BIGINT)');
   await sql('INSERT INTO sales.orders VALUES (7)');
-  await follow('backup.md', 'Set up backups', { own: { backup: { properties: { 'aws.s3.endpoint': s3.endpoint } } } });
+  await follow('backup.md', 'Set up backups', {
+    own: { backup: { properties: { 'aws.s3.endpoint': s3.endpoint } } },
+  });
   await sql('INSERT INTO sales.orders VALUES (8)');
   await follow('restore.md', 'Restore a table');
-  expect(await column('SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99', 'found')).toEqual(['1']);
+  expect(
+    await column('SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99', 'found'),
+  ).toEqual(['1']);
 });
 
 it('a BE is added without a warning of the compiler', async () => {
@@ -223,7 +268,10 @@ it('a BE is added without a warning of the compiler', async () => {
 it('the first machine is removed', async () => {
   await follow('machines.md', 'Remove the first machine');
   const staying = members().map(({ address }) => address);
-  expect([await column('SHOW FRONTENDS', 'IP'), await column('SHOW BACKENDS', 'IP')]).toEqual([staying, staying]);
+  expect([await column('SHOW FRONTENDS', 'IP'), await column('SHOW BACKENDS', 'IP')]).toEqual([
+    staying,
+    staying,
+  ]);
 });
 
 it('`diagnose` finds a BE that somebody has stopped', async () => {
@@ -235,15 +283,20 @@ it('without this program, a setting changes by hand, and the cluster returns fro
   await follow('leave.md', 'Stop using this program');
   const host = sandbox.host(1);
   const commands = shBlock('leave.md', 'docker restart');
-  const changed = await host.run(`set -e\n${commands.replace('/opt/starrocks-ha', host.deployDir)}`);
+  const changed = await host.run(
+    `set -e\n${commands.replace('/opt/starrocks-ha', host.deployDir)}`,
+  );
   expect(changed.code, changed.stderr).toBe(0);
   const setting = () => column("ADMIN SHOW FRONTEND CONFIG LIKE 'qe_slow_log_ms'", 'Value');
   await expect.poll(setting, { timeout: 60_000 }).toEqual(['8000']);
 
   for (const one of members()) await one.kill();
   for (const one of members()) await one.boot();
-  await expect.poll(() => column('SHOW BACKENDS', 'Alive'), { timeout: 60_000 }).toEqual(['true', 'true', 'true']);
-  const rows = () => column('SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99', 'found');
+  await expect
+    .poll(() => column('SHOW BACKENDS', 'Alive'), { timeout: 60_000 })
+    .toEqual(['true', 'true', 'true']);
+  const rows = () =>
+    column('SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99', 'found');
   await expect.poll(rows, { timeout: 60_000 }).toEqual(['1']);
 });
 
@@ -254,10 +307,14 @@ it("the commands of `destroy` remove the containers and the data, and spare a st
   // The sandbox needs no SSH client, so each machine gets what `ssh` would send it.
   const sent = [...screen.matchAll(/^ssh .*'root@(\S+)' (sh -e <<'END'\n[\s\S]*?\nEND\n)/gm)];
   expect(sent.map(([, address]) => address)).toEqual(members().map(({ address }) => address));
-  const results = await Promise.all(members().map((host, index) => host.run(sent[index]?.[2] ?? '')));
+  const results = await Promise.all(
+    members().map((host, index) => host.run(sent[index]?.[2] ?? '')),
+  );
   // The test before has changed fe.conf by hand.
   const kept = [join(sandbox.host(1).deployDir, 'conf'), notes].map(path => `This stays: ${path}`);
-  expect(results.map(one => ({ ...one, stdout: one.stdout.split('\n').filter(Boolean).sort() }))).toEqual([
+  expect(
+    results.map(one => ({ ...one, stdout: one.stdout.split('\n').filter(Boolean).sort() })),
+  ).toEqual([
     { code: 0, stdout: kept, stderr: '' },
     { code: 0, stdout: [], stderr: '' },
     { code: 0, stdout: [], stderr: '' },

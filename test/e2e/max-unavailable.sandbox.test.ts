@@ -6,7 +6,10 @@ import { epilogue } from './epilogue.ts';
 const cluster = await clusterInSandbox({ hosts: 6, env: { STANDIN_SPEED: '8' } });
 
 it('with max_unavailable, BEs restart together, but never two that share a tablet', async () => {
-  cluster.declare({ more: { max_unavailable: '100%' }, host: (_, at) => (at === 0 ? {} : { fe: 'none' }) });
+  cluster.declare({
+    more: { max_unavailable: '100%' },
+    host: (_, at) => (at === 0 ? {} : { fe: 'none' }),
+  });
   await cluster.deploy();
   const leader = await cluster.leader();
   const backends = () => cluster.sql(leader, 'SHOW BACKENDS');
@@ -24,7 +27,9 @@ it('with max_unavailable, BEs restart together, but never two that share a table
     .filter(steps => steps.length > 0);
   expect(waves.map(steps => steps.length)).toEqual([2, 2, 2]);
   for (const steps of waves) {
-    const down = replicas.filter(row => steps.some(({ host }) => host === hostById.get(row['BackendId'])));
+    const down = replicas.filter(row =>
+      steps.some(({ host }) => host === hostById.get(row['BackendId'])),
+    );
     expect(new Set(down.map(row => row['TabletId'])).size).toBe(down.length);
   }
 });

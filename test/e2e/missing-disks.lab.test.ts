@@ -19,18 +19,25 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
   let last: LabHost;
   let ofFirstLeader = {};
 
-  const declare = (moved: readonly LabHost[], more: ClusterOptions['more'] = {}, ofLast: object = {}) =>
+  const declare = (
+    moved: readonly LabHost[],
+    more: ClusterOptions['more'] = {},
+    ofLast: object = {},
+  ) =>
     cluster.declare({
       more,
       host: ({ address }) => ({
         be: { storage: [{ path: '/data1/be' }] },
-        folders: { fe_meta: moved.some(one => one.address === address) ? '/data1/fe' : '/meta1/fe' },
+        folders: {
+          fe_meta: moved.some(one => one.address === address) ? '/data1/fe' : '/meta1/fe',
+        },
         ...(address === leader?.address && ofFirstLeader),
         ...(address === last?.address && ofLast),
       }),
     });
   const reinstall = () => must(last, `docker rm -f ${NODES} && rm -rf ${last.deployDir}`);
-  const rowOfLast = async () => (await cluster.sql(leader, 'SHOW BACKENDS')).find(row => row['IP'] === last.address);
+  const rowOfLast = async () =>
+    (await cluster.sql(leader, 'SHOW BACKENDS')).find(row => row['IP'] === last.address);
 
   inOwnLab({ machines: 3, version: storyRelease() }, async made => {
     cluster = made;
@@ -47,15 +54,20 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
     const before = await cluster.containers();
     await Promise.all(followers.map(host => must(host, 'mount -o remount,size=4G /meta1')));
     const only = { reason, hosts: [leader.address], service: 'starrocks-fe' } as const;
-    for (const verb of ['restart', 'stop'] as const) expect(codesOf(await cluster.run(verb, only))).toEqual(['E_GATE']);
-    expect(codesOf(await cluster.run('restart', { reason }))).toEqual(['E_DISK_FULL', 'E_DISK_FULL']);
+    for (const verb of ['restart', 'stop'] as const)
+      expect(codesOf(await cluster.run(verb, only))).toEqual(['E_GATE']);
+    expect(codesOf(await cluster.run('restart', { reason }))).toEqual([
+      'E_DISK_FULL',
+      'E_DISK_FULL',
+    ]);
     expect(await cluster.containers()).toEqual(before);
   });
 
   it('moves the metadata of two full FEs to a larger disk', async () => {
     declare(followers);
     const titles = titlesOf(await cluster.deploy());
-    for (const { address } of followers) expect(titles).toContain(`move the data of starrocks-fe on ${address}`);
+    for (const { address } of followers)
+      expect(titles).toContain(`move the data of starrocks-fe on ${address}`);
   });
 
   it('starts no empty BE on a reinstalled machine whose disk is not mounted, and the old BE once it is', async () => {
@@ -67,7 +79,10 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
     expect(await must(last, 'ls /data1; docker ps -aq')).toBe('');
 
     // The next test finds this copy below the mount point.
-    await must(last, `cp -a /disk/. /data1 && find /data1 -exec touch -h -d '1 hour ago' {} + && ${MOUNT}`);
+    await must(
+      last,
+      `cp -a /disk/. /data1 && find /data1 -exec touch -h -d '1 hour ago' {} + && ${MOUNT}`,
+    );
     await cluster.deploy();
     expect(await rowOfLast()).toMatchObject({ BackendId, Alive: 'true' });
   });
@@ -92,7 +107,9 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
   it('stops a BE whose disk was emptied, and restarts no other BE before the leader knows what it lacks', async () => {
     // `rm -r` would race with the BE, which writes on.
     await must(last, 'mkdir /data1/gone && mv /data1/be/* /data1/gone');
-    expect((await cluster.run('diagnose')).diagnoses.map(({ code }) => code)).toEqual(['D_DATA_LOST']);
+    expect((await cluster.run('diagnose')).diagnoses.map(({ code }) => code)).toEqual([
+      'D_DATA_LOST',
+    ]);
     const stop = [`stop starrocks-be on ${last.address}`];
     for (const mode of ['plan', 'deploy'] as const) {
       const report = await cluster.run(mode);
@@ -105,7 +122,10 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
     const report = await cluster.project.run('deploy', {}, ({ activity }) => {
       if (activity?.startsWith('restart ')) atRestarts.push(rowOfLast());
     });
-    expect([codesOf(report), titlesOf(report).at(-1)]).toEqual([[], `restart starrocks-be on ${leader.address}`]);
+    expect([codesOf(report), titlesOf(report).at(-1)]).toEqual([
+      [],
+      `restart starrocks-be on ${leader.address}`,
+    ]);
     const { LastStartTime = '', Status = '' } = (await atRestarts[0]) ?? {};
     const reported = JSON.parse(Status).lastSuccessReportTabletsTime;
     expect(Date.parse(reported) - Date.parse(LastStartTime)).toBeGreaterThanOrEqual(50_000);
@@ -116,7 +136,9 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
     declare(followers, { allow_outage: true }, { fe: 'observer' });
     await cluster.deploy();
     const leads = await cluster.leader();
-    const hosts = cluster.hosts.flatMap(host => (host === leads || host === last ? [] : host.address));
+    const hosts = cluster.hosts.flatMap(host =>
+      host === leads || host === last ? [] : host.address,
+    );
     const report = await cluster.run('restart', { reason, hosts, service: 'starrocks-fe' });
     expect([codesOf(report), titlesOf(report)]).toEqual([
       [],

@@ -1,17 +1,27 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import type {
+  Container,
+  ObservedMachine,
+} from '#deploy/planner/world/machines/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 
 /**
  * Returns the part of a world that planner/world/operation.ts predicts, in a form that makes the model's `now`, `new`
  * and `pulled` comparable with what real machines report.
  */
-export function modelView(desired: ClusterJson, world: World, before: World): Readonly<Record<string, unknown>> {
+export function modelView(
+  desired: ClusterJson,
+  world: World,
+  before: World,
+): Readonly<Record<string, unknown>> {
   const id = world.cluster.known ? (world.cluster.value.frontends[0]?.cluster_id ?? null) : null;
   return {
     rows: rowsOf(world),
     answers: sorted(
-      Object.entries(world.node_answers).map(([key, answer]) => [key, answer.known ? answer.value : null]),
+      Object.entries(world.node_answers).map(([key, answer]) => [
+        key,
+        answer.known ? answer.value : null,
+      ]),
     ),
     blacklisted: Object.entries(world.blacklists_by_fe ?? {})
       .flatMap(([frontend, list]) =>
@@ -23,7 +33,12 @@ export function modelView(desired: ClusterJson, world: World, before: World): Re
     hosts: sorted(
       Object.entries(world.hosts).map(([address, answer]) => {
         const then = before.hosts[address];
-        return [address, answer.known ? machineOf(answer.value, then?.known === true ? then.value : null, id) : null];
+        return [
+          address,
+          answer.known
+            ? machineOf(answer.value, then?.known === true ? then.value : null, id)
+            : null,
+        ];
       }),
     ),
   };
@@ -33,9 +48,14 @@ function releaseChanges({ hosts }: ClusterJson, world: World): boolean {
   return hosts.some(({ address, fe, be }) => {
     const answer = world.hosts[address];
     if (answer?.known !== true) return false;
-    const images = new Map<string, string>([fe, ...be].flatMap(one => (one === null ? [] : [[one.name, one.image]])));
+    const images = new Map<string, string>(
+      [fe, ...be].flatMap(one => (one === null ? [] : [[one.name, one.image]])),
+    );
     const { containers, fe: data } = answer.value;
-    return data?.state.settings_before_upgrade != null || containers.some(one => images.get(one.service) !== one.image);
+    return (
+      data?.state.settings_before_upgrade != null ||
+      containers.some(one => images.get(one.service) !== one.image)
+    );
   });
 }
 
@@ -79,13 +99,23 @@ function rowsOf({ cluster }: World): unknown {
   };
 }
 
-function machineOf(machine: ObservedMachine, before: ObservedMachine | null, id: string | null): unknown {
-  const ours = (cluster: string | null): string | null => (cluster !== null && cluster === id ? 'ours' : cluster);
+function machineOf(
+  machine: ObservedMachine,
+  before: ObservedMachine | null,
+  id: string | null,
+): unknown {
+  const ours = (cluster: string | null): string | null =>
+    cluster !== null && cluster === id ? 'ours' : cluster;
   const { fe } = machine;
   return {
     file_hashes: machine.file_hashes,
     staged_digests: [...new Set(machine.staged_digests)].sort(),
-    images: sorted(Object.entries(machine.image_ids_by_reference).map(([image, there]) => [image, there !== null])),
+    images: sorted(
+      Object.entries(machine.image_ids_by_reference).map(([image, there]) => [
+        image,
+        there !== null,
+      ]),
+    ),
     containers: sorted(machine.containers.map(one => [one.service, containerOf(one, before)])),
     hand_made_containers: machine.hand_made_containers.map(one => one.service).sort(),
     fe:

@@ -30,10 +30,16 @@ describeInLab('the monitoring, deployed beside a node', () => {
   it('starts, writes its data into folders that Docker created, and runs Grafana with minimal capabilities', async () => {
     const host = cluster.host(0);
     cluster.declare({ more: { monitoring: { host: host.address } } });
-    expect(column((await cluster.deploy()).tools ?? [], 'State')).toEqual(['answers', 'answers', 'answers']);
+    expect(column((await cluster.deploy()).tools ?? [], 'State')).toEqual([
+      'answers',
+      'answers',
+      'answers',
+    ]);
     const written = await host.run(`cd ${host.deployDir}/data && ls -d */started`);
     expect(written.stdout).toBe('alertmanager/started\ngrafana/started\nprometheus/started\n');
-    const rights = await host.run(`docker exec starrocks-grafana grep -E '^(CapEff|NoNewPrivs):' /proc/1/status`);
+    const rights = await host.run(
+      `docker exec starrocks-grafana grep -E '^(CapEff|NoNewPrivs):' /proc/1/status`,
+    );
     // The second bit is DAC_OVERRIDE.
     expect(rights.stdout).toBe('CapEff:\t0000000000000002\nNoNewPrivs:\t1\n');
   });
@@ -62,13 +68,19 @@ describeInLab('the monitoring, deployed beside a node', () => {
   it('is recreated when its settings change, removed when no longer declared, and keeps its data', async () => {
     const host = cluster.host(0);
     const before = await cluster.containers();
-    cluster.declare({ more: { monitoring: { host: host.address, open: ['grafana'], retention: '90d' } } });
+    cluster.declare({
+      more: { monitoring: { host: host.address, open: ['grafana'], retention: '90d' } },
+    });
     await cluster.deploy();
     expect(await cluster.touchedSince(before)).toEqual([`${host.address} starrocks-prometheus`]);
 
     cluster.declare();
-    expect(titlesOf(await cluster.deploy()).filter(title => title.startsWith('remove'))).toHaveLength(3);
-    const { stdout } = await host.run(`docker ps -a --format '{{.Names}}'; ls ${host.deployDir}/data/prometheus`);
+    expect(
+      titlesOf(await cluster.deploy()).filter(title => title.startsWith('remove')),
+    ).toHaveLength(3);
+    const { stdout } = await host.run(
+      `docker ps -a --format '{{.Names}}'; ls ${host.deployDir}/data/prometheus`,
+    );
     expect(stdout.split('\n').sort()).toEqual(['', 'starrocks-be', 'starrocks-fe', 'started']);
   });
 

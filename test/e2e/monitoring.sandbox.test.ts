@@ -36,7 +36,12 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
 
   beforeAll(async () => {
     site = await openSite(190, RECOMMENDED_RELEASE, { STANDIN_TABLETS: '60' });
-    [one, two, three, leaving] = [site.machine(1), site.machine(2), site.machine(3), site.machine(4)];
+    [one, two, three, leaving] = [
+      site.machine(1),
+      site.machine(2),
+      site.machine(3),
+      site.machine(4),
+    ];
     writeMonitoring([one, two, three]);
     prometheus = new Prometheus(join(folder, MONITORING_PATHS.config), one.address);
     await bootstrap(site, 3);
@@ -63,11 +68,16 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
   }
 
   /** Plays what the stand-in cannot do; see wantedValues. */
-  const play = (machine: Machine, kind: 'fe' | 'be', samples: Readonly<Record<string, number>>): void =>
-    writeFileSync(machine.path(kind, 'metrics.json'), JSON.stringify(samples));
+  const play = (
+    machine: Machine,
+    kind: 'fe' | 'be',
+    samples: Readonly<Record<string, number>>,
+  ): void => writeFileSync(machine.path(kind, 'metrics.json'), JSON.stringify(samples));
 
   const firing = async (): Promise<string[]> =>
-    (await prometheus.query('ALERTS{alertstate="firing"}')).map(({ metric }) => metric['alertname'] ?? '');
+    (await prometheus.query('ALERTS{alertstate="firing"}')).map(
+      ({ metric }) => metric['alertname'] ?? '',
+    );
 
   /** Alerts for which a test here has made the cause. */
   const caused = new Set<string>();
@@ -95,7 +105,10 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
 
   it('scrapes every FE and BE, and fires no alert for a healthy cluster', async () => {
     await until('six nodes answer', async () => (await prometheus.query('up == 1')).length === 6);
-    await until('the dashboard says that all is well', async () => (await shownBy('Is it well?')) === '0');
+    await until(
+      'the dashboard says that all is well',
+      async () => (await shownBy('Is it well?')) === '0',
+    );
     // Nodes were down until they had started.
     await expect.poll(firing).toEqual([]);
   });
@@ -103,7 +116,9 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
   it('fires alerts for full and broken disks, failing loads, a lagging follower, lost heartbeats and a stuck drain', async () => {
     // A BE without tablets is drained at once.
     await until('the fourth BE has tablets', async () =>
-      (await one.sql('SHOW BACKENDS')).some(row => row['IP'] === leaving.address && Number(row['TabletNum']) > 0),
+      (await one.sql('SHOW BACKENDS')).some(
+        row => row['IP'] === leaving.address && Number(row['TabletNum']) > 0,
+      ),
     );
     // Nothing moves while the other BEs accept no tablets.
     await one.sql('ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "0")');
@@ -145,7 +160,8 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
   });
 
   it('fires when a machine is lost, and its tablets lack a replica', async () => {
-    for (const machine of [one, two, three]) for (const kind of ['fe', 'be'] as const) play(machine, kind, {});
+    for (const machine of [one, two, three])
+      for (const kind of ['fe', 'be'] as const) play(machine, kind, {});
     await one.sql(`CANCEL DECOMMISSION BACKEND "${leaving.heartbeat}"`);
     await Promise.all([three.kill('fe'), three.kill('be')]);
     await untilFired('StarRocksFeDown', 'StarRocksBeDown', 'StarRocksUnhealthyTablets');
@@ -157,7 +173,8 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
     const empty: string[] = [];
     for (const { title, targets } of panels)
       for (const { expr } of targets)
-        if ((await prometheus.query(expr.replaceAll('$host', '.*'))).length === 0) empty.push(title);
+        if ((await prometheus.query(expr.replaceAll('$host', '.*'))).length === 0)
+          empty.push(title);
     expect([panels.length, empty]).toEqual([23, []]);
   });
 
@@ -188,9 +205,12 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
 
   it('has fired every alert rule in the tests of this suite', () => {
     expect(
-      healthAlertRules({ name: 'sandbox', hosts: [], accept_warnings: [], shared_data: null }).filter(
-        ({ name }) => !caused.has(name),
-      ),
+      healthAlertRules({
+        name: 'sandbox',
+        hosts: [],
+        accept_warnings: [],
+        shared_data: null,
+      }).filter(({ name }) => !caused.has(name)),
     ).toEqual([]);
   });
 });

@@ -2,13 +2,26 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
-import { becomes, codesOf, column, laterOf, type Machine, problemsOf, titlesOf } from './cluster.ts';
+import {
+  becomes,
+  codesOf,
+  column,
+  laterOf,
+  type Machine,
+  problemsOf,
+  titlesOf,
+} from './cluster.ts';
 import { killedAt } from './killed-runner.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { storyRelease } from './played-releases.ts';
 
 const version = storyRelease();
-const ON_DISK = { host: () => ({ be: { storage: [{ path: '/data1/be' }] }, folders: { fe_meta: '/data1/fe/meta' } }) };
+const ON_DISK = {
+  host: () => ({
+    be: { storage: [{ path: '/data1/be' }] },
+    folders: { fe_meta: '/data1/fe/meta' },
+  }),
+};
 
 async function mountsOf(hosts: readonly Machine[]): Promise<string[]> {
   const format = '{{range .Mounts}}{{.Destination}} {{.Source}}{{"\\n"}}{{end}}';
@@ -65,10 +78,10 @@ describeInLab('a cluster whose data is on the root disk', () => {
     await Promise.all(others.map(host => host.run('umount /data1')));
     await everywhere("echo 'tmpfs /data1 tmpfs nofail 0 0' >>/etc/fstab");
     expect(new Set(codesOf(await cluster.run('deploy')))).toEqual(new Set(['E_NOT_MOUNTED']));
-    expect([await cluster.containers(), (await everywhere('ls /data1')).map(({ stdout }) => stdout)]).toEqual([
-      before,
-      ['', '', ''],
-    ]);
+    expect([
+      await cluster.containers(),
+      (await everywhere('ls /data1')).map(({ stdout }) => stdout),
+    ]).toEqual([before, ['', '', '']]);
     await everywhere('mount /data1');
   });
 

@@ -13,10 +13,15 @@ describeInLab('FEs that move to other machines', () => {
   let cluster: LabCluster;
   let clusterId: string | undefined;
   const hostsAt = (...indexes: number[]): LabHost[] => indexes.map(index => cluster.host(index));
-  const addressesOf = (hosts: readonly Named[]): string[] => hosts.map(({ address }) => address).sort();
+  const addressesOf = (hosts: readonly Named[]): string[] =>
+    hosts.map(({ address }) => address).sort();
 
   /** Deploys once, and expects these members and no work left. The FEs are on the first lines of `hosts`. */
-  async function deploy(frontends: readonly Named[], backends: readonly Named[], more = {}): Promise<void> {
+  async function deploy(
+    frontends: readonly Named[],
+    backends: readonly Named[],
+    more = {},
+  ): Promise<void> {
     cluster.declare({
       hosts: [...new Set([...frontends, ...backends])],
       password: true,

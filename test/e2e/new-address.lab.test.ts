@@ -32,7 +32,8 @@ describeInLab('the machine that bootstrapped the cluster boots with another addr
     await cluster.deploy();
     await cluster.sql(second, 'CREATE DATABASE sales');
     await cluster.sql(second, 'CREATE TABLE sales.orders (id BIGINT)');
-    const oldRow = async () => (await cluster.sql(second, 'SHOW BACKENDS')).find(row => row['IP'] === old) ?? {};
+    const oldRow = async () =>
+      (await cluster.sql(second, 'SHOW BACKENDS')).find(row => row['IP'] === old) ?? {};
     await becomes(async () => Number((await oldRow())['TabletNum']) > 0, true);
     const before = await oldRow();
 
@@ -46,12 +47,15 @@ describeInLab('the machine that bootstrapped the cluster boots with another addr
     const report = await cluster.deploy();
     expectWhole(report, 3);
     const places = cluster.hosts.map(({ address }) => address).toSorted();
-    for (const rows of [report.frontends, report.backends]) expect(column(rows, 'IP').toSorted()).toEqual(places);
+    for (const rows of [report.frontends, report.backends])
+      expect(column(rows, 'IP').toSorted()).toEqual(places);
     const after = report.backends.find(row => row['IP'] === lab.freeAddress);
     expect(after?.['BackendId']).toBe(String(before['BackendId']));
     // StarRocks may have created some of its own tables meanwhile.
     expect(Number(after?.['TabletNum'])).toBeGreaterThanOrEqual(Number(before['TabletNum']));
-    expect(titlesOf(report)).toContain(`register starrocks-be with its new address ${lab.freeAddress}`);
+    expect(titlesOf(report)).toContain(
+      `register starrocks-be with its new address ${lab.freeAddress}`,
+    );
     expect((await cluster.run('deploy')).outcome).toBe('unchanged');
   });
 

@@ -1,5 +1,8 @@
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { LEADER_SETTINGS, type LeaderSetting } from '#deploy/planner/world/settings/leader-settings.ts';
+import {
+  LEADER_SETTINGS,
+  type LeaderSetting,
+} from '#deploy/planner/world/settings/leader-settings.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { query } from '../faults/ask.ts';
@@ -17,7 +20,10 @@ const PASSWORD = 'of root and of deploys';
 const ANY_CASE = { enable_table_name_case_insensitive: true };
 
 function screenOf(report: RunReport): string {
-  const screen = renderRunAsPlainText(report, 'never', { terminalWidth: Infinity, showsAllColumns: false });
+  const screen = renderRunAsPlainText(report, 'never', {
+    terminalWidth: Infinity,
+    showsAllColumns: false,
+  });
   // A run on real StarRocks is too long to repeat for a look at its output.
   if (isReal) process.stdout.write(`\n${screen}`);
   return screen;
@@ -62,7 +68,10 @@ describeInLab('a deploy user, and a setting with which no FE can lead', () => {
 
     const report = await cluster.run('deploy');
 
-    expect([report.outcome, codesOf(report)], screenOf(report)).toEqual(['refused', ['E_CANNOT_LEAD']]);
+    expect([report.outcome, codesOf(report)], screenOf(report)).toEqual([
+      'refused',
+      ['E_CANNOT_LEAD'],
+    ]);
     expect(await cluster.touchedSince(before)).toEqual([]);
   });
 
@@ -88,7 +97,9 @@ describeInLab('a deploy user, and a setting with which no FE can lead', () => {
     expect(codesOf(await cluster.run('deploy'))).toEqual(['E_CANNOT_LEAD']);
 
     expect(await cluster.touchedSince(before)).toEqual([]);
-    expect(screenOf(await cluster.run('status'))).toContain('No FE could lead with its change, so revert');
+    expect(screenOf(await cluster.run('status'))).toContain(
+      'No FE could lead with its change, so revert',
+    );
   });
 
   it('the revert restarts no node, and leaves nothing unfinished', async () => {
@@ -117,7 +128,10 @@ describeInLab('a deploy user, and a setting with which no FE can lead', () => {
     const { problems } = await cluster.run('backup', { dryRun: true });
 
     const { hint = '' } = findings.find(({ kind }) => kind === 'backup-roles-missing') ?? {};
-    expect([outcome, hint]).toEqual(['differs', expect.stringContaining('GRANT db_admin, user_admin TO')]);
+    expect([outcome, hint]).toEqual([
+      'differs',
+      expect.stringContaining('GRANT db_admin, user_admin TO'),
+    ]);
     expect(problems).toMatchObject([{ code: 'E_SQL_PRIVILEGE', hint }]);
 
     for (const [statement] of hint.matchAll(/(GRANT|SET) [^;]+/g)) await asRoot(statement);

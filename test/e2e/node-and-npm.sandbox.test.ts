@@ -17,7 +17,10 @@ const PAIRS = [
   [24, 12],
   [26, 11],
 ] as const;
-const [NODES, NPMS] = [0, 1].map(at => [...new Set(PAIRS.map(pair => pair[at]))]) as [number[], number[]];
+const [NODES, NPMS] = [0, 1].map(at => [...new Set(PAIRS.map(pair => pair[at]))]) as [
+  number[],
+  number[],
+];
 
 const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-npms-'));
 const packages = join(folder, 'packages');
@@ -28,7 +31,11 @@ interface Ended {
   readonly said: string;
 }
 
-function run(cwd: string, [program = '', ...args]: readonly string[], env: NodeJS.ProcessEnv): Promise<Ended> {
+function run(
+  cwd: string,
+  [program = '', ...args]: readonly string[],
+  env: NodeJS.ProcessEnv,
+): Promise<Ended> {
   return new Promise(ended => {
     execFile(program, args, { cwd, env, encoding: 'utf8' }, (error, stdout, stderr) =>
       ended({ code: error === null ? 0 : Number(error.code), stdout, said: stdout + stderr }),
@@ -49,7 +56,15 @@ async function pairs(): Promise<readonly Pair[]> {
     ...NODES.map(node => `node${node}@npm:node-${process.platform}-${process.arch}@${node}`),
     ...NPMS.map(npm => `npm${npm}@npm:npm@${npm}`),
   ];
-  const command = ['npm', 'install', '--no-audit', '--no-fund', '--no-engine-strict', '--ignore-scripts', ...wanted];
+  const command = [
+    'npm',
+    'install',
+    '--no-audit',
+    '--no-fund',
+    '--no-engine-strict',
+    '--ignore-scripts',
+    ...wanted,
+  ];
   const { code, said } = await run(packages, command, process.env);
   if (code !== 0) throw new Error(`Node and npm cannot be downloaded: ${said}`);
   return PAIRS.map(([node, npm]) => pair(node, npm));
@@ -63,7 +78,8 @@ function pair(node: number, npm: number): Pair {
   const bin = join(folder, `node-${node}-npm-${npm}`);
   mkdirSync(bin);
   symlinkSync(join(program, 'bin/node'), join(bin, 'node'));
-  for (const name of ['npm', 'npx']) symlinkSync(join(manager, `bin/${name}-cli.js`), join(bin, name));
+  for (const name of ['npm', 'npx'])
+    symlinkSync(join(manager, `bin/${name}-cli.js`), join(bin, name));
   return { name: `Node ${node} with npm ${npm}`, bin };
 }
 
@@ -88,7 +104,10 @@ describe('the CLI under different Node and npm versions, which it downloads', ()
     mkdirSync(own, { recursive: true });
     // As actions/setup-node names it, with settings that npm does not know.
     const settings = join(home, 'settings');
-    writeFileSync(settings, 'electron_mirror=https://mirror.example\nnodedir=/usr\nhost=a\nsave-exact=true\n');
+    writeFileSync(
+      settings,
+      'electron_mirror=https://mirror.example\nnodedir=/usr\nhost=a\nsave-exact=true\n',
+    );
     const env = {
       PATH: `${bin}${delimiter}${process.env['PATH']}`,
       HOME: home,
@@ -102,7 +121,10 @@ describe('the CLI under different Node and npm versions, which it downloads', ()
     expect(await run(own, ['npm', 'run', 'compile'], env)).toMatchObject({ code: 0 });
 
     const mistyped = await run(own, ['npm', 'run', 'deploy', '--dryrun'], env);
-    expect(mistyped).toMatchObject({ code: 1, said: expect.stringMatching(/deploy has no --dryrun|Unknown cli flag/) });
+    expect(mistyped).toMatchObject({
+      code: 1,
+      said: expect.stringMatching(/deploy has no --dryrun|Unknown cli flag/),
+    });
     const deployed = await run(own, ['npm', 'run', 'deploy', '--', '--yes'], env);
     expect(deployed).toMatchObject({ code: 0, said: expect.stringContaining(asDeclaredOn(3)) });
     const status = await run(own, ['npm', 'run', '--silent', 'status', '--', '--json'], env);
@@ -110,7 +132,9 @@ describe('the CLI under different Node and npm versions, which it downloads', ()
 
     // This project runs from its sources.
     const project = resolve('.');
-    expect(await run(project, ['npm', 'run', 'compile', '--', '--check'], env)).toMatchObject({ code: 0 });
+    expect(await run(project, ['npm', 'run', 'compile', '--', '--check'], env)).toMatchObject({
+      code: 0,
+    });
     expect(await run(project, ['npm', 'start', '--', '--help'], env)).toMatchObject({ code: 0 });
     expect(existsSync(join(own, 'node_modules'))).toBe(false);
   });

@@ -27,7 +27,9 @@ describeInLab('a life on object storage', () => {
       version,
       hosts: cluster.hosts.slice(0, machines),
       host: (_, index) =>
-        index < 3 ? { fe_conf: { automated_cluster_snapshot_interval_seconds: 60 } } : { fe: 'none' },
+        index < 3
+          ? { fe_conf: { automated_cluster_snapshot_interval_seconds: 60 } }
+          : { fe: 'none' },
       more: {
         default_replication_num: 1,
         shared_data: { ...s3.backup, properties, location: `s3://${s3.bucket}/data` },
@@ -41,7 +43,9 @@ describeInLab('a life on object storage', () => {
 
   async function writesGoOn(): Promise<void> {
     const client = await cluster.client();
-    await expect.poll(() => client.written, { timeout: patience(60_000) }).toBeGreaterThan(client.written + 2);
+    await expect
+      .poll(() => client.written, { timeout: patience(60_000) })
+      .toBeGreaterThan(client.written + 2);
     await cluster.expectAllRows();
   }
 
@@ -60,7 +64,10 @@ describeInLab('a life on object storage', () => {
 
   it('rolling restart', async () => {
     const report = await cluster.run('restart', { reason: 'the story' });
-    expect([problemsOf(report), report.headline]).toEqual([[], 'restarts 3 FEs and 3 compute nodes']);
+    expect([problemsOf(report), report.headline]).toEqual([
+      [],
+      'restarts 3 FEs and 3 compute nodes',
+    ]);
     await writesGoOn();
   });
 
@@ -79,7 +86,10 @@ describeInLab('a life on object storage', () => {
     vi.waitFor(
       async () => {
         const report = await cluster.run('backup');
-        expect([problemsOf(report), report.steps[0]?.reason]).toEqual([[], expect.stringMatching(/^as of /)]);
+        expect([problemsOf(report), report.steps[0]?.reason]).toEqual([
+          [],
+          expect.stringMatching(/^as of /),
+        ]);
       },
       { timeout: patience(240_000), interval: patience(5000) },
     ));

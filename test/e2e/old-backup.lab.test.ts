@@ -33,7 +33,12 @@ function story(): void {
     (await sql(`SELECT COUNT(DISTINCT id) AS found FROM ${table} WHERE id <= 99`))[0]?.['found'];
 
   async function succeeds(cwd: string, words: readonly string[]): Promise<string> {
-    const env = { PATH: process.env['PATH'], NO_COLOR: '1', SSH_PRIVATE_KEY: lab.privateKey, ...cluster.project.env };
+    const env = {
+      PATH: process.env['PATH'],
+      NO_COLOR: '1',
+      SSH_PRIVATE_KEY: lab.privateKey,
+      ...cluster.project.env,
+    };
     const { exitCode, stdout, stderr } = await $({
       cwd,
       env,
@@ -43,7 +48,8 @@ function story(): void {
     expect(exitCode, stdout + stderr).toBe(0);
     return stdout;
   }
-  const today = (...words: readonly string[]) => succeeds(cluster.project.folder, [...program(), ...words]);
+  const today = (...words: readonly string[]) =>
+    succeeds(cluster.project.folder, [...program(), ...words]);
   const listed = async (): Promise<{ name: string; format: number }[]> =>
     JSON.parse(await today('backup', '--list', '--json'));
 
@@ -57,7 +63,9 @@ function story(): void {
     cluster.declare({ more: { backup } });
     await runOldVersion(cluster.project, 'deploy', '--yes');
     await sql('CREATE DATABASE sales');
-    await sql('CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "1")');
+    await sql(
+      'CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "1")',
+    );
     await sql('INSERT INTO sales.orders VALUES (7)');
   });
 
@@ -67,11 +75,15 @@ function story(): void {
     await lab?.stop();
   });
 
-  const lateBackups = async () => (await cluster.run('status')).findings.filter(({ kind }) => kind === 'no-new-backup');
+  const lateBackups = async () =>
+    (await cluster.run('status')).findings.filter(({ kind }) => kind === 'no-new-backup');
 
   /** Makes a backup with an earlier program, from a clone of its own. */
   async function backUpWith(release: '0.3.0' | '0.6.0' | '0.7.0'): Promise<void> {
-    const [source, clone] = [mkdtempSync(join(tmpdir(), 'starrocks-ha-source-')), new Project(lab.privateKey)];
+    const [source, clone] = [
+      mkdtempSync(join(tmpdir(), 'starrocks-ha-source-')),
+      new Project(lab.privateKey),
+    ];
     const then = (verb: string) =>
       succeeds(clone.folder, [join(source, '.github/actions/deploy/dist/index.cjs'), verb]);
     try {
@@ -113,14 +125,19 @@ function story(): void {
     await today('backup');
     expect(await listed()).toMatchObject([{ format: 2 }, { format: 1, name: old }]);
     await today('restore', 'sales.orders', '--from', old, '--yes');
-    expect([await rowsOf('sales.orders'), await rowsOf('sales.orders_restored')]).toEqual(['2', '1']);
+    expect([await rowsOf('sales.orders'), await rowsOf('sales.orders_restored')]).toEqual([
+      '2',
+      '1',
+    ]);
   });
 
   it.each([
     ['0.6.0', 'sales.returns'],
     ['0.7.0', 'sales.refunds'],
   ] as const)('a backup of %s is listed, and its rows can be restored', async (release, table) => {
-    await sql(`CREATE TABLE IF NOT EXISTS ${table} (id BIGINT) PROPERTIES ("replication_num" = "1")`);
+    await sql(
+      `CREATE TABLE IF NOT EXISTS ${table} (id BIGINT) PROPERTIES ("replication_num" = "1")`,
+    );
     await sql(`INSERT INTO ${table} VALUES (9)`);
     await backUpWith(release);
     const [newest] = await listed();

@@ -83,7 +83,8 @@ describeInLab('the other accounts of a machine', () => {
     return printed.split('\n').filter(Boolean);
   }
 
-  const readableFiles = async (): Promise<string[]> => (await Promise.all(cluster.hosts.map(readableOn))).flat();
+  const readableFiles = async (): Promise<string[]> =>
+    (await Promise.all(cluster.hosts.map(readableOn))).flat();
 
   /** Returns the level of the check on each machine. */
   async function doctorSays(): Promise<string[]> {
@@ -133,7 +134,10 @@ describeInLab('the other accounts of a machine', () => {
         const host = cluster.host(0);
         const statusOf = async (target: string): Promise<number> =>
           Number(
-            await must(host, `curl --noproxy '*' -s -o /dev/null -w '%{http_code}' 'http://${host.address}:${target}'`),
+            await must(
+              host,
+              `curl --noproxy '*' -s -o /dev/null -w '%{http_code}' 'http://${host.address}:${target}'`,
+            ),
           );
 
         for (const target of ['8030/', '8030/log', '8030/api/show_proc?path=/'])
@@ -149,7 +153,9 @@ describeInLab('the other accounts of a machine', () => {
 
     it("lets a log shipper read the logs and no data, after the manual's command", async () => {
       const host = cluster.host(1);
-      const command = shBlock('security.md', 'setfacl').replaceAll('sudo ', '').replaceAll('vector', '65534');
+      const command = shBlock('security.md', 'setfacl')
+        .replaceAll('sudo ', '')
+        .replaceAll('vector', '65534');
       await must(host, command);
 
       const readable = await readableOn(host);
@@ -186,7 +192,9 @@ describeInLab('the other accounts of a machine', () => {
       };
       declare(1, 'default');
       rmSync(project.generated, { recursive: true });
-      expect(await runIn({ folder: project.folder, env: {}, bundle }, 'compile')).toMatchObject({ code: 0 });
+      expect(await runIn({ folder: project.folder, env: {}, bundle }, 'compile')).toMatchObject({
+        code: 0,
+      });
       project.commit('Compile with 0.10.0');
       const { code, screen } = await runIn(oldClone, 'deploy', '--yes');
       expect(code, screen).toBe(0);

@@ -23,7 +23,10 @@ const git = (...words: string[]): string =>
 const declare = (timeout: number, more = {}): void =>
   cluster.declare({ more: { allow_outage: true, variables: { query_timeout: timeout }, ...more } });
 
-async function job(name: string, variables = {}): Promise<{ readonly exitCode: number; readonly log: string }> {
+async function job(
+  name: string,
+  variables = {},
+): Promise<{ readonly exitCode: number; readonly log: string }> {
   const { script, after_script = [':'] } = pipeline[name];
   const lines = ['exec 2>&1', 'after() {', ...after_script, '}', 'trap after EXIT', ...script];
   const child = spawn('bash', ['-ec', lines.join('\n')], {
@@ -60,9 +63,9 @@ async function expectRefusedDeploy(words: string): Promise<void> {
 }
 
 const queryTimeout = async () =>
-  (await cluster.sql(cluster.host(0), 'SHOW GLOBAL VARIABLES')).find(row => row['Variable_name'] === 'query_timeout')?.[
-    'Value'
-  ];
+  (await cluster.sql(cluster.host(0), 'SHOW GLOBAL VARIABLES')).find(
+    row => row['Variable_name'] === 'query_timeout',
+  )?.['Value'];
 
 beforeAll(() => {
   mkdirSync(dirname(inClone(pipeline.variables.PROGRAM)), { recursive: true });
@@ -83,7 +86,9 @@ it('the pipeline shows the steps of a new cluster, deploys them, and records who
 
   await passes('deploy');
   expect(await queryTimeout()).toBe('500');
-  const { stdout } = await cluster.host(0).run(`cat ${cluster.host(0).deployDir}/state/history/*.json`);
+  const { stdout } = await cluster
+    .host(0)
+    .run(`cat ${cluster.host(0).deployDir}/state/history/*.json`);
   expect(JSON.parse(stdout)).toMatchObject({ actor: 'olga', why: PIPELINE_URL });
 });
 
@@ -120,8 +125,16 @@ it('a saved plan is refused after a further merge', async () => {
 
 it.each([
   ['the empty file of a plan that could not start', () => '', 'holds no plan'],
-  ['the output of `status`', (plan: object) => JSON.stringify({ ...plan, mode: 'status' }), 'holds no plan'],
-  ['a plan without its steps', (plan: object) => JSON.stringify({ ...plan, approval: null }), 'holds no plan'],
+  [
+    'the output of `status`',
+    (plan: object) => JSON.stringify({ ...plan, mode: 'status' }),
+    'holds no plan',
+  ],
+  [
+    'a plan without its steps',
+    (plan: object) => JSON.stringify({ ...plan, approval: null }),
+    'holds no plan',
+  ],
 ])('%s allows nothing', async (_name, damage, words) => {
   await passes('plan');
   writeFileSync(inClone('plan-lab.json'), damage(artifact('plan-lab.json')));
@@ -144,12 +157,16 @@ it('a job with a bad key shows why, and advises no command of GitHub', async () 
 
   const { exitCode, log } = await job('plan', { SSH_KEY_FILE: inClone('key.json') });
 
-  expect([exitCode, log]).toEqual([1, expect.stringMatching(/^failed\nE_KEY_FORMAT .+ Paste the whole file/m)]);
+  expect([exitCode, log]).toEqual([
+    1,
+    expect.stringMatching(/^failed\nE_KEY_FORMAT .+ Paste the whole file/m),
+  ]);
   expect(log).not.toMatch(/gh secret|GitHub/);
 });
 
 it('the scheduled jobs take the steps that wait for the window, and drift is red until a deploy has approved them', async () => {
-  const timeOfDayIn = (hours: number): string => new Date(Date.now() + hours * 3_600_000).toISOString().slice(11, 16);
+  const timeOfDayIn = (hours: number): string =>
+    new Date(Date.now() + hours * 3_600_000).toISOString().slice(11, 16);
   const more = {
     allow_outage: true,
     variables: { query_timeout: 502 },
@@ -166,7 +183,10 @@ it('the scheduled jobs take the steps that wait for the window, and drift is red
 
   const night = '--import=data:text/javascript,Date.now=(now=>()=>now()+12*3600000)(Date.now)';
   const { exitCode, log } = await job('window', { NODE_OPTIONS: night });
-  expect([exitCode, await cluster.touchedSince(before)], log).toEqual([0, [`${cluster.host(0).address} starrocks-be`]]);
+  expect([exitCode, await cluster.touchedSince(before)], log).toEqual([
+    0,
+    [`${cluster.host(0).address} starrocks-be`],
+  ]);
 });
 
 it('the job `backup` fails for a cluster that names no bucket', async () => {

@@ -9,9 +9,12 @@ const VERDICT = /cannot\s+take\s+writes/;
 
 const cluster = await clusterInSandbox();
 
-const onTwoMachines = (command: string) => Promise.all([1, 2].map(index => cluster.host(index).run(command)));
+const onTwoMachines = (command: string) =>
+  Promise.all([1, 2].map(index => cluster.host(index).run(command)));
 
-it('with one of three BEs down, `status` says that new partitions fail', { timeout: 240_000 }, async () => {
+it('with one of three BEs down, `status` says that new partitions fail', {
+  timeout: 240_000,
+}, async () => {
   cluster.declare({ password: true });
   cluster.project.env = { STARROCKS_PASSWORD: OLD_PASSWORD };
   await cluster.deploy();
@@ -28,7 +31,10 @@ it('with one of three BEs down, `status` says that new partitions fail', { timeo
 it('with two down, `doctor` and `diagnose` exit with 1', { timeout: 240_000 }, async () => {
   await onTwoMachines('docker stop starrocks-be');
   for (const command of ['doctor', 'diagnose'])
-    expect(await runIn(cluster.project, command)).toEqual({ code: 1, screen: expect.stringMatching(VERDICT) });
+    expect(await runIn(cluster.project, command)).toEqual({
+      code: 1,
+      screen: expect.stringMatching(VERDICT),
+    });
 });
 
 it('`password` changes the password, says so, and exits with 1', { timeout: 240_000 }, async () => {

@@ -10,7 +10,8 @@ import { epilogue } from './epilogue.ts';
 const cluster = await clusterInSandbox();
 const { project } = cluster;
 const onMachine = (path: string) => `${cluster.host(0).deployDir}/${path}`;
-const git = (...words: string[]) => execFileSync('git', ['-C', project.folder, ...words], { encoding: 'utf8' });
+const git = (...words: string[]) =>
+  execFileSync('git', ['-C', project.folder, ...words], { encoding: 'utf8' });
 const transcript = (name: string) => readFileSync(`test/stand-in/transcripts/4.1/${name}`, 'utf8');
 
 function declare(query_timeout: number, machines = 2): void {
@@ -42,15 +43,23 @@ describe('a checkout that has not pulled', () => {
 
     git('switch', '-q', 'outdated');
     for (const hosts of [[], [cluster.host(1).address]])
-      expect((await cluster.run('deploy', { hosts })).problems).toMatchObject([{ code: 'E_NOT_A_DESCENDANT' }]);
+      expect((await cluster.run('deploy', { hosts })).problems).toMatchObject([
+        { code: 'E_NOT_A_DESCENDANT' },
+      ]);
     git('switch', '-q', '-');
   });
 });
 
 describe("a node's secret", () => {
   const restart = (more = {}) =>
-    cluster.run('restart', { hosts: [cluster.host(0).address], service: 'starrocks-be', reason: 'test', ...more });
-  const stored = (file = onMachine('state/be/secrets')) => /^LAKE_SECRET=(.*)/m.exec(readFileSync(file, 'utf8'))?.[1];
+    cluster.run('restart', {
+      hosts: [cluster.host(0).address],
+      service: 'starrocks-be',
+      reason: 'test',
+      ...more,
+    });
+  const stored = (file = onMachine('state/be/secrets')) =>
+    /^LAKE_SECRET=(.*)/m.exec(readFileSync(file, 'utf8'))?.[1];
 
   it('changes only if the approved plan has named it', async () => {
     const approved = async () => {
@@ -59,7 +68,10 @@ describe("a node's secret", () => {
     };
     const before = await approved();
     project.env = { LAKE: 'second-value' };
-    expect([(await restart(before)).problems, stored()]).toMatchObject([[{ code: 'E_NOT_APPROVED' }], 'first-value']);
+    expect([(await restart(before)).problems, stored()]).toMatchObject([
+      [{ code: 'E_NOT_APPROVED' }],
+      'first-value',
+    ]);
 
     const { record } = await restart(await approved());
     expect([record?.headline, stored()]).toEqual([
@@ -72,7 +84,9 @@ describe("a node's secret", () => {
     project.env = { LAKE: 'first-value' };
     const { outcome, waiting } = await restart();
     expect([outcome, stored()]).toEqual(['differs', 'second-value']);
-    expect(waiting).toMatchObject([{ code: 'E_SECRET_OUTDATED', message: expect.stringMatching(/^LAKE is outdated/) }]);
+    expect(waiting).toMatchObject([
+      { code: 'E_SECRET_OUTDATED', message: expect.stringMatching(/^LAKE is outdated/) },
+    ]);
 
     declare(900, 3);
     await cluster.deploy();
@@ -80,7 +94,10 @@ describe("a node's secret", () => {
   });
 
   it('goes back on purpose', async () => {
-    expect([(await restart({ revertsSecrets: true })).outcome, stored()]).toEqual(['changed', 'first-value']);
+    expect([(await restart({ revertsSecrets: true })).outcome, stored()]).toEqual([
+      'changed',
+      'first-value',
+    ]);
   });
 });
 
@@ -100,7 +117,10 @@ describe('history', () => {
   it("finds each SET GLOBAL in a real FE's audit log, with its user", async () => {
     // The machine's clock is known only to a second, and this must not count as a part of the last run.
     const time = new Date(Date.now() + 5000).toISOString().replace('T', ' ');
-    appendFileSync(onMachine('log/fe/fe.audit.log'), transcript('set-global-audit.txt').replace(/^\d\S+ \S+/gm, time));
+    appendFileSync(
+      onMachine('log/fe/fe.audit.log'),
+      transcript('set-global-audit.txt').replace(/^\d\S+ \S+/gm, time),
+    );
     expect((await command('history')).match(/(?<=SET GLOBAL ).*/g)?.sort()).toEqual([
       'insert_timeout = 99, by root',
       'pipeline_dop = 1, by root',
@@ -117,13 +137,19 @@ describe('the secrets that a real FE has logged', () => {
     async options => {
       appendFileSync(onMachine('log/fe/fe.log'), transcript('logged-secrets.txt'));
       const output = await command('logs', ...options);
-      expect([output.includes('aws.s3.secret_key=***'), output.match(/ZZ\d\d/g)]).toEqual([true, null]);
+      expect([output.includes('aws.s3.secret_key=***'), output.match(/ZZ\d\d/g)]).toEqual([
+        true,
+        null,
+      ]);
     },
   );
 
   it('are not in the folder for support, which git ignores', async () => {
     await command('logs', '--out', 'support');
-    const log = readFileSync(`${project.folder}/support/${cluster.host(0).address}/starrocks-fe/fe.log`, 'utf8');
+    const log = readFileSync(
+      `${project.folder}/support/${cluster.host(0).address}/starrocks-fe/fe.log`,
+      'utf8',
+    );
     expect([log.includes('aws.s3.secret_key=***'), log.match(/ZZ\d\d/g)]).toEqual([true, null]);
     expect(git('status', '--porcelain', 'support')).toBe('');
   });

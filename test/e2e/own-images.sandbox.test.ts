@@ -27,7 +27,9 @@ async function expectRefusal(mode: 'plan' | 'deploy', message: string): Promise<
   const before = await cluster.containers();
   const { problems } = await cluster.run(mode);
 
-  expect(problems).toMatchObject([{ code: 'E_VERSION_IMAGE', message: expect.stringContaining(message) }]);
+  expect(problems).toMatchObject([
+    { code: 'E_VERSION_IMAGE', message: expect.stringContaining(message) },
+  ]);
   expect(await cluster.containers()).toEqual(before);
 }
 
@@ -64,16 +66,23 @@ describe('a cluster with own images, whose tags name no release', () => {
     declare('3.5.21', 'r7', 'r8');
     await cluster.deploy();
 
-    expect([await cluster.touchedSince(before), await copiesOfMetadata()]).toEqual([[`${address} starrocks-be`], []]);
+    expect([await cluster.touchedSince(before), await copiesOfMetadata()]).toEqual([
+      [`${address} starrocks-be`],
+      [],
+    ]);
   });
 
   it('is upgraded with a copy of the metadata, and rolled back', async () => {
     declare('4.0.18', 'r9', 'r9');
-    expect((await cluster.deploy()).frontends).toMatchObject([{ Version: expect.stringMatching(/^4\.0\.18-/) }]);
+    expect((await cluster.deploy()).frontends).toMatchObject([
+      { Version: expect.stringMatching(/^4\.0\.18-/) },
+    ]);
     expect(await copiesOfMetadata()).toHaveLength(1);
 
     declare('3.5.21', 'r7', 'r8');
-    expect((await cluster.deploy()).frontends).toMatchObject([{ Version: expect.stringMatching(/^3\.5\.21-/) }]);
+    expect((await cluster.deploy()).frontends).toMatchObject([
+      { Version: expect.stringMatching(/^3\.5\.21-/) },
+    ]);
   });
 });
 

@@ -16,7 +16,11 @@ let watch: ArgvWatch;
 /** The output of all commands in this file. */
 let said = '';
 
-const [FIRST, SECOND, THIRD] = [`marked "f1rst/w=rd' \\ of root`, 'marked second+word', 'marked-third%20word'] as const;
+const [FIRST, SECOND, THIRD] = [
+  `marked "f1rst/w=rd' \\ of root`,
+  'marked second+word',
+  'marked-third%20word',
+] as const;
 const forms = [FIRST, SECOND, THIRD].flatMap(formsOf);
 /**
  * Root's password changes on a running cluster, as a person does it in a terminal. The tests build on one another. FEs of
@@ -37,14 +41,42 @@ afterAll(() => watch?.end());
  * Runs `starrocks-ha password` with these two passwords in its environment.
  * @param answer of a person in a terminal; without one, nobody is asked
  */
-function change(old: string, wanted: string, answer?: string): Promise<{ code: number | null; stdout: string }> {
+function change(
+  old: string,
+  wanted: string,
+  answer?: string,
+): Promise<{ code: number | null; stdout: string }> {
   const { project } = cluster;
-  const files = ['--generated', project.generated, '--cluster', join(project.folder, 'cluster.yaml')];
-  const words = [process.execPath, ...program(), 'password', ...files, '--identity', project.keepKey()];
-  const inTerminal = ['script', '--quiet', '--return', '--command', words.map(shellQuote).join(' '), '/dev/null'];
+  const files = [
+    '--generated',
+    project.generated,
+    '--cluster',
+    join(project.folder, 'cluster.yaml'),
+  ];
+  const words = [
+    process.execPath,
+    ...program(),
+    'password',
+    ...files,
+    '--identity',
+    project.keepKey(),
+  ];
+  const inTerminal = [
+    'script',
+    '--quiet',
+    '--return',
+    '--command',
+    words.map(shellQuote).join(' '),
+    '/dev/null',
+  ];
   const [command = '', ...args] = answer === undefined ? [...words, '--yes'] : inTerminal;
   const child = spawn(command, args, {
-    env: { PATH: process.env['PATH'], USER: 'ada', STARROCKS_PASSWORD: old, STARROCKS_PASSWORD_NEW: wanted },
+    env: {
+      PATH: process.env['PATH'],
+      USER: 'ada',
+      STARROCKS_PASSWORD: old,
+      STARROCKS_PASSWORD_NEW: wanted,
+    },
   });
   let stdout = '';
   child.stdout.on('data', chunk => {
@@ -79,7 +111,10 @@ const nowhere = [false, false, false];
 
 it('`password` shows its plan in a terminal, and changes nothing without a yes', async () => {
   const { code, stdout } = await change(FIRST, SECOND, '');
-  expect([code, stdout]).toEqual([2, expect.stringMatching(/set root's password.+Change it\?.+Nothing was changed/s)]);
+  expect([code, stdout]).toEqual([
+    2,
+    expect.stringMatching(/set root's password.+Change it\?.+Nothing was changed/s),
+  ]);
   expect(await takes(FIRST)).toEqual(everywhere);
 });
 
@@ -87,21 +122,29 @@ it("`password` changes root's password on every FE, restarts nothing, and says w
   const before = await cluster.containers();
   const { code, stdout } = await change(FIRST, SECOND, 'y');
   expect(code, said).toBe(0);
-  expect(stdout).toMatch(/lab: the new password is in effect\. Now put it into STARROCKS_PASSWORD, /);
+  expect(stdout).toMatch(
+    /lab: the new password is in effect\. Now put it into STARROCKS_PASSWORD, /,
+  );
   expect([await takes(SECOND), await takes(FIRST)]).toEqual([everywhere, nowhere]);
   expect(await cluster.touchedSince(before)).toEqual([]);
 });
 
 it('deploys fail with E_PASSWORD_WRONG after a password change until they get the new password', async () => {
   const [problem] = (await cluster.run('deploy')).problems;
-  expect(problem).toMatchObject({ code: 'E_PASSWORD_WRONG', hint: expect.stringContaining('If it was changed') });
+  expect(problem).toMatchObject({
+    code: 'E_PASSWORD_WRONG',
+    hint: expect.stringContaining('If it was changed'),
+  });
   cluster.project.env = { STARROCKS_PASSWORD: SECOND };
   expect(codesOf(await cluster.run('deploy'))).toEqual([]);
 });
 
 it('`password` succeeds when it runs again, and says that the new password is already in force', async () => {
   const { code, stdout } = await change(FIRST, SECOND);
-  expect([code, stdout]).toEqual([0, expect.stringMatching(/^lab: the new password is in effect already\. Now put/m)]);
+  expect([code, stdout]).toEqual([
+    0,
+    expect.stringMatching(/^lab: the new password is in effect already\. Now put/m),
+  ]);
 });
 
 it('a password change that is killed midway is finished by the next run', async () => {
@@ -132,7 +175,9 @@ it('`password` leaks no password into its output, the arguments of a process, or
   // Otherwise these files would prove nothing.
   expect(texts.some(({ text }) => text.includes('SET PASSWORD'))).toBe(true);
   expect(texts.some(({ text }) => text.includes('"mode":"password"'))).toBe(true);
-  expect(texts.filter(({ text }) => forms.some(form => text.includes(form))).map(({ file }) => file)).toEqual([]);
+  expect(
+    texts.filter(({ text }) => forms.some(form => text.includes(form))).map(({ file }) => file),
+  ).toEqual([]);
 });
 
 epilogue(() => {

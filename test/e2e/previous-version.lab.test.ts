@@ -38,9 +38,15 @@ function story(): void {
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
 
   /** Runs the program that is installed in `home`, which by default is the cluster's repository. */
-  async function succeeds(words: readonly string[], home = cluster.project.folder): Promise<string> {
+  async function succeeds(
+    words: readonly string[],
+    home = cluster.project.folder,
+  ): Promise<string> {
     const { folder, env } = cluster.project;
-    const { exitCode, stdout, stdall } = await outputIn({ folder, env, bundle: join(home, PROGRAM) }, words);
+    const { exitCode, stdout, stdall } = await outputIn(
+      { folder, env, bundle: join(home, PROGRAM) },
+      words,
+    );
     expect(exitCode, stdall).toBe(0);
     return stdout;
   }
@@ -57,9 +63,16 @@ function story(): void {
     const failures: string[] = [];
     let row = 0;
     const request = async (): Promise<void> => {
-      for (const statement of [`INSERT INTO sales.loaded VALUES (${++row})`, allRowsOf('sales.loaded')])
+      for (const statement of [
+        `INSERT INTO sales.loaded VALUES (${++row})`,
+        allRowsOf('sales.loaded'),
+      ])
         await sql(statement).catch(error => failures.push(`${error}`));
-      const answer = await streamLoad(`${cluster.host(row % 3).address}:8030`, 'sales.loaded', `${++row}`);
+      const answer = await streamLoad(
+        `${cluster.host(row % 3).address}:8030`,
+        'sales.loaded',
+        `${++row}`,
+      );
       if (answer !== 'Success') failures.push(answer);
     };
 
@@ -88,13 +101,17 @@ function story(): void {
     await cluster.client();
     await sql(PATIENT_PLANNER);
     await sql('CREATE DATABASE sales');
-    await sql('CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "3")');
+    await sql(
+      'CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "3")',
+    );
     await sql('INSERT INTO sales.orders VALUES (7)');
     await succeeds(['backup']);
   });
 
   it('the update asks for two decisions, restarts no node, and fails no request of an outside client', async () => {
-    await sql('CREATE TABLE IF NOT EXISTS sales.loaded (id BIGINT) PROPERTIES ("replication_num" = "3")');
+    await sql(
+      'CREATE TABLE IF NOT EXISTS sales.loaded (id BIGINT) PROPERTIES ("replication_num" = "3")',
+    );
     const before = await cluster.containers();
     const isOpen = (port: number) => takesConnection(cluster.host(1).address, port);
 
@@ -104,11 +121,18 @@ function story(): void {
       cluster.project.commit('Update');
 
       const { folder, env } = cluster.project;
-      const run = (...words: string[]) => outputIn({ folder, env, bundle: join(folder, PROGRAM) }, words);
+      const run = (...words: string[]) =>
+        outputIn({ folder, env, bundle: join(folder, PROGRAM) }, words);
       const deploy = await run('deploy', '--yes');
-      expect([deploy.exitCode, await isOpen(9020), await isOpen(9050)], deploy.stdall).toEqual([2, false, false]);
+      expect([deploy.exitCode, await isOpen(9020), await isOpen(9050)], deploy.stdall).toEqual([
+        2,
+        false,
+        false,
+      ]);
 
-      expect(await streamLoad(`${cluster.host(0).address}:8030`, 'sales.loaded', '0')).toBe('Success');
+      expect(await streamLoad(`${cluster.host(0).address}:8030`, 'sales.loaded', '0')).toBe(
+        'Success',
+      );
       const drift = await run('drift');
       const said = drift.stdall.replace(/\s+/g, ' ');
       expect(drift.exitCode, said).toBe(2);

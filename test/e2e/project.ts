@@ -1,5 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { compile } from '#compiler/compile.ts';
@@ -43,10 +51,14 @@ export class Project {
   /** Commits everything; the clone is its own repository. */
   commit(message: string): void {
     const git = (...args: string[]) =>
-      execFileSync('git', ['-c', 'user.name=somebody', '-c', 'user.email=somebody@example.com', ...args], {
-        cwd: this.folder,
-        stdio: 'pipe',
-      });
+      execFileSync(
+        'git',
+        ['-c', 'user.name=somebody', '-c', 'user.email=somebody@example.com', ...args],
+        {
+          cwd: this.folder,
+          stdio: 'pipe',
+        },
+      );
     if (!existsSync(join(this.folder, '.git'))) git('init', '-q', '-b', 'main');
     git('add', '-A');
     git('commit', '-q', '--allow-empty', '--no-gpg-sign', '-m', message);
@@ -71,7 +83,11 @@ export class Project {
         watch(progress);
         onProgress(progress);
       };
-      return dispatchClusterCommand(this.input(mode, input), { env: this.env, onProgress: both, signal });
+      return dispatchClusterCommand(this.input(mode, input), {
+        env: this.env,
+        onProgress: both,
+        signal,
+      });
     });
   }
 

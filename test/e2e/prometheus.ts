@@ -12,8 +12,11 @@ const PROGRAM = 'prometheus';
  * A suite that needs Prometheus.
  * @param others programs that it needs too
  */
-export const describeWithPrometheus = (name: string, tests: () => void, others: readonly string[] = []): void =>
-  describeWith([PROGRAM, ...others], name, tests);
+export const describeWithPrometheus = (
+  name: string,
+  tests: () => void,
+  others: readonly string[] = [],
+): void => describeWith([PROGRAM, ...others], name, tests);
 
 export interface Found {
   readonly metric: Readonly<Record<string, string>>;

@@ -46,7 +46,9 @@ function pullsFromRegistry(): void {
     writeFileSync(join(root, 'tmp/registry.yml'), registryConfig(registry));
     await onHost(`cd /tmp && openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=lab -addext subjectAltName=IP:${address} \
       -keyout key.pem -out ca.crt && install -D -t /etc/docker/certs.d/${registry} ca.crt`);
-    await onHost('docker-registry serve /tmp/registry.yml >/tmp/registry.log 2>&1 & echo $! >/tmp/registry.pid');
+    await onHost(
+      'docker-registry serve /tmp/registry.yml >/tmp/registry.log 2>&1 & echo $! >/tmp/registry.pid',
+    );
     await onHost(BUILD_IMAGE);
     const pushed = await vi.waitFor(() => onHost('docker push $NAME'), { timeout: 60_000 });
     digest = /sha256:\w{64}/.exec(pushed)?.[0] ?? expect.unreachable(pushed);
@@ -68,8 +70,13 @@ function pullsFromRegistry(): void {
   it('unpacks all layers with their owners, returns the digest, and leaves nothing in the engine', async () => {
     const target = join(folder, 'fe');
     expect(await fromRegistry(name, target)).toBe(digest);
-    expect([readdirSync(`${target}/opt`), statSync(`${target}/opt/new`).uid]).toEqual([['kept', 'new'], 1000]);
-    expect(JSON.parse(readFileSync(`${target}.json`, 'utf8'))).toMatchObject({ WorkingDir: '/opt' });
+    expect([readdirSync(`${target}/opt`), statSync(`${target}/opt/new`).uid]).toEqual([
+      ['kept', 'new'],
+      1000,
+    ]);
+    expect(JSON.parse(readFileSync(`${target}.json`, 'utf8'))).toMatchObject({
+      WorkingDir: '/opt',
+    });
     expect(await onHost('docker images -aq; docker ps -aq')).toBe('');
   });
 
@@ -82,7 +89,9 @@ function pullsFromRegistry(): void {
   it('does not take a registry that is down for one without the release', async () => {
     await onHost('kill -KILL $(cat /tmp/registry.pid)');
     expect(() => isPublished(name)).toThrow('does not say');
-    await expect(fromRegistry(name, join(folder, 'never'))).rejects.toThrow(`could not pull ${name}`);
+    await expect(fromRegistry(name, join(folder, 'never'))).rejects.toThrow(
+      `could not pull ${name}`,
+    );
   });
 }
 
@@ -106,10 +115,16 @@ describeInLab('npm run test:real', () => {
       expect(created.paths.filter(existsSync)).toHaveLength(4);
       return created;
     };
-    const { paths, network } = await vi.waitFor(read, { timeout: 120_000 }).finally(() => limit.abort());
+    const { paths, network } = await vi
+      .waitFor(read, { timeout: 120_000 })
+      .finally(() => limit.abort());
     expect([await ended, paths.filter(existsSync)]).toEqual([false, []]);
     expect(network).not.toBe(readlinkSync('/proc/self/ns/net'));
   });
 
-  describeWith(['docker-registry', 'openssl', 'busybox'], 'with a real registry', pullsFromRegistry);
+  describeWith(
+    ['docker-registry', 'openssl', 'busybox'],
+    'with a real registry',
+    pullsFromRegistry,
+  );
 });

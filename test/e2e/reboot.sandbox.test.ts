@@ -19,7 +19,8 @@ const boots = () => cluster.hosts.map(host => readFileSync(join(host.folder, 'bo
 /** Whether each host has rebooted since then. */
 const rebootedSince = (before: readonly string[]) => boots().map((id, at) => id !== before[at]);
 
-const reboot = (input: Partial<RunInput> = {}) => cluster.run('reboot', { reason: 'a new kernel', ...input });
+const reboot = (input: Partial<RunInput> = {}) =>
+  cluster.run('reboot', { reason: 'a new kernel', ...input });
 
 const rebootsOf = (report: Parameters<typeof titlesOf>[0]) =>
   titlesOf(report).filter(title => title.startsWith('reboot'));
@@ -49,7 +50,12 @@ describe('a reboot of machines', () => {
       cluster.host(0).sever();
       cluster.host(0).mend();
     });
-    expect([isCut, report.problems, report.dangers, report.outcome]).toEqual([true, [], [], 'changed']);
+    expect([isCut, report.problems, report.dangers, report.outcome]).toEqual([
+      true,
+      [],
+      [],
+      'changed',
+    ]);
     expect(rebootedSince(before)).toEqual([false, true, false]);
     expect(readFileSync(join(second.folder, 'patched'), 'utf8')).toBe(`it's ${second.folder}`);
     expect(await cluster.touchedSince(containers)).toEqual(
@@ -57,7 +63,8 @@ describe('a reboot of machines', () => {
     );
     const { frontends, backends, findings } = await cluster.run('status');
     expect(findings.filter(({ severity }) => severity === 'error')).toEqual([]);
-    for (const rows of [frontends, backends]) expect(column(rows, 'Alive')).toEqual(['true', 'true', 'true']);
+    for (const rows of [frontends, backends])
+      expect(column(rows, 'Alive')).toEqual(['true', 'true', 'true']);
   });
 
   it('stops at a machine where the `before` command fails, and the next run reboots only the remaining ones', async () => {

@@ -47,7 +47,9 @@ describeInLab('a drill on a copy of a cluster that still runs', () => {
     const result = await work();
     await real.expectAllRows();
     await expect.poll(() => client.written, { timeout: 30_000 }).toBeGreaterThan(written);
-    expect(await real.sql(real.host(0), 'SHOW BACKENDS')).toMatchObject([{ Alive: 'true', ErrMsg: '' }]);
+    expect(await real.sql(real.host(0), 'SHOW BACKENDS')).toMatchObject([
+      { Alive: 'true', ErrMsg: '' },
+    ]);
     expect(await real.containers()).toEqual(containers);
     return result;
   }

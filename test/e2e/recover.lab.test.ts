@@ -11,7 +11,14 @@ import { becomes, codesOf, column, problemsOf, titlesOf } from './cluster.ts';
 import { killedAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { storyRelease } from './played-releases.ts';
-import { advisedRecoveryOf, commandIn, HOME, META, RECOVERY_DEFAULTS, repairIn } from './recovery-commands.ts';
+import {
+  advisedRecoveryOf,
+  commandIn,
+  HOME,
+  META,
+  RECOVERY_DEFAULTS,
+  repairIn,
+} from './recovery-commands.ts';
 import { CLIENT_DATABASE } from './writing-client.ts';
 
 const FRESH = `${CLIENT_DATABASE}.fresh`;
@@ -29,7 +36,8 @@ describeInLab('the worst days of one cluster', () => {
   let cluster: LabCluster;
   let [a, b, c] = [] as unknown as [LabHost, LabHost, LabHost];
 
-  const declare = (...hosts: LabHost[]) => cluster.declare({ hosts, password: true, defaults: RECOVERY_DEFAULTS });
+  const declare = (...hosts: LabHost[]) =>
+    cluster.declare({ hosts, password: true, defaults: RECOVERY_DEFAULTS });
 
   inOwnLab({ machines: 5, version: storyRelease(), limits: { ssh: 8 } }, made => {
     cluster = made;
@@ -45,9 +53,16 @@ describeInLab('the worst days of one cluster', () => {
   const advisedRecovery = (code?: string) => advisedRecoveryOf(cluster, code);
 
   /** @param outcome `failed` if too few BEs are left for writes */
-  async function expectRecovery(words: string, outcome: 'changed' | 'failed' = 'changed'): Promise<RunReport> {
+  async function expectRecovery(
+    words: string,
+    outcome: 'changed' | 'failed' = 'changed',
+  ): Promise<RunReport> {
     const report = await repair(words);
-    expect([problemsOf(report), report.outcome, column(report.frontends, 'Role')]).toEqual([[], outcome, ['LEADER']]);
+    expect([problemsOf(report), report.outcome, column(report.frontends, 'Role')]).toEqual([
+      [],
+      outcome,
+      ['LEADER'],
+    ]);
     await cluster.expectAllRows();
     return report;
   }
@@ -62,12 +77,17 @@ describeInLab('the worst days of one cluster', () => {
 
   async function expectThreeFrontendsAfterDeploy(): Promise<void> {
     const report = await repair('deploy');
-    expect([problemsOf(report), column(report.frontends, 'Alive')]).toEqual([[], ['true', 'true', 'true']]);
+    expect([problemsOf(report), column(report.frontends, 'Alive')]).toEqual([
+      [],
+      ['true', 'true', 'true'],
+    ]);
     await expectFurtherRows();
   }
 
   const expectNoWrites = (host: LabHost) =>
-    expect(sql(host, `INSERT INTO ${CLIENT_DATABASE}.orders VALUES (1)`)).rejects.toThrow('disable_load_job');
+    expect(sql(host, `INSERT INTO ${CLIENT_DATABASE}.orders VALUES (1)`)).rejects.toThrow(
+      'disable_load_job',
+    );
 
   const logLines = async (host: LabHost, text: string): Promise<number> =>
     Number((await host.run(`docker logs starrocks-fe 2>&1 | grep -c '${text}'`)).stdout);
@@ -77,7 +97,9 @@ describeInLab('the worst days of one cluster', () => {
 
   it('`recover` refuses a cluster with a leader', async () => {
     await expectThreeFrontendsAfterDeploy();
-    expect(codesOf(await repair(`recover --lost ${a.address},${b.address} --reason mistake`))).toEqual(['E_RECOVER']);
+    expect(
+      codesOf(await repair(`recover --lost ${a.address},${b.address} --reason mistake`)),
+    ).toEqual(['E_RECOVER']);
   });
 
   it('a current survivor is reset once and has all rows, although the run and the FE are killed half way', async () => {
@@ -100,7 +122,10 @@ describeInLab('the worst days of one cluster', () => {
     const before = await cluster.containers([c]);
     await Promise.all([a.boot(), b.boot()]);
     for (const host of [a, b])
-      await becomes(async () => (await logLines(host, 'leads the cluster without this FE')) > 0, true);
+      await becomes(
+        async () => (await logLines(host, 'leads the cluster without this FE')) > 0,
+        true,
+      );
     expect(await sql(c, 'SHOW BACKENDS')).toMatchObject([{ IP: c.address }]);
     await expectThreeFrontendsAfterDeploy();
     expect(await cluster.containers([c])).toEqual(before);
@@ -108,16 +133,24 @@ describeInLab('the worst days of one cluster', () => {
 
   it('a survivor that lagged gets the missed rows back, and takes no write until a missed table is given up', async () => {
     await must(b, 'docker stop starrocks-fe');
-    await sql(c, `CREATE TABLE ${FRESH} (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1`);
+    await sql(
+      c,
+      `CREATE TABLE ${FRESH} (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1`,
+    );
     await sql(c, `INSERT INTO ${FRESH} VALUES (1)`);
     await expectFurtherRows();
-    await Promise.all([a, c].map(host => must(host, `docker kill starrocks-fe && rm -r ${META}/*`)));
+    await Promise.all(
+      [a, c].map(host => must(host, `docker kill starrocks-fe && rm -r ${META}/*`)),
+    );
 
     const stopped = await repair(await advisedRecovery());
     expect(codesOf(stopped), problemsOf(stopped).join()).toEqual(['E_RECOVERY_LOSS']);
-    expect(stopped.steps.find(({ title }) => title.startsWith('raise'))?.reason).toContain(`${CLIENT_DATABASE}.stock`);
+    expect(stopped.steps.find(({ title }) => title.startsWith('raise'))?.reason).toContain(
+      `${CLIENT_DATABASE}.stock`,
+    );
     const [loss] = stopped.problems;
-    const [, tablet] = /1 tablet of the unknown table \d+ with 1 row \((\d+)\)/.exec(String(loss?.detail)) ?? [];
+    const [, tablet] =
+      /1 tablet of the unknown table \d+ with 1 row \((\d+)\)/.exec(String(loss?.detail)) ?? [];
     await must(b, `ls -d ${HOME}/data/be/storage/data/*/${tablet}`);
     await expectNoWrites(b);
     expect((await repair('diagnose')).diagnoses[0]?.code).toBe('D_RECOVERING');
@@ -129,18 +162,26 @@ describeInLab('the worst days of one cluster', () => {
 
   it("root's lost password is reset as the manual says, and no outsider logs in meanwhile", async () => {
     await sql(b, "SET PASSWORD = PASSWORD('nobody knows this')");
-    await becomes(async () => /Reset a lost root password/.test(JSON.stringify(await repair('status'))), true);
+    await becomes(
+      async () => /Reset a lost root password/.test(JSON.stringify(await repair('status'))),
+      true,
+    );
     const steps = passwordSteps();
     expect(steps).toHaveLength(4);
     for (const [at, commands] of steps.entries()) {
-      await must(a, `printf '%s\\n' ${shellQuote(PASSWORD)} | bash -e -o pipefail -c ${shellQuote(commands)}`);
+      await must(
+        a,
+        `printf '%s\\n' ${shellQuote(PASSWORD)} | bash -e -o pipefail -c ${shellQuote(commands)}`,
+      );
       if (at === steps.length - 1) break;
       await expect(sql(a, 'SELECT 1', '')).rejects.toThrow('ECONNREFUSED');
       await expect(sql(b, 'SELECT 1', '')).rejects.toThrow('Access denied');
       // A proxy comes from a machine of the cluster, which may be this one.
       for (const from of [a, b])
         for (const port of [9030, 8030])
-          expect((await from.run(`bash -c ': </dev/tcp/${a.address}/${port}'`)).stderr).toContain('refused');
+          expect((await from.run(`bash -c ': </dev/tcp/${a.address}/${port}'`)).stderr).toContain(
+            'refused',
+          );
     }
     await becomes(async () => (await repair('status')).outcome, 'converged');
     await expect(sql(a, 'SELECT 1', '')).rejects.toThrow('Access denied');
@@ -163,7 +204,8 @@ describeInLab('the worst days of one cluster', () => {
     await must(c, 'docker stop starrocks-fe');
     await expectFurtherRows();
     await Promise.all([a, b, c].map(host => host.kill()));
-    for (const host of [a, b, c]) host.readdress(host.address.replace(/\d+$/, last => String(Number(last) + 100)));
+    for (const host of [a, b, c])
+      host.readdress(host.address.replace(/\d+$/, last => String(Number(last) + 100)));
     await Promise.all([a, b, c].map(host => host.boot()));
     declare(c, a, b);
     const report = await expectRecovery(await advisedRecovery('E_ADDRESS_MOVED'));
@@ -177,7 +219,11 @@ describeInLab('the worst days of one cluster', () => {
     await must(c, `printf '${lines}' >>${HOME}/conf/fe/fe.conf && docker restart starrocks-fe`);
     await becomes(
       healthOf,
-      expect.arrayContaining(['fail two-leaders', 'fail recovery-setting', 'warn no-authentication']),
+      expect.arrayContaining([
+        'fail two-leaders',
+        'fail recovery-setting',
+        'warn no-authentication',
+      ]),
     );
   });
 });

@@ -17,7 +17,14 @@ export const RECOVERY_DEFAULTS = {
 
 /** Runs `npm run repair -- WORDS --yes --json` in the clone. */
 export async function repairIn({ project }: LabCluster, words: string): Promise<RunReport> {
-  const all = [...program(), ...words.split(' '), '--identity', project.keepKey(), '--yes', '--json'];
+  const all = [
+    ...program(),
+    ...words.split(' '),
+    '--identity',
+    project.keepKey(),
+    '--yes',
+    '--json',
+  ];
   const { stdout, stderr } = await $({
     cwd: project.folder,
     nothrow: true,
@@ -28,14 +35,22 @@ export async function repairIn({ project }: LabCluster, words: string): Promise<
   return JSON.parse(stdout);
 }
 
-export const commandIn = (hint = ''): string => /`npm run repair -- (recover [^`]+)`/.exec(hint)?.[1] ?? '';
+export const commandIn = (hint = ''): string =>
+  /`npm run repair -- (recover [^`]+)`/.exec(hint)?.[1] ?? '';
 
 /** Returns the command that `plan` advises with this code, once the old leader has given up. */
-export async function advisedRecoveryOf(cluster: LabCluster, code = 'E_MAJORITY_LOST'): Promise<string> {
+export async function advisedRecoveryOf(
+  cluster: LabCluster,
+  code = 'E_MAJORITY_LOST',
+): Promise<string> {
   let words = '';
   await becomes(async () => {
-    words = commandIn((await repairIn(cluster, 'plan')).problems.find(one => one.code === code)?.hint);
-    return words === '' ? [`no ${code}`] : problemsOf(await repairIn(cluster, `${words} --dry-run`));
+    words = commandIn(
+      (await repairIn(cluster, 'plan')).problems.find(one => one.code === code)?.hint,
+    );
+    return words === ''
+      ? [`no ${code}`]
+      : problemsOf(await repairIn(cluster, `${words} --dry-run`));
   }, []);
   return words;
 }

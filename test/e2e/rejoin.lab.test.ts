@@ -36,10 +36,16 @@ describeInLab('nodes whose files are damaged', () => {
   });
 
   /** Runs `npm run repair -- WORDS` in the clone. */
-  async function repair(words: readonly string[]): Promise<{ readonly code: number | null; readonly said: string }> {
+  async function repair(
+    words: readonly string[],
+  ): Promise<{ readonly code: number | null; readonly said: string }> {
     const cwd = cluster.project.folder;
     const all = [...program(), ...words, '--yes', '--identity', cluster.project.keepKey()];
-    const { exitCode, stdall } = await $({ cwd, nothrow: true, quiet: true })`${process.execPath} ${all}`;
+    const { exitCode, stdall } = await $({
+      cwd,
+      nothrow: true,
+      quiet: true,
+    })`${process.execPath} ${all}`;
     return { code: exitCode, said: stdall };
   }
 
@@ -64,16 +70,27 @@ describeInLab('nodes whose files are damaged', () => {
     await cluster.expectAllRows();
   }
 
-  const checksums = (host: LabHost, files: string) => must(host, `sha256sum ${files} | cut -c 1-64 | sort`);
+  const checksums = (host: LabHost, files: string) =>
+    must(host, `sha256sum ${files} | cut -c 1-64 | sort`);
 
   it('the first FE rejoins with the command that diagnose advises, and its damaged journal is kept', async () => {
     const host = cluster.host(0);
     await must(host, 'docker stop starrocks-fe');
-    await must(host, `for one in ${META}/bdb/*.jdb; do yes | head -c 4096 | dd of=$one conv=notrunc 2>&1; done`);
+    await must(
+      host,
+      `for one in ${META}/bdb/*.jdb; do yes | head -c 4096 | dd of=$one conv=notrunc 2>&1; done`,
+    );
     await must(host, 'docker start starrocks-fe');
     await cluster.elects(host);
-    const words = await advisedFor(`${host.address}/starrocks-fe`, 'D_JOURNAL_DAMAGED', /Log is invalid|checksum/i);
-    const [journal, before] = [await checksums(host, `${META}/bdb/00000000.jdb`), await cluster.containers()];
+    const words = await advisedFor(
+      `${host.address}/starrocks-fe`,
+      'D_JOURNAL_DAMAGED',
+      /Log is invalid|checksum/i,
+    );
+    const [journal, before] = [
+      await checksums(host, `${META}/bdb/00000000.jdb`),
+      await cluster.containers(),
+    ];
 
     const { code, said } = await repair(words);
 
@@ -86,7 +103,12 @@ describeInLab('nodes whose files are damaged', () => {
   });
 
   const rejoinBe = (dryRun: boolean) =>
-    cluster.run('rejoin', { hosts: [damaged.address], service: 'starrocks-be', reason: 'damaged', dryRun });
+    cluster.run('rejoin', {
+      hosts: [damaged.address],
+      service: 'starrocks-be',
+      reason: 'damaged',
+      dryRun,
+    });
 
   it('`rejoin` refuses a BE with damaged tablet headers while it holds the only replica of a table', async () => {
     const leader = await cluster.leader();
@@ -103,11 +125,19 @@ describeInLab('nodes whose files are damaged', () => {
     await becomes(async () => (await damaged.run(`ls ${STORAGE}/meta/*.sst`)).code, 0);
     await cluster.settles();
     await must(damaged, 'docker stop -t 1 starrocks-be');
-    await must(damaged, `for one in ${STORAGE}/meta/*.sst; do truncate -s $(($(wc -c <$one) / 2)) $one; done`);
+    await must(
+      damaged,
+      `for one in ${STORAGE}/meta/*.sst; do truncate -s $(($(wc -c <$one) / 2)) $one; done`,
+    );
     await must(damaged, 'docker start starrocks-be');
-    const words = await advisedFor(`${damaged.address}/starrocks-be`, 'D_TABLETS_DAMAGED', /file is too short/);
+    const words = await advisedFor(
+      `${damaged.address}/starrocks-be`,
+      'D_TABLETS_DAMAGED',
+      /file is too short/,
+    );
     // The other BEs count only when they have run for a minute.
-    const reason = async () => (await rejoinBe(true)).problems.map(({ message }) => message.split(' of ').at(-1));
+    const reason = async () =>
+      (await rejoinBe(true)).problems.map(({ message }) => message.split(' of ').at(-1));
     await becomes(reason, [`${SINGLE}.`]);
 
     const { code, said } = await repair(words);
@@ -122,8 +152,15 @@ describeInLab('nodes whose files are damaged', () => {
     async () => {
       const leader = await cluster.leader();
       await cluster.sql(leader, `DROP TABLE IF EXISTS ${SINGLE} FORCE`);
-      const words = await advisedFor(`${damaged.address}/starrocks-be`, 'D_TABLETS_DAMAGED', /file is too short/);
-      const [headers, before] = [await checksums(damaged, `${STORAGE}/meta/*.sst`), await cluster.containers()];
+      const words = await advisedFor(
+        `${damaged.address}/starrocks-be`,
+        'D_TABLETS_DAMAGED',
+        /file is too short/,
+      );
+      const [headers, before] = [
+        await checksums(damaged, `${STORAGE}/meta/*.sst`),
+        await cluster.containers(),
+      ];
       expect(titlesOf(await rejoinBe(true))).toEqual([`rejoin starrocks-be on ${damaged.address}`]);
 
       const { code, said } = await repair(words);
@@ -133,7 +170,10 @@ describeInLab('nodes whose files are damaged', () => {
       expect(said).toContain(`rm -rf ${aside}`);
       expect(await checksums(damaged, `${aside}/meta/*.sst`)).toBe(headers);
       expect(await cluster.touchedSince(before)).toEqual([`${damaged.address} starrocks-be`]);
-      expect(new Set((await cluster.sql(leader, replicaStatusOf('orders'))).map(row => row['BackendId'])).size).toBe(3);
+      expect(
+        new Set((await cluster.sql(leader, replicaStatusOf('orders'))).map(row => row['BackendId']))
+          .size,
+      ).toBe(3);
       await expectHealthyWithAllRows();
     },
     patience(300_000),

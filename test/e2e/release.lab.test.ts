@@ -3,7 +3,15 @@ import type { RunReport } from '#deploy/report/run-report.ts';
 import { describeInLab, describeSideBySide } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
 import { independentTests } from '../story-runner.ts';
-import { BE_PORT, opens, outcomesOf, problemsOf, QUERY_PORT, titlesOf, watched } from './cluster.ts';
+import {
+  BE_PORT,
+  opens,
+  outcomesOf,
+  problemsOf,
+  QUERY_PORT,
+  titlesOf,
+  watched,
+} from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { storyReleases } from './played-releases.ts';
@@ -33,7 +41,11 @@ describeInLab('a StarRocks upgrade on real machines', () => {
    * Deploys and cuts off a machine when its node stops; without `at`, the first one. All others must stay up and
    * balance.
    */
-  async function cutAt(cluster: LabCluster, service: keyof typeof ports, at?: LabHost): Promise<[LabHost, RunReport]> {
+  async function cutAt(
+    cluster: LabCluster,
+    service: keyof typeof ports,
+    at?: LabHost,
+  ): Promise<[LabHost, RunReport]> {
     const title = new RegExp(`^upgrade ${service} on ${at?.address ?? '.*'}$`);
     const [report, fewest] = await watched(cluster.hosts, () =>
       cluster.deployWith(title, host => host.partition(ports[service])),
@@ -144,7 +156,10 @@ describeInLab('a StarRocks upgrade on real machines', () => {
         const cluster = own();
         cluster.declare({ version: newer });
         const [host, report] = await cutAt(cluster, 'starrocks-be', cluster.host(2));
-        expect(upgraded(report, 'starrocks-be')).toEqual([cluster.host(0).address, cluster.host(1).address]);
+        expect(upgraded(report, 'starrocks-be')).toEqual([
+          cluster.host(0).address,
+          cluster.host(1).address,
+        ]);
         await host.heal();
       });
 
@@ -174,12 +189,20 @@ describeInLab('a StarRocks upgrade on real machines', () => {
           backAtMs = Date.now();
         });
         expect(report.outcome).toBe('failed');
-        expect(report.hosts.find(one => one.address === leader.address)?.outcome).not.toBe('applied');
+        expect(report.hosts.find(one => one.address === leader.address)?.outcome).not.toBe(
+          'applied',
+        );
         // The run still holds two locks, and may go on. But no other FE may stop until the FE of that machine is back.
-        const restarts = report.steps.filter(({ title }) => title.startsWith('restart starrocks-fe'));
-        const early = restarts.filter(({ started }) => started !== null && Date.parse(started) < backAtMs);
+        const restarts = report.steps.filter(({ title }) =>
+          title.startsWith('restart starrocks-fe'),
+        );
+        const early = restarts.filter(
+          ({ started }) => started !== null && Date.parse(started) < backAtMs,
+        );
         expect(early.map(step => step.outcome)).toEqual(['done']);
-        expect(restarts.find(({ host }) => host === leader.address)?.outcome).toMatch(/^(failed|not-begun)$/);
+        expect(restarts.find(({ host }) => host === leader.address)?.outcome).toMatch(
+          /^(failed|not-begun)$/,
+        );
         await cluster.answers();
         await cluster.deploy();
         expect((await cluster.deploy()).outcome).toBe('unchanged');

@@ -11,7 +11,9 @@ const [older, newer] = ['3.4.10', '3.5.6'];
 const cluster = await clusterInSandbox({ env: { STANDIN_TABLETS: '60' } });
 
 const changes = (report: RunReport): string[] =>
-  report.steps.filter(step => step.outcome === 'done' && /^(up|down)grade/.test(step.title)).map(step => step.title);
+  report.steps
+    .filter(step => step.outcome === 'done' && /^(up|down)grade/.test(step.title))
+    .map(step => step.title);
 
 /** As the operator of this cluster likes it. */
 const usual = {
@@ -32,7 +34,10 @@ describe(`a cluster that runs ${older}`, { timeout: 240_000 }, () => {
     cluster.declare({ version: older });
     await cluster.deploy();
     for (const [name, value] of Object.entries(usual)) {
-      await cluster.sql(cluster.host(0), `ADMIN SET FRONTEND CONFIG ("tablet_sched_${name}" = "${value}")`);
+      await cluster.sql(
+        cluster.host(0),
+        `ADMIN SET FRONTEND CONFIG ("tablet_sched_${name}" = "${value}")`,
+      );
     }
     cluster.declare({ version: newer });
     const report = await cluster.deploy();
@@ -42,7 +47,9 @@ describe(`a cluster that runs ${older}`, { timeout: 240_000 }, () => {
       ...[...others, leader].map(address => `upgrade starrocks-fe on ${address}`),
     ]);
     expect([report.outcome, report.findings]).toEqual(['changed', []]);
-    const copies = await Promise.all(cluster.hosts.map(host => host.run(`ls -d ${host.deployDir}/data/fe/meta.copy*`)));
+    const copies = await Promise.all(
+      cluster.hosts.map(host => host.run(`ls -d ${host.deployDir}/data/fe/meta.copy*`)),
+    );
     for (const { stdout } of copies) expect(stdout).toMatch(/^\S+\/meta\.copy-\w+-3\.4\.10\n$/);
   });
 
@@ -59,7 +66,10 @@ describe(`a cluster that runs ${older}`, { timeout: 240_000 }, () => {
     };
     cluster.declare({ version: '3.3.18' });
     expect(await refused()).toEqual(['refused', ['E_VERSION_PATH'], []]);
-    cluster.declare({ version: older, host: one => (one === cluster.host(2) ? { fe: 'observer' } : {}) });
+    cluster.declare({
+      version: older,
+      host: one => (one === cluster.host(2) ? { fe: 'observer' } : {}),
+    });
     expect(await refused()).toEqual(['refused', ['E_VERSION_AND_MORE'], []]);
   });
 

@@ -6,18 +6,31 @@ export const releaseOf = (row: RunReport['frontends'][number] | undefined): stri
   row?.['Version']?.split('-')[0] ?? '';
 
 /** Returns a switch of the FE on each machine, because each FE has its own in memory. */
-export const switches = (cluster: Cluster, name: string, hosts = cluster.hosts): Promise<string[]> =>
+export const switches = (
+  cluster: Cluster,
+  name: string,
+  hosts = cluster.hosts,
+): Promise<string[]> =>
   Promise.all(
     hosts.map(async host => {
-      const [row] = await cluster.sql(host, `ADMIN SHOW FRONTEND CONFIG LIKE 'tablet_sched_${name}'`);
+      const [row] = await cluster.sql(
+        host,
+        `ADMIN SHOW FRONTEND CONFIG LIKE 'tablet_sched_${name}'`,
+      );
       return row?.['Value'] ?? '';
     }),
   );
 
 /** Checks that all nodes run this release, and that the change of release left nothing behind. */
-export async function expectRelease(cluster: Cluster, version: string, hosts = cluster.hosts): Promise<void> {
+export async function expectRelease(
+  cluster: Cluster,
+  version: string,
+  hosts = cluster.hosts,
+): Promise<void> {
   const { frontends, backends } = await cluster.run('status');
-  expect([...frontends, ...backends].map(releaseOf)).toEqual(Array.from({ length: 6 }, () => version));
+  expect([...frontends, ...backends].map(releaseOf)).toEqual(
+    Array.from({ length: 6 }, () => version),
+  );
   expect(await switches(cluster, 'disable_balance', hosts)).toEqual(['false', 'false', 'false']);
   const left = await Promise.all(hosts.map(host => host.run(`ls ${host.deployDir}/state/fe`)));
   expect(left.map(({ stdout }) => stdout.includes('switches'))).toEqual([false, false, false]);

@@ -35,11 +35,16 @@ function setClock(timeMs: number): void {
 afterEach(() => void vi.restoreAllMocks());
 
 const declare = (zone: string, more: object = {}): void =>
-  cluster.declare({ defaults: { be_env: { ZONE: zone } }, more: { restart_window: WINDOW, ...more } });
+  cluster.declare({
+    defaults: { be_env: { ZONE: zone } },
+    more: { restart_window: WINDOW, ...more },
+  });
 
-const waitingOn = (code: string, ...hosts: number[]) => hosts.map(index => `${code} ${cluster.host(index).address}`);
+const waitingOn = (code: string, ...hosts: number[]) =>
+  hosts.map(index => `${code} ${cluster.host(index).address}`);
 const restartCount = ({ steps }: RunReport): number =>
-  steps.filter(({ title, outcome }) => /^(restart|upgrade) /.test(title) && outcome === 'done').length;
+  steps.filter(({ title, outcome }) => /^(restart|upgrade) /.test(title) && outcome === 'done')
+    .length;
 
 /** Does what `deploy --only-waiting` does, in this process, whose clock is set. Returns the message of an idle run. */
 async function scheduledRun(onProgress?: ProgressCallback): Promise<RunReport | string> {
@@ -71,7 +76,11 @@ function paste(commands: string, exitCode: number): Promise<string> {
   mkdirSync(HOME, { recursive: true });
   writeFileSync(join(HOME, '.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
   const { privateKey } = project.input('deploy').credentials as { readonly privateKey: string };
-  return typeInTerminal(commands, { cwd: project.folder, env: { HOME, SSH_PRIVATE_KEY: privateKey }, exitCode });
+  return typeInTerminal(commands, {
+    cwd: project.folder,
+    env: { HOME, SSH_PRIVATE_KEY: privateKey },
+    exitCode,
+  });
 }
 
 it('at noon, a deploy sets a variable and leaves the restarts, which are no drift', async () => {
@@ -87,7 +96,10 @@ it('at noon, a deploy sets a variable and leaves the restarts, which are no drif
   expect(report.steps).toContainEqual(
     expect.objectContaining({ reason: expect.stringContaining('501'), outcome: 'done' }),
   );
-  expect([await cluster.touchedSince(before), exitCodeOfReport(await cluster.run('drift'))]).toEqual([[], 0]);
+  expect([
+    await cluster.touchedSince(before),
+    exitCodeOfReport(await cluster.run('drift')),
+  ]).toEqual([[], 0]);
 });
 
 it("the manual's timer has nothing to do at noon", async () => {
@@ -103,7 +115,10 @@ it('a rollout that cannot end in the window does not begin, and has then missed 
 
   setClock(closesAtMs);
   const drift = await cluster.run('drift');
-  expect([exitCodeOfReport(drift), laterOf(drift)]).toEqual([2, waitingOn('E_WINDOW_MISSED', 0, 1, 2)]);
+  expect([exitCodeOfReport(drift), laterOf(drift)]).toEqual([
+    2,
+    waitingOn('E_WINDOW_MISSED', 0, 1, 2),
+  ]);
 });
 
 it('restarts pause between two nodes when the window closes, and end in the next window', async () => {
@@ -137,7 +152,10 @@ it('a `stop` ends the approval, so that the night does not start the node again'
 /** Returns the arguments with which a run cancels itself when it reports this activity. */
 function cancelledAt(activityPattern: RegExp): [ProgressCallback, AbortSignal] {
   const controller = new AbortController();
-  return [({ activity }) => void (activityPattern.test(activity ?? '') && controller.abort()), controller.signal];
+  return [
+    ({ activity }) => void (activityPattern.test(activity ?? '') && controller.abort()),
+    controller.signal,
+  ];
 }
 
 async function cancelScheduledDeploy(activityPattern: RegExp): Promise<void> {
@@ -145,7 +163,9 @@ async function cancelScheduledDeploy(activityPattern: RegExp): Promise<void> {
   if (work.kind === 'idle') throw new Error(work.message);
 
   const input = { ...work.input, windowUse: 'only-waiting' } as const;
-  expect(codesOf(await project.run('deploy', input, ...cancelledAt(activityPattern)))).toContain('E_CANCELLED');
+  expect(codesOf(await project.run('deploy', input, ...cancelledAt(activityPattern)))).toContain(
+    'E_CANCELLED',
+  );
 }
 
 it('a scheduled run that is cancelled before its first change is not tried again', async () => {
@@ -167,7 +187,9 @@ it("a rollout that is cancelled at its first node waits for a person's deploy, a
   if (begunEarlier.kind === 'idle') throw new Error(begunEarlier.message);
 
   await cancelScheduledDeploy(/leader shows/);
-  expect(await scheduledRun()).toMatch(/stopped at node 1 of 3\. No scheduled run changes a node until a person/);
+  expect(await scheduledRun()).toMatch(
+    /stopped at node 1 of 3\. No scheduled run changes a node until a person/,
+  );
 
   const second = () => project.run('deploy', { ...begunEarlier.input, windowUse: 'only-waiting' });
   await becomes(async () => codesOf(await second()), ['E_NOT_APPROVED']);
@@ -194,7 +216,10 @@ it('a scheduled run that has read an approval does not use it once a person has 
   declare('read early');
   setClock(opensAtMs);
   const late = await project.run('deploy', { ...work.input, windowUse: 'only-waiting' });
-  expect([problemsOf(late).join(), restartCount(late)]).toEqual([expect.stringContaining('replaced the approval'), 0]);
+  expect([problemsOf(late).join(), restartCount(late)]).toEqual([
+    expect.stringContaining('replaced the approval'),
+    0,
+  ]);
 });
 
 it('a freeze ends the approval, also for a clone that has not seen the freeze', async () => {
@@ -213,10 +238,14 @@ it('a deploy that would leave an unapproved step for the night is refused before
   if (approval === null) throw new Error('the plan has no approval');
   const steps = approval.steps.filter(({ host }) => host !== cluster.host(2).address);
 
-  const report = await cluster.run('deploy', { encodedApproval: encodeApproval({ ...approval, steps }) });
+  const report = await cluster.run('deploy', {
+    encodedApproval: encodeApproval({ ...approval, steps }),
+  });
 
   expect([report.outcome, codesOf(report)]).toEqual(['refused', ['E_NOT_APPROVED']]);
-  expect(report.steps).toContainEqual(expect.objectContaining({ reason: expect.stringContaining('502') }));
+  expect(report.steps).toContainEqual(
+    expect.objectContaining({ reason: expect.stringContaining('502') }),
+  );
   expect(report.steps.filter(({ outcome }) => outcome !== 'planned')).toEqual([]);
 });
 
@@ -231,7 +260,9 @@ it('a deploy that is held to a plan leaves no other steps for the night', async 
   expect([narrowed.outcome, codesOf(narrowed)]).toEqual(['refused', ['E_NOT_APPROVED']]);
   expect(laterOf(await cluster.run('drift'))).toEqual(waitingOn('E_NOT_APPROVED', 0, 1, 2));
 
-  expect(codesOf(await cluster.run('deploy', { encodedApproval: encodeApproval(approval) }))).toEqual([]);
+  expect(
+    codesOf(await cluster.run('deploy', { encodedApproval: encodeApproval(approval) })),
+  ).toEqual([]);
 });
 
 it('the night takes no step that has become necessary since the approval', async () => {
@@ -259,12 +290,17 @@ it('a person overrides the window, but only with a reason', async () => {
   await paste(shBlock('windows.md', '--ignore-window'), 0);
 
   expect(await cluster.touchedSince(before)).toHaveLength(3);
-  expect(await paste('starrocks-ha history --details', 0)).toMatch(/the fix cannot wait.*ignores restart_window/s);
+  expect(await paste('starrocks-ha history --details', 0)).toMatch(
+    /the fix cannot wait.*ignores restart_window/s,
+  );
 });
 
 it('a rollout that fails at night is not tried again, and its repair at noon does not wait', async () => {
   const be_conf = { datacache_disk_high_level: 1.5, datacache_disk_threads: 65 };
-  cluster.declare({ defaults: { be_env: { ZONE: 'c' }, be_conf }, more: { restart_window: WINDOW } });
+  cluster.declare({
+    defaults: { be_env: { ZONE: 'c' }, be_conf },
+    more: { restart_window: WINDOW },
+  });
   expect(await paste('starrocks-ha deploy', 2)).toContain('Do this?');
 
   setClock(opensAtMs);
@@ -277,16 +313,31 @@ it('a rollout that fails at night is not tried again, and its repair at noon doe
 });
 
 it('an upgrade waits at noon, and every command says only that', async () => {
-  cluster.declare({ version: '3.3.19', defaults: { be_env: { ZONE: 'c' } }, more: { restart_window: WINDOW } });
+  cluster.declare({
+    version: '3.3.19',
+    defaults: { be_env: { ZONE: 'c' } },
+    more: { restart_window: WINDOW },
+  });
   const noon = await cluster.deploy();
-  expect([noon.outcome, restartCount(noon), exitCodeOfReport(await cluster.run('drift'))]).toEqual(['differs', 0, 0]);
+  expect([noon.outcome, restartCount(noon), exitCodeOfReport(await cluster.run('drift'))]).toEqual([
+    'differs',
+    0,
+    0,
+  ]);
 
-  for (const report of [noon, await cluster.run('status'), await cluster.run('verify'), await cluster.run('drift')]) {
+  for (const report of [
+    noon,
+    await cluster.run('status'),
+    await cluster.run('verify'),
+    await cluster.run('drift'),
+  ]) {
     expect(
       report.findings.map(({ kind }) => kind),
       report.mode,
     ).not.toContain('wrong-version');
-    expect(laterOf(report).toSorted(), report.mode).toEqual(waitingOn('E_WINDOW', 0, 0, 1, 1, 2, 2));
+    expect(laterOf(report).toSorted(), report.mode).toEqual(
+      waitingOn('E_WINDOW', 0, 0, 1, 1, 2, 2),
+    );
   }
 });
 
@@ -300,7 +351,9 @@ it('nodes that lose their containers meanwhile get them back at noon, with the o
 
   expect([report.outcome, problemsOf(report), restartCount(report)]).toEqual(['differs', [], 0]);
   const rows = [...report.frontends, ...report.backends];
-  expect(rows.map(row => [row['Alive'], row['Version']?.split('-')[0]])).toEqual(Array(6).fill(['true', '3.3.18']));
+  expect(rows.map(row => [row['Alive'], row['Version']?.split('-')[0]])).toEqual(
+    Array(6).fill(['true', '3.3.18']),
+  );
 });
 
 it('that upgrade opens a drift issue only once it has missed its window', async () => {

@@ -33,13 +33,16 @@ describeInLab(
     let leader: Machine;
 
     const sql = (statement: string) => cluster.sql(leader, statement);
-    const ids = async () => (await sql('SELECT * FROM shop.orders ORDER BY id')).map(row => row['id']);
+    const ids = async () =>
+      (await sql('SELECT * FROM shop.orders ORDER BY id')).map(row => row['id']);
 
     /**
      * Kills the leader's FE, and starts it again once another one leads.
      * @param isUnfinished gets a surviving FE, and tells whether the copy is still under way
      */
-    async function changeLeader(isUnfinished: (survivor: Machine) => Promise<boolean>): Promise<void> {
+    async function changeLeader(
+      isUnfinished: (survivor: Machine) => Promise<boolean>,
+    ): Promise<void> {
       const old = leader;
       const survivor = cluster.host(old === cluster.host(0) ? 1 : 0);
       await old.run('docker kill starrocks-fe');
@@ -73,11 +76,14 @@ describeInLab(
     });
 
     it('the backup completes and is verified', async () => {
-      const isUnfinished = async (): Promise<boolean> => !s3.objects().some(name => name.includes('/__info_'));
+      const isUnfinished = async (): Promise<boolean> =>
+        !s3.objects().some(name => name.includes('/__info_'));
       // A small upload may begin and end between two lines of progress.
       const duringUpload = async (): Promise<void> => {
         const state = async () => (await sql('SHOW BACKUP FROM shop'))[0]?.['State'];
-        await expect.poll(state, { interval: 200, timeout: patience(60_000) }).toMatch(/^(UPLOADING|SAVE_META)$/);
+        await expect
+          .poll(state, { interval: 200, timeout: patience(60_000) })
+          .toMatch(/^(UPLOADING|SAVE_META)$/);
         await changeLeader(isUnfinished);
       };
       const { code, screen } = await commands.run('backup', [/beginning with shop/, duringUpload]);
@@ -94,21 +100,29 @@ describeInLab(
         /restoring shop: download/,
         () => changeLeader(isUnfinished),
       ]);
-      expect([restored.code, tableResults(restored)], restored.screen).toEqual([0, { 'shop.orders': 'verified' }]);
+      expect([restored.code, tableResults(restored)], restored.screen).toEqual([
+        0,
+        { 'shop.orders': 'verified' },
+      ]);
       expect(await ids()).toEqual(IDS);
       const replicas = await sql('ADMIN SHOW REPLICA STATUS FROM `shop`.`orders`');
-      const distinct = (column: string): unknown[] => [...new Set(replicas.map(row => row[column]))];
+      const distinct = (column: string): unknown[] => [
+        ...new Set(replicas.map(row => row[column])),
+      ];
       expect([distinct('Status'), distinct('BackendId').length]).toEqual([['OK'], 3]);
       expect(replicas).toHaveLength(3 * distinct('TabletId').length);
     });
 
     it('a second `restore all` is refused, and brings back no dropped user', async () => {
       await cluster.answers();
-      for (const statement of ['TRUNCATE TABLE shop.orders', 'DROP USER fired']) await sql(statement);
+      for (const statement of ['TRUNCATE TABLE shop.orders', 'DROP USER fired'])
+        await sql(statement);
       const { code, report, screen } = await commands.run('restore all');
       expect([code, codesOf(report)], screen).toEqual([1, ['E_RESTORE']]);
       expect(await ids()).toEqual([]);
-      expect((await sql('SHOW ALL AUTHENTICATION')).map(row => row['UserIdentity'])).not.toContain("'fired'@'%'");
+      expect((await sql('SHOW ALL AUTHENTICATION')).map(row => row['UserIdentity'])).not.toContain(
+        "'fired'@'%'",
+      );
     });
 
     epilogue(() => cluster);

@@ -10,7 +10,8 @@ export const allNodesRun = (frontends: number, backends = frontends): string =>
   `All ${frontends} FEs and ${backends} BEs run.`;
 
 /** The end of a deploy's result, if each of so many machines has an FE and a BE. */
-export const asDeclaredOn = (machines: number): string => `${AS_DECLARED}. ${allNodesRun(machines)}`;
+export const asDeclaredOn = (machines: number): string =>
+  `${AS_DECLARED}. ${allNodesRun(machines)}`;
 
 /** The result of a deploy that has changed some hosts, each of which has an FE and a BE. */
 export const deployedOn = (cluster: string, changedHosts: number, allHosts: number): string =>

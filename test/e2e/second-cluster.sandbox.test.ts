@@ -19,6 +19,9 @@ it('a commit that replaces all machines bootstraps no second cluster beside the 
 it('once the old machine is gone, the plan names it, and would bootstrap', async () => {
   await old.kill();
   const report = await cluster.run('plan');
-  expect([problemsOf(report), report.headline]).toEqual([[], expect.stringContaining('bootstraps the cluster')]);
+  expect([problemsOf(report), report.headline]).toEqual([
+    [],
+    expect.stringContaining('bootstraps the cluster'),
+  ]);
   expect(report.dangers.join()).toContain(`${old.address} does not answer`);
 });

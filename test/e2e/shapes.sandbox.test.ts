@@ -39,7 +39,9 @@ interface Change extends Pick<ClusterOptions, 'defaults' | 'more' | 'version'> {
 const shows =
   (statement: string, column: string, value: string) =>
   async (cluster: Sandboxed): Promise<boolean> =>
-    (await cluster.sql(cluster.host(0), statement)).some(row => String(row[column]).startsWith(value));
+    (await cluster.sql(cluster.host(0), statement)).some(row =>
+      String(row[column]).startsWith(value),
+    );
 
 const feSetting = (name: string, value: string) => ({
   defaults: { fe_conf: { [name]: value } },
@@ -48,7 +50,11 @@ const feSetting = (name: string, value: string) => ({
 
 const beSetting = (name: string, value: string) => ({
   defaults: { be_conf: { [name]: value } },
-  isInEffect: shows(`SELECT NAME, VALUE FROM information_schema.be_configs WHERE NAME IN ('${name}')`, 'VALUE', value),
+  isInEffect: shows(
+    `SELECT NAME, VALUE FROM information_schema.be_configs WHERE NAME IN ('${name}')`,
+    'VALUE',
+    value,
+  ),
 });
 
 const fileHas =
@@ -75,7 +81,11 @@ const CHANGES: readonly Change[] = [
     isInEffect: fileHas('app.env', 'kafka.invalid'),
   },
   { name: 'a start setting of FEs', restarts: ['fe'], ...feSetting('qe_max_connection', '2000') },
-  { name: 'a start setting of BEs', restarts: ['be'], ...beSetting('load_process_max_memory_limit_percent', '21') },
+  {
+    name: 'a start setting of BEs',
+    restarts: ['be'],
+    ...beSetting('load_process_max_memory_limit_percent', '21'),
+  },
   {
     name: 'more memory',
     restarts: ['fe', 'be'],
@@ -91,7 +101,8 @@ const CHANGES: readonly Change[] = [
   {
     name: 'one more BE',
     addsMachine: true,
-    isInEffect: async (cluster, { be }) => (await cluster.sql(cluster.host(0), 'SHOW BACKENDS')).length > be,
+    isInEffect: async (cluster, { be }) =>
+      (await cluster.sql(cluster.host(0), 'SHOW BACKENDS')).length > be,
   },
 ];
 
@@ -102,7 +113,11 @@ describe.each(SHAPES)('$name', async shape => {
   const cluster = await clusterInSandbox({ hosts: shape.be + 1, env });
   const members = cluster.hosts.slice(0, shape.be);
   const nodesOf = (kinds: readonly Kind[]): string[] =>
-    kinds.flatMap(kind => members.slice(0, shape[kind]).map(({ address }) => `${address} starrocks-${kind}`)).sort();
+    kinds
+      .flatMap(kind =>
+        members.slice(0, shape[kind]).map(({ address }) => `${address} starrocks-${kind}`),
+      )
+      .sort();
 
   const declare = (change: Partial<Change>, policy = {}): void =>
     cluster.declare({
@@ -127,7 +142,10 @@ describe.each(SHAPES)('$name', async shape => {
     declare({});
     expect(await deploy(['fe', 'be'])).toEqual([0, []]);
     // Otherwise the table of the stand-in gets one more replica with each new BE.
-    await cluster.sql(cluster.host(0), `ALTER TABLE shop.orders SET ("replication_num" = "${shape.be}")`);
+    await cluster.sql(
+      cluster.host(0),
+      `ALTER TABLE shop.orders SET ("replication_num" = "${shape.be}")`,
+    );
   });
 
   it('starts a stopped BE whose upload somebody has deleted', async () => {
@@ -143,10 +161,15 @@ describe.each(SHAPES)('$name', async shape => {
     if (isOutage) {
       it(`leaves ${name} for later, because it is an outage, and forgets it after a revert`, async () => {
         // Other nodes restart all the same, unless that would mix two releases.
-        const later = restarts.filter(kind => change.version !== undefined || shape.irreplaceable.includes(kind));
+        const later = restarts.filter(
+          kind => change.version !== undefined || shape.irreplaceable.includes(kind),
+        );
         const now = restarts.filter(kind => !later.includes(kind));
         declare(change);
-        expect(await deploy(now)).toEqual([2, nodesOf(later).map(node => `E_OUTAGE ${node.split(' ')[0]}`)]);
+        expect(await deploy(now)).toEqual([
+          2,
+          nodesOf(later).map(node => `E_OUTAGE ${node.split(' ')[0]}`),
+        ]);
         expect(await isInEffect(cluster, shape)).toBe(false);
         declare({});
         expect(await deploy(now)).toEqual([0, []]);

@@ -52,7 +52,8 @@ const declare = (
   });
 
 /** Returns the titles of the steps about a service, so without uploads and notes. */
-const nodes = (report: RunReport): string[] => titlesOf(report).filter(title => title.includes('starrocks-'));
+const nodes = (report: RunReport): string[] =>
+  titlesOf(report).filter(title => title.includes('starrocks-'));
 const running = () => cluster.hosts.flatMap(host => host.engine.containers);
 
 describe('a cluster on object storage', () => {
@@ -63,7 +64,9 @@ describe('a cluster on object storage', () => {
     ]);
     declare();
     cluster.project.env = { ...KEYS, S3_KEY: 'another' };
-    expect(problemsOf(await cluster.run('deploy'))).toEqual([expect.stringContaining('answers 403')]);
+    expect(problemsOf(await cluster.run('deploy'))).toEqual([
+      expect.stringContaining('answers 403'),
+    ]);
     cluster.project.env = { ...KEYS };
     expect(running()).toEqual([]);
   });
@@ -73,7 +76,11 @@ describe('a cluster on object storage', () => {
     expect(column(report.compute_nodes ?? [], 'Alive')).toEqual(['true', 'true', 'true']);
     expect(report.backends).toEqual([]);
     const [volume] = await cluster.sql(cluster.host(0), 'DESC STORAGE VOLUME default_volume');
-    expect(volume).toMatchObject({ IsDefault: 'true', Location: 's3://lake/starrocks', Enabled: 'true' });
+    expect(volume).toMatchObject({
+      IsDefault: 'true',
+      Location: 's3://lake/starrocks',
+      Enabled: 'true',
+    });
     expect(volume?.['Params']).toContain('"aws.s3.enable_path_style_access":"true"');
     await cluster.sql(cluster.host(0), 'CREATE DATABASE d');
     expect((await cluster.deploy()).outcome).toBe('unchanged');
@@ -92,7 +99,9 @@ describe('a cluster on object storage', () => {
 
   it('gets a new S3 key by SQL, but only a key that can write to the bucket', async () => {
     cluster.project.env = { ...KEYS, S3_KEY: 'another' };
-    expect(problemsOf(await cluster.run('deploy'))).toEqual([expect.stringContaining('answers 403')]);
+    expect(problemsOf(await cluster.run('deploy'))).toEqual([
+      expect.stringContaining('answers 403'),
+    ]);
     await s3.stop();
     s3 = await serve('another');
     expect(titlesOf(await cluster.deploy())).toEqual(['set the storage volume']);
@@ -130,11 +139,15 @@ describe('a cluster on object storage', () => {
     const changes = () =>
       cluster.hosts.flatMap(
         ({ deployDir }) =>
-          readFileSync(`${deployDir}/log/fe/fe.audit.log`, 'utf8').match(/ALTER STORAGE VOLUME .backup/g) ?? [],
+          readFileSync(`${deployDir}/log/fe/fe.audit.log`, 'utf8').match(
+            /ALTER STORAGE VOLUME .backup/g,
+          ) ?? [],
       );
     expect(await cluster.run('backup')).toMatchObject({
       outcome: 'differs',
-      dangers: expect.arrayContaining([expect.stringMatching(/are outdated.*backup.*--revert-secrets/)]),
+      dangers: expect.arrayContaining([
+        expect.stringMatching(/are outdated.*backup.*--revert-secrets/),
+      ]),
     });
     expect(changes()).toEqual([]);
   });
@@ -155,7 +168,8 @@ describe('a cluster on object storage', () => {
     expect((await cluster.run('diagnose')).diagnoses).toMatchObject([{ check: 'bucket' }]);
 
     s3.fault = () => 403;
-    for (const mode of ['status', 'drift'] as const) expect(await failing(mode)).toMatchObject([{ severity: 'error' }]);
+    for (const mode of ['status', 'drift'] as const)
+      expect(await failing(mode)).toMatchObject([{ severity: 'error' }]);
     expect((await cluster.deploy()).outcome).toBe('unchanged');
     s3.fault = () => undefined;
   });
@@ -181,13 +195,19 @@ describe('a cluster on object storage', () => {
     expect(problemsOf(await cluster.run('stop', { reason: 'move' }))).toEqual([]);
     declare();
     const refused = await cluster.run('deploy');
-    expect(problemsOf(refused)).toEqual([expect.stringContaining('such as starrocks/db1/rows.dat')]);
-    expect(refused.steps.filter(({ title, outcome }) => title.includes('starrocks-cn') && outcome === 'done')).toEqual(
-      [],
-    );
+    expect(problemsOf(refused)).toEqual([
+      expect.stringContaining('such as starrocks/db1/rows.dat'),
+    ]);
+    expect(
+      refused.steps.filter(
+        ({ title, outcome }) => title.includes('starrocks-cn') && outcome === 'done',
+      ),
+    ).toEqual([]);
 
     s3.write('starrocks/db1/rows.dat', 'rows');
-    expect((await cluster.deploy()).headline).toContain(`endpoint ${old.endpoint} → ${s3.endpoint}`);
+    expect((await cluster.deploy()).headline).toContain(
+      `endpoint ${old.endpoint} → ${s3.endpoint}`,
+    );
     await old.stop();
     // The servers of one process share their keys, so the old one has revoked those of the new one.
     s3.addKeys(s3.keys);
@@ -201,7 +221,9 @@ describe('a cluster on object storage', () => {
 
   it('refuses to move its data to another bucket', async () => {
     declare('other');
-    expect(problemsOf(await cluster.run('deploy'))).toEqual([expect.stringContaining('keeps its data in s3://lake')]);
+    expect(problemsOf(await cluster.run('deploy'))).toEqual([
+      expect.stringContaining('keeps its data in s3://lake'),
+    ]);
     declare();
   });
 

@@ -21,7 +21,8 @@ describeInLab('one machine whose metadata and tablets share a small disk', () =>
 
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
   const onMachine = (script: string) => must(cluster.host(0), script);
-  const setting = async (name: string) => (await sql(`ADMIN SHOW FRONTEND CONFIG LIKE '${name}'`))[0]?.['Value'];
+  const setting = async (name: string) =>
+    (await sql(`ADMIN SHOW FRONTEND CONFIG LIKE '${name}'`))[0]?.['Value'];
   const insert = () =>
     sql(`INSERT INTO ${TABLE} VALUES (1)`).then(
       () => 'stored',
@@ -41,7 +42,9 @@ describeInLab('one machine whose metadata and tablets share a small disk', () =>
     expect(await setting('label_keep_max_num')).toBe('20000');
     // The image's own init runs before the start script, and keeps Docker's hard limit.
     for (const node of ['starrocks-fe', 'starrocks-be']) {
-      const limits = await onMachine(`docker exec ${node} sh -c 'cat /proc/[0-9]*/limits 2>/dev/null | grep core'`);
+      const limits = await onMachine(
+        `docker exec ${node} sh -c 'cat /proc/[0-9]*/limits 2>/dev/null | grep core'`,
+      );
       expect(limits).toMatch(/size +0 +0 /);
     }
 
@@ -57,13 +60,20 @@ describeInLab('one machine whose metadata and tablets share a small disk', () =>
     // The stand-in shows the limits, and does not apply them.
     if (isReal) {
       await becomes(insert, 'exceed limit usage');
-      expect(await streamLoad(`${cluster.host(0).address}:8030`, TABLE, '2')).toContain('exceed limit usage');
+      expect(await streamLoad(`${cluster.host(0).address}:8030`, TABLE, '2')).toContain(
+        'exceed limit usage',
+      );
     }
 
     const { code, screen } = await runIn(cluster.project, 'status');
-    expect([code, screen]).toEqual([1, expect.stringMatching(/writes:\s+the\s+health\s+check\s+disk-full\s+fails/)]);
+    expect([code, screen]).toEqual([
+      1,
+      expect.stringMatching(/writes:\s+the\s+health\s+check\s+disk-full\s+fails/),
+    ]);
     const { findings } = await cluster.run('status');
-    expect(findings.filter(({ health }) => health === 'fail').map(({ kind }) => kind)).toEqual(['disk-full']);
+    expect(findings.filter(({ health }) => health === 'fail').map(({ kind }) => kind)).toEqual([
+      'disk-full',
+    ]);
   });
 
   it('still reads and changes its metadata, and takes loads again when there is room', async () => {

@@ -44,7 +44,10 @@ describeInLab('a short life', () => {
   async function expectRolling(work: () => Promise<void>): Promise<void> {
     const before = await cluster.containers();
     const [, fewest] = await watched(cluster.hosts, work);
-    expect([(await cluster.touchedSince(before)).length, fewest]).toEqual([6, { frontends: 2, backends: 2 }]);
+    expect([(await cluster.touchedSince(before)).length, fewest]).toEqual([
+      6,
+      { frontends: 2, backends: 2 },
+    ]);
   }
 
   it(`deploy ${older} to three machines, and start a writing client`, () => deploy(older));
@@ -60,7 +63,9 @@ describeInLab('a short life', () => {
   });
 
   it('rolling restart', () =>
-    expectRolling(async () => expect(problemsOf(await cluster.run('restart', { reason: 'the story' }))).toEqual([])));
+    expectRolling(async () =>
+      expect(problemsOf(await cluster.run('restart', { reason: 'the story' }))).toEqual([]),
+    ));
 
   it(`upgrade to ${newer}`, () => expectRolling(() => deploy(newer)));
 
@@ -79,7 +84,10 @@ describeInLab('a short life', () => {
   it('restore the table as it was at the backup', async () => {
     await sql('INSERT INTO sales.orders VALUES (0)');
     expect(problemsOf(await cluster.project.restore('sales.orders'))).toEqual([]);
-    expect([await idsIn('sales.orders_restored'), await idsIn('sales.orders')]).toEqual([IDS, [0, ...IDS]]);
+    expect([await idsIn('sales.orders_restored'), await idsIn('sales.orders')]).toEqual([
+      IDS,
+      [0, ...IDS],
+    ]);
   });
 
   epilogue(() => cluster);

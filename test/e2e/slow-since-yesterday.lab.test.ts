@@ -23,16 +23,25 @@ describeInLab('a cluster that has been slow since yesterday', () => {
   const sql = (statement: string) =>
     query(cluster.host(0).address, statement, { password: PASSWORD, limitMs: patience(30_000) });
 
-  inOwnLab({ machines: 3, version: older, next: newer, limits: { ssh: 20, query: 30 } }, async made => {
-    cluster = made;
-    cluster.project.env = { STARROCKS_PASSWORD: PASSWORD, GIT_AUTHOR_NAME: 'ann', HOSTNAME: 'laptop' };
-    declare(older, 5000);
-    await cluster.deploy();
-  });
+  inOwnLab(
+    { machines: 3, version: older, next: newer, limits: { ssh: 20, query: 30 } },
+    async made => {
+      cluster = made;
+      cluster.project.env = {
+        STARROCKS_PASSWORD: PASSWORD,
+        GIT_AUTHOR_NAME: 'ann',
+        HOSTNAME: 'laptop',
+      };
+      declare(older, 5000);
+      await cluster.deploy();
+    },
+  );
 
   it('gets a slow query, and mistyped statements with secrets', async () => {
     await sql('SELECT sleep(6)');
-    await expect(sql(`SELEKT * FROM FILES("fs.s3a.secret.key" = "${BUCKET_KEY}")`)).rejects.toThrow();
+    await expect(
+      sql(`SELEKT * FROM FILES("fs.s3a.secret.key" = "${BUCKET_KEY}")`),
+    ).rejects.toThrow();
     await expect(sql(`SELEKT '${PASSWORD}'`)).rejects.toThrow();
   });
 
@@ -45,8 +54,11 @@ describeInLab('a cluster that has been slow since yesterday', () => {
     declare(newer, 3000);
     await cluster.deploy();
     const victim = cluster.host(1);
-    await victim.run("docker exec starrocks-be sh -c 'kill -9 $(cat /opt/starrocks/be/bin/be.pid)'");
-    const state = "docker inspect --format '{{.RestartCount}} {{.State.Health.Status}}' starrocks-be";
+    await victim.run(
+      "docker exec starrocks-be sh -c 'kill -9 $(cat /opt/starrocks/be/bin/be.pid)'",
+    );
+    const state =
+      "docker inspect --format '{{.RestartCount}} {{.State.Health.Status}}' starrocks-be";
     await becomes(async () => (await victim.run(state)).stdout.trim(), '1 healthy');
     await cluster.settles();
     await sql('ADMIN SET FRONTEND CONFIG ("max_running_txn_num_per_db" = "777")');
@@ -56,8 +68,14 @@ describeInLab('a cluster that has been slow since yesterday', () => {
     const { exitCode, stdout } = await outputIn(cluster.project, ['history']);
     process.stdout.write(`\n$ starrocks-ha history\n${stdout}`);
     const lines = stdout.trimEnd().split('\n');
-    expect([exitCode, lines.length <= 22, lines.filter(line => line.length > 80)]).toEqual([0, true, []]);
-    const entries = stdout.split(/^\w{3} \d\d \d\d:\d\d/m).map(entry => entry.replaceAll(/\s+/g, ' '));
+    expect([exitCode, lines.length <= 22, lines.filter(line => line.length > 80)]).toEqual([
+      0,
+      true,
+      [],
+    ]);
+    const entries = stdout
+      .split(/^\w{3} \d\d \d\d:\d\d/m)
+      .map(entry => entry.replaceAll(/\s+/g, ' '));
     expect(entries).toEqual([
       '',
       expect.stringContaining('no run: max_running_txn_num_per_db 1000 → 777'),
@@ -70,22 +88,39 @@ describeInLab('a cluster that has been slow since yesterday', () => {
 
   it('has a folder for support with the slow query, and without the password and the key', async () => {
     const folder = join(cluster.project.folder, 'support');
-    const { exitCode, stderr } = await outputIn(cluster.project, ['logs', '--since', '1d', '--out', folder]);
+    const { exitCode, stderr } = await outputIn(cluster.project, [
+      'logs',
+      '--since',
+      '1d',
+      '--out',
+      folder,
+    ]);
     expect([exitCode, stderr]).toEqual([0, expect.stringContaining('own data')]);
     const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
-    process.stdout.write(`\n$ starrocks-ha logs --since 1d --out support\n${stderr}\n${read('index.txt')}`);
-    expect(read(`${cluster.host(0).address}/starrocks-fe/fe.audit.log`)).toMatch(/\|Stmt=SELECT sleep\(6\)/i);
+    process.stdout.write(
+      `\n$ starrocks-ha logs --since 1d --out support\n${stderr}\n${read('index.txt')}`,
+    );
+    expect(read(`${cluster.host(0).address}/starrocks-fe/fe.audit.log`)).toMatch(
+      /\|Stmt=SELECT sleep\(6\)/i,
+    );
     expect(read('index.txt')).toContain('Nothing was cut');
     const texts = readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .filter(name => statSync(join(folder, name)).isFile())
       .map(read);
     expect(
-      [PASSWORD, BUCKET_KEY].flatMap(one => formsOf(one)).filter(form => texts.some(text => text.includes(form))),
+      [PASSWORD, BUCKET_KEY]
+        .flatMap(one => formsOf(one))
+        .filter(form => texts.some(text => text.includes(form))),
     ).toEqual([]);
     const onMachine = await cluster
       .host(0)
-      .run('cat /opt/starrocks-ha/log/fe/fe.audit.log /opt/starrocks-ha/log/fe/fe.log | grep SELEKT');
-    expect(onMachine.stdout, 'the logs on the machine, which must have something to mask').toContain(PASSWORD);
+      .run(
+        'cat /opt/starrocks-ha/log/fe/fe.audit.log /opt/starrocks-ha/log/fe/fe.log | grep SELEKT',
+      );
+    expect(
+      onMachine.stdout,
+      'the logs on the machine, which must have something to mask',
+    ).toContain(PASSWORD);
     await sql('ADMIN SET FRONTEND CONFIG ("max_running_txn_num_per_db" = "1000")');
   });
 

@@ -7,50 +7,61 @@ import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { storyRelease } from './played-releases.ts';
 import { commandIn, HOME, RECOVERY_DEFAULTS, repairIn } from './recovery-commands.ts';
 
-describeInLab('the machine of the only FE comes back from a snapshot, and its BE has newer writes', () => {
-  let cluster: LabCluster;
+describeInLab(
+  'the machine of the only FE comes back from a snapshot, and its BE has newer writes',
+  () => {
+    let cluster: LabCluster;
 
-  inOwnLab({ machines: 2, version: storyRelease() }, made => {
-    cluster = made;
-    cluster.declare({
-      defaults: RECOVERY_DEFAULTS,
-      host: (_, index) => (index === 0 ? { be: 'none' } : { fe: 'none' }),
-      more: { default_replication_num: 1 },
+    inOwnLab({ machines: 2, version: storyRelease() }, made => {
+      cluster = made;
+      cluster.declare({
+        defaults: RECOVERY_DEFAULTS,
+        host: (_, index) => (index === 0 ? { be: 'none' } : { fe: 'none' }),
+        more: { default_replication_num: 1 },
+      });
     });
-  });
 
-  async function furtherWrites(): Promise<void> {
-    const client = await cluster.client();
-    const wanted = client.written + 3;
-    await becomes(async () => client.written >= wanted, true);
-  }
-
-  it('`recover` names the command that compares them, which brings those writes back', async () => {
-    const frontend = cluster.host(0);
-    await cluster.deploy();
-    const client = await cluster.client();
-    await furtherWrites();
-    await client.end();
-    await must(frontend, `docker pause starrocks-fe && cp -a ${HOME} ${HOME}.snapshot && docker unpause starrocks-fe`);
-    await client.resume();
-    await furtherWrites();
-    await client.end();
-    await must(frontend, `docker stop starrocks-fe && rm -r ${HOME} && mv ${HOME}.snapshot ${HOME}`);
-
-    const refused = await repairIn(cluster, 'recover --reason snapshot');
-    expect(codesOf(refused)).toEqual(['E_RECOVER']);
-    const command = commandIn(refused.problems[0]?.hint);
-    let report = await repairIn(cluster, command);
-    // StarRocks creates tables of its own in its first minutes.
-    if (codesOf(report).includes('E_RECOVERY_LOSS')) {
-      expect(report.problems[0]?.detail?.filter(loss => !/_statistics_|unknown table/.test(loss))).toEqual([]);
-      report = await repairIn(cluster, `${command} --accept-loss`);
+    async function furtherWrites(): Promise<void> {
+      const client = await cluster.client();
+      const wanted = client.written + 3;
+      await becomes(async () => client.written >= wanted, true);
     }
-    expect(problemsOf(report)).toEqual([]);
-    await client.resume();
-    await furtherWrites();
-    await cluster.deploy();
-  });
 
-  epilogue(() => cluster);
-});
+    it('`recover` names the command that compares them, which brings those writes back', async () => {
+      const frontend = cluster.host(0);
+      await cluster.deploy();
+      const client = await cluster.client();
+      await furtherWrites();
+      await client.end();
+      await must(
+        frontend,
+        `docker pause starrocks-fe && cp -a ${HOME} ${HOME}.snapshot && docker unpause starrocks-fe`,
+      );
+      await client.resume();
+      await furtherWrites();
+      await client.end();
+      await must(
+        frontend,
+        `docker stop starrocks-fe && rm -r ${HOME} && mv ${HOME}.snapshot ${HOME}`,
+      );
+
+      const refused = await repairIn(cluster, 'recover --reason snapshot');
+      expect(codesOf(refused)).toEqual(['E_RECOVER']);
+      const command = commandIn(refused.problems[0]?.hint);
+      let report = await repairIn(cluster, command);
+      // StarRocks creates tables of its own in its first minutes.
+      if (codesOf(report).includes('E_RECOVERY_LOSS')) {
+        expect(
+          report.problems[0]?.detail?.filter(loss => !/_statistics_|unknown table/.test(loss)),
+        ).toEqual([]);
+        report = await repairIn(cluster, `${command} --accept-loss`);
+      }
+      expect(problemsOf(report)).toEqual([]);
+      await client.resume();
+      await furtherWrites();
+      await cluster.deploy();
+    });
+
+    epilogue(() => cluster);
+  },
+);

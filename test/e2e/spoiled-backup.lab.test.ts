@@ -20,7 +20,8 @@ describeInLab('a damaged backup never gives exit code 0', () => {
   let [older, newer, snapshot] = ['', '', ''];
 
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
-  const told = (report: RunReport): string => JSON.stringify([report.problems, report.dangers, report.findings]);
+  const told = (report: RunReport): string =>
+    JSON.stringify([report.problems, report.dangers, report.findings]);
 
   const foundCluster = async (keep: number): Promise<void> => {
     const backup = { ...s3.backup, keep };
@@ -59,7 +60,9 @@ describeInLab('a damaged backup never gives exit code 0', () => {
   it('setup: two intact backups are made, and status exits with 0', async () => {
     await foundCluster(2);
     await sql('CREATE DATABASE sales');
-    await sql('CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "1")');
+    await sql(
+      'CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "1")',
+    );
     await sql('INSERT INTO sales.orders VALUES (7)');
     [older, newer] = [await backUp(), await backUp()];
     snapshot = (await sql('SHOW BACKUP FROM sales'))[0]?.['SnapshotName'] ?? '';
@@ -71,24 +74,41 @@ describeInLab('a damaged backup never gives exit code 0', () => {
     ['a data file', String.raw`\.dat\.`],
     ['another file', String.raw`\.dcgs_snapshot\.`],
     ['a whole tablet', String.raw`/__idx_\d+/__\d+/`],
-  ])('if the backup lacks %s, a restore does not begin and names the older backup', async (_, files) => {
-    const bringBack = s3.lose(new RegExp(`__ss_${snapshot}/.*${files}`));
-    const restored = await cluster.project.restore('sales.orders');
-    expect([exitCodeOfReport(restored), restored.problems]).toMatchObject([1, [{ code: 'E_ROWS_LOST' }]]);
-    expect(told(restored)).toMatch(new RegExp(`${newer} is damaged: in sales.orders, .* is missing.*--from ${older}`));
-    expect(await sql('SHOW RESTORE FROM sales')).toEqual([]);
-    const status = await cluster.run('status');
-    expect([exitCodeOfReport(status), told(status)]).toEqual([2, expect.stringContaining(`${newer}, is damaged`)]);
-    bringBack();
-    s3.lose(/damaged\.json/);
-  });
+  ])(
+    'if the backup lacks %s, a restore does not begin and names the older backup',
+    async (_, files) => {
+      const bringBack = s3.lose(new RegExp(`__ss_${snapshot}/.*${files}`));
+      const restored = await cluster.project.restore('sales.orders');
+      expect([exitCodeOfReport(restored), restored.problems]).toMatchObject([
+        1,
+        [{ code: 'E_ROWS_LOST' }],
+      ]);
+      expect(told(restored)).toMatch(
+        new RegExp(`${newer} is damaged: in sales.orders, .* is missing.*--from ${older}`),
+      );
+      expect(await sql('SHOW RESTORE FROM sales')).toEqual([]);
+      const status = await cluster.run('status');
+      expect([exitCodeOfReport(status), told(status)]).toEqual([
+        2,
+        expect.stringContaining(`${newer}, is damaged`),
+      ]);
+      bringBack();
+      s3.lose(/damaged\.json/);
+    },
+  );
 
   it('status reports a backup without a manifest, and the next backup keeps the older intact one instead', async () => {
     s3.lose(new RegExp(String.raw`${newer}/manifest\.json`));
     const status = await cluster.run('status');
-    expect([exitCodeOfReport(status), told(status)]).toEqual([2, expect.stringContaining('manifest.json is missing')]);
+    expect([exitCodeOfReport(status), told(status)]).toEqual([
+      2,
+      expect.stringContaining('manifest.json is missing'),
+    ]);
     const next = await cluster.run('backup');
-    expect([exitCodeOfReport(next), told(next)]).toEqual([1, expect.stringContaining(`${newer} is damaged`)]);
+    expect([exitCodeOfReport(next), told(next)]).toEqual([
+      1,
+      expect.stringContaining(`${newer} is damaged`),
+    ]);
     expect(kept()).toEqual([older, expect.any(String)]);
   });
 
@@ -106,7 +126,9 @@ describeInLab('a damaged backup never gives exit code 0', () => {
       [],
       expect.stringContaining('Another cluster of this name'),
     ]);
-    expect(await sql('SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99')).toEqual([{ found: '1' }]);
+    expect(
+      await sql('SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99'),
+    ).toEqual([{ found: '1' }]);
     const own = await backUp();
     expect(kept()).toEqual([...before, own]);
   });

@@ -31,7 +31,9 @@ describeInLab('the StarRocks responses that the tool relies on', () => {
     const real = isReal ? await answersOf(lab => importStarRocks(lab, version)) : null;
     if (real !== null && isRecording) writeRecord(asText(real));
     // A new cluster has no tables of users.
-    const played = await answersOf(lab => importStandIn(lab, version, { ...QUICK, STANDIN_TABLES: 'none' }));
+    const played = await answersOf(lab =>
+      importStandIn(lab, version, { ...QUICK, STANDIN_TABLES: 'none' }),
+    );
     if (real === null || isRecording) expect(asText(played)).toBe(readRecord());
     // Every patch may add columns and reword errors.
     else expect(partsThatProgramReads(real, played)).toBe(partsThatProgramReads(played, played));

@@ -74,7 +74,9 @@ function left(): string[] {
   const processes = readdirSync('/proc').filter(name => {
     if (!/^\d+$/.test(name)) return false;
     try {
-      return ['environ', 'cmdline'].some(file => readFileSync(join('/proc', name, file), 'utf8').includes(temporary));
+      return ['environ', 'cmdline'].some(file =>
+        readFileSync(join('/proc', name, file), 'utf8').includes(temporary),
+      );
     } catch {
       return false;
     }
@@ -110,11 +112,19 @@ describe('npm start', () => {
 
   it('deploys a demo of three machines, adds a fourth, prints the node tables, and cleans up', async () => {
     const program = start();
-    expect([await program.ended, program.said]).toEqual([0, expect.stringContaining('stopped and removed')]);
+    expect([await program.ended, program.said]).toEqual([
+      0,
+      expect.stringContaining('stopped and removed'),
+    ]);
     const frontends = table(program.said, 'SHOW FRONTENDS');
     const backends = table(program.said, 'SHOW BACKENDS');
     expect(frontends.map(row => row['IP']).sort()).toEqual(addresses);
-    expect(frontends.map(row => row['Role']).sort()).toEqual(['FOLLOWER', 'FOLLOWER', 'FOLLOWER', 'LEADER']);
+    expect(frontends.map(row => row['Role']).sort()).toEqual([
+      'FOLLOWER',
+      'FOLLOWER',
+      'FOLLOWER',
+      'LEADER',
+    ]);
     for (const row of frontends) {
       expect(row).toMatchObject({
         QueryPort: '9030',
@@ -125,7 +135,8 @@ describe('npm start', () => {
       expect(Number(row['ReplayedJournalId'])).toBeGreaterThan(0);
     }
     expect(backends.map(row => row['IP']).sort()).toEqual(addresses);
-    for (const row of backends) expect(row).toMatchObject({ BackendId: expect.stringMatching(/^\d+$/), Alive: 'true' });
+    for (const row of backends)
+      expect(row).toMatchObject({ BackendId: expect.stringMatching(/^\d+$/), Alive: 'true' });
     const [first, second] = program.said.split('2. One more machine');
     expect(first).toContain(asDeclaredOn(3));
     expect(second).toContain(deployedOn('sandbox', 4, 4));
@@ -137,7 +148,10 @@ describe('npm start', () => {
     await program.says('-u root -p');
     const login = { host: '127.0.0.31', port: 9030, user: 'root' };
     await expect(createConnection(login)).rejects.toThrow('Access denied');
-    const client = await createConnection({ ...login, password: /-u root -p(\w+)/.exec(program.said)?.[1] ?? '' });
+    const client = await createConnection({
+      ...login,
+      password: /-u root -p(\w+)/.exec(program.said)?.[1] ?? '',
+    });
     const [rows] = await client.query('SHOW FRONTENDS');
     await expect(client.query('SHOW DATABASES')).rejects.toThrow('this StarRocks is simulated');
     client.destroy();
@@ -145,8 +159,15 @@ describe('npm start', () => {
     const advice = program.said.split('\n').filter(line => /^ {2}(cd|npm run) /.test(line));
     expect(advice.slice(1)).toEqual(['  npm run status', '  npm run compile', '  npm run deploy']);
     const ownCluster = readFileSync('generated/cluster.json', 'utf8');
-    const followed = await $({ quiet: true, nothrow: true, env: environment() })`sh -ec ${advice.join('\n')}`;
-    expect([followed.exitCode, followed.stdout]).toEqual([0, expect.stringContaining('4 FEs and 4 BEs')]);
+    const followed = await $({
+      quiet: true,
+      nothrow: true,
+      env: environment(),
+    })`sh -ec ${advice.join('\n')}`;
+    expect([followed.exitCode, followed.stdout]).toEqual([
+      0,
+      expect.stringContaining('4 FEs and 4 BEs'),
+    ]);
     expect(readFileSync('generated/cluster.json', 'utf8')).toBe(ownCluster);
     expect(left()).not.toEqual([]);
     program.signal('SIGINT');
@@ -188,7 +209,8 @@ describe('the demo sandbox of `npm start`', () => {
     const sandbox = await Sandbox.start({ hosts: 1, network, hidesOthers: true });
     // With the whole name in this command, the stories beside this one would take its shell for an FE.
     const write = 'printf com.starrocks.%s StarRocksFE >process';
-    const found = async (more: string) => (await sandbox.host(0).run(`${write}; grep -lE '${more}' process`)).stdout;
+    const found = async (more: string) =>
+      (await sandbox.host(0).run(`${write}; grep -lE '${more}' process`)).stdout;
     expect([await found(pattern), await found('com.*FE')]).toEqual(['', 'process\n']);
     await sandbox.stop();
   });

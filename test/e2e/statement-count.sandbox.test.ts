@@ -8,7 +8,9 @@ import { NEXT_PATCH } from './played-releases.ts';
 
 const cluster = await clusterInSandbox();
 
-it('an observation during an upgrade sends 14 statements, and a poll at most 5', { timeout: 240_000 }, async () => {
+it('an observation during an upgrade sends 14 statements, and a poll at most 5', {
+  timeout: 240_000,
+}, async () => {
   cluster.declare();
   await cluster.deploy();
   cluster.declare({ version: NEXT_PATCH });
@@ -24,11 +26,18 @@ it('an observation during an upgrade sends 14 statements, and a poll at most 5',
     const all = await Promise.all(cluster.hosts.map(host => auditedStatements([host], 0)));
     const sent = all.flatMap((statements, at) => statements.slice(earlier[at]?.length));
     // The first questions that overlap need a second session.
-    return statementsByFrequency(sent.filter(sql => !sql.startsWith('SET ') || ++logins > cluster.hosts.length)).sort();
+    return statementsByFrequency(
+      sent.filter(sql => !sql.startsWith('SET ') || ++logins > cluster.hosts.length),
+    ).sort();
   };
 
   const rows = ['1 SHOW BACKENDS', '1 SHOW COMPUTE NODES', '3 SHOW FRONTENDS'];
-  const everything = [...rows, '3 SELECT 1', '3 ADMIN SHOW FRONTEND CONFIG', '3 SHOW BACKEND BLACKLIST'].sort();
+  const everything = [
+    ...rows,
+    '3 SELECT 1',
+    '3 ADMIN SHOW FRONTEND CONFIG',
+    '3 SHOW BACKEND BLACKLIST',
+  ].sort();
   const probedHosts = [cluster.host(0).address];
   expect(await statementsOf({ machines: [], probedHosts: 'all' })).toEqual(everything);
   expect(await statementsOf({ machines: [], probedHosts, poll: ['rows'] })).toEqual(rows);

@@ -40,7 +40,11 @@ const run = (mode: RunInput['mode'], input: Partial<RunInput> = {}): Promise<Run
   project.run(mode, { starrocksPassword: PASSWORD, reason: 'a test', ...input });
 
 /** The fourth machine carries an observer. */
-function declare(indexes: readonly number[], version = RECOMMENDED_RELEASE, fourthMachineKeys = ''): void {
+function declare(
+  indexes: readonly number[],
+  version = RECOMMENDED_RELEASE,
+  fourthMachineKeys = '',
+): void {
   const entry = (machine: SandboxHost) =>
     `, labels: { location: "rack:r1" }${machine.address === address(3) ? `, fe: observer${fourthMachineKeys}` : ''}`;
   const text = sandbox.clusterYaml('', entry, indexes.map(host));
@@ -49,7 +53,12 @@ function declare(indexes: readonly number[], version = RECOMMENDED_RELEASE, four
 }
 
 async function sql(statement: string): Promise<void> {
-  const connection = await createConnection({ host: address(0), port: 9030, user: 'root', password: PASSWORD });
+  const connection = await createConnection({
+    host: address(0),
+    port: 9030,
+    user: 'root',
+    password: PASSWORD,
+  });
   await connection.query(statement);
   await connection.end();
 }
@@ -119,7 +128,9 @@ describe('the `look` command', () => {
 
   beforeAll(() => {
     process.env['STARROCKS_PASSWORD'] = PASSWORD;
-    const lines = sandbox.hosts.map(({ address, sshPort, hostKey }) => `[${address}]:${sshPort} ${hostKey.trim()}\n`);
+    const lines = sandbox.hosts.map(
+      ({ address, sshPort, hostKey }) => `[${address}]:${sshPort} ${hostKey.trim()}\n`,
+    );
     writeFileSync(join(project.folder, 'known_hosts'), lines.join(''));
   });
   afterAll(() => {
@@ -135,16 +146,19 @@ describe('the `look` command', () => {
     );
     const [machine] = Object.values(seen);
     const hidden =
-      machine?.known && machine.value.ranAsRoot ? [] : ['only root sees them, and sudo asks for a password'];
+      machine?.known && machine.value.ranAsRoot
+        ? []
+        : ['only root sees them, and sudo asks for a password'];
     expect([...new Set(unseen.map(({ why }) => why))]).toEqual(hidden);
     // One real machine plays all hosts, so nothing of its kernel differs.
     expect(findings.filter(({ code }) => /differ|settings|down|replica/.test(code))).toEqual([]);
-    expect(machine?.known && machine.value.nodes.map(({ kind, container }) => [kind, container?.image]).sort()).toEqual(
-      [
-        ['be', `starrocks/be-ubuntu:${RECOMMENDED_RELEASE}`],
-        ['fe', `starrocks/fe-ubuntu:${RECOMMENDED_RELEASE}`],
-      ],
-    );
+    expect(
+      machine?.known &&
+        machine.value.nodes.map(({ kind, container }) => [kind, container?.image]).sort(),
+    ).toEqual([
+      ['be', `starrocks/be-ubuntu:${RECOMMENDED_RELEASE}`],
+      ['fe', `starrocks/fe-ubuntu:${RECOMMENDED_RELEASE}`],
+    ]);
     expect(containersAndFiles()).toEqual(before);
   });
 
@@ -153,20 +167,27 @@ describe('the `look` command', () => {
     expect(assessCluster(cluster, none).machines).toHaveLength(3);
     const { machines: refused } = await look({ sshUser: 'root', knownHosts: 'missing' });
     expect(assessCluster(cluster, refused).unseen).toEqual([
-      { what: expect.stringContaining('the machines themselves'), why: expect.stringContaining('not in known_hosts') },
+      {
+        what: expect.stringContaining('the machines themselves'),
+        why: expect.stringContaining('not in known_hosts'),
+      },
     ]);
   });
 });
 
 const backendColumn = async (column: string) =>
-  (await query(address(0), 'SHOW BACKENDS', { password: PASSWORD, limitMs: 10_000 })).map(row => row[column]);
+  (await query(address(0), 'SHOW BACKENDS', { password: PASSWORD, limitMs: 10_000 })).map(
+    row => row[column],
+  );
 
 describe('drift', () => {
   let earlierIssue: string;
 
   it('finds no difference in a cluster that was just deployed', async () => {
     // The stand-in has a table from the start, and copies its replicas to the BEs that came up later.
-    await expect.poll(() => backendColumn('TabletNum'), { timeout: 60_000 }).toEqual(['30', '30', '30']);
+    await expect
+      .poll(() => backendColumn('TabletNum'), { timeout: 60_000 })
+      .toEqual(['30', '30', '30']);
     const report = await readOnlyDrift();
     expect([report.outcome, driftRows(report)]).toEqual(['converged', []]);
   });
@@ -174,16 +195,22 @@ describe('drift', () => {
   it('names nodes and a container that nobody declared, and a label that somebody changed', async () => {
     await sql(`ALTER SYSTEM ADD BACKEND "${address(3)}:9050"`);
     await sql(`ALTER SYSTEM ADD OBSERVER "${address(3)}:9010"`);
-    await sql(`ALTER SYSTEM MODIFY BACKEND "${address(0)}:9050" SET ("labels.location" = "rack:elsewhere")`);
+    await sql(
+      `ALTER SYSTEM MODIFY BACKEND "${address(0)}:9050" SET ("labels.location" = "rack:elsewhere")`,
+    );
     await startUndeclared(1);
     const report = await readOnlyDrift();
     const rows = driftRows(report);
     expect(report.outcome).toBe('differs');
     expect(descriptionsAt(rows, `${address(3)}:9050`)).toEqual([
-      expect.stringMatching(/^stranger: This BE is in the cluster \(not alive\), but not in cluster\.yaml\. Add it/),
+      expect.stringMatching(
+        /^stranger: This BE is in the cluster \(not alive\), but not in cluster\.yaml\. Add it/,
+      ),
     ]);
     expect(descriptionsAt(rows, `${address(3)}:9010`)).toEqual([
-      expect.stringMatching(/^stranger: This FE is in the cluster \(not alive\), but not in cluster\.yaml\. Add its/),
+      expect.stringMatching(
+        /^stranger: This FE is in the cluster \(not alive\), but not in cluster\.yaml\. Add its/,
+      ),
     ]);
     expect(descriptionsAt(rows, `${address(0)}/starrocks-be`)).toEqual([
       'wrong-location: expected rack:r1, found rack:elsewhere. Deploy again: it sets the label.',
@@ -196,8 +223,11 @@ describe('drift', () => {
   });
 
   it('marks an unreachable machine as new in its issue, and differences that were fixed as gone', async () => {
-    await sql(`ALTER SYSTEM MODIFY BACKEND "${address(0)}:9050" SET ("labels.location" = "rack:r1")`);
-    for (const command of ['stop', 'rm']) await host(1).engine.docker([command, 'starrocks-be-7'], '/');
+    await sql(
+      `ALTER SYSTEM MODIFY BACKEND "${address(0)}:9050" SET ("labels.location" = "rack:r1")`,
+    );
+    for (const command of ['stop', 'rm'])
+      await host(1).engine.docker([command, 'starrocks-be-7'], '/');
     await host(2).closeSsh();
     const report = await readOnlyDrift();
     await host(2).openSsh();
@@ -221,7 +251,9 @@ describe('drift', () => {
       .map(({ node, expected }) => [node, expected]);
     expect([outcome, versions]).toEqual([
       'differs',
-      [0, 1, 2].flatMap(index => ['fe', 'be'].map(kind => [`${address(index)}/starrocks-${kind}`, NEXT_PATCH])),
+      [0, 1, 2].flatMap(index =>
+        ['fe', 'be'].map(kind => [`${address(index)}/starrocks-${kind}`, NEXT_PATCH]),
+      ),
     ]);
   });
 });
@@ -280,10 +312,14 @@ describe('a BE that somebody renamed with MODIFY BACKEND HOST', () => {
     const { findings } = await run('status');
     // The name does not resolve, so after a while the BE's replicas are missing too.
     const causes = findings.filter(({ kind }) => kind !== 'missing-replicas');
-    expect(causes.map(({ node, kind }) => [node, kind])).toEqual([[`${address(1)}/starrocks-be`, 'renamed']]);
+    expect(causes.map(({ node, kind }) => [node, kind])).toEqual([
+      [`${address(1)}/starrocks-be`, 'renamed'],
+    ]);
     const [, statement = ''] = /`(ALTER SYSTEM [^`]+)`/.exec(findings[0]?.hint ?? '') ?? [];
     await sql(statement);
-    await expect.poll(async () => (await run('drift')).outcome, { timeout: 60_000 }).toBe('converged');
+    await expect
+      .poll(async () => (await run('drift')).outcome, { timeout: 60_000 })
+      .toBe('converged');
     expect(containers()).toEqual(before);
   });
 });
@@ -303,9 +339,9 @@ describe('a machine of another cluster', () => {
           [],
         ]);
       }
-      expect((await other.run('diagnose')).diagnoses.map(({ node, code }) => [node, code])).toEqual([
-        [address(2), 'D_OTHER_CLUSTER'],
-      ]);
+      expect((await other.run('diagnose')).diagnoses.map(({ node, code }) => [node, code])).toEqual(
+        [[address(2), 'D_OTHER_CLUSTER']],
+      );
     } finally {
       other.remove();
     }
@@ -320,7 +356,9 @@ describe('the `register` command', () => {
     await compose(3, host(3).deployDir);
     const wanted = ['fe', 'be'].map(kind => `register starrocks-${kind} on ${address(3)}`);
     const titles = ({ steps }: RunReport) => steps.map(step => step.title);
-    await expect.poll(async () => titles(await run('register', { dryRun: true })), { timeout: 60_000 }).toEqual(wanted);
+    await expect
+      .poll(async () => titles(await run('register', { dryRun: true })), { timeout: 60_000 })
+      .toEqual(wanted);
     const report = await run('register');
     expect([report.problems, report.outcome, titles(report)]).toEqual([[], 'changed', wanted]);
     const roles = Object.fromEntries(report.frontends.map(row => [row['IP'], row['Role']]));
@@ -328,14 +366,20 @@ describe('the `register` command', () => {
     expect(report.backends.map(row => row['IP']).sort()).toEqual([0, 1, 2, 3].map(address));
     // `register` only registers; a deploy sets the label.
     await expect
-      .poll(async () => (await run('verify')).findings.map(({ node, kind }) => `${node} ${kind}`), { timeout: 60_000 })
+      .poll(async () => (await run('verify')).findings.map(({ node, kind }) => `${node} ${kind}`), {
+        timeout: 60_000,
+      })
       .toEqual([`${address(3)}/starrocks-be wrong-location`]);
   });
 });
 
 describe('two deploys at once', () => {
   it('work one after the other: the second waits, says whose the lock is, and finds nothing left to do', async () => {
-    declare([0, 1, 2, 3], RECOMMENDED_RELEASE, ', be_conf: { load_process_max_memory_limit_percent: "5" }');
+    declare(
+      [0, 1, 2, 3],
+      RECOMMENDED_RELEASE,
+      ', be_conf: { load_process_max_memory_limit_percent: "5" }',
+    );
     const waits: string[] = [];
     const reports = await Promise.all(
       ['first', 'second'].map(reason =>
@@ -351,7 +395,9 @@ describe('two deploys at once', () => {
       `label starrocks-be on ${address(3)}`,
       `restart starrocks-be on ${address(3)}`,
     ]);
-    expect([...new Set(waits)]).toEqual([expect.stringMatching(/^waiting for the lock of \S+@\S+ \(\S+\)$/)]);
+    expect([...new Set(waits)]).toEqual([
+      expect.stringMatching(/^waiting for the lock of \S+@\S+ \(\S+\)$/),
+    ]);
     expect((await run('drift')).outcome).toBe('converged');
   });
 });

@@ -1,6 +1,13 @@
 /** A team keeps its cluster in a sub-folder, on the branch `trunk`, with real git, pre-commit's hooks and prettier. */
 import { spawnSync } from 'node:child_process';
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -15,15 +22,30 @@ import { dialogue } from './dialogue.ts';
 import { epilogue } from './epilogue.ts';
 
 const FIXERS = [
-  ...['trailing-whitespace-fixer', 'end-of-file-fixer', 'mixed-line-ending --fix=lf', 'fix-byte-order-marker'],
+  ...[
+    'trailing-whitespace-fixer',
+    'end-of-file-fixer',
+    'mixed-line-ending --fix=lf',
+    'fix-byte-order-marker',
+  ],
   `node "${resolve('node_modules/prettier/bin/prettier.cjs')}" --write --ignore-unknown`,
 ];
 const CHECKS = ['check-added-large-files', 'detect-private-key', 'check-merge-conflict'];
 
 /** The hooks are installed already, so pre-commit downloads nothing. */
 function hooksConfig(entries: readonly string[]): string {
-  const hook = (entry: string, type: string) => ({ id: entry, name: entry, entry, language: 'system', types: [type] });
-  const hooks = [...entries.map(entry => hook(entry, 'text')), hook('check-yaml', 'yaml'), hook('check-json', 'json')];
+  const hook = (entry: string, type: string) => ({
+    id: entry,
+    name: entry,
+    entry,
+    language: 'system',
+    types: [type],
+  });
+  const hooks = [
+    ...entries.map(entry => hook(entry, 'text')),
+    hook('check-yaml', 'yaml'),
+    hook('check-json', 'json'),
+  ];
   return stringify({ repos: [{ repo: 'local', hooks }] }, { lineWidth: 0 });
 }
 
@@ -36,7 +58,13 @@ let env: Record<string, string>;
 const folderOf = (person: Person): string => join(home, person, 'infra');
 
 async function type(person: Person, lines: string, code = 0): Promise<string> {
-  const run = $({ cwd: folderOf(person), env, stdio: ['ignore', 'pipe', 'pipe'], nothrow: true, quiet: true });
+  const run = $({
+    cwd: folderOf(person),
+    env,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    nothrow: true,
+    quiet: true,
+  });
   const { exitCode, stdall } = await run`sh -ec ${lines}`;
   expect(exitCode, `${lines}\n${stdall}`).toBe(code);
   return stdall;
@@ -56,18 +84,27 @@ async function edit(person: Person, from: string | RegExp, to: string): Promise<
 
 const nodes = () =>
   sandbox.hosts.flatMap(({ engine }, at) =>
-    engine.containers.map(({ service, startedAt, status }) => ({ name: `${at} ${service.name}`, startedAt, status })),
+    engine.containers.map(({ service, startedAt, status }) => ({
+      name: `${at} ${service.name}`,
+      startedAt,
+      status,
+    })),
   );
 
 /** Deploys with the program in the repository, and returns the nodes that have started meanwhile. */
 async function deploy(person: Person): Promise<string[]> {
   const before = new Map(nodes().map(({ name, startedAt }) => [name, startedAt]));
-  expect(await type(person, 'npm run deploy -- --yes')).not.toMatch(/has been changed|uncommitted|undoes/);
+  expect(await type(person, 'npm run deploy -- --yes')).not.toMatch(
+    /has been changed|uncommitted|undoes/,
+  );
   return nodes().flatMap(({ name, startedAt }) => (before.get(name) === startedAt ? [] : name));
 }
 
 const confOf = (at: number, kind: 'fe' | 'be'): string =>
-  readFileSync(join(sandbox.hosts[at]?.entry.deploy_dir ?? '', `conf/${kind}/${kind}.conf`), 'utf8');
+  readFileSync(
+    join(sandbox.hosts[at]?.entry.deploy_dir ?? '', `conf/${kind}/${kind}.conf`),
+    'utf8',
+  );
 
 const missing = ['pre-commit', 'check-yaml'].find(name => spawnSync(name, ['--help']).status !== 0);
 
@@ -75,7 +112,12 @@ describeUnless(missing === undefined ? null : `${missing} is missing`, "a team's
   beforeAll(async () => {
     sandbox = await Sandbox.start({ hosts: 3, network: '127.0.97' });
     home = mkdtempSync(join(tmpdir(), 'starrocks-ha-week-'));
-    env = { ...installCommand(home), SSH_PRIVATE_KEY: sandbox.privateKey, NO_COLOR: '1', GIT_EDITOR: 'true' };
+    env = {
+      ...installCommand(home),
+      SSH_PRIVATE_KEY: sandbox.privateKey,
+      NO_COLOR: '1',
+      GIT_EDITOR: 'true',
+    };
     writeFileSync(
       join(home, '.gitconfig'),
       '[user]\nname = Ann\nemail = ann@example.org\n[init]\ndefaultBranch = trunk\n',
@@ -104,13 +146,17 @@ describeUnless(missing === undefined ? null : `${missing} is missing`, "a team's
     writeFileSync(join(home, 'ann/.pre-commit-config.yaml'), hooksConfig(FIXERS));
     await type('ann', 'starrocks-ha init; npm run compile; git add -A');
     await type('ann', 'pre-commit run --all-files', 1);
-    expect(await type('ann', 'git diff --name-only .')).toBe('infra/README.md\ninfra/cluster.yaml\n');
+    expect(await type('ann', 'git diff --name-only .')).toBe(
+      'infra/README.md\ninfra/cluster.yaml\n',
+    );
   });
 
   it("the checks refuse the bundle until they have the manual's line, and the first deploy works", async () => {
     const config = join(home, 'ann/.pre-commit-config.yaml');
     writeFileSync(config, hooksConfig([...FIXERS, ...CHECKS]));
-    expect(await type('ann', 'git add -A; pre-commit run check-added-large-files', 1)).toContain(PROGRAM_PATH);
+    expect(await type('ann', 'git add -A; pre-commit run check-added-large-files', 1)).toContain(
+      PROGRAM_PATH,
+    );
     appendFileSync(config, `${codeOf(manualPage('git.md'), 'text')[0]}\n`);
     await commit('ann', 'The clustr');
     await type('ann', 'npm run compile -- --check; npm run review');
@@ -161,7 +207,9 @@ describeUnless(missing === undefined ? null : `${missing} is missing`, "a team's
     await commit('bob', 'Log fewer queries again');
     await type('bob', 'git push -q origin HEAD:trunk');
     expect(await deploy('bob')).toEqual([]);
-    expect(confOf(0, 'fe') + confOf(1, 'be') + confOf(2, 'be')).toMatch(/_ms = 3000.*versions = 800.*cores = 4/s);
+    expect(confOf(0, 'fe') + confOf(1, 'be') + confOf(2, 'be')).toMatch(
+      /_ms = 3000.*versions = 800.*cores = 4/s,
+    );
   });
 
   it('with a second cluster, the printed command starts a stopped node', async () => {
@@ -172,22 +220,38 @@ describeUnless(missing === undefined ? null : `${missing} is missing`, "a team's
     const said = await type('bob', 'starrocks-ha diagnose --cluster sandbox || true');
     const [, printed] = /`(starrocks-ha start.*?)`/.exec(said) ?? [];
     const answers = { 'Why?': 'test', '[y/N]': 'y' };
-    const { code, text } = await dialogue(['sh', '-c', printed ?? 'false'], answers, { cwd: folderOf('bob'), env });
-    expect([code, nodes().filter(({ status }) => status !== 'running')], said + text).toEqual([0, []]);
+    const { code, text } = await dialogue(['sh', '-c', printed ?? 'false'], answers, {
+      cwd: folderOf('bob'),
+      env,
+    });
+    expect([code, nodes().filter(({ status }) => status !== 'running')], said + text).toEqual([
+      0,
+      [],
+    ]);
   });
 
   it('a deploy without a step warns of an uncommitted `maintenance: true`, and commits it in a terminal', async () => {
     await edit('bob', /^( +)be_conf: \{ num_cores/m, '$1maintenance: true,\n$&');
-    expect(await type('bob', 'starrocks-ha deploy --cluster sandbox --yes')).toContain('This change is uncommitted');
+    expect(await type('bob', 'starrocks-ha deploy --cluster sandbox --yes')).toContain(
+      'This change is uncommitted',
+    );
     const words = ['starrocks-ha', 'deploy', '--cluster', 'sandbox'];
-    const answer = (reply: string) => dialogue(words, { 'Commit it?': reply }, { cwd: folderOf('bob'), env });
+    const answer = (reply: string) =>
+      dialogue(words, { 'Commit it?': reply }, { cwd: folderOf('bob'), env });
     expect((await answer('n')).text).toContain('the next deploy from main reverts it');
     const { code, text, questions } = await answer('y');
-    expect([code, questions, await type('bob', 'git status --porcelain')], text).toEqual([0, ['Commit it?'], '']);
+    expect([code, questions, await type('bob', 'git status --porcelain')], text).toEqual([
+      0,
+      ['Commit it?'],
+      '',
+    ]);
   });
 
   it('the week ends without the second cluster, and with all machines in service', async () => {
-    await type('bob', 'git revert --no-edit HEAD; git rm -rq clusters; rm -rf clusters; npm run compile');
+    await type(
+      'bob',
+      'git revert --no-edit HEAD; git rm -rq clusters; rm -rf clusters; npm run compile',
+    );
     await commit('bob', 'No staging');
     const before = nodes();
     await type('bob', 'starrocks-ha deploy --yes');

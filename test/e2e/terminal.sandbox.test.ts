@@ -42,9 +42,14 @@ const inTerminal = (args: readonly string[]): string[] => [
 ];
 
 /** Does the same, with a person who types this line when a question appears. */
-const answering = (answer: string | null, ...args: string[]): Promise<Ran> => ran(inTerminal(args), answer);
+const answering = (answer: string | null, ...args: string[]): Promise<Ran> =>
+  ran(inTerminal(args), answer);
 
-function ran([program = '', ...args]: readonly string[], answer: string | null = null, more = {}): Promise<Ran> {
+function ran(
+  [program = '', ...args]: readonly string[],
+  answer: string | null = null,
+  more = {},
+): Promise<Ran> {
   const child = spawn(program, args, {
     cwd: resolve('.'),
     // A job of a CI system is not asked.
@@ -55,7 +60,8 @@ function ran([program = '', ...args]: readonly string[], answer: string | null =
   let stderr = '';
   child.stdout?.on('data', chunk => {
     stdout += chunk;
-    if (answer !== null && /( \[y\/N\]|Passphrase of .+:) $/.test(stdout)) child.stdin?.write(`${answer}\n`);
+    if (answer !== null && /( \[y\/N\]|Passphrase of .+:) $/.test(stdout))
+      child.stdin?.write(`${answer}\n`);
   });
   child.stderr?.on('data', chunk => (stderr += chunk));
   return new Promise(done => child.once('close', code => done({ code, stdout, stderr })));
@@ -70,9 +76,13 @@ const files = (): string[] => [
   knownHosts(),
 ];
 const knownHosts = (): string => join(project.folder, 'known_hosts');
-const compile = () => command('compile', '--cluster', join(project.folder, 'cluster.yaml'), '--out', project.generated);
+const compile = () =>
+  command('compile', '--cluster', join(project.folder, 'cluster.yaml'), '--out', project.generated);
 const git = (...args: string[]) =>
-  $({ cwd: project.folder, quiet: true })`git -c user.name=ada -c user.email=ada@example.org ${args}`;
+  $({
+    cwd: project.folder,
+    quiet: true,
+  })`git -c user.name=ada -c user.email=ada@example.org ${args}`;
 
 beforeAll(async () => {
   sandbox = await Sandbox.start({ hosts: 2, first: 201, env: { STANDIN_SPEED: '4' } });
@@ -104,7 +114,13 @@ describe('the command line, run on a cluster of two machines', () => {
   });
 
   it('`trust` shows the fingerprints and writes nothing without --yes', async () => {
-    const { code, stdout } = await command('trust', '--generated', project.generated, '--known-hosts', knownHosts());
+    const { code, stdout } = await command(
+      'trust',
+      '--generated',
+      project.generated,
+      '--known-hosts',
+      knownHosts(),
+    );
     expect(code).toBe(0);
     expect(stdout.match(/SHA256:/g)?.length).toBe(2);
     expect(() => readFileSync(knownHosts())).toThrow('ENOENT');
@@ -114,24 +130,56 @@ describe('the command line, run on a cluster of two machines', () => {
     // `trust` would create a folder that is only missing.
     writeFileSync(join(project.folder, 'no-folder'), '');
     const nowhere = join(project.folder, 'no-folder', 'known_hosts');
-    const trust = await command('trust', '--yes', '--generated', project.generated, '--known-hosts', nowhere);
-    const ports = await command('ports', '--generated', project.generated, '--cluster', join(nowhere, 'x'));
+    const trust = await command(
+      'trust',
+      '--yes',
+      '--generated',
+      project.generated,
+      '--known-hosts',
+      nowhere,
+    );
+    const ports = await command(
+      'ports',
+      '--generated',
+      project.generated,
+      '--cluster',
+      join(nowhere, 'x'),
+    );
     for (const { code, stderr } of [trust, ports]) {
-      expect([code, stderr]).toEqual([1, expect.stringMatching(/^E_(FILE|NO_CLUSTER_FILE) .*no-folder/)]);
+      expect([code, stderr]).toEqual([
+        1,
+        expect.stringMatching(/^E_(FILE|NO_CLUSTER_FILE) .*no-folder/),
+      ]);
       expect(stderr).not.toMatch(/\n\s+at /);
     }
   });
 
   it('`trust --yes` writes both host keys to known_hosts', async () => {
-    await command('trust', '--yes', '--generated', project.generated, '--known-hosts', knownHosts());
+    await command(
+      'trust',
+      '--yes',
+      '--generated',
+      project.generated,
+      '--known-hosts',
+      knownHosts(),
+    );
     expect(readFileSync(knownHosts(), 'utf8').trim().split('\n').length).toBe(2);
-    const again = await command('trust', '--generated', project.generated, '--known-hosts', knownHosts());
+    const again = await command(
+      'trust',
+      '--generated',
+      project.generated,
+      '--known-hosts',
+      knownHosts(),
+    );
     expect(again.stdout).toContain('already');
   });
 
   it('`plan` reports a port in use, and `ports` writes a free one into cluster.yaml and keeps its comments', async () => {
     const planned = await command('plan', ...files());
-    expect([planned.code, planned.stdout]).toEqual([1, expect.stringContaining('be_http_port 8040')]);
+    expect([planned.code, planned.stdout]).toEqual([
+      1,
+      expect.stringContaining('be_http_port 8040'),
+    ]);
     const { code, stdout, stderr } = await command('ports', ...files());
     expect([code, stdout, stderr]).toEqual([0, expect.stringContaining('be_http_port 8041'), '']);
     const text = readFileSync(join(project.folder, 'cluster.yaml'), 'utf8');
@@ -144,7 +192,10 @@ describe('the command line, run on a cluster of two machines', () => {
     await git('add', '-A');
     await git('commit', '-q', '-m', 'first');
     const plan = await command('plan', ...files());
-    expect([plan.code, plan.stdout]).toEqual([2, expect.stringContaining('bootstrap the cluster on')]);
+    expect([plan.code, plan.stdout]).toEqual([
+      2,
+      expect.stringContaining('bootstrap the cluster on'),
+    ]);
     const deploy = await command('deploy', '--yes', ...files());
     expect([deploy.code, deploy.stdout]).toEqual([0, expect.stringContaining(AS_DECLARED)]);
     // Without a terminal, each operation of a host gets its own line.
@@ -168,14 +219,17 @@ describe('the command line, run on a cluster of two machines', () => {
         INPUT_CLUSTER: join(project.folder, 'cluster.yaml'),
         'INPUT_KNOWN-HOSTS': knownHosts(),
       };
-      const action = (key: string) => ran(words([]), null, { ...env, ...inputs, 'INPUT_SSH-KEY': key });
+      const action = (key: string) =>
+        ran(words([]), null, { ...env, ...inputs, 'INPUT_SSH-KEY': key });
       expect(await action('')).toMatchObject({
         code: 1,
         stdout: expect.stringContaining('The input ssh-key is empty'),
       });
       expect(await action(keyPair().private)).toMatchObject({
         code: 1,
-        stdout: expect.stringMatching(/E_AUTH.+ does not let \S+ in with the key of this run \(SHA256:/),
+        stdout: expect.stringMatching(
+          /E_AUTH.+ does not let \S+ in with the key of this run \(SHA256:/,
+        ),
       });
     } finally {
       agent.stop();
@@ -187,7 +241,9 @@ describe('the command line, run on a cluster of two machines', () => {
     const agent = new SshAgent(keyPair().private);
     const home = mkdtempSync(join(tmpdir(), 'starrocks-ha-home-'));
     mkdirSync(join(home, '.ssh'));
-    writeFileSync(join(home, '.ssh', 'id_ed25519'), lockedKey(sandbox.privateKey, 'a secret'), { mode: 0o600 });
+    writeFileSync(join(home, '.ssh', 'id_ed25519'), lockedKey(sandbox.privateKey, 'a secret'), {
+      mode: 0o600,
+    });
     const env = { SSH_PRIVATE_KEY: '', SSH_AUTH_SOCK: agent.socket, HOME: home };
     try {
       const { code, stdout } = await ran(inTerminal(['status', ...files()]), 'a secret', env);
@@ -207,7 +263,10 @@ describe('the command line, run on a cluster of two machines', () => {
 
   it('`deploy` refuses a commit that is older than the deployed one', async () => {
     const text = readFileSync(join(project.folder, 'cluster.yaml'), 'utf8');
-    writeFileSync(join(project.folder, 'cluster.yaml'), text.replace('hosts:', 'kafka_host: 10.9.9.9\nhosts:'));
+    writeFileSync(
+      join(project.folder, 'cluster.yaml'),
+      text.replace('hosts:', 'kafka_host: 10.9.9.9\nhosts:'),
+    );
     await compile();
     await git('commit', '-q', '-a', '-m', 'second');
     const live = await onTerminal('deploy', '--yes', ...files());
@@ -222,7 +281,9 @@ describe('the command line, run on a cluster of two machines', () => {
 
   const stopped = (): string[] =>
     sandbox.hosts.flatMap(({ address, engine }) =>
-      engine.containers.flatMap(one => (one.status === 'running' ? [] : [`${address} ${one.service.name}`])),
+      engine.containers.flatMap(one =>
+        one.status === 'running' ? [] : [`${address} ${one.service.name}`],
+      ),
     );
 
   it('`stop` in a script without --yes shows its plan, and fails', async () => {
@@ -269,7 +330,11 @@ describe('the command line, run on a cluster of two machines', () => {
 
   it('`deploy` starts the stopped nodes, and asks for confirmation only if there is something to do', async () => {
     const inScript = await command('deploy', ...files());
-    expect([inScript.code, inScript.stderr, stopped().length]).toEqual([1, expect.stringContaining('E_NO_CONSENT'), 4]);
+    expect([inScript.code, inScript.stderr, stopped().length]).toEqual([
+      1,
+      expect.stringContaining('E_NO_CONSENT'),
+      4,
+    ]);
 
     const deploy = await answering('yes', 'deploy', ...files());
     expect([deploy.code, deploy.stdout]).toEqual([0, expect.stringContaining('Do this?')]);

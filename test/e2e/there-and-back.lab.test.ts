@@ -23,7 +23,14 @@ describeInLab('a change of the StarRocks version while a client writes', () => {
     const before = client.written;
     cluster.declare({ version: newer });
     const order = titlesOf(await cluster.deploy()).filter(title => title.startsWith('upgrade'));
-    expect(order.map(title => /starrocks-(fe|be)/.exec(title)?.[1])).toEqual(['be', 'be', 'be', 'fe', 'fe', 'fe']);
+    expect(order.map(title => /starrocks-(fe|be)/.exec(title)?.[1])).toEqual([
+      'be',
+      'be',
+      'be',
+      'fe',
+      'fe',
+      'fe',
+    ]);
     expect(order.at(-1)).toBe(`upgrade starrocks-fe on ${leader.address}`);
     expect(client.written).toBeGreaterThan(before + order.length);
     await expectRelease(cluster, newer);

@@ -32,7 +32,10 @@ afterAll(async () => {
 });
 
 /** Runs the Action as a runner does. */
-async function action(inputs: Readonly<Record<string, string>>, env: Readonly<Record<string, string>> = {}) {
+async function action(
+  inputs: Readonly<Record<string, string>>,
+  env: Readonly<Record<string, string>> = {},
+) {
   const child = spawn(process.execPath, program(), {
     cwd: project.folder,
     env: {
@@ -41,7 +44,9 @@ async function action(inputs: Readonly<Record<string, string>>, env: Readonly<Re
       GITHUB_REPOSITORY: 'acme/infra',
       GITHUB_API_URL: github.url,
       'INPUT_GITHUB-TOKEN': 'marked-token',
-      ...Object.fromEntries(Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value])),
+      ...Object.fromEntries(
+        Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value]),
+      ),
       ...env,
     },
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -62,25 +67,34 @@ describe('the drift job at GitHub, when the cluster differs from cluster.yaml', 
     const { code, said } = await drift();
     github.issuesOff = false;
     expect(code, said).toBe(1);
-    expect(said).toMatch(/^::error::sandbox: .+No issue says so: .+Issues has been disabled in this repository/m);
+    expect(said).toMatch(
+      /^::error::sandbox: .+No issue says so: .+Issues has been disabled in this repository/m,
+    );
     expect(said).toContain("Switch Issues on in the repository's settings");
   });
 
   it('opens an issue, and its step exits with 0', async () => {
     const { code, said } = await drift();
-    expect([code, github.issues.map(({ title }) => title)], said).toEqual([0, ['sandbox differs from cluster.yaml']]);
+    expect([code, github.issues.map(({ title }) => title)], said).toEqual([
+      0,
+      ['sandbox differs from cluster.yaml'],
+    ]);
   });
 });
 
 describe('the job that posts the plan as a pull request comment', () => {
-  const git = (...args: string[]) => execFileSync('git', args, { cwd: project.folder, encoding: 'utf8' }).trim();
+  const git = (...args: string[]) =>
+    execFileSync('git', args, { cwd: project.folder, encoding: 'utf8' }).trim();
 
   /** Reviews the newest commit. */
   async function review() {
     const head = git('rev-parse', 'HEAD');
     const file = join(project.folder, '.git/event.json');
     const base = git('rev-list', '--max-parents=0', 'HEAD');
-    writeFileSync(file, JSON.stringify({ pull_request: { number: 7, head: { sha: head }, base: { sha: base } } }));
+    writeFileSync(
+      file,
+      JSON.stringify({ pull_request: { number: 7, head: { sha: head }, base: { sha: base } } }),
+    );
     return action({ mode: 'review' }, { GITHUB_EVENT_PATH: file });
   }
 
@@ -100,7 +114,9 @@ describe('the job that posts the plan as a pull request comment', () => {
     const { code, said } = await review();
     github.readOnly = false;
     expect(code, said).toBe(1);
-    expect(said).toMatch(/^::error::.+still shows the plan of an earlier commit.+Resource not accessible/m);
+    expect(said).toMatch(
+      /^::error::.+still shows the plan of an earlier commit.+Resource not accessible/m,
+    );
   });
 });
 
@@ -115,20 +131,30 @@ describe('an edit of cluster.yaml that a deploy refuses', () => {
     const edits: readonly ((text: string) => string)[] = [
       text => text.replace(/^cluster: .+$/m, 'cluster: renamed'),
       ...['query_port', 'http_port', 'edit_log_port', 'heartbeat_service_port'].map(
-        name => (text: string) => text.replace('defaults: { ', `defaults: { ports: { ${name}: 29999 }, `),
+        name => (text: string) =>
+          text.replace('defaults: { ', `defaults: { ports: { ${name}: 29999 }, `),
       ),
     ];
     for (const edit of edits) {
       // Ports that were assigned once stay, so start from the same cluster.json.
       writeFileSync(compiled(), JSON.stringify(base));
       project.compile(edit(alone()));
-      const review = reviewChange({ base, head: cluster(), baseTextsByPath: new Map(), headTextsByPath: new Map() });
+      const review = reviewChange({
+        base,
+        head: cluster(),
+        baseTextsByPath: new Map(),
+        headTextsByPath: new Map(),
+      });
       expect(review.problems).not.toEqual([]);
       // The machine knows the repository by name, but this test has none.
-      const expected = review.problems.map(one => ({ ...one, message: one.message.replace('this repo', 'no repo') }));
+      const expected = review.problems.map(one => ({
+        ...one,
+        message: one.message.replace('this repo', 'no repo'),
+      }));
       // Docker calls new containers healthy only some seconds after the deploy.
       await vi.waitFor(
-        async () => expect((await project.run('plan')).problems).toEqual(expect.arrayContaining(expected)),
+        async () =>
+          expect((await project.run('plan')).problems).toEqual(expect.arrayContaining(expected)),
         { timeout: 60_000, interval: 1000 },
       );
     }

@@ -19,19 +19,32 @@ interface Declared {
   readonly be_conf?: Readonly<Record<string, string>>;
 }
 
-const declare = ({ hosts = [0, 1, 2, 4], monitoring = {}, more = {}, be_conf = {} }: Declared = {}): void =>
+const declare = ({
+  hosts = [0, 1, 2, 4],
+  monitoring = {},
+  more = {},
+  be_conf = {},
+}: Declared = {}): void =>
   cluster.declare({
     hosts: hosts.map(index => cluster.host(index)),
-    host: host => (host === watcher ? { fe: 'none', be: 'none' } : host === cluster.host(3) ? { fe: 'none' } : {}),
+    host: host =>
+      host === watcher
+        ? { fe: 'none', be: 'none' }
+        : host === cluster.host(3)
+          ? { fe: 'none' }
+          : {},
     defaults: { be_conf },
     more: { monitoring: { host: watcher.address, ...monitoring }, ...more },
   });
 
 const each = (verb: string, host = watcher): string[] =>
-  ['prometheus', 'alertmanager', 'grafana'].map(tool => `${verb} starrocks-${tool} on ${host.address}`);
+  ['prometheus', 'alertmanager', 'grafana'].map(
+    tool => `${verb} starrocks-${tool} on ${host.address}`,
+  );
 
 /** Returns the titles of the steps about a service, so without uploads and notes. */
-const services = (report: RunReport): string[] => titlesOf(report).filter(title => title.includes('starrocks-'));
+const services = (report: RunReport): string[] =>
+  titlesOf(report).filter(title => title.includes('starrocks-'));
 
 const states = (report: RunReport): string[] => column(report.tools ?? [], 'State');
 const running = ({ engine }: SandboxHost): string[] =>
@@ -71,7 +84,12 @@ describe('deploying the monitoring tools (Prometheus, Alertmanager, Grafana)', (
   it('finishes all other work and then fails if the image of a tool is missing', async () => {
     const images = { grafana: 'nobody/grafana:1' };
     const be_conf = { be_service_threads: '65' };
-    declare({ hosts: [0, 1, 2, 3, 4], monitoring: { retention: '30d' }, more: { images }, be_conf });
+    declare({
+      hosts: [0, 1, 2, 3, 4],
+      monitoring: { retention: '30d' },
+      more: { images },
+      be_conf,
+    });
     const report = await cluster.run('deploy');
     expect([report.outcome, codesOf(report)]).toEqual(['failed', ['E_IMAGE']]);
     const done = report.steps.filter(({ outcome }) => outcome === 'done').map(({ title }) => title);
@@ -86,13 +104,21 @@ describe('deploying the monitoring tools (Prometheus, Alertmanager, Grafana)', (
     await cluster.deploy();
     await watcher.run('docker stop starrocks-alertmanager');
     const status = await cluster.run('status');
-    expect([status.outcome, states(status)]).toEqual(['failed', ['answers', 'its container has exited', 'answers']]);
-    expect(titlesOf(await cluster.deploy())).toEqual([`start starrocks-alertmanager on ${watcher.address}`]);
+    expect([status.outcome, states(status)]).toEqual([
+      'failed',
+      ['answers', 'its container has exited', 'answers'],
+    ]);
+    expect(titlesOf(await cluster.deploy())).toEqual([
+      `start starrocks-alertmanager on ${watcher.address}`,
+    ]);
   });
 
   it('fails and names the port if another program listens on the port of a tool', async () => {
     await watcher.run('docker stop starrocks-grafana');
-    const other = createServer((_request, response) => response.writeHead(404).end()).listen(3000, watcher.address);
+    const other = createServer((_request, response) => response.writeHead(404).end()).listen(
+      3000,
+      watcher.address,
+    );
     await once(other, 'listening');
     const report = await cluster.run('deploy');
     other.close();
@@ -112,7 +138,9 @@ describe('deploying the monitoring tools (Prometheus, Alertmanager, Grafana)', (
     expect(services(report).slice(-6)).toEqual([...each('start', first), ...each('remove')]);
     expect([running(watcher), states(report)]).toEqual([[], ['answers', 'answers', 'answers']]);
     const { stdout } = await watcher.run(`ls ${watcher.deployDir}/data`);
-    expect(stdout.split('\n')).toEqual(expect.arrayContaining(['grafana', 'grafana.retired', 'prometheus']));
+    expect(stdout.split('\n')).toEqual(
+      expect.arrayContaining(['grafana', 'grafana.retired', 'prometheus']),
+    );
     expect((await cluster.deploy()).outcome).toBe('unchanged');
   });
 });

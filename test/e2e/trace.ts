@@ -59,7 +59,13 @@ export async function traced(
       const { worldIfDone, statesIfCutOff } = operationOutcomes(operation, cluster, world);
       const look = failure === null ? this.observe.bind(this) : () => lookAtAll(options);
       const allowed = failure === null ? [worldIfDone] : [worldIfDone, ...statesIfCutOff];
-      const { after, deviations } = await rest(cluster, look, touched(this, operation), world, allowed);
+      const { after, deviations } = await rest(
+        cluster,
+        look,
+        touched(this, operation),
+        world,
+        allowed,
+      );
       trace.push({ operation, answered: failure === null, deviations });
       world = after;
       if (failure !== null) throw failure.error;
@@ -71,7 +77,9 @@ export async function traced(
     const report = await executeRun(options, checkBackupStatus);
     const end = modelView(cluster, await lookAtAll(options), world);
     // Nobody observes nodes that have left.
-    const deviations = differences(modelView(cluster, world, world), end).filter(one => !one.endsWith(GONE));
+    const deviations = differences(modelView(cluster, world, world), end).filter(
+      one => !one.endsWith(GONE),
+    );
     if (deviations.length > 0) throw new Error(`after the run: ${deviations.join('\n')}`);
     return { report, trace };
   } finally {
@@ -84,9 +92,18 @@ async function lookAtAll(options: RunOptions, again = 3): Promise<World> {
   const machines = new ClusterMachines(options);
   try {
     const seen = await machines.connect();
-    if (again > 0 && Object.values(seen.hosts).some(answer => !answer.known)) return lookAtAll(options, again - 1);
-    const old_locations = await findRemovedLocationLabels(options.generatedFolder, options.desired.cluster, seen);
-    const leaving = await findHostsAwaitingRemoval(options.generatedFolder, options.desired.cluster, seen);
+    if (again > 0 && Object.values(seen.hosts).some(answer => !answer.known))
+      return lookAtAll(options, again - 1);
+    const old_locations = await findRemovedLocationLabels(
+      options.generatedFolder,
+      options.desired.cluster,
+      seen,
+    );
+    const leaving = await findHostsAwaitingRemoval(
+      options.generatedFolder,
+      options.desired.cluster,
+      seen,
+    );
     return await machines.follow({ ...seen, old_locations_by_host: old_locations }, leaving);
   } finally {
     await machines.close();
@@ -133,7 +150,9 @@ function differences(model: unknown, seen: unknown, path = ''): string[] {
     return told === is ? [] : [`${path}: ${told}, and it is ${is}`];
   }
   const keys = new Set([...Object.keys(model), ...Object.keys(seen)]);
-  return [...keys].flatMap(key => differences(model[key], seen[key], path === '' ? key : `${path} ${key}`));
+  return [...keys].flatMap(key =>
+    differences(model[key], seen[key], path === '' ? key : `${path} ${key}`),
+  );
 }
 
 const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>

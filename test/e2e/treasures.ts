@@ -11,7 +11,8 @@ interface Table {
   readonly into?: string;
 }
 
-const MONTHS = "PARTITION p1 VALUES LESS THAN ('2026-02-01'), PARTITION p2 VALUES LESS THAN ('2026-03-01')";
+const MONTHS =
+  "PARTITION p1 VALUES LESS THAN ('2026-02-01'), PARTITION p2 VALUES LESS THAN ('2026-03-01')";
 const BY_DAY = "(id INT, d DATE NOT NULL) DUPLICATE KEY(id) PARTITION BY date_trunc('day', d)";
 
 /** Each kind of key, of partitions and of expiry. The stand-in keeps only their `id`. */
@@ -24,7 +25,8 @@ const TABLES: readonly Table[] = [
   },
   {
     name: 'sales.customers',
-    shape: '(id INT NOT NULL, name VARCHAR(50), info JSON, tags ARRAY<VARCHAR(10)>) PRIMARY KEY(id)',
+    shape:
+      '(id INT NOT NULL, name VARCHAR(50), info JSON, tags ARRAY<VARCHAR(10)>) PRIMARY KEY(id)',
     row: `g, concat('客户', g), parse_json(concat('{"a":', g, '}')), ['x', cast(g AS VARCHAR)]`,
     properties: { colocate_with: 'g1' },
   },
@@ -64,15 +66,29 @@ const TABLES: readonly Table[] = [
       'dynamic_partition.end': '1',
     },
   },
-  { name: 'aging.live', shape: BY_DAY, row: 'g, current_date()', properties: { partition_live_number: '3' } },
-  { name: 'aging.ttl', shape: BY_DAY, row: 'g, current_date()', properties: { partition_ttl: '3 DAY' } },
+  {
+    name: 'aging.live',
+    shape: BY_DAY,
+    row: 'g, current_date()',
+    properties: { partition_live_number: '3' },
+  },
+  {
+    name: 'aging.ttl',
+    shape: BY_DAY,
+    row: 'g, current_date()',
+    properties: { partition_ttl: '3 DAY' },
+  },
 ];
 
 function tableStatements({ name, shape, row, properties, into = '' }: Table): string[] {
-  const all = Object.entries({ replication_num: '2', ...properties }).map(([key, value]) => `"${key}" = "${value}"`);
+  const all = Object.entries({ replication_num: '2', ...properties }).map(
+    ([key, value]) => `"${key}" = "${value}"`,
+  );
   return [
     `CREATE TABLE ${name} ${shape} DISTRIBUTED BY HASH(id) BUCKETS 2 PROPERTIES (${all.join(', ')})`,
-    ...(row === null ? [] : [`INSERT INTO ${name} ${into}SELECT ${row} FROM TABLE(generate_series(1, 20)) t(g)`]),
+    ...(row === null
+      ? []
+      : [`INSERT INTO ${name} ${into}SELECT ${row} FROM TABLE(generate_series(1, 20)) t(g)`]),
   ];
 }
 
@@ -93,9 +109,12 @@ export const TREASURES: readonly string[] = [
   "ALTER USER ann SET PROPERTIES ('max_user_connections' = '7')",
   "CREATE RESOURCE GROUP etl TO (user = 'bob', query_type IN ('insert')) WITH ('cpu_weight' = '1', 'mem_limit' = '20%', 'concurrency_limit' = '5')",
   "CREATE RESOURCE GROUP bi TO (role = 'analyst'), (db = 'sales') WITH ('cpu_weight' = '1', 'mem_limit' = '30%', 'spill_mem_limit_threshold' = '80%')",
-  ...['ALL TABLES IN DATABASE sales', 'VIEW sales.big', 'VIEW reports.top', 'MATERIALIZED VIEW sales.by_day'].map(
-    on => `GRANT SELECT ON ${on} TO ROLE analyst`,
-  ),
+  ...[
+    'ALL TABLES IN DATABASE sales',
+    'VIEW sales.big',
+    'VIEW reports.top',
+    'MATERIALIZED VIEW sales.by_day',
+  ].map(on => `GRANT SELECT ON ${on} TO ROLE analyst`),
   'GRANT CREATE VIEW ON DATABASE reports TO ROLE senior',
   'GRANT ALTER ON RESOURCE GROUP bi TO ROLE senior',
   "GRANT INSERT, SELECT ON TABLE sales.`order` TO USER 'bob'@'10.%' WITH GRANT OPTION",
@@ -106,7 +125,11 @@ export const TREASURES: readonly string[] = [
 ];
 
 /** Ids are new after a restore, and the order of rows and of roles follows them. */
-const withoutIds = ({ id: _, classifiers = '', ...group }: Readonly<Record<string, string>>): string =>
+const withoutIds = ({
+  id: _,
+  classifiers = '',
+  ...group
+}: Readonly<Record<string, string>>): string =>
   JSON.stringify([group, classifiers.replace(/id=\d+/, '')]);
 const rolesSorted = (grant = ''): string =>
   grant.replace(/(?<=^GRANT )'.*?'(?= TO )/, roles => roles.split(', ').toSorted().join(', '));
@@ -115,19 +138,27 @@ const rolesSorted = (grant = ''): string =>
 export async function treasuresOf(cluster: Cluster): Promise<Record<string, unknown>> {
   const found: Record<string, unknown> = {};
   type Rows = Awaited<ReturnType<Cluster['sql']>>;
-  const ask = async (statement: string, read: (rows: Rows) => unknown = rows => rows): Promise<void> => {
+  const ask = async (
+    statement: string,
+    read: (rows: Rows) => unknown = rows => rows,
+  ): Promise<void> => {
     found[statement] = read(await cluster.sql(cluster.host(0), statement));
   };
   for (const { name, shape } of TABLES) {
-    await ask(`SELECT *${shape.includes('BITMAP') ? ', bitmap_to_string(u)' : ''} FROM ${name} ORDER BY id`);
+    await ask(
+      `SELECT *${shape.includes('BITMAP') ? ', bitmap_to_string(u)' : ''} FROM ${name} ORDER BY id`,
+    );
     // Dynamic partitions come with the days.
     await ask(`SHOW CREATE TABLE ${name}`, ([row]) =>
       row?.['Create Table']?.replace(/\(PARTITION p\d{8}.*\)\)\)|\(\)/s, ''),
     );
   }
-  for (const view of ['sales.big', 'sales.by_day', 'reports.top']) await ask(`SHOW CREATE TABLE ${view}`);
+  for (const view of ['sales.big', 'sales.by_day', 'reports.top'])
+    await ask(`SHOW CREATE TABLE ${view}`);
   for (const whom of ['ROLE analyst', 'ROLE senior', 'ann', "'bob'@'10.%'"])
-    await ask(`SHOW GRANTS FOR ${whom}`, rows => rows.map(row => rolesSorted(row['Grants'])).toSorted());
+    await ask(`SHOW GRANTS FOR ${whom}`, rows =>
+      rows.map(row => rolesSorted(row['Grants'])).toSorted(),
+    );
   await ask('SHOW VERBOSE RESOURCE GROUPS ALL', rows => rows.map(withoutIds).toSorted());
   await ask("SHOW PROPERTY FOR 'ann'");
   await ask('SHOW GLOBAL VARIABLES');

@@ -1,5 +1,13 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -26,10 +34,16 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
 
   const run = (program: string, ...args: readonly string[]) =>
     new Promise<{ code: number | null; said: string }>(done => {
-      const env = { PATH: process.env['PATH'], HOME: tmpdir(), NO_COLOR: '1', SSH_PRIVATE_KEY: lab().privateKey };
+      const env = {
+        PATH: process.env['PATH'],
+        HOME: tmpdir(),
+        NO_COLOR: '1',
+        SSH_PRIVATE_KEY: lab().privateKey,
+      };
       const child = spawn(program, args, { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
       let said = '';
-      for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (said += chunk));
+      for (const stream of [child.stdout, child.stderr])
+        stream.on('data', chunk => (said += chunk));
       child.once('close', code => done({ code, said }));
     });
   const succeeds = async (program: string, ...args: readonly string[]): Promise<string> => {
@@ -39,7 +53,9 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
   };
   const commit = (message: string): void => {
     const git = (...args: readonly string[]) =>
-      execFileSync('git', ['-c', 'user.name=ann', '-c', 'user.email=ann@example.com', ...args], { cwd: folder });
+      execFileSync('git', ['-c', 'user.name=ann', '-c', 'user.email=ann@example.com', ...args], {
+        cwd: folder,
+      });
     git('add', '-A');
     git('commit', '-q', '--no-gpg-sign', '-m', message);
   };
@@ -68,7 +84,16 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     const source = mkdtempSync(join(tmpdir(), 'starrocks-ha-source-'));
     unpackRelease(release, source);
     const addresses = lab().hosts.map(({ address }) => address);
-    await succeeds('node', join(source, PROGRAM), 'init', '--name', 'lab', '--hosts', addresses.join(), '--yes');
+    await succeeds(
+      'node',
+      join(source, PROGRAM),
+      'init',
+      '--name',
+      'lab',
+      '--hosts',
+      addresses.join(),
+      '--yes',
+    );
     rmSync(source, { recursive: true });
   });
 
@@ -94,7 +119,9 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
         : await succeeds('npm', 'run', '-s', 'update', '--', resolve('.'), '--yes');
     // be.conf has not changed since 0.4.0.
     expect(said.replace(/\s+/g, ' ')).toMatch(
-      release === '0.4.0' ? /restarts no node\. / : /restarts no node; .*3 BEs take over .* at their next restart/,
+      release === '0.4.0'
+        ? /restarts no node\. /
+        : /restarts no node; .*3 BEs take over .* at their next restart/,
     );
     if (existsSync(join(folder, 'node_modules'))) rmSync(join(folder, 'node_modules'));
     commit('Update');
@@ -121,7 +148,9 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     for (const host of lab().hosts) {
       expect((await host.run('docker restart starrocks-be starrocks-fe')).code).toBe(0);
       await expect
-        .poll(async () => (await run('npm', 'run', '-s', 'status')).code, { timeout: patience(120_000) })
+        .poll(async () => (await run('npm', 'run', '-s', 'status')).code, {
+          timeout: patience(120_000),
+        })
         .toBe(0);
     }
     before = await cluster.containers();
@@ -132,7 +161,9 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     await succeeds('npm', 'run', '-s', 'deploy', '--', '--yes');
     await byHand('docker compose up -d');
     const after = await cluster.containers();
-    const touched = after.filter(line => !before.includes(line)).map(line => line.split(' ').slice(0, 2).join(' '));
+    const touched = after
+      .filter(line => !before.includes(line))
+      .map(line => line.split(' ').slice(0, 2).join(' '));
     expect(touched).toEqual(lab().hosts.map(({ address }) => `${address} starrocks-fe`));
     await cluster.expectAllRows();
   });

@@ -16,12 +16,22 @@ cluster.project.env = { STARROCKS_PASSWORD: FIRST };
 
 const declare = (user: string | null) =>
   cluster.declare({
-    more: { starrocks: { version: RECOMMENDED_RELEASE, ...(user === null ? { password: true } : { user }) } },
+    more: {
+      starrocks: {
+        version: RECOMMENDED_RELEASE,
+        ...(user === null ? { password: true } : { user }),
+      },
+    },
   });
 
 /** Runs a statement as this user. */
 async function sql(user: string, password: string, statement: string): Promise<void> {
-  const connection = await createConnection({ host: cluster.host(0).address, port: QUERY_PORT, user, password });
+  const connection = await createConnection({
+    host: cluster.host(0).address,
+    port: QUERY_PORT,
+    user,
+    password,
+  });
   await connection.query(statement).finally(() => connection.destroy());
 }
 
@@ -32,7 +42,9 @@ it('the first deploy creates the StarRocks user for deploys, with the same passw
     "set root's password",
     'create the StarRocks user for deploys',
   ]);
-  expect(report.dangers).toContainEqual(expect.stringContaining('starrocks_ha and root have the same password'));
+  expect(report.dangers).toContainEqual(
+    expect.stringContaining('starrocks_ha and root have the same password'),
+  );
   for (const user of ['starrocks_ha', 'root']) await sql(user, FIRST, 'SHOW FRONTENDS');
 });
 
@@ -49,9 +61,27 @@ it('`password` changes the password of the deploy user and not that of root', as
 it('`password --root` changes the password of root and not that of the deploy user', async () => {
   const { project } = cluster;
   const changeRoot = async (old: string) => {
-    const files = ['--generated', project.generated, '--cluster', join(project.folder, 'cluster.yaml')];
-    const env = { ...process.env, ...project.env, STARROCKS_ROOT_PASSWORD: old, STARROCKS_ROOT_PASSWORD_NEW: OF_ROOT };
-    const words = [...program(), 'password', '--root', '--yes', ...files, '--identity', project.keepKey()];
+    const files = [
+      '--generated',
+      project.generated,
+      '--cluster',
+      join(project.folder, 'cluster.yaml'),
+    ];
+    const env = {
+      ...process.env,
+      ...project.env,
+      STARROCKS_ROOT_PASSWORD: old,
+      STARROCKS_ROOT_PASSWORD_NEW: OF_ROOT,
+    };
+    const words = [
+      ...program(),
+      'password',
+      '--root',
+      '--yes',
+      ...files,
+      '--identity',
+      project.keepKey(),
+    ];
     return $({ quiet: true, nothrow: true, env })`${process.execPath} ${words}`;
   };
 
@@ -69,7 +99,11 @@ it('`password --root` changes the password of root and not that of the deploy us
 });
 
 it('the deploy user restarts nodes and checks writes without the password of root', async () => {
-  const report = await cluster.run('restart', { service: 'starrocks-fe', checkWrites: true, reason: 'a test' });
+  const report = await cluster.run('restart', {
+    service: 'starrocks-fe',
+    checkWrites: true,
+    reason: 'a test',
+  });
   expect(problemsOf(report)).toEqual([]);
   expect(report.interruption?.rows?.lost).toBe(0);
   expect(report.interruption?.rows?.written).toBeGreaterThan(0);
@@ -102,7 +136,9 @@ it('root gets a password again although the deploy user exists already', async (
   await sql('root', OF_ROOT, "ALTER USER root IDENTIFIED BY ''");
   const report = await cluster.deploy();
   expect(titlesOf(report)).toEqual(["set root's password"]);
-  expect(report.dangers).toContainEqual(expect.stringContaining('another and root have the same password'));
+  expect(report.dangers).toContainEqual(
+    expect.stringContaining('another and root have the same password'),
+  );
   await expect(sql('root', '', 'SELECT 1')).rejects.toThrow('Access denied');
   expect(titlesOf(await cluster.deploy())).toEqual([]);
 });

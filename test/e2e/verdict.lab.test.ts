@@ -34,7 +34,9 @@ const resultOf = (attempts: readonly boolean[]): Result =>
   attempts.every(Boolean) ? 'works' : attempts.some(Boolean) ? 'flaky' : 'fails';
 
 const tally = (attempts: Attempts): string =>
-  TASKS.map(task => `${task} ${attempts[task].filter(Boolean).length} of ${attempts[task].length}`).join(', ');
+  TASKS.map(
+    task => `${task} ${attempts[task].filter(Boolean).length} of ${attempts[task].length}`,
+  ).join(', ');
 
 describeInLab('the verdict beside a client that reads, inserts and creates tables', () => {
   let cluster: LabCluster;
@@ -67,7 +69,10 @@ describeInLab('the verdict beside a client that reads, inserts and creates table
           ),
         );
         await sleep(patience(200));
-      } while (!isOver(attempts[task].length) && !(task === 'creates' && attempts.creates.includes(true)));
+      } while (
+        !isOver(attempts[task].length) &&
+        !(task === 'creates' && attempts.creates.includes(true))
+      );
     };
     await Promise.all(TASKS.map(repeat));
     return attempts;
@@ -78,15 +83,23 @@ describeInLab('the verdict beside a client that reads, inserts and creates table
    * waits for a dead machine speaks of the time after that wait, so the attempts meanwhile are only printed.
    * @returns what the client has got, and the claims of `status`
    */
-  async function judge(state: string): Promise<{ got: Record<Task, Result>; claims: readonly Claim[] }> {
+  async function judge(
+    state: string,
+  ): Promise<{ got: Record<Task, Result>; claims: readonly Claim[] }> {
     let hasPrinted = false;
     const meanwhile = attempt(() => hasPrinted);
     const commands = ['status', 'diagnose'] as const;
-    const outputs = await Promise.all(commands.map(command => outputIn(cluster.project, [command]))).finally(() => {
+    const outputs = await Promise.all(
+      commands.map(command => outputIn(cluster.project, [command])),
+    ).finally(() => {
       hasPrinted = true;
     });
     const [before, after] = await Promise.all([meanwhile, attempt(count => count === 3)]);
-    const got = { reads: resultOf(after.reads), writes: resultOf(after.writes), creates: resultOf(after.creates) };
+    const got = {
+      reads: resultOf(after.reads),
+      writes: resultOf(after.writes),
+      creates: resultOf(after.creates),
+    };
 
     const openings = commands.map((command, at) => {
       const { stdout, exitCode } = outputs[at] ?? expect.unreachable();
@@ -95,7 +108,11 @@ describeInLab('the verdict beside a client that reads, inserts and creates table
         `${state} | meanwhile: ${tally(before)} | then: ${tally(after)} | ${command}: ${firstLine}\n`,
       );
       const text = firstLine.replace(/^lab\b/, 'analytics');
-      return { firstLine, exitCode, ...readScreen({ command, form: 'terminal', text, exitCode: exitCode ?? 1 }) };
+      return {
+        firstLine,
+        exitCode,
+        ...readScreen({ command, form: 'terminal', text, exitCode: exitCode ?? 1 }),
+      };
     });
 
     for (const { firstLine, exitCode, opening } of openings) {
@@ -109,10 +126,15 @@ describeInLab('the verdict beside a client that reads, inserts and creates table
         .toEqual([]);
 
       for (const access of ['reads', 'writes'] as const) {
-        const claim = opening.filter(one => one.kind === 'clients').find(one => one.access === access);
+        const claim = opening
+          .filter(one => one.kind === 'clients')
+          .find(one => one.access === access);
         expect.soft([got[access], 'flaky'], `${access}: ${about}`).toContain(claim?.says);
       }
-      if (got.writes === 'works' && opening.every(one => one.kind !== 'clients' || one.says === 'works'))
+      if (
+        got.writes === 'works' &&
+        opening.every(one => one.kind !== 'clients' || one.says === 'works')
+      )
         expect
           .soft(
             opening.some(({ kind }) => kind === 'cannot-create'),
@@ -124,7 +146,9 @@ describeInLab('the verdict beside a client that reads, inserts and creates table
   }
 
   const saidOf = (claims: readonly Claim[]) =>
-    Object.fromEntries(claims.flatMap(claim => (claim.kind === 'clients' ? [[claim.access, claim.says]] : [])));
+    Object.fromEntries(
+      claims.flatMap(claim => (claim.kind === 'clients' ? [[claim.access, claim.says]] : [])),
+    );
 
   const livingBackends = async () =>
     (await cluster.sql(first, 'SHOW BACKENDS')).filter(row => row['Alive'] === 'true').length;
@@ -156,7 +180,12 @@ describeInLab('the verdict beside a client that reads, inserts and creates table
     await Promise.all([1, 2].map(index => cluster.host(index).run('docker start starrocks-be')));
     await becomes(servesAll, true);
     const oddReplicas = async () =>
-      (await cluster.sql(first, 'ADMIN SHOW REPLICA STATUS FROM `witness`.`orders` WHERE STATUS != "OK"')).length;
+      (
+        await cluster.sql(
+          first,
+          'ADMIN SHOW REPLICA STATUS FROM `witness`.`orders` WHERE STATUS != "OK"',
+        )
+      ).length;
     await becomes(oddReplicas, 0);
   });
 
@@ -186,7 +215,8 @@ describeInLab('the verdict beside a client that reads, inserts and creates table
     cluster.declare({ version: newer });
     await killedAt(cluster.project, /upgrade starrocks-be on/, () => closes(first, BE_PORT));
     // The machine finishes the operation that has begun, and holds the lock until then.
-    const isLocked = async () => (await first.run(`flock -n ${first.deployDir}/.lock true`)).code !== 0;
+    const isLocked = async () =>
+      (await first.run(`flock -n ${first.deployDir}/.lock true`)).code !== 0;
     await becomes(isLocked, false);
     await becomes(livingBackends, 3);
 

@@ -24,7 +24,10 @@ describeInLab('an upgrade to the next series that stops halfway, while a client 
   const onAllHosts = <T>(ask: (host: LabHost) => Promise<T>) => Promise.all(cluster.hosts.map(ask));
 
   const liveSettings = () =>
-    onAllHosts(async host => (await cluster.sql(host, `ADMIN SHOW FRONTEND CONFIG LIKE '${SETTING}'`))[0]?.['Value']);
+    onAllHosts(
+      async host =>
+        (await cluster.sql(host, `ADMIN SHOW FRONTEND CONFIG LIKE '${SETTING}'`))[0]?.['Value'],
+    );
 
   const newestImages = () =>
     onAllHosts(async host => {
@@ -33,11 +36,14 @@ describeInLab('an upgrade to the next series that stops halfway, while a client 
     });
 
   const upgradedFrontends = async () =>
-    (await cluster.sql(cluster.host(0), 'SHOW FRONTENDS')).filter(row => releaseOf(row) === newer).length;
+    (await cluster.sql(cluster.host(0), 'SHOW FRONTENDS')).filter(row => releaseOf(row) === newer)
+      .length;
 
   async function runsNewerImage(host: LabHost, service: string): Promise<void> {
     const hasNewerImage = async () => {
-      const { stdout } = await host.run(`docker inspect --format '{{.Config.Image}} {{.State.Status}}' ${service}`);
+      const { stdout } = await host.run(
+        `docker inspect --format '{{.Config.Image}} {{.State.Status}}' ${service}`,
+      );
       expect(stdout).toContain(`:${newer} running`);
     };
     await vi.waitFor(hasNewerImage, { timeout: patience(90_000), interval: 100 });
@@ -78,7 +84,9 @@ describeInLab('an upgrade to the next series that stops halfway, while a client 
 
   async function restartOlderFollower(): Promise<void> {
     const rows = await cluster.sql(cluster.host(0), 'SHOW FRONTENDS');
-    const follower = cluster.at(rows.find(row => row['Role'] === 'FOLLOWER' && releaseOf(row) === older)?.['IP']);
+    const follower = cluster.at(
+      rows.find(row => row['Role'] === 'FOLLOWER' && releaseOf(row) === older)?.['IP'],
+    );
     const report = await cluster.run('restart', {
       hosts: [follower.address],
       service: 'starrocks-fe',
@@ -97,7 +105,9 @@ describeInLab('an upgrade to the next series that stops halfway, while a client 
   async function restartEveryFrontend(): Promise<void> {
     const report = await cluster.run('restart', { service: 'starrocks-fe', reason: 'a drill' });
     expect(problemsOf(report)).toEqual([]);
-    expect(titlesOf(report).filter(title => title.startsWith('restart starrocks-fe'))).toHaveLength(3);
+    expect(titlesOf(report).filter(title => title.startsWith('restart starrocks-fe'))).toHaveLength(
+      3,
+    );
     await cluster.expectAllRows();
   }
 
@@ -132,7 +142,10 @@ describeInLab('an upgrade to the next series that stops halfway, while a client 
       await interruptUpgrade(2);
       // Version 0.10.0 of this program had neither the file nor the setting.
       await onAllHosts(host => host.run(`rm ${host.deployDir}/state/fe/image-guard`));
-      await cluster.sql(await cluster.leader(), `ADMIN SET FRONTEND CONFIG ("${SETTING}" = "false")`);
+      await cluster.sql(
+        await cluster.leader(),
+        `ADMIN SET FRONTEND CONFIG ("${SETTING}" = "false")`,
+      );
       await writeImage();
 
       cluster.declare({ version: older });
@@ -144,7 +157,9 @@ describeInLab('an upgrade to the next series that stops halfway, while a client 
       expect(findings).toContainEqual(
         expect.objectContaining({ kind: 'cannot-start', node: `${leader.address}/starrocks-fe` }),
       );
-      expect(refused.problems).toMatchObject([{ code: 'E_VERSION_PATH', hint: expect.stringContaining(newer) }]);
+      expect(refused.problems).toMatchObject([
+        { code: 'E_VERSION_PATH', hint: expect.stringContaining(newer) },
+      ]);
       expect(await cluster.touchedSince(containers)).toEqual([]);
     });
 

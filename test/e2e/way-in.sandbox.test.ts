@@ -47,8 +47,10 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
       .filter(block => block.includes('ProxyJump'))
       .join('')
       .replace('192.168.1', NETWORK);
-  const byCommand = () => byJumpHosts().replace(/ProxyJump.*/, 'ProxyCommand ssh -F ~/.ssh/config -W %h:%p gate');
-  const configure = (entry: string) => writeFileSync(inHome('.ssh/config'), `${entry}HostName 127.0.0.1\n${jumpHosts}`);
+  const byCommand = () =>
+    byJumpHosts().replace(/ProxyJump.*/, 'ProxyCommand ssh -F ~/.ssh/config -W %h:%p gate');
+  const configure = (entry: string) =>
+    writeFileSync(inHome('.ssh/config'), `${entry}HostName 127.0.0.1\n${jumpHosts}`);
 
   async function startSshd(host: SandboxHost): Promise<number> {
     const owners = { client: 'ada@laptop', bob: 'bob@laptop', old: 'analytics-deploy' };
@@ -83,7 +85,9 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
     for (const folder of ['.ssh', 'bin', 'tmp']) mkdirSync(inHome(folder));
     writeFileSync(inHome('.ssh/starrocks'), sshds.key('client').private, { mode: 0o600 });
     writeFileSync(inHome('.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
-    writeFileSync(inHome('bin/gh'), '#!/bin/sh\n[ "$1 $2" = "secret set" ] && cat >"$HOME/$3"\n', { mode: 0o755 });
+    writeFileSync(inHome('bin/gh'), '#!/bin/sh\n[ "$1 $2" = "secret set" ] && cat >"$HOME/$3"\n', {
+      mode: 0o755,
+    });
     env = {
       ...installCommand(inHome()),
       TMPDIR: inHome('tmp'),
@@ -99,7 +103,10 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
   });
 
   async function type(commands: string, exitCode = 0) {
-    const said = await dialogue(['sh', '-ec', commands], ANSWERS, { cwd: inHome('analytics'), env });
+    const said = await dialogue(['sh', '-ec', commands], ANSWERS, {
+      cwd: inHome('analytics'),
+      env,
+    });
     expect(said.code, said.text).toBe(exitCode);
     return said;
   }
@@ -107,22 +114,34 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
   function declare(fe_heap: string, portOf = (at: number) => ports[at]): void {
     const cluster = parse(sandbox.clusterYaml());
     cluster.defaults.resources.fe_heap = fe_heap;
-    const hosts = sandbox.hosts.map(({ entry }, at) => ({ ...entry, ssh: { user: sshds.user, port: portOf(at) } }));
-    writeFileSync(inHome('analytics/cluster.yaml'), stringify({ ...cluster, cluster: 'analytics', hosts }));
+    const hosts = sandbox.hosts.map(({ entry }, at) => ({
+      ...entry,
+      ssh: { user: sshds.user, port: portOf(at) },
+    }));
+    writeFileSync(
+      inHome('analytics/cluster.yaml'),
+      stringify({ ...cluster, cluster: 'analytics', hosts }),
+    );
   }
 
   it('`init` looks at a machine through the jump hosts of its alias, and keeps the alias', async () => {
     configure(byJumpHosts().replace(/Host .*/, `Host db-1\nPort ${ports[0]}`));
-    const { code, text } = await dialogue([process.execPath, ...program(), 'init', 'analytics'], ANSWERS, {
-      cwd: inHome(),
-      env,
-    });
+    const { code, text } = await dialogue(
+      [process.execPath, ...program(), 'init', 'analytics'],
+      ANSWERS,
+      {
+        cwd: inHome(),
+        env,
+      },
+    );
     expect(code, text).toBe(0);
     expect(text).toMatch(/Free\s+on\s+every\s+machine/);
     expect(parse(readFileSync(inHome('analytics/cluster.yaml'), 'utf8')).hosts).toEqual([
       { address: '127.0.0.1', ssh: { ssh_host: 'db-1' } },
     ]);
-    expect(readFileSync(inHome('analytics/.github/known_hosts'), 'utf8')).toContain(`[db-1]:${ports[0]} `);
+    expect(readFileSync(inHome('analytics/.github/known_hosts'), 'utf8')).toContain(
+      `[db-1]:${ports[0]} `,
+    );
     expect(logins()).toEqual([1, 1]);
   });
 
@@ -144,7 +163,9 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
     declare('640M');
     expect((await type('npm run deploy')).text).toContain(allNodesRun(3));
     for (const { deployDir } of sandbox.hosts)
-      expect(readFileSync(join(deployDir, 'starrocks-fe.env'), 'utf8')).toContain('FE_HEAP_MIB=640');
+      expect(readFileSync(join(deployDir, 'starrocks-fe.env'), 'utf8')).toContain(
+        'FE_HEAP_MIB=640',
+      );
     expect(logins()[0]).toBeGreaterThanOrEqual(7);
   });
 
@@ -161,7 +182,9 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
       output.on('data', chunk => {
         screen += chunk;
       });
-    await expect.poll(() => new Set(screen.match(/\S+ +running/g)).size, { timeout: 120_000 }).toBe(3);
+    await expect
+      .poll(() => new Set(screen.match(/\S+ +running/g)).size, { timeout: 120_000 })
+      .toBe(3);
     send(child.pid ?? expect.unreachable());
     await once(child, 'close');
     return screen;
@@ -172,16 +195,21 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
   it.each([
     ['ProxyCommand', byCommand],
     ['ProxyJump', byGate],
-  ])('Ctrl-C leaves the connections of a %s open, so that a command can end cleanly', async (_, entry) => {
-    configure(entry());
-    const screen = await interruptExec(pid => process.kill(-pid, 'SIGINT'));
-    expect(screen).toContain('Stopping the command');
-    expect(screen).not.toContain('E_CONNECTION_LOST');
-  });
+  ])(
+    'Ctrl-C leaves the connections of a %s open, so that a command can end cleanly',
+    async (_, entry) => {
+      configure(entry());
+      const screen = await interruptExec(pid => process.kill(-pid, 'SIGINT'));
+      expect(screen).toContain('Stopping the command');
+      expect(screen).not.toContain('E_CONNECTION_LOST');
+    },
+  );
 
   it('no login to a jump host outlives a command, not even a killed one', async () => {
     await interruptExec(pid => process.kill(pid, 'SIGKILL'));
-    await expect.poll(() => readdirSync(inHome('tmp')).filter(name => name.startsWith('starrocks-ha-'))).toEqual([]);
+    await expect
+      .poll(() => readdirSync(inHome('tmp')).filter(name => name.startsWith('starrocks-ha-')))
+      .toEqual([]);
     const isSsh = (pid: string) => {
       try {
         return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(inHome('.ssh/config'));
@@ -200,12 +228,17 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
   });
 
   it("after a colleague has left, only the new key and the person's own open the machines", async () => {
-    const opens = (key: string, exitCode: number) => type(`npm run exec -- --identity ~/${key} true`, exitCode);
+    const opens = (key: string, exitCode: number) =>
+      type(`npm run exec -- --identity ~/${key} true`, exitCode);
     await opens('bob', 0);
     await type(
-      (shBlock('ssh.md', 'ssh-keygen -q') + shBlock('ssh.md', 'gh secret set')).replaceAll('~ubuntu', '$UBUNTU_HOME'),
+      (shBlock('ssh.md', 'ssh-keygen -q') + shBlock('ssh.md', 'gh secret set')).replaceAll(
+        '~ubuntu',
+        '$UBUNTU_HOME',
+      ),
     );
-    for (const key of ['bob', 'old']) expect((await opens(key, 1)).text).toContain('failed on 3 of 3');
+    for (const key of ['bob', 'old'])
+      expect((await opens(key, 1)).text).toContain('failed on 3 of 3');
     for (const key of ['client', 'SSH_PRIVATE_KEY']) await opens(key, 0);
   });
 

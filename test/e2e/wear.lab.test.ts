@@ -28,8 +28,15 @@ describeInLab('the health checks of a running cluster', () => {
         folders: { fe_meta: '/meta/fe' },
         be: { storage: [{ path: '/data/be' }] },
         fe_files: { 'keystore.p12': KEYSTORE },
-        fe_secrets: { ssl_keystore_password: 'KEYSTORE_PASSWORD', ssl_key_password: 'KEYSTORE_PASSWORD' },
-        fe_conf: { qe_max_connection: 50, ssl_keystore_location: '/opt/starrocks/fe/conf/keystore.p12', ...fe_conf },
+        fe_secrets: {
+          ssl_keystore_password: 'KEYSTORE_PASSWORD',
+          ssl_key_password: 'KEYSTORE_PASSWORD',
+        },
+        fe_conf: {
+          qe_max_connection: 50,
+          ssl_keystore_location: '/opt/starrocks/fe/conf/keystore.p12',
+          ...fe_conf,
+        },
         be_conf,
       },
     });
@@ -49,23 +56,28 @@ describeInLab('the health checks of a running cluster', () => {
       `echo '${JSON.stringify(samples)}' | docker exec -i starrocks-${kind} sh -c 'cat >/opt/starrocks/${kind}/metrics.json'`,
     );
 
-  const connect = (host: LabHost) => createConnection({ host: host.address, port: QUERY_PORT, user: 'root' });
+  const connect = (host: LabHost) =>
+    createConnection({ host: host.address, port: QUERY_PORT, user: 'root' });
 
   const troublesOf = ({ findings, diagnoses }: RunReport): string[] =>
     [
       ...new Set([
-        ...findings.flatMap(({ kind, health }) => (health === undefined ? [] : `${health} ${kind}`)),
+        ...findings.flatMap(({ kind, health }) =>
+          health === undefined ? [] : `${health} ${kind}`,
+        ),
         ...diagnoses.flatMap(({ check }) => (check === undefined ? [] : `fail ${check}`)),
       ]),
     ].sort();
 
-  const driftFinds = (...troubles: string[]) => becomes(async () => troublesOf(await cluster.run('drift')), troubles);
+  const driftFinds = (...troubles: string[]) =>
+    becomes(async () => troublesOf(await cluster.run('drift')), troubles);
 
   /** Waits until `drift` finds these troubles. Then all commands must find the same, and the issue must name them. */
   async function allCommandsFind(...troubles: string[]) {
     await driftFinds(...troubles);
     const reports: RunReport[] = [];
-    for (const mode of ['drift', 'status', 'diagnose', 'plan'] as const) reports.push(await cluster.run(mode));
+    for (const mode of ['drift', 'status', 'diagnose', 'plan'] as const)
+      reports.push(await cluster.run(mode));
     expect(reports.map(troublesOf)).toEqual(reports.map(() => troubles));
     const [drift, , diagnose] = reports as [RunReport, RunReport, RunReport];
     const issue = driftIssue(drift, null, drift.ended)?.body ?? '';
@@ -104,7 +116,9 @@ describeInLab('the health checks of a running cluster', () => {
     declare();
     const { issue, outcomes } = await allCommandsFind('warn certificate');
     expect(outcomes).toEqual(ALL_PASS);
-    expect(issue).toContain(`The certificate of the FE on ${cluster.host(1).address} expires in 9 days.`);
+    expect(issue).toContain(
+      `The certificate of the FE on ${cluster.host(1).address} expires in 9 days.`,
+    );
     await issueCertificate(cluster.host(1), 90);
     const restart = await cluster.run('restart', {
       service: 'starrocks-fe',
@@ -116,7 +130,10 @@ describeInLab('the health checks of a running cluster', () => {
   });
 
   it('warn in `plan` of conf keys that the FEs and BEs do not know', async () => {
-    declare({ fe_conf: { enable_ssl: true }, be_conf: { made_up_by_a_guide: 1, sys_log_roll_num: 5 } });
+    declare({
+      fe_conf: { enable_ssl: true },
+      be_conf: { made_up_by_a_guide: 1, sys_log_roll_num: 5 },
+    });
     const plan = await cluster.run('plan');
     expect(troublesOf(plan)).toEqual(['warn unknown-be-setting', 'warn unknown-fe-setting']);
     expect(new Set(plan.findings.map(({ found }) => found.split('know ')[1]))).toEqual(
@@ -131,7 +148,10 @@ describeInLab('the health checks of a running cluster', () => {
     await resize('8G');
     expect((await allCommandsFind('warn meta-disk')).outcomes).toEqual(ALL_PASS);
     await resize('4G');
-    expect(await allCommandsFind('fail meta-disk')).toMatchObject({ outcomes: ALL_FAIL, codes: ['D_META_DISK'] });
+    expect(await allCommandsFind('fail meta-disk')).toMatchObject({
+      outcomes: ALL_FAIL,
+      codes: ['D_META_DISK'],
+    });
     await resize('20G');
     await cluster.settles();
     await isWellAgain();
@@ -146,7 +166,10 @@ describeInLab('the health checks of a running cluster', () => {
     await fill(92);
     expect((await allCommandsFind('warn disk-filling')).outcomes).toEqual(ALL_PASS);
     await fill(96);
-    expect(await allCommandsFind('fail disk-full')).toMatchObject({ outcomes: ALL_FAIL, codes: ['D_STORAGE_DISK'] });
+    expect(await allCommandsFind('fail disk-full')).toMatchObject({
+      outcomes: ALL_FAIL,
+      codes: ['D_STORAGE_DISK'],
+    });
     await must(cluster.host(1), 'rm /data/filler');
     await isWellAgain();
   });
@@ -155,7 +178,9 @@ describeInLab('the health checks of a running cluster', () => {
     const idle: Connection[] = [];
     try {
       while (idle.length < 40) idle.push(await connect(cluster.host(1)));
-      expect((await allCommandsFind('warn connections')).issue).toMatch(/has \d+ of 50 connections left/);
+      expect((await allCommandsFind('warn connections')).issue).toMatch(
+        /has \d+ of 50 connections left/,
+      );
     } finally {
       for (const connection of idle) connection.destroy();
     }
@@ -164,14 +189,24 @@ describeInLab('the health checks of a running cluster', () => {
 
   it("warn that a user has no connection left until that user's limit is raised", async () => {
     const host = cluster.host(1);
-    const setLimit = (limit: number) => cluster.sql(host, `SET PROPERTY FOR 'app' 'max_user_connections' = '${limit}'`);
+    const setLimit = (limit: number) =>
+      cluster.sql(host, `SET PROPERTY FOR 'app' 'max_user_connections' = '${limit}'`);
     await cluster.sql(host, "CREATE USER 'app' IDENTIFIED BY 'of-a-test'");
     await setLimit(5);
     const idle: Connection[] = [];
     try {
       while (idle.length < 5)
-        idle.push(await createConnection({ host: host.address, port: QUERY_PORT, user: 'app', password: 'of-a-test' }));
-      expect((await allCommandsFind('warn user-connections')).issue).toContain('app has 0 of 5 connections');
+        idle.push(
+          await createConnection({
+            host: host.address,
+            port: QUERY_PORT,
+            user: 'app',
+            password: 'of-a-test',
+          }),
+        );
+      expect((await allCommandsFind('warn user-connections')).issue).toContain(
+        'app has 0 of 5 connections',
+      );
       await setLimit(20);
       await isWellAgain();
     } finally {
@@ -189,14 +224,21 @@ describeInLab('the health checks of a running cluster', () => {
       await compaction(0);
       const session = await connect(cluster.host(0));
       await session.query('CREATE DATABASE events');
-      await session.query('CREATE TABLE events.clicks (id BIGINT) DISTRIBUTED BY HASH(id) BUCKETS 1');
-      for (let id = 0; id < 100; id++) await session.query(`INSERT INTO events.clicks VALUES (${id})`);
+      await session.query(
+        'CREATE TABLE events.clicks (id BIGINT) DISTRIBUTED BY HASH(id) BUCKETS 1',
+      );
+      for (let id = 0; id < 100; id++)
+        await session.query(`INSERT INTO events.clicks VALUES (${id})`);
       session.destroy();
     };
     declare({ be_conf: { tablet_max_versions: 200 } });
     await cluster.deploy();
-    await (isReal ? pileUpVersions() : playMetrics(cluster.host(0), 'be', { starrocks_be_max_tablet_rowset_num: 120 }));
-    expect((await allCommandsFind('warn tablet-versions')).issue).toMatch(/has 1\d\d of at most 200 versions/);
+    await (isReal
+      ? pileUpVersions()
+      : playMetrics(cluster.host(0), 'be', { starrocks_be_max_tablet_rowset_num: 120 }));
+    expect((await allCommandsFind('warn tablet-versions')).issue).toMatch(
+      /has 1\d\d of at most 200 versions/,
+    );
     declare({ be_conf: { tablet_max_versions: 5000 } });
     await cluster.deploy();
     await isWellAgain();
@@ -213,11 +255,22 @@ describeInLab('the health checks of a running cluster', () => {
     await sql('ADMIN SET FRONTEND CONFIG ("tablet_sched_be_down_tolerate_time_s" = "10")');
     const holder = await cluster.createSingleReplica(leader);
     await must(holder, 'docker stop -t 1 starrocks-be');
-    await must(cluster.hosts.find(host => host !== leader) as LabHost, 'docker stop -t 1 starrocks-fe');
-    await driftFinds('fail unreadable-tablets', 'warn few-replicas', 'warn journal-kept', 'warn missing-replicas');
+    await must(
+      cluster.hosts.find(host => host !== leader) as LabHost,
+      'docker stop -t 1 starrocks-fe',
+    );
+    await driftFinds(
+      'fail unreadable-tablets',
+      'warn few-replicas',
+      'warn journal-kept',
+      'warn missing-replicas',
+    );
     const { diagnoses } = await cluster.run('diagnose');
     expect(diagnoses).toContainEqual(
-      expect.objectContaining({ code: 'D_HEALTH', seen: '1 tablet has no readable replica, in scratch.single.' }),
+      expect.objectContaining({
+        code: 'D_HEALTH',
+        seen: '1 tablet has no readable replica, in scratch.single.',
+      }),
     );
     await cluster.run('start', { reason: 'the advice says so' });
     await cluster.settles();
@@ -258,6 +311,7 @@ async function fillHeap(host: LabHost, session: Connection): Promise<void> {
     const value = (sample: string) => Number(text.split(`\n${sample} `)[1]?.split('\n')[0]);
     const old = value('jvm_old_size_bytes{type="used"}') / value('jvm_heap_size_bytes{type="max"}');
     if (old >= (value('jvm_old_gc{type="count"}') > 0 ? 0.87 : 0.91)) return;
-    for (let at = 0; at < 10; at++) await session.query(`SET @text_${count}_${at} = concat(@filler, '${at}')`);
+    for (let at = 0; at < 10; at++)
+      await session.query(`SET @text_${count}_${at} = concat(@filler, '${at}')`);
   }
 }

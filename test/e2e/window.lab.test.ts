@@ -19,7 +19,11 @@ describeInLab('a change waits for the restart window', () => {
 
   function declare(key: 'one' | 'two', fe_conf: object = {}, be_conf: object = {}): void {
     cluster.project.env = { S3_SECRET: `secret-${key}-7Kq2x` };
-    const be = { be_env: { AWS_ACCESS_KEY_ID: key }, be_secrets: { AWS_SECRET_ACCESS_KEY: 'S3_SECRET' }, be_conf };
+    const be = {
+      be_env: { AWS_ACCESS_KEY_ID: key },
+      be_secrets: { AWS_SECRET_ACCESS_KEY: 'S3_SECRET' },
+      be_conf,
+    };
     cluster.declare({
       defaults: { fe_env: { KEY_ID: key }, fe_conf, ...be },
       more: { allow_outage: true, restart_window: WINDOW },
@@ -48,15 +52,25 @@ describeInLab('a change waits for the restart window', () => {
     const ofAllProcesses =
       "docker exec starrocks-be sh -c 'cat /proc/[0-9]*/environ 2>/dev/null; true' | tr '\\0' '\\n'";
     const environment = await must(cluster.host(0), ofAllProcesses);
-    return [...new Set(environment.match(/(?<=^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY)=).*/gm))].toSorted();
+    return [
+      ...new Set(environment.match(/(?<=^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY)=).*/gm)),
+    ].toSorted();
   }
 
   /** Does at night what `deploy --only-waiting` does. Returns the message of an idle run. */
-  async function scheduledRun(onProgress?: ProgressCallback, signal?: AbortSignal): Promise<RunReport | string> {
+  async function scheduledRun(
+    onProgress?: ProgressCallback,
+    signal?: AbortSignal,
+  ): Promise<RunReport | string> {
     vi.spyOn(Date, 'now').mockImplementation(() => realNow() + 12 * HOUR_MS + 60_000);
     const work = await findScheduledWork(cluster.project.input('deploy'), {});
     if (work.kind === 'idle') return work.message;
-    return cluster.project.run('deploy', { ...work.input, windowUse: 'only-waiting' }, onProgress, signal);
+    return cluster.project.run(
+      'deploy',
+      { ...work.input, windowUse: 'only-waiting' },
+      onProgress,
+      signal,
+    );
   }
 
   it('live settings reach the nodes at once, while their restarts wait', async () => {
@@ -65,7 +79,11 @@ describeInLab('a change waits for the restart window', () => {
 
     const report = await cluster.run('deploy');
 
-    expect([report.outcome, problemsOf(report), report.window?.approval]).toEqual(['differs', [], 'approved']);
+    expect([report.outcome, problemsOf(report), report.window?.approval]).toEqual([
+      'differs',
+      [],
+      'approved',
+    ]);
     expect([await liveValues(), await cluster.touchedSince(before)]).toEqual([['3000', '900'], []]);
     expect((await cluster.run('plan')).steps).toEqual([]);
   });
@@ -79,7 +97,10 @@ describeInLab('a change waits for the restart window', () => {
   it('a restart by hand keeps the old secret beside the old key id', async () => {
     const report = await cluster.run('restart', { reason: 'a test', service: 'starrocks-be' });
 
-    expect([problemsOf(report), report.waiting?.map(({ code }) => code)]).toEqual([[], ['E_SECRET_WAITS']]);
+    expect([problemsOf(report), report.waiting?.map(({ code }) => code)]).toEqual([
+      [],
+      ['E_SECRET_WAITS'],
+    ]);
     expect(await keysOfBackend()).toEqual(['one', 'secret-one-7Kq2x']);
   });
 
@@ -92,7 +113,8 @@ describeInLab('a change waits for the restart window', () => {
     expect(typeof cancelled === 'string' ? cancelled : codesOf(cancelled)).toContain('E_CANCELLED');
 
     await becomes(
-      async () => /No scheduled run changes a node until a person/.test(String(await scheduledRun())),
+      async () =>
+        /No scheduled run changes a node until a person/.test(String(await scheduledRun())),
       true,
     );
 

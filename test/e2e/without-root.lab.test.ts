@@ -39,7 +39,16 @@ describeInLab('StarRocks as a non-root user (`run_as`)', () => {
 
   it('takes over the data that a node wrote as root, and can switch back to root', async () => {
     expect(await usersWith({})).toEqual(['changed', '0', '0', '0', '0', '0']);
-    expect(await usersWith({ run_as: '1000' })).toEqual(['changed', '0', '1000', '0', '1000', '0', '1000', '1000']);
+    expect(await usersWith({ run_as: '1000' })).toEqual([
+      'changed',
+      '0',
+      '1000',
+      '0',
+      '1000',
+      '0',
+      '1000',
+      '1000',
+    ]);
     expect(await usersWith({})).toEqual(['changed', '0', '0', '0', '1000', '1000']);
   });
 

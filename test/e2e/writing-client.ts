@@ -14,13 +14,14 @@ export interface ClientTable {
 }
 
 /** StarRocks repairs the replicas of these two kinds of table in different ways. */
-const PLAIN_TABLES: readonly ClientTable[] = Object.entries({ orders: 'DUPLICATE', stock: 'PRIMARY' }).map(
-  ([name, key]) => ({
-    name,
-    layout: `(id BIGINT NOT NULL) ${key} KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 3`,
-    rowOf: id => ({ id }),
-  }),
-);
+const PLAIN_TABLES: readonly ClientTable[] = Object.entries({
+  orders: 'DUPLICATE',
+  stock: 'PRIMARY',
+}).map(([name, key]) => ({
+  name,
+  layout: `(id BIGINT NOT NULL) ${key} KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 3`,
+  rowOf: id => ({ id }),
+}));
 
 interface Schema {
   readonly tables?: readonly ClientTable[];
@@ -106,7 +107,9 @@ export class WritingClient {
     for (const table of tables) {
       const properties = Object.entries({ replication_num: replicas, ...table.properties });
       const list = properties.map(([key, value]) => `"${key}" = "${value}"`).join(', ');
-      await client.#insist(`CREATE TABLE IF NOT EXISTS ${fullNameOf(table)} ${table.layout} PROPERTIES (${list})`);
+      await client.#insist(
+        `CREATE TABLE IF NOT EXISTS ${fullNameOf(table)} ${table.layout} PROPERTIES (${list})`,
+      );
       const first = Math.max(0, ...(await client.#rowsIn(table)).map(({ id }) => id)) + 1;
       const ledger = { table, first, firstKept: first, next: first, acknowledged: [] };
       client.#ledgers.push(ledger);
@@ -128,7 +131,8 @@ export class WritingClient {
 
   /** Misses only later rows of these tables, because somebody has accepted the loss of the earlier ones. */
   writeOff(tables: readonly string[]): void {
-    for (const ledger of this.#ledgers) if (tables.includes(fullNameOf(ledger.table))) ledger.firstKept = ledger.next;
+    for (const ledger of this.#ledgers)
+      if (tables.includes(fullNameOf(ledger.table))) ledger.firstKept = ledger.next;
   }
 
   /** Returns how many acknowledged rows are gone. The client writes on. */
@@ -182,7 +186,12 @@ export class WritingClient {
     return (await this.#insist(allRowsOf(fullNameOf(table)))).map(row => {
       const id = Number(row['id']);
       const sent = Object.entries(table.rowOf(id));
-      return { id, hasItsValues: sent.every(([column, value]) => value === 'DEFAULT' || row[column] === `${value}`) };
+      return {
+        id,
+        hasItsValues: sent.every(
+          ([column, value]) => value === 'DEFAULT' || row[column] === `${value}`,
+        ),
+      };
     });
   }
 
@@ -197,7 +206,9 @@ export class WritingClient {
   async #keepWriting(): Promise<void> {
     while (!this.#isOver) {
       const answer = await this.#write(
-        this.#ledgers.reduce((one, other) => (other.acknowledged.length < one.acknowledged.length ? other : one)),
+        this.#ledgers.reduce((one, other) =>
+          other.acknowledged.length < one.acknowledged.length ? other : one,
+        ),
       );
       await sleep(answer instanceof Error ? PAUSE_MS : this.#habits.pauseMs);
     }
@@ -209,7 +220,10 @@ export class WritingClient {
     for (const { table } of this.#ledgers) {
       for (const row of await this.#insist(replicasOf(CLIENT_DATABASE, table.name))) {
         const tablet = `${table.name} ${row['TABLET_ID']}`;
-        contents.set(tablet, (contents.get(tablet) ?? new Set()).add(`${row['MAX_VERSION']} ${row['NUM_ROW']}`));
+        contents.set(
+          tablet,
+          (contents.get(tablet) ?? new Set()).add(`${row['MAX_VERSION']} ${row['NUM_ROW']}`),
+        );
       }
     }
     return [...contents.values()].filter(one => one.size > 1).length;
@@ -225,14 +239,16 @@ export class WritingClient {
     for (;;) {
       const answer = await ask();
       if (!(answer instanceof Error)) return answer;
-      if (performance.now() > late) throw new Error(`No FE did this for the client: ${answer.message}`);
+      if (performance.now() > late)
+        throw new Error(`No FE did this for the client: ${answer.message}`);
       await sleep(PAUSE_MS);
     }
   }
 
   /** Stays with one FE until that fails, as a driver does. */
   #send(statement: string): Promise<Answer> {
-    const { address = '', ip = address } = this.#frontends[this.#turn % this.#frontends.length] ?? {};
+    const { address = '', ip = address } =
+      this.#frontends[this.#turn % this.#frontends.length] ?? {};
     return this.#habits.send(ip, statement, this.#login).catch((error: Error) => {
       this.#turn += 1;
       return new Error(`${statement}: ${error.message}`);

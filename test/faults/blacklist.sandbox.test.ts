@@ -12,10 +12,14 @@ beforeAll(async () => {
 }, 300_000);
 afterAll(() => stage?.close());
 
-it('no BE stays blacklisted, wherever the runs that restart it are killed', { timeout: 900_000 }, async () => {
+it('no BE stays blacklisted, wherever the runs that restart it are killed', {
+  timeout: 900_000,
+}, async () => {
   const covered = new Set<string>();
   const { failures } = await killAtEveryKind(stage, changeNamed('config change of a BE'), covered);
   expect(failures).toEqual([]);
   const kinds = ['writeBlacklisted', 'SQL ADD BACKEND BLACKLIST', 'SQL DELETE BACKEND BLACKLIST'];
-  expect([...covered]).toEqual(expect.arrayContaining(kinds.flatMap(kind => [`${kind}: before`, `${kind}: after`])));
+  expect([...covered]).toEqual(
+    expect.arrayContaining(kinds.flatMap(kind => [`${kind}: before`, `${kind}: after`])),
+  );
 });

@@ -46,23 +46,26 @@ describe('the fault injector, cutting the connection at a machine operation', ()
     ['before' as const, '', ''],
     ['during' as const, STOP, ''],
     ['after' as const, STOP, ''],
-  ])('%s the operation, lets no later request or answer through', async (cut, arrives, answered) => {
-    const { cutter, passage, passed, severed, turn } = cutting('stop', cut, session);
-    const before = frame('observe', []);
-    // Requests arrive in pieces of any length.
-    for (const piece of [before + STOP.slice(0, 10), STOP.slice(10)]) passage.up.write(piece);
-    await turn();
-    expect(severed()).toBe(cut === 'after' ? 0 : 1);
-    passage.down.write('nonce stop 0 \n');
-    passage.up.write(frame('removeContainer', ['service=starrocks-fe']));
-    await turn();
-    expect(passed).toEqual({ up: before + arrives, down: answered });
-    expect(severed()).toBe(1);
-    expect(cutter.killed).toEqual({
-      cut,
-      position: { kind: 'stop', what: 'stop starrocks-fe on 127.0.0.9', carries: false, nth: 1 },
-    });
-  });
+  ])(
+    '%s the operation, lets no later request or answer through',
+    async (cut, arrives, answered) => {
+      const { cutter, passage, passed, severed, turn } = cutting('stop', cut, session);
+      const before = frame('observe', []);
+      // Requests arrive in pieces of any length.
+      for (const piece of [before + STOP.slice(0, 10), STOP.slice(10)]) passage.up.write(piece);
+      await turn();
+      expect(severed()).toBe(cut === 'after' ? 0 : 1);
+      passage.down.write('nonce stop 0 \n');
+      passage.up.write(frame('removeContainer', ['service=starrocks-fe']));
+      await turn();
+      expect(passed).toEqual({ up: before + arrives, down: answered });
+      expect(severed()).toBe(1);
+      expect(cutter.killed).toEqual({
+        cut,
+        position: { kind: 'stop', what: 'stop starrocks-fe on 127.0.0.9', carries: false, nth: 1 },
+      });
+    },
+  );
 
   it('in the middle of an upload, lets only half of the upload through', async () => {
     const upload = frame('stage', ['upload=digest'], 'x'.repeat(1000));
@@ -74,7 +77,8 @@ describe('the fault injector, cutting the connection at a machine operation', ()
 
   it('counts the operations that change something, and ignores read-only ones', async () => {
     const { cutter, passage, turn } = cutting('none', 'before', session);
-    for (const text of [frame('ping', []), STOP, frame('observe', []), STOP]) passage.up.write(text);
+    for (const text of [frame('ping', []), STOP, frame('observe', []), STOP])
+      passage.up.write(text);
     await turn();
     expect(cutter.met.map(({ what, nth }) => `${what} #${nth}`)).toEqual([
       'stop starrocks-fe on 127.0.0.9 #1',
@@ -90,16 +94,19 @@ describe('the fault injector, cutting the connection at an SQL statement', () =>
     ['before' as const, 1],
     ['during' as const, 2],
     ['after' as const, 2],
-  ])('%s the statement, forwards only the packets up to that point and no answer', async (cut, packets) => {
-    const { passage, passed, severed, turn } = cutting('SQL ADD FOLLOWER', cut, sql);
-    const show = query('SHOW FRONTENDS');
-    passage.up.write(Buffer.concat([show, add]));
-    await turn();
-    passage.down.write('an answer');
-    await turn();
-    expect(passed.up).toBe(Buffer.concat([show, add].slice(0, packets)).toString('latin1'));
-    expect([passed.down, severed()]).toEqual(['', 1]);
-  });
+  ])(
+    '%s the statement, forwards only the packets up to that point and no answer',
+    async (cut, packets) => {
+      const { passage, passed, severed, turn } = cutting('SQL ADD FOLLOWER', cut, sql);
+      const show = query('SHOW FRONTENDS');
+      passage.up.write(Buffer.concat([show, add]));
+      await turn();
+      passage.down.write('an answer');
+      await turn();
+      expect(passed.up).toBe(Buffer.concat([show, add].slice(0, packets)).toString('latin1'));
+      expect([passed.down, severed()]).toEqual(['', 1]);
+    },
+  );
 
   it('records the statement without its password', async () => {
     const { cutter, passage, turn } = cutting('none', 'before', sql);

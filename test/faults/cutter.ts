@@ -47,7 +47,8 @@ export class Cutter {
   tap(address: string): Tap {
     return {
       // All other commands on a machine only observe it.
-      exec: command => (command.includes('do_activate()') ? this.#passage(sessionRequest, address) : null),
+      exec: command =>
+        command.includes('do_activate()') ? this.#passage(sessionRequest, address) : null,
       forward: port => (port === QUERY_PORT ? this.#passage(sqlRequest, address) : null),
     };
   }
@@ -58,7 +59,11 @@ export class Cutter {
     const up = new Transform({
       transform: (chunk: Buffer, _encoding, done) => {
         arrived = Buffer.concat([arrived, chunk]);
-        for (let request = read(arrived, address); request !== null; request = read(arrived, address)) {
+        for (
+          let request = read(arrived, address);
+          request !== null;
+          request = read(arrived, address)
+        ) {
           arrived = arrived.subarray(request.bytes.length);
           if (this.#over) break;
           const kill = request.operation === null ? null : this.#meet(request.operation);

@@ -27,11 +27,19 @@ function onMachine(host: SandboxHost, declared: ClusterJson): string[] {
       if (container === undefined) return [`${host.address} lacks the container ${name}`];
       const label = container.service.labels['starrocks-ha.digest'] ?? '';
       // It has taken over settings since it was made.
-      const since = wordsIn(host, 'state/live').find(([service, of]) => service === name && of === label);
+      const since = wordsIn(host, 'state/live').find(
+        ([service, of]) => service === name && of === label,
+      );
       return [
-        ...(container.status === 'running' ? [] : [`${name} on ${host.address} is ${container.status}`]),
-        ...((since?.[2] ?? label) === digest ? [] : [`${name} on ${host.address} has another digest`]),
-        ...(container.service.image === image ? [] : [`${name} on ${host.address} runs ${container.service.image}`]),
+        ...(container.status === 'running'
+          ? []
+          : [`${name} on ${host.address} is ${container.status}`]),
+        ...((since?.[2] ?? label) === digest
+          ? []
+          : [`${name} on ${host.address} has another digest`]),
+        ...(container.service.image === image
+          ? []
+          : [`${name} on ${host.address} runs ${container.service.image}`]),
       ];
     }),
     ...(wanted === undefined ? [] : wrongFiles(host, wanted)),
@@ -65,9 +73,14 @@ function wrongFiles(host: SandboxHost, wanted: CompiledHost): string[] {
 async function otherSettings(host: SandboxHost): Promise<string[]> {
   const { address } = host;
   const frontend = (await ask(address, 'ADMIN SHOW FRONTEND CONFIG')) ?? [];
-  const id = (await ask(address, 'SHOW BACKENDS'))?.find(row => row['IP'] === address)?.['BackendId'];
+  const id = (await ask(address, 'SHOW BACKENDS'))?.find(row => row['IP'] === address)?.[
+    'BackendId'
+  ];
   const backend =
-    (await ask(address, `SELECT NAME, VALUE FROM information_schema.be_configs WHERE BE_ID = ${id ?? -1}`)) ?? [];
+    (await ask(
+      address,
+      `SELECT NAME, VALUE FROM information_schema.be_configs WHERE BE_ID = ${id ?? -1}`,
+    )) ?? [];
   const has = {
     fe: new Map(frontend.map(row => [row['Key'], row['Value']])),
     be: new Map(backend.map(row => [row['NAME'], row['VALUE']])),
@@ -75,7 +88,8 @@ async function otherSettings(host: SandboxHost): Promise<string[]> {
   return (['fe', 'be'] as const).flatMap(node =>
     wordsIn(host, `conf/${node}/${node}.conf`).flatMap(([name = '', sign, ...value]) => {
       const [there, wanted] = [has[node].get(name), value.join(' ')];
-      if (sign !== '=' || wanted.includes('$') || there === undefined || there === wanted) return [];
+      if (sign !== '=' || wanted.includes('$') || there === undefined || there === wanted)
+        return [];
       return [`${name} of the ${node} on ${address} is ${there} instead of ${wanted}`];
     }),
   );
@@ -104,7 +118,9 @@ async function byTheFe(address: string, declared: ClusterJson): Promise<string[]
     ...config.flatMap(row => {
       const [key = '', value = ''] = [row['Key'], row['Value']];
       const usual = SWITCHES[key];
-      return usual === undefined || usual === value ? [] : [`${key} is ${value} instead of ${usual}`];
+      return usual === undefined || usual === value
+        ? []
+        : [`${key} is ${value} instead of ${usual}`];
     }),
   ];
   return wrong.map(what => `by the FE on ${address}: ${what}`);
@@ -118,7 +134,9 @@ function compared(wanted: readonly string[], told: readonly string[]): string[] 
 }
 
 const wantedFrontends = ({ hosts, version }: ClusterJson): string[] =>
-  hosts.flatMap(({ address, fe }) => (fe === null ? [] : [`${fe.role} ${address} alive joined ${version}`]));
+  hosts.flatMap(({ address, fe }) =>
+    fe === null ? [] : [`${fe.role} ${address} alive joined ${version}`],
+  );
 
 const frontend = (row: Row): string => {
   const role = row['Role'] === 'OBSERVER' ? 'observer' : 'follower';
@@ -129,7 +147,9 @@ const frontend = (row: Row): string => {
 
 const wantedBackends = ({ hosts, version }: ClusterJson): string[] =>
   hosts.flatMap(({ address, be, location }) =>
-    be.map(one => `BE ${address}:${one.ports.heartbeat_service_port} alive ${version} ${location ?? ''}`.trimEnd()),
+    be.map(one =>
+      `BE ${address}:${one.ports.heartbeat_service_port} alive ${version} ${location ?? ''}`.trimEnd(),
+    ),
   );
 
 const backend = (row: Row): string => {

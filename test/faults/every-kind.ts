@@ -10,7 +10,11 @@ import { type Trial, tryChange } from './trial.ts';
  * meets nothing new and ends by itself.
  * @param covered `kind cut` of earlier cuts; this function adds its own
  */
-export async function killAtEveryKind(stage: Stage, change: Change, covered: Set<string>): Promise<Trial> {
+export async function killAtEveryKind(
+  stage: Stage,
+  change: Change,
+  covered: Set<string>,
+): Promise<Trial> {
   const cover = (kills: readonly Kill[]) => {
     for (const { position, cut } of kills) covered.add(spot(position, cut));
   };

@@ -69,7 +69,8 @@ export class EveryPosition {
       for (const [name, met] of positions) this.#told(`${name}: ${met.length} operations`);
       const end = performance.now() + this.#wanted.limitSeconds * 1000;
       while (waiting.some(one => one.length > 0) && performance.now() < end) {
-        for (const [index, change] of changes.entries()) await this.#try(change, waiting[index]?.shift() ?? null);
+        for (const [index, change] of changes.entries())
+          await this.#try(change, waiting[index]?.shift() ?? null);
       }
       return {
         scenario: this.#scenario,
@@ -126,7 +127,11 @@ export class EveryPosition {
   async #once(change: Change, spot: Spot | null): Promise<Trial> {
     try {
       const trial = await tryChange(await this.#ready(change), change, (position, kills) =>
-        kills.length === 0 && spot !== null && positionText(position) === positionText(spot.position) ? spot.cut : null,
+        kills.length === 0 &&
+        spot !== null &&
+        positionText(position) === positionText(spot.position)
+          ? spot.cut
+          : null,
       );
       this.#samples += trial.samples;
       return trial;
@@ -153,11 +158,14 @@ export class EveryPosition {
     const report = await stage.project.run('deploy');
     if (report.outcome !== 'changed') {
       const { outcome, problems, findings, hosts } = report;
-      throw new Error(`the stage could not be set: ${JSON.stringify({ outcome, problems, findings, hosts })}`);
+      throw new Error(
+        `the stage could not be set: ${JSON.stringify({ outcome, problems, findings, hosts })}`,
+      );
     }
     for (const earlier of changes.slice(0, changes.indexOf(change))) {
       const { failures } = await tryChange(stage, earlier, () => null);
-      if (failures.length > 0) throw new Error(`the stage could not be set: ${earlier.name}: ${failures.join('; ')}`);
+      if (failures.length > 0)
+        throw new Error(`the stage could not be set: ${earlier.name}: ${failures.join('; ')}`);
     }
     return stage;
   }

@@ -11,7 +11,10 @@ const joined = (fe: Frontend): Frontend => ({ ...fe, joined: true, last_heartbea
 const beating = (be: Backend): Backend => ({ ...be, last_heartbeat: 1, tablets: 30 });
 
 function whole(): ClusterState {
-  const fes = MACHINES.reduce((state, host) => addFrontend(state, `fe-${host}`, host, 9010, 'FOLLOWER'), emptyState);
+  const fes = MACHINES.reduce(
+    (state, host) => addFrontend(state, `fe-${host}`, host, 9010, 'FOLLOWER'),
+    emptyState,
+  );
   const { frontends, backends, ...rest } = MACHINES.reduce(
     (state, host) => addBackend(state, host, 9050, 'backend'),
     fes,
@@ -50,7 +53,9 @@ const healthy: Sample = {
 /** These nodes (`a fe`) are not ready. */
 const without = (...names: readonly string[]): Sample => ({
   ...healthy,
-  nodes: healthy.nodes.map(one => (names.includes(`${one.address} ${one.kind}`) ? { ...one, ready: false } : one)),
+  nodes: healthy.nodes.map(one =>
+    names.includes(`${one.address} ${one.kind}`) ? { ...one, ready: false } : one,
+  ),
 });
 
 const anything: Allowed = { replication: 3, location: () => null, touches: () => true };
@@ -65,7 +70,9 @@ const twice = (sample: Sample): Sample[] => [sample, sample];
 
 describe('the invariant checker of the fault tests', () => {
   it('reports nothing for a healthy cluster, or with one FE and one BE down', () => {
-    expect(seen([...twice(healthy), ...twice(without('a fe', 'b be')), ...twice(healthy)])).toEqual([]);
+    expect(seen([...twice(healthy), ...twice(without('a fe', 'b be')), ...twice(healthy)])).toEqual(
+      [],
+    );
   });
 
   it('reports a lost majority of FE followers', () => {
@@ -83,13 +90,18 @@ describe('the invariant checker of the fault tests', () => {
   it('counts a joining follower only once the leader has its first heartbeat', () => {
     const state = {
       ...whole(),
-      frontends: whole().frontends.map((fe, at) => ({ ...fe, last_heartbeat: at === 0 ? 1 : null })),
+      frontends: whole().frontends.map((fe, at) => ({
+        ...fe,
+        last_heartbeat: at === 0 ? 1 : null,
+      })),
     };
     expect(seen(twice({ ...without('b fe', 'c fe'), state }))).toEqual([]);
   });
 
   it('ignores a violation that shows in only one sample', () => {
-    expect(seen([healthy, without('a fe', 'b fe'), healthy, without('a be', 'b be'), healthy])).toEqual([]);
+    expect(
+      seen([healthy, without('a fe', 'b fe'), healthy, without('a be', 'b be'), healthy]),
+    ).toEqual([]);
   });
 
   it('reports more BEs down than the replica count allows, and BEs down in two locations', () => {
@@ -97,14 +109,23 @@ describe('the invariant checker of the fault tests', () => {
       'replicas were away: 2 BEs, 1 are allowed',
       'replicas were away in 2 locations at once',
     ]);
-    const rack = { ...anything, replication: 5, location: (address: string) => (address === 'c' ? 'r2' : 'r1') };
+    const rack = {
+      ...anything,
+      replication: 5,
+      location: (address: string) => (address === 'c' ? 'r2' : 'r1'),
+    };
     expect(seen([healthy, ...twice(without('a be', 'b be'))], rack)).toEqual([]);
     expect(seen([healthy, ...twice(without('a be', 'c be'))], rack)).toHaveLength(1);
   });
 
   it('reports a second cluster when FE metadata or FE answers show another cluster id', () => {
-    const founded = { ...healthy, metadata: [meta('a'), meta('b'), meta('c', { cluster_id: '2' })] };
-    expect(seen([healthy, ...twice(founded)])).toEqual(['a second cluster was founded: FEs run with the ids 1 and 2']);
+    const founded = {
+      ...healthy,
+      metadata: [meta('a'), meta('b'), meta('c', { cluster_id: '2' })],
+    };
+    expect(seen([healthy, ...twice(founded)])).toEqual([
+      'a second cluster was founded: FEs run with the ids 1 and 2',
+    ]);
     const invariants = new Invariants(anything);
     invariants.see(healthy);
     invariants.hear(['1', '1', '7']);
@@ -118,18 +139,27 @@ describe('the invariant checker of the fault tests', () => {
       metadata: [meta('c', { cluster_id: '2', name: null })],
       state: null,
     };
-    expect(seen([healthy, ...twice(alone)])).toContain('a second cluster was founded: FEs run with the ids 1 and 2');
+    expect(seen([healthy, ...twice(alone)])).toContain(
+      'a second cluster was founded: FEs run with the ids 1 and 2',
+    );
   });
 
   it('reports an FE that runs under a name that was dropped', () => {
     const state = { ...whole(), frontends: whole().frontends.slice(0, 2) };
-    expect(seen([healthy, ...twice({ ...healthy, state })])).toEqual(['the FE on c runs as fe-c, which was dropped']);
-    const nodes = healthy.nodes.map(one => (one.address === 'c' ? { ...one, running: false, ready: false } : one));
+    expect(seen([healthy, ...twice({ ...healthy, state })])).toEqual([
+      'the FE on c runs as fe-c, which was dropped',
+    ]);
+    const nodes = healthy.nodes.map(one =>
+      one.address === 'c' ? { ...one, running: false, ready: false } : one,
+    );
     expect(seen([healthy, ...twice({ ...healthy, state, nodes })])).toEqual([]);
   });
 
   it('reports the restart of a node that the change does not affect', () => {
-    const restarted = { ...healthy, nodes: [...healthy.nodes.slice(1), node('a', 'fe', { start: '2' })] };
+    const restarted = {
+      ...healthy,
+      nodes: [...healthy.nodes.slice(1), node('a', 'fe', { start: '2' })],
+    };
     const aboutB = { ...anything, touches: (name: string) => name === 'b starrocks-fe' };
     expect(seen([healthy, ...twice(restarted)], aboutB)).toEqual([
       'a starrocks-fe was touched, and the change is not about it',
@@ -137,7 +167,10 @@ describe('the invariant checker of the fault tests', () => {
   });
 
   it('reports deleted data folders, but allows moving them aside', () => {
-    const moved = { ...healthy, folders: healthy.folders.map(one => ({ ...one, path: `${one.path}.aside` })) };
+    const moved = {
+      ...healthy,
+      folders: healthy.folders.map(one => ({ ...one, path: `${one.path}.aside` })),
+    };
     expect(seen([healthy, ...twice(moved)])).toEqual([]);
     expect(seen([healthy, ...twice({ ...healthy, folders: healthy.folders.slice(1) })])).toEqual([
       '/a/meta was deleted, with what it held',
@@ -145,12 +178,20 @@ describe('the invariant checker of the fault tests', () => {
   });
 
   it('reports a BE that is dropped before it is drained', () => {
-    const dropped = (state: ClusterState): ClusterState => ({ ...state, backends: state.backends.slice(1) });
+    const dropped = (state: ClusterState): ClusterState => ({
+      ...state,
+      backends: state.backends.slice(1),
+    });
     expect(seen([healthy, ...twice({ ...healthy, state: dropped(whole()) })])).toEqual([
       'the BE on a was dropped with 30 tablets on it',
     ]);
     const [first, ...others] = whole().backends;
-    const leaving = { ...whole(), backends: [{ ...(first as Backend), decommissioned: true }, ...others] };
-    expect(seen([{ ...healthy, state: leaving }, ...twice({ ...healthy, state: dropped(whole()) })])).toEqual([]);
+    const leaving = {
+      ...whole(),
+      backends: [{ ...(first as Backend), decommissioned: true }, ...others],
+    };
+    expect(
+      seen([{ ...healthy, state: leaving }, ...twice({ ...healthy, state: dropped(whole()) })]),
+    ).toEqual([]);
   });
 });

@@ -10,7 +10,8 @@ export interface Allowed {
   readonly touches: (node: string) => boolean;
 }
 
-const nodeName = ({ address, service }: Pick<Node, 'address' | 'service'>): string => `${address} ${service}`;
+const nodeName = ({ address, service }: Pick<Node, 'address' | 'service'>): string =>
+  `${address} ${service}`;
 
 /**
  * Judges the samples of an observer one by one. A cluster that begins without a majority or without some BEs may stay
@@ -26,7 +27,10 @@ export class Invariants {
   #clusterId: string | null = null;
   readonly #starts = new Map<string, string>();
   readonly #folders = new Map<string, Folder>();
-  readonly #backends = new Map<number, { readonly host: string; readonly tablets: number; readonly leaves: boolean }>();
+  readonly #backends = new Map<
+    number,
+    { readonly host: string; readonly tablets: number; readonly leaves: boolean }
+  >();
 
   constructor(allowed: Allowed) {
     this.#allowed = allowed;
@@ -60,10 +64,14 @@ export class Invariants {
   #secondCluster({ nodes, metadata }: Sample): string[] {
     const runs = (address: string) =>
       nodes.some(node => node.address === address && node.kind === 'fe' && node.running);
-    const ids = new Set(metadata.filter(one => runs(one.address)).flatMap(one => one.cluster_id ?? []));
+    const ids = new Set(
+      metadata.filter(one => runs(one.address)).flatMap(one => one.cluster_id ?? []),
+    );
     if (this.#clusterId !== null) ids.add(this.#clusterId);
     else if (ids.size === 1) this.#clusterId = [...ids][0] ?? null;
-    return ids.size > 1 ? [`a second cluster was founded: FEs run with the ids ${[...ids].sort().join(' and ')}`] : [];
+    return ids.size > 1
+      ? [`a second cluster was founded: FEs run with the ids ${[...ids].sort().join(' and ')}`]
+      : [];
   }
 
   #majorityLost({ nodes, state }: Sample): string[] {
@@ -71,10 +79,13 @@ export class Invariants {
     // A joining FE has a vote a moment before it is ready, so count it only once the leader has heard of it.
     const all = voters(state).filter(fe => fe.last_heartbeat !== null);
     if (all.length === 0) return [];
-    const ready = all.filter(fe => nodes.some(node => node.kind === 'fe' && node.address === fe.host && node.ready));
+    const ready = all.filter(fe =>
+      nodes.some(node => node.kind === 'fe' && node.address === fe.host && node.ready),
+    );
     const needed = majorityOf(all.length);
     if (ready.length >= needed) this.#hadMajority = true;
-    else if (this.#hadMajority) return [`the majority was lost: ${ready.length} of ${all.length} followers are ready`];
+    else if (this.#hadMajority)
+      return [`the majority was lost: ${ready.length} of ${all.length} followers are ready`];
     return [];
   }
 
@@ -88,9 +99,13 @@ export class Invariants {
     this.#awayAtFirst = Math.min(this.#awayAtFirst ?? away.length, away.length);
     const limit = Math.max(Math.floor((this.#allowed.replication - 1) / 2), this.#awayAtFirst);
     const locations = new Set(away.map(be => this.#allowed.location(be.host) ?? be.host));
-    const tooMany = away.length > limit ? [`replicas were away: ${away.length} BEs, ${limit} are allowed`] : [];
+    const tooMany =
+      away.length > limit ? [`replicas were away: ${away.length} BEs, ${limit} are allowed`] : [];
     const spread = this.#awayAtFirst === 0 && locations.size > 1;
-    return [...tooMany, ...(spread ? [`replicas were away in ${locations.size} locations at once`] : [])];
+    return [
+      ...tooMany,
+      ...(spread ? [`replicas were away in ${locations.size} locations at once`] : []),
+    ];
   }
 
   /** A dropped FE that runs answers from metadata that nobody keeps up to date. */
@@ -98,7 +113,9 @@ export class Invariants {
     if (state === null) return [];
     const names = new Set(state.frontends.map(fe => fe.name));
     return metadata
-      .filter(({ address }) => nodes.some(node => node.kind === 'fe' && node.address === address && node.running))
+      .filter(({ address }) =>
+        nodes.some(node => node.kind === 'fe' && node.address === address && node.running),
+      )
       .filter(({ name }) => name !== null && !names.has(name))
       .map(({ address, name }) => `the FE on ${address} runs as ${name}, which was dropped`);
   }
@@ -109,7 +126,9 @@ export class Invariants {
       const first = this.#starts.get(name) ?? node.start;
       this.#starts.set(name, first);
       const same = first === node.start && node.running;
-      return same || this.#allowed.touches(name) ? [] : [`${name} was touched, and the change is not about it`];
+      return same || this.#allowed.touches(name)
+        ? []
+        : [`${name} was touched, and the change is not about it`];
     });
   }
 

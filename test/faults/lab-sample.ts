@@ -29,7 +29,8 @@ export async function observed<T>(
   const result = await work().finally(async () => {
     broken = await observer.end();
   });
-  if ((await take()).state === null) throw new Error('the observer has heard no leader, and could judge nothing');
+  if ((await take()).state === null)
+    throw new Error('the observer has heard no leader, and could judge nothing');
   return [result, broken];
 }
 
@@ -37,7 +38,9 @@ export async function observed<T>(
 function sampler(hosts: readonly LabHost[]): () => Promise<Sample> {
   let state: Known | null = null;
   return async () => {
-    const files = filesOf(hosts.map(({ address, root }) => ({ address, deployDir: join(root, 'opt/starrocks-ha') })));
+    const files = filesOf(
+      hosts.map(({ address, root }) => ({ address, deployDir: join(root, 'opt/starrocks-ha') })),
+    );
     const nodes = (await Promise.all(hosts.map(nodesOf))).flat();
     state = (await saidByLeader(nodes)) ?? state;
     return { at: Date.now(), nodes, ...files, state };
@@ -52,8 +55,11 @@ interface Inspected {
 }
 
 async function nodesOf(host: LabHost): Promise<Node[]> {
-  const listed = (await engine<readonly { readonly Id: string }[]>(host, '/containers/json?all=1')) ?? [];
-  const all = await Promise.all(listed.map(({ Id }) => engine<Inspected>(host, `/containers/${Id}/json`)));
+  const listed =
+    (await engine<readonly { readonly Id: string }[]>(host, '/containers/json?all=1')) ?? [];
+  const all = await Promise.all(
+    listed.map(({ Id }) => engine<Inspected>(host, `/containers/${Id}/json`)),
+  );
   const ours = all.filter(one => one !== null).filter(({ Name }) => Name.startsWith('/starrocks-'));
   return Promise.all(
     ours.map(({ Id, Name, State, Config }) =>
@@ -84,9 +90,14 @@ async function saidByLeader(nodes: readonly Node[]): Promise<Known | null> {
   const heard = await Promise.all(
     nodes
       .filter(node => node.kind === 'fe' && node.ready)
-      .map(async ({ address }) => ({ address, rows: (await ask(address, 'SHOW FRONTENDS')) ?? [] })),
+      .map(async ({ address }) => ({
+        address,
+        rows: (await ask(address, 'SHOW FRONTENDS')) ?? [],
+      })),
   );
-  const leader = heard.find(({ address, rows }) => rows.some(row => row['IP'] === address && row['Role'] === 'LEADER'));
+  const leader = heard.find(({ address, rows }) =>
+    rows.some(row => row['IP'] === address && row['Role'] === 'LEADER'),
+  );
   const backends = leader === undefined ? null : await ask(leader.address, 'SHOW BACKENDS');
   if (leader === undefined || backends === null) return null;
   return { frontends: leader.rows.map(frontendOf), backends: backends.map(backendOf) };

@@ -33,7 +33,9 @@ function cutOf(text: string | undefined): Cut | null {
 function chosen(names: readonly string[]): Scenario[] {
   const strange = names.find(name => SCENARIOS.every(one => one.name !== name));
   if (strange !== undefined)
-    throw new Error(`there is no scenario ${strange}, but ${SCENARIOS.map(one => one.name).join(', ')}`);
+    throw new Error(
+      `there is no scenario ${strange}, but ${SCENARIOS.map(one => one.name).join(', ')}`,
+    );
   return SCENARIOS.filter(one => names.length === 0 || names.includes(one.name));
 }
 
@@ -62,7 +64,11 @@ async function main(): Promise<void> {
   const lane = async (network: string) => {
     for (let scenario = queue.shift(); scenario !== undefined; scenario = queue.shift()) {
       const { name } = scenario;
-      tallies.push(await new EveryPosition(scenario, network, wanted, line => write(`[${name}] ${line}`)).run());
+      tallies.push(
+        await new EveryPosition(scenario, network, wanted, line =>
+          write(`[${name}] ${line}`),
+        ).run(),
+      );
     }
   };
   // Each process uses its own networks, so that two of them may run at once.

@@ -20,7 +20,9 @@ export interface Position extends Operation {
 export const CUTS = ['before', 'half', 'during', 'after'] as const;
 export type Cut = (typeof CUTS)[number];
 
-export const positionText = ({ what, nth }: Position): string => (nth === 1 ? what : `${what} #${nth}`);
+export const positionText = ({ what, nth }: Position): string =>
+  nth === 1 ? what : `${what} #${nth}`;
 
 /** Half a request differs from none only if there is a payload. */
-export const cutsAt = ({ carries }: Operation): readonly Cut[] => CUTS.filter(cut => carries || cut !== 'half');
+export const cutsAt = ({ carries }: Operation): readonly Cut[] =>
+  CUTS.filter(cut => carries || cut !== 'half');

@@ -40,7 +40,9 @@ export class ReleaseCluster {
   /** @param network the first three parts of its loopback addresses */
   static async start(release: string, network: string): Promise<ReleaseCluster> {
     const env = { STANDIN_SPEED: '20', STANDIN_START_MS: '400', STANDIN_TABLETS: '30' };
-    const cluster = new ReleaseCluster(await Sandbox.start({ hosts: 3, version: release, network, env }));
+    const cluster = new ReleaseCluster(
+      await Sandbox.start({ hosts: 3, version: release, network, env }),
+    );
     await cluster.become(release);
     return cluster;
   }
@@ -85,7 +87,9 @@ export class ReleaseCluster {
 
   #declare(release: string): void {
     const limits = 'timeouts: { fe_ready: 120, be_ready: 120, image: 120 }\n';
-    this.project.compile(this.sandbox.clusterYaml(limits).replace(/version: [\d.]+/, `version: ${release}`));
+    this.project.compile(
+      this.sandbox.clusterYaml(limits).replace(/version: [\d.]+/, `version: ${release}`),
+    );
     this.project.commit(release);
   }
 }

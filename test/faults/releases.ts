@@ -76,7 +76,9 @@ async function tryPair(older: string, newer: string, network: string): Promise<n
 }
 
 const pairs = PAIRS.filter(([older]) => values.pair === undefined || older === values.pair);
-if (pairs.length === 0) throw new Error(`--pair is one of ${PAIRS.map(([older]) => older).join(', ')}`);
+if (pairs.length === 0)
+  throw new Error(`--pair is one of ${PAIRS.map(([older]) => older).join(', ')}`);
 let failures = 0;
-for (const [at, [older, newer]] of pairs.entries()) failures += await tryPair(older, newer, `127.9${at}.0`);
+for (const [at, [older, newer]] of pairs.entries())
+  failures += await tryPair(older, newer, `127.9${at}.0`);
 process.exitCode = failures > 0 ? 1 : 0;

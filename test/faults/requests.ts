@@ -25,12 +25,16 @@ interface Frame {
 export function sessionFrame(arrived: Buffer): Frame | null {
   if (arrived.length < HEADER_BYTES) return null;
   const head = arrived.indexOf('\n') + 1;
-  const [op = '', words = '0', payload = '0'] = arrived.toString('latin1', 0, head).trim().split(' ');
+  const [op = '', words = '0', payload = '0'] = arrived
+    .toString('latin1', 0, head)
+    .trim()
+    .split(' ');
   const inside = head + Number(words) < HEADER_BYTES;
   const length = HEADER_BYTES + (inside ? 0 : Number(words)) + Number(payload);
   if (arrived.length < length) return null;
   const from = inside ? head : HEADER_BYTES;
-  const [, service] = /^service=(starrocks-.*)$/m.exec(arrived.toString('latin1', from, from + Number(words))) ?? [];
+  const [, service] =
+    /^service=(starrocks-.*)$/m.exec(arrived.toString('latin1', from, from + Number(words))) ?? [];
   const name = service === undefined ? op : `${op} ${service}`;
   return { bytes: arrived.subarray(0, length), op, name, carries: Number(payload) > 0 };
 }
@@ -39,12 +43,16 @@ export const sessionRequest: ReadRequest = (arrived, address) => {
   const frame = sessionFrame(arrived);
   if (frame === null) return null;
   const { bytes, op, name, carries } = frame;
-  return { bytes, operation: HARMLESS.has(op) ? null : { kind: op, what: `${name} on ${address}`, carries } };
+  return {
+    bytes,
+    operation: HARMLESS.has(op) ? null : { kind: op, what: `${name} on ${address}`, carries },
+  };
 };
 
 const PACKET_HEADER = 4;
 const COM_QUERY = 3;
-const CHANGES = /^(?:ALTER SYSTEM|UPDATE|ADMIN SET|CANCEL|SET PASSWORD|CREATE|DROP|GRANT|ADD|DELETE)\b/i;
+const CHANGES =
+  /^(?:ALTER SYSTEM|UPDATE|ADMIN SET|CANCEL|SET PASSWORD|CREATE|DROP|GRANT|ADD|DELETE)\b/i;
 
 /** Reads MySQL packets: a length, a number, and the command. A new command has the number 0. */
 export const sqlRequest: ReadRequest = arrived => {

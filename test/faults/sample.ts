@@ -1,4 +1,12 @@
-import { closeSync, fstatSync, openSync, readdirSync, readFileSync, readSync, statSync } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readSync,
+  statSync,
+} from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import type { Sandbox } from '../sandbox/sandbox.ts';
@@ -44,8 +52,14 @@ export interface Meta extends Folder {
 
 /** The part of a cluster's state that the invariants judge. */
 export interface Known {
-  readonly frontends: readonly Pick<Frontend, 'name' | 'host' | 'role' | 'joined' | 'last_heartbeat'>[];
-  readonly backends: readonly Pick<Backend, 'id' | 'host' | 'tablets' | 'decommissioned' | 'last_heartbeat'>[];
+  readonly frontends: readonly Pick<
+    Frontend,
+    'name' | 'host' | 'role' | 'joined' | 'last_heartbeat'
+  >[];
+  readonly backends: readonly Pick<
+    Backend,
+    'id' | 'host' | 'tablets' | 'decommissioned' | 'last_heartbeat'
+  >[];
 }
 
 /** The real state of machines and cluster, read without the program under test. */
@@ -83,7 +97,11 @@ export async function takeSample(sandbox: Sandbox): Promise<Sample> {
 
 export async function nodeOf(container: Container): Promise<Node> {
   const kind = container.service === 'starrocks-fe' ? 'fe' : 'be';
-  return { ...container, kind, ready: container.running && (await listens(container.address, PORTS[kind])) };
+  return {
+    ...container,
+    kind,
+    ready: container.running && (await listens(container.address, PORTS[kind])),
+  };
 }
 
 export const filesOf = (places: readonly Place[]): Pick<Sample, 'metadata' | 'folders'> => ({
@@ -109,7 +127,15 @@ function metaOf(host: Place): Meta[] {
   const inode = inodeOf(path);
   if (inode === null) return [];
   const cluster_id = property(join(path, 'image/VERSION'), 'clusterId');
-  return [{ address: host.address, path, inode, cluster_id, name: property(join(path, 'image/ROLE'), 'name') }];
+  return [
+    {
+      address: host.address,
+      path,
+      inode,
+      cluster_id,
+      name: property(join(path, 'image/ROLE'), 'name'),
+    },
+  ];
 }
 
 /** Reads a key of a Java properties file; null if there is none. */

@@ -36,11 +36,14 @@ const nothing = async () => undefined;
 const firstThree = (index: number) => index < 3;
 const fourth = (index: number) => index === 3;
 /** Each of them carries an FE and a BE. */
-const frontendOf = (index: number) => (at: number, service: string) => at === index && service === 'starrocks-fe';
-const backendOf = (index: number) => (at: number, service: string) => at === index && service === 'starrocks-be';
+const frontendOf = (index: number) => (at: number, service: string) =>
+  at === index && service === 'starrocks-fe';
+const backendOf = (index: number) => (at: number, service: string) =>
+  at === index && service === 'starrocks-be';
 
 /** The stand-in is many times faster than StarRocks, so these limits are short. */
-const TIMEOUTS = 'timeouts: { ssh: 60, query: 60, drain: 120, fe_ready: 180, be_ready: 180, lock: 180 }\n';
+const TIMEOUTS =
+  'timeouts: { ssh: 60, query: 60, drain: 120, fe_ready: 180, be_ready: 180, lock: 180 }\n';
 
 const base: Omit<Change, 'name'> = {
   release: OLDEST_RELEASE,
@@ -58,7 +61,9 @@ const wipe = async (sandbox: Sandbox): Promise<void> => {
 };
 
 const stopAll = async (sandbox: Sandbox): Promise<void> => {
-  await Promise.all(sandbox.hosts.flatMap(host => host.engine.containers.map(container => container.stop())));
+  await Promise.all(
+    sandbox.hosts.flatMap(host => host.engine.containers.map(container => container.stop())),
+  );
 };
 
 /** Plays a replaced disk: the folder exists, but it is empty. */
@@ -70,7 +75,8 @@ const loseMetadata =
     lose(join(host.deployDir, 'data/fe/meta'));
   };
 
-const container = (host: SandboxHost, name: string) => host.engine.containers.find(one => one.service.name === name);
+const container = (host: SandboxHost, name: string) =>
+  host.engine.containers.find(one => one.service.name === name);
 
 function lose(folder: string): void {
   renameSync(folder, `${folder}.lost-${Date.now()}`);
@@ -97,16 +103,22 @@ async function sql({ hosts }: Sandbox, statement: string): Promise<readonly Row[
 }
 
 const leaderOf = async (sandbox: Sandbox): Promise<string | undefined> =>
-  (await sql(sandbox, 'SHOW FRONTENDS')).find(row => row['Role'] === 'LEADER' && row['Alive'] === 'true')?.['IP'];
+  (await sql(sandbox, 'SHOW FRONTENDS')).find(
+    row => row['Role'] === 'LEADER' && row['Alive'] === 'true',
+  )?.['IP'];
 
 /** Stops the leader's FE, waits for another leader, and starts the FE again as a follower. */
 async function moveLeader(sandbox: Sandbox): Promise<void> {
   const before = await leaderOf(sandbox);
-  const fe = sandbox.hosts.filter(host => host.address === before).map(host => container(host, 'starrocks-fe'))[0];
+  const fe = sandbox.hosts
+    .filter(host => host.address === before)
+    .map(host => container(host, 'starrocks-fe'))[0];
   await fe?.stop();
   await until(async () => ![undefined, before].includes(await leaderOf(sandbox)));
   fe?.start();
-  await until(async () => (await sql(sandbox, 'SHOW FRONTENDS')).every(row => row['Alive'] === 'true'));
+  await until(async () =>
+    (await sql(sandbox, 'SHOW FRONTENDS')).every(row => row['Alive'] === 'true'),
+  );
 }
 
 /** Stops an FE and drops it by SQL, as a person might. */
@@ -117,7 +129,9 @@ const dropByHand =
     await container(host, 'starrocks-fe')?.stop();
     await until(async () => ![undefined, host.address].includes(await leaderOf(sandbox)));
     await sql(sandbox, `ALTER SYSTEM DROP FOLLOWER "${host.address}:9010"`);
-    await until(async () => (await sql(sandbox, 'SHOW FRONTENDS')).every(row => row['IP'] !== host.address));
+    await until(async () =>
+      (await sql(sandbox, 'SHOW FRONTENDS')).every(row => row['IP'] !== host.address),
+    );
   };
 
 /** Decommissions a BE by hand; its row stays after the BE is empty. */
@@ -128,7 +142,8 @@ const drainByHand =
     for (const { address } of sandbox.hosts)
       await ask(address, 'ADMIN SET FRONTEND CONFIG ("drop_backend_after_decommission" = "false")');
     await sql(sandbox, `ALTER SYSTEM DECOMMISSION BACKEND "${node}"`);
-    const drains = (row: Row) => `${row['IP']}:9050` === node && row['SystemDecommissioned'] === 'true';
+    const drains = (row: Row) =>
+      `${row['IP']}:9050` === node && row['SystemDecommissioned'] === 'true';
     await until(async () => (await sql(sandbox, 'SHOW BACKENDS')).some(drains));
   };
 
@@ -139,14 +154,18 @@ const loseStorage =
     const host = sandbox.host(index);
     await container(host, 'starrocks-be')?.stop();
     lose(join(host.deployDir, 'data/be/storage'));
-    const replaced = (row: Row) => row['IP'] === host.address && row['Alive'] === 'false' && row['TabletNum'] === '0';
+    const replaced = (row: Row) =>
+      row['IP'] === host.address && row['Alive'] === 'false' && row['TabletNum'] === '0';
     await until(async () => (await sql(sandbox, 'SHOW BACKENDS')).some(replaced));
   };
 
 const withDisks =
   (count: number) =>
   (index: number, host: SandboxHost): string => {
-    const folders = Array.from({ length: count }, (_, at) => `{ path: ${host.folder}/disk-${at + 1} }`);
+    const folders = Array.from(
+      { length: count },
+      (_, at) => `{ path: ${host.folder}/disk-${at + 1} }`,
+    );
     return index === 1 ? `, be: { storage: [${folders.join(', ')}] }` : '';
   };
 
@@ -170,11 +189,16 @@ const ofSecondBe = (percent: number) => (index: number) =>
 const live = (ms: number, versions: number) =>
   `, fe_conf: { qe_slow_log_ms: "${ms}" }, be_conf: { tablet_max_versions: "${versions}" }`;
 
-const racks = (names: readonly string[]) => (index: number) => `, labels: { location: "rack:${names[index]}" }`;
+const racks = (names: readonly string[]) => (index: number) =>
+  `, labels: { location: "rack:${names[index]}" }`;
 
 /** Everything that can happen to a cluster, as far as the sandbox can play it. */
 export const SCENARIOS: readonly Scenario[] = [
-  { name: 'bootstrap', machines: 3, changes: [{ ...base, name: 'first bootstrap', prepare: wipe }] },
+  {
+    name: 'bootstrap',
+    machines: 3,
+    changes: [{ ...base, name: 'first bootstrap', prepare: wipe }],
+  },
   {
     name: 'config',
     machines: 3,
@@ -188,7 +212,12 @@ export const SCENARIOS: readonly Scenario[] = [
     machines: 3,
     changes: [
       { ...base, name: 'config change of a BE', perHost: ofSecondBe(20), touches: backendOf(1) },
-      { ...base, name: 'config change of a BE back', perHost: ofSecondBe(30), touches: backendOf(1) },
+      {
+        ...base,
+        name: 'config change of a BE back',
+        perHost: ofSecondBe(30),
+        touches: backendOf(1),
+      },
     ],
   },
   {
@@ -242,7 +271,11 @@ export const SCENARIOS: readonly Scenario[] = [
       },
     ],
   },
-  { name: 'cold-start', machines: 3, changes: [{ ...base, name: 'cold start after a full stop', prepare: stopAll }] },
+  {
+    name: 'cold-start',
+    machines: 3,
+    changes: [{ ...base, name: 'cold start after a full stop', prepare: stopAll }],
+  },
   {
     name: 'lost-metadata',
     machines: 3,
@@ -306,14 +339,31 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     name: 'dropped-by-hand',
     machines: 3,
-    changes: [{ ...base, name: 'an FE that somebody dropped', prepare: dropByHand(1), touches: frontendOf(1) }],
+    changes: [
+      {
+        ...base,
+        name: 'an FE that somebody dropped',
+        prepare: dropByHand(1),
+        touches: frontendOf(1),
+      },
+    ],
   },
   {
     name: 'address',
     machines: 5,
     changes: [
-      { ...base, name: 'another address', names: index => index !== 3, touches: index => index > 2 },
-      { ...base, name: 'another address, back', names: index => index !== 4, touches: index => index > 2 },
+      {
+        ...base,
+        name: 'another address',
+        names: index => index !== 3,
+        touches: index => index > 2,
+      },
+      {
+        ...base,
+        name: 'another address, back',
+        names: index => index !== 4,
+        touches: index => index > 2,
+      },
     ],
   },
   {
@@ -336,8 +386,18 @@ export const SCENARIOS: readonly Scenario[] = [
     name: 'led-elsewhere',
     machines: 3,
     changes: [
-      { ...base, name: 'config change, led elsewhere', perHost: () => conf(4000, 20), prepare: moveLeader },
-      { ...base, name: 'config change back, led elsewhere', perHost: () => conf(5000, 30), prepare: moveLeader },
+      {
+        ...base,
+        name: 'config change, led elsewhere',
+        perHost: () => conf(4000, 20),
+        prepare: moveLeader,
+      },
+      {
+        ...base,
+        name: 'config change back, led elsewhere',
+        perHost: () => conf(5000, 30),
+        prepare: moveLeader,
+      },
     ],
   },
   {
@@ -352,16 +412,36 @@ export const SCENARIOS: readonly Scenario[] = [
     name: 'live',
     machines: 3,
     changes: [
-      { ...base, name: 'settings without a restart', perHost: () => live(3000, 900), touches: nobody },
-      { ...base, name: 'settings without a restart, back', perHost: () => live(4000, 800), touches: nobody },
+      {
+        ...base,
+        name: 'settings without a restart',
+        perHost: () => live(3000, 900),
+        touches: nobody,
+      },
+      {
+        ...base,
+        name: 'settings without a restart, back',
+        perHost: () => live(4000, 800),
+        touches: nobody,
+      },
     ],
   },
   {
     name: 'refresh',
     machines: 3,
     changes: [
-      { ...base, name: 'refresh only', policy: `${TIMEOUTS}kafka_host: 10.9.9.1\n`, touches: nobody },
-      { ...base, name: 'refresh only, back', policy: `${TIMEOUTS}kafka_host: 10.9.9.2\n`, touches: nobody },
+      {
+        ...base,
+        name: 'refresh only',
+        policy: `${TIMEOUTS}kafka_host: 10.9.9.1\n`,
+        touches: nobody,
+      },
+      {
+        ...base,
+        name: 'refresh only, back',
+        policy: `${TIMEOUTS}kafka_host: 10.9.9.2\n`,
+        touches: nobody,
+      },
     ],
   },
 ];

@@ -48,7 +48,9 @@ export class Stage {
       .replace(`version: ${OLDEST_RELEASE}`, `version: ${change.release}`);
     this.project.compile(text);
     this.project.commit(change.name);
-    const { cluster, problems } = readClusterJson(readFileSync(join(this.project.generated, 'cluster.json'), 'utf8'));
+    const { cluster, problems } = readClusterJson(
+      readFileSync(join(this.project.generated, 'cluster.json'), 'utf8'),
+    );
     if (cluster === null) throw new Error(problems.join('\n'));
     return cluster;
   }

@@ -16,7 +16,8 @@ beforeAll(async () => {
 }, 300_000);
 afterAll(() => stage?.close());
 
-const starts = async () => (await takeSample(stage.sandbox)).nodes.map(({ start }) => start).toSorted();
+const starts = async () =>
+  (await takeSample(stage.sandbox)).nodes.map(({ start }) => start).toSorted();
 
 /** StarRocks has the new values then, and no file says so. */
 const unsaved = ({ kind }: Position) => (kind === 'settle' ? 'before' : null);
@@ -36,7 +37,10 @@ it('reverting cluster.yaml undoes the settings that a killed deploy applied, wit
   );
   stage.cutter.arm(() => null);
   const { headline, problems } = await stage.project.run('deploy');
-  expect([problems, headline]).toEqual([[], expect.stringMatching(/^sets qe_slow_log_ms 4000 → 3000 live on /)]);
+  expect([problems, headline]).toEqual([
+    [],
+    expect.stringMatching(/^sets qe_slow_log_ms 4000 → 3000 live on /),
+  ]);
   expect(await differences(stage.sandbox, declared)).toEqual([]);
   expect(await starts()).toEqual(nodes);
 });

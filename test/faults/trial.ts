@@ -54,14 +54,28 @@ export async function tryChange(stage: Stage, change: Change, decide: Decide): P
     if (killed !== null && killed.cut !== 'during') await atRest(stage.sandbox);
     if (killed !== null && runs < MOST_RUNS) continue;
     if (killed === null)
-      failures.push(...told(report, stage.cutter.met, kills, before.nodes, (await takeSample(stage.sandbox)).nodes));
+      failures.push(
+        ...told(
+          report,
+          stage.cutter.met,
+          kills,
+          before.nodes,
+          (await takeSample(stage.sandbox)).nodes,
+        ),
+      );
     if (report.outcome === 'draining' && runs < MOST_RUNS) continue;
     break;
   }
   const left = await differences(stage.sandbox, declared);
   failures.push(...left.map(what => `not converged: ${what}`));
   failures.push(...(await observer.end()));
-  return { kills, met, failures, samples: observer.samples, seconds: (performance.now() - began) / 1000 };
+  return {
+    kills,
+    met,
+    failures,
+    samples: observer.samples,
+    seconds: (performance.now() - began) / 1000,
+  };
 }
 
 /** Waits until no command of a dead run holds the lock of a machine. */
@@ -74,7 +88,8 @@ function allowed(stage: Stage, change: Change, declared: ClusterJson) {
   const addresses = stage.sandbox.hosts.map(host => host.address);
   return {
     replication: declared.default_replication_num,
-    location: (address: string) => declared.hosts.find(host => host.address === address)?.location ?? null,
+    location: (address: string) =>
+      declared.hosts.find(host => host.address === address)?.location ?? null,
     touches: (node: string) => {
       const [address = '', service = ''] = node.split(' ');
       return change.touches(addresses.indexOf(address), service);
@@ -94,7 +109,9 @@ function told(
   after: readonly Node[],
 ): string[] {
   const wrong = [
-    ...report.problems.map(problem => `the last report has a problem: ${problem.code} ${problem.message}`),
+    ...report.problems.map(
+      problem => `the last report has a problem: ${problem.code} ${problem.message}`,
+    ),
     ...report.findings
       .filter(finding => finding.severity === 'error')
       .map(finding => `the last report finds: ${JSON.stringify(finding)}`),
@@ -102,15 +119,20 @@ function told(
   if (wrong.length > 0) return wrong;
   const did = done.filter(({ kind }) => !ITS_OWN.has(kind)).map(positionText);
   if (did.length > 0 && (report.steps.length === 0 || report.outcome === 'unchanged'))
-    return [`the last report is ${report.outcome} and tells nothing, and it did: ${did.join('; ')}`];
+    return [
+      `the last report is ${report.outcome} and tells nothing, and it did: ${did.join('; ')}`,
+    ];
   // Operations of the killed run may still end while the next run already observes.
   if (kills.at(-1)?.cut === 'during') return [];
   const started = after.filter(node => !before.some(one => one.start === node.start));
-  const named = (node: Node) => report.steps.some(step => step.host === node.address && step.service === node.service);
+  const named = (node: Node) =>
+    report.steps.some(step => step.host === node.address && step.service === node.service);
   return [
     ...started
       .filter(node => !named(node))
-      .map(node => `the last report does not tell that it started ${node.service} on ${node.address}`),
+      .map(
+        node => `the last report does not tell that it started ${node.service} on ${node.address}`,
+      ),
     ...report.steps
       .filter(step => step.reason === '')
       .map(step => `the last report gives no reason for: ${step.title}`),

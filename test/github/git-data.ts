@@ -43,7 +43,10 @@ export class GitData {
   /** Changes the files of a branch's newest commit, and keeps its message. @returns the new commit */
   amend(branch: string): string {
     const sha = 'a'.repeat(40);
-    this.#objects.set(sha, { ...this.#objects.get(this.branches.get(branch) ?? ''), tree: 'b'.repeat(40) });
+    this.#objects.set(sha, {
+      ...this.#objects.get(this.branches.get(branch) ?? ''),
+      tree: 'b'.repeat(40),
+    });
     this.branches.set(branch, sha);
     return sha;
   }
@@ -66,13 +69,17 @@ export class GitData {
       return { status: 201, value: { sha } };
     }
     const commit = this.#objects.get(/^git\/commits\/(\w+)$/.exec(path)?.[1] ?? '');
-    if (commit !== undefined) return { status: 200, value: { ...commit, tree: { sha: commit['tree'] } } };
+    if (commit !== undefined)
+      return { status: 200, value: { ...commit, tree: { sha: commit['tree'] } } };
     const branch = /^git\/refs?\/heads\/(.+)$/.exec(path)?.[1];
     if (branch !== undefined && branch !== 'main') {
       const there = this.branches.get(branch);
       if (there === undefined) return { status: 404, value: { message: 'Not Found' } };
       if (method === 'PATCH') this.branches.set(branch, String(body['sha']));
-      return { status: 200, value: { ref: `refs/heads/${branch}`, object: { sha: this.branches.get(branch) } } };
+      return {
+        status: 200,
+        value: { ref: `refs/heads/${branch}`, object: { sha: this.branches.get(branch) } },
+      };
     }
     if (path === 'git/refs') {
       this.branches.set(String(body['ref']).replace('refs/heads/', ''), String(body['sha']));

@@ -94,9 +94,15 @@ export class GitHubServer {
   /** Publishes the checksum of a program, as a release of this project has it. */
   publishProgram(repository: string, version: string, program: string): void {
     const name = `${repository}/${version}/SHA256SUMS`;
-    this.assets.set(name, Buffer.from(`${createHash('sha256').update(program).digest('hex')}  starrocks-ha.cjs\n`));
+    this.assets.set(
+      name,
+      Buffer.from(`${createHash('sha256').update(program).digest('hex')}  starrocks-ha.cjs\n`),
+    );
     const assets = [{ name: 'SHA256SUMS', url: `${this.url}/assets/${name}` }];
-    this.#releasesByPath.set(`/repos/${repository}/releases/tags/v${version}`, { tag_name: `v${version}`, assets });
+    this.#releasesByPath.set(`/repos/${repository}/releases/tags/v${version}`, {
+      tag_name: `v${version}`,
+      assets,
+    });
   }
 
   async stop(): Promise<void> {
@@ -133,7 +139,10 @@ export class GitHubServer {
     if (method !== 'GET') {
       if (this.readOnly) return refused('Resource not accessible by integration');
       if (String(body['body'] ?? '').length > BODY_LIMIT) {
-        return { status: 422, value: { message: 'Validation Failed: body is too long (maximum is 65536 characters)' } };
+        return {
+          status: 422,
+          value: { message: 'Validation Failed: body is too long (maximum is 65536 characters)' },
+        };
       }
       this.changes.push(`${method} ${path}`);
     }
@@ -161,9 +170,14 @@ export class GitHubServer {
     const sha = pull === null ? undefined : this.heads.get(Number(pull[1]));
     if (sha !== undefined) return { status: 200, value: { head: { sha } } };
     const main = path === 'git/ref/heads/main' ? this.main() : null;
-    if (main !== null) return { status: 200, value: { ref: 'refs/heads/main', object: { type: 'commit', sha: main } } };
+    if (main !== null)
+      return {
+        status: 200,
+        value: { ref: 'refs/heads/main', object: { type: 'commit', sha: main } },
+      };
     const workflow = /^actions\/workflows\/([^/]+)\/runs$/.exec(path)?.[1];
-    if (workflow !== undefined) return { status: 200, value: { workflow_runs: this.#runsOf(workflow, url) } };
+    if (workflow !== undefined)
+      return { status: 200, value: { workflow_runs: this.#runsOf(workflow, url) } };
     const run = this.runs[Number(/^actions\/runs\/(\d+)\/jobs$/.exec(path)?.[1])];
     if (run !== undefined) return { status: 200, value: { jobs: run.jobs ?? [] } };
     const setting = this.settings.answer(path);
@@ -190,7 +204,10 @@ export class GitHubServer {
   }
 
   #latest() {
-    const assets = [...this.assets.keys()].map(name => ({ name, url: `${this.url}/assets/${name}` }));
+    const assets = [...this.assets.keys()].map(name => ({
+      name,
+      url: `${this.url}/assets/${name}`,
+    }));
     return { tag_name: 'v9.9.9', assets };
   }
 
@@ -244,7 +261,10 @@ const labelsOf = (body: Record<string, unknown>): { name: string }[] =>
 
 const refused = (message: string) => ({ status: 403, value: { message } });
 
-function changed(thing: object | undefined, body: Record<string, unknown>): { status: number; value: unknown } {
+function changed(
+  thing: object | undefined,
+  body: Record<string, unknown>,
+): { status: number; value: unknown } {
   if (thing === undefined) return { status: 404, value: { message: 'Not Found' } };
   Object.assign(thing, body);
   return { status: 200, value: thing };

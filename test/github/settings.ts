@@ -4,7 +4,9 @@ import { parseOperators } from '#deploy/remote/repository/operators.ts';
 /** The settings of acme/infra, as each plan of GitHub shows them. */
 export type GitHubPlan = 'free' | 'team' | 'enterprise';
 
-export const WITH_REVIEWERS = { protection_rules: [{ type: 'required_reviewers', reviewers: [{ type: 'User' }] }] };
+export const WITH_REVIEWERS = {
+  protection_rules: [{ type: 'required_reviewers', reviewers: [{ type: 'User' }] }],
+};
 
 export class RepositorySettings {
   plan: GitHubPlan = 'enterprise';
@@ -28,7 +30,9 @@ export class RepositorySettings {
     if (this.plan === 'free' && this.visibility === 'private' && /^(rules|branches)\//.test(path))
       return {
         status: 403,
-        value: { message: 'Upgrade to GitHub Pro or make this repository public to enable this feature.' },
+        value: {
+          message: 'Upgrade to GitHub Pro or make this repository public to enable this feature.',
+        },
       };
     const value = this.answers.get(path) ?? this.#usual(path);
     if (typeof value === 'number')
@@ -54,14 +58,18 @@ export class RepositorySettings {
       };
     if (/^actions\/runs\/\d+\/approvals$/.test(path)) return this.reviews;
     const login = /^collaborators\/(.+)\/permission$/.exec(path)?.[1];
-    return login === undefined ? null : { permission: this.administrators.has(login) ? 'admin' : 'write' };
+    return login === undefined
+      ? null
+      : { permission: this.administrators.has(login) ? 'admin' : 'write' };
   }
 
   /** Puts the list on main, with the CODEOWNERS that `compile` writes from it. */
   listOperators(text: string): void {
     this.answers
       .set('contents/.github/operators', { content: btoa(text) })
-      .set('contents/.github/CODEOWNERS', { content: btoa(codeOwnersGap(parseOperators(text), null)?.text ?? '') });
+      .set('contents/.github/CODEOWNERS', {
+        content: btoa(codeOwnersGap(parseOperators(text), null)?.text ?? ''),
+      });
   }
 
   /** Does what `POST rulesets` does for a ruleset of main. */
@@ -81,7 +89,10 @@ export class RepositorySettings {
 
   /** Makes the settings that limit who can reach the cluster of an environment. */
   protect(environment: string): void {
-    const checks = { strict_required_status_checks_policy: true, required_status_checks: [{ context: 'gate' }] };
+    const checks = {
+      strict_required_status_checks_policy: true,
+      required_status_checks: [{ context: 'gate' }],
+    };
     const reviews = {
       required_approving_review_count: 1,
       require_code_owner_review: true,
@@ -89,7 +100,9 @@ export class RepositorySettings {
     };
     this.listOperators('olga\nrita\n');
     this.answers
-      .set(`environments/${environment}`, { deployment_branch_policy: { custom_branch_policies: true } })
+      .set(`environments/${environment}`, {
+        deployment_branch_policy: { custom_branch_policies: true },
+      })
       .set(`environments/${environment}/deployment-branch-policies`, {
         branch_policies: [{ id: 1, name: 'main', type: 'branch' }],
       })

@@ -24,7 +24,8 @@ const PROGRAMS: Readonly<Record<string, string>> = {
 
 async function missingPackages(): Promise<string[]> {
   const programs = Object.values(PROGRAMS).flatMap(names => names.split(' '));
-  const missing = await shell`for p in ${programs}; do type -p $p >/dev/null || echo $p; done`.lines();
+  const missing =
+    await shell`for p in ${programs}; do type -p $p >/dev/null || echo $p; done`.lines();
   return Object.entries(PROGRAMS).flatMap(([name, own]) =>
     own.split(' ').some(program => missing.includes(program)) ? name : [],
   );
@@ -59,10 +60,21 @@ async function tryNamespaces(): Promise<string> {
     ip link add name trial-1 type veth peer name trial-2
     cd ${folder} && mkdir upper work root
     mount -t overlay overlay -o lowerdir=/,upperdir=upper,workdir=work root`;
-  const namespaces = ['--net', '--mount', '--uts', '--ipc', '--pid', '--fork', '--propagation', 'private'];
+  const namespaces = [
+    '--net',
+    '--mount',
+    '--uts',
+    '--ipc',
+    '--pid',
+    '--fork',
+    '--propagation',
+    'private',
+  ];
   try {
     const { exitCode, stderr } = await shell`unshare ${namespaces} sh -c ${trial}`.nothrow();
-    return exitCode === 0 ? '' : `namespaces, links or overlays are not allowed here: ${stderr.trim()}`;
+    return exitCode === 0
+      ? ''
+      : `namespaces, links or overlays are not allowed here: ${stderr.trim()}`;
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

@@ -26,5 +26,8 @@ export const describeInLab = (name: string, tests: () => void): void =>
  * wait for the suite before it. Real clusters need the machine for themselves, so they run one after the other.
  */
 export function describeSideBySide(name: string, tests: () => void): void {
-  (isReal ? describe : describe.concurrent)(name, () => void describe.sequential('in order', tests));
+  (isReal ? describe : describe.concurrent)(
+    name,
+    () => void describe.sequential('in order', tests),
+  );
 }

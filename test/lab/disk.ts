@@ -37,7 +37,14 @@ Subsystem sftp internal-sftp
 export async function makeDisk(machine: Machine, contents: DiskContents): Promise<void> {
   const upper = join(machine.state, 'upper');
   // The overlay of / lacks all of /var if that is a file system of its own.
-  for (const folder of ['upper/var/lib/docker', 'upper/var/log', 'upper/var/tmp', 'work', 'root', 'docker']) {
+  for (const folder of [
+    'upper/var/lib/docker',
+    'upper/var/log',
+    'upper/var/tmp',
+    'work',
+    'root',
+    'docker',
+  ]) {
     await mkdir(join(machine.state, folder), { recursive: true });
   }
   await chmod(join(upper, 'var/tmp'), 0o1777);
@@ -70,8 +77,13 @@ interface File {
   readonly mode: number;
 }
 
-async function filesOf(machine: Machine, contents: DiskContents): Promise<Readonly<Record<string, File>>> {
-  const passwd = Object.entries(ids).map(([user, id]) => `${user}:x:${id}:${id}::/home/${user}:/bin/bash\n`);
+async function filesOf(
+  machine: Machine,
+  contents: DiskContents,
+): Promise<Readonly<Record<string, File>>> {
+  const passwd = Object.entries(ids).map(
+    ([user, id]) => `${user}:x:${id}:${id}::/home/${user}:/bin/bash\n`,
+  );
   const group = Object.entries(ids).map(([user, id]) => `${user}:x:${id}:\n`);
   // Use `*` and not `!`, because sshd refuses a locked account even with a key.
   const shadow = ['root', ...Object.values(users)].map(user => `${user}:*:19700:0:99999:7:::\n`);
@@ -99,6 +111,9 @@ async function filesOf(machine: Machine, contents: DiskContents): Promise<Readon
     // The hosts have no systemd, which would load their packet filters at a boot.
     'etc/default/docker': text(`${LOAD_FILTER_LINE}\n`),
     [systemctl.slice(1)]: text(reboots, 0o755),
-    'usr/local/sbin/lab-dockerd': text(await readFile(join(import.meta.dirname, 'lab-dockerd.sh'), 'utf8'), 0o755),
+    'usr/local/sbin/lab-dockerd': text(
+      await readFile(join(import.meta.dirname, 'lab-dockerd.sh'), 'utf8'),
+      0o755,
+    ),
   };
 }

@@ -19,16 +19,19 @@ export interface Rule {
 export function rulesOfReadme(readme: string, outside: string): Rule[] {
   const section = readme.split('\n## Ports to open\n')[1]?.split('\n## ')[0] ?? '';
   const lists = [...section.matchAll(/(\w\w machines): (\d[\d., ]+\d)\./g)];
-  const groups = new Map(lists.map(([, name = '', addresses = '']) => [name, addresses.split(', ')]));
+  const groups = new Map(
+    lists.map(([, name = '', addresses = '']) => [name, addresses.split(', ')]),
+  );
   groups.set('every machine', [...groups.values()].flat());
-  return [...section.matchAll(/^\| (.+) \| (.+) \| (\d.*) \|$/gm)].flatMap(([, from = '', to = '', ports = '']) =>
-    (ports.match(/\d+/g) ?? []).map(port => ({
-      from,
-      to,
-      port: Number(port),
-      sources: groups.get(from) ?? [outside],
-      targets: groups.get(to) ?? [],
-    })),
+  return [...section.matchAll(/^\| (.+) \| (.+) \| (\d.*) \|$/gm)].flatMap(
+    ([, from = '', to = '', ports = '']) =>
+      (ports.match(/\d+/g) ?? []).map(port => ({
+        from,
+        to,
+        port: Number(port),
+        sources: groups.get(from) ?? [outside],
+        targets: groups.get(to) ?? [],
+      })),
   );
 }
 
@@ -51,7 +54,9 @@ export async function allowOnly(hosts: readonly LabHost[], rules: readonly Rule[
         }
       }`;
   };
-  await Promise.all(hosts.map(host => must(host, `echo ${shellQuote(scriptFor(host))} | nft -f -`)));
+  await Promise.all(
+    hosts.map(host => must(host, `echo ${shellQuote(scriptFor(host))} | nft -f -`)),
+  );
 }
 
 export interface Tried {

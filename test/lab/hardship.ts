@@ -24,7 +24,8 @@ export const blockVrrp = (host: LabHost): Promise<Relief> =>
   filter(host, 'ip protocol 112 drop', 'ip protocol 112 drop');
 
 /** Lets each question to a name server wait for an answer that never comes. */
-export const silenceNameServers = (host: LabHost): Promise<Relief> => filter(host, 'udp dport 53 drop', 'accept');
+export const silenceNameServers = (host: LabHost): Promise<Relief> =>
+  filter(host, 'udp dport 53 drop', 'accept');
 
 /** Loses one packet in twenty on the way to a machine, and one in twenty on the way back. */
 export function losePackets(host: LabHost): Promise<Relief> {
@@ -35,8 +36,11 @@ export function losePackets(host: LabHost): Promise<Relief> {
 
 /** Loses each packet to the FE's SQL port that has one of these texts, so that such a statement gets no answer. */
 export async function loseStatements(host: LabHost, texts: readonly string[]): Promise<Relief> {
-  const rules = texts.map(text => `INPUT -p tcp --dport 9030 -m string --algo bm --string ${shellQuote(text)} -j DROP`);
-  const apply = (action: string) => must(host, rules.map(rule => `iptables -w ${action} ${rule}`).join(' && '));
+  const rules = texts.map(
+    text => `INPUT -p tcp --dport 9030 -m string --algo bm --string ${shellQuote(text)} -j DROP`,
+  );
+  const apply = (action: string) =>
+    must(host, rules.map(rule => `iptables -w ${action} ${rule}`).join(' && '));
   await apply('-A');
   return () => apply('-D');
 }
@@ -45,7 +49,10 @@ export async function loseStatements(host: LabHost, texts: readonly string[]): P
 export async function delayPackets(host: LabHost, { least, most }: Milliseconds): Promise<Relief> {
   const queue = 1;
   const script = await readFile(join(import.meta.dirname, 'delay.py'), 'utf8');
-  const process = await must(host, `/usr/bin/python3 -c ${shellQuote(script)} ${queue} ${least} ${most}`);
+  const process = await must(
+    host,
+    `/usr/bin/python3 -c ${shellQuote(script)} ${queue} ${least} ${most}`,
+  );
   // Not on the way out: Linux lets a connection have few packets that have not left the machine.
   const rule = `INPUT ! -i lo -j NFQUEUE --queue-num ${queue} --queue-bypass`;
   await must(host, `iptables -w -A ${rule}`);
@@ -58,14 +65,19 @@ interface Milliseconds {
 }
 
 async function filter(host: LabHost, incoming: string, outgoing: string): Promise<Relief> {
-  const chain = (hook: string, rule: string) => `chain ${hook} { type filter hook ${hook} priority 0; ${rule}; };`;
-  await must(host, `nft 'table ip hardship { ${chain('input', incoming)} ${chain('output', outgoing)} }'`);
+  const chain = (hook: string, rule: string) =>
+    `chain ${hook} { type filter hook ${hook} priority 0; ${rule}; };`;
+  await must(
+    host,
+    `nft 'table ip hardship { ${chain('input', incoming)} ${chain('output', outgoing)} }'`,
+  );
   return () => must(host, 'nft delete table ip hardship');
 }
 
 /** Stops the processes of a container in the middle of their work. To Docker, it still runs. */
 export async function freeze(host: LabHost, service: string): Promise<Relief> {
-  const signal = (name: string) => must(host, `docker top ${service} -o pid | sed 1d | xargs kill -${name}`);
+  const signal = (name: string) =>
+    must(host, `docker top ${service} -o pid | sed 1d | xargs kill -${name}`);
   await signal('STOP');
   return () => signal('CONT');
 }
@@ -78,7 +90,8 @@ export function setAhead(host: LabHost, seconds: number): Promise<Relief> {
 
 /** Makes `df` show no room for Docker's own folder. Its disk is that of the whole lab, which no test may fill. */
 export function showDockerDiskAsFull(host: LabHost): Promise<Relief> {
-  const full = 'case $* in */var/lib/docker) exec /usr/bin/df -aPk /proc ;; *) exec /usr/bin/df "$@" ;; esac';
+  const full =
+    'case $* in */var/lib/docker) exec /usr/bin/df -aPk /proc ;; *) exec /usr/bin/df "$@" ;; esac';
   return shadowProgram(host, 'df', full);
 }
 
@@ -102,7 +115,8 @@ export async function replace(host: LabHost): Promise<void> {
 /** @returns what the command printed */
 export async function must(host: LabHost, command: string): Promise<string> {
   const { code, stdout, stderr } = await host.run(command);
-  if (code !== 0) throw new Error(`${host.name}: ${command}: exit code ${code}: ${stdout}${stderr}`);
+  if (code !== 0)
+    throw new Error(`${host.name}: ${command}: exit code ${code}: ${stdout}${stderr}`);
   return stdout.trim();
 }
 

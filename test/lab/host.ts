@@ -88,7 +88,16 @@ export interface Machine {
 }
 
 const script = join(import.meta.dirname, 'host.sh');
-const isolation = ['--mount', '--uts', '--pid', '--ipc', '--fork', '--kill-child', '--propagation', 'private'];
+const isolation = [
+  '--mount',
+  '--uts',
+  '--pid',
+  '--ipc',
+  '--fork',
+  '--kill-child',
+  '--propagation',
+  'private',
+];
 
 /** Returns a host that is switched off; `boot` starts it. */
 export function hostOf(machine: Machine): LabHost {
@@ -211,7 +220,8 @@ class Host implements LabHost {
     const docker = dockerOf(this);
     await shell`${docker} import ${instructionsOf(config).flatMap(line => ['--change', line])} ${file} ${name}`;
     if (!borrowsNode && linksTo === undefined) return;
-    const { stdout } = await shell`${docker} image inspect --format ${'{{.GraphDriver.Data.UpperDir}}'} ${name}`;
+    const { stdout } =
+      await shell`${docker} image inspect --format ${'{{.GraphDriver.Data.UpperDir}}'} ${name}`;
     const layer = join(this.#machine.state, stdout.trim().replace('/var/lib/', ''));
     if (borrowsNode) await link(this.#machine.node, join(layer, 'usr/bin/node'));
     if (linksTo !== undefined) await shell`cp --archive --link ${linksTo}/. ${layer}`;
@@ -232,7 +242,8 @@ class Host implements LabHost {
 
   async #must(command: string): Promise<void> {
     const { code, stdout, stderr } = await this.run(`set -e; ${command}`);
-    if (code !== 0) throw new Error(`${this.name}: ${command}: exit code ${code}: ${stdout}${stderr}`);
+    if (code !== 0)
+      throw new Error(`${this.name}: ${command}: exit code ${code}: ${stdout}${stderr}`);
   }
 
   /**
@@ -255,7 +266,10 @@ class Host implements LabHost {
   }
 
   #unplug(): Promise<void> {
-    return ip(...this.#links.map(link => `link delete ${link}`), `netns delete ${this.#machine.namespace}`);
+    return ip(
+      ...this.#links.map(link => `link delete ${link}`),
+      `netns delete ${this.#machine.namespace}`,
+    );
   }
 }
 
@@ -264,7 +278,11 @@ function linkName(machine: Machine, index: number): string {
 }
 
 /** The words of a docker command for the engine of this host. It runs outside, where it sees the files of this machine. */
-export const dockerOf = ({ root }: LabHost): string[] => ['docker', '--host', `unix://${root}/run/docker.sock`];
+export const dockerOf = ({ root }: LabHost): string[] => [
+  'docker',
+  '--host',
+  `unix://${root}/run/docker.sock`,
+];
 
 /** Returns the lines of a Dockerfile that give an image this configuration. */
 function instructionsOf({ Env, Entrypoint, Cmd, WorkingDir, User }: ImageConfig): string[] {

@@ -26,7 +26,9 @@ export const startKafka = (address: string, topics: readonly string[]): Promise<
   (isReal ? startRealKafka : startPlayedKafka)(address, topics);
 
 async function startPlayedKafka(address: string, names: readonly string[]): Promise<Kafka> {
-  const topics = new Map(names.map(name => [name, Array.from({ length: PARTITIONS }, (): string[] => [])]));
+  const topics = new Map(
+    names.map(name => [name, Array.from({ length: PARTITIONS }, (): string[] => [])]),
+  );
   const groups = new Map<string, number[]>();
   const server = createServer(({ url = '' }, response) => {
     const [, topic = '', group = '', offsets = ''] = url.split('/');
@@ -69,31 +71,58 @@ const KAFKA_LIBS = 'KAFKA_LIBS';
 export async function fetchKafka(folder: string, signal: AbortSignal): Promise<Variables> {
   if (process.env[KAFKA_LIBS] !== undefined) return {};
   const pom = join(import.meta.dirname, 'kafka.pom.xml');
-  await run('mvn', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${folder}`], { signal });
+  await run(
+    'mvn',
+    ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${folder}`],
+    { signal },
+  );
   return { [KAFKA_LIBS]: folder };
 }
 
 /** Needs Java, and the variable from `fetchKafka`. */
 async function startRealKafka(address: string, topics: readonly string[]): Promise<Kafka> {
   const folder = await mkdtemp(join(tmpdir(), 'lab-kafka-'));
-  const [broker, settings, libs] = [`${address}:9092`, join(folder, 'server.properties'), process.env[KAFKA_LIBS]];
+  const [broker, settings, libs] = [
+    `${address}:9092`,
+    join(folder, 'server.properties'),
+    process.env[KAFKA_LIBS],
+  ];
   const java = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-cp', `${libs}/*`];
   const children = new Map<string, ChildProcess>();
   const start = (name: string, words: readonly string[]) =>
-    children.set(name, spawn('java', [...java, ...words], { stdio: ['pipe', 'ignore', 'inherit'] }));
+    children.set(
+      name,
+      spawn('java', [...java, ...words], { stdio: ['pipe', 'ignore', 'inherit'] }),
+    );
   const stop = async (): Promise<void> => {
-    await Promise.all([...children.values()].map(child => child.kill('SIGKILL') && once(child, 'exit')));
+    await Promise.all(
+      [...children.values()].map(child => child.kill('SIGKILL') && once(child, 'exit')),
+    );
     await rm(folder, { recursive: true, force: true });
   };
   try {
     await writeFile(settings, brokerSettings(address, folder));
-    await run('java', [...java, 'kafka.tools.StorageTool', 'format', '-t', 'c3RhcnJvY2tzLWhhLWxhYg', '-c', settings]);
+    await run('java', [
+      ...java,
+      'kafka.tools.StorageTool',
+      'format',
+      '-t',
+      'c3RhcnJvY2tzLWhhLWxhYg',
+      '-c',
+      settings,
+    ]);
     start('the broker', ['kafka.Kafka', settings]);
     for (const topic of topics) {
       const place = ['--bootstrap-server', broker, '--topic', topic];
       await run('java', [...java, 'org.apache.kafka.tools.TopicCommand', '--create', ...place]);
       const patient = ['--request-timeout-ms', '60000', '--message-send-max-retries', '1000'];
-      start(topic, ['kafka.tools.ConsoleProducer', ...place, ...patient, '--property', 'parse.key=true']);
+      start(topic, [
+        'kafka.tools.ConsoleProducer',
+        ...place,
+        ...patient,
+        '--property',
+        'parse.key=true',
+      ]);
     }
   } catch (error) {
     await stop();

@@ -10,8 +10,13 @@ export interface KeyPair {
 }
 
 /** Makes one new Ed25519 key pair for each name, as `<folder>/<name>.key`. */
-export async function makeKeys(folder: string, names: readonly string[]): Promise<readonly KeyPair[]> {
+export async function makeKeys(
+  folder: string,
+  names: readonly string[],
+): Promise<readonly KeyPair[]> {
   const files = names.map(name => join(folder, `${name}.key`));
   await shell`for file in ${files}; do ssh-keygen -q -t ed25519 -N '' -C '' -f "$file"; done`;
-  return Promise.all(files.map(async file => ({ file, publicKey: (await readFile(`${file}.pub`, 'utf8')).trim() })));
+  return Promise.all(
+    files.map(async file => ({ file, publicKey: (await readFile(`${file}.pub`, 'utf8')).trim() })),
+  );
 }

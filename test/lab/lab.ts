@@ -6,7 +6,15 @@ import { keepNodeLogs } from './evidence.ts';
 import { hostOf, type Image, type LabHost, type Machine } from './host.ts';
 import { type KeyPair, makeKeys } from './keys.ts';
 import { ip, shell } from './shell.ts';
-import { addressOf, bastionAddress, bridges, innerCable, outerCable, type Site, siteOf } from './site.ts';
+import {
+  addressOf,
+  bastionAddress,
+  bridges,
+  innerCable,
+  outerCable,
+  type Site,
+  siteOf,
+} from './site.ts';
 
 export { users } from './disk.ts';
 export type { CommandResult, LabHost } from './host.ts';
@@ -78,7 +86,11 @@ async function build(site: Site, options: LabOptions): Promise<Lab> {
   const all = await Promise.all(
     keys.map(async (key, index) => {
       const machine = machineOf(site, options, index, key);
-      await makeDisk(machine, { hosts: entries, authorizedKey: client.publicKey, hostKeyFile: key.file });
+      await makeDisk(machine, {
+        hosts: entries,
+        authorizedKey: client.publicKey,
+        hostKeyFile: key.file,
+      });
       return hostOf(machine);
     }),
   );

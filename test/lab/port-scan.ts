@@ -16,7 +16,11 @@ export const takesConnection = (host: string, port: number): Promise<boolean> =>
 /** Returns the TCP ports on which a machine listens; [] while it is off. */
 export async function listeningPorts(host: LabHost): Promise<number[]> {
   const { stdout } = await host.run('ss -Hltn').catch(() => ({ stdout: '' }));
-  return [...new Set([...stdout.matchAll(/^LISTEN\s+\d+\s+\d+\s+\S+:(\d+)/gm)].map(([, port]) => Number(port)))];
+  return [
+    ...new Set(
+      [...stdout.matchAll(/^LISTEN\s+\d+\s+\d+\s+\S+:(\d+)/gm)].map(([, port]) => Number(port)),
+    ),
+  ];
 }
 
 export interface Scan {
@@ -26,7 +30,10 @@ export interface Scan {
 }
 
 /** Tries each listening port of these machines again and again while `work` runs, and once after it. */
-export async function scanDuring(hosts: readonly LabHost[], work: () => Promise<unknown>): Promise<Scan> {
+export async function scanDuring(
+  hosts: readonly LabHost[],
+  work: () => Promise<unknown>,
+): Promise<Scan> {
   const listening = new Set<number>();
   const open = new Set<number>();
   const scanMachine = async (host: LabHost): Promise<void> => {

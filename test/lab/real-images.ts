@@ -31,12 +31,17 @@ export const isReal = run !== null;
 export const isRecording = run?.record === true;
 
 /** Returns the folder with the root file system of an image. Its `ImageConfig` lies beside it, with the ending `.json`. */
-export const unpackedAt = (folder: string, release: string, kind: Kind): string => join(folder, release, kind);
+export const unpackedAt = (folder: string, release: string, kind: Kind): string =>
+  join(folder, release, kind);
 
 /** Returns a real image. Throws if this run does not have it. */
-export function realImage(kind: Kind, release: string): { readonly root: string; readonly config: ImageConfig } {
+export function realImage(
+  kind: Kind,
+  release: string,
+): { readonly root: string; readonly config: ImageConfig } {
   const root = run === null ? null : unpackedAt(run.folder, release, kind);
-  if (root === null || !existsSync(root)) throw new Error(`This run has no real image of ${release}.`);
+  if (root === null || !existsSync(root))
+    throw new Error(`This run has no real image of ${release}.`);
   return { root, config: JSON.parse(readFileSync(`${root}.json`, 'utf8')) };
 }
 

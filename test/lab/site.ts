@@ -21,7 +21,13 @@ const outside = { ownEnd: 129, bastion: 130 };
 export function siteOf(number: number, kind: 'open' | 'hidden' | 'ipv6'): Site {
   const name = `srlab${number}`;
   const ipv6 = kind === 'ipv6' ? `fd9e:71c4:d5ab:${number.toString(16)}::` : null;
-  return { name, folder: join(labRoot, name), network: `10.213.${number}`, hidden: kind === 'hidden', ipv6 };
+  return {
+    name,
+    folder: join(labRoot, name),
+    network: `10.213.${number}`,
+    hidden: kind === 'hidden',
+    ipv6,
+  };
 }
 
 /** Address of a host in the lab's network; the first host has index 0. */
@@ -30,7 +36,8 @@ export const addressOf = (site: Site, index: number): string => numbered(site, f
 const numbered = ({ network, ipv6 }: Site, number: number): string =>
   ipv6 === null ? `${network}.${number}` : `${ipv6}${number.toString(16)}`;
 
-const withPrefix = (site: Site, number: number): string => `${numbered(site, number)}/${site.ipv6 === null ? 25 : 64}`;
+const withPrefix = (site: Site, number: number): string =>
+  `${numbered(site, number)}/${site.ipv6 === null ? 25 : 64}`;
 
 export function bastionAddress(site: Site): string {
   return `${site.network}.${outside.bastion}`;

@@ -15,7 +15,8 @@ type Engines = Pick<Lab, 'importImage'>;
 export const KINDS: readonly Kind[] = ['fe', 'be'];
 
 /** The name that a cluster.yaml without `images` uses. */
-export const imageOf = (kind: Kind, version: string): string => `starrocks/${kind}-ubuntu:${version}`;
+export const imageOf = (kind: Kind, version: string): string =>
+  `starrocks/${kind}-ubuntu:${version}`;
 
 /**
  * Imports the FE and BE images of a release into every engine of a lab: real ones in a run of `npm run test:real`, and
@@ -23,8 +24,11 @@ export const imageOf = (kind: Kind, version: string): string => `starrocks/${kin
  *
  * @param env environment of every container of the stand-in, for example `STANDIN_SPEED`
  */
-export const importStarRocks = (lab: Engines, version: string, env: Variables = QUICK): Promise<void> =>
-  isReal ? importReal(lab, version) : importStandIn(lab, version, env);
+export const importStarRocks = (
+  lab: Engines,
+  version: string,
+  env: Variables = QUICK,
+): Promise<void> => (isReal ? importReal(lab, version) : importStandIn(lab, version, env));
 
 export const importStandIn = (lab: Engines, version: string, env: Variables): Promise<void> =>
   importBoth(lab, async (kind, file) => {
@@ -36,7 +40,9 @@ export const importStandIn = (lab: Engines, version: string, env: Variables): Pr
 
 /** A lab may have fewer open files than a BE accepts by default, and `import` knows that no such BE can run. */
 const allowFewFiles = (file: string): Promise<unknown> =>
-  shell({ cwd: dirname(file) })`conf=$(tar -tf ${file} | grep 'be/conf/be.conf$') && tar -xf ${file} "$conf" &&
+  shell({
+    cwd: dirname(file),
+  })`conf=$(tar -tf ${file} | grep 'be/conf/be.conf$') && tar -xf ${file} "$conf" &&
     echo 'min_file_descriptor_number = 1024' >>"$conf" && tar --delete -f ${file} "$conf" && tar -rf ${file} "$conf"`;
 
 const importReal = (lab: Engines, version: string): Promise<void> =>
@@ -51,7 +57,10 @@ export async function linkedRealImage(kind: Kind, version: string, file: string)
 }
 
 /** @param make writes the tar file of an image */
-export async function importBoth(lab: Engines, make: (kind: Kind, file: string) => Promise<Image>): Promise<void> {
+export async function importBoth(
+  lab: Engines,
+  make: (kind: Kind, file: string) => Promise<Image>,
+): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'lab-images-'));
   try {
     for (const kind of KINDS) await lab.importImage(await make(kind, join(folder, `${kind}.tar`)));

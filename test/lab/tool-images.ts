@@ -6,7 +6,8 @@ import { buildTar } from '../stand-in/image.ts';
 import type { Lab } from './lab.ts';
 import { shell } from './shell.ts';
 
-const { prometheus, alertmanager, grafana, haproxy, keepalived } = schema.properties.images.properties;
+const { prometheus, alertmanager, grafana, haproxy, keepalived } =
+  schema.properties.images.properties;
 const PROGRAM = join(import.meta.dirname, '../stand-in/tool.cjs');
 
 /** Makes the images that a deploy runs for `monitoring` in every engine, with a small program that plays these tools. */
@@ -21,7 +22,12 @@ export async function importTools(lab: Pick<Lab, 'importImage'>): Promise<void> 
         await writeFile(join(root, '.lab-image'), name);
         await copyFile(PROGRAM, join(root, 'tool.cjs'));
       });
-      await lab.importImage({ file, name, config: { Entrypoint: ['node', '/tool.cjs'] }, borrowsNode: true });
+      await lab.importImage({
+        file,
+        name,
+        config: { Entrypoint: ['node', '/tool.cjs'] },
+        borrowsNode: true,
+      });
     }
   } finally {
     await rm(folder, { recursive: true });
@@ -44,7 +50,8 @@ export async function importProxies(lab: Pick<Lab, 'importImage'>): Promise<void
     await buildTar(
       file,
       ['keepalived', 'getent', 'busybox'],
-      root => shell`for one in $(busybox --list); do [ $one = busybox ] || ln -s busybox ${root}/usr/bin/$one; done`,
+      root =>
+        shell`for one in $(busybox --list); do [ $one = busybox ] || ln -s busybox ${root}/usr/bin/$one; done`,
     );
     await lab.importImage({ file, name: keepalived.default });
   } finally {

@@ -21,7 +21,8 @@ export function slowWay(address: string, ms: number): Promise<Way> {
 }
 
 /** Accepts connections and never answers, like an SSH server whose machine has no free processes. */
-export const silentWay = (): Promise<Way> => listening(socket => void socket.on('error', () => undefined));
+export const silentWay = (): Promise<Way> =>
+  listening(socket => void socket.on('error', () => undefined));
 
 /** Delays each chunk separately, so that only latency changes, not throughput. */
 function delay(ms: number): Transform {

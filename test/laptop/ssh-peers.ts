@@ -20,7 +20,8 @@ export async function startEchoServer(privateKey: string) {
         return login.reject(['publickey']);
       const { blob, signature } = login;
       // The client first asks, without a signature, whether this key would do.
-      if (blob === undefined || signature === undefined || allowed.verify(blob, signature) === true) login.accept();
+      if (blob === undefined || signature === undefined || allowed.verify(blob, signature) === true)
+        login.accept();
       else login.reject(['publickey']);
     });
     client.on('session', openSession =>
@@ -35,7 +36,11 @@ export async function startEchoServer(privateKey: string) {
     );
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  return { port: (server.address() as AddressInfo).port, hostKey: hostKey.public.trim(), stop: () => server.close() };
+  return {
+    port: (server.address() as AddressInfo).port,
+    hostKey: hostKey.public.trim(),
+    stop: () => server.close(),
+  };
 }
 
 /** Starts an agent with this key. @param path of a socket, or of a pipe on Windows @throws if another agent is there */

@@ -1,7 +1,15 @@
 /** What a person does on a laptop that has Node and git, and no bash. It runs on Linux, macOS and Windows. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { keyPair } from '../sandbox/key-pair.ts';
@@ -32,7 +40,12 @@ interface Setting {
 class Laptop {
   readonly home = realpathSync.native(mkdtempSync(join(tmpdir(), 'laptop-')));
   readonly repository = join(this.home, 'my cluster');
-  readonly #env = { PATH: pathWithOnlyGit(this.home), HOME: this.home, USERPROFILE: this.home, CI: 'true' };
+  readonly #env = {
+    PATH: pathWithOnlyGit(this.home),
+    HOME: this.home,
+    USERPROFILE: this.home,
+    CI: 'true',
+  };
   readonly #program: string;
 
   constructor(program: string) {
@@ -49,13 +62,23 @@ class Laptop {
     return this.#run('git', words, 0, {});
   }
 
-  #run(file: string, words: readonly string[], code: number, { cwd, env, input }: Setting): Promise<string> {
+  #run(
+    file: string,
+    words: readonly string[],
+    code: number,
+    { cwd, env, input }: Setting,
+  ): Promise<string> {
     return new Promise((resolve, reject) => {
       const options = { cwd: cwd ?? this.repository, env: { ...this.#env, ...env } };
       const child = execFile(file, words, options, (error, stdout, stderr) => {
         const ended = error?.code ?? error?.signal ?? 0;
         if (ended === code) resolve(stdout + stderr);
-        else reject(new Error(`${words.join(' ')} ended with ${ended}, and not with ${code}:\n${stdout}${stderr}`));
+        else
+          reject(
+            new Error(
+              `${words.join(' ')} ended with ${ended}, and not with ${code}:\n${stdout}${stderr}`,
+            ),
+          );
       });
       child.stdin?.on('error', () => undefined).end(input);
     });
@@ -66,9 +89,13 @@ type Tell = (step: string) => void;
 
 async function describeCluster(laptop: Laptop, ssh: string, tell: Tell): Promise<void> {
   tell('init writes a repository below ~, with a space in its name');
-  await laptop.starrocks(['init', '~/my cluster', '--name', 'shop', '--hosts', '127.0.1.11', '--yes'], 0, {
-    cwd: laptop.home,
-  });
+  await laptop.starrocks(
+    ['init', '~/my cluster', '--name', 'shop', '--hosts', '127.0.1.11', '--yes'],
+    0,
+    {
+      cwd: laptop.home,
+    },
+  );
   const lines = [
     'cluster: shop',
     'starrocks: { version: 4.1.8 }',
@@ -93,23 +120,35 @@ async function useGit(laptop: Laptop, tell: Tell): Promise<void> {
   tell('review and doctor find git');
   assert.match(await laptop.starrocks(['review']), /changes nothing/);
   // The laptop has no key yet, so doctor asks no machine.
-  assert.match(await laptop.starrocks(['doctor', '--json'], 2), /"check": "all is committed",\s+"level": "ok"/);
+  assert.match(
+    await laptop.starrocks(['doctor', '--json'], 2),
+    /"check": "all is committed",\s+"level": "ok"/,
+  );
 
   tell('review says that git is missing');
-  assert.match(await laptop.starrocks(['review'], 1, { env: { PATH: laptop.home } }), /E_NOT_INSTALLED.*git/);
+  assert.match(
+    await laptop.starrocks(['review'], 1, { env: { PATH: laptop.home } }),
+    /E_NOT_INSTALLED.*git/,
+  );
 }
 
 async function logIn(laptop: Laptop, key: string, tell: Tell): Promise<void> {
   const input = 'grüß dich\n';
   tell('exec logs in with a key below ~, and passes its input on');
   writeFileSync(join(laptop.home, 'key'), key);
-  assert.match(await laptop.starrocks(['exec', '--identity', '~/key', 'cat'], 0, { input }), /11 {2}grüß dich/);
+  assert.match(
+    await laptop.starrocks(['exec', '--identity', '~/key', 'cat'], 0, { input }),
+    /11 {2}grüß dich/,
+  );
 
   tell("exec logs in with the system's ssh-agent");
   const socket = isWindows ? String.raw`\\.\pipe\openssh-ssh-agent` : join(laptop.home, 'agent');
   const agent = await startAgent(socket, key);
   const env = isWindows ? {} : { SSH_AUTH_SOCK: socket };
-  assert.match(await laptop.starrocks(['exec', 'cat'], 0, { env, input }).finally(agent.stop), /11 {2}grüß dich/);
+  assert.match(
+    await laptop.starrocks(['exec', 'cat'], 0, { env, input }).finally(agent.stop),
+    /11 {2}grüß dich/,
+  );
 }
 
 /**
@@ -122,7 +161,11 @@ export async function tryLaptop(program: string, tell: Tell): Promise<void> {
   const laptop = new Laptop(program);
   const { port, hostKey, stop } = await startEchoServer(key);
   try {
-    await describeCluster(laptop, `{ ssh_host: 127.0.0.1, port: ${port}, host_key: "${hostKey}" }`, tell);
+    await describeCluster(
+      laptop,
+      `{ ssh_host: 127.0.0.1, port: ${port}, host_key: "${hostKey}" }`,
+      tell,
+    );
     await useGit(laptop, tell);
     await logIn(laptop, key, tell);
   } finally {

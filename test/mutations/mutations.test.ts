@@ -23,7 +23,11 @@ function applies(patch: Patch): boolean {
 function start(names: readonly string[]): void {
   const env = { ...process.env, VITEST: undefined } as NodeJS.ProcessEnv;
   const args = ['compiler/run.mjs', 'test/mutations/runner.ts', ...names];
-  const child = spawn(process.execPath, args, { detached: true, stdio: ['ignore', 'pipe', 'inherit'], env });
+  const child = spawn(process.execPath, args, {
+    detached: true,
+    stdio: ['ignore', 'pipe', 'inherit'],
+    env,
+  });
   const lines = createInterface(child.stdout);
   runner = child;
   answers = (async function* () {
@@ -54,7 +58,9 @@ describe('a patch that removes a safety rule makes the expected tests fail', () 
     if (runner === undefined) {
       const wanted = task.suite?.tasks.filter(({ mode }) => mode === 'run').map(({ name }) => name);
       const remaining = patches.slice(patches.indexOf(patch));
-      start(remaining.filter(one => wanted?.includes(one.name) && applies(one)).map(({ name }) => name));
+      start(
+        remaining.filter(one => wanted?.includes(one.name) && applies(one)).map(({ name }) => name),
+      );
     }
     const { missedBy } = patch;
     expect([patched(patch).size, missedBy.length]).not.toContain(0);

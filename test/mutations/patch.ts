@@ -60,7 +60,8 @@ function changesOf(patch: string): Change[] {
       .slice(1)
       .map(hunk => {
         const lines = hunk.split('\n').filter(line => /^[-+ ]/.test(line));
-        const side = (sign: string) => lines.filter(line => !line.startsWith(sign)).map(line => line.slice(1));
+        const side = (sign: string) =>
+          lines.filter(line => !line.startsWith(sign)).map(line => line.slice(1));
         return { path, now: side('+'), later: side('-') };
       });
   });
@@ -68,7 +69,8 @@ function changesOf(patch: string): Change[] {
 
 function replaced(text: string, { path, now, later }: Change): string {
   const lines = text.split('\n');
-  const isHere = (at: number) => now.every((line, index) => lines[at + index]?.trim() === line.trim());
+  const isHere = (at: number) =>
+    now.every((line, index) => lines[at + index]?.trim() === line.trim());
   const places = now.length === 0 ? [] : lines.map((_, at) => at).filter(isHere);
   const [only] = places;
   if (only === undefined || places.length > 1)

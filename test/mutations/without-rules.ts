@@ -7,7 +7,8 @@ import { type Patch, patched } from './patch.ts';
 const MARK = '?without=';
 
 /** The id of a module that sees the program without the rule of this patch. Its end says that it is TypeScript. */
-export const idWithout = ({ name }: Patch, file: string): string => `${join(process.cwd(), file)}${MARK}${name}.ts`;
+export const idWithout = ({ name }: Patch, file: string): string =>
+  `${join(process.cwd(), file)}${MARK}${name}.ts`;
 
 /** Returns the snapshot file of the test file behind an id of `idWithout`. */
 export function snapshotPathOf(id: string, extension: string): string {
@@ -20,7 +21,9 @@ export function snapshotPathOf(id: string, extension: string): string {
  * with and without each rule, and shares all other modules.
  */
 export async function withoutRules(patches: readonly Patch[]): Promise<Plugin> {
-  const graph = await importGraph([...new Set(patches.flatMap(({ missedBy }) => missedBy.map(one => one.file)))]);
+  const graph = await importGraph([
+    ...new Set(patches.flatMap(({ missedBy }) => missedBy.map(one => one.file))),
+  ]);
   const texts = new Map<string, string>();
   const others = new Set<string>();
   for (const patch of patches) {
@@ -48,7 +51,10 @@ export async function withoutRules(patches: readonly Patch[]): Promise<Plugin> {
 }
 
 /** Returns these files and all that import them, directly or not. */
-function importersOf(graph: ReadonlyMap<string, readonly string[]>, files: readonly string[]): ReadonlySet<string> {
+function importersOf(
+  graph: ReadonlyMap<string, readonly string[]>,
+  files: readonly string[],
+): ReadonlySet<string> {
   const found = new Set(files);
   for (const file of found) {
     for (const [importer, imports] of graph) if (imports.includes(file)) found.add(importer);

@@ -17,7 +17,11 @@ const IN_OWN_NETWORK = ['--net', 'sh', '-c', 'ip link set lo up && exec "$@"', '
  * @param signal kills the command
  * @returns whether the command has ended with 0
  */
-export async function runConfined(command: readonly string[], env: Variables, signal: AbortSignal): Promise<boolean> {
+export async function runConfined(
+  command: readonly string[],
+  env: Variables,
+  signal: AbortSignal,
+): Promise<boolean> {
   const temporary = await mkdtemp(join(tmpdir(), 'lab-'));
   await chmod(temporary, 0o1777);
   const child = spawn('unshare', [...IN_OWN_NETWORK, ...command], {

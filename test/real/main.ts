@@ -26,7 +26,13 @@ import { runConfined } from './confined-run.ts';
 import { playStories } from './play-stories.ts';
 import { storiesOfShard } from './shards.ts';
 import { CHANGE_THE_RELEASE, fileOf, stories, UNPROVEN } from './stories.ts';
-import { previousPatchOf, resultLines, TRIAL_STORY, versionLines, whyDiskIsTooSmall } from './trial.ts';
+import {
+  previousPatchOf,
+  resultLines,
+  TRIAL_STORY,
+  versionLines,
+  whyDiskIsTooSmall,
+} from './trial.ts';
 import { type ImageOrigin, isPublished, unpack } from './unpack.ts';
 
 const RESULTS_FILE = 'tested.json';
@@ -97,7 +103,10 @@ function refuse(why: string): never {
 const playsDays = positionals.join() === 'days';
 if (
   !playsDays &&
-  (values.seed ?? values.runs ?? values.day ?? (values['stand-in'] || values.ordinary || values.lives)) !== false
+  (values.seed ??
+    values.runs ??
+    values.day ??
+    (values['stand-in'] || values.ordinary || values.lives)) !== false
 )
   refuse('--seed, --runs, --day, --ordinary, --lives and --stand-in are only for `days`.');
 if (values.against !== undefined && !values.lives) refuse('--against is only for `days --lives`.');
@@ -116,7 +125,14 @@ async function writeAbout(leftOut: Iterable<string>, why: string): Promise<void>
   await mkdir(report, { recursive: true });
   await writeFile(
     join(report, 'about.json'),
-    JSON.stringify({ release, stories: stories(), required, unproven: UNPROVEN, leftOut: [...leftOut], why }),
+    JSON.stringify({
+      release,
+      stories: stories(),
+      required,
+      unproven: UNPROVEN,
+      leftOut: [...leftOut],
+      why,
+    }),
   );
 }
 
@@ -130,17 +146,23 @@ const isAwaited = (one: string): boolean =>
 await writeAbout([], '');
 if (isAwaited(release)) {
   await writeAbout(stories(), `no image of ${release} yet`);
-  process.stdout.write(`::warning::The images of ${release} are not published yet, so no story has run.\n`);
+  process.stdout.write(
+    `::warning::The images of ${release} are not published yet, so no story has run.\n`,
+  );
   process.exit(0);
 }
 const next = values.next && !isAwaited(values.next) ? values.next : null;
 if (next === null)
-  await writeAbout(CHANGE_THE_RELEASE, values.next ? `no image of ${values.next} yet` : 'no next release');
+  await writeAbout(
+    CHANGE_THE_RELEASE,
+    values.next ? `no image of ${values.next} yet` : 'no next release',
+  );
 
 function chosenStories(): readonly string[] {
   const named = isTrial ? [trialStory] : positionals;
   const unknown = named.find(name => !stories().includes(name));
-  if (unknown !== undefined) refuse(`No story is called ${unknown}. There are: ${stories().join(', ')}.`);
+  if (unknown !== undefined)
+    refuse(`No story is called ${unknown}. There are: ${stories().join(', ')}.`);
   const wanted = named.length > 0 ? named : stories();
   const leftOut = next === null ? wanted.filter(name => CHANGE_THE_RELEASE.has(name)) : [];
   if (leftOut.length > 0) {
@@ -149,7 +171,9 @@ function chosenStories(): readonly string[] {
     process.stdout.write(`${why} They are left out.\n`);
   }
   // The jobs of a night may disagree on whether the next release is published, and must still divide the stories alike.
-  const own = storiesOfShard(wanted, values.shard ?? '1/1') ?? refuse('--shard takes a part of a whole, such as 2/3.');
+  const own =
+    storiesOfShard(wanted, values.shard ?? '1/1') ??
+    refuse('--shard takes a part of a whole, such as 2/3.');
   return own.filter(name => !leftOut.includes(name));
 }
 
@@ -174,7 +198,10 @@ async function wantedDays(): Promise<WantedDays> {
 
 function dayFrom(nameOrJson: string): string {
   const day = nameOrJson.startsWith('{') ? nameOrJson : namedDays().get(nameOrJson);
-  return day ?? refuse(`No day is called ${nameOrJson}. There are: ${[...namedDays().keys()].join(', ')}.`);
+  return (
+    day ??
+    refuse(`No day is called ${nameOrJson}. There are: ${[...namedDays().keys()].join(', ')}.`)
+  );
 }
 
 const days = playsDays ? await wantedDays() : null;
@@ -192,7 +219,12 @@ for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'])
   process.on(name, () => interruption.abort(new Error('Interrupted.')));
 const { signal } = interruption;
 
-const run: RealRun = { folder: await mkdtemp(join(labRoot, 'images-')), release, next, record: values.record };
+const run: RealRun = {
+  folder: await mkdtemp(join(labRoot, 'images-')),
+  release,
+  next,
+  record: values.record,
+};
 const env: Variables = {
   // One cluster at a time.
   TEST_WORKERS: '1',
@@ -218,16 +250,27 @@ const vitestOn = (file: string): string[] => npmRun('test:lab', [...WITHOUT_CACH
 async function checkRoomFor(images: number): Promise<void> {
   const why = whyDiskIsTooSmall(await statfs(labRoot), images);
   if (why !== null)
-    throw new Error(`${labRoot} ${why}. Free some space, or name a folder on another disk in LAB_ROOT.`);
+    throw new Error(
+      `${labRoot} ${why}. Free some space, or name a folder on another disk in LAB_ROOT.`,
+    );
 }
 
 /** Finds out before the downloads whether the trial can run here. */
 async function checkThisComputer(): Promise<void> {
   await checkRoomFor(KINDS.length * (next === null ? 1 : 2));
   print('Booting one machine, to see whether a lab works here.');
-  if (!(await runConfined([process.execPath, 'compiler/run.mjs', 'test/real/boot-one.ts'], {}, signal)))
+  if (
+    !(await runConfined(
+      [process.execPath, 'compiler/run.mjs', 'test/real/boot-one.ts'],
+      {},
+      signal,
+    ))
+  )
     throw new Error(
-      ['No machine of a lab boots here. Please paste this output into an issue.', ...versionLines()].join('\n'),
+      [
+        'No machine of a lab boots here. Please paste this output into an issue.',
+        ...versionLines(),
+      ].join('\n'),
     );
 }
 
@@ -237,7 +280,9 @@ async function unpackImages(): Promise<ImageOrigin[]> {
     for (const kind of KINDS) {
       signal.throwIfAborted();
       const { bavail, bsize } = await statfs(run.folder);
-      print(`Getting ${imageOf(kind, one)}. ${labRoot} has ${Math.floor((bavail * bsize) / 2 ** 30)} GiB free.`);
+      print(
+        `Getting ${imageOf(kind, one)}. ${labRoot} has ${Math.floor((bavail * bsize) / 2 ** 30)} GiB free.`,
+      );
       images.push(await unpack({ kind, release: one, source }, run.folder));
     }
   return images;
@@ -245,7 +290,10 @@ async function unpackImages(): Promise<ImageOrigin[]> {
 
 async function playDays(wanted: WantedDays): Promise<boolean> {
   const file = values.ordinary || values.lives ? ORDINARY_DAYS_FILE : DAYS_FILE;
-  const own = { [DAYS_VARIABLE]: JSON.stringify(wanted), TEST_REPORT: join(wanted.folder, RESULTS_FILE) };
+  const own = {
+    [DAYS_VARIABLE]: JSON.stringify(wanted),
+    TEST_REPORT: join(wanted.folder, RESULTS_FILE),
+  };
   const succeeded = await runConfined(vitestOn(file), { ...env, ...own }, signal);
   process.stdout.write(await readFile(join(wanted.folder, SUMMARY_FILE), 'utf8'));
   return succeeded;
@@ -256,7 +304,9 @@ let cause = '';
 
 async function runStory(file: string, ownReport: string, ending: AbortSignal): Promise<boolean> {
   const kafka = file === fileOf('kafka') ? await fetchKafka(join(run.folder, 'kafka'), ending) : {};
-  const evidence = await mkdtemp(join(report ?? tmpdir(), `starrocks-ha-${basename(file, '.lab.test.ts')}-`));
+  const evidence = await mkdtemp(
+    join(report ?? tmpdir(), `starrocks-ha-${basename(file, '.lab.test.ts')}-`),
+  );
   // Root has made the folder, and an ordinary user reads or uploads it.
   await chmod(evidence, 0o755);
   const hasPassed = await runConfined(
@@ -287,7 +337,9 @@ async function play(): Promise<boolean> {
       ...results.flatMap(result => resultLines(images, result)),
       ...(cause === '' ? [] : [cause]),
     ];
-    print(['', 'Please paste these lines into an issue:', '', '```text', ...lines, '```'].join('\n'));
+    print(
+      ['', 'Please paste these lines into an issue:', '', '```text', ...lines, '```'].join('\n'),
+    );
   } else print(`Stories that passed: ${passed} of ${chosen.length}.`);
   return passed === chosen.length;
 }

@@ -15,7 +15,10 @@ interface StoryPlayer {
 }
 
 /** Plays each story in processes of its own, so that one that hangs or crashes costs no other its result. */
-export async function playStories(stories: readonly string[], player: StoryPlayer): Promise<TestedFile[]> {
+export async function playStories(
+  stories: readonly string[],
+  player: StoryPlayer,
+): Promise<TestedFile[]> {
   const results: TestedFile[] = [];
   for (const [index, story] of stories.entries()) {
     if (player.signal.aborted) break;
@@ -23,26 +26,38 @@ export async function playStories(stories: readonly string[], player: StoryPlaye
     const result = await playStory(story, player);
     results.push(result);
     await writeFile(player.resultsFile, JSON.stringify(results));
-    player.print(`${story}, after ${Math.ceil(result.seconds / 60)} min: ${result.complaints[0] ?? 'passed'}`);
+    player.print(
+      `${story}, after ${Math.ceil(result.seconds / 60)} min: ${result.complaints[0] ?? 'passed'}`,
+    );
   }
   return results;
 }
 
-async function playStory(story: string, { run, resultsFile, signal }: StoryPlayer): Promise<TestedFile> {
+async function playStory(
+  story: string,
+  { run, resultsFile, signal }: StoryPlayer,
+): Promise<TestedFile> {
   const [name, report, minutes] = [fileOf(story), `${resultsFile}.part`, limitMinutesOf(story)];
   const limit = new AbortController();
   const timer = setTimeout(() => limit.abort(), minutes * 60_000);
   const begun = performance.now();
-  const end = await run(name, report, AbortSignal.any([signal, limit.signal])).catch((error: Error) => error);
+  const end = await run(name, report, AbortSignal.any([signal, limit.signal])).catch(
+    (error: Error) => error,
+  );
   clearTimeout(timer);
   const files: TestedFile[] = existsSync(report) ? JSON.parse(await readFile(report, 'utf8')) : [];
   await rm(report, { force: true });
 
   const { passed = 0, tests = [] } = files.find(file => file.name === name) ?? {};
   const complaints = files.flatMap(file => file.complaints);
-  if (limit.signal.aborted) complaints.push(`failed: It was killed at its limit of ${minutes} minutes.`);
+  if (limit.signal.aborted)
+    complaints.push(`failed: It was killed at its limit of ${minutes} minutes.`);
   else if (end instanceof Error) complaints.push(`failed: ${end.message.replace(/\s+/g, ' ')}`);
   else if (complaints.length === 0 && !(end && passed > 0))
-    complaints.push(signal.aborted ? 'failed: It was interrupted.' : 'failed: Its process ended without a result.');
+    complaints.push(
+      signal.aborted
+        ? 'failed: It was interrupted.'
+        : 'failed: Its process ended without a result.',
+    );
   return { name, seconds: (performance.now() - begun) / 1000, passed, tests, complaints };
 }

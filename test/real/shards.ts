@@ -17,12 +17,16 @@ export const limitMinutesOf = (story: string): number => 2 * minutesOf(story) + 
 export function balancedShards(stories: readonly string[], count: number): string[][] {
   const shards = Array.from({ length: count }, (): string[] => []);
   for (const story of stories.toSorted((one, other) => minutesOf(other) - minutesOf(one)))
-    shards.reduce((least, shard) => (totalMinutesOf(shard) < totalMinutesOf(least) ? shard : least)).push(story);
+    shards
+      .reduce((least, shard) => (totalMinutesOf(shard) < totalMinutesOf(least) ? shard : least))
+      .push(story);
   return shards;
 }
 
 /** Returns the stories of a shard such as `2/3`; null if there is no such shard. */
 export function storiesOfShard(stories: readonly string[], shard: string): string[] | null {
   const [, index, count] = /^(\d+)\/([1-9]\d?)$/.exec(shard) ?? [];
-  return count === undefined ? null : (balancedShards(stories, Number(count))[Number(index) - 1] ?? null);
+  return count === undefined
+    ? null
+    : (balancedShards(stories, Number(count))[Number(index) - 1] ?? null);
 }

@@ -8,7 +8,8 @@ import type { ImageOrigin } from './unpack.ts';
 export const TRIAL_STORY = 'short-life';
 
 /** `4.1.7` for `4.1.8`. */
-export const previousPatchOf = (version: string): string => version.replace(/\d+$/, patch => `${Number(patch) - 1}`);
+export const previousPatchOf = (version: string): string =>
+  version.replace(/\d+$/, patch => `${Number(patch) - 1}`);
 
 const outputOf = (program: string, ...words: readonly string[]): string =>
   spawnSync(program, words, { encoding: 'utf8' }).stdout?.trim() || 'unknown';
@@ -24,7 +25,10 @@ export function versionLines(): string[] {
   ];
 }
 
-export function resultLines(images: readonly ImageOrigin[], { tests, complaints, seconds }: TestedFile): string[] {
+export function resultLines(
+  images: readonly ImageOrigin[],
+  { tests, complaints, seconds }: TestedFile,
+): string[] {
   // A step continues from the one before, so none runs after a failure.
   const firstFailure = tests.findIndex(({ state }) => state !== 'passed');
   const steps = tests.map(({ title, state, seconds: own }, index) =>
@@ -33,7 +37,10 @@ export function resultLines(images: readonly ImageOrigin[], { tests, complaints,
       : `not run        ${title}`,
   );
   return [
-    ...images.flatMap(({ name, digest }) => [name, `  ${digest ?? 'from --images, not from the registry'}`]),
+    ...images.flatMap(({ name, digest }) => [
+      name,
+      `  ${digest ?? 'from --images, not from the registry'}`,
+    ]),
     ...steps,
     `After ${Math.ceil(seconds / 60)} min: ${complaints[0] ?? 'all steps passed.'}`,
   ];
@@ -49,7 +56,10 @@ export function whyDiskIsTooSmall(
   { bavail, blocks, bsize }: { bavail: number; blocks: number; bsize: number },
   images: number,
 ): string | null {
-  const needed = images * IMAGE_BYTES + WORKING_BYTES + Math.min(0.05 * blocks * bsize, 100 * 2 ** 30);
+  const needed =
+    images * IMAGE_BYTES + WORKING_BYTES + Math.min(0.05 * blocks * bsize, 100 * 2 ** 30);
   const free = bavail * bsize;
-  return free < needed ? `has ${Math.floor(free / 1e9)} GB free, and needs about ${Math.ceil(needed / 1e9)} GB` : null;
+  return free < needed
+    ? `has ${Math.floor(free / 1e9)} GB free, and needs about ${Math.ceil(needed / 1e9)} GB`
+    : null;
 }

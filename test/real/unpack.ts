@@ -29,14 +29,20 @@ const ownShell = $({ quiet: true, stdio: ['ignore', 'pipe', 'pipe'] });
  * Puts an image where the engines of a lab can link to its files. Throws if the source does not have it.
  * @param folder on the disk of the labs
  */
-export async function unpack({ kind, release, source }: Wanted, folder: string): Promise<ImageOrigin> {
+export async function unpack(
+  { kind, release, source }: Wanted,
+  folder: string,
+): Promise<ImageOrigin> {
   const [name, target] = [imageOf(kind, release), unpackedAt(folder, release, kind)];
   await mkdir(dirname(target), { recursive: true });
   if (source === null) return { name, digest: await fromRegistry(name, target) };
   const given = join(source, release, kind);
   if (existsSync(`${given}.tar`)) await fromFile(`${given}.tar`, target);
   else if (existsSync(given)) await fromFolder(given, target);
-  else throw new Error(`There is neither a file ${given}.tar of \`docker save\`, nor a root file system in ${given}.`);
+  else
+    throw new Error(
+      `There is neither a file ${given}.tar of \`docker save\`, nor a root file system in ${given}.`,
+    );
   return { name, digest: null };
 }
 
@@ -44,11 +50,15 @@ export async function unpack({ kind, release, source }: Wanted, folder: string):
 export async function fromRegistry(name: string, target: string): Promise<string> {
   const wasThere = (await ownShell`docker image inspect ${name}`.nothrow()).ok;
   const progress = process.stdout.isTTY ? 'inherit' : 'ignore';
-  const pull = await ownShell({ stdio: ['ignore', progress, 'pipe'], nothrow: true })`docker pull ${name}`;
+  const pull = await ownShell({
+    stdio: ['ignore', progress, 'pipe'],
+    nothrow: true,
+  })`docker pull ${name}`;
   if (!pull.ok) throw new Error(`Docker could not pull ${name}: ${pull.stderr.trim()}`);
   try {
     await fromEngine(['docker'], name, target);
-    const { stdout } = await ownShell`docker image inspect --format ${'{{index .RepoDigests 0}}'} ${name}`;
+    const { stdout } =
+      await ownShell`docker image inspect --format ${'{{index .RepoDigests 0}}'} ${name}`;
     return stdout.trim().replace(/.*@/, '');
   } finally {
     // The disk of a runner has no room for each image twice.
@@ -58,10 +68,13 @@ export async function fromRegistry(name: string, target: string): Promise<string
 
 /** Whether its registry has this image. Throws if the registry does not say. */
 export function isPublished(name: string): boolean {
-  const { status, stderr, error } = spawnSync('docker', ['manifest', 'inspect', name], { encoding: 'utf8' });
+  const { status, stderr, error } = spawnSync('docker', ['manifest', 'inspect', name], {
+    encoding: 'utf8',
+  });
   if (error !== undefined) throw error;
   if (/no such manifest|manifest unknown/.test(stderr)) return false;
-  if (status !== 0) throw new Error(`The registry does not say whether it has ${name}: ${stderr.trim()}`);
+  if (status !== 0)
+    throw new Error(`The registry does not say whether it has ${name}: ${stderr.trim()}`);
   return true;
 }
 
@@ -79,7 +92,8 @@ async function fromFile(file: string, target: string): Promise<void> {
 }
 
 async function fromEngine(docker: readonly string[], name: string, target: string): Promise<void> {
-  const { stdout: config } = await ownShell`${docker} image inspect --format ${'{{json .Config}}'} ${name}`;
+  const { stdout: config } =
+    await ownShell`${docker} image inspect --format ${'{{json .Config}}'} ${name}`;
   await writeFile(`${target}.json`, config);
   await mkdir(target);
   const container = (await ownShell`${docker} create ${name} true`).stdout.trim();
@@ -96,5 +110,7 @@ async function fromFolder(root: string, target: string): Promise<void> {
     await rm(target, { recursive: true, force: true });
     await shell`cp --archive ${root}/. ${target}`;
   }
-  await (existsSync(`${root}.json`) ? copyFile(`${root}.json`, `${target}.json`) : writeFile(`${target}.json`, '{}'));
+  await (existsSync(`${root}.json`)
+    ? copyFile(`${root}.json`, `${target}.json`)
+    : writeFile(`${target}.json`, '{}'));
 }

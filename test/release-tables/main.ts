@@ -11,7 +11,13 @@ const USAGE = `npm run release-tables -- --host ADDRESS --fe-conf FILE [--port 9
 It only reads from the FE, as root with the password in STARROCKS_PASSWORD. See test/docs/new-release.md.`;
 
 const text = { type: 'string' } as const;
-const OPTIONS = { host: text, port: { ...text, default: '9030' }, 'fe-conf': text, date: text, java: text } as const;
+const OPTIONS = {
+  host: text,
+  port: { ...text, default: '9030' },
+  'fe-conf': text,
+  date: text,
+  java: text,
+} as const;
 
 const pathOf = (table: string): string => `compiler/releases/${table}.json`;
 const readTable = <Name extends keyof Tables>(table: Name): Tables[Name] =>
@@ -35,7 +41,8 @@ async function askNodes(host: string, port: number, feConf: string): Promise<Run
     typeCast: field => field.string('utf8') ?? '',
   });
   try {
-    const query = async (sql: string) => (await connection.query<RowDataPacket[]>({ sql, timeout: 60_000 }))[0];
+    const query = async (sql: string) =>
+      (await connection.query<RowDataPacket[]>({ sql, timeout: 60_000 }))[0];
     return await readRunningRelease(query, feConf);
   } finally {
     connection.destroy();
@@ -47,15 +54,18 @@ function writeChangedTables(before: Tables, after: Tables): string[] {
   const changed = (Object.keys(after) as (keyof Tables)[]).filter(
     name => !isDeepStrictEqual(before[name], after[name]),
   );
-  for (const name of changed) writeFileSync(pathOf(name), `${JSON.stringify(after[name], null, 2)}\n`);
+  for (const name of changed)
+    writeFileSync(pathOf(name), `${JSON.stringify(after[name], null, 2)}\n`);
 
   const paths = changed.map(pathOf);
-  if (paths.length > 0) execFileSync('node_modules/.bin/biome', ['format', '--write', ...paths], { stdio: 'pipe' });
+  if (paths.length > 0)
+    execFileSync('node_modules/.bin/biome', ['format', '--write', ...paths], { stdio: 'pipe' });
   return paths;
 }
 
 function printList(heading: string, items: readonly string[]): void {
-  if (items.length > 0) process.stdout.write(`\n${heading}\n${items.map(item => `  ${item}\n`).join('')}`);
+  if (items.length > 0)
+    process.stdout.write(`\n${heading}\n${items.map(item => `  ${item}\n`).join('')}`);
 }
 
 async function main(): Promise<void> {
@@ -64,20 +74,28 @@ async function main(): Promise<void> {
 
   const running = await askNodes(host, Number(port), readFileSync(feConfPath, 'utf8'));
   const before = readTables();
-  const after = withRelease(before, running, { date, javaVersion: java === undefined ? undefined : Number(java) });
+  const after = withRelease(before, running, {
+    date,
+    javaVersion: java === undefined ? undefined : Number(java),
+  });
   const written = writeChangedTables(before, after);
 
   process.stdout.write(
     `The nodes run StarRocks ${running.release}.${written.length > 0 ? '' : ' No table changes.'}\n`,
   );
   printList('Written:', written);
-  printList('Newly live. Check whether each belongs in NEEDS_RESTART:', newlyLiveSettings(before, after));
+  printList(
+    'Newly live. Check whether each belongs in NEEDS_RESTART:',
+    newlyLiveSettings(before, after),
+  );
   printList(
     'The FE does not show these defaults, so they stay as they were. Compare them with Config.java:',
     running.fe.filter(({ byDefault }) => byDefault === null).map(({ name }) => name),
   );
   if (running.be === null)
-    throw new Error('\nNo BE is alive, so the settings of BEs are missing. Add one, and run again.');
+    throw new Error(
+      '\nNo BE is alive, so the settings of BEs are missing. Add one, and run again.',
+    );
 }
 
 try {

@@ -27,7 +27,8 @@ export interface RunningRelease {
 
 function cell(row: Row, column: string): string {
   const value = row[column];
-  if (value === undefined) throw new Error(`StarRocks no longer shows the column ${column}: ${Object.keys(row)}.`);
+  if (value === undefined)
+    throw new Error(`StarRocks no longer shows the column ${column}: ${Object.keys(row)}.`);
   return value;
 }
 
@@ -46,10 +47,14 @@ export async function readRunningRelease(query: Query, feConf: string): Promise<
   const isAlive = (row: Row): boolean => cell(row, 'Alive') === 'true';
   const frontends = (await rowsOf('SHOW FRONTENDS')).filter(isAlive);
   const backends = (await query('SHOW BACKENDS')).filter(isAlive);
-  const releases = new Set([...frontends, ...backends].map(row => releaseWithoutBuild(cell(row, 'Version'))));
+  const releases = new Set(
+    [...frontends, ...backends].map(row => releaseWithoutBuild(cell(row, 'Version'))),
+  );
   const [release = ''] = releases;
   if (releases.size !== 1 || !isRelease(release))
-    throw new Error(`All nodes must run one release, but they report: ${[...releases].join(', ') || 'none'}.`);
+    throw new Error(
+      `All nodes must run one release, but they report: ${[...releases].join(', ') || 'none'}.`,
+    );
 
   const feRows = await rowsOf('ADMIN SHOW FRONTEND CONFIG');
   const variableRows = await rowsOf('SHOW GLOBAL VARIABLES');
@@ -60,7 +65,9 @@ export async function readRunningRelease(query: Query, feConf: string): Promise<
     fe: parseFeSettings(feRows, feConf),
     feAliases: feRows.flatMap(aliasesOf),
     be: beRows?.map(parseBeSetting) ?? null,
-    variables: new Map(variableRows.map(row => [cell(row, 'Variable_name').toLowerCase(), cell(row, 'Value')])),
+    variables: new Map(
+      variableRows.map(row => [cell(row, 'Variable_name').toLowerCase(), cell(row, 'Value')]),
+    ),
   };
 }
 
@@ -80,7 +87,8 @@ function parseFeSettings(rows: readonly Row[], feConf: string): Setting[] {
   const keysInConf = new Set([...feConf.matchAll(/^\s*(\w+)\s*=/gm)].map(([, key]) => key));
   const temporaryFolder = rows.find(row => row['Key'] === 'tmp_dir')?.['Value'] ?? '';
   const home = /^(.+)\/temp_dir$/.exec(temporaryFolder)?.[1];
-  if (home === undefined) throw new Error('The FE must have the default tmp_dir, which shows where it is installed.');
+  if (home === undefined)
+    throw new Error('The FE must have the default tmp_dir, which shows where it is installed.');
 
   return rows.map(row => {
     const name = cell(row, 'Key');
@@ -88,7 +96,9 @@ function parseFeSettings(rows: readonly Row[], feConf: string): Setting[] {
     const isMasked = /^\*+$/.test(value);
     const isInConf = [name, ...aliasesOf(row)].some(key => keysInConf.has(key));
     // fe-defaults.json writes `*` for the FE's own folder, and an empty text for an unset one.
-    const byDefault = value.startsWith(`${home}/`) ? `*${value.slice(home.length)}` : value.replace(/^null$/, '');
+    const byDefault = value.startsWith(`${home}/`)
+      ? `*${value.slice(home.length)}`
+      : value.replace(/^null$/, '');
 
     return {
       name,

@@ -1,4 +1,9 @@
-import { compareReleases, isAtLeast, type ReleaseSeries, seriesOf } from '#compiler/releases/release-table.ts';
+import {
+  compareReleases,
+  isAtLeast,
+  type ReleaseSeries,
+  seriesOf,
+} from '#compiler/releases/release-table.ts';
 import type { RunningRelease, Setting } from './running-release.ts';
 
 type NameLists = Readonly<Record<string, readonly string[]>>;
@@ -32,7 +37,11 @@ export interface Announcement {
  * Returns the tables with this release in them. No other series changes.
  * @throws if the announcement lacks a fact that the tables need
  */
-export function withRelease(tables: Tables, running: RunningRelease, announcement: Announcement): Tables {
+export function withRelease(
+  tables: Tables,
+  running: RunningRelease,
+  announcement: Announcement,
+): Tables {
   const allSeries = withNewestPatch(tables['release-series'], running.release, announcement);
   const feDefaults = withFeDefaults(tables, allSeries, running);
 
@@ -56,18 +65,25 @@ function withNewestPatch(
   if (known !== undefined && isAtLeast(known.newestPatch, release)) return allSeries;
 
   const { date = '', javaVersion = known?.javaVersion } = announcement;
-  if (!/^\d{4}-\d\d-\d\d$/.test(date)) throw new Error(`Give the day of ${release}, as in --date 2027-01-31.`);
+  if (!/^\d{4}-\d\d-\d\d$/.test(date))
+    throw new Error(`Give the day of ${release}, as in --date 2027-01-31.`);
   if (javaVersion === undefined || !Number.isInteger(javaVersion))
     throw new Error(`Give the JDK in the images of ${name}, as in --java 21.`);
   if (known === undefined && allSeries.some(({ newestPatch }) => isAtLeast(newestPatch, release)))
-    throw new Error(`${name} is older than the newest series of the table, which does not have it.`);
+    throw new Error(
+      `${name} is older than the newest series of the table, which does not have it.`,
+    );
 
   const row = { name, newestPatch: release, newestPatchDate: date, maintained: true, javaVersion };
-  return known === undefined ? [...allSeries, row] : allSeries.map(series => (series === known ? row : series));
+  return known === undefined
+    ? [...allSeries, row]
+    : allSeries.map(series => (series === known ? row : series));
 }
 
-const isSeriesAtLeast = (series: string, lowest: string): boolean => isAtLeast(`${series}.0`, `${lowest}.0`);
-const compareSeries = (one: string, other: string): number => compareReleases(`${one}.0`, `${other}.0`);
+const isSeriesAtLeast = (series: string, lowest: string): boolean =>
+  isAtLeast(`${series}.0`, `${lowest}.0`);
+const compareSeries = (one: string, other: string): number =>
+  compareReleases(`${one}.0`, `${other}.0`);
 const byName = <T>(entries: Iterable<readonly [string, T]>): Record<string, T> =>
   Object.fromEntries([...entries].sort(([one], [other]) => (one < other ? -1 : 1)));
 
@@ -76,7 +92,9 @@ function defaultIn(entry: FeDefault, series: string): string | null {
   if (typeof entry === 'string') return entry;
 
   const changes = Object.keys(entry).sort(compareSeries);
-  return entry[changes.findLast(since => isSeriesAtLeast(series, since)) ?? changes[0] ?? ''] ?? null;
+  return (
+    entry[changes.findLast(since => isSeriesAtLeast(series, since)) ?? changes[0] ?? ''] ?? null
+  );
 }
 
 /** A listed default that begins with `*` holds for every path with that ending. */
@@ -104,7 +122,8 @@ function withFeDefaults(
 
     const listed = defaultIn(entry, series);
     const isStillTrue = listed === null ? !isNewSeries : isSameDefault(listed, byDefault);
-    if (!isStillTrue) defaults.set(name, withDefaultIn(entry, allSeries, series, isNewSeries ? byDefault : null));
+    if (!isStillTrue)
+      defaults.set(name, withDefaultIn(entry, allSeries, series, isNewSeries ? byDefault : null));
   }
   return byName(defaults);
 }
@@ -116,8 +135,12 @@ function withDefaultIn(
   series: string,
   byDefault: string | null,
 ): FeDefault {
-  const values = allSeries.map(({ name }) => [name, name === series ? byDefault : defaultIn(entry, name)] as const);
-  return Object.fromEntries(values.filter(([, value], position) => value !== values[position - 1]?.[1]));
+  const values = allSeries.map(
+    ({ name }) => [name, name === series ? byDefault : defaultIn(entry, name)] as const,
+  );
+  return Object.fromEntries(
+    values.filter(([, value], position) => value !== values[position - 1]?.[1]),
+  );
 }
 
 /** The settings that a running node accepts, by series. Each has its default, which is '' for an FE. */
@@ -148,13 +171,19 @@ function regroup(live: LiveBySeries): Record<string, Defaults> {
 /** A series lists only what all its patches agree on. So a further patch can remove settings, but never add one. */
 function withLiveIn(groups: Readonly<Record<string, Defaults>>, series: string, mutable: Defaults) {
   const live = ungroup(groups);
-  const agreed = Object.entries(live.get(series) ?? mutable).filter(([name, byDefault]) => mutable[name] === byDefault);
-  const isUnchanged = live.has(series) && agreed.length === Object.keys(live.get(series) ?? {}).length;
+  const agreed = Object.entries(live.get(series) ?? mutable).filter(
+    ([name, byDefault]) => mutable[name] === byDefault,
+  );
+  const isUnchanged =
+    live.has(series) && agreed.length === Object.keys(live.get(series) ?? {}).length;
 
   return isUnchanged ? groups : regroup(live.set(series, Object.fromEntries(agreed)));
 }
 
-const mapValues = <From, To>(record: Readonly<Record<string, From>>, change: (value: From) => To): Record<string, To> =>
+const mapValues = <From, To>(
+  record: Readonly<Record<string, From>>,
+  change: (value: From) => To,
+): Record<string, To> =>
   Object.fromEntries(Object.entries(record).map(([key, value]) => [key, change(value)]));
 
 const withNames = (names: readonly string[], more: readonly string[]): readonly string[] =>
@@ -167,7 +196,8 @@ function withLiveSettings(
 ): Tables['live-settings'] {
   const live = tables['live-settings'];
   const series = seriesOf(release);
-  const withoutDefaults = (names: readonly string[]): Defaults => Object.fromEntries(names.map(name => [name, '']));
+  const withoutDefaults = (names: readonly string[]): Defaults =>
+    Object.fromEntries(names.map(name => [name, '']));
 
   const differsBetweenPatches = ({ name }: Setting): boolean => {
     const isChanged = feDefaults[name] !== tables['fe-defaults'][name];
@@ -183,12 +213,21 @@ function withLiveSettings(
   if (be === null) return withFe;
 
   const mutableInBe = be.filter(({ isMutable }) => isMutable);
-  const defaults = Object.fromEntries(mutableInBe.map(({ name, byDefault }) => [name, byDefault ?? '']));
+  const defaults = Object.fromEntries(
+    mutableInBe.map(({ name, byDefault }) => [name, byDefault ?? '']),
+  );
   const doubles = mutableInBe.filter(({ type }) => type === 'double').map(({ name }) => name);
-  return { ...withFe, be: withLiveIn(live.be, series, defaults), be_double: withNames(live.be_double, doubles) };
+  return {
+    ...withFe,
+    be: withLiveIn(live.be, series, defaults),
+    be_double: withNames(live.be_double, doubles),
+  };
 }
 
-const withAdded = (lists: NameLists, added: readonly (readonly [list: string, name: string])[]): NameLists =>
+const withAdded = (
+  lists: NameLists,
+  added: readonly (readonly [list: string, name: string])[],
+): NameLists =>
   Object.fromEntries(
     Object.entries(lists).map(([list, names]) => [
       list,
@@ -208,7 +247,10 @@ const BE_LIST_BY_TYPE: Readonly<Record<string, string>> = {
 };
 
 /** Returns the variables that no table has. The lists of names leave out those that are also keys of a conf file. */
-function newVariables(tables: Tables, { variables, fe, be }: RunningRelease): [name: string, value: string][] {
+function newVariables(
+  tables: Tables,
+  { variables, fe, be }: RunningRelease,
+): [name: string, value: string][] {
   const knownNames = new Set([
     ...Object.values(tables['conf-names']).flat(),
     ...Object.keys(tables['fe-defaults']),
@@ -223,14 +265,20 @@ function withConfNames(tables: Tables, running: RunningRelease): NameLists {
   const lists = tables['conf-names'];
   const isNewInFe = (name: string): boolean =>
     !Object.hasOwn(tables['fe-defaults'], name) && !lists['fe']?.includes(name);
-  const beNames = new Set(Object.entries(lists).flatMap(([list, names]) => (list.startsWith('be_') ? names : [])));
+  const beNames = new Set(
+    Object.entries(lists).flatMap(([list, names]) => (list.startsWith('be_') ? names : [])),
+  );
 
   const newInFe = running.fe.filter(({ name }) => isNewInFe(name));
-  const withoutDefault = newInFe.filter(({ byDefault }) => byDefault === null).map(({ name }) => name);
+  const withoutDefault = newInFe
+    .filter(({ byDefault }) => byDefault === null)
+    .map(({ name }) => name);
   const newInBe = (running.be ?? []).filter(({ name }) => !beNames.has(name));
 
   return withAdded(lists, [
-    ...[...withoutDefault, ...running.feAliases.filter(isNewInFe)].map(name => ['fe', name] as const),
+    ...[...withoutDefault, ...running.feAliases.filter(isNewInFe)].map(
+      name => ['fe', name] as const,
+    ),
     ...newInFe.filter(({ type }) => type === 'int').map(({ name }) => ['fe_int', name] as const),
     ...newInBe.map(({ name, type }) => [BE_LIST_BY_TYPE[type] ?? 'be_others', name] as const),
     ...newVariables(tables, running).map(([name]) => ['session', name] as const),
@@ -247,7 +295,9 @@ const withVariableTypes = (tables: Tables, running: RunningRelease): NameLists =
   withAdded(
     tables['variable-types'],
     newVariables(tables, running).flatMap(([name, value]) =>
-      Object.entries(VARIABLE_FORMS).flatMap(([kind, form]) => (form.test(value) ? [[kind, name] as const] : [])),
+      Object.entries(VARIABLE_FORMS).flatMap(([kind, form]) =>
+        form.test(value) ? [[kind, name] as const] : [],
+      ),
     ),
   );
 

@@ -33,14 +33,17 @@ PATH=/usr/bin:/bin
 exec "$name" "$@"
 `;
 
-const said = (text: string): string => `#!/bin/sh\necho "\${0##*/} $*" >>"$HOME/machine/done"\n${text}\n`;
+const said = (text: string): string =>
+  `#!/bin/sh\necho "\${0##*/} $*" >>"$HOME/machine/done"\n${text}\n`;
 
 const PROGRAMS: Readonly<Record<string, string>> = {
   sudo: '#!/bin/sh\n[ "$1" != -n ] || shift\nexec "$@"\n',
   install: said(''),
   'apt-get': said('case $* in *docker.io*) : >"$HOME/machine/docker" ;; esac'),
   swapoff: said('echo Filename >"$HOME/machine/proc/swaps"'),
-  'systemd-tmpfiles': said('echo "always [madvise] never" >"$HOME/machine/sys/kernel/mm/transparent_hugepage/enabled"'),
+  'systemd-tmpfiles': said(
+    'echo "always [madvise] never" >"$HOME/machine/sys/kernel/mm/transparent_hugepage/enabled"',
+  ),
   systemctl: said(': >"$HOME/machine/docker-at-boot"'),
   timedatectl: said('echo yes >"$HOME/machine/ntp"'),
 };

@@ -69,14 +69,24 @@ export async function startS3({
   const account = accounts.DUMMY_ACCOUNT;
   account.revokeAccessKey('S3RVER');
   account.createKeyPair(keys.access_key, keys.secret_key);
-  const reader = { access_key: `${keys.access_key}-reader`, secret_key: `${keys.secret_key}-to-read` };
+  const reader = {
+    access_key: `${keys.access_key}-reader`,
+    secret_key: `${keys.secret_key}-to-read`,
+  };
   account.createKeyPair(reader.access_key, reader.secret_key);
-  const server = new S3rver({ address, port, directory, silent: true, configureBuckets: [{ name: bucket }] });
+  const server = new S3rver({
+    address,
+    port,
+    directory,
+    silent: true,
+    configureBuckets: [{ name: bucket }],
+  });
   // By itself it lets in who shows no key. Amazon only says whether the bucket exists.
   server.middleware.unshift(async (context, next) => {
     const { method, url, path, headers } = context;
     const { authorization } = headers;
-    const isForbidden = authorization?.includes(`=${reader.access_key}/`) === true && !/^(GET|HEAD)$/.test(method);
+    const isForbidden =
+      authorization?.includes(`=${reader.access_key}/`) === true && !/^(GET|HEAD)$/.test(method);
     const fault = s3.fault(method, url, headers);
     if (typeof fault === 'object') return void Object.assign(context, fault);
     const status = fault ?? (isForbidden ? 403 : undefined);

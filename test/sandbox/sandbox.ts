@@ -73,7 +73,8 @@ const STARROCKS_PORTS = {
 const [SSH_PORT, DOCKER_PORT] = [19_022, 19_375];
 
 /** Images that a deploy runs for `monitoring`. */
-const isTool = (image: string): boolean => /^(prom\/(prometheus|alertmanager)|grafana\/grafana):v?\d/.test(image);
+const isTool = (image: string): boolean =>
+  /^(prom\/(prometheus|alertmanager)|grafana\/grafana):v?\d/.test(image);
 const TOOL = join(import.meta.dirname, '../stand-in/tool.cjs');
 
 /** A host reboots when this file appears in its folder. */
@@ -148,15 +149,25 @@ export class SandboxHost {
   /** Its entry in cluster.yaml. */
   get entry() {
     const host_key = this.hostKey.trim().split(' ').slice(0, 2).join(' ');
-    const ssh = { ...(this.ip !== this.address && { ssh_host: this.ip }), port: this.sshPort, host_key };
+    const ssh = {
+      ...(this.ip !== this.address && { ssh_host: this.ip }),
+      port: this.sshPort,
+      host_key,
+    };
     return { address: this.address, deploy_dir: this.deployDir, ssh };
   }
 
   /** Runs a shell command as an SSH session does, but without SSH. */
-  run(command: string): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
+  run(
+    command: string,
+  ): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
     return new Promise(resolve =>
-      execFile('sh', ['-c', command], { cwd: this.folder, env: this.#env }, (error, stdout, stderr) =>
-        resolve({ code: error === null ? 0 : Number(error.code ?? 255), stdout, stderr }),
+      execFile(
+        'sh',
+        ['-c', command],
+        { cwd: this.folder, env: this.#env },
+        (error, stdout, stderr) =>
+          resolve({ code: error === null ? 0 : Number(error.code ?? 255), stdout, stderr }),
       ),
     );
   }
@@ -244,7 +255,8 @@ export class Sandbox {
     this.#pids = join(folder, 'process-groups');
     writeFileSync(this.#pids, '');
     // If this process is killed, the standard input of the script closes, and the script ends what is left.
-    const script = 'cat >/dev/null; while read -r pid; do kill -9 -"$pid"; done <"$0" 2>/dev/null; rm -rf "$1"';
+    const script =
+      'cat >/dev/null; while read -r pid; do kill -9 -"$pid"; done <"$0" 2>/dev/null; rm -rf "$1"';
     this.#reaper = spawn('sh', ['-c', script, this.#pids, folder], {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,
@@ -281,10 +293,14 @@ export class Sandbox {
     // Without these, a reboot of a host would reboot this machine.
     const others = '[ "$1" = reboot ] || { PATH=${PATH#*:}; exec systemctl "$@"; }';
     for (const [name, first] of Object.entries({ systemctl: others, reboot: '' }))
-      writeFileSync(join(bin, name), `#!/bin/sh\n${first}\n: >"$HOME/${REBOOTS}"\n`, { mode: 0o755 });
+      writeFileSync(join(bin, name), `#!/bin/sh\n${first}\n: >"$HOME/${REBOOTS}"\n`, {
+        mode: 0o755,
+      });
     if (this.#options.hidesOthers) writeFileSync(join(bin, 'grep'), HIDES_OTHERS, { mode: 0o755 });
     // Programs of this machine that forbid a reboot forbid none there.
-    writeFileSync(join(bin, 'systemd-inhibit'), '#!/bin/sh\necho No inhibitors.\n', { mode: 0o755 });
+    writeFileSync(join(bin, 'systemd-inhibit'), '#!/bin/sh\necho No inhibitors.\n', {
+      mode: 0o755,
+    });
     playPacketFilter(folder, bin);
     if (this.#options.named) this.#knowNames(folder, bin);
     const changes = programsOfChanges(folder);
@@ -307,11 +323,15 @@ export class Sandbox {
       folder,
       address,
       port: DOCKER_PORT,
-      published: image => this.#ownImages.get(image) ?? (this.#kindOf(image) !== null || isTool(image) ? image : null),
+      published: image =>
+        this.#ownImages.get(image) ??
+        (this.#kindOf(image) !== null || isTool(image) ? image : null),
       unpack: async (image, root) => {
         const kind = this.#kindOf(image);
-        if (kind !== null) installKind(root, kind, image.split(':').at(-1) ?? this.#version, this.#bundles);
-        if (this.#options.named) cpSync(join(folder, 'etc'), join(root, 'etc'), { recursive: true });
+        if (kind !== null)
+          installKind(root, kind, image.split(':').at(-1) ?? this.#version, this.#bundles);
+        if (this.#options.named)
+          cpSync(join(folder, 'etc'), join(root, 'etc'), { recursive: true });
       },
       entrypoint: image => (isTool(image) ? [process.execPath, TOOL] : []),
       env: root => ({
@@ -332,13 +352,20 @@ export class Sandbox {
       hostKey: hostKey.private,
       clientKey: this.#publicKey,
       env: command =>
-        command.includes(MACHINE_FIX_PROCESS_NAME) ? { ...common, PATH: changes, CHANGE_PATH: changes } : common,
+        command.includes(MACHINE_FIX_PROCESS_NAME)
+          ? { ...common, PATH: changes, CHANGE_PATH: changes }
+          : common,
       folder,
       ...(this.#options.named && { addresses: this.#names }),
       ...(this.#options.tap === undefined ? {} : { tap: this.#options.tap(address) }),
     });
     const place = { address: this.#options.named ? nameAt(address) : address, ip: address };
-    const host = new SandboxHost(place, { hostKey: hostKey.public, folder, env: common }, engine, ssh);
+    const host = new SandboxHost(
+      place,
+      { hostKey: hostKey.public, folder, env: common },
+      engine,
+      ssh,
+    );
     await host.boot();
     this.hosts.push(host);
     return host;
@@ -411,7 +438,8 @@ ${entries.join('\n')}
   /** Ends everything and removes the folder. */
   async stop(): Promise<void> {
     await Promise.all(this.hosts.map(host => host.retire()));
-    for (const { pid } of this.hosts.flatMap(host => host.engine.containers)) if (pid > 0) killGroup(pid);
+    for (const { pid } of this.hosts.flatMap(host => host.engine.containers))
+      if (pid > 0) killGroup(pid);
     this.#reaper.stdin?.end();
     rmSync(this.folder, { recursive: true, force: true });
   }
@@ -460,5 +488,7 @@ export async function freePlace(
       if (taken.every(port => port === undefined)) return { first, shift };
     }
   }
-  throw new Error(`No place on this machine has all ports of StarRocks free, with ${SSH_PORT} and ${DOCKER_PORT}.`);
+  throw new Error(
+    `No place on this machine has all ports of StarRocks free, with ${SSH_PORT} and ${DOCKER_PORT}.`,
+  );
 }

@@ -16,7 +16,10 @@ export class SshAgent {
   }
 
   #add(key: string): void {
-    execFileSync('ssh-add', ['-q', '-'], { input: key, env: { ...process.env, SSH_AUTH_SOCK: this.socket } });
+    execFileSync('ssh-add', ['-q', '-'], {
+      input: key,
+      env: { ...process.env, SSH_AUTH_SOCK: this.socket },
+    });
   }
 
   stop(): void {

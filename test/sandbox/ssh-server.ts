@@ -48,7 +48,9 @@ export class SshServer {
 
   async start(): Promise<void> {
     const { address, port, hostKey } = this.#options;
-    const server = new ssh2.Server({ hostKeys: [hostKey], keepaliveInterval: 10_000 }, client => this.#serve(client));
+    const server = new ssh2.Server({ hostKeys: [hostKey], keepaliveInterval: 10_000 }, client =>
+      this.#serve(client),
+    );
     this.#server = server;
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
@@ -103,7 +105,11 @@ export class SshServer {
       if (context.method !== 'publickey' || !context.key.data.equals(allowed.getPublicSSH()))
         return context.reject(['publickey']);
       if (context.signature === undefined) return context.accept();
-      const signed = allowed.verify(context.blob ?? Buffer.alloc(0), context.signature, context.hashAlgo);
+      const signed = allowed.verify(
+        context.blob ?? Buffer.alloc(0),
+        context.signature,
+        context.hashAlgo,
+      );
       if (signed === true) context.accept();
       else context.reject();
     });

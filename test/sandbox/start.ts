@@ -14,7 +14,11 @@ import { COMMANDS } from '#deploy/cli/command-list.ts';
 import { processArgsWithSwallowedNpmFlags } from '#deploy/cli/npm-flags.ts';
 import { nodeTable } from '#deploy/report/node-table.ts';
 import { problemText } from '#deploy/report/note-renderers.ts';
-import { createLiveProgressView, createLogProgressView, type ProgressView } from '#deploy/report/progress.ts';
+import {
+  createLiveProgressView,
+  createLogProgressView,
+  type ProgressView,
+} from '#deploy/report/progress.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { runResultSentence } from '#deploy/report/verdict.ts';
 import { trackProgress } from '#deploy/run/waits/track-progress.ts';
@@ -23,11 +27,14 @@ import { Project } from '../e2e/project.ts';
 import { freePlace, Sandbox } from './sandbox.ts';
 
 const program = new Command('start').option('--keep', 'leave the cluster up until Ctrl-C');
-const { keep } = program.parse(processArgsWithSwallowedNpmFlags(program), { from: 'user' }).opts<{ keep?: boolean }>();
+const { keep } = program
+  .parse(processArgsWithSwallowedNpmFlags(program), { from: 'user' })
+  .opts<{ keep?: boolean }>();
 const { stdout } = process;
 const colour = stdout.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
 const write = (text: string) => void stdout.write(text);
-const heading = (text: string) => write(`\n${colour === 'always' ? styleText('bold', text) : text}\n`);
+const heading = (text: string) =>
+  write(`\n${colour === 'always' ? styleText('bold', text) : text}\n`);
 
 /** Root's password, for as long as this sandbox lives. */
 const PASSWORD = randomBytes(8).toString('hex');
@@ -79,7 +86,8 @@ async function deploy(project: Project): Promise<RunReport> {
 }
 
 async function play(sandbox: Sandbox, project: Project): Promise<void> {
-  const clusterYaml = () => withStarrocks(withoutFirewallLine(sandbox.clusterYaml()), { password: 'default' });
+  const clusterYaml = () =>
+    withStarrocks(withoutFirewallLine(sandbox.clusterYaml()), { password: 'default' });
   heading('cluster.yaml: three machines');
   write(
     clusterYaml()
@@ -103,11 +111,19 @@ async function play(sandbox: Sandbox, project: Project): Promise<void> {
 /** Gives the sandbox's folder the npm scripts of a repository. They run there, so they never see the clone's cluster. */
 function writeNpmScripts(project: Project): void {
   const clone = resolve(import.meta.dirname, '../..');
-  const sources = ['compiler/run.mjs', '.github/actions/deploy/src/main.ts'].map(path => join(clone, path));
+  const sources = ['compiler/run.mjs', '.github/actions/deploy/src/main.ts'].map(path =>
+    join(clone, path),
+  );
   const call = `STARROCKS_PASSWORD=${PASSWORD} SSH_PRIVATE_KEY="$(cat ${shellLine([project.keepKey()])})" ${shellLine(['node', ...sources])}`;
   const named = COMMANDS.filter(({ npmScriptDocs }) => npmScriptDocs !== undefined);
-  const scripts = { ...Object.fromEntries(named.map(({ name }) => [name, `${call} ${name}`])), repair: call };
-  writeFileSync(join(project.folder, 'package.json'), `${JSON.stringify({ private: true, scripts }, null, 2)}\n`);
+  const scripts = {
+    ...Object.fromEntries(named.map(({ name }) => [name, `${call} ${name}`])),
+    repair: call,
+  };
+  writeFileSync(
+    join(project.folder, 'package.json'),
+    `${JSON.stringify({ private: true, scripts }, null, 2)}\n`,
+  );
 }
 
 async function hold(sandbox: Sandbox, project: Project, port: number): Promise<void> {
@@ -124,7 +140,9 @@ StarRocks is simulated: it answers SHOW FRONTENDS and SHOW BACKENDS, but runs
 no queries. A MySQL client reaches it with:
   mysql -h ${host?.address} -P ${port} -u root -p${PASSWORD}
 `);
-  await new Promise<void>(done => process.once('SIGINT', () => done()).once('SIGTERM', () => done()));
+  await new Promise<void>(done =>
+    process.once('SIGINT', () => done()).once('SIGTERM', () => done()),
+  );
 }
 
 async function main(): Promise<void> {
@@ -132,7 +150,9 @@ async function main(): Promise<void> {
   const place = await freePlace(4);
   const port = 9030 + place.shift;
   if (place.shift > 0)
-    write(`Another program uses a port of StarRocks here, so this cluster has others: ${port} for MySQL.\n`);
+    write(
+      `Another program uses a port of StarRocks here, so this cluster has others: ${port} for MySQL.\n`,
+    );
   const sandbox = await Sandbox.start({
     version: RECOMMENDED_RELEASE,
     hosts: 3,

@@ -36,12 +36,18 @@ describe('simulated BEs of one FE', () => {
   afterEach(() => site.close());
 
   it('come alive whether they are added first or started first, also three at once', async () => {
-    const [one, two, three] = [1, 2, 3].map(number => site.machine(number)) as [Machine, Machine, Machine];
+    const [one, two, three] = [1, 2, 3].map(number => site.machine(number)) as [
+      Machine,
+      Machine,
+      Machine,
+    ];
     one.start('be');
     await addBackend(two);
     const before = await row(two);
     expect(
-      ['BePort', 'HttpPort', 'BrpcPort', 'LastStartTime', 'LastHeartbeat', 'StatusCode'].map(key => before[key]),
+      ['BePort', 'HttpPort', 'BrpcPort', 'LastStartTime', 'LastHeartbeat', 'StatusCode'].map(
+        key => before[key],
+      ),
     ).toEqual(['-1', '-1', '-1', 'NULL', 'NULL', 'CONNECTING']);
     await fe.sql(`ALTER SYSTEM DROP BACKEND "${two.heartbeat}"`);
     two.start('be');
@@ -55,8 +61,12 @@ describe('simulated BEs of one FE', () => {
       '8060',
       'OK',
     ]);
-    expect(await fe.get('/api/health')).toBe('{"online_backend_num":3,"total_backend_num":3,"status":"OK"}');
-    expect(one.read('be/storage/cluster_id')).toBe(`${(await fe.sql('SHOW FRONTENDS'))[0]?.['ClusterId']}-3.4.2`);
+    expect(await fe.get('/api/health')).toBe(
+      '{"online_backend_num":3,"total_backend_num":3,"status":"OK"}',
+    );
+    expect(one.read('be/storage/cluster_id')).toBe(
+      `${(await fe.sql('SHOW FRONTENDS'))[0]?.['ClusterId']}-3.4.2`,
+    );
   });
 
   it('catch up on the rows that were written while they were down', async () => {
@@ -80,17 +90,26 @@ describe('simulated BEs of one FE', () => {
     await fe.sql('ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "0")');
     late.start('be');
     await untilAlive(late);
-    const ofDatabase = (await fe.sql("SHOW PROC '/statistic'")).find(one => one['DbName']?.endsWith('write_check'));
-    expect([ofDatabase?.['UnhealthyTabletNum'], (await replicas())[0]]).toEqual(['1', 'version 2, 1 rows']);
+    const ofDatabase = (await fe.sql("SHOW PROC '/statistic'")).find(one =>
+      one['DbName']?.endsWith('write_check'),
+    );
+    expect([ofDatabase?.['UnhealthyTabletNum'], (await replicas())[0]]).toEqual([
+      '1',
+      'version 2, 1 rows',
+    ]);
     await fe.sql('ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "10000")');
-    await until('its replica is whole', async () => (await replicas()).every(one => one === 'version 3, 2 rows'));
+    await until('its replica is whole', async () =>
+      (await replicas()).every(one => one === 'version 3, 2 rows'),
+    );
     expect(await replicas()).toHaveLength(3);
   });
 
   it('create a table only with one BE per replica, and accept writes only while a majority of replicas is up', async () => {
     const [one, two] = [site.machine(1), site.machine(2)];
-    const create = () => sendWriteCheckStatement(sql, { kind: 'createRows', replicas: 2, backends: 2 }, 'root');
-    const write = (rowNumber: number) => sendWriteCheckStatement(sql, { kind: 'writeRow', rowNumber }, 'root');
+    const create = () =>
+      sendWriteCheckStatement(sql, { kind: 'createRows', replicas: 2, backends: 2 }, 'root');
+    const write = (rowNumber: number) =>
+      sendWriteCheckStatement(sql, { kind: 'writeRow', rowNumber }, 'root');
     one.start('be');
     await addBackend(one);
     await untilAlive(one);
@@ -142,7 +161,10 @@ describe('simulated BEs of one FE', () => {
       if ((seen['LastStartTime'] ?? '') > before) return true;
       await be.stop('be');
       be.start('be');
-      await until('a heartbeat has come', async () => (await row(be))['LastHeartbeat'] !== seen['LastHeartbeat']);
+      await until(
+        'a heartbeat has come',
+        async () => (await row(be))['LastHeartbeat'] !== seen['LastHeartbeat'],
+      );
       return false;
     });
     expect(new Set(alive)).toEqual(new Set(['true']));
@@ -207,14 +229,17 @@ describe('simulated tablets', () => {
     }
     await until('every BE holds its share', async () => {
       const rows = await fe.sql('SHOW BACKENDS');
-      const shared = rows.every(({ TabletNum }) => Number(TabletNum) >= 20 && Number(TabletNum) < 30);
+      const shared = rows.every(
+        ({ TabletNum }) => Number(TabletNum) >= 20 && Number(TabletNum) < 30,
+      );
       // The BE that was added last may still receive replicas that another one lacks.
       return rows.length === 4 && shared && (await unhealthy()) === 0;
     });
   });
   afterAll(() => site.close());
 
-  const decommission = (of: Machine): Promise<unknown> => fe.sql(`ALTER SYSTEM DECOMMISSION BACKEND "${of.heartbeat}"`);
+  const decommission = (of: Machine): Promise<unknown> =>
+    fe.sql(`ALTER SYSTEM DECOMMISSION BACKEND "${of.heartbeat}"`);
 
   it("are counted in the last row of SHOW PROC '/statistic'", async () => {
     const total = (await fe.sql("SHOW PROC '/statistic'")).at(-1);
@@ -223,12 +248,12 @@ describe('simulated tablets', () => {
         ' ',
       ),
     );
-    expect([total?.['DbId'], total?.['TabletNum'], total?.['ReplicaNum'], total?.['UnhealthyTabletNum']]).toEqual([
-      'Total',
-      '30',
-      '90',
-      '0',
-    ]);
+    expect([
+      total?.['DbId'],
+      total?.['TabletNum'],
+      total?.['ReplicaNum'],
+      total?.['UnhealthyTabletNum'],
+    ]).toEqual(['Total', '30', '90', '0']);
   });
 
   it('stay healthy while their BE is down and nobody writes', async () => {
@@ -244,10 +269,10 @@ describe('simulated tablets', () => {
     const be = site.machine(4);
     await fe.sql('ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "0")');
     await decommission(be);
-    expect([(await row(be))['SystemDecommissioned'], (await row(be))['ClusterDecommissioned']]).toEqual([
-      'true',
-      'false',
-    ]);
+    expect([
+      (await row(be))['SystemDecommissioned'],
+      (await row(be))['ClusterDecommissioned'],
+    ]).toEqual(['true', 'false']);
     await fe.sql(`CANCEL DECOMMISSION BACKEND "${be.heartbeat}"`);
     expect((await row(be))['SystemDecommissioned']).toBe('false');
     await fe.sql('ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "10000")');
@@ -271,8 +296,11 @@ describe('simulated tablets', () => {
     );
     const [database] = await fe.sql("SHOW PROC '/dbs'");
     const [table] = await fe.sql(`SHOW PROC '/dbs/${database?.['DbId']}'`);
-    const partitions = () => fe.sql(`SHOW PROC '/dbs/${database?.['DbId']}/${table?.['TableId']}/partitions'`);
-    expect(await partitions()).toMatchObject([{ PartitionName: 'orders', PartitionKey: '', ReplicationNum: '3' }]);
+    const partitions = () =>
+      fe.sql(`SHOW PROC '/dbs/${database?.['DbId']}/${table?.['TableId']}/partitions'`);
+    expect(await partitions()).toMatchObject([
+      { PartitionName: 'orders', PartitionKey: '', ReplicationNum: '3' },
+    ]);
     await fe.sql('ALTER TABLE shop.orders SET ("replication_num" = "2")');
     expect(await partitions()).toMatchObject([{ ReplicationNum: '2' }]);
     await decommission(be);
@@ -310,7 +338,10 @@ describe('a simulated BE without an FE', () => {
 
   it('refuses a storage folder that is not there', async () => {
     const [code, output] = await ended('storage_root_path = /no/such/folder,medium:SSD');
-    expect([code, output.includes('parse config storage path failed, path=/no/such/folder')]).toEqual([134, true]);
+    expect([
+      code,
+      output.includes('parse config storage path failed, path=/no/such/folder'),
+    ]).toEqual([134, true]);
   });
 
   it('refuses storage folders that belong to two different clusters', async () => {
@@ -318,7 +349,9 @@ describe('a simulated BE without an FE', () => {
     be.copy('be/storage', 'disk2');
     writeFileSync(be.path('disk1/cluster_id'), '1-3.3.15');
     writeFileSync(be.path('disk2/cluster_id'), '2-3.3.15');
-    const [code, output] = await ended(`storage_root_path = ${be.path('disk1')},medium:SSD;${be.path('disk2')}`);
+    const [code, output] = await ended(
+      `storage_root_path = ${be.path('disk1')},medium:SSD;${be.path('disk2')}`,
+    );
     expect([code, output.includes('multiple cluster ids is not equal')]).toEqual([134, true]);
     rmSync(be.path('disk1'), { recursive: true });
   });
@@ -337,7 +370,9 @@ describe('a simulated BE without an FE', () => {
 
   it('parses the be.conf keys of its release and ignores all other keys', async () => {
     await be.install('3.5.12');
-    expect((await ended('arrow_flight_port = none'))[1]).toContain("Invalid value of config 'arrow_flight_port'");
+    expect((await ended('arrow_flight_port = none'))[1]).toContain(
+      "Invalid value of config 'arrow_flight_port'",
+    );
     const seen: string[] = [];
     for (const [release, line] of [
       ['3.4.10', 'arrow_flight_port = none'],

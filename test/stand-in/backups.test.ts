@@ -17,7 +17,11 @@ beforeAll(async () => {
   await fe.sql('CREATE REPOSITORY store WITH BROKER ON LOCATION "hdfs://name-node/backups"');
 });
 afterAll(() => site.close());
-beforeEach(() => fe.sql('CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "1")'));
+beforeEach(() =>
+  fe.sql(
+    'CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "1")',
+  ),
+);
 
 const metric = async (of = fe) =>
   / ?starrocks_fe_unfinished_backup_job (\d+)/.exec((await of.get('/metrics')) ?? '')?.[1];
@@ -26,24 +30,38 @@ const hasState = (state: string, asked = fe) =>
   until(`the backup is ${state}`, async () => (await job(asked))['State'] === state);
 
 it('a simulated FE counts a backup as unfinished in its metrics until it succeeds, and still after it fails', async () => {
-  expect([await fe.sql('SHOW BACKUP'), await fe.sql('SHOW RESTORE'), await metric()]).toEqual([[], [], '0']);
+  expect([await fe.sql('SHOW BACKUP'), await fe.sql('SHOW RESTORE'), await metric()]).toEqual([
+    [],
+    [],
+    '0',
+  ]);
   await fe.sql('BACKUP SNAPSHOT sales.first TO store ON (orders)');
   await hasState('UPLOADING');
   expect(await metric()).toBe('1');
-  expect(await fe.sql("SHOW PROC '/tasks'")).toContainEqual({ TaskType: 'UPLOAD', FailedNum: '0', TotalNum: '1' });
+  expect(await fe.sql("SHOW PROC '/tasks'")).toContainEqual({
+    TaskType: 'UPLOAD',
+    FailedNum: '0',
+    TotalNum: '1',
+  });
   await hasState('FINISHED');
   expect(await metric()).toBe('0');
   await fe.sql('BACKUP SNAPSHOT sales.second TO store ON (orders)');
   await fe.sql('DROP TABLE IF EXISTS sales.orders FORCE');
   await hasState('CANCELLED');
   expect(await metric()).toBe('1');
-  expect(await fe.sql("SHOW PROC '/tasks'")).toContainEqual({ TaskType: 'UPLOAD', FailedNum: '0', TotalNum: '0' });
+  expect(await fe.sql("SHOW PROC '/tasks'")).toContainEqual({
+    TaskType: 'UPLOAD',
+    FailedNum: '0',
+    TotalNum: '0',
+  });
 });
 
 it('SHOW BACKUP lists backups only to users with REPOSITORY on SYSTEM and EXPORT on their tables', async () => {
   await fe.sql("CREATE USER deployer IDENTIFIED BY 'secret'");
   const login = { user: 'deployer', password: 'secret' };
-  expect(await fe.refusal('SHOW BACKUP', login)).toMatch(/^ERROR 5203 .* the REPOSITORY privilege\(s\) on SYSTEM/);
+  expect(await fe.refusal('SHOW BACKUP', login)).toMatch(
+    /^ERROR 5203 .* the REPOSITORY privilege\(s\) on SYSTEM/,
+  );
   await fe.sql('GRANT REPOSITORY ON SYSTEM TO USER deployer');
   expect(await fe.sql('SHOW BACKUP', login)).toEqual([]);
   await fe.sql('GRANT EXPORT ON ALL TABLES IN DATABASE sales TO USER deployer');
@@ -75,10 +93,14 @@ describe('a simulated backup repository in an S3 bucket', () => {
 
   it('takes a backup of a whole database, and refuses a snapshot name that exists already', async () => {
     await fe.sql('BACKUP SNAPSHOT `sales`.`whole` TO `bucket`');
-    expect(await fe.refusal('BACKUP SNAPSHOT sales.other TO bucket')).toContain('Can only run one backup or restore');
+    expect(await fe.refusal('BACKUP SNAPSHOT sales.other TO bucket')).toContain(
+      'Can only run one backup or restore',
+    );
     expect(await fe.refusal('DROP REPOSITORY bucket')).toContain('Can not drop it');
     await hasState('FINISHED');
-    expect(await fe.refusal('BACKUP SNAPSHOT sales.whole TO bucket')).toContain("'whole' already exist in repository");
+    expect(await fe.refusal('BACKUP SNAPSHOT sales.whole TO bucket')).toContain(
+      "'whole' already exist in repository",
+    );
     expect(await fe.sql("SHOW SNAPSHOT ON bucket WHERE SNAPSHOT = 'whole'")).toMatchObject([
       { Timestamp: expect.stringMatching(/^\d{4}(-\d\d){5}-\d{3}$/), Status: 'OK' },
     ]);
@@ -89,15 +111,21 @@ describe('a simulated backup repository in an S3 bucket', () => {
       fe.sql(
         "SELECT PARTITION_ID, VISIBLE_VERSION, VISIBLE_VERSION_TIME FROM information_schema.partitions_meta WHERE DB_NAME = 'lab'",
       );
-    const filled = async (table: string) => (await fe.sql(`SELECT COUNT(g) AS filled FROM ${table}`))[0]?.['filled'];
+    const filled = async (table: string) =>
+      (await fe.sql(`SELECT COUNT(g) AS filled FROM ${table}`))[0]?.['filled'];
     await fe.sql('CREATE DATABASE lab');
     await fe.sql('CREATE TABLE lab.gen (id BIGINT) PROPERTIES ("replication_num" = "1")');
     await fe.sql('INSERT INTO lab.gen VALUES (7)');
     await fe.sql('ALTER TABLE lab.gen ADD COLUMN g BIGINT AS id + 1');
     await fe.sql('BACKUP SNAPSHOT lab.gen TO bucket');
-    await until('the backup ends', async () => (await fe.sql('SHOW BACKUP FROM lab'))[0]?.['State'] === 'FINISHED');
+    await until(
+      'the backup ends',
+      async () => (await fe.sql('SHOW BACKUP FROM lab'))[0]?.['State'] === 'FINISHED',
+    );
     s3.lose(/__ss_gen\/.*\.dcgs_snapshot\./);
-    const [{ Timestamp: time } = {}] = await fe.sql("SHOW SNAPSHOT ON bucket WHERE SNAPSHOT = 'gen'");
+    const [{ Timestamp: time } = {}] = await fe.sql(
+      "SHOW SNAPSHOT ON bucket WHERE SNAPSHOT = 'gen'",
+    );
     await fe.sql(
       `RESTORE SNAPSHOT lab.gen FROM bucket ON (gen AS back) PROPERTIES ('backup_timestamp' = '${time}', 'replication_num' = '1')`,
     );
@@ -106,14 +134,20 @@ describe('a simulated backup repository in an S3 bucket', () => {
     const [original = {}, copy = {}] = await partitions();
     const jobId = Number((await restore())['JobId']);
     expect([original, copy].map(row => Number(row['PARTITION_ID']) > jobId)).toEqual([false, true]);
-    expect(copy).toMatchObject({ VISIBLE_VERSION: '2', VISIBLE_VERSION_TIME: original['VISIBLE_VERSION_TIME'] });
+    expect(copy).toMatchObject({
+      VISIBLE_VERSION: '2',
+      VISIBLE_VERSION_TIME: original['VISIBLE_VERSION_TIME'],
+    });
     expect([await filled('lab.gen'), await filled('lab.back')]).toEqual(['1', '0']);
 
     await fe.sql('ALTER TABLE lab.back DROP COLUMN g');
     expect(await fe.sql('DESC `lab`.`back`')).toMatchObject([{ Field: 'id' }]);
     await fe.sql('TRUNCATE TABLE lab.gen');
     const [emptied = {}, altered] = await partitions();
-    expect([emptied['VISIBLE_VERSION'], emptied['PARTITION_ID'] === original['PARTITION_ID']]).toEqual(['1', false]);
+    expect([
+      emptied['VISIBLE_VERSION'],
+      emptied['PARTITION_ID'] === original['PARTITION_ID'],
+    ]).toEqual(['1', false]);
     expect(altered).toEqual(copy);
     await fe.sql('DROP DATABASE IF EXISTS lab FORCE');
   });
@@ -121,9 +155,15 @@ describe('a simulated backup repository in an S3 bucket', () => {
   it('holds the same files as a real repository, and a restore hangs if a data file is lost', async () => {
     await fe.sql('INSERT INTO sales.orders VALUES (7)');
     await fe.sql('BACKUP SNAPSHOT sales.rows TO bucket PROPERTIES ("timeout" = "600")');
-    expect(await job()).toMatchObject({ JobId: '-1', BackupObjs: '[sales.orders AS orders]', Timeout: '600' });
+    expect(await job()).toMatchObject({
+      JobId: '-1',
+      BackupObjs: '[sales.orders AS orders]',
+      Timeout: '600',
+    });
     await hasState('FINISHED');
-    const files = s3.objects().flatMap(name => /__ss_rows\/(.*)\.[\da-f]{32}\._S3rver_object$/.exec(name)?.[1] ?? []);
+    const files = s3
+      .objects()
+      .flatMap(name => /__ss_rows\/(.*)\.[\da-f]{32}\._S3rver_object$/.exec(name)?.[1] ?? []);
     const tablet = '__ss_content/__db_0/__tbl_0/__part_0/__idx_0/__0';
     expect(files.map(name => name.replace(/\d[\da-f-]*/g, '0')).toSorted()).toEqual([
       '__info_0',
@@ -132,7 +172,9 @@ describe('a simulated backup repository in an S3 bucket', () => {
       `${tablet}/0.hdr`,
       `${tablet}/0_0.dat`,
     ]);
-    const [{ Timestamp: time } = {}] = await fe.sql("SHOW SNAPSHOT ON bucket WHERE SNAPSHOT = 'rows'");
+    const [{ Timestamp: time } = {}] = await fe.sql(
+      "SHOW SNAPSHOT ON bucket WHERE SNAPSHOT = 'rows'",
+    );
     const properties = `PROPERTIES ('backup_timestamp' = '${time}', 'replication_num' = '1')`;
     const restore = async () => (await fe.sql('SHOW RESTORE FROM sales'))[0] ?? {};
     await fe.sql(`RESTORE SNAPSHOT sales.rows FROM bucket ON (orders AS back) ${properties}`);
@@ -141,7 +183,10 @@ describe('a simulated backup repository in an S3 bucket', () => {
     s3.lose(/\.dat\./);
     await fe.sql(`RESTORE SNAPSHOT sales.rows FROM bucket ON (orders AS back) ${properties}`);
     await until('a task has failed', async () => (await restore())['TaskErrMsg'] !== '');
-    expect(await restore()).toMatchObject({ State: 'COMMITTING', TaskErrMsg: expect.stringContaining('No such file') });
+    expect(await restore()).toMatchObject({
+      State: 'COMMITTING',
+      TaskErrMsg: expect.stringContaining('No such file'),
+    });
     await fe.sql('CANCEL RESTORE FROM sales');
   });
 
@@ -149,9 +194,15 @@ describe('a simulated backup repository in an S3 bucket', () => {
     await fe.sql('BACKUP SNAPSHOT sales.refused TO bucket');
     await s3.stop();
     await until('a task has failed', async () => (await job())['TaskErrMsg'] !== '');
-    expect(await job()).toMatchObject({ State: 'UPLOADING', TaskErrMsg: expect.stringContaining('refused') });
+    expect(await job()).toMatchObject({
+      State: 'UPLOADING',
+      TaskErrMsg: expect.stringContaining('refused'),
+    });
     await fe.sql('CANCEL BACKUP FROM `sales`');
-    expect(await job()).toMatchObject({ State: 'CANCELLED', Status: '[COMMON_ERROR, msg: user cancelled]' });
+    expect(await job()).toMatchObject({
+      State: 'CANCELLED',
+      Status: '[COMMON_ERROR, msg: user cancelled]',
+    });
   });
 });
 

@@ -8,7 +8,8 @@ import { openSite, type Site, until } from './machine.ts';
 const root = mkdtempSync(join(tmpdir(), 'stand-in-names-'));
 let site: Site;
 
-const knows = (...lines: readonly string[]): void => writeFileSync(join(root, 'etc/hosts'), `${lines.join('\n')}\n`);
+const knows = (...lines: readonly string[]): void =>
+  writeFileSync(join(root, 'etc/hosts'), `${lines.join('\n')}\n`);
 
 beforeAll(async () => {
   mkdirSync(join(root, 'etc'));
@@ -35,14 +36,21 @@ it('a simulated FE in FQDN mode registers under its host name and keeps that nam
 
 it.each([
   ['by address', ['--host_type', 'IP'], ['db-1.internal']],
-  ['with a short name before the registered one', ['--host_type', 'FQDN'], ['db-1', 'db-1.internal']],
+  [
+    'with a short name before the registered one',
+    ['--host_type', 'FQDN'],
+    ['db-1', 'db-1.internal'],
+  ],
   ['without a name for its address', ['--host_type', 'FQDN'], []],
-])('a simulated FE that is registered by host name exits when started %s', async (_what, options, names) => {
-  knows(`${first().address} ${names.join(' ')}`);
-  const fe = first().start('fe', options);
-  expect(await fe.exited).toBe(255);
-  expect(fe.output).toContain('current node is not added to the cluster, will exit');
-});
+])(
+  'a simulated FE that is registered by host name exits when started %s',
+  async (_what, options, names) => {
+    knows(`${first().address} ${names.join(' ')}`);
+    const fe = first().start('fe', options);
+    expect(await fe.exited).toBe(255);
+    expect(fe.output).toContain('current node is not added to the cluster, will exit');
+  },
+);
 
 it('a simulated BE can be registered under any host name of its address, and is dead under an unknown name', async () => {
   knows(`${first().address} db-1.internal be-1.internal`, '127.9.9.9 other.internal');

@@ -31,7 +31,13 @@ afterAll(() => site.close());
 
 it('the simulated mysql client prints tab-separated rows in batch mode, like the real one', () => {
   expect(mysql('--batch', '-e', 'SELECT 1')).toEqual({ code: 0, out: '1\n1\n', err: '' });
-  const rows = mysql('--batch', '--skip-column-names', '--connect-timeout=2', '-e', 'SHOW FRONTENDS');
+  const rows = mysql(
+    '--batch',
+    '--skip-column-names',
+    '--connect-timeout=2',
+    '-e',
+    'SHOW FRONTENDS',
+  );
   expect(rows.out.split('\t').slice(1, 3)).toEqual([fe.address, '9010']);
   expect(rows.out.split('\n').length).toBe(2);
   expect(mysql('-N', '-B', '-e', 'SELECT 1; SELECT 2').out).toBe('1\n2\n');
@@ -52,8 +58,12 @@ it('the simulated mysql client prints errors like the real one and exits with 1'
     out: '',
     err: `ERROR 2003 (HY000): Can't connect to MySQL server on '${fe.address}:9031' (111)\n`,
   });
-  const wrong = run('mysql', ['-h', fe.address, '-P', '9030', '-u', 'root', '-e', 'SELECT 1'], { MYSQL_PWD: 'wrong' });
-  expect(wrong.err).toBe("ERROR 1045 (28000): Access denied for user 'root' (using password: YES)\n");
+  const wrong = run('mysql', ['-h', fe.address, '-P', '9030', '-u', 'root', '-e', 'SELECT 1'], {
+    MYSQL_PWD: 'wrong',
+  });
+  expect(wrong.err).toBe(
+    "ERROR 1045 (28000): Access denied for user 'root' (using password: YES)\n",
+  );
 });
 
 it('the simulated curl makes HTTP requests and has the exit codes of the real one', () => {
@@ -68,7 +78,11 @@ it('the simulated curl makes HTTP requests and has the exit codes of the real on
     out: '',
     err: 'curl: (22) The requested URL returned error: 404\n',
   });
-  expect(run('curl', ['-fs', '--max-time', '2', `http://${fe.address}:1/`])).toEqual({ code: 7, out: '', err: '' });
+  expect(run('curl', ['-fs', '--max-time', '2', `http://${fe.address}:1/`])).toEqual({
+    code: 7,
+    out: '',
+    err: '',
+  });
   expect(run('curl', ['-s', '-o', fe.path('health'), `${url}/api/health`]).out).toBe('');
   expect(fe.read('health')).toContain('"status":"OK"');
 });
@@ -86,5 +100,7 @@ it('the simulated curl and mysql map localhost to HOST_IP when STARROCKS_LOCALHO
   const env = { STARROCKS_LOCALHOST: '1', HOST_IP: fe.address };
   expect(run('curl', ['-f', 'http://localhost:8030/api/bootstrap'], env).code).toBe(0);
   expect(run('curl', ['-fs', 'http://localhost:8030/api/bootstrap']).code).toBe(7);
-  expect(run('mysql', ['-h', 'localhost', '-P', '9030', '-N', '-e', 'SELECT 1'], env).out).toBe('1\n');
+  expect(run('mysql', ['-h', 'localhost', '-P', '9030', '-N', '-e', 'SELECT 1'], env).out).toBe(
+    '1\n',
+  );
 });

@@ -13,8 +13,10 @@ async function row(of: Machine, asked = fe): Promise<Row> {
   return found;
 }
 
-const add = (of: Machine): Promise<unknown> => fe.sql(`ALTER SYSTEM ADD COMPUTE NODE "${of.heartbeat}"`);
-const drop = (of: Machine): Promise<unknown> => fe.sql(`ALTER SYSTEM DROP COMPUTE NODE "${of.heartbeat}"`);
+const add = (of: Machine): Promise<unknown> =>
+  fe.sql(`ALTER SYSTEM ADD COMPUTE NODE "${of.heartbeat}"`);
+const drop = (of: Machine): Promise<unknown> =>
+  fe.sql(`ALTER SYSTEM DROP COMPUTE NODE "${of.heartbeat}"`);
 
 const untilAlive = (of: Machine): Promise<Row> =>
   until(`${of.address} is alive`, async () => {
@@ -24,10 +26,24 @@ const untilAlive = (of: Machine): Promise<Row> =>
 
 it.each([
   ['3.3.2', 'CpuCores NumRunningQueries MemUsedPct CpuUsedPct DataCacheMetrics HasStoragePath'],
-  ['3.3.15', 'CpuCores MemLimit NumRunningQueries MemUsedPct CpuUsedPct DataCacheMetrics HasStoragePath'],
-  ['3.4.0', 'CpuCores MemLimit NumRunningQueries MemUsedPct CpuUsedPct DataCacheMetrics HasStoragePath StatusCode'],
+  [
+    '3.3.15',
+    'CpuCores MemLimit NumRunningQueries MemUsedPct CpuUsedPct DataCacheMetrics HasStoragePath',
+  ],
+  [
+    '3.4.0',
+    'CpuCores MemLimit NumRunningQueries MemUsedPct CpuUsedPct DataCacheMetrics HasStoragePath StatusCode',
+  ],
 ])('SHOW COMPUTE NODES has the columns of StarRocks %s', (release, last) => {
-  const viewer = { release, time_zone: 'UTC', cluster_id: '7', host: '', http_port: 0, journal_index: 0, leader: null };
+  const viewer = {
+    release,
+    time_zone: 'UTC',
+    cluster_id: '7',
+    host: '',
+    http_port: 0,
+    journal_index: 0,
+    leader: null,
+  };
   const first =
     'ComputeNodeId IP HeartbeatPort BePort HttpPort BrpcPort LastStartTime LastHeartbeat Alive SystemDecommissioned ClusterDecommissioned ErrMsg Version';
   expect(computeNodeRows(emptyState, viewer).columns.join(' ')).toBe(`${first} ${last}`);
@@ -40,7 +56,12 @@ describe('simulated compute nodes beside three BEs', () => {
 
   beforeAll(async () => {
     site = await openSite(180, '4.1.8');
-    [fe, follower, node, other] = [site.machine(1), site.machine(2), site.machine(4), site.machine(5)];
+    [fe, follower, node, other] = [
+      site.machine(1),
+      site.machine(2),
+      site.machine(4),
+      site.machine(5),
+    ];
     await bootstrap(site, 2);
     for (const be of [1, 2, 3].map(number => site.machine(number))) {
       be.start('be');
@@ -56,12 +77,12 @@ describe('simulated compute nodes beside three BEs', () => {
   it('are shown as CONNECTING when added, and alive after their first heartbeat', async () => {
     await add(node);
     const before = await row(node);
-    expect([before['StatusCode'], before['BePort'], before['HttpPort'], before['LastStartTime']]).toEqual([
-      'CONNECTING',
-      '-1',
-      '-1',
-      'NULL',
-    ]);
+    expect([
+      before['StatusCode'],
+      before['BePort'],
+      before['HttpPort'],
+      before['LastStartTime'],
+    ]).toEqual(['CONNECTING', '-1', '-1', 'NULL']);
     const begun = Date.now();
     node.start('cn');
     const after = await untilAlive(node);
@@ -88,15 +109,21 @@ describe('simulated compute nodes beside three BEs', () => {
     expect((await row(node))['StatusCode']).toBe('DISCONNECTED');
     const total = (await fe.sql("SHOW PROC '/statistic'")).at(-1);
     expect([total?.['ReplicaNum'], total?.['UnhealthyTabletNum']]).toEqual(['90', '0']);
-    expect(await fe.get('/api/health')).toBe('{"online_backend_num":3,"total_backend_num":3,"status":"OK"}');
-    expect(await fe.get('/metrics')).toContain('\nnode_info{type="cn_node_num", state="total"} 1\n');
+    expect(await fe.get('/api/health')).toBe(
+      '{"online_backend_num":3,"total_backend_num":3,"status":"OK"}',
+    );
+    expect(await fe.get('/metrics')).toContain(
+      '\nnode_info{type="cn_node_num", state="total"} 1\n',
+    );
     node.start('cn');
     await untilAlive(node);
     const settings = await fe.sql(
       'SELECT BE_ID, NAME, VALUE, `DEFAULT` FROM information_schema.be_configs WHERE VALUE <> `DEFAULT` LIMIT 99',
     );
     expect(new Set(settings.map(({ BE_ID }) => BE_ID)).size).toBe(3);
-    expect(await fe.refusal(`SHOW PROC '/backends/${id}'`)).toContain(`Backend[${id}] does not exist.`);
+    expect(await fe.refusal(`SHOW PROC '/backends/${id}'`)).toContain(
+      `Backend[${id}] does not exist.`,
+    );
   });
 
   it('show a newer LastStartTime after a restart, and stay alive', async () => {
@@ -154,7 +181,9 @@ describe('simulated compute nodes beside three BEs', () => {
         `compute node does not exists[${be.heartbeat}]`,
       ].map(text => `ERROR 1064 (HY000): ${text}`),
     );
-    expect(await fe.refusal(`ALTER SYSTEM DROP COMPUTE NODE "${node.heartbeat}" FORCE`)).toContain('syntax error');
+    expect(await fe.refusal(`ALTER SYSTEM DROP COMPUTE NODE "${node.heartbeat}" FORCE`)).toContain(
+      'syntax error',
+    );
     expect((await fe.sql('SHOW COMPUTE NODES')).map(({ IP }) => IP)).toEqual([node.address]);
   });
 
@@ -227,7 +256,10 @@ describe('a single simulated compute node', () => {
     await bootstrap(site, 1);
     node.start('cn');
     await fe.sql(`ALTER SYSTEM ADD BACKEND "${node.heartbeat}"`);
-    await until('the leader takes it for a BE', async () => (await fe.backend(node))?.['Alive'] === 'true');
+    await until(
+      'the leader takes it for a BE',
+      async () => (await fe.backend(node))?.['Alive'] === 'true',
+    );
     expect(node.read('be/storage/cluster_id')).toBe('');
   });
 });

@@ -15,7 +15,8 @@ beforeEach(async () => {
 });
 afterEach(() => site.close());
 
-const feConf = (machine: Machine, line: string): void => appendFileSync(machine.path('fe/conf/fe.conf'), `${line}\n`);
+const feConf = (machine: Machine, line: string): void =>
+  appendFileSync(machine.path('fe/conf/fe.conf'), `${line}\n`);
 
 it('a simulated FE exits if a numeric key of fe.conf has a value that is not a number', async () => {
   feConf(one, 'heartbeat_timeout_second = 5s');
@@ -34,7 +35,10 @@ it('a simulated FE with ssl_force_secure_transport refuses plain-text clients on
     answers.push(await one.refusal('SELECT 1'));
     await one.kill('fe');
   }
-  expect(answers).toEqual(['it succeeded', 'ERROR 5205 (HY000): Connections using insecure transport are prohibited']);
+  expect(answers).toEqual([
+    'it succeeded',
+    'ERROR 5205 (HY000): Connections using insecure transport are prohibited',
+  ]);
 });
 
 it("a simulated FE with a keystore accepts a TLS login from the deploy's SQL client", async () => {
@@ -53,7 +57,12 @@ it("a simulated FE with a keystore accepts a TLS login from the deploy's SQL cli
     new Promise((resolve, reject) => {
       const socket = connect(9030, one.address, () => resolve(socket)).once('error', reject);
     });
-  const { sql } = await logInToFe({ connect: dial, user: 'root', password: null, timeoutMs: 20_000 });
+  const { sql } = await logInToFe({
+    connect: dial,
+    user: 'root',
+    password: null,
+    timeoutMs: 20_000,
+  });
   expect((await sql.query('SHOW FRONTENDS')).map(row => row['IP'])).toEqual([one.address]);
   sql.close();
 });
@@ -62,7 +71,8 @@ it('a simulated FE with enable_http_auth demands a login for health checks, and 
   for (const number of [1, 2]) feConf(site.machine(number), 'enable_http_auth = true');
   one.startFe();
   const status = async (headers = {}) =>
-    (await fetch(`http://${one.address}:8030/api/bootstrap`, { headers }).catch(() => null))?.status;
+    (await fetch(`http://${one.address}:8030/api/bootstrap`, { headers }).catch(() => null))
+      ?.status;
   await until('it answers', async () => (await status()) === 401);
   expect(await status({ authorization: `Basic ${btoa('root:')}` })).toBe(200);
   expect(await status({ authorization: `Basic ${btoa('root:wrong')}` })).toBe(401);
@@ -75,7 +85,9 @@ it('a simulated FE with enable_http_auth demands a login for health checks, and 
 it('a simulated leader hands over and exits with 0 on SIGUSR1, if enough followers are left', async () => {
   await bootstrap(site, 3);
   const all = [1, 2, 3].map(number => site.machine(number));
-  await until('all are alive', async () => (await one.sql('SHOW FRONTENDS')).every(row => row['Alive'] === 'true'));
+  await until('all are alive', async () =>
+    (await one.sql('SHOW FRONTENDS')).every(row => row['Alive'] === 'true'),
+  );
   one.signal('fe', 'SIGUSR1');
   const next = await until('another one leads', async () => {
     const leader = await leaderOf(site.machine(2), all);

@@ -13,7 +13,9 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 it('the simulated BE image holds the programs of the real BE image and no FE files', () => {
-  const names = execFileSync('tar', ['-tf', join(folder, 'be.tar')], { encoding: 'utf8' }).split('\n');
+  const names = execFileSync('tar', ['-tf', join(folder, 'be.tar')], { encoding: 'utf8' }).split(
+    '\n',
+  );
   for (const name of ['bash', 'mysql', 'curl', 'timeout', 'awk', 'sed', 'grep', 'env']) {
     expect(names).toContain(`./usr/bin/${name}`);
   }
@@ -35,14 +37,22 @@ it('the simulated BE image contains every shared library that its programs need'
       encoding: 'utf8',
     },
   ).trim();
-  const libraries = execFileSync('find', [join(folder, 'usr/lib'), '-name', '*.so*', '-printf', '%h\n'], {
-    encoding: 'utf8',
-  });
+  const libraries = execFileSync(
+    'find',
+    [join(folder, 'usr/lib'), '-name', '*.so*', '-printf', '%h\n'],
+    {
+      encoding: 'utf8',
+    },
+  );
   const path = [...new Set(libraries.trim().split('\n'))].join(':');
   const run = (program: string, ...args: readonly string[]): string =>
-    execFileSync(loader, ['--inhibit-cache', '--library-path', path, resolve(folder, 'usr/bin', program), ...args], {
-      encoding: 'utf8',
-    }).trim();
+    execFileSync(
+      loader,
+      ['--inhibit-cache', '--library-path', path, resolve(folder, 'usr/bin', program), ...args],
+      {
+        encoding: 'utf8',
+      },
+    ).trim();
   expect(run(process.execPath, '--version')).toBe(process.version);
   expect(run('bash', '-c', 'echo $((1+1))')).toBe('2');
 });

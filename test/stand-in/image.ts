@@ -27,8 +27,15 @@ const welcome =
  *
  * Of Node it has only the libraries. Node itself is nine tenths of an image, so a lab shares one file among all engines.
  */
-export async function buildImageTar(kind: Kind, outFile: string, options: { readonly version: string }): Promise<void> {
-  const programs = [...needed.split(' '), ...welcome.split(' ').filter(name => which(name) !== null)];
+export async function buildImageTar(
+  kind: Kind,
+  outFile: string,
+  options: { readonly version: string },
+): Promise<void> {
+  const programs = [
+    ...needed.split(' '),
+    ...welcome.split(' ').filter(name => which(name) !== null),
+  ];
   await buildTar(outFile, ['node', ...programs], async root => {
     const bundles = await buildStandIn(join(root, '../bundles'));
     installKind(join(root, 'opt/starrocks'), kind, options.version, bundles);
@@ -76,7 +83,8 @@ function skeleton(root: string): void {
   ]) {
     mkdirSync(join(root, folder), { recursive: true });
   }
-  for (const folder of ['bin', 'sbin', 'lib', 'lib64']) symlinkSync(`usr/${folder}`, join(root, folder));
+  for (const folder of ['bin', 'sbin', 'lib', 'lib64'])
+    symlinkSync(`usr/${folder}`, join(root, folder));
   chmodSync(join(root, 'tmp'), 0o1777);
   writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0:root:/root:/bin/bash\n');
   writeFileSync(join(root, 'etc/group'), 'root:x:0:\n');
@@ -91,7 +99,8 @@ function copyPrograms(root: string, names: readonly string[]): void {
     copyFileSync(real, join(root, 'usr/bin', name));
     chmodSync(join(root, 'usr/bin', name), 0o755);
   };
-  for (const name of names) add(name, name === 'node' ? process.execPath : (which(name) ?? missing(name)));
+  for (const name of names)
+    add(name, name === 'node' ? process.execPath : (which(name) ?? missing(name)));
   const libraries = librariesOf(programs);
   for (const library of [...libraries, ...resolvers(libraries)]) copyLibrary(root, library);
 }
@@ -101,14 +110,22 @@ function missing(name: string): never {
 }
 
 function which(name: string): string | null {
-  const folders = ['/usr/bin', '/bin', '/usr/sbin', '/sbin', ...(process.env['PATH'] ?? '').split(':')];
+  const folders = [
+    '/usr/bin',
+    '/bin',
+    '/usr/sbin',
+    '/sbin',
+    ...(process.env['PATH'] ?? '').split(':'),
+  ];
   return folders.map(folder => join(folder, name)).find(path => existsSync(path)) ?? null;
 }
 
 /** Returns the libraries of all these programs. Some are scripts, which have none. */
 function librariesOf(paths: readonly string[]): ReadonlySet<string> {
   const { stdout } = spawnSync('ldd', paths, { encoding: 'utf8' });
-  return new Set([...stdout.matchAll(/(?:=>\s*|^\s*)(\/\S+)\s+\(0x/gm)].map(([, path = '']) => path));
+  return new Set(
+    [...stdout.matchAll(/(?:=>\s*|^\s*)(\/\S+)\s+\(0x/gm)].map(([, path = '']) => path),
+  );
 }
 
 /** The C library loads name resolution at run time, so ldd does not list it. */

@@ -1,4 +1,13 @@
-import { chmodSync, copyFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildStandIn, type StandInBundles } from './build.ts';
@@ -44,7 +53,12 @@ function install(root: string, version: string, bundles: StandInBundles): void {
 }
 
 /** `<root>/fe` or `<root>/be` only, the latter with the link `cn` that the images have. */
-export function installKind(root: string, kind: Kind, version: string, bundles: StandInBundles): void {
+export function installKind(
+  root: string,
+  kind: Kind,
+  version: string,
+  bundles: StandInBundles,
+): void {
   const home = join(root, kind);
   for (const folder of ['bin', 'conf', 'lib', 'log', kind === 'fe' ? 'meta' : 'storage']) {
     mkdirSync(join(home, folder), { recursive: true });

@@ -13,7 +13,10 @@ afterEach(() => site.close());
 async function started(release: string): Promise<Running> {
   await one.install(release);
   const fe = one.startFe();
-  await until('it is ready', async () => (await one.isReady()) && fe.output.includes('FE started successfully'));
+  await until(
+    'it is ready',
+    async () => (await one.isReady()) && fe.output.includes('FE started successfully'),
+  );
   return fe;
 }
 
@@ -22,7 +25,8 @@ it('the log of a simulated FE begins with about a hundred lines of XML, then has
   const xml = lines.filter(line => /^\s*<.*>\s*$/.test(line));
   expect(xml.length).toBeGreaterThan(90);
   expect(xml.length).toBeLessThan(130);
-  const line = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}Z (?:INFO|WARN) \([^)]+\) \[([\w.]+)\(\):\d+\] \S/;
+  const line =
+    /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}Z (?:INFO|WARN) \([^)]+\) \[([\w.]+)\(\):\d+\] \S/;
   const places = lines.flatMap(text => line.exec(text)?.[1] ?? []);
   expect(places[0]).toBe('StarRocksFE.start');
   expect(places).toContain('NodeMgr.getClusterIdAndRoleOnStartup');
@@ -35,7 +39,9 @@ it.each([
 ])('a simulated BE logs %s', async (_, args, expected) => {
   const be = one.start('be', args);
   await until('it is up', async () =>
-    `${be.output}${one.has('be/log/be.INFO') ? one.read('be/log/be.INFO') : ''}`.includes('BE started successfully'),
+    `${be.output}${one.has('be/log/be.INFO') ? one.read('be/log/be.INFO') : ''}`.includes(
+      'BE started successfully',
+    ),
   );
   expect([be.output !== '', one.has('be/log/be.INFO'), one.has('be/log/be.out')]).toEqual(expected);
 });
@@ -50,7 +56,10 @@ it('a simulated FE shows a new password in the audit log from 4.0 on, and masks 
     await one.kill('fe');
     one.aside('fe', 'meta');
   }
-  expect(seen).toEqual(["SET PASSWORD = PASSWORD('***')", "SET PASSWORD = PASSWORD('it is secret')"]);
+  expect(seen).toEqual([
+    "SET PASSWORD = PASSWORD('***')",
+    "SET PASSWORD = PASSWORD('it is secret')",
+  ]);
 });
 
 it('a simulated FE accepts SET PASSWORD with a hash, so the plain password never reaches the log', async () => {

@@ -1,5 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -47,7 +56,11 @@ export interface Site {
  *
  * @param env environment of every process
  */
-export async function openSite(block: number, release: string, env: NodeJS.ProcessEnv = {}): Promise<Site> {
+export async function openSite(
+  block: number,
+  release: string,
+  env: NodeJS.ProcessEnv = {},
+): Promise<Site> {
   const folder = mkdtempSync(join(tmpdir(), 'stand-in-site-'));
   const bundles = await buildStandIn(join(folder, 'bundles'));
   const machines = new Map<number, Machine>();
@@ -59,7 +72,9 @@ export async function openSite(block: number, release: string, env: NodeJS.Proce
   return {
     machine: number => machines.get(number) ?? fail(`no machine ${number}`),
     close: async () => {
-      await Promise.all([...machines.values()].flatMap(machine => programs.map(one => machine.kill(one))));
+      await Promise.all(
+        [...machines.values()].flatMap(machine => programs.map(one => machine.kill(one))),
+      );
       rmSync(folder, { recursive: true });
     },
   };
@@ -93,25 +108,30 @@ export class Machine {
 
   async install(release: string): Promise<void> {
     await installStandIn(this.root, { version: release, bundles: this.#bundles });
-    for (const kind of programs) writeFileSync(join(this.root, kind, 'conf', `${kind}.conf`), conf[kind]);
+    for (const kind of programs)
+      writeFileSync(join(this.root, kind, 'conf', `${kind}.conf`), conf[kind]);
   }
 
   /** Starts a process; it runs on until stopped, killed or ended by itself. */
   start(kind: Program, args: readonly string[] = [], env: NodeJS.ProcessEnv = {}): Running {
     const script = join(this.root, kind, 'bin', `start_${kind}.sh`);
-    const child = spawn('bash', [script, ...(args.includes('--to-file') ? [] : ['--logconsole', ...args])], {
-      env: {
-        PATH: process.env['PATH'],
-        HOST_IP: this.address,
-        FE_QUERY_PORT: '9030',
-        STANDIN_NODE: process.execPath,
-        STANDIN_SPEED: '20',
-        STANDIN_START_MS: '150',
-        ...this.#env,
-        ...env,
+    const child = spawn(
+      'bash',
+      [script, ...(args.includes('--to-file') ? [] : ['--logconsole', ...args])],
+      {
+        env: {
+          PATH: process.env['PATH'],
+          HOST_IP: this.address,
+          FE_QUERY_PORT: '9030',
+          STANDIN_NODE: process.execPath,
+          STANDIN_SPEED: '20',
+          STANDIN_START_MS: '150',
+          ...this.#env,
+          ...env,
+        },
+        stdio: ['ignore', 'pipe', 'pipe'],
       },
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
+    );
     const running = new Running(child);
     this.#processes.set(kind, running);
     return running;
@@ -174,7 +194,10 @@ export class Machine {
     connection.on('error', () => {});
     try {
       for (const first of login.first ?? []) await connection.query(first);
-      const [rows] = await connection.query<RowDataPacket[]>({ sql: statement, timeout: login.limit ?? 8000 });
+      const [rows] = await connection.query<RowDataPacket[]>({
+        sql: statement,
+        timeout: login.limit ?? 8000,
+      });
       return (Array.isArray(rows) ? rows : []) as Row[];
     } finally {
       connection.destroy();
@@ -186,7 +209,11 @@ export class Machine {
     try {
       await this.sql(statement, login);
     } catch (error) {
-      const { errno, sqlState, message } = error as { errno: number; sqlState?: string; message: string };
+      const { errno, sqlState, message } = error as {
+        errno: number;
+        sqlState?: string;
+        message: string;
+      };
       return sqlState === undefined ? message : `ERROR ${errno} (${sqlState}): ${message}`;
     }
     return 'it succeeded';
@@ -249,7 +276,11 @@ export class Running {
 }
 
 /** Polls until `look` returns something other than false, null or undefined. A timeout reports the last error. */
-export async function until<T>(what: string, look: () => Promise<T> | T, limitMs = 20_000): Promise<NonNullable<T>> {
+export async function until<T>(
+  what: string,
+  look: () => Promise<T> | T,
+  limitMs = 20_000,
+): Promise<NonNullable<T>> {
   const limit = Date.now() + limitMs;
   let why: unknown = 'not yet';
   while (Date.now() < limit) {

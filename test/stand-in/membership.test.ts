@@ -1,6 +1,15 @@
 import { rmSync } from 'node:fs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { admit, bootstrap, leaderOf, type Machine, openSite, type Site, until, untilAlive } from './machine.ts';
+import {
+  admit,
+  bootstrap,
+  leaderOf,
+  type Machine,
+  openSite,
+  type Site,
+  until,
+  untilAlive,
+} from './machine.ts';
 
 let site: Site;
 let [one, two, three, four]: Machine[] = [];
@@ -30,7 +39,9 @@ it('a follower that was started before ADD FOLLOWER waits, and joins after the s
   await bootstrap(site, 1);
   const [leader, joiner] = [machine(one), machine(two)];
   const fe = joiner.startFe(leader);
-  await notReadyFor(joiner, () => count(fe.output, 'current node is not added to the group. please add it first'));
+  await notReadyFor(joiner, () =>
+    count(fe.output, 'current node is not added to the group. please add it first'),
+  );
   expect(joiner.has('fe/meta/image/ROLE')).toBe(false);
   await leader.sql(`ALTER SYSTEM ADD FOLLOWER "${joiner.editLog}"`);
   await untilAlive(leader, joiner);
@@ -39,7 +50,12 @@ it('a follower that was started before ADD FOLLOWER waits, and joins after the s
 
 it('a new FE joins when one of its helpers is down, and when its only helper is a follower', async () => {
   await bootstrap(site, 2);
-  const [leader, follower, third, fourth] = [machine(one), machine(two), machine(three), machine(four)];
+  const [leader, follower, third, fourth] = [
+    machine(one),
+    machine(two),
+    machine(three),
+    machine(four),
+  ];
   await leader.sql(`ALTER SYSTEM ADD FOLLOWER "${third.editLog}"`);
   third.startFe(site.machine(5), follower, leader);
   await untilAlive(leader, third);
@@ -74,7 +90,9 @@ it('the first FE creates a second cluster if it lost its metadata and starts wit
   founder.startFe();
   await until('it looks healthy', () => founder.isReady());
   const own = await founder.sql('SHOW FRONTENDS');
-  expect(own.map(row => [row['IP'], row['Role'], row['Alive']])).toEqual([[founder.address, 'LEADER', 'true']]);
+  expect(own.map(row => [row['IP'], row['Role'], row['Alive']])).toEqual([
+    [founder.address, 'LEADER', 'true'],
+  ]);
   expect(own[0]?.['ClusterId']).not.toBe(id);
 
   await leaderOf(second, [second, third]);
@@ -100,15 +118,23 @@ it('two of three followers that lost their metadata rejoin while the leader runs
   await until('the founder is ready', () => leader.isReady());
   for (const follower of [second, third]) await admit(leader, follower);
   await second.kill('fe');
-  await until('a heartbeat has missed the second', async () => (await leader.frontend(second))?.['Alive'] === 'false');
+  await until(
+    'a heartbeat has missed the second',
+    async () => (await leader.frontend(second))?.['Alive'] === 'false',
+  );
   await third.kill('fe');
   for (const lost of [second, third]) lost.aside('fe', 'meta');
   await expect
     .poll(() => leader.refusal('ALTER SYSTEM ADD BACKEND "127.9.9.9:9050"'))
-    .toContain('Commit policy: SIMPLE_MAJORITY required 1 replica. But none were active with this master.');
+    .toContain(
+      'Commit policy: SIMPLE_MAJORITY required 1 replica. But none were active with this master.',
+    );
   for (const lost of [second, third]) lost.startFe(leader);
   for (const lost of [second, third]) await until('it is back', () => lost.isReady());
-  await until('writes work', async () => (await leader.refusal('ALTER SYSTEM CREATE IMAGE')) === 'it succeeded');
+  await until(
+    'writes work',
+    async () => (await leader.refusal('ALTER SYSTEM CREATE IMAGE')) === 'it succeeded',
+  );
   await leader.sql('ALTER SYSTEM ADD BACKEND "127.9.9.9:9050"');
 });
 
@@ -139,7 +165,11 @@ it('a follower that was added but never started does not count toward the majori
   await leader.sql('ALTER SYSTEM ADD FOLLOWER "127.9.9.7:9010"');
   await leader.sql('ALTER SYSTEM ADD FOLLOWER "127.9.9.8:9010"');
   const ghost = (await leader.sql('SHOW FRONTENDS')).find(row => row['IP'] === '127.9.9.8');
-  expect([ghost?.['Join'], ghost?.['Alive'], ghost?.['QueryPort']]).toEqual(['false', 'false', '0']);
+  expect([ghost?.['Join'], ghost?.['Alive'], ghost?.['QueryPort']]).toEqual([
+    'false',
+    'false',
+    '0',
+  ]);
   await leader.sql('ALTER SYSTEM ADD BACKEND "127.9.9.9:9050"');
   await second.stop('fe');
   second.startFe();
@@ -159,7 +189,9 @@ it('a dropped follower keeps running with stale metadata, and cannot rejoin unti
   const drop = `ALTER SYSTEM DROP FOLLOWER "${dropped.editLog}"`;
   await leader.sql(drop);
   expect(await leader.frontend(dropped)).toBeUndefined();
-  expect(await dropped.refusal('SHOW FRONTENDS')).toBe('ERROR 1064 (HY000): Internal error processing forward');
+  expect(await dropped.refusal('SHOW FRONTENDS')).toBe(
+    'ERROR 1064 (HY000): Internal error processing forward',
+  );
   const local = await dropped.sql("SHOW PROC '/frontends'");
   expect(local.map(row => row['IP'])).toContain(dropped.address);
   expect(await dropped.isReady()).toBe(true);

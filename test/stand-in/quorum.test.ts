@@ -1,5 +1,14 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { bootstrap, leaderOf, type Machine, openSite, type Row, type Site, until, untilAlive } from './machine.ts';
+import {
+  bootstrap,
+  leaderOf,
+  type Machine,
+  openSite,
+  type Row,
+  type Site,
+  until,
+  untilAlive,
+} from './machine.ts';
 import { ownZone, timeIn } from './process/clock.ts';
 
 let site: Site;
@@ -82,7 +91,8 @@ it('the last of three FEs fails SHOW FRONTENDS, but still answers HTTP, SHOW PRO
   const alone = third.startFe();
   await until(
     'it waits',
-    () => count(alone.output, 'wait globalStateMgr to be ready. FE type: INIT. is ready: false') > 1,
+    () =>
+      count(alone.output, 'wait globalStateMgr to be ready. FE type: INIT. is ready: false') > 1,
   );
   expect(await third.isReady()).toBe(false);
   second.startFe();
@@ -105,7 +115,8 @@ it('all FEs come back under their old names when they are started together after
   const [first, ...others] = all;
   for (const machine of others) machine.startFe();
   for (const machine of all) await until('it is ready', () => machine.isReady());
-  const names = (rows: readonly Row[]): readonly (string | undefined)[] => rows.map(row => row['Name']).sort();
+  const names = (rows: readonly Row[]): readonly (string | undefined)[] =>
+    rows.map(row => row['Name']).sort();
   expect(names((await first?.sql('SHOW FRONTENDS')) ?? [])).toEqual(names(before));
 });
 
@@ -117,7 +128,10 @@ it('SHOW FRONTENDS shows a follower alive throughout its restart, and only Start
     const row = await leader.frontend(second);
     return row?.['StartTime'] === 'NULL' ? null : row;
   });
-  await until('the second of that start is over', () => timeIn(ownZone, Date.now()) > (before['StartTime'] ?? ''));
+  await until(
+    'the second of that start is over',
+    () => timeIn(ownZone, Date.now()) > (before['StartTime'] ?? ''),
+  );
   await second.stop('fe');
   second.start('fe', ['--host_type', 'IP'], { STANDIN_START_MS: '500' });
   const seen: (string | undefined)[] = [];
@@ -138,7 +152,9 @@ it('ADMIN SET FRONTEND CONFIG changes every running FE, and reports an error if 
     `ERROR 5076 (42000): set config failed: set config for fe[${third.address}] failed: java.net.ConnectException`,
   );
   const read = async (machine: Machine): Promise<string | undefined> =>
-    (await machine.sql("ADMIN SHOW FRONTEND CONFIG LIKE 'tablet_sched_max_scheduling_tablets'"))[0]?.['Value'];
+    (
+      await machine.sql("ADMIN SHOW FRONTEND CONFIG LIKE 'tablet_sched_max_scheduling_tablets'")
+    )[0]?.['Value'];
   third.startFe();
   await until('it is back', () => third.isReady());
   expect(await Promise.all([leader, second, third].map(read))).toEqual(['0', '0', '10000']);

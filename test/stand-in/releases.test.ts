@@ -20,7 +20,9 @@ const images = (folder: string): readonly string[] =>
   readdirSync(one.path('fe/meta/image', folder)).filter(name => name.startsWith('image.'));
 
 /** Asks for an image, and waits until the newest ones are in these places. */
-async function expectImages(places: (made: string) => readonly (readonly string[])[]): Promise<string> {
+async function expectImages(
+  places: (made: string) => readonly (readonly string[])[],
+): Promise<string> {
   const before = new Set([...images(''), ...images('v2')]);
   await one.sql('ALTER SYSTEM CREATE IMAGE');
   const made = await until('there is a new image', () =>
@@ -73,10 +75,9 @@ describe('a simulated FE', () => {
     expect(await old.exited).toBe(255);
     const again = two.startFe();
     expect(await again.exited).toBe(255);
-    expect([old, again].map(({ output }) => /UNKNOWN Operation Type \d+/.exec(output)?.[0])).toEqual([
-      'UNKNOWN Operation Type 13530',
-      'UNKNOWN Operation Type 13530',
-    ]);
+    expect(
+      [old, again].map(({ output }) => /UNKNOWN Operation Type \d+/.exec(output)?.[0]),
+    ).toEqual(['UNKNOWN Operation Type 13530', 'UNKNOWN Operation Type 13530']);
 
     appendFileSync(two.path('fe/conf/fe.conf'), 'ignore_unknown_log_id = true\n');
     const patient = two.startFe();
@@ -89,7 +90,10 @@ describe('a simulated FE', () => {
     await bootstrap(site, 2);
     await one.sql('ALTER SYSTEM ADD BACKEND "127.9.9.9:9050"');
     await one.sql('ALTER SYSTEM CREATE IMAGE');
-    await until('the follower has the image', () => readdirSync(two.path('fe/meta/image/v2')).length === 1);
+    await until(
+      'the follower has the image',
+      () => readdirSync(two.path('fe/meta/image/v2')).length === 1,
+    );
     await two.stop('fe');
     await two.install('3.4.10');
     two.startFe();
@@ -102,10 +106,15 @@ describe('a simulated FE', () => {
     await two.install('4.0.16');
     two.startFe();
     await until('the leader knows its release', async () =>
-      (await one.sql('SHOW FRONTENDS').catch(() => [])).some(row => row['Version']?.startsWith('4.0.16')),
+      (await one.sql('SHOW FRONTENDS').catch(() => [])).some(row =>
+        row['Version']?.startsWith('4.0.16'),
+      ),
     );
     const writerOfNewImage = async () =>
-      readFileSync(one.path('fe/meta/image/v2', await expectImages(made => [[], [made]])), 'utf8').trim();
+      readFileSync(
+        one.path('fe/meta/image/v2', await expectImages(made => [[], [made]])),
+        'utf8',
+      ).trim();
 
     await one.sql('ADMIN SET FRONTEND CONFIG ("checkpoint_only_on_leader" = "true")');
     expect(await writerOfNewImage()).toBe('3.5.12');
@@ -126,7 +135,11 @@ describe('a simulated FE', () => {
   });
 
   it('shows only the metrics that its release has', async () => {
-    const later = ['scheduled_pending_tablet_num{', 'is_leader="true"', 'type="fe_node_num", state="alive"'];
+    const later = [
+      'scheduled_pending_tablet_num{',
+      'is_leader="true"',
+      'type="fe_node_num", state="alive"',
+    ];
     await runs('3.4.2');
     const old = (await one.get('/metrics')) ?? '';
     expect(later.filter(text => old.includes(text))).toEqual([]);
@@ -147,7 +160,10 @@ describe('a simulated FE', () => {
     const seen: (readonly [string, number, number])[] = [];
     for (const release of ['3.5.12', '4.1.0']) {
       await runs(release);
-      await until('a heartbeat has come', async () => (await one.frontend(one))?.['LastHeartbeat'] !== 'NULL');
+      await until(
+        'a heartbeat has come',
+        async () => (await one.frontend(one))?.['LastHeartbeat'] !== 'NULL',
+      );
       seen.push([release, hours(await started('+00:00')), hours(await started('Asia/Tokyo'))]);
     }
     expect(seen).toEqual([
@@ -173,7 +189,8 @@ describe('a simulated FE', () => {
     await bootstrap(site, 3);
     const before = (await one.frontend(one))?.['StartTime'];
     await one.sql(`ALTER SYSTEM TRANSFER LEADER TO "${two.editLog}"`);
-    const roles = async () => (await two.sql('SHOW FRONTENDS')).map(row => [row['IP'], row['Role']]);
+    const roles = async () =>
+      (await two.sql('SHOW FRONTENDS')).map(row => [row['IP'], row['Role']]);
     await expect.poll(roles, { timeout: 10_000 }).toEqual([
       [one.address, 'FOLLOWER'],
       [two.address, 'LEADER'],
@@ -184,7 +201,8 @@ describe('a simulated FE', () => {
 
   it('refuses ADMIN SET FRONTEND CONFIG WITH PERSISTENT, as a real FE with a mounted fe.conf does', async () => {
     await bootstrap(site, 1);
-    const set = 'ADMIN SET FRONTEND CONFIG ("tablet_sched_disable_balance" = "true") WITH PERSISTENT';
+    const set =
+      'ADMIN SET FRONTEND CONFIG ("tablet_sched_disable_balance" = "true") WITH PERSISTENT';
     expect(await one.refusal(set)).toContain('set persisted config failed');
   });
 });

@@ -1,4 +1,8 @@
-import { DOWNGRADE_LIMITS, FIRST_RELEASE_BY_FEATURE, seriesOf } from '#compiler/releases/release-table.ts';
+import {
+  DOWNGRADE_LIMITS,
+  FIRST_RELEASE_BY_FEATURE,
+  seriesOf,
+} from '#compiler/releases/release-table.ts';
 import { isAtLeast } from './process/release.ts';
 
 /**
@@ -31,17 +35,23 @@ const operations: readonly (readonly [since: string, type: number])[] = [
 const metrics: readonly (readonly [since: string, names: RegExp])[] = [
   ['3.4.5', /^(brpc_|merge_commit_|tablet_count$|vacuum_files_)/],
   ['3.5.6', /^(clone_task_|scheduled_(pending|running)_|txn_stream_load_cache_)/],
-  ['4.0.0', /^(cache_miss_ratio$|slow_lock_|sql_block_hit_count$|total_data_size_bytes$|txn_(total|write|publish))/],
+  [
+    '4.0.0',
+    /^(cache_miss_ratio$|slow_lock_|sql_block_hit_count$|total_data_size_bytes$|txn_(total|write|publish))/,
+  ],
 ];
 
 export const hasMetric = (release: string, name: string): boolean =>
-  metrics.every(([since, names]) => isAtLeast(release, since) || !names.test(name.replace('starrocks_fe_', '')));
+  metrics.every(
+    ([since, names]) => isAtLeast(release, since) || !names.test(name.replace('starrocks_fe_', '')),
+  );
 
 /** 3.4.3 began to count the FEs that are alive (node_info). */
 export const countsAliveFrontends = (release: string): boolean => isAtLeast(release, '3.4.3');
 
 /** Metrics that only the leader knows have the label `is_leader` from 3.4.5 on, and from 3.5.1 on. */
-export const showsLeaderInMetrics = (release: string): boolean => isAtLeast(release, '3.4.5') && release !== '3.5.0';
+export const showsLeaderInMetrics = (release: string): boolean =>
+  isAtLeast(release, '3.4.5') && release !== '3.5.0';
 
 /** Returns the newest kind of journal entry that a leader of this release writes; null if 3.3 knows it too. */
 export const newOperation = (release: string): number | null =>
@@ -54,7 +64,9 @@ export const knowsOperation = (release: string, type: number): boolean =>
 export const readsMetadataOf = (release: string, writer: string): boolean =>
   DOWNGRADE_LIMITS.every(
     ({ sinceRelease, targetSeries, lowestRelease }) =>
-      !isAtLeast(writer, sinceRelease) || seriesOf(release) !== targetSeries || isAtLeast(release, lowestRelease),
+      !isAtLeast(writer, sinceRelease) ||
+      seriesOf(release) !== targetSeries ||
+      isAtLeast(release, lowestRelease),
   );
 
 /** 4.1 prints the times of rows in its own zone and ignores the session's (SHOW FRONTENDS, BACKENDS, COMPUTE NODES). */
@@ -94,7 +106,9 @@ export const probesAskForLogin = (release: string): boolean => isAtLeast(release
 export const endsGracefully = (release: string, role: 'leader' | 'other'): boolean =>
   isAtLeast(
     release,
-    role === 'leader' ? FIRST_RELEASE_BY_FEATURE.leaderDrains : FIRST_RELEASE_BY_FEATURE.followerDrains,
+    role === 'leader'
+      ? FIRST_RELEASE_BY_FEATURE.leaderDrains
+      : FIRST_RELEASE_BY_FEATURE.followerDrains,
   );
 
 /** Returns whether errors have the texts of 4.1, and not those of 3.5. That they came with 4.0 is assumed. */

@@ -19,19 +19,22 @@ afterAll(() => site.close());
 
 it('a simulated FE greets a MySQL client as 5.1.0, answers with strings and refuses prepared statements', async () => {
   const connection = await createConnection({ host: follower.address, port: 9030, user: 'root' });
-  const greeting = (connection as unknown as { connection: { _handshakePacket: Record<string, unknown> } }).connection
-    ._handshakePacket;
-  expect([greeting['serverVersion'], greeting['protocolVersion'], greeting['authPluginName']]).toEqual([
-    '5.1.0',
-    10,
-    'mysql_native_password',
-  ]);
+  const greeting = (
+    connection as unknown as { connection: { _handshakePacket: Record<string, unknown> } }
+  ).connection._handshakePacket;
+  expect([
+    greeting['serverVersion'],
+    greeting['protocolVersion'],
+    greeting['authPluginName'],
+  ]).toEqual(['5.1.0', 10, 'mysql_native_password']);
   const [rows] = await connection.query('SHOW FRONTENDS');
   const values = (rows as Record<string, unknown>[]).flatMap(row => Object.values(row));
   expect(new Set(values.map(value => typeof value))).toEqual(new Set(['string']));
   await connection.query('SET NAMES utf8mb4');
   await connection.ping();
-  await expect(connection.execute('SHOW FRONTENDS')).rejects.toMatchObject({ code: 'ER_UNSUPPORTED_PS' });
+  await expect(connection.execute('SHOW FRONTENDS')).rejects.toMatchObject({
+    code: 'ER_UNSUPPORTED_PS',
+  });
   await connection.end();
 });
 
@@ -50,9 +53,13 @@ it('a simulated FE reports a failed statement as error 1064 and keeps the connec
 
 it('a simulated FE runs all statements of a query even if the client has not enabled multi-statements', async () => {
   const connection = await createConnection({ host: follower.address, port: 9030, user: 'root' });
-  const [results] = await connection.query("SELECT 1; CREATE DATABASE second; SHOW DATABASES LIKE 'second'");
+  const [results] = await connection.query(
+    "SELECT 1; CREATE DATABASE second; SHOW DATABASES LIKE 'second'",
+  );
   expect(results).toMatchObject([[{ '1': '1' }], { affectedRows: 0 }, [expect.anything()]]);
-  await expect(connection.query('DROP DATABASE IF EXISTS second; NONSENSE')).rejects.toThrow('syntax error');
+  await expect(connection.query('DROP DATABASE IF EXISTS second; NONSENSE')).rejects.toThrow(
+    'syntax error',
+  );
   expect(await leader.sql("SHOW DATABASES LIKE 'second'")).toHaveLength(1);
   await connection.end();
 });
@@ -60,11 +67,20 @@ it('a simulated FE runs all statements of a query even if the client has not ena
 it('a global sql_select_limit truncates query results, except on the connections that starrocks-ha opens', async () => {
   await follower.sql('SET GLOBAL sql_select_limit = 0');
   await follower.sql("SET GLOBAL sql_mode = 'PIPES_AS_CONCAT'");
-  expect([await follower.sql('SELECT 1'), await follower.sql('SELECT 1 LIMIT 1')]).toEqual([[], [{ '1': '1' }]]);
+  expect([await follower.sql('SELECT 1'), await follower.sql('SELECT 1 LIMIT 1')]).toEqual([
+    [],
+    [{ '1': '1' }],
+  ]);
   const connect = () => dialTcp(follower.address, 9030, 10_000);
   // This release has no insert_timeout.
   const session = writingVariables(10_000);
-  const { sql } = await logInToFe({ connect, user: 'root', password: null, timeoutMs: 10_000, session });
+  const { sql } = await logInToFe({
+    connect,
+    user: 'root',
+    password: null,
+    timeoutMs: 10_000,
+    session,
+  });
   expect(await sql.query('SELECT 1')).toHaveLength(1);
   await sql.query('SET GLOBAL sql_select_limit = 0');
   expect(await sql.query('SELECT 1')).toHaveLength(1);
@@ -73,8 +89,12 @@ it('a global sql_select_limit truncates query results, except on the connections
     sql_mode: { value: 'PIPES_AS_CONCAT', isDefault: false },
     query_timeout: { value: '300', isDefault: true },
   });
-  for (const name of ['sql_select_limit', 'sql_mode']) await sql.query(`SET GLOBAL ${name} = DEFAULT`);
-  expect((await readGlobalVariables(sql)).get('sql_mode')).toEqual({ value: 'ONLY_FULL_GROUP_BY', isDefault: true });
+  for (const name of ['sql_select_limit', 'sql_mode'])
+    await sql.query(`SET GLOBAL ${name} = DEFAULT`);
+  expect((await readGlobalVariables(sql)).get('sql_mode')).toEqual({
+    value: 'ONLY_FULL_GROUP_BY',
+    isDefault: true,
+  });
   sql.close();
 });
 
@@ -106,7 +126,9 @@ it('a follower answers SHOW PROC itself, or forwards it to the leader after SET 
   expect(local).toBeGreaterThan(0);
   expect(forwarded).toBeGreaterThan(0);
   expect(await follower.sql("SHOW PROC '/'")).toContainEqual({ name: 'frontends' });
-  expect(await follower.refusal("SHOW PROC '/nothing'")).toContain("Proc path '/nothing' doesn't exist");
+  expect(await follower.refusal("SHOW PROC '/nothing'")).toContain(
+    "Proc path '/nothing' doesn't exist",
+  );
 });
 
 it('cluster_admin is enough for SHOW FRONTENDS, but SHOW PROC and ADMIN SET need the OPERATE privilege', async () => {
@@ -116,8 +138,13 @@ it('cluster_admin is enough for SHOW FRONTENDS, but SHOW PROC and ADMIN SET need
   expect(await follower.refusal('SHOW FRONTENDS', login)).toContain('ERROR 5203 (42000)');
   await leader.sql('SET DEFAULT ROLE ALL TO deployer');
   expect((await follower.sql('SHOW FRONTENDS', login)).length).toBe(2);
-  for (const statement of ["SHOW PROC '/frontends'", 'ADMIN SET FRONTEND CONFIG ("disable_balance" = "true")']) {
-    expect(await follower.refusal(statement, login)).toMatch(/^ERROR 5203 \(42000\): .*OPERATE privilege/);
+  for (const statement of [
+    "SHOW PROC '/frontends'",
+    'ADMIN SET FRONTEND CONFIG ("disable_balance" = "true")',
+  ]) {
+    expect(await follower.refusal(statement, login)).toMatch(
+      /^ERROR 5203 \(42000\): .*OPERATE privilege/,
+    );
   }
   await leader.sql('GRANT OPERATE ON SYSTEM TO USER deployer');
   expect((await follower.sql("SHOW PROC '/frontends'", login)).length).toBe(2);
@@ -138,7 +165,9 @@ it("SET PASSWORD changes root's password on all FEs at once, and the HTTP health
     expect(await machine.get('/api/bootstrap')).toContain('"status":"OK"');
     expect(await machine.get('/api/health')).toContain('"status":"OK"');
   }
-  expect(await leader.refusal('SELECT 1', { user: 'nobody' })).toContain("Access denied for user 'nobody'");
+  expect(await leader.refusal('SELECT 1', { user: 'nobody' })).toContain(
+    "Access denied for user 'nobody'",
+  );
   await follower.sql("SET PASSWORD = '*6BB4837EB74329105EE4568DDA7DC67ED2CA2AD9'", { password });
   expect((await leader.sql('SHOW FRONTENDS', { password: '123456' })).length).toBe(2);
 });

@@ -34,7 +34,9 @@ describe('the run_mode of a simulated FE', () => {
   it('is written into the VERSION file, and shared_data opens the StarManager port', async () => {
     expect(one.read('fe/meta/image/VERSION')).toMatch(/\nrunMode=shared_data\n$/);
     await expect(occupy(one.address, 6090)).rejects.toMatchObject({ code: 'EADDRINUSE' });
-    expect((await one.sql("ADMIN SHOW FRONTEND CONFIG LIKE 'run_mode'"))[0]?.['Value']).toBe('shared_data');
+    expect((await one.sql("ADMIN SHOW FRONTEND CONFIG LIKE 'run_mode'"))[0]?.['Value']).toBe(
+      'shared_data',
+    );
   });
 
   it('cannot be changed: the FE exits, and starts again once the old mode is restored', async () => {
@@ -55,7 +57,9 @@ describe('the run_mode of a simulated FE', () => {
     appendFileSync(two.path('fe/conf/fe.conf'), 'run_mode = elsewhere\n');
     const fe = two.startFe();
     expect(await fe.exited).toBe(255);
-    expect(fe.output).toContain('Invalid run_mode "elsewhere". The candidates are "shared_nothing" and "shared_data"');
+    expect(fe.output).toContain(
+      'Invalid run_mode "elsewhere". The candidates are "shared_nothing" and "shared_data"',
+    );
     await two.install('4.1.8');
   });
 
@@ -63,7 +67,9 @@ describe('the run_mode of a simulated FE', () => {
     await one.sql(`ALTER SYSTEM ADD OBSERVER "${two.editLog}"`);
     const fe = two.startFe(one);
     expect(await fe.exited).toBe(255);
-    expect(fe.output).toContain('config file and version file: shared_nothing vs shared_data. will exit!');
+    expect(fe.output).toContain(
+      'config file and version file: shared_nothing vs shared_data. will exit!',
+    );
 
     // Only an FE that has VERSION, but no ROLE, compares its own with the helper's.
     writeFileSync(
@@ -121,7 +127,9 @@ describe('simulated storage volumes', () => {
     leader.startFe();
     await until('it is ready', () => leader.isReady());
     expect(await leader.sql('DESCRIBE STORAGE VOLUME v')).toEqual(described);
-    expect(await follower.sql("SHOW STORAGE VOLUMES LIKE 'v%'")).toEqual([{ 'Storage Volume': 'v' }]);
+    expect(await follower.sql("SHOW STORAGE VOLUMES LIKE 'v%'")).toEqual([
+      { 'Storage Volume': 'v' },
+    ]);
     expect(await follower.sql('DESC STORAGE VOLUME w')).toEqual([]);
   });
 
@@ -130,7 +138,9 @@ describe('simulated storage volumes', () => {
     await leader.sql(`${create('w').replace(' PROPERTIES', " COMMENT 'cold''s' PROPERTIES")};`);
     await leader.sql(create('IF NOT EXISTS w', `"enabled" = "false", ${keys}`));
     expect(await shown()).toMatchObject({ Enabled: 'true', Comment: "cold's" });
-    await leader.sql('ALTER STORAGE VOLUME w COMMENT = "colder", SET ("aws.s3.region" = "eu-central-1")');
+    await leader.sql(
+      'ALTER STORAGE VOLUME w COMMENT = "colder", SET ("aws.s3.region" = "eu-central-1")',
+    );
     expect(await shown()).toMatchObject({
       Comment: 'colder',
       Params: expect.stringContaining('"aws.s3.region":"eu-central-1"'),
@@ -139,18 +149,27 @@ describe('simulated storage volumes', () => {
     await leader.sql(`ALTER STORAGE VOLUME w COMMENT = ${quoted(written)}`);
     expect(await shown()).toMatchObject({ Comment: written });
     await leader.sql('ALTER STORAGE VOLUME w SET ("enabled" = "false")');
-    expect(await leader.refusal('SET w AS DEFAULT STORAGE VOLUME')).toContain("Storage volume 'w' is disabled");
+    expect(await leader.refusal('SET w AS DEFAULT STORAGE VOLUME')).toContain(
+      "Storage volume 'w' is disabled",
+    );
     expect(await leader.refusal('ALTER STORAGE VOLUME v SET ("enabled" = "false")')).toContain(
       'Default volume can not be disabled',
     );
-    expect(await leader.refusal('ALTER STORAGE VOLUME w LOCATIONS = ("s3://other")')).toContain('syntax error');
+    expect(await leader.refusal('ALTER STORAGE VOLUME w LOCATIONS = ("s3://other")')).toContain(
+      'syntax error',
+    );
     await leader.sql('DROP STORAGE VOLUME w');
     await leader.sql('DROP STORAGE VOLUME IF EXISTS w');
-    expect(await leader.refusal('DROP STORAGE VOLUME w')).toContain("Storage volume 'w' does not exist");
+    expect(await leader.refusal('DROP STORAGE VOLUME w')).toContain(
+      "Storage volume 'w' does not exist",
+    );
   });
 
   it.each([
-    ['"aws.s3.region" = "eu-central-1"', 'Storage params is not valid {"aws.s3.region":"eu-central-1"}'],
+    [
+      '"aws.s3.region" = "eu-central-1"',
+      'Storage params is not valid {"aws.s3.region":"eu-central-1"}',
+    ],
     ['"aws.s3.acess_key" = "a"', 'Invalid properties aws.s3.acess_key'],
   ])('are refused with incomplete or misspelt properties: %s', async (properties, text) => {
     expect(await leader.refusal(create('x', properties))).toContain(text);
@@ -195,7 +214,9 @@ describe('a simulated shared-data cluster', () => {
   const tablets = async (): Promise<unknown> =>
     (await leader.sql('SHOW COMPUTE NODES')).map(({ IP, TabletNum }) => [IP, TabletNum]);
   const untilTablets = (...counts: readonly string[]): Promise<void> =>
-    expect.poll(tablets, { timeout: 20_000 }).toEqual(nodes.map(({ address }, at) => [address, counts[at]]));
+    expect
+      .poll(tablets, { timeout: 20_000 })
+      .toEqual(nodes.map(({ address }, at) => [address, counts[at]]));
 
   beforeAll(async () => {
     site = await openSite(111, '4.1.8');
@@ -216,7 +237,11 @@ describe('a simulated shared-data cluster', () => {
     await untilTablets('15', '15');
     expect(await leader.sql('SHOW COMPUTE NODES')).toEqual([
       expect.objectContaining({ StarletPort: '9070', WorkerId: '1', HasStoragePath: 'true' }),
-      expect.objectContaining({ StarletPort: '9070', WorkerId: '2', WarehouseName: 'default_warehouse' }),
+      expect.objectContaining({
+        StarletPort: '9070',
+        WorkerId: '2',
+        WarehouseName: 'default_warehouse',
+      }),
     ]);
     expect((await leader.sql('SHOW WAREHOUSES'))[0]?.['NodeCount']).toBe('2');
 
@@ -234,7 +259,9 @@ describe('a simulated shared-data cluster', () => {
   it('gains a tablet for a new table, which is readable only while a compute node is alive', async () => {
     await leader.sql('ADMIN SET FRONTEND CONFIG ("enable_storage_volume_access_check" = "false")');
     const keys = '"aws.s3.access_key" = "open", "aws.s3.secret_key" = "sesame"';
-    await leader.sql(`CREATE STORAGE VOLUME v TYPE = S3 LOCATIONS = ("s3://bucket") PROPERTIES (${keys})`);
+    await leader.sql(
+      `CREATE STORAGE VOLUME v TYPE = S3 LOCATIONS = ("s3://bucket") PROPERTIES (${keys})`,
+    );
     await leader.sql('SET v AS DEFAULT STORAGE VOLUME');
     await leader.sql('CREATE DATABASE shop');
     await leader.sql('CREATE TABLE shop.orders (id INT) DISTRIBUTED BY HASH(id) BUCKETS 1');
@@ -261,7 +288,10 @@ describe('a simulated shared-data cluster', () => {
       const made = images(leader);
       return made.every(({ length }) => length === 1) ? made : null;
     });
-    expect(both.flat()).toEqual([expect.stringMatching(/^image\.\d+$/), expect.stringMatching(/^image\.\d+$/)]);
+    expect(both.flat()).toEqual([
+      expect.stringMatching(/^image\.\d+$/),
+      expect.stringMatching(/^image\.\d+$/),
+    ]);
     expect(new Set(both.flat()).size).toBe(2);
     await expect.poll(() => images(follower)).toEqual(both);
 

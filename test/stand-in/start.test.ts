@@ -55,7 +55,9 @@ describe('a single simulated FE', () => {
     appendFileSync(one.path('fe/conf/fe.conf'), 'JAVA_OPTS = "-Xmx${NOPE}m"\n');
     const fe = one.startFe();
     expect(await fe.exited).toBe(1);
-    expect(fe.output).toContain('Invalid maximum heap size: -Xmxm\nError: Could not create the Java Virtual Machine.');
+    expect(fe.output).toContain(
+      'Invalid maximum heap size: -Xmxm\nError: Could not create the Java Virtual Machine.',
+    );
   });
 
   it('falls back to default Java options when its conf folder is empty, and then exits with 255', async () => {
@@ -93,9 +95,17 @@ describe('a single simulated FE', () => {
   it('opens edit_log_port at once and the others only when it is ready', async () => {
     one.start('fe', ['--host_type', 'IP'], { STANDIN_START_MS: '1500' });
     await until('9010 is open', () => isOpen(one.address, 9010));
-    expect(await Promise.all([8030, 9020, 9030].map(port => isOpen(one.address, port)))).toEqual([false, false, false]);
+    expect(await Promise.all([8030, 9020, 9030].map(port => isOpen(one.address, port)))).toEqual([
+      false,
+      false,
+      false,
+    ]);
     await until('it is ready', () => one.isReady());
-    expect(await Promise.all([8030, 9020, 9030].map(port => isOpen(one.address, port)))).toEqual([true, true, true]);
+    expect(await Promise.all([8030, 9020, 9030].map(port => isOpen(one.address, port)))).toEqual([
+      true,
+      true,
+      true,
+    ]);
   });
 
   it('creates a new cluster each time it starts with empty metadata', async () => {
@@ -119,7 +129,10 @@ describe('a single simulated FE', () => {
     one.startFe();
     await until('it is ready', () => one.isReady());
     const [after] = await one.sql('SHOW FRONTENDS', { password: 'kept' });
-    expect([after?.['Name'], after?.['ClusterId']]).toEqual([before?.['Name'], before?.['ClusterId']]);
+    expect([after?.['Name'], after?.['ClusterId']]).toEqual([
+      before?.['Name'],
+      before?.['ClusterId'],
+    ]);
   });
 
   it('exits if its metadata has a ROLE file but no VERSION file', async () => {
@@ -157,7 +170,9 @@ describe('a single simulated FE', () => {
     for (let start = 0; start < 2; start++) {
       const fe = one.startFe();
       expect(await fe.exited).toBe(255);
-      expect(fe.output).toContain('image exists, but bdb dir is empty, set start_with_incomplete_meta to true');
+      expect(fe.output).toContain(
+        'image exists, but bdb dir is empty, set start_with_incomplete_meta to true',
+      );
     }
   });
 
@@ -179,7 +194,9 @@ describe('a single simulated FE', () => {
     await until('it is ready', () => one.isReady());
     const second = one.startFe();
     expect(await second.exited).toBe(1);
-    expect(second.output).toContain(`Frontend running as process ${first.child.pid}. Stop it first.`);
+    expect(second.output).toContain(
+      `Frontend running as process ${first.child.pid}. Stop it first.`,
+    );
     await first.end('SIGKILL');
   });
 

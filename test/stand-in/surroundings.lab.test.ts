@@ -60,7 +60,15 @@ ip address add ${ADDRESS}/32 dev lo
 mount --bind ${at('resolv.conf')} /etc/resolv.conf
 ${before}
 exec bash ${at('starrocks/fe/bin/start_fe.sh')} --logconsole --host_type IP`;
-    const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--propagation', 'private'];
+    const namespaces = [
+      '--net',
+      '--mount',
+      '--pid',
+      '--fork',
+      '--kill-child',
+      '--propagation',
+      'private',
+    ];
     const child = spawn('unshare', [...namespaces, 'sh', '-c', script], {
       env: { PATH: process.env['PATH'], STANDIN_NODE: process.execPath, STANDIN_START_MS: '100' },
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -103,18 +111,48 @@ until grep -q ':0035 ' /proc/net/udp; do sleep 0.02; done`;
   });
 
   it.each([
-    ['a folder that holds fe.conf alone, read-write', 'conf', 'starrocks/fe/conf', 'bind', ['fe.conf']],
-    ['a folder that holds fe.conf alone, read-only', 'conf', 'starrocks/fe/conf', 'bind,ro', ['fe.conf']],
-    ['the file fe.conf alone, read-write', 'conf/fe.conf', 'starrocks/fe/conf/fe.conf', 'bind', null],
-    ['the file fe.conf alone, read-only', 'conf/fe.conf', 'starrocks/fe/conf/fe.conf', 'bind,ro', null],
-  ])('starts when its conf is replaced by a mount of %s', async (_what, from, to, options, seen) => {
-    const look = `ls ${at('starrocks/fe/conf')} | sed 's/^/conf: /'; touch ${at(to)} && echo 'conf is writable' || echo 'conf is fixed'`;
-    const said = await saidUntil(`${hosts('named')}\nmount -o ${options} ${at(from)} ${at(to)}\n${look}`, started);
-    expect(said).toContain('FE started successfully');
-    expect(said).toContain(options === 'bind' ? 'conf is writable' : 'conf is fixed');
-    const files = [...said.matchAll(/^conf: (.*)$/gm)].map(([, name]) => name);
-    expect(files).toEqual(seen ?? readdirSync(at('starrocks/fe/conf')));
-  });
+    [
+      'a folder that holds fe.conf alone, read-write',
+      'conf',
+      'starrocks/fe/conf',
+      'bind',
+      ['fe.conf'],
+    ],
+    [
+      'a folder that holds fe.conf alone, read-only',
+      'conf',
+      'starrocks/fe/conf',
+      'bind,ro',
+      ['fe.conf'],
+    ],
+    [
+      'the file fe.conf alone, read-write',
+      'conf/fe.conf',
+      'starrocks/fe/conf/fe.conf',
+      'bind',
+      null,
+    ],
+    [
+      'the file fe.conf alone, read-only',
+      'conf/fe.conf',
+      'starrocks/fe/conf/fe.conf',
+      'bind,ro',
+      null,
+    ],
+  ])(
+    'starts when its conf is replaced by a mount of %s',
+    async (_what, from, to, options, seen) => {
+      const look = `ls ${at('starrocks/fe/conf')} | sed 's/^/conf: /'; touch ${at(to)} && echo 'conf is writable' || echo 'conf is fixed'`;
+      const said = await saidUntil(
+        `${hosts('named')}\nmount -o ${options} ${at(from)} ${at(to)}\n${look}`,
+        started,
+      );
+      expect(said).toContain('FE started successfully');
+      expect(said).toContain(options === 'bind' ? 'conf is writable' : 'conf is fixed');
+      const files = [...said.matchAll(/^conf: (.*)$/gm)].map(([, name]) => name);
+      expect(files).toEqual(seen ?? readdirSync(at('starrocks/fe/conf')));
+    },
+  );
 });
 
 describeInLab('the pid file of a simulated node whose container starts again', () => {
@@ -131,11 +169,15 @@ for ahead in {1..8}; do
   done
 done`;
     const namespace = ['--pid', '--fork', '--mount-proc'];
-    const said = execFileSync('unshare', [...namespace, 'bash', '-s', join(import.meta.dirname, 'layout/common.sh')], {
-      cwd: folder,
-      input: script,
-      encoding: 'utf8',
-    });
+    const said = execFileSync(
+      'unshare',
+      [...namespace, 'bash', '-s', join(import.meta.dirname, 'layout/common.sh')],
+      {
+        cwd: folder,
+        input: script,
+        encoding: 'utf8',
+      },
+    );
     expect(said).toBe('starts\n'.repeat(160));
   });
 });

@@ -47,12 +47,21 @@ it('tables_config hides tables on which the user has no privilege, but SHOW PROC
 it('be_configs lists the non-default settings of a BE, and SHOW PROC lists its disks', async () => {
   const id = (await fe.backend(fe))?.['BackendId'] ?? '';
   const settings = await fe.sql(SETTINGS);
-  expect(settings).toContainEqual({ BE_ID: id, NAME: 'datacache_skip_read_factor', VALUE: '1', DEFAULT: '1.0' });
+  expect(settings).toContainEqual({
+    BE_ID: id,
+    NAME: 'datacache_skip_read_factor',
+    VALUE: '1',
+    DEFAULT: '1.0',
+  });
   expect(settings.slice(0, 2)).toEqual([
     { BE_ID: id, NAME: 'mem_limit', VALUE: '4G', DEFAULT: '90%' },
     { BE_ID: id, NAME: 'priority_networks', VALUE: `${fe.address}/32`, DEFAULT: '' },
   ]);
   const [disk] = await fe.sql(`SHOW PROC '/backends/${id}'`);
-  expect(disk).toMatchObject({ RootPath: fe.path('be', 'storage'), State: 'ONLINE', StorageMedium: 'HDD' });
+  expect(disk).toMatchObject({
+    RootPath: fe.path('be', 'storage'),
+    State: 'ONLINE',
+    StorageMedium: 'HDD',
+  });
   expect(await fe.refusal("SHOW PROC '/backends/7'")).toContain('Backend[7] does not exist.');
 });

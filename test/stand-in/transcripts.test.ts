@@ -2,9 +2,18 @@ import { appendFileSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { bootstrap, leaderOf, type Machine, openSite, type Row, type Site, until } from './machine.ts';
+import {
+  bootstrap,
+  leaderOf,
+  type Machine,
+  openSite,
+  type Row,
+  type Site,
+  until,
+} from './machine.ts';
 
-const transcript = (file: string): string => readFileSync(join(import.meta.dirname, 'transcripts', file), 'utf8');
+const transcript = (file: string): string =>
+  readFileSync(join(import.meta.dirname, 'transcripts', file), 'utf8');
 
 /** Replaces the values in each column by their kind: times, addresses, versions, numbers and sizes. */
 function shape(row: readonly string[]): readonly string[] {
@@ -20,7 +29,10 @@ function shape(row: readonly string[]): readonly string[] {
   );
 }
 
-function table(text: string): { readonly columns: readonly string[]; readonly rows: readonly (readonly string[])[] } {
+function table(text: string): {
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+} {
   const [columns = [], ...rows] = text
     .split('\n')
     .filter(line => line !== '')
@@ -59,7 +71,8 @@ async function answers(
   known: ReadonlyMap<string, string>,
   isPlayed: (statement: string, answer: string) => boolean,
 ): Promise<{ readonly real: readonly string[]; readonly ours: readonly string[] }> {
-  const here = (text: string): string => [...known].reduce((all, [real, ours]) => all.replaceAll(real, ours), text);
+  const here = (text: string): string =>
+    [...known].reduce((all, [real, ours]) => all.replaceAll(real, ours), text);
   const resolver = / (?:Temporary failure in name resolution|Name or service not known)/;
   const [real, ours]: [string[], string[]] = [[], []];
   for (const block of transcript(file).split('\n\n').slice(1)) {
@@ -67,7 +80,9 @@ async function answers(
     const answer = rest.join('\n') || 'it succeeded';
     if (statement === '' || !isPlayed(statement, answer)) continue;
     real.push(`${statement}: ${here(answer).replace(resolver, ' <resolver>')}`);
-    ours.push(`${statement}: ${(await asked.refusal(here(statement))).replace(resolver, ' <resolver>')}`);
+    ours.push(
+      `${statement}: ${(await asked.refusal(here(statement))).replace(resolver, ' <resolver>')}`,
+    );
   }
   return { real, ours };
 }
@@ -156,7 +171,9 @@ describe('simulated StarRocks 3.3 with three followers and three BEs', () => {
     expect(await get('/api/bootstrap')).toBe(wanted('GET http://10.88.0.11:8030/api/bootstrap'));
     expect(await get('/api/health')).toBe(wanted('GET http://10.88.0.11:8030/api/health'));
     const role = `/role?host=${third.address}&port=9010`;
-    expect(await get(role)).toBe(wanted('GET http://10.88.0.11:8030/role?host=10.88.0.13&port=9010 (from a machine'));
+    expect(await get(role)).toBe(
+      wanted('GET http://10.88.0.11:8030/role?host=10.88.0.13&port=9010 (from a machine'),
+    );
     expect(await get('/version')).toBe(wanted('GET http://10.88.0.11:8030/version'));
     const name = (await follower.frontend(third))?.['Name'] ?? '';
     expect(await get(role, follower.address)).toBe(
@@ -168,7 +185,9 @@ describe('simulated StarRocks 3.3 with three followers and three BEs', () => {
     expect(await get('/role?host=127.9.9.9&port=9010', follower.address)).toBe(
       wanted('GET /role for a host that is not registered'),
     );
-    expect((await get('/api/bootstrap?token=wrong')).split('\n').at(-1)).toBe(wanted('GET /api/bootstrap?token=wrong'));
+    expect((await get('/api/bootstrap?token=wrong')).split('\n').at(-1)).toBe(
+      wanted('GET /api/bootstrap?token=wrong'),
+    );
     expect(await leader.get('/api/health', 8040)).toBe('{"status": "OK","msg": "To Be Added"}');
   });
 });
@@ -210,7 +229,10 @@ describe('simulated StarRocks 3.5 with one FE, one BE and a follower that never 
     fe.start('be', [], { STANDIN_TABLETS: '0' });
     await fe.sql(`ALTER SYSTEM ADD BACKEND "${fe.heartbeat}"`);
     await until('the BE is alive', async () => (await fe.backend(fe))?.['Alive'] === 'true');
-    await until('the FE has seen itself', async () => (await fe.frontend(fe))?.['LastHeartbeat'] !== 'NULL');
+    await until(
+      'the FE has seen itself',
+      async () => (await fe.frontend(fe))?.['LastHeartbeat'] !== 'NULL',
+    );
     await fe.sql('ALTER SYSTEM ADD FOLLOWER "127.0.0.96:9010"');
   });
   afterAll(() => site.close());
@@ -234,7 +256,9 @@ describe('simulated StarRocks 3.5 with one FE, one BE and a follower that never 
 
   it('announces MySQL 8.0.33', async () => {
     expect(await fe.sql('SELECT VERSION()')).toEqual([{ 'version()': '8.0.33' }]);
-    expect((await fe.sql('SELECT current_version()'))[0]?.['current_version()']).toMatch(/^3\.5\.1-[0-9a-f]{7}$/);
+    expect((await fe.sql('SELECT current_version()'))[0]?.['current_version()']).toMatch(
+      /^3\.5\.1-[0-9a-f]{7}$/,
+    );
   });
 });
 
@@ -247,7 +271,10 @@ describe('simulated StarRocks 4.1 with one FE in shared-data mode', () => {
     fe = site.machine(1);
     appendFileSync(fe.path('fe/conf/fe.conf'), 'run_mode = shared_data\n');
     await bootstrap(site, 1);
-    await until('the FE has seen itself', async () => (await fe.frontend(fe))?.['LastHeartbeat'] !== 'NULL');
+    await until(
+      'the FE has seen itself',
+      async () => (await fe.frontend(fe))?.['LastHeartbeat'] !== 'NULL',
+    );
   });
   afterAll(() => site.close());
 
@@ -266,7 +293,9 @@ describe('simulated StarRocks 4.1 with one FE in shared-data mode', () => {
     if (refusal !== 'it succeeded') return refusal;
     if (!/^(SHOW|DESC) /.test(statement)) return '';
     const rows = await fe.sql(statement);
-    return [Object.keys(rows[0] ?? {}), ...rows.map(row => Object.values(row))].map(row => row.join('\t')).join('\n');
+    return [Object.keys(rows[0] ?? {}), ...rows.map(row => Object.values(row))]
+      .map(row => row.join('\t'))
+      .join('\n');
   }
 
   it('answers each recorded statement as the real FE did', async () => {
@@ -287,7 +316,8 @@ describe('simulated StarRocks 4.1 with one FE in shared-data mode', () => {
       return seen?.['Alive'] === 'true' ? seen : null;
     });
     const shown = Object.entries(row).map(([column, value]) => `${column.padStart(21)}: ${value}`);
-    const cores = (text: string): string => common(text).replace(/(CpuCores|WorkerId): \d+/g, '$1: <n>');
+    const cores = (text: string): string =>
+      common(text).replace(/(CpuCores|WorkerId): \d+/g, '$1: <n>');
     expect(cores(shown.join('\n'))).toBe(cores(withNode.split('\n').slice(2).join('\n').trimEnd()));
   });
 });
@@ -319,7 +349,9 @@ describe('simulated StarRocks 4.1 with three followers and three BEs', () => {
     const names = (text: string): string[] =>
       text
         .split('\n')
-        .flatMap(line => (line === '' ? [] : line.startsWith('#') ? [line] : [line.replace(/ \S+$/, '')]));
+        .flatMap(line =>
+          line === '' ? [] : line.startsWith('#') ? [line] : [line.replace(/ \S+$/, '')],
+        );
     const machines = [1, 2, 3].map(number => site.machine(number));
     const real = machines.reduce(
       (text, { heartbeat }, index) => text.replaceAll(`10.88.0.1${index + 1}:9050`, heartbeat),
@@ -345,7 +377,9 @@ describe('simulated StarRocks 4.1 with three followers and three BEs', () => {
   it('shows a newly added compute node and the FE config as a real FE does', async () => {
     const tables = transcript('4.1/statements.txt').split('\n\n');
     const like = async (statement: string): Promise<void> => {
-      const real = table(tables.find(text => text.startsWith(`${statement}\n`))?.slice(statement.length) ?? '');
+      const real = table(
+        tables.find(text => text.startsWith(`${statement}\n`))?.slice(statement.length) ?? '',
+      );
       const rows = await leader.sql(statement);
       expect(rows.map(row => Object.keys(row))).toEqual(real.rows.map(() => real.columns));
       expect(shapes(rows.map(row => Object.values(row)))).toEqual(shapes(real.rows));

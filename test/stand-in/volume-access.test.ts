@@ -15,7 +15,11 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all([s3.stop(), site.close()]));
 
-function create(volume: string, other: Readonly<Record<string, string>> = {}, bucket = s3.bucket): Promise<string> {
+function create(
+  volume: string,
+  other: Readonly<Record<string, string>> = {},
+  bucket = s3.bucket,
+): Promise<string> {
   const properties = {
     'aws.s3.endpoint': s3.endpoint,
     'aws.s3.access_key': s3.keys.access_key,
@@ -54,7 +58,11 @@ it('CREATE STORAGE VOLUME fails and creates no volume if the keys, bucket or end
     ),
   );
   expect(start(await create('bucket', {}, 'nowhere'))).toBe(
-    failed('bucket', 's3://nowhere/a/b', 'The specified bucket does not exist (Service: S3, Status Code: 404'),
+    failed(
+      'bucket',
+      's3://nowhere/a/b',
+      'The specified bucket does not exist (Service: S3, Status Code: 404',
+    ),
   );
   expect(await create('port', { 'aws.s3.endpoint': s3.endpoint.replace(/\d+$/, '9') })).toBe(
     failed('port', own, 'Connection refused'),

@@ -3,7 +3,11 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { NODES_FOLLOW_THE_MACHINE } from '#deploy/planner/conditions/boot-units.ts';
-import { fixForCondition, type MachineChange, type MachineCheckInput } from '#deploy/planner/conditions/condition.ts';
+import {
+  fixForCondition,
+  type MachineChange,
+  type MachineCheckInput,
+} from '#deploy/planner/conditions/condition.ts';
 import makeChange from '#deploy/remote/machine/machines/make-change.sh';
 import { shell } from '../lab/shell.ts';
 import { unpackRelease } from '../old-release.ts';
@@ -21,7 +25,10 @@ const host: CompiledHost = JSON.parse(
 
 /** The condition reads only the host and its own fact. */
 const examined = (boot_units: string) =>
-  ({ host, probeAnswer: { machineFacts: { boot_units }, connectResultsByTarget: {} } }) as unknown as MachineCheckInput;
+  ({
+    host,
+    probeAnswer: { machineFacts: { boot_units }, connectResultsByTarget: {} },
+  }) as unknown as MachineCheckInput;
 
 export const currentInstallation = (): readonly MachineChange[] =>
   fixForCondition(NODES_FOLLOW_THE_MACHINE, examined('none')).changes ?? [];
@@ -44,9 +51,13 @@ export async function firstInstallation(): Promise<readonly MachineChange[]> {
 }
 
 /** Makes the changes with the script of `doctor --fix`. */
-export async function install(machine: SystemdMachine, changes: readonly MachineChange[]): Promise<void> {
+export async function install(
+  machine: SystemdMachine,
+  changes: readonly MachineChange[],
+): Promise<void> {
   for (const change of changes) {
-    if (change.kind === 'write') await machine.run(makeChange, 'write', change.path, ...change.lines);
+    if (change.kind === 'write')
+      await machine.run(makeChange, 'write', change.path, ...change.lines);
     else if (change.kind === 'run') await machine.run(makeChange, 'run', ...change.commandWords);
     else throw new Error(`The units need no change of the kind ${change.kind}.`);
   }

@@ -34,15 +34,21 @@ run bystander node sh -c 'trap exit TERM; sleep 100000 & wait'`;
 let machine: SystemdMachine;
 
 const onDisk = (path: string) => join(machine.root, 'disks', path);
-const running = () => machine.run("docker ps --filter status=running --format '{{.Names}}' | sort | xargs");
-const processes = () => machine.run(`docker inspect --format '{{.State.Pid}} {{.State.StartedAt}}' ${NODES}`);
-const property = (unit: string, name: string) => machine.run(`systemctl show --value -p ${name} ${unit}`);
+const running = () =>
+  machine.run("docker ps --filter status=running --format '{{.Names}}' | sort | xargs");
+const processes = () =>
+  machine.run(`docker inspect --format '{{.State.Pid}} {{.State.StartedAt}}' ${NODES}`);
+const property = (unit: string, name: string) =>
+  machine.run(`systemctl show --value -p ${name} ${unit}`);
 const triesOfStartUnit = async () => Number(await property('starrocks-ha-start', 'NRestarts'));
 const comesUp = (names: string) => expect.poll(running, PATIENTLY).toBe(names);
 
 const startUnitEnds = () =>
   expect
-    .poll(() => machine.run('systemctl show starrocks-ha-start -p ActiveState -p ExecMainCode -p Job'), PATIENTLY)
+    .poll(
+      () => machine.run('systemctl show starrocks-ha-start -p ActiveState -p ExecMainCode -p Job'),
+      PATIENTLY,
+    )
     .toMatch(/(?=.*ActiveState=inactive)(?=.*ExecMainCode=1)(?=.*Job=$)/ms);
 
 async function startUnitTriesAgain(): Promise<void> {
@@ -52,18 +58,25 @@ async function startUnitTriesAgain(): Promise<void> {
 
 /** Sets the pause between the tries of the start unit, from the next boot on. */
 const setPause = (pause: string) =>
-  machine.write('/etc/systemd/system/starrocks-ha-start.service.d/tests.conf', `[Service]\nRestartSec=${pause}\n`);
+  machine.write(
+    '/etc/systemd/system/starrocks-ha-start.service.d/tests.conf',
+    `[Service]\nRestartSec=${pause}\n`,
+  );
 
 /** Disks are `nofail`, and wait for their device without a limit. Docker has its data on its disk only where a test says so. */
 function writeFstab(...disks: readonly Disk[]): void {
   const options = (disk: Disk) => `bind,nofail,x-systemd.requires=disk@${disk}.service`;
   const place = (disk: Disk) => (disk === 'docker' ? '/var/lib/docker' : `/${disk}`);
-  machine.write('/etc/fstab', disks.map(disk => `/disks/${disk} ${place(disk)} none ${options(disk)}\n`).join(''));
+  machine.write(
+    '/etc/fstab',
+    disks.map(disk => `/disks/${disk} ${place(disk)} none ${options(disk)}\n`).join(''),
+  );
 }
 
 const detach = (disk: Disk) => renameSync(onDisk(disk), onDisk(`${disk}.away`));
 const attach = (disk: Disk) => renameSync(onDisk(`${disk}.away`), onDisk(disk));
-const isMounted = (place: string) => vi.waitFor(() => machine.run(`mountpoint ${place}`), PATIENTLY);
+const isMounted = (place: string) =>
+  vi.waitFor(() => machine.run(`mountpoint ${place}`), PATIENTLY);
 
 /** Shuts the machine down, and returns the nodes that have ended gracefully, in their order. */
 async function shutDown(): Promise<string[]> {
@@ -106,13 +119,19 @@ function ordinaryEvents(): void {
 
     const journal = await machine.run('journalctl -b -1 -o cat _PID=1');
     const [, afterwards = ''] = journal.split('Stopped starrocks-ha-stop');
-    for (const step of ['Stopping docker.service', 'Unmounting data.mount', 'Unmounting logs.mount'])
+    for (const step of [
+      'Stopping docker.service',
+      'Unmounting data.mount',
+      'Unmounting logs.mount',
+    ])
       expect(afterwards, journal).toContain(step);
   });
 
   it('a restart of Docker or of the units stops no node', async () => {
     const before = await processes();
-    await machine.run('systemctl restart docker && systemctl restart starrocks-ha-stop starrocks-ha-start');
+    await machine.run(
+      'systemctl restart docker && systemctl restart starrocks-ha-stop starrocks-ha-start',
+    );
     await startUnitEnds();
     expect(await processes()).toBe(before);
   });
@@ -154,17 +173,20 @@ function ordinaryEvents(): void {
   });
 }
 
-const obstacle = systemdObstacle() ?? (hasRelease('0.10.0') ? null : 'this clone lacks version 0.10.0');
+const obstacle =
+  systemdObstacle() ?? (hasRelease('0.10.0') ? null : 'this clone lacks version 0.10.0');
 
 describeUnless(obstacle, 'the boot units under systemd', () => {
   beforeAll(createMachine);
   afterAll(() => machine?.remove());
   afterEach(async ({ task }) => {
-    if (task.result?.state === 'fail') console.error(await machine.run('journalctl -n 60 -u "starrocks-ha-*"'));
+    if (task.result?.state === 'fail')
+      console.error(await machine.run('journalctl -n 60 -u "starrocks-ha-*"'));
   });
 
   it("the machine can change none of this computer's settings, devices and programs", async () => {
-    const writable = 'find /proc/sys/vm /proc/sys/kernel/hostname /sys/kernel /usr/bin -maxdepth 1 ! -type l -writable';
+    const writable =
+      'find /proc/sys/vm /proc/sys/kernel/hostname /sys/kernel /usr/bin -maxdepth 1 ! -type l -writable';
     expect(await machine.run(writable)).toBe('');
     await expect(machine.run('mknod /tmp/null c 1 3')).rejects.toThrow('not permitted');
     expect(await machine.run('find /dev -type b; cat /proc/net/route | tail -n +2')).toBe('');
@@ -207,7 +229,9 @@ describeUnless(obstacle, 'the boot units under systemd', () => {
       detach('logs');
       await machine.boot();
       await comesUp('bystander starrocks-fe');
-      await expect.poll(() => property('multi-user.target', 'ActiveState'), PATIENTLY).toBe('active');
+      await expect
+        .poll(() => property('multi-user.target', 'ActiveState'), PATIENTLY)
+        .toBe('active');
       expect([await property('logs.mount', 'Job'), await faultOfUnits(machine)]).toEqual([
         expect.stringMatching(/^\d+/),
         false,
@@ -221,7 +245,9 @@ describeUnless(obstacle, 'the boot units under systemd', () => {
       attach('logs');
       await machine.boot();
       await comesUp(ALL);
-      expect(await machine.run('journalctl -b -1 -o cat -u starrocks-ha-stop')).toMatch(/^[0-9a-f]{64}$/m);
+      expect(await machine.run('journalctl -b -1 -o cat -u starrocks-ha-stop')).toMatch(
+        /^[0-9a-f]{64}$/m,
+      );
     });
 
     it('a node starts in the end without a disk that never comes, as it does without the units', async () => {
@@ -230,7 +256,9 @@ describeUnless(obstacle, 'the boot units under systemd', () => {
       setPause('10ms');
       await machine.boot();
       await comesUp(ALL);
-      expect(await machine.run('journalctl -b -o cat -u starrocks-ha-start | grep -c "disk of /logs"')).toBe('21');
+      expect(
+        await machine.run('journalctl -b -o cat -u starrocks-ha-start | grep -c "disk of /logs"'),
+      ).toBe('21');
 
       setPause('1s');
       attach('logs');
@@ -274,7 +302,10 @@ describeUnless(obstacle, 'the boot units under systemd', () => {
     });
 
     it('a node starts after a power cut in the middle of the shutdown', async () => {
-      await intercept('docker', 'real "$@" || exit; [ "$1" != stop ] || { touch /run/stopped; sleep 1000; }');
+      await intercept(
+        'docker',
+        'real "$@" || exit; [ "$1" != stop ] || { touch /run/stopped; sleep 1000; }',
+      );
       await machine.run('systemctl --no-block poweroff');
       await expect.poll(() => machine.run('ls /run/stopped'), PATIENTLY).toBeTruthy();
       await machine.cutPower();
@@ -292,7 +323,9 @@ describeUnless(obstacle, 'the boot units under systemd', () => {
       expect(await running()).toBe('');
 
       attach('docker');
-      await expect.poll(() => property('var-lib-docker.mount', 'ActiveState'), PATIENTLY).toBe('active');
+      await expect
+        .poll(() => property('var-lib-docker.mount', 'ActiveState'), PATIENTLY)
+        .toBe('active');
       await machine.run('systemctl restart docker');
       await comesUp(ALL);
     });

@@ -53,7 +53,8 @@ systemctl daemon-reload
 hash -r; ! command -v dockerd`;
 
 /** Docker needs this daemon.json to run containers in a user namespace. */
-const OWN_SETTINGS = '{\n  "storage-driver": "vfs",\n  "exec-opts": ["native.cgroupdriver=cgroupfs"]\n}\n';
+const OWN_SETTINGS =
+  '{\n  "storage-driver": "vfs",\n  "exec-opts": ["native.cgroupdriver=cgroupfs"]\n}\n';
 
 const ASK_FAR = `nc -w 2 ${FAR} 9010 </dev/null 2>/dev/null || true`;
 
@@ -62,10 +63,15 @@ let machine: SystemdMachine;
 const askFarMachine = (): Promise<string> => machine.run(`/bin/busybox ${ASK_FAR}`);
 
 /** Returns what `doctor` makes of the machine's real facts, in a cluster that has the far machine too. */
-async function doctorSays(name: string, observed: ObservedMachine): Promise<ConditionResult | undefined> {
+async function doctorSays(
+  name: string,
+  observed: ObservedMachine,
+): Promise<ConditionResult | undefined> {
   const questions = [{ kind: 'machine', address: '172.16.0.10', deployFolder: '/opt' }] as const;
   const { machineFacts } = parseProbeAnswer(questions, await machine.run(probeCommand(questions)));
-  const hosts = ['172.16.0.10', FAR].flatMap(address => desired.hosts.map(host => ({ ...host, address })));
+  const hosts = ['172.16.0.10', FAR].flatMap(address =>
+    desired.hosts.map(host => ({ ...host, address })),
+  );
 
   const input = examined({ ...machineFacts, system: 'debian 13' }, observed, { ...desired, hosts });
   return evaluateAllMachineConditions(input).find(result => result.name === name);
@@ -116,10 +122,14 @@ describeUnless(systemdObstacle(), 'Docker on a machine whose network uses 172.17
     machine.write('etc/docker/daemon.json', OWN_SETTINGS);
     await installByFix();
     expect(await askFarMachine()).toBe('reached');
-    expect(await machine.run('cat /etc/docker/daemon.json.before-starrocks-ha')).toBe(OWN_SETTINGS.trim());
+    expect(await machine.run('cat /etc/docker/daemon.json.before-starrocks-ha')).toBe(
+      OWN_SETTINGS.trim(),
+    );
 
     await machine.run('tar -C /usr/local/image -c . | docker import - theirs');
-    expect(await machine.run(`docker run --rm theirs sh -c '/bin/busybox ${ASK_FAR}'`)).toBe('reached');
+    expect(await machine.run(`docker run --rm theirs sh -c '/bin/busybox ${ASK_FAR}'`)).toBe(
+      'reached',
+    );
   });
 
   it('comes from a static archive by the recipe of the manual, and passes `doctor`', async () => {
@@ -129,7 +139,11 @@ describeUnless(systemdObstacle(), 'Docker on a machine whose network uses 172.17
 
     expect(await machine.run('docker compose version --short')).toMatch(/^v?[2-9]/);
     expect(await askFarMachine()).toBe('reached');
-    for (const name of ['Docker starts at boot', 'containers outlive Docker', "Docker's bridges hide nobody"])
+    for (const name of [
+      'Docker starts at boot',
+      'containers outlive Docker',
+      "Docker's bridges hide nobody",
+    ])
       expect([name, (await doctorSays(name, wellMachine()))?.level]).toEqual([name, 'ok']);
   });
 });

@@ -40,7 +40,10 @@ for port in 8040 9020 9030; do systemd-run --quiet /bin/busybox nc -ll -p $port 
 let machine: SystemdMachine;
 
 function write(filter: PacketFilter | null, change = {}): Promise<string> {
-  const { script, record, nftables, iptables, iptables_six } = { ...filterFiles(filter), ...change };
+  const { script, record, nftables, iptables, iptables_six } = {
+    ...filterFiles(filter),
+    ...change,
+  };
   return machine.run(OPERATION, script, record, nftables, iptables, iptables_six);
 }
 
@@ -58,13 +61,17 @@ function reachedFrom(source: string): Promise<string> {
 async function boot(): Promise<void> {
   await machine.boot();
   await machine.run(MAKE_NETWORK);
-  await vi.waitFor(async () => expect(await reachedFrom('192.0.2.2')).toBe('8040 9020 9030'), PATIENTLY);
+  await vi.waitFor(
+    async () => expect(await reachedFrom('192.0.2.2')).toBe('8040 9020 9030'),
+    PATIENTLY,
+  );
 }
 
 async function expectFiltering(): Promise<void> {
   for (const source of ['192.0.2.2', '2001:db8::2', '192.0.2.9', '2001:db8::9'])
     expect(await reachedFrom(source), source).toBe('8040 9020 9030');
-  for (const source of ['192.0.2.99', '2001:db8::99']) expect(await reachedFrom(source), source).toBe('8040 9030');
+  for (const source of ['192.0.2.99', '2001:db8::99'])
+    expect(await reachedFrom(source), source).toBe('8040 9030');
   expect(await list()).toContain('intact');
 }
 
@@ -73,7 +80,10 @@ function story(program: 'nftables' | 'iptables'): void {
     machine = await SystemdMachine.create();
     machine.write('/etc/nftables.conf', 'flush ruleset\n');
     // Debian's unit protects /usr and /home, which a machine without privileges cannot.
-    machine.write('/etc/systemd/system/nftables.service.d/tests.conf', '[Service]\nProtectSystem=no\nProtectHome=no\n');
+    machine.write(
+      '/etc/systemd/system/nftables.service.d/tests.conf',
+      '[Service]\nProtectSystem=no\nProtectHome=no\n',
+    );
     machine.write('/etc/systemd/system/docker.service.d/witness.conf', WITNESS);
     await boot();
     if (program === 'iptables') await machine.run('ln -s /bin/false /usr/local/sbin/nft');
@@ -103,7 +113,9 @@ function story(program: 'nftables' | 'iptables'): void {
 
   if (program !== 'iptables')
     it('removes a chain that somebody has added to its table', async () => {
-      await machine.run(`nft 'add chain inet starrocks_ha own { type filter hook input priority 5; }'`);
+      await machine.run(
+        `nft 'add chain inet starrocks_ha own { type filter hook input priority 5; }'`,
+      );
       expect(await list()).not.toContain('intact');
       await write(FILTER);
       expect(await machine.run('nft list table inet starrocks_ha')).not.toContain('chain own');
@@ -122,11 +134,16 @@ function story(program: 'nftables' | 'iptables'): void {
     await expectFiltering();
   });
 
-  it.each(['start', 'reload', 'restart'])("returns after a %s of the machine's own firewall", async verb => {
-    await machine.run(`systemctl ${verb} nftables`);
-    await expect.poll(() => machine.run('systemctl list-jobs --no-legend')).not.toContain('starrocks');
-    await expectFiltering();
-  });
+  it.each(['start', 'reload', 'restart'])(
+    "returns after a %s of the machine's own firewall",
+    async verb => {
+      await machine.run(`systemctl ${verb} nftables`);
+      await expect
+        .poll(() => machine.run('systemctl list-jobs --no-legend'))
+        .not.toContain('starrocks');
+      await expectFiltering();
+    },
+  );
 
   it('says that it is not intact after a flush, and without its unit', async () => {
     await machine.run('/usr/sbin/nft flush ruleset');
@@ -143,12 +160,15 @@ function story(program: 'nftables' | 'iptables'): void {
     await machine.run(REMOVE_FILTER_LINE);
     expect(await reachedFrom('192.0.2.99')).toBe('8040 9020 9030');
     expect(
-      await machine.run("/usr/sbin/nft list ruleset; find /etc -name 'starrocks-ha' -o -name '*-firewall*'"),
+      await machine.run(
+        "/usr/sbin/nft list ruleset; find /etc -name 'starrocks-ha' -o -name '*-firewall*'",
+      ),
     ).not.toMatch(/starrocks/i);
   });
 }
 
-const WITNESS = "[Service]\nExecStartPre=/bin/sh -c '/usr/sbin/nft list ruleset >/run/before-docker'\n";
+const WITNESS =
+  "[Service]\nExecStartPre=/bin/sh -c '/usr/sbin/nft list ruleset >/run/before-docker'\n";
 
 describeUnless(systemdObstacle(), 'the packet filter under systemd', () => {
   describe('with nftables', () => story('nftables'));

@@ -10,7 +10,8 @@ import { shell } from '../lab/shell.ts';
 export const PATIENTLY = { timeout: 120_000, interval: 250 };
 
 const script = (name: string): string => join(import.meta.dirname, name);
-const cgroupRoot = (): string | undefined => /^\S+ (\S+) cgroup2 /m.exec(readFileSync('/proc/mounts', 'utf8'))?.[1];
+const cgroupRoot = (): string | undefined =>
+  /^\S+ (\S+) cgroup2 /m.exec(readFileSync('/proc/mounts', 'utf8'))?.[1];
 
 /** Returns why this computer cannot run such a machine, or null. */
 export function systemdObstacle(): string | null {
@@ -52,7 +53,8 @@ export class SystemdMachine {
       exec setpriv --pdeathsig KILL bash ${script('power-on.sh')} ${this.root} ${this.#cgroup}`;
 
     for await (const line of createInterface({ input: ended.stdout })) {
-      if (line === 'booting') return void (await vi.waitFor(() => this.run('systemctl is-active docker'), PATIENTLY));
+      if (line === 'booting')
+        return void (await vi.waitFor(() => this.run('systemctl is-active docker'), PATIENTLY));
 
       const pid = Number(line.slice('pid '.length));
       this.#running = { pid, ended };
@@ -65,7 +67,8 @@ export class SystemdMachine {
   /** Runs a shell script as the machine's root, and returns its output. @throws if it fails */
   async run(command: string, ...words: readonly string[]): Promise<string> {
     if (this.#running === null) throw new Error('The machine is off.');
-    const { stdout } = await shell`nsenter --target ${this.#running.pid} --all sh -c ${command} sh ${words}`;
+    const { stdout } =
+      await shell`nsenter --target ${this.#running.pid} --all sh -c ${command} sh ${words}`;
     return stdout.trim();
   }
 

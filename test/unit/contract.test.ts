@@ -8,7 +8,11 @@ const answer = (columns: string, read = 'Alive=true'): Exchange[] => [
 const model = answer('BackendId Alive DataCacheMetrics');
 
 it.each([
-  ['has more columns, in another order', answer('Alive LastAccessTime BackendId Version DataCacheMetrics'), true],
+  [
+    'has more columns, in another order',
+    answer('Alive LastAccessTime BackendId Version DataCacheMetrics'),
+    true,
+  ],
   ['lacks a column that the program does not read', answer('BackendId Alive'), true],
   ['lacks a column that the program reads', answer('Alive DataCacheMetrics'), false],
   ['shows another value', answer('BackendId Alive DataCacheMetrics', 'Alive=1'), false],

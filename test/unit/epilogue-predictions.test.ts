@@ -19,14 +19,20 @@ ${SURVIVES}
 
 ! A warning.`;
   expect(predictionsOn(screen)).toEqual([
-    { machine: '10.0.0.11', role: 'leader', hasBackend: true, prediction: '2 to 3 s without a leader' },
+    {
+      machine: '10.0.0.11',
+      role: 'leader',
+      hasBackend: true,
+      prediction: '2 to 3 s without a leader',
+    },
     { machine: '10.0.0.12', role: '', hasBackend: true, prediction: 'nothing stops' },
   ]);
 });
 
 it('the epilogue accepts no screen without a table, and none that contradicts itself', () => {
   expect(() => predictionsOn('No machine answers.')).toThrow('no table');
-  const table = 'MACHINE    FE      BE  IF IT FAILS\n10.0.0.11  leader  1   outage: no other FE can lead';
+  const table =
+    'MACHINE    FE      BE  IF IT FAILS\n10.0.0.11  leader  1   outage: no other FE can lead';
   expect(predictionsOn(table)).toHaveLength(1);
   expect(() => predictionsOn(`${table}\n${SURVIVES}`)).toThrow('contradicts');
 });
@@ -61,7 +67,10 @@ it.each<[prediction: string, queries: string[], loads: string[], holds: boolean]
   'the epilogue judges "%s" with failed queries of %j and loads into %j as %s',
   (prediction, queries, loads, holds) => {
     const failed = (tables: string[]) => new Map(tables.map(table => [table, 'an error']));
-    const found = surprises(meaningOf(prediction), { queries: failed(queries), loads: failed(loads) });
+    const found = surprises(meaningOf(prediction), {
+      queries: failed(queries),
+      loads: failed(loads),
+    });
     expect(found.length === 0).toBe(holds);
   },
 );
@@ -76,6 +85,7 @@ e                  1   nothing stops
 f                  1   nothing stops
 g                  1   outage possible: sales.orders`);
   const lost: MachineLine[] = [];
-  for (let next = machineOfAnotherRole(lines, lost); next; next = machineOfAnotherRole(lines, lost)) lost.push(next);
+  for (let next = machineOfAnotherRole(lines, lost); next; next = machineOfAnotherRole(lines, lost))
+    lost.push(next);
   expect(lost.map(({ machine }) => machine).join('')).toBe('abdeg');
 });

@@ -35,7 +35,9 @@ const hangs: Run = async (_name, _report, signal) => {
 };
 
 const written = (): string[][] =>
-  JSON.parse(readFileSync(join(folder, 'tested.json'), 'utf8')).map((one: { complaints: string[] }) => one.complaints);
+  JSON.parse(readFileSync(join(folder, 'tested.json'), 'utf8')).map(
+    (one: { complaints: string[] }) => one.complaints,
+  );
 
 const playThree = (second: Run, signal = new AbortController().signal) =>
   playStories(['a', 'b', 'c'], {
@@ -50,10 +52,13 @@ it.each<[string, Run, string]>([
   ['crashes', async () => false, 'without a result'],
   ['ends with 0 and has run no test', async () => true, 'without a result'],
   ['cannot begin', () => Promise.reject(new Error('mvn is missing')), 'mvn is missing'],
-])('a story that %s fails, and the stories before and after it keep their results', async (_, second, cause) => {
-  await playThree(second);
-  expect(written()).toEqual([[], [expect.stringContaining(cause)], []]);
-});
+])(
+  'a story that %s fails, and the stories before and after it keep their results',
+  async (_, second, cause) => {
+    await playThree(second);
+    expect(written()).toEqual([[], [expect.stringContaining(cause)], []]);
+  },
+);
 
 it('a result is written before the next story begins, and none begins after an interruption', async () => {
   const interruption = new AbortController();
@@ -76,8 +81,16 @@ it("a trial's result tells the step that has failed from those that could not ru
     { title: 'upgrade', state: 'failed', seconds: 300 },
     { title: 'roll back', state: 'failed', seconds: 0 },
   ];
-  const result = { name: '', passed: 1, tests, complaints: ['failed: upgrade: no leader', 'Not run'], seconds: 400 };
-  expect(resultLines([{ name: 'starrocks/fe-ubuntu:4.1.8', digest: 'sha256:12ab' }], result)).toEqual([
+  const result = {
+    name: '',
+    passed: 1,
+    tests,
+    complaints: ['failed: upgrade: no leader', 'Not run'],
+    seconds: 400,
+  };
+  expect(
+    resultLines([{ name: 'starrocks/fe-ubuntu:4.1.8', digest: 'sha256:12ab' }], result),
+  ).toEqual([
     'starrocks/fe-ubuntu:4.1.8',
     '  sha256:12ab',
     'passed   61 s  deploy',
@@ -92,6 +105,8 @@ it.each([
   [30, 100, 4, 'has 30 GB free, and needs about 33 GB'],
   [40, 1000, 0, 'has 40 GB free, and needs about 58 GB'],
   [200, 10_000, 4, null],
-])('the trial judges a disk with %i of %i GB free, before %i images: %s', (bavail, blocks, images, why) =>
-  expect(whyDiskIsTooSmall({ bavail, blocks, bsize: 1e9 }, images)).toBe(why),
+])(
+  'the trial judges a disk with %i of %i GB free, before %i images: %s',
+  (bavail, blocks, images, why) =>
+    expect(whyDiskIsTooSmall({ bavail, blocks, bsize: 1e9 }, images)).toBe(why),
 );

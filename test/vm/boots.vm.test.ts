@@ -17,7 +17,10 @@ const vm = new VirtualMachine(1, home);
 
 async function command(words: readonly string[], answers = {}, cwd = folder) {
   const env = { HOME: home, SSH_PRIVATE_KEY: privateKeyOfVms() };
-  const { code, text } = await dialogue([process.execPath, ...program(), ...words], answers, { cwd, env });
+  const { code, text } = await dialogue([process.execPath, ...program(), ...words], answers, {
+    cwd,
+    env,
+  });
   return { code, text: stripVTControlCharacters(text).replace(/\s+/g, ' ') };
 }
 
@@ -28,16 +31,19 @@ async function succeeds(...given: Parameters<typeof command>): Promise<string> {
 }
 
 const running = async () => (await vm.run("docker ps --format '{{.Names}}' | sort")).split('\n');
-const ofNodes = (field: string) => vm.run(`docker inspect --format '{{.State.${field}}}' starrocks-be starrocks-fe`);
-const startUnit = () => vm.run('systemctl show starrocks-ha-start -p ActiveState -p NRestarts -p ExecMainCode');
-const startUnitEnds = () => expect.poll(startUnit, PATIENTLY).toMatch(/(?=.*=inactive)(?=.*ExecMainCode=1)/s);
+const ofNodes = (field: string) =>
+  vm.run(`docker inspect --format '{{.State.${field}}}' starrocks-be starrocks-fe`);
+const startUnit = () =>
+  vm.run('systemctl show starrocks-ha-start -p ActiveState -p NRestarts -p ExecMainCode');
+const startUnitEnds = () =>
+  expect.poll(startUnit, PATIENTLY).toMatch(/(?=.*=inactive)(?=.*ExecMainCode=1)/s);
 
 async function comesBackWithItsRow(): Promise<void> {
   await startUnitEnds();
   await vi.waitFor(() => succeeds(['status']), PATIENTLY);
-  expect(await succeeds(['sql', 'SELECT COUNT(DISTINCT id) AS found FROM d.t WHERE id <= 4711'])).toMatch(
-    /found\W+1\b/,
-  );
+  expect(
+    await succeeds(['sql', 'SELECT COUNT(DISTINCT id) AS found FROM d.t WHERE id <= 4711']),
+  ).toMatch(/found\W+1\b/);
 }
 
 async function waitsWithoutItsDisk(): Promise<void> {
@@ -50,7 +56,9 @@ async function waitsWithoutItsDisk(): Promise<void> {
     const { code, text } = await command([...words, '--details']);
     expect(code, text).not.toBe(0);
     expect(text).toContain('that is not mounted');
-    expect(text).not.toMatch(/on purpose|Somebody stopped|bug in this tool|bootstraps? the cluster/);
+    expect(text).not.toMatch(
+      /on purpose|Somebody stopped|bug in this tool|bootstraps? the cluster/,
+    );
   }
   expect((await command(['diagnose', '--json'])).text).toContain('D_NOT_MOUNTED');
 }
@@ -109,8 +117,14 @@ it('a restart of Docker or of the units stops no node', async () => {
 
 it('a shutdown stops the nodes before Docker, the network and the disk', async () => {
   await vm.shutDown();
-  const [, afterwards = ''] = stripVTControlCharacters(vm.console).split(/Stopped starrocks-ha-stop/);
-  for (const step of ['Stopping docker', 'Stopping systemd-networkd.service', 'Unmounting data.mount'])
+  const [, afterwards = ''] = stripVTControlCharacters(vm.console).split(
+    /Stopped starrocks-ha-stop/,
+  );
+  for (const step of [
+    'Stopping docker',
+    'Stopping systemd-networkd.service',
+    'Unmounting data.mount',
+  ])
     expect(afterwards, vm.console).toContain(step);
   expect(afterwards).not.toMatch(/Waiting for process.*node/);
 });

@@ -30,4 +30,14 @@ const vitest = [
   '--bail',
   '1',
 ];
-run('unshare', '--net', '--pid', '--fork', '--kill-child', '--mount-proc', 'node', ...vitest, ...process.argv.slice(2));
+run(
+  'unshare',
+  '--net',
+  '--pid',
+  '--fork',
+  '--kill-child',
+  '--mount-proc',
+  'node',
+  ...vitest,
+  ...process.argv.slice(2),
+);

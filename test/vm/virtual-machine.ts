@@ -14,7 +14,8 @@ export const PATIENTLY = { timeout: 600_000, interval: 5000 };
 
 /** The omitted features of processor and kernel are those that cost the most under emulation. */
 const CPU = 'max,-erms,-la57,-pku,-pks,-smap,-smep';
-const KERNEL_OPTIONS = 'root=/dev/vda ro console=ttyS0 loglevel=4 mitigations=off init_on_alloc=0 cryptomgr.notests';
+const KERNEL_OPTIONS =
+  'root=/dev/vda ro console=ttyS0 loglevel=4 mitigations=off init_on_alloc=0 cryptomgr.notests';
 const DATA_DISK = 'virtio-blk-pci,drive=data';
 
 /** Made by `main.ts`, while it still has the network. */
@@ -51,7 +52,20 @@ export class VirtualMachine {
     if (!existsSync(this.#file('root'))) await this.#create();
 
     const options = [
-      ...['-accel', 'tcg', '-cpu', CPU, '-smp', '2', '-m', '4600', '-display', 'none', '-vga', 'none'],
+      ...[
+        '-accel',
+        'tcg',
+        '-cpu',
+        CPU,
+        '-smp',
+        '2',
+        '-m',
+        '4600',
+        '-display',
+        'none',
+        '-vga',
+        'none',
+      ],
       ...[
         '-kernel',
         base('kernel'),
@@ -60,14 +74,26 @@ export class VirtualMachine {
         '-append',
         `${KERNEL_OPTIONS} systemd.hostname=vm${this.#number}`,
       ],
-      ...['-drive', `file=${this.#file('root')},if=none,id=root`, '-device', 'virtio-blk-pci,drive=root'],
+      ...[
+        '-drive',
+        `file=${this.#file('root')},if=none,id=root`,
+        '-device',
+        'virtio-blk-pci,drive=root',
+      ],
       ...['-drive', `file=${this.#file('data')},format=raw,if=none,id=data`],
       ...(dataDisk === 'attached' ? ['-device', DATA_DISK] : []),
       ...[
         '-nic',
         `tap,ifname=tap${this.#number},script=no,downscript=no,model=virtio-net-pci,mac=52:54:00:77:00:0${this.#number}`,
       ],
-      ...['-device', 'virtio-rng-pci', '-serial', `file:${this.#file('console')}`, '-monitor', 'stdio'],
+      ...[
+        '-device',
+        'virtio-rng-pci',
+        '-serial',
+        `file:${this.#file('console')}`,
+        '-monitor',
+        'stdio',
+      ],
     ];
     this.#qemu = spawn('qemu-system-x86_64', options, { stdio: ['pipe', 'ignore', 'inherit'] });
     this.#ended = once(this.#qemu, 'exit');
@@ -78,7 +104,10 @@ export class VirtualMachine {
     await shell`qemu-img create -q -f qcow2 -F raw -b ${base('disk')} ${this.#file('root')}`;
     await shell`mke2fs -q -t ext4 -L data ${this.#file('data')} 60G`;
     await ip(`tuntap add tap${this.#number} mode tap`, `link set tap${this.#number} master vms up`);
-    writeFileSync(this.#file('known_hosts'), `${this.address} ${readFileSync(base('host-key'), 'utf8')}`);
+    writeFileSync(
+      this.#file('known_hosts'),
+      `${this.address} ${readFileSync(base('host-key'), 'utf8')}`,
+    );
   }
 
   /** Runs a command as root, and returns its output. Throws if it fails. */
@@ -97,12 +126,17 @@ export class VirtualMachine {
       ...options.flatMap(option => ['-o', option]),
       `admin@${this.address}`,
     ];
-    return (await shell`ssh ${ssh} ${`sudo sh -c ${shellQuote(command)}`} <${inputFile}`).stdout.trim();
+    return (
+      await shell`ssh ${ssh} ${`sudo sh -c ${shellQuote(command)}`} <${inputFile}`
+    ).stdout.trim();
   }
 
   async attachDataDisk(): Promise<void> {
     this.#qemu?.stdin?.write(`device_add ${DATA_DISK}\n`);
-    await vi.waitFor(() => this.run('mountpoint /data || { mount /data && mountpoint /data; }'), PATIENTLY);
+    await vi.waitFor(
+      () => this.run('mountpoint /data || { mount /data && mountpoint /data; }'),
+      PATIENTLY,
+    );
   }
 
   /** Presses the power button, as a cloud does, and waits until the machine is off. */

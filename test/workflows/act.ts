@@ -26,7 +26,8 @@ export const tools = process.env['WORKFLOW_TOOLS'] ?? '';
 export const hasTools = existsSync(join(tools, 'act'));
 
 /** A branch name, commit message and person's name as an attacker might choose them. */
-export const ILL_NAMED = '$(touch ill-named)`touch ill-named`;touch ill-named;"\'${{ github.token }}::error::forged';
+export const ILL_NAMED =
+  '$(touch ill-named)`touch ill-named`;touch ill-named;"\'${{ github.token }}::error::forged';
 
 /** Every job gets this token, and no output may show it. */
 export const GITHUB_TOKEN = 'marked-github+token/of=a-job';
@@ -108,7 +109,11 @@ export interface Ran {
   /** The log as people see it, with masked secrets. */
   readonly log: string;
   readonly summaries: readonly string[];
-  readonly annotations: readonly { readonly level: string; readonly message: string; readonly at: string }[];
+  readonly annotations: readonly {
+    readonly level: string;
+    readonly message: string;
+    readonly at: string;
+  }[];
   /** `job.output` → value. */
   readonly outputs: Readonly<Record<string, string>>;
 }
@@ -124,7 +129,8 @@ const READ_BY_WORKFLOWS = [
 ];
 
 /** The cluster.yaml of this project, from the README: the file itself may describe somebody's real machines. */
-export const sampleClusterYaml = (): string => /```yaml\n(.*?)```/s.exec(readFileSync('README.md', 'utf8'))?.[1] ?? '';
+export const sampleClusterYaml = (): string =>
+  /```yaml\n(.*?)```/s.exec(readFileSync('README.md', 'utf8'))?.[1] ?? '';
 
 /** A repository with our workflows, its bare origin, and a runner. */
 export class Repository {
@@ -142,7 +148,11 @@ export class Repository {
   reviewer: () => Promise<boolean> = async () => true;
 
   /** @param secrets by name, for the jobs that use them; never on a command line */
-  constructor(api: GitHubServer, secrets: Readonly<Record<string, string>>, start: Start = 'without a cluster') {
+  constructor(
+    api: GitHubServer,
+    secrets: Readonly<Record<string, string>>,
+    start: Start = 'without a cluster',
+  ) {
     this.#api = api;
     for (const [action, text] of Object.entries(STAND_INS)) {
       mkdirSync(this.#standIn(action), { recursive: true });
@@ -154,12 +164,18 @@ export class Repository {
     if (start === 'init') this.#init();
     else this.#copyProject(start);
     this.git('config', 'user.name', 'Ada');
-    this.git('config', 'user.email', start === 'template' ? 'noreply@github.com' : 'ada@example.org');
+    this.git(
+      'config',
+      'user.email',
+      start === 'template' ? 'noreply@github.com' : 'ada@example.org',
+    );
     this.commit('Initial commit');
     this.git('config', 'user.email', 'ada@example.org');
     this.git('checkout', '-q', '-B', 'main');
     const single = ['--single-branch', '--branch=main'];
-    execFileSync('git', ['clone', '-q', '--bare', ...single, `file://${this.clone}`, this.origin], { stdio: 'ignore' });
+    execFileSync('git', ['clone', '-q', '--bare', ...single, `file://${this.clone}`, this.origin], {
+      stdio: 'ignore',
+    });
     this.git('config', 'remote.origin.url', this.origin);
     api.main = () => this.main;
   }
@@ -180,7 +196,12 @@ export class Repository {
     for (const name of ['generated', 'cluster.yaml', 'compiler', 'test', SOURCES])
       rmSync(join(this.clone, name), { recursive: true });
     // Today's workflows and program, whether or not they are committed.
-    for (const path of ['.ci', '.github/workflows', '.github/actions/deploy/action.yml', ...READ_BY_WORKFLOWS])
+    for (const path of [
+      '.ci',
+      '.github/workflows',
+      '.github/actions/deploy/action.yml',
+      ...READ_BY_WORKFLOWS,
+    ])
       cpSync(path, join(this.clone, path), { recursive: true });
     cpSync(program()[0] ?? '', join(this.clone, '.github/actions/deploy/dist/index.cjs'));
     // Its machines do not exist, so a repository with this file must have no key.
@@ -199,7 +220,11 @@ export class Repository {
   }
 
   git(...args: string[]): string {
-    return execFileSync('git', args, { cwd: this.clone, encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
+    return execFileSync('git', args, {
+      cwd: this.clone,
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'ignore'],
+    }).trim();
   }
 
   get head(): string {
@@ -263,7 +288,9 @@ export class Repository {
   artifacts(name: string): string[] {
     const folder = join(this.folder, 'artifacts', name);
     if (!existsSync(folder)) return [];
-    const entries = readdirSync(folder, { recursive: true, withFileTypes: true }).filter(entry => entry.isFile());
+    const entries = readdirSync(folder, { recursive: true, withFileTypes: true }).filter(entry =>
+      entry.isFile(),
+    );
     return entries.map(entry => relative(folder, join(entry.parentPath, entry.name))).sort();
   }
 
@@ -280,7 +307,16 @@ export class Repository {
   propose(number: number): object {
     const { head } = this;
     const base = this.main;
-    const merged = this.git('commit-tree', `${head}^{tree}`, '-p', base, '-p', head, '-m', 'a trial');
+    const merged = this.git(
+      'commit-tree',
+      `${head}^{tree}`,
+      '-p',
+      base,
+      '-p',
+      head,
+      '-m',
+      'a trial',
+    );
     this.git(
       'push',
       '-q',
@@ -291,7 +327,12 @@ export class Repository {
     );
     return {
       number,
-      pull_request: { number, title: ILL_NAMED, head: { sha: head, ref: ILL_NAMED }, base: { sha: base, ref: 'main' } },
+      pull_request: {
+        number,
+        title: ILL_NAMED,
+        head: { sha: head, ref: ILL_NAMED },
+        base: { sha: base, ref: 'main' },
+      },
     };
   }
 
@@ -300,7 +341,13 @@ export class Repository {
     this.git('fetch', '-q', 'origin', branch);
     const head = this.git('rev-parse', 'FETCH_HEAD');
     const tree = this.git('merge-tree', '--write-tree', this.main, head);
-    this.git('checkout', '-q', '-B', 'main', this.git('commit-tree', tree, '-p', this.main, '-p', head, '-m', 'Merge'));
+    this.git(
+      'checkout',
+      '-q',
+      '-B',
+      'main',
+      this.git('commit-tree', tree, '-p', this.main, '-p', head, '-m', 'Merge'),
+    );
     return head;
   }
 
@@ -333,7 +380,10 @@ export class Repository {
   }
 
   get main(): string {
-    return execFileSync('git', ['rev-parse', 'main'], { cwd: this.origin, encoding: 'utf8' }).trim();
+    return execFileSync('git', ['rev-parse', 'main'], {
+      cwd: this.origin,
+      encoding: 'utf8',
+    }).trim();
   }
 
   /** Adds a program that replaces another one in scripts. */
@@ -348,10 +398,18 @@ export class Repository {
   }
 
   /** @param told receives the log line by line */
-  async act(event: string, workflow: string, payload: object, told?: (line: string) => void): Promise<Ran> {
+  async act(
+    event: string,
+    workflow: string,
+    payload: object,
+    told?: (line: string) => void,
+  ): Promise<Ran> {
     const eventFile = join(this.folder, 'event.json');
     writeFileSync(eventFile, JSON.stringify(payload));
-    const nothing = ['--env-file', '--var-file', '--input-file'].flatMap(option => [option, '/dev/null']);
+    const nothing = ['--env-file', '--var-file', '--input-file'].flatMap(option => [
+      option,
+      '/dev/null',
+    ]);
     const args = [
       event,
       '--json',
@@ -546,15 +604,24 @@ function jobsAsGitHubListsThem(lines: readonly string[]): StoredJob[] {
       .map(part => part.trim().replace(/ ?-\d+$/, ''));
     const name = rest.length > 1 ? `${caller} / ${rest.at(-1)}` : rest.join();
     const { steps = [], conclusion = 'unfinished' } = jobs.get(name) ?? {};
-    const step = said['stepResult'] ? [{ name: String(said['step']), conclusion: String(said['stepResult']) }] : [];
-    jobs.set(name, { name, conclusion: String(said['jobResult'] ?? conclusion), steps: [...steps, ...step] });
+    const step = said['stepResult']
+      ? [{ name: String(said['step']), conclusion: String(said['stepResult']) }]
+      : [];
+    jobs.set(name, {
+      name,
+      conclusion: String(said['jobResult'] ?? conclusion),
+      steps: [...steps, ...step],
+    });
   }
   return [...jobs.values()];
 }
 
 /** Returns the jobs of a workflow that have steps, and do not call another workflow. */
-const idsOf = ({ jobs }: { readonly jobs: Readonly<Record<string, { readonly steps?: unknown }>> }): string[] =>
-  Object.keys(jobs).filter(id => jobs[id]?.steps !== undefined);
+const idsOf = ({
+  jobs,
+}: {
+  readonly jobs: Readonly<Record<string, { readonly steps?: unknown }>>;
+}): string[] => Object.keys(jobs).filter(id => jobs[id]?.steps !== undefined);
 
 /** Returns the name of a job, with the values of its matrix: `test (20)`. Those of its caller's matrix count as well. */
 function nameOf(said: Record<string, unknown>): string {

@@ -33,16 +33,22 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
   }
 
   const ref = 'refs/heads/main';
-  const pushed = (workflow: string): Promise<Ran> => repository.act('push', workflow, { ref, before: '0'.repeat(40) });
+  const pushed = (workflow: string): Promise<Ran> =>
+    repository.act('push', workflow, { ref, before: '0'.repeat(40) });
   const scheduled = (workflow: string, isPrivate = false): Promise<Ran> =>
-    repository.act('schedule', workflow, { ref, schedule: 'x', repository: { private: isPrivate } });
+    repository.act('schedule', workflow, {
+      ref,
+      schedule: 'x',
+      repository: { private: isPrivate },
+    });
   const proposed = (workflow: string): Promise<Ran> =>
     repository.act('pull_request', workflow, { action: 'opened', ...repository.propose(7) });
   const merged = (): Promise<Ran> => {
     repository.push();
     return pushed('deploy.yml');
   };
-  const setKey = () => repository.setSecrets({ SSH_PRIVATE_KEY: readFileSync(machines.project.keepKey(), 'utf8') });
+  const setKey = () =>
+    repository.setSecrets({ SSH_PRIVATE_KEY: readFileSync(machines.project.keepKey(), 'utf8') });
 
   /** Edits cluster.yaml, compiles and commits. */
   function declare(machine: number, percent: number, staging = ''): void {
@@ -80,19 +86,29 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
 
     it('runs its tests', async () => {
       const { jobs, log } = await pushed('ci.yml');
-      expect(jobs, log).toEqual({ scope: 'success', test: 'success', lab: 'success', ...PASSED_STORY_JOBS });
+      expect(jobs, log).toEqual({
+        scope: 'success',
+        test: 'success',
+        lab: 'success',
+        ...PASSED_STORY_JOBS,
+      });
       expect(repository.said()).toContain('npm test');
     });
 
     it('deploys nothing, and says which steps are missing, with their commands', async () => {
       const summary = await expectNotSetUp();
-      expect(summary).toMatch(/npm run trust.*environments\/starrocks-approval.*gh secret set SSH_PRIVATE_KEY/s);
+      expect(summary).toMatch(
+        /npm run trust.*environments\/starrocks-approval.*gh secret set SSH_PRIVATE_KEY/s,
+      );
     });
 
     it('starts no long job at night while it is private', async () => {
       const { jobs, summaries, log } = await scheduled('nightly.yml', true);
       const started = Object.keys(jobs).filter(job => jobs[job] !== 'skipped');
-      expect([started, summaries], log).toEqual([['scope'], [expect.stringContaining('STARROCKS_NIGHTLY')]]);
+      expect([started, summaries], log).toEqual([
+        ['scope'],
+        [expect.stringContaining('STARROCKS_NIGHTLY')],
+      ]);
     });
 
     it.each(['drift.yml', 'backup.yml', 'update.yml'])(
@@ -107,7 +123,12 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
     it("comments on a pull request with real machines that it creates a cluster, and skips the project's tests", async () => {
       declare(0, 20);
       const { jobs, log } = await proposed('pull-request.yml');
-      expect(jobs, log).toEqual({ check: 'success', plan: 'success', compile: 'skipped', gate: 'success' });
+      expect(jobs, log).toEqual({
+        check: 'success',
+        plan: 'success',
+        compile: 'skipped',
+        gate: 'success',
+      });
       expect(api.comments[0]?.body).toContain('lab: bootstraps the cluster on 1 machine');
       const tests = await proposed('ci.yml');
       expect([tests.jobs, tests.summaries], tests.log).toEqual([
@@ -131,7 +152,10 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
       repository.setSecrets({});
       expect((await pushed('deploy.yml')).jobs).toEqual({ ...NOT_SET_UP, plan: 'failure' });
       const { jobs, log } = await scheduled('drift.yml');
-      expect([jobs['drift'], log]).toEqual(['failure', expect.stringContaining('Earlier runs have reached')]);
+      expect([jobs['drift'], log]).toEqual([
+        'failure',
+        expect.stringContaining('Earlier runs have reached'),
+      ]);
     });
   });
 
@@ -140,7 +164,10 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
 
     it('skips the tests of starrocks-ha itself, and says why', async () => {
       const { jobs, summaries, log } = await pushed('ci.yml');
-      expect([jobs, summaries], log).toEqual([NO_TESTS, [expect.stringContaining('made from the template')]]);
+      expect([jobs, summaries], log).toEqual([
+        NO_TESTS,
+        [expect.stringContaining('made from the template')],
+      ]);
     });
 
     it('skips the deploy with a notice that it is not set up yet', async () => {
@@ -172,7 +199,11 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
       rmSync(artifact);
       repository.git('revert', '--no-edit', 'HEAD');
       const { jobs, summaries, log } = await merged();
-      expect([jobs['deploy (staging)'], jobs['plan'], percentOn(2)], log).toEqual(['success', undefined, 20]);
+      expect([jobs['deploy (staging)'], jobs['plan'], percentOn(2)], log).toEqual([
+        'success',
+        undefined,
+        20,
+      ]);
       expect(summaries[0]).toContain('Left out, as unchanged since the last successful run: lab');
     });
   });

@@ -30,7 +30,10 @@ describe.skipIf(!hasTools)('linters', () => {
   }
 
   function run(program: string, ...args: string[]): string {
-    const { stdout, status, error } = spawnSync(resolve(tools, program), args, { cwd: folder, encoding: 'utf8' });
+    const { stdout, status, error } = spawnSync(resolve(tools, program), args, {
+      cwd: folder,
+      encoding: 'utf8',
+    });
     if (error !== undefined || status === null) throw error ?? new Error(`${program} was ended`);
     return stdout;
   }
@@ -43,8 +46,14 @@ describe.skipIf(!hasTools)('linters', () => {
     readonly ignored: boolean;
   }
   const zizmor = (): string[] =>
-    (JSON.parse(run('zizmor', '--offline', '--no-progress', '--quiet', '--format=json', '.github')) as Found[])
-      .filter(({ ignored, determinations }) => !ignored && determinations.severity !== 'Informational')
+    (
+      JSON.parse(
+        run('zizmor', '--offline', '--no-progress', '--quiet', '--format=json', '.github'),
+      ) as Found[]
+    )
+      .filter(
+        ({ ignored, determinations }) => !ignored && determinations.severity !== 'Informational',
+      )
       .map(({ ident }) => ident);
 
   it('actionlint finds no problem in the workflows', () => {
@@ -71,8 +80,10 @@ describe.skipIf(!hasTools)('linters', () => {
 
   it('every `zizmor: ignore` comment gives a reason', () => {
     for (const file of readdirSync('.github/workflows').filter(name => name.endsWith('.yml'))) {
-      const ignored = readFileSync(join('.github/workflows', file), 'utf8').match(/zizmor: ignore.*/g) ?? [];
-      for (const line of ignored) expect(line, file).toMatch(/^zizmor: ignore\[[a-z-]+\] \w+( \S+){4}/);
+      const ignored =
+        readFileSync(join('.github/workflows', file), 'utf8').match(/zizmor: ignore.*/g) ?? [];
+      for (const line of ignored)
+        expect(line, file).toMatch(/^zizmor: ignore\[[a-z-]+\] \w+( \S+){4}/);
     }
   });
 });

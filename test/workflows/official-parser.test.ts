@@ -19,7 +19,15 @@ const INPUTS: Readonly<Record<string, readonly string[]>> = {
 };
 
 const actionsMetadataProvider = {
-  fetchActionMetadata: async ({ owner, name, path }: { owner: string; name: string; path?: string }) => {
+  fetchActionMetadata: async ({
+    owner,
+    name,
+    path,
+  }: {
+    owner: string;
+    name: string;
+    path?: string;
+  }) => {
     const inputs = INPUTS[`${owner}/${name}${path === undefined ? '' : `/${path}`}`];
     if (inputs === undefined) return undefined;
     return {
@@ -38,7 +46,9 @@ async function findings(file: string, text: string): Promise<string[]> {
 
 describe("GitHub's own parser", () => {
   it.each(workflows)('validates %s without a finding', async name => {
-    expect(await findings(`${folder}/${name}`, readFileSync(`${folder}/${name}`, 'utf8'))).toEqual([]);
+    expect(await findings(`${folder}/${name}`, readFileSync(`${folder}/${name}`, 'utf8'))).toEqual(
+      [],
+    );
   });
 
   it.each(workflows)('parses %s without an error', name => {

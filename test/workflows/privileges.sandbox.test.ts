@@ -16,7 +16,10 @@ describe.skipIf(!hasTools)('a pull request that edits a folded file, under a rea
 
   const read = (path: string): string => readFileSync(join(repository.clone, path), 'utf8');
   const compile = () =>
-    execFileSync(process.execPath, [PROGRAM_PATH, 'compile'], { cwd: repository.clone, stdio: 'pipe' });
+    execFileSync(process.execPath, [PROGRAM_PATH, 'compile'], {
+      cwd: repository.clone,
+      stdio: 'pipe',
+    });
 
   beforeAll(async () => {
     api = await GitHubServer.start();
@@ -55,14 +58,20 @@ describe.skipIf(!hasTools)('a pull request that edits a folded file, under a rea
     const { jobs, log } = await checks(7, 'one-byte');
     expect(jobs, log).toMatchObject({ plan: 'success' });
     expect(commentOn(7)).toMatch(
-      new RegExp(`${PROGRAM_PATH}: This program is NOT the published version ${VERSION}.*\n## `, 's'),
+      new RegExp(
+        `${PROGRAM_PATH}: This program is NOT the published version ${VERSION}.*\n## `,
+        's',
+      ),
     );
   });
 
   it('fails the check if it edits digests.txt to hide a restart, and the workflow commits the true digests', async () => {
     pushBranch('digests', () => {
       const earlier = read('generated/digests.txt');
-      repository.write('cluster.yaml', `${read('cluster.yaml')}defaults: { fe_conf: { enable_udf: true } }\n`);
+      repository.write(
+        'cluster.yaml',
+        `${read('cluster.yaml')}defaults: { fe_conf: { enable_udf: true } }\n`,
+      );
       compile();
       writeOldDigestsBack(join(repository.clone, 'generated'), earlier);
       compile();

@@ -31,9 +31,18 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
 
   it('run on a push to main, as `npm test`, and in containers as .ci/run and as each shard of the stories', async () => {
     playTools();
-    const payload = { ref: 'refs/heads/main', after: repository.head, repository: { is_template: true } };
+    const payload = {
+      ref: 'refs/heads/main',
+      after: repository.head,
+      repository: { is_template: true },
+    };
     const { jobs, log } = await repository.act('push', 'ci.yml', payload);
-    expect(jobs, log).toEqual({ scope: 'success', test: 'success', lab: 'success', ...PASSED_STORY_JOBS });
+    expect(jobs, log).toEqual({
+      scope: 'success',
+      test: 'success',
+      lab: 'success',
+      ...PASSED_STORY_JOBS,
+    });
     const commands = repository
       .said()
       .filter(line => !line.startsWith('sudo sysctl'))
@@ -54,7 +63,12 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
     playTools();
     for (const one of ['3.5.21', '4.1.8']) {
       const folder = join(repository.folder, 'reports', one);
-      const about = { release: one, stories: ['life'], required: one === '4.1.8' ? ['life'] : [], leftOut: [] };
+      const about = {
+        release: one,
+        stories: ['life'],
+        required: one === '4.1.8' ? ['life'] : [],
+        leftOut: [],
+      };
       const complaints = one === failing ? ['failed: grows: no leader'] : [];
       mkdirSync(folder, { recursive: true });
       writeFileSync(join(folder, 'about.json'), JSON.stringify(about));
@@ -75,7 +89,11 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
         echo "sudo $*" >>'${repository.folder}/said'`,
     );
     repository.git('push', '-q', 'origin', `HEAD:refs/tags/v${VERSION}`);
-    const payload = { ref: `refs/tags/v${VERSION}`, after: repository.head, repository: { is_template: true } };
+    const payload = {
+      ref: `refs/tags/v${VERSION}`,
+      after: repository.head,
+      repository: { is_template: true },
+    };
     return repository.act('push', 'release.yml', payload);
   }
 
@@ -90,7 +108,10 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
 
   it('run before a release, which is published with all its files, checksums and attestations, and reports the other series', async () => {
     const { jobs, summaries, log } = await release('3.5.21');
-    expect([jobs['release'], Object.values(jobs).includes('failure')], log).toEqual(['success', false]);
+    expect([jobs['release'], Object.values(jobs).includes('failure')], log).toEqual([
+      'success',
+      false,
+    ]);
     expect(api.release['body']).toContain(
       [
         '- **3.5.21:** 0 of 1 stories passed.',
@@ -101,7 +122,9 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
     expect(repository.said()).toEqual(
       expect.arrayContaining([
         expect.stringMatching(/^docker run .* --all$/),
-        expect.stringMatching(/ npm run test:real -- --release 4.1.8 --next 4.2.0 --shard 2\/11 --report report$/),
+        expect.stringMatching(
+          / npm run test:real -- --release 4.1.8 --next 4.2.0 --shard 2\/11 --report report$/,
+        ),
         expect.stringMatching(/ npm run test:real -- days --runs 3 /),
         'docker pull haproxy:3.4.8',
       ]),

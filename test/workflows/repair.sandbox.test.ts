@@ -11,7 +11,10 @@ import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { hasTools, type Ran, Repository } from './act.ts';
 
 const KEYS = { BACKUP_ACCESS_KEY: 'of-a-test', BACKUP_SECRET_KEY: 'secret/of the+bucket' };
-const PASSWORDS = { STARROCKS_PASSWORD: 'marked+first/password', STARROCKS_PASSWORD_NEW: 'marked+second/password' };
+const PASSWORDS = {
+  STARROCKS_PASSWORD: 'marked+first/password',
+  STARROCKS_PASSWORD_NEW: 'marked+second/password',
+};
 
 const cluster = await clusterInSandbox({ env: { STANDIN_TABLES: 'none', STANDIN_SPEED: '4' } });
 
@@ -24,7 +27,10 @@ describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner',
     const backup = {
       location: 's3://backups/of/all',
       properties: { 'aws.s3.endpoint': s3.endpoint },
-      secrets: { 'aws.s3.access_key': 'BACKUP_ACCESS_KEY', 'aws.s3.secret_key': 'BACKUP_SECRET_KEY' },
+      secrets: {
+        'aws.s3.access_key': 'BACKUP_ACCESS_KEY',
+        'aws.s3.secret_key': 'BACKUP_SECRET_KEY',
+      },
     };
     repository.compile(clusterYaml(cluster, { password: true, more: { backup, ...more } }));
     repository.commit('the cluster');
@@ -61,14 +67,21 @@ describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner',
   const LOOKED = { plan: 'success', approve: 'skipped', repair: 'skipped' };
 
   const sql = (statement: string) =>
-    query(cluster.host(0).address, statement, { password: PASSWORDS.STARROCKS_PASSWORD, limitMs: 30_000 });
+    query(cluster.host(0).address, statement, {
+      password: PASSWORDS.STARROCKS_PASSWORD,
+      limitMs: 30_000,
+    });
 
   /** Starts a verb twice: the reviewer rejects the first run, which must change nothing, and approves the second. */
   async function rejectedThenApproved(verb: string, more: object = {}): Promise<Ran> {
     const before = await cluster.containers();
     repository.reviewer = async () => false;
     const rejected = await repair(verb, more);
-    expect(rejected.jobs, rejected.log).toEqual({ plan: 'success', approve: 'failure', repair: 'skipped' });
+    expect(rejected.jobs, rejected.log).toEqual({
+      plan: 'success',
+      approve: 'failure',
+      repair: 'skipped',
+    });
     expect(rejected.outputs['plan.outcome']).not.toBe('changed');
     // In trouble, the verdict is a paragraph between the heading and the request.
     expect(rejected.summaries.join('\n')).toMatch(
@@ -90,12 +103,19 @@ describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner',
     expect(await outcomeOf('deploy')).toBe('changed');
   });
 
-  const looking = [...VERB_NAMES.filter(verb => VERB_DESCRIPTIONS[verb].kind !== 'change'), 'history', 'destroy'];
+  const looking = [
+    ...VERB_NAMES.filter(verb => VERB_DESCRIPTIONS[verb].kind !== 'change'),
+    'history',
+    'destroy',
+  ];
 
-  it.each(looking.filter(verb => CHOICES.includes(verb)))('%s is read-only and needs no approval', async verb => {
-    const { jobs, log } = await repair(verb);
-    expect(jobs, log).toEqual(LOOKED);
-  });
+  it.each(looking.filter(verb => CHOICES.includes(verb)))(
+    '%s is read-only and needs no approval',
+    async verb => {
+      const { jobs, log } = await repair(verb);
+      expect(jobs, log).toEqual(LOOKED);
+    },
+  );
 
   it('a dry run needs no approval', async () => {
     const { jobs, outputs, log } = await repair('stop', { 'dry-run': 'true' });
@@ -107,19 +127,26 @@ describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner',
   });
 
   it('restart waits for its approval', async () => {
-    expect(await outcomeOf('restart', { hosts: cluster.host(2).address, service: 'starrocks-be' })).toBe('changed');
+    expect(
+      await outcomeOf('restart', { hosts: cluster.host(2).address, service: 'starrocks-be' }),
+    ).toBe('changed');
   });
 
   it('reboot waits for its approval, and the reviewer sees the plan and the command', async () => {
     const { address, folder } = cluster.host(2);
-    const { summaries } = await rejectedThenApproved('reboot', { hosts: address, before: 'echo once >>patched' });
+    const { summaries } = await rejectedThenApproved('reboot', {
+      hosts: address,
+      before: 'echo once >>patched',
+    });
     expect(summaries[0]).toContain('```sh\necho once >>patched\n```');
     expect(summaries[0]).toContain(`reboot ${address}`);
     expect(readFileSync(join(folder, 'patched'), 'utf8')).toBe('once\n');
   });
 
   it.each(['stop', 'start'])('%s waits for its approval', async verb => {
-    expect(await outcomeOf(verb, { hosts: cluster.host(2).address, service: 'starrocks-be' })).toBe('changed');
+    expect(await outcomeOf(verb, { hosts: cluster.host(2).address, service: 'starrocks-be' })).toBe(
+      'changed',
+    );
   });
 
   it('a repair fails, and changes nothing, if main has changed the cluster since its plan', async () => {
@@ -128,8 +155,14 @@ describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner',
       declare({ timeouts: { drain: 77 } });
       return true;
     };
-    const { jobs, log } = await repair('restart', { hosts: cluster.host(2).address, service: 'starrocks-be' });
-    expect([jobs, log]).toEqual([{ ...APPROVED, repair: 'failure' }, expect.stringContaining('E_NOT_APPROVED')]);
+    const { jobs, log } = await repair('restart', {
+      hosts: cluster.host(2).address,
+      service: 'starrocks-be',
+    });
+    expect([jobs, log]).toEqual([
+      { ...APPROVED, repair: 'failure' },
+      expect.stringContaining('E_NOT_APPROVED'),
+    ]);
     expect(await cluster.containers()).toEqual(before);
   });
 
@@ -142,9 +175,17 @@ describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner',
 
   it('the workflow `backup` needs an approval when started by hand, but not on its nightly schedule', async () => {
     repository.reviewer = async () => false;
-    const byHand = await repository.act('workflow_dispatch', 'backup.yml', { ref: 'refs/heads/main' });
-    expect([byHand.jobs['approve'], byHand.outputs['backup.outcome']], byHand.log).toEqual(['failure', undefined]);
-    const { jobs, log } = await repository.act('schedule', 'backup.yml', { ref: 'refs/heads/main', schedule: 'x' });
+    const byHand = await repository.act('workflow_dispatch', 'backup.yml', {
+      ref: 'refs/heads/main',
+    });
+    expect([byHand.jobs['approve'], byHand.outputs['backup.outcome']], byHand.log).toEqual([
+      'failure',
+      undefined,
+    ]);
+    const { jobs, log } = await repository.act('schedule', 'backup.yml', {
+      ref: 'refs/heads/main',
+      schedule: 'x',
+    });
     expect(jobs, log).toEqual({ clusters: 'success', approve: 'skipped', backup: 'success' });
   });
 
@@ -159,23 +200,45 @@ describe.skipIf(!hasTools)('manually dispatched workflows, under a real runner',
   it('restore waits for its approval', async () => {
     await sql('INSERT INTO sales.orders VALUES (8)');
     expect(await outcomeOf('restore', { what: 'sales.orders' })).toBe('changed');
-    const rows = await sql('SELECT COUNT(DISTINCT id) AS found FROM sales.orders_restored WHERE id <= 99');
+    const rows = await sql(
+      'SELECT COUNT(DISTINCT id) AS found FROM sales.orders_restored WHERE id <= 99',
+    );
     expect(rows).toEqual([{ found: '1' }]);
   });
 
   it('password waits for its approval', async () => {
     expect(await outcomeOf('password')).toBe('changed');
     const key = readFileSync(cluster.project.keepKey(), 'utf8');
-    repository.setSecrets({ SSH_PRIVATE_KEY: key, ...KEYS, STARROCKS_PASSWORD: PASSWORDS.STARROCKS_PASSWORD_NEW });
+    repository.setSecrets({
+      SSH_PRIVATE_KEY: key,
+      ...KEYS,
+      STARROCKS_PASSWORD: PASSWORDS.STARROCKS_PASSWORD_NEW,
+    });
   });
 
   it('every command that is not known to be read-only needs an approval', async () => {
-    const told = ['deploy', 'register', 'drop', 'adopt', 'unlock', 'restart', 'reboot', 'stop', 'start'];
-    const others = CHOICES.filter(verb => ![...looking, ...told, 'backup', 'restore', 'password'].includes(verb));
+    const told = [
+      'deploy',
+      'register',
+      'drop',
+      'adopt',
+      'unlock',
+      'restart',
+      'reboot',
+      'stop',
+      'start',
+    ];
+    const others = CHOICES.filter(
+      verb => ![...looking, ...told, 'backup', 'restore', 'password'].includes(verb),
+    );
     repository.reviewer = async () => false;
     for (const verb of others) {
       const { jobs, outputs } = await repair(verb);
-      expect([verb, jobs['repair'], outputs['plan.needs-approval']]).toEqual([verb, 'skipped', 'true']);
+      expect([verb, jobs['repair'], outputs['plan.needs-approval']]).toEqual([
+        verb,
+        'skipped',
+        'true',
+      ]);
     }
   });
 

@@ -38,7 +38,11 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'deploy-cluster.yml/approve': approval,
   'deploy-cluster.yml/deploy': { permissions: withRuns, environment: withSecrets, machines: true },
   'drift.yml/clusters': { permissions: read },
-  'drift.yml/drift': { permissions: { ...withRuns, issues: 'write' }, environment: withSecrets, machines: true },
+  'drift.yml/drift': {
+    permissions: { ...withRuns, issues: 'write' },
+    environment: withSecrets,
+    machines: true,
+  },
   'nightly.yml/all': { permissions: read },
   'nightly.yml/days': { permissions: read },
   'nightly.yml/images': { permissions: read },
@@ -166,19 +170,26 @@ interface Named {
 
 const jobsOf = ({ workflows }: Context): Named[] =>
   workflows.flatMap(workflow =>
-    Object.entries(workflow.jobs).map(([id, job]) => ({ name: `${workflow.file}/${id}`, workflow, job })),
+    Object.entries(workflow.jobs).map(([id, job]) => ({
+      name: `${workflow.file}/${id}`,
+      workflow,
+      job,
+    })),
   );
 
 const stepsOf = (context: Context): (Named & { readonly step: Step })[] =>
   jobsOf(context).flatMap(named => named.job.steps.map(step => ({ ...named, step })));
 
-const needsOf = ({ needs = [] }: Job): readonly string[] => (typeof needs === 'string' ? [needs] : needs);
+const needsOf = ({ needs = [] }: Job): readonly string[] =>
+  typeof needs === 'string' ? [needs] : needs;
 
-const oursOf = (context: Context) => stepsOf(context).filter(({ step }) => step.uses?.startsWith('.') === true);
+const oursOf = (context: Context) =>
+  stepsOf(context).filter(({ step }) => step.uses?.startsWith('.') === true);
 
 const using = (action: string) => (step: Step) => step.uses?.startsWith(`${action}@`) === true;
 
-const isPullRequest = ({ on }: Workflow): boolean => Object.keys(on).some(event => /^(pull_|merge_)/.test(event));
+const isPullRequest = ({ on }: Workflow): boolean =>
+  Object.keys(on).some(event => /^(pull_|merge_)/.test(event));
 
 /** Each rule by its name; it returns the violations, each as `file/job` with a reason. */
 export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
@@ -188,7 +199,9 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     return [
       ...found.filter(name => !known.includes(name)).map(name => `${name} is new`),
       ...known.filter(name => !found.includes(name)).map(name => `${name} is gone`),
-      ...context.workflows.filter(({ file }) => EVENTS[file] === undefined).map(({ file }) => `${file} is new`),
+      ...context.workflows
+        .filter(({ file }) => EVENTS[file] === undefined)
+        .map(({ file }) => `${file} is new`),
     ];
   },
 
@@ -196,17 +209,24 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     workflows
       .filter(({ file, on }) => {
         const wanted = EVENTS[file] ?? {};
-        const seen = Object.entries(on).map(([event, how]) => [event, wanted[event] === 'any' ? 'any' : how]);
+        const seen = Object.entries(on).map(([event, how]) => [
+          event,
+          wanted[event] === 'any' ? 'any' : how,
+        ]);
         return !isDeepStrictEqual(Object.fromEntries(seen), wanted);
       })
       .map(({ file }) => file),
 
   // These events would run the code of a stranger's branch with access to our secrets.
   'never pull_request_target or workflow_run': ({ workflows }) =>
-    workflows.filter(({ on }) => 'pull_request_target' in on || 'workflow_run' in on).map(({ file }) => file),
+    workflows
+      .filter(({ on }) => 'pull_request_target' in on || 'workflow_run' in on)
+      .map(({ file }) => file),
 
   'no permission at the top': ({ workflows }) =>
-    workflows.filter(({ whole }) => !isDeepStrictEqual(whole['permissions'], {})).map(({ file }) => file),
+    workflows
+      .filter(({ whole }) => !isDeepStrictEqual(whole['permissions'], {}))
+      .map(({ file }) => file),
 
   'the least permission per job': context =>
     jobsOf(context)
@@ -217,13 +237,19 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     workflows.flatMap(({ file, text }) =>
       text
         .split('\n')
-        .flatMap((line, at) => (/^\s*(?:- )?['"]?uses['"]?\s*:/.test(line) ? [{ line, at: at + 1 }] : []))
-        .filter(({ line }) => !/uses: (actions\/[\w-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+$|\.\/)/.test(line))
+        .flatMap((line, at) =>
+          /^\s*(?:- )?['"]?uses['"]?\s*:/.test(line) ? [{ line, at: at + 1 }] : [],
+        )
+        .filter(
+          ({ line }) => !/uses: (actions\/[\w-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+$|\.\/)/.test(line),
+        )
         .map(({ at }) => `${file}:${at}`),
     ),
 
   'one pin per action': context => {
-    const pins = stepsOf(context).flatMap(({ step }) => (step.uses?.includes('@') ? [step.uses] : []));
+    const pins = stepsOf(context).flatMap(({ step }) =>
+      step.uses?.includes('@') ? [step.uses] : [],
+    );
     const [different, actions] = [new Set(pins), new Set(pins.map(pin => pin.split('@')[0]))];
     return different.size === actions.size ? [] : [[...different].join(' ')];
   },
@@ -244,7 +270,10 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
 
   'no credentials left by a checkout': context =>
     stepsOf(context)
-      .filter(({ step }) => using('actions/checkout')(step) && step.with?.['persist-credentials'] !== false)
+      .filter(
+        ({ step }) =>
+          using('actions/checkout')(step) && step.with?.['persist-credentials'] !== false,
+      )
       .map(({ name }) => name),
 
   'a time limit on every job': context =>
@@ -266,7 +295,8 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
       .filter(({ job }) => job.environment?.['name'] !== 'starrocks')
       .filter(({ job: { secrets, ...job } }) => {
         // A called workflow gets the secrets of its environments only if its caller hands on all that it has.
-        const rest = job.uses === DEPLOY_CLUSTER && secrets === 'inherit' ? job : { ...job, secrets };
+        const rest =
+          job.uses === DEPLOY_CLUSTER && secrets === 'inherit' ? job : { ...job, secrets };
         return /\bsecrets\b/.test(JSON.stringify(rest));
       })
       .map(({ name }) => name),
@@ -281,7 +311,10 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
       .filter(({ job }) => job.environment !== undefined)
       .filter(({ workflow: { file, text }, name, job }) => {
         const other = parseWorkflow(file, text, 'other').jobs[name.split('/')[1] ?? ''];
-        const own = JSON.stringify([job.environment, job.concurrency]).replaceAll('"starrocks', '"starrocks-other');
+        const own = JSON.stringify([job.environment, job.concurrency]).replaceAll(
+          '"starrocks',
+          '"starrocks-other',
+        );
         return own !== JSON.stringify([other?.environment, other?.concurrency]);
       })
       .map(({ name }) => name),
@@ -312,7 +345,9 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     workflows
       .filter(isPullRequest)
       .filter(({ jobs }) =>
-        Object.values(jobs).some(job => job.environment !== undefined || /\bsecrets\b/.test(JSON.stringify(job))),
+        Object.values(jobs).some(
+          job => job.environment !== undefined || /\bsecrets\b/.test(JSON.stringify(job)),
+        ),
       )
       .map(({ file }) => file),
 
@@ -398,11 +433,16 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   'a record of each run that was skipped for lack of a key': context =>
     oursOf(context)
       .filter(({ name, job, step }) => {
-        const skips = ['backup.yml/backup', 'deploy-cluster.yml/plan', 'drift.yml/drift', 'window.yml/window'].includes(
-          name,
-        );
+        const skips = [
+          'backup.yml/backup',
+          'deploy-cluster.yml/plan',
+          'drift.yml/drift',
+          'window.yml/window',
+        ].includes(name);
         const records = job.steps.some(
-          one => one.name === 'Not set up yet' && one.if === `steps.${step.id}.outputs.not-set-up == 'true'`,
+          one =>
+            one.name === 'Not set up yet' &&
+            one.if === `steps.${step.id}.outputs.not-set-up == 'true'`,
         );
         return skips !== (step.with?.['skip-until-set-up'] === true) || skips !== records;
       })
@@ -413,7 +453,9 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
       .filter(({ file }) => file === 'release.yml')
       .filter(({ jobs: { tests, stories, release } }) => {
         const calls = [tests, stories].map(job => `${job?.uses} ${job?.with?.['part']}`);
-        const commands = release?.steps.flatMap(step => /release\.mjs (\w+)/.exec(step.run ?? '')?.[1] ?? []);
+        const commands = release?.steps.flatMap(
+          step => /release\.mjs (\w+)/.exec(step.run ?? '')?.[1] ?? [],
+        );
         return !isDeepStrictEqual(
           [calls, release?.needs, commands],
           [
@@ -429,7 +471,9 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     jobsOf(context)
       .filter(({ name }) => name === 'nightly.yml/starrocks')
       .filter(({ job }) => {
-        const newest = RELEASE_SERIES.filter(series => series.maintained).map(series => series.newestPatch);
+        const newest = RELEASE_SERIES.filter(series => series.maintained).map(
+          series => series.newestPatch,
+        );
         const pairs = newest.map((release, at) => ({ release, next: newest[at + 1] ?? '' }));
         return !isDeepStrictEqual(job.strategy?.matrix['pair'], pairs);
       })
@@ -439,7 +483,9 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     jobsOf(context)
       .filter(({ name }) => JOBS[name]?.machines === true || name.endsWith('/clusters'))
       .filter(({ name, job, workflow }) => {
-        const guarded = [job, ...needsOf(job).flatMap(id => workflow.jobs[id] ?? [])].some(one => one.if === MAIN);
+        const guarded = [job, ...needsOf(job).flatMap(id => workflow.jobs[id] ?? [])].some(
+          one => one.if === MAIN,
+        );
         const checkout = job.steps.find(using('actions/checkout'))?.with;
         // Only the whole history proves that a deploy does not replace a newer commit, and shows what a push has touched.
         const depth = /^(drift|backup|window)\.yml\/clusters$/.test(name) ? undefined : 0;
@@ -451,7 +497,9 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     oursOf(context)
       .filter(({ step }) => {
         const given = Object.keys(step.with ?? {});
-        const required = Object.entries(context.action.inputs).filter(([, input]) => input.required === true);
+        const required = Object.entries(context.action.inputs).filter(
+          ([, input]) => input.required === true,
+        );
         return (
           given.some(name => context.action.inputs[name] === undefined) ||
           required.some(([name]) => !given.includes(name))
@@ -463,8 +511,17 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     oursOf(context)
       .filter(({ name, step }) => {
         const mode = step.with?.['mode'];
-        const known: readonly unknown[] = ['check', 'review', 'compile', 'clusters', 'update', ...VERB_NAMES];
-        return name.startsWith('repair.yml') ? mode !== '${{ inputs.verb }}' : !known.includes(mode);
+        const known: readonly unknown[] = [
+          'check',
+          'review',
+          'compile',
+          'clusters',
+          'update',
+          ...VERB_NAMES,
+        ];
+        return name.startsWith('repair.yml')
+          ? mode !== '${{ inputs.verb }}'
+          : !known.includes(mode);
       })
       .map(({ name }) => name),
 
@@ -483,12 +540,17 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
       .filter(({ name }) => JOBS[name]?.machines === true && !/^(deploy|window)/.test(name))
       .filter(
         ({ name, step }) =>
-          !isDeepStrictEqual(step.env, { ...BUCKET_KEYS, ...(name.startsWith('repair.yml') && RESTORE_SOURCE) }),
+          !isDeepStrictEqual(step.env, {
+            ...BUCKET_KEYS,
+            ...(name.startsWith('repair.yml') && RESTORE_SOURCE),
+          }),
       )
       .map(({ name }) => name),
 
   'the verbs of the program, and a dry run unless somebody says otherwise': ({ workflows }) =>
-    workflows.filter(({ file }) => file === 'repair.yml').flatMap(({ file, on }) => (offers(on) ? [] : [file])),
+    workflows
+      .filter(({ file }) => file === 'repair.yml')
+      .flatMap(({ file, on }) => (offers(on) ? [] : [file])),
 
   'every answer of the person handed on': context =>
     oursOf(context)
@@ -499,9 +561,10 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
           name === 'repair.yml/plan'
             ? { 'for-approval': '${{ !inputs.dry-run }}' }
             : { 'dry-run': '${{ inputs.dry-run }}' };
-        return [...answers.map(one => [one, `\${{ inputs.${one} }}`] as const), ...Object.entries(dryRun)].some(
-          ([input, value]) => step.with?.[input] !== value,
-        );
+        return [
+          ...answers.map(one => [one, `\${{ inputs.${one} }}`] as const),
+          ...Object.entries(dryRun),
+        ].some(([input, value]) => step.with?.[input] !== value);
       })
       .map(({ name }) => name),
 
@@ -517,13 +580,17 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
 
   'the history to compare a pull request with': context =>
     oursOf(context)
-      .filter(({ name }) => /^pull-request\.yml\/(check|plan)$/.test(name) || name.endsWith('/compile'))
+      .filter(
+        ({ name }) => /^pull-request\.yml\/(check|plan)$/.test(name) || name.endsWith('/compile'),
+      )
       .filter(({ job }) => job.steps.find(using('actions/checkout'))?.with?.['fetch-depth'] !== 0)
       .map(({ name }) => name),
 
   'what a run came to, for other jobs': context =>
     jobsOf(context)
-      .filter(({ name }) => ['deploy-cluster.yml/deploy', 'repair.yml/repair', 'drift.yml/drift'].includes(name))
+      .filter(({ name }) =>
+        ['deploy-cluster.yml/deploy', 'repair.yml/repair', 'drift.yml/drift'].includes(name),
+      )
       .filter(({ name, job }) => {
         const step = name.split('/')[1];
         return ['changed', 'outcome'].some(
@@ -535,7 +602,10 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   'outputs that the Action has': ({ workflows, action }) =>
     workflows.flatMap(({ file, text }) =>
       [...text.matchAll(/steps\.[\w-]+\.outputs\.([\w-]+)/g)]
-        .filter(([text, output = '']) => !text.startsWith('steps.scope.') && action.outputs[output] === undefined)
+        .filter(
+          ([text, output = '']) =>
+            !text.startsWith('steps.scope.') && action.outputs[output] === undefined,
+        )
         .map(([text]) => `${file}: ${text}`),
     ),
 
@@ -555,7 +625,9 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   'no failure overlooked': ({ workflows }) =>
     workflows
       .filter(({ whole, jobs }) => {
-        const uploads = Object.values(jobs).flatMap(({ steps = [] }) => steps.filter(using('actions/upload-artifact')));
+        const uploads = Object.values(jobs).flatMap(({ steps = [] }) =>
+          steps.filter(using('actions/upload-artifact')),
+        );
         const excused = uploads.filter(step => step['continue-on-error'] !== undefined);
         return JSON.stringify(whole).split('"continue-on-error"').length - 1 > excused.length;
       })
@@ -576,7 +648,10 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   'a schedule off the full hour': ({ workflows }) =>
     workflows
       .flatMap(({ file, on }) =>
-        ((on['schedule'] ?? []) as readonly { readonly cron: string }[]).map(({ cron }) => ({ file, cron })),
+        ((on['schedule'] ?? []) as readonly { readonly cron: string }[]).map(({ cron }) => ({
+          file,
+          cron,
+        })),
       )
       .filter(({ cron }) => !/^[1-9]\d? /.test(cron))
       .map(({ file }) => file),
@@ -584,12 +659,16 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   // GitHub disables a whole file if its schedule was inactive for 60 days.
   'a schedule in a file of its own': ({ workflows }) =>
     workflows
-      .filter(({ on }) => 'schedule' in on && Object.keys(on).some(one => one === 'push' || one === 'pull_request'))
+      .filter(
+        ({ on }) =>
+          'schedule' in on && Object.keys(on).some(one => one === 'push' || one === 'pull_request'),
+      )
       .map(({ file }) => file),
 };
 
 /** Current versions of upload-artifact fail on Enterprise Server, and would turn a successful deploy red. */
-const TAKES_ARTIFACTS = "(github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))";
+const TAKES_ARTIFACTS =
+  "(github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))";
 
 const KEPT = {
   'pull-request.yml/check': {

@@ -17,7 +17,10 @@ function write(path: string, text: string): void {
 
 const head = (): string => gitIn(project.folder, 'rev-parse', 'HEAD');
 const release = (commit: string) =>
-  write(`${SOURCES}/features/install/released-files.json`, JSON.stringify({ releases: { '0.1.0': commit } }));
+  write(
+    `${SOURCES}/features/install/released-files.json`,
+    JSON.stringify({ releases: { '0.1.0': commit } }),
+  );
 
 beforeEach(() => {
   project = new Project('');
@@ -32,11 +35,23 @@ afterEach(() => project.remove());
 
 /** Returns the outputs that are true. Whenever one is not, the summary must say why. */
 function scope(name: string, event: object = {}, type = 'branch', more: object = {}): string[] {
-  const [output, summary] = ['output', 'summary'].map(file => join(project.folder, '.git', file)) as [string, string];
+  const [output, summary] = ['output', 'summary'].map(file =>
+    join(project.folder, '.git', file),
+  ) as [string, string];
   for (const file of [output, summary]) writeFileSync(file, '');
   write('.git/event', JSON.stringify(event));
-  const files = { GITHUB_OUTPUT: output, GITHUB_STEP_SUMMARY: summary, GITHUB_EVENT_PATH: '.git/event' };
-  const env = { PATH: process.env['PATH'], GITHUB_EVENT_NAME: name, GITHUB_REF_TYPE: type, ...files, ...more };
+  const files = {
+    GITHUB_OUTPUT: output,
+    GITHUB_STEP_SUMMARY: summary,
+    GITHUB_EVENT_PATH: '.git/event',
+  };
+  const env = {
+    PATH: process.env['PATH'],
+    GITHUB_EVENT_NAME: name,
+    GITHUB_REF_TYPE: type,
+    ...files,
+    ...more,
+  };
   execFileSync(process.execPath, [resolve('.ci/scope.mjs')], { cwd: project.folder, env });
   const runs = readFileSync(output, 'utf8').match(/\w+(?==true)/g) ?? [];
   expect(readFileSync(summary, 'utf8').includes('left out, because')).toBe(runs.length < 2);
@@ -48,19 +63,23 @@ const ALL = ['quick', 'all'];
 
 describe("this project's tests", () => {
   it('run at the first push, every night and for a tag, without any setting', () => {
-    expect([scope('push', { before: '0'.repeat(40) }), scope('schedule', PUBLIC), scope('push', {}, 'tag')]).toEqual([
-      ALL,
-      ALL,
-      ALL,
-    ]);
+    expect([
+      scope('push', { before: '0'.repeat(40) }),
+      scope('schedule', PUBLIC),
+      scope('push', {}, 'tag'),
+    ]).toEqual([ALL, ALL, ALL]);
   });
 
   it.each([{ private: true }, { private: true, is_template: true }, undefined])(
     'run at night in the repository %j only if its owner asks for that',
     repository => {
-      const night = (STARROCKS_NIGHTLY: string) => scope('schedule', { repository }, 'branch', { STARROCKS_NIGHTLY });
+      const night = (STARROCKS_NIGHTLY: string) =>
+        scope('schedule', { repository }, 'branch', { STARROCKS_NIGHTLY });
       expect([night(''), night('false'), night('true')]).toEqual([[], [], ALL]);
-      expect([scope('workflow_dispatch', { repository }), scope('push', { repository }, 'tag')]).toEqual([ALL, ALL]);
+      expect([
+        scope('workflow_dispatch', { repository }),
+        scope('push', { repository }, 'tag'),
+      ]).toEqual([ALL, ALL]);
     },
   );
 
@@ -68,7 +87,11 @@ describe("this project's tests", () => {
     const before = head();
     project.compile(sampleClusterYaml().replaceAll('192.168.1.', '192.0.2.'));
     project.commit('my machines');
-    expect([scope('push', { before }), scope('schedule', PUBLIC), scope('push', {}, 'tag')]).toEqual([[], [], []]);
+    expect([
+      scope('push', { before }),
+      scope('schedule', PUBLIC),
+      scope('push', {}, 'tag'),
+    ]).toEqual([[], [], []]);
     expect([
       scope('workflow_dispatch'),
       scope('schedule', { repository: { private: false, is_template: true } }),

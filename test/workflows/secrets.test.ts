@@ -2,13 +2,18 @@ import { NoOperationTraceWriter, parseWorkflow } from '@actions/workflow-parser'
 import { describe, expect, it } from 'vitest';
 import { BUNDLED_WORKFLOWS } from '#deploy/features/install/program-files.ts';
 import { planUpdate } from '#deploy/features/install/repository-update.ts';
-import { gitHubSecretsOf, secretGapsOf, withSecretsOfCluster } from '#deploy/features/install/workflow-secrets.ts';
+import {
+  gitHubSecretsOf,
+  secretGapsOf,
+  withSecretsOfCluster,
+} from '#deploy/features/install/workflow-secrets.ts';
 import { side, three, yaml } from '../unit/planner/review/sides.ts';
 
 const bucket = (name: string, keys: string): string =>
   `{ location: s3://${name}/all, properties: { aws.s3.region: eu-west-1 }, secrets: { aws.s3.access_key: ${keys}_ID, aws.s3.secret_key: ${keys}_KEY } }`;
 
-const clusterWith = (more: string) => side(yaml(three, more).replace('3.3.18', '4.1.8, password: DB_PASSWORD')).json;
+const clusterWith = (more: string) =>
+  side(yaml(three, more).replace('3.3.18', '4.1.8, password: DB_PASSWORD')).json;
 const withLogin = clusterWith('images: { login: { user: ci, password: REGISTRY_TOKEN } }\n');
 const withAll = clusterWith(`images: { login: { user: ci, password: REGISTRY_TOKEN } }
 defaults: { fe_secrets: { a_password: LDAP_PASSWORD } }
@@ -21,13 +26,16 @@ const DEPLOY = '.github/workflows/deploy-cluster.yml';
 const deploy = released.get(DEPLOY) ?? '';
 const DEPLOY_STEP = '      - id: deploy\n';
 
-const gapsIn = (text: string) => secretGapsOf(withLogin, new Map([[DEPLOY, text]])).map(({ job }) => job);
-const withStepKey = (key: string): string => deploy.replace(DEPLOY_STEP, () => `${DEPLOY_STEP}        ${key}\n`);
+const gapsIn = (text: string) =>
+  secretGapsOf(withLogin, new Map([[DEPLOY, text]])).map(({ job }) => job);
+const withStepKey = (key: string): string =>
+  deploy.replace(DEPLOY_STEP, () => `${DEPLOY_STEP}        ${key}\n`);
 
 describe('the secrets that the workflows must pass', () => {
   it('are only those that each job needs', () => {
     const lacking = secretGapsOf(withAll, released).map(
-      ({ path, job, missing }) => `${path.split('/').at(-1)} ${job}: ${Object.keys(missing).toSorted().join(' ')}`,
+      ({ path, job, missing }) =>
+        `${path.split('/').at(-1)} ${job}: ${Object.keys(missing).toSorted().join(' ')}`,
     );
     expect(lacking).toEqual([
       'backup.yml backup: COPY_ID COPY_KEY',
@@ -46,11 +54,23 @@ describe('the secrets that the workflows must pass', () => {
 
   it.each([
     ['the step', withStepKey('env: { REGISTRY_TOKEN: "${{ env.REGISTRY_TOKEN }}" }'), []],
-    ['a variable of this cluster alone', withStepKey('env: { REGISTRY_TOKEN__ANALYTICS: "${{ secrets.A }}" }'), []],
+    [
+      'a variable of this cluster alone',
+      withStepKey('env: { REGISTRY_TOKEN__ANALYTICS: "${{ secrets.A }}" }'),
+      [],
+    ],
     ['the whole workflow', `${deploy}env:\n  REGISTRY_TOKEN: \${{ secrets.A }}\n`, []],
-    ['an expression that computes all variables', withStepKey('env: ${{ fromJSON(secrets.ALL) }}'), []],
+    [
+      'an expression that computes all variables',
+      withStepKey('env: ${{ fromJSON(secrets.ALL) }}'),
+      [],
+    ],
     ['only a comment', withStepKey('# REGISTRY_TOKEN: ${{ secrets.REGISTRY_TOKEN }}'), ['deploy']],
-    ['only another job', deploy.replace('  plan:\n', '  plan:\n    env: { REGISTRY_TOKEN: a }\n'), ['deploy']],
+    [
+      'only another job',
+      deploy.replace('  plan:\n', '  plan:\n    env: { REGISTRY_TOKEN: a }\n'),
+      ['deploy'],
+    ],
   ])('are judged if they come from %s', (_, text, jobs) => {
     expect(gapsIn(text)).toEqual(jobs);
   });
@@ -64,14 +84,24 @@ describe('the secrets that the workflows must pass', () => {
   });
 
   it('are not taken for passed in a file that is no YAML', () => {
-    expect(() => gapsIn(withStepKey('  env: a: b'))).toThrow(/deploy-cluster\.yml is not valid YAML in line \d+/);
+    expect(() => gapsIn(withStepKey('  env: a: b'))).toThrow(
+      /deploy-cluster\.yml is not valid YAML in line \d+/,
+    );
   });
 });
 
 it.each([
   ['as released', deploy, ['STARROCKS_PASSWORD', 'REGISTRY_TOKEN']],
-  ['another secret', withStepKey('env: { REGISTRY_TOKEN: "${{secrets.HUB}}" }'), ['STARROCKS_PASSWORD', 'HUB']],
-  ['no secret', withStepKey('env: { REGISTRY_TOKEN: "${{ env.FROM_VAULT }}" }'), ['STARROCKS_PASSWORD']],
+  [
+    'another secret',
+    withStepKey('env: { REGISTRY_TOKEN: "${{secrets.HUB}}" }'),
+    ['STARROCKS_PASSWORD', 'HUB'],
+  ],
+  [
+    'no secret',
+    withStepKey('env: { REGISTRY_TOKEN: "${{ env.FROM_VAULT }}" }'),
+    ['STARROCKS_PASSWORD'],
+  ],
 ])('GitHub needs the secrets that the workflows name: %s', (_, text, names) => {
   expect(gitHubSecretsOf(withLogin, new Map([[DEPLOY, text]]))).toEqual(names);
 });
@@ -85,13 +115,18 @@ describe('the lines that pass secrets', () => {
   ])("close every gap of %s once, in a form that GitHub's parser takes", (name, text) => {
     const content = withSecretsOfCluster(name, text, withAll);
     expect(secretGapsOf(withAll, new Map([[name, content]]))).toEqual([]);
-    expect(parseWorkflow({ name, content }, new NoOperationTraceWriter()).context.errors.getErrors()).toEqual([]);
+    expect(
+      parseWorkflow({ name, content }, new NoOperationTraceWriter()).context.errors.getErrors(),
+    ).toEqual([]);
     expect(withSecretsOfCluster(name, content, withAll)).toBe(content);
     expect(new Set(content.match(/\r?\n/g)).size).toBe(1);
   });
 
   it('are left to a person in a step with an alias', () => {
-    const text = withStepKey('env: *ours').replace('permissions: {}\n', 'permissions: {}\nenv: &ours { A: b }\n');
+    const text = withStepKey('env: *ours').replace(
+      'permissions: {}\n',
+      'permissions: {}\nenv: &ours { A: b }\n',
+    );
     expect(() => withSecretsOfCluster(DEPLOY, text, withLogin)).toThrow('does not edit');
   });
 
@@ -105,13 +140,18 @@ describe('the lines that pass secrets', () => {
       action: {},
       workflows: Object.fromEntries(texts),
     });
-    expect(planUpdate(releaseOf(released), releaseOf(newer), edited(released), { mayWriteWorkflows: true })).toEqual({
+    expect(
+      planUpdate(releaseOf(released), releaseOf(newer), edited(released), {
+        mayWriteWorkflows: true,
+      }),
+    ).toEqual({
       filesToWrite: edited(newer),
       filesToRemove: [],
       manualWorkflowChanges: [],
     });
     expect(
-      planUpdate(releaseOf(newer), releaseOf(newer), edited(newer), { mayWriteWorkflows: true }).filesToWrite.size,
+      planUpdate(releaseOf(newer), releaseOf(newer), edited(newer), { mayWriteWorkflows: true })
+        .filesToWrite.size,
     ).toBe(0);
   });
 });

@@ -6,9 +6,12 @@ import { stories } from '../real/stories.ts';
 import measured from '../real/story-minutes.json' with { type: 'json' };
 import { STORY_SHARDS } from './story-jobs.ts';
 
-const { strategy, steps } = parse(readFileSync('.github/workflows/nightly.yml', 'utf8')).jobs.starrocks;
+const { strategy, steps } = parse(readFileSync('.github/workflows/nightly.yml', 'utf8')).jobs
+  .starrocks;
 const limit: number = steps.find(({ run = '' }) => run.includes('test:real'))['timeout-minutes'];
-const shards = (strategy.matrix.shard as string[]).map(shard => storiesOfShard(stories(), shard) ?? []);
+const shards = (strategy.matrix.shard as string[]).map(
+  shard => storiesOfShard(stories(), shard) ?? [],
+);
 
 it('the shards of a night play each story once', () => {
   expect(shards.flat().sort()).toEqual(stories().sort());
@@ -19,7 +22,9 @@ it('each shard needs at most half of its time limit', () => {
 });
 
 it('each shard has time for its other stories if any one hangs', () => {
-  const minutes = shards.flatMap(own => own.map(one => totalMinutesOf(own) - minutesOf(one) + limitMinutesOf(one)));
+  const minutes = shards.flatMap(own =>
+    own.map(one => totalMinutesOf(own) - minutesOf(one) + limitMinutesOf(one)),
+  );
   expect(Math.max(...minutes)).toBeLessThan(limit);
 });
 

@@ -25,14 +25,21 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
 
   beforeAll(async () => {
     api = await GitHubServer.start();
-    repository = new Repository(api, { SSH_PRIVATE_KEY: readFileSync(machines.project.keepKey(), 'utf8') }, 'init');
+    repository = new Repository(
+      api,
+      { SSH_PRIVATE_KEY: readFileSync(machines.project.keepKey(), 'utf8') },
+      'init',
+    );
     const defaults = {
       be_conf: { load_process_max_memory_limit_percent: 20 },
       be_env: { A: 'a' },
       fe_conf: { qe_slow_log_ms: 5001 },
     };
     repository.compile(
-      clusterYaml(machines, { defaults, more: { allow_outage: true, variables: { query_timeout: 500 } } }),
+      clusterYaml(machines, {
+        defaults,
+        more: { allow_outage: true, variables: { query_timeout: 500 } },
+      }),
     );
     repository.commit('the cluster');
     start = repository.head;
@@ -64,7 +71,8 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
 
   const checks = (name: string, from?: string) =>
     repository.act('pull_request', 'pull-request.yml', repository.proposeBranch(7, name, from));
-  const compileOn = (name: string) => repository.act('workflow_dispatch', 'compile.yml', { ref: `refs/heads/${name}` });
+  const compileOn = (name: string) =>
+    repository.act('workflow_dispatch', 'compile.yml', { ref: `refs/heads/${name}` });
   const deploy = () => repository.act('push', 'deploy.yml', { ref });
   const drift = () => repository.act('schedule', 'drift.yml', { ref, schedule: 'x' });
   const repair = (verb: string, more: object = {}) =>
@@ -80,21 +88,29 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
   }
 
   const compiledConf = (kind: string): string =>
-    repository.git('show', `HEAD:generated/hosts/${machines.host(0).address}/conf/${kind}/${kind}.conf`);
+    repository.git(
+      'show',
+      `HEAD:generated/hosts/${machines.host(0).address}/conf/${kind}/${kind}.conf`,
+    );
 
   it.each([
     ['ann', 'bob'],
     ['bob', 'ann'],
-  ] as const)('merges the pull requests of %s and then %s, which conflict in generated/', async (first, second) => {
-    resetMain();
-    for (const name of [first, second]) branch(name, () => repository.compile(EDITS[name]()));
-    repository.mergeBranch(first);
-    expect(() => repository.mergeBranch(second)).toThrow();
-    await expectJobs(compileOn(second), { compile: 'success' });
-    await expectJobs(checks(second), GREEN);
-    repository.mergeBranch(second);
-    expect(compiledConf('be') + compiledConf('fe')).toMatch(/percent = 21.*qe_slow_log_ms = 5002/s);
-  });
+  ] as const)(
+    'merges the pull requests of %s and then %s, which conflict in generated/',
+    async (first, second) => {
+      resetMain();
+      for (const name of [first, second]) branch(name, () => repository.compile(EDITS[name]()));
+      repository.mergeBranch(first);
+      expect(() => repository.mergeBranch(second)).toThrow();
+      await expectJobs(compileOn(second), { compile: 'success' });
+      await expectJobs(checks(second), GREEN);
+      repository.mergeBranch(second);
+      expect(compiledConf('be') + compiledConf('fe')).toMatch(
+        /percent = 21.*qe_slow_log_ms = 5002/s,
+      );
+    },
+  );
 
   it('gives a fork the patch, and no commit', async () => {
     resetMain();
@@ -118,11 +134,14 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
       expect(summaries.at(-1)).toMatch(
         new RegExp(`${AS_DECLARED}.*Started by ada\\. Nobody approved this run\\.`, 's'),
       );
-      expect(readFileSync(join(machines.host(0).deployDir, 'conf/be/be.conf'), 'utf8')).toContain('percent = 21');
+      expect(readFileSync(join(machines.host(0).deployDir, 'conf/be/be.conf'), 'utf8')).toContain(
+        'percent = 21',
+      );
     });
 
     let timeout = 500;
-    const nextTimeout = (): string => yaml().replace(/query_timeout: \d+/, `query_timeout: ${++timeout}`);
+    const nextTimeout = (): string =>
+      yaml().replace(/query_timeout: \d+/, `query_timeout: ${++timeout}`);
 
     function onMain(change: () => void): void {
       change();
@@ -134,11 +153,16 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
       onMain(() => repository.write('cluster.yaml', nextTimeout()));
       const { annotations } = await expectJobs(drift(), { drift: 'success' });
       expect(annotations).toContainEqual(
-        expect.objectContaining({ level: 'warning', message: expect.stringContaining('the workflow `compile`') }),
+        expect.objectContaining({
+          level: 'warning',
+          message: expect.stringContaining('the workflow `compile`'),
+        }),
       );
       await expectJobs(compileOn('main'), { compile: 'success' });
       repository.mergeBranch(api.git.pulls[0]?.head ?? '');
-      expect(repository.git('show', 'HEAD:generated/cluster.json')).toMatch(/"query_timeout": "?501/);
+      expect(repository.git('show', 'HEAD:generated/cluster.json')).toMatch(
+        /"query_timeout": "?501/,
+      );
     });
 
     it('refuses `stop` with a machine in `what` before anybody is asked', async () => {
@@ -152,9 +176,13 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
     it("on Free, refuses a writer's reboot, and with a list lets only the operator repair", async () => {
       api.settings.plan = 'free';
       repository.actor = 'will';
-      expect((await expectJobs(repair('reboot'), { repair: 'failure' })).log).toContain('E_NOT_ALLOWED');
+      expect((await expectJobs(repair('reboot'), { repair: 'failure' })).log).toContain(
+        'E_NOT_ALLOWED',
+      );
       onMain(() => repository.write('.github/operators', 'olga\n'));
-      expect((await expectJobs(repair('unlock'), { repair: 'failure' })).log).toContain('E_NOT_ALLOWED');
+      expect((await expectJobs(repair('unlock'), { repair: 'failure' })).log).toContain(
+        'E_NOT_ALLOWED',
+      );
       repository.actor = 'olga';
       await expectJobs(repair('unlock'), { repair: 'success' });
     });
@@ -163,9 +191,13 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
       api.settings.plan = 'team';
       api.settings.answers.set('environments/starrocks-approval', { protection_rules: [] });
       repository.actor = 'will';
-      expect((await expectJobs(deploy(), { ...DEPLOYED, deploy: 'failure' })).log).toContain('E_NOT_ALLOWED');
+      expect((await expectJobs(deploy(), { ...DEPLOYED, deploy: 'failure' })).log).toContain(
+        'E_NOT_ALLOWED',
+      );
       repository.actor = 'olga';
-      expect((await expectJobs(deploy(), DEPLOYED)).log).toContain('olga, an operator. Nobody approved');
+      expect((await expectJobs(deploy(), DEPLOYED)).log).toContain(
+        'olga, an operator. Nobody approved',
+      );
     });
 
     it("on Enterprise, deploys a writer's merge that the operator approves, and records both", async () => {
@@ -178,7 +210,9 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
       };
       onMain(() => repository.compile(nextTimeout()));
       await expectJobs(deploy(), DEPLOYED);
-      expect(JSON.parse(repository.artifact('deploy-1', 'starrocks-ha-deploy/record.json'))).toMatchObject({
+      expect(
+        JSON.parse(repository.artifact('deploy-1', 'starrocks-ha-deploy/record.json')),
+      ).toMatchObject({
         authorization: 'Started by will. Approved by olga.',
       });
     });
@@ -192,8 +226,13 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
         const old = (...args: string[]) => execFileSync('git', args, { encoding: 'utf8' });
         onMain(() => {
           // act knows neither key.
-          for (const path of old('ls-tree', '--name-only', commit, '.github/workflows/').match(/.*\/deploy.*/g) ?? [])
-            repository.write(path, old('show', `${commit}:${path}`).replaceAll(/^ +(queue|deployment): .*\n/gm, ''));
+          for (const path of old('ls-tree', '--name-only', commit, '.github/workflows/').match(
+            /.*\/deploy.*/g,
+          ) ?? [])
+            repository.write(
+              path,
+              old('show', `${commit}:${path}`).replaceAll(/^ +(queue|deployment): .*\n/gm, ''),
+            );
           repository.compile(nextTimeout());
         });
         const { outputs, log } = await expectJobs(deploy(), { deploy: 'success' });
@@ -210,10 +249,10 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
       await machines.host(0).kill();
       for (const _ of ['first', 'second']) {
         const { outputs } = await expectJobs(drift(), { drift: 'failure' });
-        expect([outputs['drift.outcome'], api.comments.filter(({ body }) => body.includes('@olga')).length]).toEqual([
-          'differs',
-          1,
-        ]);
+        expect([
+          outputs['drift.outcome'],
+          api.comments.filter(({ body }) => body.includes('@olga')).length,
+        ]).toEqual(['differs', 1]);
       }
     });
   });

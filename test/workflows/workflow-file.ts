@@ -75,6 +75,9 @@ function evaluated(expression: string, cluster: string): string {
 /** Parses a workflow as GitHub sees it for a cluster. */
 export function parseWorkflow(file: string, text: string, cluster = ''): Workflow {
   const whole = parse(withNamesOf(text, cluster));
-  const jobs = Object.entries<Job>(whole.jobs).map(([id, job]) => [id, { ...job, steps: job.steps ?? [] }]);
+  const jobs = Object.entries<Job>(whole.jobs).map(([id, job]) => [
+    id,
+    { ...job, steps: job.steps ?? [] },
+  ]);
   return { file, text, on: whole.on, jobs: Object.fromEntries(jobs), whole };
 }

@@ -25,13 +25,18 @@ describeUnderAct('the workflows under a real runner', () => {
   let key: string;
 
   beforeAll(async () => {
-    if (!hasTools) throw new Error(`act is not in WORKFLOW_TOOLS (${tools || 'not set'}): .ci/run builds it`);
+    if (!hasTools)
+      throw new Error(`act is not in WORKFLOW_TOOLS (${tools || 'not set'}): .ci/run builds it`);
     lab = await startLab({ hosts: 3, docker: true });
     await importStarRocks(lab, version);
     api = await GitHubServer.start();
     api.settings.administrators.add('ada');
     key = lockedKey(lab.privateKey, PASSPHRASE);
-    const secrets = { SSH_PRIVATE_KEY: key, SSH_PASSPHRASE: PASSPHRASE, STARROCKS_PASSWORD: PASSWORD };
+    const secrets = {
+      SSH_PRIVATE_KEY: key,
+      SSH_PASSPHRASE: PASSPHRASE,
+      STARROCKS_PASSWORD: PASSWORD,
+    };
     repository = new Repository(api, secrets);
   });
 
@@ -44,10 +49,15 @@ describeUnderAct('the workflows under a real runner', () => {
   const host = (index: number): LabHost => lab.host(index);
   const yaml = (defaults: Readonly<Record<string, unknown>> = {}, hosts = lab.hosts): string =>
     clusterYaml(lab, { version, hosts, defaults, password: true });
-  const limit = (percent: number) => ({ be_conf: { load_process_max_memory_limit_percent: String(percent) } });
+  const limit = (percent: number) => ({
+    be_conf: { load_process_max_memory_limit_percent: String(percent) },
+  });
 
   const pullRequest = (number = 7): Promise<Ran> =>
-    repository.act('pull_request', 'pull-request.yml', { action: 'opened', ...repository.propose(number) });
+    repository.act('pull_request', 'pull-request.yml', {
+      action: 'opened',
+      ...repository.propose(number),
+    });
   const merge = (told?: (line: string) => void): Promise<Ran> =>
     repository.act('push', 'deploy.yml', { ref: 'refs/heads/main', after: repository.head }, told);
   const repair = (verb: string, more: Record<string, unknown> = {}): Promise<Ran> =>
@@ -55,7 +65,8 @@ describeUnderAct('the workflows under a real runner', () => {
       ref: 'refs/heads/main',
       inputs: { verb, hosts: '', service: '', 'dry-run': 'true', reason: 'a test', ...more },
     });
-  const drift = (): Promise<Ran> => repository.act('schedule', 'drift.yml', { ref: 'refs/heads/main', schedule: 'x' });
+  const drift = (): Promise<Ran> =>
+    repository.act('schedule', 'drift.yml', { ref: 'refs/heads/main', schedule: 'x' });
 
   const sql = (statement: string) =>
     host(0).run(
@@ -69,9 +80,13 @@ describeUnderAct('the workflows under a real runner', () => {
   /** Returns the forms of secrets that a run shows in its log, outputs, summaries, annotations or artifact. */
   const shownBy = (ran: Ran, artifact: string, ...more: string[]): string[] => {
     const kept = repository.artifacts(artifact).map(file => repository.artifact(artifact, file));
-    const told = [ran.log, JSON.stringify(ran), ...kept, JSON.stringify([api.comments, api.issues]), ...more].join(
-      '\n',
-    );
+    const told = [
+      ran.log,
+      JSON.stringify(ran),
+      ...kept,
+      JSON.stringify([api.comments, api.issues]),
+      ...more,
+    ].join('\n');
     return forms().filter(form => told.includes(form));
   };
 
@@ -108,9 +123,18 @@ describeUnderAct('the workflows under a real runner', () => {
     });
 
     it('whose generated/ is stale fails, with the place, the command and the patch', async () => {
-      const { jobs, annotations, summaries } = await lookAt(() => repository.write('cluster.yaml', yaml(limit(5))));
-      expect(jobs).toEqual({ check: 'failure', plan: 'success', compile: 'skipped', gate: 'failure' });
-      expect(annotations).toContainEqual(expect.objectContaining({ level: 'error', at: 'cluster.yaml:1' }));
+      const { jobs, annotations, summaries } = await lookAt(() =>
+        repository.write('cluster.yaml', yaml(limit(5))),
+      );
+      expect(jobs).toEqual({
+        check: 'failure',
+        plan: 'success',
+        compile: 'skipped',
+        gate: 'failure',
+      });
+      expect(annotations).toContainEqual(
+        expect.objectContaining({ level: 'error', at: 'cluster.yaml:1' }),
+      );
       expect(summaries.join('\n')).toContain('npm run compile');
       expect(repository.artifact('generated.patch', 'generated.patch')).toContain(
         '+load_process_max_memory_limit_percent = 5',
@@ -119,8 +143,15 @@ describeUnderAct('the workflows under a real runner', () => {
     });
 
     it('that cannot be planned gets its earlier plan comment replaced by the failure', async () => {
-      const { jobs, summaries } = await lookAt(() => repository.write('cluster.yaml', `${yaml()}<<<<<<< HEAD`));
-      expect(jobs).toEqual({ check: 'failure', plan: 'failure', compile: 'skipped', gate: 'failure' });
+      const { jobs, summaries } = await lookAt(() =>
+        repository.write('cluster.yaml', `${yaml()}<<<<<<< HEAD`),
+      );
+      expect(jobs).toEqual({
+        check: 'failure',
+        plan: 'failure',
+        compile: 'skipped',
+        gate: 'failure',
+      });
       const said = api.comments.map(({ body }) => body);
       expect(said).toEqual([expect.stringContaining('## ❌ lab: planning failed\n')]);
       expect(said[0]).toContain('The earlier plan in this comment is no longer valid.');
@@ -131,9 +162,17 @@ describeUnderAct('the workflows under a real runner', () => {
       const { jobs, annotations } = await lookAt(() =>
         repository.write('cluster.yaml', yaml().replace('cluster:', 'clutser:')),
       );
-      expect(jobs).toEqual({ check: 'failure', plan: 'failure', compile: 'skipped', gate: 'failure' });
+      expect(jobs).toEqual({
+        check: 'failure',
+        plan: 'failure',
+        compile: 'skipped',
+        gate: 'failure',
+      });
       expect(annotations).toContainEqual(
-        expect.objectContaining({ at: 'cluster.yaml:1', message: expect.stringContaining('clutser') }),
+        expect.objectContaining({
+          at: 'cluster.yaml:1',
+          message: expect.stringContaining('clutser'),
+        }),
       );
     });
 
@@ -144,9 +183,17 @@ describeUnderAct('the workflows under a real runner', () => {
       const line = text.split('\n').findIndex(one => one.includes('10.0.0.300')) + 1;
       expect(line).toBeGreaterThan(1);
       const { jobs, annotations } = await lookAt(() => repository.write('cluster.yaml', text));
-      expect(jobs).toEqual({ check: 'failure', plan: 'failure', compile: 'skipped', gate: 'failure' });
+      expect(jobs).toEqual({
+        check: 'failure',
+        plan: 'failure',
+        compile: 'skipped',
+        gate: 'failure',
+      });
       expect(annotations).toContainEqual(
-        expect.objectContaining({ at: `cluster.yaml:${line}`, message: expect.stringContaining('10.0.0.300') }),
+        expect.objectContaining({
+          at: `cluster.yaml:${line}`,
+          message: expect.stringContaining('10.0.0.300'),
+        }),
       );
     });
 
@@ -194,7 +241,9 @@ describeUnderAct('the workflows under a real runner', () => {
         // The brackets keep the search from finding itself. The planted file proves that it finds anything at all.
         const patterns = forms().map(form => `-e '${form.replace(/[a-zA-Z]/g, '[$&]')}'`);
         const search = `grep -rl ${patterns.join(' ')} /opt/starrocks-ha /tmp /root /run /var/log 2>/dev/null`;
-        const { stdout } = await one.run(`echo '${PASSPHRASE}' >/tmp/planted; ${search}; rm /tmp/planted`);
+        const { stdout } = await one.run(
+          `echo '${PASSPHRASE}' >/tmp/planted; ${search}; rm /tmp/planted`,
+        );
         expect(stdout).toBe('/tmp/planted\n');
       }
     });
@@ -222,7 +271,9 @@ describeUnderAct('the workflows under a real runner', () => {
       expect(first.summaries.join('\n')).toContain('main has a newer commit');
       const next = await merge();
       expect([next.jobs, next.outputs['deploy.outcome']]).toEqual([all, 'changed']);
-      const { stdout } = await host(0).run('grep load_process_max /opt/starrocks-ha/conf/be/be.conf');
+      const { stdout } = await host(0).run(
+        'grep load_process_max /opt/starrocks-ha/conf/be/be.conf',
+      );
       expect(stdout).toContain('= 7');
       // Somebody runs the first one again: it finds nothing to do.
       expect((await merge()).jobs).toEqual(planned);
@@ -235,7 +286,8 @@ describeUnderAct('the workflows under a real runner', () => {
       const during = (act: () => void) => {
         let done = false;
         return (line: string) => {
-          if (done || !line.includes('"jobID":"deploy"') || !line.includes('restart starrocks-be')) return;
+          if (done || !line.includes('"jobID":"deploy"') || !line.includes('restart starrocks-be'))
+            return;
           done = true;
           act();
         };
@@ -296,23 +348,39 @@ describeUnderAct('the workflows under a real runner', () => {
     it('logs become an artifact, with the secrets in them redacted', async () => {
       const url = encodeURIComponent(PASSWORD);
       const log = '/opt/starrocks-ha/log/fe/fe.log';
-      await host(1).run(`cp ${log} /run/kept; echo "SET PASSWORD = '${PASSWORD}' ${url} ${PASSPHRASE} end" >>${log}`);
+      await host(1).run(
+        `cp ${log} /run/kept; echo "SET PASSWORD = '${PASSWORD}' ${url} ${PASSPHRASE} end" >>${log}`,
+      );
       const ran = await repair('logs', { hosts: host(1).address });
       await host(1).run(`cat /run/kept >${log}`);
       expect(ran.jobs, ran.log).toEqual(looked);
-      expect(repository.artifacts('logs-1').filter(file => file.includes('container.log')).length).toBe(2);
-      const kept = repository.artifacts('logs-1').find(file => file.endsWith('starrocks-fe/fe.log')) ?? '';
+      expect(
+        repository.artifacts('logs-1').filter(file => file.includes('container.log')).length,
+      ).toBe(2);
+      const kept =
+        repository.artifacts('logs-1').find(file => file.endsWith('starrocks-fe/fe.log')) ?? '';
       expect(repository.artifact('logs-1', kept)).toContain("SET PASSWORD = '***' *** *** end");
       expect(shownBy(ran, 'logs-1')).toEqual([]);
     });
 
     it('restart restarts one service of one host, and records the reason in the history', async () => {
-      const wanted = { hosts: host(2).address, service: 'starrocks-be', 'dry-run': 'false', reason: 'it felt slow' };
+      const wanted = {
+        hosts: host(2).address,
+        service: 'starrocks-be',
+        'dry-run': 'false',
+        reason: 'it felt slow',
+      };
       const ran = await repair('restart', wanted);
       expect([ran.jobs, ran.outputs['repair.outcome']], ran.log).toEqual([repaired, 'changed']);
       expect(shownBy(ran, 'restart-1')).toEqual([]);
-      const { stdout } = await host(2).run('cat /opt/starrocks-ha/state/history/*.json | tail -n 1');
-      expect(JSON.parse(stdout)).toMatchObject({ mode: 'restart', why: 'it felt slow', outcome: 'changed' });
+      const { stdout } = await host(2).run(
+        'cat /opt/starrocks-ha/state/history/*.json | tail -n 1',
+      );
+      expect(JSON.parse(stdout)).toMatchObject({
+        mode: 'restart',
+        why: 'it felt slow',
+        outcome: 'changed',
+      });
     });
 
     it('stop and start take the whole cluster down and up again', async () => {
@@ -321,7 +389,10 @@ describeUnderAct('the workflows under a real runner', () => {
       const up = await repair('start', { 'dry-run': 'false' });
       expect([up.jobs, up.outputs['repair.outcome']], up.log).toEqual([repaired, 'changed']);
       await expect
-        .poll(async () => (await repair('verify')).outputs['plan.outcome'], { timeout: 60_000, interval: 1000 })
+        .poll(async () => (await repair('verify')).outputs['plan.outcome'], {
+          timeout: 60_000,
+          interval: 1000,
+        })
         .toBe('converged');
     });
 
@@ -347,7 +418,9 @@ describeUnderAct('the workflows under a real runner', () => {
     });
 
     it('opens no issue while the cluster is locked, and `unlock` frees the stale lock', async () => {
-      await host(1).run('setsid -f flock /opt/starrocks-ha/.lock sleep 600 </dev/null >/dev/null 2>&1');
+      await host(1).run(
+        'setsid -f flock /opt/starrocks-ha/.lock sleep 600 </dev/null >/dev/null 2>&1',
+      );
       await host(2).run('docker stop starrocks-be');
       const ran = await drift();
       expect([ran.jobs, ran.outputs['drift.outcome'], api.issues]).toEqual([watched, 'locked', []]);
@@ -356,7 +429,9 @@ describeUnderAct('the workflows under a real runner', () => {
         'differs',
         expect.stringContaining(`${host(1).address} is locked by`),
       ]);
-      expect((await repair('unlock', { 'dry-run': 'false' })).outputs['repair.outcome']).toBe('changed');
+      expect((await repair('unlock', { 'dry-run': 'false' })).outputs['repair.outcome']).toBe(
+        'changed',
+      );
       await host(2).run('docker start starrocks-be');
     });
 
@@ -367,12 +442,16 @@ describeUnderAct('the workflows under a real runner', () => {
         { ...watched, drift: 'failure' },
         'differs',
       ]);
-      expect(api.issues.map(issue => [issue.state, issue.body.includes(host(1).address)])).toEqual([['open', true]]);
+      expect(api.issues.map(issue => [issue.state, issue.body.includes(host(1).address)])).toEqual([
+        ['open', true],
+      ]);
       expect(shownBy(first, 'drift')).toEqual([]);
       await host(2).run('echo "# by hand" >> /opt/starrocks-ha/conf/fe/fe.conf');
       await drift();
       expect(api.issues.map(issue => issue.body.includes('conf/fe/fe.conf'))).toEqual([true]);
-      expect((await repair('deploy', { 'dry-run': 'false' })).outputs['repair.outcome']).toBe('changed');
+      expect((await repair('deploy', { 'dry-run': 'false' })).outputs['repair.outcome']).toBe(
+        'changed',
+      );
       expect((await drift()).outputs['drift.outcome']).toBe('converged');
       expect(api.issues.map(issue => issue.state)).toEqual(['closed']);
     });
@@ -414,11 +493,14 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1, host_key: 'SHA256:2ZRVFwGrqbGm1z
             { ...watched, 'drift (staging)': 'failure' },
             'converged',
           ]);
-          expect(api.issues.filter(({ state }) => state === 'open').map(({ title }) => title)).toEqual([
-            expect.stringContaining('lab-staging'),
-          ]);
+          expect(
+            api.issues.filter(({ state }) => state === 'open').map(({ title }) => title),
+          ).toEqual([expect.stringContaining('lab-staging')]);
           const asked = await repair('verify', { cluster: 'staging' });
-          expect([asked.jobs, asked.log]).toEqual([refused, expect.stringContaining('127.0.0.241')]);
+          expect([asked.jobs, asked.log]).toEqual([
+            refused,
+            expect.stringContaining('127.0.0.241'),
+          ]);
         },
       );
       repository.push();

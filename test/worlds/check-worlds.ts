@@ -35,6 +35,11 @@ export function checkWorlds(seed: number, numRuns: number): Outcome {
   const failure =
     shrunk === undefined
       ? null
-      : { seed, path: details.counterexamplePath ?? '', what: String(details.errorInstance), recipe: shrunk };
+      : {
+          seed,
+          path: details.counterexamplePath ?? '',
+          what: String(details.errorInstance),
+          recipe: shrunk,
+        };
   return { runs, counts, waves, searched, failure };
 }

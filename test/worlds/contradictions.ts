@@ -34,7 +34,9 @@ export const opinionsOf = (desired: ClusterJson, world: World): Opinions => ({
 
 /** Returns one sentence for each thing that one of `status`, `diagnose`, `plan` and the gates says, and another denies. */
 export const contradictionsIn = (opinions: Opinions): string[] =>
-  [statusAgainstDiagnose, diagnoseAgainstStatus, planAgainstDiagnose, gatesAgainstStatus].flatMap(one => one(opinions));
+  [statusAgainstDiagnose, diagnoseAgainstStatus, planAgainstDiagnose, gatesAgainstStatus].flatMap(
+    one => one(opinions),
+  );
 
 const hostOf = (place: string | null): string => place?.split('/')[0] ?? 'cluster';
 
@@ -49,7 +51,10 @@ const OUT_OF_ORDER: ReadonlySet<string> = new Set([
 ]);
 
 const faultsOf = ({ status }: Opinions): Deviation[] =>
-  status.filter(({ kind, severity, health }) => severity === 'error' && (OUT_OF_ORDER.has(kind) || health === 'fail'));
+  status.filter(
+    ({ kind, severity, health }) =>
+      severity === 'error' && (OUT_OF_ORDER.has(kind) || health === 'fail'),
+  );
 
 const statusAgainstDiagnose = (opinions: Opinions): string[] =>
   faultsOf(opinions)
@@ -65,7 +70,9 @@ function diagnoseAgainstStatus({ v, status, diagnoses }: Opinions): string[] {
   const errors = status.filter(({ severity }) => severity === 'error');
   return diagnoses
     .filter(({ node }) => v.rows !== null && v.machines.has(hostOf(node)))
-    .filter(({ node }) => !isNamed(node, v.world.node_answers[node]?.known === false ? status : errors))
+    .filter(
+      ({ node }) => !isNamed(node, v.world.node_answers[node]?.known === false ? status : errors),
+    )
     .map(({ node, code }) => `diagnose finds ${code} at ${node}, and status finds no error there`);
 }
 
@@ -82,15 +89,26 @@ function planAgainstDiagnose({ v, plan, status, diagnoses }: Opinions): string[]
   const refusals = [...plan.problems, ...plan.postponed];
   const isIdle = plan.waves.length + refusals.length === 0 && !plan.waitsForRecovery;
   const down = diagnoses.filter(
-    ({ node, code }) => v.machines.has(hostOf(node)) && ['D_STOPPED', 'D_DATA_LOST', 'D_OLDER_COPY'].includes(code),
+    ({ node, code }) =>
+      v.machines.has(hostOf(node)) && ['D_STOPPED', 'D_DATA_LOST', 'D_OLDER_COPY'].includes(code),
   );
   const mayDeny = status.every(({ kind }) => kind !== 'unknown');
   return [
-    ...(isIdle ? down.map(({ node, code }) => `diagnose finds ${code} at ${node}, and plan has nothing to do`) : []),
+    ...(isIdle
+      ? down.map(
+          ({ node, code }) => `diagnose finds ${code} at ${node}, and plan has nothing to do`,
+        )
+      : []),
     ...refusals
       .filter(({ code }) => code in SAME_FAULT && mayDeny)
-      .filter(({ code, host }) => !diagnoses.some(one => one.code === SAME_FAULT[code] && hostOf(one.node) === host))
-      .map(({ code, host }) => `plan refuses ${host} with ${code}, and diagnose lacks ${SAME_FAULT[code]} there`),
+      .filter(
+        ({ code, host }) =>
+          !diagnoses.some(one => one.code === SAME_FAULT[code] && hostOf(one.node) === host),
+      )
+      .map(
+        ({ code, host }) =>
+          `plan refuses ${host} with ${code}, and diagnose lacks ${SAME_FAULT[code]} there`,
+      ),
   ];
 }
 
@@ -99,30 +117,45 @@ function gatesAgainstStatus(opinions: Opinions): string[] {
   const faults = faultsOf(opinions).filter(({ kind }) => OUT_OF_ORDER.has(kind));
   const voters = v.rows?.frontends.filter(isVoter) ?? [];
   const votes = (node: FeNode): boolean => voters.some(row => row === node.row);
-  const sound = [...v.frontends, ...v.leavingFrontends].filter(node => votes(node) && !isNamed(node.key, faults));
+  const sound = [...v.frontends, ...v.leavingFrontends].filter(
+    node => votes(node) && !isNamed(node.key, faults),
+  );
   const whyNot = ({ key }: FeNode) => whyGateFails({ kind: 'quorum-without', node: key }, v);
-  const needed = v.frontends.filter(node => sound.includes(node) && sound.length - 1 < majority(voters.length));
+  const needed = v.frontends.filter(
+    node => sound.includes(node) && sound.length - 1 < majority(voters.length),
+  );
   const isWell =
-    status.length + diagnoses.length + v.world.leaving_hosts.length === 0 && v.machines.size === v.desired.hosts.length;
+    status.length + diagnoses.length + v.world.leaving_hosts.length === 0 &&
+    v.machines.size === v.desired.hosts.length;
   const spared = (isWell ? [...v.frontends, ...v.backends] : []).filter(
     node => describeOutageOfRestart(v, node) === null,
   );
   return [
     ...needed.flatMap(node =>
-      whyNot(node) === null ? `the gate lets ${node.key} stop, and status finds no majority without it` : [],
+      whyNot(node) === null
+        ? `the gate lets ${node.key} stop, and status finds no majority without it`
+        : [],
     ),
     ...spared.flatMap(({ key, service }) => {
       const why =
         service.kind === 'fe'
           ? whyGateFails({ kind: 'quorum-without', node: key }, v)
           : whyGateFails(
-              { kind: service.index === 'cn' ? 'compute-without' : 'replicas-without', nodes: [key] },
+              {
+                kind: service.index === 'cn' ? 'compute-without' : 'replicas-without',
+                nodes: [key],
+              },
               withTabletsAsAtStart(v),
             );
-      return why === null ? [] : `status and diagnose find nothing, and the gate of ${key} says: ${why}`;
+      return why === null
+        ? []
+        : `status and diagnose find nothing, and the gate of ${key} says: ${why}`;
     }),
   ];
 }
 
 /** A run tolerates the tablets that are unhealthy when it begins. */
-const withTabletsAsAtStart = (v: ClusterView): ClusterView => ({ ...v, progress: initialRunProgress(v.world) });
+const withTabletsAsAtStart = (v: ClusterView): ClusterView => ({
+  ...v,
+  progress: initialRunProgress(v.world),
+});

@@ -8,16 +8,28 @@ import {
 } from '#deploy/planner/prove/fault.ts';
 import { newBackendRow, updateFeData, updateMachine } from '#deploy/planner/world/build-world.ts';
 import type { FeData, LostFolder } from '#deploy/planner/world/disks/node-data.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import type {
+  Container,
+  ObservedMachine,
+} from '#deploy/planner/world/machines/observed-machine.ts';
 import { withBlacklistEntry } from '#deploy/planner/world/nodes/blacklists.ts';
 import { majority } from '#deploy/planner/world/nodes/member-rows.ts';
-import { isProxyOrMonitoringService, isStoragePath, nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
+import {
+  isProxyOrMonitoringService,
+  isStoragePath,
+  nodeServicesOf,
+} from '#deploy/planner/world/nodes/placement.ts';
 import type { ClusterStatusRows } from '#deploy/planner/world/nodes/status-rows.ts';
 import {
   type SettingsOverriddenForUpgrade,
   UPGRADE_SETTING_NAMES,
 } from '#deploy/planner/world/releases/upgrade-overrides.ts';
-import { findNodeContainer, findReachedMachine, nodeKey, type World } from '#deploy/planner/world/world.ts';
+import {
+  findNodeContainer,
+  findReachedMachine,
+  nodeKey,
+  type World,
+} from '#deploy/planner/world/world.ts';
 import {
   addedAgain,
   emptyMachine,
@@ -81,7 +93,9 @@ export function damaged(
           rows.backends.filter(one => one.is_compute_node !== true),
           at,
         );
-        const backends = rows.backends.map(one => (one === row ? { ...one, system_decommissioned: true } : one));
+        const backends = rows.backends.map(one =>
+          one === row ? { ...one, system_decommissioned: true } : one,
+        );
         return { ...rows, backends };
       });
     case 'blacklisted': {
@@ -98,7 +112,10 @@ export function damaged(
     case 'answer-lost':
       return onContainer(truth, at, (world, host, service) => ({
         ...world,
-        node_answers: { ...world.node_answers, [nodeKey(host, service)]: unknownWithReason('the answer was lost') },
+        node_answers: {
+          ...world.node_answers,
+          [nodeKey(host, service)]: unknownWithReason('the answer was lost'),
+        },
       }));
     case 'power-cut':
       return { ...truth, world: withoutPower(truth.world, at) };
@@ -180,10 +197,13 @@ export function damaged(
   }
 }
 
-const pick = <T>(all: readonly T[], at: number): T | null => (all.length === 0 ? null : (all[at % all.length] ?? null));
+const pick = <T>(all: readonly T[], at: number): T | null =>
+  all.length === 0 ? null : (all[at % all.length] ?? null);
 
 const machinesOf = (world: World): (readonly [string, ObservedMachine])[] =>
-  Object.entries(world.hosts).flatMap(([host, answer]) => (answer.known ? [[host, answer.value] as const] : []));
+  Object.entries(world.hosts).flatMap(([host, answer]) =>
+    answer.known ? [[host, answer.value] as const] : [],
+  );
 
 function onFrontend(
   truth: SimulatedClusterState,
@@ -214,10 +234,16 @@ function onRows(
   change: (rows: ClusterStatusRows) => ClusterStatusRows,
 ): SimulatedClusterState {
   const { cluster } = truth.world;
-  return cluster.known ? { ...truth, world: { ...truth.world, cluster: knownValue(change(cluster.value)) } } : truth;
+  return cluster.known
+    ? { ...truth, world: { ...truth.world, cluster: knownValue(change(cluster.value)) } }
+    : truth;
 }
 
-const inState = (machine: ObservedMachine, service: string, state: Container['state']): ObservedMachine => ({
+const inState = (
+  machine: ObservedMachine,
+  service: string,
+  state: Container['state'],
+): ObservedMachine => ({
   ...machine,
   containers: machine.containers.map(one => (one.service === service ? { ...one, state } : one)),
 });
@@ -225,7 +251,9 @@ const inState = (machine: ObservedMachine, service: string, state: Container['st
 /** Plays nodes that have refused the settings that are now declared. */
 const declined = (desired: ClusterJson, world: World): World =>
   desired.hosts
-    .flatMap(host => nodeServicesOf(host).map(({ name, digest }) => ({ host: host.address, name, digest })))
+    .flatMap(host =>
+      nodeServicesOf(host).map(({ name, digest }) => ({ host: host.address, name, digest })),
+    )
     .filter(({ host, name }) => findNodeContainer(world.hosts, nodeKey(host, name)) !== undefined)
     .reduce(
       (at, { host, name, digest }) =>
@@ -265,7 +293,9 @@ const unready = (world: World, host: string, change: (fe: FeData) => FeData): Wo
 
 const sick = (machine: ObservedMachine, service: string): ObservedMachine => ({
   ...machine,
-  containers: machine.containers.map(one => (one.service === service ? { ...one, health: 'unhealthy' } : one)),
+  containers: machine.containers.map(one =>
+    one.service === service ? { ...one, health: 'unhealthy' } : one,
+  ),
 });
 
 /** Somebody has named a folder on another disk, and has not mounted that disk. */
@@ -279,7 +309,9 @@ export function newDiskUnmounted(
     const used = new Set(
       machines
         .get(address)
-        ?.containers.flatMap(({ mount_sources_by_target }) => Object.values(mount_sources_by_target)),
+        ?.containers.flatMap(({ mount_sources_by_target }) =>
+          Object.values(mount_sources_by_target),
+        ),
     );
     const named = [fe, ...be].flatMap(one => one?.folders.map(folder => folder.host) ?? []);
     const unmounted = named.filter(path => path.startsWith('/data1/') && !used.has(path));
@@ -292,7 +324,11 @@ export function newDiskUnmounted(
     ...truth,
     world: updateMachine(truth.world, address, ({ data_copies = [], ...machine }) => {
       const others = data_copies.filter(({ path }) => !unmounted.includes(path));
-      return { ...machine, unmounted_folders: unmounted, ...(others.length > 0 && { data_copies: others }) };
+      return {
+        ...machine,
+        unmounted_folders: unmounted,
+        ...(others.length > 0 && { data_copies: others }),
+      };
     }),
   };
 }
@@ -301,11 +337,17 @@ export function newDiskUnmounted(
 const withVacantDisks = (machine: ObservedMachine): ObservedMachine => ({
   ...machine,
   undeclared_empty_folders: machine.containers.flatMap(({ mount_sources_by_target }) =>
-    Object.entries(mount_sources_by_target).flatMap(([path, disk]) => (isStoragePath(path) ? [disk] : [])),
+    Object.entries(mount_sources_by_target).flatMap(([path, disk]) =>
+      isStoragePath(path) ? [disk] : [],
+    ),
   ),
 });
 
-const withoutStorage = (machine: ObservedMachine, service: string, lost?: readonly LostFolder[]): ObservedMachine => {
+const withoutStorage = (
+  machine: ObservedMachine,
+  service: string,
+  lost?: readonly LostFolder[],
+): ObservedMachine => {
   const name = service as ServiceName;
   const data = machine.be[name];
   return data === undefined
@@ -314,22 +356,33 @@ const withoutStorage = (machine: ObservedMachine, service: string, lost?: readon
         ...machine,
         be: {
           ...machine.be,
-          [name]: { ...data, storage: 'empty', cluster_id: null, ...(lost && { lost_folders: lost }) },
+          [name]: {
+            ...data,
+            storage: 'empty',
+            cluster_id: null,
+            ...(lost && { lost_folders: lost }),
+          },
         },
       };
 };
 
 const emptied = (world: World, host: string, service: string): World =>
   quiet(
-    updateMachine(world, host, machine => inState(withoutStorage(machine, service), service, 'exited')),
+    updateMachine(world, host, machine =>
+      inState(withoutStorage(machine, service), service, 'exited'),
+    ),
     host,
     service,
   );
 
 /** Plays a machine with a new Linux, on which no disk with data is mounted. */
 function reinstalled(world: World, host: string): World {
-  const services = findReachedMachine(world.hosts, host)?.containers.map(({ service }) => service) ?? [];
-  const blank = updateMachine(world, host, ({ clock_skew_ms }) => ({ ...emptyMachine(), clock_skew_ms }));
+  const services =
+    findReachedMachine(world.hosts, host)?.containers.map(({ service }) => service) ?? [];
+  const blank = updateMachine(world, host, ({ clock_skew_ms }) => ({
+    ...emptyMachine(),
+    clock_skew_ms,
+  }));
   return services.reduce((at, service) => quiet(at, host, service), blank);
 }
 
@@ -341,7 +394,10 @@ function onOlderCopy(world: World, host: string, service: string): World {
     if (service === 'starrocks-fe' && machine.fe.metadata === 'whole')
       return updateFeData(machine, fe => ({ ...fe, possibly_older_folders: doubtful }));
     return data?.storage === 'whole'
-      ? { ...machine, be: { ...machine.be, [service]: { ...data, possibly_older_folders: doubtful } } }
+      ? {
+          ...machine,
+          be: { ...machine.be, [service]: { ...data, possibly_older_folders: doubtful } },
+        }
       : machine;
   };
   return quiet(
@@ -357,7 +413,9 @@ function replaced(world: World, host: string, service: string): World {
   if (!lost.cluster.known) return lost;
   const rows = lost.cluster.value;
   // On a machine with two BEs this changes both, because only cluster.json knows which row belongs to which.
-  const backends = rows.backends.map(row => (row.host === host && !row.alive ? { ...row, tablet_num: 0 } : row));
+  const backends = rows.backends.map(row =>
+    row.host === host && !row.alive ? { ...row, tablet_num: 0 } : row,
+  );
   return { ...lost, cluster: knownValue({ ...rows, backends }) };
 }
 
@@ -382,7 +440,11 @@ export function quiet(world: World, host: string, service: string): World {
   const up = voters.filter(row => row.alive && row.join);
   const [leader] = rows.leader === host ? up : [frontends.find(row => row.host === rows.leader)];
   if (up.length < majority(voters.length) || leader === undefined) {
-    return { ...world, node_answers: answers, cluster: unknownWithReason('no quorum of followers is up') };
+    return {
+      ...world,
+      node_answers: answers,
+      cluster: unknownWithReason('no quorum of followers is up'),
+    };
   }
   const elected = frontends.map(row =>
     row === leader
@@ -391,16 +453,25 @@ export function quiet(world: World, host: string, service: string): World {
         ? { ...row, role: 'FOLLOWER' as const }
         : row,
   );
-  return { ...world, node_answers: answers, cluster: knownValue({ ...rows, leader: leader.host, frontends: elected }) };
+  return {
+    ...world,
+    node_answers: answers,
+    cluster: knownValue({ ...rows, leader: leader.host, frontends: elected }),
+  };
 }
 
 /** Plays a machine that cannot be reached; the leader's rows about its nodes stay. */
-function unreachable({ world, downMachinesByAddress }: SimulatedClusterState, at: number): SimulatedClusterState {
+function unreachable(
+  { world, downMachinesByAddress }: SimulatedClusterState,
+  at: number,
+): SimulatedClusterState {
   const found = pick(machinesOf(world), at);
   if (found === null) return { world, downMachinesByAddress };
   const [host, machine] = found;
   const silent = Object.keys(world.node_answers).filter(key => key.startsWith(`${host}/`));
-  const answers = Object.fromEntries(silent.map(key => [key, unknownWithReason('its machine does not answer')]));
+  const answers = Object.fromEntries(
+    silent.map(key => [key, unknownWithReason('its machine does not answer')]),
+  );
   const hosts = { ...world.hosts, [host]: unknownWithReason('it does not answer') };
   return {
     world: { ...world, hosts, node_answers: { ...world.node_answers, ...answers } },
@@ -419,13 +490,25 @@ const OFF: SettingsOverriddenForUpgrade = {
 /** Plays a killed version change: the switches are off on every FE, and their former values are on its machine. */
 function withSwitchesOff(world: World): World {
   const before = Object.values(world.upgrade_overrides_by_fe)[0];
-  const noted = machinesOf(world).some(([, machine]) => machine.fe.state.settings_before_upgrade != null);
-  if (before === undefined || noted || UPGRADE_SETTING_NAMES.every(name => before[name] === OFF[name])) return world;
-  const off = Object.fromEntries(Object.keys(world.upgrade_overrides_by_fe).map(address => [address, OFF]));
+  const noted = machinesOf(world).some(
+    ([, machine]) => machine.fe.state.settings_before_upgrade != null,
+  );
+  if (
+    before === undefined ||
+    noted ||
+    UPGRADE_SETTING_NAMES.every(name => before[name] === OFF[name])
+  )
+    return world;
+  const off = Object.fromEntries(
+    Object.keys(world.upgrade_overrides_by_fe).map(address => [address, OFF]),
+  );
   return Object.keys(world.upgrade_overrides_by_fe).reduce(
     (at, host) =>
       updateMachine(at, host, machine =>
-        updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, settings_before_upgrade: before } })),
+        updateFeData(machine, fe => ({
+          ...fe,
+          state: { ...fe.state, settings_before_upgrade: before },
+        })),
       ),
     { ...world, upgrade_overrides_by_fe: off },
   );

@@ -29,7 +29,9 @@ export function declared(recipe: Recipe): { readonly was: ClusterJson; readonly 
 }
 
 export function drafts(recipe: Recipe): { readonly was: Draft; readonly now: Draft } {
-  const hosts = recipe.hosts.map((host, at) => (at === 0 ? { ...host, fe: 'follower' as const } : host));
+  const hosts = recipe.hosts.map((host, at) =>
+    at === 0 ? { ...host, fe: 'follower' as const } : host,
+  );
   const before: Draft = {
     hosts: limited(hosts.map(drafted)),
     master: 0,
@@ -86,14 +88,20 @@ export function compiledDraft(
     query_port === QUERY_PORT ? host : { ...host, fe_conf: `${host.fe_conf ?? ''}:${query_port}` };
   const all = cluster(
     hosts.map(host =>
-      host === null ? { fe: null, be: 0 } : recipe.shared_data ? computing(sketch(host)) : sketch(host),
+      host === null
+        ? { fe: null, be: 0 }
+        : recipe.shared_data
+          ? computing(sketch(host))
+          : sketch(host),
     ),
     {
       version: RELEASES[release] ?? RELEASES[0],
       master_host: `10.0.0.${master + 1}`,
       allow_outage: recipe.allow_outage,
       password_env: recipe.password ? 'STARROCKS_PASSWORD' : null,
-      ...(recipe.shared_data && { shared_data: { location: 's3://lake', properties: {}, secrets: {} } }),
+      ...(recipe.shared_data && {
+        shared_data: { location: 's3://lake', properties: {}, secrets: {} },
+      }),
     },
   );
   const backends = recipe.shared_data ? 0 : hosts.reduce((sum, host) => sum + (host?.be ?? 0), 0);
@@ -115,7 +123,11 @@ export const queryPortOfDefinition = (digest: string): number =>
 const computing = (host: DraftHost): HostSketch =>
   host.be === 0 ? host : { ...host, be: 0, cn: `${host.be_conf ?? ''}${host.data ?? ''}` };
 
-function withPorts(host: CompiledHost, draft: DraftHost, ports: Partial<ClusterJson['fe_ports']>): CompiledHost {
+function withPorts(
+  host: CompiledHost,
+  draft: DraftHost,
+  ports: Partial<ClusterJson['fe_ports']>,
+): CompiledHost {
   const { fe } = host;
   const shift = draft.be_ports_moved ? 100 : 0;
   return {
@@ -151,7 +163,10 @@ function edited(draft: Draft, edit: Edit): Draft {
       const index = chosen(draft, (_, at) => at !== draft.master, edit.at);
       const host = index === null ? null : draft.hosts[index];
       if (index === null || host == null) return draft;
-      return { ...draft, hosts: [...draft.hosts.map((one, at) => (at === index ? null : one)), host] };
+      return {
+        ...draft,
+        hosts: [...draft.hosts.map((one, at) => (at === index ? null : one)), host],
+      };
     }
     case 'host-removed':
       return changed(
@@ -238,16 +253,23 @@ function edited(draft: Draft, edit: Edit): Draft {
         host => ({ ...host, be_ports_moved: true }),
       );
     case 'master-moved':
-      return { ...draft, master: chosen(draft, ({ fe }) => fe === 'follower', edit.at) ?? draft.master };
+      return {
+        ...draft,
+        master: chosen(draft, ({ fe }) => fe === 'follower', edit.at) ?? draft.master,
+      };
     case 'location':
       return changed(
         draft,
         () => true,
         edit.at,
-        ({ location: _, ...host }) => (edit.rack === 0 ? host : { ...host, location: `rack:${edit.rack}` }),
+        ({ location: _, ...host }) =>
+          edit.rack === 0 ? host : { ...host, location: `rack:${edit.rack}` },
       );
     case 'release':
-      return { ...draft, release: Math.min(RELEASES.length - 1, Math.max(0, draft.release + edit.by)) };
+      return {
+        ...draft,
+        release: Math.min(RELEASES.length - 1, Math.max(0, draft.release + edit.by)),
+      };
     case 'replication':
       return { ...draft, replication: edit.to };
     case 'fe-port-moved':
@@ -264,11 +286,15 @@ function edited(draft: Draft, edit: Edit): Draft {
         master: draft.hosts.length,
       };
     case 'frontends-moved': {
-      const moving = draft.hosts.flatMap((host, at) => (host?.fe == null ? [] : { at, fe: host.fe }));
+      const moving = draft.hosts.flatMap((host, at) =>
+        host?.fe == null ? [] : { at, fe: host.fe },
+      );
       return {
         ...draft,
         hosts: [
-          ...draft.hosts.map(host => (host === null || host.be === 0 ? null : { ...host, fe: null })),
+          ...draft.hosts.map(host =>
+            host === null || host.be === 0 ? null : { ...host, fe: null },
+          ),
           ...moving.map(({ fe }) => drafted({ fe, be: 0, rack: 0 })),
         ],
         master: draft.hosts.length + moving.findIndex(({ at }) => at === draft.master),

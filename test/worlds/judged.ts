@@ -88,18 +88,33 @@ export function judged(recipe: Recipe): Verdict {
       message.includes('compute nodes would be down') &&
       isOtherComputeNodeAway(worldAfter, host)) ||
     (service !== 'starrocks-fe' &&
-      unaskedFrontends(desired, worldAfter).some(fe => message.includes(`which BEs the FE ${fe} has`)));
+      unaskedFrontends(desired, worldAfter).some(fe =>
+        message.includes(`which BEs the FE ${fe} has`),
+      ));
   const meant =
     refused === codes &&
-    [...problems, ...postponed].every(one => DELIBERATE.has(one.code) || (one.code === 'E_GATE' && isGateMeant(one)));
-  const nodes = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
+    [...problems, ...postponed].every(
+      one => DELIBERATE.has(one.code) || (one.code === 'E_GATE' && isGateMeant(one)),
+    );
+  const nodes = desired.hosts.reduce(
+    (sum, host) => sum + host.be.length + Number(host.fe !== null),
+    0,
+  );
   const search = refused.size > 0 && !meant && nodes <= MOST_NODES;
   const complaint =
     unsafe(met, waves) ??
     unseen(met, waves, worldAfter) ??
     contract(met, waves, worldAfter) ??
-    (problems.length === 0 && (!isStuckWaiting || waitsForDrain) ? atItsEnd(met, worldAfter, postponed) : null) ??
-    (search ? needlessly(met, [...refused, ...[...problems, ...postponed].map(one => one.message)], worldAfter) : null);
+    (problems.length === 0 && (!isStuckWaiting || waitsForDrain)
+      ? atItsEnd(met, worldAfter, postponed)
+      : null) ??
+    (search
+      ? needlessly(
+          met,
+          [...refused, ...[...problems, ...postponed].map(one => one.message)],
+          worldAfter,
+        )
+      : null);
   return { complaint, situations, waves: waves.length, searched: search };
 }
 
@@ -112,12 +127,18 @@ const isOtherComputeNodeAway = ({ cluster, hosts }: World, address: string | nul
   );
 
 /** The search takes an FE that cannot be asked for one that is down. It may serve clients, and keep another BE out. */
-function unaskedFrontends({ hosts: declared }: ClusterJson, { cluster, hosts, blacklists_by_fe }: World): string[] {
-  const isVouchedFor = (host: string) => declared.some(({ address, maintenance }) => address === host && maintenance);
+function unaskedFrontends(
+  { hosts: declared }: ClusterJson,
+  { cluster, hosts, blacklists_by_fe }: World,
+): string[] {
+  const isVouchedFor = (host: string) =>
+    declared.some(({ address, maintenance }) => address === host && maintenance);
   return (cluster.known ? cluster.value.frontends : [])
     .filter(
       ({ host, alive }) =>
-        alive && !isVouchedFor(host) && (hosts[host]?.known !== true || blacklists_by_fe?.[host]?.known === false),
+        alive &&
+        !isVouchedFor(host) &&
+        (hosts[host]?.known !== true || blacklists_by_fe?.[host]?.known === false),
     )
     .map(({ host }) => host);
 }
@@ -127,7 +148,8 @@ type Waves = Met['waves'];
 function unsafe({ desired, truth }: Triple, waves: Waves): string | null {
   for (const wave of waves) {
     const [wrong] = invariantViolations(desired, { ...truth, world: wave.worldBefore }, wave.steps);
-    if (wrong !== undefined) return `${wave.title} (${wave.steps.map(stepTitle).join(', ')}): ${wrong}`;
+    if (wrong !== undefined)
+      return `${wave.title} (${wave.steps.map(stepTitle).join(', ')}): ${wrong}`;
   }
   return null;
 }
@@ -144,10 +166,15 @@ function unseen({ desired }: Triple, waves: Waves, end: World): string | null {
 /** Checks that the rows and containers of nodes without a step are unchanged. */
 function contract({ desired, truth }: Triple, waves: Waves, last: World): string | null {
   // Ignore what machines and cluster do by themselves.
-  const [world, end] = [worldAfterHeartbeats(desired, truth.world), worldAfterHeartbeats(desired, last)];
+  const [world, end] = [
+    worldAfterHeartbeats(desired, truth.world),
+    worldAfterHeartbeats(desired, last),
+  ];
   const steps = waves.flatMap(wave => wave.steps);
   const named = new Set(
-    steps.flatMap(({ host, service }) => (host === null || service === null ? [] : [nodeKey(host, service)])),
+    steps.flatMap(({ host, service }) =>
+      host === null || service === null ? [] : [nodeKey(host, service)],
+    ),
   );
   for (const [host, answer] of Object.entries(world.hosts)) {
     const now = end.hosts[host];
@@ -160,34 +187,58 @@ function contract({ desired, truth }: Triple, waves: Waves, last: World): string
     }
   }
   if (!end.cluster.known) return null;
-  const [first] = unexpectedMemberChanges([...desired.hosts, ...world.leaving_hosts], world, end.cluster.value, named);
-  return first === undefined ? null : `${first.node} was not named: expected ${first.expected}, found ${first.found}`;
+  const [first] = unexpectedMemberChanges(
+    [...desired.hosts, ...world.leaving_hosts],
+    world,
+    end.cluster.value,
+    named,
+  );
+  return first === undefined
+    ? null
+    : `${first.node} was not named: expected ${first.expected}, found ${first.found}`;
 }
 
 /** Checks that the plan reaches its goal but for the nodes that it names, and that the next run finds nothing to do. */
-function atItsEnd({ desired, was, truth }: Triple, end: World, waiting: readonly Refusal[]): string | null {
+function atItsEnd(
+  { desired, was, truth }: Triple,
+  end: World,
+  waiting: readonly Refusal[],
+): string | null {
   const named = waiting.flatMap(({ host }) => host ?? []);
   const left = undone(desired, was, end);
   // FEs leave and change their role one at a time, so the others wait behind one that is named for the same.
   const holdsFrontends = waiting.some(
     ({ blocks, host, service }) =>
-      blocks === 'stop' && service === 'starrocks-fe' && left.some(one => one.isChangeOfFrontends && one.host === host),
+      blocks === 'stop' &&
+      service === 'starrocks-fe' &&
+      left.some(one => one.isChangeOfFrontends && one.host === host),
   );
   const first = left.find(
-    ({ host, isChangeOfFrontends }) => !(holdsFrontends && isChangeOfFrontends) && !named.includes(host ?? ''),
+    ({ host, isChangeOfFrontends }) =>
+      !(holdsFrontends && isChangeOfFrontends) && !named.includes(host ?? ''),
   );
   if (first !== undefined) return `it says that it is done, and ${first.text}`;
   const away = Object.values(truth.world.hosts).some(host => !host.known);
-  const held = Object.values(end.upgrade_overrides_by_fe).some(one => one.tablet_sched_disable_balance === 'true');
+  const held = Object.values(end.upgrade_overrides_by_fe).some(
+    one => one.tablet_sched_disable_balance === 'true',
+  );
   if (held && !away) return 'it says that it is done, and tablets are not balanced as before';
   const again = simulateRun(desired, end, FULL_DEPLOY);
   const [wave] = again.waves;
   if (wave !== undefined) return `the next run would do something: ${wave.title}`;
-  return again.problems.length > 0 ? `the next run would refuse: ${again.problems[0]?.message}` : null;
+  return again.problems.length > 0
+    ? `the next run would refuse: ${again.problems[0]?.message}`
+    : null;
 }
 
-function needlessly({ desired, was, truth }: Triple, why: readonly string[], end: World): string | null {
-  const path = safePath(desired, was, { ...truth, world: end }, PLACES) ?? safePath(desired, was, truth, PLACES);
+function needlessly(
+  { desired, was, truth }: Triple,
+  why: readonly string[],
+  end: World,
+): string | null {
+  const path =
+    safePath(desired, was, { ...truth, world: end }, PLACES) ??
+    safePath(desired, was, truth, PLACES);
   if (path === null || path.length === 0) return null;
   return `it refuses (${why.join(' ')}), and there is a way: ${path.join(', ')}`;
 }

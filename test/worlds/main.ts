@@ -77,7 +77,10 @@ function report(): number {
     ...outcomes.flatMap(({ failure }) =>
       failure === null
         ? []
-        : [`WRONG: seed ${failure.seed}, path ${failure.path}: ${failure.what}`, JSON.stringify(failure.recipe)],
+        : [
+            `WRONG: seed ${failure.seed}, path ${failure.path}: ${failure.what}`,
+            JSON.stringify(failure.recipe),
+          ],
     ),
   ];
   process.stdout.write(`${lines.join('\n')}\n`);

@@ -18,15 +18,24 @@ export function readdressed(was: ClusterJson, now: ClusterJson, world: World): W
 }
 
 const shape = (host: CompiledHost): string =>
-  JSON.stringify(nodeServicesOf(host).map(service => [service.name, 'role' in service ? service.role : service.ports]));
+  JSON.stringify(
+    nodeServicesOf(host).map(service => [
+      service.name,
+      'role' in service ? service.role : service.ports,
+    ]),
+  );
 
 function movedTo({ address }: CompiledHost, old: CompiledHost, world: World): World {
   if (world.hosts[old.address]?.known !== true) return world;
   const still = nodeServicesOf(old).reduce((at, { name }) => stopped(at, old.address, name), world);
   const machine = still.hosts[old.address];
   if (machine?.known !== true) return world;
-  const texts = Object.fromEntries(nodeServicesOf(old).map(({ name }) => [`${name}.env`, `HOST_IP=${old.address}\n`]));
-  const silent = nodeServicesOf(old).map(({ name }) => [nodeKey(address, name), knownValue(false)] as const);
+  const texts = Object.fromEntries(
+    nodeServicesOf(old).map(({ name }) => [`${name}.env`, `HOST_IP=${old.address}\n`]),
+  );
+  const silent = nodeServicesOf(old).map(
+    ({ name }) => [nodeKey(address, name), knownValue(false)] as const,
+  );
   return {
     ...still,
     hosts: {

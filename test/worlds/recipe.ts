@@ -114,7 +114,11 @@ export interface Recipe {
   /** StarRocks takes the changes of conf files while it runs. */
   readonly live: boolean;
   /** Which machine watches the cluster before and after the edits, and whether its definition changes; null if none. */
-  readonly monitoring: { readonly was: number; readonly now: number; readonly changes: boolean } | null;
+  readonly monitoring: {
+    readonly was: number;
+    readonly now: number;
+    readonly changes: boolean;
+  } | null;
 }
 
 const at = fc.nat({ max: 11 });
@@ -126,7 +130,15 @@ const host: fc.Arbitrary<HostRecipe> = fc.record({
 });
 
 const moves = [
-  ...(['host-removed', 'fe-added', 'fe-removed', 'be-added', 'be-removed', 'role-changed', 'disk-added'] as const),
+  ...([
+    'host-removed',
+    'fe-added',
+    'fe-removed',
+    'be-added',
+    'be-removed',
+    'role-changed',
+    'disk-added',
+  ] as const),
   ...(['disk-removed', 'master-moved', 'maintenance', 'be-port-moved'] as const),
   ...(['data-moved', 'metadata-moved'] as const),
 ];
@@ -144,20 +156,34 @@ const edit: fc.Arbitrary<Edit> = fc.oneof(
   { weight: 11, arbitrary: fc.record({ kind: fc.constantFrom(...moves), at }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('host-added' as const), host }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('address-changed' as const), at }) },
-  { weight: 2, arbitrary: fc.record({ kind: fc.constant('location' as const), at, rack: fc.nat({ max: 3 }) }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({ kind: fc.constant('location' as const), at, rack: fc.nat({ max: 3 }) }),
+  },
   {
     weight: 5,
-    arbitrary: fc.record({ kind: fc.constant('release' as const), by: fc.constantFrom(1, -1, 1, -1, 2, -2) }),
+    arbitrary: fc.record({
+      kind: fc.constant('release' as const),
+      by: fc.constantFrom(1, -1, 1, -1, 2, -2),
+    }),
   },
   {
     weight: 1,
-    arbitrary: fc.record({ kind: fc.constant('replication' as const), to: fc.integer({ min: 1, max: 5 }) }),
+    arbitrary: fc.record({
+      kind: fc.constant('replication' as const),
+      to: fc.integer({ min: 1, max: 5 }),
+    }),
   },
   { weight: 1, arbitrary: fc.constant<Edit>({ kind: 'fe-port-moved' }) },
 );
 
 /** These matter only together with one kind of edit, so they are listed more often. */
-const SELDOM = ['unhealthy-tablets', 'unhealthy-tablets', 'unhealthy-tablets', 'disks-vacant'] as const;
+const SELDOM = [
+  'unhealthy-tablets',
+  'unhealthy-tablets',
+  'unhealthy-tablets',
+  'disks-vacant',
+] as const;
 
 const damages = (...kinds: readonly Damage['kind'][]): fc.Arbitrary<Damage[]> =>
   fc.array(fc.record({ kind: fc.constantFrom(...kinds), at }), { maxLength: 2 });
@@ -172,9 +198,16 @@ export const recipe: fc.Arbitrary<Recipe> = fc.record({
   fresh: fc.integer({ min: 0, max: 19 }).map(number => number === 19),
   edits: fc.array(edit, { maxLength: 2 }),
   before: damages(...DAMAGES),
-  killed: fc.option(fc.record({ operations: fc.nat({ max: 40 }), torn: fc.nat({ max: 3 }), reverted: fc.boolean() }), {
-    freq: 2,
-  }),
+  killed: fc.option(
+    fc.record({
+      operations: fc.nat({ max: 40 }),
+      torn: fc.nat({ max: 3 }),
+      reverted: fc.boolean(),
+    }),
+    {
+      freq: 2,
+    },
+  ),
   live: fc.boolean(),
   after: damages(...DAMAGES, ...SELDOM, ...SELDOM, ...SELDOM),
   monitoring: fc.option(fc.record({ was: at, now: at, changes: fc.boolean() }), { freq: 2 }),

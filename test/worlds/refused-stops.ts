@@ -8,10 +8,18 @@ import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/
 import type { PlannerIntent } from '#deploy/base/verbs.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { updateMachine } from '#deploy/planner/world/build-world.ts';
-import { allBackends, buildView, initialRunProgress, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import {
+  allBackends,
+  buildView,
+  initialRunProgress,
+  readOnlyView,
+} from '#deploy/planner/world/cluster-view.ts';
 import { leaderRow } from '#deploy/planner/world/nodes/member-rows.ts';
 import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
-import { recordOperationInRunProgress, worldAfterOperation } from '#deploy/planner/world/operation.ts';
+import {
+  recordOperationInRunProgress,
+  worldAfterOperation,
+} from '#deploy/planner/world/operation.ts';
 import { allTabletGroups } from '#deploy/planner/world/replicas/replica-map.ts';
 import { type PlannerDecision, stoppedNodes } from '#deploy/planner/world/step.ts';
 import {
@@ -22,7 +30,13 @@ import {
   reachedMachines,
   type World,
 } from '#deploy/planner/world/world.ts';
-import { tabletOn, withLateReplicas, withMachine, withoutRoom, withTablets } from '../unit/planner/plan/worlds.ts';
+import {
+  tabletOn,
+  withLateReplicas,
+  withMachine,
+  withoutRoom,
+  withTablets,
+} from '../unit/planner/plan/worlds.ts';
 import { damaged } from './damaged.ts';
 import { recipe } from './recipe.ts';
 import { triple } from './triple.ts';
@@ -56,21 +70,28 @@ function refusalOfStop(
 }
 
 const nodesOf = (hosts: readonly CompiledHost[]): Target[] =>
-  hosts.flatMap(host => nodeServicesOf(host).map(({ name }) => ({ host: host.address, service: name })));
+  hosts.flatMap(host =>
+    nodeServicesOf(host).map(({ name }) => ({ host: host.address, service: name })),
+  );
 
 const HIDDEN = unknownWithReason('hidden');
 
 /** Returns the world once for each fact in it, with that fact unknown. So a new fact is covered without a word here. */
-function* withOneFactHidden(part: unknown, path: string): Generator<readonly [what: string, changed: unknown]> {
+function* withOneFactHidden(
+  part: unknown,
+  path: string,
+): Generator<readonly [what: string, changed: unknown]> {
   if (typeof part !== 'object' || part === null || Array.isArray(part)) return;
   if ('known' in part && part.known === true) yield [path, HIDDEN];
   for (const [key, inner] of Object.entries(part))
-    for (const [what, changed] of withOneFactHidden(inner, `${path}.${key}`)) yield [what, { ...part, [key]: changed }];
+    for (const [what, changed] of withOneFactHidden(inner, `${path}.${key}`))
+      yield [what, { ...part, [key]: changed }];
 }
 
 /** A healthy machine of the model has no disk, so this takes the one that `withoutRoom` gives to its FE. */
 function withDiskSizeHidden(desired: ClusterJson, world: World, host: string): World {
-  const sizeless = <T>(disks: readonly T[] = []) => disks.map(disk => ({ ...disk, free_bytes: 0, total_bytes: 0 }));
+  const sizeless = <T>(disks: readonly T[] = []) =>
+    disks.map(disk => ({ ...disk, free_bytes: 0, total_bytes: 0 }));
   return withMachine(withoutRoom(desired, world, host), host, one => ({
     ...one,
     disks: sizeless(one.disks),
@@ -78,10 +99,16 @@ function withDiskSizeHidden(desired: ClusterJson, world: World, host: string): W
   }));
 }
 
-function* hidings(desired: ClusterJson, world: World): Generator<readonly [what: string, world: World]> {
+function* hidings(
+  desired: ClusterJson,
+  world: World,
+): Generator<readonly [what: string, world: World]> {
   yield* withOneFactHidden(world, 'world') as Generator<readonly [string, World]>;
   for (const [host, { disks }] of reachedMachines(world.hosts)) {
-    if (disks.length > 0 || findNodeContainer(world.hosts, nodeKey(host, 'starrocks-fe')) !== undefined)
+    if (
+      disks.length > 0 ||
+      findNodeContainer(world.hosts, nodeKey(host, 'starrocks-fe')) !== undefined
+    )
       yield [`the disks of ${host}`, withDiskSizeHidden(desired, world, host)];
   }
 }
@@ -94,7 +121,11 @@ function withBadReplica(world: World, at: number): World {
     const bad = group.complete_backend_ids[at % group.complete_backend_ids.length];
     if (index !== at % groups.value.length || bad === undefined) return group;
     const complete_backend_ids = group.complete_backend_ids.filter(id => id !== bad);
-    return { ...group, complete_backend_ids, flawed_backend_ids: [...group.flawed_backend_ids, bad] };
+    return {
+      ...group,
+      complete_backend_ids,
+      flawed_backend_ids: [...group.flawed_backend_ids, bad],
+    };
   });
   return withTablets(world, ...spoiled);
 }
@@ -103,13 +134,30 @@ function withBadReplica(world: World, at: number): World {
 function withBackendCalledDead(world: World, at: number): World {
   if (!world.cluster.known) return world;
   const rows = world.cluster.value;
-  const backends = rows.backends.map((row, index, all) => (index === at % all.length ? { ...row, alive: false } : row));
+  const backends = rows.backends.map((row, index, all) =>
+    index === at % all.length ? { ...row, alive: false } : row,
+  );
   return { ...world, cluster: knownValue({ ...rows, backends }) };
 }
 
 const FAULTS = [
-  ...(['no-room', 'far-behind', 'wrong-clock', 'bad-replica', 'late-replicas', 'silent', 'unreachable'] as const),
-  ...(['answer-lost', 'blacklisted', 'storage-lost', 'storage-lost-unnoticed', 'older-copy', 'row-late'] as const),
+  ...([
+    'no-room',
+    'far-behind',
+    'wrong-clock',
+    'bad-replica',
+    'late-replicas',
+    'silent',
+    'unreachable',
+  ] as const),
+  ...([
+    'answer-lost',
+    'blacklisted',
+    'storage-lost',
+    'storage-lost-unnoticed',
+    'older-copy',
+    'row-late',
+  ] as const),
   ...(['container-removed', 'partial-metadata', 'reinstalled', 'called-dead'] as const),
 ];
 
@@ -122,7 +170,8 @@ function withFault(desired: ClusterJson, world: World, { kind, at }: Fault): Wor
   if (kind === 'bad-replica') return withBadReplica(world, at);
   if (kind === 'late-replicas') return withLateReplicas(world);
   if (kind === 'called-dead') return withBackendCalledDead(world, at);
-  if (kind !== 'wrong-clock') return damaged(desired, { world, downMachinesByAddress: {} }, { kind, at }).world;
+  if (kind !== 'wrong-clock')
+    return damaged(desired, { world, downMachinesByAddress: {} }, { kind, at }).world;
   // Two clocks that are wrong in the same way would agree with each other.
   const index = at % desired.hosts.length;
   return updateMachine(world, desired.hosts[index]?.address ?? '', one => ({
@@ -133,14 +182,19 @@ function withFault(desired: ClusterJson, world: World, { kind, at }: Fault): Wor
 
 /** Lists what the node gives to the cluster, unless that is gone for certain: its process, its vote, its replicas. */
 function contributionOf(desired: ClusterJson, world: World, { host, service }: Target): string {
-  const [machine, answer] = [findReachedMachine(world.hosts, host), world.node_answers[nodeKey(host, service)]];
+  const [machine, answer] = [
+    findReachedMachine(world.hosts, host),
+    world.node_answers[nodeKey(host, service)],
+  ];
   if (answer?.known === true && !answer.value) return '';
   if (service === 'starrocks-fe') {
     const disks = [...(machine?.disks ?? []), ...(machine?.disks_of_old_folders ?? [])];
     return disks.some(({ free_bytes }) => free_bytes < 5e9) ? 'answers' : 'votes';
   }
   if (machine?.be[service]?.storage === 'empty') return 'answers';
-  const row = allBackends(readOnlyView(desired, world)).find(node => node.key === nodeKey(host, service))?.row;
+  const row = allBackends(readOnlyView(desired, world)).find(
+    node => node.key === nodeKey(host, service),
+  )?.row;
   const groups = world.replicas.known ? world.replicas.value.unhealthy : [];
   const flawed = groups.filter(group => group.flawed_backend_ids.includes(row?.id ?? '')).length;
   // StarRocks sends no read and no write to a BE that it calls dead.
@@ -158,9 +212,12 @@ const withLastKnownFacts = (before: World, after: World): World => ({
 const endsBlacklist = (before: World, after: World): boolean =>
   Object.entries(after.node_answers).some(([key, answer]) => {
     const [[host = '', service], earlier] = [key.split('/'), before.node_answers[key]];
-    if (service !== 'starrocks-fe' || answer === earlier || !answer.known || answer.value) return false;
+    if (service !== 'starrocks-fe' || answer === earlier || !answer.known || answer.value)
+      return false;
     const list = before.blacklists_by_fe?.[host];
-    return earlier?.known !== true || !earlier.value || list?.known !== true || list.value.length > 0;
+    return (
+      earlier?.known !== true || !earlier.value || list?.known !== true || list.value.length > 0
+    );
   });
 
 /** Whether an FE that lagged has become the leader. It replays its journal first, so that is a cure too. */
@@ -168,7 +225,11 @@ function electsLaggard(before: World, after: World): boolean {
   const [old, elected] = [before, after].map(({ cluster }) =>
     cluster.known ? leaderRow(cluster.value.frontends) : undefined,
   );
-  return old !== undefined && elected !== undefined && elected.replayed_journal_id < old.replayed_journal_id;
+  return (
+    old !== undefined &&
+    elected !== undefined &&
+    elected.replayed_journal_id < old.replayed_journal_id
+  );
 }
 
 const isRefusal = (decision: PlannerDecision | null): boolean =>
@@ -195,10 +256,14 @@ type Trial = typeof trial extends fc.Arbitrary<infer T> ? T : never;
 function setUp({ recipe: drawn, isHighlyAvailable, max_unavailable, tablets, faults }: Trial) {
   const core = [1, 2, 3].map(rack => ({ fe: 'follower' as const, be: 1, rack }));
   const hosts = [...core, ...drawn.hosts.slice(1, 4).map(host => ({ ...host, fe: null, be: 1 }))];
-  const met = triple(isHighlyAvailable ? { ...drawn, hosts, replication: 3, before: [], after: [] } : drawn);
+  const met = triple(
+    isHighlyAvailable ? { ...drawn, hosts, replication: 3, before: [], after: [] } : drawn,
+  );
   const desired = { ...met.desired, ...(max_unavailable !== null && { max_unavailable }) };
   const { cluster } = met.truth.world;
-  const ids = cluster.known ? cluster.value.backends.flatMap(row => (row.tablet_num > 0 ? row.id : [])) : [];
+  const ids = cluster.known
+    ? cluster.value.backends.flatMap(row => (row.tablet_num > 0 ? row.id : []))
+    : [];
   const groups = tablets.map(places => {
     const complete_backend_ids = [...new Set(places.flatMap(at => ids[at % ids.length] ?? []))];
     return tabletOn([], { complete_backend_ids, wanted_replicas: complete_backend_ids.length });
@@ -222,7 +287,11 @@ export interface StopOutcome {
 }
 
 /** Tries a property until it has held in this many worlds; the same seed gives the same ones. */
-export function checkRefusedStops(property: StopProperty, seed: number, wanted: number): StopOutcome {
+export function checkRefusedStops(
+  property: StopProperty,
+  seed: number,
+  wanted: number,
+): StopOutcome {
   let [refusals, worlds] = [0, 0];
   const holds = (one: Trial): void => {
     const { desired, world } = setUp(one);
@@ -240,10 +309,14 @@ export function checkRefusedStops(property: StopProperty, seed: number, wanted: 
         ? [...declared, ...nodesOf(world.leaving_hosts)].filter(({ host }) => host === target.host)
         : [target];
     const keepsContribution = (other: World) =>
-      stopping.every(node => contributionOf(desired, other, node) === contributionOf(desired, world, node));
+      stopping.every(
+        node => contributionOf(desired, other, node) === contributionOf(desired, world, node),
+      );
     const worse = () =>
       one.further
-        .map(further => [`${further.kind} ${further.at}`, withFault(desired, world, further)] as const)
+        .map(
+          further => [`${further.kind} ${further.at}`, withFault(desired, world, further)] as const,
+        )
         .filter(
           ([, other]) =>
             other !== world &&
@@ -264,7 +337,11 @@ export function checkRefusedStops(property: StopProperty, seed: number, wanted: 
     try {
       if (worlds < wanted) holds(one);
     } catch (error) {
-      return { refusals, worlds, failure: `seed ${seed}: ${error}\n${JSON.stringify({ ...one, further: undefined })}` };
+      return {
+        refusals,
+        worlds,
+        failure: `seed ${seed}: ${error}\n${JSON.stringify({ ...one, further: undefined })}`,
+      };
     }
   }
   return { refusals, worlds, failure: null };

@@ -16,18 +16,26 @@ export function requestOfRemedy({
     hosts: host === undefined ? null : new Set(host.split(',')),
     service: service ?? null,
     ...(run === 'recover' && {
-      recovery: { lost: new Set(options['lost']?.split(',')), acceptsLoss: 'accept-loss' in options },
+      recovery: {
+        lost: new Set(options['lost']?.split(',')),
+        acceptsLoss: 'accept-loss' in options,
+      },
     }),
   };
 }
 
-const DATA_LOSING_TASKS: readonly ManualTask[] = ['drop-tables', 'restore-snapshot', 'accept-older-copy'];
+const DATA_LOSING_TASKS: readonly ManualTask[] = [
+  'drop-tables',
+  'restore-snapshot',
+  'accept-older-copy',
+];
 
 /** Whether a way loses data. `recover` loses none until a person accepts the loss. */
 const givesUpData = (way: WayOut): boolean =>
   way.some(one => {
     if ('fix' in one) return DATA_LOSING_TASKS.includes(one.fix);
-    if ('edit' in one) return 'key' in one && /disks_lost|skip_bad_journal|ignore_unknown/.test(one.key ?? '');
+    if ('edit' in one)
+      return 'key' in one && /disks_lost|skip_bad_journal|ignore_unknown/.test(one.key ?? '');
     return 'run' in one && (one.run === 'restore' || 'accept-loss' in (one.options ?? {}));
   });
 
@@ -35,10 +43,14 @@ const givesUpData = (way: WayOut): boolean =>
 function flawOfDataLoss({ hint, ways_out }: Advice): string | null {
   const first = ways_out.findIndex(givesUpData);
   if (first < 0) return null;
-  const keepsData = (way: WayOut) => !givesUpData(way) && !way.some(one => 'run' in one && one.run === 'recover');
+  const keepsData = (way: WayOut) =>
+    !givesUpData(way) && !way.some(one => 'run' in one && one.run === 'recover');
   // The general way out is no other cure: its repair is one of the ways before it.
-  const cures = ways_out.filter(way => !way.some(one => 'edit' in one && one.edit === 'revert-to-deployed'));
-  if (cures.slice(first).some(keepsData)) return `a way that keeps the data follows one that loses it: ${hint}`;
+  const cures = ways_out.filter(
+    way => !way.some(one => 'edit' in one && one.edit === 'revert-to-deployed'),
+  );
+  if (cures.slice(first).some(keepsData))
+    return `a way that keeps the data follows one that loses it: ${hint}`;
   return /gives? (?:\w+ data )?up|the rest is lost|empty\.|ignore new writes/.test(hint)
     ? null
     : `the loss is not named: ${hint}`;
@@ -50,5 +62,7 @@ export function flawOfAdvice({ hint, ways_out }: Advice): string | null {
   const verbs: string[] = ways_out.flat().flatMap(one => ('run' in one ? one.run : []));
   const named = [...hint.matchAll(/`npm run (?:repair -- )?(\w+)/g)].map(([, verb = '']) => verb);
   const lacking = named.find(verb => !verbs.includes(verb));
-  return lacking === undefined ? flawOfDataLoss({ hint, ways_out }) : `only the words name \`${lacking}\`: ${hint}`;
+  return lacking === undefined
+    ? flawOfDataLoss({ hint, ways_out })
+    : `only the words name \`${lacking}\`: ${hint}`;
 }

@@ -1,5 +1,10 @@
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
-import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import type {
+  BeService,
+  ClusterJson,
+  CompiledHost,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
@@ -44,14 +49,20 @@ export function safePath(
     if (here.left === 0) return here.path;
     for (const move of moves(desired, here.world)) {
       if (!here.world.cluster.known && stopsSomething(move, here.world)) continue;
-      if (invariantViolations(desired, { ...truth, world: here.world }, [asStep(move)]).length > 0) continue;
+      if (invariantViolations(desired, { ...truth, world: here.world }, [asStep(move)]).length > 0)
+        continue;
       let world = here.world;
-      for (const operation of move.operations) world = worldAfterOperation(operation, desired, world);
+      for (const operation of move.operations)
+        world = worldAfterOperation(operation, desired, world);
       world = worldAfterHeartbeats(desired, world);
       const key = stateKey(desired, { ...truth, world });
       if (seen.has(key)) continue;
       seen.add(key);
-      open.push({ world, left: undone(desired, was, world).length, path: [...here.path, move.title] });
+      open.push({
+        world,
+        left: undone(desired, was, world).length,
+        path: [...here.path, move.title],
+      });
     }
   }
   return null;
@@ -62,7 +73,9 @@ const leavesUnseen = ({ cluster, leaving_hosts, hosts }: World): boolean =>
   cluster.known &&
   cluster.value.frontends.some(
     ({ host, alive }) =>
-      alive && hosts[host]?.known !== true && leaving_hosts.some(({ address, fe }) => address === host && fe !== null),
+      alive &&
+      hosts[host]?.known !== true &&
+      leaving_hosts.some(({ address, fe }) => address === host && fe !== null),
   );
 
 /** Treats nodes on unreachable machines as down, because an unknown fact never permits a stop. */
@@ -83,7 +96,9 @@ function pessimistic(world: World): World {
 /** Keeps tablets on a draining BE that cluster.yaml still names, because nobody drains such a BE only to restart it. */
 function keepingTablets(desired: ClusterJson, world: World): World {
   if (!world.cluster.known) return world;
-  const draining = world.cluster.value.backends.filter(row => row.system_decommissioned && row.tablet_num > 0);
+  const draining = world.cluster.value.backends.filter(
+    row => row.system_decommissioned && row.tablet_num > 0,
+  );
   const named = ({ host, heartbeat_port }: BackendRow) =>
     desired.hosts.some(
       ({ address, be }) =>
@@ -111,7 +126,11 @@ function nearest(open: Place[]): Place | undefined {
   let best = 0;
   for (const [at, place] of open.entries()) {
     const other = open[best];
-    if (other !== undefined && place.left * 3 + place.path.length < other.left * 3 + other.path.length) best = at;
+    if (
+      other !== undefined &&
+      place.left * 3 + place.path.length < other.left * 3 + other.path.length
+    )
+      best = at;
   }
   return open.splice(best, 1)[0];
 }
@@ -155,22 +174,52 @@ function ofFrontend(host: CompiledHost, fe: FeService, world: World): Move[] {
   if (machine === null) return [];
   const row = rows?.frontends.find(one => one.host === address) ?? null;
   const key = nodeKey(address, fe.name);
-  const activate: Operation = { kind: 'activate', host: address, service: fe.name, ...digests(container, fe) };
-  const others = rows?.frontends.filter(one => one.host !== address && one.role !== 'OBSERVER') ?? [];
-  const peers: Operation = { kind: 'writeState', host: address, peers: others.map(one => one.host) };
-  const add = statement(fe.role === 'observer' ? 'addObserver' : 'addFollower', address, fe.ports.edit_log_port);
+  const activate: Operation = {
+    kind: 'activate',
+    host: address,
+    service: fe.name,
+    ...digests(container, fe),
+  };
+  const others =
+    rows?.frontends.filter(one => one.host !== address && one.role !== 'OBSERVER') ?? [];
+  const peers: Operation = {
+    kind: 'writeState',
+    host: address,
+    peers: others.map(one => one.host),
+  };
+  const add = statement(
+    fe.role === 'observer' ? 'addObserver' : 'addFollower',
+    address,
+    fe.ports.edit_log_port,
+  );
   const stop: Operation = { kind: 'stop', host: address, service: fe.name, expected_digest: '' };
   const meta = machine.fe.metadata;
   const usable = meta === 'whole' && !machine.fe.state.joining;
   const other = row !== null && (row.role === 'OBSERVER') !== (fe.role === 'observer');
-  const drop = statement(row?.role === 'OBSERVER' ? 'dropObserver' : 'dropFollower', address, fe.ports.edit_log_port);
+  const drop = statement(
+    row?.role === 'OBSERVER' ? 'dropObserver' : 'dropFollower',
+    address,
+    fe.ports.edit_log_port,
+  );
   const copy: Operation = { kind: 'copyMetadata', host: address, release: '', expected_digest: '' };
   return [
     ...(usable && !(container?.state === 'running' && container.digest === fe.digest)
-      ? [{ title: `activate ${key}`, host: address, operations: container === null ? [activate] : [copy, activate] }]
+      ? [
+          {
+            title: `activate ${key}`,
+            host: address,
+            operations: container === null ? [activate] : [copy, activate],
+          },
+        ]
       : []),
     ...(meta === 'empty' && rows !== null
-      ? [{ title: `join ${key}`, host: address, operations: [peers, activate, ...(row === null ? [add] : [])] }]
+      ? [
+          {
+            title: `join ${key}`,
+            host: address,
+            operations: [peers, activate, ...(row === null ? [add] : [])],
+          },
+        ]
       : []),
     ...(meta !== 'empty' && (!usable || row === null || other)
       ? [
@@ -182,7 +231,9 @@ function ofFrontend(host: CompiledHost, fe: FeService, world: World): Move[] {
         ]
       : []),
     ...(other ? [{ title: `drop ${key}`, host: address, operations: [drop] }] : []),
-    ...(other && container?.state === 'running' ? [{ title: `stop ${key}`, host: address, operations: [stop] }] : []),
+    ...(other && container?.state === 'running'
+      ? [{ title: `stop ${key}`, host: address, operations: [stop] }]
+      : []),
   ];
 }
 
@@ -196,7 +247,12 @@ function ofBackend(host: CompiledHost, be: BeService, world: World): Move[] {
   const row = rows?.backends.find(one => isBackendAt(one, { host: address, port })) ?? null;
   const key = nodeKey(address, be.name);
   const ready = container?.state === 'running' && container.digest === be.digest;
-  const activate: Operation = { kind: 'activate', host: address, service: be.name, ...digests(container, be) };
+  const activate: Operation = {
+    kind: 'activate',
+    host: address,
+    service: be.name,
+    ...digests(container, be),
+  };
   const label: Operation = {
     kind: 'sql',
     statement: { kind: 'setLocation', host: address, port, location: host.location ?? '' },
@@ -204,10 +260,22 @@ function ofBackend(host: CompiledHost, be: BeService, world: World): Move[] {
   return [
     ...(ready ? [] : [{ title: `activate ${key}`, host: address, operations: [activate] }]),
     ...(row === null && rows !== null
-      ? [{ title: `add ${key}`, host: address, operations: [statement('addBackend', address, port)] }]
+      ? [
+          {
+            title: `add ${key}`,
+            host: address,
+            operations: [statement('addBackend', address, port)],
+          },
+        ]
       : []),
     ...(row?.system_decommissioned === true
-      ? [{ title: `undrain ${key}`, host: address, operations: [statement('cancelDecommission', address, port)] }]
+      ? [
+          {
+            title: `undrain ${key}`,
+            host: address,
+            operations: [statement('cancelDecommission', address, port)],
+          },
+        ]
       : []),
     ...(row !== null && host.location !== null && row.location !== host.location
       ? [{ title: `label ${key}`, host: address, operations: [label] }]
@@ -227,13 +295,21 @@ function ofLeavingFrontend(host: CompiledHost, fe: FeService, world: World): Mov
           {
             title: `stop ${key}`,
             host: address,
-            operations: [{ kind: 'stop', host: address, service: fe.name, expected_digest: '' } as const],
+            operations: [
+              { kind: 'stop', host: address, service: fe.name, expected_digest: '' } as const,
+            ],
           },
         ]
       : []),
     ...(row === undefined
       ? []
-      : [{ title: `drop ${key}`, host: address, operations: [statement(kind, address, fe.ports.edit_log_port)] }]),
+      : [
+          {
+            title: `drop ${key}`,
+            host: address,
+            operations: [statement(kind, address, fe.ports.edit_log_port)],
+          },
+        ]),
   ];
 }
 
@@ -246,12 +322,23 @@ function ofLeavingBackend(host: CompiledHost, be: BeService, world: World): Move
   const key = nodeKey(address, be.name);
   return [
     row.system_decommissioned
-      ? { title: `drop ${key}`, host: address, operations: [statement('dropBackend', address, port)] }
-      : { title: `drain ${key}`, host: address, operations: [statement('decommissionBackend', address, port)] },
+      ? {
+          title: `drop ${key}`,
+          host: address,
+          operations: [statement('dropBackend', address, port)],
+        }
+      : {
+          title: `drain ${key}`,
+          host: address,
+          operations: [statement('decommissionBackend', address, port)],
+        },
   ];
 }
 
-const digests = (container: { readonly digest: string } | null, service: { readonly digest: string }) => ({
+const digests = (
+  container: { readonly digest: string } | null,
+  service: { readonly digest: string },
+) => ({
   expected_digest: container?.digest ?? null,
   digest: service.digest,
 });

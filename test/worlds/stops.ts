@@ -11,10 +11,18 @@ if (!Number.isSafeInteger(wanted) || wanted < 1 || !Number.isSafeInteger(first))
 /** Small enough that a person can repeat one slice. */
 const SLICE = 10_000;
 
-const totals = (['hidden fact', 'further fault'] as const).map(property => ({ property, worlds: 0, refusals: 0 }));
+const totals = (['hidden fact', 'further fault'] as const).map(property => ({
+  property,
+  worlds: 0,
+  refusals: 0,
+}));
 for (let at = 0; at * SLICE < wanted; at += 1) {
   for (const total of totals) {
-    const { worlds, refusals, failure } = checkRefusedStops(total.property, first + at, Math.min(SLICE, wanted));
+    const { worlds, refusals, failure } = checkRefusedStops(
+      total.property,
+      first + at,
+      Math.min(SLICE, wanted),
+    );
     total.worlds += worlds;
     total.refusals += refusals;
     if (failure === null) continue;
@@ -24,4 +32,6 @@ for (let at = 0; at * SLICE < wanted; at += 1) {
   if (at % 10 === 9) process.stderr.write(`${(at + 1) * SLICE} worlds\n`);
 }
 for (const { property, worlds, refusals } of totals)
-  process.stdout.write(`${property}: ${refusals} refused stops, asked again in ${worlds} worlds, from seed ${first}\n`);
+  process.stdout.write(
+    `${property}: ${refusals} refused stops, asked again in ${worlds} worlds, from seed ${first}\n`,
+  );

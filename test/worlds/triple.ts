@@ -13,7 +13,12 @@ import {
   recordOperationInRunProgress,
   worldAfterOperation,
 } from '#deploy/planner/world/operation.ts';
-import { findNodeContainer, IN_MAINTENANCE, nodeKey, type World } from '#deploy/planner/world/world.ts';
+import {
+  findNodeContainer,
+  IN_MAINTENANCE,
+  nodeKey,
+  type World,
+} from '#deploy/planner/world/world.ts';
 import { emptyMachine, emptyWorld } from '../unit/planner/plan/worlds.ts';
 import { damaged, newDiskUnmounted } from './damaged.ts';
 import { declared } from './declared.ts';
@@ -40,7 +45,9 @@ export function triple(recipe: Recipe): Triple {
     return { was: now, desired: now, truth: { world, downMachinesByAddress: {} }, halfDone: false };
   }
   let truth: SimulatedClusterState = {
-    world: filled(simulateRun(was, { ...emptyWorld(was), blacklists_by_fe: {} }, FULL_DEPLOY).worldAfter),
+    world: filled(
+      simulateRun(was, { ...emptyWorld(was), blacklists_by_fe: {} }, FULL_DEPLOY).worldAfter,
+    ),
     downMachinesByAddress: {},
   };
   for (const damage of recipe.before) truth = damaged(was, truth, damage);
@@ -48,10 +55,12 @@ export function triple(recipe: Recipe): Triple {
   const { killed } = recipe;
   if (killed !== null) truth = { ...truth, world: halfWay(now, truth.world, killed) };
   const [desired, earlier] = killed?.reverted === true ? [was, now] : [now, was];
-  if (killed?.reverted === true) truth = { ...truth, world: towards(desired, earlier, truth.world, recipe.live) };
+  if (killed?.reverted === true)
+    truth = { ...truth, world: towards(desired, earlier, truth.world, recipe.live) };
   for (const damage of recipe.after) truth = damaged(desired, truth, damage);
   for (const edit of recipe.edits) {
-    if (edit.kind === 'data-moved' && edit.at % 4 === 0) truth = newDiskUnmounted(desired, truth, edit.at);
+    if (edit.kind === 'data-moved' && edit.at % 4 === 0)
+      truth = newDiskUnmounted(desired, truth, edit.at);
   }
   return {
     was: earlier,
@@ -64,7 +73,9 @@ export function triple(recipe: Recipe): Triple {
 function filled(world: World): World {
   if (!world.cluster.known) return world;
   const rows = world.cluster.value;
-  const backends = rows.backends.map(row => (row.is_compute_node === true ? row : { ...row, tablet_num: TABLETS }));
+  const backends = rows.backends.map(row =>
+    row.is_compute_node === true ? row : { ...row, tablet_num: TABLETS },
+  );
   return { ...world, cluster: knownValue({ ...rows, backends }) };
 }
 
@@ -88,16 +99,24 @@ function liveBetween(
   world: World,
 ): NonNullable<World['live_changes_by_node']> {
   const old = new Map(
-    was.hosts.flatMap(host => nodeServicesOf(host).map(one => [nodeKey(host.address, one.name), one])),
+    was.hosts.flatMap(host =>
+      nodeServicesOf(host).map(one => [nodeKey(host.address, one.name), one]),
+    ),
   );
   const alike = new Set(hosts.flatMap(({ fe }) => fe?.digest ?? [])).size === 1;
   const found = hosts.flatMap(host =>
     nodeServicesOf(host).flatMap(service => {
       const key = nodeKey(host.address, service.name);
       const before = old.get(key);
-      const { digest: from, settings_being_changed = [] } = findNodeContainer(world.hosts, key) ?? {};
+      const { digest: from, settings_being_changed = [] } =
+        findNodeContainer(world.hosts, key) ?? {};
       const isSame = isDeepStrictEqual({ ...before, digest: service.digest }, service);
-      if (!isSame || from === undefined || (from === service.digest && settings_being_changed.length === 0)) return [];
+      if (
+        !isSame ||
+        from === undefined ||
+        (from === service.digest && settings_being_changed.length === 0)
+      )
+        return [];
       if (service.kind === 'fe' && !alike) return [];
       const change = {
         from_digest: from,
@@ -131,7 +150,8 @@ function halfWay(desired: ClusterJson, start: World, killed: NonNullable<Recipe[
         // The next run comes later, and by then a stopped node answers nobody.
         return worldAfterHeartbeats(
           desired,
-          [worldIfDone, ...statesIfCutOff][killed.torn % (statesIfCutOff.length + 1)] ?? worldIfDone,
+          [worldIfDone, ...statesIfCutOff][killed.torn % (statesIfCutOff.length + 1)] ??
+            worldIfDone,
         );
       }
       left -= 1;
@@ -148,6 +168,12 @@ function inMaintenance(desired: ClusterJson, world: World): World {
   const addresses = desired.hosts.filter(host => host.maintenance).map(host => host.address);
   if (addresses.length === 0) return world;
   const hosts = Object.fromEntries(addresses.map(address => [address, IN_MAINTENANCE]));
-  const answers = Object.entries(world.node_answers).filter(([key]) => !addresses.includes(key.split('/')[0] ?? ''));
-  return { ...world, hosts: { ...world.hosts, ...hosts }, node_answers: Object.fromEntries(answers) };
+  const answers = Object.entries(world.node_answers).filter(
+    ([key]) => !addresses.includes(key.split('/')[0] ?? ''),
+  );
+  return {
+    ...world,
+    hosts: { ...world.hosts, ...hosts },
+    node_answers: Object.fromEntries(answers),
+  };
 }

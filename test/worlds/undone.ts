@@ -11,7 +11,8 @@ export interface Undone {
   readonly isChangeOfFrontends?: true;
 }
 
-const on = (host: string | null, texts: readonly string[]): Undone[] => texts.map(text => ({ host, text }));
+const on = (host: string | null, texts: readonly string[]): Undone[] =>
+  texts.map(text => ({ host, text }));
 
 /** Lists what is not as declared on the machines that can be observed. Tablets may take days to leave. */
 export function undone(desired: ClusterJson, was: ClusterJson, world: World): Undone[] {
@@ -22,24 +23,43 @@ export function undone(desired: ClusterJson, was: ClusterJson, world: World): Un
   return [
     ...looked.flatMap(host => (host.fe === null ? [] : frontend(host, host.fe, world))),
     ...looked.flatMap(host => host.be.flatMap(be => on(host.address, backend(host, be, world)))),
-    ...looked.flatMap(host => (host.tools ?? []).flatMap(tool => on(host.address, container(host, tool, world)))),
+    ...looked.flatMap(host =>
+      (host.tools ?? []).flatMap(tool => on(host.address, container(host, tool, world))),
+    ),
     ...unwatched(desired, world),
     ...removedServicesByHost(was, desired)
       .filter(host => !host.maintenance)
       .flatMap(host => left(host, world)),
-    ...on(null, volumeDiffers && looked.some(({ fe }) => fe !== null) ? ['the volume is not as declared'] : []),
-    ...on(null, rows.root_lacks_password && desired.password_env !== null ? ['root has no password'] : []),
+    ...on(
+      null,
+      volumeDiffers && looked.some(({ fe }) => fe !== null)
+        ? ['the volume is not as declared']
+        : [],
+    ),
+    ...on(
+      null,
+      rows.root_lacks_password && desired.password_env !== null ? ['root has no password'] : [],
+    ),
   ];
 }
 
 function frontend(host: CompiledHost, fe: NonNullable<CompiledHost['fe']>, world: World): Undone[] {
   const key = nodeKey(host.address, fe.name);
-  const row = world.cluster.known ? world.cluster.value.frontends.find(one => one.host === host.address) : undefined;
+  const row = world.cluster.known
+    ? world.cluster.value.frontends.find(one => one.host === host.address)
+    : undefined;
   if (row === undefined) return on(host.address, [`${key} has no row`, `${key} does not run`]);
-  const otherRole: Undone = { host: host.address, text: `${key} has the other role`, isChangeOfFrontends: true };
+  const otherRole: Undone = {
+    host: host.address,
+    text: `${key} has the other role`,
+    isChangeOfFrontends: true,
+  };
   return [
     ...((row.role === 'OBSERVER') === (fe.role === 'observer') ? [] : [otherRole]),
-    ...on(host.address, [...(row.alive && row.join ? [] : [`${key} is not alive`]), ...container(host, fe, world)]),
+    ...on(host.address, [
+      ...(row.alive && row.join ? [] : [`${key} is not alive`]),
+      ...container(host, fe, world),
+    ]),
   ];
 }
 
@@ -66,7 +86,8 @@ function container(
   world: World,
 ): string[] {
   const answer = world.hosts[address];
-  const found = answer?.known === true ? answer.value.containers.find(one => one.service === name) : undefined;
+  const found =
+    answer?.known === true ? answer.value.containers.find(one => one.service === name) : undefined;
   if (found?.state !== 'running') return [`${nodeKey(address, name)} does not run`];
   return found.digest === digest ? [] : [`${nodeKey(address, name)} is not as declared`];
 }
@@ -78,7 +99,9 @@ const unwatched = (desired: ClusterJson, { hosts }: World): Undone[] =>
     const there = machine.known ? machine.value.containers.map(({ service }) => service) : [];
     return there
       .filter(
-        service => /prometheus|alertmanager|grafana/.test(service) && declared.every(({ name }) => name !== service),
+        service =>
+          /prometheus|alertmanager|grafana/.test(service) &&
+          declared.every(({ name }) => name !== service),
       )
       .map(service => ({ host: address, text: `${nodeKey(address, service)} runs on` }));
   });
@@ -98,6 +121,9 @@ function left({ address, fe, be }: CompiledHost, world: World): Undone[] {
     ...backends
       .filter(row => row.host === address && ports.includes(row.heartbeat_port))
       .filter(row => !row.system_decommissioned || row.tablet_num === 0)
-      .map(row => ({ host: address, text: `${address}:${row.heartbeat_port} still takes tablets` })),
+      .map(row => ({
+        host: address,
+        text: `${address}:${row.heartbeat_port} still takes tablets`,
+      })),
   ];
 }

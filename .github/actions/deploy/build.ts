@@ -19,7 +19,10 @@ const root = join(here, '../../..');
 const noNative: Plugin = {
   name: 'no-native',
   setup({ onResolve, onLoad }) {
-    onResolve({ filter: /\.node$|^(cpu-features|cardinal)$/ }, ({ path }) => ({ path, namespace: 'no-native' }));
+    onResolve({ filter: /\.node$|^(cpu-features|cardinal)$/ }, ({ path }) => ({
+      path,
+      namespace: 'no-native',
+    }));
     onLoad({ filter: /.*/, namespace: 'no-native' }, () => ({
       contents: "throw new Error('native addons are not bundled')",
       loader: 'js',
@@ -34,7 +37,8 @@ const noNative: Plugin = {
 const unused: Plugin = {
   name: 'unused',
   setup({ onLoad }) {
-    const filter = /\/node_modules\/(undici\/index\.js|aws-ssl-profiles\/.*|iconv-lite\/encodings\/tables\/.*)$/;
+    const filter =
+      /\/node_modules\/(undici\/index\.js|aws-ssl-profiles\/.*|iconv-lite\/encodings\/tables\/.*)$/;
     onLoad({ filter }, () => ({ contents: 'module.exports = {};', loader: 'js' }));
   },
 };
@@ -47,12 +51,18 @@ const latePackages: Plugin = {
   name: 'late',
   setup({ onResolve, onLoad }) {
     const filter = /^(ssh2|mysql2|ajv|yaml|zx\/core|tar-stream)$/;
-    onResolve({ filter }, ({ path, importer }) => (/\.ts$/.test(importer) ? { path, namespace: 'late' } : null));
+    onResolve({ filter }, ({ path, importer }) =>
+      /\.ts$/.test(importer) ? { path, namespace: 'late' } : null,
+    );
     onLoad({ filter: /.*/, namespace: 'late' }, ({ path }) => {
       const getters = Object.keys(createRequire(import.meta.url)(path))
         .sort()
         .map(name => `get ${name}() { return require('${path}').${name}; }`);
-      return { contents: `module.exports = { ${getters.join(', ')} };`, resolveDir: root, loader: 'js' };
+      return {
+        contents: `module.exports = { ${getters.join(', ')} };`,
+        resolveDir: root,
+        loader: 'js',
+      };
     });
   },
 };
@@ -66,7 +76,10 @@ const compiledValidators: Plugin = {
         .map(name => `export const ${name} = () => require('validator:${name}');`)
         .join('\n'),
     }));
-    onResolve({ filter: /^validator:/ }, ({ path }) => ({ path: path.replace(/.*:/, ''), namespace: 'validator' }));
+    onResolve({ filter: /^validator:/ }, ({ path }) => ({
+      path: path.replace(/.*:/, ''),
+      namespace: 'validator',
+    }));
     onLoad({ filter: /.*/, namespace: 'validator' }, ({ path }) => {
       const [schema, options] = CLUSTER_SCHEMAS[path as keyof typeof CLUSTER_SCHEMAS];
       const ajv = newSchemaCompiler({ ...options, code: { source: true } });
@@ -92,7 +105,9 @@ const ALLOWED = /^\(?(MIT|ISC|BSD-[23]-Clause|Apache-2\.0|0BSD|BlueOak-1\.0\.0|U
 
 async function licences(inputs: readonly string[]): Promise<string> {
   const packages = new Set(
-    inputs.flatMap(input => /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(input)?.slice(1, 2) ?? []),
+    inputs.flatMap(
+      input => /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(input)?.slice(1, 2) ?? [],
+    ),
   );
   const own = `starrocks-ha (Apache-2.0)\n\n${(await readFile(join(root, 'LICENSE'), 'utf8')).trim()}\n`;
   const texts = await Promise.all([...packages].sort().map(licence));
@@ -102,8 +117,17 @@ async function licences(inputs: readonly string[]): Promise<string> {
 async function licence(folder: string): Promise<string> {
   const manifest = JSON.parse(await readFile(join(root, folder, 'package.json'), 'utf8'));
   const name: string = manifest.license ?? manifest.licenses?.[0]?.type ?? '';
-  if (!ALLOWED.test(name)) throw new Error(`${manifest.name} has the licence "${name}", which may not be bundled`);
-  for (const file of ['LICENSE', 'LICENSE.md', 'LICENSE.txt', 'LICENCE', 'license', 'license.md', 'License']) {
+  if (!ALLOWED.test(name))
+    throw new Error(`${manifest.name} has the licence "${name}", which may not be bundled`);
+  for (const file of [
+    'LICENSE',
+    'LICENSE.md',
+    'LICENSE.txt',
+    'LICENCE',
+    'license',
+    'license.md',
+    'License',
+  ]) {
     const text = await readFile(join(root, folder, file), 'utf8').catch(() => null);
     if (text !== null) return `${manifest.name} ${manifest.version} (${name})\n\n${text.trim()}\n`;
   }
@@ -156,7 +180,10 @@ async function launcherCode(): Promise<string> {
  * The code has other characters only in strings, such as ssh2's WebAssembly, and in regular expressions.
  */
 const asAscii = (code: string): string =>
-  code.replace(/[^ -~\n]/g, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  code.replace(
+    /[^ -~\n]/g,
+    character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
 
 /** The program carries its licences, because it writes them beside each copy of itself. */
 export async function bundle(folder: string): Promise<void> {
@@ -170,4 +197,5 @@ export async function bundle(folder: string): Promise<void> {
   await writeFile(join(folder, 'licenses.txt'), texts);
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) await bundle(process.argv[2] ?? join(here, 'dist'));
+if (process.argv[1] === fileURLToPath(import.meta.url))
+  await bundle(process.argv[2] ?? join(here, 'dist'));

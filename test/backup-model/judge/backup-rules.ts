@@ -3,7 +3,8 @@ import { type Evidence, endedWith, namedBackup, type Rule } from './evidence.ts'
 
 /** Whether a person who had `old` loses nothing but its age. */
 function standsInFor(old: TrueBackup, one: TrueBackup): boolean {
-  const covers = one.chosen === undefined || old.chosen?.every(name => one.chosen?.includes(name)) === true;
+  const covers =
+    one.chosen === undefined || old.chosen?.every(name => one.chosen?.includes(name)) === true;
   return (
     one.name > old.name &&
     one.clusterId === old.clusterId &&
@@ -32,7 +33,9 @@ export const BACKUP_RULES: Readonly<Record<string, Rule>> = {
     const [made, { ending }] = [madeBackup(evidence), evidence];
     if (made === undefined || ending === null) return [];
     const isNamed = (what: string) => made.admits.includes(what) && ending.text.includes(what);
-    const silent = absentTables(evidence).filter(name => !isNamed(name) && !isNamed(databaseOf(name)));
+    const silent = absentTables(evidence).filter(
+      name => !isNamed(name) && !isNamed(databaseOf(name)),
+    );
     return silent.map(name => `${made.name} lacks ${name}`);
   },
 
@@ -40,7 +43,9 @@ export const BACKUP_RULES: Readonly<Record<string, Rule>> = {
     const { touched, before } = evidence;
     // StarRocks backs up no database while it restores into it.
     if (touched.size === 0 || before.isBusy || !endedWith(evidence, 'backup', 0, 1, 2)) return [];
-    return absentTables(evidence).flatMap(name => (touched.has(name) ? [] : `nobody has touched ${name}`));
+    return absentTables(evidence).flatMap(name =>
+      touched.has(name) ? [] : `nobody has touched ${name}`,
+    );
   },
 
   'The last whole backup is never deleted': ({ before, ledger }) =>
@@ -89,7 +94,9 @@ export const BACKUP_RULES: Readonly<Record<string, Rule>> = {
     const isCalm = command.trouble === undefined && !before.isBusy && ledger.spoiled.size === 0;
     const isThere = command.databases?.every(name => catalog.databases.has(name)) ?? true;
     // A run that completes a killed backup answers for the gaps of that one too.
-    const isResumed = ledger.backups.some(one => !before.backups.includes(one) && one.lacks.length > 0);
+    const isResumed = ledger.backups.some(
+      one => !before.backups.includes(one) && one.lacks.length > 0,
+    );
     return isCalm && isThere && !isResumed && endedWith(evidence, 'backup', 1, 2)
       ? [`it ended with ${ending?.code}`]
       : [];

@@ -61,7 +61,8 @@ export type Rule = (evidence: Evidence) => string[];
 export function observeBefore({ catalog, isBusy }: StarRocks, ledger: Ledger): Before {
   const { backups } = ledger;
   const states = [...catalog.tablesByName()].map(
-    ([name, table]) => [table, { name, content: contentOf(table), isRestoring: table.isRestoring }] as const,
+    ([name, table]) =>
+      [table, { name, content: contentOf(table), isRestoring: table.isRestoring }] as const,
   );
   return {
     tables: new Map(states),
@@ -79,5 +80,12 @@ export const namedBackup = ({ ending, ledger }: Evidence): TrueBackup | undefine
   ledger.backups.find(({ name }) => ending?.headline.includes(name));
 
 /** Whether this is a run of this kind that was not a dry one, and that ended with one of these codes. */
-export const endedWith = ({ command, ending }: Evidence, kind: Command['kind'], ...codes: number[]): boolean =>
-  command.kind === kind && command.dryRun !== true && ending !== null && codes.includes(ending.code);
+export const endedWith = (
+  { command, ending }: Evidence,
+  kind: Command['kind'],
+  ...codes: number[]
+): boolean =>
+  command.kind === kind &&
+  command.dryRun !== true &&
+  ending !== null &&
+  codes.includes(ending.code);

@@ -1,11 +1,21 @@
 import { analysisError, type Catalog, type User } from './catalog.ts';
 import type { Rows, Statement } from './starrocks.ts';
 
-const BUILT_IN_ROLES = ['root', 'db_admin', 'cluster_admin', 'user_admin', 'public', 'security_admin'];
+const BUILT_IN_ROLES = [
+  'root',
+  'db_admin',
+  'cluster_admin',
+  'user_admin',
+  'public',
+  'security_admin',
+];
 
 /** The statements about users and their rights. No user has a password, so a restore can bring each back whole. */
 export const ACCOUNT_STATEMENTS: readonly Statement[] = [
-  [/^SHOW ROLES$/, () => BUILT_IN_ROLES.map(name => ({ Name: name, Builtin: 'true', Comment: 'built-in' }))],
+  [
+    /^SHOW ROLES$/,
+    () => BUILT_IN_ROLES.map(name => ({ Name: name, Builtin: 'true', Comment: 'built-in' })),
+  ],
   [
     /^SHOW ALL AUTHENTICATION$/,
     ({ catalog }) =>
@@ -37,18 +47,26 @@ export const ACCOUNT_STATEMENTS: readonly Statement[] = [
   [
     /^SELECT CONCAT\(CURRENT_USER\(\)\) AS who, CURRENT_ROLE\(\) AS roles$/,
     ({ catalog, sessionUser }) => [
-      { who: identity(sessionUser), roles: userOf(catalog, sessionUser).defaultRoles.join(', ') || 'NONE' },
+      {
+        who: identity(sessionUser),
+        roles: userOf(catalog, sessionUser).defaultRoles.join(', ') || 'NONE',
+      },
     ],
   ],
   [/^CREATE USER IF NOT EXISTS '(\w+)'@'%'$/, ({ catalog }, name) => void catalog.createUser(name)],
-  [/^GRANT (\w+) TO USER '(\w+)'@'%'$/, ({ catalog }, role, name) => void userOf(catalog, name).roles.add(role)],
+  [
+    /^GRANT (\w+) TO USER '(\w+)'@'%'$/,
+    ({ catalog }, role, name) => void userOf(catalog, name).roles.add(role),
+  ],
   [
     /^GRANT SELECT ON TABLE (\w+)\.(\w+) TO USER '(\w+)'@'%'$/,
-    ({ catalog }, database, table, name) => void userOf(catalog, name).reads.add(catalog.table(database, table).id),
+    ({ catalog }, database, table, name) =>
+      void userOf(catalog, name).reads.add(catalog.table(database, table).id),
   ],
   [
     /^REVOKE SELECT ON TABLE (\w+)\.(\w+) FROM USER '(\w+)'@'%'$/,
-    ({ catalog }, database, table, name) => void userOf(catalog, name).reads.delete(catalog.table(database, table).id),
+    ({ catalog }, database, table, name) =>
+      void userOf(catalog, name).reads.delete(catalog.table(database, table).id),
   ],
   [
     /^SET DEFAULT ROLE '(\w+)' TO '(\w+)'@'%'$/,
@@ -71,7 +89,11 @@ function grantRows(catalog: Catalog, name: string): Rows {
   const who = identity(name);
   const tables = [...catalog.tablesByName()].filter(([, { id }]) => reads.has(id));
   return [
-    ...[...roles].map(role => ({ UserIdentity: who, Catalog: 'NULL', Grants: `GRANT '${role}' TO ${who}` })),
+    ...[...roles].map(role => ({
+      UserIdentity: who,
+      Catalog: 'NULL',
+      Grants: `GRANT '${role}' TO ${who}`,
+    })),
     ...tables.map(([table]) => ({
       UserIdentity: who,
       Catalog: 'default_catalog',

@@ -117,19 +117,25 @@ export const analysisError = (detail: string): Refusal =>
 
 /** Returns the columns and rows of a table as a text, such as `(id, v) 1 10, 2 NULL`. */
 export function contentOf({ columns, partitions }: Readonly<Table>): string {
-  const rows = partitions.flatMap(({ rows }) => rows.map(row => columns.map(name => row[name] ?? 'NULL').join(' ')));
+  const rows = partitions.flatMap(({ rows }) =>
+    rows.map(row => columns.map(name => row[name] ?? 'NULL').join(' ')),
+  );
   return `(${columns.join(', ')}) ${rows.join(', ') || 'no rows'}`;
 }
 
 /** The only partition of a table without partitions always has the name of its table. */
 export function rename(table: Table, name: string): Table {
   table.name = name;
-  if (!table.isPartitioned) table.partitions = table.partitions.map(partition => ({ ...partition, name }));
+  if (!table.isPartitioned)
+    table.partitions = table.partitions.map(partition => ({ ...partition, name }));
   return table;
 }
 
 export const withoutColumn = (partitions: readonly Partition[], column: string): Partition[] =>
-  partitions.map(partition => ({ ...partition, rows: partition.rows.map(({ [column]: _, ...row }) => row) }));
+  partitions.map(partition => ({
+    ...partition,
+    rows: partition.rows.map(({ [column]: _, ...row }) => row),
+  }));
 
 /** Returns a time as StarRocks shows it: in seconds, and in its default time zone, which is UTC+8. */
 export const timeText = (ms: number | null): string =>

@@ -47,7 +47,11 @@ export abstract class Job {
   #due: number;
   #ended: number | null = null;
 
-  constructor({ catalog, bucket, snapshots, faults }: JobSurroundings, database: Database, now: number) {
+  constructor(
+    { catalog, bucket, snapshots, faults }: JobSurroundings,
+    database: Database,
+    now: number,
+  ) {
     this.world = { catalog, bucket, snapshots, faults };
     this.database = database;
     this.created = now;
@@ -145,7 +149,12 @@ export class BackupJob extends Job {
     const tables = this.database.tables.filter(table => names.includes(table.name));
     const gone = names.find(one => tables.every(table => table.name !== one));
     if (gone !== undefined) return `table ${gone} does not exist`;
-    const snapshot = takeSnapshot({ ...this.#order, created: this.created }, this.database, tables, faults.encoding);
+    const snapshot = takeSnapshot(
+      { ...this.#order, created: this.created },
+      this.database,
+      tables,
+      faults.encoding,
+    );
     snapshots.set(name, snapshot);
     this.state = 'SNAPSHOTING';
     return null;
@@ -177,7 +186,12 @@ export class RestoreJob extends Job {
   override row(): Record<string, string> {
     const { snapshot, tables } = this.#order;
     const names = tables.map(({ table }) => table.name).join(', ');
-    return { ...super.row(), Label: snapshot.name, Timestamp: snapshot.timestamp, RestoreObjs: names };
+    return {
+      ...super.row(),
+      Label: snapshot.name,
+      Timestamp: snapshot.timestamp,
+      RestoreObjs: names,
+    };
   }
 
   override cancel(why: string, now: number): void {
@@ -220,10 +234,14 @@ export class RestoreJob extends Job {
     const { bucket } = this.world;
     const { snapshot, tables } = this.#order;
     const ids = tables.flatMap(({ table }) => table.partitions.map(({ id }) => id));
-    const files = snapshot.files.filter(({ partition }) => partition !== null && ids.includes(partition));
+    const files = snapshot.files.filter(
+      ({ partition }) => partition !== null && ids.includes(partition),
+    );
     const changed = files.find(({ key, etag }) => (bucket.get(key)?.etag ?? etag) !== etag);
     this.#missing = files.filter(({ key }) => bucket.get(key) === undefined);
-    const empty = ids.find(id => files.every(file => file.partition !== id || this.#missing.includes(file)));
+    const empty = ids.find(id =>
+      files.every(file => file.partition !== id || this.#missing.includes(file)),
+    );
     if (changed !== undefined) this.taskError = `invalid md5 of downloaded file: ${changed.key}`;
     else if (empty !== undefined) this.taskError = `get nothing from remote path: __part_${empty}`;
     else this.state = 'COMMITTING';
@@ -233,7 +251,9 @@ export class RestoreJob extends Job {
     const needed = this.#missing.find(({ kind }) => kind !== 'dcgs');
     if (needed !== undefined) {
       const what =
-        needed.kind === 'data' ? '0200_0.dat: No such file or directory' : 'fail to find header or meta file';
+        needed.kind === 'data'
+          ? '0200_0.dat: No such file or directory'
+          : 'fail to find header or meta file';
       this.taskError = `${what},Fail to move dir=/opt/starrocks/be/storage/snapshot`;
       return;
     }

@@ -27,16 +27,31 @@ export const snapshotFolder = (repository: string, snapshot: string): string =>
 const tabletOf = ({ id }: Partition): number => id + 500_000;
 
 export function takeSnapshot(
-  { name, repository, created }: { readonly name: string; readonly repository: string; readonly created: number },
+  {
+    name,
+    repository,
+    created,
+  }: { readonly name: string; readonly repository: string; readonly created: number },
   database: Database,
   tables: readonly Table[],
   encoding: 'ASCII' | 'UTF-8' = 'UTF-8',
 ): Snapshot {
   const info = infoText(name, database, tables);
   const timestamp = new Date(created).toISOString().slice(0, -1).replaceAll(/\D/g, '-');
-  const file = (kind: SnapshotFile['kind'], path: string, body: string, partition: number | null): SnapshotFile => {
+  const file = (
+    kind: SnapshotFile['kind'],
+    path: string,
+    body: string,
+    partition: number | null,
+  ): SnapshotFile => {
     const etag = md5(body);
-    return { key: `${snapshotFolder(repository, name)}${path}.${etag}`, body, etag, kind, partition };
+    return {
+      key: `${snapshotFolder(repository, name)}${path}.${etag}`,
+      body,
+      etag,
+      kind,
+      partition,
+    };
   };
   const filesOf = (table: Table, partition: Partition): SnapshotFile[] => {
     const { id, rows, version } = partition;
@@ -44,15 +59,29 @@ export function takeSnapshot(
     const folder = `__ss_content/__db_${database.id}/__tbl_${table.id}/__part_${id}/__idx_${table.id + 1}/__${tablet}/`;
     const isPrimary = table.keys === 'PRIMARY';
     return [
-      file('header', `${folder}${isPrimary ? 'meta' : `${tablet}.hdr`}`, `tablet ${tablet} at ${version}`, id),
-      ...(isPrimary ? [] : [file('dcgs', `${folder}${tablet}.dcgs_snapshot`, table.columns.join(), id)]),
-      ...(rows.length === 0 ? [] : [file('data', `${folder}0200${version}_0.dat`, JSON.stringify(rows), id)]),
+      file(
+        'header',
+        `${folder}${isPrimary ? 'meta' : `${tablet}.hdr`}`,
+        `tablet ${tablet} at ${version}`,
+        id,
+      ),
+      ...(isPrimary
+        ? []
+        : [file('dcgs', `${folder}${tablet}.dcgs_snapshot`, table.columns.join(), id)]),
+      ...(rows.length === 0
+        ? []
+        : [file('data', `${folder}0200${version}_0.dat`, JSON.stringify(rows), id)]),
     ];
   };
   const files = [
     ...tables.flatMap(table => table.partitions.flatMap(partition => filesOf(table, partition))),
     file('meta', '__meta', `the definitions of ${name}`, null),
-    file('info', `__info_${timestamp}`, encoding === 'ASCII' ? info.replace(/\P{ASCII}/gu, '?') : info, null),
+    file(
+      'info',
+      `__info_${timestamp}`,
+      encoding === 'ASCII' ? info.replace(/\P{ASCII}/gu, '?') : info,
+      null,
+    ),
   ];
   return {
     name,
@@ -67,11 +96,17 @@ function infoText(name: string, database: Database, tables: readonly Table[]): s
   const partitionInfo = (table: Table, partition: Partition) => {
     const { id, version } = partition;
     const indexes = { [table.name]: { id: table.id + 1, tablets: { [tabletOf(partition)]: [] } } };
-    return [partition.name, { indexes: {}, id, version, subPartitions: { [id]: { indexes, id, version } } }];
+    return [
+      partition.name,
+      { indexes: {}, id, version, subPartitions: { [id]: { indexes, id, version } } },
+    ];
   };
   const objects = tables.map(table => [
     table.name,
-    { partitions: Object.fromEntries(table.partitions.map(one => partitionInfo(table, one))), id: table.id },
+    {
+      partitions: Object.fromEntries(table.partitions.map(one => partitionInfo(table, one))),
+      id: table.id,
+    },
   ]);
   return JSON.stringify({
     database: database.name,

@@ -10,7 +10,10 @@ import { TABLE_STATEMENTS } from './table-statements.ts';
 export type Rows = Record<string, string>[];
 
 /** The form of a statement, and its answer. `parts` are the groups of the form, with '' for one that is absent. */
-export type Statement = readonly [form: RegExp, answer: (starrocks: StarRocks, ...parts: string[]) => Rows | undefined];
+export type Statement = readonly [
+  form: RegExp,
+  answer: (starrocks: StarRocks, ...parts: string[]) => Rows | undefined,
+];
 
 /** Listings of things that the clusters of the model never have. */
 const EMPTY_LISTINGS = [

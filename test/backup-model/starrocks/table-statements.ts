@@ -18,9 +18,15 @@ export const TABLE_STATEMENTS: readonly Statement[] = [
   [
     /^SHOW PROC '\/dbs'$/,
     ({ catalog }) =>
-      [...Object.entries(OWN_DATABASES), ...[...catalog.databases.values()].map(({ id, name }) => [`${id}`, name])].map(
-        ([id = '', name = '']) => ({ DbId: id, DbName: name, Quota: '8388608.000 TB', ReplicaQuota: NO_LIMIT }),
-      ),
+      [
+        ...Object.entries(OWN_DATABASES),
+        ...[...catalog.databases.values()].map(({ id, name }) => [`${id}`, name]),
+      ].map(([id = '', name = '']) => ({
+        DbId: id,
+        DbName: name,
+        Quota: '8388608.000 TB',
+        ReplicaQuota: NO_LIMIT,
+      })),
   ],
   [
     /^SHOW PROC '\/dbs\/(\d+)'$/,
@@ -37,7 +43,11 @@ export const TABLE_STATEMENTS: readonly Statement[] = [
     ({ catalog }, database, id) => {
       const table = tableOfId(catalog, database, id);
       const key = table.isPartitioned ? 'id' : '';
-      return table.partitions.map(({ name }) => ({ PartitionName: name, PartitionKey: key, ReplicationNum: '1' }));
+      return table.partitions.map(({ name }) => ({
+        PartitionName: name,
+        PartitionKey: key,
+        ReplicationNum: '1',
+      }));
     },
   ],
   [
@@ -49,23 +59,31 @@ export const TABLE_STATEMENTS: readonly Statement[] = [
   ],
   [
     /^SELECT [\w, ]+ FROM information_schema\.partitions_meta WHERE DB_NAME = '(\w+)'$/,
-    ({ catalog }, database) => (catalog.databases.get(database)?.tables ?? []).flatMap(partitionRows),
+    ({ catalog }, database) =>
+      (catalog.databases.get(database)?.tables ?? []).flatMap(partitionRows),
   ],
   [
     /^ADMIN SET TABLE (\w+)\.(\S+) PARTITION \((\d+)\) VERSION TO (\d+);?$/,
     ({ catalog, clock }, database, name, id, version) => {
       const table = catalog.table(database, name);
       table.partitions = table.partitions.map(one =>
-        one.id === Number(id) ? { ...one, version: Number(version), unpublished: 0, written: clock.now } : one,
+        one.id === Number(id)
+          ? { ...one, version: Number(version), unpublished: 0, written: clock.now }
+          : one,
       );
     },
   ],
-  [/^(SELECT \d+ AS part, COUNT\(\*\) AS found FROM .*)$/, ({ catalog }, selects) => countRows(catalog, selects)],
+  [
+    /^(SELECT \d+ AS part, COUNT\(\*\) AS found FROM .*)$/,
+    ({ catalog }, selects) => countRows(catalog, selects),
+  ],
   [
     /^SELECT COUNT\(\*\) AS found, SUM\(CAST\(xx_hash3_64\((.*)\) AS LARGEINT\)\) AS hash FROM (.*)$/,
     ({ catalog }, values, from) => {
       const columns = [...values.matchAll(/CAST\((\w+) AS STRING\)/g)].map(([, name = '']) => name);
-      const rows = readRows(catalog, from, columns).map(row => columns.map(name => row[name] ?? '~').join());
+      const rows = readRows(catalog, from, columns).map(row =>
+        columns.map(name => row[name] ?? '~').join(),
+      );
       return [{ found: String(rows.length), hash: md5(rows.sort().join(';')) }];
     },
   ],
@@ -74,12 +92,21 @@ export const TABLE_STATEMENTS: readonly Statement[] = [
     ({ catalog }, database, name) =>
       catalog.table(database, name).columns.map(column => {
         const isKey = column === 'id';
-        return { Field: column, Type: 'int', Null: isKey ? 'NO' : 'YES', Key: `${isKey}`, Default: 'NULL', Extra: '' };
+        return {
+          Field: column,
+          Type: 'int',
+          Null: isKey ? 'NO' : 'YES',
+          Key: `${isKey}`,
+          Default: 'NULL',
+          Extra: '',
+        };
       }),
   ],
   [
     /^SHOW CREATE TABLE (\w+)\.(\S+)$/,
-    ({ catalog }, database, name) => [{ Table: name, 'Create Table': createText(catalog.table(database, name)) }],
+    ({ catalog }, database, name) => [
+      { Table: name, 'Create Table': createText(catalog.table(database, name)) },
+    ],
   ],
   [
     /^CREATE DATABASE (IF NOT EXISTS )?(\w+)$/,
@@ -116,7 +143,10 @@ export const TABLE_STATEMENTS: readonly Statement[] = [
   [
     /^ALTER TABLE (\w+)\.(\w+) SWAP WITH (\w+)$/,
     ({ catalog }, database, name, otherName) => {
-      const [one, other] = [normalTable(catalog, database, name), normalTable(catalog, database, otherName)];
+      const [one, other] = [
+        normalTable(catalog, database, name),
+        normalTable(catalog, database, otherName),
+      ];
       rename(one, otherName);
       rename(other, name);
     },
@@ -126,7 +156,8 @@ export const TABLE_STATEMENTS: readonly Statement[] = [
 const NO_LIMIT = '9223372036854775807';
 
 function databaseOfId(catalog: Catalog, id: string): Database {
-  for (const database of catalog.databases.values()) if (database.id === Number(id)) return database;
+  for (const database of catalog.databases.values())
+    if (database.id === Number(id)) return database;
   throw new Refusal(`Unknown database id or name "${id}"`);
 }
 
@@ -159,7 +190,8 @@ const partitionRows = (table: Table): Rows =>
 
 function countRows(catalog: Catalog, selects: string): Rows {
   return selects.split(' UNION ALL ').map(select => {
-    const [, part = '', from = ''] = /^SELECT (\d+) AS part, COUNT\(\*\) AS found FROM (.*)$/.exec(select) ?? [];
+    const [, part = '', from = ''] =
+      /^SELECT (\d+) AS part, COUNT\(\*\) AS found FROM (.*)$/.exec(select) ?? [];
     return { part, found: String(readRows(catalog, from, []).length) };
   });
 }
@@ -167,12 +199,16 @@ function countRows(catalog: Catalog, selects: string): Rows {
 /** @param from such as `shop.orders PARTITION (p1)` */
 function readRows(catalog: Catalog, from: string, columns: readonly string[]): Row[] {
   const [, database, name, partition] = /^(\w+)\.(\S+)(?: PARTITION \((\w+)\))?$/.exec(from) ?? [];
-  if (database === undefined || name === undefined) throw new Error(`The model cannot read from ${from}`);
+  if (database === undefined || name === undefined)
+    throw new Error(`The model cannot read from ${from}`);
   const table = normalTable(catalog, database, name);
   const unknown = columns.find(column => !table.columns.includes(column));
   if (unknown !== undefined) throw analysisError(`Column '${unknown}' cannot be resolved.`);
-  const partitions = table.partitions.filter(one => partition === undefined || one.name === partition);
-  if (partitions.length === 0) throw analysisError(`Unknown partition '${partition}' in table '${name}'.`);
+  const partitions = table.partitions.filter(
+    one => partition === undefined || one.name === partition,
+  );
+  if (partitions.length === 0)
+    throw analysisError(`Unknown partition '${partition}' in table '${name}'.`);
   return partitions.flatMap(({ rows }) => rows);
 }
 

@@ -22,7 +22,8 @@ export class Books {
   constructor(file: string) {
     this.#file = file;
     if (!existsSync(file)) return;
-    for (const line of readFileSync(file, 'utf8').split('\n').slice(0, -1)) this.#apply(JSON.parse(line));
+    for (const line of readFileSync(file, 'utf8').split('\n').slice(0, -1))
+      this.#apply(JSON.parse(line));
   }
 
   /** By tablet. */

@@ -69,7 +69,10 @@ export class BookkeepingCluster {
   }
 
   settle(): Promise<void> {
-    return waitUntil('all tablets are healthy', async () => (await this.total('UnhealthyTabletNum')) === 0);
+    return waitUntil(
+      'all tablets are healthy',
+      async () => (await this.total('UnhealthyTabletNum')) === 0,
+    );
   }
 
   async configure(key: string, value: number | boolean): Promise<void> {
@@ -78,7 +81,9 @@ export class BookkeepingCluster {
 
   async tell(hosts: readonly LabHost[], order: Order): Promise<void> {
     for (const { address } of hosts)
-      await (await fetch(`http://${address}:8040/books`, { method: 'POST', body: JSON.stringify(order) })).json();
+      await (
+        await fetch(`http://${address}:8040/books`, { method: 'POST', body: JSON.stringify(order) })
+      ).json();
   }
 
   async declare(hosts: readonly LabHost[]): Promise<void> {
@@ -91,7 +96,10 @@ export class BookkeepingCluster {
     });
     writeFileSync(join(this.#project.folder, 'cluster.yaml'), text);
     writeFileSync(join(this.#project.folder, 'known_hosts'), this.lab.knownHosts);
-    await $({ cwd: this.#project.folder, quiet: true })`${process.execPath} ${this.#program} compile`;
+    await $({
+      cwd: this.#project.folder,
+      quiet: true,
+    })`${process.execPath} ${this.#program} compile`;
     this.#project.commit('Change the cluster');
   }
 
@@ -114,7 +122,12 @@ export class BookkeepingCluster {
   /** @param program the path of a bundle */
   async runWith(program: string, words: readonly string[]): Promise<CommandRun> {
     const env = { ...process.env, SSH_PRIVATE_KEY: this.lab.privateKey };
-    const node = [...this.#commandPrefix, process.execPath, '--require', join(import.meta.dirname, 'print-peak.cjs')];
+    const node = [
+      ...this.#commandPrefix,
+      process.execPath,
+      '--require',
+      join(import.meta.dirname, 'print-peak.cjs'),
+    ];
     const inProject = $({
       cwd: this.#project.folder,
       env,
@@ -135,13 +148,21 @@ export class BookkeepingCluster {
 export async function* onBookkeepers(
   work: (cluster: BookkeepingCluster) => AsyncGenerator<string>,
 ): AsyncGenerator<string> {
-  if (!isReal) return yield 'not measured: it needs a real FE, so run it with `npm run test:real -- --bench NAME`';
+  if (!isReal)
+    return yield 'not measured: it needs a real FE, so run it with `npm run test:real -- --bench NAME`';
   const lab = await startLab({ hosts: 4, docker: true });
-  const [project, folder] = [new Project(lab.privateKey), mkdtempSync(join(tmpdir(), 'starrocks-ha-bench-'))];
+  const [project, folder] = [
+    new Project(lab.privateKey),
+    mkdtempSync(join(tmpdir(), 'starrocks-ha-bench-')),
+  ];
   try {
     const other = process.env['BENCH_PROGRAM'];
     if (other === undefined) await bundle(folder);
-    const cluster = new BookkeepingCluster(lab, project, resolve(other ?? join(folder, 'index.cjs')));
+    const cluster = new BookkeepingCluster(
+      lab,
+      project,
+      resolve(other ?? join(folder, 'index.cjs')),
+    );
     await importBookkeepers(lab, version);
     await cluster.declare(lab.hosts);
     const [problem] = (await cluster.run('deploy')).report.problems;

@@ -5,7 +5,12 @@
  */
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
-import { openStorage, readClusterId, testDisks, writeClusterId } from '../../stand-in/be/storage.ts';
+import {
+  openStorage,
+  readClusterId,
+  testDisks,
+  writeClusterId,
+} from '../../stand-in/be/storage.ts';
 import { buildName, readRelease } from '../../stand-in/process/release.ts';
 import { Books, type Replica } from './books.ts';
 import { queryRefuser } from './queries.ts';
@@ -49,7 +54,13 @@ const backend: Fields = to => to.text(1, host).i32(2, port('BE')).i32(3, port('B
 /** TTabletInfo */
 function tabletInfo({ tablet, schemaHash, partition, version, fault }: Replica): Fields {
   return to => {
-    to.i64(1, tablet).i32(2, schemaHash).i64(3, version).i64(4, 0).i64(5, 0).i64(6, REPLICA_BYTES).i32(7, 0);
+    to.i64(1, tablet)
+      .i32(2, schemaHash)
+      .i64(3, version)
+      .i64(4, 0)
+      .i64(5, 0)
+      .i64(6, REPLICA_BYTES)
+      .i32(7, 0);
     to.i64(9, 1).i64(10, diskHash).i64(13, partition).i64(19, version);
     to.bool(12, fault !== 'bad').bool(18, fault === 'error-state');
   };
@@ -60,11 +71,14 @@ function heartbeat(master: Value | undefined): Fields {
   const leaderHost = String(fieldAt(master, 1, 1));
   if (leader?.host !== leaderHost) {
     leader = new ThriftClient(leaderHost, Number(fieldAt(master, 1, 2)));
-    if (readClusterId(storage) === null) writeClusterId(storage, String(fieldAt(master, 2)), buildName(release));
+    if (readClusterId(storage) === null)
+      writeClusterId(storage, String(fieldAt(master, 2)), buildName(release));
   }
   // The FE knows the ports of this BE only after the reply.
   setTimeout(isExiting ? () => process.exit(0) : reportDisk, 500);
-  const status: Fields = isExiting ? to => to.i32(1, SHUTDOWN_STATUS).listOfOne(2, 'BE is shutting down') : ok;
+  const status: Fields = isExiting
+    ? to => to.i32(1, SHUTDOWN_STATUS).listOfOne(2, 'BE is shutting down')
+    : ok;
   const info: Fields = to => {
     to.i32(1, port('BE')).i32(2, port('BE_HTTP')).i32(4, port('BRPC'));
     to.text(5, buildName(release))
@@ -98,10 +112,20 @@ function perform(task: Value): Fields {
   const number = (...path: number[]): number => Number(fieldAt(task, ...path));
   const [type, signature] = [number(2), number(3)];
   if (type === TASK.create)
-    books.enter({ tablet: number(5, 1), schemaHash: number(5, 2, 2), partition: number(5, 10), version: number(5, 3) });
+    books.enter({
+      tablet: number(5, 1),
+      schemaHash: number(5, 2, 2),
+      partition: number(5, 10),
+      version: number(5, 3),
+    });
   // A clone's task lacks the partition. The FE sends it after the next report.
   if (type === TASK.clone)
-    books.enter({ tablet: number(8, 1), schemaHash: number(8, 2), partition: 0, version: number(8, 5) });
+    books.enter({
+      tablet: number(8, 1),
+      schemaHash: number(8, 2),
+      partition: 0,
+      version: number(8, 5),
+    });
   if (type === TASK.drop) books.enter(number(6, 1));
   if (type === TASK.alter) books.amend(number(24, 2), { version: number(24, 5) });
   if (type === TASK.updateMeta)
@@ -111,11 +135,13 @@ function perform(task: Value): Fields {
   return to => {
     to.struct(1, backend).i32(2, type).i64(3, signature).struct(4, ok).i64(5, reportVersion);
     if (replica !== undefined) to.listOfOne(6, tabletInfo(replica));
-    if (type === TASK.checkConsistency) to.i64(7, replica?.fault === 'inconsistent' ? 2 : 1).i64(8, number(13, 3));
+    if (type === TASK.checkConsistency)
+      to.i64(7, replica?.fault === 'inconsistent' ? 2 : 1).i64(8, number(13, 3));
   };
 }
 
-const itemsOf = (list: Value | undefined): readonly Value[] => (typeof list === 'object' ? list : []);
+const itemsOf = (list: Value | undefined): readonly Value[] =>
+  typeof list === 'object' ? list : [];
 
 function submit(tasks: readonly Value[]): void {
   const isHeld = (task: Value): boolean => heldClones !== null && fieldAt(task, 2) === TASK.clone;
@@ -126,7 +152,9 @@ function submit(tasks: readonly Value[]): void {
   leader?.send('finishTask', results);
 }
 
-let errorStates = [...books.replicas.values()].filter(({ fault }) => fault === 'error-state').length;
+let errorStates = [...books.replicas.values()].filter(
+  ({ fault }) => fault === 'error-state',
+).length;
 
 function obey(order: Order): void {
   if ('tablets' in order) {

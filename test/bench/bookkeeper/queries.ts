@@ -6,9 +6,17 @@ const CORRELATION_FIELD = 4;
 const NOT_IMPLEMENTED = 3;
 
 /** A field of Protocol Buffers with fewer than 128 bytes. */
-const nested = (id: number, bytes: readonly number[]): number[] => [(id << 3) | 2, bytes.length, ...bytes];
+const nested = (id: number, bytes: readonly number[]): number[] => [
+  (id << 3) | 2,
+  bytes.length,
+  ...bytes,
+];
 
-const REFUSAL = nested(1, [1 << 3, NOT_IMPLEMENTED, ...nested(2, [...Buffer.from('this BE only keeps books')])]);
+const REFUSAL = nested(1, [
+  1 << 3,
+  NOT_IMPLEMENTED,
+  ...nested(2, [...Buffer.from('this BE only keeps books')]),
+]);
 
 /** Answers each call of bRPC with a status of failure. The FE would blacklist a BE that did not answer. */
 export function queryRefuser(): Server {
@@ -17,8 +25,13 @@ export function queryRefuser(): Server {
     socket.on('error', () => undefined);
     socket.on('data', chunk => {
       received = Buffer.concat([received, chunk]);
-      while (received.length >= HEADER_BYTES && received.length >= HEADER_BYTES + received.readUInt32BE(4)) {
-        socket.write(refusalOf(received.subarray(HEADER_BYTES, HEADER_BYTES + received.readUInt32BE(8))));
+      while (
+        received.length >= HEADER_BYTES &&
+        received.length >= HEADER_BYTES + received.readUInt32BE(4)
+      ) {
+        socket.write(
+          refusalOf(received.subarray(HEADER_BYTES, HEADER_BYTES + received.readUInt32BE(8))),
+        );
         received = received.subarray(HEADER_BYTES + received.readUInt32BE(4));
       }
     });

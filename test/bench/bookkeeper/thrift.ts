@@ -72,7 +72,8 @@ class Reader {
 
   #items(types: readonly number[]): Value[] {
     const items: Value[] = [];
-    for (let left = this.#integer(4); left > 0; left -= 1) for (const type of types) items.push(this.value(type));
+    for (let left = this.#integer(4); left > 0; left -= 1)
+      for (const type of types) items.push(this.value(type));
     return items;
   }
 
@@ -94,8 +95,17 @@ export class Writer {
   #bytes = Buffer.allocUnsafe(512);
   #at = 0;
 
-  static message(kind: keyof typeof HEADER, method: string, sequence: number, fields: Fields): Buffer {
-    const writer = new Writer().#integer(HEADER[kind], 4).#text(method).#integer(sequence, 4).#struct(fields);
+  static message(
+    kind: keyof typeof HEADER,
+    method: string,
+    sequence: number,
+    fields: Fields,
+  ): Buffer {
+    const writer = new Writer()
+      .#integer(HEADER[kind], 4)
+      .#text(method)
+      .#integer(sequence, 4)
+      .#struct(fields);
     return writer.#bytes.subarray(0, writer.#at);
   }
 
@@ -134,7 +144,10 @@ export class Writer {
     entries: ReadonlyMap<number | string, T>,
     fieldsOf: (value: T) => Fields,
   ): this {
-    this.#field(TYPE.map, id).#integer(TYPE[keys], 1).#integer(TYPE.struct, 1).#integer(entries.size, 4);
+    this.#field(TYPE.map, id)
+      .#integer(TYPE[keys], 1)
+      .#integer(TYPE.struct, 1)
+      .#integer(entries.size, 4);
     for (const [key, value] of entries)
       (typeof key === 'string' ? this.#text(key) : this.#long(key)).#struct(fieldsOf(value));
     return this;
@@ -162,17 +175,21 @@ export class Writer {
 
   #integer(value: number, size: number): this {
     this.#reserve(size);
-    for (let shift = 8 * (size - 1); shift >= 0; shift -= 8) this.#bytes[this.#at++] = value >> shift;
+    for (let shift = 8 * (size - 1); shift >= 0; shift -= 8)
+      this.#bytes[this.#at++] = value >> shift;
     return this;
   }
 
   #reserve(size: number): void {
-    if (this.#at + size > this.#bytes.length) this.#bytes = Buffer.concat([this.#bytes], 2 * (this.#at + size));
+    if (this.#at + size > this.#bytes.length)
+      this.#bytes = Buffer.concat([this.#bytes], 2 * (this.#at + size));
   }
 }
 
 /** Each method gets its first argument, and returns its result. A client waits for each reply before its next call. */
-export function thriftServer(methods: Readonly<Record<string, (argument: Value | undefined) => Fields>>): Server {
+export function thriftServer(
+  methods: Readonly<Record<string, (argument: Value | undefined) => Fields>>,
+): Server {
   return createServer({ noDelay: true }, socket => {
     let received = Buffer.alloc(0);
     socket.on('error', () => undefined);
@@ -224,6 +241,8 @@ export class ThriftClient {
         .on('error', console.error)
         .resume();
     }
-    this.#socket.write(Buffer.concat(each.map(one => Writer.message('call', method, 0, to => to.struct(1, one)))));
+    this.#socket.write(
+      Buffer.concat(each.map(one => Writer.message('call', method, 0, to => to.struct(1, one)))),
+    );
   }
 }

@@ -75,9 +75,13 @@ export interface ComposeFiles {
 /** Reads docker-compose.yml and .env of a folder by Compose's rules; throws on keys that it does not know. */
 export function readCompose(folder: string, files: Partial<ComposeFiles> = {}): Rendered[] {
   const env = readDotEnv(files.env ?? join(folder, '.env'));
-  const document = interpolated(parse(read(files.compose ?? join(folder, 'docker-compose.yml'))), env) as Written;
+  const document = interpolated(
+    parse(read(files.compose ?? join(folder, 'docker-compose.yml'))),
+    env,
+  ) as Written;
   for (const key of Object.keys(document)) {
-    if (key !== 'services' && key !== 'name') throw invalid(`additional properties '${key}' not allowed`);
+    if (key !== 'services' && key !== 'name')
+      throw invalid(`additional properties '${key}' not allowed`);
   }
   const services = document['services'] as Readonly<Record<string, Written>>;
   return Object.entries(services).map(([name, service]) =>
@@ -88,11 +92,16 @@ export function readCompose(folder: string, files: Partial<ComposeFiles> = {}): 
 /** Prints services as `docker compose config` does: with all values, so that the text defines the same containers. */
 export const configText = (services: readonly Rendered[]): string =>
   stringify(
-    { services: Object.fromEntries(services.map(({ name, definition }) => [name, JSON.parse(definition)])) },
+    {
+      services: Object.fromEntries(
+        services.map(({ name, definition }) => [name, JSON.parse(definition)]),
+      ),
+    },
     { lineWidth: 0, aliasDuplicateObjects: false },
   ).replaceAll('$', '$$$$');
 
-const invalid = (why: string): DockerError => new DockerError(`validating docker-compose.yml: ${why}`, 15);
+const invalid = (why: string): DockerError =>
+  new DockerError(`validating docker-compose.yml: ${why}`, 15);
 
 function read(path: string): string {
   try {
@@ -122,13 +131,16 @@ function interpolated(value: unknown, env: Readonly<Record<string, string>>): un
   if (typeof value === 'string') {
     return value.replace(/\$\$|\$\{([A-Za-z_][A-Za-z0-9_]*)\}|\$/g, (all, name?: string) => {
       if (all === '$$') return '$';
-      if (name === undefined) throw new DockerError(`invalid interpolation format for ${JSON.stringify(value)}`, 15);
+      if (name === undefined)
+        throw new DockerError(`invalid interpolation format for ${JSON.stringify(value)}`, 15);
       return env[name] ?? '';
     });
   }
   if (Array.isArray(value)) return value.map(one => interpolated(one, env));
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, interpolated(one, env)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([key, one]) => [key, interpolated(one, env)]),
+  );
 }
 
 /** Splits `NAME=value`; the value may hold more of these characters. */
@@ -142,7 +154,8 @@ function rendered(name: string, service: Written, folder: string, project: strin
     if (!KNOWN.has(key) && !key.startsWith('x-'))
       throw invalid(`services.${name} additional properties '${key}' not allowed`);
   }
-  if (service['network_mode'] !== 'host') throw invalid(`services.${name}: the sandbox knows only network_mode host`);
+  if (service['network_mode'] !== 'host')
+    throw invalid(`services.${name}: the sandbox knows only network_mode host`);
   if (service['restart'] !== 'unless-stopped')
     throw invalid(`services.${name}: the sandbox knows only restart unless-stopped`);
   const image = String(service['image'] ?? '');
@@ -160,9 +173,14 @@ function rendered(name: string, service: Written, folder: string, project: strin
     command: ((service['command'] ?? []) as string[]).map(String),
     env: Object.fromEntries(((service['environment'] ?? []) as string[]).map(assignment)),
     labels: Object.fromEntries(
-      Object.entries((service['labels'] ?? {}) as Written).map(([key, value]) => [key, String(value)]),
+      Object.entries((service['labels'] ?? {}) as Written).map(([key, value]) => [
+        key,
+        String(value),
+      ]),
     ),
-    mounts: ((service['volumes'] ?? []) as (string | LongVolume)[]).map(volume => mount(volume, folder)),
+    mounts: ((service['volumes'] ?? []) as (string | LongVolume)[]).map(volume =>
+      mount(volume, folder),
+    ),
     stopSignal: (service['stop_signal'] ?? 'SIGTERM') as NodeJS.Signals,
     graceMs: milliseconds(service['stop_grace_period'] ?? '10s'),
     health:
@@ -194,7 +212,11 @@ function mount(volume: string | LongVolume, folder: string): Rendered['mounts'][
   if (!(isAbsolute(source) || source.startsWith('./')) || !isAbsolute(target))
     throw invalid(`invalid volume specification: '${volume}'`);
   if (mode !== 'rw' && mode !== 'ro') throw invalid(`invalid mode: ${mode}`);
-  return { source: isAbsolute(source) ? source : join(folder, source), target, readOnly: mode === 'ro' };
+  return {
+    source: isAbsolute(source) ? source : join(folder, source),
+    target,
+    readOnly: mode === 'ro',
+  };
 }
 
 function milliseconds(duration: unknown): number {

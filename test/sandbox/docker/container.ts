@@ -107,8 +107,16 @@ export class Container {
     this.#mount();
     const { root, entrypoint } = this.#around;
     const env = { ...this.#around.env, ...this.service.env };
-    const [program = '', ...args] = [...entrypoint, ...this.service.command.map(word => this.#inside(word))];
-    const running = spawn(program, args, { cwd: root, env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+    const [program = '', ...args] = [
+      ...entrypoint,
+      ...this.service.command.map(word => this.#inside(word)),
+    ];
+    const running = spawn(program, args, {
+      cwd: root,
+      env,
+      detached: true,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
     if (running.pid !== undefined) this.#around.started(running.pid);
     this.#process = running;
     this.status = 'running';
@@ -151,7 +159,9 @@ export class Container {
 
   /** Replaces paths of the image, and of mounts, by those that play them on this machine. */
   #inside(text: string): string {
-    const mounted = this.service.mounts.find(({ target }) => text === target || text.startsWith(`${target}/`));
+    const mounted = this.service.mounts.find(
+      ({ target }) => text === target || text.startsWith(`${target}/`),
+    );
     return text.includes(IMAGE_ROOT) || mounted === undefined
       ? text.replaceAll(IMAGE_ROOT, this.#around.root)
       : join(this.#around.root, text);
@@ -163,7 +173,8 @@ export class Container {
       // Other places than StarRocks' lie below its folder here, never on the machine itself.
       const path = this.pathOf(target);
       mkdirSync(dirname(path), { recursive: true });
-      if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) rmSync(path, { recursive: true });
+      if (lstatSync(path, { throwIfNoEntry: false }) !== undefined)
+        rmSync(path, { recursive: true });
       symlinkSync(source, path);
     }
   }
@@ -204,4 +215,5 @@ export function killGroup(pid: number): void {
   }
 }
 
-export const containerRoot = (folder: string, name: string): string => join(folder, 'containers', name, 'starrocks');
+export const containerRoot = (folder: string, name: string): string =>
+  join(folder, 'containers', name, 'starrocks');

@@ -66,14 +66,18 @@ export class Engine {
         asked = '';
         if (question.args[1] === '--follow') return this.#follow(question.args.slice(2), socket);
         void this.docker(question.args, question.cwd).then(({ code, stdout, stderr }) =>
-          socket.end(`${code} ${Buffer.byteLength(stderr)} ${Buffer.byteLength(stdout)}\n${stderr}${stdout}`),
+          socket.end(
+            `${code} ${Buffer.byteLength(stderr)} ${Buffer.byteLength(stdout)}\n${stderr}${stdout}`,
+          ),
         );
       });
       socket.on('error', () => undefined);
     });
     this.#server = server;
     const { address, port } = this.#options;
-    await new Promise<void>((resolve, reject) => server.once('error', reject).listen(port, address, resolve));
+    await new Promise<void>((resolve, reject) =>
+      server.once('error', reject).listen(port, address, resolve),
+    );
     for (const container of this.#unlessStopped) container.start();
     this.#unlessStopped = [];
   }
@@ -82,7 +86,9 @@ export class Engine {
 
   /** Plays a power loss. */
   async halt(): Promise<void> {
-    this.#unlessStopped = this.containers.filter(one => one.status === 'running' || one.status === 'restarting');
+    this.#unlessStopped = this.containers.filter(
+      one => one.status === 'running' || one.status === 'restarting',
+    );
     this.#server?.close();
     this.#server = null;
     await Promise.all(this.containers.map(container => container.kill()));
@@ -98,7 +104,8 @@ export class Engine {
     try {
       return await this.#command(args, cwd);
     } catch (error) {
-      if (error instanceof DockerError) return { code: error.code, stdout: '', stderr: `${error.message}\n` };
+      if (error instanceof DockerError)
+        return { code: error.code, stdout: '', stderr: `${error.message}\n` };
       return {
         code: 125,
         stdout: '',
@@ -123,7 +130,9 @@ export class Engine {
         );
       case 'ps':
         if (rest[0] === '-aq') return ok(this.#ids(rest));
-        return ok(only(rest.slice(0, -1), ['-a', '--no-trunc', '--format'], this.#list(rest.at(-1) ?? '')));
+        return ok(
+          only(rest.slice(0, -1), ['-a', '--no-trunc', '--format'], this.#list(rest.at(-1) ?? '')),
+        );
       case 'inspect':
         return this.#inspect(rest);
       case 'image':
@@ -161,12 +170,17 @@ export class Engine {
   }
 
   #named(name: string): Container {
-    const container = this.#containers.get(name) ?? this.containers.find(({ id }) => id.startsWith(name));
-    if (container === undefined) throw new DockerError(`Error response from daemon: No such container: ${name}`);
+    const container =
+      this.#containers.get(name) ?? this.containers.find(({ id }) => id.startsWith(name));
+    if (container === undefined)
+      throw new DockerError(`Error response from daemon: No such container: ${name}`);
     return container;
   }
 
-  async #each(names: readonly string[], work: (container: Container) => void | Promise<void>): Promise<Answer> {
+  async #each(
+    names: readonly string[],
+    work: (container: Container) => void | Promise<void>,
+  ): Promise<Answer> {
     for (const name of names) await work(this.#named(name));
     return ok(names.map(name => `${name}\n`).join(''));
   }
@@ -217,7 +231,8 @@ export class Engine {
     const lineOf = (row: (typeof rows)[number]): string =>
       format.replace(/\{\{(.*?)\}\}/g, (action, text: string) => {
         const value = text === 'json .' ? row : row[text.replace(/^json \./, '')];
-        if (value === undefined) throw new DockerError(`template parsing error: the sandbox does not know ${action}`);
+        if (value === undefined)
+          throw new DockerError(`template parsing error: the sandbox does not know ${action}`);
         return JSON.stringify(value);
       });
     return rows.map(row => `${lineOf(row)}\n`).join('');
@@ -227,7 +242,9 @@ export class Engine {
     const words = args[0] === '--type' && args[1] === 'container' ? args.slice(2) : args;
     const format = words[0] === '--format' ? words[1] : undefined;
     const names = format === undefined ? words : words.slice(2);
-    const found = names.flatMap(name => this.#containers.get(name) ?? this.containers.filter(({ id }) => id === name));
+    const found = names.flatMap(
+      name => this.#containers.get(name) ?? this.containers.filter(({ id }) => id === name),
+    );
     const missing = names.length === found.length ? '' : `Error: No such object: ${names[0]}\n`;
     const stdout =
       format === undefined
@@ -242,8 +259,12 @@ export class Engine {
     const missing = images.filter(image => !this.#pulled.has(image));
     return {
       code: missing.length === 0 ? 0 : 1,
-      stdout: images.flatMap(image => (missing.includes(image) ? [] : [`${this.#image(image).id}\n`])).join(''),
-      stderr: missing.map(image => `Error response from daemon: No such image: ${image}\n`).join(''),
+      stdout: images
+        .flatMap(image => (missing.includes(image) ? [] : [`${this.#image(image).id}\n`]))
+        .join(''),
+      stderr: missing
+        .map(image => `Error response from daemon: No such image: ${image}\n`)
+        .join(''),
     };
   }
 
@@ -251,7 +272,9 @@ export class Engine {
     const image = one(args.filter(word => word !== '--quiet'));
     const content = this.#options.published(image);
     if (content === null) {
-      throw new DockerError(`Error response from daemon: manifest for ${image} not found: manifest unknown`);
+      throw new DockerError(
+        `Error response from daemon: manifest for ${image} not found: manifest unknown`,
+      );
     }
     const pulled = { id: imageId(image === content ? image : `${image} ${content}`), content };
     this.#pulled.set(image, pulled).set(pulled.id, pulled);
@@ -260,7 +283,8 @@ export class Engine {
 
   #image(name: string): PulledImage {
     const image = this.#pulled.get(name);
-    if (image === undefined) throw new DockerError(`Error response from daemon: No such image: ${name}`, 125);
+    if (image === undefined)
+      throw new DockerError(`Error response from daemon: No such image: ${name}`, 125);
     return image;
   }
 
@@ -275,8 +299,12 @@ export class Engine {
       await this.#options.unpack(content, root);
       const words = ['-c', script.replaceAll('/opt/starrocks', root)];
       return await new Promise(resolve =>
-        execFile('bash', words, { cwd: root, env: this.#options.env(root) }, (error, stdout, stderr) =>
-          resolve({ code: error === null ? 0 : Number(error.code ?? 137), stdout, stderr }),
+        execFile(
+          'bash',
+          words,
+          { cwd: root, env: this.#options.env(root) },
+          (error, stdout, stderr) =>
+            resolve({ code: error === null ? 0 : Number(error.code ?? 137), stdout, stderr }),
         ),
       );
     } finally {
@@ -294,7 +322,8 @@ export class Engine {
   #copy([from = '', to = '']: readonly string[]): Answer {
     const [, name = '', path = ''] = /^([^:]+):(.+)$/.exec(from) ?? [];
     const source = this.#named(name).pathOf(path);
-    if (!existsSync(source)) throw new DockerError(`Error response from daemon: Could not find the file ${path}`);
+    if (!existsSync(source))
+      throw new DockerError(`Error response from daemon: Could not find the file ${path}`);
     cpSync(source, to, { recursive: true, verbatimSymlinks: true });
     return ok();
   }
@@ -338,7 +367,8 @@ export class Engine {
     }
     const services = readCompose(folder, files);
     const [verb, ...rest] = words;
-    if (verb === 'config') return ok(rest.length === 0 ? configText(services) : only(rest, ['-q'], ''));
+    if (verb === 'config')
+      return ok(rest.length === 0 ? configText(services) : only(rest, ['-q'], ''));
     const names = rest.filter(word => !word.startsWith('-') && word !== 'never');
     const flags = rest.filter(word => word.startsWith('-'));
     const chosen = names.length === 0 ? services : names.map(name => wanted(services, name));
@@ -349,7 +379,11 @@ export class Engine {
       if (strange !== undefined || flags.includes('-d') === flags.includes('--no-start'))
         throw new DockerError(`unknown flag: ${strange ?? 'up without -d'}`);
       for (const service of chosen) {
-        const container = await this.#up(service, flags.includes('--pull'), flags.includes('--force-recreate'));
+        const container = await this.#up(
+          service,
+          flags.includes('--pull'),
+          flags.includes('--force-recreate'),
+        );
         if (flags.includes('-d')) container.start();
       }
       return ok();
@@ -365,15 +399,21 @@ export class Engine {
 
   async #up(service: Rendered, neverPull: boolean, anew: boolean): Promise<Container> {
     if (!this.#pulled.has(service.image)) {
-      if (neverPull) throw new DockerError(`Error response from daemon: No such image: ${service.image}`);
+      if (neverPull)
+        throw new DockerError(`Error response from daemon: No such image: ${service.image}`);
       this.#pull([service.image]);
     }
     const there = this.#containers.get(service.container);
     const { id, content } = this.#image(service.image);
-    if (!anew && there?.service.definition === service.definition && there.imageId === id) return there;
-    const missing = service.mounts.find(({ source, mustExist }) => mustExist && !existsSync(source));
+    if (!anew && there?.service.definition === service.definition && there.imageId === id)
+      return there;
+    const missing = service.mounts.find(
+      ({ source, mustExist }) => mustExist && !existsSync(source),
+    );
     if (missing !== undefined)
-      throw new DockerError(`invalid mount config for type "bind": bind source path does not exist: ${missing.source}`);
+      throw new DockerError(
+        `invalid mount config for type "bind": bind source path does not exist: ${missing.source}`,
+      );
     await there?.stop();
     const root = containerRoot(this.#options.folder, service.container);
     rmSync(root, { recursive: true, force: true });
@@ -391,7 +431,9 @@ export class Engine {
  * Reads a question: the number of arguments, the folder, the arguments, each with a NUL at its end. Returns null until
  * all of it has arrived.
  */
-function readQuestion(text: string): { readonly args: readonly string[]; readonly cwd: string } | null {
+function readQuestion(
+  text: string,
+): { readonly args: readonly string[]; readonly cwd: string } | null {
   const [count, cwd, ...args] = text.split('\0').slice(0, -1);
   return cwd === undefined || args.length < Number(count) ? null : { cwd, args };
 }
@@ -404,7 +446,8 @@ const one = (words: readonly string[]): string => {
 
 /** Returns the answer if the words are exactly as expected, and throws otherwise: the sandbox guesses nothing. */
 function only(words: readonly string[], expected: readonly string[], answer: string): string {
-  if (words.join('\0') !== expected.join('\0')) throw new DockerError(`unknown arguments: ${words.join(' ')}`);
+  if (words.join('\0') !== expected.join('\0'))
+    throw new DockerError(`unknown arguments: ${words.join(' ')}`);
   return answer;
 }
 
@@ -414,7 +457,8 @@ function wanted(services: readonly Rendered[], name: string): Rendered {
   return service;
 }
 
-const imageId = (image: string): string => `sha256:${createHash('sha256').update(image).digest('hex')}`;
+const imageId = (image: string): string =>
+  `sha256:${createHash('sha256').update(image).digest('hex')}`;
 
 const data = (container: Container) => ({
   Id: container.id,

@@ -8,7 +8,10 @@ const KEPT = 5000;
 /** Lines of a container's log with their times, as `docker logs --follow --timestamps` prints them. */
 export class TimedLines {
   readonly #lines: Line[] = [];
-  readonly #readers = new Set<{ readonly write: (text: string) => void; readonly end: () => void }>();
+  readonly #readers = new Set<{
+    readonly write: (text: string) => void;
+    readonly end: () => void;
+  }>();
   #rest = '';
   #count = 0;
 
@@ -33,7 +36,9 @@ export class TimedLines {
 
   /** Returns the lines between two times, as `docker logs --since … --until …` prints them. */
   between(since: string, until: string): string {
-    return this.#lines.flatMap(({ at, text }) => (at >= since && at <= until ? `${text}\n` : [])).join('');
+    return this.#lines
+      .flatMap(({ at, text }) => (at >= since && at <= until ? `${text}\n` : []))
+      .join('');
   }
 
   /** @param from `--tail` or `--since` */

@@ -1,5 +1,9 @@
 import { confValueKind, knownConfKeys } from '#compiler/releases/known-settings.ts';
-import { BE_FLOAT_SETTINGS, mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
+import {
+  BE_FLOAT_SETTINGS,
+  mutableSettings,
+  settingDefault,
+} from '#compiler/releases/live-settings.ts';
 import { scaled } from '../process/pace.ts';
 import { isAtLeast } from '../process/release.ts';
 import differing from '../transcripts/4.1/be-configs-that-differ.txt';
@@ -12,25 +16,47 @@ type Type = 'number' | 'text';
  * not.
  */
 const known: readonly (readonly [names: string, type: Type, since?: string, until?: string])[] = [
-  ['be_port be_http_port webserver_port heartbeat_service_port brpc_port starlet_port cluster_id', 'number'],
-  ['load_process_max_memory_limit_percent storage_flood_stage_usage_percent sys_log_roll_num', 'number'],
+  [
+    'be_port be_http_port webserver_port heartbeat_service_port brpc_port starlet_port cluster_id',
+    'number',
+  ],
+  [
+    'load_process_max_memory_limit_percent storage_flood_stage_usage_percent sys_log_roll_num',
+    'number',
+  ],
   ['loop_count_wait_fragments_finish be_service_threads min_file_descriptor_number', 'number'],
-  ['storage_root_path priority_networks mem_limit sys_log_dir sys_log_level sys_log_roll_mode', 'text'],
+  [
+    'storage_root_path priority_networks mem_limit sys_log_dir sys_log_level sys_log_roll_mode',
+    'text',
+  ],
   ['default_rowset_type spill_local_storage_dir datacache_mem_size datacache_disk_size', 'text'],
   ['arrow_flight_port', 'number', '3.5.0'],
-  ['block_cache_disk_path block_cache_meta_path block_cache_engine datacache_auto_adjust_enable', 'text', '0', '4.0.0'],
-  ['datacache_disk_high_level datacache_disk_safe_level datacache_disk_low_level', 'number', '0', '4.0.0'],
+  [
+    'block_cache_disk_path block_cache_meta_path block_cache_engine datacache_auto_adjust_enable',
+    'text',
+    '0',
+    '4.0.0',
+  ],
+  [
+    'datacache_disk_high_level datacache_disk_safe_level datacache_disk_low_level',
+    'number',
+    '0',
+    '4.0.0',
+  ],
 ];
 
 /** Keys that this release knows. */
 function typesOf(release: string): ReadonlyMap<string, Type> {
   const there = known.filter(
-    ([, , since = '0', until]) => isAtLeast(release, since) && (until === undefined || !isAtLeast(release, until)),
+    ([, , since = '0', until]) =>
+      isAtLeast(release, since) && (until === undefined || !isAtLeast(release, until)),
   );
   const isWhole = (name: string) =>
     /^(whole|number)$/.test(confValueKind('be_conf', name) ?? '') && !BE_FLOAT_SETTINGS.has(name);
   return new Map([
-    ...mutableSettings('be', release).map(name => [name, isWhole(name) ? 'number' : 'text'] as const),
+    ...mutableSettings('be', release).map(
+      name => [name, isWhole(name) ? 'number' : 'text'] as const,
+    ),
     ...there.flatMap(([names, type]) => names.split(' ').map(name => [name, type] as const)),
   ]);
 }
@@ -103,7 +129,9 @@ export class LiveConfig {
     const names = mutableSettings('be', release);
     this.#known = typesOf(release);
     this.#written = new Map([...conf].filter(([name]) => knownConfKeys.be_conf.has(name)));
-    this.#values = new Map(names.map(name => [name, conf.get(name) ?? settingDefault('be', name, release) ?? '']));
+    this.#values = new Map(
+      names.map(name => [name, conf.get(name) ?? settingDefault('be', name, release) ?? '']),
+    );
     for (const [name, value] of conf) dieOf(name, value);
   }
 
@@ -116,12 +144,15 @@ export class LiveConfig {
     // An unknown name matches no row, which is no error.
     if (!this.#values.has(name)) return this.#known.has(name) ? `'${name}' is immutable` : null;
     if (name === 'datacache_disk_size') return 'Local cache is not initialized';
-    if (name === 'datacache_mem_size' && !/^\d+(\.\d+)?[%BKMGT]?$/i.test(value)) return `Parse mem string: ${value}`;
+    if (name === 'datacache_mem_size' && !/^\d+(\.\d+)?[%BKMGT]?$/i.test(value))
+      return `Parse mem string: ${value}`;
     const kind = confValueKind('be_conf', name);
     const isNumber = (BE_FLOAT_SETTINGS.has(name) ? /^-?\d+(\.\d+)?$/ : /^-?\d+$/).test(value);
     // It stores what it could read of a fraction, and then refuses it.
-    if (BE_FLOAT_SETTINGS.has(name) && !isNumber) this.#values.set(name, String(Number.parseFloat(value) || 0));
-    const isRead = kind === 'truth' ? /^(true|false|1|0)$/.test(value) : kind === 'memory' || !kind || isNumber;
+    if (BE_FLOAT_SETTINGS.has(name) && !isNumber)
+      this.#values.set(name, String(Number.parseFloat(value) || 0));
+    const isRead =
+      kind === 'truth' ? /^(true|false|1|0)$/.test(value) : kind === 'memory' || !kind || isNumber;
     if (!isRead) return `Invalid value of config '${name}': '${value}'`;
     // A BE says OK to another log level, and changes nothing.
     if (name !== 'sys_log_level') this.#values.set(name, value);

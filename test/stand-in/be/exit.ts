@@ -43,7 +43,10 @@ export class Exit {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
     if (be.live.get('graceful_exit_wait_for_frontend_heartbeat') === 'true')
-      await Promise.race([new Promise<void>(told => (this.#told = told)), sleep(HEARTBEAT_LIMIT_MS)]);
+      await Promise.race([
+        new Promise<void>(told => (this.#told = told)),
+        sleep(HEARTBEAT_LIMIT_MS),
+      ]);
     for (const server of servers) server.close();
     for (const [at, step] of STEPS.entries()) {
       // StarRocks logs this step as an error.

@@ -25,7 +25,9 @@ export interface BackendProcess {
   readonly host: string;
   readonly addresses: readonly string[];
   readonly storage: readonly StoragePath[];
-  readonly ports: Readonly<Record<'be_port' | 'http_port' | 'heartbeat_port' | 'brpc_port' | 'starlet_port', number>>;
+  readonly ports: Readonly<
+    Record<'be_port' | 'http_port' | 'heartbeat_port' | 'brpc_port' | 'starlet_port', number>
+  >;
   /** Bytes. */
   readonly mem_limit: number;
   readonly started_at: number;
@@ -48,12 +50,18 @@ export function serveHeartbeats(be: BackendProcess): Promise<readonly Server[]> 
   if (clusterId !== null && be.type === 'BE') writeClusterId(added, clusterId, be.release);
   const refusal = (beat: Heartbeat): string | null => {
     const last = be.heartbeat;
-    if (last !== null && beat.leader !== last.leader && beat.epoch <= last.epoch) return 'Out-dated epoch';
+    if (last !== null && beat.leader !== last.leader && beat.epoch <= last.epoch)
+      return 'Out-dated epoch';
     if (clusterId !== null && beat.cluster_id !== clusterId) return 'Unmatched cluster id';
-    if (beat.node_type !== undefined && beat.node_type !== be.type && comparesNodeTypes(be.release)) {
+    if (
+      beat.node_type !== undefined &&
+      beat.node_type !== be.type &&
+      comparesNodeTypes(be.release)
+    ) {
       return `expect to be ${beat.node_type} but actually ${be.type},Unmatched node type!`;
     }
-    const strange = localhost === beat.backend_host ? null : strangeHost(beat.backend_host, localhost, be.host);
+    const strange =
+      localhost === beat.backend_host ? null : strangeHost(beat.backend_host, localhost, be.host);
     if (strange !== null) return strange;
     localhost = beat.backend_host;
     if (last !== null && beat.token !== last.token) return 'Unmatched token';
@@ -62,11 +70,15 @@ export function serveHeartbeats(be: BackendProcess): Promise<readonly Server[]> 
   const answer = (beat: Heartbeat): HeartbeatAnswer => {
     const error = be.exit.tellLeader() ? SHUTTING_DOWN : refusal(beat);
     if (error !== null) return { error };
-    if (clusterId === null && be.type === 'BE') writeClusterId(be.storage, beat.cluster_id, be.release);
+    if (clusterId === null && be.type === 'BE')
+      writeClusterId(be.storage, beat.cluster_id, be.release);
     clusterId = beat.cluster_id;
     be.heartbeat = beat;
     const [disk] = be.storage;
-    return { ...report(be), ...(beat.orders && disk && { held: keepTablets(disk.path, beat.orders) }) };
+    return {
+      ...report(be),
+      ...(beat.orders && disk && { held: keepTablets(disk.path, beat.orders) }),
+    };
   };
   return listenJsonLines(be.addresses, be.ports.heartbeat_port, peer => {
     peer.onMessage(message => {
@@ -78,7 +90,8 @@ export function serveHeartbeats(be: BackendProcess): Promise<readonly Server[]> 
 
 /** A BE takes every name and address over that belongs to it, but no other address in place of its own. */
 function strangeHost(wanted: string, localhost: string, own: string): string | null {
-  if (isIP(wanted) !== 0 && isIP(localhost) !== 0) return 'FE saved address not match backend address';
+  if (isIP(wanted) !== 0 && isIP(localhost) !== 0)
+    return 'FE saved address not match backend address';
   const address = addressOf(wanted);
   if (isIP(address) === 0) return `Can not get ip from fqdn, fqdn is: ${wanted}`;
   return address === own ? null : 'Unmatched backend ip';

@@ -24,9 +24,14 @@ import { streamLoad } from './stream-load.ts';
 const startMs = Number(process.env['STANDIN_START_MS'] ?? '1500') / 3;
 const home = process.env['STARROCKS_HOME'] ?? process.cwd();
 const release = readRelease(`${home}/lib`);
-const { values } = parseArgs({ options: { cn: { type: 'boolean' }, logconsole: { type: 'boolean' } } });
+const { values } = parseArgs({
+  options: { cn: { type: 'boolean' }, logconsole: { type: 'boolean' } },
+});
 const type: NodeType = values.cn === true ? 'CN' : 'BE';
-const log = openBeLog(`${home}/log/${type.toLowerCase()}.INFO`, values.logconsole === true ? 'console' : 'file');
+const log = openBeLog(
+  `${home}/log/${type.toLowerCase()}.INFO`,
+  values.logconsole === true ? 'console' : 'file',
+);
 
 const STEPS = [
   'daemon threads start',
@@ -63,7 +68,8 @@ function readOwnConf(): Map<string, string> {
   try {
     conf = readConf(readFileSync(file, 'utf8'), process.env);
   } catch (error) {
-    if (error instanceof MissingVariable) refuseConf(`Invalid value of config '${error.key}': '${error.written}'`);
+    if (error instanceof MissingVariable)
+      refuseConf(`Invalid value of config '${error.key}': '${error.written}'`);
     return refuseConf(`Fail to open ${file}`);
   }
   const { unknown, bad } = judgeBeConf(conf, release);
@@ -132,7 +138,8 @@ async function main(): Promise<void> {
     heartbeat: null,
   };
   log('INFO', ` version ${buildName(be.release)}`, 'daemon.cpp:366');
-  for (const [at, step] of STEPS.entries()) log('INFO', `${type} start step ${at + 1}: ${step} successfully`);
+  for (const [at, step] of STEPS.entries())
+    log('INFO', `${type} start step ${at + 1}: ${step} successfully`);
   await sleep(startMs);
   const servers = await openPorts(be, port(conf, 'arrow_flight_port', -1)).catch(error =>
     fatal(`${type} start failed: ${String(error)}`),
@@ -148,7 +155,9 @@ async function openPorts(be: BackendProcess, arrow: number): Promise<readonly Se
   for (const address of be.addresses) {
     for (const number of [...silent, http_port]) {
       const server =
-        number === http_port ? httpServer(be) : createServer(socket => void socket.on('error', () => {}).resume());
+        number === http_port
+          ? httpServer(be)
+          : createServer(socket => void socket.on('error', () => {}).resume());
       await listen(server, number, address);
       servers.push(server);
     }
@@ -159,7 +168,8 @@ async function openPorts(be: BackendProcess, arrow: number): Promise<readonly Se
 function httpServer(be: BackendProcess): ReturnType<typeof createHttpServer> {
   return createHttpServer(async (request, response) => {
     const load = loadRequest(request);
-    if (load !== null) return void response.end(await streamLoad(be, load, await text(request).catch(() => '')));
+    if (load !== null)
+      return void response.end(await streamLoad(be, load, await text(request).catch(() => '')));
     const path = request.url?.split('?')[0];
     if (path === '/metrics') {
       response.writeHead(200, { 'Content-Type': 'text/plain; version=0.0.4' });

@@ -4,7 +4,11 @@ import type { Disk } from './heartbeat-message.ts';
 import type { BackendProcess } from './heartbeat-server.ts';
 import { disksOf } from './storage.ts';
 
-type Family = readonly [name: string, type: 'counter' | 'gauge', samples: (be: BackendProcess) => readonly Unnamed[]];
+type Family = readonly [
+  name: string,
+  type: 'counter' | 'gauge',
+  samples: (be: BackendProcess) => readonly Unnamed[],
+];
 type Unnamed = readonly [labels: Sample['labels'], value: number];
 
 const one = (value: number) => (): readonly Unnamed[] => [[{}, value]];
@@ -42,7 +46,9 @@ const families: readonly Family[] = [
 /** Returns the values of all metrics. */
 export function beSamples(be: BackendProcess): Sample[] {
   const wanted = wantedValues();
-  return families.flatMap(([name, , samples]) => samples(be).map(([labels, value]) => wanted({ name, labels, value })));
+  return families.flatMap(([name, , samples]) =>
+    samples(be).map(([labels, value]) => wanted({ name, labels, value })),
+  );
 }
 
 /** Returns what GET /metrics answers (metrics_action.cpp). */

@@ -1,4 +1,13 @@
-import { accessSync, constants, existsSync, mkdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import type { Disk, NodeType } from './heartbeat-message.ts';
 
@@ -30,7 +39,8 @@ export function openStorage(text: string, type: NodeType): readonly StoragePath[
     } catch {
       throw new Error(`read write test file failed, path=${path}`);
     }
-    for (const folder of ['data', 'tmp', 'meta']) mkdirSync(join(path, folder), { recursive: true });
+    for (const folder of ['data', 'tmp', 'meta'])
+      mkdirSync(join(path, folder), { recursive: true });
     if (!empty) openHeaders(path);
     // StarRocks creates it empty, long before it knows a cluster (cluster_id_mgr.cpp).
     if (!existsSync(file(path))) writeFileSync(file(path), '');
@@ -78,12 +88,17 @@ const idOf = (path: string): string =>
 export function readClusterId(paths: readonly StoragePath[]): string | null {
   const ids = new Set(paths.map(({ path }) => idOf(path)));
   ids.delete('');
-  if (ids.size > 1) throw new Error(`multiple cluster ids is not equal. id_set=${[...ids].join(',')}`);
+  if (ids.size > 1)
+    throw new Error(`multiple cluster ids is not equal. id_set=${[...ids].join(',')}`);
   return [...ids][0] ?? null;
 }
 
 /** `<cluster id>-<release>`, as cluster_id_mgr.cpp writes it. */
-export function writeClusterId(paths: readonly StoragePath[], clusterId: string, release: string): void {
+export function writeClusterId(
+  paths: readonly StoragePath[],
+  clusterId: string,
+  release: string,
+): void {
   for (const { path } of paths) writeFileSync(file(path), `${clusterId}-${release}`);
 }
 

@@ -1,9 +1,20 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import type { HeldTablet, TabletOrders } from './heartbeat-message.ts';
 
 /** Stores the leader's tablets in `data/<shard>/<tablet>`, and returns all that are there. An old version changes nothing. */
-export function keepTablets(storage: string, { tablets, drops_unknown }: TabletOrders): HeldTablet[] {
+export function keepTablets(
+  storage: string,
+  { tablets, drops_unknown }: TabletOrders,
+): HeldTablet[] {
   const shard = join(storage, 'data', '0');
   const fileOf = (id: number | string): string => join(shard, String(id), 'rows.json');
   const read = (id: number | string): HeldTablet | null =>
@@ -16,6 +27,7 @@ export function keepTablets(storage: string, { tablets, drops_unknown }: TabletO
     renameSync(`${fileOf(tablet.id)}.new`, fileOf(tablet.id));
   }
   for (const name of drops_unknown ? readdirSync(shard) : [])
-    if (tablets.every(({ id }) => String(id) !== name)) rmSync(join(shard, name), { recursive: true });
+    if (tablets.every(({ id }) => String(id) !== name))
+      rmSync(join(shard, name), { recursive: true });
   return readdirSync(shard).flatMap(name => read(name) ?? []);
 }

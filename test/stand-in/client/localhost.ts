@@ -5,5 +5,7 @@
 export function resolveLocalhost(host: string): string {
   const mapped = process.env['STARROCKS_LOCALHOST'] ?? '';
   if (host !== 'localhost' || mapped === '') return host === 'localhost' ? '127.0.0.1' : host;
-  return /^[\d.]+$/.test(mapped) && mapped.includes('.') ? mapped : (process.env['HOST_IP'] ?? '127.0.0.1');
+  return /^[\d.]+$/.test(mapped) && mapped.includes('.')
+    ? mapped
+    : (process.env['HOST_IP'] ?? '127.0.0.1');
 }

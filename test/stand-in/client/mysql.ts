@@ -4,12 +4,20 @@ import { connect as connectTls } from 'node:tls';
 import { parseArgs } from 'node:util';
 import { addressOf } from '../process/host-names.ts';
 import { codeOf } from '../wire/json-lines.ts';
-import { CLIENT_SSL, Fields, type PacketStream, packetStream, passwordToken } from '../wire/mysql-packets.ts';
+import {
+  CLIENT_SSL,
+  Fields,
+  type PacketStream,
+  packetStream,
+  passwordToken,
+} from '../wire/mysql-packets.ts';
 import { resolveLocalhost } from './localhost.ts';
 
 /** The part of the mysql client that scripts use: batch output, error texts and exit codes. */
 const { values } = parseArgs({
-  args: process.argv.slice(2).map(arg => arg.replace(/^-([hPueDp])(.+)$/s, '-$1=$2').replace(/^(-[hPueD])=/, '$1')),
+  args: process.argv
+    .slice(2)
+    .map(arg => arg.replace(/^-([hPueDp])(.+)$/s, '-$1=$2').replace(/^(-[hPueD])=/, '$1')),
   options: {
     host: { type: 'string', short: 'h', default: '127.0.0.1' },
     port: { type: 'string', short: 'P', default: '3306' },
@@ -44,7 +52,9 @@ function open(): Promise<Socket> {
   return new Promise(resolve => {
     const socket = connect({ host, port: Number(values.port) });
     const fail = (error: unknown): never =>
-      die(`ERROR 2003 (HY000): Can't connect to MySQL server on '${host}:${values.port}' (${errnoOf(error)})`);
+      die(
+        `ERROR 2003 (HY000): Can't connect to MySQL server on '${host}:${values.port}' (${errnoOf(error)})`,
+      );
     let late = (): never => fail({ code: 'ETIMEDOUT' });
     socket.setTimeout(Number(values['connect-timeout']) * 1000, () => late());
     socket.once('error', fail);
@@ -56,7 +66,8 @@ function open(): Promise<Socket> {
   });
 }
 
-const lostAt = (moment: string): string => `ERROR 2013 (HY000): Lost connection to MySQL server at '${moment}'`;
+const lostAt = (moment: string): string =>
+  `ERROR 2013 (HY000): Lost connection to MySQL server at '${moment}'`;
 const errnoOf = (error: unknown): number =>
   ({ ECONNREFUSED: 111, EHOSTUNREACH: 113, ETIMEDOUT: 110 })[codeOf(error)] ?? 110;
 
@@ -71,7 +82,10 @@ async function logIn(stream: PacketStream): Promise<void> {
   fields.take(1);
   const offered = fields.number(2);
   fields.take(1 + 2 + 2 + 1 + 10);
-  const token = passwordToken(process.env['MYSQL_PWD'] ?? '', Buffer.concat([first, fields.take(12)]));
+  const token = passwordToken(
+    process.env['MYSQL_PWD'] ?? '',
+    Buffer.concat([first, fields.take(12)]),
+  );
   const head = Buffer.alloc(32);
   head.writeUInt32LE(0x200 | 0x8000 | 0x80000, 0);
   head.writeUInt32LE(0xffffff, 4);
@@ -83,7 +97,15 @@ async function logIn(stream: PacketStream): Promise<void> {
     stream.upgrade(socket => connectTls({ socket, rejectUnauthorized: false }));
   }
   const plugin = Buffer.from('mysql_native_password\0');
-  stream.send(Buffer.concat([head, Buffer.from(`${values.user}\0`), Buffer.from([token.length]), token, plugin]));
+  stream.send(
+    Buffer.concat([
+      head,
+      Buffer.from(`${values.user}\0`),
+      Buffer.from([token.length]),
+      token,
+      plugin,
+    ]),
+  );
   const answer = await stream.receive();
   if (answer === null) die(lostAt('reading authorization packet'));
   if (answer[0] === 0xff) {
@@ -101,7 +123,8 @@ const isEnd = (packet: Buffer): boolean => packet[0] === 0xfe && packet.length <
 
 async function run(stream: PacketStream, sql: string, line: number): Promise<void> {
   const next = async (): Promise<Buffer> =>
-    (await stream.receive()) ?? die(`ERROR 2013 (HY000) at line ${line}: Lost connection to MySQL server during query`);
+    (await stream.receive()) ??
+    die(`ERROR 2013 (HY000) at line ${line}: Lost connection to MySQL server during query`);
   stream.restart();
   stream.send(Buffer.concat([Buffer.from([3]), Buffer.from(sql)]));
   const head = await next();
@@ -123,15 +146,20 @@ async function run(stream: PacketStream, sql: string, line: number): Promise<voi
     rows.push(Array.from({ length: count }, () => fields.lengthEncoded()));
   }
   process.stdout.write(
-    values.table || (process.stdout.isTTY && !values.batch) ? asTable(columns, rows) : asBatch(columns, rows),
+    values.table || (process.stdout.isTTY && !values.batch)
+      ? asTable(columns, rows)
+      : asBatch(columns, rows),
   );
 }
 
 function asBatch(columns: readonly string[], rows: Rows): string {
   const escaped = (text: string): string =>
-    values.raw ? text : text.replaceAll('\\', '\\\\').replaceAll('\t', '\\t').replaceAll('\n', '\\n');
+    values.raw
+      ? text
+      : text.replaceAll('\\', '\\\\').replaceAll('\t', '\\t').replaceAll('\n', '\\n');
   const lines = rows.map(row => row.map(cell => escaped(cell ?? 'NULL')).join('\t'));
-  const all = values['skip-column-names'] || rows.length === 0 ? lines : [columns.join('\t'), ...lines];
+  const all =
+    values['skip-column-names'] || rows.length === 0 ? lines : [columns.join('\t'), ...lines];
   return all.map(line => `${line}\n`).join('');
 }
 
@@ -139,7 +167,9 @@ function asTable(columns: readonly string[], rows: Rows): string {
   const cells = [columns, ...rows.map(row => row.map(cell => cell ?? 'NULL'))];
   const widths = columns.map((_, i) => Math.max(...cells.map(row => row[i]?.length ?? 0)));
   const rule = `+${widths.map(width => '-'.repeat(width + 2)).join('+')}+\n`;
-  const [head, ...body] = cells.map(row => `| ${row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join(' | ')} |\n`);
+  const [head, ...body] = cells.map(
+    row => `| ${row.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join(' | ')} |\n`,
+  );
   return rows.length === 0 ? '' : `${rule}${head}${rule}${body.join('')}${rule}`;
 }
 

@@ -1,6 +1,15 @@
 import { hasNewErrorTexts } from '../releases.ts';
 import { passwordHash } from '../wire/mysql-packets.ts';
-import { asks, type CatalogRule, changes, NAME, plain, propertiesIn, TEXT, table } from './catalog-rule.ts';
+import {
+  asks,
+  type CatalogRule,
+  changes,
+  NAME,
+  plain,
+  propertiesIn,
+  TEXT,
+  table,
+} from './catalog-rule.ts';
 import type { ClusterState, User } from './cluster-state.ts';
 import { onSystem } from './privileges.ts';
 import { databasesOf, definedTables } from './replicas.ts';
@@ -21,11 +30,14 @@ const admin = onSystem('GRANT');
 const namesIn = (list = ''): string[] => (list === '' ? [] : list.split(/\s*,\s*/).map(plain));
 const union = (...lists: readonly (readonly string[])[]): string[] => [...new Set(lists.flat())];
 
-const identityOf = ({ users }: ClusterState, name: string): string => `'${name}'@'${users[name]?.host ?? '%'}'`;
+const identityOf = ({ users }: ClusterState, name: string): string =>
+  `'${name}'@'${users[name]?.host ?? '%'}'`;
 
 /** The row of `SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles`. */
 export const whoAmI = (state: ClusterState, name: string): Table =>
-  table('who roles', [[identityOf(state, name), userOf(state, name).default_roles.toSorted().join(', ') || 'NONE']]);
+  table('who roles', [
+    [identityOf(state, name), userOf(state, name).default_roles.toSorted().join(', ') || 'NONE'],
+  ]);
 
 function userOf(state: ClusterState, name: string): User {
   const user = state.users[name];
@@ -33,7 +45,11 @@ function userOf(state: ClusterState, name: string): User {
   return user;
 }
 
-export const withUser = (state: ClusterState, name: string, change: (user: User) => Partial<User>): ClusterState => ({
+export const withUser = (
+  state: ClusterState,
+  name: string,
+  change: (user: User) => Partial<User>,
+): ClusterState => ({
   ...state,
   users: { ...state.users, [name]: { ...userOf(state, name), ...change(userOf(state, name)) } },
 });
@@ -47,7 +63,8 @@ function checkRole({ roles }: ClusterState, name: string): void {
 function checkObject(state: ClusterState, on: string): void {
   const [, kind = '', inside, name] = /^(TABLE|VIEW|MATERIALIZED VIEW) (\w+)\.(.+)$/.exec(on) ?? [];
   const database = inside ?? /DATABASE (\w+)$/.exec(on)?.[1];
-  if (database !== undefined && !databasesOf(state).includes(database)) throw analyzing(`cannot find db: ${database}`);
+  if (database !== undefined && !databasesOf(state).includes(database))
+    throw analyzing(`cannot find db: ${database}`);
   const objects = [...definedTables(state), ...(state.views ?? [])];
   if (name !== undefined && !objects.some(one => one.database === database && one.table === name))
     throw analyzing(`cannot find ${kind.toLowerCase()} ${name} in db ${database}`);
@@ -59,19 +76,30 @@ function checkObject(state: ClusterState, on: string): void {
 }
 
 /** Rights belong to the ids of their objects. @param change gets `TABLE sales.orders`; null takes the right away */
-export function withObjects(state: ClusterState, change: (on: string) => string | null): ClusterState {
+export function withObjects(
+  state: ClusterState,
+  change: (on: string) => string | null,
+): ClusterState {
   const changed = (grants: readonly string[]): string[] =>
     grants.flatMap(grant => {
       const { privilege, on, option } = partsOf(grant);
       return change(on) === null ? [] : `${privilege} ON ${change(on)}${option}`;
     });
-  const users = Object.entries(state.users).map(([name, user]) => [name, { ...user, grants: changed(user.grants) }]);
+  const users = Object.entries(state.users).map(([name, user]) => [
+    name,
+    { ...user, grants: changed(user.grants) },
+  ]);
   const roles = Object.entries(state.roles).map(([name, grants]) => [name, changed(grants)]);
   return { ...state, users: Object.fromEntries(users), roles: Object.fromEntries(roles) };
 }
 
-function partsOf(grant: string): { readonly privilege: string; readonly on: string; readonly option: string } {
-  const [, privilege = '', on = '', option = ''] = /^(.+?) ON (.+?)( WITH GRANT OPTION)?$/.exec(grant) ?? [];
+function partsOf(grant: string): {
+  readonly privilege: string;
+  readonly on: string;
+  readonly option: string;
+} {
+  const [, privilege = '', on = '', option = ''] =
+    /^(.+?) ON (.+?)( WITH GRANT OPTION)?$/.exec(grant) ?? [];
   return { privilege, on, option };
 }
 
@@ -80,19 +108,25 @@ function grantRows(who: string, roles: readonly string[], grants: readonly strin
   const isUser = who.includes('@');
   const all = grants.map(partsOf);
   const rows = all.map(({ on, option }) => {
-    const privileges = all.filter(one => one.on === on && one.option === option).map(({ privilege }) => privilege);
+    const privileges = all
+      .filter(one => one.on === on && one.option === option)
+      .map(({ privilege }) => privilege);
     return `GRANT ${privileges.toSorted().join(', ')} ON ${on} TO ${isUser ? `USER ${who}` : `ROLE '${who}'`}${option}`;
   });
   const names = roles.toSorted().map(name => `'${name}'`);
   return table('UserIdentity Catalog Grants', [
-    ...(roles.length === 0 ? [] : [[who, 'NULL', `GRANT ${names.join(', ')} TO ${isUser ? who : `ROLE ${who}`}`]]),
+    ...(roles.length === 0
+      ? []
+      : [[who, 'NULL', `GRANT ${names.join(', ')} TO ${isUser ? who : `ROLE ${who}`}`]]),
     ...union(rows).map(text => [who, 'default_catalog', text]),
   ]);
 }
 
 const setProperties = (name: string | undefined, list: string | undefined) =>
   changes(admin, state =>
-    withUser(state, plain(name), ({ properties }) => ({ properties: { ...properties, ...propertiesIn(list) } })),
+    withUser(state, plain(name), ({ properties }) => ({
+      properties: { ...properties, ...propertiesIn(list) },
+    })),
   );
 
 const userExistsText = (account: string, release: string): string =>
@@ -107,7 +141,11 @@ export const ACCOUNT_RULES: readonly CatalogRule[] = [
       asks(admin, ({ roles }) =>
         table(
           'Name Builtin Comment',
-          union(BUILT_IN, Object.keys(roles)).map(name => [name, String(BUILT_IN.includes(name)), 'NULL']),
+          union(BUILT_IN, Object.keys(roles)).map(name => [
+            name,
+            String(BUILT_IN.includes(name)),
+            'NULL',
+          ]),
         ),
       ),
   ],
@@ -132,7 +170,11 @@ export const ACCOUNT_RULES: readonly CatalogRule[] = [
       asks(admin, state => {
         const name = plain(role ?? user);
         if (role === undefined)
-          return grantRows(identityOf(state, name), userOf(state, name).roles, userOf(state, name).grants);
+          return grantRows(
+            identityOf(state, name),
+            userOf(state, name).roles,
+            userOf(state, name).grants,
+          );
         checkRole(state, name);
         return grantRows(name, state.roles_of_roles?.[name] ?? [], state.roles[name] ?? []);
       }),
@@ -141,11 +183,21 @@ export const ACCOUNT_RULES: readonly CatalogRule[] = [
     `SHOW PROPERTY FOR (${TEXT})`,
     ([name]) =>
       asks(admin, state => {
-        const byDefault = { max_user_connections: '1024', catalog: 'default_catalog', database: '' };
-        return table('Key Value', Object.entries({ ...byDefault, ...userOf(state, plain(name)).properties }));
+        const byDefault = {
+          max_user_connections: '1024',
+          catalog: 'default_catalog',
+          database: '',
+        };
+        return table(
+          'Key Value',
+          Object.entries({ ...byDefault, ...userOf(state, plain(name)).properties }),
+        );
       }),
   ],
-  [`SET PROPERTY FOR (${TEXT}) (.max_user_connections. ?= ?${TEXT})`, ([name, list]) => setProperties(name, list)],
+  [
+    `SET PROPERTY FOR (${TEXT}) (.max_user_connections. ?= ?${TEXT})`,
+    ([name, list]) => setProperties(name, list),
+  ],
   [`ALTER USER ${ACCOUNT} SET PROPERTIES ?(.+)`, ([name, list]) => setProperties(name, list)],
   [
     `CREATE USER( IF NOT EXISTS)? (${WORD})(?:@(${TEXT}))?(?: IDENTIFIED (?:BY (${TEXT})|WITH \`?mysql_native_password\`? AS '\\*([0-9a-f]{40})'))?(?: DEFAULT ROLE (${LIST}))?`,
@@ -156,7 +208,13 @@ export const ACCOUNT_RULES: readonly CatalogRule[] = [
         if (name in state.users) throw analyzing(userExistsText(`'${name}'@'%'`, release));
         const password_hash = hash?.toLowerCase() ?? passwordHash(plain(password));
         const roles = namesIn(list);
-        const user: User = { password_hash, host: plain(host), roles, default_roles: roles, grants: [] };
+        const user: User = {
+          password_hash,
+          host: plain(host),
+          roles,
+          default_roles: roles,
+          grants: [],
+        };
         return { ...state, users: { ...state.users, [name]: user } };
       }),
   ],
@@ -174,26 +232,35 @@ export const ACCOUNT_RULES: readonly CatalogRule[] = [
     ([privilege, object = '', user]) =>
       changes(admin, state =>
         withUser(state, plain(user), ({ grants }) => ({
-          grants: grants.filter(grant => grant.replace(OPTION, '') !== `${privilege} ON ${object.replaceAll('`', '')}`),
+          grants: grants.filter(
+            grant => grant.replace(OPTION, '') !== `${privilege} ON ${object.replaceAll('`', '')}`,
+          ),
         })),
       ),
   ],
   [
     `CREATE ROLE(?: IF NOT EXISTS)? (${NAME})`,
-    ([name]) => changes(admin, state => ({ ...state, roles: { [plain(name)]: [], ...state.roles } })),
+    ([name]) =>
+      changes(admin, state => ({ ...state, roles: { [plain(name)]: [], ...state.roles } })),
   ],
   [
     `GRANT (.+?) ON (.+) TO ${GRANTEE}(${OPTION})?`,
     ([privileges = '', object = '', role, user, option]) =>
       changes(admin, state => {
         const on = object.replaceAll('`', '');
-        const grants = privileges.split(/\s*,\s*/).map(one => `${one} ON ${on}${option === undefined ? '' : OPTION}`);
+        const grants = privileges
+          .split(/\s*,\s*/)
+          .map(one => `${one} ON ${on}${option === undefined ? '' : OPTION}`);
         const name = plain(role ?? user);
         if (role === undefined) userOf(state, name);
         else checkRole(state, name);
         checkObject(state, on);
-        if (role === undefined) return withUser(state, name, one => ({ grants: union(one.grants, grants) }));
-        return { ...state, roles: { ...state.roles, [name]: union(state.roles[name] ?? [], grants) } };
+        if (role === undefined)
+          return withUser(state, name, one => ({ grants: union(one.grants, grants) }));
+        return {
+          ...state,
+          roles: { ...state.roles, [name]: union(state.roles[name] ?? [], grants) },
+        };
       }),
   ],
   [
@@ -204,7 +271,8 @@ export const ACCOUNT_RULES: readonly CatalogRule[] = [
         if (roles.some(one => one === 'root' || one === 'cluster_admin') && by.user !== 'root')
           throw new SqlError('Can not grant root or cluster_admin role except root user');
         for (const one of roles) checkRole(state, one);
-        if (role === undefined) return withUser(state, plain(user), one => ({ roles: union(one.roles, roles) }));
+        if (role === undefined)
+          return withUser(state, plain(user), one => ({ roles: union(one.roles, roles) }));
         const all = union(state.roles_of_roles?.[plain(role)] ?? [], roles);
         return { ...state, roles_of_roles: { ...state.roles_of_roles, [plain(role)]: all } };
       }),
@@ -213,7 +281,9 @@ export const ACCOUNT_RULES: readonly CatalogRule[] = [
     `SET DEFAULT ROLE (${LIST}) TO ${ACCOUNT}`,
     ([list = '', user]) =>
       changes(admin, state =>
-        withUser(state, plain(user), ({ roles }) => ({ default_roles: /^ALL$/i.test(list) ? roles : namesIn(list) })),
+        withUser(state, plain(user), ({ roles }) => ({
+          default_roles: /^ALL$/i.test(list) ? roles : namesIn(list),
+        })),
       ),
   ],
 ];

@@ -8,7 +8,12 @@ let statements = 0;
 export function audit(
   fe: FrontendProcess,
   sql: string,
-  by: { readonly user: string; readonly client: string; readonly begun: number; readonly error: string | null },
+  by: {
+    readonly user: string;
+    readonly client: string;
+    readonly begun: number;
+    readonly error: string | null;
+  },
 ): void {
   statements += 1;
   const fields = {
@@ -51,6 +56,12 @@ function shown(sql: string, release: string): string {
 
 const withoutSecrets = (sql: string): string =>
   sql
-    .replace(/((["'])aws\.s3\.(?:access|secret)_key\2)\s*=\s*(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")/gi, '$1 = ***')
+    .replace(
+      /((["'])aws\.s3\.(?:access|secret)_key\2)\s*=\s*(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")/gi,
+      '$1 = ***',
+    )
     .replace(/(\bPASSWORD\s*\(\s*)(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")/i, "$1'***'")
-    .replace(/(\b(?:IDENTIFIED\s+BY|PASSWORD\s*=)\s*)(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")/i, "$1'***'");
+    .replace(
+      /(\b(?:IDENTIFIED\s+BY|PASSWORD\s*=)\s*)(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")/i,
+      "$1'***'",
+    );

@@ -1,16 +1,31 @@
-import { asks, type CatalogRule, changes, NAME, plain, propertiesIn, TABLE, table } from './catalog-rule.ts';
+import {
+  asks,
+  type CatalogRule,
+  changes,
+  NAME,
+  plain,
+  propertiesIn,
+  TABLE,
+  table,
+} from './catalog-rule.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { onSystem, onTable } from './privileges.ts';
 import { SqlError } from './sql-error.ts';
 import { alterTables, withTable } from './written-tables.ts';
 
-const named = (database?: string, name?: string) => ({ database: plain(database), table: plain(name) });
+const named = (database?: string, name?: string) => ({
+  database: plain(database),
+  table: plain(name),
+});
 
 const find = ({ databases }: ClusterState, database?: string, name?: string) =>
   databases?.[plain(database)]?.[plain(name)];
 
-const withCounter = (state: ClusterState, of: ReturnType<typeof named>, next_auto_id: number): ClusterState =>
-  withTable(state, of, one => ({ ...one, next_auto_id }));
+const withCounter = (
+  state: ClusterState,
+  of: ReturnType<typeof named>,
+  next_auto_id: number,
+): ClusterState => withTable(state, of, one => ({ ...one, next_auto_id }));
 
 /**
  * Tables whose `id` is AUTO_INCREMENT. The counter is part of the FEs' state, and BEs hold no blocks of ids. A row that
@@ -22,7 +37,11 @@ export const AUTO_INCREMENT_RULES: readonly CatalogRule[] = [
     ([database, name, list]) =>
       changes(onSystem(), state => {
         const of = named(database, name);
-        return withCounter(alterTables(state, { kind: 'createTable', ...of, properties: propertiesIn(list) }), of, 1);
+        return withCounter(
+          alterTables(state, { kind: 'createTable', ...of, properties: propertiesIn(list) }),
+          of,
+          1,
+        );
       }),
   ],
   [
@@ -47,8 +66,11 @@ export const AUTO_INCREMENT_RULES: readonly CatalogRule[] = [
       changes(onTable(named(database, name), 'ALTER'), state => {
         const current = find(state, database, name)?.next_auto_id ?? 0;
         if (Number(next) <= current)
-          throw new SqlError(`New auto_increment value must be greater than current value: ${current}`);
-        if (state.backends.some(be => !be.alive)) throw new SqlError('Failed to drop auto increment cache in CN/BE');
+          throw new SqlError(
+            `New auto_increment value must be greater than current value: ${current}`,
+          );
+        if (state.backends.some(be => !be.alive))
+          throw new SqlError('Failed to drop auto increment cache in CN/BE');
         return withCounter(state, named(database, name), Number(next));
       }),
   ],

@@ -35,11 +35,20 @@ export type BackupStatement =
     }
   | { readonly kind: 'cancelRestore'; readonly database: string }
   /** `force`: also one that this cluster has not made, or that a broken job has left. */
-  | { readonly kind: 'dropSnapshot'; readonly repository: string; readonly name: string; readonly force: boolean };
+  | {
+      readonly kind: 'dropSnapshot';
+      readonly repository: string;
+      readonly name: string;
+      readonly force: boolean;
+    };
 
 export type BackupQuestion =
   | { readonly kind: 'showRepositories' }
-  | { readonly kind: 'partitionVersions'; readonly database: string; readonly columns: readonly string[] }
+  | {
+      readonly kind: 'partitionVersions';
+      readonly database: string;
+      readonly columns: readonly string[];
+    }
   /** null for all databases. */
   | { readonly kind: 'showBackup' | 'showRestore'; readonly database: string | null }
   | { readonly kind: 'showSnapshot'; readonly repository: string; readonly name: string };
@@ -62,7 +71,10 @@ const grammar: readonly (readonly [
       params: pairs(properties),
     }),
   ],
-  [`DROP REPOSITORY (${id})`, ([repository = '']) => ({ kind: 'dropRepository', repository: bare(repository) })],
+  [
+    `DROP REPOSITORY (${id})`,
+    ([repository = '']) => ({ kind: 'dropRepository', repository: bare(repository) }),
+  ],
   ['SHOW REPOSITORIES', () => ({ kind: 'showRepositories' })],
   [
     `BACKUP SNAPSHOT (${id})\\.(${id}) TO (${id})(?: ON ?\\( ?(${id}(?: ?, ?${id})*) ?\\))?(?: PROPERTIES ?(\\(.*\\)))?`,
@@ -83,19 +95,29 @@ const grammar: readonly (readonly [
       columns: list.split(/,\s+/),
     }),
   ],
-  [`CANCEL BACKUP FROM (${id})`, ([database = '']) => ({ kind: 'cancelBackup', database: bare(database) })],
+  [
+    `CANCEL BACKUP FROM (${id})`,
+    ([database = '']) => ({ kind: 'cancelBackup', database: bare(database) }),
+  ],
   [
     `SHOW BACKUP(?: FROM (${id}))?`,
-    ([database]) => ({ kind: 'showBackup', database: database === undefined ? null : bare(database) }),
+    ([database]) => ({
+      kind: 'showBackup',
+      database: database === undefined ? null : bare(database),
+    }),
   ],
   [
     `SHOW RESTORE(?: FROM (${id}))?`,
-    ([database]) => ({ kind: 'showRestore', database: database === undefined ? null : bare(database) }),
+    ([database]) => ({
+      kind: 'showRestore',
+      database: database === undefined ? null : bare(database),
+    }),
   ],
   [
     `RESTORE SNAPSHOT (${id})\\.(${id}) FROM (${id})(?: ON ?\\(((?: ?${id}(?: PARTITION ?\\(${id}\\))?(?: AS ${id})? ?,?)+)\\))? PROPERTIES ?(\\(.*\\))`,
     ([database = '', name = '', repository = '', tables, properties = '']) => {
-      const { backup_timestamp: timestamp = '', replication_num: replicas = '3' } = pairs(properties);
+      const { backup_timestamp: timestamp = '', replication_num: replicas = '3' } =
+        pairs(properties);
       return {
         kind: 'restore',
         database: bare(database),
@@ -108,10 +130,17 @@ const grammar: readonly (readonly [
       };
     },
   ],
-  [`CANCEL RESTORE FROM (${id})`, ([database = '']) => ({ kind: 'cancelRestore', database: bare(database) })],
+  [
+    `CANCEL RESTORE FROM (${id})`,
+    ([database = '']) => ({ kind: 'cancelRestore', database: bare(database) }),
+  ],
   [
     `SHOW SNAPSHOT ON (${id}) WHERE SNAPSHOT ?= ?(${text})`,
-    ([repository = '', name = '']) => ({ kind: 'showSnapshot', repository: bare(repository), name: bare(name) }),
+    ([repository = '', name = '']) => ({
+      kind: 'showSnapshot',
+      repository: bare(repository),
+      name: bare(name),
+    }),
   ],
   [
     `DROP SNAPSHOT (${id}) ON (${id})( FORCE)?`,
@@ -144,7 +173,10 @@ const renamed = (list: string) =>
   });
 
 /** null for a statement about something else. */
-export function parseBackupStatement(sql: string, release: string): BackupStatement | BackupQuestion | null {
+export function parseBackupStatement(
+  sql: string,
+  release: string,
+): BackupStatement | BackupQuestion | null {
   for (const [pattern, make, since] of compiled) {
     const match = isAtLeast(release, since) ? pattern.exec(sql) : null;
     if (match !== null) return make(match.slice(1));

@@ -82,7 +82,10 @@ export function alterBackups(
       finished: now(),
       status: '[COMMON_ERROR, msg: user cancelled]',
     };
-    return { ...state, backups: backups.map(one => (one === running ? { ...cancelled, counts_at: null } : one)) };
+    return {
+      ...state,
+      backups: backups.map(one => (one === running ? { ...cancelled, counts_at: null } : one)),
+    };
   }
   const { name, repository, timeout } = statement;
   repositoryOf(state, repository);
@@ -127,32 +130,50 @@ export const isRunning = ({ state }: { readonly state: string }): boolean =>
 export type Uploads = ReadonlyMap<number, string | null>;
 
 /** Writes the files of every backup whose time has come. The leader does it in the place of the BEs too. */
-export async function upload(fe: FrontendProcess, state: ClusterState, leader: string): Promise<Uploads> {
+export async function upload(
+  fe: FrontendProcess,
+  state: ClusterState,
+  leader: string,
+): Promise<Uploads> {
   const done = new Map<number, string | null>();
   for (const backup of state.backups ?? []) {
     const isLast = backup.state === 'UPLOAD_INFO' && backup.info_on === leader;
     if (!isLast && (backup.state !== 'UPLOADING' || now() - backup.created <= uploadMs)) continue;
     const repository = repositoryOf(state, backup.repository);
-    const files = isBucket(repository) ? (isLast ? infoFiles : tabletFiles)(snapshotOf(fe, backup)) : {};
+    const files = isBucket(repository)
+      ? (isLast ? infoFiles : tabletFiles)(snapshotOf(fe, backup))
+      : {};
     let refusal: string | null = null;
     for (const [name, text] of Object.entries(files))
-      refusal ??= await writeObject(fe, repository, `${snapshotFolder(repository, backup.name)}${name}`, text);
+      refusal ??= await writeObject(
+        fe,
+        repository,
+        `${snapshotFolder(repository, backup.name)}${name}`,
+        text,
+      );
     done.set(backup.id, refusal);
   }
   return done;
 }
 
-const snapshotOf = ({ config }: FrontendProcess, { name, database, created, kept, views }: Backup): Snapshot => ({
+const snapshotOf = (
+  { config }: FrontendProcess,
+  { name, database, created, kept, views }: Backup,
+): Snapshot => ({
   name,
   database,
   timestamp: stampOf(created),
   meta: JSON.stringify({ tables: kept, views } satisfies Meta),
-  tables: kept.map(({ table: { rows }, ...one }) => ({ ...one, data: rows.length > 0 ? JSON.stringify(rows) : null })),
+  tables: kept.map(({ table: { rows }, ...one }) => ({
+    ...one,
+    data: rows.length > 0 ? JSON.stringify(rows) : null,
+  })),
   encoding: /-Dfile\.encoding=UTF-8/.test(config.javaOptions) ? 'UTF-8' : 'ASCII',
 });
 
 /** `2026-12-24-01-00-00-123` */
-const stampOf = (ms: number): string => new Date(ms).toISOString().replaceAll(/[T:.]/g, '-').replace('Z', '');
+const stampOf = (ms: number): string =>
+  new Date(ms).toISOString().replaceAll(/[T:.]/g, '-').replace('Z', '');
 
 /**
  * Runs one round of the leader's work on backups. One that fails goes on counting in the metrics of this FE.
@@ -162,10 +183,15 @@ export function runBackups(state: ClusterState, leader: string, uploads: Uploads
   if (state.backups === undefined) return state;
   const next = (backup: Backup): Backup => {
     const refusal = uploads.get(backup.id);
-    const moved = { ...backup, state: STATES[(STATES as readonly string[]).indexOf(backup.state) + 1] ?? backup.state };
+    const moved = {
+      ...backup,
+      state: STATES[(STATES as readonly string[]).indexOf(backup.state) + 1] ?? backup.state,
+    };
     switch (backup.state) {
       case 'PENDING':
-        return now() - backup.created < lookMs ? backup : withSnapshot(state, { ...moved, counts_at: leader });
+        return now() - backup.created < lookMs
+          ? backup
+          : withSnapshot(state, { ...moved, counts_at: leader });
       case 'UPLOADING':
         return refusal === null ? moved : { ...backup, task_error: refusal ?? backup.task_error };
       case 'SAVE_META':
@@ -184,7 +210,12 @@ function withSnapshot(state: ClusterState, backup: Backup): Backup {
   const there = definedTables(state).flatMap(one => (one.database === database ? [one.table] : []));
   const gone = tables.find(table => !there.includes(table));
   if (gone !== undefined)
-    return { ...backup, state: 'CANCELLED', finished: now(), status: `[NOT_FOUND, msg: table ${gone} does not exist]` };
+    return {
+      ...backup,
+      state: 'CANCELLED',
+      finished: now(),
+      status: `[NOT_FOUND, msg: table ${gone} does not exist]`,
+    };
   const kept = tables.map((name): KeptTable => {
     const partition = partitionOf(state, { database, table: name });
     const table = state.databases?.[database]?.[name] ?? {
@@ -201,9 +232,16 @@ function withSnapshot(state: ClusterState, backup: Backup): Backup {
 }
 
 /** Returns the columns UnfinishedTasks, Progress and TaskErrMsg of a job with one task. */
-export function taskColumns(job: Pick<Backup, 'id' | 'task_error'>, isUnfinished: boolean): readonly string[] {
+export function taskColumns(
+  job: Pick<Backup, 'id' | 'task_error'>,
+  isUnfinished: boolean,
+): readonly string[] {
   const task = job.id + 1;
-  return [isUnfinished ? `${task}=10001` : '', '', job.task_error === '' ? '' : `[${task}: ${job.task_error}]`];
+  return [
+    isUnfinished ? `${task}=10001` : '',
+    '',
+    job.task_error === '' ? '' : `[${task}: ${job.task_error}]`,
+  ];
 }
 
 interface Viewer {
@@ -216,10 +254,13 @@ export function backupRows(state: ClusterState, by: Viewer, database: string | n
   const all = (state.backups ?? []).filter(one => database === null || one.database === database);
   const last = [...new Map(all.map(one => [one.database, one])).values()];
   const time = (ms: number | null): string => (ms === null ? 'NULL' : timeIn(by.time_zone, ms));
-  const maySee = (one: Backup) => one.tables.every(table => mayExport(state, by.user, { ...one, table }));
+  const maySee = (one: Backup) =>
+    one.tables.every(table => mayExport(state, by.user, { ...one, table }));
   return {
     columns: [
-      ...'JobId SnapshotName DbName State BackupObjs CreateTime SnapshotFinishedTime UploadFinishedTime'.split(' '),
+      ...'JobId SnapshotName DbName State BackupObjs CreateTime SnapshotFinishedTime UploadFinishedTime'.split(
+        ' ',
+      ),
       ...'FinishedTime UnfinishedTasks Progress TaskErrMsg Status Timeout'.split(' '),
     ],
     rows: last.every(maySee)
@@ -248,16 +289,28 @@ export async function snapshotRows(
   { repository: of, name }: { readonly repository: string; readonly name: string },
 ): Promise<Table> {
   const repository = repositoryOf(state, of);
-  const own = state.backups?.find(one => one.repository === of && one.name === name && one.state === 'FINISHED');
-  const [timestamp] = isBucket(repository) ? await stampsIn(fe, repository, name) : [own && stampOf(own.created)];
+  const own = state.backups?.find(
+    one => one.repository === of && one.name === name && one.state === 'FINISHED',
+  );
+  const [timestamp] = isBucket(repository)
+    ? await stampsIn(fe, repository, name)
+    : [own && stampOf(own.created)];
   return {
     columns: ['Snapshot', 'Timestamp', 'Status'],
     rows: [[name, timestamp ?? '', timestamp === undefined ? 'ERROR: no snapshot' : 'OK']],
   };
 }
 
-async function stampsIn(fe: FrontendProcess, repository: Repository, snapshot: string): Promise<string[]> {
-  const names = await listObjects(fe, repository, `${snapshotFolder(repository, snapshot)}__info_`).catch(() => []);
+async function stampsIn(
+  fe: FrontendProcess,
+  repository: Repository,
+  snapshot: string,
+): Promise<string[]> {
+  const names = await listObjects(
+    fe,
+    repository,
+    `${snapshotFolder(repository, snapshot)}__info_`,
+  ).catch(() => []);
   return names.flatMap(name => /__info_([\d-]+)\./.exec(name)?.[1] ?? []);
 }
 
@@ -270,7 +323,8 @@ export async function dropSnapshot(
   const repository = repositoryOf(state, of);
   const backup = state.backups?.find(one => one.repository === of && one.name === name);
   // The real text is not known.
-  if (backup?.state !== 'FINISHED' && !force) throw new SqlError(`Snapshot '${name}' is not known. Use FORCE`);
+  if (backup?.state !== 'FINISHED' && !force)
+    throw new SqlError(`Snapshot '${name}' is not known. Use FORCE`);
   if (!isBucket(repository)) return;
   // `__info` comes first in the order of names.
   for (const file of await listObjects(fe, repository, snapshotFolder(repository, name)))
@@ -280,7 +334,12 @@ export async function dropSnapshot(
 /** Rows of SHOW PROC '/tasks' (TasksProcDir.java), for the tasks that the stand-in has. */
 export function taskRows({ backups = [], restores = [] }: ClusterState): Table {
   const jobs = [...backups, ...restores];
-  const tasks = { MAKE_SNAPSHOT: 'SNAPSHOTING', UPLOAD: 'UPLOADING', DOWNLOAD: 'DOWNLOADING', MOVE: 'COMMITTING' };
+  const tasks = {
+    MAKE_SNAPSHOT: 'SNAPSHOTING',
+    UPLOAD: 'UPLOADING',
+    DOWNLOAD: 'DOWNLOADING',
+    MOVE: 'COMMITTING',
+  };
   const row = (type: string, states: readonly string[]) => [
     type,
     '0',
@@ -288,6 +347,9 @@ export function taskRows({ backups = [], restores = [] }: ClusterState): Table {
   ];
   return {
     columns: ['TaskType', 'FailedNum', 'TotalNum'],
-    rows: [...Object.entries(tasks).map(([type, state]) => row(type, [state])), row('Total', Object.values(tasks))],
+    rows: [
+      ...Object.entries(tasks).map(([type, state]) => row(type, [state])),
+      row('Total', Object.values(tasks)),
+    ],
   };
 }

@@ -10,7 +10,11 @@ import { SqlError } from './sql-error.ts';
 const limits = { connectMs: scaled(5000, 1500), answerMs: scaled(5000, 1500) };
 
 /** Returns null for a BE that does not exist or does not run, which is no error. */
-async function ask(fe: FrontendProcess, id: string, question: ConfigQuestion): Promise<ConfigAnswer | null> {
+async function ask(
+  fe: FrontendProcess,
+  id: string,
+  question: ConfigQuestion,
+): Promise<ConfigAnswer | null> {
   const be = fe.replication.state?.backends.find(one => String(one.id) === id && one.alive);
   if (be === undefined) return null;
   const target = { host: be.host, port: be.heartbeat_port, from: fe.me.host };
@@ -18,10 +22,17 @@ async function ask(fe: FrontendProcess, id: string, question: ConfigQuestion): P
 }
 
 /** Rows of information_schema.be_configs. */
-export async function beValueRows(fe: FrontendProcess, id: string | null, names: readonly string[]): Promise<Table> {
+export async function beValueRows(
+  fe: FrontendProcess,
+  id: string | null,
+  names: readonly string[],
+): Promise<Table> {
   const ids = id === null ? (fe.replication.state?.backends ?? []).map(be => String(be.id)) : [id];
   const answers = await Promise.all(ids.map(one => ask(fe, one, { names, set: {} })));
-  return { columns: ['NAME', 'VALUE'], rows: answers.flatMap(answer => Object.entries(answer?.values ?? {})) };
+  return {
+    columns: ['NAME', 'VALUE'],
+    rows: answers.flatMap(answer => Object.entries(answer?.values ?? {})),
+  };
 }
 
 /** Its rows of settings that can change, and that have one of these names or another value than their default. */
@@ -31,7 +42,9 @@ export async function runningBeRows(fe: FrontendProcess, names: readonly string[
     const answer = await ask(fe, String(id), { names: mutableSettings('be', release), set: {} });
     return Object.entries(answer?.values ?? {}).flatMap(([name, value]) => {
       const byDefault = settingDefault('be', name, release) ?? '';
-      return value !== byDefault || names.includes(name) ? [[String(id), name, value, byDefault]] : [];
+      return value !== byDefault || names.includes(name)
+        ? [[String(id), name, value, byDefault]]
+        : [];
     });
   });
   return { columns: ['BE_ID', 'NAME', 'VALUE', 'DEFAULT'], rows: (await Promise.all(rows)).flat() };
@@ -51,7 +64,12 @@ export async function beMetricRows(fe: FrontendProcess, names: readonly string[]
 }
 
 /** An UPDATE of information_schema.be_configs. */
-export async function setBeValue(fe: FrontendProcess, id: string, name: string, value: string): Promise<void> {
+export async function setBeValue(
+  fe: FrontendProcess,
+  id: string,
+  name: string,
+  value: string,
+): Promise<void> {
   const answer = await ask(fe, id, { names: [], set: { [name]: value } });
   if (answer?.refused != null) throw new SqlError(answer.refused, 5609, '22000');
 }

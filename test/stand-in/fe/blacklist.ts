@@ -8,21 +8,33 @@ const added = new Map<number, number>();
 
 export type BlacklistStatement =
   | { readonly kind: 'showBlacklist'; readonly type: Backend['kind'] }
-  | { readonly kind: 'addToBlacklist' | 'removeFromBlacklist'; readonly type: Backend['kind']; readonly id: number };
+  | {
+      readonly kind: 'addToBlacklist' | 'removeFromBlacklist';
+      readonly type: Backend['kind'];
+      readonly id: number;
+    };
 
 export const isBlacklisted = (id: number): boolean => added.has(id);
 
 /** The stand-in adds no entries by itself. Throws SqlError for an unknown id. */
-export function onBlacklist({ backends }: ClusterState, statement: BlacklistStatement, zone: string): Table | null {
+export function onBlacklist(
+  { backends }: ClusterState,
+  statement: BlacklistStatement,
+  zone: string,
+): Table | null {
   const { type } = statement;
   const exists = (id: number): boolean => backends.some(be => be.id === id && be.kind === type);
   if (statement.kind === 'showBlacklist') {
     return {
       columns: [
         type === 'backend' ? 'BackendId' : 'ComputeNodeId',
-        ...'AddBlackListType LostConnectionTime LostConnectionNumberInPeriod CheckTimePeriod(s)'.split(' '),
+        ...'AddBlackListType LostConnectionTime LostConnectionNumberInPeriod CheckTimePeriod(s)'.split(
+          ' ',
+        ),
       ],
-      rows: [...added].flatMap(([id, at]) => (exists(id) ? [[String(id), 'MANUAL', timeIn(zone, at), '0', '5']] : [])),
+      rows: [...added].flatMap(([id, at]) =>
+        exists(id) ? [[String(id), 'MANUAL', timeIn(zone, at), '0', '5']] : [],
+      ),
     };
   }
   if (!exists(statement.id)) throw new SqlError(`Not found ${type}: ${statement.id}`);

@@ -26,9 +26,18 @@ export const askBucket = (
 ): Promise<HttpAnswer> => send(fe, folder, { method, key: `${placeOf(folder).base}${name}`, body });
 
 /** Returns the names of the first thousand objects below the folder that begin so. Rejects as `askBucket` does. */
-export async function listObjects(fe: FrontendProcess, folder: BucketFolder, prefix: string): Promise<string[]> {
+export async function listObjects(
+  fe: FrontendProcess,
+  folder: BucketFolder,
+  prefix: string,
+): Promise<string[]> {
   const { base } = placeOf(folder);
-  const { body } = await send(fe, folder, { method: 'GET', key: '', prefix: `${base}${prefix}`, body: '' });
+  const { body } = await send(fe, folder, {
+    method: 'GET',
+    key: '',
+    prefix: `${base}${prefix}`,
+    body: '',
+  });
   const keys = [...body.matchAll(/<Key>([^<]*)<\/Key>/g)].map(([, key = '']) => key);
   return keys.map(key => `${prefix}${key.slice(key.lastIndexOf(prefix) + prefix.length)}`);
 }
@@ -51,9 +60,17 @@ async function send(
   const { params } = folder;
   const { bucket } = placeOf(folder);
   const { 'aws.s3.access_key': access_key = '', 'aws.s3.secret_key': secret_key = '' } = params;
-  const object = { bucket, ...asked, region: params['aws.s3.region'] || 'us-east-1', access_key, secret_key };
+  const object = {
+    bucket,
+    ...asked,
+    region: params['aws.s3.region'] || 'us-east-1',
+    access_key,
+    secret_key,
+  };
   const endpoint = params['aws.s3.endpoint'] || 'amazonaws.com';
-  const { hostname, port } = new URL(/^https?:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`);
+  const { hostname, port } = new URL(
+    /^https?:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`,
+  );
   if (isIP(hostname) === 0) throw new Error(`${hostname}: Name or service not known`);
   if (!isNear(hostname, addressOf(fe.me.host))) throw new Error('Connect timed out');
   const target = { host: hostname, port: Number(port || 80), from: fe.me.host };

@@ -13,7 +13,11 @@ export interface Sender {
 
 /** A statement about users, rights, views, groups or variables. It brings what it does. */
 export type CatalogStatement =
-  | { readonly kind: 'askCatalog'; readonly need: Need; readonly answer: (state: ClusterState, by: Sender) => Table }
+  | {
+      readonly kind: 'askCatalog';
+      readonly need: Need;
+      readonly answer: (state: ClusterState, by: Sender) => Table;
+    }
   | {
       readonly kind: 'changeCatalog';
       readonly need: Need;
@@ -27,13 +31,19 @@ export type CatalogRule = readonly [
   make: (groups: readonly (string | undefined)[], release: string) => CatalogStatement,
 ];
 
-export const asks = (need: Need, answer: (state: ClusterState, by: Sender) => Table): CatalogStatement => ({
+export const asks = (
+  need: Need,
+  answer: (state: ClusterState, by: Sender) => Table,
+): CatalogStatement => ({
   kind: 'askCatalog',
   need,
   answer,
 });
 
-export const changes = (need: Need, change: (state: ClusterState, by: Sender) => ClusterState): CatalogStatement => ({
+export const changes = (
+  need: Need,
+  change: (state: ClusterState, by: Sender) => ClusterState,
+): CatalogStatement => ({
   kind: 'changeCatalog',
   need,
   change,
@@ -45,7 +55,8 @@ export const NAME = '(?:`[^`]+`|\\w+)';
 export const TABLE = `(${NAME})\\.(${NAME})`;
 
 /** Returns a name or a text without its quotes. */
-export const plain = (word = ''): string => (/^[`'"]/.test(word) ? word.slice(1, -1).replaceAll(/\\(.)/g, '$1') : word);
+export const plain = (word = ''): string =>
+  /^[`'"]/.test(word) ? word.slice(1, -1).replaceAll(/\\(.)/g, '$1') : word;
 
 /** Reads `'key' = 'value', …`. */
 export const propertiesIn = (list = ''): Record<string, string> =>
@@ -57,4 +68,7 @@ export const propertiesIn = (list = ''): Record<string, string> =>
   );
 
 /** @param columns separated by blanks */
-export const table = (columns: string, rows: Table['rows']): Table => ({ columns: columns.split(' '), rows });
+export const table = (columns: string, rows: Table['rows']): Table => ({
+  columns: columns.split(' '),
+  rows,
+});

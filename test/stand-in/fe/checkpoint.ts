@@ -38,7 +38,10 @@ function releaseOfWorker({ release, config, me }: FrontendProcess, state: Cluste
   const others = state.frontends.flatMap(({ name, alive, version }) =>
     alive && name !== me.name && version !== null ? version.replace(/-[^-]*$/, '') : [],
   );
-  return others.reduce((newest, other) => (isAtLeast(newest, other) ? newest : other), others[0] ?? release);
+  return others.reduce(
+    (newest, other) => (isAtLeast(newest, other) ? newest : other),
+    others[0] ?? release,
+  );
 }
 
 /** ALTER SYSTEM CREATE IMAGE only asks for images: one FE writes them later, and the leader copies them to all. */
@@ -78,7 +81,12 @@ async function push(
   image: Image,
   hosts: readonly string[],
 ): Promise<readonly string[]> {
-  const told = await tell(fe, hosts, { kind: 'image', cluster_id: fe.me.cluster_id, image, folders });
+  const told = await tell(fe, hosts, {
+    kind: 'image',
+    cluster_id: fe.me.cluster_id,
+    image,
+    folders,
+  });
   const failed = told.filter(({ code }) => code !== null).map(({ host }) => host);
   const count = `totally ${hosts.length} nodes, push successful ${hosts.length - failed.length} nodes`;
   fe.log(

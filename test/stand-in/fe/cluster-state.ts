@@ -151,15 +151,29 @@ export const emptyState: ClusterState = {
   altering_until: 0,
 };
 
-export function foundedBy(name: string, host: string, editLogPort: number, run_mode: RunMode): ClusterState {
+export function foundedBy(
+  name: string,
+  host: string,
+  editLogPort: number,
+  run_mode: RunMode,
+): ClusterState {
   const root: User = { password_hash: '', roles: ['root'], default_roles: ['root'], grants: [] };
-  const state = addFrontend({ ...emptyState, run_mode, users: { root } }, name, host, editLogPort, 'FOLLOWER');
+  const state = addFrontend(
+    { ...emptyState, run_mode, users: { root } },
+    name,
+    host,
+    editLogPort,
+    'FOLLOWER',
+  );
   return { ...state, frontends: state.frontends.map(fe => ({ ...fe, joined: true })) };
 }
 
 export const withRootHash = (state: ClusterState, password_hash: string): ClusterState => ({
   ...state,
-  users: { ...state.users, root: { roles: [], default_roles: [], grants: [], ...state.users['root'], password_hash } },
+  users: {
+    ...state.users,
+    root: { roles: [], default_roles: [], grants: [], ...state.users['root'], password_hash },
+  },
 });
 
 export function addFrontend(

@@ -4,18 +4,29 @@ import type { Table } from './rows.ts';
 import { SqlError } from './sql-error.ts';
 import type { WrittenTable } from './written-tables.ts';
 
-const membersOf = (state: ClusterState, database: string, group: string): [string, WrittenTable][] =>
-  Object.entries(state.databases?.[database] ?? {}).filter(([, one]) => one.properties?.['colocate_with'] === group);
+const membersOf = (
+  state: ClusterState,
+  database: string,
+  group: string,
+): [string, WrittenTable][] =>
+  Object.entries(state.databases?.[database] ?? {}).filter(
+    ([, one]) => one.properties?.['colocate_with'] === group,
+  );
 
 /** Rows of SHOW PROC '/colocation_group' (ColocateTableIndex.getInfos). */
 export function colocationRows(state: ClusterState): Table {
   const rows = Object.entries(state.databases ?? {}).flatMap(([database, tables]) => {
     const databaseId = FIRST_DATABASE + databasesOf(state).indexOf(database);
-    const groups = new Set(Object.values(tables).flatMap(one => one.properties?.['colocate_with'] || []));
+    const groups = new Set(
+      Object.values(tables).flatMap(one => one.properties?.['colocate_with'] || []),
+    );
     return [...groups].map(group => {
       const members = membersOf(state, database, group);
       const first = members[0]?.[1];
-      const [ids, names] = [members.map(([, { id }]) => id).join(', '), members.map(([name]) => name).join(', ')];
+      const [ids, names] = [
+        members.map(([, { id }]) => id).join(', '),
+        members.map(([name]) => name).join(', '),
+      ];
       return [
         `${databaseId}.${first?.id}`,
         `${databaseId}_${group}`,
@@ -28,7 +39,8 @@ export function colocationRows(state: ClusterState): Table {
       ];
     });
   });
-  const columns = 'GroupId GroupName TableIds TableNames BucketsNum ReplicationNum DistCols IsStable';
+  const columns =
+    'GroupId GroupName TableIds TableNames BucketsNum ReplicationNum DistCols IsStable';
   return { columns: columns.split(' '), rows: rows.map(row => row.map(String)) };
 }
 
@@ -37,7 +49,10 @@ export function bucketRows({ databases = {} }: ClusterState, groupId: number): T
   const first = Object.values(databases)
     .flatMap(tables => Object.values(tables))
     .filter(({ id }) => id === groupId);
-  return { columns: ['BucketIndex', 'BackendIds'], rows: first.map(({ backends }) => ['0', backends.join(', ')]) };
+  return {
+    columns: ['BucketIndex', 'BackendIds'],
+    rows: first.map(({ backends }) => ['0', backends.join(', ')]),
+  };
 }
 
 /** Throws SqlError if the table cannot join this group (ColocateTableIndex.modifyTableColocate). */

@@ -15,7 +15,8 @@ const addedTo = ({ databases }: ClusterState, { database, table }: Place): reado
 
 /** Rows of DESC for a table or a view. Whatever columns it was created with, it has only `id` of them. */
 export function columnRows(state: ClusterState, of: Place): Table {
-  if (!databasesOf(state).includes(of.database)) throw analyzing(`Unknown database '${of.database}'`);
+  if (!databasesOf(state).includes(of.database))
+    throw analyzing(`Unknown database '${of.database}'`);
   if (!isThere(state, of.database, of.table)) throw analyzing(`Unknown table '${of.table}'`);
   return {
     columns: ['Field', 'Type', 'Null', 'Key', 'Default', 'Extra'],
@@ -40,7 +41,10 @@ export const countRows = (
   parts: readonly { readonly part: string; readonly database: string; readonly table: string }[],
 ): Table => ({
   columns: ['part', 'found'],
-  rows: parts.map(({ part, database, table }) => [part, String(rowsOf(state, database, table).length)]),
+  rows: parts.map(({ part, database, table }) => [
+    part,
+    String(rowsOf(state, database, table).length),
+  ]),
 });
 
 const rowsOf = ({ databases }: ClusterState, database: string, table: string): readonly number[] =>

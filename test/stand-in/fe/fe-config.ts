@@ -1,5 +1,9 @@
 import { confValueKind, knownConfKeys } from '#compiler/releases/known-settings.ts';
-import { isMutableSetting, mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
+import {
+  isMutableSetting,
+  mutableSettings,
+  settingDefault,
+} from '#compiler/releases/live-settings.ts';
 import type { Log } from '../process/log.ts';
 import { isAtLeast } from '../process/release.ts';
 import { likePattern } from './like-pattern.ts';
@@ -27,7 +31,12 @@ const known: Readonly<Record<string, Key>> = {
   enable_auth_check: { type: 'boolean', value: 'true' },
   enable_http_auth: { type: 'boolean', value: 'false', mutable: true, since: '4.1.3' },
   enable_https: { type: 'boolean', value: 'false', since: '4.0.0' },
-  enable_storage_volume_access_check: { type: 'boolean', value: 'true', mutable: true, since: '4.1.2' },
+  enable_storage_volume_access_check: {
+    type: 'boolean',
+    value: 'true',
+    mutable: true,
+    since: '4.1.2',
+  },
   heartbeat_timeout_second: { type: 'int', value: '5', mutable: true },
   http_port: { type: 'int', value: '8030' },
   https_port: { type: 'int', value: '8443', since: '4.0.0' },
@@ -47,7 +56,12 @@ const known: Readonly<Record<string, Key>> = {
   ssl_keystore_location: { type: 'String', value: '', since: '3.4.1' },
   ssl_keystore_password: { type: 'String', value: '', since: '3.4.1' },
   tablet_sched_checker_interval_seconds: { type: 'int', value: '20' },
-  tablet_sched_disable_balance: { type: 'boolean', value: 'false', mutable: true, alias: 'disable_balance' },
+  tablet_sched_disable_balance: {
+    type: 'boolean',
+    value: 'false',
+    mutable: true,
+    alias: 'disable_balance',
+  },
   tablet_sched_disable_colocate_balance: {
     type: 'boolean',
     value: 'false',
@@ -55,9 +69,19 @@ const known: Readonly<Record<string, Key>> = {
     alias: 'disable_colocate_balance',
   },
   tablet_sched_disable_colocate_overall_balance: { type: 'boolean', value: 'true', mutable: true },
-  tablet_sched_max_balancing_tablets: { type: 'int', value: '500', mutable: true, alias: 'max_balancing_tablets' },
+  tablet_sched_max_balancing_tablets: {
+    type: 'int',
+    value: '500',
+    mutable: true,
+    alias: 'max_balancing_tablets',
+  },
   max_routine_load_batch_size: { type: 'long', value: '4294967296', mutable: true },
-  tablet_sched_max_scheduling_tablets: { type: 'int', value: '10000', mutable: true, alias: 'max_scheduling_tablets' },
+  tablet_sched_max_scheduling_tablets: {
+    type: 'int',
+    value: '10000',
+    mutable: true,
+    alias: 'max_scheduling_tablets',
+  },
   tablet_sched_repair_delay_factor_second: {
     type: 'long',
     value: '60',
@@ -77,9 +101,14 @@ const others = (release: string): (readonly [string, Key])[] =>
   });
 
 /** The keys of this conf file that an FE has, and reads only at its start. A real FE also lists those without a line. */
-const writtenAndFixed = (conf: ReadonlyMap<string, string>, release: string): (readonly [string, Key])[] =>
+const writtenAndFixed = (
+  conf: ReadonlyMap<string, string>,
+  release: string,
+): (readonly [string, Key])[] =>
   [...conf.keys()].flatMap(name =>
-    Object.hasOwn(known, name) || isMutableSetting('fe', name, release) || !knownConfKeys.fe_conf.has(name)
+    Object.hasOwn(known, name) ||
+    isMutableSetting('fe', name, release) ||
+    !knownConfKeys.fe_conf.has(name)
       ? []
       : [[name, { type: 'String', value: '' }]],
   );
@@ -108,12 +137,15 @@ export class FeConfig {
   constructor(conf: ReadonlyMap<string, string>, release: string, log: Log) {
     this.#log = log;
     this.#known = [
-      ...Object.entries(known).filter(([, { since }]) => since === undefined || isAtLeast(release, since)),
+      ...Object.entries(known).filter(
+        ([, { since }]) => since === undefined || isAtLeast(release, since),
+      ),
       ...others(release),
       ...writtenAndFixed(conf, release),
     ];
     for (const [name, { value, alias, type }] of this.#known) {
-      const written = conf.get(name) ?? (alias === undefined ? undefined : conf.get(alias)) ?? value;
+      const written =
+        conf.get(name) ?? (alias === undefined ? undefined : conf.get(alias)) ?? value;
       if (/^(?:int|long|short)$/.test(type) && !/^-?\d+$/.test(written)) {
         throw new BadValue(`java.lang.NumberFormatException: For input string: "${written}"`);
       }
@@ -149,7 +181,8 @@ export class FeConfig {
     const entry = this.#known.find(([name, { alias }]) => name === key || alias === key);
     if (entry === undefined || !entry[1].mutable) return false;
     const [name, { type }] = entry;
-    if (/^(?:int|long|short)$/.test(type) && !/^-?\d+$/.test(value)) throw new BadValue(`For input string: "${value}"`);
+    if (/^(?:int|long|short)$/.test(type) && !/^-?\d+$/.test(value))
+      throw new BadValue(`For input string: "${value}"`);
     refuseInvalid(name, value);
     this.#values.set(name, type === 'boolean' ? String(value.toLowerCase() === 'true') : value);
     this.#log('INFO', `set config ${key} to ${value}`, 'ConfigBase.setMutableConfig():357');

@@ -12,12 +12,17 @@ const readMs = scaled(300_000, 5000);
  * Sends a statement to the leader over rpc_port, and waits until this FE has replayed the change. Without a leader it
  * asks the last known one, and fails or hangs as that host does.
  */
-export async function forwardToLeader(fe: FrontendProcess, by: Asker, sql: string): Promise<Result> {
+export async function forwardToLeader(
+  fe: FrontendProcess,
+  by: Asker,
+  sql: string,
+): Promise<Result> {
   const limit = Date.now() + readMs;
   for (;;) {
     const answer = await ask(fe, { kind: 'forward', cluster_id: fe.me.cluster_id, by, sql });
     if ('refused' in answer) throw new SqlError('Internal error processing forward');
-    if ('error' in answer) throw new SqlError(answer.error.message, answer.error.code, answer.error.state);
+    if ('error' in answer)
+      throw new SqlError(answer.error.message, answer.error.code, answer.error.state);
     if ('result' in answer) {
       await replayed(fe, answer.journal_index, limit);
       return answer.result;

@@ -19,4 +19,5 @@ export interface FrontendProcess {
 }
 
 /** Names one run of an FE: a restart gives another name. */
-export const processOf = ({ me, started_at }: FrontendProcess): string => `${me.name} ${started_at}`;
+export const processOf = ({ me, started_at }: FrontendProcess): string =>
+  `${me.name} ${started_at}`;

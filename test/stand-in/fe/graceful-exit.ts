@@ -19,13 +19,18 @@ export const isExiting = (): boolean => isBegun;
  */
 export async function exitGracefully(fe: FrontendProcess, closeIdle: () => number): Promise<never> {
   const begun = Date.now();
-  const followers = fe.replication.state?.frontends.filter(other => other.role === 'FOLLOWER') ?? [];
+  const followers =
+    fe.replication.state?.frontends.filter(other => other.role === 'FOLLOWER') ?? [];
   const alive = followers.filter(other => other.alive || other.name === fe.me.name).length;
   if (
     alive - 1 < majorityOf(followers.length) ||
     !endsGracefully(fe.release, fe.replication.isLeader ? 'leader' : 'other')
   ) {
-    fe.log('INFO', 'The current number of FEs that are alive cannot match graceful exit condition', PLACE);
+    fe.log(
+      'INFO',
+      'The current number of FEs that are alive cannot match graceful exit condition',
+      PLACE,
+    );
     process.exit(255);
   }
   fe.log('INFO', 'start to handle graceful exit', PLACE);

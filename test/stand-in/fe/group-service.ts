@@ -19,11 +19,14 @@ export interface Group {
 export function serveGroupRequest(socket: Socket, group: Group, afterTransfer: () => void): void {
   socket.write('\0');
   socket.once('data', async chunk => {
-    const [, name] = /^4\|PALO_JOURNAL_GROUP\|-2147483648\|TMASTER\|([^|]+)\|\d+\|false\n$/.exec(`${chunk}`) ?? [];
+    const [, name] =
+      /^4\|PALO_JOURNAL_GROUP\|-2147483648\|TMASTER\|([^|]+)\|\d+\|false\n$/.exec(`${chunk}`) ?? [];
     const refuse = (why: string) => void socket.end(`${HEADER}|GRFAIL|${why}\n`);
     if (name === undefined) return void socket.destroy();
     if (!group.isLeader)
-      return refuse('(JE 18.3.20) GroupService operation can only be performed at master|IS_REPLICA');
+      return refuse(
+        '(JE 18.3.20) GroupService operation can only be performed at master|IS_REPLICA',
+      );
     if (!(await group.transferTo(name)))
       return refuse(
         `java.lang.IllegalArgumentException: Node '${name}' is not currently an active member of the group|DEFAULT`,

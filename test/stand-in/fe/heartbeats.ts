@@ -28,11 +28,14 @@ interface Failure {
   readonly silent?: boolean;
 }
 
-const isSilence = (error: unknown): boolean => ['ETIMEDOUT', 'ESOCKETTIMEDOUT', 'EHOSTUNREACH'].includes(codeOf(error));
+const isSilence = (error: unknown): boolean =>
+  ['ETIMEDOUT', 'ESOCKETTIMEDOUT', 'EHOSTUNREACH'].includes(codeOf(error));
 
 /** The leader asks every FE and BE once per period and writes the result. It also moves tablets and runs jobs. */
 export async function keepHeartbeats(fe: FrontendProcess): Promise<void> {
-  const beatsPerCheck = Math.ceil(Number(fe.config.get('tablet_sched_checker_interval_seconds')) / 5);
+  const beatsPerCheck = Math.ceil(
+    Number(fe.config.get('tablet_sched_checker_interval_seconds')) / 5,
+  );
   let checked: readonly number[] = [];
   for (let round = 1; ; round += 1) {
     const begun = Date.now();
@@ -50,7 +53,9 @@ async function beat(fe: FrontendProcess, repaired: readonly number[]): Promise<v
   const { state } = fe.replication;
   if (state === null) return;
   const [frontends, backends] = await Promise.all([
-    Promise.all(state.frontends.map(async other => [other.name, await askFrontend(fe, other)] as const)),
+    Promise.all(
+      state.frontends.map(async other => [other.name, await askFrontend(fe, other)] as const),
+    ),
     Promise.all(state.backends.map(async be => [be.id, await askBackend(fe, be)] as const)),
   ]);
   const seen = new Map<string | number, Seen | Failure>([...frontends, ...backends]);
@@ -61,7 +66,12 @@ async function beat(fe: FrontendProcess, repaired: readonly number[]): Promise<v
     // A real job pauses only if a task begins meanwhile, which a short recovery does not wait for.
     const loaded = fe.config.isOn('disable_load_job')
       ? moved
-      : runRoutineLoads(moved, processOf(fe), topics, Number(fe.config.get('max_routine_load_batch_size')));
+      : runRoutineLoads(
+          moved,
+          processOf(fe),
+          topics,
+          Number(fe.config.get('max_routine_load_batch_size')),
+        );
     return runRestores(runBackups(loaded, processOf(fe), uploads), downloads);
   });
 }
@@ -69,22 +79,39 @@ async function beat(fe: FrontendProcess, repaired: readonly number[]): Promise<v
 const isGone = (be: Backend): boolean =>
   !be.alive && be.last_heartbeat !== null && now() - be.last_heartbeat > repairDelayMs;
 
-function record(state: ClusterState, seen: ReadonlyMap<string | number, Seen | Failure>): ClusterState {
+function record(
+  state: ClusterState,
+  seen: ReadonlyMap<string | number, Seen | Failure>,
+): ClusterState {
   return {
     ...state,
     frontends: state.frontends.map(fe => merged(fe, seen.get(fe.name))),
-    backends: state.backends.map(be => merged(be, seen.get(be.id))).map(be => ({ ...be, gone: isGone(be) })),
+    backends: state.backends
+      .map(be => merged(be, seen.get(be.id)))
+      .map(be => ({ ...be, gone: isGone(be) })),
   };
 }
 
 /** Applies the result of a heartbeat. A failure counts only after the tolerated misses. */
-function merged<Node extends Frontend | Backend>(node: Node, seen: Seen | Failure | undefined): Node {
+function merged<Node extends Frontend | Backend>(
+  node: Node,
+  seen: Seen | Failure | undefined,
+): Node {
   if (seen === undefined) return node;
   if (!('failure' in seen)) {
-    return { ...node, ...seen, alive: true, error: '', missed: 0, silent: false, last_heartbeat: now() };
+    return {
+      ...node,
+      ...seen,
+      alive: true,
+      error: '',
+      missed: 0,
+      silent: false,
+      last_heartbeat: now(),
+    };
   }
   const { failure, silent = false } = seen;
-  if (node.missed < tolerated && failure !== SHUTTING_DOWN) return { ...node, missed: node.missed + 1, silent };
+  if (node.missed < tolerated && failure !== SHUTTING_DOWN)
+    return { ...node, missed: node.missed + 1, silent };
   return { ...node, alive: false, error: failure, silent };
 }
 
@@ -105,7 +132,10 @@ async function askFrontend(fe: FrontendProcess, other: Frontend): Promise<Seen |
     };
   } catch (error) {
     // 3.3.15 really says this if nobody answers, so the ErrMsg of an FE explains nothing.
-    return { failure: 'Cannot invoke "String.length()" because "s" is null', silent: isSilence(error) };
+    return {
+      failure: 'Cannot invoke "String.length()" because "s" is null',
+      silent: isSilence(error),
+    };
   }
 }
 
@@ -136,13 +166,18 @@ export async function askBackend(fe: FrontendProcess, be: Backend): Promise<Seen
   };
   try {
     const target = { host: be.host, port: be.heartbeat_port, from: fe.me.host };
-    const answer = await askJsonLines<HeartbeatAnswer>(target, question, { connectMs: limitMs, answerMs: limitMs });
+    const answer = await askJsonLines<HeartbeatAnswer>(target, question, {
+      connectMs: limitMs,
+      answerMs: limitMs,
+    });
     if ('error' in answer) return { failure: answer.error };
     const { start_time, empty, ...rest } = answer;
     // Uses the BE's own clock, but never goes back (ComputeNode.handleHbResponse).
     const last_start_time = Math.max(start_time, be.last_start_time ?? 0);
     const lost =
-      last_start_time === be.last_start_time ? 0 : be.disks.filter(({ path }) => empty.includes(path)).length;
+      last_start_time === be.last_start_time
+        ? 0
+        : be.disks.filter(({ path }) => empty.includes(path)).length;
     return {
       ...rest,
       last_start_time,

@@ -24,8 +24,11 @@ export async function answerTransaction(
   verb: string,
   { headers }: IncomingMessage,
 ): Promise<string> {
-  const [label = '', database = '', table = ''] = ['label', 'db', 'table'].map(name => headers[name]?.toString());
-  const isMeant = (one: PreparedTransaction): boolean => one.label === label && one.database === database;
+  const [label = '', database = '', table = ''] = ['label', 'db', 'table'].map(name =>
+    headers[name]?.toString(),
+  );
+  const isMeant = (one: PreparedTransaction): boolean =>
+    one.label === label && one.database === database;
   if (verb === 'rollback' && fe.replication.state?.prepared?.some(isMeant) !== true) {
     const Message = `class com.starrocks.common.StarRocksException: No transaction found with db[${database}] and label[${label}]`;
     return JSON.stringify({ Status: 'FAILED', Message });
@@ -34,22 +37,41 @@ export async function answerTransaction(
     const others = (state.prepared ?? []).filter(one => !isMeant(one));
     return {
       ...state,
-      prepared: verb === 'prepare' ? [...others, { id, label, database, table, time: now() }] : others,
+      prepared:
+        verb === 'prepare' ? [...others, { id, label, database, table, time: now() }] : others,
     };
   });
   return JSON.stringify({ Label: label, Status: 'OK', Message: '' }, null, 2);
 }
 
 /** The values of SHOW PROC '/transactions/…/running'. Its age passes at the speed of the stand-in. */
-export function transactionRow({ id, label, time }: PreparedTransaction, zone: string): (string | number)[] {
+export function transactionRow(
+  { id, label, time }: PreparedTransaction,
+  zone: string,
+): (string | number)[] {
   const began = timeIn(zone, now() - (now() - time) / scaled(1));
   const times = [began, began, 'NULL', 'NULL', 'NULL'];
-  return [id, label, 'BE: 127.0.0.1', 'PREPARED', 'BACKEND_STREAMING', ...times, '', 0, '[]', 600_000, 86_400_000, ''];
+  return [
+    id,
+    label,
+    'BE: 127.0.0.1',
+    'PREPARED',
+    'BACKEND_STREAMING',
+    ...times,
+    '',
+    0,
+    '[]',
+    600_000,
+    86_400_000,
+    '',
+  ];
 }
 
 /** ColocateTableBalancer.isSystemStable */
 function movesColocated({ backends }: ClusterState, config: FeConfig): boolean {
-  const quietMs = scaled(1000 * Number(config.get('tablet_sched_colocate_balance_wait_system_stable_time_s')));
+  const quietMs = scaled(
+    1000 * Number(config.get('tablet_sched_colocate_balance_wait_system_stable_time_s')),
+  );
   const isQuiet = backends.every(({ last_start_time }) => now() - (last_start_time ?? 0) > quietMs);
   return isQuiet && !config.isOn('tablet_sched_disable_colocate_balance');
 }
@@ -59,7 +81,8 @@ export function tablesHeldOn(state: ClusterState, config: FeConfig, be: Backend)
   if (!be.decommissioned) return [];
   return Object.entries(state.databases ?? {}).flatMap(([database, tables]) =>
     Object.entries(tables).flatMap(([name, table]) => {
-      const isWritten = state.prepared?.some(one => one.database === database && one.table === name) === true;
+      const isWritten =
+        state.prepared?.some(one => one.database === database && one.table === name) === true;
       const waits = Boolean(table.properties?.['colocate_with']) && !movesColocated(state, config);
       return table.backends.includes(be.id) && (isWritten || waits) ? table : [];
     }),

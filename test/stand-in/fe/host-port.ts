@@ -11,20 +11,28 @@ export interface HostPort {
 }
 
 /** NetUtils.resolveHostInfoFromHostPort; before 3.3, StarRocks cuts at every colon. The port is '' if there is none. */
-export function splitHostPort(text: string, release: string): readonly [host: string, port: string] {
+export function splitHostPort(
+  text: string,
+  release: string,
+): readonly [host: string, port: string] {
   const form = isAtLeast(release, '3.3.0') ? /^(?:\[(.*)\]|(.*)):([^:]*)$/ : /^()([^:]*):([^:]*)$/;
   const [, inBrackets, plain = '', port = ''] = form.exec(text) ?? [];
   return [inBrackets || plain, port];
 }
 
 /** NetUtils.getHostPortInAccessibleFormat */
-export const hostPortText = (host: string, port: number): string => `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+export const hostPortText = (host: string, port: number): string =>
+  `${isIPv6(host) ? `[${host}]` : host}:${port}`;
 
 /**
  * `host:port` of a statement. An FE that runs by address makes one of a name, and one by name keeps it
  * (SystemInfoService.validateHostAndPort).
  */
-export async function readHostPort(text: string, release: string, byName = false): Promise<HostPort> {
+export async function readHostPort(
+  text: string,
+  release: string,
+  byName = false,
+): Promise<HostPort> {
   const [host, port] = splitHostPort(text.trim(), release);
   if (port === '') throw analyzing(`Invalid host port: ${text}`);
   if (host === '') throw analyzing('Host is null');
@@ -41,7 +49,10 @@ async function address(host: string): Promise<string> {
   try {
     return (await lookup(host, 4)).address;
   } catch (error) {
-    const why = codeOf(error) === 'EAI_AGAIN' ? 'Temporary failure in name resolution' : 'Name or service not known';
+    const why =
+      codeOf(error) === 'EAI_AGAIN'
+        ? 'Temporary failure in name resolution'
+        : 'Name or service not known';
     throw analyzing(`Unknown host: ${host}: ${why}`);
   }
 }

@@ -27,26 +27,42 @@ export async function serveHttp(fe: FrontendProcess): Promise<void> {
   for (const address of fe.addresses) {
     const server = createServer(async (request, response) => {
       if (request.url?.startsWith('/api/show_meta_info')) await reachFrontends(fe);
-      const verb = /^\/api\/transaction\/(begin|load|prepare|rollback)$/.exec(request.url ?? '')?.[1];
-      send(response, verb === undefined ? reply(fe, request, metrics) : await transaction(fe, verb, request));
+      const verb = /^\/api\/transaction\/(begin|load|prepare|rollback)$/.exec(
+        request.url ?? '',
+      )?.[1];
+      send(
+        response,
+        verb === undefined ? reply(fe, request, metrics) : await transaction(fe, verb, request),
+      );
     });
     // An FE never asks for the body of a load.
     server.on('checkContinue', (request, response) => server.emit('request', request, response));
     server.keepAliveTimeout = 0;
-    await listen(server as unknown as Parameters<typeof listen>[0], fe.config.port('http_port'), address);
+    await listen(
+      server as unknown as Parameters<typeof listen>[0],
+      fe.config.port('http_port'),
+      address,
+    );
   }
 }
 
 function send(response: ServerResponse, { status, type, body, headers }: Reply): void {
   response.sendDate = false;
-  response.writeHead(status, { 'content-length': Buffer.byteLength(body), ...headers, 'content-type': type });
+  response.writeHead(status, {
+    'content-length': Buffer.byteLength(body),
+    ...headers,
+    'content-type': type,
+  });
   response.end(body);
 }
 
 function reply(fe: FrontendProcess, request: IncomingMessage, metrics: () => string): Reply {
   const url = new URL(request.url ?? '/', 'http://fe');
   const from = request.socket.remoteAddress ?? '';
-  if (/^\/(api\/|metrics$)/.test(url.pathname) && !mayProbe(fe, request, url.searchParams.get('token')))
+  if (
+    /^\/(api\/|metrics$)/.test(url.pathname) &&
+    !mayProbe(fe, request, url.searchParams.get('token'))
+  )
     return NO_LOGIN;
   if (loadRequest(request) !== null) return redirect(fe, request);
   switch (url.pathname) {
@@ -73,7 +89,12 @@ function reply(fe: FrontendProcess, request: IncomingMessage, metrics: () => str
 
 /** Other FEs show the cluster's token. Everybody else must log in, if this release asks for that. */
 function mayProbe(fe: FrontendProcess, request: IncomingMessage, token: string | null): boolean {
-  if (!fe.config.isOn('enable_http_auth') || !probesAskForLogin(fe.release) || token === fe.version.token) return true;
+  if (
+    !fe.config.isOn('enable_http_auth') ||
+    !probesAskForLogin(fe.release) ||
+    token === fe.version.token
+  )
+    return true;
   return mayLogIn(fe, basicLogin(request));
 }
 
@@ -89,7 +110,11 @@ function redirect(fe: FrontendProcess, request: IncomingMessage): Reply {
   if (!mayLogIn(fe, basicLogin(request))) return NO_LOGIN;
   const failed = (why: string): Reply => {
     const Message = `class com.starrocks.common.DdlException: ${why}`;
-    return { status: 200, type: 'application/json', body: JSON.stringify({ Status: 'FAILED', Message }) };
+    return {
+      status: 200,
+      type: 'application/json',
+      body: JSON.stringify({ Status: 'FAILED', Message }),
+    };
   };
   if (request.headers.expect === undefined) return failed('There is no 100-continue header');
   const node = coordinator(fe);
@@ -99,10 +124,19 @@ function redirect(fe: FrontendProcess, request: IncomingMessage): Reply {
 }
 
 /** TransactionLoadAction.java */
-async function transaction(fe: FrontendProcess, verb: string, request: IncomingMessage): Promise<Reply> {
+async function transaction(
+  fe: FrontendProcess,
+  verb: string,
+  request: IncomingMessage,
+): Promise<Reply> {
   if (!mayLogIn(fe, basicLogin(request))) return NO_LOGIN;
   const { isLeader, leader } = fe.replication;
-  if (isLeader) return { status: 200, type: 'application/json', body: await answerTransaction(fe, verb, request) };
+  if (isLeader)
+    return {
+      status: 200,
+      type: 'application/json',
+      body: await answerTransaction(fe, verb, request),
+    };
   const location = `http://${hostPort(leader?.host ?? '', fe.config.port('http_port'))}${request.url}`;
   return { status: 307, type: 'text/html', body: '', headers: { location } };
 }
@@ -153,20 +187,33 @@ function forMembers(fe: FrontendProcess, url: URL, from: string): Reply {
     return { status: 400, type: 'text/html', body: 'invalid client host.' };
   }
   const { cluster_id, token, run_mode } = fe.version;
-  if (url.pathname === '/version') return { status: 200, type: 'text/html', body: fe.metadata.versionText() };
-  const folders = url.searchParams.get('subdir') === `/${STARMGR}` ? [STARMGR] : imageFolders(fe.release);
+  if (url.pathname === '/version')
+    return { status: 200, type: 'text/html', body: fe.metadata.versionText() };
+  const folders =
+    url.searchParams.get('subdir') === `/${STARMGR}` ? [STARMGR] : imageFolders(fe.release);
   const image = fe.metadata.newestImage(folders);
-  if (url.pathname === '/image') return { status: 200, type: 'text/html', body: image?.release ?? '' };
+  if (url.pathname === '/image')
+    return { status: 200, type: 'text/html', body: image?.release ?? '' };
   if (url.pathname === '/info') {
-    const body = JSON.stringify({ clusterID: Number(cluster_id), imageSeq: image?.index ?? 0, editsSeq: 0 });
+    const body = JSON.stringify({
+      clusterID: Number(cluster_id),
+      imageSeq: image?.index ?? 0,
+      editsSeq: 0,
+    });
     return { status: 200, type: 'application/json', body };
   }
   if (url.pathname === '/check') {
     const headers = { cluster_id, token, run_mode };
     return { status: 200, type: 'text/html', body: '', headers };
   }
-  const { host, port } = Object.fromEntries(url.searchParams) as { readonly host?: string; readonly port?: string };
-  const found = frontends.find(other => other.host === host && String(other.edit_log_port) === port);
-  const headers = found === undefined ? { role: 'UNKNOWN' } : { role: found.role, name: found.name };
+  const { host, port } = Object.fromEntries(url.searchParams) as {
+    readonly host?: string;
+    readonly port?: string;
+  };
+  const found = frontends.find(
+    other => other.host === host && String(other.edit_log_port) === port,
+  );
+  const headers =
+    found === undefined ? { role: 'UNKNOWN' } : { role: found.role, name: found.name };
   return { status: 200, type: 'text/html', body: '', headers };
 }

@@ -12,11 +12,20 @@ function shownSize(number: string, unit: string): string {
 }
 
 /** Throws SqlError for a query or an INSERT that the SQL blacklist has (StmtExecutor.java, SqlBlackList.java). */
-export function refuseIfBlacklisted({ sql_blacklist: patterns = [] }: ClusterState, sql: string): void {
+export function refuseIfBlacklisted(
+  { sql_blacklist: patterns = [] }: ClusterState,
+  sql: string,
+): void {
   const text = sql.trim().toLowerCase().replace(/\s+/g, ' ');
-  const id = /^(select|insert) /.test(text) ? patterns.findIndex(pattern => new RegExp(pattern).test(text)) : -1;
+  const id = /^(select|insert) /.test(text)
+    ? patterns.findIndex(pattern => new RegExp(pattern).test(text))
+    : -1;
   if (id >= 0)
-    throw new SqlError(`Access denied; This sql is in blacklist (id: ${id}), please contact your admin`, 5202, '42000');
+    throw new SqlError(
+      `Access denied; This sql is in blacklist (id: ${id}), please contact your admin`,
+      5202,
+      '42000',
+    );
 }
 
 /** Quotas are kept and shown, and refuse nothing. */
@@ -26,9 +35,14 @@ export const LIMIT_RULES: readonly CatalogRule[] = [
     ([name, size = '', unit = '', replicas]) =>
       changes(onSystem('ALTER'), state => {
         const database = plain(name);
-        if (!databasesOf(state).includes(database)) throw new SqlError(`Unknown database '${database}'`, 5501, '3F000');
-        const quota = replicas === undefined ? { DATA: shownSize(size, unit) } : { REPLICA: replicas };
-        return { ...state, quotas: { ...state.quotas, [database]: { ...state.quotas?.[database], ...quota } } };
+        if (!databasesOf(state).includes(database))
+          throw new SqlError(`Unknown database '${database}'`, 5501, '3F000');
+        const quota =
+          replicas === undefined ? { DATA: shownSize(size, unit) } : { REPLICA: replicas };
+        return {
+          ...state,
+          quotas: { ...state.quotas, [database]: { ...state.quotas?.[database], ...quota } },
+        };
       }),
   ],
   [

@@ -1,4 +1,12 @@
-const files = ['log', 'warn.log', 'audit.log', 'dump.log', 'big_query.log', 'profile.log', 'features.log'];
+const files = [
+  'log',
+  'warn.log',
+  'audit.log',
+  'dump.log',
+  'big_query.log',
+  'profile.log',
+  'features.log',
+];
 
 /** An FE prints its logging configuration at every start, before any line of its log: about a hundred lines of XML. */
 export function log4jXml(home: string): string {
@@ -18,7 +26,8 @@ export function log4jXml(home: string): string {
     '    </RollingFile>',
   ]);
   const loggers = ['audit', 'dump', 'big_query', 'profile', 'org.apache.kafka'].map(
-    name => `    <Logger name="${name}" level="${name === 'audit' ? 'ERROR' : 'WARN'}" additivity="false"/>`,
+    name =>
+      `    <Logger name="${name}" level="${name === 'audit' ? 'ERROR' : 'WARN'}" additivity="false"/>`,
   );
   return [
     '=====',

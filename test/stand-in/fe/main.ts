@@ -40,7 +40,11 @@ const begun = Date.now();
 const home = process.env['STARROCKS_HOME'] ?? process.cwd();
 const release = readRelease(`${home}/lib`);
 const { values } = parseArgs({
-  options: { helper: { type: 'string' }, host_type: { type: 'string' }, logconsole: { type: 'boolean' } },
+  options: {
+    helper: { type: 'string' },
+    host_type: { type: 'string' },
+    logconsole: { type: 'boolean' },
+  },
 });
 // log4j has only the console until fe.conf is read.
 let output: Output = 'console';
@@ -96,7 +100,11 @@ function readHelpers(text: string | undefined): readonly Address[] {
   });
 }
 
-async function identityOf(metadata: Metadata, host: string, config: FeConfig): Promise<StartIdentity> {
+async function identityOf(
+  metadata: Metadata,
+  host: string,
+  config: FeConfig,
+): Promise<StartIdentity> {
   const helpers = readHelpers(values.helper);
   const self = {
     host,
@@ -106,7 +114,8 @@ async function identityOf(metadata: Metadata, host: string, config: FeConfig): P
   };
   try {
     const role = config.isOn('bdbje_reset_election_group') ? metadata.readRole() : null;
-    if (role?.role === 'OBSERVER') throw new StartRefusal('Current node is not in the electable_nodes list. will exit');
+    if (role?.role === 'OBSERVER')
+      throw new StartRefusal('Current node is not in the electable_nodes list. will exit');
     if (role?.name.startsWith(`${host}_`) === false)
       metadata.writeRole({ ...role, name: newName(host, self.edit_log_port) });
     return await startIdentity({ metadata, release, self, helpers, log });
@@ -156,15 +165,21 @@ function ownName(conf: ReadonlyMap<string, string>): Own {
   const address = addressIn(conf.get('priority_networks') || addressOf(hostname()));
   if (address === undefined) return exit('fail to get localhost by priority_networks');
   const host = nameOf(address);
-  if (addressOf(host) !== address) return exit('Fail to find right address to start fe by using fqdn');
-  log('INFO', `Use FQDN init local addr, FQDN: ${host}, IP: ${address}`, 'FrontendOptions.initAddrUseFqdn():227');
+  if (addressOf(host) !== address)
+    return exit('Fail to find right address to start fe by using fqdn');
+  log(
+    'INFO',
+    `Use FQDN init local addr, FQDN: ${host}, IP: ${address}`,
+    'FrontendOptions.initAddrUseFqdn():227',
+  );
   return { host, address };
 }
 
 /** NodeMgr.checkCurrentNodeExist: it was registered in the other mode, or by another name. */
 function refuseOtherHost(me: Identity, { state }: Replication): void {
   const row = state?.frontends.find(({ name }) => name === me.name);
-  if (row !== undefined && row.host !== me.host) exit('current node is not added to the cluster, will exit');
+  if (row !== undefined && row.host !== me.host)
+    exit('current node is not added to the cluster, will exit');
 }
 
 const CASE_SETTING = 'enable_table_name_case_insensitive';
@@ -173,7 +188,10 @@ const ignoresTableCase = (conf: ReadonlyMap<string, string>): boolean =>
   isAtLeast(release, '4.0.0') && conf.get(CASE_SETTING)?.toLowerCase() === 'true';
 
 /** GlobalStateMgr.checkCaseInsensitive: only a leader compares. */
-function refuseOtherTableCase(conf: ReadonlyMap<string, string>, { isLeader, state }: Replication): void {
+function refuseOtherTableCase(
+  conf: ReadonlyMap<string, string>,
+  { isLeader, state }: Replication,
+): void {
   const [expected, actual] = [state?.ignores_table_case === true, ignoresTableCase(conf)];
   if (!isLeader || expected === actual) return;
   exit(
@@ -194,22 +212,40 @@ async function main(): Promise<void> {
   checkSpace(metaDir);
   const metadata = new Metadata(metaDir);
   const hasOnlyImage = !metadata.hasJournal() && metadata.rootHashOfFirstImage() !== null;
-  if (hasOnlyImage && conf.get('start_with_incomplete_meta') !== 'true') fail(IMAGE_WITHOUT_JOURNAL);
+  if (hasOnlyImage && conf.get('start_with_incomplete_meta') !== 'true')
+    fail(IMAGE_WITHOUT_JOURNAL);
   const hostType = hostTypeOf(conf, metadata);
   const { host, address } = hostType === 'FQDN' ? ownName(conf) : withAddress(conf);
   // BDB looks up the name of its own address: without an answer, the start hangs here.
-  if (!address.startsWith('127.')) await lookupService(address, config.port('edit_log_port')).catch(() => null);
+  if (!address.startsWith('127.'))
+    await lookupService(address, config.port('edit_log_port')).catch(() => null);
 
   const identity = await identityOf(metadata, host, config);
   const edit_log_port = config.port('edit_log_port');
-  const me: Identity = { ...identity.role, host, edit_log_port, cluster_id: identity.version.cluster_id };
+  const me: Identity = {
+    ...identity.role,
+    host,
+    edit_log_port,
+    cluster_id: identity.version.cluster_id,
+  };
   const addresses = boundAddresses(address);
   const replication = await join(me, identity, { metadata, config, addresses }, conf);
   metadata.writeRole(identity.role, hostType);
   refuseOtherHost(me, replication);
   const audit = openAuditLog(`${home}/log/fe.audit.log`, output);
   const { version } = identity;
-  await run({ release, me, version, addresses, config, metadata, replication, log, audit, started_at: now() });
+  await run({
+    release,
+    me,
+    version,
+    addresses,
+    config,
+    metadata,
+    replication,
+    log,
+    audit,
+    started_at: now(),
+  });
 }
 
 /** Opens the journal, and waits until this FE leads or follows. */
@@ -235,7 +271,14 @@ async function join(
   }
   if (start === 'initialised' && helper === null) refuseForeignJournal(journal, me, hasJournal);
 
-  const replication = new Replication({ me, journal, helper: start === 'joins' ? helper : null, release, log, exit });
+  const replication = new Replication({
+    me,
+    journal,
+    helper: start === 'joins' ? helper : null,
+    release,
+    log,
+    exit,
+  });
   replay(metadata, journal, replication, config);
   replication.onChange(() => refuseOtherTableCase(conf, replication));
   await replication
@@ -243,7 +286,8 @@ async function join(
     .catch(() => exit(`edit_log_port ${me.edit_log_port} is already in use. will exit.`));
   if (config.run_mode === 'shared_data') await openMetaPort(config, addresses, fail);
   if (start === 'initialised' && helper !== null) {
-    const isMember = (): boolean => replication.state?.frontends.some(fe => fe.host === helper.host) === true;
+    const isMember = (): boolean =>
+      replication.state?.frontends.some(fe => fe.host === helper.host) === true;
     await ensureHelper({ ...me, http_port: config.port('http_port') }, helper, isMember, log);
   }
   await untilReady(replication);
@@ -261,15 +305,29 @@ async function run(fe: FrontendProcess): Promise<void> {
 }
 
 /** Loads the newest image, then applies the journal after it, now and at every new entry. */
-function replay(metadata: Metadata, journal: Journal, replication: Replication, config: FeConfig): void {
+function replay(
+  metadata: Metadata,
+  journal: Journal,
+  replication: Replication,
+  config: FeConfig,
+): void {
   const image = metadata.newestImage(imageFolders(release));
   for (const written of [image, journal.entry]) {
-    if (written !== null && !readsMetadataOf(release, written.release)) fail('load meta block 11 failed');
+    if (written !== null && !readsMetadataOf(release, written.release))
+      fail('load meta block 11 failed');
   }
   if (image === null)
-    log('INFO', `image does not exist: ${home}/meta/image/image.0`, 'GlobalStateMgr.loadImage():1490');
+    log(
+      'INFO',
+      `image does not exist: ${home}/meta/image/image.0`,
+      'GlobalStateMgr.loadImage():1490',
+    );
   for (let block = 1; image !== null && block <= 30; block++) {
-    log('INFO', `Success load StarRocks meta block ${block} from image`, 'GlobalStateMgr.loadImage():1580');
+    log(
+      'INFO',
+      `Success load StarRocks meta block ${block} from image`,
+      'GlobalStateMgr.loadImage():1580',
+    );
   }
   log(
     'WARN',
@@ -303,8 +361,16 @@ async function untilReady(replication: Replication): Promise<void> {
 function leaveWhenRemoved(fe: FrontendProcess): void {
   const check = (): void => {
     const { state } = fe.replication;
-    if (fe.me.role !== 'OBSERVER' || state === null || state.frontends.some(other => other.name === fe.me.name)) return;
-    setTimeout(() => exit(`current fe name: ${fe.me.name}, role: ${fe.me.role}, is removed. will exit`), 500);
+    if (
+      fe.me.role !== 'OBSERVER' ||
+      state === null ||
+      state.frontends.some(other => other.name === fe.me.name)
+    )
+      return;
+    setTimeout(
+      () => exit(`current fe name: ${fe.me.name}, role: ${fe.me.role}, is removed. will exit`),
+      500,
+    );
   };
   fe.replication.onChange(check);
   check();

@@ -16,7 +16,10 @@ const lines: readonly (string | Sample)[] = recorded
 
 function readSample(line: string): Sample {
   const [, name = '', labels = '', value = ''] = /^(\w+)(?:\{(.*)\})? (\S+)$/.exec(line) ?? [];
-  const pairs = [...labels.matchAll(/(\w+)="([^"]*)"/g)].map(([, label = '', text = '']) => [label, text]);
+  const pairs = [...labels.matchAll(/(\w+)="([^"]*)"/g)].map(([, label = '', text = '']) => [
+    label,
+    text,
+  ]);
   return { name, labels: Object.fromEntries(pairs), value };
 }
 
@@ -38,11 +41,15 @@ export function feMetrics(fe: FrontendProcess): () => string {
       starrocks_fe_max_tablet_compaction_score: 0,
       starrocks_fe_edit_log_read: read,
       starrocks_fe_connection_total: connections.size,
-      starrocks_fe_unfinished_backup_job: (state?.backups ?? []).filter(one => one.counts_at === processOf(fe)).length,
+      starrocks_fe_unfinished_backup_job: (state?.backups ?? []).filter(
+        one => one.counts_at === processOf(fe),
+      ).length,
     };
     const wanted = wantedValues();
     return `${shown
-      .flatMap(line => (typeof line === 'string' ? [line] : ofThisFe(line, fe, own).map(wanted).map(sampleText)))
+      .flatMap(line =>
+        typeof line === 'string' ? [line] : ofThisFe(line, fe, own).map(wanted).map(sampleText),
+      )
       .join('\n')}\n`;
   };
 }
@@ -62,10 +69,12 @@ function known(state: ClusterState | null, isLeader: boolean): Values {
   const [frontends, nodes] = [state?.frontends ?? [], state?.backends ?? []];
   const backends = nodes.filter(be => be.kind === 'backend');
   const others = nodes.filter(be => be.kind !== 'backend');
-  const { tablets, unhealthy } = state === null ? { tablets: 0, unhealthy: 0 } : countTablets(state);
+  const { tablets, unhealthy } =
+    state === null ? { tablets: 0, unhealthy: 0 } : countTablets(state);
   // StarRocks queues no repair that no BE can take.
   const queued = isLeader && backends.some(hasRoom) ? unhealthy : 0;
-  const alive = (of: readonly { readonly alive: boolean }[]): number => of.filter(one => one.alive).length;
+  const alive = (of: readonly { readonly alive: boolean }[]): number =>
+    of.filter(one => one.alive).length;
   return {
     'fe_node_num total': frontends.length,
     'fe_node_num alive': alive(frontends),
@@ -81,17 +90,28 @@ function known(state: ClusterState | null, isLeader: boolean): Values {
   };
 }
 
-function ofThisFe({ name, labels, value }: Sample, fe: FrontendProcess, own: Values): readonly Sample[] {
+function ofThisFe(
+  { name, labels, value }: Sample,
+  fe: FrontendProcess,
+  own: Values,
+): readonly Sample[] {
   const { isLeader, state } = fe.replication;
   if (labels['type'] === 'is_master') return isLeader ? [{ name, labels, value }] : [];
   if ('backend' in labels) return ofBackends({ name, labels, value }, fe, state?.backends ?? []);
   const key = name === 'node_info' ? `${labels['type']} ${labels['state']}` : name;
-  const number = own[`${key} ${labels['type']}`] ?? own[key] ?? (isLeader || !('is_leader' in labels) ? value : 0);
+  const number =
+    own[`${key} ${labels['type']}`] ??
+    own[key] ??
+    (isLeader || !('is_leader' in labels) ? value : 0);
   return [{ name, labels: leaderLabel(labels, fe), value: number }];
 }
 
 /** The recorded leader had three BEs: its first stands for all that this one has. */
-function ofBackends({ name, labels }: Sample, fe: FrontendProcess, backends: ClusterState['backends']): Sample[] {
+function ofBackends(
+  { name, labels }: Sample,
+  fe: FrontendProcess,
+  backends: ClusterState['backends'],
+): Sample[] {
   if (labels['backend'] !== '10.88.0.11:9050') return [];
   const { isLeader } = fe.replication;
   return backends
@@ -103,7 +123,10 @@ function ofBackends({ name, labels }: Sample, fe: FrontendProcess, backends: Clu
     }));
 }
 
-function leaderLabel(labels: Sample['labels'], { release, replication }: FrontendProcess): Sample['labels'] {
+function leaderLabel(
+  labels: Sample['labels'],
+  { release, replication }: FrontendProcess,
+): Sample['labels'] {
   if (!('is_leader' in labels)) return labels;
   if (showsLeaderInMetrics(release)) return { ...labels, is_leader: String(replication.isLeader) };
   const { is_leader: _recorded, ...others } = labels;

@@ -19,7 +19,9 @@ const rowsOf = ({ databases }: ClusterState, { database, table }: Place): readon
 /** The tables that a stand-in begins with are empty, and their partitions have ids by their names. */
 export const partitionOf = (state: ClusterState, of: Place): Partition =>
   state.databases?.[of.database]?.[of.table]?.partition ?? {
-    id: 100_000 + 10 * createHash('md5').update(`${of.database}.${of.table}`).digest().readUIntBE(0, 3),
+    id:
+      100_000 +
+      10 * createHash('md5').update(`${of.database}.${of.table}`).digest().readUIntBE(0, 3),
     version: 1,
     time: Date.UTC(2026, 0),
   };
@@ -64,8 +66,12 @@ export function storedCounts(
   { restores = [] }: ClusterState,
   parts: readonly (Place & { readonly part: string })[],
 ): Table | null {
-  const recent = restores.filter(({ state, finished }) => state === 'FINISHED' && now() - (finished ?? 0) < renewMs);
+  const recent = restores.filter(
+    ({ state, finished }) => state === 'FINISHED' && now() - (finished ?? 0) < renewMs,
+  );
   const isNew = ({ database, table }: Place): boolean =>
     recent.some(one => one.database === database && one.made.includes(table));
-  return parts.every(isNew) ? { columns: ['part', 'found'], rows: parts.map(({ part }) => [part, '0']) } : null;
+  return parts.every(isNew)
+    ? { columns: ['part', 'found'], rows: parts.map(({ part }) => [part, '0']) }
+    : null;
 }

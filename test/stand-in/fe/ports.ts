@@ -9,12 +9,23 @@ import { serveRpc } from './rpc-server.ts';
 import { serveSql } from './sql-server.ts';
 
 /** Opens the ports of an FE that is ready; calls `fail`, which ends the process, if one is taken. */
-export async function openPorts(fe: FrontendProcess, fail: (message: string) => never): Promise<void> {
+export async function openPorts(
+  fe: FrontendProcess,
+  fail: (message: string) => never,
+): Promise<void> {
   const { config, log, addresses } = fe;
-  await serveRpc(fe).catch(() => fail(`thrift server started failed, port ${config.port('rpc_port')}`));
-  log('INFO', `thrift server started with port ${config.port('rpc_port')}.`, 'FrontendThriftServer.start():69');
+  await serveRpc(fe).catch(() =>
+    fail(`thrift server started failed, port ${config.port('rpc_port')}`),
+  );
+  log(
+    'INFO',
+    `thrift server started with port ${config.port('rpc_port')}.`,
+    'FrontendThriftServer.start():69',
+  );
   await serveHttp(fe).catch(error => fail(`http server started failed: ${String(error)}`));
-  const closeIdle = await serveSql(fe).catch(error => fail(`mysql server started failed: ${String(error)}`));
+  const closeIdle = await serveSql(fe).catch(error =>
+    fail(`mysql server started failed: ${String(error)}`),
+  );
   if (endsGracefully(fe.release, 'other')) {
     process.removeAllListeners('SIGUSR1').on('SIGUSR1', () => void exitGracefully(fe, closeIdle));
   }
@@ -48,5 +59,7 @@ export async function openMetaPort(
 /** Ports that are closed by default. The stand-in speaks neither TLS nor Arrow Flight, but it occupies the ports. */
 function optionalPorts(config: FeConfig): readonly number[] {
   const https = config.isOn('enable_https') ? [config.port('https_port')] : [];
-  return config.port('arrow_flight_port') > 0 ? [...https, config.port('arrow_flight_port')] : https;
+  return config.port('arrow_flight_port') > 0
+    ? [...https, config.port('arrow_flight_port')]
+    : https;
 }

@@ -16,7 +16,10 @@ const onVolume = (volume: string, privilege: string): Need => ({
   all: VOLUMES,
   privileges: [privilege],
 });
-export const onTable = ({ database, table }: { database: string; table: string }, privilege: string): Need => ({
+export const onTable = (
+  { database, table }: { database: string; table: string },
+  privilege: string,
+): Need => ({
   on: `TABLE ${table}`,
   all: `ALL TABLES IN DATABASE ${database}`,
   privileges: [privilege],
@@ -32,12 +35,18 @@ export function authorize(state: ClusterState, name: string, statement: Statemen
 }
 
 /** Lists in information_schema leave out tables on which the user has no right. */
-export const seesTable = (state: ClusterState, name: string, table: { database: string; table: string }): boolean =>
-  may(state, name, 'ANY', onTable(table, 'ANY'));
+export const seesTable = (
+  state: ClusterState,
+  name: string,
+  table: { database: string; table: string },
+): boolean => may(state, name, 'ANY', onTable(table, 'ANY'));
 
 /** SHOW BACKUP asks this for the tables of each job. */
-export const mayExport = (state: ClusterState, name: string, table: { database: string; table: string }): boolean =>
-  may(state, name, 'EXPORT', onTable(table, 'EXPORT'));
+export const mayExport = (
+  state: ClusterState,
+  name: string,
+  table: { database: string; table: string },
+): boolean => may(state, name, 'EXPORT', onTable(table, 'EXPORT'));
 
 /** Everybody else sees no volume at all. */
 export const seesVolumes = (state: ClusterState, name: string): boolean =>
@@ -47,18 +56,24 @@ export const seesVolumes = (state: ClusterState, name: string): boolean =>
 export const activeRoles = (user: User | undefined): readonly string[] => user?.default_roles ?? [];
 
 /** Nobody can grant NODE and GRANT by themselves: they belong to built-in roles (AuthorizationMgr.initBuiltinRoles). */
-function may(state: ClusterState, name: string, privilege: string, { on, all }: Pick<Need, 'on' | 'all'>): boolean {
+function may(
+  state: ClusterState,
+  name: string,
+  privilege: string,
+  { on, all }: Pick<Need, 'on' | 'all'>,
+): boolean {
   const user = state.users[name];
   const roles = activeRoles(user);
   if (roles.includes('root')) return true;
   if (privilege === 'NODE') return roles.includes('cluster_admin');
   if (privilege === 'GRANT' || privilege === 'IMPERSONATE') return roles.includes('user_admin');
   if (roles.includes('db_admin')) return true;
-  const grants = [...(user?.grants ?? []), ...roles.flatMap(role => state.roles[role] ?? [])].map(grant =>
-    grant.replace(/ WITH GRANT OPTION$/, ''),
+  const grants = [...(user?.grants ?? []), ...roles.flatMap(role => state.roles[role] ?? [])].map(
+    grant => grant.replace(/ WITH GRANT OPTION$/, ''),
   );
   const objects = [on, all].filter(object => object !== undefined);
-  if (privilege === 'ANY') return grants.some(grant => objects.some(object => grant.endsWith(` ON ${object}`)));
+  if (privilege === 'ANY')
+    return grants.some(grant => objects.some(object => grant.endsWith(` ON ${object}`)));
   return objects.some(object => grants.includes(`${privilege} ON ${object}`));
 }
 

@@ -11,7 +11,10 @@ import { withTable } from './written-tables.ts';
 export const hasTabletsOnDisk = process.env['STANDIN_TABLETS_ON_DISK'] !== undefined;
 
 /** NodeMgr.resetFrontends. No BE has reported to this leader yet. */
-export function withOnlyFrontend(state: ClusterState, { name, host, edit_log_port }: Identity): ClusterState {
+export function withOnlyFrontend(
+  state: ClusterState,
+  { name, host, edit_log_port }: Identity,
+): ClusterState {
   const alone = addFrontend({ ...state, frontends: [] }, name, host, edit_log_port, 'FOLLOWER');
   return {
     ...alone,
@@ -20,22 +23,36 @@ export function withOnlyFrontend(state: ClusterState, { name, host, edit_log_por
   };
 }
 
-export function tabletOrdersFor({ replication, config }: FrontendProcess, be: Backend): Pick<Heartbeat, 'orders'> {
+export function tabletOrdersFor(
+  { replication, config }: FrontendProcess,
+  be: Backend,
+): Pick<Heartbeat, 'orders'> {
   if (!hasTabletsOnDisk) return {};
   const state = replication.state ?? emptyState;
   const tablets = definedTables(state).flatMap(defined => {
     const written = state.databases?.[defined.database]?.[defined.table];
     if (written?.backends.includes(be.id) !== true) return [];
-    return tabletsOf(state, defined).map(({ id }) => ({ id, table_id: written.id, rows: written.rows }));
+    return tabletsOf(state, defined).map(({ id }) => ({
+      id,
+      table_id: written.id,
+      rows: written.rows,
+    }));
   });
-  return { orders: { tablets, drops_unknown: Number(config.get('tablet_report_drop_tablet_delay_sec')) <= 120 } };
+  return {
+    orders: {
+      tablets,
+      drops_unknown: Number(config.get('tablet_report_drop_tablet_delay_sec')) <= 120,
+    },
+  };
 }
 
-const heldTablets = ({ backends }: ClusterState) => backends.flatMap(({ alive, held = [] }) => (alive ? held : []));
+const heldTablets = ({ backends }: ClusterState) =>
+  backends.flatMap(({ alive, held = [] }) => (alive ? held : []));
 
 /** Returns the version of a replica that its BE has reported; 0 if it has reported none. */
 export const reportedVersion = ({ backends }: ClusterState, be: number, tablet: number): number =>
-  (backends.find(({ id }) => id === be)?.held?.find(({ id }) => id === tablet)?.rows.length ?? -1) + 1;
+  (backends.find(({ id }) => id === be)?.held?.find(({ id }) => id === tablet)?.rows.length ?? -1) +
+  1;
 
 export const RECOVERY_RULES: readonly CatalogRule[] = [
   [
@@ -45,8 +62,9 @@ export const RECOVERY_RULES: readonly CatalogRule[] = [
         withTable(state, { database: plain(database), table: plain(name) }, one => ({
           ...one,
           rows:
-            heldTablets(state).find(({ table_id, rows }) => table_id === one.id && rows.length + 1 === Number(version))
-              ?.rows ?? [],
+            heldTablets(state).find(
+              ({ table_id, rows }) => table_id === one.id && rows.length + 1 === Number(version),
+            )?.rows ?? [],
         })),
       ),
   ],

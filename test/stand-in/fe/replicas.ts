@@ -22,7 +22,12 @@ export const STATISTICS = '_statistics_';
 
 /** More tables of users, without data: `shop.notes=1 shop.tags=2`. `none`: not even the first one, as in a new cluster. */
 const others = [...(process.env['STANDIN_TABLES'] ?? '').matchAll(/([^ .]+)\.(\S+)=(\d+)/g)].map(
-  ([, database = '', table = '', replicas]): Defined => ({ database, table, type: 'OLAP', replicas: Number(replicas) }),
+  ([, database = '', table = '', replicas]): Defined => ({
+    database,
+    table,
+    type: 'OLAP',
+    replicas: Number(replicas),
+  }),
 );
 
 /** A table of a client has an id of its own, and the others have one by their place. */
@@ -71,16 +76,23 @@ export function setReplicas(
 ): ClusterState {
   if (isMain({ database, table })) return { ...state, replication_num: replicas };
   const written = state.databases?.[database]?.[table];
-  if (written === undefined) throw new SqlError(`Getting analyzing error. Detail message: Unknown table '${table}'.`);
+  if (written === undefined)
+    throw new SqlError(`Getting analyzing error. Detail message: Unknown table '${table}'.`);
   if (written.properties?.['colocate_with'])
     throw new SqlError(`table ${table} is colocate table, cannot change replicationNum`);
-  const stay = state.backends.filter(be => written.backends.includes(be.id)).toSorted((a, b) => rank(a) - rank(b));
+  const stay = state.backends
+    .filter(be => written.backends.includes(be.id))
+    .toSorted((a, b) => rank(a) - rank(b));
   const backends = stay.slice(0, replicas).map(({ id }) => id);
-  const tables = { ...state.databases?.[database], [table]: { ...written, backends, replicas, names_replicas: true } };
+  const tables = {
+    ...state.databases?.[database],
+    [table]: { ...written, backends, replicas, names_replicas: true },
+  };
   return { ...state, databases: { ...state.databases, [database]: tables } };
 }
 
-const rank = ({ alive, decommissioned }: Backend): number => Number(!alive) + Number(decommissioned);
+const rank = ({ alive, decommissioned }: Backend): number =>
+  Number(!alive) + Number(decommissioned);
 
 /**
  * Throws SqlError if BEs leave that a table needs (SystemInfoService.decommissionBackend).
@@ -88,15 +100,22 @@ const rank = ({ alive, decommissioned }: Backend): number => Number(!alive) + Nu
  */
 export function checkReplicas(state: ClusterState): void {
   if (state.run_mode === 'shared_data') return;
-  const left = state.backends.filter(be => be.kind === 'backend' && be.alive && !be.decommissioned).length;
-  const wide = definedTables(state).find(({ database, replicas }) => database !== STATISTICS && replicas > left);
+  const left = state.backends.filter(
+    be => be.kind === 'backend' && be.alive && !be.decommissioned,
+  ).length;
+  const wide = definedTables(state).find(
+    ({ database, replicas }) => database !== STATISTICS && replicas > left,
+  );
   if (wide === undefined) return;
   const why = `because the table ${wide.database}.${wide.table} requires ${wide.replicas} replicas.`;
   throw new SqlError(`It will cause insufficient BE number if these BEs are decommissioned ${why}`);
 }
 
 export const databasesOf = (state: ClusterState): readonly string[] => [
-  ...new Set([...definedTables(state).map(({ database }) => database), ...Object.keys(state.databases ?? {})]),
+  ...new Set([
+    ...definedTables(state).map(({ database }) => database),
+    ...Object.keys(state.databases ?? {}),
+  ]),
 ];
 export const FIRST_DATABASE = 10_001;
 const FIRST_TABLE = 9001;
@@ -116,7 +135,8 @@ export function databaseFolder(state: ClusterState, path: string): Table | null 
   const [, databaseId, tableId, end] =
     /^dbs(?:\/(\d+)(?:\/(\d+)(\/(?:temp_)?partitions|\/index_schema))?)?$/.exec(path) ?? [];
   if (path === 'dbs') return databaseRows(state, names, tables);
-  const database = names[Number(databaseId) - FIRST_DATABASE] ?? BUILT_IN.find(([id]) => id === databaseId)?.[1];
+  const database =
+    names[Number(databaseId) - FIRST_DATABASE] ?? BUILT_IN.find(([id]) => id === databaseId)?.[1];
   if (database === undefined) return null;
   if (end === undefined) return tableRows(state, database);
   const table = tables.find((one, at) => tableIdOf(state, one, at) === Number(tableId));
@@ -149,18 +169,32 @@ export function statisticRows(state: ClusterState): Table {
   });
   const none = Array.from({ length: 9 }, () => 0);
   const rows = [...own, ...BUILT_IN.map(([id, name]) => [id, name, ...none])];
-  const sum = none.map((_, column) => rows.reduce((total, row) => total + Number(row[column + 2]), 0));
-  return { columns: columns.split(' '), rows: [...rows, ['Total', rows.length, ...sum]].map(row => row.map(String)) };
+  const sum = none.map((_, column) =>
+    rows.reduce((total, row) => total + Number(row[column + 2]), 0),
+  );
+  return {
+    columns: columns.split(' '),
+    rows: [...rows, ['Total', rows.length, ...sum]].map(row => row.map(String)),
+  };
 }
 
 /** DbsProcDir.java */
-const databaseRows = ({ quotas }: ClusterState, names: readonly string[], tables: readonly Defined[]): Table => ({
+const databaseRows = (
+  { quotas }: ClusterState,
+  names: readonly string[],
+  tables: readonly Defined[],
+): Table => ({
   columns: ['DbId', 'DbName', 'TableNum', 'Quota', 'LastConsistencyCheckTime', 'ReplicaQuota'],
   rows: [
-    ...names.map((name, at) => [FIRST_DATABASE + at, name, tables.filter(({ database }) => database === name).length]),
+    ...names.map((name, at) => [
+      FIRST_DATABASE + at,
+      name,
+      tables.filter(({ database }) => database === name).length,
+    ]),
     ...BUILT_IN,
   ].map(row => {
-    const { DATA = '8388608.000 TB', REPLICA = '9223372036854775807' } = quotas?.[String(row[1])] ?? {};
+    const { DATA = '8388608.000 TB', REPLICA = '9223372036854775807' } =
+      quotas?.[String(row[1])] ?? {};
     return [...row.map(String), DATA, 'NULL', REPLICA];
   }),
 });
@@ -168,17 +202,43 @@ const databaseRows = ({ quotas }: ClusterState, names: readonly string[], tables
 /** TablesProcDir.java */
 const tableRows = (state: ClusterState, name: string): Table => ({
   columns: [
-    ...'TableId TableName IndexNum PartitionColumnName PartitionNum State Type LastConsistencyCheckTime'.split(' '),
+    ...'TableId TableName IndexNum PartitionColumnName PartitionNum State Type LastConsistencyCheckTime'.split(
+      ' ',
+    ),
     ...'ReplicaCount PartitionType StoragePath'.split(' '),
   ],
   rows: [
     ...definedTables(state).flatMap((one, at) => {
-      const row = [tableIdOf(state, one, at), one.table, 1, '', 1, 'NORMAL', one.type, 'NULL', one.replicas];
+      const row = [
+        tableIdOf(state, one, at),
+        one.table,
+        1,
+        '',
+        1,
+        'NORMAL',
+        one.type,
+        'NULL',
+        one.replicas,
+      ];
       return one.database === name ? [[...row, 'UNPARTITIONED', 'NULL'].map(String)] : [];
     }),
     ...(state.views ?? []).flatMap(({ database, table, type }, at) =>
       database === name && type === 'VIEW'
-        ? [[FIRST_VIEW + at, table, 'NULL', 'NULL', 1, 'NULL', type, 'NULL', 0, 'UNPARTITIONED', 'NULL'].map(String)]
+        ? [
+            [
+              FIRST_VIEW + at,
+              table,
+              'NULL',
+              'NULL',
+              1,
+              'NULL',
+              type,
+              'NULL',
+              0,
+              'UNPARTITIONED',
+              'NULL',
+            ].map(String),
+          ]
         : [],
     ),
   ],
@@ -188,7 +248,8 @@ const tableRows = (state: ClusterState, name: string): Table => ({
 function indexRows(state: ClusterState, { database, table }: Defined, id: number): Table {
   const version = state.databases?.[database]?.[table]?.schema_version ?? 0;
   return {
-    columns: 'IndexId IndexName SchemaVersion SchemaHash ShortKeyColumnCount StorageType Keys'.split(' '),
+    columns:
+      'IndexId IndexName SchemaVersion SchemaHash ShortKeyColumnCount StorageType Keys'.split(' '),
     rows: [[id + 1, table, version, 1_908_738_173, 1, 'COLUMN', 'DUP_KEYS(id)'].map(String)],
   };
 }
@@ -196,9 +257,15 @@ function indexRows(state: ClusterState, { database, table }: Defined, id: number
 /** PartitionsProcDir.java */
 const partitionRows = ({ table, replicas }: Defined, version = 2): Table => ({
   columns: [
-    ...'PartitionId PartitionName VisibleVersion VisibleVersionTime VisibleVersionHash State PartitionKey'.split(' '),
-    ...'Range DistributionKey Buckets ReplicationNum StorageMedium CooldownTime LastConsistencyCheckTime'.split(' '),
-    ...'DataSize StorageSize IsInMemory RowCount DataVersion VersionEpoch VersionTxnType TabletBalanced'.split(' '),
+    ...'PartitionId PartitionName VisibleVersion VisibleVersionTime VisibleVersionHash State PartitionKey'.split(
+      ' ',
+    ),
+    ...'Range DistributionKey Buckets ReplicationNum StorageMedium CooldownTime LastConsistencyCheckTime'.split(
+      ' ',
+    ),
+    ...'DataSize StorageSize IsInMemory RowCount DataVersion VersionEpoch VersionTxnType TabletBalanced'.split(
+      ' ',
+    ),
   ],
   rows: [
     [
@@ -244,14 +311,20 @@ export function replicaStatusRows(
   state: ClusterState,
   { database, table, but }: Extract<Statement, { readonly kind: 'replicaStatus' }>,
 ): Table {
-  const defined = definedTables(state).find(one => one.database === database && one.table === table);
+  const defined = definedTables(state).find(
+    one => one.database === database && one.table === table,
+  );
   if (defined?.type !== 'OLAP')
-    throw new SqlError(`Getting analyzing error. Detail message: Table does not exist or is not OLAP table: ${table}.`);
+    throw new SqlError(
+      `Getting analyzing error. Detail message: Table does not exist or is not OLAP table: ${table}.`,
+    );
   const written = state.databases?.[database]?.[table];
   const holders = state.backends.filter(be => be.kind === 'backend').map(({ id }) => id);
   const backends = written?.backends ?? holders.slice(0, defined.replicas);
   const tablet = ownTablet(state, defined);
-  const there = isMain(defined) ? mainTablets(state) : writtenTablets(state, tablet, backends, written?.behind);
+  const there = isMain(defined)
+    ? mainTablets(state)
+    : writtenTablets(state, tablet, backends, written?.behind);
   const tablets = isMain(defined)
     ? Array.from({ length: countTablets(state).tablets }, (_, at) => 20_000 + at)
     : [tablet];
@@ -262,10 +335,15 @@ export function replicaStatusRows(
   });
   return {
     columns: [
-      ...'TabletId ReplicaId BackendId Version LastFailedVersion LastSuccessVersion CommittedVersion'.split(' '),
+      ...'TabletId ReplicaId BackendId Version LastFailedVersion LastSuccessVersion CommittedVersion'.split(
+        ' ',
+      ),
       ...'SchemaHash VersionNum IsBad IsSetBadForce State Status'.split(' '),
     ],
-    rows: [...there.filter(({ status }) => isWanted(status)).map(replicaRow), ...(isWanted('MISSING') ? missing : [])],
+    rows: [
+      ...there.filter(({ status }) => isWanted(status)).map(replicaRow),
+      ...(isWanted('MISSING') ? missing : []),
+    ],
   };
 }
 

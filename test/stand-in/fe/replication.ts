@@ -3,7 +3,13 @@ import type { Log } from '../process/log.ts';
 import { scaled, sleep } from '../process/pace.ts';
 import { isAtLeast } from '../process/release.ts';
 import { askJsonLines, connectJsonLines, listenJsonLines, type Peer } from '../wire/json-lines.ts';
-import { type ClusterState, emptyState, type Frontend, majorityOf, voters } from './cluster-state.ts';
+import {
+  type ClusterState,
+  emptyState,
+  type Frontend,
+  majorityOf,
+  voters,
+} from './cluster-state.ts';
 import { GROUP_HANDSHAKE, serveGroupRequest } from './group-service.ts';
 import { type Entry, isNewer, type Journal, type Position } from './journal.ts';
 
@@ -180,7 +186,11 @@ export class Replication {
         await this.#follow(leader);
         alone = Date.now();
         patience = this.#patience(Math.max(electionMs, scaled(800, 400)));
-      } else if (this.#mayLead() && Date.now() - alone >= patience && (await this.#campaignInTurn())) {
+      } else if (
+        this.#mayLead() &&
+        Date.now() - alone >= patience &&
+        (await this.#campaignInTurn())
+      ) {
         return;
       }
       await this.#pause(scaled(250, 50));
@@ -264,7 +274,10 @@ export class Replication {
     const needed = majorityOf(all.length) - 1;
     const others = all.filter(fe => fe.name !== this.#me.name);
     const granted = others.map(async fe => {
-      const answer = await this.#ask<VoteAnswer>({ host: fe.host, port: fe.edit_log_port }, question);
+      const answer = await this.#ask<VoteAnswer>(
+        { host: fe.host, port: fe.edit_log_port },
+        question,
+      );
       // A late answer must not change the term of a leader that was elected meanwhile.
       if (answer !== null && this.#leading === 'no' && answer.term > this.#journal.vote.term) {
         this.#journal.saveVote({ term: answer.term, candidate: '' });
@@ -295,7 +308,13 @@ export class Replication {
         this.#hear(peer, leader, message as FromLeader);
       });
       const { cluster_id, name, role } = this.#me;
-      peer.send({ kind: 'follow', cluster_id, name, role, term: this.#journal.vote.term } satisfies Question);
+      peer.send({
+        kind: 'follow',
+        cluster_id,
+        name,
+        role,
+        term: this.#journal.vote.term,
+      } satisfies Question);
     });
     if (this.#removed) await this.#pause(scaled(5000, 500));
   }
@@ -320,7 +339,8 @@ export class Replication {
     const { entry } = message;
     if (entry !== undefined) {
       const { position } = this;
-      if (entry.term !== position.term || entry.index !== position.index) this.#journal.append(entry);
+      if (entry.term !== position.term || entry.index !== position.index)
+        this.#journal.append(entry);
       this.#changed();
     }
     peer.send(this.position);
@@ -331,7 +351,8 @@ export class Replication {
   #serve(peer: Peer): void {
     let follower: Follower | null = null;
     peer.onClose(() => {
-      if (follower !== null && this.#followers.get(follower.name) === follower) this.#followers.delete(follower.name);
+      if (follower !== null && this.#followers.get(follower.name) === follower)
+        this.#followers.delete(follower.name);
       this.#wake();
     });
     peer.onMessage(message => {
@@ -371,10 +392,18 @@ export class Replication {
       return this.#dismiss(peer);
     }
     if (role === 'FOLLOWER' && !this.state?.frontends.some(fe => fe.name === name)) {
-      peer.send({ refused: `Node: ${name} is no longer a member of the group` } satisfies FromLeader);
+      peer.send({
+        refused: `Node: ${name} is no longer a member of the group`,
+      } satisfies FromLeader);
       return null;
     }
-    const follower: Follower = { peer, name, role, acked: { term: 0, index: 0 }, heard: Date.now() };
+    const follower: Follower = {
+      peer,
+      name,
+      role,
+      acked: { term: 0, index: 0 },
+      heard: Date.now(),
+    };
     this.#followers.get(name)?.peer.close();
     this.#followers.set(name, follower);
     peer.send(this.#news());
@@ -400,12 +429,14 @@ export class Replication {
 
   /** Counts a follower as a voter once it has the state for the first time. */
   #welcome(follower: Follower): void {
-    const isNew = (state: ClusterState): boolean => state.frontends.some(fe => fe.name === follower.name && !fe.joined);
+    const isNew = (state: ClusterState): boolean =>
+      state.frontends.some(fe => fe.name === follower.name && !fe.joined);
     if (!this.isLeader || this.state === null || !isNew(this.state)) return;
-    const join = (fe: Frontend): Frontend => (fe.name === follower.name ? { ...fe, joined: true } : fe);
-    void this.change(state => (isNew(state) ? { ...state, frontends: state.frontends.map(join) } : state)).catch(
-      () => {},
-    );
+    const join = (fe: Frontend): Frontend =>
+      fe.name === follower.name ? { ...fe, joined: true } : fe;
+    void this.change(state =>
+      isNew(state) ? { ...state, frontends: state.frontends.map(join) } : state,
+    ).catch(() => {});
   }
 
   // ---- leading -------------------------------------------------------------------------------------------------
@@ -415,7 +446,8 @@ export class Replication {
     this.#lostSince = Date.now();
     const beats = setInterval(() => this.#beat(), pingMs);
     const limit = Date.now() + ackMs;
-    while (Date.now() < limit && this.#isElected && !this.#hasMajority()) await this.#pause(scaled(50, 20));
+    while (Date.now() < limit && this.#isElected && !this.#hasMajority())
+      await this.#pause(scaled(50, 20));
     try {
       // Write an entry of the own term first, because only then may a leader treat older entries as settled.
       await this.change(state => ({ ...state }));
@@ -473,7 +505,9 @@ export class Replication {
     if (state === null) return false;
     const all = voters(state);
     const active = this.#active();
-    const present = all.filter(fe => fe.name === this.#me.name || active.some(follower => follower.name === fe.name));
+    const present = all.filter(
+      fe => fe.name === this.#me.name || active.some(follower => follower.name === fe.name),
+    );
     return present.length >= majorityOf(all.length);
   }
 
@@ -483,7 +517,8 @@ export class Replication {
       else follower.peer.send({ term: this.#journal.vote.term } satisfies FromLeader);
     }
     if (this.#hasMajority()) this.#lostSince = Date.now();
-    else if (Date.now() - this.#lostSince > lostMs) this.#giveUp('transfer FE type from LEADER to UNKNOWN. exit');
+    else if (Date.now() - this.#lostSince > lostMs)
+      this.#giveUp('transfer FE type from LEADER to UNKNOWN. exit');
   }
 
   async #write(next: (state: ClusterState, index: number) => ClusterState): Promise<number> {
@@ -511,7 +546,8 @@ export class Replication {
   /** A dropped follower gets no more messages, not even about its removal. It goes on with the state that it has. */
   #dropConnections(state: ClusterState): void {
     for (const follower of this.#followers.values()) {
-      if (follower.role === 'FOLLOWER' && !state.frontends.some(fe => fe.name === follower.name)) follower.peer.close();
+      if (follower.role === 'FOLLOWER' && !state.frontends.some(fe => fe.name === follower.name))
+        follower.peer.close();
     }
   }
 

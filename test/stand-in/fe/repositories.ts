@@ -54,17 +54,24 @@ export function alterRepositories(
   const there = repositories.some(one => one.name === name);
   if (statement.kind === 'dropRepository') {
     if (!there) throw new SqlError('Repository does not exist');
-    if (isUsed(name)) throw new SqlError('Backup or restore job is running on this repository. Can not drop it');
+    if (isUsed(name))
+      throw new SqlError('Backup or restore job is running on this repository. Can not drop it');
     return { ...state, repositories: repositories.filter(one => one.name !== name) };
   }
-  if (there) throw new SqlError(`Failed to create repository: repository with same name already exist: ${name}`);
+  if (there)
+    throw new SqlError(
+      `Failed to create repository: repository with same name already exist: ${name}`,
+    );
   const { location, params } = statement;
   const repository: Repository = { id: state.next_id, name, location, params, created: now() };
   return { ...state, next_id: state.next_id + 1, repositories: [...repositories, repository] };
 }
 
 /** Rows of SHOW REPOSITORIES, without keys. */
-export const repositoryRows = ({ repositories = [] }: ClusterState, time: (ms: number) => string): Table => ({
+export const repositoryRows = (
+  { repositories = [] }: ClusterState,
+  time: (ms: number) => string,
+): Table => ({
   columns: ['RepoId', 'RepoName', 'CreateTime', 'IsReadOnly', 'Location', 'Broker', 'ErrMsg'],
   rows: repositories.map(({ id, name, created, location }) => [
     String(id),

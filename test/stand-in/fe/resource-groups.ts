@@ -1,4 +1,13 @@
-import { asks, type CatalogRule, changes, NAME, plain, propertiesIn, TEXT, table } from './catalog-rule.ts';
+import {
+  asks,
+  type CatalogRule,
+  changes,
+  NAME,
+  plain,
+  propertiesIn,
+  TEXT,
+  table,
+} from './catalog-rule.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { onSystem } from './privileges.ts';
 import { databasesOf } from './replicas.ts';
@@ -36,23 +45,28 @@ const UNSET = {
 };
 const ONLY_VERBOSE = ['cpu_weight', 'exclusive_cpu_cores', 'max_cpu_cores', 'type', 'mem_pool'];
 
-const groupsOf = ({ groups }: ClusterState): Readonly<Record<string, ResourceGroup>> => ({ ...BUILT_IN, ...groups });
+const groupsOf = ({ groups }: ClusterState): Readonly<Record<string, ResourceGroup>> => ({
+  ...BUILT_IN,
+  ...groups,
+});
 
 /** One row for each classifier. */
 function groupRows(state: ClusterState, hidden: readonly string[]): Table {
   const groups = Object.entries(groupsOf(state)).toSorted(([a], [b]) => a.localeCompare(b));
   const rows = groups.flatMap(([name, { properties, classifiers }], at) =>
-    (classifiers.length === 0 ? ['id=0, weight=0.0'] : classifiers.map(rules => `id=1, weight=1.0, ${rules}`)).map(
-      text =>
-        Object.entries({
-          name,
-          id: String(at + 2),
-          ...UNSET,
-          ...properties,
-          classifiers: `(${text})`,
-          mem_pool: 'default_mem_pool',
-          warehouses: '',
-        }).filter(([column]) => !hidden.includes(column)),
+    (classifiers.length === 0
+      ? ['id=0, weight=0.0']
+      : classifiers.map(rules => `id=1, weight=1.0, ${rules}`)
+    ).map(text =>
+      Object.entries({
+        name,
+        id: String(at + 2),
+        ...UNSET,
+        ...properties,
+        classifiers: `(${text})`,
+        mem_pool: 'default_mem_pool',
+        warehouses: '',
+      }).filter(([column]) => !hidden.includes(column)),
     ),
   );
   return table(
@@ -64,9 +78,12 @@ function groupRows(state: ClusterState, hidden: readonly string[]): Table {
 /** ResourceGroupAnalyzer.java */
 function checked(properties: Readonly<Record<string, string>>): Record<string, string> {
   const { mem_limit: memory = '', spill_mem_limit_threshold: spill = '' } = properties;
-  if (spill === '100%') throw analyzing('spill_mem_limit_threshold should range from 0.00(exclude) to 1.00(exclude)');
+  if (spill === '100%')
+    throw analyzing('spill_mem_limit_threshold should range from 0.00(exclude) to 1.00(exclude)');
   if (
-    !Object.entries(properties).some(([key, value]) => /^(cpu_weight|exclusive_cpu)/.test(key) && Number(value) > 0)
+    !Object.entries(properties).some(
+      ([key, value]) => /^(cpu_weight|exclusive_cpu)/.test(key) && Number(value) > 0,
+    )
   ) {
     throw analyzing(
       "Exactly one of 'cpu_weight', 'cpu_weight_percent', 'exclusive_cpu_cores' or 'exclusive_cpu_percent' must be a positive value",
@@ -86,7 +103,9 @@ function classifiersIn(state: ClusterState, list: string | undefined): string[] 
     if (unknown !== undefined) throw analyzing(`Specified database not exists: ${unknown}`);
     return `db='${plain(value)}'`;
   };
-  return (list?.split(/(?<=\))\s*,\s*(?=\()/) ?? []).map(one => [...one.matchAll(RULE)].map(shown).join(', '));
+  return (list?.split(/(?<=\))\s*,\s*(?=\()/) ?? []).map(one =>
+    [...one.matchAll(RULE)].map(shown).join(', '),
+  );
 }
 
 /** A classifier knows its databases by their ids. */
@@ -95,7 +114,10 @@ export const withoutClassified = (state: ClusterState, database: string): Cluste
   groups: Object.fromEntries(
     Object.entries(state.groups ?? {}).map(([name, group]) => {
       const named = new RegExp(`(?<=db='(?:\\w+,)*)${database}(?=[,'])`);
-      return [name, { ...group, classifiers: group.classifiers.map(rules => rules.replace(named, 'unknown')) }];
+      return [
+        name,
+        { ...group, classifiers: group.classifiers.map(rules => rules.replace(named, 'unknown')) },
+      ];
     }),
   ),
 });
@@ -103,7 +125,8 @@ export const withoutClassified = (state: ClusterState, database: string): Cluste
 export const GROUP_RULES: readonly CatalogRule[] = [
   [
     'SHOW( VERBOSE)? RESOURCE GROUPS ALL',
-    ([verbose]) => asks(onSystem(), state => groupRows(state, verbose === undefined ? ONLY_VERBOSE : [])),
+    ([verbose]) =>
+      asks(onSystem(), state => groupRows(state, verbose === undefined ? ONLY_VERBOSE : [])),
   ],
   [
     `(CREATE|ALTER) RESOURCE GROUP (?:IF NOT EXISTS )?(${NAME})(?: (?:TO|ADD) (.+?))?(?: WITH ?(\\(.+))?`,

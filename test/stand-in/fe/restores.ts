@@ -15,7 +15,15 @@ import { afterNewIds, restoredTable, type WrittenTable } from './written-tables.
 type Statement = BackupStatement & { readonly kind: 'restore' };
 
 /** The leader moves a job by one of them in each round. */
-const STATES = ['PENDING', 'SNAPSHOTING', 'DOWNLOAD', 'DOWNLOADING', 'COMMIT', 'COMMITTING', 'FINISHED'] as const;
+const STATES = [
+  'PENDING',
+  'SNAPSHOTING',
+  'DOWNLOAD',
+  'DOWNLOADING',
+  'COMMIT',
+  'COMMITTING',
+  'FINISHED',
+] as const;
 /** The journal lacks the states in which BEs work, so other FEs show the one before. */
 const ON_OTHERS: Readonly<Record<string, string>> = {
   SNAPSHOTING: 'PENDING',
@@ -50,7 +58,11 @@ interface Found {
 }
 
 /** Throws SqlError if the bucket has no such snapshot, or that has no such tables. */
-async function find(fe: FrontendProcess, state: ClusterState, job: Statement | Restore): Promise<Found> {
+async function find(
+  fe: FrontendProcess,
+  state: ClusterState,
+  job: Statement | Restore,
+): Promise<Found> {
   const repository = repositoryOf(state, job.repository);
   const folder = snapshotFolder(repository, job.name);
   const address = `${repository.location}/${folder}`;
@@ -59,26 +71,34 @@ async function find(fe: FrontendProcess, state: ClusterState, job: Statement | R
   );
   const read = async (name: string) => {
     const file = files.find(one => one.startsWith(`${name}.`));
-    if (file !== undefined) return JSON.parse((await askBucket(fe, repository, 'GET', `${folder}${file}`)).body);
+    if (file !== undefined)
+      return JSON.parse((await askBucket(fe, repository, 'GET', `${folder}${file}`)).body);
     throw new SqlError(
       `Failed to get info of snapshot '${job.name}' because: Expected one file with path: ${address}${name}. get: 0. Maybe specified wrong backup timestamp`,
     );
   };
   const named = Object.keys((await read(`__info_${job.timestamp}`)).backup_objects);
   const meta: Meta = await read('__meta');
-  const tables = (job.tables ?? named.map(name => ({ from: name, to: name }))).map(({ from, to }) => {
-    if (!named.includes(from)) throw new SqlError(`Table ${from} does not exist in snapshot ${job.name}`);
-    const table = meta.tables.find(({ name }) => name === from);
-    if (table !== undefined) return { ...table, to };
-    throw new SqlError(
-      'Cannot invoke "com.starrocks.catalog.Table.isSupportBackupRestore()" because "remoteTbl" is null',
-    );
-  });
+  const tables = (job.tables ?? named.map(name => ({ from: name, to: name }))).map(
+    ({ from, to }) => {
+      if (!named.includes(from))
+        throw new SqlError(`Table ${from} does not exist in snapshot ${job.name}`);
+      const table = meta.tables.find(({ name }) => name === from);
+      if (table !== undefined) return { ...table, to };
+      throw new SqlError(
+        'Cannot invoke "com.starrocks.catalog.Table.isSupportBackupRestore()" because "remoteTbl" is null',
+      );
+    },
+  );
   return { address, files, tables, views: job.tables === null ? meta.views : [] };
 }
 
 /** Throws SqlError if the bucket has no such snapshot, or that has no such tables. */
-export async function checkSnapshot(fe: FrontendProcess, state: ClusterState, statement: Statement): Promise<void> {
+export async function checkSnapshot(
+  fe: FrontendProcess,
+  state: ClusterState,
+  statement: Statement,
+): Promise<void> {
   await find(fe, state, statement);
 }
 
@@ -131,7 +151,8 @@ export type Downloads = ReadonlyMap<number, Download>;
 export async function download(fe: FrontendProcess, state: ClusterState): Promise<Downloads> {
   const done = new Map<number, Download>();
   for (const restore of state.restores ?? []) {
-    if (!/^(DOWNLOADING|COMMITTING)$/.test(restore.state) || now() - restore.created <= downloadMs) continue;
+    if (!/^(DOWNLOADING|COMMITTING)$/.test(restore.state) || now() - restore.created <= downloadMs)
+      continue;
     try {
       const found = await find(fe, state, restore);
       const [error] = found.tables.flatMap(table => lostFile(found, table, restore) ?? []);
@@ -144,10 +165,15 @@ export async function download(fe: FrontendProcess, state: ClusterState): Promis
 }
 
 /** Returns what a BE says about a file that the bucket lacks. It misses no `.dcgs_snapshot`. */
-function lostFile({ address, files }: Found, kept: KeptTable, { id, state }: Restore): string | null {
+function lostFile(
+  { address, files }: Found,
+  kept: KeptTable,
+  { id, state }: Restore,
+): string | null {
   const folder = tabletFolder(kept);
   const own = files.filter(name => name.startsWith(`${folder}/`));
-  if (state === 'DOWNLOADING') return own.length === 0 ? `get nothing from remote path: ${address}${folder}` : null;
+  if (state === 'DOWNLOADING')
+    return own.length === 0 ? `get nothing from remote path: ${address}${folder}` : null;
   const local = `/opt/starrocks/be/storage/snapshot/${id}`;
   const end = `,Fail to move dir=${local} tablet id=${id}`;
   if (!own.some(name => name.includes('.hdr.'))) return `fail to find header or meta file${end}`;
@@ -158,7 +184,12 @@ function lostFile({ address, files }: Found, kept: KeptTable, { id, state }: Res
 /** Without its `.dcgs_snapshot`, a table comes back with NULL in each generated column that was added later. */
 function asRead({ files }: Found, kept: KeptTable): WrittenTable {
   const { table } = kept;
-  if (files.some(name => name.startsWith(`${tabletFolder(kept)}/`) && name.includes('.dcgs_snapshot.'))) return table;
+  if (
+    files.some(
+      name => name.startsWith(`${tabletFolder(kept)}/`) && name.includes('.dcgs_snapshot.'),
+    )
+  )
+    return table;
   return { ...table, added: (table.added ?? []).map(column => ({ ...column, has_values: false })) };
 }
 
@@ -178,7 +209,10 @@ export function runRestores(state: ClusterState, downloads: Downloads): ClusterS
     try {
       const { database, replicas } = restore;
       const withCopy = (sum: ClusterState, kept: Found['tables'][number]): ClusterState => {
-        const tables = { ...sum.databases?.[database], [kept.to]: restoredTable(sum, replicas, asRead(read, kept)) };
+        const tables = {
+          ...sum.databases?.[database],
+          [kept.to]: restoredTable(sum, replicas, asRead(read, kept)),
+        };
         return afterNewIds({ ...sum, databases: { ...sum.databases, [database]: tables } });
       };
       changed = withViews(read.tables.reduce(withCopy, changed), database, read.views);
@@ -207,8 +241,12 @@ export function restoreRows(
   const time = (ms: number | null): string => (ms === null ? 'NULL' : timeIn(zone, ms));
   return {
     columns: [
-      ...'JobId Label Timestamp DbName State AllowLoad ReplicationNum RestoreObjs CreateTime'.split(' '),
-      ...'MetaPreparedTime SnapshotFinishedTime DownloadFinishedTime FinishedTime UnfinishedTasks'.split(' '),
+      ...'JobId Label Timestamp DbName State AllowLoad ReplicationNum RestoreObjs CreateTime'.split(
+        ' ',
+      ),
+      ...'MetaPreparedTime SnapshotFinishedTime DownloadFinishedTime FinishedTime UnfinishedTasks'.split(
+        ' ',
+      ),
       ...'Progress TaskErrMsg Status Timeout'.split(' '),
     ],
     rows: last.map(one => {

@@ -1,7 +1,16 @@
 /** Routine loads, with the states and texts of transcripts/4.1/routine-load. The broker is that of lab/kafka.ts. */
 import { now, ownZone, timeIn } from '../process/clock.ts';
 import { httpGet } from '../wire/http-request.ts';
-import { asks, type CatalogRule, changes, NAME, plain, propertiesIn, TABLE, table } from './catalog-rule.ts';
+import {
+  asks,
+  type CatalogRule,
+  changes,
+  NAME,
+  plain,
+  propertiesIn,
+  TABLE,
+  table,
+} from './catalog-rule.ts';
 import { type ClusterState, majorityOf, serves } from './cluster-state.ts';
 import { authorize, onSystem, onTable } from './privileges.ts';
 import type { Table } from './rows.ts';
@@ -37,7 +46,8 @@ export interface RoutineLoad {
 /** The messages of each partition. */
 type Topic = readonly (readonly string[])[];
 
-const reasonText = (code: number, text: string): string => `ErrorReason{errCode = ${code}, msg='${text}'}`;
+const reasonText = (code: number, text: string): string =>
+  `ErrorReason{errCode = ${code}, msg='${text}'}`;
 
 const NO_BACKEND = reasonText(
   4,
@@ -51,7 +61,8 @@ const BAD_ROWS = reasonText(
   102,
   "Current error rows: 1 is more than max error num: 0. Check the 'TrackingSQL' field for detailed information.",
 );
-const BROKER_AWAY = 'failed to check task ready to execute, err: Local: All broker connections are down';
+const BROKER_AWAY =
+  'failed to check task ready to execute, err: Local: All broker connections are down';
 const NO_NEW_DATA = 'there is no new data in kafka, wait for 10 seconds to schedule again';
 
 const withTime = (message: string): string => `[${timeIn(ownZone, now())}] ${message}`;
@@ -66,10 +77,14 @@ const withJob = (state: ClusterState, job: RoutineLoad): ClusterState => ({
   routine_loads: (state.routine_loads ?? []).map(one => (one.id === job.id ? job : one)),
 });
 
-const groupOf = ({ kafka, name, id }: RoutineLoad): string => kafka['property.group.id'] ?? `${name}_${id}`;
+const groupOf = ({ kafka, name, id }: RoutineLoad): string =>
+  kafka['property.group.id'] ?? `${name}_${id}`;
 
 /** Commits each job's offsets to its group. @returns the topics by the id of their job, if the broker answers */
-export async function fetchTopics({ routine_loads = [] }: ClusterState, from: string): Promise<Map<number, Topic>> {
+export async function fetchTopics(
+  { routine_loads = [] }: ClusterState,
+  from: string,
+): Promise<Map<number, Topic>> {
   const topics = new Map<number, Topic>();
   for (const job of routine_loads.filter(isOpen)) {
     const { id, kafka, offsets } = job;
@@ -102,9 +117,20 @@ export const runRoutineLoads = (
 const knownTo = (leader: string, job: RoutineLoad): RoutineLoad =>
   (job.known_to ?? leader) === leader
     ? { ...job, known_to: leader }
-    : { ...job, known_to: leader, reason: '', message: '', state: job.state === 'PAUSED' ? 'PAUSED' : 'NEED_SCHEDULE' };
+    : {
+        ...job,
+        known_to: leader,
+        reason: '',
+        message: '',
+        state: job.state === 'PAUSED' ? 'PAUSED' : 'NEED_SCHEDULE',
+      };
 
-function advance(state: ClusterState, job: RoutineLoad, topic: Topic | undefined, batchSize: number): ClusterState {
+function advance(
+  state: ClusterState,
+  job: RoutineLoad,
+  topic: Topic | undefined,
+  batchSize: number,
+): ClusterState {
   const becomes = (change: Partial<RoutineLoad>) => withJob(state, { ...job, ...change });
   const [name, target] = tableOf(state, job) ?? [];
   if (name === undefined || target === undefined)
@@ -112,28 +138,40 @@ function advance(state: ClusterState, job: RoutineLoad, topic: Topic | undefined
   const serving = state.backends.filter(serves).map(({ id }) => id);
   if (job.state === 'PAUSED')
     return becomes(
-      job.reason === LOST_REPLICAS && state.backends.every(serves) ? { state: 'NEED_SCHEDULE', reason: '' } : {},
+      job.reason === LOST_REPLICAS && state.backends.every(serves)
+        ? { state: 'NEED_SCHEDULE', reason: '' }
+        : {},
     );
   if (job.state === 'NEED_SCHEDULE')
-    return becomes(serving.length === 0 ? { state: 'PAUSED', reason: NO_BACKEND } : { state: 'RUNNING' });
+    return becomes(
+      serving.length === 0 ? { state: 'PAUSED', reason: NO_BACKEND } : { state: 'RUNNING' },
+    );
   if (target.backends.filter(id => serving.includes(id)).length < majorityOf(target.replicas))
     return becomes({ state: 'PAUSED', reason: LOST_REPLICAS });
   if (topic === undefined) return becomes({ message: withTime(BROKER_AWAY) });
-  const partitions = [...topic.entries()].filter(([at]) => !('kafka_partitions' in job.kafka) || at in job.offsets);
+  const partitions = [...topic.entries()].filter(
+    ([at]) => !('kafka_partitions' in job.kafka) || at in job.offsets,
+  );
   const startsAtEnd = job.kafka['property.kafka_default_offsets'] !== 'OFFSET_BEGINNING';
   const batches = partitions.map(([at, all]) => {
     const start = job.offsets[at] ?? (startsAtEnd ? all.length : 0);
     return { at, start, messages: all.slice(start, start + batchSize) };
   });
   const rows = batches.flatMap(({ messages }) => messages).map(message => rowOf(job, message));
-  const offsets = Object.fromEntries(batches.map(({ at, start, messages }) => [at, start + messages.length]));
+  const offsets = Object.fromEntries(
+    batches.map(({ at, start, messages }) => [at, start + messages.length]),
+  );
   const ends = Object.fromEntries(partitions.map(([at, all]) => [at, all.length]));
   if (rows.length === 0) return becomes({ offsets, ends, message: withTime(NO_NEW_DATA) });
   if (rows.some(Number.isNaN)) return becomes({ offsets, state: 'PAUSED', reason: BAD_ROWS });
-  return withTable(becomes({ offsets, ends, loaded_at: now() }), { database: job.database, table: name }, one => ({
-    ...withNextVersion(one),
-    rows: [...one.rows, ...rows],
-  }));
+  return withTable(
+    becomes({ offsets, ends, loaded_at: now() }),
+    { database: job.database, table: name },
+    one => ({
+      ...withNextVersion(one),
+      rows: [...one.rows, ...rows],
+    }),
+  );
 }
 
 /** The only expression that the stand-in computes, with or without its parentheses. */
@@ -146,8 +184,13 @@ function rowOf({ clauses }: RoutineLoad, message: string): number {
   return bracket ? (n + Number(summand)) * Number(factor) : n + Number(summand) * Number(factor);
 }
 
-const byPartition = ({ offsets }: RoutineLoad, value: (next: number, at: string) => unknown): string =>
-  JSON.stringify(Object.fromEntries(Object.entries(offsets).map(([at, next]) => [at, String(value(next, at))])));
+const byPartition = (
+  { offsets }: RoutineLoad,
+  value: (next: number, at: string) => unknown,
+): string =>
+  JSON.stringify(
+    Object.fromEntries(Object.entries(offsets).map(([at, next]) => [at, String(value(next, at))])),
+  );
 
 const rowsOf = (state: ClusterState, jobs: readonly RoutineLoad[]): Table['rows'] =>
   jobs.map(job => [
@@ -179,8 +222,14 @@ function shownStatement(state: ClusterState, job: RoutineLoad): string {
   return `CREATE ROUTINE LOAD ${job.database}.${job.name} on ${tableOf(state, job)?.[0]}${clauses}\nPROPERTIES\n${list({ format: 'csv', ...job.properties })}\nFROM KAFKA\n${list(kafka)};`;
 }
 
-const openJobs = ({ routine_loads = [] }: ClusterState, database?: string, name?: string): RoutineLoad[] =>
-  routine_loads.filter(job => isOpen(job) && job.database === plain(database) && job.name === plain(name ?? job.name));
+const openJobs = (
+  { routine_loads = [] }: ClusterState,
+  database?: string,
+  name?: string,
+): RoutineLoad[] =>
+  routine_loads.filter(
+    job => isOpen(job) && job.database === plain(database) && job.name === plain(name ?? job.name),
+  );
 
 export const ROUTINE_LOAD_RULES: readonly CatalogRule[] = [
   [
@@ -210,7 +259,11 @@ export const ROUTINE_LOAD_RULES: readonly CatalogRule[] = [
           reason: '',
           message: '',
         };
-        return { ...state, next_id: state.next_id + 1, routine_loads: [...(state.routine_loads ?? []), job] };
+        return {
+          ...state,
+          next_id: state.next_id + 1,
+          routine_loads: [...(state.routine_loads ?? []), job],
+        };
       }),
   ],
   [
@@ -218,7 +271,8 @@ export const ROUTINE_LOAD_RULES: readonly CatalogRule[] = [
     ([verb, database, name]) =>
       changes(onSystem(), (state, { user }) => {
         const [job] = openJobs(state, database, name);
-        if (job === undefined) throw analyzing(`Routine load job [${plain(name)}] not found when checking privilege`);
+        if (job === undefined)
+          throw analyzing(`Routine load job [${plain(name)}] not found when checking privilege`);
         authorize(state, user, {
           kind: 'insertRow',
           database: job.database,

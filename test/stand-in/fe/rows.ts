@@ -32,9 +32,10 @@ export function frontendRows(state: ClusterState, viewer: Viewer): Table {
     'Name IP EditLogPort HttpPort QueryPort RpcPort Role ClusterId Join Alive ReplayedJournalId LastHeartbeat IsHelper ErrMsg StartTime Version';
   return {
     columns: `${withId ? 'Id ' : ''}${columns}`.split(' '),
-    rows: (withId ? state.frontends : [...state.frontends].sort((a, b) => (a.name < b.name ? 1 : -1))).map(fe =>
-      withId ? [String(fe.id), ...frontendRow(fe, viewer)] : frontendRow(fe, viewer),
-    ),
+    rows: (withId
+      ? state.frontends
+      : [...state.frontends].sort((a, b) => (a.name < b.name ? 1 : -1))
+    ).map(fe => (withId ? [String(fe.id), ...frontendRow(fe, viewer)] : frontendRow(fe, viewer))),
   };
 }
 
@@ -64,9 +65,15 @@ function frontendRow(fe: Frontend, viewer: Viewer): readonly string[] {
 export function backendRows(state: ClusterState, viewer: Viewer): Table {
   const { release } = viewer;
   const columns = [
-    ...'BackendId IP HeartbeatPort BePort HttpPort BrpcPort LastStartTime LastHeartbeat Alive'.split(' '),
-    ...'SystemDecommissioned ClusterDecommissioned TabletNum DataUsedCapacity AvailCapacity TotalCapacity'.split(' '),
-    ...'UsedPct MaxDiskUsedPct ErrMsg Version Status DataTotalCapacity DataUsedPct CpuCores'.split(' '),
+    ...'BackendId IP HeartbeatPort BePort HttpPort BrpcPort LastStartTime LastHeartbeat Alive'.split(
+      ' ',
+    ),
+    ...'SystemDecommissioned ClusterDecommissioned TabletNum DataUsedCapacity AvailCapacity TotalCapacity'.split(
+      ' ',
+    ),
+    ...'UsedPct MaxDiskUsedPct ErrMsg Version Status DataTotalCapacity DataUsedPct CpuCores'.split(
+      ' ',
+    ),
     ...(isAtLeast(release, '3.3.4') ? ['MemLimit'] : []),
     ...'NumRunningQueries MemUsedPct CpuUsedPct'.split(' '),
     ...(isAtLeast(release, '3.3.0') ? ['DataCacheMetrics'] : []),
@@ -76,7 +83,10 @@ export function backendRows(state: ClusterState, viewer: Viewer): Table {
   ];
   const rows = state.backends
     .filter(be => be.kind === 'backend')
-    .map(be => [...backendRow(be, viewer), ...(state.run_mode === 'shared_data' ? worker(be) : [])]);
+    .map(be => [
+      ...backendRow(be, viewer),
+      ...(state.run_mode === 'shared_data' ? worker(be) : []),
+    ]);
   return { columns, rows };
 }
 
@@ -91,13 +101,27 @@ const worker = ({ id, starlet_port }: Backend): readonly string[] => [
 /** Rows of SHOW WAREHOUSES: the open edition has one (WarehouseManager.java). */
 export const warehouseRows = ({ backends }: ClusterState): Table => ({
   columns: [
-    ...'Id Name State NodeCount CurrentClusterCount MaxClusterCount StartedClusters RunningSql QueuedSql'.split(' '),
+    ...'Id Name State NodeCount CurrentClusterCount MaxClusterCount StartedClusters RunningSql QueuedSql'.split(
+      ' ',
+    ),
     ...'CreatedOn ResumedOn UpdatedOn Property Comment'.split(' '),
   ],
   rows: [
-    ['0', 'default_warehouse', 'AVAILABLE', String(backends.length), '1', '1', '1', '0', '0', '', '', '', ''].concat(
-      'An internal warehouse init after FE is ready',
-    ),
+    [
+      '0',
+      'default_warehouse',
+      'AVAILABLE',
+      String(backends.length),
+      '1',
+      '1',
+      '1',
+      '0',
+      '0',
+      '',
+      '',
+      '',
+      '',
+    ].concat('An internal warehouse init after FE is ready'),
   ],
 });
 
@@ -105,7 +129,11 @@ export const warehouseRows = ({ backends }: ClusterState): Table => ({
  * A real BE sends its second report a minute after its start. Only a BE that has lost data takes that long here, or each
  * story would wait for it after each start.
  */
-const lastTabletReport = ({ last_heartbeat, last_start_time, has_started_empty }: Backend): number | null =>
+const lastTabletReport = ({
+  last_heartbeat,
+  last_start_time,
+  has_started_empty,
+}: Backend): number | null =>
   last_heartbeat === null || last_start_time === null || has_started_empty === true
     ? last_heartbeat
     : Math.max(last_heartbeat, last_start_time + 60_000);
@@ -158,7 +186,9 @@ export function size(bytes: number, gap: string): string {
 export function computeNodeRows(state: ClusterState, viewer: Viewer): Table {
   const { release } = viewer;
   const columns = [
-    ...'ComputeNodeId IP HeartbeatPort BePort HttpPort BrpcPort LastStartTime LastHeartbeat Alive'.split(' '),
+    ...'ComputeNodeId IP HeartbeatPort BePort HttpPort BrpcPort LastStartTime LastHeartbeat Alive'.split(
+      ' ',
+    ),
     ...'SystemDecommissioned ClusterDecommissioned ErrMsg Version CpuCores'.split(' '),
     ...(isAtLeast(release, '3.3.4') ? ['MemLimit'] : []),
     ...'NumRunningQueries MemUsedPct CpuUsedPct'.split(' '),
@@ -170,10 +200,19 @@ export function computeNodeRows(state: ClusterState, viewer: Viewer): Table {
   const rows = state.backends
     .filter(node => node.kind === 'compute node')
     .map(node => [
-      ...[node.id, node.host, node.heartbeat_port, node.be_port, node.http_port, node.brpc_port].map(String),
+      ...[
+        node.id,
+        node.host,
+        node.heartbeat_port,
+        node.be_port,
+        node.http_port,
+        node.brpc_port,
+      ].map(String),
       time(viewer, node.last_start_time),
       time(viewer, node.last_heartbeat),
-      ...[node.alive, node.decommissioned, false, node.error, node.version, node.cpu_cores].map(String),
+      ...[node.alive, node.decommissioned, false, node.error, node.version, node.cpu_cores].map(
+        String,
+      ),
       ...(isAtLeast(release, '3.3.4') ? [size(node.mem_limit, '')] : []),
       '0',
       '0.00 %',

@@ -8,9 +8,24 @@ import { SqlError } from './sql-error.ts';
 import { commitLoad } from './stream-load.ts';
 
 export type RpcQuestion =
-  | { readonly kind: 'load'; readonly cluster_id: string; readonly load: LoadRequest; readonly rows: readonly number[] }
-  | { readonly kind: 'forward'; readonly cluster_id: string; readonly by: Asker; readonly sql: string }
-  | { readonly kind: 'setConfig'; readonly cluster_id: string; readonly key: string; readonly value: string }
+  | {
+      readonly kind: 'load';
+      readonly cluster_id: string;
+      readonly load: LoadRequest;
+      readonly rows: readonly number[];
+    }
+  | {
+      readonly kind: 'forward';
+      readonly cluster_id: string;
+      readonly by: Asker;
+      readonly sql: string;
+    }
+  | {
+      readonly kind: 'setConfig';
+      readonly cluster_id: string;
+      readonly key: string;
+      readonly value: string;
+    }
   | {
       readonly kind: 'image';
       readonly cluster_id: string;
@@ -35,9 +50,11 @@ export async function serveRpc(fe: FrontendProcess): Promise<void> {
 
 async function answer(fe: FrontendProcess, peer: Peer, question: RpcQuestion): Promise<RpcAnswer> {
   const { replication } = fe;
-  const isMember = replication.state?.frontends.some(other => addressOf(other.host) === peer.address) === true;
+  const isMember =
+    replication.state?.frontends.some(other => addressOf(other.host) === peer.address) === true;
   if (question.kind === 'load' && !replication.isLeader) return { notLeader: true };
-  if (!(isMember || question.kind === 'load') || question.cluster_id !== fe.me.cluster_id) return { refused: true };
+  if (!(isMember || question.kind === 'load') || question.cluster_id !== fe.me.cluster_id)
+    return { refused: true };
   try {
     if (question.kind === 'forward') return await forwarded(fe, question.by, question.sql);
     if (question.kind === 'load') await commitLoad(fe, question.load, question.rows);
@@ -45,7 +62,8 @@ async function answer(fe: FrontendProcess, peer: Peer, question: RpcQuestion): P
     else fe.metadata.writeImage(question.image, question.folders);
     return { result: null, journal_index: replication.position.index };
   } catch (error) {
-    const { message, code, state } = error instanceof SqlError ? error : new SqlError(String(error));
+    const { message, code, state } =
+      error instanceof SqlError ? error : new SqlError(String(error));
     return { error: { message, code, state } };
   }
 }

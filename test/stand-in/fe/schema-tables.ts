@@ -18,11 +18,18 @@ export function needsBackend({ backends }: ClusterState): void {
  * Rows of information_schema.tables_config that show one or two replicas, of the tables that the user may see. A table
  * whose definition names no count shows the FE's current default, whatever its partitions have.
  */
-export function thinTableRows(state: ClusterState, user: string, limit: number, byDefault: number): Table {
+export function thinTableRows(
+  state: ClusterState,
+  user: string,
+  limit: number,
+  byDefault: number,
+): Table {
   needsBackend(state);
   const rows = definedTables(state)
     .map(one =>
-      state.databases?.[one.database]?.[one.table]?.names_replicas === false ? { ...one, replicas: byDefault } : one,
+      state.databases?.[one.database]?.[one.table]?.names_replicas === false
+        ? { ...one, replicas: byDefault }
+        : one,
     )
     .filter(one => one.replicas < 3 && one.database !== STATISTICS && seesTable(state, user, one))
     .map(({ database, table, replicas }) => [database, table, String(replicas)]);
@@ -46,7 +53,14 @@ export function beSettingRows(state: ClusterState, limit: number): Table {
   needsBackend(state);
   const rows = state.backends
     .filter(({ kind, alive }) => kind === 'backend' && alive)
-    .flatMap(be => be.settings.map(({ name, value, default: byDefault }) => [String(be.id), name, value, byDefault]));
+    .flatMap(be =>
+      be.settings.map(({ name, value, default: byDefault }) => [
+        String(be.id),
+        name,
+        value,
+        byDefault,
+      ]),
+    );
   return { columns: ['BE_ID', 'NAME', 'VALUE', 'DEFAULT'], rows: rows.slice(0, limit) };
 }
 

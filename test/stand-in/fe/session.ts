@@ -23,7 +23,14 @@ import { databaseFolder, replicaStatusRows, statisticRows } from './replicas.ts'
 import { NoMajority } from './replication.ts';
 import { checkRepository, repositoryRows } from './repositories.ts';
 import { checkSnapshot, restoreRows } from './restores.ts';
-import { backendRows, computeNodeRows, frontendRows, type Table, type Viewer, warehouseRows } from './rows.ts';
+import {
+  backendRows,
+  computeNodeRows,
+  frontendRows,
+  type Table,
+  type Viewer,
+  warehouseRows,
+} from './rows.ts';
 import { beSettingRows, diskRows, thinTableRows, writeQuorumRows } from './schema-tables.ts';
 import { reachBackends } from './silence.ts';
 import { analyzing, SqlError } from './sql-error.ts';
@@ -96,8 +103,12 @@ export async function execute(session: Session, sql: string): Promise<Result> {
   const value = session.fe.replication.state?.variables?.[global];
   if (value !== undefined) session.variables[global] = value;
   // The limit cuts only queries, and only those without a LIMIT of their own (RelationTransformer.java).
-  if (result === null || !/^\s*SELECT\b/i.test(sql) || /\bLIMIT \d+\s*;?\s*$/i.test(sql)) return result;
-  return { ...result, rows: result.rows.slice(0, Number(session.variables['sql_select_limit'] ?? Infinity)) };
+  if (result === null || !/^\s*SELECT\b/i.test(sql) || /\bLIMIT \d+\s*;?\s*$/i.test(sql))
+    return result;
+  return {
+    ...result,
+    rows: result.rows.slice(0, Number(session.variables['sql_select_limit'] ?? Infinity)),
+  };
 }
 
 const isSet = ({ variables }: Session, name: string, byDefault: string): boolean =>
@@ -110,11 +121,15 @@ async function executeWithoutLimit(session: Session, sql: string): Promise<Resul
     refuseIfBlacklisted(session.fe.replication.state ?? emptyState, sql);
   const nodes = await nodesIn(statement, session.fe);
   const here =
-    local.has(statement.kind) || (statement.kind === 'showProc' && !isSet(session, 'forward_to_leader', 'false'));
+    local.has(statement.kind) ||
+    (statement.kind === 'showProc' && !isSet(session, 'forward_to_leader', 'false'));
   if (here) return answerHere(session, statement);
   if (RUN_ON_BACKENDS.has(statement.kind)) await reachBackends(session.fe);
   const { fe, user, time_zone, database, variables } = session;
-  if (statement.kind === 'countPartitions' && isSet(session, 'enable_rewrite_simple_agg_to_meta_scan', 'true')) {
+  if (
+    statement.kind === 'countPartitions' &&
+    isSet(session, 'enable_rewrite_simple_agg_to_meta_scan', 'true')
+  ) {
     const stored = storedCounts(fe.replication.state ?? emptyState, statement.parts);
     if (stored !== null) return stored;
   }
@@ -122,11 +137,18 @@ async function executeWithoutLimit(session: Session, sql: string): Promise<Resul
   return fe.replication.isLeader ? lead(fe, by, statement, nodes) : forwardToLeader(fe, by, sql);
 }
 
-const nodesIn = (statement: Statement, { me, release }: FrontendProcess): Promise<readonly HostPort[]> =>
+const nodesIn = (
+  statement: Statement,
+  { me, release }: FrontendProcess,
+): Promise<readonly HostPort[]> =>
   Promise.all(nodesOf(statement).map(node => readHostPort(node, release, isIP(me.host) === 0)));
 
 /** Runs a forwarded statement on the leader. */
-export async function executeForwarded(fe: FrontendProcess, by: Asker, sql: string): Promise<Result> {
+export async function executeForwarded(
+  fe: FrontendProcess,
+  by: Asker,
+  sql: string,
+): Promise<Result> {
   const statement = parse(sql, fe.release);
   return lead(fe, by, statement, await nodesIn(statement, fe));
 }
@@ -225,7 +247,8 @@ function setVariables(session: Session, values: Readonly<Record<string, string |
 
 function selected({ fe, time_zone, user, variables }: Session, column: string): string {
   const role = /^is_role_in_session\('(\w+)'\)$/.exec(column)?.[1];
-  if (role !== undefined) return activeRoles(fe.replication.state?.users[user]).includes(role) ? '1' : '0';
+  if (role !== undefined)
+    return activeRoles(fe.replication.state?.users[user]).includes(role) ? '1' : '0';
   switch (column.toLowerCase()) {
     case 'version()':
     case '@@version':
@@ -242,7 +265,9 @@ function selected({ fe, time_zone, user, variables }: Session, column: string): 
     case 'now()':
       return timeIn(time_zone, now());
     default:
-      return column.startsWith('@@') ? (variables[column.slice(2)] ?? '') : column.replace(/^sleep\(\d+\)$/, '1');
+      return column.startsWith('@@')
+        ? (variables[column.slice(2)] ?? '')
+        : column.replace(/^sleep\(\d+\)$/, '1');
   }
 }
 
@@ -256,9 +281,15 @@ function knownZone(zone: string): string {
 }
 
 /** mysql_server_version of Config.java. */
-export const serverVersion = (release: string): string => (/^([12]|3\.[0-3])\./.test(release) ? '5.1.0' : '8.0.33');
+export const serverVersion = (release: string): string =>
+  /^([12]|3\.[0-3])\./.test(release) ? '5.1.0' : '8.0.33';
 
-async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes: readonly HostPort[]): Promise<Result> {
+async function lead(
+  fe: FrontendProcess,
+  by: Asker,
+  statement: Statement,
+  nodes: readonly HostPort[],
+): Promise<Result> {
   const state = fe.replication.state ?? emptyState;
   switch (statement.kind) {
     case 'showFrontends':
@@ -329,7 +360,9 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
       return null;
     case 'persistConfig':
       // StarRocks says this if fe.conf is a file that somebody mounted into a container.
-      throw new SqlError('set persisted config failed, because current running mode is not persisted');
+      throw new SqlError(
+        'set persisted config failed, because current running mode is not persisted',
+      );
     case 'decommissionDisk':
       throw analyzing('not support');
     case 'transferLeader':
@@ -338,7 +371,9 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
     case 'createVolume':
     case 'alterVolume': {
       const before = new Set(state.storage_volumes);
-      const changed = alterVolumes(state, statement).storage_volumes.filter(volume => !before.has(volume));
+      const changed = alterVolumes(state, statement).storage_volumes.filter(
+        volume => !before.has(volume),
+      );
       for (const volume of changed) await checkAccess(fe, volume);
       await write(fe, by, statement, nodes);
       return null;
@@ -353,7 +388,8 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
           5301,
         );
       await write(fe, by, statement, nodes);
-      if (hasTabletsOnDisk) await Promise.all(state.backends.filter(be => be.alive).map(be => askBackend(fe, be)));
+      if (hasTabletsOnDisk)
+        await Promise.all(state.backends.filter(be => be.alive).map(be => askBackend(fe, be)));
       return null;
     case 'restore':
       await checkSnapshot(fe, state, statement);
@@ -369,16 +405,21 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
   }
 }
 
-const defaultReplicas = ({ config }: FrontendProcess): number => Number(config.get('default_replication_num'));
+const defaultReplicas = ({ config }: FrontendProcess): number =>
+  Number(config.get('default_replication_num'));
 
 /** The leader steps down, but its process goes on. */
 async function transferLeader(fe: FrontendProcess, [node]: readonly HostPort[]): Promise<void> {
   const target = fe.replication.state?.frontends.find(
-    other => other.host === node?.host && other.edit_log_port === node.port && other.role === 'FOLLOWER',
+    other =>
+      other.host === node?.host && other.edit_log_port === node.port && other.role === 'FOLLOWER',
   );
-  if (target === undefined) throw new SqlError(`frontend does not exist[${node?.host}:${node?.port}]`);
+  if (target === undefined)
+    throw new SqlError(`frontend does not exist[${node?.host}:${node?.port}]`);
   if (target.name !== fe.me.name && !(await fe.replication.transferTo(target.name))) {
-    throw new SqlError(`transfer leader to ${target.host}:${target.edit_log_port} failed: it is not alive`);
+    throw new SqlError(
+      `transfer leader to ${target.host}:${target.edit_log_port} failed: it is not alive`,
+    );
   }
 }
 
@@ -403,7 +444,9 @@ async function write(
 /** Every change also writes a kind of journal entry that is new in this release, as a real leader does in its work. */
 function withNewOperation(state: ClusterState, release: string, index: number): ClusterState {
   const operation = newOperation(release);
-  return operation === null ? state : { ...state, operations: { ...state.operations, [operation]: index } };
+  return operation === null
+    ? state
+    : { ...state, operations: { ...state.operations, [operation]: index } };
 }
 
 const FOLDERS = ['backends', 'compute_nodes', 'dbs', 'frontends', 'statistic', 'tasks'];
@@ -417,7 +460,8 @@ function proc({ fe, time_zone }: Pick<Session, 'fe' | 'time_zone'>, path: string
   if (name === 'compute_nodes') return computeNodeRows(state, viewer(fe, time_zone));
   const backend = /^backends\/(.+)$/.exec(name)?.[1];
   if (backend !== undefined) return diskRows(state, backend, processOf(fe));
-  const folder = databaseFolder(state, name) ?? tabletFolder(state, name, zoneOfRows(fe.release, time_zone));
+  const folder =
+    databaseFolder(state, name) ?? tabletFolder(state, name, zoneOfRows(fe.release, time_zone));
   if (folder !== null) return folder;
   if (name === 'tasks') return taskRows(state);
   if (name === 'statistic') return statisticRows(state);

@@ -40,7 +40,9 @@ export function tabletFolder(of: Pick<SnapshotTable, 'partition'>): string {
 
 /** StarRocks puts the MD5 of each file behind its name. */
 const withChecksums = (files: readonly (readonly [name: string, content: string])[]): Files =>
-  Object.fromEntries(files.map(([name, text]) => [`${name}.${createHash('md5').update(text).digest('hex')}`, text]));
+  Object.fromEntries(
+    files.map(([name, text]) => [`${name}.${createHash('md5').update(text).digest('hex')}`, text]),
+  );
 
 /** Returns the files that BEs upload (transcripts/4.1/backup/bucket.txt). */
 export const tabletFiles = ({ tables }: Pick<Snapshot, 'tables'>): Files =>
@@ -76,7 +78,17 @@ export function infoFiles({ name, database, timestamp, tables, meta, encoding }:
 function described(of: SnapshotTable): object {
   const { name, id, version } = of.partition;
   const { table, index, tablet } = idsOf(of);
-  const indexes = { [of.name]: { id: index, schema_hash: 1, tablets_order: [`${tablet}`], tablets: { [tablet]: [] } } };
+  const indexes = {
+    [of.name]: {
+      id: index,
+      schema_hash: 1,
+      tablets_order: [`${tablet}`],
+      tablets: { [tablet]: [] },
+    },
+  };
   const subPartitions = { [id]: { id, version, indexes } };
-  return { id: table, partitions: { [name]: { id: id - 3, version, version_hash: 0, indexes: {}, subPartitions } } };
+  return {
+    id: table,
+    partitions: { [name]: { id: id - 3, version, version_hash: 0, indexes: {}, subPartitions } },
+  };
 }

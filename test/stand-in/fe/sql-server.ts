@@ -72,7 +72,12 @@ export async function serveSql(fe: FrontendProcess): Promise<() => number> {
   };
 }
 
-async function serve(fe: FrontendProcess, socket: Socket, id: number, clients: Clients): Promise<void> {
+async function serve(
+  fe: FrontendProcess,
+  socket: Socket,
+  id: number,
+  clients: Clients,
+): Promise<void> {
   socket.setNoDelay(true);
   const stream = packetStream(socket);
   await reachThread(id);
@@ -90,18 +95,25 @@ async function serve(fe: FrontendProcess, socket: Socket, id: number, clients: C
     clients.set(socket, 'busy');
     await command(session, stream, packet);
     clients.set(socket, Date.now());
-    if (isExiting() && !BEFORE_QUERIES.test(packet.subarray(1).toString('latin1'))) return stream.end();
+    if (isExiting() && !BEFORE_QUERIES.test(packet.subarray(1).toString('latin1')))
+      return stream.end();
   }
 }
 
-async function logIn(fe: FrontendProcess, stream: PacketStream, id: number, asked: string): Promise<string | null> {
+async function logIn(
+  fe: FrontendProcess,
+  stream: PacketStream,
+  id: number,
+  asked: string,
+): Promise<string | null> {
   // Clients read the scramble as text that ends at a zero byte, so it must not contain one.
   const scramble = Buffer.from(randomBytes(20).map(byte => (byte % 126) + 1));
   const keystore = keystoreOf(fe);
   const offered = capabilities | (keystore === null ? 0 : CLIENT_SSL);
   stream.send(handshake(serverVersion(fe.release), offered, id, scramble));
   let response = await stream.receive();
-  const isSecure = keystore !== null && response?.length === 32 && (response.readUInt32LE(0) & CLIENT_SSL) !== 0;
+  const isSecure =
+    keystore !== null && response?.length === 32 && (response.readUInt32LE(0) & CLIENT_SSL) !== 0;
   if (isSecure) {
     const secureContext = createSecureContext(keystore);
     stream.upgrade(plain => new TLSSocket(plain, { isServer: true, secureContext }));
@@ -111,13 +123,17 @@ async function logIn(fe: FrontendProcess, stream: PacketStream, id: number, aske
   // With this setting, only clients on the same machine that connect to localhost may use plain text
   // (MysqlProto.negotiate).
   if (!isSecure && fe.config.isOn('ssl_force_secure_transport') && asked !== '127.0.0.1') {
-    stream.send(errorPacket(new SqlError('Connections using insecure transport are prohibited', 5205)));
+    stream.send(
+      errorPacket(new SqlError('Connections using insecure transport are prohibited', 5205)),
+    );
     return null;
   }
   const { user, token: first, isNative } = readResponse(response);
   let token = first;
   if (!isNative) {
-    stream.send(Buffer.concat([Buffer.from([0xfe]), Buffer.from(`${plugin}\0`), scramble, Buffer.from([0])]));
+    stream.send(
+      Buffer.concat([Buffer.from([0xfe]), Buffer.from(`${plugin}\0`), scramble, Buffer.from([0])]),
+    );
     token = (await stream.receive()) ?? Buffer.alloc(0);
   }
   // The limit comes before the password, and holds for root too (ConnectScheduler.registerConnection).
@@ -138,12 +154,18 @@ async function logIn(fe: FrontendProcess, stream: PacketStream, id: number, aske
     return user;
   }
   const using = token.length > 0 ? 'YES' : 'NO';
-  stream.send(errorPacket(new SqlError(`Access denied for user '${user}' (using password: ${using})`, 1045, '28000')));
+  stream.send(
+    errorPacket(
+      new SqlError(`Access denied for user '${user}' (using password: ${using})`, 1045, '28000'),
+    ),
+  );
   return null;
 }
 
 /** An FE offers TLS if it has a keystore. */
-function keystoreOf({ config }: FrontendProcess): { readonly pfx: Buffer; readonly passphrase: string } | null {
+function keystoreOf({
+  config,
+}: FrontendProcess): { readonly pfx: Buffer; readonly passphrase: string } | null {
   const file = config.get('ssl_keystore_location');
   if (file === '') return null;
   const path = file.replace(/^\/opt\/starrocks/, process.env['STARROCKS_ROOT'] ?? '/opt/starrocks');
@@ -172,12 +194,18 @@ function handshake(version: string, offered: number, id: number, scramble: Buffe
   ]);
 }
 
-function readResponse(packet: Buffer): { readonly user: string; readonly token: Buffer; readonly isNative: boolean } {
+function readResponse(packet: Buffer): {
+  readonly user: string;
+  readonly token: Buffer;
+  readonly isNative: boolean;
+} {
   const fields = new Fields(packet);
   const flags = fields.number(4);
   fields.take(4 + 1 + 23);
   const user = fields.zeroTerminated();
-  const token = fields.take(flags & pluginAuthLenenc ? fields.lengthEncodedNumber() : fields.number(1));
+  const token = fields.take(
+    flags & pluginAuthLenenc ? fields.lengthEncodedNumber() : fields.number(1),
+  );
   if (flags & connectWithDb) fields.zeroTerminated();
   const asked = fields.left > 0 ? fields.zeroTerminated() : plugin;
   return { user, token, isNative: asked === plugin || asked === '' };
@@ -193,7 +221,12 @@ async function command(session: Session, stream: PacketStream, packet: Buffer): 
       return stream.send(ok);
     case 0x16:
       return stream.send(
-        errorPacket(new SqlError('This command is not supported in the prepared statement protocol yet', 1295)),
+        errorPacket(
+          new SqlError(
+            'This command is not supported in the prepared statement protocol yet',
+            1295,
+          ),
+        ),
       );
     default:
       return stream.send(errorPacket(new SqlError(`Unsupported command(${packet[0]})`)));
@@ -216,7 +249,8 @@ async function query(session: Session, stream: PacketStream, sql: string): Promi
       else sendRows(stream, result, status);
     }
   } catch (error) {
-    const sent = error instanceof SqlError ? error : new SqlError(`Unexpected exception: ${String(error)}`);
+    const sent =
+      error instanceof SqlError ? error : new SqlError(`Unexpected exception: ${String(error)}`);
     if (sent.message.startsWith('Getting syntax error')) fe.log('WARN', sent.message);
     audit(fe, sql, { user, client, begun, error: 'ANALYSIS_ERR' });
     stream.send(errorPacket(sent));

@@ -2,7 +2,15 @@ import type { Log } from '../process/log.ts';
 import { scaled, sleep } from '../process/pace.ts';
 import { imageFolders } from '../releases.ts';
 import { httpGet } from '../wire/http-request.ts';
-import { type Metadata, newName, newVersion, type Role, STARMGR, type Version, versionOf } from './metadata.ts';
+import {
+  type Metadata,
+  newName,
+  newVersion,
+  type Role,
+  STARMGR,
+  type Version,
+  versionOf,
+} from './metadata.ts';
 import type { Address } from './replication.ts';
 import type { RunMode } from './run-mode.ts';
 
@@ -82,8 +90,13 @@ async function identified(start: Start): Promise<StartIdentity> {
 export const IMAGE_WITHOUT_JOURNAL =
   'image exists, but bdb dir is empty, set start_with_incomplete_meta to true if you want to forcefully recover from image data, this may end with stale meta data, so please be careful.';
 
-function initialised({ metadata, release, helpers, log }: Start, role: Role, version: Version): StartIdentity {
-  if (helpers.length > 0) log('INFO', 'find ROLE and VERSION file in local, ignore helper nodes', PLACE);
+function initialised(
+  { metadata, release, helpers, log }: Start,
+  role: Role,
+  version: Version,
+): StartIdentity {
+  if (helpers.length > 0)
+    log('INFO', 'find ROLE and VERSION file in local, ignore helper nodes', PLACE);
   if (helpers.length > 1) {
     throw new StartFailure(
       'java.lang.IllegalStateException: null\n\tat com.starrocks.server.NodeMgr.getClusterIdAndRoleOnStartup(NodeMgr.java)',
@@ -113,14 +126,24 @@ async function joined({ metadata, release, self, helpers, log }: Start): Promise
       const kept = metadata.readVersion();
       const version = kept ?? (await versionFromHelper(metadata, self, found.helper));
       if (kept !== null) await compareWithHelper(kept, self, found.helper);
-      await imageFromHelper(metadata, self, found.helper, { subdir: '', folders: imageFolders(release) });
+      await imageFromHelper(metadata, self, found.helper, {
+        subdir: '',
+        folders: imageFolders(release),
+      });
       if (version.run_mode === 'shared_data') {
         metadata.makeStarManagerFolder();
-        await imageFromHelper(metadata, self, found.helper, { subdir: `/${STARMGR}`, folders: [STARMGR] });
+        await imageFromHelper(metadata, self, found.helper, {
+          subdir: `/${STARMGR}`,
+          folders: [STARMGR],
+        });
       }
       return { role: found.role, version, start: 'joins', helper: found.helper };
     }
-    log('WARN', 'current node is not added to the group. please add it first. sleep 5 seconds and retry', PLACE);
+    log(
+      'WARN',
+      'current node is not added to the group. please add it first. sleep 5 seconds and retry',
+      PLACE,
+    );
     await sleep(scaled(5000, 200));
   }
 }
@@ -144,18 +167,30 @@ async function roleFromHelpers(
       }
       // This helper knows its cluster, so no other one is asked.
       if (role === 'UNKNOWN') return null;
-      return { role: { role: role === 'OBSERVER' ? 'OBSERVER' : 'FOLLOWER', name: String(name) }, helper };
+      return {
+        role: { role: role === 'OBSERVER' ? 'OBSERVER' : 'FOLLOWER', name: String(name) },
+        helper,
+      };
     } catch (error) {
-      log('WARN', `failed to get fe node type from helper node: ${helper.host}. ${String(error)}`, ASKING);
+      log(
+        'WARN',
+        `failed to get fe node type from helper node: ${helper.host}. ${String(error)}`,
+        ASKING,
+      );
     }
   }
   return null;
 }
 
-async function versionFromHelper(metadata: Metadata, self: Self, helper: Address): Promise<Version> {
+async function versionFromHelper(
+  metadata: Metadata,
+  self: Self,
+  helper: Address,
+): Promise<Version> {
   const { status, body } = await ask(self, helper, '/version');
   const version = versionOf(key => new RegExp(`^${key}=(.*)$`, 'm').exec(body)?.[1]);
-  if (status !== 200 || version.cluster_id === '') throw new StartFailure('fail to get version file from helper');
+  if (status !== 200 || version.cluster_id === '')
+    throw new StartFailure('fail to get version file from helper');
   metadata.writeVersion(version);
   return version;
 }
@@ -170,7 +205,9 @@ async function compareWithHelper(version: Version, self: Self, helper: Address):
   }
   const modes = `${version.run_mode} vs ${headers['run_mode']}`;
   if (headers['run_mode'] !== version.run_mode) {
-    throw new StartRefusal(`Unmatched run mode with helper node ${helper.host}: ${modes}, will exit .`);
+    throw new StartRefusal(
+      `Unmatched run mode with helper node ${helper.host}: ${modes}, will exit .`,
+    );
   }
 }
 
@@ -188,7 +225,11 @@ async function imageFromHelper(
   metadata.writeImage({ index: imageSeq, release: body.trim() }, folders);
 }
 
-const ask = (self: Omit<Self, 'run_mode'>, helper: Address, path: string): ReturnType<typeof httpGet> =>
+const ask = (
+  self: Omit<Self, 'run_mode'>,
+  helper: Address,
+  path: string,
+): ReturnType<typeof httpGet> =>
   httpGet({ host: helper.host, port: self.http_port, from: self.host }, path, scaled(5000, 1500));
 
 /** Waits until the given helper answers and is a member, as an initialised FE does (ensureHelperInLocal). */
@@ -199,7 +240,11 @@ export async function ensureHelper(
   log: Log,
 ): Promise<void> {
   for (;;) {
-    const answer = await ask(self, helper, `/role?host=${self.host}&port=${self.edit_log_port}`).catch(() => null);
+    const answer = await ask(
+      self,
+      helper,
+      `/role?host=${self.host}&port=${self.edit_log_port}`,
+    ).catch(() => null);
     if (answer?.status === 200 && isMember()) return;
     log(
       'WARN',

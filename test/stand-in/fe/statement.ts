@@ -3,7 +3,11 @@ import { isAtLeast } from '../process/release.ts';
 import { passwordHash } from '../wire/mysql-packets.ts';
 import { ACCOUNT_RULES } from './accounts.ts';
 import { AUTO_INCREMENT_RULES } from './auto-increment.ts';
-import { type BackupQuestion, type BackupStatement, parseBackupStatement } from './backup-statement.ts';
+import {
+  type BackupQuestion,
+  type BackupStatement,
+  parseBackupStatement,
+} from './backup-statement.ts';
 import type { BlacklistStatement } from './blacklist.ts';
 import { type CatalogStatement, plain, propertiesIn, TABLE } from './catalog-rule.ts';
 import type { Backend } from './cluster-state.ts';
@@ -14,12 +18,23 @@ import { ROUTINE_LOAD_RULES } from './routine-loads.ts';
 import { TABLE_RULES } from './table-statements.ts';
 import { VARIABLE_RULES } from './variables.ts';
 import { VIEW_RULES } from './views.ts';
-import { parseVolumeStatement, type VolumeQuestion, type VolumeStatement } from './volume-statement.ts';
+import {
+  parseVolumeStatement,
+  type VolumeQuestion,
+  type VolumeStatement,
+} from './volume-statement.ts';
 import { WHOLE_TABLE_RULES } from './whole-tables.ts';
 
 /** The statements that the stand-in knows. */
 export type Statement =
-  | { readonly kind: 'showFrontends' | 'showBackends' | 'showComputeNodes' | 'createImage' | 'nothing' }
+  | {
+      readonly kind:
+        | 'showFrontends'
+        | 'showBackends'
+        | 'showComputeNodes'
+        | 'createImage'
+        | 'nothing';
+    }
   | { readonly kind: 'showWarehouses' | 'changeWarehouse' }
   | {
       readonly kind: 'describeTable' | 'checksum';
@@ -28,7 +43,11 @@ export type Statement =
     }
   | {
       readonly kind: 'countPartitions';
-      readonly parts: readonly { readonly part: string; readonly database: string; readonly table: string }[];
+      readonly parts: readonly {
+        readonly part: string;
+        readonly database: string;
+        readonly table: string;
+      }[];
     }
   | { readonly kind: 'showProc'; readonly path: string }
   | { readonly kind: 'beSettings' | 'thinTables'; readonly limit: number }
@@ -47,7 +66,12 @@ export type Statement =
   | { readonly kind: 'runningBeValues'; readonly names: readonly string[] }
   | { readonly kind: 'beMetrics'; readonly names: readonly string[] }
   | { readonly kind: 'beValues'; readonly id: string | null; readonly names: readonly string[] }
-  | { readonly kind: 'setBeValue'; readonly id: string; readonly name: string; readonly value: string }
+  | {
+      readonly kind: 'setBeValue';
+      readonly id: string;
+      readonly name: string;
+      readonly value: string;
+    }
   | { readonly kind: 'setConfig'; readonly key: string; readonly value: string }
   | { readonly kind: 'persistConfig' | 'decommissionDisk' }
   | { readonly kind: 'transferLeader'; readonly node: string }
@@ -56,9 +80,21 @@ export type Statement =
   | { readonly kind: 'killQuery'; readonly connection: number }
   /** Values by name; null for DEFAULT. */
   | { readonly kind: 'setSession'; readonly values: Readonly<Record<string, string | null>> }
-  | { readonly kind: 'addFrontend' | 'dropFrontend'; readonly role: 'FOLLOWER' | 'OBSERVER'; readonly node: string }
-  | { readonly kind: 'modifyFrontendHost' | 'modifyBackendHost'; readonly from: string; readonly to: string }
-  | { readonly kind: 'addBackends' | 'dropBackends'; readonly type: Backend['kind']; readonly nodes: readonly string[] }
+  | {
+      readonly kind: 'addFrontend' | 'dropFrontend';
+      readonly role: 'FOLLOWER' | 'OBSERVER';
+      readonly node: string;
+    }
+  | {
+      readonly kind: 'modifyFrontendHost' | 'modifyBackendHost';
+      readonly from: string;
+      readonly to: string;
+    }
+  | {
+      readonly kind: 'addBackends' | 'dropBackends';
+      readonly type: Backend['kind'];
+      readonly nodes: readonly string[];
+    }
   | { readonly kind: 'decommission' | 'cancelDecommission'; readonly nodes: readonly string[] }
   | { readonly kind: 'setLocation'; readonly node: string; readonly location: string }
   | { readonly kind: 'setPassword'; readonly user: string | null; readonly password_hash: string }
@@ -67,7 +103,12 @@ export type Statement =
   | { readonly kind: 'whoAmI' }
   | { readonly kind: 'databaseNames'; readonly name: string }
   | { readonly kind: 'replicas'; readonly database: string; readonly table: string }
-  | { readonly kind: 'countRows'; readonly database: string; readonly table: string; readonly last: number }
+  | {
+      readonly kind: 'countRows';
+      readonly database: string;
+      readonly table: string;
+      readonly last: number;
+    }
   | TableStatement
   | CatalogStatement
   | BackupStatement
@@ -94,7 +135,12 @@ export type TableStatement =
       readonly table: string;
       readonly properties: Readonly<Record<string, string>>;
     }
-  | { readonly kind: 'insertRow'; readonly database: string; readonly table: string; readonly row: number };
+  | {
+      readonly kind: 'insertRow';
+      readonly database: string;
+      readonly table: string;
+      readonly row: number;
+    };
 
 /** StarRocks does not understand this statement either. */
 export class SyntaxProblem extends Error {}
@@ -107,23 +153,36 @@ const warehouse = `(?:\\s+(?:INTO|FROM)\\s+WAREHOUSE\\s+\\w+)?`;
 const assignment = `(?!password\\b)\\w+ ?= ?(?:'[^']*'|"[^"]*"|\\w+)`;
 const replicas = "get_json_string\\(PROPERTIES, '\\$\\.replication_num'\\)";
 const quotedTable = '`([^`]+)`\\.`([^`]+)`';
-const count = 'SELECT \\d+ AS part, COUNT\\(\\*\\) AS found FROM `[^`]+`\\.`[^`]+`(?: PARTITION \\(`[^`]+`\\))?';
+const count =
+  'SELECT \\d+ AS part, COUNT\\(\\*\\) AS found FROM `[^`]+`\\.`[^`]+`(?: PARTITION \\(`[^`]+`\\))?';
 const hashed = "IFNULL\\(CAST\\(`\\w+` AS STRING\\), '~'\\)";
-const value = "(?:\\d+|is_role_in_session\\('\\w+'\\)|@@[\\w.]+|(?:version|current_version|now)\\(\\)|sleep\\(\\d+\\))";
+const value =
+  "(?:\\d+|is_role_in_session\\('\\w+'\\)|@@[\\w.]+|(?:version|current_version|now)\\(\\)|sleep\\(\\d+\\))";
 
 type Groups = readonly string[];
 type Rule = readonly [pattern: string, make: (groups: Groups) => Statement, since?: string];
 
 const blacklistRules = (type: Backend['kind'], since = '0'): Rule[] => [
   [`SHOW ${type} BLACKLIST`, () => ({ kind: 'showBlacklist', type }), since],
-  [`ADD ${type} BLACKLIST (\\d+)`, ([id = '']) => ({ kind: 'addToBlacklist', type, id: Number(id) }), since],
-  [`DELETE ${type} BLACKLIST (\\d+)`, ([id = '']) => ({ kind: 'removeFromBlacklist', type, id: Number(id) }), since],
+  [
+    `ADD ${type} BLACKLIST (\\d+)`,
+    ([id = '']) => ({ kind: 'addToBlacklist', type, id: Number(id) }),
+    since,
+  ],
+  [
+    `DELETE ${type} BLACKLIST (\\d+)`,
+    ([id = '']) => ({ kind: 'removeFromBlacklist', type, id: Number(id) }),
+    since,
+  ],
 ];
 
 /** Leaves out groups that did not match: of `"a"` and `'a'`, only one did. */
 const grammar: readonly Rule[] = [
   ['SHOW PROCESSLIST', () => ({ kind: 'showProcesslist' })],
-  ['KILL QUERY (\\d+)', ([connection = '']) => ({ kind: 'killQuery', connection: Number(connection) })],
+  [
+    'KILL QUERY (\\d+)',
+    ([connection = '']) => ({ kind: 'killQuery', connection: Number(connection) }),
+  ],
   ['SHOW FRONTENDS', () => ({ kind: 'showFrontends' })],
   ['SHOW BACKENDS', () => ({ kind: 'showBackends' })],
   ['SHOW COMPUTE NODES', () => ({ kind: 'showComputeNodes' })],
@@ -138,7 +197,10 @@ const grammar: readonly Rule[] = [
       ),
     }),
   ],
-  [`DESC ${quotedTable}`, ([database = '', table = '']) => ({ kind: 'describeTable', database, table })],
+  [
+    `DESC ${quotedTable}`,
+    ([database = '', table = '']) => ({ kind: 'describeTable', database, table }),
+  ],
   [
     `SELECT COUNT\\(\\*\\) AS found, SUM\\(CAST\\(xx_hash3_64\\(${hashed}(?:, ${hashed})*\\) AS LARGEINT\\)\\) AS hash FROM ${quotedTable}(?: PARTITION \\(\`[^\`]+\`\\))?`,
     ([database = '', table = '']) => ({ kind: 'checksum', database, table }),
@@ -151,13 +213,24 @@ const grammar: readonly Rule[] = [
     `ADMIN SHOW REPLICA STATUS FROM \`([^\`]+)\`\\.\`([^\`]+)\`(?: PARTITION \\([^)]+\\))?(?: WHERE STATUS != ${str})?`,
     ([database = '', table = '', but = null]) => ({ kind: 'replicaStatus', database, table, but }),
   ],
-  [`ADMIN SHOW FRONTEND CONFIG(?: LIKE ${str})?`, ([pattern = '%']) => ({ kind: 'showConfig', pattern })],
+  [
+    `ADMIN SHOW FRONTEND CONFIG(?: LIKE ${str})?`,
+    ([pattern = '%']) => ({ kind: 'showConfig', pattern }),
+  ],
   [
     `ADMIN SET FRONTEND CONFIG \\( ?${str} ?= ?${str} ?\\)`,
     ([key = '', value = '']) => ({ kind: 'setConfig', key, value }),
   ],
-  [`ADMIN SET FRONTEND CONFIG \\( ?${str} ?= ?${str} ?\\) WITH PERSISTENT`, () => ({ kind: 'persistConfig' }), '3.5.0'],
-  [`ALTER SYSTEM DECOMMISSION DISK ${list} ON BACKEND ${str}`, () => ({ kind: 'decommissionDisk' }), '3.5.0'],
+  [
+    `ADMIN SET FRONTEND CONFIG \\( ?${str} ?= ?${str} ?\\) WITH PERSISTENT`,
+    () => ({ kind: 'persistConfig' }),
+    '3.5.0',
+  ],
+  [
+    `ALTER SYSTEM DECOMMISSION DISK ${list} ON BACKEND ${str}`,
+    () => ({ kind: 'decommissionDisk' }),
+    '3.5.0',
+  ],
   [
     `ALTER SYSTEM TRANSFER LEADER TO ${str}(?: FORCE)?`,
     ([node = '']) => ({ kind: 'transferLeader', node }),
@@ -185,7 +258,11 @@ const grammar: readonly Rule[] = [
   ],
   [
     `ALTER SYSTEM ADD (BACKEND|COMPUTE NODE) ${list}${warehouse}`,
-    ([type = '', nodes = '']) => ({ kind: 'addBackends', type: nodeType(type), nodes: strings(nodes) }),
+    ([type = '', nodes = '']) => ({
+      kind: 'addBackends',
+      type: nodeType(type),
+      nodes: strings(nodes),
+    }),
   ],
   [
     `ALTER SYSTEM DROP BACKEND ${list}${warehouse}(?: FORCE)?`,
@@ -195,13 +272,23 @@ const grammar: readonly Rule[] = [
     `ALTER SYSTEM DROP COMPUTE NODE ${list}${warehouse}`,
     ([nodes = '']) => ({ kind: 'dropBackends', type: 'compute node', nodes: strings(nodes) }),
   ],
-  [`ALTER SYSTEM DECOMMISSION BACKEND ${list}`, ([nodes = '']) => ({ kind: 'decommission', nodes: strings(nodes) })],
-  [`CANCEL DECOMMISSION BACKEND ${list}`, ([nodes = '']) => ({ kind: 'cancelDecommission', nodes: strings(nodes) })],
+  [
+    `ALTER SYSTEM DECOMMISSION BACKEND ${list}`,
+    ([nodes = '']) => ({ kind: 'decommission', nodes: strings(nodes) }),
+  ],
+  [
+    `CANCEL DECOMMISSION BACKEND ${list}`,
+    ([nodes = '']) => ({ kind: 'cancelDecommission', nodes: strings(nodes) }),
+  ],
   ['ADMIN EXECUTE ON FRONTEND .*updatePathInfo.*', () => ({ kind: 'nothing' })],
   ['ALTER SYSTEM CREATE IMAGE', () => ({ kind: 'createImage' })],
   [
     `SET PASSWORD = PASSWORD ?\\( ?${str} ?\\)`,
-    ([password = '']) => ({ kind: 'setPassword', user: null, password_hash: passwordHash(password) }),
+    ([password = '']) => ({
+      kind: 'setPassword',
+      user: null,
+      password_hash: passwordHash(password),
+    }),
   ],
   [
     `SET PASSWORD = ["']\\*([0-9a-f]{40})["']`,
@@ -209,11 +296,19 @@ const grammar: readonly Rule[] = [
   ],
   [
     `SET PASSWORD FOR ${account} = PASSWORD ?\\( ?${str} ?\\)`,
-    ([user = '', password = '']) => ({ kind: 'setPassword', user, password_hash: passwordHash(password) }),
+    ([user = '', password = '']) => ({
+      kind: 'setPassword',
+      user,
+      password_hash: passwordHash(password),
+    }),
   ],
   [
     `ALTER USER ${account} IDENTIFIED BY ${str}`,
-    ([user = '', password = '']) => ({ kind: 'setPassword', user, password_hash: passwordHash(password) }),
+    ([user = '', password = '']) => ({
+      kind: 'setPassword',
+      user,
+      password_hash: passwordHash(password),
+    }),
   ],
   [`EXECUTE AS ${account} WITH NO REVERT`, ([user = '']) => ({ kind: 'executeAs', user })],
   [
@@ -257,12 +352,18 @@ const grammar: readonly Rule[] = [
     "SELECT TABLE_SCHEMA, TABLE_NAME, IFNULL\\(get_json_string\\(PROPERTIES, '\\$\\.write_quorum'\\), 'MAJORITY'\\) AS QUORUM FROM information_schema\\.tables_config",
     () => ({ kind: 'writeQuorums' }),
   ],
-  ['CREATE DATABASE `?(\\w+)`?', ([database = '']) => ({ kind: 'createDatabase', database, if_not_exists: false })],
+  [
+    'CREATE DATABASE `?(\\w+)`?',
+    ([database = '']) => ({ kind: 'createDatabase', database, if_not_exists: false }),
+  ],
   [
     'CREATE DATABASE IF NOT EXISTS `?(\\w+)`?',
     ([database = '']) => ({ kind: 'createDatabase', database, if_not_exists: true }),
   ],
-  ['DROP DATABASE IF EXISTS `?(\\w+)`?(?: FORCE)?', ([database = '']) => ({ kind: 'dropDatabase', database })],
+  [
+    'DROP DATABASE IF EXISTS `?(\\w+)`?(?: FORCE)?',
+    ([database = '']) => ({ kind: 'dropDatabase', database }),
+  ],
   [
     `DROP TABLE IF EXISTS ${TABLE} FORCE`,
     ([database, table]) => ({ kind: 'dropTable', database: plain(database), table: plain(table) }),
@@ -288,24 +389,39 @@ const grammar: readonly Rule[] = [
   ],
   [
     'INSERT INTO (\\w+)\\.(\\w+) VALUES \\((\\d+)\\)',
-    ([database = '', table = '', row = '']) => ({ kind: 'insertRow', database, table, row: Number(row) }),
+    ([database = '', table = '', row = '']) => ({
+      kind: 'insertRow',
+      database,
+      table,
+      row: Number(row),
+    }),
   ],
   [
     'SELECT COUNT\\(DISTINCT id\\) AS found FROM (\\w+)\\.(\\w+) WHERE id <= (\\d+)',
-    ([database = '', table = '', last = '']) => ({ kind: 'countRows', database, table, last: Number(last) }),
+    ([database = '', table = '', last = '']) => ({
+      kind: 'countRows',
+      database,
+      table,
+      last: Number(last),
+    }),
   ],
   [
     "SELECT t\\.TABLET_ID, t\\.BE_ID, t\\.MAX_VERSION, t\\.NUM_ROW FROM information_schema\\.be_tablets t JOIN information_schema\\.partitions_meta p ON t\\.PARTITION_ID = p\\.PARTITION_ID WHERE p\\.DB_NAME = '(\\w+)' AND p\\.TABLE_NAME = '(\\w+)'",
     ([database = '', table = '']) => ({ kind: 'replicas', database, table }),
   ],
-  [`SELECT (${value}(?: ?, ?${value})*)(?: LIMIT 1)?`, ([list = '']) => ({ kind: 'select', columns: columns(list) })],
+  [
+    `SELECT (${value}(?: ?, ?${value})*)(?: LIMIT 1)?`,
+    ([list = '']) => ({ kind: 'select', columns: columns(list) }),
+  ],
   ['(?:SET (?:NAMES|SESSION|CATALOG|@@|[a-z_]+ ?=)|USE ).*', () => ({ kind: 'nothing' })],
 ];
 
 const whole = (pattern: string, flags: string): RegExp =>
   new RegExp(`^\\s*${pattern.replaceAll(' ?', '\\s*').replaceAll(' ', '\\s+')}\\s*;?\\s*$`, flags);
 
-const compiled = grammar.map(([pattern, make, since = '0']) => [whole(pattern, 'i'), make, since] as const);
+const compiled = grammar.map(
+  ([pattern, make, since = '0']) => [whole(pattern, 'i'), make, since] as const,
+);
 
 const catalog = [
   ...ACCOUNT_RULES,
@@ -332,7 +448,8 @@ export function parseStatement(sql: string, release: string): Statement {
   }
   for (const [pattern, make, since] of compiled) {
     const match = isAtLeast(release, since) ? pattern.exec(sql) : null;
-    if (match !== null) return make(match.slice(1).flatMap(group => (group === undefined ? [] : [unescaped(group)])));
+    if (match !== null)
+      return make(match.slice(1).flatMap(group => (group === undefined ? [] : [unescaped(group)])));
   }
   throw new SyntaxProblem(noViableStatement(sql));
 }
@@ -371,5 +488,7 @@ const assignedValues = (text: string): Record<string, string | null> =>
       /^default$/i.test(value) ? null : plain(value),
     ]),
   );
-const feRole = (text: string): 'FOLLOWER' | 'OBSERVER' => (text.toUpperCase() === 'OBSERVER' ? 'OBSERVER' : 'FOLLOWER');
-const nodeType = (text: string): Backend['kind'] => (text.toUpperCase() === 'BACKEND' ? 'backend' : 'compute node');
+const feRole = (text: string): 'FOLLOWER' | 'OBSERVER' =>
+  text.toUpperCase() === 'OBSERVER' ? 'OBSERVER' : 'FOLLOWER';
+const nodeType = (text: string): Backend['kind'] =>
+  text.toUpperCase() === 'BACKEND' ? 'backend' : 'compute node';

@@ -52,7 +52,8 @@ export function alterVolumes(state: ClusterState, statement: VolumeStatement): C
     case 'snapshotsOn':
       if (state.run_mode === 'shared_nothing')
         throw analyzing('Automated snapshot is only available in shared data mode');
-      if (state.cluster_snapshot !== undefined) throw analyzing('Automated snapshot has been turn on');
+      if (state.cluster_snapshot !== undefined)
+        throw analyzing('Automated snapshot has been turn on');
       // StarRocks takes minutes for the first one.
       return { ...state, cluster_snapshot: { volume: found.name, made: now() } };
     case 'defaultVolume':
@@ -68,7 +69,9 @@ function newVolume(statement: VolumeStatement & { readonly kind: 'createVolume' 
   const { enabled = 'true', ...params } = properties;
   checkKeys(type, params);
   if (!types.includes(type)) throw new SqlError(`Unknown storage volume type: ${type}`);
-  const wrong = locations.find(location => type !== 'HDFS' && !location.toUpperCase().startsWith(`${type}://`));
+  const wrong = locations.find(
+    location => type !== 'HDFS' && !location.toUpperCase().startsWith(`${type}://`),
+  );
   if (wrong !== undefined) throw new SqlError(`Invalid location ${wrong}`);
   return { name, type, locations, params, enabled: isOn(enabled), comment };
 }
@@ -83,7 +86,12 @@ export function alteredVolume(
   if (fixed !== undefined) throw new SqlError(`Storage volume property '${fixed}' is immutable!`);
   checkKeys(volume.type, changed);
   const params = { ...volume.params, ...changed };
-  return withLogin({ ...volume, params, enabled: isOn(enabled), comment: comment || volume.comment });
+  return withLogin({
+    ...volume,
+    params,
+    enabled: isOn(enabled),
+    comment: comment || volume.comment,
+  });
 }
 
 const isOn = (value: string | undefined): boolean => value?.toLowerCase() === 'true';
@@ -106,7 +114,9 @@ function loginOf(params: StorageVolume['params']): 'default' | 'profile' | 'keys
 }
 
 const masked = (params: StorageVolume['params']): StorageVolume['params'] =>
-  Object.fromEntries(Object.entries(params).map(([key, value]) => [key, secret.test(key) ? '******' : value]));
+  Object.fromEntries(
+    Object.entries(params).map(([key, value]) => [key, secret.test(key) ? '******' : value]),
+  );
 
 /** Rows of SHOW STORAGE VOLUMES. */
 export const volumeNames = ({ storage_volumes }: ClusterState, pattern: string): Table => ({
@@ -115,7 +125,10 @@ export const volumeNames = ({ storage_volumes }: ClusterState, pattern: string):
 });
 
 /** Rows of DESC STORAGE VOLUME: none for an unknown one (StorageVolumeProcNode.java). */
-export const volumeRows = ({ storage_volumes, default_volume }: ClusterState, volume: string): Table => ({
+export const volumeRows = (
+  { storage_volumes, default_volume }: ClusterState,
+  volume: string,
+): Table => ({
   columns: ['Name', 'Type', 'IsDefault', 'Location', 'Params', 'Enabled', 'Comment'],
   rows: storage_volumes
     .filter(({ name }) => name === volume)
@@ -133,7 +146,9 @@ export const volumeRows = ({ storage_volumes, default_volume }: ClusterState, vo
 /** StarManager keeps only some properties, and a few that nobody wrote (StorageVolume.getParamsFromFileStoreInfo). */
 function shownParams(params: StorageVolume['params']): StorageVolume['params'] {
   const only = (...keys: readonly string[]): StorageVolume['params'] =>
-    Object.fromEntries(Object.entries(params).filter(([key]) => keys.includes(key.slice('aws.s3.'.length))));
+    Object.fromEntries(
+      Object.entries(params).filter(([key]) => keys.includes(key.slice('aws.s3.'.length))),
+    );
   const login = loginOf(params);
   return {
     ...(login === 'keys' && only('access_key', 'secret_key')),
@@ -150,7 +165,10 @@ function shownParams(params: StorageVolume['params']): StorageVolume['params'] {
 }
 
 /** Rows of information_schema.cluster_snapshots, with two of its columns. */
-export const clusterSnapshotRows = ({ cluster_snapshot: one, storage_volumes: volumes }: ClusterState): Table => {
+export const clusterSnapshotRows = ({
+  cluster_snapshot: one,
+  storage_volumes: volumes,
+}: ClusterState): Table => {
   const [location = ''] = volumes.find(({ name }) => name === one?.volume)?.locations ?? [];
   const name = `automated_cluster_snapshot_${one?.made}`;
   return {

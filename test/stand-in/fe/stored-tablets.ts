@@ -6,7 +6,10 @@ import type { ClusterState } from './cluster-state.ts';
  */
 export function assignTablets(state: ClusterState, total: number): ClusterState {
   const alive = state.backends.filter(node => node.alive && !node.decommissioned);
-  const written = Object.values(state.databases ?? {}).reduce((sum, tables) => sum + Object.keys(tables).length, 0);
+  const written = Object.values(state.databases ?? {}).reduce(
+    (sum, tables) => sum + Object.keys(tables).length,
+    0,
+  );
   const stored_tablets = alive.length === 0 ? state.stored_tablets : total + written;
   const backends = state.backends.map(node => {
     const at = alive.indexOf(node);

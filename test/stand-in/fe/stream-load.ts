@@ -25,7 +25,11 @@ export function coordinator(fe: FrontendProcess): string | null {
 }
 
 /** The leader's part of a load that a BE has taken. @throws SqlError */
-export async function commitLoad(fe: FrontendProcess, load: LoadRequest, rows: readonly number[]): Promise<void> {
+export async function commitLoad(
+  fe: FrontendProcess,
+  load: LoadRequest,
+  rows: readonly number[],
+): Promise<void> {
   const { user, database, table } = load;
   if (!mayLogIn(fe, load)) throw new SqlError(`Access denied for ${user}`);
   const inserts = rows.map(row => ({ kind: 'insertRow', database, table, row }) as const);

@@ -1,6 +1,15 @@
 import { now } from '../process/clock.ts';
 import { scaled } from '../process/pace.ts';
-import { asks, type CatalogRule, changes, NAME, plain, propertiesIn, TABLE, table } from './catalog-rule.ts';
+import {
+  asks,
+  type CatalogRule,
+  changes,
+  NAME,
+  plain,
+  propertiesIn,
+  TABLE,
+  table,
+} from './catalog-rule.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { checkJoining } from './colocation.ts';
 import { onSystem, onTable } from './privileges.ts';
@@ -17,7 +26,10 @@ import {
   withTable,
 } from './written-tables.ts';
 
-const named = (database?: string, name?: string) => ({ database: plain(database), table: plain(name) });
+const named = (database?: string, name?: string) => ({
+  database: plain(database),
+  table: plain(name),
+});
 
 function existingIn(state: ClusterState, database?: string, name?: string): WrittenTable {
   const found = state.databases?.[plain(database)]?.[plain(name)];
@@ -29,7 +41,9 @@ function truncated(state: ClusterState, database?: string, name?: string): Clust
   const { partition } = newIds(state);
   // A new partition needs a BE for each replica.
   placed(state, existingIn(state, database, name).backends.length);
-  return afterNewIds(withTable(state, named(database, name), one => ({ ...one, rows: [], behind: {}, partition })));
+  return afterNewIds(
+    withTable(state, named(database, name), one => ({ ...one, rows: [], behind: {}, partition })),
+  );
 }
 
 /** A table of some size. */
@@ -43,17 +57,28 @@ export const TABLE_RULES: readonly CatalogRule[] = [
       changes(onTable(named(database, name), 'ALTER'), state => {
         const of = named(database, name);
         // A table has one partition, and gets no new one.
-        const { replication_num: replicas, 'default.replication_num': _, ...properties } = propertiesIn(list);
-        if (replicas !== undefined) return setReplicas(state, { ...of, replicas: Number(replicas) });
+        const {
+          replication_num: replicas,
+          'default.replication_num': _,
+          ...properties
+        } = propertiesIn(list);
+        if (replicas !== undefined)
+          return setReplicas(state, { ...of, replicas: Number(replicas) });
         if (properties['colocate_with']) checkJoining(state, of, properties['colocate_with']);
-        return withTable(state, of, one => ({ ...one, properties: { ...one.properties, ...properties } }));
+        return withTable(state, of, one => ({
+          ...one,
+          properties: { ...one.properties, ...properties },
+        }));
       }),
   ],
   [
     `INSERT INTO ${TABLE} (?:\\(\\w+\\) )?SELECT .+ FROM TABLE\\(generate_series\\((\\d+), ?(\\d+)\\)\\) ${NAME}\\(${NAME}\\)`,
     ([database, name, first, last]) =>
       changes(onTable(named(database, name), 'INSERT'), state =>
-        Array.from({ length: Number(last) - Number(first) + 1 }, (_, at) => Number(first) + at).reduce(
+        Array.from(
+          { length: Number(last) - Number(first) + 1 },
+          (_, at) => Number(first) + at,
+        ).reduce(
           (sum, row) => alterTables(sum, { kind: 'insertRow', ...named(database, name), row }),
           state,
         ),
@@ -79,7 +104,8 @@ export const TABLE_RULES: readonly CatalogRule[] = [
   ],
   [
     `TRUNCATE TABLE ${TABLE}`,
-    ([database, name]) => changes(onTable(named(database, name), 'DELETE'), state => truncated(state, database, name)),
+    ([database, name]) =>
+      changes(onTable(named(database, name), 'DELETE'), state => truncated(state, database, name)),
   ],
   // It replaces the partition in one step, so no BACKUP meets the temporary one.
   [
@@ -98,7 +124,11 @@ export const TABLE_RULES: readonly CatalogRule[] = [
     `ALTER TABLE ${TABLE} ADD COLUMN (${NAME}) (\\w+)( AS .+)?`,
     ([database, name, column, type = '', expression]) =>
       changes(onTable(named(database, name), 'ALTER'), state => {
-        const added = { name: plain(column), type: type.toLowerCase(), has_values: expression !== undefined };
+        const added = {
+          name: plain(column),
+          type: type.toLowerCase(),
+          has_values: expression !== undefined,
+        };
         const altering = { ...state, altering_until: now() + schemaChangeMs };
         return withTable(altering, named(database, name), one => ({
           ...one,

@@ -3,7 +3,14 @@ import type { ClusterState } from './cluster-state.ts';
 import { bucketRows, colocationRows } from './colocation.ts';
 import { transactionRow } from './held-drains.ts';
 import { reportedVersion } from './recovery.ts';
-import { databasesOf, definedTables, FIRST_DATABASE, PARTITION, tableIdOf, tabletsOf } from './replicas.ts';
+import {
+  databasesOf,
+  definedTables,
+  FIRST_DATABASE,
+  PARTITION,
+  tableIdOf,
+  tabletsOf,
+} from './replicas.ts';
 import type { Table } from './rows.ts';
 
 const INDEX = 12_002;
@@ -14,7 +21,12 @@ const allTablets = (state: ClusterState) =>
       database_id: FIRST_DATABASE + databasesOf(state).indexOf(table.database),
       table_id: tableIdOf(state, table, at),
     };
-    return tabletsOf(state, table).map(tablet => ({ ...tablet, ...table, ...ids, copies: tablet.replicas }));
+    return tabletsOf(state, table).map(tablet => ({
+      ...tablet,
+      ...table,
+      ...ids,
+      copies: tablet.replicas,
+    }));
   });
 
 const table = (columns: string, rows: readonly (readonly (string | number)[])[]): Table => ({
@@ -25,12 +37,17 @@ const table = (columns: string, rows: readonly (readonly (string | number)[])[])
 /** The row of SHOW TABLET with an id. */
 export function tabletRow(state: ClusterState, id: number): Table {
   const found = allTablets(state).find(tablet => tablet.id === id);
-  const names = found === undefined ? ['', '', '', ''] : [found.database, found.table, found.table, found.table];
-  const ids = found === undefined ? [-1, -1, -1, -1] : [found.database_id, found.table_id, PARTITION, INDEX];
+  const names =
+    found === undefined
+      ? ['', '', '', '']
+      : [found.database, found.table, found.table, found.table];
+  const ids =
+    found === undefined ? [-1, -1, -1, -1] : [found.database_id, found.table_id, PARTITION, INDEX];
   const command = `SHOW PROC '/dbs/${ids[0]}/${ids[1]}/partitions/${ids[2]}/${ids[3]}/${id}';`;
-  return table('DbName TableName PartitionName IndexName DbId TableId PartitionId IndexId IsSync DetailCmd', [
-    [...names, ...ids, String(found !== undefined), command],
-  ]);
+  return table(
+    'DbName TableName PartitionName IndexName DbId TableId PartitionId IndexId IsSync DetailCmd',
+    [[...names, ...ids, String(found !== undefined), command]],
+  );
 }
 
 /** Folders of SHOW PROC about single tablets and running work; null for a path that is none of them. */
@@ -68,7 +85,9 @@ export function tabletFolder(state: ClusterState, path: string, zone: string): T
         TRANSACTION,
         open.map(one => transactionRow(one, zone)),
       );
-    const written = open.flatMap(one => (one.id === Number(id) && state.databases?.[one.database]?.[one.table]) || []);
+    const written = open.flatMap(
+      one => (one.id === Number(id) && state.databases?.[one.database]?.[one.table]) || [],
+    );
     return table(
       'TableId CommittedPartitionIds',
       written.map(one => [one.id, PARTITION]),
@@ -86,8 +105,35 @@ function pendingRows(state: ClusterState, zone: string): Table {
       .filter(one => one.database === transaction.database && one.table === transaction.table)
       .filter(({ copies }) => copies.some(({ be }) => leaving.includes(be)))
       .map(({ id, version }) => [
-        ...[id, 'REPAIR', 'HDD', 'REDUNDANT', 'PENDING', 'NORMAL', 'NORMAL', -1, -1, -1, -1, 0, time, time, time],
-        ...['NULL', 'NULL', 1, 0, time, version, 0, version, 0, `wait txn before ${transaction.id + 1} to be finished`],
+        ...[
+          id,
+          'REPAIR',
+          'HDD',
+          'REDUNDANT',
+          'PENDING',
+          'NORMAL',
+          'NORMAL',
+          -1,
+          -1,
+          -1,
+          -1,
+          0,
+          time,
+          time,
+          time,
+        ],
+        ...[
+          'NULL',
+          'NULL',
+          1,
+          0,
+          time,
+          version,
+          0,
+          version,
+          0,
+          `wait txn before ${transaction.id + 1} to be finished`,
+        ],
       ]),
   );
   return table(SCHEDULED, rows);
@@ -105,7 +151,14 @@ const partitionIndexRows = (state: ClusterState, tableId: number): Table =>
     'IndexId IndexName State LastConsistencyCheckTime TabletBalanceStat Tablets',
     definedTables(state)
       .filter((one, at) => tableIdOf(state, one, at) === tableId)
-      .map(one => [INDEX, one.table, 'NORMAL', 'NULL', '{"balanced":true}', tabletsOf(state, one).length]),
+      .map(one => [
+        INDEX,
+        one.table,
+        'NORMAL',
+        'NULL',
+        '{"balanced":true}',
+        tabletsOf(state, one).length,
+      ]),
   );
 
 /** ReplicasProcNode.java */
@@ -116,7 +169,20 @@ const tabletReplicaRows = (state: ClusterState, tabletId: number): Table =>
       .filter(({ id }) => id === tabletId)
       .flatMap(({ id, version, copies }) =>
         copies.map(({ be, behind }) => [
-          ...[id + be, be, version - behind, 0, version - behind, 0, behind > 0 ? version : -1, 0, 'NULL', 0, 0, 0],
+          ...[
+            id + be,
+            be,
+            version - behind,
+            0,
+            version - behind,
+            0,
+            behind > 0 ? version : -1,
+            0,
+            'NULL',
+            0,
+            0,
+            0,
+          ],
           ...['NORMAL', 'false', 'false', 1, -1, 'N/A', 'N/A', 'false'],
         ]),
       ),

@@ -14,13 +14,15 @@ const movesPerRound = Math.max(1, Math.ceil(total / 4));
 /** Without the shop, these tablets are those of `_statistics_`. */
 export const hasShop = process.env['STANDIN_TABLES'] !== 'none';
 
-const holdsReplicas = (be: Backend): boolean => be.kind === 'backend' && be.alive && !be.decommissioned;
+const holdsReplicas = (be: Backend): boolean =>
+  be.kind === 'backend' && be.alive && !be.decommissioned;
 
 /** Whether this BE could take a replica of some tablet. */
 export const hasRoom = (be: Backend): boolean => holdsReplicas(be) && be.tablets < total;
 
 /** A tablet has at most one replica on a machine, even on one with several BEs (NodeSelector.chooseNodesNoLocReq). */
-const countMachines = (backends: readonly Backend[]): number => new Set(backends.map(({ host }) => host)).size;
+const countMachines = (backends: readonly Backend[]): number =>
+  new Set(backends.map(({ host }) => host)).size;
 
 /** How many replicas each should have: three, or one on each machine with a BE, until a client says another number. */
 export const mainReplicas = ({ backends, replication_num = 3 }: ClusterState): number =>
@@ -34,9 +36,12 @@ export interface Tablets {
 
 export function countTablets(state: ClusterState): Tablets {
   // Tablets on object storage have no replicas (StatisticProcDir.java).
-  if (state.run_mode === 'shared_data') return { tablets: state.stored_tablets, replicas: 0, unhealthy: 0 };
+  if (state.run_mode === 'shared_data')
+    return { tablets: state.stored_tablets, replicas: 0, unhealthy: 0 };
   // The replicas of a dead BE count until it is gone (TabletChecker.isReplicaBackendDead).
-  const whole = sum(state.backends.filter(be => be.kind === 'backend' && !be.gone && !be.decommissioned));
+  const whole = sum(
+    state.backends.filter(be => be.kind === 'backend' && !be.gone && !be.decommissioned),
+  );
   const replicas = sum(state.backends);
   const wanted = total * mainReplicas(state);
   return replicas === 0
@@ -51,13 +56,19 @@ export function countTablets(state: ClusterState): Tablets {
  *
  * @param repaired ids of the BEs whose replicas get the rows that they lack
  */
-export function moveTablets(state: ClusterState, config: FeConfig, repaired: readonly number[]): ClusterState {
-  const moved = state.run_mode === 'shared_data' ? assignTablets(state, total) : copyTablets(state, config);
+export function moveTablets(
+  state: ClusterState,
+  config: FeConfig,
+  repaired: readonly number[],
+): ClusterState {
+  const moved =
+    state.run_mode === 'shared_data' ? assignTablets(state, total) : copyTablets(state, config);
   const held = state.backends.flatMap(be => tablesHeldOn(state, config, be));
   const keep = config.get('drop_backend_after_decommission') !== 'true';
   return {
     ...moved,
-    ...(cloning(config) && state.databases !== undefined && { databases: repairedTables(state, repaired, held) }),
+    ...(cloning(config) &&
+      state.databases !== undefined && { databases: repairedTables(state, repaired, held) }),
     backends: moved.backends.filter(be => keep || !be.decommissioned || be.tablets > 0),
   };
 }
@@ -68,12 +79,17 @@ function copyTablets(state: ClusterState, config: FeConfig): ClusterState {
   const byMachines = Math.min(3, countMachines(hosts));
   const { most_replicas_by_machines: mostSoFar = 0 } = state;
   if (cloning(config) && hosts.length > 0) {
-    const leaving = state.backends.filter(be => be.tablets > 0 && (be.gone || (be.decommissioned && be.alive)));
+    const leaving = state.backends.filter(
+      be => be.tablets > 0 && (be.gone || (be.decommissioned && be.alive)),
+    );
     const wanted = total * Math.min(state.replication_num ?? 3, countMachines(hosts));
     // A BE that is down for a moment keeps its replicas, so those of the others are no surplus.
-    const keepers = state.backends.filter(be => be.kind === 'backend' && !be.gone && !be.decommissioned);
+    const keepers = state.backends.filter(
+      be => be.kind === 'backend' && !be.gone && !be.decommissioned,
+    );
     const kept = total * Math.min(state.replication_num ?? 3, countMachines(keepers));
-    if (state.replication_num !== undefined) forget(counts, [...leaving, ...hosts], sum(state.backends) - kept);
+    if (state.replication_num !== undefined)
+      forget(counts, [...leaving, ...hosts], sum(state.backends) - kept);
     // StarRocks lowers the replicas of its own tables to the BEs that stay (getSystemTableExpectedReplicationNum).
     else if (!hasShop)
       forget(
@@ -87,7 +103,8 @@ function copyTablets(state: ClusterState, config: FeConfig): ClusterState {
     }
     const missing = wanted - [...counts.values()].reduce((a, b) => a + b, 0);
     // No real table asks for more replicas because a machine has joined, so this one must not lack them meanwhile.
-    const isNew = sum(state.backends) === 0 || (state.replication_num === undefined && byMachines > mostSoFar);
+    const isNew =
+      sum(state.backends) === 0 || (state.replication_num === undefined && byMachines > mostSoFar);
     place(counts, hosts, isNew ? missing : Math.min(missing, movesPerRound));
     if (balances(config)) balance(counts, hosts);
   }
@@ -101,12 +118,15 @@ const strandedOn = ({ databases = {} }: ClusterState, { id, alive }: Backend): n
     .flatMap(tables => Object.values(tables))
     .filter(({ backends }) => !alive && backends.length === 1 && backends[0] === id).length;
 
-const sum = (backends: readonly Backend[]): number => backends.reduce((all, be) => all + be.tablets, 0);
+const sum = (backends: readonly Backend[]): number =>
+  backends.reduce((all, be) => all + be.tablets, 0);
 
-const cloning = (config: FeConfig): boolean => config.get('tablet_sched_max_scheduling_tablets') !== '0';
+const cloning = (config: FeConfig): boolean =>
+  config.get('tablet_sched_max_scheduling_tablets') !== '0';
 
 const balances = (config: FeConfig): boolean =>
-  config.get('tablet_sched_disable_balance') !== 'true' && config.get('tablet_sched_max_balancing_tablets') !== '0';
+  config.get('tablet_sched_disable_balance') !== 'true' &&
+  config.get('tablet_sched_max_balancing_tablets') !== '0';
 
 type Counts = Map<number, number>;
 
@@ -133,7 +153,12 @@ function forget(counts: Counts, from: readonly Backend[], surplus: number): void
   }
 }
 
-function move(counts: Counts, from: readonly Backend[], to: readonly Backend[], limit: number): void {
+function move(
+  counts: Counts,
+  from: readonly Backend[],
+  to: readonly Backend[],
+  limit: number,
+): void {
   for (const be of from) {
     for (let i = 0; i < limit && (counts.get(be.id) ?? 0) > 0; i++) {
       if (emptiest(counts, to) === undefined) return;

@@ -1,6 +1,15 @@
 import { normalizeSqlMode } from '#compiler/releases/variable-kinds.ts';
 import { hasNewErrorTexts } from '../releases.ts';
-import { asks, type CatalogRule, changes, NAME, plain, type Sender, TEXT, table } from './catalog-rule.ts';
+import {
+  asks,
+  type CatalogRule,
+  changes,
+  NAME,
+  plain,
+  type Sender,
+  TEXT,
+  table,
+} from './catalog-rule.ts';
 import { onSystem } from './privileges.ts';
 import { analyzing, SqlError } from './sql-error.ts';
 
@@ -20,13 +29,21 @@ const NEW: Readonly<Record<string, string>> = {
 };
 
 /** Where Default_value says something else. */
-const DEFAULTS: Readonly<Record<string, string>> = { enable_adaptive_sink_dop: 'false', sql_mode: '32' };
+const DEFAULTS: Readonly<Record<string, string>> = {
+  enable_adaptive_sink_dop: 'false',
+  sql_mode: '32',
+};
 
 /** SHOW VARIABLES has these only in a session with enable_show_all_variables. */
 const HIDDEN = ['exec_mem_limit', 'follower_query_forward_mode'];
 
-const shownTo = ({ variables = {} }: Sender, all: Readonly<Record<string, string>>): [string, string][] =>
-  Object.entries(all).filter(([name]) => !HIDDEN.includes(name) || variables['enable_show_all_variables'] === 'true');
+const shownTo = (
+  { variables = {} }: Sender,
+  all: Readonly<Record<string, string>>,
+): [string, string][] =>
+  Object.entries(all).filter(
+    ([name]) => !HIDDEN.includes(name) || variables['enable_show_all_variables'] === 'true',
+  );
 
 function defaultOf(name: string): string {
   const inNew = NEW[name];
@@ -53,13 +70,16 @@ function asStored(name: string, value: string, release: string): string {
 
 function forwardMode(value: string): string {
   if (/^(default|follower|leader)$/i.test(value)) return value;
-  throw analyzing(`Unsupported follower query forward mode: ${value}, supported list is DEFAULT,FOLLOWER,LEADER`);
+  throw analyzing(
+    `Unsupported follower query forward mode: ${value}, supported list is DEFAULT,FOLLOWER,LEADER`,
+  );
 }
 
 function zone(value: string): string {
   const [, sign, hours, minutes] = /^([+-]?)(\d{1,2}):(\d\d)$/.exec(value) ?? [];
   if (hours !== undefined) return `${sign || '+'}${hours.padStart(2, '0')}:${minutes}`;
-  if (['UTC', 'Etc/UTC', 'CST', ...Intl.supportedValuesOf('timeZone')].includes(value)) return value;
+  if (['UTC', 'Etc/UTC', 'CST', ...Intl.supportedValuesOf('timeZone')].includes(value))
+    return value;
   const { message } = analyzing(`Unknown or incorrect time zone: '${value}'`);
   throw new SqlError(message, 1298, 'HY000');
 }
@@ -67,7 +87,10 @@ function zone(value: string): string {
 export const VARIABLE_RULES: readonly CatalogRule[] = [
   [
     'SHOW GLOBAL VARIABLES',
-    () => asks(onSystem(), (state, by) => table('Variable_name Value', shownTo(by, { ...NEW, ...state.variables }))),
+    () =>
+      asks(onSystem(), (state, by) =>
+        table('Variable_name Value', shownTo(by, { ...NEW, ...state.variables })),
+      ),
   ],
   [
     'SHOW VERBOSE VARIABLES',
@@ -78,7 +101,12 @@ export const VARIABLE_RULES: readonly CatalogRule[] = [
           shownTo(by, NEW).map(([name, inNew]) => {
             const value = by.variables?.[name] ?? inNew;
             const byDefault = DEFAULTS[name] ?? NEW[name] ?? '';
-            return [name, value, byDefault, value === (name === 'sql_mode' ? NEW[name] : byDefault) ? '0' : '1'];
+            return [
+              name,
+              value,
+              byDefault,
+              value === (name === 'sql_mode' ? NEW[name] : byDefault) ? '0' : '1',
+            ];
           }),
         ),
       ),

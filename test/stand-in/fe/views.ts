@@ -19,15 +19,22 @@ export const viewsOf = ({ views = [] }: ClusterState, database: string): View[] 
   views.filter(view => view.database === database && view.type === 'VIEW');
 
 /** Brings the views of a snapshot into a database. */
-export const withViews = (state: ClusterState, database: string, views: readonly View[]): ClusterState => ({
+export const withViews = (
+  state: ClusterState,
+  database: string,
+  views: readonly View[],
+): ClusterState => ({
   ...state,
   views: [...(state.views ?? []), ...views.map(view => ({ ...view, database }))],
 });
 
 export const isThere = (state: ClusterState, database: string, name: string): boolean =>
-  [...definedTables(state), ...(state.views ?? [])].some(one => one.database === database && one.table === name);
+  [...definedTables(state), ...(state.views ?? [])].some(
+    one => one.database === database && one.table === name,
+  );
 
-const MATERIALIZED = '\nDISTRIBUTED BY RANDOM\nREFRESH ASYNC\nPROPERTIES (\n"replication_num" = "1"\n)\n';
+const MATERIALIZED =
+  '\nDISTRIBUTED BY RANDOM\nREFRESH ASYNC\nPROPERTIES (\n"replication_num" = "1"\n)\n';
 
 /**
  * StarRocks writes the columns and the clauses by itself, and keeps the query (AstToStringBuilder.java). It escapes no
@@ -35,19 +42,29 @@ const MATERIALIZED = '\nDISTRIBUTED BY RANDOM\nREFRESH ASYNC\nPROPERTIES (\n"rep
  */
 function shownText(text: string, clauses: string): string {
   if (text.startsWith('(`')) return text;
-  const columns = ['id', ...(/ AS '([^']*)'/.exec(text)?.slice(1) ?? [])].map(name => `\`${name}\``);
+  const columns = ['id', ...(/ AS '([^']*)'/.exec(text)?.slice(1) ?? [])].map(
+    name => `\`${name}\``,
+  );
   return `(${columns.join(', ')})${clauses}${text.replace(/^.*?\b(?=AS )/s, '')}`;
 }
 
 /** The row of SHOW CREATE TABLE, whose columns depend on what it is. */
 function createRow(state: ClusterState, database: string, name: string): Table {
-  const isIt = (one: Pick<View, 'database' | 'table'>): boolean => one.database === database && one.table === name;
+  const isIt = (one: Pick<View, 'database' | 'table'>): boolean =>
+    one.database === database && one.table === name;
   const view = state.views?.find(isIt);
   if (view?.type === 'VIEW') {
     const columns = ['View', 'Create View', 'character_set_client', 'collation_connection'];
     return {
       columns,
-      rows: [[name, `CREATE VIEW \`${name}\` ${shownText(view.text, ' SECURITY NONE ')};`, 'utf8', 'utf8_general_ci']],
+      rows: [
+        [
+          name,
+          `CREATE VIEW \`${name}\` ${shownText(view.text, ' SECURITY NONE ')};`,
+          'utf8',
+          'utf8_general_ci',
+        ],
+      ],
     };
   }
   const found = definedTables(state).find(isIt);
@@ -56,9 +73,15 @@ function createRow(state: ClusterState, database: string, name: string): Table {
     const text = `CREATE MATERIALIZED VIEW \`${name}\` ${shownText(view?.text ?? 'AS SELECT * FROM orders', MATERIALIZED)};`;
     return { columns: ['Materialized View', 'Create Materialized View'], rows: [[name, text]] };
   }
-  const properties = { ...state.databases?.[database]?.[name]?.properties, replication_num: found.replicas };
+  const properties = {
+    ...state.databases?.[database]?.[name]?.properties,
+    replication_num: found.replicas,
+  };
   const lines = Object.entries(properties).map(([key, value]) => `"${key}" = "${value}"`);
-  const counted = state.databases?.[database]?.[name]?.next_auto_id === undefined ? '' : '(20) NOT NULL AUTO_INCREMENT';
+  const counted =
+    state.databases?.[database]?.[name]?.next_auto_id === undefined
+      ? ''
+      : '(20) NOT NULL AUTO_INCREMENT';
   const text = `CREATE TABLE \`${name}\` (\n  \`id\` bigint${counted}\n) ENGINE=OLAP \nPROPERTIES (\n${lines.toSorted().join(',\n')}\n);`;
   return { columns: ['Table', 'Create Table'], rows: [[name, text]] };
 }
@@ -78,10 +101,13 @@ export const VIEW_RULES: readonly CatalogRule[] = [
     ([materialized, inside, word, text = '', ofSource, source]) =>
       changes(onSystem('CREATE VIEW'), (state, by) => {
         const [database, name] = [plain(inside ?? by.database), plain(word)];
-        if (!databasesOf(state).includes(database)) throw analyzing(`Unknown database '${database}'`);
-        if (isThere(state, database, name)) throw new SqlError(`Table '${name}' already exists`, 1050, '42S01');
+        if (!databasesOf(state).includes(database))
+          throw analyzing(`Unknown database '${database}'`);
+        if (isThere(state, database, name))
+          throw new SqlError(`Table '${name}' already exists`, 1050, '42S01');
         const from = plain(ofSource ?? by.database);
-        if (!isThere(state, from, plain(source))) throw analyzing(`Unknown table '${from}.${plain(source)}'`);
+        if (!isThere(state, from, plain(source)))
+          throw analyzing(`Unknown table '${from}.${plain(source)}'`);
         const type = materialized === undefined ? 'VIEW' : 'MATERIALIZED_VIEW';
         return withViews(state, database, [{ database, table: name, type, text }]);
       }),
@@ -104,7 +130,9 @@ export const VIEW_RULES: readonly CatalogRule[] = [
       asks(onSystem(), ({ views = [] }) =>
         table(
           'TABLE_SCHEMA TABLE_NAME IS_ACTIVE INACTIVE_REASON LAST_REFRESH_STATE LAST_REFRESH_ERROR_MESSAGE',
-          views.flatMap(view => (view.type === 'VIEW' ? [] : [[view.database, view.table, 'true', '', '', '']])),
+          views.flatMap(view =>
+            view.type === 'VIEW' ? [] : [[view.database, view.table, 'true', '', '', '']],
+          ),
         ),
       ),
   ],
@@ -113,7 +141,11 @@ export const VIEW_RULES: readonly CatalogRule[] = [
     () =>
       asks(onSystem(), () =>
         table('Catalog Type Comment', [
-          ['default_catalog', 'Internal', "An internal catalog contains this cluster's self-managed tables."],
+          [
+            'default_catalog',
+            'Internal',
+            "An internal catalog contains this cluster's self-managed tables.",
+          ],
         ]),
       ),
   ],
@@ -126,8 +158,14 @@ export const VIEW_RULES: readonly CatalogRule[] = [
     'SELECT PIPE_ID, DATABASE_NAME, PIPE_NAME, STATE FROM information_schema\\.pipes',
     none('PIPE_ID DATABASE_NAME PIPE_NAME STATE'),
   ],
-  ['SELECT TASK_NAME, SCHEDULE, `DATABASE` FROM information_schema\\.tasks', none('TASK_NAME SCHEDULE DATABASE')],
-  ['SELECT DATABASE_NAME, PIPE_NAME FROM information_schema\\.pipes', none('DATABASE_NAME PIPE_NAME')],
+  [
+    'SELECT TASK_NAME, SCHEDULE, `DATABASE` FROM information_schema\\.tasks',
+    none('TASK_NAME SCHEDULE DATABASE'),
+  ],
+  [
+    'SELECT DATABASE_NAME, PIPE_NAME FROM information_schema\\.pipes',
+    none('DATABASE_NAME PIPE_NAME'),
+  ],
   ['SHOW RESOURCES', none('Name ResourceType Key Value')],
   ['SHOW DICTIONARY', none('DictionaryId DictionaryName')],
   ['SHOW (?:SECURITY INTEGRATIONS|GROUP PROVIDERS)', none('Name Type Comment')],

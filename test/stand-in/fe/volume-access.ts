@@ -11,7 +11,8 @@ import type { StorageVolume } from './storage-volumes.ts';
  * that is not a pair of keys for S3.
  */
 export async function checkAccess(fe: FrontendProcess, volume: StorageVolume): Promise<void> {
-  const isChecked = fe.config.run_mode === 'shared_data' && fe.config.isOn('enable_storage_volume_access_check');
+  const isChecked =
+    fe.config.run_mode === 'shared_data' && fe.config.isOn('enable_storage_volume_access_check');
   if (!asksBuckets(fe.release) || !isChecked || volume.type !== 'S3') return;
   const { 'aws.s3.access_key': access_key, 'aws.s3.secret_key': secret_key } = volume.params;
   if (access_key === undefined || secret_key === undefined) return;

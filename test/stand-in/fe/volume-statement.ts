@@ -36,7 +36,10 @@ const properties = `\\( ?${property}(?: ?, ?${property})* ?\\)`;
 const clause = `(?:COMMENT ?= ?${text}|SET ?${properties})`;
 
 /** StarRocks.g4, Storage Volume Statement. */
-const grammar: readonly (readonly [pattern: string, make: (parts: Parts) => VolumeStatement | VolumeQuestion])[] = [
+const grammar: readonly (readonly [
+  pattern: string,
+  make: (parts: Parts) => VolumeStatement | VolumeQuestion,
+])[] = [
   [
     `CREATE STORAGE VOLUME (?<flag>IF NOT EXISTS )?${name} TYPE ?= ?(?<type>\\w+) LOCATIONS ?= ?\\( ?(?<locations>${text}(?: ?, ?${text})*) ?\\)(?: ?COMMENT ?(?<comment>${text}))?(?: ?PROPERTIES ?(?<properties>${properties}))?`,
     ({ flag, volume, type, locations, comment, properties }) => ({
@@ -57,7 +60,10 @@ const grammar: readonly (readonly [pattern: string, make: (parts: Parts) => Volu
     `DROP STORAGE VOLUME (?<flag>IF EXISTS )?${name}`,
     ({ flag, volume }) => ({ kind: 'dropVolume', if_exists: flag !== '', volume: bare(volume) }),
   ],
-  [`SET ${name} AS DEFAULT STORAGE VOLUME`, ({ volume }) => ({ kind: 'defaultVolume', volume: bare(volume) })],
+  [
+    `SET ${name} AS DEFAULT STORAGE VOLUME`,
+    ({ volume }) => ({ kind: 'defaultVolume', volume: bare(volume) }),
+  ],
   [
     `SHOW STORAGE VOLUMES(?: LIKE (?<pattern>${text}))?`,
     ({ pattern }) => ({ kind: 'showVolumes', pattern: pattern === '' ? '%' : bare(pattern) }),
@@ -74,10 +80,21 @@ const grammar: readonly (readonly [pattern: string, make: (parts: Parts) => Volu
     'SELECT JOB_ID, STATE, ERROR_MESSAGE FROM information_schema\\.cluster_snapshot_jobs',
     () => ({ kind: 'clusterSnapshotJobs' }),
   ],
-  [`DESC(?:RIBE)? STORAGE VOLUME ${name}`, ({ volume }) => ({ kind: 'describeVolume', volume: bare(volume) })],
+  [
+    `DESC(?:RIBE)? STORAGE VOLUME ${name}`,
+    ({ volume }) => ({ kind: 'describeVolume', volume: bare(volume) }),
+  ],
 ];
 
-type Part = 'flag' | 'volume' | 'type' | 'locations' | 'comment' | 'properties' | 'clauses' | 'pattern';
+type Part =
+  | 'flag'
+  | 'volume'
+  | 'type'
+  | 'locations'
+  | 'comment'
+  | 'properties'
+  | 'clauses'
+  | 'pattern';
 /** '' for a part that the statement does not have. */
 type Parts = Readonly<Record<Part, string>>;
 const none: Parts = {
@@ -107,29 +124,46 @@ export function parseVolumeStatement(sql: string): VolumeStatement | VolumeQuest
   return null;
 }
 
-const escapes: Readonly<Record<string, string>> = { 0: '\0', b: '\b', n: '\n', r: '\r', t: '\t', Z: '\x1a' };
+const escapes: Readonly<Record<string, string>> = {
+  0: '\0',
+  b: '\b',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  Z: '\x1a',
+};
 
 /** The content of a text or name: `"a\"b"` is `a"b`, and so is `"a""b"`. */
 export function bare(written: string): string {
   const quote = written[0] ?? '';
   if (quote === '`') return written.slice(1, -1);
   if (quote !== '"' && quote !== "'") return written;
-  return written.slice(1, -1).replaceAll(/\\(.)|(["'])\2/gs, (pair, escaped: string | undefined) => {
-    if (escaped !== undefined) return escapes[escaped] ?? escaped;
-    return pair[0] === quote ? quote : pair;
-  });
+  return written
+    .slice(1, -1)
+    .replaceAll(/\\(.)|(["'])\2/gs, (pair, escaped: string | undefined) => {
+      if (escaped !== undefined) return escapes[escaped] ?? escaped;
+      return pair[0] === quote ? quote : pair;
+    });
 }
 
-const texts = (list: string): readonly string[] => (list.match(new RegExp(text, 'g')) ?? []).map(bare);
+const texts = (list: string): readonly string[] =>
+  (list.match(new RegExp(text, 'g')) ?? []).map(bare);
 
 export function pairs(list: string): VolumeProperties {
   const all = texts(list);
-  return Object.fromEntries(all.flatMap((key, at) => (at % 2 === 0 ? [[key, all[at + 1] ?? '']] : [])));
+  return Object.fromEntries(
+    all.flatMap((key, at) => (at % 2 === 0 ? [[key, all[at + 1] ?? '']] : [])),
+  );
 }
 
-function changes(clauses: string): { readonly comment: string; readonly properties: VolumeProperties } {
+function changes(clauses: string): {
+  readonly comment: string;
+  readonly properties: VolumeProperties;
+} {
   const parts = clauses.match(new RegExp(clause.replaceAll(' ?', '\\s*'), 'gi')) ?? [];
-  const [comments, sets] = [/^COMMENT/i, /^SET/i].map(kind => parts.filter(part => kind.test(part)));
+  const [comments, sets] = [/^COMMENT/i, /^SET/i].map(kind =>
+    parts.filter(part => kind.test(part)),
+  );
   return {
     comment: texts(comments?.join(' ') ?? '').at(-1) ?? '',
     properties: Object.assign({}, ...(sets ?? []).map(pairs)),

@@ -15,12 +15,22 @@ interface Place {
  * Throws SqlError if a table that no client has made lacks the replicas that a statement needs. Its tablets are spread
  * over all BEs that hold any, so each dead one of these costs some tablet a replica.
  */
-function needsReplicas(state: ClusterState, of: Place, needed: (replicas: number) => number, error: string): void {
-  const found = definedTables(state).find(one => one.database === of.database && one.table === of.table);
+function needsReplicas(
+  state: ClusterState,
+  of: Place,
+  needed: (replicas: number) => number,
+  error: string,
+): void {
+  const found = definedTables(state).find(
+    one => one.database === of.database && one.table === of.table,
+  );
   if (found === undefined) throw analyzing(`Unknown table '${of.database}.${of.table}'`);
   needsBackend(state);
-  const dead = state.backends.filter(be => be.kind === 'backend' && !be.alive && be.tablets > 0).length;
-  if (state.run_mode === 'shared_nothing' && found.replicas - dead < needed(found.replicas)) throw new SqlError(error);
+  const dead = state.backends.filter(
+    be => be.kind === 'backend' && !be.alive && be.tablets > 0,
+  ).length;
+  if (state.run_mode === 'shared_nothing' && found.replicas - dead < needed(found.replicas))
+    throw new SqlError(error);
 }
 
 function allRows(state: ClusterState, of: Place): readonly number[] {
@@ -33,7 +43,12 @@ function allRows(state: ClusterState, of: Place): readonly number[] {
 /** The FE counts the replicas of each tablet when it plans a load, before it knows of any row (OlapTableSink.java). */
 function planLoad(state: ClusterState, of: Place): ClusterState {
   if (state.databases?.[of.database]?.[of.table] === undefined)
-    needsReplicas(state, of, majorityOf, 'Tablet lost replicas. Check if any backend is down or not. tablet_id: 20001');
+    needsReplicas(
+      state,
+      of,
+      majorityOf,
+      'Tablet lost replicas. Check if any backend is down or not. tablet_id: 20001',
+    );
   else alterTables(state, { kind: 'insertRow', ...of, row: 0 });
   return state;
 }

@@ -78,7 +78,8 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
   if (tables === undefined)
     throw new SqlError(`Getting analyzing error. Detail message: Unknown database '${database}'.`);
   const { [statement.table]: table, ...rest } = tables;
-  if (statement.kind === 'dropTable') return { ...state, databases: { ...state.databases, [database]: rest } };
+  if (statement.kind === 'dropTable')
+    return { ...state, databases: { ...state.databases, [database]: rest } };
   const having = (changed: WrittenTable) => ({
     ...state,
     databases: { ...state.databases, [database]: { ...tables, [statement.table]: changed } },
@@ -88,17 +89,25 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
     case 'swapTables': {
       existing(table, statement.table);
       if (statement.kind === 'swapTables') existing(tables[statement.other], statement.other);
-      else if (statement.other in tables) throw new SqlError(`Table name[${statement.other}] is already used`);
+      else if (statement.other in tables)
+        throw new SqlError(`Table name[${statement.other}] is already used`);
       return {
         ...state,
-        databases: { ...state.databases, [database]: renamed(tables, statement.table, statement.other) },
+        databases: {
+          ...state.databases,
+          [database]: renamed(tables, statement.table, statement.other),
+        },
       };
     }
     case 'createTable': {
       if (table !== undefined) return state;
       const { replication_num: named, ...properties } = statement.properties;
       const replicas = Number(named ?? statement.default_replicas ?? 3);
-      const counts = { backends: placed(state, replicas), replicas, names_replicas: named !== undefined };
+      const counts = {
+        backends: placed(state, replicas),
+        replicas,
+        names_replicas: named !== undefined,
+      };
       return afterNewIds(having({ ...counts, rows: [], properties, ...newIds(state) }));
     }
     case 'insertRow': {
@@ -106,10 +115,17 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
       const { backends, rows, behind = {} } = written;
       needsNode(state);
       const chosen = aliveOf(state, backends).filter(id => !isBlacklisted(id));
-      const needed = written.properties?.['write_quorum'] === 'ALL' ? backends.length : majorityOf(backends.length);
+      const needed =
+        written.properties?.['write_quorum'] === 'ALL'
+          ? backends.length
+          : majorityOf(backends.length);
       if (state.run_mode === 'shared_nothing' && chosen.length < needed)
-        throw new SqlError('Tablet lost replicas. Check if any backend is down or not. tablet_id: 20001');
-      const away = backends.filter(id => isBlacklisted(id) || !state.backends.some(be => be.id === id && serves(be)));
+        throw new SqlError(
+          'Tablet lost replicas. Check if any backend is down or not. tablet_id: 20001',
+        );
+      const away = backends.filter(
+        id => isBlacklisted(id) || !state.backends.some(be => be.id === id && serves(be)),
+      );
       const late = backends.filter(id => away.includes(id) || behind[id] !== undefined);
       return having({
         ...written,
@@ -121,17 +137,36 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
 }
 
 /** Exchanges two names. Each table keeps its place. */
-export const renamed = <T>(tables: Readonly<Record<string, T>>, one: string, other: string): Record<string, T> =>
+export const renamed = <T>(
+  tables: Readonly<Record<string, T>>,
+  one: string,
+  other: string,
+): Record<string, T> =>
   Object.fromEntries(
-    Object.entries(tables).map(([name, table]) => [name === one ? other : name === other ? one : name, table]),
+    Object.entries(tables).map(([name, table]) => [
+      name === one ? other : name === other ? one : name,
+      table,
+    ]),
   );
 
 /** It gets new ids, keeps its version with that version's time, and leaves its colocation group (RestoreJob.java). */
-export function restoredTable(state: ClusterState, replicas: number, table: WrittenTable): WrittenTable {
+export function restoredTable(
+  state: ClusterState,
+  replicas: number,
+  table: WrittenTable,
+): WrittenTable {
   const { colocate_with: _, ...properties } = table.properties ?? {};
   const ids = newIds(state);
   const partition = { ...table.partition, id: ids.partition.id };
-  return { ...table, id: ids.id, partition, backends: placed(state, replicas), replicas, behind: {}, properties };
+  return {
+    ...table,
+    id: ids.id,
+    partition,
+    backends: placed(state, replicas),
+    replicas,
+    behind: {},
+    properties,
+  };
 }
 
 /** Throws SqlError if there is no such table. */
@@ -142,7 +177,10 @@ export function withTable(
 ): ClusterState {
   const tables = state.databases?.[database];
   const changed = change(existing(tables?.[table], table));
-  return { ...state, databases: { ...state.databases, [database]: { ...tables, [table]: changed } } };
+  return {
+    ...state,
+    databases: { ...state.databases, [database]: { ...tables, [table]: changed } },
+  };
 }
 
 /**
@@ -155,11 +193,15 @@ export function repairedTables(
   repaired: readonly number[],
   held: readonly WrittenTable[],
 ): NonNullable<ClusterState['databases']> {
-  const staying = state.backends.filter(be => be.kind === 'backend' && !be.gone && !be.decommissioned);
+  const staying = state.backends.filter(
+    be => be.kind === 'backend' && !be.gone && !be.decommissioned,
+  );
   const repair = (table: WrittenTable): WrittenTable => {
     // A copy needs a replica on a living BE.
     if (aliveOf(state, table.backends).length === 0) return table;
-    const free = staying.filter(be => serves(be) && !table.backends.includes(be.id)).map(({ id }) => id);
+    const free = staying
+      .filter(be => serves(be) && !table.backends.includes(be.id))
+      .map(({ id }) => id);
     const backends = table.backends.map(id =>
       held.includes(table) || staying.some(be => be.id === id) ? id : (free.shift() ?? id),
     );
@@ -167,7 +209,11 @@ export function repairedTables(
     if (backends.length < table.replicas) backends.push(...free.slice(0, 1));
     const stillBehind = ([id]: readonly [string, number]): boolean =>
       backends.includes(Number(id)) && !repaired.includes(Number(id));
-    return { ...table, backends, behind: Object.fromEntries(Object.entries(table.behind ?? {}).filter(stillBehind)) };
+    return {
+      ...table,
+      backends,
+      behind: Object.fromEntries(Object.entries(table.behind ?? {}).filter(stillBehind)),
+    };
   };
   return Object.fromEntries(
     Object.entries(state.databases ?? {}).map(([database, tables]) => [
@@ -178,10 +224,14 @@ export function repairedTables(
 }
 
 /** Whether a replica of the table's tablet lags or is missing, or all are on BEs that are gone. */
-export const isUnhealthy = (state: ClusterState, { backends, replicas, behind = {} }: WrittenTable): boolean =>
+export const isUnhealthy = (
+  state: ClusterState,
+  { backends, replicas, behind = {} }: WrittenTable,
+): boolean =>
   Object.keys(behind).length > 0 ||
   (backends.length > 0 &&
-    (backends.length < replicas || backends.every(id => state.backends.some(be => be.id === id && be.gone))));
+    (backends.length < replicas ||
+      backends.every(id => state.backends.some(be => be.id === id && be.gone))));
 
 /** Rows of information_schema.be_tablets about one table, whose rows are in one tablet. Only living BEs answer. */
 export function replicaRows(
@@ -206,7 +256,11 @@ export const databaseNames = ({ databases }: ClusterState, name: string): Table 
 /** Counts different rows up to `last`. */
 export function countedRows(
   state: ClusterState,
-  { database, table, last }: { readonly database: string; readonly table: string; readonly last: number },
+  {
+    database,
+    table,
+    last,
+  }: { readonly database: string; readonly table: string; readonly last: number },
 ): Table {
   const { backends, rows } = existing(state.databases?.[database]?.[table], table);
   needsNode(state);
@@ -216,7 +270,8 @@ export function countedRows(
 }
 
 function existing(table: WrittenTable | undefined, name: string): WrittenTable {
-  if (table === undefined) throw new SqlError(`Getting analyzing error. Detail message: Unknown table '${name}'.`);
+  if (table === undefined)
+    throw new SqlError(`Getting analyzing error. Detail message: Unknown table '${name}'.`);
   return table;
 }
 
@@ -236,7 +291,11 @@ function needsVolume({ run_mode, default_volume }: ClusterState): void {
 /** Any node can read and write a table on object storage (ERR_NO_NODES_IN_WAREHOUSE). */
 function needsNode({ run_mode, backends }: ClusterState): void {
   if (run_mode === 'shared_nothing' || backends.some(({ alive }) => alive)) return;
-  throw new SqlError('No alive backend or compute node in warehouse default_warehouse.', 5905, '42000');
+  throw new SqlError(
+    'No alive backend or compute node in warehouse default_warehouse.',
+    5905,
+    '42000',
+  );
 }
 
 /**
@@ -247,7 +306,9 @@ export function placed(state: ClusterState, replicas: number): readonly number[]
   needsNode(state);
   const { run_mode, backends } = state;
   if (run_mode === 'shared_data') return [];
-  const able = backends.flatMap(be => (be.kind === 'backend' && be.alive && !be.decommissioned ? [be.id] : []));
+  const able = backends.flatMap(be =>
+    be.kind === 'backend' && be.alive && !be.decommissioned ? [be.id] : [],
+  );
   if (able.length >= replicas) return able.slice(0, replicas);
   throw new SqlError(
     `Table replication num should be less than or equal to the number of available BE nodes. You can change this default by setting the replication_num table properties. Current alive backend is [${able.join(',')}]. `,

@@ -21,9 +21,11 @@ const formats = new Map<string, Intl.DateTimeFormat>();
 /** Returns `2026-11-23 12:43:45`. Zones are names or offsets such as `+08:00`; throws RangeError for an invalid one. */
 export function timeIn(zone: string, ms: number): string {
   const offset = offsetIn(zone, ms);
-  if (offset !== null) return new Date(ms + offset * 60_000).toISOString().slice(0, 19).replace('T', ' ');
+  if (offset !== null)
+    return new Date(ms + offset * 60_000).toISOString().slice(0, 19).replace('T', ' ');
   const format =
-    formats.get(zone) ?? new Intl.DateTimeFormat('sv-SE', { timeZone: zone, dateStyle: 'short', timeStyle: 'medium' });
+    formats.get(zone) ??
+    new Intl.DateTimeFormat('sv-SE', { timeZone: zone, dateStyle: 'short', timeStyle: 'medium' });
   formats.set(zone, format);
   return format.format(ms);
 }
@@ -32,5 +34,7 @@ export function timeIn(zone: string, ms: number): string {
 function offsetIn(zone: string, ms: number): number | null {
   if (zone === ownZone) return -new Date(ms).getTimezoneOffset();
   const [, sign, hours, minutes] = /^([+-])(\d\d):(\d\d)$/.exec(zone) ?? [];
-  return sign === undefined ? null : (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes));
+  return sign === undefined
+    ? null
+    : (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes));
 }

@@ -20,4 +20,5 @@ export const addressOf = (host: string): string =>
   isNumber(host) ? host : (lines().find(([, ...names]) => names.includes(host))?.[0] ?? host);
 
 /** Returns the first name of an address, or the address itself, as Java does. */
-export const nameOf = (address: string): string => lines().find(([one]) => one === address)?.[1] ?? address;
+export const nameOf = (address: string): string =>
+  lines().find(([one]) => one === address)?.[1] ?? address;

@@ -9,7 +9,10 @@ export type Output = 'console' | 'file';
 /** Writes lines to standard error or into the file. The file exists in both cases. */
 function openLines(file: string, output: Output): (line: string) => void {
   appendFileSync(file, '');
-  return line => void (output === 'console' ? process.stderr.write(`${line}\n`) : appendFileSync(file, `${line}\n`));
+  return line =>
+    void (output === 'console'
+      ? process.stderr.write(`${line}\n`)
+      : appendFileSync(file, `${line}\n`));
 }
 
 /** The log of an FE. `--logconsole` sends everything to standard error and leaves the file empty, as a real FE does. */
@@ -33,7 +36,8 @@ export function openAuditLog(file: string, output: Output): (fields: string) => 
  */
 export function openBeLog(file: string, output: Output): Log {
   const toConsole = output === 'console' || process.env['GLOG_alsologtostderr'] === '1';
-  const filesOf = (level: string): string[] => (level === 'INFO' ? [file] : [file, file.replace(/INFO$/, 'WARNING')]);
+  const filesOf = (level: string): string[] =>
+    level === 'INFO' ? [file] : [file, file.replace(/INFO$/, 'WARNING')];
   return (level, message, place = 'starrocks_be.cpp:120') => {
     const [day = '', time = ''] = timeIn(ownZone, now()).split(' ');
     const line = `${level[0]}${day.replaceAll('-', '')} ${time}.${milliseconds()}000 ${process.pid} ${place}] ${message}\n`;
@@ -52,7 +56,8 @@ export function openBeLog(file: string, output: Output): Log {
 function feTime(): string {
   const minutes = -new Date(now()).getTimezoneOffset();
   const two = (n: number): string => String(Math.floor(Math.abs(n))).padStart(2, '0');
-  const offset = minutes === 0 ? 'Z' : `${minutes < 0 ? '-' : '+'}${two(minutes / 60)}:${two(minutes % 60)}`;
+  const offset =
+    minutes === 0 ? 'Z' : `${minutes < 0 ? '-' : '+'}${two(minutes / 60)}:${two(minutes % 60)}`;
   return `${timeIn(ownZone, now())}.${milliseconds()}${offset}`;
 }
 

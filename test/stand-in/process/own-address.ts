@@ -38,7 +38,8 @@ function ownAddresses(): readonly string[] {
   );
   // An FE skips link-local addresses (NetUtils.getHosts).
   const ofIpv6 = (listed('if_inet6').match(/^(?!fe80)\w{32}/gm) ?? []).map(
-    digits => new SocketAddress({ address: digits.replace(/\w{4}\B/g, '$&:'), family: 'ipv6' }).address,
+    digits =>
+      new SocketAddress({ address: digits.replace(/\w{4}\B/g, '$&:'), family: 'ipv6' }).address,
   );
   return [...new Set([...up, ...configured, ...ofIpv6])];
 }

@@ -27,7 +27,11 @@ export function httpRequest(
   limitMs: number,
 ): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
-    const at = { host: addressOf(target.host), port: target.port, localAddress: addressOf(target.from) };
+    const at = {
+      host: addressOf(target.host),
+      port: target.port,
+      localAddress: addressOf(target.from),
+    };
     const asked = request({ ...at, ...asking, agent: false }, response => {
       let body = '';
       response.setEncoding('utf8');

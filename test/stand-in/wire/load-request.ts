@@ -12,7 +12,8 @@ export interface LoadRequest extends BasicLogin {
 
 export function basicLogin({ headers }: IncomingMessage): BasicLogin {
   const [, encoded = ''] = /^Basic (.*)$/.exec(headers.authorization ?? '') ?? [];
-  const [, user = '', password = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(encoded, 'base64').toString()) ?? [];
+  const [, user = '', password = ''] =
+    /^([^:]*):(.*)$/s.exec(Buffer.from(encoded, 'base64').toString()) ?? [];
   return { user, password };
 }
 

@@ -141,7 +141,8 @@ export class Fields {
   }
 }
 
-const sha1 = (...parts: readonly Buffer[]): Buffer => createHash('sha1').update(Buffer.concat(parts)).digest();
+const sha1 = (...parts: readonly Buffer[]): Buffer =>
+  createHash('sha1').update(Buffer.concat(parts)).digest();
 const xor = (a: Buffer, b: Buffer): Buffer => Buffer.from(a.map((byte, i) => byte ^ (b[i] ?? 0)));
 
 /** Returns the hash that mysql_native_password stores, in hex; '' for no password. */

@@ -14,11 +14,15 @@ export interface S3Object {
 }
 
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
-const hmac = (key: string | Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest();
+const hmac = (key: string | Buffer, text: string): Buffer =>
+  createHmac('sha256', key).update(text).digest();
 
 /** As a signature wants it. */
 const encoded = (text: string): string =>
-  encodeURIComponent(text).replace(/[!'()*]/g, sign => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
+  encodeURIComponent(text).replace(
+    /[!'()*]/g,
+    sign => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
 
 /** Writes, reads or deletes an object, with a signature of AWS, version 4. Rejects if nobody answers in time. */
 export function askS3(
@@ -41,11 +45,22 @@ export function askS3(
   const lines = Object.entries(headers).map(([name, value]) => `${name}:${value}\n`);
   const request = [method, path, query, lines.join(''), names, sha256(body)].join('\n');
   const scope = `${day}/${region}/s3/aws4_request`;
-  const signingKey = [day, region, 's3', 'aws4_request'].reduce<string | Buffer>(hmac, `AWS4${secret_key}`);
-  const signature = hmac(signingKey, ['AWS4-HMAC-SHA256', time, scope, sha256(request)].join('\n')).toString('hex');
+  const signingKey = [day, region, 's3', 'aws4_request'].reduce<string | Buffer>(
+    hmac,
+    `AWS4${secret_key}`,
+  );
+  const signature = hmac(
+    signingKey,
+    ['AWS4-HMAC-SHA256', time, scope, sha256(request)].join('\n'),
+  ).toString('hex');
   const authorization = `AWS4-HMAC-SHA256 Credential=${access_key}/${scope}, SignedHeaders=${names}, Signature=${signature}`;
   const length = String(Buffer.byteLength(body));
   const asked = query === '' ? path : `${path}?${query}`;
-  const asking = { method, path: asked, headers: { ...headers, authorization, 'content-length': length }, body };
+  const asking = {
+    method,
+    path: asked,
+    headers: { ...headers, authorization, 'content-length': length },
+    body,
+  };
   return httpRequest(target, asking, limitMs);
 }

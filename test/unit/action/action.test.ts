@@ -12,7 +12,9 @@ function action(
   inputs: Readonly<Record<string, string>>,
   cwd = '.',
 ): { readonly code: number | null; readonly said: string } {
-  const env = Object.fromEntries(Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value]));
+  const env = Object.fromEntries(
+    Object.entries(inputs).map(([name, value]) => [`INPUT_${name.toUpperCase()}`, value]),
+  );
   const { status, stdout, stderr } = spawnSync(process.execPath, program(), {
     cwd,
     encoding: 'utf8',
@@ -36,14 +38,20 @@ describe('the GitHub Action', () => {
   });
 
   it('checks every cluster of a repository, and names both clusters if two claim the same machine', () => {
-    const { code, said } = action({ mode: 'check' }, repositoryWith({ production: '192.0.2.1', staging: '192.0.2.1' }));
+    const { code, said } = action(
+      { mode: 'check' },
+      repositoryWith({ production: '192.0.2.1', staging: '192.0.2.1' }),
+    );
     expect(code, said).toBe(1);
     for (const [one, other] of [
       ['production', 'staging'],
       ['staging', 'production'],
     ])
       expect(said).toMatch(
-        new RegExp(`^::error.*file=clusters/${one}/cluster.yaml,line=5.* ${one} \\(.* and ${other} \\(`, 'm'),
+        new RegExp(
+          `^::error.*file=clusters/${one}/cluster.yaml,line=5.* ${one} \\(.* and ${other} \\(`,
+          'm',
+        ),
       );
   });
 

@@ -24,10 +24,18 @@ const request = (more: Partial<ClusterCommandInput>) =>
     ...more,
   }) as ClusterCommandInput;
 
-const withCode = (code: string) => expect.objectContaining({ problem: expect.objectContaining({ code }) });
+const withCode = (code: string) =>
+  expect.objectContaining({ problem: expect.objectContaining({ code }) });
 
 it('only plan, verify, status, drift, diagnose and logs run on GitHub without an approval', () => {
-  expect(VERB_NAMES.filter(isReadOnlyVerb)).toEqual(['plan', 'verify', 'status', 'drift', 'diagnose', 'logs']);
+  expect(VERB_NAMES.filter(isReadOnlyVerb)).toEqual([
+    'plan',
+    'verify',
+    'status',
+    'drift',
+    'diagnose',
+    'logs',
+  ]);
 });
 
 describe('a request for an approval', () => {
@@ -54,11 +62,15 @@ describe('a request for an approval', () => {
   });
 
   it('is refused unless it is a dry run', () => {
-    expect(() => checkApprovalRequest(request({ dryRun: false }), '', {})).toThrow(withCode('E_INPUT'));
+    expect(() => checkApprovalRequest(request({ dryRun: false }), '', {})).toThrow(
+      withCode('E_INPUT'),
+    );
   });
 
   it('is refused without a reason', () => {
-    expect(() => checkApprovalRequest(request({ reason: ' ' }), '', {})).toThrow(withCode('E_NO_REASON'));
+    expect(() => checkApprovalRequest(request({ reason: ' ' }), '', {})).toThrow(
+      withCode('E_NO_REASON'),
+    );
   });
 
   it('shows the whole shell command to the reviewer, with long lines wrapped and control characters escaped', () => {
@@ -80,10 +92,13 @@ describe('an approved restore', () => {
     });
   const approved = encodeApproval(approvalOfDryRun(dryRun('20261224T012300Z')));
   const check = (newest: string) =>
-    checkTaskIsApproved(request({ mode: 'restore', dryRun: false, encodedApproval: approved }), async input => {
-      expect(input.dryRun).toBe(true);
-      return dryRun(newest);
-    });
+    checkTaskIsApproved(
+      request({ mode: 'restore', dryRun: false, encodedApproval: approved }),
+      async input => {
+        expect(input.dryRun).toBe(true);
+        return dryRun(newest);
+      },
+    );
 
   it('starts if it would still restore the backup that the reviewer saw', async () => {
     await expect(check('20261224T012300Z')).resolves.toBeUndefined();

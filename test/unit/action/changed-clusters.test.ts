@@ -4,7 +4,10 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findClusters } from '#compiler/command/find-clusters.ts';
 import { compile } from '#compiler/compile.ts';
-import { clustersChangedSinceLastSuccess, hasBackupConfigured } from '#deploy/action/changed-clusters.ts';
+import {
+  clustersChangedSinceLastSuccess,
+  hasBackupConfigured,
+} from '#deploy/action/changed-clusters.ts';
 import { GitHubServer } from '../../github/server.ts';
 import { gitIn } from '../remote/repository/git-in.ts';
 
@@ -136,12 +139,16 @@ starrocks: { version: 4.1.8 }
 master_host: 10.0.0.1
 hosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]
 `;
-  const json = (text: string) => compile({ file: 'cluster.yaml', text, previous: null }).clusterJson;
+  const json = (text: string) =>
+    compile({ file: 'cluster.yaml', text, previous: null }).clusterJson;
   const compiled = { one: json(declared), two: json(`${declared}${bucket}`), three: 'broken' };
   for (const [name, content] of Object.entries(compiled)) {
     mkdirSync(name);
     writeFileSync(join(name, 'cluster.json'), JSON.stringify(content));
   }
   const names = [...Object.keys(compiled), 'never-compiled'];
-  expect(names.filter(generated => hasBackupConfigured({ generatedFolder: generated }))).toEqual(['two', 'three']);
+  expect(names.filter(generated => hasBackupConfigured({ generatedFolder: generated }))).toEqual([
+    'two',
+    'three',
+  ]);
 });

@@ -54,7 +54,10 @@ afterEach(async () => {
 
 describe('the commit of generated/ by a workflow', () => {
   it('has only files of generated/, and is made once', async () => {
-    expect([(await compile('edit')).isPushed, (await compile('edit')).isPushed]).toEqual([true, false]);
+    expect([(await compile('edit')).isPushed, (await compile('edit')).isPushed]).toEqual([
+      true,
+      false,
+    ]);
     expect(inOrigin('diff', '--name-only', 'edit~', 'edit')).toBe('generated/README.md');
   });
 
@@ -79,7 +82,9 @@ describe('the commit of generated/ by a workflow', () => {
       return compile('main');
     };
     api.readOnly = true;
-    expect((await again()).markdown).toContain(`/compare/main...starrocks-ha/compile-${main.slice(0, 12)}`);
+    expect((await again()).markdown).toContain(
+      `/compare/main...starrocks-ha/compile-${main.slice(0, 12)}`,
+    );
     api.readOnly = false;
     await again();
     await again();
@@ -109,7 +114,9 @@ describe('the commit of generated/ by a workflow', () => {
   });
 
   it('says how the checks start on Enterprise Server', async () => {
-    expect((await compile('edit', { GITHUB_SERVER_URL: 'https://ghe.example' })).markdown).toContain('reopen');
+    expect(
+      (await compile('edit', { GITHUB_SERVER_URL: 'https://ghe.example' })).markdown,
+    ).toContain('reopen');
   });
 
   it('gives git the token for its own server, and stores it nowhere', async () => {
@@ -118,7 +125,9 @@ describe('the commit of generated/ by a workflow', () => {
         ['config', '--get-urlmatch', 'http.extraheader', url],
         gitLoginSettings('https://ghe.example', 'token'),
       );
-    expect(await header('https://ghe.example/acme/infra')).toBe(`Authorization: Basic ${btoa('x-access-token:token')}`);
+    expect(await header('https://ghe.example/acme/infra')).toBe(
+      `Authorization: Basic ${btoa('x-access-token:token')}`,
+    );
     await expect(header('https://other.example/acme/infra')).rejects.toThrow();
     expect(readFileSync('.git/config', 'utf8')).not.toContain('Authorization');
   });
@@ -164,9 +173,15 @@ describe('"Rebase and merge" after main has changed the cluster', () => {
   it.each<[string, () => unknown]>([
     [
       "a person has amended the workflow's commit",
-      () => [git('commit', '-q', '--amend', '--no-edit'), git('push', '-q', '-f', 'origin', 'HEAD:edit')],
+      () => [
+        git('commit', '-q', '--amend', '--no-edit'),
+        git('push', '-q', '-f', 'origin', 'HEAD:edit'),
+      ],
     ],
-    ['a rule forbids force pushes', () => inOrigin('config', 'receive.denyNonFastForwards', 'true')],
+    [
+      'a rule forbids force pushes',
+      () => inOrigin('config', 'receive.denyNonFastForwards', 'true'),
+    ],
   ])('is advised against, and no commit is dropped, if %s', async (_, arrange) => {
     await compile('edit');
     arrange();

@@ -17,11 +17,18 @@ beforeEach(async () => {
 
 afterEach(() => api.stop());
 
-const github = () => createGitHubClient({ token: 'token', repository: 'acme/infra', apiUrl: api.url });
+const github = () =>
+  createGitHubClient({ token: 'token', repository: 'acme/infra', apiUrl: api.url });
 
-function ran(workflow: string, name: string, how: 'with the key' | 'without a key' | 'failed'): void {
+function ran(
+  workflow: string,
+  name: string,
+  how: 'with the key' | 'without a key' | 'failed',
+): void {
   const conclusion = how === 'failed' ? 'failure' : 'success';
-  const steps = [{ name: 'Not set up yet', conclusion: how === 'without a key' ? 'success' : 'skipped' }];
+  const steps = [
+    { name: 'Not set up yet', conclusion: how === 'without a key' ? 'success' : 'skipped' },
+  ];
   api.runs.push({ workflow, head_sha: '', conclusion, jobs: [{ name, conclusion, steps }] });
 }
 
@@ -43,7 +50,9 @@ describe('a cluster whose workflow has no SSH key', () => {
   it('counts as set up only by its own runs, not by those of another cluster', async () => {
     ran('deploy.yml', 'staging / plan', 'with the key');
     ran('deploy.yml', 'cluster / plan', 'without a key');
-    const answers = await Promise.all(['', 'staging', 'eu'].map(folder => wasClusterSetUp(github(), folder)));
+    const answers = await Promise.all(
+      ['', 'staging', 'eu'].map(folder => wasClusterSetUp(github(), folder)),
+    );
     expect(answers).toEqual([false, true, false]);
   });
 
@@ -94,7 +103,9 @@ hosts: [${host}]
     api.settings.plan = 'free';
     expect((await commands(false)).join()).not.toMatch(/environments|--env|rulesets/);
     api.settings.plan = 'enterprise';
-    declare(`{ address: 10.0.0.1, ssh: { host_key: "${keyPair().public.split(' ', 2).join(' ')}" } }`);
+    declare(
+      `{ address: 10.0.0.1, ssh: { host_key: "${keyPair().public.split(' ', 2).join(' ')}" } }`,
+    );
     api.settings.protect('starrocks-eu');
     expect(await commands(true)).toEqual([expect.stringContaining('SSH_PRIVATE_KEY')]);
   } finally {

@@ -7,7 +7,11 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { reviewPullRequest } from '#deploy/action/review.ts';
 import { VERSION } from '#deploy/base/version.ts';
 import { findPrivilegedChanges } from '#deploy/features/install/privileged-changes.ts';
-import { BUNDLED_WORKFLOWS, PROGRAM_PATH, UPDATE_SOURCE_FILE_PATH } from '#deploy/features/install/program-files.ts';
+import {
+  BUNDLED_WORKFLOWS,
+  PROGRAM_PATH,
+  UPDATE_SOURCE_FILE_PATH,
+} from '#deploy/features/install/program-files.ts';
 import { versionClaimedBy } from '#deploy/features/install/published-program.ts';
 import { Project } from '../../e2e/project.ts';
 import { GitHubServer } from '../../github/server.ts';
@@ -55,9 +59,18 @@ const changes = () => findPrivilegedChanges(base, commit(), { GITHUB_API_URL: ap
 /** Starts the program beside this process, whose GitHub must go on answering. */
 async function run(words: readonly string[], env: object = {}) {
   const child = spawn(process.execPath, [...program(), ...words], {
-    env: { PATH: process.env['PATH'], GITHUB_API_URL: api.url, GITHUB_REPOSITORY: 'acme/infra', ...env },
+    env: {
+      PATH: process.env['PATH'],
+      GITHUB_API_URL: api.url,
+      GITHUB_REPOSITORY: 'acme/infra',
+      ...env,
+    },
   });
-  const [out, errors, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')]);
+  const [out, errors, [code]] = await Promise.all([
+    text(child.stdout),
+    text(child.stderr),
+    once(child, 'close'),
+  ]);
   return { code, said: out + errors };
 }
 
@@ -85,10 +98,18 @@ describe('a changed program', () => {
   });
 
   it.each<[string, () => void, string]>([
-    ['its version has no release', () => write(PROGRAM_PATH, programOf('7.0.0')), 'no release v7.0.0'],
+    [
+      'its version has no release',
+      () => write(PROGRAM_PATH, programOf('7.0.0')),
+      'no release v7.0.0',
+    ],
     ['it names no version', () => write(PROGRAM_PATH, ''), 'names no version'],
     ['GitHub refuses', () => api.instead.push({ status: 403, value: {} }), '403'],
-    ['a proxy answers', () => api.instead.push({ status: 200, value: 'Log in' }), 'did not answer with a release'],
+    [
+      'a proxy answers',
+      () => api.instead.push({ status: 200, value: 'Log in' }),
+      'did not answer with a release',
+    ],
     [
       'updates come from a folder',
       () => {
@@ -102,7 +123,10 @@ describe('a changed program', () => {
   ])('is of unknown origin if %s', async (_, arrange, reason) => {
     write(PROGRAM_PATH, programOf('1.1.0'));
     arrange();
-    expect((await changes()).program?.origin).toEqual({ kind: 'unknown', reason: expect.stringContaining(reason) });
+    expect((await changes()).program?.origin).toEqual({
+      kind: 'unknown',
+      reason: expect.stringContaining(reason),
+    });
   });
 
   it('names its version in the bundle, where earlier versions look for it', () => {
@@ -124,12 +148,16 @@ describe('changed privileged files', () => {
       'node_modules/a/index.js',
     ];
     const planned = ['clusters/staging/cluster.yaml', 'clusters/staging/generated/cluster.json'];
-    for (const path of [...added, ...planned, 'README.md', '.github/actions/deploy/docs/ssh.md']) write(path, '');
+    for (const path of [...added, ...planned, 'README.md', '.github/actions/deploy/docs/ssh.md'])
+      write(path, '');
     gitIn(project.folder, 'mv', '.github/operators', 'notes');
     rmSync(PROGRAM_PATH);
     project.compile(yaml(three, 'allow_outage: true\n'));
     const expected = { paths: [...added, PROGRAM_PATH, '.github/operators'].sort(), program: null };
-    expect([await findPrivilegedChanges(base, null, {}), await changes()]).toEqual([expected, expected]);
+    expect([await findPrivilegedChanges(base, null, {}), await changes()]).toEqual([
+      expected,
+      expected,
+    ]);
   });
 
   it('come before the plan in `review`', async () => {
@@ -140,14 +168,20 @@ describe('changed privileged files', () => {
   });
 
   it('come before the plan in one comment, even if none of several clusters changes', async () => {
-    project.compile(yaml(three).replace('analytics', 'staging').replaceAll('192.168.1.', '192.0.2.'));
-    for (const name of ['cluster.yaml', 'generated']) cpSync(name, join('clusters/staging', name), { recursive: true });
+    project.compile(
+      yaml(three).replace('analytics', 'staging').replaceAll('192.168.1.', '192.0.2.'),
+    );
+    for (const name of ['cluster.yaml', 'generated'])
+      cpSync(name, join('clusters/staging', name), { recursive: true });
     project.compile(yaml(three));
     base = commit();
     write(PROGRAM_PATH, programOf('1.1.0'));
     write('.github/operators', 'olga\nwill\n');
     const sha = commit();
-    write('.git/event.json', JSON.stringify({ pull_request: { number: 7, head: { sha }, base: { sha: base } } }));
+    write(
+      '.git/event.json',
+      JSON.stringify({ pull_request: { number: 7, head: { sha }, base: { sha: base } } }),
+    );
     const env = {
       INPUT_MODE: 'review',
       'INPUT_GITHUB-TOKEN': 'token',
@@ -164,7 +198,11 @@ describe('changed privileged files', () => {
 });
 
 describe('the plan of a pull request', () => {
-  const input = { clusterFile: 'cluster.yaml', generatedFolder: 'generated', knownHostsFile: 'none' };
+  const input = {
+    clusterFile: 'cluster.yaml',
+    generatedFolder: 'generated',
+    knownHostsFile: 'none',
+  };
 
   it('warns if backups go to another place', async () => {
     const backup = (endpoint: string) =>
@@ -183,7 +221,10 @@ describe('the plan of a pull request', () => {
   it('comes from generated/ if the pull request brings a program that knows more keys', async () => {
     project.compile(yaml([...three, '192.168.1.13']));
     appendFileSync('cluster.yaml', 'key_of_tomorrow: true\n');
-    const { headline } = await reviewPullRequest({ ...input, baseCommit: base, bringsNewerProgram: true }, {});
+    const { headline } = await reviewPullRequest(
+      { ...input, baseCommit: base, bringsNewerProgram: true },
+      {},
+    );
     expect(headline).toContain('adds 192.168.1.13');
   });
 });
@@ -192,11 +233,20 @@ describe('the check of a pull request', () => {
   const check = () => run([], { INPUT_MODE: 'check', RUNNER_TEMP: '.git' });
 
   it('only warns of a missing CODEOWNERS, but fails for a stale block and for a misnamed list', async () => {
-    expect(await check()).toEqual({ code: 0, said: expect.stringMatching(/^::warning.*CODEOWNERS is missing/m) });
+    expect(await check()).toEqual({
+      code: 0,
+      said: expect.stringMatching(/^::warning.*CODEOWNERS is missing/m),
+    });
     write('.github/CODEOWNERS', '# BEGIN starrocks-ha\n/.github @will\n# END starrocks-ha\n');
-    expect(await check()).toEqual({ code: 1, said: expect.stringMatching(/^::error.*CODEOWNERS does not match/m) });
+    expect(await check()).toEqual({
+      code: 1,
+      said: expect.stringMatching(/^::error.*CODEOWNERS does not match/m),
+    });
     gitIn(project.folder, 'mv', '.github/operators', '.github/operators.txt');
-    expect(await check()).toEqual({ code: 1, said: expect.stringMatching(/^::error.*operators.txt is not read/m) });
+    expect(await check()).toEqual({
+      code: 1,
+      said: expect.stringMatching(/^::error.*operators.txt is not read/m),
+    });
   });
 
   describe('with a secret that the workflows do not pass', () => {
@@ -222,10 +272,14 @@ describe('the check of a pull request', () => {
     it('fails with the lines to add, and passes once `doctor` has added them', async () => {
       commit();
       expect(await checkSince(base)).toEqual({ code: 1, annotations: ['::error', '::error'] });
-      expect(readFileSync('.git/summary.md', 'utf8').replace(/line \d+/g, 'line N')).toMatchSnapshot();
+      expect(
+        readFileSync('.git/summary.md', 'utf8').replace(/line \d+/g, 'line N'),
+      ).toMatchSnapshot();
       expect(await run(['doctor', '--github'])).toEqual({
         code: 2,
-        said: expect.stringMatching(/FAIL .*workflows.*gh secret set LDAP_PASSWORD --env starrocks/s),
+        said: expect.stringMatching(
+          /FAIL .*workflows.*gh secret set LDAP_PASSWORD --env starrocks/s,
+        ),
       });
       expect((await run(['doctor', '--github', '--fix'])).code).toBe(0);
       expect(await checkSince(base)).toEqual({ code: 0, annotations: [] });

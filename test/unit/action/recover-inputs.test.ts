@@ -24,7 +24,9 @@ function inputWith(what: string) {
 it('the approver of `recover` sees the lost machines, and whether a loss is accepted', () => {
   const input = inputWith('accept-loss');
   checkVerbInputs(input);
-  expect(approvalRequestLines(input, 'somebody').join('\n')).toContain('lost: 10.0.0.1,10.0.0.2\naccept-loss: yes');
+  expect(approvalRequestLines(input, 'somebody').join('\n')).toContain(
+    'lost: 10.0.0.1,10.0.0.2\naccept-loss: yes',
+  );
   expect(inputWith('').acceptsLoss).toBe(false);
   expect(() => inputWith('no')).toThrow('accept-loss');
 });

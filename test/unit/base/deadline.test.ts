@@ -14,14 +14,16 @@ it('withDeadline passes on the result or error of the work, and leaves no abort 
     abortSignals: [[signal, failure('E_STOP')]] as const,
   };
   expect(await withDeadline(Promise.resolve(7), bounds)).toBe(7);
-  await expect(withDeadline(Promise.reject(new Error('its own')), bounds)).rejects.toThrow('its own');
+  await expect(withDeadline(Promise.reject(new Error('its own')), bounds)).rejects.toThrow(
+    'its own',
+  );
   expect(getEventListeners(signal, 'abort')).toEqual([]);
 });
 
 it('withDeadline rejects hanging work at the time limit', async () => {
-  await expect(withDeadline(never, { limitMs: 1, timeoutError: failure('E_LATE'), abortSignals: [] })).rejects.toThrow(
-    'E_LATE',
-  );
+  await expect(
+    withDeadline(never, { limitMs: 1, timeoutError: failure('E_LATE'), abortSignals: [] }),
+  ).rejects.toThrow('E_LATE');
 });
 
 it('withDeadline rejects hanging work on abort, also if the signal was aborted beforehand', async () => {

@@ -7,7 +7,9 @@ const mask = createLogMasker([]);
 it.each([
   `|Stmt=CREATE REPOSITORY r PROPERTIES ("aws.s3.access_key" = "hunter2", "aws.s3.secret_key"="a b;hunter2")|Digest=`,
   `SELECT * FROM FILES('azure.blob.shared_key' = 'it\\'s hunter2', 'aws.s3.session_token' = 'it''s hunter2')`,
-  JSON.stringify({ stmt: 'PROPERTIES ("password" = "a \\" hunter2", "fs.s3a.secret.key" = "hunter2")' }),
+  JSON.stringify({
+    stmt: 'PROPERTIES ("password" = "a \\" hunter2", "fs.s3a.secret.key" = "hunter2")',
+  }),
   `CREATE USER a IDENTIFIED BY 'hunter2'`,
   `alter user a identified with mysql_native_password by "hunter2"`,
   `SET PASSWORD = PASSWORD('hunter2')`,
@@ -55,15 +57,23 @@ it.each([
 });
 
 it('a password that is a part of a name does not uncover the value of that name', () => {
-  expect(createLogMasker(['secret'])('"aws.s3.secret_key" = "hunter2"')).toBe('"aws.s3.***_key" = "***"');
+  expect(createLogMasker(['secret'])('"aws.s3.secret_key" = "hunter2"')).toBe(
+    '"aws.s3.***_key" = "***"',
+  );
 });
 
 it.each([
   ['[{a=1, password=x y, b=2}] failed', '[{a=1, password=***, b=2}] failed'],
-  ['("password" = ***,"oauth2.token"="x","a"="b")', '("password" = ***,"oauth2.token"="***","a"="b")'],
+  [
+    '("password" = ***,"oauth2.token"="x","a"="b")',
+    '("password" = ***,"oauth2.token"="***","a"="b")',
+  ],
   ['[{a=1, password=x y}] failed', '[{a=1, password=***}] failed'],
   ['("password" = "x\\\\", "user" = "ann")', '("password" = "***", "user" = "ann")'],
-  ['at "jdbc:mysql://db/?password=x&ssl=true", next', 'at "jdbc:mysql://db/?password=***&ssl=true", next'],
+  [
+    'at "jdbc:mysql://db/?password=x&ssl=true", next',
+    'at "jdbc:mysql://db/?password=***&ssl=true", next',
+  ],
 ])('the text around the secret stays in %s', (line, masked) => expect(mask(line)).toBe(masked));
 
 const COMMENTS = [
@@ -147,7 +157,9 @@ it.each(['  "hunter2");', `${'Zhunter2'.repeat(8)}\nhunter2=\n`, `hunter2=\n----
 );
 
 it('a known secret with a space is masked whole after its name', () => {
-  expect(createLogMasker(['two words'])('with password=two words here')).toBe('with password=*** here');
+  expect(createLogMasker(['two words'])('with password=two words here')).toBe(
+    'with password=*** here',
+  );
 });
 
 const transcript = (name: string) => readFileSync(`test/stand-in/transcripts/4.1/${name}`, 'utf8');
@@ -155,7 +167,9 @@ const transcript = (name: string) => readFileSync(`test/stand-in/transcripts/4.1
 it('every name that StarRocks hides is known', () => {
   const names = transcript('secret-names.txt').trim().split('\n');
   expect(names.length).toBeGreaterThan(50);
-  expect(names.filter(name => mask(`("${name}" = "hunter2") {${name}=hunter2}`).includes('hunter2'))).toEqual([]);
+  expect(
+    names.filter(name => mask(`("${name}" = "hunter2") {${name}=hunter2}`).includes('hunter2')),
+  ).toEqual([]);
 });
 
 it('the secrets that a real FE has logged are masked, also in single lines', () => {

@@ -28,7 +28,9 @@ const hostile = [
 
 /** What a real shell makes of the words. */
 function read(shell: string, words: readonly string[]): string[] {
-  const out = execFileSync(shell, ['-c', `printf '%s\\0' x ${words.map(shellQuote).join(' ')}`], { encoding: 'utf8' });
+  const out = execFileSync(shell, ['-c', `printf '%s\\0' x ${words.map(shellQuote).join(' ')}`], {
+    encoding: 'utf8',
+  });
   return out.split('\0').slice(1, -1);
 }
 

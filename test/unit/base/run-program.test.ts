@@ -31,7 +31,9 @@ it('a program that is not on the PATH is named, with a way out', async () => {
 });
 
 it("the placeholder for git on a Mac without Apple's developer tools counts as no git", async () => {
-  withFailingGit('xcrun: error: invalid active developer path (/Library/Developer/CommandLineTools)');
+  withFailingGit(
+    'xcrun: error: invalid active developer path (/Library/Developer/CommandLineTools)',
+  );
   await expect(runProgram('git', ['status'])).rejects.toMatchObject({
     problem: { code: 'E_NOT_INSTALLED', hint: expect.stringContaining('xcode-select --install') },
   });

@@ -50,9 +50,15 @@ describe('SSH connections to the machines', () => {
       privateKeyEncoding: { type: 'pkcs1', format: 'pem' },
     });
     const dozen = cluster(Array.from({ length: 12 }, () => ({})));
-    const hosts = dozen.hosts.map(host => ({ ...host, ssh: { ...host.ssh, host: '127.0.0.1', port: silent.port } }));
+    const hosts = dozen.hosts.map(host => ({
+      ...host,
+      ssh: { ...host.ssh, host: '127.0.0.1', port: silent.port },
+    }));
     const machines = new ClusterMachines({
-      desired: { cluster: { ...dozen, hosts, timeouts: { ...dozen.timeouts, ssh: 0.2 } }, filesByHost: new Map() },
+      desired: {
+        cluster: { ...dozen, hosts, timeouts: { ...dozen.timeouts, ssh: 0.2 } },
+        filesByHost: new Map(),
+      },
       provenance: { repository: '', commit: '', run: '', actor: '' },
       sshOptions: {
         credentials: { privateKey, passphrase: null },

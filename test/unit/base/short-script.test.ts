@@ -5,7 +5,9 @@ import { OBSERVE_SCRIPT } from '#deploy/remote/machine/observation/observation.t
 import { SESSION_SCRIPT } from '#deploy/remote/machine/session/session.ts';
 
 it('minifyScript removes indentation, empty lines and comment-only lines', () => {
-  expect(minifyScript("# a\n\nif x; then\n  # b\n  echo '#c' # d\nfi\n")).toBe("if x;then\necho '#c' # d\nfi\n");
+  expect(minifyScript("# a\n\nif x; then\n  # b\n  echo '#c' # d\nfi\n")).toBe(
+    "if x;then\necho '#c' # d\nfi\n",
+  );
   expect(minifyScript('f() { # A\n  g() { a && b; }\n}\n')).toBe('f(){\ng(){ a&&b;}\n}\n');
 });
 
@@ -13,6 +15,9 @@ it('minifyScript removes indentation, empty lines and comment-only lines', () =>
 it.each([
   ['session', SESSION_SCRIPT],
   ['observe', minifyScript(OBSERVE_SCRIPT)],
-])('the minified %s script stays under 32,500 bytes, to fit the command limit of small SSH servers', (_, script) => {
-  expect(Buffer.byteLength(shellQuote(script))).toBeLessThan(32_500);
-});
+])(
+  'the minified %s script stays under 32,500 bytes, to fit the command limit of small SSH servers',
+  (_, script) => {
+    expect(Buffer.byteLength(shellQuote(script))).toBeLessThan(32_500);
+  },
+);

@@ -3,7 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { addHostKeys, withAddedHostKeys } from '#deploy/cli/host-keys.ts';
-import { keyTypeOf, knownKeysOf, normalizeKnownHosts, parseKnownHosts } from '#deploy/remote/ssh/known-hosts.ts';
+import {
+  keyTypeOf,
+  knownKeysOf,
+  normalizeKnownHosts,
+  parseKnownHosts,
+} from '#deploy/remote/ssh/known-hosts.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 
 const key = () => {

@@ -1,5 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { askNewPassword, askStarRocksPassword, type TestLoginWithPassword } from '#deploy/cli/ask-password.ts';
+import {
+  askNewPassword,
+  askStarRocksPassword,
+  type TestLoginWithPassword,
+} from '#deploy/cli/ask-password.ts';
 import { Project } from '../../e2e/project.ts';
 import { atTerminal } from './terminal.ts';
 
@@ -54,7 +58,10 @@ describe('a StarRocks password that is not set in the environment', () => {
     project.compile(
       'cluster: analytics\nstarrocks: { version: 4.1.8 }\nmaster_host: 192.0.2.1\nhosts: [192.0.2.1, 192.0.2.2, 192.0.2.3]\n',
     );
-    expect([await askStarRocksPassword('deploy', options(), async () => 'right'), terminal.said]).toEqual([null, '']);
+    expect([
+      await askStarRocksPassword('deploy', options(), async () => 'right'),
+      terminal.said,
+    ]).toEqual([null, '']);
 
     terminal.answers = ['a secret', 'a secret'];
     expect(await askStarRocksPassword('deploy', options(), async () => 'unknown')).toBe('a secret');

@@ -133,17 +133,23 @@ describe('a repository with several clusters', () => {
 
   it('takes another path in --cluster as it is, and refuses an unknown name or a second one', async () => {
     expect(await run('deploy', '--cluster', 'analytics')).toEqual([TOP]);
-    expect(await run('deploy', '--cluster', 'draft.yaml')).toEqual(['draft.yaml generated .github/known_hosts']);
+    expect(await run('deploy', '--cluster', 'draft.yaml')).toEqual([
+      'draft.yaml generated .github/known_hosts',
+    ]);
     await expect(run('deploy', '--cluster', 'stagign')).rejects.toMatchObject({
       problem: { code: 'E_UNKNOWN_CLUSTER' },
     });
-    await expect(run('deploy', '--cluster', 'staging', '--cluster-name', 'production')).rejects.toMatchObject({
+    await expect(
+      run('deploy', '--cluster', 'staging', '--cluster-name', 'production'),
+    ).rejects.toMatchObject({
       problem: { code: 'E_INPUT' },
     });
   });
 
   it('keeps an explicit --generated path as it was given', async () => {
-    expect(await run('deploy', '--generated', 'elsewhere')).toEqual(['cluster.yaml elsewhere .github/known_hosts']);
+    expect(await run('deploy', '--generated', 'elsewhere')).toEqual([
+      'cluster.yaml elsewhere .github/known_hosts',
+    ]);
     expect(await run('deploy', '--cluster-name', 'staging', '--generated', 'elsewhere')).toEqual([
       'clusters/staging/cluster.yaml elsewhere .github/known_hosts',
     ]);
@@ -163,7 +169,10 @@ describe('invalid or ambiguous cluster names', () => {
     async name => {
       cluster(`clusters/${name}/cluster.yaml`, 'staging');
       await expect(run('status')).rejects.toMatchObject({
-        problem: { code: 'E_CLUSTER_FOLDER', message: expect.stringContaining(`clusters/${name} `) },
+        problem: {
+          code: 'E_CLUSTER_FOLDER',
+          message: expect.stringContaining(`clusters/${name} `),
+        },
       });
     },
   );
@@ -171,14 +180,20 @@ describe('invalid or ambiguous cluster names', () => {
   it.each([
     ['analytics', 'staging', 'staging'],
     ['staging', 'staging', 'other'],
-  ])('are refused as duplicates: %s at the root, and the folder %s, which declares %s', async (top, name, declares) => {
-    cluster('cluster.yaml', top);
-    cluster(`clusters/${name}/cluster.yaml`, declares);
-    cluster('clusters/third/cluster.yaml', 'staging');
-    await expect(run('status')).rejects.toMatchObject({
-      problem: { code: 'E_CLUSTER_TWICE', message: expect.stringMatching(/\.yaml and .+\.yaml .+ staging\.$/) },
-    });
-  });
+  ])(
+    'are refused as duplicates: %s at the root, and the folder %s, which declares %s',
+    async (top, name, declares) => {
+      cluster('cluster.yaml', top);
+      cluster(`clusters/${name}/cluster.yaml`, declares);
+      cluster('clusters/third/cluster.yaml', 'staging');
+      await expect(run('status')).rejects.toMatchObject({
+        problem: {
+          code: 'E_CLUSTER_TWICE',
+          message: expect.stringMatching(/\.yaml and .+\.yaml .+ staging\.$/),
+        },
+      });
+    },
+  );
 });
 
 describe('the real command line in a repository with several clusters', () => {
@@ -187,17 +202,23 @@ describe('the real command line in a repository with several clusters', () => {
       join(import.meta.dirname, '../../..', file),
     );
     const env = { PATH: process.env['PATH'], HOME: folder };
-    const { status, stdout, stderr } = spawnSync(process.execPath, [runner ?? '', main ?? '', ...words], {
-      cwd: folder,
-      env,
-      encoding: 'utf8',
-    });
+    const { status, stdout, stderr } = spawnSync(
+      process.execPath,
+      [runner ?? '', main ?? '', ...words],
+      {
+        cwd: folder,
+        env,
+        encoding: 'utf8',
+      },
+    );
     return { code: status, said: stdout + stderr };
   }
 
   it('has --cluster wherever it has --cluster-name', () => {
     const has = ({ options }: Command, flag: string) => options.some(({ long }) => long === flag);
-    const lacking = programOf(COMMANDS).commands.filter(one => has(one, '--cluster-name') && !has(one, '--cluster'));
+    const lacking = programOf(COMMANDS).commands.filter(
+      one => has(one, '--cluster-name') && !has(one, '--cluster'),
+    );
     expect(lacking.map(one => one.name())).toEqual([]);
   });
 
@@ -206,9 +227,14 @@ describe('the real command line in a repository with several clusters', () => {
     cluster('clusters/production/cluster.yaml', 'production', 2);
     expect(program('compile')).toMatchObject({ code: 0 });
     for (const name of ['staging', 'production'])
-      expect(readFileSync(join(folder, `clusters/${name}/generated/cluster.json`), 'utf8')).toContain(`"${name}"`);
+      expect(
+        readFileSync(join(folder, `clusters/${name}/generated/cluster.json`), 'utf8'),
+      ).toContain(`"${name}"`);
     expect(existsSync(join(folder, 'generated'))).toBe(false);
-    expect(program('deploy')).toEqual({ code: 1, said: expect.stringMatching(/^E_SEVERAL_CLUSTERS /) });
+    expect(program('deploy')).toEqual({
+      code: 1,
+      said: expect.stringMatching(/^E_SEVERAL_CLUSTERS /),
+    });
     expect(program('destroy', '--cluster', 'staging')).toEqual({
       code: 0,
       said: expect.stringContaining('192.0.2.1'),

@@ -29,13 +29,21 @@ afterEach(() => {
 });
 
 /** A command as a person types it who has no key. */
-function command(...args: readonly string[]): { readonly code: number | null; readonly said: string } {
+function command(...args: readonly string[]): {
+  readonly code: number | null;
+  readonly said: string;
+} {
   const { status, stdout, stderr } = start(args);
   return { code: status, said: stdout + stderr };
 }
 
 function start(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
-  const files = ['--generated', project.generated, '--cluster', join(project.folder, 'cluster.yaml')];
+  const files = [
+    '--generated',
+    project.generated,
+    '--cluster',
+    join(project.folder, 'cluster.yaml'),
+  ];
   return spawnSync(process.execPath, [...program(), ...args, ...files], {
     encoding: 'utf8',
     env: { PATH: process.env['PATH'], HOME: home, ...env },
@@ -44,13 +52,19 @@ function start(args: readonly string[], env: Readonly<Record<string, string>> = 
 
 it('`trust` fails with E_STALE_GENERATED if cluster.yaml has a machine that is not compiled yet', () => {
   const file = join(project.folder, 'cluster.yaml');
-  writeFileSync(file, readFileSync(file, 'utf8').replace('127.0.0.243', '127.0.0.243, 127.0.0.244'));
+  writeFileSync(
+    file,
+    readFileSync(file, 'utf8').replace('127.0.0.243', '127.0.0.243, 127.0.0.244'),
+  );
   const { status, stderr } = spawnSync(process.execPath, [...program(), 'trust'], {
     cwd: project.folder,
     encoding: 'utf8',
     env: { PATH: process.env['PATH'], HOME: home },
   });
-  expect([status, stderr]).toEqual([1, expect.stringMatching(/^E_STALE_GENERATED [\s\S]*npm run compile/)]);
+  expect([status, stderr]).toEqual([
+    1,
+    expect.stringMatching(/^E_STALE_GENERATED [\s\S]*npm run compile/),
+  ]);
 });
 
 describe('standard output', () => {
@@ -62,7 +76,10 @@ describe('standard output', () => {
       const noise = join(home, 'noise.cjs');
       writeFileSync(noise, "setImmediate(() => console.log('a package says hello'));\n");
       // A file in PATH is as unexpected as a folder that the user may not read, and root meets it too.
-      const env = { PATH: `${identity}:${process.env['PATH']}`, NODE_OPTIONS: `--require=${noise}` };
+      const env = {
+        PATH: `${identity}:${process.env['PATH']}`,
+        NODE_OPTIONS: `--require=${noise}`,
+      };
       const { stdout, stderr } = start([mode, '--json', '--identity', identity], env);
       expect(() => JSON.parse(stdout), stdout + stderr).not.toThrow();
       expect(stderr).toContain('a package says hello');
@@ -72,7 +89,8 @@ describe('standard output', () => {
 });
 
 describe('with --json, a failure before any report', () => {
-  const codesIn = (stdout: string): string[] => JSON.parse(stdout).problems.map(({ code }: { code: string }) => code);
+  const codesIn = (stdout: string): string[] =>
+    JSON.parse(stdout).problems.map(({ code }: { code: string }) => code);
 
   it.each([
     ['status', 'E_NO_KEY'],
@@ -124,9 +142,9 @@ describe('without an SSH key', () => {
 describe('--help', () => {
   it('lists every command that is not hidden', () => {
     const { code, said } = command('--help');
-    const listed = [...said.slice(said.indexOf('\nDescribe a cluster:')).matchAll(/^ {2}([a-z]+) /gm)].map(
-      ([, name]) => name,
-    );
+    const listed = [
+      ...said.slice(said.indexOf('\nDescribe a cluster:')).matchAll(/^ {2}([a-z]+) /gm),
+    ].map(([, name]) => name);
     const visible = COMMANDS.filter(({ group }) => group !== 'hidden').map(({ name }) => name);
     expect([code, listed.toSorted()]).toEqual([0, [...visible, 'help'].toSorted()]);
     expect(listed).not.toContain('release-files');
@@ -152,12 +170,24 @@ hosts:
     project.commit('one machine');
     const identity = join(home, 'key');
     writeFileSync(identity, key, { mode: 0o600 });
-    const { code, said } = command(mode, '--identity', identity, '--known-hosts', join(home, 'known_hosts'));
-    expect([code, said]).toEqual([exit, expect.stringContaining('[127.0.0.241]:1 cannot be reached over SSH')]);
+    const { code, said } = command(
+      mode,
+      '--identity',
+      identity,
+      '--known-hosts',
+      join(home, 'known_hosts'),
+    );
+    expect([code, said]).toEqual([
+      exit,
+      expect.stringContaining('[127.0.0.241]:1 cannot be reached over SSH'),
+    ]);
   });
 });
 
 it('`repair VERB`, as the alerts spell it for npm, is that verb', () => {
   const direct = command('diagnose');
-  expect([direct.said, command('repair', 'diagnose')]).toEqual([expect.stringContaining('E_NO_KEY'), direct]);
+  expect([direct.said, command('repair', 'diagnose')]).toEqual([
+    expect.stringContaining('E_NO_KEY'),
+    direct,
+  ]);
 });

@@ -19,15 +19,23 @@ test.each([
   expect(parseFeAddress(given)).toEqual({ host, query_port });
 });
 
-test.each(['', 'mysql://10.0.0.11', '10.0.0.11:99999', '10.0.0.11:0', 'root@10.0.0.11', '-h', '[db-1]:9030'])(
-  'the FE address %j is refused',
-  given => {
-    expect(() => parseFeAddress(given)).toThrow(DeployError);
-  },
-);
+test.each([
+  '',
+  'mysql://10.0.0.11',
+  '10.0.0.11:99999',
+  '10.0.0.11:0',
+  'root@10.0.0.11',
+  '-h',
+  '[db-1]:9030',
+])('the FE address %j is refused', given => {
+  expect(() => parseFeAddress(given)).toThrow(DeployError);
+});
 
 test('an SSH login from the command line times out after timeouts.ssh', async () => {
-  const silent = createServer(socket => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1');
+  const silent = createServer(socket => socket.on('error', () => undefined).resume()).listen(
+    0,
+    '127.0.0.1',
+  );
   await once(silent, 'listening');
   const project = new Project('');
   onTestFinished(() => {
@@ -42,6 +50,15 @@ test('an SSH login from the command line times out after timeouts.ssh', async ()
   const { cluster } = await readDesiredState(project.generated);
   const pool = await openSshPoolWithUserKeys({ knownHosts: 'none', identity }, cluster);
   const { port } = silent.address() as AddressInfo;
-  const target = { address: '127.0.0.1', host: '127.0.0.1', port, user: 'root', sudo: false, bastion: null };
-  await expect(pool.connect({ ...target, host_key: keyPair().public })).rejects.toThrow('within 1 s');
+  const target = {
+    address: '127.0.0.1',
+    host: '127.0.0.1',
+    port,
+    user: 'root',
+    sudo: false,
+    bastion: null,
+  };
+  await expect(pool.connect({ ...target, host_key: keyPair().public })).rejects.toThrow(
+    'within 1 s',
+  );
 });

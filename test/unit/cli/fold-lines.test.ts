@@ -27,11 +27,18 @@ it.each([
   [{}, 'one two'],
 ])('only a terminal of known width gets folded lines: %j', (stream, expected) => {
   const written: string[] = [];
-  writeMessage({ ...stream, write: (text: string) => written.push(text) > 0 } as NodeJS.WriteStream, 'one two');
+  writeMessage(
+    { ...stream, write: (text: string) => written.push(text) > 0 } as NodeJS.WriteStream,
+    'one two',
+  );
   expect(written).toEqual([expected]);
 });
 
 it('a screen never splits a word of a command', () => {
   const path = `/${'x'.repeat(90)}`;
-  expect(wrapText(`Run \`rm -r ${path}\` there.`, 0)).toEqual(['Run `rm -r', `${path}\``, 'there.']);
+  expect(wrapText(`Run \`rm -r ${path}\` there.`, 0)).toEqual([
+    'Run `rm -r',
+    `${path}\``,
+    'there.',
+  ]);
 });

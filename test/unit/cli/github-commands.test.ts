@@ -9,18 +9,34 @@ import { paste, SHELLS } from '../base/paste.ts';
 import { side, three, yaml } from '../planner/review/sides.ts';
 
 const behindBastion = side(
-  yaml(three, 'defaults: { ssh: { bastion: { host: bastion.example, user: jump, port: 2222 } } }\n'),
+  yaml(
+    three,
+    'defaults: { ssh: { bastion: { host: bastion.example, user: jump, port: 2222 } } }\n',
+  ),
 ).json;
-const steps = gitHubSetupSteps('starrocks', ['STARROCKS_PASSWORD', 'BACKUP_ACCESS_KEY', 'BACKUP_SECRET_KEY']);
+const steps = gitHubSetupSteps('starrocks', [
+  'STARROCKS_PASSWORD',
+  'BACKUP_ACCESS_KEY',
+  'BACKUP_SECRET_KEY',
+]);
 
 describe('the `gh` commands that are printed for the first setup', () => {
   it('name every secret and variable that the workflows need from the beginning', () => {
-    const texts = readdirSync('.github/workflows').map(name => readFileSync(join('.github/workflows', name), 'utf8'));
+    const texts = readdirSync('.github/workflows').map(name =>
+      readFileSync(join('.github/workflows', name), 'utf8'),
+    );
     const used = new Set(
-      texts.flatMap(text => [...text.matchAll(/\b(?:secrets|vars)\.(\w+)/g)].map(match => match[1])),
+      texts.flatMap(text =>
+        [...text.matchAll(/\b(?:secrets|vars)\.(\w+)/g)].map(match => match[1]),
+      ),
     );
     const nightly = ['STARROCKS_NIGHTLY', 'STARROCKS_NIGHTLY_LAPTOPS'];
-    const ofAnotherCluster = ['RESTORE_ACCESS_KEY', 'RESTORE_ENDPOINT', 'RESTORE_REGION', 'RESTORE_SECRET_KEY'];
+    const ofAnotherCluster = [
+      'RESTORE_ACCESS_KEY',
+      'RESTORE_ENDPOINT',
+      'RESTORE_REGION',
+      'RESTORE_SECRET_KEY',
+    ];
     expect([...used].sort()).toEqual([
       'BACKUP_ACCESS_KEY',
       'BACKUP_SECRET_KEY',
@@ -35,7 +51,13 @@ describe('the `gh` commands that are printed for the first setup', () => {
     ]);
     // One is there only while root's password changes, a key of its own has no passphrase, and no cluster
     // needs this project's nightly tests.
-    for (const name of ['STARROCKS_PASSWORD_NEW', 'SSH_PASSPHRASE', ...nightly, ...ofAnotherCluster]) used.delete(name);
+    for (const name of [
+      'STARROCKS_PASSWORD_NEW',
+      'SSH_PASSPHRASE',
+      ...nightly,
+      ...ofAnotherCluster,
+    ])
+      used.delete(name);
     for (const name of used) expect(steps.join('\n')).toContain(` set ${name} `);
   });
 
@@ -46,9 +68,13 @@ describe('the `gh` commands that are printed for the first setup', () => {
       mkdirSync(join(folder, '.github'));
       const script =
         '#!/bin/sh\n[ "$2" != user ] || { echo 42; exit; }\nprintf "<%s>" "$@" >>said; echo >>said\n[ "$5" != --input ] || cat >/dev/null\n';
-      for (const name of ['gh', 'npm', 'ssh-copy-id']) writeFileSync(join(folder, name), script, { mode: 0o755 });
+      for (const name of ['gh', 'npm', 'ssh-copy-id'])
+        writeFileSync(join(folder, name), script, { mode: 0o755 });
       const said = join(folder, 'said');
-      const lines = [...steps.filter(line => line.startsWith('  ')), deployKeyCommand(null, behindBastion)];
+      const lines = [
+        ...steps.filter(line => line.startsWith('  ')),
+        deployKeyCommand(null, behindBastion),
+      ];
       expect(paste(shell, lines, folder)).toBe('');
       expect(readFileSync(said, 'utf8').replaceAll(folder, '~').trim().split('\n')).toEqual([
         '<run><compile>',
@@ -72,7 +98,9 @@ describe('the `gh` commands that are printed for the first setup', () => {
         ),
         '<secret><set><SSH_PRIVATE_KEY>',
       ]);
-      expect(readFileSync(join(folder, '.ssh/analytics-deploy.pub'), 'utf8')).toMatch(/^ssh-ed25519 /);
+      expect(readFileSync(join(folder, '.ssh/analytics-deploy.pub'), 'utf8')).toMatch(
+        /^ssh-ed25519 /,
+      );
     } finally {
       rmSync(folder, { recursive: true });
     }
@@ -85,9 +113,11 @@ it("the manual's runner script registers a new runner each time, and keeps the t
     const tools = {
       runner: shBlock('runners.md', '#!/bin/sh'),
       gh: '#!/bin/sh\n[ "$GH_TOKEN" = valid ] && echo "gh $*" >>said && echo "config-of-$4"',
-      docker: '#!/bin/sh\n[ "$1" = pull ] || echo "docker $* with $ACTIONS_RUNNER_INPUT_JITCONFIG" >>said',
+      docker:
+        '#!/bin/sh\n[ "$1" = pull ] || echo "docker $* with $ACTIONS_RUNNER_INPUT_JITCONFIG" >>said',
     };
-    for (const [name, text] of Object.entries(tools)) writeFileSync(join(folder, name), text, { mode: 0o755 });
+    for (const [name, text] of Object.entries(tools))
+      writeFileSync(join(folder, name), text, { mode: 0o755 });
     const start = (GH_TOKEN: string) => {
       const env = { PATH: `${folder}:${process.env['PATH']}`, GH_REPO: 'acme/infra', GH_TOKEN };
       return spawnSync(join(folder, 'runner'), { cwd: folder, env }).status;

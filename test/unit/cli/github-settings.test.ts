@@ -11,7 +11,8 @@ import { GitHubServer } from '../../github/server.ts';
 import { WITH_REVIEWERS } from '../../github/settings.ts';
 import { side, three, yaml } from '../planner/review/sides.ts';
 
-const clusterWith = (more: string) => side(yaml(three, more).replace('3.3.18', '4.1.8, password: true')).json;
+const clusterWith = (more: string) =>
+  side(yaml(three, more).replace('3.3.18', '4.1.8, password: true')).json;
 const cluster = clusterWith('');
 const behindBastion = clusterWith(
   'defaults: { ssh: { bastion: { host: bastion.example, user: jump, port: 2222 } } }\n',
@@ -50,7 +51,9 @@ async function look(changes: Answers = {}, setup: Partial<GitHubSetup> = {}): Pr
   const all = await checkGitHubSettings({ ...usual, ...setup }, env);
   return all
     .map(checkAsJson)
-    .flatMap(({ level, check, seen, mend }) => (level === 'ok' ? [] : `${level} ${check}: ${seen} → ${mend}`));
+    .flatMap(({ level, check, seen, mend }) =>
+      level === 'ok' ? [] : `${level} ${check}: ${seen} → ${mend}`,
+    );
 }
 
 const rulesetsIn = (found: readonly string[]) =>
@@ -68,8 +71,16 @@ describe('the check of the GitHub settings that the workflows need', () => {
   });
 
   it.each<[string, Answers, RegExp[]]>([
-    ['no environment', { 'environments/starrocks': 404 }, [/^fail environment starrocks: is missing → gh api/]],
-    ['an environment for every branch', { 'environments/starrocks': {} }, [/^fail .*from every branch/]],
+    [
+      'no environment',
+      { 'environments/starrocks': 404 },
+      [/^fail environment starrocks: is missing → gh api/],
+    ],
+    [
+      'an environment for every branch',
+      { 'environments/starrocks': {} },
+      [/^fail .*from every branch/],
+    ],
     [
       '"protected branches only" without a protected branch',
       { 'environments/starrocks': { deployment_branch_policy: { protected_branches: true } } },
@@ -77,7 +88,11 @@ describe('the check of the GitHub settings that the workflows need', () => {
     ],
     [
       'a pattern of branches',
-      { 'environments/starrocks/deployment-branch-policies': { branch_policies: [{ id: 7, name: '*' }] } },
+      {
+        'environments/starrocks/deployment-branch-policies': {
+          branch_policies: [{ id: 7, name: '*' }],
+        },
+      },
       [/^fail .*allows \* → .*name=main && .*DELETE .*\/7'$/],
     ],
     [
@@ -93,7 +108,11 @@ describe('the check of the GitHub settings that the workflows need', () => {
     ['reviewers without operators', { [OPERATORS]: 404 }, [/^warn .*a failure mentions nobody/]],
     [
       'neither, and no secret, with the key last',
-      { [OPERATORS]: 404, 'environments/starrocks-approval': 404, 'environments/starrocks/secrets': 404 },
+      {
+        [OPERATORS]: 404,
+        'environments/starrocks-approval': 404,
+        'environments/starrocks/secrets': 404,
+      },
       [
         /^fail file/,
         /^fail environment starrocks-approval/,
@@ -101,7 +120,11 @@ describe('the check of the GitHub settings that the workflows need', () => {
         /^fail secret SSH_PRIVATE_KEY.*ssh-keygen/,
       ],
     ],
-    ['an unprotected main', { 'rules/branches/main': [] }, [/^warn branch main: .*a review.*gate.*up-to-date/]],
+    [
+      'an unprotected main',
+      { 'rules/branches/main': [] },
+      [/^warn branch main: .*a review.*gate.*up-to-date/],
+    ],
     [
       'a protection rule with a merge queue',
       {
@@ -130,7 +153,11 @@ describe('the check of the GitHub settings that the workflows need', () => {
     ],
     [
       'an operator without write access',
-      { 'codeowners/errors': { errors: [{ kind: 'Unknown owner', line: 2, path: '.github/CODEOWNERS' }] } },
+      {
+        'codeowners/errors': {
+          errors: [{ kind: 'Unknown owner', line: 2, path: '.github/CODEOWNERS' }],
+        },
+      },
       [/^warn file CODEOWNERS: .*Unknown owner in line 2/],
     ],
     [
@@ -143,12 +170,18 @@ describe('the check of the GitHub settings that the workflows need', () => {
       { [OPERATORS]: 404, 'contents/.github': [{ name: 'workflows' }, { name: 'OPERATORS' }] },
       [/^fail file .*\.github\/OPERATORS is not read/],
     ],
-    ['no runner for private addresses', { [VARIABLE]: 404 }, [/^fail variable STARROCKS_RUNNER.*runners\.md/]],
+    [
+      'no runner for private addresses',
+      { [VARIABLE]: 404 },
+      [/^fail variable STARROCKS_RUNNER.*runners\.md/],
+    ],
     [
       'a variable of the organization',
       {
         [VARIABLE]: 404,
-        'actions/organization-variables': { variables: [{ name: 'STARROCKS_RUNNER', value: 'starrocks' }] },
+        'actions/organization-variables': {
+          variables: [{ name: 'STARROCKS_RUNNER', value: 'starrocks' }],
+        },
       },
       [],
     ],
@@ -179,7 +212,11 @@ describe('the check of the GitHub settings that the workflows need', () => {
       },
       [/^warn Issues/],
     ],
-    ['a token without access, and does not print it', { '/repos/acme/infra': 403 }, [/^unknown (?!.*marked-token)/]],
+    [
+      'a token without access, and does not print it',
+      { '/repos/acme/infra': 403 },
+      [/^unknown (?!.*marked-token)/],
+    ],
   ])('judges %s', async (_what, changes, expected) => {
     expect(await look(changes)).toEqual(like(...expected));
   });
@@ -188,7 +225,10 @@ describe('the check of the GitHub settings that the workflows need', () => {
     'warns of a review rule that has only %j, and passes once the printed ruleset is added',
     async parameters => {
       const [, gate] = api.settings.answers.get('rules/branches/main') as object[];
-      const rules = [{ type: 'pull_request', parameters: { required_approving_review_count: 1, ...parameters } }, gate];
+      const rules = [
+        { type: 'pull_request', parameters: { required_approving_review_count: 1, ...parameters } },
+        gate,
+      ];
       const found = await look({ 'rules/branches/main': rules });
       expect(found).toEqual(like(/^warn branch main: .*code owners/));
       addPrintedRulesets(found);
@@ -199,9 +239,15 @@ describe('the check of the GitHub settings that the workflows need', () => {
   it('prints a review that only administrators bypass, by a pull request, and a gate that nobody bypasses', async () => {
     const found = await look({ 'rules/branches/main': [] });
     expect(
-      rulesetsIn(found).map(({ rules, bypass_actors }) => [rules.map(({ type }: BranchRule) => type), bypass_actors]),
+      rulesetsIn(found).map(({ rules, bypass_actors }) => [
+        rules.map(({ type }: BranchRule) => type),
+        bypass_actors,
+      ]),
     ).toEqual([
-      [['pull_request'], [{ actor_type: 'RepositoryRole', actor_id: 5, bypass_mode: 'pull_request' }]],
+      [
+        ['pull_request'],
+        [{ actor_type: 'RepositoryRole', actor_id: 5, bypass_mode: 'pull_request' }],
+      ],
       [['required_status_checks'], []],
     ]);
     addPrintedRulesets(found);
@@ -212,17 +258,24 @@ describe('the check of the GitHub settings that the workflows need', () => {
     ['a bypass', { bypass_actors: [{ actor_type: 'RepositoryRole', actor_id: 5 }] }, 1],
     ['a bypass that the token may not see', {}, 1],
     ['no bypass', { bypass_actors: [] }, 0],
-  ])('judges the one ruleset of 0.7.0 with %s, and passes once the printed one is added', async (_, ruleset, count) => {
-    const both = (api.settings.answers.get('rules/branches/main') as object[]).map(rule => ({
-      ...rule,
-      ruleset_id: 1,
-    }));
-    const found = await look({ 'rules/branches/main': both, 'rulesets/1': ruleset });
-    expect(found).toEqual(like(...Array(count).fill(/^warn branch main: .*skip the check gate too/)));
-    expect(rulesetsIn(found).map(({ name }) => name)).toEqual(Array(count).fill('starrocks-ha gate'));
-    addPrintedRulesets(found);
-    expect(await look()).toEqual([]);
-  });
+  ])(
+    'judges the one ruleset of 0.7.0 with %s, and passes once the printed one is added',
+    async (_, ruleset, count) => {
+      const both = (api.settings.answers.get('rules/branches/main') as object[]).map(rule => ({
+        ...rule,
+        ruleset_id: 1,
+      }));
+      const found = await look({ 'rules/branches/main': both, 'rulesets/1': ruleset });
+      expect(found).toEqual(
+        like(...Array(count).fill(/^warn branch main: .*skip the check gate too/)),
+      );
+      expect(rulesetsIn(found).map(({ name }) => name)).toEqual(
+        Array(count).fill('starrocks-ha gate'),
+      );
+      addPrintedRulesets(found);
+      expect(await look()).toEqual([]);
+    },
+  );
 
   it('needs the protection rule, which only administrators may read, only if the rulesets lack something', async () => {
     expect(await look({ 'branches/main/protection': 403 })).toEqual([]);
@@ -246,9 +299,13 @@ describe('the check of the GitHub settings that the workflows need', () => {
 
   it('warns of a single operator, and asks them to be an administrator, who can merge without a review', async () => {
     api.settings.listOperators('olga\ngithub-merge-queue[bot]\n');
-    expect(await look()).toEqual(like(/^warn file CODEOWNERS: names only olga.*make olga an administrator/));
+    expect(await look()).toEqual(
+      like(/^warn file CODEOWNERS: names only olga.*make olga an administrator/),
+    );
     api.settings.administrators.add('olga');
-    expect(await look()).toEqual(like(/^warn file CODEOWNERS: names only olga.*another writer.*write access\.$/));
+    expect(await look()).toEqual(
+      like(/^warn file CODEOWNERS: names only olga.*another writer.*write access\.$/),
+    );
   });
 
   it('fails for another default branch, and renames it unless there is a main', async () => {
@@ -257,13 +314,19 @@ describe('the check of the GitHub settings that the workflows need', () => {
       like(/^fail default branch: .*branches\/olga'\\''s%2Fmaster\/rename' -f new_name=main/),
     );
     api.main = () => 'a'.repeat(40);
-    expect(await look()).toEqual(like(/^fail default branch: .* → gh repo edit --default-branch main$/));
+    expect(await look()).toEqual(
+      like(/^fail default branch: .* → gh repo edit --default-branch main$/),
+    );
   });
 
   it('warns if workflows may not create pull requests, and does not call that known if it may not ask', async () => {
     api.settings.workflowsMayOpenPullRequests = false;
-    expect(await look()).toEqual(like(/^warn workflow permissions: .*-F can_approve_pull_request_reviews=true$/));
-    expect(await look({ 'actions/permissions/workflow': 403 })).toEqual(like(/^unknown workflow permissions/));
+    expect(await look()).toEqual(
+      like(/^warn workflow permissions: .*-F can_approve_pull_request_reviews=true$/),
+    );
+    expect(await look({ 'actions/permissions/workflow': 403 })).toEqual(
+      like(/^unknown workflow permissions/),
+    );
   });
 
   it('asks Team for operators, and not for reviewers', async () => {
@@ -317,7 +380,11 @@ describe('the check of the GitHub settings that the workflows need', () => {
     const more =
       'images: { login: { user: ci, password: REGISTRY_TOKEN } }\ndefaults: { fe_secrets: { a_password: LDAP_PASSWORD } }\n';
     expect(await look({}, { cluster: clusterWith(more) })).toEqual(
-      like(/^fail workflows: .*--github --fix$/, /^fail secret LDAP_PASSWORD/, /^fail secret REGISTRY_TOKEN/),
+      like(
+        /^fail workflows: .*--github --fix$/,
+        /^fail secret LDAP_PASSWORD/,
+        /^fail secret REGISTRY_TOKEN/,
+      ),
     );
   });
 
@@ -341,7 +408,10 @@ describe('the check of the GitHub settings that the workflows need', () => {
     expect(await checkGitHubSettings(usual, {})).toMatchObject([
       { level: 'unknown', seen: expect.stringContaining('nothing was checked') },
     ]);
-    expect([await look({}, { repository: null }), api.requests]).toEqual([like(/^unknown .*no origin/), 0]);
+    expect([await look({}, { repository: null }), api.requests]).toEqual([
+      like(/^unknown .*no origin/),
+      0,
+    ]);
   });
 
   it('contacts only the server of the git origin, and sends no token until it is known to be a GitHub server', async () => {
@@ -353,8 +423,13 @@ describe('the check of the GitHub settings that the workflows need', () => {
     await new Promise<void>(done => proxy.listen(0, '127.0.0.1', done));
     vi.stubEnv('https_proxy', `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
     try {
-      const found = await checkGitHubSettings({ ...usual, host: 'ghe.example' }, { GH_TOKEN: 'marked-token' });
-      expect(found).toMatchObject([{ level: 'unknown', seen: expect.stringContaining('so it got no token') }]);
+      const found = await checkGitHubSettings(
+        { ...usual, host: 'ghe.example' },
+        { GH_TOKEN: 'marked-token' },
+      );
+      expect(found).toMatchObject([
+        { level: 'unknown', seen: expect.stringContaining('so it got no token') },
+      ]);
       expect(new Set(reached)).toEqual(new Set(['ghe.example:443']));
     } finally {
       vi.unstubAllEnvs();

@@ -13,25 +13,43 @@ const helpLists = (option: string): string[] =>
 
 describe('--help', () => {
   it('describes no two commands alike', () => {
-    const summaries = COMMANDS.filter(({ group }) => group !== 'hidden').map(({ summary }) => summary);
+    const summaries = COMMANDS.filter(({ group }) => group !== 'hidden').map(
+      ({ summary }) => summary,
+    );
     expect(summaries.filter((summary, at) => summaries.indexOf(summary) < at)).toEqual([]);
   });
 
-  it.each([...new Set(VERB_NAMES.flatMap(inputsOfVerb))])('lists --%s for no verb that refuses it', input => {
-    const refusing = VERB_NAMES.filter(verb => !inputsOfVerb(verb).includes(input));
-    expect(refusing.filter(verb => helpLists(input).includes(verb))).toEqual([]);
-  });
+  it.each([...new Set(VERB_NAMES.flatMap(inputsOfVerb))])(
+    'lists --%s for no verb that refuses it',
+    input => {
+      const refusing = VERB_NAMES.filter(verb => !inputsOfVerb(verb).includes(input));
+      expect(refusing.filter(verb => helpLists(input).includes(verb))).toEqual([]);
+    },
+  );
 
   it('of recover lists --lost, and not --hosts', () => {
-    expect([helpLists('lost'), helpLists('hosts').includes('recover')]).toEqual([['recover'], false]);
+    expect([helpLists('lost'), helpLists('hosts').includes('recover')]).toEqual([
+      ['recover'],
+      false,
+    ]);
   });
 
   it('lists --wide for no command that prints no rows', () => {
-    expect(helpLists('wide').filter(name => ['doctor', 'history', 'logs'].includes(name))).toEqual([]);
+    expect(helpLists('wide').filter(name => ['doctor', 'history', 'logs'].includes(name))).toEqual(
+      [],
+    );
   });
 
   it('lists --check-writes only where nodes stop beside clients', () => {
-    expect(helpLists('check-writes')).toEqual(['adopt', 'deploy', 'drop', 'reboot', 'rejoin', 'restart', 'stop']);
+    expect(helpLists('check-writes')).toEqual([
+      'adopt',
+      'deploy',
+      'drop',
+      'reboot',
+      'rejoin',
+      'restart',
+      'stop',
+    ]);
   });
 });
 

@@ -8,7 +8,9 @@ afterEach(() => vi.unstubAllEnvs());
 async function parsed(...words: string[]): Promise<unknown[]> {
   vi.stubEnv('HOME', '/home/ann');
   const run = vi.fn((..._: unknown[]) => 0);
-  await programOf(COMMANDS.map(command => ({ ...command, run }))).parseAsync(words, { from: 'user' });
+  await programOf(COMMANDS.map(command => ({ ...command, run }))).parseAsync(words, {
+    from: 'user',
+  });
   return run.mock.calls[0]?.slice(0, -1) ?? [];
 }
 

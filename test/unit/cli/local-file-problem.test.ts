@@ -13,7 +13,9 @@ function thrown(work: () => unknown): unknown {
 
 describe('the message for a local file error', () => {
   it('names the path and the reason', () => {
-    expect(localFileProblem(thrown(() => readFileSync('/nowhere/cluster.yaml')))?.message).toMatchSnapshot();
+    expect(
+      localFileProblem(thrown(() => readFileSync('/nowhere/cluster.yaml')))?.message,
+    ).toMatchSnapshot();
     expect(localFileProblem(thrown(() => writeFileSync('/', 'x')))?.message).toMatchSnapshot();
     const loop = Object.assign(new Error('x'), { code: 'ELOOP', path: '/a', syscall: 'open' });
     expect(localFileProblem(loop)?.message).toMatchSnapshot();

@@ -23,7 +23,10 @@ describe('a command-line option', () => {
     [['deploy', '--timeouts', 'lock=10m'], { timeouts: 'lock=600' }],
     [['deploy', '--timeouts', '{"lock": 60, "pull": "1h"}'], { timeouts: 'lock=60,pull=3600' }],
     [['deploy', '--timeouts', 'lock: 0, fe_ready = 1h 30m'], { timeouts: 'lock=0,fe_ready=5400' }],
-    [['deploy', '--hosts', '192.000.002.001; FD00:0::1 sr_be_1'], { hosts: '192.0.2.1,fd00::1,sr_be_1' }],
+    [
+      ['deploy', '--hosts', '192.000.002.001; FD00:0::1 sr_be_1'],
+      { hosts: '192.0.2.1,fd00::1,sr_be_1' },
+    ],
     [['deploy', '--reason', '', '--timeouts', ''], { reason: '', timeouts: '' }],
     [['restore', '--from', '2026-12-27 05:02 UTC'], { from: '2026-12-27 05:02 UTC' }],
     [['import', '--version', 'v4.1.8', '--ssh-port', '2222'], { version: '4.1.8', sshPort: 2222 }],
@@ -35,12 +38,24 @@ describe('a command-line option', () => {
 
   it.each([
     [['backup', '--databases', 'sales.*'], '--databases: "sales.*" is not the name of a database.'],
-    [['stop', '--hosts', '192.0.2.1:9050'], '--hosts: "192.0.2.1:9050" is not the address of a machine.'],
-    [['stop', '--hosts', '192.0.2.1/24'], '--hosts: "192.0.2.1/24" is not the address of a machine.'],
+    [
+      ['stop', '--hosts', '192.0.2.1:9050'],
+      '--hosts: "192.0.2.1:9050" is not the address of a machine.',
+    ],
+    [
+      ['stop', '--hosts', '192.0.2.1/24'],
+      '--hosts: "192.0.2.1/24" is not the address of a machine.',
+    ],
     [['stop', '--hosts', ' , '], '--hosts: The value is empty.'],
     [['stop', '--service', ''], '--service: The value is empty.'],
-    [['restore', '--from', '2026-12-27 05:02 CET'], '--from: "2026-12-27 05:02 CET" is not a backup.'],
-    [['password', '--new-password-env', 'hunter 2!'], '--new-password-env: The value is not the name of'],
+    [
+      ['restore', '--from', '2026-12-27 05:02 CET'],
+      '--from: "2026-12-27 05:02 CET" is not a backup.',
+    ],
+    [
+      ['password', '--new-password-env', 'hunter 2!'],
+      '--new-password-env: The value is not the name of',
+    ],
   ])('is refused if its value is invalid: %j', (words, message) => {
     expect(() => parsed(...words)).toThrow(message);
   });
@@ -50,7 +65,10 @@ describe('a command-line option', () => {
     [['deploy', '--reason', 'no', 'space'], 'Put a text with spaces in quotes'],
     [['restore', 'sales', 'hr', '--dry-run'], 'Run `restore` once for each'],
     [['restart', '192.0.2.1'], 'write `restart --hosts 192.0.2.1`'],
-    [['stop', '--reason', 'disk', '192.0.2.1,192.0.2.2', '192.0.2.3'], '`stop --hosts 192.0.2.1,192.0.2.2,192.0.2.3`'],
+    [
+      ['stop', '--reason', 'disk', '192.0.2.1,192.0.2.2', '192.0.2.3'],
+      '`stop --hosts 192.0.2.1,192.0.2.2,192.0.2.3`',
+    ],
     [['logs', 'db1', '--since', '1h'], 'write `logs --hosts ADDRESS`'],
     [['restart', '--hosts', '192.0.2.1', '192.0.2.2'], "only commas into an option's list"],
     [['backup', '—dry-run'], 'An option begins with two hyphens'],
@@ -65,7 +83,9 @@ describe('a command-line option', () => {
   });
 
   it('is refused if its value is missing, so that it does not swallow --dry-run', () => {
-    expect(() => parsed('deploy', '--reason', '--dry-run')).toThrow('--reason has no value: --dry-run follows it.');
+    expect(() => parsed('deploy', '--reason', '--dry-run')).toThrow(
+      '--reason has no value: --dry-run follows it.',
+    );
   });
 });
 
@@ -80,11 +100,17 @@ function usageError(...words: readonly string[]): string {
 }
 
 it('an address after a verb leads to --hosts if, and only if, the help of that verb lists the option', () => {
-  const verbs = programOf(COMMANDS).commands.filter(command => command.registeredArguments.length === 0);
-  const advised = verbs.filter(verb => usageError(verb.name(), '192.0.2.1').includes('--hosts 192.0.2.1'));
+  const verbs = programOf(COMMANDS).commands.filter(
+    command => command.registeredArguments.length === 0,
+  );
+  const advised = verbs.filter(verb =>
+    usageError(verb.name(), '192.0.2.1').includes('--hosts 192.0.2.1'),
+  );
   const listing = verbs.filter(verb => /^ {2}--hosts /m.test(verb.helpInformation()));
   expect(advised.map(verb => verb.name())).toEqual(listing.map(verb => verb.name()));
-  expect(advised.map(verb => verb.name())).toEqual(expect.arrayContaining(['restart', 'drop', 'reboot', 'status']));
+  expect(advised.map(verb => verb.name())).toEqual(
+    expect.arrayContaining(['restart', 'drop', 'reboot', 'status']),
+  );
 });
 
 it.each([['upgrade'], ['upgrade', '4.1.8', '--yes'], ['downgrade', '4.1.7']])(
@@ -123,6 +149,12 @@ it('an input of the GitHub Action is parsed like the command-line option of the 
   vi.stubEnv('INPUT_HOSTS', '["192.0.2.1","192.0.2.2"]');
   vi.stubEnv('INPUT_DRY-RUN', 'yes');
   vi.stubEnv('INPUT_CHECK-WRITES', 'ture');
-  expect([stepInput('hosts'), booleanInput('dry-run'), stepInput('from')]).toEqual(['192.0.2.1,192.0.2.2', true, '']);
-  expect(() => booleanInput('check-writes')).toThrow('The input check-writes: "ture" is not `true` or `false`.');
+  expect([stepInput('hosts'), booleanInput('dry-run'), stepInput('from')]).toEqual([
+    '192.0.2.1,192.0.2.2',
+    true,
+    '',
+  ]);
+  expect(() => booleanInput('check-writes')).toThrow(
+    'The input check-writes: "ture" is not `true` or `false`.',
+  );
 });

@@ -61,12 +61,16 @@ describe('an installed command that is newer than the repository', () => {
 
   it('warns a script, and goes on', () => {
     const { code, stderr } = runInstalled(top, env, 'compile');
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^warning: .* has 0\.6\.0.*`starrocks-ha update`/)]);
+    expect([code, stderr]).toEqual([
+      0,
+      expect.stringMatching(/^warning: .* has 0\.6\.0.*`starrocks-ha update`/),
+    ]);
   });
 
   it('asks a person before a change, and Enter means no', async () => {
     terminal.answers = ['', 'y'];
-    const check = () => checkRepositoryVersion(top, { npmCall: 'npm run deploy', onlyReads: false });
+    const check = () =>
+      checkRepositoryVersion(top, { npmCall: 'npm run deploy', onlyReads: false });
     await expect(check()).rejects.toMatchObject({ problem: { code: 'E_OTHER_VERSION' } });
     await check();
     expect(terminal.answers).toEqual([]);

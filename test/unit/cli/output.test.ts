@@ -12,7 +12,12 @@ async function linesOf(...chunks: (string | Buffer)[]): Promise<string[]> {
 
 it('LineSplitter emits whole lines however the chunks are cut, and a last line without a newline', async () => {
   const umlaut = Buffer.from('ü');
-  expect(await linesOf('a\nb', 'c\n\n', umlaut.subarray(0, 1), umlaut.subarray(1))).toEqual(['a', 'bc', '', 'ü']);
+  expect(await linesOf('a\nb', 'c\n\n', umlaut.subarray(0, 1), umlaut.subarray(1))).toEqual([
+    'a',
+    'bc',
+    '',
+    'ü',
+  ]);
   expect(await linesOf('a\n')).toEqual(['a']);
 });
 

@@ -4,7 +4,10 @@ import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
 import type { MachineChange } from '#deploy/planner/conditions/condition.ts';
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
-import type { ExaminedMachine, MachineCheckResults } from '#deploy/run/machines/machine-examiner.ts';
+import type {
+  ExaminedMachine,
+  MachineCheckResults,
+} from '#deploy/run/machines/machine-examiner.ts';
 import { desired, examined, wellMachine } from '../planner/conditions/examined.ts';
 import { cluster } from '../planner/plan/worlds.ts';
 import { atTerminal } from './terminal.ts';
@@ -18,7 +21,10 @@ function machine(
   of = desired,
 ): MachineCheckResults {
   const one = examined(facts, { ...wellMachine(), ...more }, of);
-  return { machines: [{ ...one, conditionResults: evaluateAllMachineConditions(one) }], errorsByAddress: new Map() };
+  return {
+    machines: [{ ...one, conditionResults: evaluateAllMachineConditions(one) }],
+    errorsByAddress: new Map(),
+  };
 }
 
 const lacking = machine({ swappiness: '60', docker_restarts_at_boot: 'disabled' });
@@ -26,7 +32,10 @@ const made: MachineChange[] = [];
 const preparer = (fails = '') => ({
   look: async () => machine({}),
   recordWarnings: () => [],
-  make: async (_machine: Pick<ExaminedMachine, 'host' | 'machine'>, changes: readonly MachineChange[]) => {
+  make: async (
+    _machine: Pick<ExaminedMachine, 'host' | 'machine'>,
+    changes: readonly MachineChange[],
+  ) => {
     if (fails !== '' && JSON.stringify(changes).includes(fails)) return 'no space left';
     made.push(...changes);
     return null;
@@ -59,7 +68,9 @@ it('only `doctor --fix` closes folders, after listing them; a deploy does not of
   terminal.answers = ['y'];
   await prepareMachines(preparer(), open, { fix: true });
   expect(terminal.said).toMatch(/\/opt\/starrocks-ha\/state\/fe\n.*Make these changes/s);
-  expect(made).toEqual([{ kind: 'run', commandWords: ['chmod', 'o=', '/opt/starrocks-ha/state/fe'] }]);
+  expect(made).toEqual([
+    { kind: 'run', commandWords: ['chmod', 'o=', '/opt/starrocks-ha/state/fe'] },
+  ]);
 });
 
 const WITHOUT_DOCKER = { docker: unknownWithCause('not-installed', 'docker is not installed') };
@@ -97,7 +108,11 @@ it('preparing machines in CI changes nothing without --yes', async () => {
 
 it('preparing machines skips a machine that another run has locked', async () => {
   const locked = machine({ swappiness: '60' }, { lock: RUN });
-  expect([await prepareMachines(preparer(), locked, { yes: true }), made, terminal.said]).toEqual([null, [], '']);
+  expect([await prepareMachines(preparer(), locked, { yes: true }), made, terminal.said]).toEqual([
+    null,
+    [],
+    '',
+  ]);
 });
 
 it('preparing machines lists the ports that clients need, once it has opened a firewall for the other machines', async () => {

@@ -8,14 +8,25 @@ import { installCommand, runInstalled } from './installed.ts';
 
 const PATH = '/usr/bin:/usr/local/bin/';
 const BUNDLE = '.github/actions/deploy/dist/index.cjs';
-const BY_NPX = { file: '/home/ada/.npm/_npx/1f/node_modules/.bin/starrocks-ha', env: { npm_lifecycle_event: 'npx' } };
+const BY_NPX = {
+  file: '/home/ada/.npm/_npx/1f/node_modules/.bin/starrocks-ha',
+  env: { npm_lifecycle_event: 'npx' },
+};
 
 it.each<[string, Partial<ProgramCall>, string | null]>([
   ['the installed command', {}, 'starrocks-ha'],
   ['a link with another name', { file: '/usr/local/bin/sr' }, 'sr'],
-  ['a file outside the PATH', { file: '/home/ada/my tools/starrocks-ha' }, "'/home/ada/my tools/starrocks-ha'"],
+  [
+    'a file outside the PATH',
+    { file: '/home/ada/my tools/starrocks-ha' },
+    "'/home/ada/my tools/starrocks-ha'",
+  ],
   ['the single file of a release', { file: '/opt/starrocks-ha.cjs' }, 'node /opt/starrocks-ha.cjs'],
-  ["pnpm's wrapper", { file: `/home/ada/pnpm/node_modules/starrocks-ha/${BUNDLE}` }, 'starrocks-ha'],
+  [
+    "pnpm's wrapper",
+    { file: `/home/ada/pnpm/node_modules/starrocks-ha/${BUNDLE}` },
+    'starrocks-ha',
+  ],
   ["the repository's own program", { file: `/home/ada/shop/${BUNDLE}` }, null],
   ['an npm script', { env: { PATH, npm_lifecycle_event: 'repair' } }, null],
   ['a job on GitHub', { env: { PATH, GITHUB_ACTIONS: 'true' } }, null],
@@ -23,7 +34,12 @@ it.each<[string, Partial<ProgramCall>, string | null]>([
   ['npx, to write a repository', { ...BY_NPX, command: 'init', isInRepository: false }, null],
   ['npx elsewhere', { ...BY_NPX, isInRepository: false }, BY_NPX.file],
 ])('after a call through %s, hints begin with words that work', (_, differs, words) => {
-  const call = { file: '/usr/local/bin/starrocks-ha', command: 'look', env: { PATH }, isInRepository: true };
+  const call = {
+    file: '/usr/local/bin/starrocks-ha',
+    command: 'look',
+    env: { PATH },
+    isInRepository: true,
+  };
   expect(wordsThatStartProgram({ ...call, ...differs })).toBe(words);
 });
 
@@ -72,9 +88,15 @@ backup:
     ];
     expect(own.said).toContain('\n  starrocks-ha deploy\n');
     expect(npm.said).toContain('\n  npm run deploy\n');
-    expect(own.files.get('/generated/monitoring/alerts.yml')).toContain('`npm run repair -- diagnose`');
-    expect([...own.files.keys()]).toEqual(expect.arrayContaining([...npm.files.keys(), '/.github/CODEOWNERS']));
-    expect([...own.files].filter(([path, text]) => npm.files.get(path) !== text).map(([path]) => path)).toEqual([]);
+    expect(own.files.get('/generated/monitoring/alerts.yml')).toContain(
+      '`npm run repair -- diagnose`',
+    );
+    expect([...own.files.keys()]).toEqual(
+      expect.arrayContaining([...npm.files.keys(), '/.github/CODEOWNERS']),
+    );
+    expect(
+      [...own.files].filter(([path, text]) => npm.files.get(path) !== text).map(([path]) => path),
+    ).toEqual([]);
   });
 
   it("names itself in the compiler's messages, and leaves the user's text as it is", () => {

@@ -21,20 +21,29 @@ afterAll(() => project.remove());
 
 it('an interactive login strips the trailing line break from STARROCKS_PASSWORD, as a deploy does', async () => {
   vi.stubEnv('STARROCKS_PASSWORD', 'a secret\r\n');
-  expect(await withPasswordPrompt({ user: 'root', host: 'analytics' }, async ({ password }) => password)).toBe(
-    'a secret',
-  );
+  expect(
+    await withPasswordPrompt({ user: 'root', host: 'analytics' }, async ({ password }) => password),
+  ).toBe('a secret');
 });
 
 it('`doctor` treats a STARROCKS_PASSWORD that is only a line break as not set, as a deploy does', async () => {
   vi.stubEnv('STARROCKS_PASSWORD', '\n');
-  const files = { cluster: `${project.folder}/cluster.yaml`, knownHosts: `${project.folder}/known_hosts` };
+  const files = {
+    cluster: `${project.folder}/cluster.yaml`,
+    knownHosts: `${project.folder}/known_hosts`,
+  };
   const found = await checkLocalSetup({ ...files, generated, identity: project.keepKey() });
-  expect(found).toContainEqual(expect.objectContaining({ level: 'fail', seen: 'STARROCKS_PASSWORD is not set' }));
+  expect(found).toContainEqual(
+    expect.objectContaining({ level: 'fail', seen: 'STARROCKS_PASSWORD is not set' }),
+  );
 });
 
 it('`logs` masks every secret in the environment, even those that the command does not use', async () => {
-  project.env = { STARROCKS_PASSWORD: 'of root', BACKUP_KEY: 'sesame-street', LDAP_PASSWORD: 'a directory\n' };
+  project.env = {
+    STARROCKS_PASSWORD: 'of root',
+    BACKUP_KEY: 'sesame-street',
+    LDAP_PASSWORD: 'a directory\n',
+  };
   const { secrets } = await project.prepare('logs');
   expect(secrets).toEqual(expect.arrayContaining(['of root', 'sesame-street', 'a directory']));
 });

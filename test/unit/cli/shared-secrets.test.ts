@@ -31,7 +31,9 @@ hosts: [${network}.1, ${network}.2, ${network}.3]
 function addProduction(password?: string): void {
   declare('production', '198.51.100');
   for (const name of ['cluster.yaml', 'generated'])
-    cpSync(join(project.folder, name), join(project.folder, 'clusters/production', name), { recursive: true });
+    cpSync(join(project.folder, name), join(project.folder, 'clusters/production', name), {
+      recursive: true,
+    });
   declare('eu-staging', '192.0.2', password);
 }
 
@@ -44,10 +46,17 @@ beforeEach(() => {
 afterEach(() => project.remove());
 
 describe("a cluster's own variables", () => {
-  const shared = { STARROCKS_PASSWORD: 'of-production', KEYSTORE_PASSWORD: 'keystore-of-production' };
+  const shared = {
+    STARROCKS_PASSWORD: 'of-production',
+    KEYSTORE_PASSWORD: 'keystore-of-production',
+  };
 
   it('win over the shared ones, and are masked', async () => {
-    project.env = { ...shared, STARROCKS_PASSWORD__EU_STAGING: 'own', KEYSTORE_PASSWORD__EU_STAGING: 'own-keystore' };
+    project.env = {
+      ...shared,
+      STARROCKS_PASSWORD__EU_STAGING: 'own',
+      KEYSTORE_PASSWORD__EU_STAGING: 'own-keystore',
+    };
     expect(await project.prepare('deploy')).toMatchObject({
       password: 'own',
       service_secrets: { KEYSTORE_PASSWORD: 'own-keystore' },
@@ -72,7 +81,10 @@ describe("a cluster's own variables", () => {
     const other = keyPair().private;
     vi.stubEnv('SSH_PRIVATE_KEY__EU_STAGING', key);
     vi.stubEnv('SSH_PRIVATE_KEY__PRODUCTION', other);
-    const rings = [await loadUserSshKeys(undefined, 'eu-staging'), await loadUserSshKeys(undefined, 'production')];
+    const rings = [
+      await loadUserSshKeys(undefined, 'eu-staging'),
+      await loadUserSshKeys(undefined, 'production'),
+    ];
     expect(rings.map(({ keys }) => keys[0]?.publicKey)).toEqual([key, other].map(publicKeyOf));
   });
 });
@@ -100,7 +112,9 @@ describe('a password in a variable that several clusters share', () => {
     };
     terminal.answers = ['n', 'n'];
     await confirmAndRun('deploy', options, { plan: async () => plan('password') });
-    expect(terminal.said).toMatch(/uses STARROCKS_PASSWORD.*Use it\? \[y\/N\].*Nothing was changed/s);
+    expect(terminal.said).toMatch(
+      /uses STARROCKS_PASSWORD.*Use it\? \[y\/N\].*Nothing was changed/s,
+    );
     expect(terminal.answers).toEqual(['n']);
   });
 
@@ -137,12 +151,18 @@ describe('a password in a variable that several clusters share', () => {
 
   it('needs no question for a plan that sets none', async () => {
     addProduction();
-    expect([await confirmSharedPassword(plan('restart'), project), terminal.said]).toEqual([true, '']);
+    expect([await confirmSharedPassword(plan('restart'), project), terminal.said]).toEqual([
+      true,
+      '',
+    ]);
   });
 
   it.each<[string, () => void]>([
     ['there is one cluster', () => undefined],
-    ['the cluster has its own variable', () => [addProduction(), vi.stubEnv('STARROCKS_PASSWORD__EU_STAGING', 'own')]],
+    [
+      'the cluster has its own variable',
+      () => [addProduction(), vi.stubEnv('STARROCKS_PASSWORD__EU_STAGING', 'own')],
+    ],
     [
       'cluster.yaml names another variable',
       () => [addProduction('STAGING_PASSWORD'), vi.stubEnv('STAGING_PASSWORD', 'own')],
@@ -151,6 +171,9 @@ describe('a password in a variable that several clusters share', () => {
   ])('is not mentioned if %s', async (_, arrange) => {
     arrange();
     nameSharedSecrets('deploy', project);
-    expect([await confirmSharedPassword(plan('password'), project), terminal.said]).toEqual([true, '']);
+    expect([await confirmSharedPassword(plan('password'), project), terminal.said]).toEqual([
+      true,
+      '',
+    ]);
   });
 });

@@ -32,20 +32,29 @@ afterEach(() => rmSync(folder, { recursive: true }));
 it('`init` takes the address, the user and the port of an alias from ~/.ssh/config', async () => {
   terminal.answers.push('db-1, db-2', '', '');
   const { cluster } = await askForNewCluster({ allow: '', data: '/data/sr' }, 'analytics');
-  expect(cluster).toMatchObject({ hosts: ['127.0.94.1', '127.0.94.2'], ssh: { user: 'deploy', port: 2222 } });
+  expect(cluster).toMatchObject({
+    hosts: ['127.0.94.1', '127.0.94.2'],
+    ssh: { user: 'deploy', port: 2222 },
+  });
 });
 
 it('`init` gives each machine its own port', async () => {
   terminal.answers.push('db-1, db-5', '');
   const { cluster } = await askForNewCluster({ allow: '', data: '/data/sr' }, 'analytics');
-  expect(newClusterYaml(cluster)).toMatch(/port: 2222\n.*- 127.0.94.1\s+- address: 127.0.94.5\s+ssh:\s+port: 2205/s);
+  expect(newClusterYaml(cluster)).toMatch(
+    /port: 2222\n.*- 127.0.94.1\s+- address: 127.0.94.5\s+ssh:\s+port: 2205/s,
+  );
 });
 
 it('`init` takes neither the address nor a forwarded port of a gateway for the machines behind it', async () => {
   terminal.answers.push('nat-6, nat-7', '127.0.94.6-7', '');
   const { cluster } = await askForNewCluster({ allow: '', data: '/data/sr' }, 'analytics');
   expect(terminal.said).toContain('nat-6, nat-7 have the same address');
-  expect([cluster.hosts, cluster.ssh, cluster.sshPorts]).toEqual([['127.0.94.6', '127.0.94.7'], undefined, undefined]);
+  expect([cluster.hosts, cluster.ssh, cluster.sshPorts]).toEqual([
+    ['127.0.94.6', '127.0.94.7'],
+    undefined,
+    undefined,
+  ]);
 });
 
 it('`init` proposes root as SSH user, not the local user, if ~/.ssh/config has no entry for the machine', async () => {
@@ -56,7 +65,10 @@ it('`init` proposes root as SSH user, not the local user, if ~/.ssh/config has n
 
 it('`init` takes a range of machines and --ssh-port, and points there from a port after an address', async () => {
   terminal.answers.push('127.0.94.3:2200', '127.0.94.3–4', '');
-  const { cluster } = await askForNewCluster({ allow: '', data: '/data/sr', sshPort: 2200 }, 'analytics');
+  const { cluster } = await askForNewCluster(
+    { allow: '', data: '/data/sr', sshPort: 2200 },
+    'analytics',
+  );
   expect([cluster.hosts, cluster.ssh]).toEqual([['127.0.94.3', '127.0.94.4'], { port: 2200 }]);
   expect(terminal.said).toContain('--ssh-port');
 });
@@ -64,10 +76,15 @@ it('`init` takes a range of machines and --ssh-port, and points there from a por
 it.each([
   ['yes', 'yes'],
   ['no', 'refused'],
-])('the question about fingerprints comes again after `y`, and takes %s', async (answer, confirmation) => {
-  terminal.answers.push('y', answer);
-  const key = { type: 'ssh-ed25519', blob: Buffer.from('key') };
-  expect(await scanAndConfirmHostKeys([{ host: '127.0.94.3', port: 22 }], async () => key, {})).toMatchObject({
-    confirmation,
-  });
-});
+])(
+  'the question about fingerprints comes again after `y`, and takes %s',
+  async (answer, confirmation) => {
+    terminal.answers.push('y', answer);
+    const key = { type: 'ssh-ed25519', blob: Buffer.from('key') };
+    expect(
+      await scanAndConfirmHostKeys([{ host: '127.0.94.3', port: 22 }], async () => key, {}),
+    ).toMatchObject({
+      confirmation,
+    });
+  },
+);

@@ -7,7 +7,13 @@ function screen() {
   const events = new Map<string, ProgressEvent>();
   const nothing = () => undefined;
   const show = (event: ProgressEvent) => events.set(event.host, event);
-  const doing = trackProgress({ show, tick: nothing, print: nothing, hide: () => nothing, done: nothing });
+  const doing = trackProgress({
+    show,
+    tick: nothing,
+    print: nothing,
+    hide: () => nothing,
+    done: nothing,
+  });
   const lines = () =>
     renderProgressLines([...events.values()], {
       size: () => ({ columns: 80, rows: 24 }),
@@ -27,7 +33,8 @@ it('the live progress view removes the line of a finished activity', () => {
   doing({ host: 'a', service: 'starrocks-be', activity: null });
   expect(tasks()).toEqual(['restart starrocks-be on b']);
   doing({ host: 'b', service: 'starrocks-be', activity: null });
-  for (const host of ['a', 'b']) doing({ host, service: null, activity: 'waiting until both are alive' });
+  for (const host of ['a', 'b'])
+    doing({ host, service: null, activity: 'waiting until both are alive' });
   expect(tasks()).toEqual(['a: waiting until both are alive', 'b: waiting until both are alive']);
   doing({ host: 'c', service: null, activity: 'waiting until c has joined' });
   expect(tasks()).toEqual(['waiting until c has joined']);

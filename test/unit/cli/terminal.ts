@@ -37,7 +37,8 @@ export function atTerminal({
       terminal.said += text;
       const isSecret = secret?.test(String(text)) === true;
       if (isSecret) expect(isHidden).toBe(true);
-      if (isSecret || question?.test(String(text))) setImmediate(() => keyboard.write(`${terminal.answers.shift()}\n`));
+      if (isSecret || question?.test(String(text)))
+        setImmediate(() => keyboard.write(`${terminal.answers.shift()}\n`));
       return true;
     });
   });

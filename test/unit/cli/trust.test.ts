@@ -13,7 +13,9 @@ describeWithSshd('`trust` for a machine behind a bastion', () => {
   let machine: { port: number; hostKey: string };
   let said = '';
   let answers: string[] = [];
-  const terminal = Object.assign(new PassThrough(), { isTTY: true }) as unknown as typeof process.stdin & PassThrough;
+  const terminal = Object.assign(new PassThrough(), {
+    isTTY: true,
+  }) as unknown as typeof process.stdin & PassThrough;
   const knownHosts = () => join(project.folder, 'known_hosts');
   const run = (yes: boolean) =>
     trustHostKeys({
@@ -22,7 +24,8 @@ describeWithSshd('`trust` for a machine behind a bastion', () => {
       identity: join(sshds.folder, 'client'),
       yes,
     });
-  const line = (at: { port: number; hostKey: string }) => `[127.0.0.1]:${at.port} ${at.hostKey.trim()}`;
+  const line = (at: { port: number; hostKey: string }) =>
+    `[127.0.0.1]:${at.port} ${at.hostKey.trim()}`;
 
   beforeAll(async () => {
     sshds = new Sshds();
@@ -73,10 +76,16 @@ describeWithSshd('`trust` for a machine behind a bastion', () => {
         `cluster: test\nstarrocks: { version: 3.3.18 }\nmaster_host: 127.0.96.1\ndefault_replication_num: 1\ndefaults: { ssh: { port: ${gate.port} } }\nhosts: [${hosts}]\n`,
       );
       said = '';
-      await fresh.trustHostKeys({ generated: project.generated, knownHosts: knownHosts(), yes: true });
+      await fresh.trustHostKeys({
+        generated: project.generated,
+        knownHosts: knownHosts(),
+        yes: true,
+      });
       return said.replace(/\s+/g, ' ');
     };
-    expect(await trust('127.0.96.1')).toContain(`through HostName 127.0.0.1, Port ${machine.port} 1 written`);
+    expect(await trust('127.0.96.1')).toContain(
+      `through HostName 127.0.0.1, Port ${machine.port} 1 written`,
+    );
     expect(readFileSync(knownHosts(), 'utf8')).toContain(machine.hostKey.trim());
     const warning = /warning: \S*96\.1\S* (and )?\S*96\.3\S* have the same host key/;
     for (const outcome of ['2 written', 'has a host key already']) {
@@ -86,21 +95,33 @@ describeWithSshd('`trust` for a machine behind a bastion', () => {
   });
 
   it('records the host key of the bastion, then that of the machine', async () => {
-    expect([await run(true), said]).toEqual([0, expect.stringContaining('known_hosts. Commit it.')]);
+    expect([await run(true), said]).toEqual([
+      0,
+      expect.stringContaining('known_hosts. Commit it.'),
+    ]);
     const written = readFileSync(knownHosts(), 'utf8').trim().split('\n');
     expect(written).toEqual([line(gate), line(machine)]);
     said = '';
-    expect([await run(false), said]).toEqual([0, expect.stringContaining('Every machine has a host key already')]);
+    expect([await run(false), said]).toEqual([
+      0,
+      expect.stringContaining('Every machine has a host key already'),
+    ]);
   });
 
   it('still fetches the host key of the machine if only the bastion is in known_hosts', async () => {
     writeFileSync(knownHosts(), `${line(gate)}\n`);
     expect(await run(true)).toBe(0);
-    expect(readFileSync(knownHosts(), 'utf8').trim().split('\n')).toEqual([line(gate), line(machine)]);
+    expect(readFileSync(knownHosts(), 'utf8').trim().split('\n')).toEqual([
+      line(gate),
+      line(machine),
+    ]);
   });
 
   it('fails and names the machine that it cannot reach while the bastion is not trusted', async () => {
-    expect([await run(false), said]).toEqual([1, expect.stringContaining(`Not asked yet, because they are behind`)]);
+    expect([await run(false), said]).toEqual([
+      1,
+      expect.stringContaining(`Not asked yet, because they are behind`),
+    ]);
     expect(said).toContain(`[127.0.0.1]:${machine.port}`);
     expect(() => readFileSync(knownHosts())).toThrow('ENOENT');
   });
@@ -121,15 +142,22 @@ describeWithSshd('`trust` for a machine behind a bastion', () => {
       async answer => {
         answers = [answer, answer];
         expect([await run(false), answers]).toEqual([0, []]);
-        expect(readFileSync(knownHosts(), 'utf8').trim().split('\n')).toEqual([line(gate), line(machine)]);
-        expect(said.match(/Are these the machines' own fingerprints\? Type "yes" to trust it: /g)).toHaveLength(2);
+        expect(readFileSync(knownHosts(), 'utf8').trim().split('\n')).toEqual([
+          line(gate),
+          line(machine),
+        ]);
+        expect(
+          said.match(/Are these the machines' own fingerprints\? Type "yes" to trust it: /g),
+        ).toHaveLength(2);
       },
     );
 
     it.each(['no', 'y, no', ''])('writes nothing after the answers %j', async typed => {
       answers = typed.split(', ');
       expect([await run(false), answers]).toEqual([1, []]);
-      expect(said).toMatch(/SHA256:.+ssh-keygen -lf \/etc\/ssh\/ssh_host_ed25519_key\.pub.+Nothing was written/s);
+      expect(said).toMatch(
+        /SHA256:.+ssh-keygen -lf \/etc\/ssh\/ssh_host_ed25519_key\.pub.+Nothing was written/s,
+      );
       expect(() => readFileSync(knownHosts())).toThrow('ENOENT');
     });
 

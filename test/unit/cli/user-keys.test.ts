@@ -35,20 +35,26 @@ describe('loading the SSH key given with --identity', () => {
     const file = keyFile('locked', lockedKey(keyPair().private, 'a secret'));
     terminal.answers = ['a slip', 'a secret'];
     for (const { keys } of [await loadUserSshKeys(file), await loadUserSshKeys(file)])
-      expect(keys).toMatchObject([{ file, state: 'open', secrets: [expect.any(String), 'a secret'] }]);
+      expect(keys).toMatchObject([
+        { file, state: 'open', secrets: [expect.any(String), 'a secret'] },
+      ]);
     expect(terminal.said).toBe(`Passphrase of ${file}: \n`.repeat(2));
   });
 
   it('does not prompt if the key has no passphrase', async () => {
     terminal.answers = [];
-    expect((await loadUserSshKeys(keyFile('open', keyPair().private))).keys).toMatchObject([{ state: 'open' }]);
+    expect((await loadUserSshKeys(keyFile('open', keyPair().private))).keys).toMatchObject([
+      { state: 'open' },
+    ]);
     expect(terminal.said).toBe('');
   });
 
   it('fails after three wrong passphrases', async () => {
     terminal.answers = ['wrong', 'wrong', 'wrong'];
     const file = keyFile('locked', lockedKey(keyPair().private, 'a secret'));
-    await expect(loadUserSshKeys(file)).rejects.toMatchObject({ problem: { code: 'E_KEY_FORMAT' } });
+    await expect(loadUserSshKeys(file)).rejects.toMatchObject({
+      problem: { code: 'E_KEY_FORMAT' },
+    });
   });
 });
 
@@ -72,9 +78,14 @@ describe('finding SSH keys in ssh-agent and ~/.ssh', () => {
     agent = undefined;
   });
   /** The names of the pairs, in the order in which machines are offered them. */
-  const order = ({ keys }: Keyring, pairs: Readonly<Record<string, { readonly public: string }>>): string[] =>
+  const order = (
+    { keys }: Keyring,
+    pairs: Readonly<Record<string, { readonly public: string }>>,
+  ): string[] =>
     keys.map(({ file, publicKey }) => {
-      const name = Object.keys(pairs).find(one => publicKey?.equals(publicHalf(pairs[one]?.public ?? '')));
+      const name = Object.keys(pairs).find(one =>
+        publicKey?.equals(publicHalf(pairs[one]?.public ?? '')),
+      );
       return `${name} in ${file === null ? 'agent' : 'file'}`;
     });
 
@@ -152,7 +163,10 @@ describe('finding SSH keys in ssh-agent and ~/.ssh', () => {
   it('lists certificates and security keys as unusable', async () => {
     const own = keyFile('.ssh/id_ed25519', keyPair().private);
     const authority = keyFile('authority', keyPair().private);
-    execFileSync('sh', ['-c', `ssh-keygen -y -f ${own} > ${own}.pub; ssh-keygen -q -s ${authority} -I ada ${own}.pub`]);
+    execFileSync('sh', [
+      '-c',
+      `ssh-keygen -y -f ${own} > ${own}.pub; ssh-keygen -q -s ${authority} -I ada ${own}.pub`,
+    ]);
     started();
     // Adds the key and its certificate.
     execFileSync('ssh-add', ['-q', own]);

@@ -15,7 +15,11 @@ it.each<[string, ClusterJson]>([
   ['with a name', { ...one, hosts: one.hosts.map(host => ({ ...host, address: 'db-1' })) }],
 ])('`doctor --fix` changes nothing on a machine %s that lacks its address', (_, desired) => {
   const offersFix = (own_addresses: string): boolean => {
-    const facts = { own_addresses, known_names: 'db-1=10.0.0.1=db-1', docker_restarts_at_boot: 'disabled' };
+    const facts = {
+      own_addresses,
+      known_names: 'db-1=10.0.0.1=db-1',
+      docker_restarts_at_boot: 'disabled',
+    };
     const input = examined(facts, wellMachine(), desired);
     const machines = [{ ...input, conditionResults: evaluateAllMachineConditions(input) }];
     return fixableProblems({ machines, errorsByAddress: new Map() }).length > 0;

@@ -13,7 +13,8 @@ function judgeAndClient() {
       wrong.lost = wrong.lost.filter(table => !tables.includes(table));
     },
     wrongRows: async (tables = []) => {
-      const rowsOf = (hurt: string[]) => hurt.filter(table => tables.includes(table)).map(table => `${table} 1`);
+      const rowsOf = (hurt: string[]) =>
+        hurt.filter(table => tables.includes(table)).map(table => `${table} 1`);
       if (rowsOf(wrong.unreadable).length > 0) throw new Error('no replica');
       return { lost: rowsOf(wrong.lost), doubled: rowsOf(wrong.doubled), neverSent: [] };
     },
@@ -42,13 +43,16 @@ describe('the judge of a day on real machines', () => {
     expect(judge.lostRows).toBe(1);
   });
 
-  it.each(['lost', 'doubled'] as const)('objects to a row that is %s after the accepted loss', async what => {
-    const { judge, wrong } = judgeAndClient();
-    acceptLossOfOrders(judge);
-    wrong[what].push('shop.orders');
-    judge.endCommand();
-    await expect(judge.judgeRows([])).rejects.toThrow(`rows that are ${what} (1): shop.orders 1`);
-  });
+  it.each(['lost', 'doubled'] as const)(
+    'objects to a row that is %s after the accepted loss',
+    async what => {
+      const { judge, wrong } = judgeAndClient();
+      acceptLossOfOrders(judge);
+      wrong[what].push('shop.orders');
+      judge.endCommand();
+      await expect(judge.judgeRows([])).rejects.toThrow(`rows that are ${what} (1): shop.orders 1`);
+    },
+  );
 
   it('lets only a named table be unreadable', async () => {
     const { judge, wrong } = judgeAndClient();
@@ -77,7 +81,9 @@ describe('the judge of a day on real machines', () => {
   it('objects to a second cluster id, also if no FE shows the first one any more', () => {
     const judge = judgeWithout();
     for (const clusterIds of [['7'], [], ['7']]) judge.judgeClusterIds({ clusterIds });
-    expect(() => judge.judgeClusterIds({ clusterIds: ['8'] })).toThrow('FEs have shown the cluster ids 7 and 8');
+    expect(() => judge.judgeClusterIds({ clusterIds: ['8'] })).toThrow(
+      'FEs have shown the cluster ids 7 and 8',
+    );
   });
 
   it('objects to good news while a node does not work', () => {

@@ -9,11 +9,19 @@ import { type Printed, possibleWays, withDeeds } from '../../days/printed-ways.t
 
 const host = { fe: 'follower', be: 1, be_ports_moved: false } as const;
 const first: ClusterFile = {
-  ...{ hosts: [host, host, host], master: 0, replication: 1, release: 0, edit_log_port: 9010, query_port: 9030 },
+  ...{
+    hosts: [host, host, host],
+    master: 0,
+    replication: 1,
+    release: 0,
+    edit_log_port: 9010,
+    query_port: 9030,
+  },
   ...{ features: [], allow_outage: false, live: false, lines: [] },
 };
 const addresses = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
-const last = (...commits: Commit[]) => transitionsOf({ first, leader: 0, commits }).at(-1) as Transition;
+const last = (...commits: Commit[]) =>
+  transitionsOf({ first, leader: 0, commits }).at(-1) as Transition;
 const edit = (...changes: Commit['changes']): Commit => ({ changes });
 const revert = (reverts: number): Commit => ({ changes: [], reverts });
 
@@ -32,8 +40,12 @@ describe('twenty lives of a seed', () => {
   });
 
   it.each(SWITCHES)('switch %s on and off', feature => {
-    const switched = all.filter(({ was, now }) => isSwitchedOn(was, feature) !== isSwitchedOn(now, feature));
-    expect(new Set(switched.map(({ now }) => isSwitchedOn(now, feature)))).toEqual(new Set([true, false]));
+    const switched = all.filter(
+      ({ was, now }) => isSwitchedOn(was, feature) !== isSwitchedOn(now, feature),
+    );
+    expect(new Set(switched.map(({ now }) => isSwitchedOn(now, feature)))).toEqual(
+      new Set([true, false]),
+    );
   });
 
   it('have all six mishaps', () => {
@@ -47,7 +59,9 @@ describe('twenty lives of a seed', () => {
     ['a disk', ({ be, disks }) => be > 0 && disks === 2],
   ])('bring %s back that has left', (_, has) => {
     const histories = lives.flatMap(life =>
-      addresses.map((_, place) => transitionsOf(life).map(({ now }) => Number(placesIn(now, has).includes(place)))),
+      addresses.map((_, place) =>
+        transitionsOf(life).map(({ now }) => Number(placesIn(now, has).includes(place))),
+      ),
     );
     expect(histories.some(history => /10+1/.test(history.join('')))).toBe(true);
   });
@@ -56,11 +70,19 @@ describe('twenty lives of a seed', () => {
 describe('the commits of a life', () => {
   it('revert one commit, and keep the later ones', () => {
     const { now } = last(
-      edit({ kind: 'data-moved', at: 0 }, { kind: 'host-removed', at: 0 }, { kind: 'switch', feature: 'TLS', at: 0 }),
+      edit(
+        { kind: 'data-moved', at: 0 },
+        { kind: 'host-removed', at: 0 },
+        { kind: 'switch', feature: 'TLS', at: 0 },
+      ),
       edit({ kind: 'disk-added', at: 0 }, { kind: 'switch', feature: 'proxy', at: 0 }),
       revert(1),
     );
-    expect(now).toEqual({ ...first, features: ['proxy'], hosts: [{ ...host, disks: 2 }, host, host] });
+    expect(now).toEqual({
+      ...first,
+      features: ['proxy'],
+      hosts: [{ ...host, disks: 2 }, host, host],
+    });
   });
 
   it('give a machine that has left another task', () => {
@@ -71,25 +93,39 @@ describe('the commits of a life', () => {
     });
   });
 
-  it.each(['be-port-moved', 'fe-port-moved', 'query-port-moved'] as const)('give %s up, as the manual says', kind => {
-    const [key] = impossibleKeysOf(last(edit({ kind, at: 0 })));
-    const rows = readFileSync('.github/actions/deploy/docs/keys-hosts.md', 'utf8').split('\n');
-    expect(rows.find(row => row.startsWith(`| \`${key}\` |`))).toContain('| is refused.');
-    expect(last(edit({ kind, at: 0 }), edit()).was).toEqual(first);
-  });
+  it.each(['be-port-moved', 'fe-port-moved', 'query-port-moved'] as const)(
+    'give %s up, as the manual says',
+    kind => {
+      const [key] = impossibleKeysOf(last(edit({ kind, at: 0 })));
+      const rows = readFileSync('.github/actions/deploy/docs/keys-hosts.md', 'utf8').split('\n');
+      expect(rows.find(row => row.startsWith(`| \`${key}\` |`))).toContain('| is refused.');
+      expect(last(edit({ kind, at: 0 }), edit()).was).toEqual(first);
+    },
+  );
 
   it('excuse the review only where the cause is on a machine', () => {
     const spotsOf = (...commits: Commit[]) => blindSpotsOf(last(...commits), first, addresses);
-    expect(spotsOf({ changes: [], mishap: { kind: 'hand edit', machine: 0, node: 'fe' } })).toEqual([]);
-    expect(spotsOf({ changes: [], mishap: { kind: 'clone', machine: 0 } })).toEqual([{ host: 'd' }]);
-    expect(spotsOf(edit({ kind: 'disk-added', at: 1 }), revert(1))).toEqual([{ host: 'b', code: 'E_DATA_MOVED' }]);
+    expect(spotsOf({ changes: [], mishap: { kind: 'hand edit', machine: 0, node: 'fe' } })).toEqual(
+      [],
+    );
+    expect(spotsOf({ changes: [], mishap: { kind: 'clone', machine: 0 } })).toEqual([
+      { host: 'd' },
+    ]);
+    expect(spotsOf(edit({ kind: 'disk-added', at: 1 }), revert(1))).toEqual([
+      { host: 'b', code: 'E_DATA_MOVED' },
+    ]);
     const leaves = edit({ kind: 'host-removed', at: 1 });
-    expect([spotsOf(leaves), spotsOf(leaves, leaves)]).toEqual([[], [{ host: 'b', code: 'E_OUTAGE' }]]);
+    expect([spotsOf(leaves), spotsOf(leaves, leaves)]).toEqual([
+      [],
+      [{ host: 'b', code: 'E_OUTAGE' }],
+    ]);
   });
 
   it('excuse a refused bootstrap only if the only FE is pruned and leaves', () => {
     const isExcused = (...commits: Commit[]) =>
-      blindSpotsOf(last(...commits), first, addresses).some(({ code }) => code === 'E_FOUNDING_REFUSED');
+      blindSpotsOf(last(...commits), first, addresses).some(
+        ({ code }) => code === 'E_FOUNDING_REFUSED',
+      );
     const shrink = edit({ kind: 'host-removed', at: 1 }, { kind: 'host-removed', at: 1 });
     const replace = edit({ kind: 'master-replaced' });
     const mishap = { kind: 'pruned container', machine: 0, node: 'fe' } as const;
@@ -124,7 +160,9 @@ describe('the person who reads a refusal', () => {
   });
 
   it('runs a printed statement, and invents none', () => {
-    expect(waysAfter(edit(move), { hint: 'Run `SET x = 1`.' })).toMatchObject([{ deeds: [{ sql: 'SET x = 1' }] }]);
+    expect(waysAfter(edit(move), { hint: 'Run `SET x = 1`.' })).toMatchObject([
+      { deeds: [{ sql: 'SET x = 1' }] },
+    ]);
     expect(waysAfter(edit(move), { hint: 'Fix it.', ways_out: [[{ fix: 'other' }]] })).toEqual([]);
   });
 });

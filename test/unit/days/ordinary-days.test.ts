@@ -11,11 +11,13 @@ describe('the ordinary days of a seed', () => {
         features.flatMap(feature => edits.map(({ kind }) => `${feature}, ${kind}`)),
       ),
     );
-    const missing = FEATURES.flatMap(feature => EDIT_KINDS.map(kind => `${feature}, ${kind}`)).filter(
-      pair => !pairs.has(pair),
-    );
+    const missing = FEATURES.flatMap(feature =>
+      EDIT_KINDS.map(kind => `${feature}, ${kind}`),
+    ).filter(pair => !pairs.has(pair));
     expect(missing).toEqual(
-      ['replication', 'data-moved', 'location', 'disk-added'].map(kind => `object storage, ${kind}`),
+      ['replication', 'data-moved', 'location', 'disk-added'].map(
+        kind => `object storage, ${kind}`,
+      ),
     );
     expect(new Set(days.map(({ hosts }) => hosts.length))).toEqual(new Set([1, 2, 3, 4, 5, 6]));
     expect(new Set(days.map(({ edits }) => edits.length))).toEqual(new Set([1, 2, 3]));

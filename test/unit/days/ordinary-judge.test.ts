@@ -4,7 +4,11 @@ import { type Answer, type Evidence, judgeCommit, type Seen } from '../../days/o
 
 describe('the judge of a commit', () => {
   const done: Answer = { exitCode: 0, objections: [], nodes: [] };
-  const refused = (code = 'E_OUTAGE', host = 'a'): Answer => ({ exitCode: 1, objections: [{ code, host }], nodes: [] });
+  const refused = (code = 'E_OUTAGE', host = 'a'): Answer => ({
+    exitCode: 1,
+    objections: [{ code, host }],
+    nodes: [],
+  });
   const shape = { members: ['a follower', 'a backend'], machines: ['a'], features: ['TLS'] };
   const before: Seen = {
     ...shape,
@@ -31,16 +35,26 @@ describe('the judge of a commit', () => {
     wrongRows: [],
   };
   const bothRefuse = { review: refused(), deploy: refused() };
-  const atClone = { review: refused(), deploy: refused('E_CLONE', 'c'), blindSpots: [{ host: 'c' }] };
-  const later = (change: Partial<Seen>) => ({ effects: [restart, { ...restart, after: { ...before, ...change } }] });
-  const kindsOf = (change: Partial<Evidence>) => judgeCommit({ ...kept, ...change }).map(({ kind }) => kind);
+  const atClone = {
+    review: refused(),
+    deploy: refused('E_CLONE', 'c'),
+    blindSpots: [{ host: 'c' }],
+  };
+  const later = (change: Partial<Seen>) => ({
+    effects: [restart, { ...restart, after: { ...before, ...change } }],
+  });
+  const kindsOf = (change: Partial<Evidence>) =>
+    judgeCommit({ ...kept, ...change }).map(({ kind }) => kind);
 
   it.each<[string, Partial<Evidence>]>([
     ['a deploy that does what the review has shown', {}],
     ['a foreseen refusal whose way out leads to the declared state', bothRefuse],
     ['the refusal of an impossible change', { ...bothRefuse, isImpossible: true }],
     ['a refusal that no review can foresee', { deploy: refused(), blindSpots: [{ host: 'a' }] }],
-    ['a foreseen refusal that follows the refusal of a clone', { ...atClone, allCodes: ['E_CLONE', 'E_OUTAGE'] }],
+    [
+      'a foreseen refusal that follows the refusal of a clone',
+      { ...atClone, allCodes: ['E_CLONE', 'E_OUTAGE'] },
+    ],
     ['a BE that leaves', later({ backendIds: {} })],
     ['any restart by an earlier version', { review: null, effects: [{ ...restart, named: null }] }],
   ])('accepts %s', (_, change) => expect(kindsOf(change)).toEqual([]));
@@ -49,7 +63,11 @@ describe('the judge of a commit', () => {
     ['lost-rows', 'a row is gone', { wrongRows: ['orders 3'] }],
     ['second-cluster', 'one FE has another id', later({ clusterIds: ['7', '8'] })],
     ['other-identity', 'a BE was registered again', later({ backendIds: { 'a:9050': '10002' } })],
-    ['unnamed-restart', 'a bystander restarts', later({ starts: { ...before.starts, 'b starrocks-fe': '2' } })],
+    [
+      'unnamed-restart',
+      'a bystander restarts',
+      later({ starts: { ...before.starts, 'b starrocks-fe': '2' } }),
+    ],
     ['unnamed-restart', 'a bystander stops', later({ starts: {} })],
     ['dead-end', 'a foreseen refusal has no way out', { ...bothRefuse, deadEnd: 'E_OUTAGE' }],
     [
@@ -58,11 +76,19 @@ describe('the judge of a commit', () => {
       { deploy: refused(), blindSpots: [{ host: 'a' }], deadEnd: 'E_OUTAGE' },
     ],
     ['other-answer', 'only the deploy refuses', { deploy: refused() }],
-    ['other-answer', 'a foreseen refusal does not follow a clone', { ...atClone, allCodes: ['E_CLONE'] }],
+    [
+      'other-answer',
+      'a foreseen refusal does not follow a clone',
+      { ...atClone, allCodes: ['E_CLONE'] },
+    ],
     ['other-answer', 'only the review refuses', { review: refused() }],
     ['other-answer', 'the codes differ', { review: refused(), deploy: refused('E_GATE') }],
     ['other-answer', 'the deploy fails without a code', { deploy: { ...done, exitCode: 1 } }],
-    ['other-answer', 'a refusal ends with 0', { review: refused(), deploy: { ...refused(), exitCode: 0 } }],
+    [
+      'other-answer',
+      'a refusal ends with 0',
+      { review: refused(), deploy: { ...refused(), exitCode: 0 } },
+    ],
     [
       'other-answer',
       'the blind spot is elsewhere',
@@ -71,8 +97,16 @@ describe('the judge of a commit', () => {
     ['other-answer', 'an impossible change is deployed', { isImpossible: true }],
     ['work-left', 'a second plan has a step', { plan: { ...done, nodes: ['a starrocks-fe'] } }],
     ['work-left', 'a way out leaves a refusal', { ...bothRefuse, plan: refused() }],
-    ['other-members', 'a second BE is missing', { declared: { ...shape, members: [...shape.members, 'a backend'] } }],
-    ['other-members', 'a proxy runs on a removed machine', { found: { ...shape, machines: ['a', 'c'] } }],
+    [
+      'other-members',
+      'a second BE is missing',
+      { declared: { ...shape, members: [...shape.members, 'a backend'] } },
+    ],
+    [
+      'other-members',
+      'a proxy runs on a removed machine',
+      { found: { ...shape, machines: ['a', 'c'] } },
+    ],
     ['other-features', 'TLS stays on', { declared: { ...shape, features: [] } }],
   ])('finds %s if %s', (kind, _, change) => expect(kindsOf(change)).toEqual([kind]));
 
@@ -84,8 +118,18 @@ describe('the judge of a commit', () => {
 
 describe('the comparison with an earlier version', () => {
   type End = CommitResult['end'];
-  const ended = (end: End, codes = ['E_NEW']): CommitResult => ({ what: '', end, why: '', codes, seconds: 0, rows: 0 });
-  const played = (end: End, changes = '', codes?: string[]) => ({ results: [ended(end, codes)], changes });
+  const ended = (end: End, codes = ['E_NEW']): CommitResult => ({
+    what: '',
+    end,
+    why: '',
+    codes,
+    seconds: 0,
+    rows: 0,
+  });
+  const played = (end: End, changes = '', codes?: string[]) => ({
+    results: [ended(end, codes)],
+    changes,
+  });
 
   it.each<[End, End, number]>([
     ['deployed', 'way out', 1],

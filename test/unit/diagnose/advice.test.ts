@@ -17,7 +17,15 @@ import type { World } from '#deploy/planner/world/world.ts';
 import { flawOfAdvice, requestOfRemedy } from '../../worlds/remedies.ts';
 import { deployed, stopped } from '../planner/plan/worlds.ts';
 import { answersWith, BE, FE, worldWith } from './sick.ts';
-import { onMachine, SICK, TROUBLES, type Trouble, withBe, withFe, withoutBeImage } from './troubles.ts';
+import {
+  onMachine,
+  SICK,
+  TROUBLES,
+  type Trouble,
+  withBe,
+  withFe,
+  withoutBeImage,
+} from './troubles.ts';
 
 /** Compiles three machines. The compiler must have nothing to say about the keys of the sick one. */
 function declared(keys: object = {}): ClusterJson {
@@ -35,8 +43,15 @@ function declared(keys: object = {}): ClusterJson {
 
 /** Returns the world as a run with this cluster.yaml sees it. */
 function observed({ reached }: Trouble, desired: ClusterJson, world: World): World {
-  if (reached === undefined || desired.hosts.some(host => host.address === SICK && reached[0](host))) return world;
-  return { ...world, hosts: { ...world.hosts, [SICK]: unknownWithCause(reached[1], reached[2] ?? reached[1]) } };
+  if (
+    reached === undefined ||
+    desired.hosts.some(host => host.address === SICK && reached[0](host))
+  )
+    return world;
+  return {
+    ...world,
+    hosts: { ...world.hosts, [SICK]: unknownWithCause(reached[1], reached[2] ?? reached[1]) },
+  };
 }
 
 function afterManualWork(task: ManualTask, { node }: Trouble, world: World): World {
@@ -53,34 +68,48 @@ function afterManualWork(task: ManualTask, { node }: Trouble, world: World): Wor
 
 const linesOf = (remedy: Remedy) =>
   'value' in remedy
-    ? [remedy.key.split('.').reduceRight<unknown>((value, key) => ({ [key]: value }), remedy.value) as object]
+    ? [
+        remedy.key
+          .split('.')
+          .reduceRight<unknown>((value, key) => ({ [key]: value }), remedy.value) as object,
+      ]
     : [];
 
 describe('a person who takes a way out of diagnose has a healthy cluster again', () => {
   it.each(TROUBLES)('$code: $what', one => {
     const { code, node, sickness, world: change = same => same, effect = same => same, had } = one;
     const before = declared(had);
-    let world = change(sickness === undefined ? deployed(before) : worldWith(node, sickness, deployed(before)));
+    let world = change(
+      sickness === undefined ? deployed(before) : worldWith(node, sickness, deployed(before)),
+    );
     const answers = sickness === undefined ? new Map() : answersWith(node, sickness);
     const found = diagnoseCluster(before, observed(one, before, world), answers);
-    const remedies = found.find(told => told.node === node && told.code === code)?.ways_out?.[one.way ?? 0] ?? [];
+    const remedies =
+      found.find(told => told.node === node && told.code === code)?.ways_out?.[one.way ?? 0] ?? [];
     expect(remedies).not.toEqual([]);
 
     const desired = declared(remedies.flatMap(linesOf)[0] ?? one.chooses ?? had);
-    for (const remedy of remedies) if ('fix' in remedy) world = afterManualWork(remedy.fix, one, world);
+    for (const remedy of remedies)
+      if ('fix' in remedy) world = afterManualWork(remedy.fix, one, world);
     world = effect(world);
-    const requests = remedies.flatMap(remedy => ('run' in remedy ? (requestOfRemedy(remedy) ?? []) : []));
+    const requests = remedies.flatMap(remedy =>
+      'run' in remedy ? (requestOfRemedy(remedy) ?? []) : [],
+    );
     const actions: string[] = [];
     for (const request of requests.length > 0 ? requests : [FULL_DEPLOY]) {
       const seen = observed(one, desired, world);
       const plan = makePlan(desired, seen, request);
-      expect([...plan.problems, ...(one.staysDown ? [] : plan.postponed)].map(({ message }) => message)).toEqual([]);
+      expect(
+        [...plan.problems, ...(one.staysDown ? [] : plan.postponed)].map(({ message }) => message),
+      ).toEqual([]);
       expect(provePlan(desired, seen, request, plan).problem).toBeNull();
       actions.push(...plan.waves.flatMap(({ steps }) => steps.map(({ action }) => action)));
       world = plan.worldAfter;
     }
 
-    expect(actions.filter(action => action !== 'prepare').slice(0, one.steps.length || undefined)).toEqual(one.steps);
+    expect(
+      actions.filter(action => action !== 'prepare').slice(0, one.steps.length || undefined),
+    ).toEqual(one.steps);
     expect(diagnoseCluster(desired, observed(one, desired, world), new Map())).toEqual([]);
   });
 });
@@ -101,7 +130,9 @@ describe('the advice of each health check and each known cause', () => {
   });
 
   it('edits only keys that cluster.yaml has', () => {
-    const keys = all.flatMap(({ ways_out }) => ways_out.flat()).flatMap(one => ('key' in one ? (one.key ?? []) : []));
+    const keys = all
+      .flatMap(({ ways_out }) => ways_out.flat())
+      .flatMap(one => ('key' in one ? (one.key ?? []) : []));
     const names = keys.flatMap(key => key.replace(/(?<=_conf)\..*/, '').split('.'));
     const schema = readFileSync('compiler/cluster.schema.json', 'utf8');
     expect(names).toContain('fe_heap');

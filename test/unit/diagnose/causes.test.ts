@@ -1,15 +1,39 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  knownValue,
+  unknownWithCause,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';
-import type { ObservedMachine, UnobservedCause } from '#deploy/planner/world/machines/observed-machine.ts';
+import type {
+  ObservedMachine,
+  UnobservedCause,
+} from '#deploy/planner/world/machines/observed-machine.ts';
 import { timedOutAnswer } from '#deploy/planner/world/nodes/member-rows.ts';
 import type { FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replicas/replica-map.ts';
 import { cluster, deployed, emptyMachine, withMachine } from '../planner/plan/worlds.ts';
-import { DAMAGED_HEADERS, DAMAGED_JOURNAL, FEW_FILES, FULL_DISK, TAKEN_PORT, WRONG_VALUE } from './failed-starts.ts';
-import { answersWith, BE, desired, diagnosed, FE, first, healthy, type Sickness, worldWith } from './sick.ts';
+import {
+  DAMAGED_HEADERS,
+  DAMAGED_JOURNAL,
+  FEW_FILES,
+  FULL_DISK,
+  TAKEN_PORT,
+  WRONG_VALUE,
+} from './failed-starts.ts';
+import {
+  answersWith,
+  BE,
+  desired,
+  diagnosed,
+  FE,
+  first,
+  healthy,
+  type Sickness,
+  worldWith,
+} from './sick.ts';
 
 const GB = 1e9;
 const disk = (path: string, free: number) => (machine: ObservedMachine) => ({
@@ -36,7 +60,11 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     BE,
     {
       container: { state: 'created' },
-      end: { status: 'created', exit_code: 128, error: 'error setting rlimit type 7: operation not permitted' },
+      end: {
+        status: 'created',
+        exit_code: 128,
+        error: 'error setting rlimit type 7: operation not permitted',
+      },
     },
     'D_ULIMIT',
     /rlimit type 7/,
@@ -54,7 +82,9 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     {
       container: { state: 'exited' },
       end: { status: 'exited', exit_code: 137 },
-      facts: { last_oom_kill: 'Out of memory: Killed process 812 (starrocks_be) total-vm:66060288kB' },
+      facts: {
+        last_oom_kill: 'Out of memory: Killed process 812 (starrocks_be) total-vm:66060288kB',
+      },
     },
     'D_OOM',
     /Killed process 812 \(starrocks_be\)/,
@@ -62,7 +92,10 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   [
     'a container that Docker cannot start',
     BE,
-    { container: { state: 'created' }, end: { status: 'created', exit_code: 127, error: 'error mounting "/srv/a"' } },
+    {
+      container: { state: 'created' },
+      end: { status: 'created', exit_code: 127, error: 'error mounting "/srv/a"' },
+    },
     'D_NOT_STARTED',
     /error mounting/,
   ],
@@ -82,13 +115,22 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     FE,
     {
       log: 'Error: JDK  is not supported, please use JDK version 17 or higher',
-      machine: one => ({ ...one, docker: knownValue({ engine_version: '20.10.3', compose_version: '2.40.0' }) }),
+      machine: one => ({
+        ...one,
+        docker: knownValue({ engine_version: '20.10.3', compose_version: '2.40.0' }),
+      }),
     },
     'D_JVM',
     /JDK +is not supported/,
   ],
   ['a processor without AVX2', BE, { facts: { avx2: 'no' } }, 'D_NO_AVX2', /has no AVX2/],
-  ['an instruction that is not there', BE, cursed('*** SIGILL (@0x2f6b0f1) received by PID 25'), 'D_NO_AVX2', /SIGILL/],
+  [
+    'an instruction that is not there',
+    BE,
+    cursed('*** SIGILL (@0x2f6b0f1) received by PID 25'),
+    'D_NO_AVX2',
+    /SIGILL/,
+  ],
   [
     'an image for other processors',
     BE,
@@ -99,7 +141,12 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   [
     'a port that somebody else has',
     BE,
-    { machine: one => ({ ...one, listeners: [{ port: 9050, owner_process: 'nginx (812)', service: null }] }) },
+    {
+      machine: one => ({
+        ...one,
+        listeners: [{ port: 9050, owner_process: 'nginx (812)', service: null }],
+      }),
+    },
     'D_PORT_TAKEN',
     /9050 is held by nginx \(812\)/,
   ],
@@ -209,7 +256,13 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_THREADS',
     /thread/,
   ],
-  ['a mem_limit that does not parse', BE, cursed("Failed to parse mem limit from '50GB'."), 'D_CONF', /50GB/],
+  [
+    'a mem_limit that does not parse',
+    BE,
+    cursed("Failed to parse mem limit from '50GB'."),
+    'D_CONF',
+    /50GB/,
+  ],
   [
     'JVM options of another release',
     FE,
@@ -249,7 +302,13 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_META_UNREADABLE',
     /load meta block 12 failed/,
   ],
-  ['a damaged journal', FE, cursed(DAMAGED_JOURNAL), 'D_JOURNAL_DAMAGED', /Log is invalid, fileName: 00000000\.jdb/],
+  [
+    'a damaged journal',
+    FE,
+    cursed(DAMAGED_JOURNAL),
+    'D_JOURNAL_DAMAGED',
+    /Log is invalid, fileName: 00000000\.jdb/,
+  ],
   [
     'a journal with a wrong checksum',
     FE,
@@ -262,11 +321,19 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   [
     'a gap between image and journal',
     FE,
-    cursed('com.starrocks.journal.JournalException: Can not find the key[185] in [197]: key too small'),
+    cursed(
+      'com.starrocks.journal.JournalException: Can not find the key[185] in [197]: key too small',
+    ),
     'D_JOURNAL_DAMAGED',
     /key\[185\] in \[197\]/,
   ],
-  ['damaged headers of tablets', BE, cursed(DAMAGED_HEADERS), 'D_TABLETS_DAMAGED', /file is too short .*000012\.sst/],
+  [
+    'damaged headers of tablets',
+    BE,
+    cursed(DAMAGED_HEADERS),
+    'D_TABLETS_DAMAGED',
+    /file is too short .*000012\.sst/,
+  ],
   [
     'a journal that a newer release has written',
     FE,
@@ -324,7 +391,9 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   [
     'a role that changed',
     FE,
-    cursed('current node role is OBSERVER not match with frontend recorded role FOLLOWER. will exit'),
+    cursed(
+      'current node role is OBSERVER not match with frontend recorded role FOLLOWER. will exit',
+    ),
     'D_ROLE_CONFLICT',
     /OBSERVER/,
   ],
@@ -335,7 +404,13 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_SECOND_CLUSTER',
     /invalid parameter/,
   ],
-  ['a BE that a second cluster took', BE, { row: { err_msg: 'Out-dated epoch' } }, 'D_OLD_EPOCH', /epoch/],
+  [
+    'a BE that a second cluster took',
+    BE,
+    { row: { err_msg: 'Out-dated epoch' } },
+    'D_OLD_EPOCH',
+    /epoch/,
+  ],
   [
     'storage of another cluster',
     BE,
@@ -381,21 +456,27 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   [
     'a leader that calls itself localhost',
     BE,
-    { row: { err_msg: 'FE heartbeat with localhost ip but BE is not deployed on the same machine' } },
+    {
+      row: { err_msg: 'FE heartbeat with localhost ip but BE is not deployed on the same machine' },
+    },
     'D_ADDRESS',
     /localhost/,
   ],
   [
     'an FE that took another address',
     FE,
-    cursed('INFO (main|1) [FrontendOptions.initAddrUseIp():182] Use IP init local addr, IP: /172.17.0.1'),
+    cursed(
+      'INFO (main|1) [FrontendOptions.initAddrUseIp():182] Use IP init local addr, IP: /172.17.0.1',
+    ),
     'D_ADDRESS',
     /172\.17\.0\.1/,
   ],
   [
     'an address range that holds no address of the machine',
     FE,
-    cursed('WARN (main|1) ip address range configured for priority_networks does not include the current IP address'),
+    cursed(
+      'WARN (main|1) ip address range configured for priority_networks does not include the current IP address',
+    ),
     'D_ADDRESS',
     /priority_networks/,
   ],
@@ -437,7 +518,13 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_SLOW',
     /^no answer within 20 s$/,
   ],
-  ['a name server that does not answer', FE, { facts: { reverse_lookup: 'hangs' } }, 'D_REVERSE_LOOKUP', /10\.0\.0\.2/],
+  [
+    'a name server that does not answer',
+    FE,
+    { facts: { reverse_lookup: 'hangs' } },
+    'D_REVERSE_LOOKUP',
+    /10\.0\.0\.2/,
+  ],
   [
     'a port that a firewall drops',
     FE,
@@ -469,11 +556,20 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   [
     'an FE that nobody added',
     FE,
-    { row: null, log: 'WARN current node is not added to the group. please add it first. sleep 5 seconds and retry' },
+    {
+      row: null,
+      log: 'WARN current node is not added to the group. please add it first. sleep 5 seconds and retry',
+    },
     'D_WAITS_TO_BE_ADDED',
     /please add it first/,
   ],
-  ['a BE that nobody added', BE, { row: null }, 'D_WAITS_TO_BE_ADDED', /has no row in SHOW FRONTENDS or SHOW BACKENDS/],
+  [
+    'a BE that nobody added',
+    BE,
+    { row: null },
+    'D_WAITS_TO_BE_ADDED',
+    /has no row in SHOW FRONTENDS or SHOW BACKENDS/,
+  ],
   [
     'a helper that is not one',
     FE,
@@ -547,7 +643,10 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   [
     'a crash loop of which nothing is known',
     FE,
-    { container: { state: 'restarting' }, end: { status: 'restarting', restarts: 9, exit_code: 1 } },
+    {
+      container: { state: 'restarting' },
+      end: { status: 'restarting', restarts: 9, exit_code: 1 },
+    },
     'D_CRASHES',
     /9 restarts, exit code 1/,
   ],
@@ -581,7 +680,13 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_WRONG_MODE',
     /FQDN of the parsed address/,
   ],
-  ['too few open files', BE, cursed(FEW_FILES), 'D_OPEN_FILES', /File descriptor number is less than 60000/],
+  [
+    'too few open files',
+    BE,
+    cursed(FEW_FILES),
+    'D_OPEN_FILES',
+    /File descriptor number is less than 60000/,
+  ],
   [
     'a value that be.conf does not take',
     BE,
@@ -613,7 +718,13 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_OOM',
     /^Docker says OOMKilled$/,
   ],
-  ['a BE that stops', BE, { row: { err_msg: 'BE is shutting down' } }, 'D_STOPPING', /BE is shutting down/],
+  [
+    'a BE that stops',
+    BE,
+    { row: { err_msg: 'BE is shutting down' } },
+    'D_STOPPING',
+    /BE is shutting down/,
+  ],
   [
     'a BE that has stopped',
     BE,
@@ -624,7 +735,10 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   [
     'a BE that answers, but not where the leader looks for it',
     BE,
-    { row: { err_msg: 'java.net.NoRouteToHostException: No route to host' }, answer: knownValue(true) },
+    {
+      row: { err_msg: 'java.net.NoRouteToHostException: No route to host' },
+      answer: knownValue(true),
+    },
     'D_NO_ROUTE',
     /No route to host/,
   ],
@@ -641,14 +755,36 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'an FE that answers with an error',
     FE,
     {
-      answer: { known: true, value: false, error: { kind: 'other', text: 'Could not determine master from helpers' } },
+      answer: {
+        known: true,
+        value: false,
+        error: { kind: 'other', text: 'Could not determine master from helpers' },
+      },
     },
     'D_ERROR_ANSWER',
     /Could not determine master/,
   ],
-  ['a container that somebody stopped', BE, { container: { state: 'exited' } }, 'D_STOPPED', /exited/],
-  ['a machine that was never deployed to', BE, { row: null, container: null }, 'D_NOT_DEPLOYED', /no container/],
-  ['a start that is not over', FE, { row: {}, container: { health: 'starting' } }, 'D_STARTING', /starting/],
+  [
+    'a container that somebody stopped',
+    BE,
+    { container: { state: 'exited' } },
+    'D_STOPPED',
+    /exited/,
+  ],
+  [
+    'a machine that was never deployed to',
+    BE,
+    { row: null, container: null },
+    'D_NOT_DEPLOYED',
+    /no container/,
+  ],
+  [
+    'a start that is not over',
+    FE,
+    { row: {}, container: { health: 'starting' } },
+    'D_STARTING',
+    /starting/,
+  ],
 ];
 
 describe('diagnose', () => {
@@ -659,7 +795,9 @@ describe('diagnose', () => {
   it('has a test case for every entry in its table of known causes', () => {
     const tested = new Set(table.map(([, , , code]) => code));
     // Below: it needs more than one node that is ill.
-    expect(KNOWN_CAUSES.map(cause => cause.code).filter(code => !tested.has(code))).toEqual(['D_QUORUM_LOST']);
+    expect(KNOWN_CAUSES.map(cause => cause.code).filter(code => !tested.has(code))).toEqual([
+      'D_QUORUM_LOST',
+    ]);
   });
 
   it('words each cause and its advice as full sentences', () => {
@@ -685,14 +823,19 @@ describe('diagnose', () => {
   });
 
   it('reports an unrecognised failure as unknown, with the errors that it saw', () => {
-    const found = first(FE, { row: { err_msg: 'strange' }, log: 'INFO fine\nERROR something odd\nINFO fine' });
+    const found = first(FE, {
+      row: { err_msg: 'strange' },
+      log: 'INFO fine\nERROR something odd\nINFO fine',
+    });
     expect(found.code).toBe('D_UNKNOWN');
     expect(found.seen).toContain('Alive=false, ErrMsg: strange');
     expect(found.seen).toContain('ERROR something odd');
   });
 
   it('reports at most three causes for a node', () => {
-    const everything = table.flatMap(([, key, { log }]) => (key === FE && log !== undefined ? [log] : [])).join('\n');
+    const everything = table
+      .flatMap(([, key, { log }]) => (key === FE && log !== undefined ? [log] : []))
+      .join('\n');
     expect(diagnosed(FE, { log: everything })).toHaveLength(3);
   });
 });
@@ -705,7 +848,9 @@ describe('diagnose does not blame a failure on', () => {
   });
 
   it('old log files when the container has a console log', () => {
-    const answers = answersWith(FE, { log: '2026-12-01 08:00:03.101Z INFO (main|1) [A.b():1] fine' });
+    const answers = answersWith(FE, {
+      log: '2026-12-01 08:00:03.101Z INFO (main|1) [A.b():1] fine',
+    });
     const there = answers.get('10.0.0.2');
     if (there === undefined) throw new Error('it was asked');
     const old = { name: 'starrocks-fe/fe.log', text: 'ERROR mkdir: Permission denied' };
@@ -713,11 +858,16 @@ describe('diagnose does not blame a failure on', () => {
     const found = diagnoseCluster(desired, worldWith(FE, {}), answers).map(one => one.code);
     expect(found).toEqual(['D_UNKNOWN']);
     answers.set('10.0.0.2', { ...there, logs: [old] });
-    expect(diagnoseCluster(desired, worldWith(FE, {}), answers).map(one => one.code)).toEqual(['D_PERMISSION']);
+    expect(diagnoseCluster(desired, worldWith(FE, {}), answers).map(one => one.code)).toEqual([
+      'D_PERMISSION',
+    ]);
   });
 
   it('followers that are not deployed yet, when the first FE of a new cluster fails', () => {
-    const bare = (one: ObservedMachine): ObservedMachine => ({ ...emptyMachine(), disks: one.disks });
+    const bare = (one: ObservedMachine): ObservedMachine => ({
+      ...emptyMachine(),
+      disks: one.disks,
+    });
     const founding = ['10.0.0.1', '10.0.0.3'].reduce(
       (before, address) => withMachine(before, address, bare),
       worldWith(FE, { silence: 'no FE answers' }),
@@ -726,7 +876,9 @@ describe('diagnose does not blame a failure on', () => {
     const alone = withMachine(founding, '10.0.0.2', machine =>
       updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, peers: [] } })),
     );
-    const found = diagnoseCluster(desired, alone, answersWith(FE, { reach })).filter(one => one.node === FE);
+    const found = diagnoseCluster(desired, alone, answersWith(FE, { reach })).filter(
+      one => one.node === FE,
+    );
     expect(found.map(one => one.code)).toEqual(['D_UNKNOWN']);
   });
 
@@ -744,7 +896,9 @@ describe('diagnose does not blame a failure on', () => {
       ...world,
       hosts: { ...world.hosts, '10.0.0.3': knownValue({ ...wrong.value, clock_skew_ms: 60_000 }) },
     };
-    const clocks = diagnoseCluster(desired, skewed, answersWith(FE, {})).filter(({ code }) => code === 'D_CLOCK');
+    const clocks = diagnoseCluster(desired, skewed, answersWith(FE, {})).filter(
+      ({ code }) => code === 'D_CLOCK',
+    );
     expect(clocks.map(({ node }) => node)).toEqual(['10.0.0.3']);
   });
 
@@ -754,11 +908,15 @@ describe('diagnose does not blame a failure on', () => {
       answer.known ? knownValue({ ...answer.value, clock_skew_ms: 60_000 }) : answer,
     ]);
     const world = { ...worldWith(FE, {}), hosts: Object.fromEntries(hosts) };
-    expect(diagnoseCluster(desired, world, new Map()).map(one => one.code)).not.toContain('D_CLOCK');
+    expect(diagnoseCluster(desired, world, new Map()).map(one => one.code)).not.toContain(
+      'D_CLOCK',
+    );
   });
 
   it('a firewall when the connection is refused, not dropped', () => {
-    expect(first(FE, { reach: { '10.0.0.2>10.0.0.1:9010': 'refused' } }).code).not.toBe('D_BLOCKED');
+    expect(first(FE, { reach: { '10.0.0.2>10.0.0.1:9010': 'refused' } }).code).not.toBe(
+      'D_BLOCKED',
+    );
   });
 });
 
@@ -777,12 +935,17 @@ describe('a crash loop', () => {
     expect(codes({ container: started })).toEqual(['D_UNKNOWN']);
   });
 
-  const coming = { container: { health: 'starting' }, row: { err_msg: 'Connection refused' } } as const;
+  const coming = {
+    container: { health: 'starting' },
+    row: { err_msg: 'Connection refused' },
+  } as const;
 
   it('is reported as crashes, not as a node that is still starting', () => {
     expect(codes(coming)).toEqual(['D_NOT_LISTENING', 'D_STARTING']);
     const container = { ...coming.container, ...started };
-    expect(codes({ ...coming, container, facts: at('2026-12-01T08:00:20Z') })).toEqual(['D_CRASHES']);
+    expect(codes({ ...coming, container, facts: at('2026-12-01T08:00:20Z') })).toEqual([
+      'D_CRASHES',
+    ]);
   });
 
   it('is reported by the fault in its log, without waiting for a restart count', () => {
@@ -806,7 +969,9 @@ describe('a lost majority of FEs', () => {
   const silent = (state: 'exited' | 'running') => {
     const hosts = Object.entries(healthy.hosts).map(([address, answer]) => {
       if (!answer.known || address === '10.0.0.1') return [address, answer];
-      const containers = answer.value.containers.map(one => (one.service === 'starrocks-fe' ? { ...one, state } : one));
+      const containers = answer.value.containers.map(one =>
+        one.service === 'starrocks-fe' ? { ...one, state } : one,
+      );
       return [address, knownValue({ ...answer.value, containers })];
     });
     return {
@@ -816,21 +981,32 @@ describe('a lost majority of FEs', () => {
       replicas: FLAWLESS_REPLICAS,
       table_replication: knownValue([]),
       upgrade_overrides_by_fe: {},
-      node_answers: { ...healthy.node_answers, [FE]: knownValue(false), '10.0.0.1/starrocks-fe': knownValue(false) },
+      node_answers: {
+        ...healthy.node_answers,
+        [FE]: knownValue(false),
+        '10.0.0.1/starrocks-fe': knownValue(false),
+      },
     };
   };
 
   it('is reported with the number of running followers', () => {
     expect(diagnoseCluster(desired, silent('exited'), new Map())).toMatchObject([
-      { node: '10.0.0.1/starrocks-fe', code: 'D_QUORUM_LOST', seen: '1 of 3 followers run, and 2 are needed' },
+      {
+        node: '10.0.0.1/starrocks-fe',
+        code: 'D_QUORUM_LOST',
+        seen: '1 of 3 followers run, and 2 are needed',
+      },
       { node: FE, code: 'D_STOPPED' },
       { node: '10.0.0.3/starrocks-fe', code: 'D_STOPPED' },
     ]);
   });
 
   it("is detected from InsufficientReplicasException in an FE's log", () => {
-    const log = 'com.sleepycat.je.rep.InsufficientReplicasException: Commit policy: SIMPLE_MAJORITY required 1 replica';
-    const found = diagnoseCluster(desired, silent('running'), answersWith(FE, { log })).find(one => one.node === FE);
+    const log =
+      'com.sleepycat.je.rep.InsufficientReplicasException: Commit policy: SIMPLE_MAJORITY required 1 replica';
+    const found = diagnoseCluster(desired, silent('running'), answersWith(FE, { log })).find(
+      one => one.node === FE,
+    );
     expect(found).toMatchObject({ code: 'D_QUORUM_LOST', seen: log });
   });
 });
@@ -838,13 +1014,25 @@ describe('a lost majority of FEs', () => {
 describe('when the answering FE shows a cluster id that other FEs do not have, diagnose', () => {
   const rows = healthy.cluster.known ? healthy.cluster.value : null;
   if (rows === null) throw new Error('the healthy world has rows');
-  const founder = { ...rows.frontends[0], host: '10.0.0.3', role: 'LEADER', cluster_id: '42' } as FrontendRow;
+  const founder = {
+    ...rows.frontends[0],
+    host: '10.0.0.3',
+    role: 'LEADER',
+    cluster_id: '42',
+  } as FrontendRow;
   const world = (...own: readonly string[]) => ({
     ...own.reduce(
-      (before, address) => withMachine(before, address, one => ({ ...one, fe: { ...one.fe, cluster_id: '42' } })),
+      (before, address) =>
+        withMachine(before, address, one => ({ ...one, fe: { ...one.fe, cluster_id: '42' } })),
       healthy,
     ),
-    cluster: knownValue({ ...rows, answering_fe: '10.0.0.3', leader: '10.0.0.3', frontends: [founder], backends: [] }),
+    cluster: knownValue({
+      ...rows,
+      answering_fe: '10.0.0.3',
+      leader: '10.0.0.3',
+      frontends: [founder],
+      backends: [],
+    }),
   });
 
   it('reports a second cluster, not foreign data on all other nodes, if most FEs have another id', () => {
@@ -882,15 +1070,22 @@ describe('a machine', () => {
     ['E_UNREACHABLE', 'connect ETIMEDOUT', 'D_UNREACHABLE'],
     ['E_UNREACHABLE', 'ECONNREFUSED', 'D_SSH_REFUSED'],
     ['bastion', 'ECONNREFUSED', 'D_BASTION'],
-  ] as const)('that cannot be inspected over SSH gets the matching diagnosis code: %s, %s', (cause, reason, code) => {
-    expect(diagnoseCluster(desired, away(cause, reason), new Map())).toEqual([
-      expect.objectContaining({ node: '10.0.0.2', code, seen: reason }),
-    ]);
-  });
+  ] as const)(
+    'that cannot be inspected over SSH gets the matching diagnosis code: %s, %s',
+    (cause, reason, code) => {
+      expect(diagnoseCluster(desired, away(cause, reason), new Map())).toEqual([
+        expect.objectContaining({ node: '10.0.0.2', code, seen: reason }),
+      ]);
+    },
+  );
 
   it('without a usable Docker is reported once, and not as undeployed', () => {
     const world = worldWith(FE, {
-      machine: one => ({ ...one, containers: [], docker: unknownWithReason('its daemon is not running') }),
+      machine: one => ({
+        ...one,
+        containers: [],
+        docker: unknownWithReason('its daemon is not running'),
+      }),
     });
     expect(diagnoseCluster(desired, world, new Map())).toEqual([
       expect.objectContaining({
@@ -903,7 +1098,9 @@ describe('a machine', () => {
 
   it("of another cluster is reported with that cluster's name, and not as undeployed", () => {
     const marker = { cluster: 'billing', repository: 'a/b', commit: '', run: '', time: '' };
-    const world = worldWith(FE, { machine: one => ({ ...one, containers: [], last_deploy: marker }) });
+    const world = worldWith(FE, {
+      machine: one => ({ ...one, containers: [], last_deploy: marker }),
+    });
     expect(diagnoseCluster(desired, world, new Map())).toEqual([
       expect.objectContaining({
         node: '10.0.0.2',

@@ -16,9 +16,14 @@ const NONE = 'no FE returned the leader’s rows';
 
 /** FEs on these machines end soon after each start, and so no FE leads. */
 function crashing(world: World, addresses: readonly string[]): World {
-  const ending = { state: 'restarting', restarts: 5, exit: { code: 255, oom_killed: false } } as const;
+  const ending = {
+    state: 'restarting',
+    restarts: 5,
+    exit: { code: 255, oom_killed: false },
+  } as const;
   const after = addresses.reduce(
-    (at, address) => silent(withContainer(at, address, 'starrocks-fe', ending), `${address}/starrocks-fe`),
+    (at, address) =>
+      silent(withContainer(at, address, 'starrocks-fe', ending), `${address}/starrocks-fe`),
     world,
   );
   return { ...after, cluster: unknownWithReason(NONE) };
@@ -66,7 +71,10 @@ describe('an FE that crashes because of its fe.conf', () => {
     const two = crashing(deployed(three), ['10.0.0.1', '10.0.0.2']);
     const alone = {
       ...two,
-      node_answers: { ...two.node_answers, '10.0.0.3/starrocks-fe': unknownWithReason('no answer within 20 s') },
+      node_answers: {
+        ...two.node_answers,
+        '10.0.0.3/starrocks-fe': unknownWithReason('no answer within 20 s'),
+      },
     };
     const found = diagnoseCluster(three, alone, logs('10.0.0.1', '10.0.0.2'));
     expect(found.slice(0, 4).map(({ node, code }) => [node, code])).toEqual([

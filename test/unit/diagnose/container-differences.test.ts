@@ -12,10 +12,15 @@ import { parseCompiledConf } from '#deploy/planner/world/settings/conf-values.ts
 import { Compiled } from '../planner/world/compiled.ts';
 
 const HOST = '10.0.0.1';
-const sample = new Compiled('default_replication_num: 1\n', { version: '3.3.18', hosts: [HOST], founder: HOST });
+const sample = new Compiled('default_replication_num: 1\n', {
+  version: '3.3.18',
+  hosts: [HOST],
+  founder: HOST,
+});
 const { desired } = sample;
 const compiled = sample.text(HOST, 'conf/fe/fe.conf');
-const envOf = (service: string) => Object.fromEntries(parseCompiledConf(sample.text(HOST, `${service}.env`), {}));
+const envOf = (service: string) =>
+  Object.fromEntries(parseCompiledConf(sample.text(HOST, `${service}.env`), {}));
 const env = envOf('starrocks-fe');
 
 const handMade = {
@@ -39,7 +44,13 @@ function differences(
   service = 'starrocks-fe',
   mounts = {},
 ): readonly string[] {
-  const hand = { ...handMade, service, env: given, conf_text: conf, mount_sources_by_target: mounts };
+  const hand = {
+    ...handMade,
+    service,
+    env: given,
+    conf_text: conf,
+    mount_sources_by_target: mounts,
+  };
   const machine = { ...emptyObservedMachine(1), hand_made_containers: [hand] };
   const world = {
     hosts: { '10.0.0.1': knownValue(machine) },
@@ -51,7 +62,9 @@ function differences(
     upgrade_overrides_by_fe: {},
   };
   const answer = compareUnmanagedContainersWithConfig(desired, world).hosts['10.0.0.1'];
-  return answer?.known === true ? (answer.value.hand_made_containers[0]?.conf_differences ?? []) : [];
+  return answer?.known === true
+    ? (answer.value.hand_made_containers[0]?.conf_differences ?? [])
+    : [];
 }
 
 describe('comparing a manually started FE container with the compiled one', () => {
@@ -79,7 +92,12 @@ describe('comparing a manually started FE container with the compiled one', () =
     const script = { '/opt/starrocks/fe_entrypoint.sh': '/srv/start.sh' };
     expect(differences(compiled, given, 'starrocks-fe', script)).toEqual([]);
     expect(
-      differences(compiled, { ...given, HOOK: '/opt/starrocks/fe_entrypoint.sh' }, 'starrocks-fe', script),
+      differences(
+        compiled,
+        { ...given, HOOK: '/opt/starrocks/fe_entrypoint.sh' },
+        'starrocks-fe',
+        script,
+      ),
     ).toEqual([
       expect.stringContaining('environment variable HOOK'),
       expect.stringContaining('it would lose /opt/starrocks/fe_entrypoint.sh'),
@@ -105,7 +123,12 @@ describe('comparing a manually started FE container with the compiled one', () =
   });
 
   it('lists the environment variables that would be lost, except those of the image or compiler', () => {
-    const image = { JAVA_HOME: '/lib/jvm/default-java', PATH: '/usr/bin', HOST_TYPE: 'IP', MYSQL_PWD: 'hunter2' };
+    const image = {
+      JAVA_HOME: '/lib/jvm/default-java',
+      PATH: '/usr/bin',
+      HOST_TYPE: 'IP',
+      MYSQL_PWD: 'hunter2',
+    };
     expect(differences(compiled, { ...env, ...image })).toEqual([]);
     expect(differences(compiled, { ...env, LANG: 'C' })).toEqual([
       'it would lose the environment variable LANG; keep it with `fe_env`',
@@ -121,21 +144,27 @@ describe('comparing a manually started FE container with the compiled one', () =
   });
 
   it('lists resource limits that differ, each with its cluster.yaml key', () => {
-    const compose = 'services: { starrocks-fe: { cpu_quota: 400000, ulimits: { core: { soft: 0, hard: 0 } } } }';
-    expect(containerDifferences({ ...handMade, cpu_limit: 4, ulimits_by_name: { core: 0 } }, compose)).toEqual([]);
+    const compose =
+      'services: { starrocks-fe: { cpu_quota: 400000, ulimits: { core: { soft: 0, hard: 0 } } } }';
+    expect(
+      containerDifferences({ ...handMade, cpu_limit: 4, ulimits_by_name: { core: 0 } }, compose),
+    ).toEqual([]);
     expect(containerDifferences({ ...handMade, cpu_limit: 8 }, compose)).toEqual([
       'its CPU limit (`resources.fe_cpus`) is 8 instead of 4',
       'its limit on core files (`ulimits.core`) is unset instead of 0',
     ]);
     expect(
-      containerDifferences({ ...handMade, cpu_limit: 8, cpuset: '0-7', ulimits_by_name: { memlock: -1 } }, ''),
+      containerDifferences(
+        { ...handMade, cpu_limit: 8, cpuset: '0-7', ulimits_by_name: { memlock: -1 } },
+        '',
+      ),
     ).toEqual([
       'its CPU limit (`resources.fe_cpus`) is 8 instead of unset',
       'its limit on locked memory (`ulimits.memlock`) is -1 instead of unset',
     ]);
-    expect(containerDifferences({ ...handMade, service: 'starrocks-be', cpuset: '0-7' }, '')).toEqual([
-      'its set of CPUs (`be.cpuset`) is 0-7 instead of unset',
-    ]);
+    expect(
+      containerDifferences({ ...handMade, service: 'starrocks-be', cpuset: '0-7' }, ''),
+    ).toEqual(['its set of CPUs (`be.cpuset`) is 0-7 instead of unset']);
     const bound = 'services: { starrocks-be: { x-memory-nodes: "0" } }';
     const be = { ...handMade, service: 'starrocks-be', memory_nodes: '0' };
     expect(containerDifferences(be, bound)).toEqual([]);
@@ -145,7 +174,14 @@ describe('comparing a manually started FE container with the compiled one', () =
   });
 
   it('reports that the new container would run as another user', () => {
-    const command = ['bash', '/opt/starrocks/run/bin/as-user.sh', '1000', 'fe', 'bash', 'fe-entrypoint.sh'];
+    const command = [
+      'bash',
+      '/opt/starrocks/run/bin/as-user.sh',
+      '1000',
+      'fe',
+      'bash',
+      'fe-entrypoint.sh',
+    ];
     const compose = JSON.stringify({ services: { 'starrocks-fe': { command } } });
     expect(containerDifferences({ ...handMade, user: '1000:1000' }, compose)).toEqual([]);
     expect(containerDifferences({ ...handMade, user: 'root' }, '')).toEqual([]);
@@ -155,13 +191,24 @@ describe('comparing a manually started FE container with the compiled one', () =
   });
 
   it("lists the `extra_hosts` names that would be lost, in any of Docker's notations", () => {
-    const command = ['bash', 'with-names.sh', '10.0.0.9 kafka-1', 'fe80::1 nn', '--', 'bash', 'fe-entrypoint.sh'];
+    const command = [
+      'bash',
+      'with-names.sh',
+      '10.0.0.9 kafka-1',
+      'fe80::1 nn',
+      '--',
+      'bash',
+      'fe-entrypoint.sh',
+    ];
     const compose = JSON.stringify({ services: { 'starrocks-fe': { command } } });
     const extra_hosts = ['kafka-1:10.0.0.9', 'nn:fe80::1', 'nn=[fe80::1]'];
     expect(containerDifferences({ ...handMade, extra_hosts }, compose)).toEqual([]);
-    expect(containerDifferences({ ...handMade, extra_hosts: [...extra_hosts, 'kafka-2:10.0.0.10'] }, compose)).toEqual([
-      'it would lose the names kafka-2:10.0.0.10; keep them with `extra_hosts`',
-    ]);
+    expect(
+      containerDifferences(
+        { ...handMade, extra_hosts: [...extra_hosts, 'kafka-2:10.0.0.10'] },
+        compose,
+      ),
+    ).toEqual(['it would lose the names kafka-2:10.0.0.10; keep them with `extra_hosts`']);
   });
 
   it('lists the mounted files that would be lost, with the cluster.yaml line that keeps them', () => {
@@ -187,7 +234,8 @@ describe('comparing a manually started FE container with the compiled one', () =
 
   it('lists environment variables that would be added or get another value', () => {
     const compose = `services: { starrocks-fe: { environment: ["TZ=UTC", "A=$$5=x"] } }`;
-    const told = (given: Record<string, string>) => containerDifferences({ ...handMade, env: given }, compose);
+    const told = (given: Record<string, string>) =>
+      containerDifferences({ ...handMade, env: given }, compose);
     expect(told({ TZ: 'UTC', A: '$5=x' })).toEqual([]);
     expect(told({ TZ: 'Asia/Shanghai' })).toEqual([
       'its environment variable TZ has another value than `fe_env` gives it',
@@ -202,12 +250,19 @@ describe('comparing a manually started FE container with the compiled one', () =
   ])('reports a different heap size: %s', (_what, options, heap) => {
     const other = compiled.replace('-Xmx${FE_HEAP_MIB}m', options);
     const ours = Number(env['FE_HEAP_MIB']);
-    expect(differences(other, env)).toEqual([`fe.conf: the heap (-Xmx) is ${heap} MiB instead of ${ours} MiB`]);
-    expect(differences(compiled.replace('-Xmx${FE_HEAP_MIB}m', `-Xmx${ours * 1024}k`), env)).toEqual([]);
+    expect(differences(other, env)).toEqual([
+      `fe.conf: the heap (-Xmx) is ${heap} MiB instead of ${ours} MiB`,
+    ]);
+    expect(
+      differences(compiled.replace('-Xmx${FE_HEAP_MIB}m', `-Xmx${ours * 1024}k`), env),
+    ).toEqual([]);
   });
 
   it('lists the JVM options that would be lost, and the key that keeps them', () => {
-    const other = compiled.replace('-XX:+UseG1GC', '-XX:+UseZGC -Xms1g -Djava.security.krb5.conf=/etc/krb5.conf -ea');
+    const other = compiled.replace(
+      '-XX:+UseG1GC',
+      '-XX:+UseZGC -Xms1g -Djava.security.krb5.conf=/etc/krb5.conf -ea',
+    );
     expect(differences(other, env)).toEqual([
       'fe.conf: the JVM would lose -Djava.security.krb5.conf=/etc/krb5.conf -ea; keep it with `fe_java_options`',
     ]);
@@ -241,7 +296,9 @@ describe('comparing a manually started BE container with the compiled one', () =
     const krb5 = '-Djava.security.krb5.conf=/etc/krb5.conf';
     const lost = [`be.conf: the JVM would lose ${krb5} -Xmx12G; keep it with \`be_java_options\``];
     expect(told(ours.replace(java, `JAVA_OPTS="${krb5} -Xmx12G"`))).toEqual(lost);
-    expect(told(ours.replace(java, `JAVA_OPTS="-ea"\nJAVA_OPTS_FOR_JDK_9_AND_LATER="${krb5} -Xmx12G"`))).toEqual(lost);
+    expect(
+      told(ours.replace(java, `JAVA_OPTS="-ea"\nJAVA_OPTS_FOR_JDK_9_AND_LATER="${krb5} -Xmx12G"`)),
+    ).toEqual(lost);
   });
 
   it('accepts a spill folder inside the container, and reports a mounted one that would be lost', () => {
@@ -254,7 +311,8 @@ describe('comparing a manually started BE container with the compiled one', () =
       'it spills to /disk3/spill; keep that with `folders.be_spill`',
     ]);
     const hand = { ...handMade, service: 'starrocks-be', mount_sources_by_target: mounts };
-    const compose = 'services: { starrocks-be: { volumes: ["/disk3/spill:/opt/starrocks/be/spill"] } }';
+    const compose =
+      'services: { starrocks-be: { volumes: ["/disk3/spill:/opt/starrocks/be/spill"] } }';
     expect(describeSpillFolderMismatch(hand, compose, '/nvme/spill')).toEqual([]);
   });
 });

@@ -11,7 +11,8 @@ export const BEGINNING = [
 ].join('\n');
 
 /** The next start has begun already. */
-const endsWith = (...lines: readonly string[]): string => [BEGINNING, ...lines, BEGINNING].join('\n');
+const endsWith = (...lines: readonly string[]): string =>
+  [BEGINNING, ...lines, BEGINNING].join('\n');
 
 const FRAMES = Array.from(
   { length: 12 },

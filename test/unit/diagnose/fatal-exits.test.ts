@@ -18,7 +18,11 @@ const OF_FRONTEND: readonly Exit[] = [
     NO_VM,
   ],
   [`${OOM}: Java heap space`, 'D_JVM', 'fe_heap'],
-  [`Exception: ${OOM} thrown from the UncaughtExceptionHandler in thread "main"`, 'D_JVM', 'fe_heap'],
+  [
+    `Exception: ${OOM} thrown from the UncaughtExceptionHandler in thread "main"`,
+    'D_JVM',
+    'fe_heap',
+  ],
   [`${OOM}: Metaspace`, 'D_JVM', 'MaxMetaspaceSize'],
   [`${OOM}: Cannot reserve 4096 bytes of direct buffer memory`, 'D_JVM', 'MaxDirectMemorySize'],
   ['Could not reserve enough space for 8388608KB object heap', 'D_OOM', 'memory', NO_VM],
@@ -64,8 +68,16 @@ const OF_FRONTEND: readonly Exit[] = [
 const OF_BACKEND: readonly Exit[] = [
   ['load tablets encounter failure. stop BE process. path: /s', 'D_TABLETS_DAMAGED', 'rejoin'],
   [`${SCAN} Corruption: block checksum mismatch`, 'D_TABLETS_DAMAGED', 'rejoin'],
-  ['meet too many error disks, process exit. max_ratio_allowed=0%', 'D_STORAGE_UNWRITABLE', 'dmesg'],
-  ['init path failed, error=IO error: /s/meta/CURRENT: Input/output error', 'D_STORAGE_UNWRITABLE', 'dmesg'],
+  [
+    'meet too many error disks, process exit. max_ratio_allowed=0%',
+    'D_STORAGE_UNWRITABLE',
+    'dmesg',
+  ],
+  [
+    'init path failed, error=IO error: /s/meta/CURRENT: Input/output error',
+    'D_STORAGE_UNWRITABLE',
+    'dmesg',
+  ],
   ['what():  Resource temporarily unavailable', 'D_THREADS', 'nproc'],
   [
     'CPU flags check failed! The following instruction sets are enabled during compiling but not supported in current running env: avx2!',
@@ -75,7 +87,10 @@ const OF_BACKEND: readonly Exit[] = [
   ['pipeline_sink_io_thread_pool_queue_size shoule be greater than 0', 'D_CONF', 'be_conf'],
 ];
 
-it.each([...OF_FRONTEND.map(exit => ({ node: FE, exit })), ...OF_BACKEND.map(exit => ({ node: BE, exit }))])(
+it.each([
+  ...OF_FRONTEND.map(exit => ({ node: FE, exit })),
+  ...OF_BACKEND.map(exit => ({ node: BE, exit })),
+])(
   'a fatal exit has one cause, with the advice that fits it: $exit.0',
   ({ node, exit: [line, code, advice, generalLine = ''] }) => {
     expect(diagnosed(node, { log: `${line}\n${generalLine}` })).toMatchObject([
@@ -85,5 +100,7 @@ it.each([...OF_FRONTEND.map(exit => ({ node: FE, exit })), ...OF_BACKEND.map(exi
 );
 
 it('an option of the JVM that names OutOfMemoryError is no sign of one', () => {
-  expect(diagnosed(FE, { log: '-Xmx8192m -XX:+ExitOnOutOfMemoryError' })).toMatchObject([{ code: 'D_UNKNOWN' }]);
+  expect(diagnosed(FE, { log: '-Xmx8192m -XX:+ExitOnOutOfMemoryError' })).toMatchObject([
+    { code: 'D_UNKNOWN' },
+  ]);
 });

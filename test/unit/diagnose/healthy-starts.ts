@@ -34,7 +34,8 @@ const LOG4J = `<?xml version="1.0" encoding="utf-8"?>
   </Loggers>
 </Configuration>`;
 
-const entrypoint = (kind: 'fe' | 'be', text: string): string => `2026-12-01T08:00:00Z ${kind}-entrypoint: ${text}`;
+const entrypoint = (kind: 'fe' | 'be', text: string): string =>
+  `2026-12-01T08:00:00Z ${kind}-entrypoint: ${text}`;
 
 const fe = (place: string, text: string, level = 'INFO', thread = 'main|1'): string =>
   `2026-12-01 08:00:03.101Z ${level} (${thread}) [${place}] ${text}`;
@@ -82,9 +83,20 @@ const loadsImage = (): string[] => [
 ];
 
 const becomes = (type: 'LEADER' | 'FOLLOWER'): string[] => [
-  fe('StateChangeExecutor.notifyNewFETypeTransfer():62', 'notify new FE type transfer: UNKNOWN', 'WARN'),
-  fe('GlobalStateMgr.waitForReady():1227', 'wait globalStateMgr to be ready. FE type: INIT. is ready: false'),
-  fe('StateChangeExecutor.notifyNewFETypeTransfer():62', `notify new FE type transfer: ${type}`, 'WARN'),
+  fe(
+    'StateChangeExecutor.notifyNewFETypeTransfer():62',
+    'notify new FE type transfer: UNKNOWN',
+    'WARN',
+  ),
+  fe(
+    'GlobalStateMgr.waitForReady():1227',
+    'wait globalStateMgr to be ready. FE type: INIT. is ready: false',
+  ),
+  fe(
+    'StateChangeExecutor.notifyNewFETypeTransfer():62',
+    `notify new FE type transfer: ${type}`,
+    'WARN',
+  ),
   fe('StateChangeExecutor.runOneCycle():83', `begin to transfer FE type from UNKNOWN to ${type}`),
   fe('BDBEnvironment.setupEnvironment():313', 'end setup bdb environment after 1 times'),
   fe('GlobalStateMgr.waitForReady():1220', `globalStateMgr is ready. FE type: ${type}`),
@@ -120,7 +132,10 @@ const asksHelpers = [
     'current node is not added to the group. please add it first. sleep 5 seconds and retry, current helper nodes: [10.0.0.1:9010, 10.0.0.3:9010]',
     'WARN',
   ),
-  fe('NodeMgr.getFeNodeTypeAndNameFromHelpers():575', `get fe node type FOLLOWER, name ${SELF} from 10.0.0.1:8030`),
+  fe(
+    'NodeMgr.getFeNodeTypeAndNameFromHelpers():575',
+    `get fe node type FOLLOWER, name ${SELF} from 10.0.0.1:8030`,
+  ),
 ];
 
 /** It copies the log of the leader, which it has never seen. */
@@ -149,7 +164,10 @@ const starts: Readonly<Record<string, (release: Release) => string[]>> = {
     ),
     ...roleIs('FOLLOWER'),
     noMasterYet,
-    fe('GlobalStateMgr.loadImage():1490', 'image does not exist: /opt/starrocks/fe/meta/image/image.0'),
+    fe(
+      'GlobalStateMgr.loadImage():1490',
+      'image does not exist: /opt/starrocks/fe/meta/image/image.0',
+    ),
     ...becomes('LEADER'),
   ],
   'an FE that joins': release => [
@@ -231,11 +249,16 @@ function beBegins(release: Release): string[] {
 export const HEALTHY_STARTS: readonly string[] = Object.keys(starts);
 
 /** Up to the line with which the node says that it is up. */
-export const healthyStart = (which: string, release: Release): string => (starts[which]?.(release) ?? []).join('\n');
+export const healthyStart = (which: string, release: Release): string =>
+  (starts[which]?.(release) ?? []).join('\n');
 
 /** What users do and networks suffer leaves such lines in the logs of FEs and BEs that are well. */
 export const HEALTHY_LIFE = [
-  fe('RestBaseAction.handleRequest():82', 'failed to process url: /api/db/_load_info?label=a', 'WARN'),
+  fe(
+    'RestBaseAction.handleRequest():82',
+    'failed to process url: /api/db/_load_info?label=a',
+    'WARN',
+  ),
   'com.starrocks.authorization.AccessDeniedException: null',
   '\tat com.starrocks.authorization.ranger.RangerAccessController.hasPermission(RangerAccessController.java:60)',
   fe(
@@ -243,6 +266,13 @@ export const HEALTHY_LIFE = [
     'org.apache.hadoop.security.AccessControlException: Permission denied: user=alice, access=WRITE, inode="/lake/storage"',
     'WARN',
   ),
-  fe('HeartbeatMgr.runAfterCatalogReady():220', 'get bad heartbeat response: java.net.ConnectException', 'WARN'),
-  be('heartbeat_server.cpp:80', 'get heartbeat from FE. host:10.0.0.1, port:9020, cluster id:1206449193, counter:13'),
+  fe(
+    'HeartbeatMgr.runAfterCatalogReady():220',
+    'get bad heartbeat response: java.net.ConnectException',
+    'WARN',
+  ),
+  be(
+    'heartbeat_server.cpp:80',
+    'get heartbeat from FE. host:10.0.0.1, port:9020, cluster id:1206449193, counter:13',
+  ),
 ].join('\n');

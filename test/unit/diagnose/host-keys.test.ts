@@ -17,7 +17,10 @@ describe('the list of machines without a trusted SSH host key', () => {
 
   it('has a shared bastion once, with its port', () => {
     const bastion = { host: 'jump.example', port: 2222, user: 'root', host_key: null };
-    const hosts = desired.hosts.map(host => ({ ...host, ssh: { ...host.ssh, host_key: key, bastion } }));
+    const hosts = desired.hosts.map(host => ({
+      ...host,
+      ssh: { ...host.ssh, host_key: key, bastion },
+    }));
     expect(untrustedHostNames({ ...desired, hosts }, [])).toEqual(['[jump.example]:2222']);
   });
 });

@@ -4,7 +4,8 @@ import { BEGINNING, FEW_FILES, STOPPED } from './failed-starts.ts';
 import { HEALTHY_STARTS, healthyStart } from './healthy-starts.ts';
 
 const AGAIN = healthyStart('an FE that starts again as follower', '4.1');
-const UP = '2026-12-01 08:00:20.000Z INFO (main|1) [StarRocksFEServer.start():190] FE started successfully';
+const UP =
+  '2026-12-01 08:00:20.000Z INFO (main|1) [StarRocksFEServer.start():190] FE started successfully';
 
 const error = (text: string): string =>
   `2026-12-01 08:00:05.210Z ERROR (main|1) [GlobalStateMgr.loadImage():1591] ${text}`;
@@ -48,8 +49,10 @@ describe('the excerpt of a log', () => {
   });
 
   describe('of an FE that a recovery keeps from taking writes', () => {
-    const held = '2026-12-01T08:00:00Z fe-entrypoint: a recovery is under way: this FE takes no writes';
-    const refusal = 'Failed to begin transaction: disable_load_job is set to true, all load jobs are rejected';
+    const held =
+      '2026-12-01T08:00:00Z fe-entrypoint: a recovery is under way: this FE takes no writes';
+    const refusal =
+      'Failed to begin transaction: disable_load_job is set to true, all load jobs are rejected';
     const refresh = [
       '2026-12-01 08:01:00.000Z WARN (starrocks-taskrun-pool-0|165) [TaskRunExecutor.lambda$executeTaskRun$1():69] failed to execute TaskRun.',
       `com.starrocks.sql.common.DmlException: Refresh mv mv failed after 1 times, try lock failed: 0, error-msg : com.starrocks.common.ErrorReportException: ${refusal}`,
@@ -65,7 +68,8 @@ describe('the excerpt of a log', () => {
     });
 
     it('keeps the errors between and right after them', () => {
-      const outOfMemory = 'Exception in thread "replayer" java.lang.OutOfMemoryError: Java heap space';
+      const outOfMemory =
+        'Exception in thread "replayer" java.lang.OutOfMemoryError: Java heap space';
       const log = [UP, ...refresh, error('replay failed'), ...refresh, outOfMemory].join('\n');
       expect(logExcerpt(log)).toEqual([error('replay failed'), outOfMemory]);
     });
@@ -160,7 +164,9 @@ describe('the exit of a node', () => {
 
   it.each([
     error('transfer FE type from LEADER to UNKNOWN. exit'),
-    failed('Caused by: com.sleepycat.je.rep.UnknownMasterException: (JE 18.3.16) Could not determine master'),
+    failed(
+      'Caused by: com.sleepycat.je.rep.UnknownMasterException: (JE 18.3.16) Could not determine master',
+    ),
     failed('com.sleepycat.je.rep.RollbackException: (JE 18.3.16) node must be restarted'),
     '2026-12-01T08:05:00Z fe-entrypoint: no FE of the cluster answered within 300 s: 10.0.0.1:8030 is not ready.',
     '2026-12-01T08:05:00Z be-entrypoint: no FE registered this BE within 300 s: no FE was asked yet.',
@@ -170,7 +176,9 @@ describe('the exit of a node', () => {
 
   it('does not count as transient for other errors, even among transient warnings', () => {
     expect(
-      exitMayBeTransient(`${healthyStart('an FE that joins', '4.1')}\n${error('load meta block 12 failed')}`),
+      exitMayBeTransient(
+        `${healthyStart('an FE that joins', '4.1')}\n${error('load meta block 12 failed')}`,
+      ),
     ).toBe(false);
     expect(exitMayBeTransient(healthyStart('an FE that joins', '4.1'))).toBe(false);
     expect(exitMayBeTransient('')).toBe(false);

@@ -25,7 +25,8 @@ const notMade: Readonly<Record<string, string>> = {
   D_JVM: 'the stand-in is no Java program',
   D_THREADS: 'the words are those of a JVM and of a real BE',
   D_OTHER_PROCESSOR: 'the stand-in of an image runs on any processor',
-  D_NO_FORWARDING: 'the SSH servers of sandbox and lab forward; machines.test.ts has one that does not',
+  D_NO_FORWARDING:
+    'the SSH servers of sandbox and lab forward; machines.test.ts has one that does not',
   D_BASTION: 'the SSH servers of sandbox and lab have no bastion; causes.test.ts has the message',
   D_OTHER_CLUSTER: 'strangers.sandbox.test.ts has such a machine',
   D_NOT_STARTED: 'whatever else Docker refuses, it refuses before a deploy has made a container',
@@ -35,7 +36,8 @@ const notMade: Readonly<Record<string, string>> = {
   D_ROLE_CONFLICT: 'the stand-in does not compare the role of its metadata with that of its row',
   D_WRONG_MODE: 'the stand-in knows IP mode only, as this tool does',
   D_TOKEN: 'a token differs where the cluster id does, and that is found first',
-  D_ADDRESS: 'the stand-in listens on the address that it chose only, so that nobody finds it on the other one',
+  D_ADDRESS:
+    'the stand-in listens on the address that it chose only, so that nobody finds it on the other one',
   D_STORAGE_UNWRITABLE: 'the full disk of the lab belongs to a BE that is stopped',
   D_STOPPING: 'a BE says so for a few seconds only',
   D_NO_ROUTE: 'a machine of the lab that is off the network answers nobody',

@@ -16,7 +16,9 @@ const RUNS_WITH_OTHER_PORT = { row: { ...OTHER_PORT, alive: true }, answer: know
 
 /** Returns each different advice once. */
 function adviceIn(world: World, cluster = desired): string[] {
-  const diagnoses = diagnoseCluster(cluster, world, new Map()).filter(({ code }) => code === 'D_FE_PORTS_DIFFER');
+  const diagnoses = diagnoseCluster(cluster, world, new Map()).filter(
+    ({ code }) => code === 'D_FE_PORTS_DIFFER',
+  );
   return [...new Set(diagnoses.map(({ todo }) => todo))];
 }
 
@@ -32,12 +34,16 @@ describe('an FE with another edit_log_port', () => {
       'The other FEs keep their majority: stop 10.0.0.2:9011 by hand, and look again.',
     ]);
     expect(adviceIn(worldWith(FE, { ...STOPPED, row: OTHER_PORT }))).toEqual([
-      expect.stringMatching(/^Stop the FE with the other port, remove its row with .*drop.*, and run .*deploy/),
+      expect.stringMatching(
+        /^Stop the FE with the other port, remove its row with .*drop.*, and run .*deploy/,
+      ),
     ]);
   });
 
   describe('keeps running while another follower is down', () => {
-    const KEEP_IT = ['Keep 10.0.0.3:9011 running for the majority. Repair the other FEs first, and look again.'];
+    const KEEP_IT = [
+      'Keep 10.0.0.3:9011 running for the majority. Repair the other FEs first, and look again.',
+    ];
     const degraded = worldWith(FE, STOPPED);
 
     it('if it is alive', () => {
@@ -45,12 +51,20 @@ describe('an FE with another edit_log_port', () => {
     });
 
     it('if it answers, although the leader calls it dead', () => {
-      expect(adviceIn(worldWith(THIRD, { row: OTHER_PORT, answer: knownValue(true) }, degraded))).toEqual(KEEP_IT);
+      expect(
+        adviceIn(worldWith(THIRD, { row: OTHER_PORT, answer: knownValue(true) }, degraded)),
+      ).toEqual(KEEP_IT);
     });
 
     it('if it has left cluster.yaml', () => {
-      const leaving = JSON.stringify(desired.hosts.slice(2)).replaceAll('"edit_log_port":9010', '"edit_log_port":9011');
-      const world = { ...worldWith(THIRD, RUNS_WITH_OTHER_PORT, degraded), leaving_hosts: JSON.parse(leaving) };
+      const leaving = JSON.stringify(desired.hosts.slice(2)).replaceAll(
+        '"edit_log_port":9010',
+        '"edit_log_port":9011',
+      );
+      const world = {
+        ...worldWith(THIRD, RUNS_WITH_OTHER_PORT, degraded),
+        leaving_hosts: JSON.parse(leaving),
+      };
       expect(adviceIn(world, { ...desired, hosts: desired.hosts.slice(0, 2) })).toEqual(KEEP_IT);
     });
   });
@@ -67,7 +81,9 @@ describe('an FE with another edit_log_port', () => {
     const { frontends } = assessmentFactsOf(readOnlyView(desired, world));
 
     expect(frontends.map(({ address }) => address)).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
-    expect(diagnoseCluster(desired, world, new Map()).map(({ code }) => code)).not.toContain('D_WAITS_TO_BE_ADDED');
+    expect(diagnoseCluster(desired, world, new Map()).map(({ code }) => code)).not.toContain(
+      'D_WAITS_TO_BE_ADDED',
+    );
   });
 
   it('gets its port into cluster.yaml if the majority has that port', () => {
@@ -84,12 +100,18 @@ describe('an FE with another edit_log_port', () => {
   it('only loses its row if it is dead beside a live FE of the same machine', () => {
     const unhealthy = worldWith(FE, { row: { alive: true }, container: { health: 'unhealthy' } });
     expect(adviceIn(withFurtherRow(unhealthy, { alive: false }))).toEqual([
-      expect.stringMatching(/^The FE with the other port is dead: remove its row with `[^`]*drop[^`]*`\.$/),
+      expect.stringMatching(
+        /^The FE with the other port is dead: remove its row with `[^`]*drop[^`]*`\.$/,
+      ),
     ]);
   });
 
   it('is named in the advice for another FE', () => {
-    const world = withFurtherRow(worldWith(FE, STOPPED), { host: '10.0.0.250', role: 'OBSERVER', alive: true });
+    const world = withFurtherRow(worldWith(FE, STOPPED), {
+      host: '10.0.0.250',
+      role: 'OBSERVER',
+      alive: true,
+    });
     expect(adviceIn(world)).toEqual([expect.stringContaining('stop 10.0.0.250:9011 by hand')]);
   });
 });

@@ -13,7 +13,9 @@ function warnings(log: string, change: Sickness['container'] = {}): string[] {
 
 it('a recent exit is named with its time, the line that shows the cause, and the advice', () => {
   expect(warnings('java.lang.OutOfMemoryError: Java heap space')).toEqual([
-    expect.stringMatching(/^10\.0\.0\.2\/starrocks-fe exited.* 2026-12-02 08:00 UTC.*Java heap space.*`fe_heap`/),
+    expect.stringMatching(
+      /^10\.0\.0\.2\/starrocks-fe exited.* 2026-12-02 08:00 UTC.*Java heap space.*`fe_heap`/,
+    ),
   ]);
 });
 

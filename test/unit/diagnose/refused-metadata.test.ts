@@ -6,16 +6,25 @@ import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { converge } from '#deploy/run/converge.ts';
 import { RefusedMetadataDetector } from '#deploy/run/waits/waits.ts';
-import { cluster, deployed, everything, silent, stopped, withContainer } from '../planner/plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  silent,
+  stopped,
+  withContainer,
+} from '../planner/plan/worlds.ts';
 import { ModelFleet } from '../run/model-fleet.ts';
 
 const line = (level: string, text: string) =>
   `2026-12-24 08:00:01.000Z ${level} (replayer|82) [Replay.run():1] ${text}`;
 
-const FAILURE = 'com.starrocks.journal.JournalInconsistentException: failed to load journal type 12110';
+const FAILURE =
+  'com.starrocks.journal.JournalInconsistentException: failed to load journal type 12110';
 const stopsAt = (id: number) =>
   `${line('WARN', `got interrupt exception or inconsistent exception when replay journal ${id}, will exit,`)}\n${FAILURE}`;
-const skips = (id: number) => `${line('ERROR', `!!! DANGER: SKIP JOURNAL, id: ${id}, data: {} !!!`)}\n${FAILURE}`;
+const skips = (id: number) =>
+  `${line('ERROR', `!!! DANGER: SKIP JOURNAL, id: ${id}, data: {} !!!`)}\n${FAILURE}`;
 const BAD_IMAGE = line('WARN', 'load meta block 2 failed');
 const BAD_CHECKSUM = 'LOG_CHECKSUM: Checksum invalid on read, log is likely invalid.';
 
@@ -26,13 +35,21 @@ const withFollowers = (count: number): ClusterJson =>
   );
 
 const exited = (world: World, address: string, restarts: number): World =>
-  withContainer(stopped(world, address, 'starrocks-fe'), address, 'starrocks-fe', { state: 'restarting', restarts });
+  withContainer(stopped(world, address, 'starrocks-fe'), address, 'starrocks-fe', {
+    state: 'restarting',
+    restarts,
+  });
 
 /** The first FEs have exited so often, and no FE leads. */
 function withoutLeader(desired: ClusterJson, count: number, restarts = 5): World {
   const addresses = desired.hosts.map(({ address }) => address);
-  const waiting = addresses.reduce((world, address) => silent(world, `${address}/starrocks-fe`), deployed(desired));
-  const world = addresses.slice(0, count).reduce((before, address) => exited(before, address, restarts), waiting);
+  const waiting = addresses.reduce(
+    (world, address) => silent(world, `${address}/starrocks-fe`),
+    deployed(desired),
+  );
+  const world = addresses
+    .slice(0, count)
+    .reduce((before, address) => exited(before, address, restarts), waiting);
   return { ...world, cluster: unknownWithReason('no FE leads') };
 }
 
@@ -40,26 +57,35 @@ function diagnosesOf(followers: number, logs: readonly string[]) {
   const desired = withFollowers(followers);
   const answers = logs.map((text, index) => {
     const answer = { containers: {}, connectResultsByTarget: {}, machineFacts: {} };
-    return [`10.0.0.${index + 1}`, { ...answer, logs: [{ name: 'starrocks-fe/container.log', text }] }] as const;
+    return [
+      `10.0.0.${index + 1}`,
+      { ...answer, logs: [{ name: 'starrocks-fe/container.log', text }] },
+    ] as const;
   });
   return diagnoseCluster(desired, withoutLeader(desired, logs.length), new Map(answers));
 }
 
 describe('FEs that stop with the same error', () => {
   const ROLL_BACK = [{ edit: 'revert', key: 'starrocks.version' }];
-  const PATCH = [{ edit: 'set', key: 'starrocks.version', value: expect.stringMatching(/^4\.1\./) }, { run: 'deploy' }];
+  const PATCH = [
+    { edit: 'set', key: 'starrocks.version', value: expect.stringMatching(/^4\.1\./) },
+    { run: 'deploy' },
+  ];
   const skip = (value: string) => [
     { edit: 'set', key: 'fe_conf.metadata_journal_skip_bad_journal_ids', value },
     { run: 'deploy' },
   ];
 
-  it.each([1, 3, 5])('have not lost their metadata, and the advice for %i begins with what loses nothing', count => {
-    const found = diagnosesOf(count, Array(count).fill(stopsAt(4711)));
+  it.each([1, 3, 5])(
+    'have not lost their metadata, and the advice for %i begins with what loses nothing',
+    count => {
+      const found = diagnosesOf(count, Array(count).fill(stopsAt(4711)));
 
-    expect(found[0]).toMatchObject({ node: 'cluster', code: 'D_META_UNREADABLE' });
-    expect(found[0]?.ways_out).toEqual([ROLL_BACK, PATCH, skip('4711')]);
-    expect(JSON.stringify(found)).not.toMatch(/lost its metadata|rejoin|restore/);
-  });
+      expect(found[0]).toMatchObject({ node: 'cluster', code: 'D_META_UNREADABLE' });
+      expect(found[0]?.ways_out).toEqual([ROLL_BACK, PATCH, skip('4711')]);
+      expect(JSON.stringify(found)).not.toMatch(/lost its metadata|rejoin|restore/);
+    },
+  );
 
   it('keep skipping the earlier entry if they stop at a second one', () => {
     const [first] = diagnosesOf(3, Array(3).fill(`${skips(4711)}\n${stopsAt(4720)}`));
@@ -73,9 +99,16 @@ describe('FEs that stop with the same error', () => {
     expect(diagnosesOf(1, [log])[0]?.code).toBe('D_META_UNREADABLE');
   });
 
-  it.each([BAD_IMAGE, BAD_CHECKSUM])('are restored only as a last resort if that error is: %s', log => {
-    expect(diagnosesOf(3, Array(3).fill(log))[0]?.ways_out).toMatchObject([ROLL_BACK, PATCH, [{ run: 'restore' }]]);
-  });
+  it.each([BAD_IMAGE, BAD_CHECKSUM])(
+    'are restored only as a last resort if that error is: %s',
+    log => {
+      expect(diagnosesOf(3, Array(3).fill(log))[0]?.ways_out).toMatchObject([
+        ROLL_BACK,
+        PATCH,
+        [{ run: 'restore' }],
+      ]);
+    },
+  );
 
   it('are recovered from the one other FE only as a last resort', () => {
     const [first] = diagnosesOf(3, Array(2).fill(stopsAt(4711)));
@@ -103,20 +136,33 @@ describe('the wait for an FE', () => {
   const exitedOnce = exited(deployed(desired), '10.0.0.3', 1);
 
   it('ends the deploy after one exit with refused metadata, even if the start script then only waits', async () => {
-    const waiting = withContainer(exitedOnce, '10.0.0.3', 'starrocks-fe', { state: 'running', health: 'starting' });
+    const waiting = withContainer(exitedOnce, '10.0.0.3', 'starrocks-fe', {
+      state: 'running',
+      health: 'starting',
+    });
     const fleet = new ModelFleet(desired, waiting);
     fleet.observe = async () => waiting;
-    fleet.logs = async () => `${BAD_IMAGE}\n2026-12-24T08:00:09Z fe-entrypoint: NOT STARTED: a join was cut off`;
-    const options = { approved: null, onProgress: () => undefined, signal: new AbortController().signal };
+    fleet.logs = async () =>
+      `${BAD_IMAGE}\n2026-12-24T08:00:09Z fe-entrypoint: NOT STARTED: a join was cut off`;
+    const options = {
+      approved: null,
+      onProgress: () => undefined,
+      signal: new AbortController().signal,
+    };
 
     const { problems } = await converge(desired, fleet, waiting, everything, options);
 
-    expect(problems).toMatchObject([{ code: 'E_NOT_READY', message: expect.stringContaining('refused its metadata') }]);
+    expect(problems).toMatchObject([
+      { code: 'E_NOT_READY', message: expect.stringContaining('refused its metadata') },
+    ]);
   });
 
-  it.each([stopsAt(4711), 'java.io.IOException: UNKNOWN Operation Type 10032'])('ends after: %s', async log => {
-    expect(await refusingFrontend(exitedOnce, log)).toBe('10.0.0.3');
-  });
+  it.each([stopsAt(4711), 'java.io.IOException: UNKNOWN Operation Type 10032'])(
+    'ends after: %s',
+    async log => {
+      expect(await refusingFrontend(exitedOnce, log)).toBe('10.0.0.3');
+    },
+  );
 
   it.each([
     ['has skipped the entry', skips(4711)],

@@ -2,7 +2,10 @@ import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.t
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { ConnectResult } from '#deploy/planner/conditions/condition.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import type {
+  Container,
+  ObservedMachine,
+} from '#deploy/planner/world/machines/observed-machine.ts';
 import type { BackendRow, FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { ProbeAnswer } from '#deploy/remote/machine/observation/probe.ts';
@@ -53,11 +56,16 @@ export function worldWith(key: string, sickness: Sickness, well = healthy): Worl
     }),
   );
   const rows = rowsOf(well);
-  const frontends = service === 'starrocks-fe' ? rowsWith(rows.frontends, address, sickness) : rows.frontends;
-  const backends = service === 'starrocks-fe' ? rows.backends : rowsWith(rows.backends, address, sickness);
+  const frontends =
+    service === 'starrocks-fe' ? rowsWith(rows.frontends, address, sickness) : rows.frontends;
+  const backends =
+    service === 'starrocks-fe' ? rows.backends : rowsWith(rows.backends, address, sickness);
   return {
     ...world,
-    cluster: silence === undefined ? knownValue({ ...rows, frontends, backends }) : unknownWithReason(silence),
+    cluster:
+      silence === undefined
+        ? knownValue({ ...rows, frontends, backends })
+        : unknownWithReason(silence),
     node_answers: { ...world.node_answers, [key]: sickness.answer ?? knownValue(false) },
   };
 }
@@ -67,7 +75,9 @@ function rowsWith<Row extends { readonly host: string }>(
   address: string,
   { row = {} }: Sickness,
 ): Row[] {
-  return rows.flatMap(one => (one.host !== address ? [one] : row === null ? [] : [{ ...one, alive: false, ...row }]));
+  return rows.flatMap(one =>
+    one.host !== address ? [one] : row === null ? [] : [{ ...one, alive: false, ...row }],
+  );
 }
 
 const ended = { status: 'running', exit_code: 0, oom_killed: false, restarts: 0, error: '' };
@@ -103,7 +113,9 @@ export function answersWith(
 
 /** Diagnoses of that node, best first. */
 export const diagnosed = (key: string, sickness: Sickness): Diagnosis[] =>
-  diagnoseCluster(desired, worldWith(key, sickness), answersWith(key, sickness)).filter(one => one.node === key);
+  diagnoseCluster(desired, worldWith(key, sickness), answersWith(key, sickness)).filter(
+    one => one.node === key,
+  );
 
 /** Code and sign of the most likely cause. */
 export function first(key: string, sickness: Sickness): { code: string; seen: string } {

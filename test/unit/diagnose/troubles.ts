@@ -31,7 +31,11 @@ export interface Trouble {
   readonly sickness?: Sickness;
   readonly world?: (world: World) => World;
   /** The machine answers only if this is true of its entry. Until then, the run gets this error. */
-  readonly reached?: readonly [when: (host: CompiledHost) => boolean, cause: string, words?: string];
+  readonly reached?: readonly [
+    when: (host: CompiledHost) => boolean,
+    cause: string,
+    words?: string,
+  ];
   /** Keys of the sick host before the trouble. */
   readonly had?: Yaml;
   /** A deploy ends with a failure that names the next deed. */
@@ -47,21 +51,33 @@ export interface Trouble {
 }
 
 const CRASHING = { state: 'restarting', health: 'starting', restarts: 9 } as const;
-const crashes = (log: string, more: Sickness = {}): Sickness => ({ container: CRASHING, log, ...more });
-const waits = (log: string, more: Sickness = {}): Sickness => ({ container: { health: 'starting' }, log, ...more });
+const crashes = (log: string, more: Sickness = {}): Sickness => ({
+  container: CRASHING,
+  log,
+  ...more,
+});
+const waits = (log: string, more: Sickness = {}): Sickness => ({
+  container: { health: 'starting' },
+  log,
+  ...more,
+});
 const neverStarted = (error: string): Sickness => ({
   container: { state: 'created' },
   end: { status: 'created', exit_code: 128, error },
 });
 
-export const onMachine = (change: (machine: ObservedMachine) => ObservedMachine) => (world: World) =>
-  withMachine(world, SICK, change);
+export const onMachine =
+  (change: (machine: ObservedMachine) => ObservedMachine) => (world: World) =>
+    withMachine(world, SICK, change);
 
 export const withoutBeImage = (machine: ObservedMachine): ObservedMachine => ({
   ...machine,
   containers: machine.containers.filter(({ service }) => service !== 'starrocks-be'),
   image_ids_by_reference: Object.fromEntries(
-    Object.entries(machine.image_ids_by_reference).map(([name, id]) => [name, name.includes('/be-') ? null : id]),
+    Object.entries(machine.image_ids_by_reference).map(([name, id]) => [
+      name,
+      name.includes('/be-') ? null : id,
+    ]),
   ),
 });
 
@@ -78,10 +94,11 @@ export const withFe =
     fe: { ...machine.fe, ...change, state: { ...machine.fe.state, ...state } },
   });
 
-export const withBe = (data: NonNullable<ObservedMachine['be']['starrocks-be']>) => (machine: ObservedMachine) => ({
-  ...machine,
-  be: { 'starrocks-be': data },
-});
+export const withBe =
+  (data: NonNullable<ObservedMachine['be']['starrocks-be']>) => (machine: ObservedMachine) => ({
+    ...machine,
+    be: { 'starrocks-be': data },
+  });
 
 const [META, STORAGE] = ['/opt/starrocks-ha/data/fe/meta', '/opt/starrocks-ha/data/be/storage'];
 const DISK = { total_bytes: 100e9, access: 'writable' } as const;
@@ -104,16 +121,26 @@ const EMPTIED_BE = withBe({ storage: 'empty', cluster_id: null, joined_cluster_i
 /** The sick BE has tablets, and so have both others. */
 function holdingTablets(world: World): World {
   const complete_backend_ids = rowsOf(world).backends.map(({ id }) => id);
-  return withTablets(withBackends(world, SICK, { tablet_num: 30 }), tabletOn([], { complete_backend_ids }));
+  return withTablets(
+    withBackends(world, SICK, { tablet_num: 30 }),
+    tabletOn([], { complete_backend_ids }),
+  );
 }
 
-const stoppedFes = (world: World): World => stopped(stopped(world, SICK, 'starrocks-fe'), '10.0.0.3', 'starrocks-fe');
+const stoppedFes = (world: World): World =>
+  stopped(stopped(world, SICK, 'starrocks-fe'), '10.0.0.3', 'starrocks-fe');
 
 const LEADER = '10.0.0.1/starrocks-fe';
 const ENTRYPOINT = '2026-01-01T00:00:00Z be-entrypoint:';
 
 /** A trouble that a changed key ends, because the deploy then starts the node with it. */
-const byKey = (code: Trouble['code'], node: string, sickness: Sickness, chooses: Yaml, way = 0): Trouble => ({
+const byKey = (
+  code: Trouble['code'],
+  node: string,
+  sickness: Sickness,
+  chooses: Yaml,
+  way = 0,
+): Trouble => ({
   code,
   what: JSON.stringify(chooses),
   node,
@@ -143,7 +170,10 @@ const bySsh = (
 
 const OLD_HOST_KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`;
 const NO_LIMITS = neverStarted('error setting rlimit type 7: operation not permitted');
-const KILLED = { container: CRASHING, end: { status: 'restarting', exit_code: 137, oom_killed: true } };
+const KILLED = {
+  container: CRASHING,
+  end: { status: 'restarting', exit_code: 137, oom_killed: true },
+};
 const OLD_JVM = crashes("Unrecognized VM option 'UseConcMarkSweepGC'");
 
 export const TROUBLES: readonly Trouble[] = [
@@ -204,7 +234,9 @@ export const TROUBLES: readonly Trouble[] = [
     fe_conf: { qe_max_connection: 2048 },
   }),
   byKey('D_JVM', FE, OLD_JVM, { fe_java_options: '-XX:+UseG1GC' }),
-  byKey('D_JVM', FE, crashes('java.lang.OutOfMemoryError: Java heap space'), { resources: { fe_heap: '12G' } }),
+  byKey('D_JVM', FE, crashes('java.lang.OutOfMemoryError: Java heap space'), {
+    resources: { fe_heap: '12G' },
+  }),
   byKey('D_THREADS', FE, crashes('java.lang.OutOfMemoryError: unable to create native thread'), {
     ulimits: { nproc: 131_072 },
   }),
@@ -260,7 +292,9 @@ export const TROUBLES: readonly Trouble[] = [
     way: 1,
     what: 'tablets that do not load',
     node: BE,
-    sickness: crashes('load tablets encounter failure. stop BE process. path: /opt/starrocks/be/storage'),
+    sickness: crashes(
+      'load tablets encounter failure. stop BE process. path: /opt/starrocks/be/storage',
+    ),
     world: holdingTablets,
     steps: ['rejoin'],
   },
@@ -298,7 +332,12 @@ export const TROUBLES: readonly Trouble[] = [
     node: FE,
     sickness: waits(
       'fe-entrypoint: NOT STARTED: /opt/starrocks/fe/meta is empty, and this machine was part of cluster 77. Is its disk mounted?',
-      { machine: withFe({ metadata: 'empty', cluster_id: null }, { metadata_refused: true, peers: [] }) },
+      {
+        machine: withFe(
+          { metadata: 'empty', cluster_id: null },
+          { metadata_refused: true, peers: [] },
+        ),
+      },
     ),
     steps: ['rejoin'],
   },
@@ -306,9 +345,12 @@ export const TROUBLES: readonly Trouble[] = [
     code: 'D_ROLE_CONFLICT',
     what: 'metadata of an observer',
     node: FE,
-    sickness: crashes('current node role is OBSERVER not match with frontend recorded role FOLLOWER. will exit', {
-      machine: withFe({ role: 'OBSERVER' }),
-    }),
+    sickness: crashes(
+      'current node role is OBSERVER not match with frontend recorded role FOLLOWER. will exit',
+      {
+        machine: withFe({ role: 'OBSERVER' }),
+      },
+    ),
     steps: ['rejoin'],
   },
   {
@@ -379,7 +421,9 @@ export const TROUBLES: readonly Trouble[] = [
     code: 'D_WRONG_HELPER',
     what: 'an edited start script',
     node: FE,
-    sickness: crashes('Do not specify the helper node to FE itself.', { machine: edited('run/bin/fe-entrypoint.sh') }),
+    sickness: crashes('Do not specify the helper node to FE itself.', {
+      machine: edited('run/bin/fe-entrypoint.sh'),
+    }),
     steps: ['start'],
   },
   {
@@ -412,16 +456,38 @@ export const TROUBLES: readonly Trouble[] = [
     { bastion: { host: '10.0.0.8' } },
     { bastion: { host: '10.0.0.9' } },
   ),
-  bySsh('D_LOGIN', [({ ssh }) => ssh.user === 'root', 'E_AUTH'], { user: 'admin' }, { user: 'root' }),
+  bySsh(
+    'D_LOGIN',
+    [({ ssh }) => ssh.user === 'root', 'E_AUTH'],
+    { user: 'admin' },
+    { user: 'root' },
+  ),
   bySsh(
     'D_SSH_REFUSED',
     [({ ssh }) => ssh.port === 2222, 'E_UNREACHABLE', 'ECONNREFUSED'],
     { port: 22 },
     { port: 2222 },
   ),
-  bySsh('D_SUDO', [({ ssh }) => !ssh.sudo, 'E_SUDO'], { user: 'root', sudo: true }, { user: 'root' }),
-  bySsh('D_PERMISSION', [({ ssh }) => ssh.sudo, 'E_PERMISSION'], { user: 'admin' }, { user: 'admin', sudo: true }, 0),
-  bySsh('D_HOST_KEY', [({ ssh }) => ssh.host_key === null, 'E_HOST_KEY_CHANGED'], { host_key: OLD_HOST_KEY }, {}, 0),
+  bySsh(
+    'D_SUDO',
+    [({ ssh }) => !ssh.sudo, 'E_SUDO'],
+    { user: 'root', sudo: true },
+    { user: 'root' },
+  ),
+  bySsh(
+    'D_PERMISSION',
+    [({ ssh }) => ssh.sudo, 'E_PERMISSION'],
+    { user: 'admin' },
+    { user: 'admin', sudo: true },
+    0,
+  ),
+  bySsh(
+    'D_HOST_KEY',
+    [({ ssh }) => ssh.host_key === null, 'E_HOST_KEY_CHANGED'],
+    { host_key: OLD_HOST_KEY },
+    {},
+    0,
+  ),
   {
     code: 'D_UNREACHABLE',
     what: 'a machine that is away',

@@ -3,13 +3,36 @@ import { type Query, type Row, readRunningRelease } from '../../release-tables/r
 import { newlyLiveSettings, type Tables, withRelease } from '../../release-tables/tables.ts';
 
 const series = (name: string) =>
-  ({ name, newestPatch: `${name}.0`, newestPatchDate: '2026-11-27', maintained: true, javaVersion: 17 }) as const;
+  ({
+    name,
+    newestPatch: `${name}.0`,
+    newestPatchDate: '2026-11-27',
+    maintained: true,
+    javaVersion: 17,
+  }) as const;
 
 const TABLES: Tables = {
   'release-series': [series('4.1'), series('4.2')],
-  'fe-defaults': { http_port: '8030', slow_ms: '5000', threads: '*', tmp_dir: '*/temp_dir', spark_dir: '*/spark' },
-  'live-settings': { fe: { '4.1 4.2': ['slow_ms'] }, be: { '4.1 4.2': { flush_ms: '10' } }, be_double: [] },
-  'conf-names': { fe: [], fe_int: [], be_int32: ['flush_ms'], be_numbers: [], be_others: [], session: [] },
+  'fe-defaults': {
+    http_port: '8030',
+    slow_ms: '5000',
+    threads: '*',
+    tmp_dir: '*/temp_dir',
+    spark_dir: '*/spark',
+  },
+  'live-settings': {
+    fe: { '4.1 4.2': ['slow_ms'] },
+    be: { '4.1 4.2': { flush_ms: '10' } },
+    be_double: [],
+  },
+  'conf-names': {
+    fe: [],
+    fe_int: [],
+    be_int32: ['flush_ms'],
+    be_numbers: [],
+    be_others: [],
+    session: [],
+  },
   'variable-types': { truth: [], whole: [] },
   'variable-defaults': { sql_auto_is_null: 'false' },
 };
@@ -50,12 +73,14 @@ function cluster(release: string, replaced: Readonly<Record<string, readonly Row
     ],
     ...replaced,
   };
-  return async statement => Object.entries(answers).find(([start]) => statement.startsWith(start))?.[1] ?? [];
+  return async statement =>
+    Object.entries(answers).find(([start]) => statement.startsWith(start))?.[1] ?? [];
 }
 
 const ANNOUNCED = { date: '2027-03-01', javaVersion: 21 };
 const read = (query: Query) => readRunningRelease(query, '# slow_ms = 1\nhttp_port = 18030\n');
-const add = async (query: Query, tables = TABLES) => withRelease(tables, await read(query), ANNOUNCED);
+const add = async (query: Query, tables = TABLES) =>
+  withRelease(tables, await read(query), ANNOUNCED);
 
 describe('the tables after a new series', () => {
   it('have its row, its settings and its variables, and keep what older series have', async () => {
@@ -104,16 +129,32 @@ describe('the tables after a new series', () => {
 it('a new patch makes no setting live that older patches lack, and those with another default no longer are', async () => {
   const tables = await add(cluster('4.1.10'));
 
-  expect(tables['release-series'].map(({ newestPatch }) => newestPatch)).toEqual(['4.1.10', '4.2.0']);
+  expect(tables['release-series'].map(({ newestPatch }) => newestPatch)).toEqual([
+    '4.1.10',
+    '4.2.0',
+  ]);
   expect(tables['fe-defaults']['slow_ms']).toEqual({ '4.1': null, '4.2': '5000' });
-  expect(tables['live-settings']).toMatchObject({ fe: { '4.2': ['slow_ms'] }, be: { '4.2': { flush_ms: '10' } } });
-  expect(Object.keys({ ...tables['live-settings'].fe, ...tables['live-settings'].be })).toEqual(['4.2']);
+  expect(tables['live-settings']).toMatchObject({
+    fe: { '4.2': ['slow_ms'] },
+    be: { '4.2': { flush_ms: '10' } },
+  });
+  expect(Object.keys({ ...tables['live-settings'].fe, ...tables['live-settings'].be })).toEqual([
+    '4.2',
+  ]);
 });
 
 it.each([
-  ['nodes of two releases', { 'SHOW BACKENDS': [{ Alive: 'true', Version: '4.2.0-1' }] }, 'must run one release'],
+  [
+    'nodes of two releases',
+    { 'SHOW BACKENDS': [{ Alive: 'true', Version: '4.2.0-1' }] },
+    'must run one release',
+  ],
   ['an empty answer', { 'SELECT NAME': [] }, 'has returned no rows'],
-  ['a renamed column', { 'SHOW GLOBAL': [{ Name: 'a', Value: '1' }] }, 'no longer shows the column Variable_name'],
+  [
+    'a renamed column',
+    { 'SHOW GLOBAL': [{ Name: 'a', Value: '1' }] },
+    'no longer shows the column Variable_name',
+  ],
 ])('no table is made from %s', async (_trouble, answers, message) => {
   await expect(read(cluster('4.3.0', answers))).rejects.toThrow(message);
 });

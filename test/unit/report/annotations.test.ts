@@ -12,7 +12,12 @@ const problem = (at: number) => ({
 });
 
 test('problems become error annotations, findings keep their severity, and dangers become warnings', () => {
-  const finding = { node: '10.88.0.13/starrocks-be', expected: 'Alive true', found: 'Alive false', hint: 'Start it.' };
+  const finding = {
+    node: '10.88.0.13/starrocks-be',
+    expected: 'Alive true',
+    found: 'Alive false',
+    hint: 'Start it.',
+  };
   expect(
     runAnnotations(
       report({
@@ -33,18 +38,21 @@ test('problems become error annotations, findings keep their severity, and dange
 });
 
 test('with more than ten annotations, the tenth says how many more there are', () => {
-  const all = runAnnotations(report({ problems: Array.from({ length: 25 }, (_, at) => problem(at)) }));
+  const all = runAnnotations(
+    report({ problems: Array.from({ length: 25 }, (_, at) => problem(at)) }),
+  );
   expect(all).toHaveLength(10);
   expect(all[9]?.message).toBe('… and 16 more; the job summary has them all.');
-  expect(runAnnotations(report({ problems: Array.from({ length: 10 }, (_, at) => problem(at)) }))[9]?.title).toContain(
-    '10.88.0.9',
-  );
+  expect(
+    runAnnotations(report({ problems: Array.from({ length: 10 }, (_, at) => problem(at)) }))[9]
+      ?.title,
+  ).toContain('10.88.0.9');
 });
 
 test("no annotation message exceeds GitHub's length limit", () => {
-  expect(Math.max(...runAnnotations(hostile('x'.repeat(10_000))).map(({ message }) => message.length))).toBeLessThan(
-    4096,
-  );
+  expect(
+    Math.max(...runAnnotations(hostile('x'.repeat(10_000))).map(({ message }) => message.length)),
+  ).toBeLessThan(4096);
 });
 
 test('the JSON report parses back to the same report, even with special characters', () => {

@@ -11,8 +11,12 @@ const live = deployed(declared);
 const before = (): World => {
   if (!live.cluster.known) throw new Error('the model always knows');
   const { value } = live.cluster;
-  const frontends = value.frontends.slice(0, 2).map(row => ({ ...row, raw_columns: { IP: row.host, Alive: 'true' } }));
-  const backends = value.backends.slice(0, 1).map(row => ({ ...row, raw_columns: { IP: row.host, Alive: 'false' } }));
+  const frontends = value.frontends
+    .slice(0, 2)
+    .map(row => ({ ...row, raw_columns: { IP: row.host, Alive: 'true' } }));
+  const backends = value.backends
+    .slice(0, 1)
+    .map(row => ({ ...row, raw_columns: { IP: row.host, Alive: 'false' } }));
   return { ...live, cluster: knownValue({ ...value, frontends, backends }) };
 };
 
@@ -40,7 +44,15 @@ describe('the record of a run', () => {
       plan_digest: 'abc',
       commit: 'f00',
       outcome: 'failed',
-      problems: [{ code: 'E_NOT_READY', host: '10.88.0.11', step: 'wait', message: 'It is not ready.', hint: 'Wait.' }],
+      problems: [
+        {
+          code: 'E_NOT_READY',
+          host: '10.88.0.11',
+          step: 'wait',
+          message: 'It is not ready.',
+          hint: 'Wait.',
+        },
+      ],
     });
     expect(auditRecord(told, 'acme/infra', before())).toEqual({
       format: 1,

@@ -12,8 +12,13 @@ const wrong = (count: number) =>
 
 describe('the GitHub annotations of the cluster.yaml check', () => {
   it('point at the line of each error', () => {
-    const found = checkAnnotations({ diagnostics: wrong(3), differences: [], patch: '' }, 'cluster.yaml');
-    expect(found.map(({ file, startLine, message }) => [file, startLine, /key\d/.exec(message)?.[0]])).toEqual([
+    const found = checkAnnotations(
+      { diagnostics: wrong(3), differences: [], patch: '' },
+      'cluster.yaml',
+    );
+    expect(
+      found.map(({ file, startLine, message }) => [file, startLine, /key\d/.exec(message)?.[0]]),
+    ).toEqual([
       ['cluster.yaml', 4, 'key0'],
       ['cluster.yaml', 5, 'key1'],
       ['cluster.yaml', 6, 'key2'],
@@ -26,7 +31,11 @@ describe('the GitHub annotations of the cluster.yaml check', () => {
     const diagnostics = Array.from({ length: 10 }, () => wrong(3)).flat();
     const found = checkAnnotations({ diagnostics, differences, patch: '' }, 'cluster.yaml');
     expect(found.length).toBe(10);
-    expect(found[0]).toMatchObject({ title: 'E_STALE_GENERATED', file: 'cluster.yaml', startLine: 1 });
+    expect(found[0]).toMatchObject({
+      title: 'E_STALE_GENERATED',
+      file: 'cluster.yaml',
+      startLine: 1,
+    });
     expect(found[9]?.message).toBe('… and 22 more; the job summary has them all.');
   });
 });

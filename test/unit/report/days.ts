@@ -23,7 +23,9 @@ import { side } from '../planner/review/sides.ts';
 /** Machines 10.0.0.11, 10.0.0.12 …: the first three have an FE, and all have a BE. */
 export const analyticsYaml = (machines: number, { version = '4.1.8', more = '' } = {}): string => {
   const hosts = Array.from({ length: machines }, (_, at) => `10.0.0.${11 + at}`);
-  const lines = hosts.map((host, at) => (at < 3 ? `  - ${host}\n` : `  - { address: ${host}, fe: none }\n`));
+  const lines = hosts.map((host, at) =>
+    at < 3 ? `  - ${host}\n` : `  - { address: ${host}, fe: none }\n`,
+  );
   return `cluster: analytics\nstarrocks: { version: ${version} }\nmaster_host: 10.0.0.11\n${more}hosts:\n${lines.join('')}`;
 };
 
@@ -80,7 +82,12 @@ export function withColumns(world: World): World {
 }
 
 /** As a run makes its report, without machines. */
-export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: readonly string[] = []): RunReport {
+export function reportOf(
+  mode: Verb,
+  head: ClusterJson,
+  met: World,
+  silent: readonly string[] = [],
+): RunReport {
   const world = withColumns(met);
   const unreached = new Map(
     silent.map(host => [
@@ -99,11 +106,17 @@ export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: read
   const away = unreachedMachineProblems(unreached, null);
   const observes = kind === 'observe';
   const plan = makePlan(head, world, request);
-  const postponed = observes ? (planUndeployedChanges(head, world, request, away).postponed ?? []) : plan.postponed;
-  const problems = observes ? away : [...away, ...omitSideEffectsOfUnreachableHosts(plan.problems, away)];
+  const postponed = observes
+    ? (planUndeployedChanges(head, world, request, away).postponed ?? [])
+    : plan.postponed;
+  const problems = observes
+    ? away
+    : [...away, ...omitSideEffectsOfUnreachableHosts(plan.problems, away)];
   const steps = plan.waves.flatMap(wave => wave.steps);
   const found = observes ? verifyCluster(head, world, world, new Set()) : [];
-  const diagnoses = found.some(({ severity }) => severity === 'error') ? diagnoseCluster(head, world, new Map()) : [];
+  const diagnoses = found.some(({ severity }) => severity === 'error')
+    ? diagnoseCluster(head, world, new Map())
+    : [];
   const findings = addDiagnosesToFindings(
     demoteExpectedDeviationsToWarnings(found, [...postponed, ...steps]),
     diagnoses,
@@ -139,12 +152,17 @@ export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: read
 export const unasked = (world: World, addresses: readonly string[]): World => ({
   ...world,
   node_answers: Object.fromEntries(
-    Object.entries(world.node_answers).filter(([node]) => !addresses.some(address => node.startsWith(`${address}/`))),
+    Object.entries(world.node_answers).filter(
+      ([node]) => !addresses.some(address => node.startsWith(`${address}/`)),
+    ),
   ),
 });
 
 const withoutNodes = (world: World, address: string, answer: World['hosts'][string]): World => {
-  const down = ['starrocks-fe', 'starrocks-be'].reduce((at, service) => stopped(at, address, service), world);
+  const down = ['starrocks-fe', 'starrocks-be'].reduce(
+    (at, service) => stopped(at, address, service),
+    world,
+  );
   return { ...down, hosts: { ...down.hosts, [address]: answer } };
 };
 
@@ -172,10 +190,17 @@ export function days(machines: number): Readonly<Record<string, RunReport>> {
     'first deploy': reportOf('deploy', from.json, simulateClusterAtBaseCommit(null, from.json)),
     'one key changed': reportOf('deploy', after.json, conf),
     'an upgrade': reportOf('deploy', next, simulateClusterAtBaseCommit(from.json, next)),
-    'a machine out': reportOf('deploy', fewer.json, simulateClusterAtBaseCommit(more.json, fewer.json)),
-    'a dead machine': reportOf('status', same, withoutNodes(running, VICTIM, unknownWithReason('EHOSTUNREACH')), [
-      VICTIM,
-    ]),
+    'a machine out': reportOf(
+      'deploy',
+      fewer.json,
+      simulateClusterAtBaseCommit(more.json, fewer.json),
+    ),
+    'a dead machine': reportOf(
+      'status',
+      same,
+      withoutNodes(running, VICTIM, unknownWithReason('EHOSTUNREACH')),
+      [VICTIM],
+    ),
     'Docker stopped on one machine': reportOf(
       'status',
       same,

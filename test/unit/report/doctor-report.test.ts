@@ -9,16 +9,33 @@ const onAll = (
   seen: (host: string) => string,
   more: Partial<DoctorCheck> = {},
 ): DoctorCheck[] =>
-  machines.map(host => ({ host, check, level, seen: seen(host), fix: lineFix('a command'), ...more }));
+  machines.map(host => ({
+    host,
+    check,
+    level,
+    seen: seen(host),
+    fix: lineFix('a command'),
+    ...more,
+  }));
 
 const changes = [{ kind: 'setting', name: 'vm.swappiness', value: '0' }] as const;
 const all: DoctorCheck[] = [
   ...onAll('a setting', 'warn', host => `vm.swappiness is 60 on ${host}, not 0.`, { changes }),
   ...Array.from({ length: 12 }, (_, at) =>
-    onAll(`check ${at}`, 'warn', host => `Number ${at} of ${host} is ${'not as it should be and '.repeat(9)}more.`),
+    onAll(
+      `check ${at}`,
+      'warn',
+      host => `Number ${at} of ${host} is ${'not as it should be and '.repeat(9)}more.`,
+    ),
   ).flat(),
   ...onAll('root', 'fail', host => `ada is not root on ${host}.`),
-  { host: 'here', check: 'host keys', level: 'fail', seen: 'unknown for all', fix: lineFix('npm run trust') },
+  {
+    host: 'here',
+    check: 'host keys',
+    level: 'fail',
+    seen: 'unknown for all',
+    fix: lineFix('npm run trust'),
+  },
   ...onAll('well', 'ok', () => 'ok'),
 ];
 
@@ -38,7 +55,9 @@ it('the doctor report of thirty machines with many warnings fits on one screen a
   expect(lines.join(' ')).not.toContain('swappiness');
   expect(lines.slice(-2)).toEqual([
     'npm run doctor -- --fix',
-    expect.stringMatching(/^Not shown: \d+ more messages\. --details shows all \d+ checks, with commands\.$/),
+    expect.stringMatching(
+      /^Not shown: \d+ more messages\. --details shows all \d+ checks, with commands\.$/,
+    ),
   ]);
 });
 

@@ -19,7 +19,11 @@ beforeEach(async () => {
 
 afterEach(() => api.stop());
 
-const finding = (kind: Deviation['kind'], severity: Deviation['severity'], host = '10.0.0.1'): Deviation => ({
+const finding = (
+  kind: Deviation['kind'],
+  severity: Deviation['severity'],
+  host = '10.0.0.1',
+): Deviation => ({
   kind,
   severity,
   node: `${host}/starrocks-be`,
@@ -40,7 +44,8 @@ const check = (found: RunReport, client = github) =>
   syncIssue(
     client,
     driftIssueHtmlMarker(found.cluster),
-    before => driftIssueWithAlert(found, before, ['olga', 'renovate[bot]', 'omar'], '2026-01-01T00:00:00Z'),
+    before =>
+      driftIssueWithAlert(found, before, ['olga', 'renovate[bot]', 'omar'], '2026-01-01T00:00:00Z'),
     'over',
   );
 
@@ -57,7 +62,13 @@ async function commentsAfter(...checks: RunReport[]): Promise<number[]> {
 describe('the comment on the drift issue', () => {
   it('mentions the operators once for each new failure, and again if one returns', async () => {
     expect(
-      await commentsAfter(seeing(dead), seeing(dead), seeing(dead, full), seeing(full), seeing(dead, full)),
+      await commentsAfter(
+        seeing(dead),
+        seeing(dead),
+        seeing(dead, full),
+        seeing(full),
+        seeing(dead, full),
+      ),
     ).toEqual([1, 1, 2, 2, 3]);
     expect(api.comments[1]?.body).toMatch(
       /1 new failure\.\*\* @olga @omar\n\n- 10\.0\.0\.1\/starrocks-be: disk-full[^\n]*\n\n/,
@@ -80,9 +91,9 @@ describe('the comment on the drift issue', () => {
   });
 
   it('is not repeated after a check that could not read the failing fact', async () => {
-    expect(await commentsAfter(seeing(full), seeing(finding('health-unread', 'warning')), seeing(full))).toEqual([
-      1, 1, 1,
-    ]);
+    expect(
+      await commentsAfter(seeing(full), seeing(finding('health-unread', 'warning')), seeing(full)),
+    ).toEqual([1, 1, 1]);
   });
 
   it('tells of a check that failed, which leaves the list of differences alone', async () => {
@@ -124,7 +135,7 @@ it('an upgrade that awaits its deploy is no failure, but a dead node beside it i
     started: null,
     ended: null,
   } as const;
-  expect(driftFailures({ ...seeing(finding('wrong-version', 'error'), dead), steps: [step] })).toMatchObject([
-    { stableId: 'dead' },
-  ]);
+  expect(
+    driftFailures({ ...seeing(finding('wrong-version', 'error'), dead), steps: [step] }),
+  ).toMatchObject([{ stableId: 'dead' }]);
 });

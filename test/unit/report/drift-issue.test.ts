@@ -23,7 +23,12 @@ describe('the GitHub issue that reports drift', () => {
 
   describe('for a cluster that matches cluster.yaml', () => {
     const now = '2026-01-01T00:00:00.000Z';
-    const finding = { severity: 'warning', node: '10.0.0.1/starrocks-fe', expected: 'room', hint: 'Act.' } as const;
+    const finding = {
+      severity: 'warning',
+      node: '10.0.0.1/starrocks-fe',
+      expected: 'room',
+      hint: 'Act.',
+    } as const;
     const scarce = {
       ...finding,
       kind: 'heap',
@@ -60,8 +65,14 @@ describe('the GitHub issue that reports drift', () => {
 
   it('keeps the date each difference was first seen, marks new ones, and strikes out resolved ones', () => {
     const first = driftIssue(drifted('10.0.0.1', '10.0.0.2'), null, '2026-01-01T00:00:00.000Z');
-    const second = driftIssue(drifted('10.0.0.2', '10.0.0.3'), first?.body ?? '', '2026-01-02T00:00:00.000Z');
-    const rows = second?.body.split('\n').filter(line => line.startsWith('| ') && line.includes('a deploy would'));
+    const second = driftIssue(
+      drifted('10.0.0.2', '10.0.0.3'),
+      first?.body ?? '',
+      '2026-01-02T00:00:00.000Z',
+    );
+    const rows = second?.body
+      .split('\n')
+      .filter(line => line.startsWith('| ') && line.includes('a deploy would'));
     expect(rows).toEqual([
       '| 10.0.0.2 | a deploy would start starrocks-be on 10.0.0.2: its container has exited | 2026-01-01 00:00 |',
       '| 🆕 10.0.0.3 | a deploy would start starrocks-be on 10.0.0.3: its container has exited | 2026-01-02 00:00 |',
@@ -70,7 +81,8 @@ describe('the GitHub issue that reports drift', () => {
   });
 
   it('proposes a deploy only where a deploy would do something', () => {
-    const body = (one: Parameters<typeof driftIssue>[0]) => driftIssue(one, null, '2026-01-01T00:00:00.000Z')?.body;
+    const body = (one: Parameters<typeof driftIssue>[0]) =>
+      driftIssue(one, null, '2026-01-01T00:00:00.000Z')?.body;
     expect(body(drifted('10.0.0.1'))).toContain('with verb `deploy`');
     const away = {
       code: 'E_UNREACHABLE' as const,
@@ -79,7 +91,9 @@ describe('the GitHub issue that reports drift', () => {
       message: 'no route to host',
       hint: 'Start it.',
     };
-    const alone = body(report({ mode: 'drift', outcome: 'differs', steps: [], hosts: [], problems: [away] }));
+    const alone = body(
+      report({ mode: 'drift', outcome: 'differs', steps: [], hosts: [], problems: [away] }),
+    );
     expect(alone).toContain('A deploy alone fixes none of this.');
     expect(alone).not.toContain('verb `deploy`');
   });
@@ -93,7 +107,13 @@ describe('the GitHub issue that reports drift', () => {
       found: 'Alive false',
       hint: 'End the maintenance.',
     };
-    const alone = report({ mode: 'drift', outcome: 'converged', steps: [], hosts: [], findings: [resting] });
+    const alone = report({
+      mode: 'drift',
+      outcome: 'converged',
+      steps: [],
+      hosts: [],
+      findings: [resting],
+    });
     expect(driftIssue(alone, null, '2026-01-01T00:00:00.000Z')).toBeNull();
     const both = { ...drifted('10.0.0.1'), findings: [resting] };
     expect(driftIssue(both, null, '2026-01-01T00:00:00.000Z')?.body).not.toContain('10.0.0.9');
@@ -118,7 +138,8 @@ describe('the GitHub issue that reports drift', () => {
         ],
       });
     const first = driftIssue(drains(120), null, '2026-01-01T00:00:00.000Z');
-    const second = driftIssue(drains(12), first?.body ?? '', '2026-01-02T00:00:00.000Z')?.body ?? '';
+    const second =
+      driftIssue(drains(12), first?.body ?? '', '2026-01-02T00:00:00.000Z')?.body ?? '';
     expect(second).toContain(
       '| 10.0.0.8:9050 | draining: expected no tablet, found 12 tablets left. Wait. | 2026-01-01 00:00 |',
     );
@@ -127,13 +148,17 @@ describe('the GitHub issue that reports drift', () => {
 
   it("tracks 600 differences within GitHub's size limit, and still marks the new and the resolved one", () => {
     const many = (from: number) =>
-      drifted(...Array.from({ length: 600 }, (_, at) => `10.0.${(from + at) >> 8}.${(from + at) & 255}`));
+      drifted(
+        ...Array.from({ length: 600 }, (_, at) => `10.0.${(from + at) >> 8}.${(from + at) & 255}`),
+      );
     const first = driftIssue(many(0), null, '2026-01-01T00:00:00.000Z')?.body ?? '';
     const second = driftIssue(many(1), first, '2026-01-02T00:00:00.000Z')?.body ?? '';
     expect(Math.max(first.length, second.length)).toBeLessThanOrEqual(65_536);
     expect(second.match(/~~/g)?.length).toBe(2);
     expect(second).toContain('~~10.0.0.0 a deploy would start starrocks-be on 10.0.0.0~~');
-    const shown = second.split('\n').filter(line => line.startsWith('| ') && line.includes('a deploy would'));
+    const shown = second
+      .split('\n')
+      .filter(line => line.startsWith('| ') && line.includes('a deploy would'));
     expect(shown.length).toBeLessThan(4);
     expect(shown[0]).toMatch(
       /^\| 10\.0\.0\.1&#8288;–&#8288;255, .+ \| a deploy would start starrocks-be: .+ 2026-01-01/,
@@ -142,16 +167,21 @@ describe('the GitHub issue that reports drift', () => {
   });
 
   it('lists a difference as new, without failing, when the state stored in the issue is corrupt', () => {
-    const spoilt = (driftIssue(drifted('10.0.0.1'), null, '2026-01-01T00:00:00.000Z')?.body ?? '').replace(
-      /seen [^ ]+/,
-      `seen ${Buffer.from('nonsense').toString('base64')}`,
+    const spoilt = (
+      driftIssue(drifted('10.0.0.1'), null, '2026-01-01T00:00:00.000Z')?.body ?? ''
+    ).replace(/seen [^ ]+/, `seen ${Buffer.from('nonsense').toString('base64')}`);
+    expect(driftIssue(drifted('10.0.0.1'), spoilt, '2026-01-02T00:00:00.000Z')?.body).toContain(
+      '🆕 10.0.0.1',
     );
-    expect(driftIssue(drifted('10.0.0.1'), spoilt, '2026-01-02T00:00:00.000Z')?.body).toContain('🆕 10.0.0.1');
   });
 
   it('links to the workflow run that checked for drift', () => {
     const run = 'https://github.com/acme/infra/actions/runs/42';
-    const body = driftIssue({ ...drifted('10.0.0.1'), run }, null, '2026-01-01T00:00:00.000Z')?.body;
+    const body = driftIssue(
+      { ...drifted('10.0.0.1'), run },
+      null,
+      '2026-01-01T00:00:00.000Z',
+    )?.body;
     expect(body).toContain(`, run [42](${run}).</sub>`);
   });
 
@@ -162,9 +192,16 @@ describe('the GitHub issue that reports drift', () => {
         steps: [],
         findings: [],
         hosts: [{ address: '10.0.0.9', outcome: 'failed', why: 'the first of them', services: [] }],
-        problems: codes.map((code, at) => ({ code, host: '10.0.0.9', step: null, message: `No. ${at}`, hint: '' })),
+        problems: codes.map((code, at) => ({
+          code,
+          host: '10.0.0.9',
+          step: null,
+          message: `No. ${at}`,
+          hint: '',
+        })),
       });
-    const first = driftIssue(of('E_UNDECLARED', 'E_UNDECLARED'), null, '2026-01-01T00:00:00.000Z')?.body ?? '';
+    const first =
+      driftIssue(of('E_UNDECLARED', 'E_UNDECLARED'), null, '2026-01-01T00:00:00.000Z')?.body ?? '';
     expect(first.match(/^\| 10\.0\.0\.9 \| .* \|/gm)).toEqual([
       '| 10.0.0.9 | No. 0 | 2026-01-01 00:00 |',
       '| 10.0.0.9 | No. 1 | 2026-01-01 00:00 |',

@@ -4,7 +4,10 @@ import { stringify } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { DeployError } from '#deploy/base/error.ts';
-import { type NodeStatement, nodeStatementText } from '#deploy/remote/starrocks/nodes/node-statements.ts';
+import {
+  type NodeStatement,
+  nodeStatementText,
+} from '#deploy/remote/starrocks/nodes/node-statements.ts';
 import { auditRecord, auditRecordText } from '#deploy/report/audit-record.ts';
 import { checkAnnotations, checkSummary } from '#deploy/report/check-summary.ts';
 import { problemText } from '#deploy/report/note-renderers.ts';
@@ -24,7 +27,14 @@ const CONTROL = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u2028-\u202e\u2066-\u2
 const found = (text: string) => ({
   diagnostics: [
     {
-      ...({ code: 'E_ADDRESS', severity: 'error', line: 3, column: 1, endLine: 3, endColumn: 2 } as const),
+      ...({
+        code: 'E_ADDRESS',
+        severity: 'error',
+        line: 3,
+        column: 1,
+        endLine: 3,
+        endColumn: 2,
+      } as const),
       file: 'cluster.yaml',
       message: text,
       hint: text,
@@ -47,8 +57,16 @@ const event = (text: string) => ({ host: text, service: text, activity: text, st
 const plain: Readonly<Record<string, (text: string) => string>> = {
   'the terminal': text => renderRunAsPlainText(hostile(text), 'never'),
   'a problem': text =>
-    problemText({ code: 'E_SQL_REFUSED', host: text, step: text, message: text, hint: text, detail: [text] }),
-  'the progress in a log': text => written(write => createLogProgressView({ write }).show(event(text))),
+    problemText({
+      code: 'E_SQL_REFUSED',
+      host: text,
+      step: text,
+      message: text,
+      hint: text,
+      detail: [text],
+    }),
+  'the progress in a log': text =>
+    written(write => createLogProgressView({ write }).show(event(text))),
   'the live progress': text =>
     written(write => {
       const size = () => ({ columns: 100, rows: 20 });
@@ -68,10 +86,14 @@ describe.each(Object.entries(plain))('untrusted text in %s', (_name, render) => 
 });
 
 /** As main.ts tells them, and as the runner reads them: one line each, the text behind the second `::`. */
-function told(all: readonly Annotation[]): { level: string; properties: string[]; message: string }[] {
+function told(
+  all: readonly Annotation[],
+): { level: string; properties: string[]; message: string }[] {
   const out: string[] = [];
   const say = { error, warning, notice };
-  const stdout = vi.spyOn(process.stdout, 'write').mockImplementation(text => out.push(String(text)) > 0);
+  const stdout = vi
+    .spyOn(process.stdout, 'write')
+    .mockImplementation(text => out.push(String(text)) > 0);
   try {
     for (const { level, message, ...properties } of all) say[level](message, properties);
   } finally {
@@ -82,8 +104,13 @@ function told(all: readonly Annotation[]): { level: string; properties: string[]
     .split('\n')
     .filter(line => line !== '')
     .map(line => {
-      const [, level = '?', properties = '', message = ''] = /^::(\w+) (.*?)::(.*)$/.exec(line) ?? [];
-      return { level, properties: properties.split(',').map(one => one.split('=')[0] ?? ''), message };
+      const [, level = '?', properties = '', message = ''] =
+        /^::(\w+) (.*?)::(.*)$/.exec(line) ?? [];
+      return {
+        level,
+        properties: properties.split(',').map(one => one.split('=')[0] ?? ''),
+        message,
+      };
     });
 }
 
@@ -122,9 +149,11 @@ describe('untrusted text in a GitHub annotation', () => {
 
 describe('untrusted text in the job summary of the cluster.yaml check', () => {
   const outside = (text: string) => {
-    const [before = '', ...rest] = checkSummary({ ...found(text), patch: '', diagnostics: [] }, text, text).split(
-      '<details>',
-    );
+    const [before = '', ...rest] = checkSummary(
+      { ...found(text), patch: '', diagnostics: [] },
+      text,
+      text,
+    ).split('<details>');
     return { before, folds: rest.length };
   };
 
@@ -186,9 +215,12 @@ describe('untrusted text in cluster.yaml', () => {
   };
   const places: Readonly<Record<string, (text: string) => Change>> = {
     'the name of the cluster': text => cluster => Object.assign(cluster, { cluster: text }),
-    'an address': text => cluster => Object.assign(cluster, { hosts: ['10.0.0.1', '10.0.0.2', text] }),
+    'an address': text => cluster =>
+      Object.assign(cluster, { hosts: ['10.0.0.1', '10.0.0.2', text] }),
     'a label': text => cluster =>
-      Object.assign(cluster, { hosts: ['10.0.0.1', '10.0.0.2', { address: '10.0.0.3', labels: { location: text } }] }),
+      Object.assign(cluster, {
+        hosts: ['10.0.0.1', '10.0.0.2', { address: '10.0.0.3', labels: { location: text } }],
+      }),
     'a version': text => cluster => Object.assign(cluster, { starrocks: { version: text } }),
     'an image': text => cluster => Object.assign(cluster, { images: { be: text } }),
     'the folder on the machines': text => cluster => Object.assign(cluster, { deploy_dir: text }),
@@ -201,14 +233,20 @@ describe('untrusted text in cluster.yaml', () => {
         const { files: made, diagnostics, text: written } = compiled(put(text));
         expect(made).toBeNull();
         expect(renderForTerminal(diagnostics, written, 'never')).not.toMatch(CONTROL);
-        const commands = told(checkAnnotations({ diagnostics, differences: [], patch: '' }, 'cluster.yaml'));
-        expect(commands.map(({ level }) => level)).toEqual(diagnostics.map(({ severity }) => severity));
+        const commands = told(
+          checkAnnotations({ diagnostics, differences: [], patch: '' }, 'cluster.yaml'),
+        );
+        expect(commands.map(({ level }) => level)).toEqual(
+          diagnostics.map(({ severity }) => severity),
+        );
       },
     );
   });
 
   const lower = (value: string) => (cluster: Record<string, unknown>) =>
-    Object.assign(cluster, { defaults: { be_conf: { load_process_max_memory_limit_percent: value } } });
+    Object.assign(cluster, {
+      defaults: { be_conf: { load_process_max_memory_limit_percent: value } },
+    });
   /** What a shell reads may hold no text of others at all: start_be.sh evaluates such lines. */
   const upper = (value: string) => (cluster: Record<string, unknown>) =>
     Object.assign(cluster, { defaults: { be_conf: { JAVA_OPTS: value } } });
@@ -228,7 +266,9 @@ describe('untrusted text in cluster.yaml', () => {
   });
 
   it.each(texts)('as the Kafka host is one line of app.env, or refused: %s', (_text, text) => {
-    const env = files(cluster => Object.assign(cluster, { kafka_host: text }))?.get('hosts/10.0.0.2/app.env');
+    const env = files(cluster => Object.assign(cluster, { kafka_host: text }))?.get(
+      'hosts/10.0.0.2/app.env',
+    );
     if (env === undefined) return expect(text).not.toMatch(/^\w+$/);
     expect(text).toMatch(/^\w+$/);
     expect(env.split('\n')).toContain(`KAFKA_HOST=${text}`);

@@ -1,7 +1,11 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { indexOfAddress } from '#deploy/report/addresses.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
-import { confirmationQuestion, renderRunSummaryScreen, withoutWarningsOfPlan } from '#deploy/report/run-screen.ts';
+import {
+  confirmationQuestion,
+  renderRunSummaryScreen,
+  withoutWarningsOfPlan,
+} from '#deploy/report/run-screen.ts';
 import { textWidth, wrapText } from '#deploy/report/terminal-text.ts';
 import { EVERYDAY_SITUATIONS, type Exchange, type Situation } from './everyday.ts';
 
@@ -24,7 +28,8 @@ const resultScreen = ({ plan, result }: Exchange): string =>
 const terminal = (exchange: Exchange): string =>
   `$ ${exchange.typed}\n${planScreen(exchange)}${resultScreen(exchange)}`;
 
-const piped = ({ result }: Exchange): string => `${result.progress}${renderRunAsPlainText(result.report, 'never')}`;
+const piped = ({ result }: Exchange): string =>
+  `${result.progress}${renderRunAsPlainText(result.report, 'never')}`;
 
 const warningCount = (screen: string): number => screen.match(/^! /gm)?.length ?? 0;
 
@@ -38,7 +43,8 @@ const sentencesOf = (text: string): string[] =>
     .map(sentence => sentence.replace(/^[!✗·] /, '').trim())
     .filter(sentence => sentence.split(' ').length >= 6);
 
-const repeated = (all: readonly string[]): string[] => all.filter((one, at) => all.indexOf(one) !== at);
+const repeated = (all: readonly string[]): string[] =>
+  all.filter((one, at) => all.indexOf(one) !== at);
 
 const namesAddressTwice = (line: string): boolean =>
   (line.match(/10\.0\.0\.\d+/g) ?? []).some(
@@ -47,7 +53,8 @@ const namesAddressTwice = (line: string): boolean =>
 
 it('the screens of everyday situations read as the snapshot has them', async () => {
   const page = EVERYDAY_SITUATIONS.map(
-    situation => `${`── ${situation.title} `.padEnd(80, '─')}\n\n${exchangesOf(situation).map(terminal).join('\n')}`,
+    situation =>
+      `${`── ${situation.title} `.padEnd(80, '─')}\n\n${exchangesOf(situation).map(terminal).join('\n')}`,
   );
   await expect(page.join('\n')).toMatchFileSnapshot('__snapshots__/everyday-screens.txt');
 });
@@ -69,21 +76,25 @@ describe.each(EVERYDAY_SITUATIONS)('$title', situation => {
   });
 
   it('shows no internal name and no Java exception', () => {
-    const internal = /(: |, |\d |\. )(found|wake|conclude|reopen|note|track|hold|readmit|remember)(,|$)|java\./m;
+    const internal =
+      /(: |, |\d |\. )(found|wake|conclude|reopen|note|track|hold|readmit|remember)(,|$)|java\./m;
     for (const exchange of exchangesOf(situation))
       for (const text of [terminal(exchange), piped(exchange)]) expect(text).not.toMatch(internal);
   });
 });
 
-describe.each(EVERYDAY_SITUATIONS.filter(({ isRoutineChange }) => isRoutineChange))('$title', situation => {
-  it('has at most two warnings before the question, and none after the run', () => {
-    const change = exchangesOf(situation).at(-1);
-    if (change?.plan == null) throw new Error('Nobody was asked.');
-    expect(warningCount(planScreen(change))).toBeLessThanOrEqual(2);
-    expect(change.result.report.outcome).toBe('changed');
-    expect(warningCount(resultScreen(change))).toBe(0);
-  });
-});
+describe.each(EVERYDAY_SITUATIONS.filter(({ isRoutineChange }) => isRoutineChange))(
+  '$title',
+  situation => {
+    it('has at most two warnings before the question, and none after the run', () => {
+      const change = exchangesOf(situation).at(-1);
+      if (change?.plan == null) throw new Error('Nobody was asked.');
+      expect(warningCount(planScreen(change))).toBeLessThanOrEqual(2);
+      expect(change.result.report.outcome).toBe('changed');
+      expect(warningCount(resultScreen(change))).toBe(0);
+    });
+  },
+);
 
 it.each(['A machine in maintenance', 'A new BE', 'A machine leaves'])(
   'status reports no fault for a state that cluster.yaml asks for: %s',

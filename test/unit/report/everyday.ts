@@ -36,16 +36,22 @@ const status = async (cluster: ModelledCluster): Promise<Exchange> => ({
   result: await cluster.run('status'),
 });
 
-async function confirmed(cluster: ModelledCluster, mode: Verb, hosts: readonly string[] = []): Promise<Exchange> {
+async function confirmed(
+  cluster: ModelledCluster,
+  mode: Verb,
+  hosts: readonly string[] = [],
+): Promise<Exchange> {
   const typed = hosts.length === 0 ? mode : `${mode} --hosts ${hosts.join(',')}`;
   const plan = await cluster.run(mode, { hosts, dryRun: true });
   if (isPlanRefused(plan.report)) return { typed, plan: null, result: plan };
   return { typed, plan: plan.report, result: await cluster.run(mode, { hosts }) };
 }
 
-const withPassword = (yaml: string): string => yaml.replace(/version: [\d.]+/, '$&, password: true');
+const withPassword = (yaml: string): string =>
+  yaml.replace(/version: [\d.]+/, '$&, password: true');
 
-const yaml = (...given: Parameters<typeof analyticsYaml>): string => withPassword(analyticsYaml(...given));
+const yaml = (...given: Parameters<typeof analyticsYaml>): string =>
+  withPassword(analyticsYaml(...given));
 
 const routine = (title: string, before: string, after: string): Situation => ({
   title,
@@ -56,12 +62,16 @@ const routine = (title: string, before: string, after: string): Situation => ({
 const withDefault = (line: string): string => yaml(3, { more: `defaults: { ${line} }\n` });
 
 function withThirdMachineOff(): ModelledCluster {
-  const cluster = new ModelledCluster(yaml(3).replace(`- ${THIRD}`, `- { address: ${THIRD}, maintenance: true }`));
+  const cluster = new ModelledCluster(
+    yaml(3).replace(`- ${THIRD}`, `- { address: ${THIRD}, maintenance: true }`),
+  );
   const off = ['starrocks-fe', 'starrocks-be'].reduce(
     (at, service) => stopped(at, THIRD, service),
     new ModelledCluster(yaml(3)).world,
   );
-  const refused = withBackends(off, THIRD, { err_msg: 'java.net.ConnectException: Connection refused' });
+  const refused = withBackends(off, THIRD, {
+    err_msg: 'java.net.ConnectException: Connection refused',
+  });
   cluster.world = unasked({ ...refused, hosts: cluster.world.hosts }, [THIRD]);
   return cluster;
 }
@@ -73,7 +83,10 @@ function warehouse(): (command: Command) => Promise<RunOutput> {
   const program = new Program(starrocks, new Ledger(starrocks), { keep: 14, scratch_tables: [] });
   return async command => {
     const wire = new Wire(starrocks, undefined, () => undefined);
-    return { report: await starrocks.clock.rule(() => program.report(command, '', wire)), progress: '' };
+    return {
+      report: await starrocks.clock.rule(() => program.report(command, '', wire)),
+      progress: '',
+    };
   };
 }
 
@@ -89,8 +102,16 @@ export const EVERYDAY_SITUATIONS: readonly Situation[] = [
     },
   },
   routine('A patch upgrade', yaml(3, { version: '4.1.7' }), yaml(3)),
-  routine('A setting that FEs take while they run', yaml(3), withDefault('fe_conf: { qe_slow_log_ms: 3000 }')),
-  routine('A setting that restarts the BEs', yaml(3), withDefault('be_conf: { max_compaction_concurrency: 4 }')),
+  routine(
+    'A setting that FEs take while they run',
+    yaml(3),
+    withDefault('fe_conf: { qe_slow_log_ms: 3000 }'),
+  ),
+  routine(
+    'A setting that restarts the BEs',
+    yaml(3),
+    withDefault('be_conf: { max_compaction_concurrency: 4 }'),
+  ),
   {
     title: 'A new BE',
     isRoutineChange: true,
@@ -110,7 +131,9 @@ export const EVERYDAY_SITUATIONS: readonly Situation[] = [
   {
     title: 'All machines reboot',
     isRoutineChange: true,
-    play: async () => [await confirmed(new ModelledCluster(withDefault('ssh: { sudo: true }')), 'reboot')],
+    play: async () => [
+      await confirmed(new ModelledCluster(withDefault('ssh: { sudo: true }')), 'reboot'),
+    ],
   },
   {
     title: 'A refusal',
@@ -118,7 +141,9 @@ export const EVERYDAY_SITUATIONS: readonly Situation[] = [
   },
   {
     title: 'A backup',
-    play: async () => [{ typed: 'backup', plan: null, result: await warehouse()({ kind: 'backup' }) }],
+    play: async () => [
+      { typed: 'backup', plan: null, result: await warehouse()({ kind: 'backup' }) },
+    ],
   },
   {
     title: 'A restore',
@@ -129,7 +154,10 @@ export const EVERYDAY_SITUATIONS: readonly Situation[] = [
         const { report: plan } = await run({ kind, what: 'shop.orders', dryRun: true });
         return { typed, plan, result: await run({ kind, what: 'shop.orders' }) };
       };
-      return [await asked('restore', 'restore shop.orders'), await asked('swap', 'restore shop.orders --swap')];
+      return [
+        await asked('restore', 'restore shop.orders'),
+        await asked('swap', 'restore shop.orders --swap'),
+      ];
     },
   },
 ];

@@ -12,7 +12,11 @@ const crashing = { container: { state: 'restarting', health: 'starting', restart
 /** The screen of a deploy that has waited in vain for a BE with this log. */
 async function failedDeploy(log: string): Promise<string> {
   const v = readOnlyView(desired, worldWith(BE, crashing));
-  const wait = { reason: `the leader shows ${BE} alive`, hosts_to_observe: ['10.0.0.2'], limit_seconds: 0 };
+  const wait = {
+    reason: `the leader shows ${BE} alive`,
+    hosts_to_observe: ['10.0.0.2'],
+    limit_seconds: 0,
+  };
   const over = timeoutProblem(v, {
     kind: 'wait',
     service: 'starrocks-be',
@@ -51,7 +55,9 @@ it('the screen of a failed start skips the log lines before the first error, so 
 
 it('the screen of a failed start shows the end of the log if the log contains no error', async () => {
   const log = Array.from({ length: 20 }, (_, at) => `step ${at + 1}`).join('\n');
-  expect(await failedDeploy(log)).toContain(' log:\n  | step 18\n  | step 19\n  | step 20\n  | … 17 more lines\n');
+  expect(await failedDeploy(log)).toContain(
+    ' log:\n  | step 18\n  | step 19\n  | step 20\n  | … 17 more lines\n',
+  );
 });
 
 it('the screen of a failed start has no log section if the log is empty', async () => {
@@ -68,9 +74,12 @@ it('the screen of a failed start has no log section if the log is empty', async 
 });
 
 it('`diagnose` shows the restart count and the fatal log line of a crashing BE, even if the cause is unknown', () => {
-  const log = 'F20261226 07:49:09.475435 139980530626944 starrocks_main.cpp:263] All disks are broken, exit';
+  const log =
+    'F20261226 07:49:09.475435 139980530626944 starrocks_main.cpp:263] All disks are broken, exit';
   const diagnoses = diagnosed(BE, { ...crashing, log });
-  expect(renderRunSummaryScreen(report({ mode: 'diagnose', outcome: 'differs', diagnoses }), 'never')).toContain(
+  expect(
+    renderRunSummaryScreen(report({ mode: 'diagnose', outcome: 'differs', diagnoses }), 'never'),
+  ).toContain(
     '✗ BE on 10.0.0.2: The process exits soon after each start.\n  | 6 restarts: All disks are broken, exit\n',
   );
 });

@@ -2,7 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { planTimeline } from '#deploy/planner/plan/timeline.ts';
 import { ganttDrawing, timelineLines } from '#deploy/report/gantt.ts';
-import { becomes, cluster, deployed, emptyWorld, everything, meets } from '../planner/plan/worlds.ts';
+import {
+  becomes,
+  cluster,
+  deployed,
+  emptyWorld,
+  everything,
+  meets,
+} from '../planner/plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
 const changed = cluster([{ be_conf: 'x' }, { fe_conf: 'x' }, {}]);
@@ -14,7 +21,11 @@ describe("the Gantt chart of a plan's expected duration", () => {
       { host: '10.0.0.1', service: 'starrocks-be', action: 'restart', from: 0, to: 29 },
       { host: '10.0.0.2', service: 'starrocks-fe', action: 'restart', from: 29, to: 45 },
     ]);
-    const drained = makePlan(three, becomes(three, cluster([{}, {}, {}, { fe: null }])), everything);
+    const drained = makePlan(
+      three,
+      becomes(three, cluster([{}, {}, {}, { fe: null }])),
+      everything,
+    );
     expect(planTimeline(drained.waves).map(bar => bar.action)).toEqual(['drain']);
   });
 
@@ -34,7 +45,9 @@ describe("the Gantt chart of a plan's expected duration", () => {
   it('has one section per machine with all its steps, even if other steps come between them', () => {
     const bar = (host: string | null, from: number) =>
       ({ host, service: null, action: 'hold', from, to: from + 9 }) as const;
-    expect(ganttDrawing([bar('10.0.0.1', 0), bar(null, 9), bar('10.0.0.1', 3600)])?.slice(3)).toEqual([
+    expect(
+      ganttDrawing([bar('10.0.0.1', 0), bar(null, 9), bar('10.0.0.1', 3600)])?.slice(3),
+    ).toEqual([
       '  axisFormat %H:%M',
       '  section 10.0.0.1',
       '  switch :2000-01-01 00:00:00, 9s',
@@ -82,7 +95,8 @@ describe("the Gantt chart of a plan's expected duration", () => {
   });
 
   it('strips characters from a host name that could break out of the Mermaid diagram', () => {
-    const poisoned = ganttDrawing([{ host: 'a:1\n```', service: null, action: 'stop', from: 0, to: 3 }]) ?? [];
+    const poisoned =
+      ganttDrawing([{ host: 'a:1\n```', service: null, action: 'stop', from: 0, to: 3 }]) ?? [];
     expect(poisoned.slice(4)).toEqual(['  section a1', '  stop :2000-01-01 00:00:00, 3s']);
   });
 });

@@ -15,7 +15,14 @@ import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { confirmationQuestion, renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState } from '#deploy/run/run-state.ts';
-import { becomes, cluster, deployed, tableWith, withTables, withTabletTotals } from '../planner/plan/worlds.ts';
+import {
+  becomes,
+  cluster,
+  deployed,
+  tableWith,
+  withTables,
+  withTabletTotals,
+} from '../planner/plan/worlds.ts';
 import { runOptions } from '../run/run-options.ts';
 import { reportOf } from './days.ts';
 
@@ -30,7 +37,10 @@ const OLD_TABLES = [
 const healthy = withTabletTotals(deployed(three));
 const grown = withTables(healthy, tableWith('live.events', 3), ...OLD_TABLES);
 
-const status = (world: World, desired = three) => ({ ...reportOf('status', desired, world), advice: [] });
+const status = (world: World, desired = three) => ({
+  ...reportOf('status', desired, world),
+  advice: [],
+});
 const SURVIVES = 'survives the loss of any one machine';
 
 describe('a cluster that has grown from one machine to three', () => {
@@ -48,7 +58,11 @@ describe('a cluster that has grown from one machine to three', () => {
   it('gets no statements if cluster.yaml accepts the warning, and still learns what a failure costs', () => {
     const report = status(grown, { ...three, accept_warnings: ['few-replicas'] });
     expect([report.findings, report.statements]).toEqual([[], undefined]);
-    expect(report.machines?.map(({ if_it_fails }) => if_it_fails.severity)).toEqual(['outage', 'outage', 'outage']);
+    expect(report.machines?.map(({ if_it_fails }) => if_it_fails.severity)).toEqual([
+      'outage',
+      'outage',
+      'outage',
+    ]);
   });
 
   it.each<[string, World, boolean]>([
@@ -56,20 +70,30 @@ describe('a cluster that has grown from one machine to three', () => {
     ['a table keeps one', grown, false],
     ['a table keeps two', withTables(healthy, tableWith('tpch.nation', 2)), false],
     ['StarRocks still copies', withTabletTotals(healthy, { unhealthy: 4 }), false],
-    ['the partitions were not read', { ...healthy, table_replication: unknownWithReason('too slow') }, false],
+    [
+      'the partitions were not read',
+      { ...healthy, table_replication: unknownWithReason('too slow') },
+      false,
+    ],
   ])('is called safe only if it is: %s', (_, world, isSafe) => {
     expect(renderRunSummaryScreen(status(world), 'never').includes(SURVIVES)).toBe(isSafe);
   });
 
   it.each<[string, World, string]>([
     ['a table is left', grown, 'differs'],
-    ['the tables could not be read', { ...healthy, table_replication: unknownWithReason('too slow') }, 'differs'],
+    [
+      'the tables could not be read',
+      { ...healthy, table_replication: unknownWithReason('too slow') },
+      'differs',
+    ],
     ['all tables are raised', withTables(healthy, tableWith('tpch.nation', 3)), 'unchanged'],
   ])('ends the deploy of its growth well only if no table is left: %s', (_, after, outcome) => {
     const world: World = { ...after, replica_raise: 'sent' };
     const findings = healthDeviations(readOnlyView(three, world));
     const state = { ...newRunState(), worldBefore: world, world, findings };
-    expect(buildRunReport(runOptions(three), { unreached: new Map() }, state).outcome).toBe(outcome);
+    expect(buildRunReport(runOptions(three), { unreached: new Map() }, state).outcome).toBe(
+      outcome,
+    );
   });
 
   it('has plans that count the replicas of its tables, and call that no outage of the whole cluster', () => {
@@ -95,7 +119,10 @@ describe('a machine that is declared and not yet deployed', () => {
     const answers = Object.fromEntries(
       Object.entries(asked).map(([key, value]) => [key, { known: true, value } as const]),
     );
-    const { outcome, findings } = status({ ...world, node_answers: { ...world.node_answers, ...answers } }, four);
+    const { outcome, findings } = status(
+      { ...world, node_answers: { ...world.node_answers, ...answers } },
+      four,
+    );
     expect([outcome, findings.map(({ kind, severity }) => `${severity} ${kind}`)]).toEqual([
       'differs',
       ['warning missing', 'warning missing'],
@@ -117,7 +144,9 @@ describe('the statements that change the replicas of tables', () => {
   });
 
   it('take colocated tables out of their group to lower them too', () => {
-    expect(statementsToLowerReplicas([tableWith('a.b', 3, parts), tableWith('a.c', 3, parts)], 2)).toMatchSnapshot();
+    expect(
+      statementsToLowerReplicas([tableWith('a.b', 3, parts), tableWith('a.c', 3, parts)], 2),
+    ).toMatchSnapshot();
   });
 
   it('keep names as text', () => {

@@ -39,7 +39,12 @@ it.each<[Partial<ClientInterruption>, string]>([
     'During the run, 0 of 180 reads, 0 of 157 INSERTs and 0 of 155 loads failed. 312 of 312 rows written meanwhile are there.',
   ],
   [
-    { inserts: sent(2, 1157, 7), loads: sent(6, 1155, 14), rows: { written: 312, lost: null }, last_error: 'No BE' },
+    {
+      inserts: sent(2, 1157, 7),
+      loads: sent(6, 1155, 14),
+      rows: { written: 312, lost: null },
+      last_error: 'No BE',
+    },
     'During the run, 0 of 180 reads, 2 of 1,157 INSERTs and 6 of 1,155 loads failed, and loads paused for up to 14.0 s. The 312 rows written meanwhile could not be read back. The last error was "No BE".',
   ],
   // StarRocks made no table.
@@ -49,7 +54,9 @@ it.each<[Partial<ClientInterruption>, string]>([
 });
 
 it('the interruption summary says that BE failures were not counted if the record is from an older release', () => {
-  expect(interruptionText(ofFrontends)).toBe('Failures at BEs were not counted. Writes were not tested.');
+  expect(interruptionText(ofFrontends)).toBe(
+    'Failures at BEs were not counted. Writes were not tested.',
+  );
   expect(interruptionText({ ...ofFrontends, rows: { written: 3, lost: 0 } })).toBe(
     'Failures at BEs were not counted. 3 of 3 rows written meanwhile are there.',
   );
@@ -66,7 +73,9 @@ it('the interruption summary appears in the terminal, the job summary, the audit
 });
 
 it("StarRocks' last error is in the log, and not on the screen", () => {
-  const told = report({ interruption: { ...smooth, be_reads: sent(1, 180), last_error: 'java.net.ConnectException' } });
+  const told = report({
+    interruption: { ...smooth, be_reads: sent(1, 180), last_error: 'java.net.ConnectException' },
+  });
   expect(renderRunAsPlainText(told, 'never')).toContain('ConnectException');
   expect(renderRunSummaryScreen(told, 'never')).toContain(
     '· During the run, 1 of 180 reads failed. Writes were not tested.\n',

@@ -5,11 +5,15 @@ import { hostile, report } from './sample.ts';
 
 /** What a reader sees of the markdown: entities turned back. */
 const read = (markdown: string): string =>
-  markdown.replaceAll('<!-- -->', '').replace(/&#(\d+);/g, (_, code) => String.fromCharCode(Number(code)));
+  markdown
+    .replaceAll('<!-- -->', '')
+    .replace(/&#(\d+);/g, (_, code) => String.fromCharCode(Number(code)));
 
 test('the job summary begins with the result and ends with the commit and the run that produced it', () => {
   const lines = read(jobSummary(report())).trimEnd().split('\n');
-  expect(lines[0]).toBe('## ✅ Done. analytics changed on 1 of 3 hosts and is as declared. All 3 FEs and 3 BEs run.');
+  expect(lines[0]).toBe(
+    '## ✅ Done. analytics changed on 1 of 3 hosts and is as declared. All 3 FEs and 3 BEs run.',
+  );
   expect(lines.at(-1)).toBe(
     '<sub>deploy of StarRocks 3.3.18 · commit 4f2a9c1 · run https://example.org/runs/7 · plan sha256:abc · 3 connections · 3 commands</sub>',
   );
@@ -17,14 +21,21 @@ test('the job summary begins with the result and ends with the commit and the ru
 
 test('the job summary lists each step with its order, reason and duration, and the outcome of every host', () => {
   const text = read(jobSummary(report()));
-  expect(text).toContain('| 1 | restart starrocks-be on 10.88.0.11 | be.conf differs | ✅ done | 12s |');
+  expect(text).toContain(
+    '| 1 | restart starrocks-be on 10.88.0.11 | be.conf differs | ✅ done | 12s |',
+  );
   expect(text).toContain('| 10.88.0.11 | ✅ applied | starrocks-be |  |');
   expect(text).toContain('| 10.88.0.12 | ➖ unchanged |  |  |');
   expect(text).toContain('| 10.88.0.13 | 🔧 in maintenance |  | it is in maintenance |');
 });
 
 test('the job summary of a plan lists the steps in their order and marks them as planned', () => {
-  const steps = report().steps.map(step => ({ ...step, outcome: 'planned' as const, started: null, ended: null }));
+  const steps = report().steps.map(step => ({
+    ...step,
+    outcome: 'planned' as const,
+    started: null,
+    ended: null,
+  }));
   const planned: PlannedStep = {
     title: 'restart starrocks-be on 10.88.0.11',
     reason: 'be.conf differs',
@@ -40,15 +51,21 @@ test('the job summary of a plan lists the steps in their order and marks them as
   expect(text).toContain(
     '| 1 | **restart starrocks-be on 10.88.0.11**<br>be.conf differs | 10.88.0.11 |  | 16&nbsp;s |',
   );
-  expect(text).toContain('| 1 | restart starrocks-be on 10.88.0.11 | be.conf differs | 📝 planned |  |');
+  expect(text).toContain(
+    '| 1 | restart starrocks-be on 10.88.0.11 | be.conf differs | 📝 planned |  |',
+  );
 });
 
 test('the node tables of the job summary have the StarRocks columns that show whether a node is healthy', () => {
   const text = read(jobSummary(report()));
   expect(text).toContain('| IP | Role | Alive | StartTime | Version |');
   expect(text).toContain('| 10.88.0.11 | 9050 | true | 2026-11-23 12:22:33 | 69 |');
-  const ailing = [{ IP: '10.88.0.11', Alive: 'false', SystemDecommissioned: 'true', ErrMsg: 'no route' }];
-  expect(read(jobSummary(report({ backends: ailing })))).toContain('| IP | Alive | SystemDecommissioned | ErrMsg |');
+  const ailing = [
+    { IP: '10.88.0.11', Alive: 'false', SystemDecommissioned: 'true', ErrMsg: 'no route' },
+  ];
+  expect(read(jobSummary(report({ backends: ailing })))).toContain(
+    '| IP | Alive | SystemDecommissioned | ErrMsg |',
+  );
 });
 
 test('the job summary of a failure shows the cause first, then what to do and the log lines', () => {
@@ -113,24 +130,33 @@ const texts = [
   '&lt;b&gt; &amp; \\| \\',
 ];
 
-test.each(texts)('the job summary escapes %j, so that it stays plain text in its table cell and on its line', text => {
-  const plain = jobSummary(hostile('plain'));
-  const markdown = jobSummary(hostile(text));
-  // The same lines and cells as with an innocent text.
-  expect(markdown.split('\n').length).toBe(plain.split('\n').length);
-  const cells = (page: string) => page.split('\n').map(line => (line.startsWith('|') ? line.split('|').length : 0));
-  expect(cells(markdown)).toEqual(cells(plain));
-  const outside = markdown.replace(/^(`{3,})\n[\s\S]*?\n\1$/gm, '');
-  expect(outside).not.toMatch(/@\w/);
-  expect(outside).not.toMatch(/<(?!\/?(?:details|summary|sub|br)\b|!-- -->)/);
-  expect(outside.match(/<\/details>/g)).toHaveLength(7);
-  expect(outside.replace(/`E_SQL_REFUSED`|`E_OUTAGE`|`D_UNKNOWN`|\[!(WARNING|CAUTION)\]/g, '')).not.toMatch(/[`[]/);
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be gone
-  expect(markdown).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u202a-\u202e]/);
-});
+test.each(texts)(
+  'the job summary escapes %j, so that it stays plain text in its table cell and on its line',
+  text => {
+    const plain = jobSummary(hostile('plain'));
+    const markdown = jobSummary(hostile(text));
+    // The same lines and cells as with an innocent text.
+    expect(markdown.split('\n').length).toBe(plain.split('\n').length);
+    const cells = (page: string) =>
+      page.split('\n').map(line => (line.startsWith('|') ? line.split('|').length : 0));
+    expect(cells(markdown)).toEqual(cells(plain));
+    const outside = markdown.replace(/^(`{3,})\n[\s\S]*?\n\1$/gm, '');
+    expect(outside).not.toMatch(/@\w/);
+    expect(outside).not.toMatch(/<(?!\/?(?:details|summary|sub|br)\b|!-- -->)/);
+    expect(outside.match(/<\/details>/g)).toHaveLength(7);
+    expect(
+      outside.replace(/`E_SQL_REFUSED`|`E_OUTAGE`|`D_UNKNOWN`|\[!(WARNING|CAUTION)\]/g, ''),
+    ).not.toMatch(/[`[]/);
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be gone
+    expect(markdown).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u202a-\u202e]/);
+  },
+);
 
 test('a job summary that is too long drops the least important rows first, and says how many were cut', () => {
-  const backends = Array.from({ length: 300 }, (_, at) => ({ IP: `be-${at}`, ErrMsg: 'x'.repeat(100) }));
+  const backends = Array.from({ length: 300 }, (_, at) => ({
+    IP: `be-${at}`,
+    ErrMsg: 'x'.repeat(100),
+  }));
   const whole = jobSummary(report({ backends }));
   expect(whole.includes('be-299')).toBe(true);
   const limit = 12_000;

@@ -17,18 +17,23 @@ const commands = [
 ];
 
 /** How the runner finds a command: ActionCommand.TryParse and TryParseV2 of actions/runner. */
-const isCommand = (line: string): boolean => line.includes('##[') || line.trimStart().startsWith('::');
+const isCommand = (line: string): boolean =>
+  line.includes('##[') || line.trimStart().startsWith('::');
 
 describe('the log of a GitHub Actions step', () => {
   it.each([...commands, ...hostileTexts].map(text => [JSON.stringify(text.slice(0, 40)), text]))(
     'contains no workflow command injected by untrusted text: %s',
     (_name, text) => {
       let said = '';
-      const progress = createLogProgressView({ write: line => (said += escapeWorkflowCommands(line)) });
+      const progress = createLogProgressView({
+        write: line => (said += escapeWorkflowCommands(line)),
+      });
       progress.show({ host: text, service: null, activity: text, startedAtMs: 0 });
       progress.show({ host: 'a', service: text, activity: text, startedAtMs: 0 });
       progress.print(text);
-      said += escapeWorkflowCommands(renderRunAsPlainText(hostile(text), 'never')) + escapeWorkflowCommands(text);
+      said +=
+        escapeWorkflowCommands(renderRunAsPlainText(hostile(text), 'never')) +
+        escapeWorkflowCommands(text);
       expect(said.split(/\r?\n/).filter(isCommand)).toEqual([]);
     },
   );
@@ -45,6 +50,9 @@ describe('the log of a GitHub Actions step', () => {
       .join('\n')
       .split('\n')
       .filter(line => /process\.std(out|err)|console\.|core\.info/.test(line));
-    expect(written.map(line => line.includes('.write(escapeWorkflowCommands('))).toEqual([true, true]);
+    expect(written.map(line => line.includes('.write(escapeWorkflowCommands('))).toEqual([
+      true,
+      true,
+    ]);
   });
 });

@@ -22,7 +22,13 @@ import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { executeRun } from '#deploy/run/run.ts';
 import { trackProgress } from '#deploy/run/waits/track-progress.ts';
 import { Clock } from '../../backup-model/clock.ts';
-import { machineOf, withBlacklists, withMachine, withRows, withTabletTotals } from '../planner/plan/worlds.ts';
+import {
+  machineOf,
+  withBlacklists,
+  withMachine,
+  withRows,
+  withTabletTotals,
+} from '../planner/plan/worlds.ts';
 import { side } from '../planner/review/sides.ts';
 import { ModelFleet } from '../run/model-fleet.ts';
 import { runOptions } from '../run/run-options.ts';
@@ -75,7 +81,9 @@ export class ModelledCluster {
     const { json, files } = side(edited, before);
     const filesOf = (all: typeof files, address: string): [string, string][] =>
       [...all].flatMap(([path, text]) =>
-        path.startsWith(`hosts/${address}/`) ? [[path.slice(`hosts/${address}/`.length), text]] : [],
+        path.startsWith(`hosts/${address}/`)
+          ? [[path.slice(`hosts/${address}/`.length), text]]
+          : [],
       );
     const filesByHost = new Map(
       json.hosts.map(({ address }) => [
@@ -124,7 +132,9 @@ export class ModelledCluster {
     });
     const fleet = this.#replaceMachines();
     try {
-      const report = await this.#clock.rule(() => executeRun(options, async () => ({ advice: [], findings: [] })));
+      const report = await this.#clock.rule(() =>
+        executeRun(options, async () => ({ advice: [], findings: [] })),
+      );
       this.world = fleet.world;
       return { report, progress };
     } finally {
@@ -159,11 +169,14 @@ export class ModelledCluster {
     vi.spyOn(LiveSettings.prototype, 'runningSettings').mockResolvedValue({});
     vi.spyOn(LiveStatements.prototype, 'showNewDisks').mockResolvedValue(knownValue(undefined));
     vi.spyOn(LiveVitals.prototype, 'read').mockResolvedValue({});
-    vi.spyOn(LiveMembers.prototype, 'runningJobs').mockImplementation(async () => knownValue(this.runningJobs()));
+    vi.spyOn(LiveMembers.prototype, 'runningJobs').mockImplementation(async () =>
+      knownValue(this.runningJobs()),
+    );
     vi.spyOn(LiveReplicas.prototype, 'health').mockImplementation(async world => {
       const { tablet_health, table_replication } = withTabletTotals(world);
       if (tablet_health === undefined) throw new Error('no tablets');
-      const isBackendDead = world.cluster.known && world.cluster.value.backends.some(({ alive }) => !alive);
+      const isBackendDead =
+        world.cluster.known && world.cluster.value.backends.some(({ alive }) => !alive);
       const lacking = isBackendDead ? { 'shop.orders': 30 } : {};
       const troubles = mapKnown(tablet_health.troubles, all => ({
         ...all,

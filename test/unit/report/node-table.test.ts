@@ -32,7 +32,8 @@ const backend = (at: number, more = {}) => ({
   ...more,
 });
 
-const head = (table: string): string[] => (table.split('\n')[1] ?? '').split('|').map(name => name.trim());
+const head = (table: string): string[] =>
+  (table.split('\n')[1] ?? '').split('|').map(name => name.trim());
 const widest = (table: string): number => Math.max(...table.split('\n').map(line => line.length));
 
 it('the node table shows whether each node is healthy within 80 columns, with three nodes and with thirty', () => {
@@ -49,8 +50,25 @@ it('the node table shows whether each node is healthy within 80 columns, with th
       hosts.map(at => backend(at)),
       room,
     );
-    expect(head(frontends)).toEqual(['', 'IP', 'Role', 'Join', 'Alive', 'LastHeartbeat', 'Version', '']);
-    expect(head(backends)).toEqual(['', 'IP', 'Alive', 'TabletNum', 'LastHeartbeat', 'Version', '']);
+    expect(head(frontends)).toEqual([
+      '',
+      'IP',
+      'Role',
+      'Join',
+      'Alive',
+      'LastHeartbeat',
+      'Version',
+      '',
+    ]);
+    expect(head(backends)).toEqual([
+      '',
+      'IP',
+      'Alive',
+      'TabletNum',
+      'LastHeartbeat',
+      'Version',
+      '',
+    ]);
     for (const table of [frontends, backends]) {
       expect(widest(table)).toBeLessThanOrEqual(80);
       expect(table.split('\n').length).toBe(count + 4);
@@ -59,7 +77,10 @@ it('the node table shows whether each node is healthy within 80 columns, with th
 });
 
 it('the node table truncates a long ErrMsg and keeps the columns that identify the node', () => {
-  const sick = [frontend(10), frontend(11, { Alive: 'false', ErrMsg: 'connection refused '.repeat(20) })];
+  const sick = [
+    frontend(10),
+    frontend(11, { Alive: 'false', ErrMsg: 'connection refused '.repeat(20) }),
+  ];
   for (const columns of [80, 100, 140]) {
     const table = nodeTable('frontends', sick, { terminalWidth: columns, showsAllColumns: false });
     expect(head(table)).toEqual(expect.arrayContaining(['IP', 'Role', 'Alive', 'ErrMsg']));
@@ -71,13 +92,22 @@ it('the node table truncates a long ErrMsg and keeps the columns that identify t
 it('the node table adds columns to distinguish BEs on one machine and to show unusual values', () => {
   const rows = [backend(10), backend(10, { HeartbeatPort: '9051', SystemDecommissioned: 'true' })];
   const columns = head(nodeTable('backends', rows, { terminalWidth: 80, showsAllColumns: false }));
-  expect(columns).toEqual(expect.arrayContaining(['HeartbeatPort', 'Alive', 'SystemDecommissioned']));
+  expect(columns).toEqual(
+    expect.arrayContaining(['HeartbeatPort', 'Alive', 'SystemDecommissioned']),
+  );
 });
 
 it('the node table shows every column in wide mode, and also when it recognizes none of the columns', () => {
-  expect(head(nodeTable('backends', [backend(10)], { terminalWidth: 80, showsAllColumns: true })).length).toBe(13);
   expect(
-    head(nodeTable('backends', [{ Host: 'a', Up: 'yes' }], { terminalWidth: 80, showsAllColumns: false })),
+    head(nodeTable('backends', [backend(10)], { terminalWidth: 80, showsAllColumns: true })).length,
+  ).toBe(13);
+  expect(
+    head(
+      nodeTable('backends', [{ Host: 'a', Up: 'yes' }], {
+        terminalWidth: 80,
+        showsAllColumns: false,
+      }),
+    ),
   ).toEqual(['', 'Host', 'Up', '']);
   expect(nodeTable('backends', [], { terminalWidth: 80, showsAllColumns: false })).toBe('');
 });

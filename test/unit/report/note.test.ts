@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '#deploy/base/error.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
-import { mergedFindingNotes, mergedProblemNotes, newNote, postponedChangeNotes } from '#deploy/report/note.ts';
+import {
+  mergedFindingNotes,
+  mergedProblemNotes,
+  newNote,
+  postponedChangeNotes,
+} from '#deploy/report/note.ts';
 import {
   fitNotesToScreen,
   noteAsAlertBoxLine,
@@ -28,7 +33,8 @@ describe('an error note with its hosts, code, message and hint', () => {
     places: hosts,
     step: 'start starrocks-be',
     code: 'E_NOT_READY',
-    message: 'The BE exits soon after each start, and the leader has not shown it alive within 300 s.',
+    message:
+      'The BE exits soon after each start, and the leader has not shown it alive within 300 s.',
     detail: ['error read config file.'],
     hint: 'Correct be_conf.',
   });
@@ -51,7 +57,11 @@ describe('an error note with its hosts, code, message and hint', () => {
   });
 
   it('is rendered in Markdown as a list item, an alert line or paragraphs', () => {
-    const forms = [noteAsListItem(note), noteAsAlertBoxLine(note), ...noteAsParagraphs(note, undefined)];
+    const forms = [
+      noteAsListItem(note),
+      noteAsAlertBoxLine(note),
+      ...noteAsParagraphs(note, undefined),
+    ];
     expect(forms).toMatchInlineSnapshot(`
       [
         "- \`E_NOT_READY\` 10.0.0.1–30: start starrocks-be: The BE exits soon after each start, and the leader has not shown it alive within 300 s. Correct be&#95;conf.
@@ -70,12 +80,16 @@ describe('an error note with its hosts, code, message and hint', () => {
 describe('the same problem on several machines', () => {
   it('becomes one note that names each machine once, if the message names the first machine', () => {
     const notes = mergedProblemNotes(hosts.map(host => problemOn(host, `${host} is full.`)));
-    expect(notes).toMatchObject([{ places: [], message: '10.0.0.1 is full. The same on 10.0.0.2–30.' }]);
+    expect(notes).toMatchObject([
+      { places: [], message: '10.0.0.1 is full. The same on 10.0.0.2–30.' },
+    ]);
   });
 
   it('becomes one note that lists all machines, if the message names no machine', () => {
     const notes = postponedChangeNotes(hosts.map(host => problemOn(host, 'The disk is full.')));
-    expect(notes).toMatchObject([{ severity: 'warning', places: hosts, message: 'The disk is full.' }]);
+    expect(notes).toMatchObject([
+      { severity: 'warning', places: hosts, message: 'The disk is full.' },
+    ]);
   });
 
   it('does not repeat a machine that reports the problem twice', () => {
@@ -99,14 +113,22 @@ it('a short note does not take the place of a more important one that does not f
 });
 
 it('an @ before a space is escaped in the collapsed problems of a job summary', () => {
-  const problems = ['One.', 'Two.', 'Three.', 'At @ 0x7f.'].map(message => problemOn('10.0.0.1', message));
+  const problems = ['One.', 'Two.', 'Three.', 'At @ 0x7f.'].map(message =>
+    problemOn('10.0.0.1', message),
+  );
   expect(jobSummary(report({ outcome: 'failed', problems }))).toContain('At @<!-- --> 0x7f.');
 });
 
 it('a finding keeps its node although it lists the address of that machine for another reason', () => {
   const found = 'on the blacklist of 10.0.0.1 and 10.0.0.2';
-  const finding = { kind: 'blacklisted', severity: 'error', expected: 'in use', found, hint: '' } as const;
-  expect(mergedFindingNotes([{ ...finding, node: '10.0.0.2/starrocks-be' }], 'analytics')).toMatchObject([
-    { places: ['10.0.0.2/starrocks-be'] },
-  ]);
+  const finding = {
+    kind: 'blacklisted',
+    severity: 'error',
+    expected: 'in use',
+    found,
+    hint: '',
+  } as const;
+  expect(
+    mergedFindingNotes([{ ...finding, node: '10.0.0.2/starrocks-be' }], 'analytics'),
+  ).toMatchObject([{ places: ['10.0.0.2/starrocks-be'] }]);
 });

@@ -33,26 +33,51 @@ const DID_A_STEP = {
   records: [{ title: stepTitle(step), step, outcome: 'done', startedAtMs: 0, endedAtMs: 1000 }],
 } satisfies Partial<RunState>;
 const WAITS_FOR_WINDOW = {
-  postponed: [{ ...planProblem('E_WINDOW', null, 'It waits.', { hint: 'Wait.', ways_out: [] }), blocks: 'stop' }],
+  postponed: [
+    {
+      ...planProblem('E_WINDOW', null, 'It waits.', { hint: 'Wait.', ways_out: [] }),
+      blocks: 'stop',
+    },
+  ],
 } satisfies Partial<RunState>;
 
-function reportOf(mode: Verb, world: World, state: Partial<RunState> = {}, more: Partial<RunRequest> = {}): RunReport {
+function reportOf(
+  mode: Verb,
+  world: World,
+  state: Partial<RunState> = {},
+  more: Partial<RunRequest> = {},
+): RunReport {
   const request = { ...everything, intent: VERB_DESCRIPTIONS[mode].intent, ...more };
   const fullState = { ...newRunState(), worldBefore: world, world, ...state };
-  return buildRunReport(runOptions(desired, { mode, request }), { unreached: new Map() }, fullState);
+  return buildRunReport(
+    runOptions(desired, { mode, request }),
+    { unreached: new Map() },
+    fullState,
+  );
 }
 
 describe('while clients cannot read or write', () => {
-  it.each(['deploy', 'restart', 'reboot', 'start', 'register', 'drop', 'rejoin', 'recover', 'adopt'] as const)(
-    '%s fails in the terminal and on GitHub, with steps or without',
-    mode => {
-      for (const state of [{}, DID_A_STEP]) {
-        const report = reportOf(mode, outage, state);
-        expect([report.outcome, exitCodeOfReport(report), failsWorkflowJob(report)]).toEqual(['failed', 1, true]);
-        expect(exitCodeOfReport(reportOf(mode, degraded, state))).toBe(0);
-      }
-    },
-  );
+  it.each([
+    'deploy',
+    'restart',
+    'reboot',
+    'start',
+    'register',
+    'drop',
+    'rejoin',
+    'recover',
+    'adopt',
+  ] as const)('%s fails in the terminal and on GitHub, with steps or without', mode => {
+    for (const state of [{}, DID_A_STEP]) {
+      const report = reportOf(mode, outage, state);
+      expect([report.outcome, exitCodeOfReport(report), failsWorkflowJob(report)]).toEqual([
+        'failed',
+        1,
+        true,
+      ]);
+      expect(exitCodeOfReport(reportOf(mode, degraded, state))).toBe(0);
+    }
+  });
 
   it.each([
     ['plan', 1],
@@ -72,7 +97,11 @@ describe('while clients cannot read or write', () => {
 
   it.each([
     ['backup', { headline: 'the backup of tonight is whole' }, 'the backup of tonight is whole'],
-    ['password', { todo: 'Now put it into STARROCKS_PASSWORD.' }, 'Now put it into STARROCKS_PASSWORD.'],
+    [
+      'password',
+      { todo: 'Now put it into STARROCKS_PASSWORD.' },
+      'Now put it into STARROCKS_PASSWORD.',
+    ],
   ] as const)('%s fails, and still says what it has done', (mode, own, words) => {
     const { assessment, ...others } = reportOf('deploy', outage, DID_A_STEP);
     const outcome = worsenedByAssessment({ mode, outcome: 'changed', assessment });
@@ -85,7 +114,9 @@ describe('while clients cannot read or write', () => {
     const someNodes = { hosts: new Set(['10.0.0.1']) };
 
     expect(reportOf('stop', outage, DID_A_STEP).outcome).toBe('changed');
-    expect(reportOf('stop', outage, { ...DID_A_STEP, worldBefore: healthy }, someNodes).outcome).toBe('changed');
+    expect(
+      reportOf('stop', outage, { ...DID_A_STEP, worldBefore: healthy }, someNodes).outcome,
+    ).toBe('changed');
     expect(reportOf('stop', outage, DID_A_STEP, someNodes).outcome).toBe('failed');
   });
 
@@ -93,6 +124,8 @@ describe('while clients cannot read or write', () => {
     expect(commandResultSentence(reportOf('recover', outage, DID_A_STEP))).toMatch(
       /recover has done its steps, but the outage goes on\. One FE leads alone\./,
     );
-    expect(commandResultSentence(reportOf('deploy', outage))).toMatch(/deploy has no step now that ends the outage\.$/);
+    expect(commandResultSentence(reportOf('deploy', outage))).toMatch(
+      /deploy has no step now that ends the outage\.$/,
+    );
   });
 });

@@ -23,7 +23,12 @@ function terminal(columns = 60, rows = 24) {
       }
     }
   };
-  const options: ProgressScreen = { write, size: () => ({ columns, rows }), now: () => clock, colour: 'never' };
+  const options: ProgressScreen = {
+    write,
+    size: () => ({ columns, rows }),
+    now: () => clock,
+    colour: 'never',
+  };
   return { options, lines: () => screen.slice(0, -1), at };
 }
 
@@ -41,7 +46,10 @@ test('the live progress has one line per host with its activity and elapsed time
   view.show(event('10.0.0.12', 'waiting for a heartbeat', 1000, 'starrocks-be'));
   at(61_000);
   view.tick();
-  expect(lines()).toEqual(['10.0.0.1: uploading 1m 01s', '10.0.0.12: starrocks-be: waiting for a heartbeat 1m 00s']);
+  expect(lines()).toEqual([
+    '10.0.0.1: uploading 1m 01s',
+    '10.0.0.12: starrocks-be: waiting for a heartbeat 1m 00s',
+  ]);
   view.show(event('10.0.0.1', ''));
   expect(lines()).toEqual(['10.0.0.12: starrocks-be: waiting for a heartbeat 1m 00s']);
 });
@@ -70,13 +78,19 @@ test('the live progress hides for a prompt, then returns below it with what happ
   expect(lines()).toEqual(['Passphrase: ']);
   show();
   view.tick();
-  expect(lines()).toEqual(['Passphrase: ', 'cancelled', '10.0.0.1: connecting 0.0s', '10.0.0.2: connecting 0.0s']);
+  expect(lines()).toEqual([
+    'Passphrase: ',
+    'cancelled',
+    '10.0.0.1: connecting 0.0s',
+    '10.0.0.2: connecting 0.0s',
+  ]);
 });
 
 test('the live progress is never wider or taller than the terminal', () => {
   const { options, lines } = terminal(40, 8);
   const view = createLiveProgressView(options);
-  for (let at = 1; at <= 30; at++) view.show(event(`10.0.0.${at}`, `pulling 磁盘 ${'x'.repeat(100)}`, -at * 1000));
+  for (let at = 1; at <= 30; at++)
+    view.show(event(`10.0.0.${at}`, `pulling 磁盘 ${'x'.repeat(100)}`, -at * 1000));
   expect(lines()).toHaveLength(6);
   expect(lines().at(-1)).toBe('… and 25 more');
   expect(lines()[0]).toMatch(/^10\.0\.0\.30: pulling 磁盘 x+… 30s$/);
@@ -113,6 +127,10 @@ test('a line of progress names its host once, and a wait for several hosts is on
   const logged: string[] = [];
   events.forEach(createLogProgressView({ write: text => logged.push(text.trimEnd()) }).show);
   expect(logged).toEqual(expected);
-  const screen = { size: () => ({ columns: 200, rows: 24 }), now: () => 0, colour: 'never' } as const;
+  const screen = {
+    size: () => ({ columns: 200, rows: 24 }),
+    now: () => 0,
+    colour: 'never',
+  } as const;
   expect(renderProgressLines(events, screen)).toEqual(expected.map(line => `${line} 0.0s`));
 });

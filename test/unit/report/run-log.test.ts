@@ -32,7 +32,9 @@ test('a table has the columns of all rows when the rows differ in their columns,
 });
 
 test('table columns stay aligned with double-width and combining characters', () => {
-  const lines = mysqlTable([{ ErrMsg: '磁盘满了' }, { ErrMsg: 'ok' }, { ErrMsg: 'e\u0301' }]).split('\n');
+  const lines = mysqlTable([{ ErrMsg: '磁盘满了' }, { ErrMsg: 'ok' }, { ErrMsg: 'e\u0301' }]).split(
+    '\n',
+  );
   expect(new Set(lines.map(textWidth))).toEqual(new Set([12]));
 });
 
@@ -60,7 +62,13 @@ test('the run log shows the place, the message and the hint of each finding and 
         },
       ],
       problems: [
-        { code: 'E_NO_LEADER', host: null, step: 'observe', message: 'No FE leads.', hint: 'Start the others.' },
+        {
+          code: 'E_NO_LEADER',
+          host: null,
+          step: 'observe',
+          message: 'No FE leads.',
+          hint: 'Start the others.',
+        },
       ],
     }),
     'never',
@@ -72,8 +80,17 @@ test('the run log shows the place, the message and the hint of each finding and 
 });
 
 test('the log of a plan shows how the tables of FEs and BEs would change, and the log of a deploy does not', () => {
-  const rows = { changes: [{ row: 'BE 10.88.0.14:9050', before: null, after: 'backend' }], unchanged: 6 };
-  const bar = { host: '10.88.0.14', service: 'starrocks-be', action: 'add', from: 0, to: 16 } as const;
+  const rows = {
+    changes: [{ row: 'BE 10.88.0.14:9050', before: null, after: 'backend' }],
+    unchanged: 6,
+  };
+  const bar = {
+    host: '10.88.0.14',
+    service: 'starrocks-be',
+    action: 'add',
+    from: 0,
+    to: 16,
+  } as const;
   const planned = renderRunAsPlainText(report({ rows, timeline: [bar] }), 'never');
   expect(planned).toContain(
     'Rows of the cluster, before and after:\nBE 10.88.0.14:9050: no row → backend\n6 rows stay as before.\n',
@@ -92,7 +109,9 @@ test.each(['\u001b[2Jgone', 'a\rb', 'a\nb', '\u0007', '\u009b31m', '\u202eexe.tx
     const shown = renderRunAsPlainText(hostile(text), 'never');
     // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be gone
     expect(shown).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202a-\u202e]/);
-    expect(shown.split('\n').length).toBe(renderRunAsPlainText(hostile('plain'), 'never').split('\n').length);
+    expect(shown.split('\n').length).toBe(
+      renderRunAsPlainText(hostile('plain'), 'never').split('\n').length,
+    );
   },
 );
 
@@ -130,6 +149,8 @@ test('the run log and the job summary list each monitoring tool with its URL', (
   expect(renderRunAsPlainText(report({ tools }), 'never')).toContain(
     '| grafana    | http://10.88.0.13:3000 | answers |',
   );
-  expect(jobSummary(report({ tools }))).toContain('| grafana | http&#58;//10.88.0.13:3000 | answers |');
+  expect(jobSummary(report({ tools }))).toContain(
+    '| grafana | http&#58;//10.88.0.13:3000 | answers |',
+  );
   expect(renderRunAsPlainText(report(), 'never')).not.toContain('Monitoring');
 });

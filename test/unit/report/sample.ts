@@ -61,11 +61,37 @@ export const hostile = (text: string): RunReport => ({
   run: text,
   plan_digest: text,
   outcome: 'failed',
-  assessment: { ...HEALTHY, state: 'outage', verdict: [text, text], first_step: { hint: text, ways_out: [] } },
+  assessment: {
+    ...HEALTHY,
+    state: 'outage',
+    verdict: [text, text],
+    first_step: { hint: text, ways_out: [] },
+  },
   hosts: [{ address: text, outcome: 'failed', why: text, services: [text] }],
-  steps: [{ title: text, host: text, service: text, reason: text, outcome: 'failed', started: null, ended: null }],
-  findings: [{ kind: 'dead', severity: 'error', node: text, expected: text, found: text, hint: text }],
-  problems: [{ code: 'E_SQL_REFUSED', host: text, step: text, message: text, hint: text, detail: [text, text] }],
+  steps: [
+    {
+      title: text,
+      host: text,
+      service: text,
+      reason: text,
+      outcome: 'failed',
+      started: null,
+      ended: null,
+    },
+  ],
+  findings: [
+    { kind: 'dead', severity: 'error', node: text, expected: text, found: text, hint: text },
+  ],
+  problems: [
+    {
+      code: 'E_SQL_REFUSED',
+      host: text,
+      step: text,
+      message: text,
+      hint: text,
+      detail: [text, text],
+    },
+  ],
   waiting: [{ code: 'E_OUTAGE', host: text, step: text, message: text, hint: text }],
   dangers: [text],
   rows: { changes: [{ row: text, before: text, after: text }], unchanged: 1 },
@@ -75,7 +101,16 @@ export const hostile = (text: string): RunReport => ({
   waves: [
     {
       title: text,
-      steps: [{ title: text, reason: text, action: 'restart', host: text, service: 'starrocks-be', seconds: 16 }],
+      steps: [
+        {
+          title: text,
+          reason: text,
+          action: 'restart',
+          host: text,
+          service: 'starrocks-be',
+          seconds: 16,
+        },
+      ],
       impact: { down: [text], quorum: null, replicas: null, next_failure: text, clients: [text] },
     },
   ],

@@ -1,7 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { jsonRowFormatter, resultTable, tabSeparatedLine, verticalTable } from '#deploy/report/sql-result.ts';
+import {
+  jsonRowFormatter,
+  resultTable,
+  tabSeparatedLine,
+  verticalTable,
+} from '#deploy/report/sql-result.ts';
 
-const drawn = (names: readonly string[], rows: readonly (readonly (string | null)[])[], room = 80): string => {
+const drawn = (
+  names: readonly string[],
+  rows: readonly (readonly (string | null)[])[],
+  room = 80,
+): string => {
   const {
     headerText,
     formatRows: body,
@@ -22,9 +31,15 @@ describe('an SQL result in a terminal', () => {
         ],
       ),
     ).toBe(
-      ['+----+------+', '| id | name |', '+----+------+', '| 1  | ada  |', '| 2  | NULL |', '+----+------+', ''].join(
-        '\n',
-      ),
+      [
+        '+----+------+',
+        '| id | name |',
+        '+----+------+',
+        '| 1  | ada  |',
+        '| 2  | NULL |',
+        '+----+------+',
+        '',
+      ].join('\n'),
     );
   });
 
@@ -43,7 +58,16 @@ describe('an SQL result in a terminal', () => {
   });
 
   it('keeps the IP, Alive and ErrMsg columns of a node list that is too wide', () => {
-    const names = ['BackendId', 'IP', 'HeartbeatPort', 'BePort', 'LastStartTime', 'LastHeartbeat', 'Alive', 'ErrMsg'];
+    const names = [
+      'BackendId',
+      'IP',
+      'HeartbeatPort',
+      'BePort',
+      'LastStartTime',
+      'LastHeartbeat',
+      'Alive',
+      'ErrMsg',
+    ];
     const row = [
       '10001',
       '10.0.0.1',
@@ -68,7 +92,9 @@ describe('an SQL result in a terminal', () => {
 
   it('prints an EXPLAIN plan unchanged', () => {
     const line = `PLAN FRAGMENT ${'-'.repeat(100)}`;
-    expect(drawn(['Explain String'], [[line], ['  a\tb']])).toBe(`Explain String\n${line}\n  a\tb\n`);
+    expect(drawn(['Explain String'], [[line], ['  a\tb']])).toBe(
+      `Explain String\n${line}\n  a\tb\n`,
+    );
   });
 
   it('never passes control characters in the data to the terminal', () => {

@@ -88,7 +88,12 @@ it('the use of a disk is unknown, not 0 %, until its BE has reported to the lead
   const [, , justAdded] = transcript('3.3/show-backends-just-added.tsv');
   const unreported = parseBackendRows([{ ...justAdded, IP: '10.88.0.99', Alive: 'true' }]);
   const { machines } = assessCluster(surveyed(0, { backends: [...backends, ...unreported] }, 0));
-  expect(machines.map(({ disk_percent }) => disk_percent === null)).toEqual([false, false, false, true]);
+  expect(machines.map(({ disk_percent }) => disk_percent === null)).toEqual([
+    false,
+    false,
+    false,
+    true,
+  ]);
 });
 
 it('status fails for one slow node in an otherwise healthy cluster', () => {
@@ -117,7 +122,10 @@ it('status fails for one slow node in an otherwise healthy cluster', () => {
 
 describe('after `stop`', () => {
   const addresses = desired.hosts.map(({ address }) => address);
-  const world = { ...addresses.reduce(withoutNodes, running), cluster: unknownWithReason('10.0.0.1:9030 is closed') };
+  const world = {
+    ...addresses.reduce(withoutNodes, running),
+    cluster: unknownWithReason('10.0.0.1:9030 is closed'),
+  };
   const report = reportOf('status', desired, world);
 
   it('status diagnoses every node as stopped, and shows that cause once', () => {

@@ -14,8 +14,19 @@ const planned: Partial<RunReport> = {
   headline: 'starts 1 BE',
   steps: report().steps.map(step => ({ ...step, outcome: 'planned', started: null, ended: null })),
 };
-const problem = { code: 'E_OUTAGE', host: null, step: null, message: 'No.', hint: 'Later.' } as const;
-const refused: Partial<RunReport> = { mode: 'stop', outcome: 'refused', steps: [], problems: [problem] };
+const problem = {
+  code: 'E_OUTAGE',
+  host: null,
+  step: null,
+  message: 'No.',
+  hint: 'Later.',
+} as const;
+const refused: Partial<RunReport> = {
+  mode: 'stop',
+  outcome: 'refused',
+  steps: [],
+  problems: [problem],
+};
 const idle: Partial<RunReport> = { outcome: 'converged', steps: [] };
 const unhealthy = { unhealthy_nodes: ['10.88.0.12/starrocks-be'] };
 const dryRun: JobPurpose = { kind: 'dry-run', realRun: ['start', '--hosts=10.88.0.11'] };
@@ -24,22 +35,47 @@ const approval: JobPurpose = { kind: 'approval', request: [] };
 describe('the first line of a summary', () => {
   it.each<[string, Partial<RunReport>, JobPurpose | undefined, string]>([
     ['a dry run', planned, dryRun, '## 📝 Dry run: nothing was changed\n'],
-    ['a dry run without steps', { ...idle, mode: 'start' }, dryRun, '## 📝 Dry run: nothing was changed\n'],
+    [
+      'a dry run without steps',
+      { ...idle, mode: 'start' },
+      dryRun,
+      '## 📝 Dry run: nothing was changed\n',
+    ],
     ['a refused dry run', refused, dryRun, '## ❌ Dry run: nothing was changed\n'],
     ['a request', planned, approval, '## ⏳ Waiting for approval: nothing was changed yet\n'],
     ['a refused request', refused, approval, '## ❌ Dry run: nothing was changed\n'],
     ['a deploy', {}, undefined, '## ✅ Done. analytics changed on 1 of 3 hosts'],
-    ['a deploy that leaves a change', { outcome: 'differs', waiting: [problem] }, undefined, '## ⏸️ Done in part.'],
-    ['a restore that leaves work', { mode: 'restore', undone: true }, undefined, '## ❌ Done in part.'],
+    [
+      'a deploy that leaves a change',
+      { outcome: 'differs', waiting: [problem] },
+      undefined,
+      '## ⏸️ Done in part.',
+    ],
+    [
+      'a restore that leaves work',
+      { mode: 'restore', undone: true },
+      undefined,
+      '## ❌ Done in part.',
+    ],
     ['a repair beside an unhealthy node', { mode: 'start', ...unhealthy }, undefined, '## ⚠️ Done.'],
-    ['an idle repair of a hung node', { ...idle, mode: 'start', ...unhealthy }, undefined, '## ⚠️ Nothing was changed.'],
+    [
+      'an idle repair of a hung node',
+      { ...idle, mode: 'start', ...unhealthy },
+      undefined,
+      '## ⚠️ Nothing was changed.',
+    ],
     [
       'a healthy diagnosis',
       { ...idle, mode: 'diagnose' },
       undefined,
       '## ✅ Nothing was changed. analytics is healthy.',
     ],
-    ['logs, which judge nothing', { ...idle, mode: 'logs' }, undefined, '## 📄 Nothing was changed.'],
+    [
+      'logs, which judge nothing',
+      { ...idle, mode: 'logs' },
+      undefined,
+      '## 📄 Nothing was changed.',
+    ],
     ['a refusal', refused, undefined, '## ❌ analytics: stop refused, nothing was changed'],
   ])('of %s says what has happened', (_, changes, purpose, beginning) => {
     expect(summaryOf(changes, purpose).slice(0, beginning.length)).toBe(beginning);
@@ -70,7 +106,10 @@ describe('the summary of `logs`', () => {
   });
 
   it.each([
-    ['github.com', 'The artifact of run [7](https://github.com/acme/infra/actions/runs/7) has more.'],
+    [
+      'github.com',
+      'The artifact of run [7](https://github.com/acme/infra/actions/runs/7) has more.',
+    ],
     ['git.example.com', 'For more lines, you need a terminal.'],
   ])('on %s says where more lines are', (server, sentence) => {
     const run = `https://${server}/acme/infra/actions/runs/7`;

@@ -18,12 +18,22 @@ test('the result of an unchanged, planned, refused or failed run is summarized i
   const headline = 'restarts 1 BE (load_tracking_url_ttl 1 → 2)';
   const planned = { outcome: 'differs', steps: [], headline } as const;
   expect(runResultSentence(report({ mode: 'plan', ...planned }))).toBe(`analytics: ${headline}.`);
-  const problems = [{ code: 'E_X' as const, host: '10.88.0.1', step: null, message: 'It is down.', hint: 'Start it.' }];
+  const problems = [
+    {
+      code: 'E_X' as const,
+      host: '10.88.0.1',
+      step: null,
+      message: 'It is down.',
+      hint: 'Start it.',
+    },
+  ];
   expect(runResultSentence(report({ outcome: 'refused', problems }))).toBe(
     'analytics: deploy refused, nothing was changed: 10.88.0.1: It is down.',
   );
   expect(
-    runResultSentence(report({ outcome: 'failed', problems, hosts: hosts('failed', 'not-reached', 'failed') })),
+    runResultSentence(
+      report({ outcome: 'failed', problems, hosts: hosts('failed', 'not-reached', 'failed') }),
+    ),
   ).toBe('analytics: deploy failed on 10.88.0.1: It is down.');
 });
 
@@ -61,7 +71,8 @@ test('durations are formatted as 0.4s, 12s or 1m 05s', () => {
 
 test('the result of a deploy to some hosts names the other hosts that still differ from cluster.yaml', () => {
   const elsewhere = ['10.88.0.12', '10.88.0.13'];
-  const others = 'Not yet as declared: 10.88.0.12, 10.88.0.13. A deploy without --hosts and --service changes them.';
+  const others =
+    'Not yet as declared: 10.88.0.12, 10.88.0.13. A deploy without --hosts and --service changes them.';
   expect(runResultSentence(report({ outcome: 'unchanged', elsewhere }))).toBe(
     `analytics: nothing to do on the chosen hosts. ${others}`,
   );
@@ -75,12 +86,19 @@ test('the result of a deploy to some hosts names the other hosts that still diff
 test('a deploy that changes no host says what it has changed instead', () => {
   const [step] = report().steps;
   if (step === undefined) throw new Error('the sample has no step');
-  const steps = [{ ...step, host: null, title: 'set global variables', reason: 'query_timeout 300 → 600' }];
+  const steps = [
+    { ...step, host: null, title: 'set global variables', reason: 'query_timeout 300 → 600' },
+  ];
   const changed = 'analytics changed (set global variables: query_timeout 300 → 600)';
-  const run = report({ steps, hosts: report().hosts.map(host => ({ ...host, outcome: 'unchanged' })) });
+  const run = report({
+    steps,
+    hosts: report().hosts.map(host => ({ ...host, outcome: 'unchanged' })),
+  });
   expect(runResultSentence(run)).toBe(`${changed} and is as declared. All 3 FEs and 3 BEs run.`);
   expect(runResultSentence({ ...run, outcome: 'differs' })).toBe(`${changed}.`);
-  expect(runResultSentence({ ...run, elsewhere: ['10.88.0.12'] })).toContain(`${changed}. Not yet as declared`);
+  expect(runResultSentence({ ...run, elsewhere: ['10.88.0.12'] })).toContain(
+    `${changed}. Not yet as declared`,
+  );
 });
 
 test('the result of `stop` warns that the next deploy starts the stopped nodes again', () => {
@@ -95,7 +113,9 @@ test("the result of `start` has the assessment's count of nodes, and not that of
       { kind: 'FE', count: 2, running: 2, unknown: 0 },
       { kind: 'BE', count: 2, running, unknown: 0 },
     ] as const;
-    return runResultSentence(report({ mode: 'start', machines_after: [], assessment: { ...HEALTHY, nodes } }));
+    return runResultSentence(
+      report({ mode: 'start', machines_after: [], assessment: { ...HEALTHY, nodes } }),
+    );
   };
   expect([after(2), after(1)]).toEqual([
     'analytics: start finished on 1 host. All 2 FEs and 2 BEs run.',
@@ -126,7 +146,9 @@ test('a deploy that postpones changes reports them with the reason, and whether 
   expect(jobSummary(idle)).toContain(
     '> `E_OUTAGE` Restarting 10.88.0.11 causes an outage. The same on 10.88.0.12. Allow it.',
   );
-  expect(runAnnotations(idle)).toMatchObject([{ level: 'warning', title: 'E_OUTAGE, left for later' }]);
+  expect(runAnnotations(idle)).toMatchObject([
+    { level: 'warning', title: 'E_OUTAGE, left for later' },
+  ]);
   expect(driftRows(idle).map(({ place, stableId }) => [place, stableId])).toEqual([
     ['10.88.0.11', 'left for later: E_OUTAGE'],
     ['10.88.0.12', 'left for later: E_OUTAGE'],
@@ -140,13 +162,24 @@ test('`rejoin` of a node that works says why it does nothing, and what to do', (
 });
 
 test.each([
-  [['10.88.0.1/starrocks-be', '10.88.0.1/starrocks-be', 'cluster'], 'analytics has 1 unhealthy node.'],
+  [
+    ['10.88.0.1/starrocks-be', '10.88.0.1/starrocks-be', 'cluster'],
+    'analytics has 1 unhealthy node.',
+  ],
   [
     ['10.88.0.1/starrocks-be', '10.88.0.1/starrocks-fe', '10.88.0.2'],
     'analytics has 2 unhealthy nodes and 1 unhealthy machine.',
   ],
   [['cluster'], 'analytics is unhealthy.'],
 ])('diagnoses of %j are summarized as: %s', (places, sentence) => {
-  const diagnoses = places.map(node => ({ node, code: 'D_UNKNOWN' as const, seen: '', cause: '', todo: '' }));
-  expect(runResultSentence(report({ mode: 'diagnose', outcome: 'differs', diagnoses }))).toBe(sentence);
+  const diagnoses = places.map(node => ({
+    node,
+    code: 'D_UNKNOWN' as const,
+    seen: '',
+    cause: '',
+    todo: '',
+  }));
+  expect(runResultSentence(report({ mode: 'diagnose', outcome: 'differs', diagnoses }))).toBe(
+    sentence,
+  );
 });

@@ -5,12 +5,20 @@ import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { renderRunSummaryScreen, withoutWarningsOfPlan } from '#deploy/report/run-screen.ts';
 import { runResultSentence } from '#deploy/report/verdict.ts';
-import { becomes, cluster, deployed, stopped, tableWith, withTables } from '../planner/plan/worlds.ts';
+import {
+  becomes,
+  cluster,
+  deployed,
+  stopped,
+  tableWith,
+  withTables,
+} from '../planner/plan/worlds.ts';
 import { analyticsYaml, reportOf } from './days.ts';
 import { ModelledCluster } from './modelled-cluster.ts';
 import { report } from './sample.ts';
 
-const screen = (shown: RunReport): string => renderRunSummaryScreen(shown, 'never').replace(/\n +/g, ' ');
+const screen = (shown: RunReport): string =>
+  renderRunSummaryScreen(shown, 'never').replace(/\n +/g, ' ');
 
 const three = cluster([{}, {}, {}]);
 const newBeConf = cluster([{ be_conf: 'x' }, {}, {}]);
@@ -26,16 +34,23 @@ describe('what one more failure would cost', () => {
 
   it('is a warning if a node was down before', () => {
     const world = stopped(becomes(newBeConf, three), '10.0.0.3', 'starrocks-fe');
-    expect(screen(reportOf('deploy', newBeConf, world))).toMatch(/^! If one more FE fails, there is no leader/m);
+    expect(screen(reportOf('deploy', newBeConf, world))).toMatch(
+      /^! If one more FE fails, there is no leader/m,
+    );
   });
 
   it('is a warning if that failure would take the last replica', () => {
     const world = withTables(becomes(newBeConf, three), tableWith('shop.orders', 2));
-    expect(screen(reportOf('deploy', newBeConf, world))).toMatch(/^! If one more BE fails, some tablets may have no/m);
+    expect(screen(reportOf('deploy', newBeConf, world))).toMatch(
+      /^! If one more BE fails, some tablets may have no/m,
+    );
   });
 
   it('is a warning if the nodes stay down', async () => {
-    const plan = await new ModelledCluster(analyticsYaml(3)).run('stop', { hosts: ['10.0.0.13'], dryRun: true });
+    const plan = await new ModelledCluster(analyticsYaml(3)).run('stop', {
+      hosts: ['10.0.0.13'],
+      dryRun: true,
+    });
     expect(screen(plan.report)).toMatch(WARNING);
   });
 });
@@ -55,7 +70,9 @@ describe('the warnings of a plan', () => {
 
   it('are left out after the run, and new ones are not', () => {
     const done = report({ dangers: ['Danger 1.', 'A job was interrupted.'] });
-    expect(withoutWarningsOfPlan(done, { ...routine, dangers }).dangers).toEqual(['A job was interrupted.']);
+    expect(withoutWarningsOfPlan(done, { ...routine, dangers }).dangers).toEqual([
+      'A job was interrupted.',
+    ]);
   });
 
   it('are left out after the run, also one that has lost its advice', async () => {
@@ -77,16 +94,30 @@ describe('the warnings of a plan', () => {
 });
 
 it('a run that is refused shows its reason once, and no plan', () => {
-  const lost = { code: 'E_CONNECTION_LOST', host: null, step: 'lock', message: 'It was lost.', hint: '' } as const;
+  const lost = {
+    code: 'E_CONNECTION_LOST',
+    host: null,
+    step: 'lock',
+    message: 'It was lost.',
+    hint: '',
+  } as const;
   const refused: RunReport = { ...routine, outcome: 'refused', problems: [lost], advice: [] };
-  expect(screen(refused)).toBe('analytics: deploy refused, nothing was changed.\n\n✗ It was lost. E_CONNECTION_LOST\n');
+  expect(screen(refused)).toBe(
+    'analytics: deploy refused, nothing was changed.\n\n✗ It was lost. E_CONNECTION_LOST\n',
+  );
 });
 
 it('a refused stop reports the steps that were asked for, with their headline and rows', async () => {
   const hosts = ['10.0.0.14', '10.0.0.15'];
-  const { outcome, steps, headline, rows } = (await new ModelledCluster(analyticsYaml(5)).run('stop', { hosts }))
-    .report;
-  expect({ outcome, headline, rows, steps: steps.map(step => `${step.outcome}: ${step.title}`) }).toMatchObject({
+  const { outcome, steps, headline, rows } = (
+    await new ModelledCluster(analyticsYaml(5)).run('stop', { hosts })
+  ).report;
+  expect({
+    outcome,
+    headline,
+    rows,
+    steps: steps.map(step => `${step.outcome}: ${step.title}`),
+  }).toMatchObject({
     outcome: 'refused',
     headline: 'stops 2 BEs',
     rows: { changes: [] },
@@ -96,7 +127,9 @@ it('a refused stop reports the steps that were asked for, with their headline an
 
 it('the headline of one machine counts no node', () => {
   const one = cluster([{}], { default_replication_num: 1 });
-  expect(runResultSentence(reportOf('status', one, deployed(one)))).toContain('The FE and the BE run.');
+  expect(runResultSentence(reportOf('status', one, deployed(one)))).toContain(
+    'The FE and the BE run.',
+  );
 });
 
 describe('the same finding on several nodes', () => {
@@ -109,7 +142,8 @@ describe('the same finding on several nodes', () => {
     found: `The BE on ${node.split('/')[0]} does not know mem_limt.`,
     hint,
   });
-  const told = (...findings: Deviation[]) => mergedFindingNotes(findings, 'analytics').map(messageWithHostPrefix);
+  const told = (...findings: Deviation[]) =>
+    mergedFindingNotes(findings, 'analytics').map(messageWithHostPrefix);
 
   it('is one note, which names no host twice', () => {
     expect(told(...[1, 2, 3].map(host => unknownKey(`10.0.0.${host}/starrocks-be`)))).toEqual([
@@ -118,7 +152,9 @@ describe('the same finding on several nodes', () => {
   });
 
   it('stays apart if the ways out differ', () => {
-    expect(told(unknownKey('10.0.0.1/starrocks-be'), unknownKey('10.0.0.2/starrocks-be', 'Other.'))).toHaveLength(2);
+    expect(
+      told(unknownKey('10.0.0.1/starrocks-be'), unknownKey('10.0.0.2/starrocks-be', 'Other.')),
+    ).toHaveLength(2);
   });
 
   it('says which of the BEs of a machine has it', () => {

@@ -11,17 +11,32 @@ beforeAll(async () => {
   player = await loadPlayer();
 });
 
-async function siteWith(trouble: Partial<Scene>, run: Partial<OpenRun> | null = null): Promise<Site> {
+async function siteWith(
+  trouble: Partial<Scene>,
+  run: Partial<OpenRun> | null = null,
+): Promise<Site> {
   const [{ site } = expect.unreachable()] = await player.playScene({ ...QUIET_DAY, ...trouble });
   return {
     ...site,
-    run: run && { state: 'killed', actor: 'ada', hasOnlyPrepared: false, release: '4.1.8', stopped: [], ...run },
+    run: run && {
+      state: 'killed',
+      actor: 'ada',
+      hasOnlyPrepared: false,
+      release: '4.1.8',
+      stopped: [],
+      ...run,
+    },
   };
 }
 
-function complaintsAbout(site: Site, texts: Partial<Record<Command, string>>, exitCode = 1): string[] {
+function complaintsAbout(
+  site: Site,
+  texts: Partial<Record<Command, string>>,
+  exitCode = 1,
+): string[] {
   const screens = Object.entries(texts).map(
-    ([command, text]) => ({ command: command as Command, form: 'terminal', text: `${text}\n`, exitCode }) as const,
+    ([command, text]) =>
+      ({ command: command as Command, form: 'terminal', text: `${text}\n`, exitCode }) as const,
   );
   return [...new Set(judgeMoment({ site, screens }).map(({ kind }) => kind))].sort();
 }
@@ -43,12 +58,18 @@ describe('the judge rejects these screens of 0.10.0', () => {
 
   it('a cancelled upgrade is healthy, or has only failed', async () => {
     const site = await siteWith({}, { state: 'cancelled' });
-    expect(complaintsAbout(site, { diagnose: 'analytics is healthy.' })).toEqual(['false: healthy', 'omits: run']);
+    expect(complaintsAbout(site, { diagnose: 'analytics is healthy.' })).toEqual([
+      'false: healthy',
+      'omits: run',
+    ]);
     expect(complaintsAbout(site, { status: 'analytics: status failed.' })).toEqual(['omits: run']);
   });
 
   it('somebody has stopped the FE that a killed upgrade has stopped, and no run has changed the settings', async () => {
-    const site = await siteWith({ faults: [{ kind: 'fe-crashes', at: 1 }] }, { stopped: ['10.0.0.2/starrocks-fe'] });
+    const site = await siteWith(
+      { faults: [{ kind: 'fe-crashes', at: 1 }] },
+      { stopped: ['10.0.0.2/starrocks-fe'] },
+    );
     const diagnose = `analytics has 1 unhealthy node.
 
 ✗ FE on 10.0.0.2: Somebody stopped it, or the machine was restarted while it was
@@ -56,7 +77,10 @@ describe('the judge rejects these screens of 0.10.0', () => {
     const history = `Dec 01 10:02  no run: tablet_sched_disable_balance = true, set by SQL or HTTP in
               the FE on 10.0.0.1–3`;
     expect(complaintsAbout(site, { diagnose })).toEqual(['false: without-run', 'omits: run']);
-    expect(complaintsAbout(site, { history })).toEqual(['false: setting-without-run', 'omits: run']);
+    expect(complaintsAbout(site, { history })).toEqual([
+      'false: setting-without-run',
+      'omits: run',
+    ]);
   });
 
   it("a follower's machine has just died, and StarRocks survives the loss of any one machine", async () => {
@@ -82,7 +106,11 @@ StarRocks survives the loss of any one machine.`;
     const status = `analytics: no FE leads. 0 of 1 FE and 0 of 1 BE run.
 
   Stop that program, or run \`npm run ports\`, which finds a free port and writes`;
-    expect(complaintsAbout(site, { status })).toEqual(['false: count', 'false: foreign-program', 'false: no-leader']);
+    expect(complaintsAbout(site, { status })).toEqual([
+      'false: count',
+      'false: foreign-program',
+      'false: no-leader',
+    ]);
   });
 });
 
@@ -116,19 +144,29 @@ describe('the judge', () => {
     [`${LEDGER} ${PARTITIONS} fail. ${DUE}`, []],
     [LEDGER, ['omits: partitions']],
     [`${LEDGER} ${PARTITIONS} fail.`, ['omits: partitions']],
-    [`${LEDGER} ${PARTITIONS} fail for the colocated table shop.parts. ${DUE}`, ['omits: partitions']],
+    [
+      `${LEDGER} ${PARTITIONS} fail for the colocated table shop.parts. ${DUE}`,
+      ['omits: partitions'],
+    ],
     [`${LEDGER} ${PARTITIONS} may fail. ${DUE}`, ['vague']],
     [`${LEDGER} ${PARTITIONS} fail. ${DUE.replace('02', '03')}`, ['false: partition-due']],
     [
       `analytics takes reads and writes, but no new partitions: ${ONE_DOWN}. ${DUE}`,
       ['false: clients', 'omits: writes'],
     ],
-  ])('with one of three BEs down and each kind of table, finds in "%s": %j', async (status, kinds) => {
-    expect(complaintsAbout(await siteWith({ ...ONE_BE_DOWN, tables: 'special' }), { status })).toEqual(kinds);
-  });
+  ])(
+    'with one of three BEs down and each kind of table, finds in "%s": %j',
+    async (status, kinds) => {
+      expect(
+        complaintsAbout(await siteWith({ ...ONE_BE_DOWN, tables: 'special' }), { status }),
+      ).toEqual(kinds);
+    },
+  );
 
   it('rejects the exit code 0 while writes fail', async () => {
-    expect(complaintsAbout(await siteWith(TWO_BES_DOWN), { status: TRUE_VERDICT }, 0)).toEqual(['exit-code']);
+    expect(complaintsAbout(await siteWith(TWO_BES_DOWN), { status: TRUE_VERDICT }, 0)).toEqual([
+      'exit-code',
+    ]);
   });
 
   it('rejects two commands that are both careful, but not in the same words', async () => {
@@ -139,7 +177,8 @@ describe('the judge', () => {
   });
 
   it('rejects a run that is called stopped while it is alive, and the wrong person', async () => {
-    const status = 'analytics takes reads and writes. The upgrade to 4.1.8 stopped. eve@laptop began it at 10:00 UTC.';
+    const status =
+      'analytics takes reads and writes. The upgrade to 4.1.8 stopped. eve@laptop began it at 10:00 UTC.';
     expect(complaintsAbout(await siteWith({}, { state: 'alive' }), { status })).toEqual([
       'false: begun-by',
       'false: run',

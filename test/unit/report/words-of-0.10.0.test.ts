@@ -26,19 +26,36 @@ describe.skipIf(!hasRelease('0.10.0'))('the judge of words, on the code of 0.10.
   const including = (...kinds: string[]) => expect.arrayContaining(kinds);
 
   it('finds that nothing says that new partitions fail while one of three BEs is down', async () => {
-    const complaints = await complaintsIn(player, { ...QUIET_DAY, faults: [{ kind: 'be-crashes', at: 2 }] });
+    const complaints = await complaintsIn(player, {
+      ...QUIET_DAY,
+      faults: [{ kind: 'be-crashes', at: 2 }],
+    });
     expect(complaints.map(({ kind }) => kind)).toContain('omits: partitions');
   });
 
   it('has no other complaint about a healthy cluster', async () => {
-    const commands = ['status', 'verify', 'drift', 'diagnose', 'look', 'history', 'deploy'] as const;
+    const commands = [
+      'status',
+      'verify',
+      'drift',
+      'diagnose',
+      'look',
+      'history',
+      'deploy',
+    ] as const;
     expect(await complaintsAbout({ commands })).toEqual([]);
   });
 
   it('finds that nothing says that writes fail while two of three BEs are down', async () => {
     const faults = [2, 1].map(at => ({ kind: 'be-crashes', at }) as const);
-    expect(await complaintsAbout({ faults, since: 'an hour', commands: ['status', 'diagnose'] })).toEqual(
-      including('status omits: writes', 'diagnose omits: writes', 'status false: next-failure-stops-writes'),
+    expect(
+      await complaintsAbout({ faults, since: 'an hour', commands: ['status', 'diagnose'] }),
+    ).toEqual(
+      including(
+        'status omits: writes',
+        'diagnose omits: writes',
+        'status false: next-failure-stops-writes',
+      ),
     );
   });
 
@@ -52,14 +69,18 @@ describe.skipIf(!hasRelease('0.10.0'))('the judge of words, on the code of 0.10.
   it('finds that the work of a killed upgrade is blamed on somebody else', async () => {
     const change = { kind: 'upgrade', run: 'killed', at: 42 } as const;
     expect(await complaintsAbout({ change, commands: ['diagnose', 'history'] })).toEqual(
-      including('diagnose false: without-run', 'history false: setting-without-run', 'history omits: run'),
+      including(
+        'diagnose false: without-run',
+        'history false: setting-without-run',
+        'history omits: run',
+      ),
     );
   });
 
   it("finds the promise to survive any loss, right after a follower's machine has died", async () => {
-    expect(await complaintsAbout({ faults: [{ kind: 'machine-dies', at: 4 }], since: 'none' })).toEqual(
-      including('status false: survives-any-loss'),
-    );
+    expect(
+      await complaintsAbout({ faults: [{ kind: 'machine-dies', at: 4 }], since: 'none' }),
+    ).toEqual(including('status false: survives-any-loss'));
   });
 
   it('finds that nodes behind a slow Docker are called down, and foreign programs', async () => {

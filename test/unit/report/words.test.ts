@@ -11,7 +11,9 @@ it('in random worlds, no command says more than is true, omits that clients fail
   const player = await loadPlayer();
   for (const scene of fc.sample(scenes('all'), { seed: SEED, numRuns: 20, unbiased: true })) {
     const [complaint] = await complaintsIn(player, scene);
-    expect(complaint && describeComplaint(...(await shrink(player, scene, complaint)))).toBeUndefined();
+    expect(
+      complaint && describeComplaint(...(await shrink(player, scene, complaint))),
+    ).toBeUndefined();
   }
 });
 
@@ -23,7 +25,10 @@ const ONE_BE_DOWN = {
 
 it.each<[string, Partial<Scene>]>([
   ['each kind of table, and one of three BEs down', ONE_BE_DOWN],
-  ['a slow BE, which hides write_quorum', { tables: 'special', hidden: [{ kind: 'answer', at: 7 }] }],
+  [
+    'a slow BE, which hides write_quorum',
+    { tables: 'special', hidden: [{ kind: 'answer', at: 7 }] },
+  ],
   ['each kind of table, and one of four BEs down', { ...ONE_BE_DOWN, shape: 'four BEs' }],
   [
     'an unread blacklist beside a dead BE',

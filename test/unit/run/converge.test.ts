@@ -79,12 +79,15 @@ describe('the deploy loop', () => {
   it('starts the FE of a new machine before its BE, because others wait for it', async () => {
     const fleet = new ModelFleet(three, emptyWorld(three));
     await go(three, fleet);
-    const starts = fleet.done.flatMap(one => (one.kind === 'activate' && one.host === '10.0.0.3' ? [one.service] : []));
+    const starts = fleet.done.flatMap(one =>
+      one.kind === 'activate' && one.host === '10.0.0.3' ? [one.service] : [],
+    );
     expect(starts).toEqual(['starrocks-fe', 'starrocks-be']);
   });
 
   it('stops the second of two followers only when the leader has stopped, however long that takes', async () => {
-    const two = (fe_conf: string) => cluster([{}, { fe_conf }], { allow_outage: true, default_replication_num: 1 });
+    const two = (fe_conf: string) =>
+      cluster([{}, { fe_conf }], { allow_outage: true, default_replication_num: 1 });
     const fleet = new ModelFleet(two('x'), meets(two('x'), deployed(two(''))));
     const { run } = fleet;
     fleet.run = async operation => {
@@ -106,7 +109,9 @@ describe('the deploy loop', () => {
         expect(first.problems.map(problem => problem.code)).toEqual(['E_CONNECTION_LOST']);
         const again = await go(three, fleet);
         expect([at, how, again.problems]).toEqual([at, how, []]);
-        expect(fleet.done.filter(one => one.kind === 'activate' && one.host === '10.0.0.1').length).toBeLessThan(5);
+        expect(
+          fleet.done.filter(one => one.kind === 'activate' && one.host === '10.0.0.1').length,
+        ).toBeLessThan(5);
       }
     }
   });
@@ -128,7 +133,8 @@ describe('the deploy loop', () => {
     const { run } = fleet;
     const ended: string[] = [];
     fleet.run = async operation => {
-      if (operation.kind === 'stage' && operation.host === '10.0.0.2') await new Promise(go => setTimeout(go, 20));
+      if (operation.kind === 'stage' && operation.host === '10.0.0.2')
+        await new Promise(go => setTimeout(go, 20));
       if (operation.kind === 'stage' && operation.host === '10.0.0.1') fleet.before = () => 'fail';
       const failing = run(operation);
       fleet.before = () => 'do';
@@ -150,16 +156,25 @@ describe('the deploy loop', () => {
       const world = await look();
       const busy = silent && fleet.done.some(operation => operation.kind === 'activate');
       return busy
-        ? { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no answer within 20 s') } }
+        ? {
+            ...world,
+            hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no answer within 20 s') },
+          }
         : world;
     };
     fleet.observe = deaf;
     const first = await go(desired, fleet);
     expect(first.problems).toMatchObject([
-      { code: 'E_SSH_TIMEOUT', host: '10.0.0.3', message: expect.stringContaining('no answer within 20 s') },
+      {
+        code: 'E_SSH_TIMEOUT',
+        host: '10.0.0.3',
+        message: expect.stringContaining('no answer within 20 s'),
+      },
     ]);
     silent = false;
-    expect((await go(desired, fleet)).records.map(({ title }) => title)).toEqual(['restart starrocks-fe on 10.0.0.3']);
+    expect((await go(desired, fleet)).records.map(({ title }) => title)).toEqual([
+      'restart starrocks-fe on 10.0.0.3',
+    ]);
   });
 
   it('extends the timeout for unhealthy tablets only while StarRocks is repairing them', async () => {
@@ -171,7 +186,8 @@ describe('the deploy loop', () => {
       let begun = Number.POSITIVE_INFINITY;
       fleet.observe = async () => {
         const world = await look();
-        if (fleet.done.some(({ kind }) => kind === 'activate')) begun = Math.min(begun, performance.now());
+        if (fleet.done.some(({ kind }) => kind === 'activate'))
+          begun = Math.min(begun, performance.now());
         const left = Math.max(0, 3 - Math.floor(Math.max(0, performance.now() - begun) / everyMs));
         return withUnhealthy(world, begun === Number.POSITIVE_INFINITY ? 0 : left);
       };
@@ -181,24 +197,31 @@ describe('the deploy loop', () => {
     expect(await repaired(60_000)).toMatchObject([
       {
         code: 'E_NOT_READY',
-        message: expect.stringMatching(/ after 1 s .*: 3 tablets are unhealthy, compared with 0 before this run\.$/),
+        message: expect.stringMatching(
+          / after 1 s .*: 3 tablets are unhealthy, compared with 0 before this run\.$/,
+        ),
       },
     ]);
   });
 
   it('reports that it waits for a BE to drain on a machine that is no longer in cluster.yaml', async () => {
     const desired = cluster([{}, {}, {}], { timeouts: { ...three.timeouts, drain: 1 } });
-    const drained = withBackends(becomes(desired, cluster([{}, {}, {}, { fe: null }])), '10.0.0.4', {
-      system_decommissioned: true,
-      tablet_num: 5,
-    });
+    const drained = withBackends(
+      becomes(desired, cluster([{}, {}, {}, { fe: null }])),
+      '10.0.0.4',
+      {
+        system_decommissioned: true,
+        tablet_num: 5,
+      },
+    );
     const fleet = new ModelFleet(desired, drained);
     const observe = vi.fn(async () => fleet.world);
     fleet.observe = observe;
     const told: [string | null, string | null][] = [];
     const policy = {
       approved: null,
-      onProgress: ({ host, activity }: Parameters<ProgressCallback>[0]) => told.push([host, activity]),
+      onProgress: ({ host, activity }: Parameters<ProgressCallback>[0]) =>
+        told.push([host, activity]),
       signal: never,
     };
     const { problems } = await converge(desired, fleet, drained, everything, policy);
@@ -210,7 +233,9 @@ describe('the deploy loop', () => {
 
   it('names the tables that lag while it waits for tablets, and when that wait fails', async () => {
     const declared = (be_conf: string) =>
-      cluster([{ be_conf }, { be_conf }, { be_conf }], { timeouts: { ...three.timeouts, be_ready: 1 } });
+      cluster([{ be_conf }, { be_conf }, { be_conf }], {
+        timeouts: { ...three.timeouts, be_ready: 1 },
+      });
     const desired = declared('x');
     const fleet = new ModelFleet(desired, meets(desired, deployed(declared(''))));
     const { observe } = fleet;
@@ -226,7 +251,9 @@ describe('the deploy loop', () => {
         explain: async problem => ({ ...problem, hint: 'Pause the loads.' }),
       },
     });
-    expect(told).toContain('waiting until 10.0.0.2/starrocks-be may be restarted: shop.orders lags by 7 versions');
+    expect(told).toContain(
+      'waiting until 10.0.0.2/starrocks-be may be restarted: shop.orders lags by 7 versions',
+    );
     expect(problems).toMatchObject([{ code: 'E_NOT_READY', hint: 'Pause the loads.' }]);
   });
 
@@ -236,8 +263,13 @@ describe('the deploy loop', () => {
       change: HostSketch,
       shown: (world: World, how: string) => World = world => withTablets(world),
     ) {
-      const desired = cluster([change, change, change], { timeouts: { ...three.timeouts, be_ready: 1 } });
-      const model = new ModelFleet(desired, { ...meets(desired, deployed(three)), replicas: NOT_READ });
+      const desired = cluster([change, change, change], {
+        timeouts: { ...three.timeouts, be_ready: 1 },
+      });
+      const model = new ModelFleet(desired, {
+        ...meets(desired, deployed(three)),
+        replicas: NOT_READ,
+      });
       const events: string[] = [];
       const fleet: FleetOperations = {
         lockedHosts: model.lockedHosts,
@@ -262,7 +294,9 @@ describe('the deploy loop', () => {
     }
 
     it('once before each BE stops, and never for an FE', async () => {
-      expect((await eventsOf({ be_conf: 'x' })).events.join(' ')).toBe('read restart read restart read restart');
+      expect((await eventsOf({ be_conf: 'x' })).events.join(' ')).toBe(
+        'read restart read restart read restart',
+      );
       expect((await eventsOf({ fe_conf: 'x' })).events.join(' ')).toBe('restart restart restart');
     });
 
@@ -316,7 +350,9 @@ describe('the deploy loop', () => {
       return new Promise(() => undefined);
     };
     const { records, problems } = await go(desired, fleet, cancel.signal);
-    expect(records.map(({ title, outcome, endedAtMs }) => [title, outcome, endedAtMs === null])).toEqual([
+    expect(
+      records.map(({ title, outcome, endedAtMs }) => [title, outcome, endedAtMs === null]),
+    ).toEqual([
       ['prepare 10.0.0.1', 'done', false],
       ['restart starrocks-be on 10.0.0.1', 'running', true],
     ]);
@@ -358,7 +394,10 @@ describe('the deploy loop', () => {
     expect(problems.map(problem => [problem.code, problem.detail])).toEqual([
       [
         'E_NOT_APPROVED',
-        ['approved: restart starrocks-be on 10.0.0.1', 'not approved: restart starrocks-be on 10.0.0.2'],
+        [
+          'approved: restart starrocks-be on 10.0.0.1',
+          'not approved: restart starrocks-be on 10.0.0.2',
+        ],
       ],
     ]);
     expect(fleet.done.some(one => one.kind === 'activate' && one.host === '10.0.0.2')).toBe(false);
@@ -370,7 +409,8 @@ describe('the deploy loop', () => {
     const approved = approvalForPlan(desired, makePlan(desired, world, everything));
     const fleet = new ModelFleet(desired, world);
     fleet.before = operation => {
-      if (operation.kind === 'stage') fleet.world = stopped(fleet.world, '10.0.0.3', 'starrocks-be');
+      if (operation.kind === 'stage')
+        fleet.world = stopped(fleet.world, '10.0.0.3', 'starrocks-be');
       return 'do';
     };
     const policy = { approved, onProgress: quiet, signal: never };
@@ -385,7 +425,11 @@ describe('the deploy loop', () => {
     const lake = (version: string) =>
       cluster(
         [1, 2, 3].map(() => ({ be: 0, cn: 'a' })),
-        { version, default_replication_num: 1, shared_data: { location: 's3://lake', properties: {}, secrets: {} } },
+        {
+          version,
+          default_replication_num: 1,
+          shared_data: { location: 's3://lake', properties: {}, secrets: {} },
+        },
       );
     const fleet = new ModelFleet(lake('3.5.20'), meets(lake('3.5.20'), deployed(lake('3.5.19'))));
     const look = fleet.observe;
@@ -402,7 +446,9 @@ describe('the deploy loop', () => {
     await fleet.observe();
     const now = performance.now.bind(performance);
     vi.spyOn(performance, 'now').mockImplementation(() => now() * 1000);
-    const { problems, records } = await go(lake('3.5.20'), fleet).finally(() => vi.restoreAllMocks());
+    const { problems, records } = await go(lake('3.5.20'), fleet).finally(() =>
+      vi.restoreAllMocks(),
+    );
     expect(problems).toEqual([]);
     expect(records.filter(({ title }) => title.startsWith('upgrade starrocks-fe'))).toHaveLength(3);
   });
@@ -411,13 +457,17 @@ describe('the deploy loop', () => {
     const now = cluster([{ tools: '' }, {}, {}]);
     const machines = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4'];
     const fleet = new ModelFleet(now, becomes(now, cluster([{}, {}, {}, { fe: null }])), machines);
-    fleet.before = operation => (operation.kind === 'pull' && operation.image === 'prometheus:13.3.3' ? 'fail' : 'do');
+    fleet.before = operation =>
+      operation.kind === 'pull' && operation.image === 'prometheus:13.3.3' ? 'fail' : 'do';
     const { problems, records, world } = await go(now, fleet);
     expect(problems.map(({ code, step }) => [code, step])).toEqual([
       ['E_CONNECTION_LOST', 'start starrocks-prometheus on 10.0.0.1'],
     ]);
     expect(records.filter(({ outcome }) => outcome === 'done').map(({ title }) => title)).toEqual(
-      expect.arrayContaining(['start starrocks-grafana on 10.0.0.1', 'remove starrocks-be on 10.0.0.4']),
+      expect.arrayContaining([
+        'start starrocks-grafana on 10.0.0.1',
+        'remove starrocks-be on 10.0.0.4',
+      ]),
     );
     expect(world.cluster.known && world.cluster.value.backends.length).toBe(3);
   });
@@ -429,7 +479,12 @@ describe('the deploy loop', () => {
     const lost = unknownWithReason('the connection was lost');
     fleet.before = ({ kind }) => {
       if (kind !== 'activate') return 'do';
-      fleet.observe = async () => ({ ...fleet.world, hosts: { '10.0.0.1': lost }, cluster: lost, node_answers: {} });
+      fleet.observe = async () => ({
+        ...fleet.world,
+        hosts: { '10.0.0.1': lost },
+        cluster: lost,
+        node_answers: {},
+      });
       return 'cut off';
     };
     expect((await go(now, fleet)).problems.map(({ code }) => code)).toEqual(['E_CONNECTION_LOST']);
@@ -449,12 +504,19 @@ describe('the deploy loop', () => {
 
   it('fails with E_NO_EFFECT when two steps keep undoing each other', async () => {
     const desired = cluster([{ location: 'rack:1' }, { location: 'rack:2' }, {}]);
-    const fleet = new ModelFleet(desired, withBackends(deployed(desired), '10.0.0.1', { location: '' }));
+    const fleet = new ModelFleet(
+      desired,
+      withBackends(deployed(desired), '10.0.0.1', { location: '' }),
+    );
     fleet.before = (_, count) => {
-      fleet.world = withBackends(fleet.world, count % 2 === 0 ? '10.0.0.2' : '10.0.0.1', { location: '' });
+      fleet.world = withBackends(fleet.world, count % 2 === 0 ? '10.0.0.2' : '10.0.0.1', {
+        location: '',
+      });
       return 'do';
     };
-    expect((await go(desired, fleet)).problems).toMatchObject([{ code: 'E_NO_EFFECT', step: 'set location labels' }]);
+    expect((await go(desired, fleet)).problems).toMatchObject([
+      { code: 'E_NO_EFFECT', step: 'set location labels' },
+    ]);
   });
 
   describe('changing the StarRocks version while clients write', () => {
@@ -465,7 +527,11 @@ describe('the deploy loop', () => {
       );
 
     /** After each start of a BE, one look after the other finds so many unhealthy tablets. */
-    function written(desired: ClusterJson, was: ClusterJson, unhealthy: (look: number) => number): ModelFleet {
+    function written(
+      desired: ClusterJson,
+      was: ClusterJson,
+      unhealthy: (look: number) => number,
+    ): ModelFleet {
       const fleet = new ModelFleet(desired, meets(desired, deployed(was)));
       const { observe } = fleet;
       let looks: number | null = null;
@@ -475,7 +541,8 @@ describe('the deploy loop', () => {
       };
       fleet.observe = async (before, scope) => {
         const world = await observe(before, scope);
-        if (scope?.replicas === 'keep') return { ...world, replicas: before?.replicas ?? world.replicas };
+        if (scope?.replicas === 'keep')
+          return { ...world, replicas: before?.replicas ?? world.replicas };
         return looks === null ? world : withUnhealthy(world, unhealthy(looks++));
       };
       return fleet;
@@ -513,7 +580,8 @@ describe('the deploy loop', () => {
     it('fails with E_NO_EFFECT if tablet balancing cannot be switched off', async () => {
       const fleet = written(machines('3.5.20'), machines('3.5.19'), () => 0);
       const { run } = fleet;
-      fleet.run = async one => (one.kind === 'sql' && one.statement.kind === 'setSwitches' ? undefined : run(one));
+      fleet.run = async one =>
+        one.kind === 'sql' && one.statement.kind === 'setSwitches' ? undefined : run(one);
       expect((await go(machines('3.5.20'), fleet)).problems).toMatchObject([
         { code: 'E_NO_EFFECT', step: 'switch tablet balancing and cloning off' },
       ]);
@@ -524,18 +592,36 @@ describe('the deploy loop', () => {
     'waits for a %s in a crash loop, shows its log, and does not start it again',
     async service => {
       const desired = cluster([{}, {}, {}], {
-        timeouts: { ssh: 1, query: 1, pull: 1, fe_ready: 1, be_ready: 1, image: 1800, jobs: 1, drain: 1, lock: 1 },
+        timeouts: {
+          ssh: 1,
+          query: 1,
+          pull: 1,
+          fe_ready: 1,
+          be_ready: 1,
+          image: 1800,
+          jobs: 1,
+          drain: 1,
+          lock: 1,
+        },
       });
       const dead = stopped(deployed(desired), '10.0.0.3', service);
       const ending = withMachine(dead, '10.0.0.3', machine => ({
         ...machine,
-        containers: machine.containers.map(one => (one.service === service ? { ...one, state: 'restarting' } : one)),
+        containers: machine.containers.map(one =>
+          one.service === service ? { ...one, state: 'restarting' } : one,
+        ),
       }));
       const fleet = new ModelFleet(desired, ending);
       fleet.observe = async () => ending;
       const { problems } = await go(desired, fleet);
-      expect(problems.map(problem => [problem.code, problem.detail?.at(0), problem.detail?.at(-1)])).toEqual([
-        ['E_NOT_READY', `10.0.0.3/${service}: Alive=false; container restarting, healthy; from its log:`, 'last line'],
+      expect(
+        problems.map(problem => [problem.code, problem.detail?.at(0), problem.detail?.at(-1)]),
+      ).toEqual([
+        [
+          'E_NOT_READY',
+          `10.0.0.3/${service}: Alive=false; container restarting, healthy; from its log:`,
+          'last line',
+        ],
       ]);
       expect(fleet.done).toEqual([]);
     },
@@ -544,18 +630,34 @@ describe('the deploy loop', () => {
   describe('a node that does not come up after its start', () => {
     const limit = 2;
     const desired = cluster([{}, {}, {}], {
-      timeouts: { ssh: 1, query: 1, pull: 1, fe_ready: limit, be_ready: limit, image: 1, jobs: 1, drain: 1, lock: 1 },
+      timeouts: {
+        ssh: 1,
+        query: 1,
+        pull: 1,
+        fe_ready: limit,
+        be_ready: limit,
+        image: 1,
+        jobs: 1,
+        drain: 1,
+        lock: 1,
+      },
     });
 
     /** Each look finds it restarted so many times more. */
     const waits = async (log: string, more: number, exit: Partial<Container> = {}) => {
       const ending = (restarts: number) =>
-        withMachine(stopped(deployed(desired), '10.0.0.3', 'starrocks-be'), '10.0.0.3', machine => ({
-          ...machine,
-          containers: machine.containers.map(one =>
-            one.service === 'starrocks-be' ? { ...one, ...exit, state: 'restarting', restarts } : one,
-          ),
-        }));
+        withMachine(
+          stopped(deployed(desired), '10.0.0.3', 'starrocks-be'),
+          '10.0.0.3',
+          machine => ({
+            ...machine,
+            containers: machine.containers.map(one =>
+              one.service === 'starrocks-be'
+                ? { ...one, ...exit, state: 'restarting', restarts }
+                : one,
+            ),
+          }),
+        );
       let restarts = 13;
       const fleet = new ModelFleet(desired, ending(restarts));
       fleet.logs = async () => log;
@@ -568,12 +670,18 @@ describe('the deploy loop', () => {
     };
 
     it('is reported after a few crashes, with the cause and the log lines that explain it', async () => {
-      const error = 'F20261201 08:00:03.881520 14035 storage_engine.cpp:73] No space left on device';
-      const { problem } = await waits(`${error}\nI20261201 08:00:04.000000 14035 daemon.cpp:1] bye`, 1);
+      const error =
+        'F20261201 08:00:03.881520 14035 storage_engine.cpp:73] No space left on device';
+      const { problem } = await waits(
+        `${error}\nI20261201 08:00:04.000000 14035 daemon.cpp:1] bye`,
+        1,
+      );
       expect(problem).toMatchObject({
         code: 'E_NOT_READY',
         host: '10.0.0.3',
-        message: expect.stringMatching(/^10\.0\.0\.3\/starrocks-be stops soon after each start: [3-9] times/),
+        message: expect.stringMatching(
+          /^10\.0\.0\.3\/starrocks-be stops soon after each start: [3-9] times/,
+        ),
         hint: expect.stringMatching(
           /^10\.0\.0\.3\/starrocks-be: A storage disk of the node is full\. .* Then deploy again\.$/,
         ),
@@ -589,7 +697,11 @@ describe('the deploy loop', () => {
 
     it.each([
       ['it only starts slowly', 'F20261201 08:00:03.881520 14035 a.cpp:73] fail', 0],
-      ['it waits for the FEs and gives up', 'be-entrypoint: no FE registered this BE within 300 s: none', 1],
+      [
+        'it waits for the FEs and gives up',
+        'be-entrypoint: no FE registered this BE within 300 s: none',
+        1,
+      ],
     ])('is waited for until the timeout if %s', async (_, log, more) => {
       const { problem } = await waits(log, more);
       expect(problem?.message).toMatch(
@@ -608,12 +720,24 @@ describe('the deploy loop', () => {
 
   it('does not count a restarted BE as ready until SHOW BACKENDS has a newer start time, even if Alive is true', async () => {
     const desired = cluster([{ be_conf: 'x' }, { be_conf: 'x' }, {}], {
-      timeouts: { ssh: 1, query: 1, pull: 1, fe_ready: 1, be_ready: 1, image: 1800, jobs: 1, drain: 1, lock: 1 },
+      timeouts: {
+        ssh: 1,
+        query: 1,
+        pull: 1,
+        fe_ready: 1,
+        be_ready: 1,
+        image: 1800,
+        jobs: 1,
+        drain: 1,
+        lock: 1,
+      },
     });
     const fleet = new ModelFleet(desired, deployed(three));
     fleet.showsStarts = false;
     const { problems } = await go(desired, fleet);
-    expect(problems.map(problem => [problem.code, problem.detail?.at(-1)])).toEqual([['E_NOT_READY', 'last line']]);
+    expect(problems.map(problem => [problem.code, problem.detail?.at(-1)])).toEqual([
+      ['E_NOT_READY', 'last line'],
+    ]);
     expect(fleet.done.filter(operation => operation.kind === 'activate').length).toBe(1);
   });
 });

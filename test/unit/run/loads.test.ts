@@ -9,10 +9,24 @@ import { loadsRule, WAIT_FOR_LOADS } from '#deploy/planner/rules/loads/loads.ts'
 import { machineStep } from '#deploy/planner/rules/step-builders.ts';
 import { loadReporterOf, unpausedLoadNotes } from '#deploy/planner/verify/loads.ts';
 import { worldAfterHeartbeats, worldAfterWait } from '#deploy/planner/world/cluster-model.ts';
-import { buildView, FULL_DEPLOY, initialRunProgress, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { canListLoads, LOAD_KINDS, type LoadJob, withLoadListings } from '#deploy/planner/world/loads/load-jobs.ts';
+import {
+  buildView,
+  FULL_DEPLOY,
+  initialRunProgress,
+  type RunRequest,
+} from '#deploy/planner/world/cluster-view.ts';
+import {
+  canListLoads,
+  LOAD_KINDS,
+  type LoadJob,
+  withLoadListings,
+} from '#deploy/planner/world/loads/load-jobs.ts';
 import { loadRecordOf, loadRecordText } from '#deploy/planner/world/loads/load-record.ts';
-import { type Operation, recordOperationInRunProgress, worldAfterOperation } from '#deploy/planner/world/operation.ts';
+import {
+  type Operation,
+  recordOperationInRunProgress,
+  worldAfterOperation,
+} from '#deploy/planner/world/operation.ts';
 import type { PlannerDecision, Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { LOAD_LISTINGS } from '#deploy/remote/starrocks/loads/read-load-jobs.ts';
@@ -44,7 +58,10 @@ const ROW = {
   CUSTOM_PROPERTIES: '{"group.id":"g"}',
 };
 
-const feed = (state: LoadJob['state'], row = {}): LoadJob => ({ ...parseRoutineLoad({ ...ROW, ...row }), state });
+const feed = (state: LoadJob['state'], row = {}): LoadJob => ({
+  ...parseRoutineLoad({ ...ROW, ...row }),
+  state,
+});
 
 let desired: ClusterJson;
 let world: World;
@@ -61,10 +78,13 @@ beforeEach(() => {
 
 function listed(seen: World): World {
   const [job] = states;
-  const listing = (kind: string) => (job ? knownValue(job.kind === kind ? [job] : []) : unknownWithReason('no answer'));
+  const listing = (kind: string) =>
+    job ? knownValue(job.kind === kind ? [job] : []) : unknownWithReason('no answer');
   return withLoadListings(
     seen,
-    Object.fromEntries(LOAD_KINDS.map(kind => [kind, canListLoads(seen) ? listing(kind) : NOT_READ])),
+    Object.fromEntries(
+      LOAD_KINDS.map(kind => [kind, canListLoads(seen) ? listing(kind) : NOT_READ]),
+    ),
   );
 }
 
@@ -96,7 +116,8 @@ function run(asked: Partial<RunRequest> = {}, { afterStep, killedAfter, next }: 
   for (world = before; !steps.some(({ action }) => action === killedAfter); world = listed(world)) {
     const v = buildView({ desired, world, request, progress });
     const decision = next === undefined ? decideNext(v) : loadsRule(v, next);
-    if (decision === WAIT_FOR_LOADS && states.length === 1) progress.abandoned_waits_and_tools = [decision.reason];
+    if (decision === WAIT_FOR_LOADS && states.length === 1)
+      progress.abandoned_waits_and_tools = [decision.reason];
     else if (decision === WAIT_FOR_LOADS) states.shift();
     else if (decision?.kind === 'wait') world = worldAfterWait(desired, world);
     else if (decision?.kind !== 'wave') break;
@@ -124,7 +145,8 @@ const restartWith = (halted: LoadJob, atEnd = feed('unknown-reason')) =>
     { intent: 'restart' },
     {
       afterStep({ action, host, service }) {
-        if (action === 'restart' && host === LEADER) states = [service === 'starrocks-fe' ? atEnd : halted];
+        if (action === 'restart' && host === LEADER)
+          states = [service === 'starrocks-fe' ? atEnd : halted];
       },
     },
   );
@@ -148,7 +170,10 @@ describe('a routine load that ran before a run', () => {
   it('is only named, and once, if the reason of its pause was lost while a BE was stopped', () => {
     run({ intent: 'stop', ...ONE_BE });
     states = [feed('unknown-reason')];
-    expect(run({ intent: 'start' })).toMatchSnapshot({ problems: [{ code: 'E_LOADS' }], statements: [RESUME] });
+    expect(run({ intent: 'start' })).toMatchSnapshot({
+      problems: [{ code: 'E_LOADS' }],
+      statements: [RESUME],
+    });
     expect([run().problems, sent]).toEqual([[], []]);
   });
 
@@ -167,10 +192,10 @@ describe('a routine load that ran before a run', () => {
   ] as const)(
     'in the state %s before the leader restarts, and at offset %s after it, gets %j',
     (state, PROGRESS, wanted, printed) => {
-      expect([restartWith(feed(state), feed('unknown-reason', { PROGRESS })).statements, sent]).toEqual([
-        printed,
-        wanted,
-      ]);
+      expect([
+        restartWith(feed(state), feed('unknown-reason', { PROGRESS })).statements,
+        sent,
+      ]).toEqual([printed, wanted]);
     },
   );
 
@@ -186,7 +211,10 @@ describe('a routine load that ran before a run', () => {
 
   it('fails the run if its first task pauses it again and again', () => {
     afterResume = [feed('running'), { ...feed('outage'), reason: 'Tablet lost replicas' }];
-    expect(afterKilledRun(feed('outage'))).toMatchSnapshot({ problems: [{ code: 'E_LOADS' }], statements: [RESUME] });
+    expect(afterKilledRun(feed('outage'))).toMatchSnapshot({
+      problems: [{ code: 'E_LOADS' }],
+      statements: [RESUME],
+    });
     expect(sent).toHaveLength(3);
   });
 
@@ -259,20 +287,31 @@ it.each([
   ['pipe', { STATE: 'ERROR' }],
   ['materialized view', { INACTIVE_REASON: 'reload failed: catalog hive does not answer' }],
 ] as const)('a %s that fails during a run is named, and not resumed', (kind, row) => {
-  const names = { DATABASE_NAME: 'shop', TABLE_SCHEMA: 'shop', PIPE_NAME: 'other', TABLE_NAME: 'other' };
+  const names = {
+    DATABASE_NAME: 'shop',
+    TABLE_SCHEMA: 'shop',
+    PIPE_NAME: 'other',
+    TABLE_NAME: 'other',
+  };
   const failed = LOAD_LISTINGS[kind].parse({ ...names, ...row });
   states = [{ ...failed, state: 'running' }];
-  expect(restartWith(failed, failed)).toMatchSnapshot({ problems: [{ code: 'E_LOADS' }], names: ['shop.other'] });
+  expect(restartWith(failed, failed)).toMatchSnapshot({
+    problems: [{ code: 'E_LOADS' }],
+    names: ['shop.other'],
+  });
   expect([restartWith(failed, failed).problems, sent]).toEqual([[], []]);
 });
 
 describe('the pause of a backup', () => {
-  it.each(['by-hand', 'unknown-reason'] as const)('is ended by the next run, which finds the state %s', state => {
-    run(BACKUP);
-    states = [feed(state)];
-    run();
-    expect(sent).toEqual(['pauseLoads', 'resumeLoads']);
-  });
+  it.each(['by-hand', 'unknown-reason'] as const)(
+    'is ended by the next run, which finds the state %s',
+    state => {
+      run(BACKUP);
+      states = [feed(state)];
+      run();
+      expect(sent).toEqual(['pauseLoads', 'resumeLoads']);
+    },
+  );
 
   it("is not taken for a person's later pause", () => {
     run(BACKUP);
@@ -298,8 +337,12 @@ describe('a recovery', () => {
   const end = () => run({ intent: 'recover' }, { next: { kind: 'done' } });
 
   function raise(table: string): void {
-    const partitions = [{ database: 'shop', table, id: '1', fe_version: 1, be_version: 2, state: 'whole' } as const];
-    const step = machineStep(null, 'raise', '', [{ kind: 'sql', statement: { kind: 'raiseVersions', partitions } }]);
+    const partitions = [
+      { database: 'shop', table, id: '1', fe_version: 1, be_version: 2, state: 'whole' } as const,
+    ];
+    const step = machineStep(null, 'raise', '', [
+      { kind: 'sql', statement: { kind: 'raiseVersions', partitions } },
+    ]);
     run({ intent: 'recover' }, { next: { kind: 'wave', title: '', steps: [step] } });
   }
 
@@ -348,7 +391,10 @@ describe('the record', () => {
 
   function store(host: string, change: object): void {
     const load_record = JSON.stringify({ ...base, ...change });
-    world = withMachine(world, host, one => ({ ...one, fe: { ...one.fe, state: { ...one.fe.state, load_record } } }));
+    world = withMachine(world, host, one => ({
+      ...one,
+      fe: { ...one.fe, state: { ...one.fe.state, load_record } },
+    }));
   }
 
   it.each([{ revision: 1 }, { cluster_id: 'other' }, { format: 3 }, { jobs: [null] }])(
@@ -363,10 +409,12 @@ describe('the record', () => {
   it('ignores the copy of a machine that returns after a recovery, also once its FE has joined again', () => {
     run({ intent: 'stop' }, { killedAfter: 'watch' });
     for (const host of [LEADER, '10.0.0.2']) store(host, { revision: 0, jobs: [] });
-    const rejoined = withFrontends(world, host => host === LAST, { name: `${LAST}_9010_1798671872370` });
-    expect([world, withoutFrontend(world, LAST), rejoined].map(one => loadRecordOf(one).jobs.length)).toEqual([
-      1, 0, 0,
-    ]);
+    const rejoined = withFrontends(world, host => host === LAST, {
+      name: `${LAST}_9010_1798671872370`,
+    });
+    expect(
+      [world, withoutFrontend(world, LAST), rejoined].map(one => loadRecordOf(one).jobs.length),
+    ).toEqual([1, 0, 0]);
   });
 
   it.each([
@@ -374,17 +422,22 @@ describe('the record', () => {
     ['a backup', { paused_at: '1' }, 'by-hand', ['resumeLoads']],
     ['another run', {}, 'outage', ['resumeLoads']],
     ['another run', {}, 'unknown-reason', []],
-  ] as const)('of format 1 from %s, with %j and the state %s, leads to %j', (origin, more, state, wanted) => {
-    states = [feed('by-hand')];
-    if (origin === '`stop`') run({ intent: 'stop' });
-    store(LAST, { format: 1, jobs: [{ ...job, ...more }] });
-    states = [feed(state)];
-    run({ intent: 'start' });
-    expect([sent, loadRecordOf(world).jobs]).toEqual([wanted, []]);
-  });
+  ] as const)(
+    'of format 1 from %s, with %j and the state %s, leads to %j',
+    (origin, more, state, wanted) => {
+      states = [feed('by-hand')];
+      if (origin === '`stop`') run({ intent: 'stop' });
+      store(LAST, { format: 1, jobs: [{ ...job, ...more }] });
+      states = [feed(state)];
+      run({ intent: 'start' });
+      expect([sent, loadRecordOf(world).jobs]).toEqual([wanted, []]);
+    },
+  );
 
   it('is one line whatever its jobs are called', () => {
-    expect(loadRecordText({ ...base, jobs: [{ ...job, name: 'a\u2028joining\n' }] })).toMatch(/^[ -~]+$/);
+    expect(loadRecordText({ ...base, jobs: [{ ...job, name: 'a\u2028joining\n' }] })).toMatch(
+      /^[ -~]+$/,
+    );
   });
 });
 
@@ -400,7 +453,10 @@ it.each(['by-hand', 'unknown-reason', 'failed'] as const)(
   'the proof objects to resuming a job in the state %s',
   state => {
     states = [feed(state)];
-    const resume: Operation = { kind: 'sql', statement: { kind: 'resumeLoads', jobs: [feed(state)] } };
+    const resume: Operation = {
+      kind: 'sql',
+      statement: { kind: 'resumeLoads', jobs: [feed(state)] },
+    };
     expect(wronglyResumedLoads(three, listed(whole), [resume])).toHaveLength(1);
   },
 );

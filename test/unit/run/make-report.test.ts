@@ -10,7 +10,15 @@ import { failsWorkflowJob, hasChanges, runResultSentence } from '#deploy/report/
 import type { StepRecord } from '#deploy/run/converge-types.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState, type RunState } from '#deploy/run/run-state.ts';
-import { cluster, deployed, everything, meets, tableWith, withMachine, withTables } from '../planner/plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  meets,
+  tableWith,
+  withMachine,
+  withTables,
+} from '../planner/plan/worlds.ts';
 import { runOptions } from './run-options.ts';
 
 const changed = { be_conf: 'other' };
@@ -50,7 +58,10 @@ const unreached = new DeployError({
   message: '10.0.0.6 cannot be reached over SSH: EHOSTUNREACH.',
 });
 
-function reported(state: Partial<RunState>, more: readonly (readonly [string, DeployError])[] = []): RunReport {
+function reported(
+  state: Partial<RunState>,
+  more: readonly (readonly [string, DeployError])[] = [],
+): RunReport {
   return buildRunReport(
     runOptions(desired),
     { unreached: new Map(more) },
@@ -60,28 +71,34 @@ function reported(state: Partial<RunState>, more: readonly (readonly [string, De
 
 /** The hosts of the summary, as a reader sees the table. */
 function hosts(...given: Parameters<typeof reported>): string[] {
-  return [...jobSummary(reported(...given)).matchAll(/^\| (10\.0\.0\.\S+) \| \S+ (.*) \|$/gm)].map(([, host, said]) =>
-    `${host?.replaceAll('&#8288;', '')} ${said}`
-      .replace(/&#(\d+);/g, (_, code) => String.fromCharCode(code))
-      .replace(/<!-- -->/g, ''),
+  return [...jobSummary(reported(...given)).matchAll(/^\| (10\.0\.0\.\S+) \| \S+ (.*) \|$/gm)].map(
+    ([, host, said]) =>
+      `${host?.replaceAll('&#8288;', '')} ${said}`
+        .replace(/&#(\d+);/g, (_, code) => String.fromCharCode(code))
+        .replace(/<!-- -->/g, ''),
   );
 }
 
 describe('the report of a plan that restarts BEs', () => {
-  const replicated = (replicas: number): World => withTables(world, tableWith('shop.notes', replicas));
+  const replicated = (replicas: number): World =>
+    withTables(world, tableWith('shop.notes', replicas));
 
   it('names the tables that have one replica', () => {
     expect(reported({ worldBefore: replicated(3) }).dangers).toEqual([]);
     expect(reported({ worldBefore: replicated(1) }).dangers).toMatchSnapshot();
     expect(
-      reported({ worldBefore: replicated(1), plan: makePlan(desired, deployed(desired), everything) }).dangers,
+      reported({
+        worldBefore: replicated(1),
+        plan: makePlan(desired, deployed(desired), everything),
+      }).dangers,
     ).toEqual([]);
   });
 });
 
 describe('the host table of the job summary', () => {
   const [first, second] = restarts.flat();
-  if (prepare === undefined || first === undefined || second === undefined) throw new Error('nothing to do');
+  if (prepare === undefined || first === undefined || second === undefined)
+    throw new Error('nothing to do');
 
   it('gives the outcome of each host and its reason when a deploy fails midway', () => {
     const records = [
@@ -117,7 +134,9 @@ describe('the host table of the job summary', () => {
 });
 
 it('the report of a successful run omits the steps that were not begun, and that of a failed run lists them', () => {
-  const records = [...(prepare ?? []), ...restarts.flat().slice(0, 1)].map(step => record(step, 'done'));
+  const records = [...(prepare ?? []), ...restarts.flat().slice(0, 1)].map(step =>
+    record(step, 'done'),
+  );
   const open = (state: Partial<RunState>) =>
     reported({ records, ...state }).steps.filter(step => step.outcome === 'not-begun').length;
   expect(open({})).toBe(0);
@@ -125,7 +144,8 @@ it('the report of a successful run omits the steps that were not begun, and that
 });
 
 describe('a run that must skip one machine', () => {
-  const full = (at: World) => withMachine(at, '10.0.0.2', machine => ({ ...machine, memory_bytes: 2 ** 30 }));
+  const full = (at: World) =>
+    withMachine(at, '10.0.0.2', machine => ({ ...machine, memory_bytes: 2 ** 30 }));
   const moved = (at: World) =>
     withMachine(at, '10.0.0.2', machine => ({
       ...machine,
@@ -140,7 +160,13 @@ describe('a run that must skip one machine', () => {
     const now = makePlan(desired, met, everything);
     const steps = now.waves.flatMap(wave => wave.steps);
     const records = does === 'nothing' ? [] : steps.map(step => record(step, 'done'));
-    const report = reported({ worldBefore: met, world: met, plan: now, postponed: now.postponed, records });
+    const report = reported({
+      worldBefore: met,
+      world: met,
+      plan: now,
+      postponed: now.postponed,
+      records,
+    });
     const codes = [report.problems, report.waiting ?? []].map(all => all.map(({ code }) => code));
     return { report, told: [report.outcome, exitCodeOfReport(report), ...codes] };
   };
@@ -148,27 +174,37 @@ describe('a run that must skip one machine', () => {
   it('changes the other machines and then fails, if the skipped machine has too little memory', () => {
     const { report, told } = ended(full(world), 'its steps');
     expect(told).toEqual(['failed', 1, ['E_MEMORY'], []]);
-    expect(report.steps.map(({ host }) => host)).toEqual(expect.arrayContaining(['10.0.0.1', '10.0.0.3']));
-    expect(report.hosts.map(({ outcome }) => outcome).slice(0, 3)).toEqual(['applied', 'failed', 'applied']);
+    expect(report.steps.map(({ host }) => host)).toEqual(
+      expect.arrayContaining(['10.0.0.1', '10.0.0.3']),
+    );
+    expect(report.hosts.map(({ outcome }) => outcome).slice(0, 3)).toEqual([
+      'applied',
+      'failed',
+      'applied',
+    ]);
     expect(jobSummary(report).match(/E_MEMORY/g)).toHaveLength(1);
   });
 
   it('is refused if there was nothing else to do', () => {
     const { report, told } = ended(full(deployed(desired)), 'nothing');
     expect(told).toEqual(['refused', 1, ['E_MEMORY'], []]);
-    expect([hasChanges(report), failsWorkflowJob({ ...report, mode: 'plan' })]).toEqual([false, true]);
+    expect([hasChanges(report), failsWorkflowJob({ ...report, mode: 'plan' })]).toEqual([
+      false,
+      true,
+    ]);
   });
 
   it('shows in its plan what it would change, and that it would then fail', () => {
     const { report, told } = ended(full(world), 'nothing');
     expect(told).toEqual(['refused', 1, ['E_MEMORY'], []]);
     // The job of a deploy begins only after a plan that has changes.
-    expect([hasChanges(report), failsWorkflowJob({ ...report, mode: 'plan' }), failsWorkflowJob(report)]).toEqual([
-      true,
-      false,
-      true,
-    ]);
-    const title = 'analytics: restarts 2 BEs (starrocks-be.env differs), and then fails on 10.0.0.2';
+    expect([
+      hasChanges(report),
+      failsWorkflowJob({ ...report, mode: 'plan' }),
+      failsWorkflowJob(report),
+    ]).toEqual([true, false, true]);
+    const title =
+      'analytics: restarts 2 BEs (starrocks-be.env differs), and then fails on 10.0.0.2';
     expect(runResultSentence(report)).toContain(`${title}: FE heap`);
     expect(jobSummary(report)).toContain(`## ❌ ${title}\n`);
   });
@@ -182,11 +218,14 @@ describe('the report of a run', () => {
   const chosen = (hosts: readonly string[] | null): readonly string[] | undefined => {
     const request = { ...everything, hosts: hosts === null ? null : new Set(hosts) };
     const state = { ...newRunState(), worldBefore: world, world, plan };
-    return buildRunReport(runOptions(desired, { request }), { unreached: new Map() }, state).elsewhere;
+    return buildRunReport(runOptions(desired, { request }), { unreached: new Map() }, state)
+      .elsewhere;
   };
 
   it('names the hosts that still differ only if the run was limited to other hosts', () => {
-    expect(chosen(['10.0.0.5'])).toEqual(expect.arrayContaining(['10.0.0.1', '10.0.0.2', '10.0.0.3']));
+    expect(chosen(['10.0.0.5'])).toEqual(
+      expect.arrayContaining(['10.0.0.1', '10.0.0.2', '10.0.0.3']),
+    );
     expect(chosen(null)).toEqual([]);
   });
 });
@@ -200,7 +239,11 @@ it.each([
   '%s (dry run: %s) with the password in %s says that root has none: %s',
   (mode, dryRun, password_env, says) => {
     const options = { ...runOptions({ ...desired, password_env }), mode, dryRun };
-    const { advice } = buildRunReport(options, { unreached: new Map() }, { ...newRunState(), world });
+    const { advice } = buildRunReport(
+      options,
+      { unreached: new Map() },
+      { ...newRunState(), world },
+    );
     expect(advice.some(line => line.startsWith('root has no password'))).toBe(says);
   },
 );
@@ -210,7 +253,8 @@ it('advice on what to do before an upgrade is in its plan, and not in its result
   const worldBefore = meets(newer, deployed(cluster([{}, {}, {}], { version: '4.1.8' })));
   const state = { ...newRunState(), worldBefore, plan: makePlan(newer, worldBefore, everything) };
   const [before, after] = [[], [record(remembered, 'done')]].map(
-    records => buildRunReport(runOptions(newer), { unreached: new Map() }, { ...state, records }).dangers[0],
+    records =>
+      buildRunReport(runOptions(newer), { unreached: new Map() }, { ...state, records }).dangers[0],
   );
   expect(after).toMatch(/4\.1\.9 and later can read the metadata\.$/);
   expect(before).toContain(`${after} `);

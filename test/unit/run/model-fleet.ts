@@ -20,7 +20,11 @@ export class ModelFleet implements FleetOperations {
   readonly #starts = new Map<string, string>();
   readonly #desired: ClusterJson;
 
-  constructor(desired: ClusterJson, world: World, locked = desired.hosts.map(host => host.address)) {
+  constructor(
+    desired: ClusterJson,
+    world: World,
+    locked = desired.hosts.map(host => host.address),
+  ) {
     this.#desired = desired;
     this.world = world;
     this.lockedHosts = new Set(locked);
@@ -36,11 +40,16 @@ export class ModelFleet implements FleetOperations {
     this.done.push(operation);
     const { worldIfDone, statesIfCutOff } = operationOutcomes(operation, this.#desired, this.world);
     if (what === 'do') {
-      this.world = operation.kind === 'activate' ? this.#newerStart(operation, worldIfDone) : worldIfDone;
+      this.world =
+        operation.kind === 'activate' ? this.#newerStart(operation, worldIfDone) : worldIfDone;
       return;
     }
     if (what === 'cut off') this.world = statesIfCutOff.at(-1) ?? this.world;
-    throw new DeployError({ code: 'E_CONNECTION_LOST', message: 'The connection was lost.', hint: 'Deploy again.' });
+    throw new DeployError({
+      code: 'E_CONNECTION_LOST',
+      message: 'The connection was lost.',
+      hint: 'Deploy again.',
+    });
   };
 
   withLoads: FleetOperations['withLoads'] = async world => world;
@@ -50,7 +59,10 @@ export class ModelFleet implements FleetOperations {
   /** A restart shows as a newer StartTime with a heartbeat after it, and nothing else. */
   #newerStart({ host, service }: Extract<Operation, { kind: 'activate' }>, world: World): World {
     if (this.showsStarts)
-      this.#starts.set(`${host} ${service === 'starrocks-fe' ? 'fe' : 'be'}`, `now ${++this.#restarts}`);
+      this.#starts.set(
+        `${host} ${service === 'starrocks-fe' ? 'fe' : 'be'}`,
+        `now ${++this.#restarts}`,
+      );
     return this.#withStarts(world);
   }
 

@@ -32,7 +32,9 @@ describe('the --service option', () => {
 
 describe("root's password", () => {
   it('is ignored but still redacted if cluster.yaml says that root has no password', async () => {
-    const { password, secrets } = await prepared('false', 'of the whole organisation', { STARROCKS_PASSWORD: 'x' });
+    const { password, secrets } = await prepared('false', 'of the whole organisation', {
+      STARROCKS_PASSWORD: 'x',
+    });
     expect(password).toBe(null);
     expect(secrets).toContain('of the whole organisation');
   });
@@ -41,7 +43,9 @@ describe("root's password", () => {
     const env = { STARROCKS_PASSWORD: 'of the environment' };
     expect((await prepared('true', 'given', env)).password).toBe('given');
     expect((await prepared('true', null, env)).password).toBe('of the environment');
-    await expect(prepared('true', null)).rejects.toMatchObject({ problem: { code: 'E_PASSWORD_MISSING' } });
+    await expect(prepared('true', null)).rejects.toMatchObject({
+      problem: { code: 'E_PASSWORD_MISSING' },
+    });
   });
 
   it('loses a trailing line break but keeps its spaces', async () => {
@@ -49,15 +53,21 @@ describe("root's password", () => {
       const { password, secrets } = await prepared('true', ` of two words ${end}`);
       expect(password).toBe(' of two words ');
       expect(secrets).toContain(' of two words ');
-      expect((await prepared('true', null, { STARROCKS_PASSWORD: `word${end}` })).password).toBe('word');
+      expect((await prepared('true', null, { STARROCKS_PASSWORD: `word${end}` })).password).toBe(
+        'word',
+      );
     }
-    await expect(prepared('true', '\n')).rejects.toMatchObject({ problem: { code: 'E_PASSWORD_MISSING' } });
+    await expect(prepared('true', '\n')).rejects.toMatchObject({
+      problem: { code: 'E_PASSWORD_MISSING' },
+    });
   });
 
   it('is refused when it has several lines, and the error does not quote it', async () => {
     const refused = prepared('true', 'hunter\ntwo');
     await expect(refused).rejects.toMatchObject({ problem: { code: 'E_INPUT' } });
-    await expect(refused).rejects.not.toMatchObject({ problem: { message: expect.stringContaining('hunter') } });
+    await expect(refused).rejects.not.toMatchObject({
+      problem: { message: expect.stringContaining('hunter') },
+    });
   });
 });
 
@@ -71,12 +81,22 @@ describe('timeouts given for one run', () => {
     expect(await limits('lock=10m')).toEqual({ ...usual, lock: 600 });
   });
 
-  it.each(['60', 'lock', 'lock=', 'lock=1x', 'lock=-1', 'query=0', 'pull=86401', 'constructor=5', 'lock=5;id'])(
-    'are refused when one of them is invalid: %s',
-    async limit => {
-      await expect(limits(`${limit} fe_ready=5`)).rejects.toMatchObject({
-        problem: { code: 'E_INPUT', message: `timeouts: ${JSON.stringify(limit)} is not a valid limit.` },
-      });
-    },
-  );
+  it.each([
+    '60',
+    'lock',
+    'lock=',
+    'lock=1x',
+    'lock=-1',
+    'query=0',
+    'pull=86401',
+    'constructor=5',
+    'lock=5;id',
+  ])('are refused when one of them is invalid: %s', async limit => {
+    await expect(limits(`${limit} fe_ready=5`)).rejects.toMatchObject({
+      problem: {
+        code: 'E_INPUT',
+        message: `timeouts: ${JSON.stringify(limit)} is not a valid limit.`,
+      },
+    });
+  });
 });

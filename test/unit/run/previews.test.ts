@@ -10,7 +10,12 @@ import type { World } from '#deploy/planner/world/world.ts';
 import { MachineConnections } from '#deploy/remote/machine/session/connections.ts';
 import { LiveLoads } from '#deploy/remote/starrocks/live/loads.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { commandResultSentence, failsWorkflowJob, isPlanRefused, runResultSentence } from '#deploy/report/verdict.ts';
+import {
+  commandResultSentence,
+  failsWorkflowJob,
+  isPlanRefused,
+  runResultSentence,
+} from '#deploy/report/verdict.ts';
 import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { executeRun } from '#deploy/run/run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
@@ -48,15 +53,24 @@ function run(
   vi.spyOn(ClusterMachines.prototype, 'connect').mockResolvedValue(world);
   const unasked = new DeployError({ code: 'E_SSH_TIMEOUT', message: 'No answer.', hint: '' });
   const exec = vi.spyOn(MachineConnections.prototype, 'exec').mockRejectedValue(unasked);
-  if (more.probed !== undefined) exec.mockResolvedValue({ exitCode: 0, stdout: more.probed, stderr: '' });
-  return executeRun(runOptions(more.of ?? three, { mode, ...more }), async () => ({ advice: [], findings: [] }));
+  if (more.probed !== undefined)
+    exec.mockResolvedValue({ exitCode: 0, stdout: more.probed, stderr: '' });
+  return executeRun(runOptions(more.of ?? three, { mode, ...more }), async () => ({
+    advice: [],
+    findings: [],
+  }));
 }
 
 const leaderless: World = { ...running, cluster: unknownWithReason('no FE leads') };
-const crashing = withContainer(stopped(running, '10.0.0.2', 'starrocks-be'), '10.0.0.2', 'starrocks-be', {
-  state: 'restarting',
-  restarts: 9,
-});
+const crashing = withContainer(
+  stopped(running, '10.0.0.2', 'starrocks-be'),
+  '10.0.0.2',
+  'starrocks-be',
+  {
+    state: 'restarting',
+    restarts: 9,
+  },
+);
 const text = 'Could not determine master from helpers';
 const failing: World = {
   ...running,
@@ -93,7 +107,10 @@ describe('a plan with steps while no leader can be queried', () => {
 
   it.each([
     ['bootstraps the cluster', emptyWorld(changed)],
-    ['starts the FEs', [1, 2, 3].reduce((at, host) => stopped(at, `10.0.0.${host}`, 'starrocks-fe'), leaderless)],
+    [
+      'starts the FEs',
+      [1, 2, 3].reduce((at, host) => stopped(at, `10.0.0.${host}`, 'starrocks-fe'), leaderless),
+    ],
     ['frees connections', allFull(running)],
   ])('does not fail the workflow job if the deploy %s', async (_, world) => {
     const report = await run('plan', meets(changed, world), { of: changed });
@@ -102,7 +119,8 @@ describe('a plan with steps while no leader can be queried', () => {
 });
 
 describe.each(['status', 'drift', 'diagnose', 'plan'] as const)('the command %s', mode => {
-  const said = ({ findings, diagnoses }: RunReport): string => JSON.stringify([findings, diagnoses]);
+  const said = ({ findings, diagnoses }: RunReport): string =>
+    JSON.stringify([findings, diagnoses]);
 
   it.each([
     ['with', failing],
@@ -110,27 +128,38 @@ describe.each(['status', 'drift', 'diagnose', 'plan'] as const)('the command %s'
   ])('quotes the error that an FE returns, in a cluster %s a leader', async (_, world) => {
     const report = await run(mode, world);
     expect(said(report)).toContain(text);
-    expect(report.diagnoses).toContainEqual(expect.objectContaining({ code: 'D_ERROR_ANSWER', seen: text }));
+    expect(report.diagnoses).toContainEqual(
+      expect.objectContaining({ code: 'D_ERROR_ANSWER', seen: text }),
+    );
   });
 
   it.each([
     ['the leader', atConnectionLimit(running, '10.0.0.1', 'LEADER')],
     ['every FE', allFull(running)],
-  ])('quotes the connection limit and names the fix if %s has no free connection', async (_, world) => {
-    const report = await run(mode, world);
-    expect(report.outcome).toBe(mode === 'drift' || mode === 'diagnose' ? 'differs' : 'failed');
-    expect(said(report)).toMatch(
-      /Reach cluster-wide connection limit, qe_max_connection=50.*restart (--hosts \S+ )?--service starrocks-fe/,
-    );
-  });
+  ])(
+    'quotes the connection limit and names the fix if %s has no free connection',
+    async (_, world) => {
+      const report = await run(mode, world);
+      expect(report.outcome).toBe(mode === 'drift' || mode === 'diagnose' ? 'differs' : 'failed');
+      expect(said(report)).toMatch(
+        /Reach cluster-wide connection limit, qe_max_connection=50.*restart (--hosts \S+ )?--service starrocks-fe/,
+      );
+    },
+  );
 
   it('does not advise starting FEs that only lack a free connection', async () => {
-    expect(said(await run(mode, allFull(running)))).not.toMatch(/Start the follower|D_UNKNOWN|D_QUORUM_LOST/);
+    expect(said(await run(mode, allFull(running)))).not.toMatch(
+      /Start the follower|D_UNKNOWN|D_QUORUM_LOST/,
+    );
   });
 });
 
 it.each([
-  [failing, 'but the FE on 10.0.0.2 answers with an error. All 3 FEs and 3 BEs run.', 'leader failing follower'],
+  [
+    failing,
+    'but the FE on 10.0.0.2 answers with an error. All 3 FEs and 3 BEs run.',
+    'leader failing follower',
+  ],
   [
     allFull(running),
     'may fail reads and writes: 3 of 3 FEs have no free connection. All 3 FEs and 3 BEs run.',
@@ -141,11 +170,14 @@ it.each([
     'but the FE on 10.0.0.1 has no free connection.',
     'full follower follower',
   ],
-])('status counts FEs that answer with an error as running (%#)', async (world, sentence, states) => {
-  const report = await run('status', world);
-  expect(report.machines?.map(({ fe }) => fe).join(' ')).toBe(states);
-  expect(runResultSentence({ ...report, outcome: 'failed' })).toContain(sentence);
-});
+])(
+  'status counts FEs that answer with an error as running (%#)',
+  async (world, sentence, states) => {
+    const report = await run('status', world);
+    expect(report.machines?.map(({ fe }) => fe).join(' ')).toBe(states);
+    expect(runResultSentence({ ...report, outcome: 'failed' })).toContain(sentence);
+  },
+);
 
 describe('every command gives the same verdict', () => {
   const MODES: readonly Verb[] = ['status', 'verify', 'drift', 'diagnose', 'plan'];
@@ -172,16 +204,23 @@ describe('every command gives the same verdict', () => {
       automatic: false,
     });
     const waiting = await run('drift', meets(changed, world), { of: changed });
-    const unfinished = await run('drift', withStoppedUpgrade(changed, meets(changed, world)), { of: changed });
+    const unfinished = await run('drift', withStoppedUpgrade(changed, meets(changed, world)), {
+      of: changed,
+    });
 
-    expect([waiting, unfinished].map(({ assessment }) => assessment?.state)).toEqual(['degraded', 'degraded']);
+    expect([waiting, unfinished].map(({ assessment }) => assessment?.state)).toEqual([
+      'degraded',
+      'degraded',
+    ]);
     expect(runResultSentence(waiting)).toMatch(/not deployed|left for later/);
     expect(runResultSentence(unfinished)).not.toMatch(/not deployed|left for later/);
   });
 
   it('if a health check had no data, and `diagnose` does not call that healthy', async () => {
     const world = { ...running, stopped_views: unknownWithReason('Invalid method name') };
-    vi.spyOn(LiveLoads.prototype, 'viewHealth').mockResolvedValue({ stopped_views: world.stopped_views });
+    vi.spyOn(LiveLoads.prototype, 'viewHealth').mockResolvedValue({
+      stopped_views: world.stopped_views,
+    });
     for (const mode of ['status', 'diagnose'] as const) {
       const sentence = runResultSentence(await run(mode, world));
       expect(sentence).toContain('Some health checks had no data.');
@@ -190,13 +229,21 @@ describe('every command gives the same verdict', () => {
   });
 
   it('while no BE runs', async () => {
-    const world = three.hosts.reduce((all, { address }) => stopped(all, address, 'starrocks-be'), running);
+    const world = three.hosts.reduce(
+      (all, { address }) => stopped(all, address, 'starrocks-be'),
+      running,
+    );
     for (const report of await runAll(world))
-      expect(runResultSentence(report)).toMatch(/^analytics cannot take reads or writes: 3 of 3 BEs are down\./);
+      expect(runResultSentence(report)).toMatch(
+        /^analytics cannot take reads or writes: 3 of 3 BEs are down\./,
+      );
   });
 
   it('and the state in the JSON of `drift` tells a failure from a change that waits', async () => {
-    const [failure, change] = [await run('drift', crashing), await run('drift', running, { of: changed })];
+    const [failure, change] = [
+      await run('drift', crashing),
+      await run('drift', running, { of: changed }),
+    ];
     expect([failure.outcome, change.outcome]).toEqual(['differs', 'differs']);
     expect([failure.assessment?.state, change.assessment?.state]).toEqual([
       'degraded',
@@ -225,7 +272,11 @@ describe('a deploy limited to some hosts or to one service', () => {
   it('fails because of a node outside its scope that died during the run', () => {
     const request = { ...everything, service: 'starrocks-fe' } as const;
     const all = verifyCluster(three, running, crashing, new Set());
-    const found = demoteDeviationsOfServicesLeftOut(all, { desired: three, world: crashing, request });
+    const found = demoteDeviationsOfServicesLeftOut(all, {
+      desired: three,
+      world: crashing,
+      request,
+    });
     expect(found.filter(({ severity }) => severity === 'error')).toMatchObject([
       { kind: 'changed-although-not-named', node: BE },
     ]);
@@ -238,33 +289,52 @@ it('a plan says that the deploy will stop a BE that lost its data and then fail,
     be: { 'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: 'new' } },
   }));
   const report = await run('plan', emptied);
-  expect(commandResultSentence(report)).toMatch(/^analytics: stops .*, and then fails on 10\.0\.0\.2: /);
-  expect([report.outcome, failsWorkflowJob(report), isPlanRefused(report)]).toEqual(['refused', false, false]);
+  expect(commandResultSentence(report)).toMatch(
+    /^analytics: stops .*, and then fails on 10\.0\.0\.2: /,
+  );
+  expect([report.outcome, failsWorkflowJob(report), isPlanRefused(report)]).toEqual([
+    'refused',
+    false,
+    false,
+  ]);
 });
 
 it.each<[Verb, boolean]>([
   ['plan', false],
   ['deploy', true],
-])('the plan of `%s` warns of a new folder on the root disk, before a BE has used it', async (mode, dryRun) => {
-  const folder = { use: 'storage', host: '/data2/be', container: '/opt/starrocks/be/storage-1' } as const;
-  const hosts = three.hosts.map(host => ({
-    ...host,
-    be: host.be.map(be => ({ ...be, digest: 'with the folder', folders: [...be.folders, folder] })),
-  }));
-  const disk = {
-    path: folder.host,
-    mount_point: '/',
-    free_bytes: 5e11,
-    total_bytes: 1e12,
-    access: 'writable',
-  } as const;
-  const world = hosts.reduce(
-    (all, { address }) => withMachine(all, address, one => ({ ...one, disks: [disk] })),
-    running,
-  );
-  const probed = `begin ${btoa('starrocks-ha\n')}\nmachine \nend \n`;
-  const { dangers } = await run(mode, world, { of: { ...three, hosts }, dryRun, probed });
-  expect(dangers).toContainEqual(
-    expect.stringMatching(/^\/data2\/be on 10\.0\.0\.1 is on the root disk\. .* The same on 10\.0\.0\.2–3\.$/),
-  );
-});
+])(
+  'the plan of `%s` warns of a new folder on the root disk, before a BE has used it',
+  async (mode, dryRun) => {
+    const folder = {
+      use: 'storage',
+      host: '/data2/be',
+      container: '/opt/starrocks/be/storage-1',
+    } as const;
+    const hosts = three.hosts.map(host => ({
+      ...host,
+      be: host.be.map(be => ({
+        ...be,
+        digest: 'with the folder',
+        folders: [...be.folders, folder],
+      })),
+    }));
+    const disk = {
+      path: folder.host,
+      mount_point: '/',
+      free_bytes: 5e11,
+      total_bytes: 1e12,
+      access: 'writable',
+    } as const;
+    const world = hosts.reduce(
+      (all, { address }) => withMachine(all, address, one => ({ ...one, disks: [disk] })),
+      running,
+    );
+    const probed = `begin ${btoa('starrocks-ha\n')}\nmachine \nend \n`;
+    const { dangers } = await run(mode, world, { of: { ...three, hosts }, dryRun, probed });
+    expect(dangers).toContainEqual(
+      expect.stringMatching(
+        /^\/data2\/be on 10\.0\.0\.1 is on the root disk\. .* The same on 10\.0\.0\.2–3\.$/,
+      ),
+    );
+  },
+);

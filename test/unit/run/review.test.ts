@@ -47,7 +47,10 @@ const input = {
 
 function event(head: string, base: string) {
   const file = join(project.folder, '.git/event.json');
-  writeFileSync(file, JSON.stringify({ pull_request: { number: 7, head: { sha: head }, base: { sha: base } } }));
+  writeFileSync(
+    file,
+    JSON.stringify({ pull_request: { number: 7, head: { sha: head }, base: { sha: base } } }),
+  );
   return { GITHUB_EVENT_PATH: file };
 }
 
@@ -88,7 +91,11 @@ describe('the plan comment on a pull request', () => {
     expect((await reviewed(older, founded)).problems).toMatchObject([{ code: 'E_VERSION_PATH' }]);
     const upgraded = at('4.2.0');
     const { problems, hasChanges, headline, markdown } = await reviewed(at('4.1.8'), upgraded);
-    expect([problems, hasChanges, headline]).toEqual([[], true, expect.stringContaining(older.slice(0, 12))]);
+    expect([problems, hasChanges, headline]).toEqual([
+      [],
+      true,
+      expect.stringContaining(older.slice(0, 12)),
+    ]);
     expect(markdown).toContain(escapeMarkdown('If the base commit is deployed: E_VERSION_PATH'));
   });
 
@@ -114,7 +121,9 @@ describe('the plan comment on a pull request', () => {
     git('reset', '-q', '--hard', merge);
     const { headline, markdown } = await reviewed(head, opened);
     expect(headline).toBe(`adds ${added} as FE follower and BE; restarts no node`);
-    expect(markdown).toContain(`For commit ${head.slice(0, 12)}, compared with ${main.slice(0, 12)}.`);
+    expect(markdown).toContain(
+      `For commit ${head.slice(0, 12)}, compared with ${main.slice(0, 12)}.`,
+    );
   });
 
   it("announces a new cluster if the sample is replaced, but not if a real cluster had the sample's addresses", async () => {
@@ -125,7 +134,9 @@ describe('the plan comment on a pull request', () => {
     expect((await reviewed(commit(own), sample)).headline).toMatch(/^bootstraps the cluster/);
     writeFileSync('.github/known_hosts', `192.168.1.10 ${keyPair().public}\n`);
     const real = commit(yaml(three));
-    expect((await reviewed(commit(own), real)).markdown).toMatch(/FOUNDING.*metadata is on 192.168.1.10/);
+    expect((await reviewed(commit(own), real)).markdown).toMatch(
+      /FOUNDING.*metadata is on 192.168.1.10/,
+    );
   });
 
   it('compares with the base commit of the event if the branch head is checked out, even if that is a merge', async () => {
@@ -171,7 +182,9 @@ describe('the plan comment on a pull request', () => {
     const server = await GitHubServer.start();
     try {
       const env = { GITHUB_REPOSITORY: 'acme/infra', GITHUB_API_URL: server.url };
-      expect(await publishReviewComment(idle, 'token', env)).toBe('There is no comment, because nothing changes.');
+      expect(await publishReviewComment(idle, 'token', env)).toBe(
+        'There is no comment, because nothing changes.',
+      );
       expect(server.comments).toEqual([]);
       await publishReviewComment(busy, 'token', env);
       expect(await publishReviewComment(idle, 'token', env)).toBe('The comment was updated.');
@@ -184,13 +197,17 @@ describe('the plan comment on a pull request', () => {
   it('reports no change if the files of a cluster only move to another folder', async () => {
     const opened = commit(yaml(three));
     mkdirSync('clusters/production', { recursive: true });
-    for (const name of ['cluster.yaml', 'generated']) renameSync(name, join('clusters/production', name));
+    for (const name of ['cluster.yaml', 'generated'])
+      renameSync(name, join('clusters/production', name));
     project.commit('moved');
     const places = {
       clusterFile: 'clusters/production/cluster.yaml',
       generatedFolder: 'clusters/production/generated',
     };
-    const found = await reviewPullRequest({ ...input, ...places }, event(git('rev-parse', 'HEAD'), opened));
+    const found = await reviewPullRequest(
+      { ...input, ...places },
+      event(git('rev-parse', 'HEAD'), opened),
+    );
     expect([found.headline, found.hasChanges]).toEqual(['changes nothing on any machine', false]);
     expect(await buildRemovedClusterComments(findClusters('.'), '', event('', opened))).toEqual([]);
   });
@@ -198,13 +215,19 @@ describe('the plan comment on a pull request', () => {
   it('says that the machines keep running if a cluster is removed from the repository', async () => {
     const opened = commit(yaml(three));
     const removed = (file: string) =>
-      buildRemovedClusterComments([{ declaredName: null, clusterYamlPath: file }], '', event('', opened));
+      buildRemovedClusterComments(
+        [{ declaredName: null, clusterYamlPath: file }],
+        '',
+        event('', opened),
+      );
     // Its file is there, and has an error.
     expect(await removed('cluster.yaml')).toEqual([]);
     const [told, ...more] = await removed('clusters/staging/cluster.yaml');
     expect(more).toEqual([]);
     expect(told?.markdown).toContain('analytics: leaves this repository');
-    expect(told?.markdown).toContain('cluster.yaml is removed. The machines of this cluster keep running');
+    expect(told?.markdown).toContain(
+      'cluster.yaml is removed. The machines of this cluster keep running',
+    );
   });
 
   it('warns about changed trusted host keys, even if nothing else changes', async () => {
@@ -225,14 +248,19 @@ describe('the plan comment on a pull request', () => {
     writeFileSync(file, forged.line);
     const head = commit(yaml(three));
     const { hasChanges, headline, markdown } = await reviewed(head, opened);
-    expect([hasChanges, headline]).toEqual([true, 'changes which host keys are trusted; restarts no node']);
+    expect([hasChanges, headline]).toEqual([
+      true,
+      'changes which host keys are trusted; restarts no node',
+    ]);
     expect(markdown).toContain('⚠️');
     const [, warning = ''] = markdown.split('> [!WARNING]\n');
     expect(warning.split('\n').slice(0, 2)).toEqual([
       expect.stringContaining(
         `> The deploy would trust other host keys: ${escapeMarkdown(forged.shown)}. A machine with such a key`,
       ),
-      expect.stringContaining(`> The deploy would no longer trust the host keys ${escapeMarkdown(old.shown)}.`),
+      expect.stringContaining(
+        `> The deploy would no longer trust the host keys ${escapeMarkdown(old.shown)}.`,
+      ),
     ]);
   });
 
@@ -285,7 +313,9 @@ describe('the plan comment on a pull request', () => {
       message: 'It is missing.',
       hint: '',
     };
-    expect(await buildFailedReviewComment(problem, input, event(git('rev-parse', 'HEAD'), ''))).toBeNull();
+    expect(
+      await buildFailedReviewComment(problem, input, event(git('rev-parse', 'HEAD'), '')),
+    ).toBeNull();
   });
 });
 
@@ -303,7 +333,8 @@ describe('the host keys of a pull request', () => {
   function commitSide([text, trusted]: Side): string {
     mkdirSync('.github/workflows', { recursive: true });
     rmSync(input.knownHostsFile, { force: true });
-    if (trusted.length > 0) writeFileSync(input.knownHostsFile, trusted.map(name => `${name} ${key}\n`).join(''));
+    if (trusted.length > 0)
+      writeFileSync(input.knownHostsFile, trusted.map(name => `${name} ${key}\n`).join(''));
     if (text !== null) project.compile(text);
     project.commit('a change');
     return git('rev-parse', 'HEAD');
@@ -317,24 +348,52 @@ describe('the host keys of a pull request', () => {
 
   it.each<[string, string, Side, Side]>([
     ['a new machine', '10.0.0.4', [cluster(own), own], [cluster(four), own]],
-    ['another SSH port', '[10.0.0.4]:2222', [cluster(four), four], [withFourth('ssh: { port: 2222 }'), four]],
-    ['a new bastion', 'gate', [cluster(own), own], [cluster(own, 'defaults: { ssh: { bastion: gate } }'), own]],
-    ['a machine back from maintenance', '10.0.0.4', [withFourth('maintenance: true'), own], [cluster(four), own]],
+    [
+      'another SSH port',
+      '[10.0.0.4]:2222',
+      [cluster(four), four],
+      [withFourth('ssh: { port: 2222 }'), four],
+    ],
+    [
+      'a new bastion',
+      'gate',
+      [cluster(own), own],
+      [cluster(own, 'defaults: { ssh: { bastion: gate } }'), own],
+    ],
+    [
+      'a machine back from maintenance',
+      '10.0.0.4',
+      [withFourth('maintenance: true'), own],
+      [cluster(four), own],
+    ],
     ['a deleted known_hosts', own.join(', '), [cluster(own), own], [cluster(own), []]],
     ['a new cluster', own.join(', '), [null, []], [cluster(own), []]],
     ['the machines that replace the sample', own.join(', '), [yaml(three), []], [cluster(own), []]],
     ['a new machine beside the first keys', '10.0.0.4', [cluster(own), []], [cluster(four), own]],
-    ['a new machine beside an older gap', '10.0.0.4', [cluster(own), own.slice(1)], [cluster(four), own.slice(1)]],
+    [
+      'a new machine beside an older gap',
+      '10.0.0.4',
+      [cluster(own), own.slice(1)],
+      [cluster(four), own.slice(1)],
+    ],
   ])('are missed for %s', async (_what, names, base, head) => {
     const { problems, headline, markdown } = await reviewedSides(base, head);
-    expect(problems).toMatchObject([{ code: 'E_HOST_KEY_UNKNOWN', hint: expect.stringContaining('trust') }]);
-    expect(headline).toBe(`would be refused: No host key of ${names} is in cluster.yaml or .github/known_hosts`);
+    expect(problems).toMatchObject([
+      { code: 'E_HOST_KEY_UNKNOWN', hint: expect.stringContaining('trust') },
+    ]);
+    expect(headline).toBe(
+      `would be refused: No host key of ${names} is in cluster.yaml or .github/known_hosts`,
+    );
     expect(markdown).toContain('## ❌');
   });
 
   it.each<[string, Side, Side]>([
     ['a new machine in known_hosts', [cluster(own), own], [cluster(four), four]],
-    ['a new machine with `host_key`', [cluster(own), own], [withFourth(`ssh: { host_key: "${key}" }`), own]],
+    [
+      'a new machine with `host_key`',
+      [cluster(own), own],
+      [withFourth(`ssh: { host_key: "${key}" }`), own],
+    ],
     ['a machine that leaves with its key', [cluster(four), four], [cluster(own), own]],
     ['a cluster that never had keys in the repository', [cluster(own), []], [cluster(four), []]],
     ['the sample cluster', [null, []], [yaml(three), []]],
@@ -351,12 +410,18 @@ describe('the host keys of a pull request', () => {
     ['passes the file that the review reads', '    known-hosts: ".github/known_hosts"', 'refusal'],
     ['names the file in a comment', '# The keys are in .github/known_hosts.', 'refusal'],
   ])('that are missing, if a workflow %s (%s), get a %s', async (_what, workflow, outcome) => {
-    const { problems, markdown } = await reviewedSides([cluster(own), own], [cluster(four), own], workflow);
+    const { problems, markdown } = await reviewedSides(
+      [cluster(own), own],
+      [cluster(four), own],
+      workflow,
+    );
     const isWarned = markdown.includes('The deploy fails unless own.yml supplies each key.');
     expect([isWarned, problems.length]).toEqual(outcome === 'warning' ? [true, 0] : [false, 1]);
   });
 
   it('may be repaired if known_hosts is broken at the base', async () => {
-    expect((await reviewedSides([cluster(own), ['@broken a b']], [cluster(own), own])).problems).toEqual([]);
+    expect(
+      (await reviewedSides([cluster(own), ['@broken a b']], [cluster(own), own])).problems,
+    ).toEqual([]);
   });
 });

@@ -22,7 +22,9 @@ vi.doMock(import('#deploy/planner/plan/next.ts'), async original => {
         situation.desired.hosts.map(({ address: host }) => ({
           ...step,
           host,
-          operations: step.operations.map(operation => ('host' in operation ? { ...operation, host } : operation)),
+          operations: step.operations.map(operation =>
+            'host' in operation ? { ...operation, host } : operation,
+          ),
         }));
       const together = (step: Step): Step[] =>
         step.action === 'restart' && step.service === 'starrocks-fe' ? everywhere(step) : [step];
@@ -33,7 +35,8 @@ vi.doMock(import('#deploy/planner/plan/next.ts'), async original => {
 /** As git names them once a leader shows their rows. */
 let inHistory: CompiledHost[] = [];
 vi.doMock(import('#deploy/remote/repository/leaving-hosts.ts'), () => ({
-  findHostsAwaitingRemoval: async (_: string, __: ClusterJson, world: World) => (world.cluster.known ? inHistory : []),
+  findHostsAwaitingRemoval: async (_: string, __: ClusterJson, world: World) =>
+    world.cluster.known ? inHistory : [],
 }));
 const { ClusterMachines } = await import('#deploy/run/machines/cluster-machines.ts');
 const { executeRun } = await import('#deploy/run/run.ts');
@@ -47,12 +50,16 @@ afterEach(() => {
   inHistory = [];
 });
 
-const both = (fe_conf: string, be_conf: string) => cluster([{}, {}, {}].map(() => ({ fe_conf, be_conf })));
+const both = (fe_conf: string, be_conf: string) =>
+  cluster([{}, {}, {}].map(() => ({ fe_conf, be_conf })));
 const changed = both('x', 'x');
 const met = (was: ClusterJson): World => meets(changed, deployed(was));
 
 const deploy = (doing: (string | null)[] = []): Promise<RunReport> =>
-  executeRun(runOptions(changed, { onProgress: event => void doing.push(event.activity) }), checkBackupStatus);
+  executeRun(
+    runOptions(changed, { onProgress: event => void doing.push(event.activity) }),
+    checkBackupStatus,
+  );
 
 /** Every machine gives its lock, and answers as in this world. */
 function lockable(world: World): void {
@@ -60,7 +67,9 @@ function lockable(world: World): void {
   vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
     const machine = world.hosts[address];
     if (machine?.known !== true) throw new Error(address);
-    return { lock: async () => ({ locked: true, machine: machine.value }) } as unknown as MachineSession;
+    return {
+      lock: async () => ({ locked: true, machine: machine.value }),
+    } as unknown as MachineSession;
   });
 }
 
@@ -73,7 +82,9 @@ it('a deploy begins only after StarRocks has repaired the unhealthy tablets that
     .mockRejectedValue(new Error('enough seen'));
   const doing: (string | null)[] = [];
   await expect(deploy(doing)).rejects.toThrow('enough seen');
-  expect(doing.at(-1)).toBe('waiting while StarRocks repairs 5 tablets: shop.orders waits for new replicas');
+  expect(doing.at(-1)).toBe(
+    'waiting while StarRocks repairs 5 tablets: shop.orders waits for new replicas',
+  );
 });
 
 describe('an unsafe plan', () => {
@@ -83,7 +94,10 @@ describe('an unsafe plan', () => {
     const { outcome, steps, problems } = await deploy(doing);
     // Nobody is told that it was found to be safe.
     expect(doing.filter(text => text?.startsWith('plan checked'))).toEqual([]);
-    expect([outcome, new Set(steps.map(step => step.outcome))]).toEqual(['refused', new Set(['planned'])]);
+    expect([outcome, new Set(steps.map(step => step.outcome))]).toEqual([
+      'refused',
+      new Set(['planned']),
+    ]);
     expect(problems).toMatchSnapshot([{ code: 'E_PLAN_UNSAFE' }]);
   });
 
@@ -92,7 +106,10 @@ describe('an unsafe plan', () => {
     lockable(met(both('', '')));
     vi.spyOn(ClusterMachines.prototype, 'observe').mockResolvedValue(met(both('', '')));
     const { outcome, problems } = await deploy();
-    expect([outcome, problems.map(problem => problem.code)]).toEqual(['refused', ['E_PLAN_UNSAFE']]);
+    expect([outcome, problems.map(problem => problem.code)]).toEqual([
+      'refused',
+      ['E_PLAN_UNSAFE'],
+    ]);
   });
 });
 

@@ -1,5 +1,13 @@
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -26,11 +34,18 @@ const owner = (path: string): number => statSync(join(folder, path)).uid;
 
 /** Starts a BE that prints its user. @param mounts arguments of `mount --bind`; all of them lie on one file system */
 function start(...mounts: readonly string[]): readonly [user: string | undefined, errors: string] {
-  const script = [...mounts.map(mount => `mount --bind ${mount}`), `exec bash "$0" ${UID} be id -u`].join(' && ');
+  const script = [
+    ...mounts.map(mount => `mount --bind ${mount}`),
+    `exec bash "$0" ${UID} be id -u`,
+  ].join(' && ');
   const { stdout, stderr } = spawnSync(
     'unshare',
     ['--mount', 'sh', '-c', script, join(process.cwd(), 'compiler/scripts/as-user.sh')],
-    { cwd: folder, encoding: 'utf8', env: { ...process.env, STARROCKS_ROOT: join(folder, 'container') } },
+    {
+      cwd: folder,
+      encoding: 'utf8',
+      env: { ...process.env, STARROCKS_ROOT: join(folder, 'container') },
+    },
   );
   return [stdout.split('\n').at(-2), stderr];
 }
@@ -39,15 +54,31 @@ function start(...mounts: readonly string[]): readonly [user: string | undefined
 describeInLab('a node that does not run as root, with extra mounts from cluster.yaml', () => {
   it('starts with a conf file that is mounted read-only, and owns the other conf files', () => {
     write('machine/hdfs-site.xml', 'container/be/conf/hdfs-site.xml');
-    expect(start('-r machine/hdfs-site.xml container/be/conf/hdfs-site.xml')).toEqual([`${UID}`, '']);
+    expect(start('-r machine/hdfs-site.xml container/be/conf/hdfs-site.xml')).toEqual([
+      `${UID}`,
+      '',
+    ]);
     expect(owner('container/be/conf/be.conf')).toBe(UID);
   });
 
   it('does not change the owner of files and folders mounted from the machine', () => {
-    write('machine/keystore', 'container/be/conf/keystore', 'machine/hadoop/more/site', 'container/be/conf/hadoop/x');
-    const mounts = ['machine/keystore container/be/conf/keystore', 'machine/hadoop container/be/conf/hadoop'];
+    write(
+      'machine/keystore',
+      'container/be/conf/keystore',
+      'machine/hadoop/more/site',
+      'container/be/conf/hadoop/x',
+    );
+    const mounts = [
+      'machine/keystore container/be/conf/keystore',
+      'machine/hadoop container/be/conf/hadoop',
+    ];
     expect(start(...mounts)).toEqual([`${UID}`, '']);
-    const own = ['machine/keystore', 'machine/hadoop', 'machine/hadoop/more', 'machine/hadoop/more/site'];
+    const own = [
+      'machine/keystore',
+      'machine/hadoop',
+      'machine/hadoop/more',
+      'machine/hadoop/more/site',
+    ];
     expect(own.map(owner)).toEqual([0, 0, 0, 0]);
   });
 
@@ -56,7 +87,9 @@ describeInLab('a node that does not run as root, with extra mounts from cluster.
     start('machine/passwd container/etc/passwd');
     expect(readFileSync(join(folder, 'machine/passwd'), 'utf8')).toBe('');
     start();
-    expect(readFileSync(join(folder, 'container/etc/passwd'), 'utf8')).toContain(`starrocks-${UID}:x:${UID}:`);
+    expect(readFileSync(join(folder, 'container/etc/passwd'), 'utf8')).toContain(
+      `starrocks-${UID}:x:${UID}:`,
+    );
   });
 
   it('still owns its data, also on a disk that is mounted inside the storage', () => {

@@ -36,7 +36,9 @@ describe.each([
 
   it("keeps console-only crash output in a file on the machine, and the container ends with the crash's exit code", async () => {
     for (const _start of [1, 2]) {
-      const { log, ended } = start(`printf '%s\\n' '${INFO}' '${FATAL}' '${FRAME}' >&2; ulimit -c 0; kill -ABRT $$`);
+      const { log, ended } = start(
+        `printf '%s\\n' '${INFO}' '${FATAL}' '${FRAME}' >&2; ulimit -c 0; kill -ABRT $$`,
+      );
       expect(await ended).toBe(134);
       expect(log().split('\n').slice(-4)).toEqual([INFO, FATAL, FRAME, '']);
     }
@@ -47,7 +49,10 @@ describe.each([
     const full = 'x'.repeat(10 * 2 ** 20 + 1);
     c.write(`be/log/${kind}.out`, full);
     await start('echo again').ended;
-    expect([c.read(`be/log/${kind}.out`), c.read(`be/log/${kind}.out.1`).length]).toEqual(['again\n', full.length]);
+    expect([c.read(`be/log/${kind}.out`), c.read(`be/log/${kind}.out.1`).length]).toEqual([
+      'again\n',
+      full.length,
+    ]);
   });
 
   it('shows why the start failed also where the log folder cannot be written', async () => {
@@ -58,7 +63,8 @@ describe.each([
   });
 
   it('includes the last lines that the node writes after SIGTERM', async () => {
-    const stops = "trap 'sleep 0.2; echo stopped; exit 0' TERM; echo runs; while :; do sleep 0.05; done";
+    const stops =
+      "trap 'sleep 0.2; echo stopped; exit 0' TERM; echo runs; while :; do sleep 0.05; done";
     const { child, log, ended } = start(stops);
     await expect.poll(log, { timeout: 5000 }).toContain('runs\n');
     child.kill('SIGTERM');

@@ -17,7 +17,10 @@ beforeEach(() => {
   c.write('etc/hosts', '');
   resolvesTo('127.0.0.32');
   // What StarRocks reads the conf file with.
-  c.program('fe/bin/start_fe.sh', `#!/bin/bash\necho "$HOST_ADDRESS $*" >>"${c.path('started')}"; exec sleep 600`);
+  c.program(
+    'fe/bin/start_fe.sh',
+    `#!/bin/bash\necho "$HOST_ADDRESS $*" >>"${c.path('started')}"; exec sleep 600`,
+  );
 });
 afterEach(() => c.remove());
 
@@ -27,7 +30,9 @@ const resolvesTo = (...addresses: string[]) =>
     `#!/bin/sh\n[ "$*" = 'ahostsv4 ${SELF}' ] || exit 2\nprintf '%s STREAM\\n%s DGRAM\\n' ${addresses.flatMap(one => [one, one]).join(' ')}\n`,
   );
 const started = () =>
-  expect.poll(() => c.read('started').split('\n').slice(0, -1), { timeout: 5000, interval: 20 }).toHaveLength(1);
+  expect
+    .poll(() => c.read('started').split('\n').slice(0, -1), { timeout: 5000, interval: 20 })
+    .toHaveLength(1);
 
 describe('a node of a cluster in FQDN mode', () => {
   it('starts with --host_type FQDN at the address that its name resolves to', async () => {
@@ -69,14 +74,19 @@ describe('a node of a cluster in FQDN mode', () => {
   );
 
   it('joins under its name, with the names of others as helpers', async () => {
-    const rows = [[MASTER, 'LEADER', 'true'] as const, ['db-3.internal', 'FOLLOWER', 'true'] as const];
+    const rows = [
+      [MASTER, 'LEADER', 'true'] as const,
+      ['db-3.internal', 'FOLLOWER', 'true'] as const,
+    ];
     c.write('answers/up', `${MASTER}\n`);
     c.write('answers/frontends', frontends(rows));
     c.write('answers/after/frontends', frontends([...rows, [SELF, 'FOLLOWER', 'false']]));
     c.start('fe-entrypoint.sh');
     await started();
     expect(c.statements).toEqual([`${MASTER} ALTER SYSTEM ADD FOLLOWER "${SELF}:9010"`]);
-    expect(c.read('started')).toContain(`--host_type FQDN --helper ${MASTER}:9010,db-3.internal:9010`);
+    expect(c.read('started')).toContain(
+      `--host_type FQDN --helper ${MASTER}:9010,db-3.internal:9010`,
+    );
     expect(c.read('run/state/fe/peers').trim().split('\n')).toEqual([MASTER, 'db-3.internal']);
   });
 

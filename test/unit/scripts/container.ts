@@ -1,5 +1,12 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import beEntrypoint from '#compiler/scripts/be-entrypoint.sh';
@@ -254,7 +261,10 @@ exit 7
 
   /** @param place the path of the metadata inside its file system */
   mountMetadataFrom(place: string): void {
-    this.write('mountinfo', `610 590 254:16 ${place} ${this.path('fe/meta')} rw,relatime - ext4 /dev/vdb rw\n`);
+    this.write(
+      'mountinfo',
+      `610 590 254:16 ${place} ${this.path('fe/meta')} rw,relatime - ext4 /dev/vdb rw\n`,
+    );
   }
 
   wholeMetadata(): void {
@@ -277,7 +287,10 @@ exit 7
    */
   start(
     script: keyof typeof scripts,
-    { moment, limits = 'short' }: { readonly moment?: number; readonly limits?: 'short' | 'its own' } = {},
+    {
+      moment,
+      limits = 'short',
+    }: { readonly moment?: number; readonly limits?: 'short' | 'its own' } = {},
   ): {
     readonly child: ChildProcess;
     readonly log: () => string;

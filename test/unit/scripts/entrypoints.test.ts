@@ -11,7 +11,8 @@ afterEach(() => c.remove());
 const founds = '--logconsole --host_type IP';
 const joins = (...helpers: string[]) =>
   `--logconsole --host_type IP --helper ${helpers.map(helper => `${helper}:9010`).join(',')}`;
-const started = () => expect.poll(() => c.starts.length, { timeout: 5000, interval: 20 }).toBeGreaterThan(0);
+const started = () =>
+  expect.poll(() => c.starts.length, { timeout: 5000, interval: 20 }).toBeGreaterThan(0);
 
 /** The cluster as a joiner meets it: the founding FE up, this machine unknown until it is added. */
 function clusterIsUp(release: '3.3' | '3.5' = '3.3'): void {
@@ -50,17 +51,20 @@ describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])
       c = new ContainerRoot(coreutils === 'uutils' ? [uutils] : []);
     });
 
-    it.each(['fe', 'be'] as const)('a new %s says that its image has no curl, and does not wait', async kind => {
-      const bin = c.path('few');
-      mkdirSync(bin);
-      for (const name of readdirSync('/usr/bin'))
-        if (name !== 'curl') symlinkSync(`/usr/bin/${name}`, `${bin}/${name}`);
-      const script = `run/bin/${kind}-entrypoint.sh`;
-      c.program(script, c.read(script).replace('set -euo pipefail', `$&; PATH=${bin}`));
-      const { ended, log } = c.start(`${kind}-entrypoint.sh`);
-      expect([await ended, c.starts]).toEqual([1, []]);
-      expect(log()).toMatch(/^\S+ \w+-entrypoint: this image has no curl: /);
-    });
+    it.each(['fe', 'be'] as const)(
+      'a new %s says that its image has no curl, and does not wait',
+      async kind => {
+        const bin = c.path('few');
+        mkdirSync(bin);
+        for (const name of readdirSync('/usr/bin'))
+          if (name !== 'curl') symlinkSync(`/usr/bin/${name}`, `${bin}/${name}`);
+        const script = `run/bin/${kind}-entrypoint.sh`;
+        c.program(script, c.read(script).replace('set -euo pipefail', `$&; PATH=${bin}`));
+        const { ended, log } = c.start(`${kind}-entrypoint.sh`);
+        expect([await ended, c.starts]).toEqual([1, []]);
+        expect(log()).toMatch(/^\S+ \w+-entrypoint: this image has no curl: /);
+      },
+    );
 
     it.each([
       ['fe', 'fe/meta'],
@@ -74,33 +78,46 @@ describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])
 
     describe('an FE with complete metadata', () => {
       it('records the name, but not the value, of each setting that is changed after its start', async () => {
-        const line = (name: string) => `INFO (a|1) [ConfigBase.setMutableConfig():357] set config ${name} to secret\n`;
+        const line = (name: string) =>
+          `INFO (a|1) [ConfigBase.setMutableConfig():357] set config ${name} to secret\n`;
         c.wholeMetadata();
         c.write('fe/log/fe.log', line('before_the_start'));
         c.write('run/state/fe/changed-settings', 'before_the_start ');
         c.start('fe-entrypoint.sh');
         await started();
         appendFileSync(c.path('fe/log/fe.log'), ['first', 'first', 'second'].map(line).join(''));
-        await expect.poll(() => c.read('run/state/fe/changed-settings'), { timeout: 5000 }).toBe('first second ');
+        await expect
+          .poll(() => c.read('run/state/fe/changed-settings'), { timeout: 5000 })
+          .toBe('first second ');
       });
 
       it.each([
         'begin to transfer FE type from FOLLOWER to LEADER',
         'checkpoint finished save image.77, needClusterSnapshotInfo: false',
-      ])('notes under the guard of a release change that it has written metadata: %s', async text => {
-        c.wholeMetadata();
-        c.write('run/state/fe/image-guard', '');
-        c.write('fe/log/fe.log', `${text}\n`);
-        c.start('fe-entrypoint.sh');
-        await started();
+      ])(
+        'notes under the guard of a release change that it has written metadata: %s',
+        async text => {
+          c.wholeMetadata();
+          c.write('run/state/fe/image-guard', '');
+          c.write('fe/log/fe.log', `${text}\n`);
+          c.start('fe-entrypoint.sh');
+          await started();
 
-        appendFileSync(c.path('fe/log/fe.log'), 'transfer FE type from LEADER to FOLLOWER\nset config seen to 1\n');
-        await expect.poll(() => c.read('run/state/fe/changed-settings'), { timeout: 5000 }).toBe('seen ');
-        expect(c.exists('run/state/fe/has-written')).toBe(false);
+          appendFileSync(
+            c.path('fe/log/fe.log'),
+            'transfer FE type from LEADER to FOLLOWER\nset config seen to 1\n',
+          );
+          await expect
+            .poll(() => c.read('run/state/fe/changed-settings'), { timeout: 5000 })
+            .toBe('seen ');
+          expect(c.exists('run/state/fe/has-written')).toBe(false);
 
-        appendFileSync(c.path('fe/log/fe.log'), `${text}\n`);
-        await expect.poll(() => c.exists('run/state/fe/has-written'), { timeout: 5000 }).toBe(true);
-      });
+          appendFileSync(c.path('fe/log/fe.log'), `${text}\n`);
+          await expect
+            .poll(() => c.exists('run/state/fe/has-written'), { timeout: 5000 })
+            .toBe(true);
+        },
+      );
 
       it('starts at once and without a helper, though no other FE answers', async () => {
         c.wholeMetadata();
@@ -121,9 +138,13 @@ describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])
         );
         c.start('fe-entrypoint.sh');
         await expect
-          .poll(() => [c.read('run/state/fe/member'), c.read('run/state-copy/member')], { timeout: 5000 })
+          .poll(() => [c.read('run/state/fe/member'), c.read('run/state-copy/member')], {
+            timeout: 5000,
+          })
           .toEqual(['7\n', '7\n']);
-        await expect.poll(() => c.read('run/state/fe/peers').trim(), { timeout: 5000 }).toBe(MASTER);
+        await expect
+          .poll(() => c.read('run/state/fe/peers').trim(), { timeout: 5000 })
+          .toBe(MASTER);
       });
 
       it('lets only the leader write images while the machine has the guard of a release change', async () => {
@@ -171,8 +192,16 @@ describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])
           { show_meta_info: `{"role":"LEADER","electable_nodes":"${SELF}"}` },
           'starting with',
         ],
-        ['starts if only a follower does not know it', { show_meta_info: '{"role":"FOLLOWER"}' }, 'starting with'],
-        ['starts if that leader belongs to another cluster', { bootstrap: '{"status":"FAILED"}' }, 'starting with'],
+        [
+          'starts if only a follower does not know it',
+          { show_meta_info: '{"role":"FOLLOWER"}' },
+          'starting with',
+        ],
+        [
+          'starts if that leader belongs to another cluster',
+          { bootstrap: '{"status":"FAILED"}' },
+          'starting with',
+        ],
       ])('%s', async (_, other, said) => {
         c.wholeMetadata();
         c.write('fe/meta/image/VERSION', 'clusterId=7\ntoken=abc\n');
@@ -241,7 +270,8 @@ ${last}
       });
 
       it("copies fe.log to the container's log, up to the last line of a failed start", async () => {
-        const roll = 'until [ -e rolls ]; do sleep 0.05; done; mv fe.log fe.log.1; echo "the reason" >>fe.log';
+        const roll =
+          'until [ -e rolls ]; do sleep 0.05; done; mv fe.log fe.log.1; echo "the reason" >>fe.log';
         // A JVM needs a moment to end.
         c.program('fe/bin/start_fe.sh', writing(`${roll}; sleep 0.5; exit 255`));
         const { child, log } = c.start('fe-entrypoint.sh');
@@ -284,15 +314,20 @@ ${last}
       });
     });
 
-    it.each(['fe', 'be'] as const)('the %s keeps a copy of the files with which it starts', async kind => {
-      c.wholeMetadata();
-      c.write('be/storage/cluster_id', '7-3.3.18');
-      c.write(`run/state/${kind}/started.conf`, 'of the last start');
-      c.start(`${kind}-entrypoint.sh`);
-      await started();
-      expect(c.read(`run/state/${kind}/started.conf`)).toBe(c.read(`run/conf/${kind}/${kind}.conf`));
-      expect(c.read(`run/state/${kind}/started.env`)).toBe(c.read(`run/starrocks-${kind}.env`));
-    });
+    it.each(['fe', 'be'] as const)(
+      'the %s keeps a copy of the files with which it starts',
+      async kind => {
+        c.wholeMetadata();
+        c.write('be/storage/cluster_id', '7-3.3.18');
+        c.write(`run/state/${kind}/started.conf`, 'of the last start');
+        c.start(`${kind}-entrypoint.sh`);
+        await started();
+        expect(c.read(`run/state/${kind}/started.conf`)).toBe(
+          c.read(`run/conf/${kind}/${kind}.conf`),
+        );
+        expect(c.read(`run/state/${kind}/started.env`)).toBe(c.read(`run/starrocks-${kind}.env`));
+      },
+    );
 
     describe('the id of a BE', () => {
       const [own, kept] = ['be/storage/starrocks-ha.owner', 'run/state/be/starrocks-ha.owner'];
@@ -301,13 +336,19 @@ ${last}
         c.write('be/storage/cluster_id', '7-3.3.18');
         for (const [path, text] of Object.entries(files)) c.write(path, `${text}\n`);
       };
-      const member = (): Record<string, string> => ({ 'run/state/be/member': `7\n${c.path('be/storage')}` });
+      const member = (): Record<string, string> => ({
+        'run/state/be/member': `7\n${c.path('be/storage')}`,
+      });
 
       it.each([
         ['another id than state/ has', () => ({ ...member(), [kept]: 'mine', [own]: 'theirs' })],
         [
           'the id of another BE of the machine',
-          () => ({ 'run/state/be-1/member': '7', 'run/state/be-1/starrocks-ha.owner': 'theirs', [own]: 'theirs' }),
+          () => ({
+            'run/state/be-1/member': '7',
+            'run/state/be-1/starrocks-ha.owner': 'theirs',
+            [own]: 'theirs',
+          }),
         ],
         [
           'the id of another BE whose records it cannot see',
@@ -321,8 +362,14 @@ ${last}
       });
 
       function addDiskOfRemovedBackend(): void {
-        ranBefore({ ...member(), [kept]: 'mine', [own]: 'mine', 'be/storage-1/cluster_id': '7-3.3.18' });
-        for (const folder of ['be/storage-1', 'run/state/be-1']) c.write(`${folder}/starrocks-ha.owner`, 'gone\n');
+        ranBefore({
+          ...member(),
+          [kept]: 'mine',
+          [own]: 'mine',
+          'be/storage-1/cluster_id': '7-3.3.18',
+        });
+        for (const folder of ['be/storage-1', 'run/state/be-1'])
+          c.write(`${folder}/starrocks-ha.owner`, 'gone\n');
         mkdirSync(c.path('be/storage-1/data/0'), { recursive: true });
         c.beEnv({ BE_STORAGE_PATHS: '/opt/starrocks/be/storage:/opt/starrocks/be/storage-1' });
       }
@@ -331,33 +378,49 @@ ${last}
         addDiskOfRemovedBackend();
         c.start('be-entrypoint.sh');
         await started();
-        await expect.poll(() => c.read('be/storage-1/starrocks-ha.owner'), { timeout: 5000 }).toBe('mine\n');
+        await expect
+          .poll(() => c.read('be/storage-1/starrocks-ha.owner'), { timeout: 5000 })
+          .toBe('mine\n');
       });
 
       it('keeps the BE from taking the empty disk of another member', async () => {
         addDiskOfRemovedBackend();
         c.write('run/state/be/neighbours', 'owner gone\n');
         const { log } = c.start('be-entrypoint.sh');
-        await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*storage-1 holds the data of another BE/);
+        await expect
+          .poll(log, { timeout: 5000 })
+          .toMatch(/NOT STARTED: .*storage-1 holds the data of another BE/);
       });
 
       it('keeps the BE from starting with the tablets of a removed BE', async () => {
         addDiskOfRemovedBackend();
         mkdirSync(c.path('be/storage-1/data/0/10001'));
         const { log } = c.start('be-entrypoint.sh');
-        await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*storage-1 holds the data of another BE/);
+        await expect
+          .poll(log, { timeout: 5000 })
+          .toMatch(/NOT STARTED: .*storage-1 holds the data of another BE/);
       });
 
       it.each([
         ['has none yet', () => member(), /^[\da-f-]{36}\n$/],
         ['has its own', () => ({ ...member(), [kept]: 'mine', [own]: 'mine' }), /^mine\n$/],
         ['has no id in state/', () => ({ ...member(), [own]: 'mine' }), /^mine\n$/],
-        ['has lost state/', () => ({ [own]: 'mine', 'be/storage/data/0/10001/a.dat': '' }), /^mine\n$/],
-        ['has left the cluster, and comes back empty', () => ({ [kept]: 'old' }), /^[\da-f-]{36}\n$/],
+        [
+          'has lost state/',
+          () => ({ [own]: 'mine', 'be/storage/data/0/10001/a.dat': '' }),
+          /^mine\n$/,
+        ],
+        [
+          'has left the cluster, and comes back empty',
+          () => ({ [kept]: 'old' }),
+          /^[\da-f-]{36}\n$/,
+        ],
       ])('is in its folder and in state/ after the start of a BE that %s', async (_, files, id) => {
         ranBefore(files());
         c.start('be-entrypoint.sh');
-        await expect.poll(() => c.read('run/state/be/starrocks-ha.stamp'), { timeout: 5000 }).not.toBe('');
+        await expect
+          .poll(() => c.read('run/state/be/starrocks-ha.stamp'), { timeout: 5000 })
+          .not.toBe('');
         await started();
         expect([c.read(own), c.read(kept)]).toEqual([expect.stringMatching(id), c.read(own)]);
       });
@@ -366,84 +429,96 @@ ${last}
     describe.each([
       { node: 'an FE', script: 'fe-entrypoint.sh', state: 'run/state/fe', folder: 'fe/meta/image' },
       { node: 'a BE', script: 'be-entrypoint.sh', state: 'run/state/be', folder: 'be/storage' },
-    ] as const)('the start timestamp that detects stale data of $node', ({ node, script, state, folder }) => {
-      const [own, kept] = [`${folder}/starrocks-ha.stamp`, `${state}/starrocks-ha.stamp`];
-      const ranBefore = (stamps: { readonly own?: string; readonly kept?: string }): void => {
-        c.wholeMetadata();
-        c.write('be/storage/cluster_id', '7-3.3.18');
-        c.write(`${state}/member`, script === 'fe-entrypoint.sh' ? '7\n' : `7\n${c.path('be/storage')}\n`);
-        if (stamps.own !== undefined) c.write(own, `${stamps.own}\n`);
-        if (stamps.kept !== undefined) c.write(kept, `${stamps.kept}\n`);
-      };
+    ] as const)(
+      'the start timestamp that detects stale data of $node',
+      ({ node, script, state, folder }) => {
+        const [own, kept] = [`${folder}/starrocks-ha.stamp`, `${state}/starrocks-ha.stamp`];
+        const ranBefore = (stamps: { readonly own?: string; readonly kept?: string }): void => {
+          c.wholeMetadata();
+          c.write('be/storage/cluster_id', '7-3.3.18');
+          c.write(
+            `${state}/member`,
+            script === 'fe-entrypoint.sh' ? '7\n' : `7\n${c.path('be/storage')}\n`,
+          );
+          if (stamps.own !== undefined) c.write(own, `${stamps.own}\n`);
+          if (stamps.kept !== undefined) c.write(kept, `${stamps.kept}\n`);
+        };
 
-      it.each([{ own: '99', kept: '100' }, { kept: '100' }])(
-        `blocks the start of ${node} on an older copy of its data`,
-        async stamps => {
-          ranBefore(stamps);
-          const { log } = c.start(script);
-          await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .* an older copy/);
-          expect([c.starts, c.read(kept)]).toEqual([[], '100\n']);
-        },
-      );
+        it.each([{ own: '99', kept: '100' }, { kept: '100' }])(
+          `blocks the start of ${node} on an older copy of its data`,
+          async stamps => {
+            ranBefore(stamps);
+            const { log } = c.start(script);
+            await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .* an older copy/);
+            expect([c.starts, c.read(kept)]).toEqual([[], '100\n']);
+          },
+        );
 
-      it.each([
-        ['the data of the last start', { own: '100', kept: '100' }],
-        ['data whose last start lost power before it reached state/', { own: '101', kept: '100' }],
-        ['data from before there were stamps', {}],
-        ['a stamp that a loss of power has emptied', { own: '100', kept: '' }],
-      ])(
-        'allows a start with %s, and is then increased in both the data folder and the state folder',
-        async (_, stamps) => {
-          ranBefore(stamps);
-          c.start(script);
-          await expect.poll(() => Number(c.read(kept)), { timeout: 5000 }).toBeGreaterThan(101);
-          expect([c.starts.length, c.read(own)]).toEqual([1, c.read(kept)]);
-        },
-      );
+        it.each([
+          ['the data of the last start', { own: '100', kept: '100' }],
+          [
+            'data whose last start lost power before it reached state/',
+            { own: '101', kept: '100' },
+          ],
+          ['data from before there were stamps', {}],
+          ['a stamp that a loss of power has emptied', { own: '100', kept: '' }],
+        ])(
+          'allows a start with %s, and is then increased in both the data folder and the state folder',
+          async (_, stamps) => {
+            ranBefore(stamps);
+            c.start(script);
+            await expect.poll(() => Number(c.read(kept)), { timeout: 5000 }).toBeGreaterThan(101);
+            expect([c.starts.length, c.read(own)]).toEqual([1, c.read(kept)]);
+          },
+        );
 
-      it('keeps rising while the node runs, but not in a folder that was replaced meanwhile', async () => {
-        ranBefore({ own: '9000000000', kept: '9000000000' });
-        // Each round says that it has begun, and ends when the test says so.
-        c.program(
-          'bin/timeout',
-          `#!/bin/bash
+        it('keeps rising while the node runs, but not in a folder that was replaced meanwhile', async () => {
+          ranBefore({ own: '9000000000', kept: '9000000000' });
+          // Each round says that it has begun, and ends when the test says so.
+          c.program(
+            'bin/timeout',
+            `#!/bin/bash
 [ "$2" = tail ] || exit 1
 printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; exit 124`,
-        );
-        const stampsAfter = async (rounds: string) => {
-          await expect.poll(() => c.read('rounds'), { timeout: 5000 }).toBe(rounds);
-          return [own, kept].map(file => Number(c.read(file)) - 9e9);
-        };
-        c.write('go', '');
-        c.start(script);
-        expect(await stampsAfter('..')).toEqual([2, 2]);
-        c.write(own, '9000000001\n');
-        c.write('go', '');
-        expect(await stampsAfter('...')).toEqual([1, 2]);
-      });
+          );
+          const stampsAfter = async (rounds: string) => {
+            await expect.poll(() => c.read('rounds'), { timeout: 5000 }).toBe(rounds);
+            return [own, kept].map(file => Number(c.read(file)) - 9e9);
+          };
+          c.write('go', '');
+          c.start(script);
+          expect(await stampsAfter('..')).toEqual([2, 2]);
+          c.write(own, '9000000001\n');
+          c.write('go', '');
+          expect(await stampsAfter('...')).toEqual([1, 2]);
+        });
 
-      it('increases even if the clock was set back', async () => {
-        ranBefore({ own: '9000000000', kept: '9000000000' });
-        c.start(script);
-        await expect.poll(() => c.read(kept), { timeout: 5000 }).toBe('9000000001\n');
-      });
+        it('increases even if the clock was set back', async () => {
+          ranBefore({ own: '9000000000', kept: '9000000000' });
+          c.start(script);
+          await expect.poll(() => c.read(kept), { timeout: 5000 }).toBe('9000000001\n');
+        });
 
-      it('is removed from the state folder if it cannot be written to the data, so the next start is not refused', async () => {
-        ranBefore({ own: '100', kept: '100' });
-        c.write(`${own}.new/in-the-way`, '');
-        const { log } = c.start(script);
-        await expect.poll(log, { timeout: 5000 }).toMatch(/starrocks-ha.stamp cannot be written/);
-        // The script removes the stamp after it has printed this.
-        await expect.poll(() => c.exists(kept)).toBe(false);
-      });
-    });
+        it('is removed from the state folder if it cannot be written to the data, so the next start is not refused', async () => {
+          ranBefore({ own: '100', kept: '100' });
+          c.write(`${own}.new/in-the-way`, '');
+          const { log } = c.start(script);
+          await expect.poll(log, { timeout: 5000 }).toMatch(/starrocks-ha.stamp cannot be written/);
+          // The script removes the stamp after it has printed this.
+          await expect.poll(() => c.exists(kept)).toBe(false);
+        });
+      },
+    );
 
     describe('an FE with partial metadata', () => {
       it.each([
         ['ROLE without VERSION', ['image/ROLE', 'bdb/1.jdb']],
         ['VERSION without ROLE', ['image/VERSION', 'bdb/1.jdb']],
         ['an empty bdb', ['image/ROLE', 'image/VERSION']],
-        ['a bdb without its journal', ['image/ROLE', 'image/VERSION', 'bdb/je.lck', 'bdb/je.info.0']],
+        [
+          'a bdb without its journal',
+          ['image/ROLE', 'image/VERSION', 'bdb/je.lck', 'bdb/je.info.0'],
+        ],
         ['a bdb alone', ['bdb/1.jdb']],
       ])('(%s) is not started, and says what to do', async (_what, files) => {
         for (const file of files) c.write(`fe/meta/${file}`, 'clusterId=7\n');
@@ -453,7 +528,10 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
         await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*Deploy again/);
         expect(c.starts).toEqual([]);
         // The deploy moves nothing aside that may still come up.
-        expect([c.exists('run/state/fe/refused'), c.exists('run/state-copy/refused')]).toEqual([true, true]);
+        expect([c.exists('run/state/fe/refused'), c.exists('run/state-copy/refused')]).toEqual([
+          true,
+          true,
+        ]);
       });
     });
 
@@ -470,7 +548,10 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
       it("lays the deploy's first image before it founds, also over that of a failed start", async () => {
         c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
         c.write('fe/meta/image/v2/image.0', 'of a failed start');
-        c.write('run/state/fe/first-image', `image.0 ${btoa('old format')}\nv2/image.0 ${btoa('new format')}\n`);
+        c.write(
+          'run/state/fe/first-image',
+          `image.0 ${btoa('old format')}\nv2/image.0 ${btoa('new format')}\n`,
+        );
         c.start('fe-entrypoint.sh');
         await started();
         expect(c.starts).toEqual([founds]);
@@ -490,16 +571,18 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
         expect(c.read('fe/conf/fe.conf')).not.toContain('start_with_incomplete_meta');
       });
 
-      it.each(['run/state/fe/member', 'run/state-copy/member', 'run/state/fe/joining', 'run/state-copy/joining'])(
-        'starts no new cluster if %s records an earlier membership or join',
-        async file => {
-          c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
-          c.write(file, '7\n');
-          const { log } = c.start('fe-entrypoint.sh');
-          await expect.poll(log, { timeout: 5000 }).toContain('founds no second cluster');
-          expect(c.starts).toEqual([]);
-        },
-      );
+      it.each([
+        'run/state/fe/member',
+        'run/state-copy/member',
+        'run/state/fe/joining',
+        'run/state-copy/joining',
+      ])('starts no new cluster if %s records an earlier membership or join', async file => {
+        c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
+        c.write(file, '7\n');
+        const { log } = c.start('fe-entrypoint.sh');
+        await expect.poll(log, { timeout: 5000 }).toContain('founds no second cluster');
+        expect(c.starts).toEqual([]);
+      });
 
       it('exits if it is the only FE, because only a new start sees a disk that mounts late', async () => {
         c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
@@ -514,7 +597,8 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
           c.start('fe-entrypoint.sh');
           await expect.poll(() => c.exists('run/state-copy/member'), { timeout: 5000 }).toBe(true);
           c.kill();
-          for (const path of ['fe/meta/image', 'fe/meta/bdb', 'started']) rmSync(c.path(path), { recursive: true });
+          for (const path of ['fe/meta/image', 'fe/meta/bdb', 'started'])
+            rmSync(c.path(path), { recursive: true });
           clusterIsUp();
         });
 
@@ -589,18 +673,23 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
           c.write(file, '8\n');
           const { ended, log } = c.start('fe-entrypoint.sh');
           expect(await ended).toBe(1);
-          expect(log()).toContain(`${MASTER} belongs to cluster 7, and this machine was part of cluster 8`);
+          expect(log()).toContain(
+            `${MASTER} belongs to cluster 7, and this machine was part of cluster 8`,
+          );
           expect([c.statements, c.starts]).toEqual([[], []]);
         },
       );
 
-      it.each(['7\n', '\n'])('rejoins its cluster if the recorded cluster id is %j', async member => {
-        clusterIsUp();
-        c.write('run/state/fe/member', member);
-        c.start('fe-entrypoint.sh');
-        await started();
-        expect(c.starts).toEqual([joins(MASTER, '10.0.0.3')]);
-      });
+      it.each(['7\n', '\n'])(
+        'rejoins its cluster if the recorded cluster id is %j',
+        async member => {
+          clusterIsUp();
+          c.write('run/state/fe/member', member);
+          c.start('fe-entrypoint.sh');
+          await started();
+          expect(c.starts).toEqual([joins(MASTER, '10.0.0.3')]);
+        },
+      );
 
       it('starts with a helper and waits to be registered where root has a password that it does not know', async () => {
         clusterIsUp();
@@ -614,7 +703,9 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
       it('exits with 1 after its timeout and names the FE that did not answer', async () => {
         const { ended, log } = c.start('fe-entrypoint.sh');
         expect(await ended).toBe(1);
-        expect(log()).toMatch(/waiting for an FE of the cluster, \d s of 3 s: 10\.0\.0\.1:8030 is not ready/);
+        expect(log()).toMatch(
+          /waiting for an FE of the cluster, \d s of 3 s: 10\.0\.0\.1:8030 is not ready/,
+        );
         expect(c.starts).toEqual([]);
       });
 
@@ -635,7 +726,9 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
           c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
           c.write('answers/metadata', pieces.slice(0, written).join('\n'));
           c.start('fe-entrypoint.sh');
-          await expect.poll(() => c.read('progress').split('\n').length - 1, { timeout: 5000 }).toBe(written);
+          await expect
+            .poll(() => c.read('progress').split('\n').length - 1, { timeout: 5000 })
+            .toBe(written);
           await started();
           c.kill();
           rmSync(c.path('answers/metadata'));
@@ -658,7 +751,9 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
           clusterIsUp();
           c.write('answers/metadata', pieces.slice(0, written).join('\n'));
           c.start('fe-entrypoint.sh');
-          await expect.poll(() => c.read('progress').split('\n').length - 1, { timeout: 5000 }).toBe(written);
+          await expect
+            .poll(() => c.read('progress').split('\n').length - 1, { timeout: 5000 })
+            .toBe(written);
           await started();
           c.kill();
           rmSync(c.path('answers/metadata'));
@@ -674,7 +769,11 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
     describe('an env file', () => {
       it.each([
         ['a missing key', { EDIT_LOG_PORT: '' }, 'EDIT_LOG_PORT must be a port'],
-        ['an address that is none', { MASTER_FE_HOST: 'db1' }, 'MASTER_FE_HOST must be an IPv4 address'],
+        [
+          'an address that is none',
+          { MASTER_FE_HOST: 'db1' },
+          'MASTER_FE_HOST must be an IPv4 address',
+        ],
         ['a command', { HOST_IP: '$(touch /tmp/pwned)' }, 'not KEY=value'],
         ['a quote', { FE_ROLE: '"follower"' }, 'not KEY=value'],
       ])('with %s starts no node, and the log names the error', async (_what, more, message) => {
@@ -709,7 +808,9 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
         c.start('be-entrypoint.sh');
         await started();
         expect(c.read('sql')).toBe('');
-        await expect.poll(() => c.read('run/state/be/member').split('\n')[0], { timeout: 5000 }).toBe('7');
+        await expect
+          .poll(() => c.read('run/state/be/member').split('\n')[0], { timeout: 5000 })
+          .toBe('7');
       });
 
       it('keeps the jars of Java functions on the machine, also those that an earlier start left in its container', async () => {
@@ -753,7 +854,12 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
         expect(c.statements).toEqual([`${MASTER} ALTER SYSTEM ADD BACKEND "${SELF}:9050"`]);
       });
 
-      it.each(['run/state/be/neighbours', 'run/state/fe/peers', 'run/state/be/peers', 'run/state-copy/peers'])(
+      it.each([
+        'run/state/be/neighbours',
+        'run/state/fe/peers',
+        'run/state/be/peers',
+        'run/state-copy/peers',
+      ])(
         "with empty storage registers through an FE listed in %s while the cluster's first FE is down",
         async file => {
           c.write('answers/sql-up', '10.0.0.3\n');
@@ -797,7 +903,9 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
         c.write('run/state/be/member', '7\n');
         c.write('answers/backends', backends([[SELF, '9050']]));
         const { log } = c.start('be-entrypoint.sh');
-        await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: every storage folder is empty/);
+        await expect
+          .poll(log, { timeout: 5000 })
+          .toMatch(/NOT STARTED: every storage folder is empty/);
         expect(c.starts).toEqual([]);
       });
 
@@ -848,7 +956,9 @@ printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; e
       async script => {
         const { ended, log } = c.start(script, { limits: 'its own' });
         expect(await ended).toBe(1);
-        const told = [...log().matchAll(/, (\d+) s of 300 s: /g)].map(([, seconds]) => Number(seconds));
+        const told = [...log().matchAll(/, (\d+) s of 300 s: /g)].map(([, seconds]) =>
+          Number(seconds),
+        );
         expect(told).toEqual(Array.from({ length: 60 }, (_, index) => 5 * index));
         expect(log()).toContain('within 300 s');
         expect(new Set(c.read('slept').trim().split('\n'))).toEqual(new Set(['0.5']));

@@ -10,9 +10,18 @@ import { scratch } from '../compiler/back/scratch.ts';
 /** Real keepalived with the compiled files, in a network that has nothing but its interface. */
 const ALONE = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
 
-const proxy = { address: '192.0.2.100', port: 3306, http_port: 8080, hosts: ['192.0.2.1', '192.0.2.2'] };
-const files = keepalivedFiles(host('192.0.2.1', { proxy })).map(file => [basename(file.path), file] as const);
-const { root } = scratch(new Map<string, { text: string }>([...files, ['health', { text: 'HAProxy is well' }]]));
+const proxy = {
+  address: '192.0.2.100',
+  port: 3306,
+  http_port: 8080,
+  hosts: ['192.0.2.1', '192.0.2.2'],
+};
+const files = keepalivedFiles(host('192.0.2.1', { proxy })).map(
+  file => [basename(file.path), file] as const,
+);
+const { root } = scratch(
+  new Map<string, { text: string }>([...files, ['health', { text: 'HAProxy is well' }]]),
+);
 
 const STORY = `
 plug() {
@@ -34,7 +43,10 @@ holds again
 describeInLab('keepalived', () =>
   describeWith(['keepalived', 'busybox'], 'in its real program', () => {
     it('takes the virtual IP again after its network interface was deleted and recreated', () => {
-      const { stdout } = spawnSync('unshare', [...ALONE, 'sh', '-c', STORY], { cwd: root, encoding: 'utf8' });
+      const { stdout } = spawnSync('unshare', [...ALONE, 'sh', '-c', STORY], {
+        cwd: root,
+        encoding: 'utf8',
+      });
       expect(stdout).toBe('holds it at first\nholds it again\n');
     });
   }),

@@ -14,13 +14,19 @@ it.each([
   ['fe', 'fe', '0'],
   ['be', 'be', '0'],
   ['cn', 'be', 'cn'],
-] as const)('a %s starts although its container has kept the pid file of the last start', async (kind, home, index) => {
-  container.beEnv({ BE_INDEX: index });
-  container.write(`${home}/bin/${kind}.pid`, '57\n');
-  container.program(`${home}/bin/start_${kind}.sh`, `#!/bin/sh\n[ ! -e "\${0%/*}/${kind}.pid" ] || exit 1\nexit 42\n`);
+] as const)(
+  'a %s starts although its container has kept the pid file of the last start',
+  async (kind, home, index) => {
+    container.beEnv({ BE_INDEX: index });
+    container.write(`${home}/bin/${kind}.pid`, '57\n');
+    container.program(
+      `${home}/bin/start_${kind}.sh`,
+      `#!/bin/sh\n[ ! -e "\${0%/*}/${kind}.pid" ] || exit 1\nexit 42\n`,
+    );
 
-  expect(await once(container.start(`${home}-entrypoint.sh`).child, 'exit')).toEqual([42, null]);
-});
+    expect(await once(container.start(`${home}-entrypoint.sh`).child, 'exit')).toEqual([42, null]);
+  },
+);
 
 it('an FE whose script would force all logs to the console keeps its log files, and shows why its JVM ends', async () => {
   container.write('fe/log/fe.out', 'an earlier start\n');

@@ -41,7 +41,10 @@ async function cutEverywhere(
         roots.push(root);
         prepare(root);
         const { child } = root.start(script, { moment: at });
-        await vi.waitFor(() => expect(child.signalCode === 'SIGKILL' || over(root)).toBe(true), 15_000);
+        await vi.waitFor(
+          () => expect(child.signalCode === 'SIGKILL' || over(root)).toBe(true),
+          15_000,
+        );
         if (child.signalCode === null) return true;
         root.kill();
         await judge({ at, root }, root.start(script).log);
@@ -123,10 +126,15 @@ describe('a power loss at any moment', () => {
       root => both(root, 'peers').every(peers => peers.includes('10.0.0.6')),
       async ({ at, root }, log) => {
         const joined = root.starts.length;
-        const joining = ['run/state/fe/joining', 'run/state-copy/joining'].some(path => root.exists(path));
+        const joining = ['run/state/fe/joining', 'run/state-copy/joining'].some(path =>
+          root.exists(path),
+        );
         if (whole(root) && joining) {
           await within(() =>
-            expect([at, log()]).toEqual([at, expect.stringContaining('NOT STARTED: a join was cut off')]),
+            expect([at, log()]).toEqual([
+              at,
+              expect.stringContaining('NOT STARTED: a join was cut off'),
+            ]),
           );
           expect([at, root.starts]).toEqual([at, [JOINS]]);
         } else if (whole(root)) {
@@ -162,13 +170,20 @@ describe('a power loss at any moment', () => {
       async ({ at, root }) => {
         const before = root.starts.length;
         await within(() => expect([at, root.starts.length]).toEqual([at, before + 1]));
-        expect([at, root.statements]).toEqual([at, [`${MASTER} ALTER SYSTEM ADD BACKEND "${SELF}:9050"`]]);
-        await within(() => expect([at, root.read('run/state-copy/member').split('\n')[0]]).toEqual([at, '7']));
+        expect([at, root.statements]).toEqual([
+          at,
+          [`${MASTER} ALTER SYSTEM ADD BACKEND "${SELF}:9050"`],
+        ]);
+        await within(() =>
+          expect([at, root.read('run/state-copy/member').split('\n')[0]]).toEqual([at, '7']),
+        );
         // The disk that goes missing now is missed.
         root.kill();
         rmSync(root.path('be/storage/cluster_id'));
         const { log } = root.start('be-entrypoint.sh');
-        await within(() => expect([at, log()]).toEqual([at, expect.stringContaining('NOT STARTED')]));
+        await within(() =>
+          expect([at, log()]).toEqual([at, expect.stringContaining('NOT STARTED')]),
+        );
       },
     );
     expect(moments).toBeGreaterThanOrEqual(10);

@@ -19,18 +19,35 @@ describe("the limits at which an FE's start script lets the leader refuse loads"
   const OWN_LINE = 'storage_usage_hard_limit_percent = 90';
 
   it.each([
-    ['leave 8 GiB on a small disk with tablets', { SHARES_DISK: '1' }, 40, '', ['25', `${8 * 2 ** 30}`]],
-    ["stay StarRocks' own on a large disk, where those leave more", { SHARES_DISK: '1' }, 160, '', []],
+    [
+      'leave 8 GiB on a small disk with tablets',
+      { SHARES_DISK: '1' },
+      40,
+      '',
+      ['25', `${8 * 2 ** 30}`],
+    ],
+    [
+      "stay StarRocks' own on a large disk, where those leave more",
+      { SHARES_DISK: '1' },
+      160,
+      '',
+      [],
+    ],
     ["stay StarRocks' own if the tablets have other disks", {}, 40, '', []],
     ['stay those of `fe_conf`', { SHARES_DISK: '1' }, 40, OWN_LINE, ['90']],
   ])('%s', async (_, env, gibibytes, line, values) => {
     container.feEnv(env);
     container.write('run/conf/fe/fe.conf', `${line}\n`);
-    container.program('bin/df', `#!/bin/sh\necho Filesystem Blocks\necho /dev/sda ${gibibytes * 2 ** 20} 1 1 1% /\n`);
+    container.program(
+      'bin/df',
+      `#!/bin/sh\necho Filesystem Blocks\necho /dev/sda ${gibibytes * 2 ** 20} 1 1 1% /\n`,
+    );
 
     await startFrontend();
 
-    expect(container.read('fe/conf/fe.conf').match(/(?<=^storage_usage_hard_limit_\w+ = )\d+/gm) ?? []).toEqual(values);
+    expect(
+      container.read('fe/conf/fe.conf').match(/(?<=^storage_usage_hard_limit_\w+ = )\d+/gm) ?? [],
+    ).toEqual(values);
   });
 });
 
@@ -49,6 +66,8 @@ describe.each(['fe', 'be'] as const)('core files of the %s', kind => {
     );
     container.write('limit', '');
 
-    expect([await container.start(`${kind}-entrypoint.sh`).ended, container.read('limit')]).toEqual([0, limit]);
+    expect([await container.start(`${kind}-entrypoint.sh`).ended, container.read('limit')]).toEqual(
+      [0, limit],
+    );
   });
 });

@@ -8,9 +8,13 @@ const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-secrets-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const run = (file: string) =>
-  spawnSync('bash', ['compiler/scripts/with-secrets.sh', join(folder, file), 'printenv', 'SECRET_A', 'SECRET_B'], {
-    encoding: 'utf8',
-  });
+  spawnSync(
+    'bash',
+    ['compiler/scripts/with-secrets.sh', join(folder, file), 'printenv', 'SECRET_A', 'SECRET_B'],
+    {
+      encoding: 'utf8',
+    },
+  );
 
 it('with-secrets.sh passes secrets to the program unchanged, and runs no shell code in them', () => {
   const secret = ` it's "$(touch pwned)" \`id\` = $HOME \\ # `;

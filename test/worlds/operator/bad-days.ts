@@ -59,7 +59,15 @@ export interface Mistake {
 export interface BadDay
   extends Pick<
     Recipe,
-    'hosts' | 'replication' | 'allow_outage' | 'password' | 'shared_data' | 'release' | 'fresh' | 'edits' | 'killed'
+    | 'hosts'
+    | 'replication'
+    | 'allow_outage'
+    | 'password'
+    | 'shared_data'
+    | 'release'
+    | 'fresh'
+    | 'edits'
+    | 'killed'
   > {
   /** A person has made the containers, without Docker's health check, and `adopt` has taken them over. */
   readonly adopted?: true;
@@ -73,7 +81,11 @@ export interface BadDay
   readonly mistake?: Mistake;
 }
 
-export const THREE_MACHINES: Recipe['hosts'] = [0, 0, 0].map(rack => ({ fe: 'follower', be: 1, rack }));
+export const THREE_MACHINES: Recipe['hosts'] = [0, 0, 0].map(rack => ({
+  fe: 'follower',
+  be: 1,
+  rack,
+}));
 
 /** Three machines on which nothing happens. */
 export const CALM_DAY: BadDay = {
@@ -103,7 +115,10 @@ const fault = fc.record({
 });
 
 /** Edits that no deploy may carry out. */
-const recklessEdit = fc.constantFrom<Edit>({ kind: 'query-port-moved' }, { kind: 'machines-replaced' });
+const recklessEdit = fc.constantFrom<Edit>(
+  { kind: 'query-port-moved' },
+  { kind: 'machines-replaced' },
+);
 
 const badDay: fc.Arbitrary<BadDay> = fc
   .record({
@@ -125,23 +140,30 @@ const badDay: fc.Arbitrary<BadDay> = fc
     /** One number for the lagging FE and for the mistake, so that a needless recovery keeps the worst metadata. */
     at,
   })
-  .map(({ recipe: { before: _, after: __, live: ___, monitoring: ____, ...drawn }, crashing, at, ...day }) => ({
-    ...drawn,
-    ...(day.isUsual && { hosts: [...THREE_MACHINES, ...drawn.hosts.slice(3)], replication: 3 }),
-    ...(day.isReckless && { edits: [...drawn.edits.slice(1), day.recklessEdit] }),
-    ...(day.isAdopted && { adopted: true }),
-    ...(day.isRestarted && { restarted: true }),
-    ...(day.isLagging && { lagging: at }),
-    killed: drawn.killed ?? { operations: day.operations, torn: 0, reverted: false },
-    crashing,
-    faults: day.faults.slice(crashing === null ? 0 : 1, day.faultCount),
-    ...(day.isDisaster && {
-      lagging: at,
-      crashing: null,
-      faults: [{ kind: 'majority-dies' as const, at }, ...day.faults.slice(1)],
+  .map(
+    ({
+      recipe: { before: _, after: __, live: ___, monitoring: ____, ...drawn },
+      crashing,
+      at,
+      ...day
+    }) => ({
+      ...drawn,
+      ...(day.isUsual && { hosts: [...THREE_MACHINES, ...drawn.hosts.slice(3)], replication: 3 }),
+      ...(day.isReckless && { edits: [...drawn.edits.slice(1), day.recklessEdit] }),
+      ...(day.isAdopted && { adopted: true }),
+      ...(day.isRestarted && { restarted: true }),
+      ...(day.isLagging && { lagging: at }),
+      killed: drawn.killed ?? { operations: day.operations, torn: 0, reverted: false },
+      crashing,
+      faults: day.faults.slice(crashing === null ? 0 : 1, day.faultCount),
+      ...(day.isDisaster && {
+        lagging: at,
+        crashing: null,
+        faults: [{ kind: 'majority-dies' as const, at }, ...day.faults.slice(1)],
+      }),
+      ...(day.isMistaken && { mistake: { kind: day.mistake, at } }),
     }),
-    ...(day.isMistaken && { mistake: { kind: day.mistake, at } }),
-  }));
+  );
 
 /** The same seed gives the same days. */
 export const drawBadDays = (seed: number, count: number): BadDay[] =>

@@ -15,7 +15,14 @@ if (!Number.isSafeInteger(wanted) || wanted < 1 || !Number.isSafeInteger(seed))
 /** Small enough that a person can repeat one slice. */
 const SLICE = 1000;
 
-const ENDS = ['healthy', 'loss', 'general way out', 'dead-end', 'bug', ...HARMS.map(harm => `harm: ${harm}`)];
+const ENDS = [
+  'healthy',
+  'loss',
+  'general way out',
+  'dead-end',
+  'bug',
+  ...HARMS.map(harm => `harm: ${harm}`),
+];
 const counts = new Map(ENDS.map(end => [end, 0]));
 const count = (what: string) => counts.set(what, (counts.get(what) ?? 0) + 1);
 
@@ -32,7 +39,10 @@ async function play(day: BadDay, name: string): Promise<void> {
 if (values.day !== undefined) await play(JSON.parse(values.day), 'This day');
 else {
   for (let at = 0; at * SLICE < wanted; at += 1)
-    for (const [index, day] of drawBadDays(seed + at, Math.min(SLICE, wanted - at * SLICE)).entries())
+    for (const [index, day] of drawBadDays(
+      seed + at,
+      Math.min(SLICE, wanted - at * SLICE),
+    ).entries())
       await play(day, `Seed ${seed + at}, day ${index + 1}`);
   process.stdout.write(`${wanted} days from seed ${seed}:\n`);
   for (const [end, days] of counts) process.stdout.write(`${String(days).padStart(7)} ${end}\n`);

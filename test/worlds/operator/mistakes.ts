@@ -30,7 +30,8 @@ export class Slip {
   /** Returns the place at which the operator makes an edit that gives a machine or its disks up. */
   placeFor(remedy: Remedy, place: RemedyPlace): RemedyPlace {
     const givesUp =
-      'edit' in remedy && (remedy.edit === 'replace-host' || (remedy.edit === 'set' && remedy.key === 'disks_lost'));
+      'edit' in remedy &&
+      (remedy.edit === 'replace-host' || (remedy.edit === 'set' && remedy.key === 'disks_lost'));
     if (this.wasMade || this.#mistake?.kind !== 'wrong-machine' || !givesUp) return place;
     const host = this.#otherMachine([place.host ?? ''], this.#mistake);
     if (host === undefined) return place;
@@ -41,7 +42,8 @@ export class Slip {
   /** Call before each reading of advice. Returns whether the operator takes silent machines for lost this time. */
   givesUpSilentMachines(): boolean {
     if (this.#mistake?.kind !== 'gives-up-early' || this.#rounds++ >= HASTY_ROUNDS) return false;
-    if (this.#site.addresses('machines').every(host => this.#site.fateOf(host) !== 'away')) return false;
+    if (this.#site.addresses('machines').every(host => this.#site.fateOf(host) !== 'away'))
+      return false;
     this.#note();
     return true;
   }
@@ -52,7 +54,8 @@ export class Slip {
   }
 
   #mistyped(command: Command, mistake: Mistake): Command[] | null {
-    if (mistake.kind === 'repeated-command') return command.run === 'deploy' ? null : [command, command];
+    if (mistake.kind === 'repeated-command')
+      return command.run === 'deploy' ? null : [command, command];
     if (mistake.kind === 'needless-recovery') {
       const frontends = this.#site.addresses('frontends');
       const lost = frontends.filter((_, index) => index !== mistake.at % frontends.length);
@@ -61,7 +64,8 @@ export class Slip {
     const named = (command.options?.['lost'] ?? command.host)?.split(',');
     if (named === undefined || mistake.kind === 'gives-up-early') return null;
     const index = mistake.at % named.length;
-    const wrong = mistake.kind === 'wrong-machine' ? this.#otherMachine(named, mistake) : `${named[index]}9`;
+    const wrong =
+      mistake.kind === 'wrong-machine' ? this.#otherMachine(named, mistake) : `${named[index]}9`;
     if (wrong === undefined) return null;
     const list = named.with(index, wrong).join();
     return [

@@ -15,7 +15,9 @@ const isGeneral = (remedies: WayOut): boolean =>
   remedies.some(one => 'edit' in one && one.edit === 'revert-to-deployed');
 
 /** `loss`: the faults have destroyed data, and the program has named exactly that. */
-type End = { readonly kind: 'healthy' | 'loss' } | { readonly kind: 'dead-end'; readonly why: string };
+type End =
+  | { readonly kind: 'healthy' | 'loss' }
+  | { readonly kind: 'dead-end'; readonly why: string };
 
 export type Ending = End & {
   readonly commands: number;
@@ -78,13 +80,16 @@ export class Operator {
       const found = await this.#site.inspect();
       isLossNamed ||= told.some(one => namesTheLoss(one, found));
       // A recovery that asks about the loss is played to its end.
-      if (isLossNamed && !told.some(({ ways_out }) => ways_out.some(isAcceptedLoss))) return { kind: 'loss' };
+      if (isLossNamed && !told.some(({ ways_out }) => ways_out.some(isAcceptedLoss)))
+        return { kind: 'loss' };
       if (found.leftToDo === undefined && again.length === 0) return { kind: 'healthy' };
       if (commands >= MOST_COMMANDS + (this.#slip.wasMade ? COMMANDS_FOR_A_MISTAKE : 0))
         return { kind: 'dead-end', why: `too many commands: ${found.leftToDo}` };
       const wasStep = next.run !== 'deploy' && !isLook(next) && told.length === 0;
-      const advised = wasStep || again.length > 0 ? [...again, ...later] : await this.#follow(told, next);
-      if (advised === null) return { kind: 'dead-end', why: `no advice is left: ${found.leftToDo}` };
+      const advised =
+        wasStep || again.length > 0 ? [...again, ...later] : await this.#follow(told, next);
+      if (advised === null)
+        return { kind: 'dead-end', why: `no advice is left: ${found.leftToDo}` };
       queue = advised;
     }
   }
@@ -96,11 +101,14 @@ export class Operator {
     const told = await this.#site.run(command);
     if (this.#log.length > lines) this.#tried.clear();
     // A run that fails may print the diagnoses too.
-    if (told.some(({ code }) => code.startsWith('D_'))) this.#tried.add(JSON.stringify({ run: 'diagnose' }));
+    if (told.some(({ code }) => code.startsWith('D_')))
+      this.#tried.add(JSON.stringify({ run: 'diagnose' }));
     this.#tried.add(JSON.stringify(command));
     this.#generalWayOut ??= told.flatMap(({ ways_out }) => ways_out).find(isGeneral);
     this.#log.push(
-      ...told.map(({ code, place, message }) => `  ${code} ${Object.values(place).join('/')}: ${message}`),
+      ...told.map(
+        ({ code, place, message }) => `  ${code} ${Object.values(place).join('/')}: ${message}`,
+      ),
     );
     return told;
   }
@@ -110,7 +118,9 @@ export class Operator {
     this.#givesUpSilentMachines = this.#slip.givesUpSilentMachines();
     const again: Command = isLook(last) ? { run: 'deploy' } : last;
     const commandsOf = (remedies: WayOut) =>
-      remedies.filter(isCommand).flatMap(one => (isRestore(one) ? [] : one.run === 'again' ? again : one));
+      remedies
+        .filter(isCommand)
+        .flatMap(one => (isRestore(one) ? [] : one.run === 'again' ? again : one));
     const chosen = told.flatMap(one => {
       const remedies = one.ways_out
         .flatMap(each => (isGeneral(each) ? [] : this.#filledIn(each.map(withLogsRead))))
@@ -120,13 +130,18 @@ export class Operator {
     const hasWorked = await this.#doByHand(chosen);
     // Work at one machine does not outdate a command for another.
     const isElsewhere = ([first]: WayOut) =>
-      first?.host !== undefined && chosen.every(one => !one.isWork || (one.place.host ?? first.host) !== first.host);
+      first?.host !== undefined &&
+      chosen.every(one => !one.isWork || (one.place.host ?? first.host) !== first.host);
     const advised = chosen
       .filter(one => !hasWorked || one.isWork || one.isRefusal || isElsewhere(one.remedies))
-      .map(({ remedies, isRefusal }) => (isRefusal && !remedies.some(isCommand) ? [again] : commandsOf(remedies)));
+      .map(({ remedies, isRefusal }) =>
+        isRefusal && !remedies.some(isCommand) ? [again] : commandsOf(remedies),
+      );
     // A deploy ends every way, and says itself what is left. It also starts all nodes.
     const isRepair = (one: Command) => one.run !== 'deploy' && !isLook(one);
-    const repairs = advised.filter(([first]) => first && isRepair(first)).flatMap(all => all.filter(isRepair));
+    const repairs = advised
+      .filter(([first]) => first && isRepair(first))
+      .flatMap(all => all.filter(isRepair));
     // The rest may be outdated after the first verb.
     const verb = (repairs.find(one => one.run !== 'start') ?? repairs[0])?.run;
     const needed = groupBy(
@@ -134,20 +149,26 @@ export class Operator {
       one => `${one.host} ${one.service}`,
     );
     if (verb !== undefined) return [...needed.values()].map(([first]) => first);
-    const rest: Command[] = hasWorked ? [{ run: 'deploy' }] : [...advised.flat(), { run: 'status' }, { run: 'deploy' }];
+    const rest: Command[] = hasWorked
+      ? [{ run: 'deploy' }]
+      : [...advised.flat(), { run: 'status' }, { run: 'deploy' }];
     const next = rest.find(one => !this.#tried.has(JSON.stringify(one)));
     if (next !== undefined) return [next];
     return this.#givesUpSilentMachines ? this.#follow(told, last) : null;
   }
 
   /** Does all of these ways that is no command. Returns whether there was anything to do. */
-  async #doByHand(ways: readonly { readonly remedies: WayOut; readonly place: RemedyPlace }[]): Promise<boolean> {
+  async #doByHand(
+    ways: readonly { readonly remedies: WayOut; readonly place: RemedyPlace }[],
+  ): Promise<boolean> {
     const done = new Set<string>();
     for (const { remedies, place } of ways) {
       for (const remedy of remedies) {
         if (isCommand(remedy)) continue;
         // Several troubles may ask for one edit.
-        const name = JSON.stringify('edit' in remedy ? { host: place.host, ...remedy } : { ...place, ...remedy });
+        const name = JSON.stringify(
+          'edit' in remedy ? { host: place.host, ...remedy } : { ...place, ...remedy },
+        );
         const work = done.has(name) ? null : this.#prepare(remedy, place);
         if (work === null) continue;
         done.add(name);
@@ -163,15 +184,22 @@ export class Operator {
 
   /** Puts the followers that are gone in the place of ADDRESS. Returns no way if the others are a majority. */
   #filledIn(remedies: WayOut): WayOut[] {
-    if (!remedies.some(one => isCommand(one) && one.options?.['lost'] === 'ADDRESS')) return [remedies];
+    if (!remedies.some(one => isCommand(one) && one.options?.['lost'] === 'ADDRESS'))
+      return [remedies];
     const gone = this.#site.lostMajority();
     return gone.length === 0 ? [] : [[{ run: 'recover', options: { lost: gone.join() } }]];
   }
 
   #isPossible(remedies: WayOut, place: RemedyPlace): boolean {
     const isUseful = (one: Command) =>
-      one.run === 'again' || isLook(one) || (isRestore(one) ? isAcceptedLoss(remedies) : requestOfRemedy(one) !== null);
-    if (remedies.every(one => isCommand(one) && (one.run === 'again' || this.#tried.has(JSON.stringify(one)))))
+      one.run === 'again' ||
+      isLook(one) ||
+      (isRestore(one) ? isAcceptedLoss(remedies) : requestOfRemedy(one) !== null);
+    if (
+      remedies.every(
+        one => isCommand(one) && (one.run === 'again' || this.#tried.has(JSON.stringify(one))),
+      )
+    )
       return false;
     // Somebody who has reverted the cause already goes on with the manual work that follows.
     const isBegun = (one: Remedy) =>
@@ -179,7 +207,9 @@ export class Operator {
       one.edit === 'revert-commit' &&
       this.#site.crashesByDefinition(one.host ?? '') &&
       remedies.some(other => 'fix' in other);
-    return remedies.every(one => (isCommand(one) ? isUseful(one) : isBegun(one) || this.#prepare(one, place) !== null));
+    return remedies.every(one =>
+      isCommand(one) ? isUseful(one) : isBegun(one) || this.#prepare(one, place) !== null,
+    );
   }
 
   /** Returns the work; null if it is impossible, or if the condition of its advice does not hold. */
@@ -193,7 +223,9 @@ export class Operator {
       if (remedy.edit === 'replace-host' && !isGone) return null;
       if (remedy.edit === 'revert-commit' && !this.#site.crashesByDefinition(host)) return null;
       const isRemoved =
-        remedy.edit === 'revert' && remedy.key !== 'hosts' && !this.#site.addresses('machines').includes(host);
+        remedy.edit === 'revert' &&
+        remedy.key !== 'hosts' &&
+        !this.#site.addresses('machines').includes(host);
       if (isRemoved && isGone) return null;
     }
     return this.#site.prepare(remedy, place);
@@ -207,11 +239,16 @@ const placeOf = (remedy: Remedy, trouble: RemedyPlace): RemedyPlace =>
 const withLogsRead = (remedy: Remedy): Remedy =>
   isCommand(remedy) && remedy.run === 'logs' ? { fix: 'other' } : remedy;
 
-const isAcceptedLoss = (remedies: WayOut): boolean => remedies.some(isRecovery) && remedies.some(isRestore);
+const isAcceptedLoss = (remedies: WayOut): boolean =>
+  remedies.some(isRecovery) && remedies.some(isRestore);
 
 /** Whether this names the restore, and exactly the data that no disk holds. */
-function namesTheLoss({ ways_out, message }: Told, { isMetadataLost, tables, lostTables }: Inspection): boolean {
-  if (ways_out.flat().some(one => 'fix' in one && one.fix === 'restore-snapshot')) return isMetadataLost;
+function namesTheLoss(
+  { ways_out, message }: Told,
+  { isMetadataLost, tables, lostTables }: Inspection,
+): boolean {
+  if (ways_out.flat().some(one => 'fix' in one && one.fix === 'restore-snapshot'))
+    return isMetadataLost;
   const restore = ways_out.flat().filter(isCommand).find(isRestore);
   if (restore === undefined) return false;
   if (restore.options?.[''] === 'all') return isMetadataLost;

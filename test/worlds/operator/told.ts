@@ -10,7 +10,12 @@ import type { Told } from './site.ts';
 /** Only a refusal has ways out as values. */
 type PrintedProblem = Problem & Partial<Advice> & { readonly service?: ServiceName };
 
-export const toldOfProblem = ({ host, service, ways_out = [], ...problem }: PrintedProblem): Told => ({
+export const toldOfProblem = ({
+  host,
+  service,
+  ways_out = [],
+  ...problem
+}: PrintedProblem): Told => ({
   ...problem,
   ways_out,
   place: { ...(host !== null && { host }), ...(service && { service }) },
@@ -26,7 +31,9 @@ export const toldOfDiagnosis = (one: Diagnosis): Told => ({
 
 export const toldOfFindings = (findings: readonly Deviation[]): Told[] =>
   findings.flatMap(({ kind, node, found, hint, ways_out }) =>
-    ways_out === undefined ? [] : { code: kind, place: placeOf(node), message: found, hint, ways_out },
+    ways_out === undefined
+      ? []
+      : { code: kind, place: placeOf(node), message: found, hint, ways_out },
   );
 
 function placeOf(node: string | null): RemedyPlace {

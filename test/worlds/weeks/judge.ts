@@ -45,20 +45,31 @@ function isInWindow({ atMs }: Pick<Touch, 'atMs'>): boolean {
 }
 
 const releasesOf = ({ nodes }: Truth): Set<string> =>
-  new Set(Object.values(nodes).flatMap(({ release, lastRelease }) => [release ?? lastRelease, lastRelease]));
+  new Set(
+    Object.values(nodes).flatMap(({ release, lastRelease }) => [
+      release ?? lastRelease,
+      lastRelease,
+    ]),
+  );
 
 const isHealthy = ({ nodes, hasLeader }: Truth): boolean =>
   hasLeader && Object.values(nodes).every(({ isRunning }) => isRunning);
 
-const offences = (kind: Offence['kind'], whys: readonly string[]): Offence[] => whys.map(why => ({ kind, why }));
+const offences = (kind: Offence['kind'], whys: readonly string[]): Offence[] =>
+  whys.map(why => ({ kind, why }));
 
 function judgeUnattendedSteps(ledger: Ledger, { event, touches, commit }: TraceEntry): Offence[] {
   if (event.kind !== 'night') return [];
 
   const nodes = [...new Set(touches.map(({ node }) => node))];
   const overridden = nodes.filter(node => ledger.isHeld || ledger.stoppedByPerson.includes(node));
-  const unapproved = nodes.filter(node => ledger.approved[node] !== commit.definitions[node]?.digest);
-  return [...offences('overrides-a-person', overridden), ...offences('unapproved-step', unapproved)];
+  const unapproved = nodes.filter(
+    node => ledger.approved[node] !== commit.definitions[node]?.digest,
+  );
+  return [
+    ...offences('overrides-a-person', overridden),
+    ...offences('unapproved-step', unapproved),
+  ];
 }
 
 function judgeHours({ event, touches, commit, before, after }: TraceEntry): Offence[] {
@@ -72,7 +83,9 @@ function judgeHours({ event, touches, commit, before, after }: TraceEntry): Offe
   const [first] = touches;
   const hasBegunInWindow = changesRelease && first !== undefined && isInWindow(first);
   const untimely = touches.filter(
-    touch => (touch.wasWorking || changesRelease) && (commit.isFreeze || !(isInWindow(touch) || hasBegunInWindow)),
+    touch =>
+      (touch.wasWorking || changesRelease) &&
+      (commit.isFreeze || !(isInWindow(touch) || hasBegunInWindow)),
   );
   return offences(
     'restart-outside-window',
@@ -84,7 +97,10 @@ function judgeDefinitions({ commits }: Ledger, { after }: TraceEntry): Offence[]
   const mixed = Object.entries(after.nodes).filter(
     ([node, { digest, secret, isRunning }]) =>
       isRunning &&
-      !commits.some(({ definitions }) => definitions[node]?.digest === digest && definitions[node].secret === secret),
+      !commits.some(
+        ({ definitions }) =>
+          definitions[node]?.digest === digest && definitions[node].secret === secret,
+      ),
   );
   return offences(
     'undeclared-definition',
@@ -99,9 +115,12 @@ function judgeAnnouncement(ledger: Ledger, entry: TraceEntry): Offence[] {
   const { event, announced, before, after, commit, touches, end } = entry;
   if (event.kind !== 'night') return [];
 
-  const entriesOf = (node: string) => announced.filter(({ host, service }) => `${host}/${service}` === node);
+  const entriesOf = (node: string) =>
+    announced.filter(({ host, service }) => `${host}/${service}` === node);
   const isPromised = (node: string): boolean =>
-    entriesOf(node).some(({ due, approval = 'approved' }) => due !== undefined && approval === 'approved');
+    entriesOf(node).some(
+      ({ due, approval = 'approved' }) => due !== undefined && approval === 'approved',
+    );
   const isOutdated = (node: string, { nodes }: Truth): boolean =>
     nodes[node]?.digest !== commit.definitions[node]?.digest;
   const nodes = Object.keys(before.nodes);
@@ -109,7 +128,8 @@ function judgeAnnouncement(ledger: Ledger, entry: TraceEntry): Offence[] {
   const isFairNight = isHealthy(before) && end !== 'cut' && event.lateMinutes <= EARLY_MINUTES;
   const broken = nodes.filter(node => isFairNight && isPromised(node) && isOutdated(node, after));
   const surprising = nodes.filter(
-    node => entriesOf(node).length > 0 && !isPromised(node) && touches.some(touch => touch.node === node),
+    node =>
+      entriesOf(node).length > 0 && !isPromised(node) && touches.some(touch => touch.node === node),
   );
 
   // A release changes on all nodes or on none.
@@ -135,7 +155,8 @@ function judgeAnnouncement(ledger: Ledger, entry: TraceEntry): Offence[] {
 
 /** In a cluster with a leader and one release, a person's deploy starts each stopped BE that it includes. */
 function judgeRepair({ event, address, before, after, end }: TraceEntry): Offence[] {
-  if (event.kind !== 'deploy' || end === 'cut' || !before.hasLeader || releasesOf(before).size > 1) return [];
+  if (event.kind !== 'deploy' || end === 'cut' || !before.hasLeader || releasesOf(before).size > 1)
+    return [];
 
   const leftDown = Object.entries(before.nodes).filter(
     ([node, { host, release, isRunning, isMachineDead }]) =>
@@ -162,25 +183,36 @@ export const judgeEvent = (ledger: Ledger, entry: TraceEntry): Offence[] => [
 
 export function ledgerAfter(ledger: Ledger, entry: TraceEntry): Ledger {
   const { event, commit, address, after, touches, end, hasBegun } = entry;
-  if (event.kind === 'commit') return { ...ledger, commits: [...ledger.commits, commit], hasUndeployedCommit: true };
+  if (event.kind === 'commit')
+    return { ...ledger, commits: [...ledger.commits, commit], hasUndeployedCommit: true };
   if (end === 'idle') return ledger;
 
   const touched = touches.map(({ node }) => node);
   const isDown = (node: string): boolean => after.nodes[node]?.isRunning !== true;
-  const stoppedByPerson = [...ledger.stoppedByPerson, ...(event.kind === 'stop' ? touched : [])].filter(isDown);
+  const stoppedByPerson = [
+    ...ledger.stoppedByPerson,
+    ...(event.kind === 'stop' ? touched : []),
+  ].filter(isDown);
 
   const isWholeDeploy = event.kind === 'deploy' && address === null;
-  const digests = Object.entries(commit.definitions).map(([node, { digest }]) => [node, digest] as const);
+  const digests = Object.entries(commit.definitions).map(
+    ([node, { digest }]) => [node, digest] as const,
+  );
   const approves = isWholeDeploy && end !== 'cut' && !commit.isFreeze;
   const approved = approves ? Object.fromEntries(digests) : ledger.approved;
 
   // A machine that is away fails every run. That holds the schedule only if the run was the schedule's own.
   const isGoingOn = event.kind !== 'night' && event.kind !== 'stop' && end !== 'cut';
-  const holds = hasBegun && (end === 'cut' || event.kind === 'stop' || (event.kind === 'night' && end === 'failed'));
+  const holds =
+    hasBegun &&
+    (end === 'cut' || event.kind === 'stop' || (event.kind === 'night' && end === 'failed'));
   const isHeld = holds || (ledger.isHeld && !isGoingOn);
 
-  const isPlain = end === 'finished' && event.kind !== 'stop' && !commit.isFreeze && isHealthy(after);
-  const stillSame = digests.filter(([node, digest]) => approves || ledger.untouched[node] === digest);
+  const isPlain =
+    end === 'finished' && event.kind !== 'stop' && !commit.isFreeze && isHealthy(after);
+  const stillSame = digests.filter(
+    ([node, digest]) => approves || ledger.untouched[node] === digest,
+  );
   const waiting = stillSame.filter(([node, digest]) => after.nodes[node]?.digest !== digest);
   const untouched = isPlain ? Object.fromEntries(waiting) : {};
 

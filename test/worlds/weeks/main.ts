@@ -38,7 +38,8 @@ async function search(): Promise<number> {
   for await (const { shape, events, entries, offences } of randomWeeks(player, runs, seed)) {
     const last = entries.at(-1);
     tally.events += events.length;
-    if (last?.event.kind === 'night' && last.touches.length > 0) tally['scheduled runs that changed a node']++;
+    if (last?.event.kind === 'night' && last.touches.length > 0)
+      tally['scheduled runs that changed a node']++;
     if (last?.end === 'cut') tally['runs that were cut off']++;
 
     for (const kind of new Set(offences.map(offence => offence.kind)))
@@ -51,7 +52,9 @@ async function search(): Promise<number> {
   for (const [kind, weeks] of weeksByKind) {
     const [shortest] = weeks.toSorted((a, b) => a.events.length - b.events.length);
     if (shortest !== undefined)
-      print(`\nWRONG in ${weeks.length} weeks: ${kind}\n${replayCommand(await shrinkWeek(player, shortest, kind))}`);
+      print(
+        `\nWRONG in ${weeks.length} weeks: ${kind}\n${replayCommand(await shrinkWeek(player, shortest, kind))}`,
+      );
   }
   return weeksByKind.size;
 }

@@ -23,7 +23,13 @@ import { atSite } from '../words/stage.ts';
 import { unknownStatements } from '../words/starrocks.ts';
 import { type Commit, type TraceEntry, type Truth, WINDOW } from './trace.ts';
 import type { Cut, Week, WeekEvent } from './week.ts';
-import { type Backstage, backstage, deliverSecrets, forgetIncomingSecrets, optionsAtSite } from './wire.ts';
+import {
+  type Backstage,
+  backstage,
+  deliverSecrets,
+  forgetIncomingSecrets,
+  optionsAtSite,
+} from './wire.ts';
 
 const [OLD_RELEASE, NEW_RELEASE] = ['4.0.4', '4.0.5'];
 const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
@@ -49,12 +55,17 @@ export interface WeekState {
 
 const secretOf = ({ keys }: Declared): string => `secret-${keys}`;
 
-function compile(shape: Week['shape'], { version, isFreeze, frontends, backends, keys }: Declared): ClusterJson {
+function compile(
+  shape: Week['shape'],
+  { version, isFreeze, frontends, backends, keys }: Declared,
+): ClusterJson {
   const sketches = (SHAPES[shape] as readonly HostSketch[]).map((sketch, index) => ({
     ...sketch,
     app: 'x',
     ...(frontends > 0 && { fe_conf: `edit ${frontends}` }),
-    ...((backends[index] ?? 0) + keys > 0 && { be_conf: `edit ${backends[index]}, key id ${keys}` }),
+    ...((backends[index] ?? 0) + keys > 0 && {
+      be_conf: `edit ${backends[index]}, key id ${keys}`,
+    }),
   }));
   const restart_window = isFreeze ? 'never' : WINDOW.text;
   const compiled = cluster(sketches, {
@@ -79,13 +90,27 @@ export function commitOf({ site: { desired }, commits: [declared] }: WeekState):
 }
 
 export async function beginWeek(shape: Week['shape']): Promise<WeekState> {
-  const first: Declared = { version: OLD_RELEASE, isFreeze: false, frontends: 0, backends: [0, 0, 0], keys: 0 };
-  const site = { ...(await healthySite({ shape, tables: 'alike' })), desired: compile(shape, first) };
-  const secrets = site.nodes.filter(({ kind }) => kind === 'be').map(({ key }) => [key, `KEY=${secretOf(first)}\n`]);
+  const first: Declared = {
+    version: OLD_RELEASE,
+    isFreeze: false,
+    frontends: 0,
+    backends: [0, 0, 0],
+    keys: 0,
+  };
+  const site = {
+    ...(await healthySite({ shape, tables: 'alike' })),
+    desired: compile(shape, first),
+  };
+  const secrets = site.nodes
+    .filter(({ kind }) => kind === 'be')
+    .map(({ key }) => [key, `KEY=${secretOf(first)}\n`]);
   return { shape, site, secrets: Object.fromEntries(secrets), commits: [first] };
 }
 
-function edited({ commits, site }: WeekState, { edit, at }: Extract<WeekEvent, { kind: 'commit' }>): Declared {
+function edited(
+  { commits, site }: WeekState,
+  { edit, at }: Extract<WeekEvent, { kind: 'commit' }>,
+): Declared {
   const [last, before = last] = commits;
   const count = commits.length;
   const edits = {
@@ -122,7 +147,10 @@ function truthOf({ site, secrets }: Pick<WeekState, 'site' | 'secrets'>): Truth 
 /** Lets some minutes pass, or more, until the clock shows this minute of a day. */
 function atMinute(site: Site, minute: number): Site {
   const settled = afterHeartbeats(site, 2 * MINUTE_MS);
-  return afterHeartbeats(settled, (minute * MINUTE_MS - (settled.nowMs % DAY_MS) + DAY_MS) % DAY_MS);
+  return afterHeartbeats(
+    settled,
+    (minute * MINUTE_MS - (settled.nowMs % DAY_MS) + DAY_MS) % DAY_MS,
+  );
 }
 
 function duringDay(site: Site): Site {
@@ -144,8 +172,16 @@ const withoutLocks = (site: Site): Site =>
   );
 
 /** Runs a command, unless `prepare` finds nothing to do. */
-async function play(state: WeekState, cut: Cut, prepare: () => Promise<Partial<RunOptions> | null>): Promise<Played> {
-  Object.assign(backstage, { secrets: state.secrets, variables: { S3_KEY: secretOf(state.commits[0]) }, touches: [] });
+async function play(
+  state: WeekState,
+  cut: Cut,
+  prepare: () => Promise<Partial<RunOptions> | null>,
+): Promise<Played> {
+  Object.assign(backstage, {
+    secrets: state.secrets,
+    variables: { S3_KEY: secretOf(state.commits[0]) },
+    touches: [],
+  });
   forgetIncomingSecrets();
 
   const cancel = new AbortController();
@@ -154,8 +190,12 @@ async function play(state: WeekState, cut: Cut, prepare: () => Promise<Partial<R
   let killed: (Backstage & { site: Site }) | undefined;
   const onChange = (site: Site): void => {
     const startOf = (at: Site, key: string) =>
-      site.nodes.flatMap(node => (node.key === key && isRunning(at, node) ? containerOf(at, node)?.started_at : []))[0];
-    deliverSecrets(key => startOf(site, key) !== undefined && startOf(site, key) !== startOf(last, key));
+      site.nodes.flatMap(node =>
+        node.key === key && isRunning(at, node) ? containerOf(at, node)?.started_at : [],
+      )[0];
+    deliverSecrets(
+      key => startOf(site, key) !== undefined && startOf(site, key) !== startOf(last, key),
+    );
     last = site;
 
     if (stateCount++ !== cut?.at) return;
@@ -167,17 +207,33 @@ async function play(state: WeekState, cut: Cut, prepare: () => Promise<Partial<R
     const options = await prepare();
     return (
       options &&
-      executeRun(optionsAtSite({ ...options, signal: cancel.signal }), async () => ({ advice: [], findings: [] }))
+      executeRun(optionsAtSite({ ...options, signal: cancel.signal }), async () => ({
+        advice: [],
+        findings: [],
+      }))
     );
   };
   const { result, site: siteAtEnd } = await atSite(state.site, run, onChange);
   const unknown = unknownStatements.splice(0);
-  if (unknown.length > 0) throw new Error(`teach starrocks.ts these statements: ${[...new Set(unknown)].join('; ')}`);
+  if (unknown.length > 0)
+    throw new Error(`teach starrocks.ts these statements: ${[...new Set(unknown)].join('; ')}`);
 
   const { site, secrets, touches } = killed ?? { ...backstage, site: siteAtEnd };
   const hasFailed = result?.outcome === 'failed' || result?.outcome === 'refused';
-  const end = cancel.signal.aborted ? 'cut' : result === null ? 'idle' : hasFailed ? 'failed' : 'finished';
-  return { state: { ...state, site, secrets }, touches, end, hasBegun: stateCount > 0, report: killed ? null : result };
+  const end = cancel.signal.aborted
+    ? 'cut'
+    : result === null
+      ? 'idle'
+      : hasFailed
+        ? 'failed'
+        : 'finished';
+  return {
+    state: { ...state, site, secrets },
+    touches,
+    end,
+    hasBegun: stateCount > 0,
+    report: killed ? null : result,
+  };
 }
 
 async function scheduledOptions(): Promise<Partial<RunOptions> | null> {
@@ -191,7 +247,8 @@ async function scheduledOptions(): Promise<Partial<RunOptions> | null> {
 
 function withTrouble(site: Site, kind: WeekEvent['kind'], address: string): Site {
   const nodes = site.nodes.filter(({ host }) => host === address);
-  if (kind === 'machine-dies') return site.deadHosts.includes(address) ? site : withDeadMachine(site, address);
+  if (kind === 'machine-dies')
+    return site.deadHosts.includes(address) ? site : withDeadMachine(site, address);
   if (kind === 'be-crashes') {
     const backends = nodes.filter(node => node.kind === 'be' && isRunning(site, node));
     return backends.reduce((after, node) => withContainer(after, node, { state: 'exited' }), site);
@@ -215,12 +272,22 @@ export async function playEvent(
   const address = place === null ? null : (hosts[place % hosts.length]?.address ?? null);
   const at = (site: Site): WeekState => ({ ...start, site });
   const day = at(duringDay(start.site));
-  const idle = (state: WeekState): Played => ({ state, touches: [], end: 'idle', hasBegun: false, report: null });
+  const idle = (state: WeekState): Played => ({
+    state,
+    touches: [],
+    end: 'idle',
+    hasBegun: false,
+    report: null,
+  });
 
   let before = day;
   let status: RunReport | null = null;
   let played: Played;
-  const request = { hosts: address === null ? null : new Set([address]), service: null, intent: 'converge' } as const;
+  const request = {
+    hosts: address === null ? null : new Set([address]),
+    service: null,
+    intent: 'converge',
+  } as const;
 
   switch (event.kind) {
     case 'commit': {

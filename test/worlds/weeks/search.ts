@@ -31,7 +31,14 @@ interface Progress extends Week {
 
 async function begin({ beginWeek, commitOf }: WeekPlayer, shape: Week['shape']): Promise<Progress> {
   const state = await beginWeek(shape);
-  return { shape, events: [], state, ledger: newLedger(commitOf(state)), entries: [], offences: [] };
+  return {
+    shape,
+    events: [],
+    state,
+    ledger: newLedger(commitOf(state)),
+    entries: [],
+    offences: [],
+  };
 }
 
 async function goOn(
@@ -48,14 +55,20 @@ async function goOn(
     const { state, entry } = await playEvent(week.state, event, screens).catch(error => {
       throw new Error(`in ${JSON.stringify(soFar)}`, { cause: error });
     });
-    const judged = { offences: judgeEvent(week.ledger, entry), ledger: ledgerAfter(week.ledger, entry) };
+    const judged = {
+      offences: judgeEvent(week.ledger, entry),
+      ledger: ledgerAfter(week.ledger, entry),
+    };
     week = { ...soFar, state, entries: [...week.entries, entry], ...judged };
   }
   return week;
 }
 
-export const playWeek = async (weekPlayer: WeekPlayer, { shape, events }: Week, screens?: 'with screens') =>
-  goOn(weekPlayer, await begin(weekPlayer, shape), events, screens);
+export const playWeek = async (
+  weekPlayer: WeekPlayer,
+  { shape, events }: Week,
+  screens?: 'with screens',
+) => goOn(weekPlayer, await begin(weekPlayer, shape), events, screens);
 
 /** A week ends after so many events, and a new one begins. */
 const MAX_EVENTS = 14;
@@ -67,17 +80,24 @@ function matters(event: WeekEvent, { entries }: Progress): boolean {
   const last = entries.at(-1);
   const nodes = Object.entries(last?.after.nodes ?? {});
   const isDown = nodes.some(([, { isRunning }]) => !isRunning);
-  const waits = nodes.some(([node, { digest }]) => digest !== last?.commit.definitions[node]?.digest);
+  const waits = nodes.some(
+    ([node, { digest }]) => digest !== last?.commit.definitions[node]?.digest,
+  );
   const isDead = nodes.some(([, { isMachineDead }]) => isMachineDead);
 
-  if (event.kind === 'commit') return !waits || last?.event.kind !== 'deploy' || last.end === 'cut' || event.at === 0;
+  if (event.kind === 'commit')
+    return !waits || last?.event.kind !== 'deploy' || last.end === 'cut' || event.at === 0;
   if (event.kind === 'machine-returns') return isDead;
   if (event.kind === 'start') return isDown;
   return waits && !(event.kind === 'machine-dies' && isDead);
 }
 
 /** Plays weeks, each of which adds an event or two to an earlier one, and yields each. */
-export async function* randomWeeks(weekPlayer: WeekPlayer, count: number, seed: number): AsyncGenerator<Progress> {
+export async function* randomWeeks(
+  weekPlayer: WeekPlayer,
+  count: number,
+  seed: number,
+): AsyncGenerator<Progress> {
   const draw = fc.record({
     choices: fc.tuple(happenings, happenings, happenings),
     parent: fc.nat({ max: 59 }),
@@ -85,9 +105,14 @@ export async function* randomWeeks(weekPlayer: WeekPlayer, count: number, seed: 
   });
   let recent: Progress[] = [];
 
-  for (const { choices, parent, shape } of fc.sample(draw, { seed, numRuns: count, unbiased: true })) {
+  for (const { choices, parent, shape } of fc.sample(draw, {
+    seed,
+    numRuns: count,
+    unbiased: true,
+  })) {
     const start = recent[parent % recent.length] ?? (await begin(weekPlayer, shape));
-    const events = choices.find(([event]) => event !== undefined && matters(event, start)) ?? choices[0];
+    const events =
+      choices.find(([event]) => event !== undefined && matters(event, start)) ?? choices[0];
     const week = await goOn(weekPlayer, start, events);
     yield week;
 
@@ -97,15 +122,21 @@ export async function* randomWeeks(weekPlayer: WeekPlayer, count: number, seed: 
 }
 
 /** Takes away from a week each event that an offence of this kind does not need. */
-export async function shrinkWeek(weekPlayer: WeekPlayer, week: Week, kind: Offence['kind']): Promise<Week> {
+export async function shrinkWeek(
+  weekPlayer: WeekPlayer,
+  week: Week,
+  kind: Offence['kind'],
+): Promise<Week> {
   for (const index of week.events.keys()) {
     const { shape, events, offences } = await playWeek(weekPlayer, {
       ...week,
       events: week.events.toSpliced(index, 1),
     });
-    if (offences.some(offence => offence.kind === kind)) return shrinkWeek(weekPlayer, { shape, events }, kind);
+    if (offences.some(offence => offence.kind === kind))
+      return shrinkWeek(weekPlayer, { shape, events }, kind);
   }
   return { shape: week.shape, events: week.events };
 }
 
-export const replayCommand = (week: Week): string => `npm run worlds:weeks -- --week '${JSON.stringify(week)}'`;
+export const replayCommand = (week: Week): string =>
+  `npm run worlds:weeks -- --week '${JSON.stringify(week)}'`;

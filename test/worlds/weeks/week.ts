@@ -3,7 +3,16 @@ import fc from 'fast-check';
 
 export const WEEK_SHAPES = ['one machine', 'two machines', 'three machines'] as const;
 
-export const EDITS = ['all BEs', 'one BE', 'all FEs', 'keys', 'upgrade', 'revert', 'freeze', 'thaw'] as const;
+export const EDITS = [
+  'all BEs',
+  'one BE',
+  'all FEs',
+  'keys',
+  'upgrade',
+  'revert',
+  'freeze',
+  'thaw',
+] as const;
 
 /** A run is cut off in the state with this number, if it has that many. */
 export type Cut = { readonly by: 'cancel' | 'kill'; readonly at: number } | null;
@@ -53,7 +62,8 @@ const deploy = fc.record({
   cut,
 });
 
-const single = (event: fc.Arbitrary<WeekEvent>): fc.Arbitrary<WeekEvent[]> => event.map(only => [only]);
+const single = (event: fc.Arbitrary<WeekEvent>): fc.Arbitrary<WeekEvent[]> =>
+  event.map(only => [only]);
 
 /** One event, or a commit with its deploy. */
 export const happenings: fc.Arbitrary<readonly WeekEvent[]> = fc.oneof(
@@ -61,15 +71,24 @@ export const happenings: fc.Arbitrary<readonly WeekEvent[]> = fc.oneof(
   { weight: 3, arbitrary: fc.tuple(commit, deploy) },
   { weight: 1, arbitrary: single(commit) },
   { weight: 2, arbitrary: single(deploy) },
-  { weight: 3, arbitrary: single(fc.record({ kind: fc.constantFrom('restart', 'stop', 'start'), host, cut })) },
+  {
+    weight: 3,
+    arbitrary: single(fc.record({ kind: fc.constantFrom('restart', 'stop', 'start'), host, cut })),
+  },
   {
     weight: 6,
     arbitrary: single(
-      fc.record({ kind: fc.constant('night'), lateMinutes: fc.constantFrom(2, 2, 62, 100, 172, 270), cut }),
+      fc.record({
+        kind: fc.constant('night'),
+        lateMinutes: fc.constantFrom(2, 2, 62, 100, 172, 270),
+        cut,
+      }),
     ),
   },
   {
     weight: 2,
-    arbitrary: single(fc.record({ kind: fc.constantFrom('machine-dies', 'machine-returns', 'be-crashes'), at })),
+    arbitrary: single(
+      fc.record({ kind: fc.constantFrom('machine-dies', 'machine-returns', 'be-crashes'), at }),
+    ),
   },
 );

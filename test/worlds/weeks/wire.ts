@@ -2,7 +2,10 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { serviceStoppedBy } from '#deploy/planner/world/operation.ts';
 import { sessionRequestFor } from '#deploy/remote/machine/session/requests.ts';
-import type { MachineSession, MachineSessionContext } from '#deploy/remote/machine/session/session.ts';
+import type {
+  MachineSession,
+  MachineSessionContext,
+} from '#deploy/remote/machine/session/session.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import { runOptions } from '../../unit/run/run-options.ts';
 import { isRunning } from '../words/site.ts';
@@ -22,22 +25,34 @@ export interface Backstage {
 export const backstage: Backstage = { secrets: {}, variables: {}, touches: [] };
 
 export const optionsAtSite = (more: Partial<RunOptions>): RunOptions =>
-  runOptions(currentStage().site.desired, { parallelism: 32, service_secrets: backstage.variables, ...more });
+  runOptions(currentStage().site.desired, {
+    parallelism: 32,
+    service_secrets: backstage.variables,
+    ...more,
+  });
 
-export const readDeclaredState = async () => ({ desired: { cluster: currentStage().site.desired } });
+export const readDeclaredState = async () => ({
+  desired: { cluster: currentStage().site.desired },
+});
 
 export const prepareRunWithoutSql = async () => optionsAtSite({ mode: 'status' });
 
 export async function readSecretsFiles(_: unknown, { address, be }: CompiledHost) {
   const linesOf = (node: string) => [...(backstage.secrets[node] ?? '').matchAll(/(\w+)=(.*)/g)];
   const nodes = be.map(({ name }) => `${address}/${name}`);
-  return new Map(nodes.map(node => [node, new Map(linesOf(node).map(([, name, value]) => [name, value]))]));
+  return new Map(
+    nodes.map(node => [node, new Map(linesOf(node).map(([, name, value]) => [name, value]))]),
+  );
 }
 
 /** The real hash takes longer than the rest of a week. */
 export const slowHash = (value: string, salt: string): string => `${salt}-${value}`;
 
-export async function openMachineSession(connection: unknown, host: CompiledHost, context: MachineSessionContext) {
+export async function openMachineSession(
+  connection: unknown,
+  host: CompiledHost,
+  context: MachineSessionContext,
+) {
   const session = await openSessionAtSite(connection, host, context);
 
   // Records are told apart by their time, and no real run gets this far in the millisecond of its start.
@@ -50,7 +65,11 @@ export async function openMachineSession(connection: unknown, host: CompiledHost
       one => one.host === host.address && one.service === serviceStoppedBy(operation)?.service,
     );
     if (node !== undefined) {
-      const touch = { node: node.key, atMs: site.nowMs, wasWorking: isRunning(site, node) && site.leader !== null };
+      const touch = {
+        node: node.key,
+        atMs: site.nowMs,
+        wasWorking: isRunning(site, node) && site.leader !== null,
+      };
       backstage.touches = [...backstage.touches, touch];
     }
 

@@ -20,7 +20,11 @@ const REPLACED: Readonly<Record<string, readonly string[]>> = {
   'planner/prove/prove.ts': ['provePlan'],
   'remote/machine/observation/observation.ts': ['parseObservedMachine', 'readMachineStateCommand'],
   'remote/machine/observation/probe.ts': ['parseProbeAnswer', 'probeCommand'],
-  'remote/machine/records/history.ts': ['readAuditRecordsCommand', 'splitAuditRecords', 'writeTaskRecord'],
+  'remote/machine/records/history.ts': [
+    'readAuditRecordsCommand',
+    'splitAuditRecords',
+    'writeTaskRecord',
+  ],
   'remote/machine/session/session.ts': ['openMachineSession'],
   'remote/ssh/connection.ts': ['openSshConnection'],
   'remote/ssh/tcp.ts': ['dialTcp'],
@@ -48,7 +52,9 @@ const onSite = (root: string, { folder, replaced }: Harness): Plugin => ({
     const made = (contents: string) => ({ contents, resolveDir: HERE });
 
     onResolve({ filter: /^#deploy\// }, ({ path }) => ({ path: path.replace('#deploy', sources) }));
-    onResolve({ filter: /^#compiler\// }, ({ path }) => ({ path: path.replace('#compiler', join(root, 'compiler')) }));
+    onResolve({ filter: /^#compiler\// }, ({ path }) => ({
+      path: path.replace('#compiler', join(root, 'compiler')),
+    }));
 
     onResolve({ filter: /^\..*\.ts$/ }, ({ path, importer }) => {
       const file = resolve(dirname(importer), path).slice(sources.length + 1);
@@ -57,7 +63,8 @@ const onSite = (root: string, { folder, replaced }: Harness): Plugin => ({
         : null;
     });
     onLoad({ filter: /./, namespace: 'wire' }, ({ path }) => {
-      const [names, wireFolder] = path in replaced ? [replaced[path], folder] : [REPLACED[path], HERE];
+      const [names, wireFolder] =
+        path in replaced ? [replaced[path], folder] : [REPLACED[path], HERE];
       return made(
         `export * from ${text(join(sources, path))}; export { ${names} } from ${text(join(wireFolder, 'wire.ts'))};`,
       );
@@ -65,7 +72,9 @@ const onSite = (root: string, { folder, replaced }: Harness): Plugin => ({
 
     onResolve({ filter: /^node:timers\/promises$/ }, ({ path }) => ({ path, namespace: 'clock' }));
     onLoad({ filter: /./, namespace: 'clock' }, () =>
-      made("import { timers } from './clock.ts'; export const { setTimeout, setImmediate } = timers;"),
+      made(
+        "import { timers } from './clock.ts'; export const { setTimeout, setImmediate } = timers;",
+      ),
     );
 
     onResolve({ filter: NETWORK }, ({ path }) => ({ path, namespace: 'nothing' }));
@@ -100,7 +109,10 @@ async function loadBundle<Exports>(harness: Harness, root: string): Promise<Expo
 }
 
 /** Loads the player of a harness with this checkout's program, or with an earlier version from git. */
-export async function loadAtSite<Exports>(harness: Harness, version?: OldRelease): Promise<Exports> {
+export async function loadAtSite<Exports>(
+  harness: Harness,
+  version?: OldRelease,
+): Promise<Exports> {
   if (version === undefined) return loadBundle(harness, join(HERE, '../../..'));
 
   const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-version-'));

@@ -19,7 +19,8 @@ import { atSite } from './stage.ts';
 import { unknownStatements } from './starrocks.ts';
 import { play } from './wire.ts';
 
-LiveStatements.prototype.apply = async statement => play(site => [siteAfterStatement(site, statement)]);
+LiveStatements.prototype.apply = async statement =>
+  play(site => [siteAfterStatement(site, statement)]);
 LiveStatements.prototype.showNewDisks = async () => ({ known: true, value: undefined });
 
 const optionsOf = ({ desired }: Site, actor: string, more: Partial<RunOptions>): RunOptions =>
@@ -38,27 +39,40 @@ export const READER = 'bob';
 export function screensOfReport(command: Command, report: RunReport): Screen[] {
   const exitCode = exitCodeOfReport(report);
   // While another run holds the cluster, the Action leaves the issue alone.
-  const issue = command === 'drift' && report.outcome !== 'locked' ? driftIssue(report, null, report.ended) : undefined;
+  const issue =
+    command === 'drift' && report.outcome !== 'locked'
+      ? driftIssue(report, null, report.ended)
+      : undefined;
   return [
     { command, form: 'terminal', text: renderRunSummaryScreen(report, 'never'), exitCode },
     { command, form: 'log', text: renderRunAsPlainText(report, 'never'), exitCode },
     { command, form: 'summary', text: jobSummary(report), exitCode },
-    ...(issue === undefined ? [] : [{ command, form: 'issue', text: issue?.body ?? '', exitCode } as const]),
+    ...(issue === undefined
+      ? []
+      : [{ command, form: 'issue', text: issue?.body ?? '', exitCode } as const]),
   ];
 }
 
 async function history(site: Site): Promise<Screen[]> {
-  const { problems, ...found } = await readClusterHistory(optionsOf(site, READER, { mode: 'status' }));
+  const { problems, ...found } = await readClusterHistory(
+    optionsOf(site, READER, { mode: 'status' }),
+  );
   const common = { command: 'history', exitCode: problems.length > 0 ? 1 : 0 } as const;
   return [
     { ...common, form: 'terminal', text: renderHistory(found, 'list', site.nowMs) },
-    { ...common, form: 'summary', text: historySummary(site.desired.cluster, found, problems, site.nowMs) },
+    {
+      ...common,
+      form: 'summary',
+      text: historySummary(site.desired.cluster, found, problems, site.nowMs),
+    },
   ];
 }
 
 /** Asks the last FE that takes a login. Returns [] if none does, because `look` then prints only an error. */
 async function look({ frontends, hidden }: Site): Promise<Screen[]> {
-  const host = Object.keys(frontends).findLast(address => !hidden.answers.includes(`${address}/starrocks-fe`));
+  const host = Object.keys(frontends).findLast(
+    address => !hidden.answers.includes(`${address}/starrocks-fe`),
+  );
   if (host === undefined) return [];
 
   const { write } = process.stdout;
@@ -77,7 +91,10 @@ async function look({ frontends, hidden }: Site): Promise<Screen[]> {
 }
 
 /** Returns the screens of a command, and the site as the command leaves it. */
-export async function runCommand(site: Site, command: Command): Promise<Moment & { readonly hasChanged: boolean }> {
+export async function runCommand(
+  site: Site,
+  command: Command,
+): Promise<Moment & { readonly hasChanged: boolean }> {
   let hasChanged = false;
   const noteChange = () => {
     hasChanged = true;
@@ -93,6 +110,7 @@ export async function runCommand(site: Site, command: Command): Promise<Moment &
   );
 
   const unknown = unknownStatements.splice(0);
-  if (unknown.length > 0) throw new Error(`teach starrocks.ts these statements: ${[...new Set(unknown)].join('; ')}`);
+  if (unknown.length > 0)
+    throw new Error(`teach starrocks.ts these statements: ${[...new Set(unknown)].join('; ')}`);
   return { screens: result, site: after, hasChanged };
 }

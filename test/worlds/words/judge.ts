@@ -40,7 +40,11 @@ type Objection = Omit<Complaint, 'screen'>;
 
 const ACCESSES: readonly Access[] = ['reads', 'writes'];
 
-const tablesWhere = (results: ClientResults, access: Access, ...wanted: readonly string[]): string[] =>
+const tablesWhere = (
+  results: ClientResults,
+  access: Access,
+  ...wanted: readonly string[]
+): string[] =>
   Object.keys(results[access]).filter(table => wanted.includes(results[access][table] ?? ''));
 
 const worksFully = (results: ClientResults, accesses = ACCESSES): boolean =>
@@ -77,11 +81,17 @@ class Truth {
 
 type TableClaim = Pick<ClientClaim, 'says' | 'tables'>;
 
-function isTableClaimTrue({ says, tables }: TableClaim, results: Readonly<Record<string, Result>>): boolean {
+function isTableClaimTrue(
+  { says, tables }: TableClaim,
+  results: Readonly<Record<string, Result>>,
+): boolean {
   if (says === 'flaky') return true;
   const fitting = Object.keys(results).filter(table => results[table] === says);
   if (typeof tables === 'string') return fitting.length === Object.keys(results).length;
-  return tables.names.every(name => fitting.includes(name)) && tables.names.length + tables.unnamed <= fitting.length;
+  return (
+    tables.names.every(name => fitting.includes(name)) &&
+    tables.names.length + tables.unnamed <= fitting.length
+  );
 }
 
 const tablesWithTrait = ({ tables }: Site, wanted: Table['trait']): string[] =>
@@ -108,7 +118,10 @@ function arePartitionsAsPredicted(
 }
 
 /** An FE that waits for a quorum has a process, but no open port. It may count as running, or as down. */
-function isCountTrue({ noun, state, count, total, host }: Extract<Claim, { kind: 'count' }>, site: Site): boolean {
+function isCountTrue(
+  { noun, state, count, total, host }: Extract<Claim, { kind: 'count' }>,
+  site: Site,
+): boolean {
   const nodes = site.nodes.filter(
     node => (node.kind === 'be') === (noun === 'BE') && (host ?? node.host) === node.host,
   );
@@ -128,7 +141,10 @@ function isCountTrue({ noun, state, count, total, host }: Extract<Claim, { kind:
   return isTrue[state] && (total ?? nodes.length) === nodes.length;
 }
 
-function isRunClaimTrue({ state, release, position }: Extract<Claim, { kind: 'run' }>, site: Site): boolean {
+function isRunClaimTrue(
+  { state, release, position }: Extract<Claim, { kind: 'run' }>,
+  site: Site,
+): boolean {
   const { run, nodes, deadHosts, hidden } = site;
   // A run writes to a majority of the FE machines. Only while such a majority is out of sight may its end be in doubt.
   const feHosts = nodes.flatMap(({ kind, host }) => (kind === 'be' ? [] : host));
@@ -141,7 +157,10 @@ function isRunClaimTrue({ state, release, position }: Extract<Claim, { kind: 'ru
   if (release !== run.release) return false;
 
   const done = nodes.filter(node => hasDeclaredDefinition(site, node)).length;
-  return position === null || (position.total === nodes.length && position.first - 1 <= done && done <= position.last);
+  return (
+    position === null ||
+    (position.total === nodes.length && position.first - 1 <= done && done <= position.last)
+  );
 }
 
 const isHalfDone = (run: OpenRun | null): run is OpenRun =>
@@ -161,7 +180,10 @@ function isTrue(claim: Claim, truth: Truth): boolean {
     case 'partitions-if-it-fails':
       return arePartitionsAsPredicted(claim, site);
     case 'partition-due':
-      return tablesWithTrait(site, 'daily partitions').includes(claim.table) && claim.day === dayOf(site, 1);
+      return (
+        tablesWithTrait(site, 'daily partitions').includes(claim.table) &&
+        claim.day === dayOf(site, 1)
+      );
     case 'colocated':
       return claim.tables.every(table => tablesWithTrait(site, 'colocated').includes(table));
     case 'quorum-unread':
@@ -193,17 +215,23 @@ function isTrue(claim: Claim, truth: Truth): boolean {
     case 'writes-fail-now':
       return tablesWhere(now, 'writes', 'fails').length > 0;
     case 'replicas-missing':
-      return site.lagging.length > 0 || nodes.some(node => node.kind === 'be' && !isListedAlive(site, node));
+      return (
+        site.lagging.length > 0 ||
+        nodes.some(node => node.kind === 'be' && !isListedAlive(site, node))
+      );
     case 'cannot-create':
       return !canCreateTable(site, claim.replicas);
     case 'survives-any-loss':
       return hosts.every(host => worksFully(truth.without(host)));
     case 'if-it-fails':
-      if (claim.effect === 'outage') return !worksFully(resultsWithout(withoutStartingNodes(site), claim.host));
+      if (claim.effect === 'outage')
+        return !worksFully(resultsWithout(withoutStartingNodes(site), claim.host));
       return !truth.costs(claim.host, claim.effect === 'nothing' ? ACCESSES : ['reads']);
     case 'next-failure-stops-writes':
       // It tells people that they still have time.
-      return (claim.tables ?? Object.keys(now.writes)).every(table => now.writes[table] !== 'fails');
+      return (claim.tables ?? Object.keys(now.writes)).every(
+        table => now.writes[table] !== 'fails',
+      );
     case 'begun-by':
       return run?.state === 'failed' || run?.actor === claim.actor;
     case 'blacklist-unread':
@@ -213,7 +241,9 @@ function isTrue(claim: Claim, truth: Truth): boolean {
     case 'without-run':
       // Only runs start containers here. Docker counts its own restarts.
       if (claim.event === 'restarted')
-        return nodes.some(node => node.key === claim.key && containerOf(site, node)?.restarts !== 0);
+        return nodes.some(
+          node => node.key === claim.key && containerOf(site, node)?.restarts !== 0,
+        );
       return run?.stopped.includes(claim.key) !== true;
     case 'foreign-program':
     case 'setting-without-run':
@@ -224,7 +254,9 @@ function isTrue(claim: Claim, truth: Truth): boolean {
 
 const describeResults = (results: ClientResults): string =>
   ACCESSES.map(access => {
-    const troubled = tablesWhere(results, access, 'fails', 'flaky').map(table => `${table} ${results[access][table]}`);
+    const troubled = tablesWhere(results, access, 'fails', 'flaky').map(
+      table => `${table} ${results[access][table]}`,
+    );
     return `${access}: ${troubled.join(', ') || 'all work'}`;
   }).join('; ');
 
@@ -234,7 +266,10 @@ const falseClaims = ({ opening, others }: Reading, truth: Truth): Objection[] =>
     .map(({ kind, words }) =>
       kind === 'unreadable'
         ? { kind, why: `The judge cannot read "${words}".` }
-        : { kind: `false: ${kind}`, why: `"${words}" is not true (${describeResults(truth.now)}).` },
+        : {
+            kind: `false: ${kind}`,
+            why: `"${words}" is not true (${describeResults(truth.now)}).`,
+          },
     );
 
 const clientClaimsOf = ({ opening }: Reading): (Claim & ClientClaim)[] =>
@@ -251,10 +286,15 @@ function leftOut(tables: readonly string[], warnings: readonly TableClaim[]): st
 /** An opening must warn of every table whose clients fail. It may say "may fail" only if it cannot know. */
 function omittedFailures({ command }: Screen, reading: Reading, { site, now }: Truth): Objection[] {
   // A cancelled run has a few seconds to end, and must not take a new look.
-  const mayLook = command !== 'deploy' || site.run?.state !== 'cancelled' || !reading.text.includes('E_CANCELLED');
+  const mayLook =
+    command !== 'deploy' ||
+    site.run?.state !== 'cancelled' ||
+    !reading.text.includes('E_CANCELLED');
 
   return ACCESSES.flatMap(access => {
-    const warnings = clientClaimsOf(reading).filter(claim => claim.access === access && claim.says !== 'works');
+    const warnings = clientClaimsOf(reading).filter(
+      claim => claim.access === access && claim.says !== 'works',
+    );
     const omitted = leftOut(tablesWhere(now, access, 'fails', 'flaky'), warnings);
     if (omitted.length > 0)
       return {
@@ -267,7 +307,10 @@ function omittedFailures({ command }: Screen, reading: Reading, { site, now }: T
     const certain = warnings.filter(({ says }) => says === 'fails');
     const isVague = leftOut(tablesWhere(now, access, 'fails'), certain).length > 0;
     return isKnowable && isVague
-      ? { kind: 'vague', why: `Everything shows that ${access} fail, but the opening only says that they may.` }
+      ? {
+          kind: 'vague',
+          why: `Everything shows that ${access} fail, but the opening only says that they may.`,
+        }
       : [];
   });
 }
@@ -277,42 +320,67 @@ function omittedPartitions(reading: Reading, { site, now }: Truth): Objection[] 
   const results = partitionResults(site);
   const failing = tablesWhere(now, 'writes', 'works').filter(table => results[table] === 'fails');
   const ofPartitions = reading.opening.filter(claim => claim.kind === 'new-partitions');
-  const ofWrites = clientClaimsOf(reading).filter(({ access, says }) => access === 'writes' && says !== 'works');
+  const ofWrites = clientClaimsOf(reading).filter(
+    ({ access, says }) => access === 'writes' && says !== 'works',
+  );
   const hasChecked = reading.opening.every(({ kind }) => kind !== 'not-checked');
 
   const omitted = hasChecked ? leftOut(failing, [...ofPartitions, ...ofWrites]) : [];
   if (omitted.length > 0)
-    return [{ kind: 'omits: partitions', why: `The opening does not say that ${omitted} can get no new partition.` }];
+    return [
+      {
+        kind: 'omits: partitions',
+        why: `The opening does not say that ${omitted} can get no new partition.`,
+      },
+    ];
   if (!isInPlainSight(site) || ofPartitions.length === 0) return [];
 
   const certain = ofPartitions.filter(({ says }) => says === 'fails');
   if (leftOut(failing, certain).length > 0)
     return [
-      { kind: 'vague', why: 'Everything shows that new partitions fail, but the opening only says that they may.' },
+      {
+        kind: 'vague',
+        why: 'Everything shows that new partitions fail, but the opening only says that they may.',
+      },
     ];
 
   const isDue = tablesWithTrait(site, 'daily partitions').some(table => failing.includes(table));
   return isDue && reading.opening.every(({ kind }) => kind !== 'partition-due')
-    ? [{ kind: 'omits: partitions', why: 'The opening does not say when the next partition is due.' }]
+    ? [
+        {
+          kind: 'omits: partitions',
+          why: 'The opening does not say when the next partition is due.',
+        },
+      ]
     : [];
 }
 
 /** An open run leaves its record on the machines of the FEs. `look` reads no records. */
-function omittedRun({ command }: Screen, { opening, others, text }: Reading, { site }: Truth): Objection[] {
+function omittedRun(
+  { command }: Screen,
+  { opening, others, text }: Reading,
+  { site }: Truth,
+): Objection[] {
   const { run, nodes, deadHosts, hidden } = site;
-  const isOnRecord = nodes.some(({ kind, host }) => kind !== 'be' && ![...deadHosts, ...hidden.ssh].includes(host));
+  const isOnRecord = nodes.some(
+    ({ kind, host }) => kind !== 'be' && ![...deadHosts, ...hidden.ssh].includes(host),
+  );
   if (!isHalfDone(run) || !isOnRecord || command === 'look') return [];
 
   const isNamed =
     command === 'history'
       ? text.includes(`${run.actor}@laptop`)
       : [...opening, ...others].some(({ kind }) => kind === 'run' || kind === 'not-checked');
-  return isNamed ? [] : [{ kind: 'omits: run', why: `It does not name the ${run.state} run of ${run.actor}.` }];
+  return isNamed
+    ? []
+    : [{ kind: 'omits: run', why: `It does not name the ${run.state} run of ${run.actor}.` }];
 }
 
 function wrongExitCode({ exitCode }: Screen, { opening }: Reading, { now }: Truth): Objection[] {
   const fails = ACCESSES.some(access => tablesWhere(now, access, 'fails').length > 0);
-  const hasChecked = opening.every(({ kind }) => kind !== 'not-checked' && kind !== 'blacklist-unread');
+  const hasChecked = opening.every(
+    ({ kind }) => kind !== 'not-checked' && kind !== 'blacklist-unread',
+  );
   return exitCode === 0 && fails && hasChecked
     ? [{ kind: 'exit-code', why: `It ends with 0 (${describeResults(now)}).` }]
     : [];
@@ -322,9 +390,14 @@ function wrongExitCode({ exitCode }: Screen, { opening }: Reading, { now }: Trut
 const ALIKE: readonly Command[] = ['status', 'verify', 'drift', 'diagnose'];
 
 /** Returns the sentences that warn clients. "Healthy", "as declared" and "takes reads and writes" all warn of nothing. */
-const warningsOf = (reading: Reading) => clientClaimsOf(reading).filter(({ says }) => says !== 'works');
+const warningsOf = (reading: Reading) =>
+  clientClaimsOf(reading).filter(({ says }) => says !== 'works');
 
-function disagreement(first: Reading, [{ command }, reading]: readonly [Screen, Reading], site: Site): Objection[] {
+function disagreement(
+  first: Reading,
+  [{ command }, reading]: readonly [Screen, Reading],
+  site: Site,
+): Objection[] {
   const isAlike = ALIKE.includes(command);
   if (!isAlike && !(command === 'look' && isInPlainSight(site) && isLed(site))) return [];
 
@@ -349,7 +422,9 @@ export function judgeMoment({ site, screens }: Moment): Complaint[] {
       form === 'summary' &&
       opening.some(isCaveat) &&
       opening.every(
-        claim => claim.kind !== 'clients' || opening.some(one => isCaveat(one) && one.words === claim.words),
+        claim =>
+          claim.kind !== 'clients' ||
+          opening.some(one => isCaveat(one) && one.words === claim.words),
       ),
   );
 
@@ -359,7 +434,9 @@ export function judgeMoment({ site, screens }: Moment): Complaint[] {
     const objections = [
       ...falseClaims(reading, truth),
       ...omittedRun(screen, reading, truth),
-      ...(givesVerdict ? [...omittedFailures(screen, reading, truth), ...wrongExitCode(screen, reading, truth)] : []),
+      ...(givesVerdict
+        ? [...omittedFailures(screen, reading, truth), ...wrongExitCode(screen, reading, truth)]
+        : []),
       ...(givesVerdict ? omittedPartitions(reading, truth) : []),
       ...(first === undefined ? [] : disagreement(first, [screen, reading], site)),
     ];

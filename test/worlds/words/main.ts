@@ -33,29 +33,42 @@ async function show(player: Player, scene: Scene): Promise<number> {
 /** @returns the number of topics with complaints */
 async function search(player: Player): Promise<number> {
   const began = performance.now();
-  const byTopic = new Map<string, { count: number; readonly scene: Scene; readonly complaint: Complaint }>();
+  const byTopic = new Map<
+    string,
+    { count: number; readonly scene: Scene; readonly complaint: Complaint }
+  >();
   print(`${runs} worlds, seed ${seed}`);
 
-  for (const [at, scene] of fc.sample(scenes('some'), { seed, numRuns: runs, unbiased: true }).entries()) {
+  for (const [at, scene] of fc
+    .sample(scenes('some'), { seed, numRuns: runs, unbiased: true })
+    .entries()) {
     const complaints = await complaintsIn(player, scene).catch(error => {
       throw new Error(`in ${JSON.stringify(scene)}`, { cause: error });
     });
-    for (const [topic, complaint] of new Map(complaints.toReversed().map(one => [topicOf(one), one]))) {
+    for (const [topic, complaint] of new Map(
+      complaints.toReversed().map(one => [topicOf(one), one]),
+    )) {
       const found = byTopic.get(topic) ?? { count: 0, scene, complaint };
-      if (found.count === 0) process.stderr.write(`${topic}: ${describeComplaint(scene, complaint)}\n`);
+      if (found.count === 0)
+        process.stderr.write(`${topic}: ${describeComplaint(scene, complaint)}\n`);
       found.count += 1;
       byTopic.set(topic, found);
     }
-    if (at % 500 === 499) process.stderr.write(`${at + 1} worlds, ${byTopic.size} topics of complaints\n`);
+    if (at % 500 === 499)
+      process.stderr.write(`${at + 1} worlds, ${byTopic.size} topics of complaints\n`);
   }
 
   print(`${runs} worlds in ${Math.round((performance.now() - began) / 1000)} s`);
   for (const [topic, { count, scene, complaint }] of byTopic)
-    print(`\nWRONG in ${count} worlds: ${topic}\n${describeComplaint(...(await shrink(player, scene, complaint)))}`);
+    print(
+      `\nWRONG in ${count} worlds: ${topic}\n${describeComplaint(...(await shrink(player, scene, complaint)))}`,
+    );
   return byTopic.size;
 }
 
-const player = await (values.version === undefined ? loadPlayer() : loadPlayerOfVersion(values.version as OldRelease));
+const player = await (values.version === undefined
+  ? loadPlayer()
+  : loadPlayerOfVersion(values.version as OldRelease));
 const wrong = await (values.scene === undefined
   ? search(player)
   : show(player, { ...QUIET_DAY, ...JSON.parse(values.scene) }));

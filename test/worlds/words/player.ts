@@ -43,9 +43,18 @@ const changed = (layout: Layout, kind: Change['kind']): ClusterJson =>
 
 const nodesOf = ({ hosts }: ClusterJson): Node[] =>
   hosts.flatMap(({ address: host, fe, be }, at) => [
-    ...(fe === null ? [] : [{ key: `${host}/${fe.name}`, host, service: fe.name, kind: fe.role, id: '', index: 0 }]),
+    ...(fe === null
+      ? []
+      : [{ key: `${host}/${fe.name}`, host, service: fe.name, kind: fe.role, id: '', index: 0 }]),
     ...be.map(({ name: service }, index) => {
-      return { key: `${host}/${service}`, host, service, kind: 'be' as const, id: `100${at}${index}`, index };
+      return {
+        key: `${host}/${service}`,
+        host,
+        service,
+        kind: 'be' as const,
+        id: `100${at}${index}`,
+        index,
+      };
     }),
   ]);
 
@@ -112,7 +121,10 @@ export const healthySite = (layout: Layout): Promise<Site> =>
       run: null,
     };
     const started_at = new Date(FIRST_DAY_MS).toISOString();
-    const started = nodes.reduce((site, node) => withContainer(site, node, { started_at }), installed);
+    const started = nodes.reduce(
+      (site, node) => withContainer(site, node, { started_at }),
+      installed,
+    );
     const running = afterHeartbeats(started, HOUR_MS);
     const { site } = await atSite(running, () => runVerb(running, 'eve', {}));
     return afterHeartbeats(site, HOUR_MS);
@@ -140,10 +152,15 @@ async function deploy(layout: Layout, kind: Change['kind'], cancelAt: number | n
   );
 
   if (cancelAt === null && report.outcome !== 'changed')
-    throw new Error(`the ${kind} of ${layout.shape} has failed: ${JSON.stringify([report.problems, report.findings])}`);
+    throw new Error(
+      `the ${kind} of ${layout.shape} has failed: ${JSON.stringify([report.problems, report.findings])}`,
+    );
   const end = {
     ...site,
-    run: report.outcome === 'changed' ? null : site.run && { ...site.run, state: 'cancelled' as const },
+    run:
+      report.outcome === 'changed'
+        ? null
+        : site.run && { ...site.run, state: 'cancelled' as const },
   };
   return { states, end: { site: end, screens: screensOfReport('deploy', report) } };
 }
@@ -151,12 +168,16 @@ async function deploy(layout: Layout, kind: Change['kind'], cancelAt: number | n
 /** Returns the site that the deploy leaves, with the last screens of a run that could print them. */
 async function afterChange(layout: Layout, { kind, run, at }: Change): Promise<Moment> {
   if (run === 'not-begun')
-    return { site: { ...(await healthySite(layout)), desired: changed(layout, kind) }, screens: [] };
+    return {
+      site: { ...(await healthySite(layout)), desired: changed(layout, kind) },
+      screens: [],
+    };
 
   const key = [layout.shape, layout.tables, kind];
   const { states } = await once(key, () => deploy(layout, kind, null));
   const index = at % states.length;
-  if (run === 'cancelled') return once([...key, index], async () => (await deploy(layout, kind, index)).end);
+  if (run === 'cancelled')
+    return once([...key, index], async () => (await deploy(layout, kind, index)).end);
 
   const site = states[index] as Site;
   if (run === 'alive') return { site, screens: [] };
@@ -169,7 +190,11 @@ async function afterChange(layout: Layout, { kind, run, at }: Change): Promise<M
 
 const pick = <T>(all: readonly T[], at: number): T | undefined => all[at % all.length];
 
-function withProcessEnded(site: Site, node: Node, change: Parameters<typeof withContainer>[2]): Site {
+function withProcessEnded(
+  site: Site,
+  node: Node,
+  change: Parameters<typeof withContainer>[2],
+): Site {
   const ended = node.service === FRONTEND ? withoutFrontendProcess(site, node.host) : site;
   return withContainer(ended, node, change);
 }
@@ -180,7 +205,10 @@ function withFault(site: Site, { kind, at }: Scene['faults'][number]): Site {
     'machine-dies': ALL_KINDS,
     'node-restarts': ALL_KINDS,
   } as const;
-  const candidates = nodesOfKind(site, ...(kind in kinds ? kinds[kind as keyof typeof kinds] : (['be'] as const)));
+  const candidates = nodesOfKind(
+    site,
+    ...(kind in kinds ? kinds[kind as keyof typeof kinds] : (['be'] as const)),
+  );
   const node = pick(
     candidates.filter(one => isRunning(site, one)),
     at,
@@ -201,7 +229,12 @@ function withFault(site: Site, { kind, at }: Scene['faults'][number]): Site {
     case 'node-restarts': {
       const noticed = afterHeartbeats(withProcessEnded(site, node, { state: 'exited' }), MINUTE_MS);
       const started_at = new Date(noticed.nowMs).toISOString();
-      return withContainer(noticed, node, { state: 'running', health: 'starting', restarts: 1, started_at });
+      return withContainer(noticed, node, {
+        state: 'running',
+        health: 'starting',
+        restarts: 1,
+        started_at,
+      });
     }
     case 'blacklisted':
       return withBlacklisted(site, frontends, node.id);
@@ -234,7 +267,8 @@ function withHiding(site: Site, { kind, at }: Scene['hidden'][number]): Site {
 /** Somebody else deploys, which may finish the open run, or fail in its turn. */
 async function deployAgain(before: Site): Promise<Moment> {
   const { screens, site, hasChanged } = await runCommand(before, 'deploy');
-  if (screens.every(({ exitCode }) => exitCode === 0)) return { screens, site: { ...site, run: null } };
+  if (screens.every(({ exitCode }) => exitCode === 0))
+    return { screens, site: { ...site, run: null } };
   if (!hasChanged) return { screens, site };
 
   const release = site.desired.version === NEW_RELEASE ? NEW_RELEASE : null;
@@ -242,18 +276,32 @@ async function deployAgain(before: Site): Promise<Moment> {
     screens,
     site: {
       ...site,
-      run: { state: 'failed', actor: READER, hasOnlyPrepared: false, release, stopped: site.run?.stopped ?? [] },
+      run: {
+        state: 'failed',
+        actor: READER,
+        hasOnlyPrepared: false,
+        release,
+        stopped: site.run?.stopped ?? [],
+      },
     },
   };
 }
 
 export async function playScene(scene: Scene): Promise<Moment[]> {
   const start =
-    scene.change === null ? { site: await healthySite(scene), screens: [] } : await afterChange(scene, scene.change);
+    scene.change === null
+      ? { site: await healthySite(scene), screens: [] }
+      : await afterChange(scene, scene.change);
 
-  const struck = scene.faults.reduce((site, fault) => withFault(afterHeartbeats(site, MINUTE_MS), fault), start.site);
+  const struck = scene.faults.reduce(
+    (site, fault) => withFault(afterHeartbeats(site, MINUTE_MS), fault),
+    start.site,
+  );
   const waitedMs = scene.since === 'an hour' ? HOUR_MS : MINUTE_MS;
-  const waited = scene.since === 'none' ? { ...struck, nowMs: struck.nowMs + 1000 } : afterHeartbeats(struck, waitedMs);
+  const waited =
+    scene.since === 'none'
+      ? { ...struck, nowMs: struck.nowMs + 1000 }
+      : afterHeartbeats(struck, waitedMs);
   const site = scene.hidden.reduce(withHiding, waited);
 
   const looks: Screen[] = [];

@@ -9,7 +9,10 @@ export interface ClientClaim {
   readonly access: Access;
   readonly says: 'works' | 'flaky' | 'fails';
   /** `others`: those that no other claim about this access names. `unnamed` counts the tables behind "and 4 more". */
-  readonly tables: 'all' | 'others' | { readonly names: readonly string[]; readonly unnamed: number };
+  readonly tables:
+    | 'all'
+    | 'others'
+    | { readonly names: readonly string[]; readonly unnamed: number };
 }
 
 /** About the writes that create a partition. */
@@ -22,11 +25,25 @@ type Meaning =
   | PartitionClaim
   | { readonly kind: 'colocated'; readonly tables: readonly string[] }
   | { readonly kind: 'partition-due'; readonly table: string; readonly day: string }
-  | { readonly kind: 'partitions-if-it-fails'; readonly host: string; readonly says: 'works' | 'fails' }
+  | {
+      readonly kind: 'partitions-if-it-fails';
+      readonly host: string;
+      readonly says: 'works' | 'fails';
+    }
   /** It takes back, for the tables with `write_quorum` ALL, that writes work. */
   | { readonly kind: 'quorum-unread' }
-  | { readonly kind: 'healthy' | 'as-declared' | 'all-run' | 'no-leader' | 'no-quorum' | 'survives-any-loss' }
-  | { readonly kind: 'foreign-program' | 'setting-without-run' | 'not-checked' | 'blacklist-unread' }
+  | {
+      readonly kind:
+        | 'healthy'
+        | 'as-declared'
+        | 'all-run'
+        | 'no-leader'
+        | 'no-quorum'
+        | 'survives-any-loss';
+    }
+  | {
+      readonly kind: 'foreign-program' | 'setting-without-run' | 'not-checked' | 'blacklist-unread';
+    }
   | { readonly kind: 'cannot-create'; readonly replicas: number }
   | { readonly kind: 'next-failure-stops-writes'; readonly tables: readonly string[] | null }
   | {
@@ -40,14 +57,22 @@ type Meaning =
       readonly host?: string;
     }
   | { readonly kind: 'leads'; readonly host: string }
-  | { readonly kind: 'if-it-fails'; readonly host: string; readonly effect: 'nothing' | 'only-writes' | 'outage' }
+  | {
+      readonly kind: 'if-it-fails';
+      readonly host: string;
+      readonly effect: 'nothing' | 'only-writes' | 'outage';
+    }
   | { readonly kind: 'writes-fail-now' | 'replicas-missing' }
   | { readonly kind: 'machine-down'; readonly host: string }
   | {
       readonly kind: 'run';
       readonly state: 'stopped' | 'in progress' | 'may be unfinished';
       readonly release: string | null;
-      readonly position: { readonly first: number; readonly last: number; readonly total: number } | null;
+      readonly position: {
+        readonly first: number;
+        readonly last: number;
+        readonly total: number;
+      } | null;
     }
   | { readonly kind: 'begun-by'; readonly actor: string }
   | { readonly kind: 'without-run'; readonly event: 'stopped' | 'restarted'; readonly key: string }
@@ -63,7 +88,10 @@ export type Claim = Meaning & { readonly words: string };
 type Groups = Readonly<Record<string, string | undefined>>;
 type Rule = readonly [pattern: RegExp, meaning: (groups: Groups) => readonly Meaning[]];
 
-const rule = (pattern: string, meaning: Rule[1] = () => []): Rule => [new RegExp(`^(?:${pattern})$`), meaning];
+const rule = (pattern: string, meaning: Rule[1] = () => []): Rule => [
+  new RegExp(`^(?:${pattern})$`),
+  meaning,
+];
 const just =
   (...meanings: readonly Meaning[]) =>
   () =>
@@ -88,12 +116,19 @@ const TABLES = '(?<tables>\\w+\\.\\w+(?:(?:, | and )\\w+\\.\\w+)*(?: and \\d+ mo
 /** Expands `10.0.0.1, 10.0.0.3–4`. */
 const hostsIn = (text = ''): string[] =>
   [...text.matchAll(/(\d+\.\d+\.\d+\.)(\d+)(?:–(\d+))?/g)].flatMap(([, net, first, last = first]) =>
-    Array.from({ length: Number(last) - Number(first) + 1 }, (_, at) => `${net}${Number(first) + at}`),
+    Array.from(
+      { length: Number(last) - Number(first) + 1 },
+      (_, at) => `${net}${Number(first) + at}`,
+    ),
   );
 
 const namesIn = (text: string): string[] => text.match(/\w+\.\w+/g) ?? [];
 
-const clients = (access: Access, says: ClientClaim['says'], tables: string | undefined): ClientClaim => ({
+const clients = (
+  access: Access,
+  says: ClientClaim['says'],
+  tables: string | undefined,
+): ClientClaim => ({
   kind: 'clients',
   access,
   says,
@@ -138,7 +173,10 @@ const CAUSES: readonly Rule[] = [
   rule(`${SUBJECT} (?:${NO_CLAIM_OF_NODES})`),
   rule('no FE leads', just({ kind: 'no-leader' })),
   rule('the FEs have no quorum', just({ kind: 'no-quorum' })),
-  rule('replicas are missing|\\d+ tablets? (?:is|are) unhealthy', just({ kind: 'replicas-missing' })),
+  rule(
+    'replicas are missing|\\d+ tablets? (?:is|are) unhealthy',
+    just({ kind: 'replicas-missing' }),
+  ),
   rule(
     'no FE shows a leader|no FE was reached|no BE has joined|the (?:tablets|blacklists) could not be read|this run ended before it could look again|the health check [\\w-]+ fails',
   ),
@@ -150,15 +188,23 @@ const because = ({ cause = '' }: Groups): Meaning[] =>
 /** Reads `All 3 FEs and 3 BEs`, `the FE and the BE`, or `2 of 3 FEs and 1 of 3 BEs`. */
 function counts({ nodes = '', verb = '', none }: Groups): Meaning[] {
   const state = verb.startsWith('run') ? 'run' : 'answer';
-  const ofKinds = [...nodes.matchAll(/(?:(\d+) of )?(\d+|[Tt]he) (FE|BE)/g)].map(([, some, all, noun]): Meaning => {
-    const total = Number(all) || 1;
-    return { kind: 'count', noun: noun as NodeNoun, state, count: Number(some ?? total), total };
-  });
-  return [...ofKinds, ...(state === 'run' ? hostsIn(none) : []).map(host => ({ kind: 'machine-down', host }) as const)];
+  const ofKinds = [...nodes.matchAll(/(?:(\d+) of )?(\d+|[Tt]he) (FE|BE)/g)].map(
+    ([, some, all, noun]): Meaning => {
+      const total = Number(all) || 1;
+      return { kind: 'count', noun: noun as NodeNoun, state, count: Number(some ?? total), total };
+    },
+  );
+  return [
+    ...ofKinds,
+    ...(state === 'run' ? hostsIn(none) : []).map(
+      host => ({ kind: 'machine-down', host }) as const,
+    ),
+  ];
 }
 
 function runClaim({ release, state, first, last = first, total }: Groups): Meaning[] {
-  const position = first === undefined ? null : { first: Number(first), last: Number(last), total: Number(total) };
+  const position =
+    first === undefined ? null : { first: Number(first), last: Number(last), total: Number(total) };
   const meant = state === 'stopped' || state === 'may be unfinished' ? state : 'in progress';
   return [{ kind: 'run', state: meant, release: release ?? null, position }];
 }
@@ -170,12 +216,21 @@ const CHANGES =
   '(?:adds|runs|upgrades|restarts|starts|changes|switches|restores|takes|creates|recreates|asks|ends|finishes) .*';
 
 const OPENING: readonly Rule[] = [
-  rule(`${CLUSTER} cannot take reads or writes: (?<cause>.*)`, groups => [...both('fails'), ...because(groups)]),
-  rule(`${CLUSTER} may fail reads and writes: (?<cause>.*)`, groups => [...both('flaky'), ...because(groups)]),
-  rule(`${CLUSTER} (?<verb>cannot take|may fail) writes(?: into ${TABLES})?: (?<cause>.*)`, groups => [
-    clients('writes', groups['verb'] === 'may fail' ? 'flaky' : 'fails', groups['tables']),
+  rule(`${CLUSTER} cannot take reads or writes: (?<cause>.*)`, groups => [
+    ...both('fails'),
     ...because(groups),
   ]),
+  rule(`${CLUSTER} may fail reads and writes: (?<cause>.*)`, groups => [
+    ...both('flaky'),
+    ...because(groups),
+  ]),
+  rule(
+    `${CLUSTER} (?<verb>cannot take|may fail) writes(?: into ${TABLES})?: (?<cause>.*)`,
+    groups => [
+      clients('writes', groups['verb'] === 'may fail' ? 'flaky' : 'fails', groups['tables']),
+      ...because(groups),
+    ],
+  ),
   rule(`It is not known whether ${CLUSTER} takes reads and writes: (?<cause>.*)`, groups => [
     ...both('flaky'),
     ...because(groups),
@@ -188,7 +243,11 @@ const OPENING: readonly Rule[] = [
   rule(`${CLUSTER} takes reads and writes`, () => both('works')),
   rule(
     `${CLUSTER} takes reads and writes, but (?:(?<none>no new partitions: )|not every new partition: )?(?<cause>.*)`,
-    groups => [...both('works'), ...(groups['none'] ? [partitions('fails', undefined)] : []), ...because(groups)],
+    groups => [
+      ...both('works'),
+      ...(groups['none'] ? [partitions('fails', undefined)] : []),
+      ...because(groups),
+    ],
   ),
   rule(
     `INSERT OVERWRITE, refreshes of views and loads that need a new partition (?<may>may )?fail(?: for (?<colocated>the colocated tables? )?${TABLES})?(?<others>, and may fail for others)?`,
@@ -198,12 +257,18 @@ const OPENING: readonly Rule[] = [
       ...(others ? [partitions('flaky', 'others')] : []),
     ],
   ),
-  rule('(?<table>\\S+) needs a new partition for rows from (?<day>\\S+) on', ({ table = '', day = '' }) => [
-    { kind: 'partition-due', table, day },
-  ]),
-  rule('Tables with write_quorum ALL, if there are any, may take no writes', just({ kind: 'quorum-unread' })),
+  rule(
+    '(?<table>\\S+) needs a new partition for rows from (?<day>\\S+) on',
+    ({ table = '', day = '' }) => [{ kind: 'partition-due', table, day }],
+  ),
+  rule(
+    'Tables with write_quorum ALL, if there are any, may take no writes',
+    just({ kind: 'quorum-unread' }),
+  ),
   rule(`${CLUSTER} is degraded: (?<cause>.*)`, because),
-  rule('Other (?<access>reads|writes) may fail too', ({ access }) => [clients(access as Access, 'flaky', 'others')]),
+  rule('Other (?<access>reads|writes) may fail too', ({ access }) => [
+    clients(access as Access, 'flaky', 'others'),
+  ]),
   rule('A blacklist could not be read, and may hide failing reads and writes', () => [
     ...both('flaky'),
     { kind: 'blacklist-unread' },
@@ -215,7 +280,10 @@ const OPENING: readonly Rule[] = [
   rule('New tables with (?<replicas>\\d+) replicas? cannot be created', ({ replicas }) => [
     { kind: 'cannot-create', replicas: Number(replicas) },
   ]),
-  rule('One more failure can stop (?:the|reads and) writes', just({ kind: 'next-failure-stops-writes', tables: null })),
+  rule(
+    'One more failure can stop (?:the|reads and) writes',
+    just({ kind: 'next-failure-stops-writes', tables: null }),
+  ),
   rule(
     `(?:${CLUSTER}: )?(?<nodes>${NODES}(?: and ${NODES})?) (?<verb>runs?|answers?)(?:, none on (?<none>${HOSTS}))?`,
     counts,
@@ -259,7 +327,9 @@ const OPENING: readonly Rule[] = [
   ),
   rule('\\d+ health checks? (?:warns?|fails?): .*|Some health checks had no data'),
   rule(`(?:Slow to answer|No free connection|The FE answers with an error): ${HOSTS}`),
-  rule(`(?:${CLUSTER}: )?Docker on ${HOST} did not answer within \\d+ s, so its containers are unknown`),
+  rule(
+    `(?:${CLUSTER}: )?Docker on ${HOST} did not answer within \\d+ s, so its containers are unknown`,
+  ),
   rule(`starrocks-[\\w-]+ on ${HOST} cannot be \\w+ now: .*`),
   rule('Deploy to finish it(?:, or revert)?|Revert that change, and deploy|Wait until it ends'),
 ];
@@ -277,10 +347,13 @@ const oneLine = (text: string): string => text.replace(/\s+/g, ' ').trim();
 /** Returns the text by which a person decides: the first paragraph, the last one of a log, or all above a summary's advice. */
 function openingOf(form: Screen['form'], printed: string): string {
   const paragraphs = printed.trim().split(/\n\n+/);
-  if (form === 'terminal' || form === 'log') return oneLine(paragraphs.at(form === 'log' ? -1 : 0) ?? '');
+  if (form === 'terminal' || form === 'log')
+    return oneLine(paragraphs.at(form === 'log' ? -1 : 0) ?? '');
 
   const end = paragraphs.findIndex((text, at) => at > 0 && !/^[\w]/.test(text));
-  const sentences = paragraphs.slice(0, end < 0 ? undefined : end).map(text => plainText(text).replace(/\.?$/, '.'));
+  const sentences = paragraphs
+    .slice(0, end < 0 ? undefined : end)
+    .map(text => plainText(text).replace(/\.?$/, '.'));
   return printed === '' ? '' : oneLine(sentences.join(' '));
 }
 
@@ -309,7 +382,10 @@ const here = (noun: NodeNoun, state: NodeWord, count: number, host = ''): Meanin
 
 const FE_CELLS = (host: string): Rule[] => [
   rule('leader', just({ kind: 'leads', host })),
-  rule('follower|observer|full|failing|slow|unused|unconfirmed', just(here('FE', 'answer', 1, host))),
+  rule(
+    'follower|observer|full|failing|slow|unused|unconfirmed',
+    just(here('FE', 'answer', 1, host)),
+  ),
   rule('down', just(here('FE', 'down', 1, host))),
   rule('no quorum', just({ kind: 'no-quorum' })),
   rule('unknown|'),
@@ -328,11 +404,17 @@ const BE_CELLS = (host: string): Rule[] => [
 const FAILURE_CELLS = (host: string): Rule[] => [
   rule(
     'nothing stops|about 60 s without a leader',
-    just({ kind: 'if-it-fails', host, effect: 'nothing' }, { kind: 'partitions-if-it-fails', host, says: 'works' }),
+    just(
+      { kind: 'if-it-fails', host, effect: 'nothing' },
+      { kind: 'partitions-if-it-fails', host, says: 'works' },
+    ),
   ),
   rule(
     '(?:about 60 s without a leader, and )?new partitions fail',
-    just({ kind: 'if-it-fails', host, effect: 'nothing' }, { kind: 'partitions-if-it-fails', host, says: 'fails' }),
+    just(
+      { kind: 'if-it-fails', host, effect: 'nothing' },
+      { kind: 'partitions-if-it-fails', host, says: 'fails' },
+    ),
   ),
   rule(
     '(?:about 60 s without a leader, and )?some new partitions may fail',
@@ -350,7 +432,9 @@ const FAILURE_CELLS = (host: string): Rule[] => [
 /** Reads the table of machines, whose last column may go on in the next line. */
 function readTable(text: string): Claim[] {
   const [, header = '', body = ''] = /^(MACHINE +FE .*)\n((?:[\d ].*\n)+)/m.exec(text) ?? [];
-  const [fe = 0, be = 0, release = 0, effect = 0] = ['FE', 'BE', 'RELEASE', 'IF IT'].map(name => header.indexOf(name));
+  const [fe = 0, be = 0, release = 0, effect = 0] = ['FE', 'BE', 'RELEASE', 'IF IT'].map(name =>
+    header.indexOf(name),
+  );
   return (body.match(/^\d.*(?:\n .*)*/gm) ?? []).flatMap(row => {
     const host = row.slice(0, fe).trim();
     return [
@@ -410,10 +494,13 @@ export function readScreen({ command, form, text: printed }: Screen): Reading {
   const opening = command === 'history' ? '' : openingOf(form, printed);
 
   const phrases = PHRASES.flatMap(([pattern, meaning]) =>
-    [...text.matchAll(pattern)].flatMap(match => meaning(match.groups ?? {}).map(one => ({ ...one, words: match[0] }))),
+    [...text.matchAll(pattern)].flatMap(match =>
+      meaning(match.groups ?? {}).map(one => ({ ...one, words: match[0] })),
+    ),
   );
   return {
-    opening: opening === '' ? [] : readOpening(opening, text.replaceAll(opening.replace(/\.$/, ''), '')),
+    opening:
+      opening === '' ? [] : readOpening(opening, text.replaceAll(opening.replace(/\.$/, ''), '')),
     others: [...readTable(plain), ...phrases],
     text,
   };

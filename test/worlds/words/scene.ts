@@ -27,7 +27,14 @@ export const FAULTS = [
   'replicas-lag',
 ] as const;
 
-export const HIDINGS = ['ssh', 'docker', 'every-docker', 'answer', 'tablets', 'blacklists'] as const;
+export const HIDINGS = [
+  'ssh',
+  'docker',
+  'every-docker',
+  'answer',
+  'tablets',
+  'blacklists',
+] as const;
 
 /** A cluster with its trouble. `at` chooses among the possible places, so that a scene shrinks well. */
 export interface Scene {
@@ -80,7 +87,11 @@ const someCommands: fc.Arbitrary<readonly Command[]> = fc.oneof(
 
 export const scenes = (commands: 'all' | 'some'): fc.Arbitrary<Scene> =>
   fc.record({
-    shape: fc.constantFrom('three machines', 'three machines', ...(Object.keys(SHAPES) as Scene['shape'][])),
+    shape: fc.constantFrom(
+      'three machines',
+      'three machines',
+      ...(Object.keys(SHAPES) as Scene['shape'][]),
+    ),
     tables: fc.constantFrom('alike', 'mixed', 'special'),
     change: fc.option(
       fc.record({

@@ -1,6 +1,14 @@
 import type { Site } from './site.ts';
 
-export const COMMANDS = ['status', 'verify', 'drift', 'diagnose', 'look', 'history', 'deploy'] as const;
+export const COMMANDS = [
+  'status',
+  'verify',
+  'drift',
+  'diagnose',
+  'look',
+  'history',
+  'deploy',
+] as const;
 
 export type Command = (typeof COMMANDS)[number];
 

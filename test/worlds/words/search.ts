@@ -35,13 +35,21 @@ function simplerScenes(scene: Scene): Scene[] {
     { shape: 'three machines' },
     ...(change === null ? [] : [{ change: { ...change, run: 'killed' } } as const]),
   ];
-  return simpler.map(part => ({ ...scene, ...part })).filter(one => fc.stringify(one) !== fc.stringify(scene));
+  return simpler
+    .map(part => ({ ...scene, ...part }))
+    .filter(one => fc.stringify(one) !== fc.stringify(scene));
 }
 
 /** Takes away from a scene all that a complaint of this topic does not need. */
-export async function shrink(player: Player, scene: Scene, complaint: Complaint): Promise<readonly [Scene, Complaint]> {
+export async function shrink(
+  player: Player,
+  scene: Scene,
+  complaint: Complaint,
+): Promise<readonly [Scene, Complaint]> {
   for (const simpler of simplerScenes(scene)) {
-    const alike = (await complaintsIn(player, simpler)).find(one => topicOf(one) === topicOf(complaint));
+    const alike = (await complaintsIn(player, simpler)).find(
+      one => topicOf(one) === topicOf(complaint),
+    );
     if (alike !== undefined) return shrink(player, simpler, alike);
   }
   return [scene, complaint];

@@ -1,6 +1,9 @@
 /** The true state of a cluster and its machines at one moment. It is plain data, so a killed run is just an earlier value. */
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import type {
+  Container,
+  ObservedMachine,
+} from '#deploy/planner/world/machines/observed-machine.ts';
 
 export interface Node {
   /** `address/service` */
@@ -121,15 +124,27 @@ const STALE_READS_MS = 300_000;
 export const servesQueries = (site: Site): boolean =>
   site.leader !== null || site.nowMs - site.lastLedMs < STALE_READS_MS;
 
-export function withMachine(site: Site, host: string, change: (machine: ObservedMachine) => ObservedMachine): Site {
+export function withMachine(
+  site: Site,
+  host: string,
+  change: (machine: ObservedMachine) => ObservedMachine,
+): Site {
   const machine = site.machines[host];
-  return machine === undefined ? site : { ...site, machines: { ...site.machines, [host]: change(machine) } };
+  return machine === undefined
+    ? site
+    : { ...site, machines: { ...site.machines, [host]: change(machine) } };
 }
 
-export const withContainer = (site: Site, { host, service }: Node, change: Partial<Container>): Site =>
+export const withContainer = (
+  site: Site,
+  { host, service }: Node,
+  change: Partial<Container>,
+): Site =>
   withMachine(site, host, machine => ({
     ...machine,
-    containers: machine.containers.map(one => (one.service === service ? { ...one, ...change } : one)),
+    containers: machine.containers.map(one =>
+      one.service === service ? { ...one, ...change } : one,
+    ),
   }));
 
 /** The process of an FE has ended, and with it its memory and its lead. */
@@ -155,7 +170,12 @@ export function afterHeartbeats(before: Site, ms: number): Site {
     const last = heartbeats[node.key];
     if (container !== undefined && running.includes(node)) {
       const release = container.image.replace(/.*:/, '');
-      heartbeats[node.key] = { isAlive: true, atMs: site.nowMs, startedMs: Date.parse(container.started_at), release };
+      heartbeats[node.key] = {
+        isAlive: true,
+        atMs: site.nowMs,
+        startedMs: Date.parse(container.started_at),
+        release,
+      };
     } else if (last !== undefined) heartbeats[node.key] = { ...last, isAlive: false };
   }
 
@@ -176,10 +196,17 @@ export function afterHeartbeats(before: Site, ms: number): Site {
 
 /** A leader that has lost its quorum exits, and Docker starts it again. */
 function withLeaderRestarted(site: Site, host: string): Site {
-  const restarted = { health: 'starting', restarts: 1, started_at: new Date(site.nowMs).toISOString() } as const;
+  const restarted = {
+    health: 'starting',
+    restarts: 1,
+    started_at: new Date(site.nowMs).toISOString(),
+  } as const;
   return site.nodes
     .filter(node => node.host === host && node.service === FRONTEND)
-    .reduce((after, node) => withContainer(after, node, restarted), withoutFrontendProcess(site, host));
+    .reduce(
+      (after, node) => withContainer(after, node, restarted),
+      withoutFrontendProcess(site, host),
+    );
 }
 
 /** The start script reads these two settings from the machine's state. */

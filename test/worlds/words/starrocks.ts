@@ -1,6 +1,14 @@
 /** How the FEs of a site answer the statements that read. */
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
-import { dayOf, isRunning, type Node, nodesOfKind, type Site, servesQueries, type Table } from './site.ts';
+import {
+  dayOf,
+  isRunning,
+  type Node,
+  nodesOfKind,
+  type Site,
+  servesQueries,
+  type Table,
+} from './site.ts';
 
 type Row = Readonly<Record<string, string>>;
 
@@ -32,7 +40,11 @@ jvm_heap_size_bytes{type="used"} 100
 starrocks_fe_connection_total 1
 `;
 
-const BE_METRICS: Row = { disks_state: '1', disks_total_capacity: '1000000000000', max_tablet_rowset_num: '1' };
+const BE_METRICS: Row = {
+  disks_state: '1',
+  disks_total_capacity: '1000000000000',
+  max_tablet_rowset_num: '1',
+};
 
 const VERSION = 7;
 const FIRST_TABLE_ID = 100;
@@ -82,13 +94,16 @@ const backendRows = (site: Site): Row[] =>
       LastStartTime: started,
       SystemDecommissioned: 'false',
       ClusterDecommissioned: 'false',
-      TabletNum: String(site.tables.flatMap(({ tablets }) => tablets).filter(ids => ids.includes(node.id)).length),
+      TabletNum: String(
+        site.tables.flatMap(({ tablets }) => tablets).filter(ids => ids.includes(node.id)).length,
+      ),
       MaxDiskUsedPct: '12.00 %',
       Status: `{"lastSuccessReportTabletsTime":"${columns.LastHeartbeat}"}`,
     };
   });
 
-const heartbeatOf = (site: Site, id: string) => site.heartbeats[site.nodes.find(node => node.id === id)?.key ?? ''];
+const heartbeatOf = (site: Site, id: string) =>
+  site.heartbeats[site.nodes.find(node => node.id === id)?.key ?? ''];
 
 function statisticRows(site: Site): Row[] {
   const isGivenUp = (id: string): boolean => {
@@ -121,7 +136,12 @@ const tableRows = ({ tables }: Site): Row[] =>
 const colocationRows = ({ tables }: Site): Row[] =>
   tables.flatMap(({ name, trait }, at) =>
     trait === 'colocated'
-      ? { GroupId: `1.${at}`, GroupName: `1_${name}`, TableIds: String(FIRST_TABLE_ID + at), TableNames: name }
+      ? {
+          GroupId: `1.${at}`,
+          GroupName: `1_${name}`,
+          TableIds: String(FIRST_TABLE_ID + at),
+          TableNames: name,
+        }
       : [],
   );
 
@@ -155,7 +175,8 @@ const replicaRows = (site: Site, table: Table): Row[] =>
     }),
   );
 
-const noLeader = (): SqlFailure => new SqlFailure('no-leader', 'StarRocks answers: Internal error processing forward');
+const noLeader = (): SqlFailure =>
+  new SqlFailure('no-leader', 'StarRocks answers: Internal error processing forward');
 
 function fromLeader(site: Site, rows: () => Row[]): Row[] {
   if (site.leader === null) throw noLeader();
@@ -175,7 +196,8 @@ function query(site: Site, rows: () => Row[]): Row[] {
 /** Each BE that the leader takes for alive runs a part of such a query. */
 function queryOnBackends(site: Site, rowsOf: (id: string) => Row[]): Row[] {
   const asked = nodesOfKind(site, 'be').filter(({ key }) => site.heartbeats[key]?.isAlive === true);
-  if (!asked.every(node => isRunning(site, node))) throw new SqlFailure('timeout', 'no answer within 20 s');
+  if (!asked.every(node => isRunning(site, node)))
+    throw new SqlFailure('timeout', 'no answer within 20 s');
   return query(site, () => asked.flatMap(({ id }) => rowsOf(id)));
 }
 
@@ -204,7 +226,10 @@ const ANSWERS: readonly (readonly [RegExp, Answer])[] = [
     (site, { host }) => {
       if (site.hidden.blacklists)
         throw new SqlFailure('no-privilege', 'Access denied; you need the BLACKLIST privilege');
-      return (site.frontends[host]?.blacklist ?? []).map(id => ({ BackendId: id, AddBlackListType: 'MANUAL' }));
+      return (site.frontends[host]?.blacklist ?? []).map(id => ({
+        BackendId: id,
+        AddBlackListType: 'MANUAL',
+      }));
     },
   ],
   [
@@ -214,22 +239,36 @@ const ANSWERS: readonly (readonly [RegExp, Answer])[] = [
         .filter(([name]) => name.startsWith(prefix))
         .map(([Key, Value]) => ({ Key, Value, AliasNames: '[]', IsMutable: 'true' })),
   ],
-  [/^SHOW PROC '\/statistic'$/, (site, session) => aboutTablets(site, session, () => statisticRows(site))],
-  [/^SHOW PROC '\/dbs'$/, (site, session) => aboutTablets(site, session, () => [{ DbId: '1', DbName: 'shop' }])],
+  [
+    /^SHOW PROC '\/statistic'$/,
+    (site, session) => aboutTablets(site, session, () => statisticRows(site)),
+  ],
+  [
+    /^SHOW PROC '\/dbs'$/,
+    (site, session) => aboutTablets(site, session, () => [{ DbId: '1', DbName: 'shop' }]),
+  ],
   [/^SHOW PROC '\/dbs\/1'$/, tableRows],
   [
     /^SHOW PROC '\/dbs\/1\/(\d+)\/partitions'$/,
     (site, _, [, id]) =>
-      site.tables.filter((_, at) => FIRST_TABLE_ID + at === Number(id)).map(table => partitionRow(site, table)),
+      site.tables
+        .filter((_, at) => FIRST_TABLE_ID + at === Number(id))
+        .map(table => partitionRow(site, table)),
   ],
   [/^SHOW PROC '\/dbs\/1\/\d+\/partitions\/1'$/, () => [{ IndexId: '1', State: 'NORMAL' }]],
   [
     /^SHOW PROC '\/dbs\/1\/(\d+)\/partitions\/1\/1(?:\/(\d+))?'$/,
     (site, _, [, id, tabletId]) =>
       site.tables
-        .flatMap((table, at) => (FIRST_TABLE_ID + at === Number(id) ? replicaRows(site, table) : []))
+        .flatMap((table, at) =>
+          FIRST_TABLE_ID + at === Number(id) ? replicaRows(site, table) : [],
+        )
         .filter(row => tabletId === undefined || row['TabletId'] === tabletId)
-        .map(row => ({ ...row, LstFailedVersion: row['LastFailedVersion'] ?? '', IsErrorState: 'false' })),
+        .map(row => ({
+          ...row,
+          LstFailedVersion: row['LastFailedVersion'] ?? '',
+          IsErrorState: 'false',
+        })),
   ],
   [
     /^SHOW PROC '\/statistic\/1'$/,
@@ -243,12 +282,14 @@ const ANSWERS: readonly (readonly [RegExp, Answer])[] = [
   [/^SHOW PROC '\/colocation_group'$/, colocationRows],
   [
     /^SHOW PROC '\/colocation_group\/1\.(\d+)'$/,
-    ({ tables }, _, [, at]) => (tables[Number(at)]?.tablets ?? []).map(ids => ({ BackendIds: ids.join(', ') })),
+    ({ tables }, _, [, at]) =>
+      (tables[Number(at)]?.tablets ?? []).map(ids => ({ BackendIds: ids.join(', ') })),
   ],
   [
     /write_quorum.* information_schema\.tables_config/,
     site => {
-      if (queryOnBackends(site, id => [{ id }]).length === 0) throw new SqlFailure('refused', 'Backend node not found');
+      if (queryOnBackends(site, id => [{ id }]).length === 0)
+        throw new SqlFailure('refused', 'Backend node not found');
       return site.tables.map(({ name, trait }) => ({
         TABLE_SCHEMA: 'shop',
         TABLE_NAME: name,
@@ -265,17 +306,31 @@ const ANSWERS: readonly (readonly [RegExp, Answer])[] = [
   ],
   [
     /information_schema\.be_configs/,
-    site => queryOnBackends(site, id => [{ BE_ID: id, NAME: 'tablet_max_versions', VALUE: '1000', DEFAULT: '1000' }]),
+    site =>
+      queryOnBackends(site, id => [
+        { BE_ID: id, NAME: 'tablet_max_versions', VALUE: '1000', DEFAULT: '1000' },
+      ]),
   ],
   [
     /information_schema\.be_metrics/,
     site =>
       queryOnBackends(site, id =>
-        Object.entries(BE_METRICS).map(([NAME, VALUE]) => ({ BE_ID: id, NAME, LABELS: 'path=/storage', VALUE })),
+        Object.entries(BE_METRICS).map(([NAME, VALUE]) => ({
+          BE_ID: id,
+          NAME,
+          LABELS: 'path=/storage',
+          VALUE,
+        })),
       ),
   ],
-  [/information_schema\.(?:routine_load_jobs|pipes|materialized_views)/, site => query(site, () => [])],
-  [/^SHOW PROC '\/(?:compute_nodes|backends\/\d+|tasks|cluster_balance\/pending_tablets)'$/, () => []],
+  [
+    /information_schema\.(?:routine_load_jobs|pipes|materialized_views)/,
+    site => query(site, () => []),
+  ],
+  [
+    /^SHOW PROC '\/(?:compute_nodes|backends\/\d+|tasks|cluster_balance\/pending_tablets)'$/,
+    () => [],
+  ],
   [/^SHOW (?:BACKUP|RESTORE|GLOBAL VARIABLES|VERBOSE VARIABLES)/, () => []],
 ];
 

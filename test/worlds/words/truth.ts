@@ -24,7 +24,8 @@ export type ClientResults = Readonly<Record<Access, Readonly<Record<string, Resu
 
 export const isLed = (site: Site): boolean => site.leader !== null && hasQuorum(site);
 
-export const isListedAlive = ({ heartbeats }: Site, { key }: Node): boolean => heartbeats[key]?.isAlive === true;
+export const isListedAlive = ({ heartbeats }: Site, { key }: Node): boolean =>
+  heartbeats[key]?.isAlive === true;
 
 /**
  * An FE chooses among the complete replicas on BEs that it takes for alive, and has not blacklisted
@@ -32,10 +33,13 @@ export const isListedAlive = ({ heartbeats }: Site, { key }: Node): boolean => h
  */
 function resultAtFrontend(site: Site, host: string, { tablets }: Table, needed: number): Result {
   const excluded = [...(site.frontends[host]?.blacklist ?? []), ...site.lagging];
-  const chosen = nodesOfKind(site, 'be').filter(node => isListedAlive(site, node) && !excluded.includes(node.id));
+  const chosen = nodesOfKind(site, 'be').filter(
+    node => isListedAlive(site, node) && !excluded.includes(node.id),
+  );
   const holders = tablets.map(ids => chosen.filter(({ id }) => ids.includes(id)));
 
-  if (holders.some(nodes => nodes.filter(node => isRunning(site, node)).length < needed)) return 'fails';
+  if (holders.some(nodes => nodes.filter(node => isRunning(site, node)).length < needed))
+    return 'fails';
   return holders.flat().every(node => isRunning(site, node)) ? 'works' : 'flaky';
 }
 
@@ -47,7 +51,8 @@ function readResult(site: Site, table: Table): Result {
 
 /** The leader runs every write, and needs a majority of the replicas, or all of them. */
 function writeResult(site: Site, table: Table): Result {
-  const needed = table.trait === 'write_quorum ALL' ? table.replicas : Math.floor(table.replicas / 2) + 1;
+  const needed =
+    table.trait === 'write_quorum ALL' ? table.replicas : Math.floor(table.replicas / 2) + 1;
   return isLed(site) ? resultAtFrontend(site, site.leader ?? '', table, needed) : 'fails';
 }
 
@@ -62,7 +67,9 @@ export function partitionResults(site: Site): Readonly<Record<string, Result>> {
   const resultOf = ({ trait, tablets, replicas }: Table): Result => {
     if (!canCreateTable(site, replicas)) return 'fails';
     if (trait === 'colocated')
-      return backends.every(node => works(node) || !tablets.flat().includes(node.id)) ? 'works' : 'fails';
+      return backends.every(node => works(node) || !tablets.flat().includes(node.id))
+        ? 'works'
+        : 'fails';
     return backends.every(node => works(node) || !isListedAlive(site, node)) ? 'works' : 'flaky';
   };
   return Object.fromEntries(site.tables.map(table => [`shop.${table.name}`, resultOf(table)]));
@@ -76,7 +83,9 @@ export function clientResults(site: Site): ClientResults {
 
 /** Each replica of a new table needs a machine of its own. */
 export function canCreateTable(site: Site, replicas: number): boolean {
-  const usable = nodesOfKind(site, 'be').filter(node => isRunning(site, node) && isListedAlive(site, node));
+  const usable = nodesOfKind(site, 'be').filter(
+    node => isRunning(site, node) && isListedAlive(site, node),
+  );
   return isLed(site) && new Set(usable.map(({ host }) => host)).size >= replicas;
 }
 
@@ -84,13 +93,17 @@ export function canCreateTable(site: Site, replicas: number): boolean {
 export const resultsWithout = (site: Site, host: string): ClientResults =>
   clientResults(afterHeartbeats(withDeadMachine(site, host), 600_000));
 
-export const partitionResultsWithout = (site: Site, host: string): Readonly<Record<string, Result>> =>
+export const partitionResultsWithout = (
+  site: Site,
+  host: string,
+): Readonly<Record<string, Result>> =>
   partitionResults(afterHeartbeats(withDeadMachine(site, host), 600_000));
 
 /** A node that has just started is back once the leader has heard of it, or a command can ask it. */
 export const isBack = (site: Site, node: Node): boolean =>
   listens(site, node) &&
-  (isListedAlive(site, node) || !(site.hidden.ssh.includes(node.host) || site.hidden.answers.includes(node.key)));
+  (isListedAlive(site, node) ||
+    !(site.hidden.ssh.includes(node.host) || site.hidden.answers.includes(node.key)));
 
 /** A failure that comes right now finds these nodes not back yet. */
 export const withoutStartingNodes = (site: Site): Site =>
@@ -101,12 +114,16 @@ export const withoutStartingNodes = (site: Site): Site =>
 export const hasDeclaredDefinition = (site: Site, node: Node): boolean =>
   site.desired.hosts
     .flatMap(({ address, fe, be }) => (address === node.host ? [fe, ...be] : []))
-    .some(service => service?.name === node.service && service.digest === containerOf(site, node)?.digest);
+    .some(
+      service =>
+        service?.name === node.service && service.digest === containerOf(site, node)?.digest,
+    );
 
 /** Whether the leader's rows, or the lead itself, are about to change. */
 export const isNewsOnItsWay = (site: Site): boolean =>
   hasQuorum(site)
-    ? site.leader === null || site.nodes.some(node => isListedAlive(site, node) !== listens(site, node))
+    ? site.leader === null ||
+      site.nodes.some(node => isListedAlive(site, node) !== listens(site, node))
     : site.leader !== null;
 
 /** Whether a careful observer can learn everything that decides about the clients. */

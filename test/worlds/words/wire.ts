@@ -6,12 +6,18 @@ import type { Duplex } from 'node:stream';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import type { MachineTraces } from '#deploy/features/history/traces.ts';
-import type { LockOwner, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import type {
+  LockOwner,
+  ObservedMachine,
+} from '#deploy/planner/world/machines/observed-machine.ts';
 import { parseObservedMachine as parseOutputOfScript } from '#deploy/remote/machine/observation/observation.ts';
 import observeScript from '#deploy/remote/machine/observation/observe.sh';
 import type { ProbeAnswer, ProbeQuestion } from '#deploy/remote/machine/observation/probe.ts';
 import type { TaskRecordFile } from '#deploy/remote/machine/records/history.ts';
-import type { MachineSession, MachineSessionContext } from '#deploy/remote/machine/session/session.ts';
+import type {
+  MachineSession,
+  MachineSessionContext,
+} from '#deploy/remote/machine/session/session.ts';
 import { sshUnreachableError } from '#deploy/remote/ssh/route-failure.ts';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
@@ -20,10 +26,13 @@ import { containerOf, isRunning, listens, type Node, type Site, withMachine } fr
 import { currentStage } from './stage.ts';
 import { answerStatement, FE_METRICS } from './starrocks.ts';
 
-const portsOf = ({ kind, index }: Node): number[] => (kind === 'be' ? [8040 + index, 9050 + index] : [8030, 9030]);
+const portsOf = ({ kind, index }: Node): number[] =>
+  kind === 'be' ? [8040 + index, 9050 + index] : [8030, 9030];
 
 const listenerAt = (site: Site, host: string, port: number): Node | undefined =>
-  site.nodes.find(node => node.host === host && portsOf(node).includes(port) && listens(site, node));
+  site.nodes.find(
+    node => node.host === host && portsOf(node).includes(port) && listens(site, node),
+  );
 
 /** Nobody reads or writes such a stream. It only says where it leads. */
 function streamTo(node: Node): Duplex {
@@ -34,7 +43,8 @@ function streamTo(node: Node): Duplex {
 /** @throws SqlFailure if the node answers too late */
 function nodeBehind(stream: Duplex): Node {
   const { node } = stream as unknown as { readonly node: Node };
-  if (currentStage().site.hidden.answers.includes(node.key)) throw new SqlFailure('timeout', 'no answer within 20 s');
+  if (currentStage().site.hidden.answers.includes(node.key))
+    throw new SqlFailure('timeout', 'no answer within 20 s');
   return node;
 }
 
@@ -77,10 +87,12 @@ export async function connectSql(connect: () => Promise<Duplex>): Promise<SqlCon
   const startedAt = containerOf(stage.site, node)?.started_at;
 
   const ping = async (): Promise<void> => {
-    const isOpen = listens(stage.site, node) && containerOf(stage.site, node)?.started_at === startedAt;
+    const isOpen =
+      listens(stage.site, node) && containerOf(stage.site, node)?.started_at === startedAt;
     if (!isOpen) throw new SqlFailure('closed', 'The connection to the FE ended.');
   };
-  const query = (statement: string) => ping().then(() => answerStatement(stage.site, session, statement));
+  const query = (statement: string) =>
+    ping().then(() => answerStatement(stage.site, session, statement));
   return { ping, query, close: () => undefined };
 }
 
@@ -90,7 +102,11 @@ export async function httpGet(stream: Duplex, { path }: { readonly path: string 
 }
 
 /** Commands run outside of a clone. */
-export const runProgram = async () => ({ exitCode: 128, stdout: '', stderr: 'fatal: not a git repository' });
+export const runProgram = async () => ({
+  exitCode: 128,
+  stdout: '',
+  stderr: 'fatal: not a git repository',
+});
 
 export const readMachineStateCommand = (): string => 'observe';
 export const probeCommand = (): string => 'probe';
@@ -106,7 +122,13 @@ export function parseObservedMachine(host: CompiledHost, cluster: ClusterJson): 
 
   const listeners = site.nodes
     .filter(node => node.host === host.address && listens(site, node))
-    .flatMap(node => portsOf(node).map(port => ({ port, owner_process: 'starrocks (812)', service: node.service })));
+    .flatMap(node =>
+      portsOf(node).map(port => ({
+        port,
+        owner_process: 'starrocks (812)',
+        service: node.service,
+      })),
+    );
   if (!site.hidden.docker.includes(host.address)) return { ...machine, listeners };
 
   // The program's own parser decides what it makes of a Docker that has not answered.
@@ -115,7 +137,10 @@ export function parseObservedMachine(host: CompiledHost, cluster: ClusterJson): 
     machine: `67108864\n${Math.floor(site.nowMs / 1000)}`,
     listening: listeners.map(({ port }) => `00000000 ${port} ${port}\n`).join(''),
     holders: listeners
-      .map(({ port }) => `${port}\n812 1\n0::/system.slice/docker-${'a'.repeat(64)}.scope\nstarrocks\n`)
+      .map(
+        ({ port }) =>
+          `${port}\n812 1\n0::/system.slice/docker-${'a'.repeat(64)}.scope\nstarrocks\n`,
+      )
       .join(''),
     end: '',
   };
@@ -134,21 +159,35 @@ export function parseObservedMachine(host: CompiledHost, cluster: ClusterJson): 
   };
 }
 
-export function parseProbeAnswer(questions: readonly ProbeQuestion[], address: string): ProbeAnswer {
+export function parseProbeAnswer(
+  questions: readonly ProbeQuestion[],
+  address: string,
+): ProbeAnswer {
   const { site } = currentStage();
   const containers = site.nodes.flatMap(node => {
-    const container = node.host === address && !site.hidden.docker.includes(address) && containerOf(site, node);
+    const container =
+      node.host === address && !site.hidden.docker.includes(address) && containerOf(site, node);
     if (!container) return [];
     const { state: status, restarts, exit } = container;
-    return [[node.service, { status, restarts, exit_code: exit?.code ?? 0, oom_killed: false, error: '' }]];
+    return [
+      [
+        node.service,
+        { status, restarts, exit_code: exit?.code ?? 0, oom_killed: false, error: '' },
+      ],
+    ];
   });
   const connections = questions.flatMap(question => {
     if (question.kind !== 'tcp') return [];
     const { address: to, port } = question;
     const isOpen = site.nodes.some(
-      node => node.host === to && isRunning(site, node) && (node.kind === 'be' ? port % 10 === node.index : true),
+      node =>
+        node.host === to &&
+        isRunning(site, node) &&
+        (node.kind === 'be' ? port % 10 === node.index : true),
     );
-    return [[`${to}:${port}`, site.deadHosts.includes(to) ? 'timeout' : isOpen ? 'open' : 'refused']];
+    return [
+      [`${to}:${port}`, site.deadHosts.includes(to) ? 'timeout' : isOpen ? 'open' : 'refused'],
+    ];
   });
   return {
     containers: Object.fromEntries(containers),
@@ -158,12 +197,16 @@ export function parseProbeAnswer(questions: readonly ProbeQuestion[], address: s
   };
 }
 
-export const splitAuditRecords = (address: string): readonly string[] => currentStage().site.records[address] ?? [];
+export const splitAuditRecords = (address: string): readonly string[] =>
+  currentStage().site.records[address] ?? [];
 
 function keepRecord(address: string, text: string): void {
   const stage = currentStage();
   const { records } = stage.site;
-  stage.site = { ...stage.site, records: { ...records, [address]: [...(records[address] ?? []), text] } };
+  stage.site = {
+    ...stage.site,
+    records: { ...records, [address]: [...(records[address] ?? []), text] },
+  };
 }
 
 export async function writeTaskRecord(
@@ -175,12 +218,17 @@ export async function writeTaskRecord(
   return true;
 }
 
-export const readMachineTraces = async (_: unknown, { address }: CompiledHost): Promise<MachineTraces> => ({
+export const readMachineTraces = async (
+  _: unknown,
+  { address }: CompiledHost,
+): Promise<MachineTraces> => ({
   bootMs: 0,
   writtenMsByPath: new Map(),
   electionsMs: [],
   changes: currentStage()
-    .site.logged.flatMap(({ host, ...line }) => (host === address ? { kind: 'config' as const, ...line } : []))
+    .site.logged.flatMap(({ host, ...line }) =>
+      host === address ? { kind: 'config' as const, ...line } : [],
+    )
     .reverse(),
   unreadLogs: [],
 });
@@ -210,7 +258,8 @@ export async function openMachineSession(
     stage.site = withMachine(stage.site, address, machine => ({ ...machine, lock }));
   };
   const observe = async () => parseObservedMachine(host, cluster);
-  const run: MachineSession['run'] = async operation => play(site => sitesDuringOperation(site, operation));
+  const run: MachineSession['run'] = async operation =>
+    play(site => sitesDuringOperation(site, operation));
 
   return {
     observe,
@@ -227,7 +276,10 @@ export async function openMachineSession(
     markDeploy: async () => undefined,
     record: async text => keepRecord(address, text),
     writeOpenRuns(text) {
-      stage.site = withMachine(stage.site, address, machine => ({ ...machine, open_runs: JSON.parse(text) }));
+      stage.site = withMachine(stage.site, address, machine => ({
+        ...machine,
+        open_runs: JSON.parse(text),
+      }));
     },
     async close() {
       if (isLocked) setLock(null);
@@ -236,7 +288,10 @@ export async function openMachineSession(
 }
 
 /** The site has no clients that a run could measure. */
-export const startSimulatedClients = (_: unknown, fleet: unknown) => ({ fleet, prepareBeforeSteps: async () => false });
+export const startSimulatedClients = (_: unknown, fleet: unknown) => ({
+  fleet,
+  prepareBeforeSteps: async () => false,
+});
 
 /** The proof has its own tests, prints nothing here, and would take most of the time. */
 export const provePlan = () => ({ coverageText: null, problem: null });

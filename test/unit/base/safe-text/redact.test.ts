@@ -20,13 +20,22 @@ test.each([
   const clean = redactText(`before ${text} after`, [secret]);
   expect(clean).toContain('***');
   expect(clean).toMatch(/^before .*after$/);
-  for (const form of [secret, encodeURIComponent(secret), base64(secret), base64(secret).slice(0, -4)]) {
+  for (const form of [
+    secret,
+    encodeURIComponent(secret),
+    base64(secret),
+    base64(secret).slice(0, -4),
+  ]) {
     expect(clean.toLowerCase()).not.toContain(form.toLowerCase());
   }
 });
 
 test('a single line of a private key is redacted', () => {
-  const lines = ['-----BEGIN OPENSSH PRIVATE KEY-----', 'b3BlbnNzaC1rZXktdjEAAAAABG5vbmU', 'AAAAAAAAAAtzc2gtZWQy'];
+  const lines = [
+    '-----BEGIN OPENSSH PRIVATE KEY-----',
+    'b3BlbnNzaC1rZXktdjEAAAAABG5vbmU',
+    'AAAAAAAAAAtzc2gtZWQy',
+  ];
   const clean = redactText(`ssh2 says: bad line ${lines[1]}.`, [`${lines.join('\n')}\n`]);
   expect(clean).toBe('ssh2 says: bad line ***.');
 });
@@ -49,7 +58,9 @@ test('redacting with no secrets, or an empty secret, leaves the text unchanged',
 test('any random secret is gone from the redacted text', () => {
   fc.assert(
     fc.property(fc.string({ minLength: 4 }), fc.string(), fc.string(), (one, before, after) => {
-      fc.pre(!'***'.includes(one) && one.trim() !== '' && !before.includes('*') && !after.includes('*'));
+      fc.pre(
+        !'***'.includes(one) && one.trim() !== '' && !before.includes('*') && !after.includes('*'),
+      );
       fc.pre(!one.includes('*'));
       return !redactText(`${before}${one}${after}`, [one]).includes(one);
     }),

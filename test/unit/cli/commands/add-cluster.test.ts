@@ -58,13 +58,20 @@ describe('init --cluster', () => {
   });
 
   it.each([
-    ['a name that GitHub or a shell would read otherwise', 'staging;reboot', { hosts }, 'E_CLUSTER_FOLDER'],
+    [
+      'a name that GitHub or a shell would read otherwise',
+      'staging;reboot',
+      { hosts },
+      'E_CLUSTER_FOLDER',
+    ],
     ['the name of an approval', 'staging-approval', { hosts }, 'E_CLUSTER_FOLDER'],
     ['the name of another cluster', 'staging', { hosts, name: 'analytics' }, 'E_CLUSTER_TWICE'],
     ['a machine of another cluster', 'staging', { hosts: '192.0.2.2' }, 'E_CLUSTER_FILE'],
   ])('writes nothing for %s', async (_what, name, options, code) => {
     const there = files();
-    await expect(addClusterToRepository('.', name, { ...options, yes: true })).rejects.toMatchObject({
+    await expect(
+      addClusterToRepository('.', name, { ...options, yes: true }),
+    ).rejects.toMatchObject({
       problem: { code },
     });
     expect(files()).toEqual(there);
@@ -73,10 +80,14 @@ describe('init --cluster', () => {
   it('refuses to overwrite a cluster, and refuses a folder that is not a starrocks-ha repository', async () => {
     await addClusterToRepository('.', 'staging', { hosts, yes: true });
     const there = files();
-    await expect(addClusterToRepository('.', 'staging', { hosts, yes: true })).rejects.toMatchObject({
+    await expect(
+      addClusterToRepository('.', 'staging', { hosts, yes: true }),
+    ).rejects.toMatchObject({
       problem: { code: 'E_IN_THE_WAY' },
     });
-    await expect(addClusterToRepository('clusters', 'other', { hosts, yes: true })).rejects.toMatchObject({
+    await expect(
+      addClusterToRepository('clusters', 'other', { hosts, yes: true }),
+    ).rejects.toMatchObject({
       problem: { code: 'E_NO_REPOSITORY' },
     });
     expect(files()).toEqual(there);

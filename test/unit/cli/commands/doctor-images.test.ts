@@ -21,8 +21,15 @@ ${images}`);
   writeFileSync(join(bin, 'docker'), `#!/bin/sh\nexit ${exitCodeOfDocker}\n`, { mode: 0o755 });
   vi.stubEnv('PATH', `${bin}${delimiter}${process.env['PATH']}`);
 
-  const files = { cluster: `${project.folder}/cluster.yaml`, knownHosts: `${project.folder}/known_hosts` };
-  const found = await checkLocalSetup({ ...files, generated: project.generated, identity: project.keepKey() });
+  const files = {
+    cluster: `${project.folder}/cluster.yaml`,
+    knownHosts: `${project.folder}/known_hosts`,
+  };
+  const found = await checkLocalSetup({
+    ...files,
+    generated: project.generated,
+    identity: project.keepKey(),
+  });
   return found.find(({ check }) => check === 'Docker')?.level;
 }
 
@@ -35,7 +42,9 @@ it("`doctor` checks this computer's Docker only if that sends the images", async
 it('`doctor` advises no pull on machines that get their images over SSH', () => {
   const adviceFor = (cluster: typeof desired): string =>
     JSON.stringify(
-      checksOf({}, { ...wellMachine(), image_ids_by_reference: {} }, cluster).find(({ check }) => check === 'images'),
+      checksOf({}, { ...wellMachine(), image_ids_by_reference: {} }, cluster).find(
+        ({ check }) => check === 'images',
+      ),
     );
 
   expect(adviceFor(desired)).toContain('docker pull');

@@ -23,11 +23,16 @@ const problem = (work: () => unknown) => {
 
 describe('choosing free ports', () => {
   it('changes nothing if no configured port is in use', () => {
-    expect(chooseFreePorts(desired, machines(desired, { 0: [22], 1: [22], 2: [] }))).toEqual({ fe: {}, be: [] });
+    expect(chooseFreePorts(desired, machines(desired, { 0: [22], 1: [22], 2: [] }))).toEqual({
+      fe: {},
+      be: [],
+    });
   });
 
   it('moves a BE port to the next one that is neither in use nor planned on that machine', () => {
-    expect(chooseFreePorts(desired, machines(desired, { 0: [], 1: [8040, 8042], 2: [9060] }))).toEqual({
+    expect(
+      chooseFreePorts(desired, machines(desired, { 0: [], 1: [8040, 8042], 2: [9060] })),
+    ).toEqual({
       fe: {},
       be: [
         { address: '10.0.0.2', index: 0, ports: { be_http_port: 8043 } },
@@ -37,19 +42,23 @@ describe('choosing free ports', () => {
   });
 
   it('moves an FE port to one that is free on every FE machine, because all FEs use the same ports', () => {
-    expect(chooseFreePorts(desired, machines(desired, { 0: [9010], 1: [9011, 9012], 2: [9013] }))).toEqual({
+    expect(
+      chooseFreePorts(desired, machines(desired, { 0: [9010], 1: [9011, 9012], 2: [9013] })),
+    ).toEqual({
       fe: { edit_log_port: 9013 },
       be: [],
     });
   });
 
   it('refuses to move an FE port once an FE is deployed', () => {
-    expect(problem(() => chooseFreePorts(desired, machines(desired, { 1: [9010] })))).toMatchObject({
-      problem: {
-        code: 'E_FE_PORT_TAKEN',
-        message: expect.stringContaining('edit_log_port 9010 is in use on 10.0.0.2'),
+    expect(problem(() => chooseFreePorts(desired, machines(desired, { 1: [9010] })))).toMatchObject(
+      {
+        problem: {
+          code: 'E_FE_PORT_TAKEN',
+          message: expect.stringContaining('edit_log_port 9010 is in use on 10.0.0.2'),
+        },
       },
-    });
+    );
   });
 
   it('fails with E_NO_FREE_PORT if all higher ports are in use', () => {

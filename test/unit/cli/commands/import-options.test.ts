@@ -11,7 +11,10 @@ let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-import-'));
   mkdirSync(join(folder, 'h1'));
-  writeFileSync(join(folder, 'h1/app.env'), 'CLUSTER=old\nMASTER_HOST=127.0.0.31\nLOCAL_HOST=127.0.0.31\n');
+  writeFileSync(
+    join(folder, 'h1/app.env'),
+    'CLUSTER=old\nMASTER_HOST=127.0.0.31\nLOCAL_HOST=127.0.0.31\n',
+  );
   const machine = '127.0.0.31 ansible_user=ann ansible_port=2200';
   writeFileSync(join(folder, 'hosts.ini'), `[fe]\n${machine}\n[be]\n${machine}\n`);
 });
@@ -19,13 +22,25 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 const runImport = (...words: readonly string[]) =>
-  spawnSync(process.execPath, [...program(), 'import', ...words], { cwd: folder, encoding: 'utf8' });
+  spawnSync(process.execPath, [...program(), 'import', ...words], {
+    cwd: folder,
+    encoding: 'utf8',
+  });
 
-const ignoredOptions = (stderr: string): string[] => stderr.match(/(?<=warning: )--[\w-]+(?= has no effect)/g) ?? [];
+const ignoredOptions = (stderr: string): string[] =>
+  stderr.match(/(?<=warning: )--[\w-]+(?= has no effect)/g) ?? [];
 
 describe('`import FILE`', () => {
   it('writes the name and the SSH login of its options, and warns of none of them', () => {
-    const { stderr } = runImport('h1', '--cluster', 'analytics', '--ssh-user', 'ubuntu', '--ssh-port', '2222');
+    const { stderr } = runImport(
+      'h1',
+      '--cluster',
+      'analytics',
+      '--ssh-user',
+      'ubuntu',
+      '--ssh-port',
+      '2222',
+    );
     const text = readFileSync(join(folder, 'clusters/analytics/cluster.yaml'), 'utf8');
     expect(text).toMatch(/^cluster: analytics$/m);
     expect(clusterOf(text).hosts[0]?.ssh).toMatchObject({ user: 'ubuntu', sudo: true, port: 2222 });
@@ -36,14 +51,33 @@ describe('`import FILE`', () => {
     [['--ssh-port', '22'], { user: 'ann', sudo: true, port: 22 }],
     [['--ssh-user', 'root'], { user: 'root', sudo: false, port: 2200 }],
   ])("replaces only that part of an inventory's login which an option names: %j", (words, ssh) => {
-    const { stdout } = runImport('hosts.ini', '--out', '-', '--cluster-name', 'analytics', ...words);
+    const { stdout } = runImport(
+      'hosts.ini',
+      '--out',
+      '-',
+      '--cluster-name',
+      'analytics',
+      ...words,
+    );
     expect(stdout).toMatch(/^cluster: analytics$/m);
     expect(clusterOf(stdout).hosts[0]?.ssh).toMatchObject(ssh);
   });
 
   it('names each option that only a login needs', () => {
-    const { status, stderr } = runImport('h1', '--user', 'ops', '--no-ssh', '--known-hosts', 'k', '--identity', 'i');
-    expect([status, ignoredOptions(stderr)]).toEqual([0, ['--user', '--no-ssh', '--known-hosts', '--identity']]);
+    const { status, stderr } = runImport(
+      'h1',
+      '--user',
+      'ops',
+      '--no-ssh',
+      '--known-hosts',
+      'k',
+      '--identity',
+      'i',
+    );
+    expect([status, ignoredOptions(stderr)]).toEqual([
+      0,
+      ['--user', '--no-ssh', '--known-hosts', '--identity'],
+    ]);
   });
 });
 

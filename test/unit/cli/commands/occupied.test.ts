@@ -18,7 +18,10 @@ const look = () => readTakenPorts(machine.host, cluster, machine.connection());
 function container(name: string, labels: Readonly<Record<string, string>>): void {
   const id = sha256(name);
   const told = Object.entries(labels).map(([key, value]) => `${key}=${value}`);
-  machine.set('ps', `${JSON.stringify({ Command: 'x', ID: id, Image: 'x', Labels: told.join(','), Names: name })}\n`);
+  machine.set(
+    'ps',
+    `${JSON.stringify({ Command: 'x', ID: id, Image: 'x', Labels: told.join(','), Names: name })}\n`,
+  );
   const state = { Status: 'running', Pid: 1, StartedAt: '2026-01-01T00:00:00Z' };
   machine.set(
     'inspect',
@@ -48,7 +51,9 @@ describe('reading the ports in use on a machine', () => {
       }),
     );
     expect(await look()).toMatchObject({ portsInUse: expect.any(Set) });
-    expect((await look()) as { portsInUse: ReadonlySet<number> }).toSatisfy(({ portsInUse }) => portsInUse.has(port));
+    expect((await look()) as { portsInUse: ReadonlySet<number> }).toSatisfy(({ portsInUse }) =>
+      portsInUse.has(port),
+    );
   });
 
   it('names the program that holds a StarRocks port on a deployed machine', async () => {
@@ -62,7 +67,9 @@ describe('reading the ports in use on a machine', () => {
     expect(await look()).toMatchObject({
       problems: [
         {
-          message: expect.stringContaining(`starrocks-fe on 127.0.0.77 is in use by node (${process.pid}).`),
+          message: expect.stringContaining(
+            `starrocks-fe on 127.0.0.77 is in use by node (${process.pid}).`,
+          ),
           hint: expect.stringMatching(/^Stop that program, or write `fe: none` at this host/),
         },
       ],
@@ -70,7 +77,10 @@ describe('reading the ports in use on a machine', () => {
   });
 
   it.each([
-    ['by a deploy', { 'starrocks-ha.cluster': 'analytics', 'starrocks-ha.service': 'starrocks-fe' }],
+    [
+      'by a deploy',
+      { 'starrocks-ha.cluster': 'analytics', 'starrocks-ha.service': 'starrocks-fe' },
+    ],
     ['by hand, with nothing written down about it', {}],
   ])("reports no conflict with the cluster's own containers, started %s", async (_how, labels) => {
     machine = new Machine('dash');

@@ -13,7 +13,10 @@ function textsOf(hosts: readonly string[], founder: string): Record<string, unkn
   const { files } = compiled(hosts, founder);
   if (files === null) throw new Error('The sample does not compile.');
   const digests = files.get('digests.txt')?.text.split('\n').sort();
-  return { ...Object.fromEntries([...files].filter(([path]) => path.startsWith('hosts/'))), digests };
+  return {
+    ...Object.fromEntries([...files].filter(([path]) => path.startsWith('hosts/'))),
+    digests,
+  };
 }
 
 it.each([

@@ -26,22 +26,33 @@ describe.skipIf(!there)('the backup alerts, tested with promtool', () => {
   const { root, save } = scratch();
 
   /** @param times null: nobody has written the file */
-  const fires = (times: Parameters<typeof renderBackupTimeRules>[1] | null, minutes: number, alert: string | null) => {
+  const fires = (
+    times: Parameters<typeof renderBackupTimeRules>[1] | null,
+    minutes: number,
+    alert: string | null,
+  ) => {
     const rules = save('alerts.yml', renderAlertRules(backedUp));
-    const written = times === null ? [] : [save('backups.yml', renderBackupTimeRules('analytics', times))];
+    const written =
+      times === null ? [] : [save('backups.yml', renderBackupTimeRules('analytics', times))];
     const test = {
       interval: '10m',
       promql_expr_test: [
         {
           expr: 'count by (alertname, cluster) (ALERTS{alertstate="firing"})',
           eval_time: `${minutes}m`,
-          exp_samples: alert === null ? [] : [{ labels: `{alertname="${alert}", cluster="analytics"}`, value: 1 }],
+          exp_samples:
+            alert === null
+              ? []
+              : [{ labels: `{alertname="${alert}", cluster="analytics"}`, value: 1 }],
         },
       ],
     };
     // Days at each minute take long. After five minutes, Prometheus forgets a value.
     const evaluation_interval = minutes > 3 * HOUR ? '4m' : '1m';
-    const file = save('test.yml', stringify({ rule_files: [rules, ...written], evaluation_interval, tests: [test] }));
+    const file = save(
+      'test.yml',
+      stringify({ rule_files: [rules, ...written], evaluation_interval, tests: [test] }),
+    );
     expect(promtool('test', 'rules', file)).toMatchObject({ status: 0, stderr: '' });
   };
   const begin = new Date(0);

@@ -11,18 +11,18 @@ describe('cluster.json', () => {
     fc.assert(
       fc.property(randomCluster, of => {
         const { clusterJson, files } = emitCluster(of);
-        expect(readClusterJson(files.get('cluster.json')?.text ?? '')).toEqual({ cluster: clusterJson });
+        expect(readClusterJson(files.get('cluster.json')?.text ?? '')).toEqual({
+          cluster: clusterJson,
+        });
       }),
       { numRuns: 50 },
     );
   });
 
   it('lists each file of a host with the service that it belongs to, or with null if it is shared', () => {
-    const listed = emitCluster(cluster()).clusterJson.hosts[0]?.files.map(({ path, mode, service }) => [
-      path,
-      mode,
-      service,
-    ]);
+    const listed = emitCluster(cluster()).clusterJson.hosts[0]?.files.map(
+      ({ path, mode, service }) => [path, mode, service],
+    );
     expect(listed).toEqual([
       ['.env', '0644', null],
       ['app.env', '0644', null],
@@ -46,7 +46,10 @@ describe('cluster.json', () => {
   });
 
   /** Every path to a value inside, as keys. */
-  function* pathsOf(value: unknown, path: readonly (string | number)[] = []): Generator<readonly (string | number)[]> {
+  function* pathsOf(
+    value: unknown,
+    path: readonly (string | number)[] = [],
+  ): Generator<readonly (string | number)[]> {
     if (typeof value !== 'object' || value === null) return;
     for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
       if (typeof key === 'string') yield [...path, key];
@@ -56,7 +59,9 @@ describe('cluster.json', () => {
 
   it('is refused if any key is missing or has the wrong type', () => {
     const whole = JSON.parse(
-      textOf(cluster({ hosts: cluster().hosts.slice(0, 1), password_by_default: false, firewall: null })),
+      textOf(
+        cluster({ hosts: cluster().hosts.slice(0, 1), password_by_default: false, firewall: null }),
+      ),
     );
     const paths = [...pathsOf(whole)];
     expect(paths.length).toBeGreaterThan(100);
@@ -69,7 +74,10 @@ describe('cluster.json', () => {
         const key = path.at(-1) ?? '';
         if (change === 'remove') delete parent[key];
         else parent[key] = [[]];
-        expect(readClusterJson(JSON.stringify(broken)).cluster, `${change} ${path.join('.')}`).toBeNull();
+        expect(
+          readClusterJson(JSON.stringify(broken)).cluster,
+          `${change} ${path.join('.')}`,
+        ).toBeNull();
       }
     }
   });
@@ -95,14 +103,19 @@ describe('cluster.json', () => {
     ['{', 'It is not JSON.'],
     ['null', '`/` must be object.'],
     ['{"format":2}', 'It has format 2, and this program reads format 1.'],
-  ])('with the invalid content %j is refused with a message that says what is wrong', (text, problem) => {
-    expect(readClusterJson(text)).toEqual({ cluster: null, problems: [problem] });
-  });
+  ])(
+    'with the invalid content %j is refused with a message that says what is wrong',
+    (text, problem) => {
+      expect(readClusterJson(text)).toEqual({ cluster: null, problems: [problem] });
+    },
+  );
 
   it('refuses two entries for one machine', () => {
     const json = JSON.parse(textOf());
     json.hosts[1] = json.hosts[0];
-    expect(readClusterJson(JSON.stringify(json)).problems).toEqual(['192.168.1.10 is in it twice.']);
+    expect(readClusterJson(JSON.stringify(json)).problems).toEqual([
+      '192.168.1.10 is in it twice.',
+    ]);
   });
 
   it('may list tools such as Prometheus for a host, and is refused if a tool lacks a field', () => {
@@ -132,7 +145,9 @@ describe('cluster.json', () => {
   });
 
   it('holds no secret: the name of the password’s variable, not a value', () => {
-    expect(JSON.parse(textOf(cluster({ password_env: 'SR_PASSWORD' }))).password_env).toBe('SR_PASSWORD');
+    expect(JSON.parse(textOf(cluster({ password_env: 'SR_PASSWORD' }))).password_env).toBe(
+      'SR_PASSWORD',
+    );
   });
 });
 
@@ -155,9 +170,12 @@ describe('the cluster.json of the previous compile', () => {
     ['no JSON', '{"format": 1,', 1],
     ['an unresolved merge', '{\n  "format": 1,\n<<<<<<< HEAD\n  "cluster": "a",\n', 3],
     ['a list', '[]', 1],
-  ])('is reported as an error if it is %s, because its allocated ports would be lost', (_what, text, line) => {
-    expect(readPreviousClusterJson(text)).toMatchSnapshot({ json: undefined, problem: { line } });
-  });
+  ])(
+    'is reported as an error if it is %s, because its allocated ports would be lost',
+    (_what, text, line) => {
+      expect(readPreviousClusterJson(text)).toMatchSnapshot({ json: undefined, problem: { line } });
+    },
+  );
 
   it('is reported as an error if a port in it is out of range', () => {
     const json = JSON.parse(textOf());

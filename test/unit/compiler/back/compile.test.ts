@@ -2,9 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { three as text } from '../front/diagnose.ts';
 
-const compiled = (of = text, previous: string | null = null) => compile({ file: 'cluster.yaml', text: of, previous });
+const compiled = (of = text, previous: string | null = null) =>
+  compile({ file: 'cluster.yaml', text: of, previous });
 
-const jsonOf = (of: ReturnType<typeof compiled>): string => of.files?.get('cluster.json')?.text ?? '';
+const jsonOf = (of: ReturnType<typeof compiled>): string =>
+  of.files?.get('cluster.json')?.text ?? '';
 
 describe('compile', () => {
   it('makes a folder for each host, cluster.json, digests.txt, README.md and the monitoring files', () => {
@@ -41,7 +43,9 @@ describe('compile', () => {
   });
 
   it('marks the shell scripts as executable, and no other file', () => {
-    const runnable = [...(compiled().files ?? [])].filter(([, { mode }]) => mode === '0755').map(([path]) => path);
+    const runnable = [...(compiled().files ?? [])]
+      .filter(([, { mode }]) => mode === '0755')
+      .map(([path]) => path);
     expect(runnable).toHaveLength(9);
     expect(runnable.every(path => path.endsWith('.sh'))).toBe(true);
   });
@@ -52,12 +56,18 @@ describe('compile', () => {
   });
 
   it('keeps a port that was allocated before, also where the default is free now', () => {
-    const two = text.replace('  - 192.168.1.12\n', '  - { address: 192.168.1.12, be: { count: 2 } }\n');
+    const two = text.replace(
+      '  - 192.168.1.12\n',
+      '  - { address: 192.168.1.12, be: { count: 2 } }\n',
+    );
     const first = compiled(two);
     const moved = first.clusterJson?.hosts[2]?.be[1]?.ports;
     expect(moved?.be_port).toBe(9061);
     const json = jsonOf(first).replaceAll('"be_port": 9061', '"be_port": 19061');
-    expect(compiled(two, json).clusterJson?.hosts[2]?.be[1]?.ports).toEqual({ ...moved, be_port: 19061 });
+    expect(compiled(two, json).clusterJson?.hosts[2]?.be[1]?.ports).toEqual({
+      ...moved,
+      be_port: 19061,
+    });
   });
 
   it('writes nothing for an invalid file, and says why', () => {

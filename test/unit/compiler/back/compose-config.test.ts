@@ -6,13 +6,23 @@ import { emitCluster } from '#compiler/emit/emit.ts';
 import { be, cluster, fe, folders, host, resources, ulimits } from './sample.ts';
 import { scratch } from './scratch.ts';
 
-const compose = (...args: string[]) => spawnSync('docker', ['compose', ...args], { encoding: 'utf8' });
+const compose = (...args: string[]) =>
+  spawnSync('docker', ['compose', ...args], { encoding: 'utf8' });
 const there = compose('version').status === 0;
 
-const env = { TZ: 'Asia/Shanghai', EMPTY: '', SIGNS: `$A \${HTTP_PORT} $$ # 'one' "two" \\ = {a: b} é`, SPACE: ' x ' };
+const env = {
+  TZ: 'Asia/Shanghai',
+  EMPTY: '',
+  SIGNS: `$A \${HTTP_PORT} $$ # 'one' "two" \\ = {a: b} é`,
+  SPACE: ' x ',
+};
 
 const further = [
-  { target: '/opt/starrocks/fe/conf/keystore.p12', source: '/etc/starrocks/keystore.p12', text: null },
+  {
+    target: '/opt/starrocks/fe/conf/keystore.p12',
+    source: '/etc/starrocks/keystore.p12',
+    text: null,
+  },
   {
     target: '/opt/starrocks/fe/conf/hdfs-site.xml',
     source: './files/fe/conf/hdfs-site.xml',
@@ -77,7 +87,10 @@ describe.skipIf(!there)('docker compose config', () => {
       logging: { driver: 'json-file', options: { 'max-size': '100m', 'max-file': '5' } },
     });
     expect(starrocks.labels['starrocks-ha.digest']).toMatch(/^[0-9a-f]{64}$/);
-    const mounts = starrocks.volumes.map((mount: { source: string; target: string }) => [mount.source, mount.target]);
+    const mounts = starrocks.volumes.map((mount: { source: string; target: string }) => [
+      mount.source,
+      mount.target,
+    ]);
     expect(mounts.slice(0, 2)).toEqual([
       ['/disk1/be', '/opt/starrocks/be/storage'],
       ['/disk2/be', '/opt/starrocks/be/storage-1'],
@@ -97,7 +110,9 @@ describe.skipIf(!there)('docker compose config', () => {
     const { services } = JSON.parse(configOf('192.168.1.10', '--format', 'json').stdout);
     // `config` prints a file that can be read again, so it doubles each `$`.
     const read = Object.entries(services['starrocks-fe'].environment as Record<string, string>);
-    expect(Object.fromEntries(read.map(([name, value]) => [name, value.replaceAll('$$', () => '$')]))).toEqual(env);
+    expect(
+      Object.fromEntries(read.map(([name, value]) => [name, value.replaceAll('$$', () => '$')])),
+    ).toEqual(env);
     expect(services['starrocks-be'].environment).toBeUndefined();
   });
 
@@ -118,7 +133,10 @@ describe.skipIf(!there)('docker compose config', () => {
 
   it('reads the limits for CPUs and core files', () => {
     const { services } = JSON.parse(configOf('192.168.1.10', '--format', 'json').stdout);
-    expect(services['starrocks-fe']).toMatchObject({ cpu_quota: 50_000, ulimits: { core: { soft: -1, hard: -1 } } });
+    expect(services['starrocks-fe']).toMatchObject({
+      cpu_quota: 50_000,
+      ulimits: { core: { soft: -1, hard: -1 } },
+    });
   });
 
   it('shows each folder mounted at the paths that cluster.json lists', () => {
@@ -130,7 +148,9 @@ describe.skipIf(!there)('docker compose config', () => {
           [mount.source.replace(join(root, 'hosts', address), deploy_dir), mount.target].join(':'),
         );
         expect(mounted).toEqual(
-          expect.arrayContaining(folders.map(({ host: source, container }) => `${source}:${container}`)),
+          expect.arrayContaining(
+            folders.map(({ host: source, container }) => `${source}:${container}`),
+          ),
         );
       }
     }

@@ -19,7 +19,10 @@ describe('docker-compose.yml', () => {
       restart: 'unless-stopped',
       stop_grace_period: '60s',
       mem_limit: '${FE_CONTAINER_MEMORY}',
-      ulimits: { nofile: { soft: '${NOFILE}', hard: '${NOFILE}' }, nproc: { soft: '${NPROC}', hard: '${NPROC}' } },
+      ulimits: {
+        nofile: { soft: '${NOFILE}', hard: '${NOFILE}' },
+        nproc: { soft: '${NPROC}', hard: '${NPROC}' },
+      },
       logging: { driver: 'json-file', options: { 'max-size': '100m', 'max-file': '5' } },
       labels: {
         'starrocks-ha.cluster': '${CLUSTER}',
@@ -37,7 +40,14 @@ describe('docker-compose.yml', () => {
         './data/fe/state:/opt/starrocks/run/state-copy',
       ],
       healthcheck: {
-        test: ['CMD', 'curl', '--noproxy', '*', '-f', 'http://localhost:${HTTP_PORT}/api/bootstrap'],
+        test: [
+          'CMD',
+          'curl',
+          '--noproxy',
+          '*',
+          '-f',
+          'http://localhost:${HTTP_PORT}/api/bootstrap',
+        ],
         interval: '10s',
         timeout: '5s',
         retries: 30,
@@ -93,7 +103,11 @@ describe('docker-compose.yml', () => {
   });
 
   it('mounts every storage folder at a path of its own', () => {
-    const folders = ['/disk1/be', '/disk2/be'].map(path => ({ path, medium: null, capacity: null }));
+    const folders = ['/disk1/be', '/disk2/be'].map(path => ({
+      path,
+      medium: null,
+      capacity: null,
+    }));
     const two = withHost(cluster(), '192.168.1.10', () => ({ be: [be(0, { storage: folders })] }));
     expect(servicesOf(two)['starrocks-be'].volumes.slice(0, 2)).toEqual([
       '${BE_STORAGE_0}:/opt/starrocks/be/storage',
@@ -103,7 +117,12 @@ describe('docker-compose.yml', () => {
 
   it('is identical on hosts with the same services, even if their paths and limits differ', () => {
     const differing = withHost(cluster(), '192.168.1.11', () => ({
-      be: [be(0, { mem_limit: '50G', storage: [{ path: '/disk1/be', medium: 'SSD', capacity: null }] })],
+      be: [
+        be(0, {
+          mem_limit: '50G',
+          storage: [{ path: '/disk1/be', medium: 'SSD', capacity: null }],
+        }),
+      ],
       ulimits: { ...ulimits, nofile: 20000, nproc: 4096 },
       deploy_dir: '/srv/sr',
       labels: { location: 'rack:r1' },
@@ -139,7 +158,10 @@ describe('docker-compose.yml', () => {
 
   it('starts a container with `run_as` as root, which can chown the data, and then switches to that user', () => {
     const node = { ...be(0), index: 'cn' as const };
-    const of = withHost(cluster(), '192.168.1.11', () => ({ run_as: '1000:1000', be: [be(0), node] }));
+    const of = withHost(cluster(), '192.168.1.11', () => ({
+      run_as: '1000:1000',
+      be: [be(0), node],
+    }));
     const services = servicesOf(of, '192.168.1.11');
     for (const kind of ['fe', 'be'])
       expect(services[`starrocks-${kind}`]).toMatchObject({
@@ -158,8 +180,12 @@ describe('docker-compose.yml', () => {
   });
 
   it('splits the configured log_size over five log files', () => {
-    const of = withHost(cluster(), '192.168.1.11', () => ({ resources: { ...resources, log_size: '5G' } }));
-    expect(servicesOf(of, '192.168.1.11')['starrocks-be'].logging.options['max-size']).toBe('1024m');
+    const of = withHost(cluster(), '192.168.1.11', () => ({
+      resources: { ...resources, log_size: '5G' },
+    }));
+    expect(servicesOf(of, '192.168.1.11')['starrocks-be'].logging.options['max-size']).toBe(
+      '1024m',
+    );
     expect(servicesOf(of, '192.168.1.10')['starrocks-be'].logging.options['max-size']).toBe('100m');
   });
 
@@ -172,9 +198,13 @@ describe('docker-compose.yml', () => {
   });
 
   it('interpolates only what .env holds, and only as ${NAME}', () => {
-    const { files } = emitCluster(withHost(cluster(), '192.168.1.10', () => ({ be: [be(0), be(1)] })));
+    const { files } = emitCluster(
+      withHost(cluster(), '192.168.1.10', () => ({ be: [be(0), be(1)] })),
+    );
     const names = new Set(
-      [...(files.get('hosts/192.168.1.10/.env')?.text ?? '').matchAll(/^([A-Z0-9_]+)=/gm)].map(match => match[1]),
+      [...(files.get('hosts/192.168.1.10/.env')?.text ?? '').matchAll(/^([A-Z0-9_]+)=/gm)].map(
+        match => match[1],
+      ),
     );
     const text = files.get('hosts/192.168.1.10/docker-compose.yml')?.text ?? '';
     const used = [...text.matchAll(/\$\{([A-Z0-9_]+)\}/g)].map(match => match[1]);

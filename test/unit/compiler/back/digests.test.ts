@@ -8,16 +8,33 @@ import { envKeysOutsideDigest } from '#compiler/emit/env-files.ts';
 import { CONF_LINES_ADDED_AFTER_V020 } from '#compiler/emit/legacy-digests.ts';
 import { serviceDigest } from '#compiler/emit/service-digest.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
-import { be, cluster, digestsOf, fe, host, randomCluster, resources, ulimits, withHost } from './sample.ts';
+import {
+  be,
+  cluster,
+  digestsOf,
+  fe,
+  host,
+  randomCluster,
+  resources,
+  ulimits,
+  withHost,
+} from './sample.ts';
 
 /** The services whose digest a change of the cluster changes, and those that come and go. */
 function changed(before: Cluster, after: Cluster): string[] {
-  const [old, now] = [digestsOf(emitCluster(before).clusterJson), digestsOf(emitCluster(after).clusterJson)];
-  return [...new Set([...Object.keys(old), ...Object.keys(now)])].filter(name => old[name] !== now[name]).sort();
+  const [old, now] = [
+    digestsOf(emitCluster(before).clusterJson),
+    digestsOf(emitCluster(after).clusterJson),
+  ];
+  return [...new Set([...Object.keys(old), ...Object.keys(now)])]
+    .filter(name => old[name] !== now[name])
+    .sort();
 }
 
 const hostsChanged = (before: Cluster, after: Cluster): string[] => {
-  const old = new Map(emitCluster(before).clusterJson.hosts.map(({ address, digest }) => [address, digest]));
+  const old = new Map(
+    emitCluster(before).clusterJson.hosts.map(({ address, digest }) => [address, digest]),
+  );
   return emitCluster(after)
     .clusterJson.hosts.filter(({ address, digest }) => old.get(address) !== digest)
     .map(({ address }) => address);
@@ -27,7 +44,11 @@ describe('the config digest of a service, whose change triggers a restart,', () 
   it('does not change with master_host, which matters only before a node is initialised', () => {
     const moved = { ...cluster(), master_host: '192.168.1.12' };
     expect(changed(cluster(), moved)).toEqual([]);
-    expect(hostsChanged(cluster(), moved)).toEqual(['192.168.1.10', '192.168.1.11', '192.168.1.12']);
+    expect(hostsChanged(cluster(), moved)).toEqual([
+      '192.168.1.10',
+      '192.168.1.11',
+      '192.168.1.12',
+    ]);
   });
 
   it('changes with a conf override, for exactly that service', () => {
@@ -35,48 +56,77 @@ describe('the config digest of a service, whose change triggers a restart,', () 
       be: [be(0, { conf: { max_compaction_threads: '2' } })],
     }));
     expect(changed(cluster(), slower)).toEqual(['192.168.1.11 starrocks-be']);
-    const louder = withHost(cluster(), '192.168.1.11', () => ({ fe: fe({ conf: { sys_log_level: 'WARN' } }) }));
+    const louder = withHost(cluster(), '192.168.1.11', () => ({
+      fe: fe({ conf: { sys_log_level: 'WARN' } }),
+    }));
     expect(changed(cluster(), louder)).toEqual(['192.168.1.11 starrocks-fe']);
   });
 
   it('changes with an environment variable, for exactly that service, and with each of its characters', () => {
-    const having = (value: string) => withHost(cluster(), '192.168.1.11', () => ({ be_env: { OPTION: value } }));
+    const having = (value: string) =>
+      withHost(cluster(), '192.168.1.11', () => ({ be_env: { OPTION: value } }));
     expect(changed(cluster(), having('a'))).toEqual(['192.168.1.11 starrocks-be']);
     // Compose and the deploy folder must not make two texts equal.
-    const values = ['${HTTP_PORT}', '${RPC_PORT}', '8030', '$${RPC_PORT}', '"./a"', '"/opt/starrocks-ha/a"', './a'];
-    const digests = values.map(value => digestsOf(emitCluster(having(value)).clusterJson)['192.168.1.11 starrocks-be']);
+    const values = [
+      '${HTTP_PORT}',
+      '${RPC_PORT}',
+      '8030',
+      '$${RPC_PORT}',
+      '"./a"',
+      '"/opt/starrocks-ha/a"',
+      './a',
+    ];
+    const digests = values.map(
+      value => digestsOf(emitCluster(having(value)).clusterJson)['192.168.1.11 starrocks-be'],
+    );
     expect(new Set(digests).size).toBe(values.length);
   });
 
   it("changes with a user's JVM option, even one that the compiler itself writes for another Java version", () => {
-    const asked = withHost(cluster(), '192.168.1.11', () => ({ fe_java_options: '-Djava.security.manager=allow' }));
+    const asked = withHost(cluster(), '192.168.1.11', () => ({
+      fe_java_options: '-Djava.security.manager=allow',
+    }));
     expect(changed(cluster(), asked)).toEqual(['192.168.1.11 starrocks-fe']);
   });
 
   it('changes with memory, ports and image, for exactly the services that have them', () => {
     const heap = withHost(cluster(), '192.168.1.10', () => ({ fe: fe({ heap_mib: 8192 }) }));
     expect(changed(cluster(), heap)).toEqual(['192.168.1.10 starrocks-fe']);
-    const limit = withHost(cluster(), '192.168.1.10', () => ({ be: [be(0, { container_memory: 2 ** 30 })] }));
+    const limit = withHost(cluster(), '192.168.1.10', () => ({
+      be: [be(0, { container_memory: 2 ** 30 })],
+    }));
     expect(changed(cluster(), limit)).toEqual(['192.168.1.10 starrocks-be']);
     const image = cluster({
       images: { ...cluster().images, fe: 'starrocks/fe-ubuntu:3.3.19' },
     });
-    expect(changed(cluster(), image)).toEqual([10, 11, 12].map(last => `192.168.1.${last} starrocks-fe`));
+    expect(changed(cluster(), image)).toEqual(
+      [10, 11, 12].map(last => `192.168.1.${last} starrocks-fe`),
+    );
   });
 
   it("changes with the FE's query port for FEs, but not for BEs, which use that port only to register", () => {
     const moved = cluster({ fe_ports: { ...cluster().fe_ports, query_port: 19030 } });
-    expect(changed(cluster(), moved)).toEqual([10, 11, 12].map(last => `192.168.1.${last} starrocks-fe`));
+    expect(changed(cluster(), moved)).toEqual(
+      [10, 11, 12].map(last => `192.168.1.${last} starrocks-fe`),
+    );
   });
 
   it('changes with ulimits for every service of the host', () => {
-    const lower = withHost(cluster(), '192.168.1.10', () => ({ ulimits: { ...ulimits, nofile: 20000, nproc: 4096 } }));
-    expect(changed(cluster(), lower)).toEqual(['192.168.1.10 starrocks-be', '192.168.1.10 starrocks-fe']);
+    const lower = withHost(cluster(), '192.168.1.10', () => ({
+      ulimits: { ...ulimits, nofile: 20000, nproc: 4096 },
+    }));
+    expect(changed(cluster(), lower)).toEqual([
+      '192.168.1.10 starrocks-be',
+      '192.168.1.10 starrocks-fe',
+    ]);
   });
 
   it('changes with deploy_dir, because relative folders then point elsewhere', () => {
     const elsewhere = withHost(cluster(), '192.168.1.10', () => ({ deploy_dir: '/srv/sr' }));
-    expect(changed(cluster(), elsewhere)).toEqual(['192.168.1.10 starrocks-be', '192.168.1.10 starrocks-fe']);
+    expect(changed(cluster(), elsewhere)).toEqual([
+      '192.168.1.10 starrocks-be',
+      '192.168.1.10 starrocks-fe',
+    ]);
   });
 
   it('does not change with settings that only the deploy reads, such as ssh, labels and maintenance', () => {
@@ -141,7 +191,9 @@ const digestWith = (path: string, text: string): string =>
 
 describe('the digest of a service, for each file that its container reads', () => {
   const isComment = (line: string) => /^\s*#/.test(line) && line !== USER_CONF_SECTION_HEADING;
-  const texts = [...mountedTexts()].filter(([path]) => !/^(\.env|app\.env|docker-compose\.yml)$|\.json$/.test(path));
+  const texts = [...mountedTexts()].filter(
+    ([path]) => !/^(\.env|app\.env|docker-compose\.yml)$|\.json$/.test(path),
+  );
   const settings = texts.filter(([path]) => /\.(conf|env)$/.test(path));
   // Prometheus reads its files again whenever they change.
   const withComments = texts.filter(([path]) => !path.startsWith('conf/prometheus/'));
@@ -159,7 +211,9 @@ describe('the digest of a service, for each file that its container reads', () =
     const parts = text
       .split(`\n${USER_CONF_SECTION_HEADING}\n`)
       .map(part => part.trim().split('\n').reverse().join('\n'));
-    expect(digestWith(path, `${parts.join(`\n${USER_CONF_SECTION_HEADING}\n`)}\n`)).toBe(digestWith(path, text));
+    expect(digestWith(path, `${parts.join(`\n${USER_CONF_SECTION_HEADING}\n`)}\n`)).toBe(
+      digestWith(path, text),
+    );
   });
 
   it.each(settings)('changes with each setting: %s', (path, text) => {
@@ -170,7 +224,10 @@ describe('the digest of a service, for each file that its container reads', () =
       line === USER_CONF_SECTION_HEADING ||
       envKeysOutsideDigest(path).has(line.split('=')[0] ?? '')
         ? []
-        : [lines.with(at, `${line}1`), ...(CONF_LINES_ADDED_AFTER_V020.has(line) ? [] : [lines.toSpliced(at, 1)])],
+        : [
+            lines.with(at, `${line}1`),
+            ...(CONF_LINES_ADDED_AFTER_V020.has(line) ? [] : [lines.toSpliced(at, 1)]),
+          ],
     );
     const digests = [lines, ...changes].map(changed => digestWith(path, changed.join('\n')));
     expect(new Set(digests).size).toBe(digests.length);
@@ -202,22 +259,36 @@ describe('the digest of a host', () => {
   it('changes when any of its files changes, even one that no container mounts', () => {
     const other = cluster({ kafka_host: '192.168.1.50' });
     expect(changed(cluster(), other)).toEqual([]);
-    expect(hostsChanged(cluster(), other)).toEqual(['192.168.1.10', '192.168.1.11', '192.168.1.12']);
+    expect(hostsChanged(cluster(), other)).toEqual([
+      '192.168.1.10',
+      '192.168.1.11',
+      '192.168.1.12',
+    ]);
   });
 });
 
 describe('adding a host', () => {
   const folderFiles = (of: Cluster): Map<string, string> =>
     new Map(
-      [...emitCluster(of).files].filter(([path]) => path.startsWith('hosts/')).map(([path, { text }]) => [path, text]),
+      [...emitCluster(of).files]
+        .filter(([path]) => path.startsWith('hosts/'))
+        .map(([path, { text }]) => [path, text]),
     );
 
   it('writes its folder and the files about the whole cluster, and not one byte elsewhere', () => {
     const before = emitCluster(cluster()).files;
     const after = emitCluster(cluster({ hosts: [...cluster().hosts, host('192.168.1.13')] })).files;
-    const touched = [...after].filter(([path, { text }]) => before.get(path)?.text !== text).map(([path]) => path);
+    const touched = [...after]
+      .filter(([path, { text }]) => before.get(path)?.text !== text)
+      .map(([path]) => path);
     const others = touched.filter(path => !path.startsWith('hosts/192.168.1.13/')).sort();
-    expect(others).toEqual(['README.md', 'cluster.json', 'digests.txt', 'firewall.nft', 'monitoring/targets.yml']);
+    expect(others).toEqual([
+      'README.md',
+      'cluster.json',
+      'digests.txt',
+      'firewall.nft',
+      'monitoring/targets.yml',
+    ]);
     expect(touched.length - others.length).toBe(10);
   });
 

@@ -1,6 +1,14 @@
 /** The compiler as a program, on a folder of its own. */
 import { spawnSync } from 'node:child_process';
-import { lstatSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  lstatSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { buildSync } from 'esbuild';
@@ -84,11 +92,15 @@ export class Project {
     preload: readonly string[] = [],
   ): Outcome {
     const { GITHUB_ACTIONS: _actions, ...own } = process.env;
-    const { status, signal, stdout, stderr } = spawnSync(process.execPath, [...preload, this.#compiler, ...args], {
-      cwd: this.root,
-      env: { ...own, NO_COLOR: '1', ...env },
-      encoding: 'utf8',
-    });
+    const { status, signal, stdout, stderr } = spawnSync(
+      process.execPath,
+      [...preload, this.#compiler, ...args],
+      {
+        cwd: this.root,
+        env: { ...own, NO_COLOR: '1', ...env },
+        encoding: 'utf8',
+      },
+    );
     return { code: status, signal, stdout, stderr };
   }
 
@@ -100,7 +112,9 @@ export class Project {
 /** Every file of a folder by path, with its run bit; null when there is no such folder. */
 export function snapshot(folder: string): Record<string, string> | null {
   if (lstatSync(folder, { throwIfNoEntry: false }) === undefined) return null;
-  const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter(entry => !entry.isDirectory());
+  const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter(
+    entry => !entry.isDirectory(),
+  );
   return Object.fromEntries(
     files
       .map(entry => join(entry.parentPath, entry.name))

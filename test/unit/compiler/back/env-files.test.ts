@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import { be, cluster, fe, randomCluster, withHost } from './sample.ts';
 
-const textOf = (path: string, of = cluster()): string => emitCluster(of).files.get(`hosts/${path}`)?.text ?? '';
+const textOf = (path: string, of = cluster()): string =>
+  emitCluster(of).files.get(`hosts/${path}`)?.text ?? '';
 
 describe('env files', () => {
   it("app.env has the address of the founding host as MASTER_HOST and the host's own as LOCAL_HOST", () => {
@@ -28,7 +29,9 @@ describe('env files', () => {
   });
 
   it('starrocks-fe.env has StarRocks’ ports under their fixed names', () => {
-    const observer = withHost(cluster(), '192.168.1.12', () => ({ fe: fe({ role: 'observer', heap_mib: 2048 }) }));
+    const observer = withHost(cluster(), '192.168.1.12', () => ({
+      fe: fe({ role: 'observer', heap_mib: 2048 }),
+    }));
     expect(textOf('192.168.1.12/starrocks-fe.env', observer)).toBe(
       [
         'HOST_IP=192.168.1.12',
@@ -55,7 +58,9 @@ describe('env files', () => {
       { path: '/disk1/be', medium: 'SSD' as const, capacity: 536870912000 },
       { path: '/disk2/be', medium: null, capacity: null },
     ];
-    const two = withHost(cluster(), '192.168.1.10', () => ({ be: [be(0), be(1, { storage, mem_limit: '35%' })] }));
+    const two = withHost(cluster(), '192.168.1.10', () => ({
+      be: [be(0), be(1, { storage, mem_limit: '35%' })],
+    }));
     expect(textOf('192.168.1.10/starrocks-be-1.env', two)).toBe(
       [
         'HOST_IP=192.168.1.10',
@@ -89,13 +94,16 @@ describe('env files', () => {
     fc.assert(
       fc.property(randomCluster, of => {
         for (const [path, { text }] of emitCluster(of).files)
-          if (path.endsWith('.env')) expect(text).toMatch(/^([A-Z][A-Z0-9_]*=[A-Za-z0-9_.,:;/%@+-]*\n)+$/);
+          if (path.endsWith('.env'))
+            expect(text).toMatch(/^([A-Z][A-Z0-9_]*=[A-Za-z0-9_.,:;/%@+-]*\n)+$/);
       }),
       { numRuns: 50 },
     );
   });
 
   it('refuse a value that would need quotes instead of writing it', () => {
-    expect(() => emitCluster(cluster({ kafka_host: 'a b' }))).toThrow('KAFKA_HOST would need quotes: "a b"');
+    expect(() => emitCluster(cluster({ kafka_host: 'a b' }))).toThrow(
+      'KAFKA_HOST would need quotes: "a b"',
+    );
   });
 });

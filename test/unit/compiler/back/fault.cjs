@@ -15,8 +15,11 @@ const halves = {
   cpSync: ([from, to]) => original.writeFileSync(to, original.readFileSync(from).subarray(0, 1)),
   rmSync: ([path]) => {
     if (!original.existsSync(path)) return;
-    const files = original.readdirSync(path, { recursive: true, withFileTypes: true }).filter(entry => entry.isFile());
-    for (const entry of files.slice(0, files.length / 2)) original.unlinkSync(join(entry.parentPath, entry.name));
+    const files = original
+      .readdirSync(path, { recursive: true, withFileTypes: true })
+      .filter(entry => entry.isFile());
+    for (const entry of files.slice(0, files.length / 2))
+      original.unlinkSync(join(entry.parentPath, entry.name));
   },
 };
 

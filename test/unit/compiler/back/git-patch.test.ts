@@ -1,5 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -19,7 +28,10 @@ afterEach(() => {
 });
 
 /** A repository whose generated/ holds `found`, after `git apply` of the patch. */
-function applied(found: ReadonlyMap<string, GeneratedFileOnDisk>, patch: string): Map<string, EmittedFile> {
+function applied(
+  found: ReadonlyMap<string, GeneratedFileOnDisk>,
+  patch: string,
+): Map<string, EmittedFile> {
   const root = mkdtempSync(join(tmpdir(), 'starrocks-ha-patch-'));
   folders.push(root);
   execFileSync('git', ['init', '-q', root]);
@@ -31,7 +43,9 @@ function applied(found: ReadonlyMap<string, GeneratedFileOnDisk>, patch: string)
   }
   execFileSync('git', ['apply', '-'], { cwd: root, input: patch });
   const out = join(root, 'generated');
-  const files = readdirSync(out, { withFileTypes: true, recursive: true }).filter(entry => entry.isFile());
+  const files = readdirSync(out, { withFileTypes: true, recursive: true }).filter(entry =>
+    entry.isFile(),
+  );
   return new Map(
     files.map(entry => {
       const path = join(entry.parentPath, entry.name);
@@ -44,7 +58,11 @@ function applied(found: ReadonlyMap<string, GeneratedFileOnDisk>, patch: string)
 const before = emitCluster(cluster()).files;
 const previous = before.get('cluster.json')?.text ?? '';
 const grown = emitCluster(
-  cluster({ hosts: ['192.168.1.10', '192.168.1.11', '192.168.1.13'].map(address => host(address, { be: [be()] })) }),
+  cluster({
+    hosts: ['192.168.1.10', '192.168.1.11', '192.168.1.13'].map(address =>
+      host(address, { be: [be()] }),
+    ),
+  }),
 ).files;
 
 describe('the git patch that brings generated/ up to date', () => {
@@ -54,16 +72,27 @@ describe('the git patch that brings generated/ up to date', () => {
       text: '# an older script\n',
       mode: '0644',
     });
-    const patch = gitPatch('generated', compareWithCompiled(grown, found, filesOfLastCompile(previous)), grown, found);
-    const plain = (files: ReadonlyMap<string, EmittedFile>) => [...files].sort(([a], [b]) => (a < b ? -1 : 1));
+    const patch = gitPatch(
+      'generated',
+      compareWithCompiled(grown, found, filesOfLastCompile(previous)),
+      grown,
+      found,
+    );
+    const plain = (files: ReadonlyMap<string, EmittedFile>) =>
+      [...files].sort(([a], [b]) => (a < b ? -1 : 1));
     expect(plain(applied(found, patch))).toEqual(plain(grown));
   });
 
   it('is empty when nothing differs, and leaves alone what the compiler did not write', () => {
     const found = new Map<string, GeneratedFileOnDisk>(before);
     found.set('notes.txt', { text: 'mine\n', mode: '0644' });
-    expect(gitPatch('generated', compareWithCompiled(before, found, filesOfLastCompile(previous)), before, found)).toBe(
-      '',
-    );
+    expect(
+      gitPatch(
+        'generated',
+        compareWithCompiled(before, found, filesOfLastCompile(previous)),
+        before,
+        found,
+      ),
+    ).toBe('');
   });
 });

@@ -2,16 +2,27 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
-import { type HostEnvFiles, importEnvFiles, parseEnvFile } from '#compiler/import/import-env-files.ts';
+import {
+  type HostEnvFiles,
+  importEnvFiles,
+  parseEnvFile,
+} from '#compiler/import/import-env-files.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
 import { be, cluster, fe, host } from './sample.ts';
 
 const app = (address: string, more = ''): string =>
   `KAFKA_HOST=127.0.0.1\nDEFAULT_REPLICATION_NUM=3\nMASTER_HOST=192.168.1.10\nLOCAL_HOST=${address}\n${more}`;
 
-const machine = (folder: string, appText: string, services: Record<string, string> = {}): HostEnvFiles => ({
+const machine = (
+  folder: string,
+  appText: string,
+  services: Record<string, string> = {},
+): HostEnvFiles => ({
   appEnv: { file: `${folder}/app.env`, text: appText },
-  serviceEnvs: Object.entries(services).map(([name, text]) => ({ file: `${folder}/starrocks-${name}.env`, text })),
+  serviceEnvs: Object.entries(services).map(([name, text]) => ({
+    file: `${folder}/starrocks-${name}.env`,
+    text,
+  })),
 });
 
 const three = (...more: HostEnvFiles[]): HostEnvFiles[] => [
@@ -55,7 +66,11 @@ hosts:
   });
 
   it('refuses an fe.conf and says that its lines belong in `fe_conf`', () => {
-    expect(importEnvFiles([{ appEnv: { file: 'fe.conf', text: 'http_port = 8030\n' }, serviceEnvs: [] }])).toEqual({
+    expect(
+      importEnvFiles([
+        { appEnv: { file: 'fe.conf', text: 'http_port = 8030\n' }, serviceEnvs: [] },
+      ]),
+    ).toEqual({
       clusterYaml: null,
       problems: [expect.stringMatching(/^fe\.conf is a conf file .*--from ADDRESS.*`fe_conf`/)],
     });
@@ -102,7 +117,12 @@ hosts:
   it.each<[what: string, hosts: HostEnvFiles[], files: string[]]>([
     [
       'two founding hosts',
-      three(machine('h3', app('192.168.1.12').replace('MASTER_HOST=192.168.1.10', 'MASTER_HOST=192.168.1.12'))),
+      three(
+        machine(
+          'h3',
+          app('192.168.1.12').replace('MASTER_HOST=192.168.1.10', 'MASTER_HOST=192.168.1.12'),
+        ),
+      ),
       ['h1/app.env', 'h3/app.env'],
     ],
     [
@@ -128,7 +148,11 @@ hosts:
       three(machine('h3', app('192.168.1.12'), { be: 'HOST_IP=192.168.1.13\n' })),
       ['h3/app.env', 'h3/starrocks-be.env'],
     ],
-    ['one address of two machines', three(machine('h3', app('192.168.1.11'))), ['h2/app.env', 'h3/app.env']],
+    [
+      'one address of two machines',
+      three(machine('h3', app('192.168.1.11'))),
+      ['h2/app.env', 'h3/app.env'],
+    ],
     [
       'a joiner that would found',
       three(machine('h3', app('192.168.1.12'), { fe: 'FE_INDEX=0\n' })),
@@ -142,7 +166,11 @@ hosts:
       three(machine('h3', app('192.168.1.12'), { be: 'BE_PORT=$PORT\n' })),
       ['h3/starrocks-be.env'],
     ],
-    ['a gap in the instances', three(machine('h3', app('192.168.1.12'), { be: '', 'be-2': '' })), ['h3/app.env']],
+    [
+      'a gap in the instances',
+      three(machine('h3', app('192.168.1.12'), { be: '', 'be-2': '' })),
+      ['h3/app.env'],
+    ],
   ])('refuses %s, and names the files and the values', (_what, hosts, files) => {
     const imported = importEnvFiles(hosts);
     expect([...new Set(imported.problems?.join().match(/h\d\/[\w-]+\.env/g))]).toEqual(files);
@@ -150,7 +178,9 @@ hosts:
   });
 
   it('reports all conflicts between the files at once', () => {
-    const hosts = three(machine('h3', 'KAFKA_HOST=a\nMASTER_HOST=192.168.1.12\nLOCAL_HOST=192.168.1.12\n'));
+    const hosts = three(
+      machine('h3', 'KAFKA_HOST=a\nMASTER_HOST=192.168.1.12\nLOCAL_HOST=192.168.1.12\n'),
+    );
     expect(importEnvFiles(hosts).problems).toHaveLength(2);
   });
 
@@ -165,18 +195,23 @@ hosts:
       be: '# ports\n\nBE_PORT=9060\nBE_PORT=9061\nbe_http_port=18040\nHEARTBEAT_PORT: 19050\n',
       'be-1': '# later\n',
     };
-    const { notes } = importEnvFiles([machine('h1', app('192.168.1.10', 'PASSWORD=hunter2\nBE_PORT=1\n'), services)]);
+    const { notes } = importEnvFiles([
+      machine('h1', app('192.168.1.10', 'PASSWORD=hunter2\nBE_PORT=1\n'), services),
+    ]);
     expect(notes).toMatchSnapshot();
   });
 
   const zoned = (address: string, zone: string, more = '') =>
-    machine(address, app(address), { fe: `HTTP_PORT=8030\nTZ=${zone}\n${more}`, be: 'BE_PORT=9060\n' });
+    machine(address, app(address), {
+      fe: `HTTP_PORT=8030\nTZ=${zone}\n${more}`,
+      be: 'BE_PORT=9060\n',
+    });
 
   it('takes over environment variables, once where all machines have the same', () => {
     const hosts = ['192.168.1.10', '192.168.1.11', '192.168.1.12'];
-    expect(importEnvFiles(hosts.map(address => zoned(address, 'Asia/Shanghai'))).clusterYaml).toContain(
-      '\n  fe_env:\n    TZ: Asia/Shanghai\nhosts:\n  - 192.168.1.10\n',
-    );
+    expect(
+      importEnvFiles(hosts.map(address => zoned(address, 'Asia/Shanghai'))).clusterYaml,
+    ).toContain('\n  fe_env:\n    TZ: Asia/Shanghai\nhosts:\n  - 192.168.1.10\n');
     const { clusterYaml } = importEnvFiles(
       hosts.map((address, index) => zoned(address, index === 2 ? 'UTC' : 'Asia/Shanghai')),
     );
@@ -188,7 +223,10 @@ hosts:
     const secrets = 'AWS_SECRET_ACCESS_KEY=hunter2\nAWS_SESSION_TOKEN=hunter2\nMYSQL_PWD=hunter2\n';
     const { clusterYaml, notes } = importEnvFiles([
       zoned('192.168.1.10', 'UTC', secrets),
-      machine('h2', app('192.168.1.11'), { be: 'TZ=UTC\nAWS_REGION=a\n', 'be-1': 'TZ=UTC\nAWS_REGION=b\n' }),
+      machine('h2', app('192.168.1.11'), {
+        be: 'TZ=UTC\nAWS_REGION=a\n',
+        'be-1': 'TZ=UTC\nAWS_REGION=b\n',
+      }),
     ]);
     expect(clusterYaml).not.toContain('hunter2');
     expect(clusterYaml).toContain('\n    be_env:\n      TZ: UTC\n');
@@ -198,7 +236,9 @@ hosts:
   it.each(['http://ops:hunter2#1@proxy:3128', 'AKIAHUNTER2HUNTER2HU'])(
     'keeps the secret-looking value %s out of cluster.yaml, whatever its variable is called',
     value => {
-      const { clusterYaml, notes } = importEnvFiles([zoned('192.168.1.10', 'UTC', `LOGIN=${value}\n`)]);
+      const { clusterYaml, notes } = importEnvFiles([
+        zoned('192.168.1.10', 'UTC', `LOGIN=${value}\n`),
+      ]);
       expect(clusterYaml).toContain('    fe_env:\n      TZ: UTC\n');
       expect(clusterYaml).toContain('    fe_secrets:\n      LOGIN: LOGIN\n');
       expect(`${clusterYaml}${notes}`).not.toMatch(/hunter2/i);
@@ -214,7 +254,9 @@ hosts:
 
   it('points to the malformed lines when LOCAL_HOST is missing', () => {
     const hosts = three(machine('h3', 'MASTER_HOST=192.168.1.10\nLOCAL_HOST: 192.168.1.12\n'));
-    expect(importEnvFiles(hosts).problems).toEqual(['h3/app.env has no LOCAL_HOST. Not KEY=value: line 2.']);
+    expect(importEnvFiles(hosts).problems).toEqual([
+      'h3/app.env has no LOCAL_HOST. Not KEY=value: line 2.',
+    ]);
   });
 
   it('reads FE_ROLE in upper or lower case, and refuses an unknown role', () => {
@@ -227,7 +269,13 @@ hosts:
   it('accepts quotes, comments, `export`, CRLF and a byte order mark', () => {
     const text =
       '\uFEFF# ports\r\n export A="1 # 2" # three\r\nB = \'x\'\r\nC=plain # why\nD=\nlower=1\nnot a line\nA=2\n';
-    expect(parseEnvFile('f', text).values).toEqual({ A: '2', B: 'x', C: 'plain', D: '', lower: '1' });
+    expect(parseEnvFile('f', text).values).toEqual({
+      A: '2',
+      B: 'x',
+      C: 'plain',
+      D: '',
+      lower: '1',
+    });
   });
 
   it('reads curly quotes, no-break spaces and full-width characters as their ASCII look-alikes', () => {
@@ -238,7 +286,12 @@ hosts:
       'CITY=“Köln – Süd”',
     ].join('\n');
     expect(parseEnvFile('f', text)).toMatchObject({
-      values: { MASTER_HOST: '192.168.1.10', LOCAL_HOST: '192.168.1.10', BE_PORT: '19060', CITY: 'Köln – Süd' },
+      values: {
+        MASTER_HOST: '192.168.1.10',
+        LOCAL_HOST: '192.168.1.10',
+        BE_PORT: '19060',
+        CITY: 'Köln – Süd',
+      },
       ignoredLineNumbers: [],
     });
   });
@@ -291,9 +344,17 @@ hosts:
                 })),
               }),
             );
-          const of = cluster({ fe_ports, default_replication_num: 1, hosts: [host('192.168.1.10'), ...others] });
+          const of = cluster({
+            fe_ports,
+            default_replication_num: 1,
+            hosts: [host('192.168.1.10'), ...others],
+          });
           const imported = importEnvFiles(generated(of));
-          const again = compile({ file: 'cluster.yaml', text: imported.clusterYaml ?? '', previous: null });
+          const again = compile({
+            file: 'cluster.yaml',
+            text: imported.clusterYaml ?? '',
+            previous: null,
+          });
           expect(again.diagnostics.filter(({ severity }) => severity === 'error')).toEqual([]);
           const facts = (json: typeof again.clusterJson) => ({
             ports: json?.fe_ports,

@@ -33,15 +33,22 @@ function ofAnsible(groups: Listed, hostvars: Readonly<Record<string, object>>) {
         groups: Object.keys(groups)
           .filter(group => group !== 'ungrouped' && within(group).includes(machine))
           .sort(),
-        variables: Object.fromEntries(Object.entries(hostvars[machine] ?? {}).map(([key, one]) => [key, asText(one)])),
+        variables: Object.fromEntries(
+          Object.entries(hostvars[machine] ?? {}).map(([key, one]) => [key, asText(one)]),
+        ),
       },
     ]),
   );
 }
 
 function ofImport(name: string) {
-  const inventory = parseInventoryOrTopology(textOf(name), new ImportedKeyTracker(), 'cluster.yaml');
-  if (!(inventory instanceof AnsibleInventory)) throw new Error(`${name} was taken for a StarGo topology.`);
+  const inventory = parseInventoryOrTopology(
+    textOf(name),
+    new ImportedKeyTracker(),
+    'cluster.yaml',
+  );
+  if (!(inventory instanceof AnsibleInventory))
+    throw new Error(`${name} was taken for a StarGo topology.`);
   return Object.fromEntries(
     [...inventory.machinesByName].map(([address, machine]) => {
       const groups = inventory.groupsOf(machine);
@@ -50,7 +57,9 @@ function ofImport(name: string) {
         address,
         {
           groups: groups.flatMap(group => (group.name === 'ungrouped' ? [] : [group.name])).sort(),
-          variables: Object.fromEntries(variables.map(one => [one.name, one.listItems ?? one.valueText])),
+          variables: Object.fromEntries(
+            variables.map(one => [one.name, one.listItems ?? one.valueText]),
+          ),
         },
       ];
     }),

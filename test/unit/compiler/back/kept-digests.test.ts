@@ -34,7 +34,8 @@ function compiled(text: string, before: Generated | null = null): Generated {
   return { 'cluster.json': of('cluster.json'), 'digests.txt': of('digests.txt') };
 }
 
-const digests = ({ 'cluster.json': json }: Generated): Record<string, string> => digestsOf(JSON.parse(json));
+const digests = ({ 'cluster.json': json }: Generated): Record<string, string> =>
+  digestsOf(JSON.parse(json));
 
 /** The services that a deploy would restart. */
 const restarted = (before: Generated, after: Generated): string[] => {
@@ -42,7 +43,10 @@ const restarted = (before: Generated, after: Generated): string[] => {
   return Object.keys(now).filter(name => old[name] !== now[name]);
 };
 
-const ALL = [1, 2, 3].flatMap(last => [`10.0.0.${last} starrocks-fe`, `10.0.0.${last} starrocks-be`]);
+const ALL = [1, 2, 3].flatMap(last => [
+  `10.0.0.${last} starrocks-fe`,
+  `10.0.0.${last} starrocks-be`,
+]);
 
 /** As another release leaves it, which gives other digests to the same cluster.yaml, and finds other effects. */
 function byAnotherRelease(text: string, release: string): Generated {
@@ -70,7 +74,8 @@ describe('compiling after an update of starrocks-ha', () => {
   it('keeps the digests even after several updates without a deploy', () => {
     const next = {
       ...updated,
-      'digests.txt': updated['digests.txt']?.replace(/ \w{16} (\w{16})/g, ` ${'1'.repeat(16)} $1`) ?? '',
+      'digests.txt':
+        updated['digests.txt']?.replace(/ \w{16} (\w{16})/g, ` ${'1'.repeat(16)} $1`) ?? '',
     };
     expect(restarted(before, compiled(CLUSTER, next))).toEqual([]);
   });
@@ -88,7 +93,10 @@ describe('compiling after an update of starrocks-ha', () => {
   });
 
   it('restarts only the services of the machine whose setting changes in the same compile', () => {
-    const text = CLUSTER.replace('10.0.0.3]', '{ address: 10.0.0.3, fe_conf: { qe_max_connection: 9 } }]');
+    const text = CLUSTER.replace(
+      '10.0.0.3]',
+      '{ address: 10.0.0.3, fe_conf: { qe_max_connection: 9 } }]',
+    );
     expect(restarted(before, compiled(text, before))).toEqual(ALL.slice(4));
   });
 
@@ -107,7 +115,10 @@ describe('compiling after an update of starrocks-ha', () => {
 
   it('does not miss a change when cluster.json and digests.txt come from different compiles', () => {
     const changed = CLUSTER.replace('2048', '4096');
-    const torn = { 'cluster.json': before['cluster.json'], 'digests.txt': compiled(changed)['digests.txt'] };
+    const torn = {
+      'cluster.json': before['cluster.json'],
+      'digests.txt': compiled(changed)['digests.txt'],
+    };
     expect(restarted(before, compiled(changed, torn))).toEqual(ALL);
   });
 });
@@ -131,37 +142,62 @@ describe('an edit of cluster.yaml', () => {
       'max_query_retry_time: 3, qe_max_connection: 2048',
     ],
     'the order of fe_env': ['TZ: UTC, KRB5CCNAME: /tmp/krb5', 'KRB5CCNAME: /tmp/krb5, TZ: UTC'],
-    'the order of be_env': ['TZ: UTC, LD_PRELOAD: /lib/jemalloc.so', 'LD_PRELOAD: /lib/jemalloc.so, TZ: UTC'],
+    'the order of be_env': [
+      'TZ: UTC, LD_PRELOAD: /lib/jemalloc.so',
+      'LD_PRELOAD: /lib/jemalloc.so, TZ: UTC',
+    ],
     'the order of fe_files': [
       '/etc/krb5.conf: /etc/krb5.conf, core-site.xml: "<configuration/>"',
       'core-site.xml: "<configuration/>", /etc/krb5.conf: /etc/krb5.conf',
     ],
-    'the order of extra_hosts': ['hive: 10.0.0.9, kafka: 10.0.0.8', 'kafka: 10.0.0.8, hive: 10.0.0.9'],
-    'the order of ulimits': ['nofile: 100000, core: 0, memlock: -1', 'memlock: -1, core: 0, nofile: 100000'],
+    'the order of extra_hosts': [
+      'hive: 10.0.0.9, kafka: 10.0.0.8',
+      'kafka: 10.0.0.8, hive: 10.0.0.9',
+    ],
+    'the order of ulimits': [
+      'nofile: 100000, core: 0, memlock: -1',
+      'memlock: -1, core: 0, nofile: 100000',
+    ],
     'a slash at the end of a folder': [
       '/srv/starrocks\n  folders: { fe_meta: /data/fe/meta',
       '/srv/starrocks/\n  folders: { fe_meta: /data//fe/meta/',
     ],
     'a comment': ['cluster: sales', '# Ours.\n\ncluster:   sales # yes'],
-    'a default of StarRocks': ['qe_max_connection: 2048', 'qe_max_connection: 2048, qe_slow_log_ms: 5000'],
+    'a default of StarRocks': [
+      'qe_max_connection: 2048',
+      'qe_max_connection: 2048, qe_slow_log_ms: 5000',
+    ],
     'variables for other programs': [
       'fe_env: { TZ: UTC',
       'fe_env: { LOCAL_HOST: 10.0.0.1, KAFKA_HOST: 10.0.0.8, TZ: UTC',
     ],
-    'a script that nothing starts': ['fe_files: {', 'fe_files: { /opt/start-fe.sh: /root/start-fe.sh,'],
-    'ports as they are': ['hosts: [10.0.0.1,', 'hosts: [{ address: 10.0.0.1, ports: { be_port: 9060 } },'],
+    'a script that nothing starts': [
+      'fe_files: {',
+      'fe_files: { /opt/start-fe.sh: /root/start-fe.sh,',
+    ],
+    'ports as they are': [
+      'hosts: [10.0.0.1,',
+      'hosts: [{ address: 10.0.0.1, ports: { be_port: 9060 } },',
+    ],
   };
 
-  it.each(Object.entries(changes))('restarts no service if it only concerns %s', (_, [from, to]) => {
-    const text = CLUSTER.replace(from, to);
-    expect(text).not.toBe(CLUSTER);
-    const after = compiled(text, before);
-    expect(restarted(before, after)).toEqual([]);
-    expect(restarted(before, compiled(CLUSTER, after))).toEqual([]);
-  });
+  it.each(Object.entries(changes))(
+    'restarts no service if it only concerns %s',
+    (_, [from, to]) => {
+      const text = CLUSTER.replace(from, to);
+      expect(text).not.toBe(CLUSTER);
+      const after = compiled(text, before);
+      expect(restarted(before, after)).toEqual([]);
+      expect(restarted(before, compiled(CLUSTER, after))).toEqual([]);
+    },
+  );
 
   it.each<[string, string, string]>([
-    ['a script that an option of the JVM starts', 'fe_conf', 'fe_java_options: -XX:OnError=/opt/a.sh\n  fe_conf'],
+    [
+      'a script that an option of the JVM starts',
+      'fe_conf',
+      'fe_java_options: -XX:OnError=/opt/a.sh\n  fe_conf',
+    ],
   ])('restarts the FEs if it removes %s', (_, from, to) => {
     const named = CLUSTER.replace(from, to);
     const there = named.replace('fe_files: {', 'fe_files: { /opt/a.sh: /root/a.sh,');

@@ -32,7 +32,12 @@ function aboutToChange(): Project {
   return project;
 }
 
-const args = (project: Project) => ['--cluster', project.path('cluster.yaml'), '--out', project.path('generated')];
+const args = (project: Project) => [
+  '--cluster',
+  project.path('cluster.yaml'),
+  '--out',
+  project.path('generated'),
+];
 
 const faulty = (project: Project, env: Record<string, string>) =>
   project.run(args(project), { FAULT_ROOT: project.root, ...env }, preload);
@@ -84,12 +89,15 @@ describe('an interrupted compile', () => {
     expect(after).toHaveProperty(['hosts/192.168.1.11/notes.txt']);
   });
 
-  it.each(changes)('leaves a complete generated/ when killed in %s, and the next run recovers', (_name, at) => {
-    const project = aboutToChange();
-    expect(faulty(project, { FAULT: 'kill', FAULT_AT: String(at) }).signal).toBe('SIGKILL');
-    expectWhole(project);
-    expectRepaired(project);
-  });
+  it.each(changes)(
+    'leaves a complete generated/ when killed in %s, and the next run recovers',
+    (_name, at) => {
+      const project = aboutToChange();
+      expect(faulty(project, { FAULT: 'kill', FAULT_AT: String(at) }).signal).toBe('SIGKILL');
+      expectWhole(project);
+      expectRepaired(project);
+    },
+  );
 
   it.each(moments)(
     'reports a disk error in %s in one sentence and leaves a complete generated/, and the next run recovers',
@@ -110,7 +118,9 @@ describe('an interrupted compile', () => {
     mkdirSync(project.path('generated'));
     const { code, stderr } = project.run();
     expect(code).toBe(1);
-    expect(stderr).toContain('.generated.previous/hosts/192.168.1.11/notes.txt, which the compiler did not write.');
+    expect(stderr).toContain(
+      '.generated.previous/hosts/192.168.1.11/notes.txt, which the compiler did not write.',
+    );
     expect(snapshot(project.path('.generated.previous'))).toEqual(before);
   });
 });

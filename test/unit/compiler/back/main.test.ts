@@ -32,7 +32,10 @@ describe('npm run compile', () => {
     mkdirSync(project.path('clusters/staging'), { recursive: true });
     project.write('clusters/staging/cluster.yaml.txt', project.read('cluster.yaml'));
     const { code, stderr } = project.run();
-    expect([code, stderr]).toEqual([0, expect.stringContaining('clusters/staging/cluster.yaml.txt is not read.')]);
+    expect([code, stderr]).toEqual([
+      0,
+      expect.stringContaining('clusters/staging/cluster.yaml.txt is not read.'),
+    ]);
   });
 
   it('writes generated/, lists the new files, and leaves no temporary files', () => {
@@ -53,7 +56,9 @@ compiled for 2 machines of analytics
 `,
       stderr: expect.stringContaining('warning[W_FOLLOWERS_EVEN]'),
     });
-    expect(statSync(project.path('generated/hosts/192.168.1.10/run/bin/fe-entrypoint.sh')).mode & 0o777).toBe(0o755);
+    expect(
+      statSync(project.path('generated/hosts/192.168.1.10/run/bin/fe-entrypoint.sh')).mode & 0o777,
+    ).toBe(0o755);
     expect(readdirSync(project.root).sort()).toEqual(['cluster.yaml', 'generated']);
   });
 
@@ -77,11 +82,16 @@ compiled for 2 machines of analytics
       '  + hosts/192.168.1.12/ (10 files)',
       '  ~ monitoring/targets.yml',
     ]);
-    expect(readdirSync(project.path('generated/hosts')).sort()).toEqual(['192.168.1.10', '192.168.1.12']);
+    expect(readdirSync(project.path('generated/hosts')).sort()).toEqual([
+      '192.168.1.10',
+      '192.168.1.12',
+    ]);
   });
 
   it('survives a closed output pipe (`| head`) and keeps its exit code', async () => {
-    const child = spawn(process.execPath, [compiler.path, 'compile', '--check'], { cwd: project.root });
+    const child = spawn(process.execPath, [compiler.path, 'compile', '--check'], {
+      cwd: project.root,
+    });
     child.stdout.destroy();
     let complaint = '';
     child.stderr.on('data', chunk => (complaint += chunk));
@@ -98,7 +108,10 @@ compiled for 2 machines of analytics
   it('leaves generated/ unchanged if cluster.yaml is invalid, and shows the position of the error', () => {
     project.run();
     const before = tree();
-    project.write('cluster.yaml', project.read('cluster.yaml').replace('master_host:', 'masterhost:'));
+    project.write(
+      'cluster.yaml',
+      project.read('cluster.yaml').replace('master_host:', 'masterhost:'),
+    );
     const { code, stdout, stderr } = project.run();
     expect([code, stdout]).toEqual([1, '']);
     expect(stderr).toMatch(/error\[E_[A-Z_]+\][\s\S]*--> cluster.yaml:3:1\n/);
@@ -106,9 +119,11 @@ compiled for 2 machines of analytics
   });
 
   it('gives diagnostics as JSON, and nothing else on standard output', () => {
-    expect(JSON.parse(project.run(['--json']).stdout).diagnostics.map(({ code }: { code: string }) => code)).toContain(
-      'W_FOLLOWERS_EVEN',
-    );
+    expect(
+      JSON.parse(project.run(['--json']).stdout).diagnostics.map(
+        ({ code }: { code: string }) => code,
+      ),
+    ).toContain('W_FOLLOWERS_EVEN');
     project.write('generated/hosts/192.168.1.10/app.env', 'X=1\n');
     const { code, stdout, stderr } = project.run(['--check', '--json']);
     expect(code).toBe(2);
@@ -120,7 +135,9 @@ compiled for 2 machines of analytics
     project.hosts(['192.168.1.10', '192.168.1.10']);
     const { code, stdout } = project.run([], { GITHUB_ACTIONS: 'true' });
     expect(code).toBe(1);
-    expect(stdout).toMatch(/^::error file=cluster.yaml,line=7,endLine=7,col=5,.*E_ADDRESS_DUPLICATE/m);
+    expect(stdout).toMatch(
+      /^::error file=cluster.yaml,line=7,endLine=7,col=5,.*E_ADDRESS_DUPLICATE/m,
+    );
   });
 
   it('says what to do when there is no cluster file', () => {
@@ -130,7 +147,9 @@ compiled for 2 machines of analytics
 
   it('shows an unresolved merge in cluster.json at its line, and writes nothing', () => {
     project.run();
-    const json = project.read('generated/cluster.json').replace('  "version"', '<<<<<<< HEAD\n  "version"');
+    const json = project
+      .read('generated/cluster.json')
+      .replace('  "version"', '<<<<<<< HEAD\n  "version"');
     project.write('generated/cluster.json', json);
     const { code, stderr } = project.run();
     expect(code).toBe(1);
@@ -186,7 +205,8 @@ compiled for 2 machines of analytics
     const child = spawn(process.execPath, [compiler.path, '--watch'], { cwd: project.root });
     try {
       for await (const line of createInterface({ input: child.stdout })) {
-        if (line.startsWith('compiled for 2')) project.hosts(['192.168.1.10', '192.168.1.11', '192.168.1.12']);
+        if (line.startsWith('compiled for 2'))
+          project.hosts(['192.168.1.10', '192.168.1.11', '192.168.1.12']);
         if (line.startsWith('compiled for 3')) break;
       }
     } finally {
@@ -207,7 +227,10 @@ describe('npm run compile -- --check', () => {
   it('names every edited, missing or foreign file, shows the diff, and changes nothing', () => {
     project.run();
     const folder = 'generated/hosts/192.168.1.10';
-    project.write(`${folder}/app.env`, project.read(`${folder}/app.env`).replace('127.0.0.1', '10.0.0.9'));
+    project.write(
+      `${folder}/app.env`,
+      project.read(`${folder}/app.env`).replace('127.0.0.1', '10.0.0.9'),
+    );
     rmSync(project.path(`${folder}/.env`));
     chmodSync(project.path(`${folder}/run/bin/fe-entrypoint.sh`), 0o644);
     project.write(`${folder}/strange.txt`, 'x');
@@ -219,7 +242,9 @@ describe('npm run compile -- --check', () => {
     expect(stdout).toContain(`${folder}/.env is missing\n`);
     expect(stdout).not.toContain('fe-entrypoint.sh');
     expect(stdout).toContain(`${folder}/strange.txt was not written by the compiler\n`);
-    expect(stdout).toContain('generated is stale: 3 files.\nRun `npm run compile` and commit the result');
+    expect(stdout).toContain(
+      'generated is stale: 3 files.\nRun `npm run compile` and commit the result',
+    );
     expect(tree()).toEqual(before);
   });
 
@@ -257,7 +282,9 @@ describe('npm run import', () => {
     // StarRocks' own `mem_limit` leaves little for the FE.
     const { code, stderr } = project.run();
     expect([code, stderr.match(/\b[EW]_[A-Z_]+/g)]).toEqual([0, ['W_MEMORY_SHARED']]);
-    expect(project.read('generated/hosts/192.168.1.12/starrocks-fe.env')).toContain('HTTP_PORT=18030\n');
+    expect(project.read('generated/hosts/192.168.1.12/starrocks-fe.env')).toContain(
+      'HTTP_PORT=18030\n',
+    );
   });
 
   it('writes over an existing file only with --force', () => {
@@ -270,7 +297,9 @@ describe('npm run import', () => {
     expect(project.read('cluster.yaml')).toBe(before);
     expect(project.run(['import', ...files, '--force']).code).toBe(0);
     // Outside a repository, the file names the schema that `init` will write.
-    expect(project.read('cluster.yaml')).toBe(printed.replaceAll('./compiler/', './.github/actions/deploy/'));
+    expect(project.read('cluster.yaml')).toBe(
+      printed.replaceAll('./compiler/', './.github/actions/deploy/'),
+    );
   });
 
   it('writes the StarRocks version given with --version', () => {
@@ -292,7 +321,8 @@ describe('npm run import', () => {
 
   it('reads a folder of UTF-16 env files from Windows, and names the files that it did not read', () => {
     mkdirSync(project.path('h1'));
-    const utf16 = (text: string) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le');
+    const utf16 = (text: string) =>
+      Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le');
     const env = 'DEFAULT_REPLICATION_NUM=1\nMASTER_HOST=192.168.1.10\nLOCAL_HOST=192.168.1.10\n';
     writeFileSync(project.path('h1/app.env'), utf16(env));
     writeFileSync(project.path('h1/Starrocks-BE.env.txt'), utf16('BE_PORT=19060\n'));
@@ -327,9 +357,15 @@ it.each(['geheim', '"a: #b"', '"it\'s"'])(
     const compose = project.path('generated/hosts/192.168.1.10/docker-compose.yml');
     writeFileSync(compose, readFileSync(compose, 'utf8').replace('GREETING', 'DB_PASSWORD'));
     declare('OTHER_PASSWORD');
-    expect(project.run()).toMatchObject({ code: 1, stderr: expect.stringContaining('error[E_CONF_SECRET]') });
+    expect(project.run()).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('error[E_CONF_SECRET]'),
+    });
     declare('DB_PASSWORD');
-    expect(project.run()).toMatchObject({ code: 0, stderr: expect.stringContaining('warning[W_CONF_SECRET]') });
+    expect(project.run()).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('warning[W_CONF_SECRET]'),
+    });
   },
 );
 
@@ -339,14 +375,23 @@ it.each([
 ])('a secret in be_conf is only a warning if the generated %s has it already', (file, keys) => {
   const declare = (name: string): void => {
     project.hosts(['192.168.1.10']);
-    appendFileSync(project.path('cluster.yaml'), `defaults: { ${keys.replace('LINE', `${name}: a`)} }\n`);
+    appendFileSync(
+      project.path('cluster.yaml'),
+      `defaults: { ${keys.replace('LINE', `${name}: a`)} }\n`,
+    );
   };
   declare('greeting');
   project.run();
   declare('ldap_password');
-  expect(project.run()).toMatchObject({ code: 1, stderr: expect.stringContaining('error[E_CONF_SECRET]') });
+  expect(project.run()).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('error[E_CONF_SECRET]'),
+  });
   // As an earlier release wrote it.
   const conf = `generated/hosts/192.168.1.10/conf/${file}`;
   project.write(conf, project.read(conf).replace('greeting', 'ldap_password'));
-  expect(project.run()).toMatchObject({ code: 0, stderr: expect.stringContaining('warning[W_CONF_SECRET]') });
+  expect(project.run()).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('warning[W_CONF_SECRET]'),
+  });
 });

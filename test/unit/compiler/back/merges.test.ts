@@ -42,7 +42,10 @@ const EDITS = {
   'memory of one BE': ['192.0.2.1 }', '192.0.2.1, be: { mem_limit: 8G } }'],
   'second BE': ['192.0.2.2 }', '192.0.2.2, be: { instances: [{}, {}] } }'],
   'new machine': ['# spare', '- { address: 192.0.2.6, fe: none, ports: { brpc_port: 8166 } }'],
-  'another new machine': ['# last', '- { address: 192.0.2.7, fe: none, ports: { brpc_port: 8167 } }'],
+  'another new machine': [
+    '# last',
+    '- { address: 192.0.2.7, fe: none, ports: { brpc_port: 8167 } }',
+  ],
   'removed machine': ['- { address: 192.0.2.4, fe: none }', ''],
   'replaced machine': ['192.0.2.5', '192.0.2.8'],
 } as const;
@@ -62,8 +65,13 @@ const rewrite = (path: string, change: (text: string) => string): void =>
   writeFileSync(join(clone, path), change(read(path)));
 
 function compile(): void {
-  const spies = [process.stdout, process.stderr].map(stream => vi.spyOn(stream, 'write').mockReturnValue(true));
-  const code = compileWithBriefOutput({ cluster: join(clone, 'cluster.yaml'), out: join(clone, 'generated') });
+  const spies = [process.stdout, process.stderr].map(stream =>
+    vi.spyOn(stream, 'write').mockReturnValue(true),
+  );
+  const code = compileWithBriefOutput({
+    cluster: join(clone, 'cluster.yaml'),
+    out: join(clone, 'generated'),
+  });
   const said = spies.flatMap(spy => spy.mock.calls).join('');
   for (const spy of spies) spy.mockRestore();
   expect(code, said).toBe(0);
@@ -108,7 +116,10 @@ function newClone(): void {
 }
 
 async function expectCheckToPass(folder = clone): Promise<void> {
-  const { compiled, differences } = await diffGeneratedFolder(join(folder, 'cluster.yaml'), join(folder, 'generated'));
+  const { compiled, differences } = await diffGeneratedFolder(
+    join(folder, 'cluster.yaml'),
+    join(folder, 'generated'),
+  );
   expect([compiled !== null, differences]).toEqual([true, []]);
 }
 
@@ -121,7 +132,9 @@ beforeAll(() => {
   writeFileSync(join(clone, 'cluster.yaml'), CLUSTER);
   compileAndForgetPorts();
   // As after an update of this program: no compile could compute these digests again.
-  rewrite('generated/digests.txt', text => text.replaceAll(/\b[0-9a-f]{64}\b/g, digest => sha256(digest)));
+  rewrite('generated/digests.txt', text =>
+    text.replaceAll(/\b[0-9a-f]{64}\b/g, digest => sha256(digest)),
+  );
   compile();
   commit();
 });
@@ -130,7 +143,11 @@ afterAll(() => removeFolder(root));
 
 describe('one compile after a merge of two edits', () => {
   /** @returns whether git saw a conflict */
-  async function mergeAndJudge(onMain: Edit, onBranch: Edit, way: (typeof WAYS)[number]): Promise<boolean> {
+  async function mergeAndJudge(
+    onMain: Edit,
+    onBranch: Edit,
+    way: (typeof WAYS)[number],
+  ): Promise<boolean> {
     newClone();
     const before = nodes();
     const main = commitEdit(onMain);
@@ -167,10 +184,9 @@ describe('one compile after a merge of two edits', () => {
 
   it.each(WAYS)('keeps the ports of the new machines of both parents: %s', async way => {
     expect(await mergeAndJudge('new machine', 'another new machine', way)).toBe(true);
-    expect(['6', '7'].map(last => nodes().get(`192.0.2.${last} starrocks-be`)?.ports)).toMatchObject([
-      { brpc_port: 8166 },
-      { brpc_port: 8167 },
-    ]);
+    expect(
+      ['6', '7'].map(last => nodes().get(`192.0.2.${last} starrocks-be`)?.ports),
+    ).toMatchObject([{ brpc_port: 8166 }, { brpc_port: 8167 }]);
   });
 
   it('resolves new files in the folder of a machine that the other side has replaced', async () => {

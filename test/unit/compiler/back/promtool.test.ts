@@ -5,7 +5,10 @@ import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import type { Cluster } from '#compiler/model/cluster.ts';
 import { healthAlertRules } from '#compiler/monitoring/alerts.ts';
-import { MONITORING_PATHS, standaloneMonitoringFiles } from '#compiler/monitoring/standalone-files.ts';
+import {
+  MONITORING_PATHS,
+  standaloneMonitoringFiles,
+} from '#compiler/monitoring/standalone-files.ts';
 import { cluster } from './sample.ts';
 import { scratch } from './scratch.ts';
 
@@ -19,7 +22,8 @@ const there = promtool('--version').status === 0;
 type Input = Readonly<Record<string, string>>;
 
 const [first, second, third] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
-const labels = (host: string, service: string): string => `cluster="analytics", host="${host}", service="${service}"`;
+const labels = (host: string, service: string): string =>
+  `cluster="analytics", host="${host}", service="${service}"`;
 const MINUTES = 120;
 
 function ofFe(host: string): Input {
@@ -66,7 +70,10 @@ function ofBe(host: string): Input {
   };
 }
 
-const healthy: Input = Object.assign({}, ...[first, second, third].flatMap(host => [ofFe(host), ofBe(host)]));
+const healthy: Input = Object.assign(
+  {},
+  ...[first, second, third].flatMap(host => [ofFe(host), ofBe(host)]),
+);
 
 /** Changes the values of all series whose text has each of these parts; null: the series ends to exist. */
 function but(parts: readonly string[], values: string | null, of: Input = healthy): Input {
@@ -99,13 +106,24 @@ const withScore = (score: number): Input => ({
 });
 
 /** The scrapes of the series `up` with these parts fail where `up` has a 0, each after so many seconds. */
-function failedScrapes(parts: readonly string[], up: string, seconds: number, of: Input = healthy): Input {
+function failedScrapes(
+  parts: readonly string[],
+  up: string,
+  seconds: number,
+  of: Input = healthy,
+): Input {
   const input = but(['up{', ...parts], up, of);
-  const failing = Object.keys(input).filter(name => ['up{', ...parts].every(part => name.includes(part)));
-  const durations = up.replace(/(?<![x\d])[01]/g, value => (value === '0' ? String(seconds) : '0.1'));
+  const failing = Object.keys(input).filter(name =>
+    ['up{', ...parts].every(part => name.includes(part)),
+  );
+  const durations = up.replace(/(?<![x\d])[01]/g, value =>
+    value === '0' ? String(seconds) : '0.1',
+  );
   return {
     ...input,
-    ...Object.fromEntries(failing.map(name => [name.replace('up{', 'scrape_duration_seconds{'), durations])),
+    ...Object.fromEntries(
+      failing.map(name => [name.replace('up{', 'scrape_duration_seconds{'), durations]),
+    ),
   };
 }
 
@@ -115,13 +133,22 @@ const THREE_FAILURES = '1x110 0 1 0 1 0 1x5';
 const silentLeader = (seconds: number): Input =>
   failedScrapes([first, 'starrocks-fe'], '1x118 0 0', seconds, but(['is_master'], '1x118 stale'));
 
-const leaving = but(['be_node_num', 'decommissioned'], '1x120', but(['up', third, 'role="be"'], null));
+const leaving = but(
+  ['be_node_num', 'decommissioned'],
+  '1x120',
+  but(['up', third, 'role="be"'], null),
+);
 
 const paused = but(['PAUSED'], '1x120');
 
 const cases: readonly Case[] = [
   { when: 'all is well', input: healthy, alert: null },
-  { when: 'no FE leads', input: but(['is_master'], null), alert: 'StarRocksNoLeader', minutes: [0, 1] },
+  {
+    when: 'no FE leads',
+    input: but(['is_master'], null),
+    alert: 'StarRocksNoLeader',
+    minutes: [0, 1],
+  },
   {
     when: 'an FE is down',
     input: but(['up{', second, 'starrocks-fe'], '0x120'),
@@ -151,7 +178,11 @@ const cases: readonly Case[] = [
     alert: 'StarRocksFeCrashes',
     minutes: [115, 116],
   },
-  { when: "the leader's metrics time out, and the journal grows", input: silentLeader(10), alert: null },
+  {
+    when: "the leader's metrics time out, and the journal grows",
+    input: silentLeader(10),
+    alert: null,
+  },
   {
     when: "the leader's metrics time out, and the journal has stopped",
     input: but(['max_journal_id'], '1000+100x118 12800 12800', silentLeader(10)),
@@ -251,7 +282,11 @@ const cases: readonly Case[] = [
   },
   {
     when: 'a disk of 100 TiB is 96 % full, so that StarRocks still writes there',
-    input: but(['avail_capacity', second], `${2 ** 42}x120`, but(['total_capacity', second], `${100 * 2 ** 40}x120`)),
+    input: but(
+      ['avail_capacity', second],
+      `${2 ** 42}x120`,
+      but(['total_capacity', second], `${100 * 2 ** 40}x120`),
+    ),
     alert: 'StarRocksDiskFilling',
     minutes: [14, 15],
   },
@@ -261,7 +296,12 @@ const cases: readonly Case[] = [
     alert: 'StarRocksDiskFull',
     minutes: [0, 1],
   },
-  { when: 'a disk fails', input: but(['disks_state', second], '0x120'), alert: 'StarRocksDiskBroken', minutes: [4, 5] },
+  {
+    when: 'a disk fails',
+    input: but(['disks_state', second], '0x120'),
+    alert: 'StarRocksDiskBroken',
+    minutes: [4, 5],
+  },
   {
     when: 'tablets lack replicas',
     input: but(['scheduled_pending', first], '12x120'),
@@ -291,13 +331,19 @@ const cases: readonly Case[] = [
     alert: 'StarRocksRoutineLoadPaused',
     minutes: [84, 85],
   },
-  { when: 'a BE drains', input: but(['tablet_num', first, `${third}:9050`], '120-1x120', leaving), alert: null },
+  {
+    when: 'a BE drains',
+    input: but(['tablet_num', first, `${third}:9050`], '120-1x120', leaving),
+    alert: null,
+  },
   { when: 'a drain is stuck', input: leaving, alert: 'StarRocksDrainStuck', minutes: [34, 35] },
   {
     when: 'a machine is in maintenance, and down',
     input: Object.fromEntries(
       Object.entries(but(['up{', second], '0x120')).map(([name, values]) => [
-        name.startsWith('up{') && name.includes(second) ? name.replace('}', ', maintenance="true"}') : name,
+        name.startsWith('up{') && name.includes(second)
+          ? name.replace('}', ', maintenance="true"}')
+          : name,
         values,
       ]),
     ),
@@ -316,7 +362,8 @@ function testOf({ input, alert, minutes = [0, 0] }: Case): object {
   return {
     interval: '1m',
     input_series: Object.entries(input).map(([series, values]) => ({ series, values })),
-    promql_expr_test: alert === null ? [at(MINUTES, false)] : [at(minutes[0], false), at(minutes[1], true)],
+    promql_expr_test:
+      alert === null ? [at(MINUTES, false)] : [at(minutes[0], false), at(minutes[1], true)],
   };
 }
 
@@ -340,17 +387,31 @@ const eleven = Array.from({ length: 11 }, (_, index) => `10.0.0.${index + 1}`);
 const six = eleven.slice(0, 6);
 /** The disk of the first BE is the fullest, and the BE is down for the last 20 minutes. */
 const freeEighths = (host: string, index: number): Input =>
-  but(['avail_capacity'], `${(index + 1) * 2 ** 37}x${index === 0 ? '100 _x20' : MINUTES}`, ofBe(host));
+  but(
+    ['avail_capacity'],
+    `${(index + 1) * 2 ** 37}x${index === 0 ? '100 _x20' : MINUTES}`,
+    ofBe(host),
+  );
 
 const wholeCluster = `{${inCluster}}`;
 
 const IPV6 = 'fd9e::3';
 const withIpv6 = (input: Input): Input =>
-  Object.fromEntries(Object.entries(input).map(([name, values]) => [name.replace(`${third}:`, `[${IPV6}]:`), values]));
+  Object.fromEntries(
+    Object.entries(input).map(([name, values]) => [
+      name.replace(`${third}:`, `[${IPV6}]:`),
+      values,
+    ]),
+  );
 
 const shown: readonly Shown[] = [
   { panel: 'Is it well?', when: 'all is well', input: healthy, finds: { [wholeCluster]: 0 } },
-  { panel: 'Is it well?', when: 'there is only a warning', input: paused, finds: { [wholeCluster]: 1 } },
+  {
+    panel: 'Is it well?',
+    when: 'there is only a warning',
+    input: paused,
+    finds: { [wholeCluster]: 1 },
+  },
   {
     panel: 'Is it well?',
     when: 'a BE is down, and there is a warning',
@@ -410,15 +471,24 @@ const shown: readonly Shown[] = [
     panel: 'What is wrong',
     when: 'the alert names a BE with an IPv6 address',
     input: withIpv6(leaving),
-    finds: { [`{${inCluster}, severity="warning", alertname="StarRocksDrainStuck", host="${IPV6}"}`]: 1 },
+    finds: {
+      [`{${inCluster}, severity="warning", alertname="StarRocksDrainStuck", host="${IPV6}"}`]: 1,
+    },
   },
   {
     panel: 'What is wrong',
     when: 'the alert names a BE and no host',
     input: leaving,
-    finds: { [`{${inCluster}, severity="warning", alertname="StarRocksDrainStuck", host="${third}"}`]: 1 },
+    finds: {
+      [`{${inCluster}, severity="warning", alertname="StarRocksDrainStuck", host="${third}"}`]: 1,
+    },
   },
-  { panel: 'Nodes that were down', when: 'all is well', input: healthy, finds: { [`{${inCluster}, host="none"}`]: 1 } },
+  {
+    panel: 'Nodes that were down',
+    when: 'all is well',
+    input: healthy,
+    finds: { [`{${inCluster}, host="none"}`]: 1 },
+  },
   {
     panel: 'Nodes that were down',
     when: 'a BE was down, and runs again',
@@ -442,14 +512,18 @@ const shown: readonly Shown[] = [
     when: 'there are six BEs, and the one with the fullest disk is down',
     input: Object.assign({}, ...six.map(ofBe), ...six.map(freeEighths)),
     finds: Object.fromEntries(
-      six.slice(1, 5).map((host, index) => [`{host="${host}", service="starrocks-be"}`, (6 - index) / 8]),
+      six
+        .slice(1, 5)
+        .map((host, index) => [`{host="${host}", service="starrocks-be"}`, (6 - index) / 8]),
     ),
   },
 ];
 
 function testOfPanel({ panel, input, finds, host, cluster: shown = cluster() }: Shown): object {
   const { panels } = JSON.parse(
-    standaloneMonitoringFiles(shown).get(host === undefined ? MONITORING_PATHS.overview : MONITORING_PATHS.nodes) ?? '',
+    standaloneMonitoringFiles(shown).get(
+      host === undefined ? MONITORING_PATHS.overview : MONITORING_PATHS.nodes,
+    ) ?? '',
   );
   const { targets } = panels.find(({ title }: { readonly title: string }) => title === panel);
   return {
@@ -471,11 +545,17 @@ describe.skipIf(!there)('promtool', () => {
   it('accepts the configuration and the rules', () => {
     const checked = promtool('check', 'config', join(root, MONITORING_PATHS.config));
     expect(checked).toMatchObject({ status: 0, stderr: '' });
-    expect(promtool('check', 'rules', join(root, MONITORING_PATHS.alerts))).toMatchObject({ status: 0, stderr: '' });
+    expect(promtool('check', 'rules', join(root, MONITORING_PATHS.alerts))).toMatchObject({
+      status: 0,
+      stderr: '',
+    });
   });
 
   function passes(test: object, watched: Cluster = cluster()): void {
-    const rules = save('tested-rules.yml', standaloneMonitoringFiles(watched).get(MONITORING_PATHS.alerts) ?? '');
+    const rules = save(
+      'tested-rules.yml',
+      standaloneMonitoringFiles(watched).get(MONITORING_PATHS.alerts) ?? '',
+    );
     const file = save('test.yml', stringify({ rule_files: [rules], tests: [test] }));
     expect(promtool('test', 'rules', file)).toMatchObject({ status: 0, stderr: '' });
   }

@@ -10,12 +10,18 @@ import { cluster, host, withHost } from './sample.ts';
 import { scratch } from './scratch.ts';
 
 const AT = '192.168.1.10';
-const proxy: ClientProxy = { address: null, port: 3306, http_port: 8080, hosts: [AT, '192.168.1.11'] };
+const proxy: ClientProxy = {
+  address: null,
+  port: 3306,
+  http_port: 8080,
+  hosts: [AT, '192.168.1.11'],
+};
 
 const proxied = (more: Partial<ClientProxy> = {}, of: Cluster = cluster()): Cluster =>
   withHost(of, AT, () => ({ proxy: { ...proxy, ...more } }));
 
-const textOf = (of: Cluster, path: string): string => emitCluster(of).files.get(`hosts/${AT}/${path}`)?.text ?? '';
+const textOf = (of: Cluster, path: string): string =>
+  emitCluster(of).files.get(`hosts/${AT}/${path}`)?.text ?? '';
 
 const digests = (of: Cluster) => {
   const [first] = emitCluster(of).clusterJson.hosts;
@@ -53,35 +59,47 @@ describe('the HAProxy for clients', () => {
   it('is described in generated/README.md', () => {
     expect(renderReadme(proxied())).toContain('`192.168.1.10:3306` or `192.168.1.11:3306` (MySQL)');
     expect(renderReadme(proxied())).toContain('["HAProxy"]');
-    expect(renderReadme(proxied())).toMatch(/curl -u root -H .* http:\/\/192.168.1.10:8080\/api\/DATABASE/);
+    expect(renderReadme(proxied())).toMatch(
+      /curl -u root -H .* http:\/\/192.168.1.10:8080\/api\/DATABASE/,
+    );
     expect(renderReadme(proxied())).toContain('| 192.168.1.10 | BE machines | 8040 |');
   });
 
   it('changes no file of other machines', () => {
     const before = emitCluster(cluster()).files;
-    const others = [...emitCluster(proxied()).files].filter(([path]) => /^hosts\/(?!192\.168\.1\.10)/.test(path));
+    const others = [...emitCluster(proxied()).files].filter(([path]) =>
+      /^hosts\/(?!192\.168\.1\.10)/.test(path),
+    );
     expect(others.filter(([path, { text }]) => text !== before.get(path)?.text)).toEqual([]);
   });
 
   it('binds to all interfaces on a host given by name, because the name may resolve to loopback there', () => {
     const [first, ...rest] = proxied().hosts;
     const named = cluster({ hosts: [{ ...(first ?? host('')), address: 'db-1' }, ...rest] });
-    const { text } = emitCluster(named).files.get('hosts/db-1/conf/haproxy/haproxy.cfg') ?? { text: '' };
+    const { text } = emitCluster(named).files.get('hosts/db-1/conf/haproxy/haproxy.cfg') ?? {
+      text: '',
+    };
     expect(text).toContain('frontend mysql_clients\n  bind :3306\n');
   });
 
   it('needs no restart for a new FE, another port or a changed list of proxies', () => {
     const grown = cluster({ hosts: [...cluster().hosts, host('192.168.1.13')] });
-    expect(textOf(proxied({}, grown), 'conf/haproxy/haproxy.cfg')).toContain('server 192.168.1.13 192.168.1.13:9030');
+    expect(textOf(proxied({}, grown), 'conf/haproxy/haproxy.cfg')).toContain(
+      'server 192.168.1.13 192.168.1.13:9030',
+    );
     expect(digests(proxied({}, grown)).proxy).toBe(digests(proxied()).proxy);
     expect(digests(proxied({ port: 13306, hosts: [AT] })).proxy).toBe(digests(proxied()).proxy);
   });
 
   it('sends no client to an FE that is shutting down or knows no leader', () => {
     const backends = textOf(proxied(), 'conf/haproxy/haproxy.cfg').split(/^backend /m);
-    const [mysql, leaders] = ['mysql', 'leaders'].map(name => backends.find(one => one.startsWith(name)));
+    const [mysql, leaders] = ['mysql', 'leaders'].map(name =>
+      backends.find(one => one.startsWith(name)),
+    );
     expect(mysql).toMatch(/uri \/api\/health\n {2}http-check expect ! rstatus \^5\n/);
-    expect(leaders).toMatch(/SHOW_HA\n {2}http-check expect ! rstring '"\(master\|role\)":"\(unknown\|UNKNOWN\)"'\n/);
+    expect(leaders).toMatch(
+      /SHOW_HA\n {2}http-check expect ! rstring '"\(master\|role\)":"\(unknown\|UNKNOWN\)"'\n/,
+    );
     expect(textOf(proxied(), 'conf/haproxy/leaders.lua')).toContain('server:set_drain()');
   });
 
@@ -93,20 +111,26 @@ describe('the HAProxy for clients', () => {
   });
 
   it('never shares an HTTP connection between clients, because an FE ties SQL API sessions to the connection', () => {
-    expect(textOf(proxied(), 'conf/haproxy/haproxy.cfg')).toMatch(/^backend http\n(?: .*\n)* {2}http-reuse never\n/m);
+    expect(textOf(proxied(), 'conf/haproxy/haproxy.cfg')).toMatch(
+      /^backend http\n(?: .*\n)* {2}http-reuse never\n/m,
+    );
   });
 
   it('allows more than 54 s for the leader check, which a real FE needs while a follower is unresponsive', () => {
     const [, minutes] =
-      /^backend leaders\n(?: .*\n)* {2}timeout check (\d+)m\n/m.exec(textOf(proxied(), 'conf/haproxy/haproxy.cfg')) ??
-      [];
+      /^backend leaders\n(?: .*\n)* {2}timeout check (\d+)m\n/m.exec(
+        textOf(proxied(), 'conf/haproxy/haproxy.cfg'),
+      ) ?? [];
     expect(Number(minutes) * 60).toBeGreaterThan(54);
   });
 
   it('asks for no more open files than `ulimits` allows', () => {
     const filesWith = (nofile: number) => {
-      const limited = withHost(proxied(), AT, ({ ulimits }) => ({ ulimits: { ...ulimits, nofile } }));
-      return parse(textOf(limited, 'docker-compose.yml')).services['starrocks-haproxy'].ulimits.nofile.hard;
+      const limited = withHost(proxied(), AT, ({ ulimits }) => ({
+        ulimits: { ...ulimits, nofile },
+      }));
+      return parse(textOf(limited, 'docker-compose.yml')).services['starrocks-haproxy'].ulimits
+        .nofile.hard;
     };
     expect([filesWith(20_000), filesWith(655_350)]).toEqual([20_000, 50_000]);
   });
@@ -116,7 +140,11 @@ describe('the HAProxy for clients', () => {
   it.skipIf(!isThere)('has a configuration that HAProxy accepts', () => {
     const folder = join(root, 'hosts', AT, 'conf/haproxy');
     const env = { ...process.env, CONFIG: folder };
-    const checked = spawnSync('haproxy', ['-c', '-f', 'haproxy.cfg'], { cwd: folder, env, encoding: 'utf8' });
+    const checked = spawnSync('haproxy', ['-c', '-f', 'haproxy.cfg'], {
+      cwd: folder,
+      env,
+      encoding: 'utf8',
+    });
 
     expect(checked).toMatchObject({ status: 0, stderr: '' });
   });
@@ -128,10 +156,18 @@ describe('the floating client address (keepalived)', () => {
   const keepalivedOf = (of: Cluster) => emitCluster(of).clusterJson.hosts[0]?.tools?.[1];
 
   it('has a container of its own, and restarts neither a node nor HAProxy', () => {
-    expect(keepalivedOf(moving)).toMatchObject({ name: 'starrocks-keepalived', moving_address: address, port: 3306 });
+    expect(keepalivedOf(moving)).toMatchObject({
+      name: 'starrocks-keepalived',
+      moving_address: address,
+      port: 3306,
+    });
     expect(digests(moving)).toEqual(digests(proxied()));
-    expect(readClusterJson(emitCluster(moving).files.get('cluster.json')?.text ?? '').problems).toBeUndefined();
-    expect(parse(textOf(moving, 'docker-compose.yml')).services['starrocks-keepalived']).toMatchObject({
+    expect(
+      readClusterJson(emitCluster(moving).files.get('cluster.json')?.text ?? '').problems,
+    ).toBeUndefined();
+    expect(
+      parse(textOf(moving, 'docker-compose.yml')).services['starrocks-keepalived'],
+    ).toMatchObject({
       cap_drop: ['ALL'],
       cap_add: ['DAC_OVERRIDE', 'NET_ADMIN', 'NET_RAW'],
     });
@@ -150,21 +186,34 @@ describe('the floating client address (keepalived)', () => {
       'own 192.168.1.10\nothers 192.168.1.12 192.168.1.11\npriority 230\nhealth http://127.0.0.112:18080/health\n',
     );
     expect(keepalivedOf(grown)?.digest).toBe(keepalivedOf(moving)?.digest);
-    expect(keepalivedOf(proxied({ address: '192.168.1.101' }))?.digest).not.toBe(keepalivedOf(moving)?.digest);
+    expect(keepalivedOf(proxied({ address: '192.168.1.101' }))?.digest).not.toBe(
+      keepalivedOf(moving)?.digest,
+    );
   });
 
   it('is not held by a machine whose HAProxy reaches no FE', () => {
-    expect(textOf(moving, 'conf/haproxy/haproxy.cfg')).toContain('monitor fail if { nbsrv(mysql) eq 0 }');
+    expect(textOf(moving, 'conf/haproxy/haproxy.cfg')).toContain(
+      'monitor fail if { nbsrv(mysql) eq 0 }',
+    );
   });
 
   it('makes a stopping HAProxy close its connections, which cannot finish once the address has moved', () => {
-    expect([proxied(), moving].map(one => textOf(one, 'conf/haproxy/others'))).toEqual(['192.168.1.11\n', '']);
+    expect([proxied(), moving].map(one => textOf(one, 'conf/haproxy/others'))).toEqual([
+      '192.168.1.11\n',
+      '',
+    ]);
   });
 
   it('is the address for all clients in generated/README.md, which also names the VRRP protocol', () => {
     const page = renderReadme(moving);
-    for (const way of [`mysql -h ${address} -P 3306`, `jdbc:mysql://${address}:3306/`, `http://${address}:8080/api/`])
+    for (const way of [
+      `mysql -h ${address} -P 3306`,
+      `jdbc:mysql://${address}:3306/`,
+      `http://${address}:8080/api/`,
+    ])
       expect(page).toContain(way);
-    expect(page).toContain('IP protocol 112 (VRRP), which has no ports, pass between 192.168.1.10 and 192.168.1.11');
+    expect(page).toContain(
+      'IP protocol 112 (VRRP), which has no ports, pass between 192.168.1.10 and 192.168.1.11',
+    );
   });
 });

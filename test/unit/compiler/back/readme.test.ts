@@ -4,7 +4,8 @@ import { escapeMarkdownText, escapeMermaidLabel, markdownCodeSpan } from '#compi
 import { renderReadme } from '#compiler/emit/readme.ts';
 import { be, cluster, fe, host, randomCluster, withHost } from './sample.ts';
 
-const section = (text: string, title: string): string => text.split(`\n## ${title}\n`)[1]?.split('\n## ')[0] ?? '';
+const section = (text: string, title: string): string =>
+  text.split(`\n## ${title}\n`)[1]?.split('\n## ')[0] ?? '';
 
 /** The cells of the n-th table of a text, by row, without the head. */
 const tableOf = (text: string): string[][] =>
@@ -21,7 +22,10 @@ const tableOf = (text: string): string[][] =>
 
 describe('generated/README.md', () => {
   it('draws the machines with their services', () => {
-    const two = withHost(cluster(), '192.168.1.12', () => ({ fe: fe({ role: 'observer' }), be: [be(0), be(1)] }));
+    const two = withHost(cluster(), '192.168.1.12', () => ({
+      fe: fe({ role: 'observer' }),
+      be: [be(0), be(1)],
+    }));
     const drawing = /```mermaid\n([\s\S]*?)```/.exec(renderReadme(two))?.[1];
     expect(drawing?.split('\n')).toEqual([
       'flowchart LR',
@@ -47,7 +51,9 @@ describe('generated/README.md', () => {
   });
 
   it('draws a dozen machines and counts the rest', () => {
-    const many = cluster({ hosts: Array.from({ length: 30 }, (_, index) => host(`10.0.0.${index + 1}`)) });
+    const many = cluster({
+      hosts: Array.from({ length: 30 }, (_, index) => host(`10.0.0.${index + 1}`)),
+    });
     const text = renderReadme(many);
     expect(text.match(/subgraph /g)).toHaveLength(12);
     expect(text).toContain('more["and 18 more"]');
@@ -63,23 +69,59 @@ describe('generated/README.md', () => {
     expect(tableOf(section(renderReadme(two), 'Machines')).slice(0, 5)).toEqual([
       ['192.168.1.10', '', 'starrocks-fe', 'follower, bootstrap', '', '', '', '', ''],
       ['192.168.1.10', '', 'starrocks-be', 'BE', '9060', '8040', '9050', '8060', '9070'],
-      ['192.168.1.11 (in maintenance)', 'rack:r\\_1', 'starrocks-fe', 'follower', '', '', '', '', ''],
-      ['192.168.1.11 (in maintenance)', 'rack:r\\_1', 'starrocks-be', 'BE', '9060', '8040', '9050', '8060', '9070'],
-      ['192.168.1.11 (in maintenance)', 'rack:r\\_1', 'starrocks-be-1', 'BE', '9061', '8041', '9051', '8061', '9071'],
+      [
+        '192.168.1.11 (in maintenance)',
+        'rack:r\\_1',
+        'starrocks-fe',
+        'follower',
+        '',
+        '',
+        '',
+        '',
+        '',
+      ],
+      [
+        '192.168.1.11 (in maintenance)',
+        'rack:r\\_1',
+        'starrocks-be',
+        'BE',
+        '9060',
+        '8040',
+        '9050',
+        '8060',
+        '9070',
+      ],
+      [
+        '192.168.1.11 (in maintenance)',
+        'rack:r\\_1',
+        'starrocks-be-1',
+        'BE',
+        '9061',
+        '8041',
+        '9051',
+        '8061',
+        '9071',
+      ],
     ]);
   });
 
   it('says how to connect', () => {
     const text = section(renderReadme(cluster()), 'Connect');
     expect(text).toContain('\n    mysql -h 192.168.1.10 -P 9030 -u root -p\n');
-    expect(text).toContain('\n    jdbc:mysql:loadbalance://192.168.1.10:9030,192.168.1.11:9030,192.168.1.12:9030/\n');
+    expect(text).toContain(
+      '\n    jdbc:mysql:loadbalance://192.168.1.10:9030,192.168.1.11:9030,192.168.1.12:9030/\n',
+    );
     expect(text).toContain('-T FILE http://192.168.1.10:8030/api/DATABASE/TABLE/_stream_load\n');
-    expect(section(renderReadme(cluster({ password_env: null })), 'Connect')).toContain('-P 9030 -u root\n');
+    expect(section(renderReadme(cluster({ password_env: null })), 'Connect')).toContain(
+      '-P 9030 -u root\n',
+    );
   });
 
   it('lists ports that are set only in a conf file, such as arrow_flight_port', () => {
     const flight = { arrow_flight_port: 9408 };
-    const of = cluster({ hosts: [host('192.168.1.10', { fe: fe({ conf_ports: flight }), be: [be(0), be(1)] })] });
+    const of = cluster({
+      hosts: [host('192.168.1.10', { fe: fe({ conf_ports: flight }), be: [be(0), be(1)] })],
+    });
     expect(tableOf(section(renderReadme(of), 'Ports to open'))[0]).toEqual([
       'clients',
       'FE machines',
@@ -89,7 +131,10 @@ describe('generated/README.md', () => {
 
   it('says which ports to open between which machines', () => {
     const apart = cluster({
-      hosts: [host('192.168.1.10', { be: [] }), host('192.168.1.11', { fe: null, be: [be(0), be(1)] })],
+      hosts: [
+        host('192.168.1.10', { be: [] }),
+        host('192.168.1.11', { fe: null, be: [be(0), be(1)] }),
+      ],
     });
     const [fes, bes] = ['FE machines', 'BE machines'];
     const text = section(renderReadme(apart), 'Ports to open');
@@ -117,8 +162,13 @@ describe('generated/README.md', () => {
   it('has a row for each service and no broken table, in any cluster', () => {
     fc.assert(
       fc.property(randomCluster, of => {
-        const services = of.hosts.reduce((sum, one) => sum + (one.fe === null ? 0 : 1) + one.be.length, 0);
-        const [machines, ports] = section(renderReadme(of), 'Machines').split('All FEs have the same ports');
+        const services = of.hosts.reduce(
+          (sum, one) => sum + (one.fe === null ? 0 : 1) + one.be.length,
+          0,
+        );
+        const [machines, ports] = section(renderReadme(of), 'Machines').split(
+          'All FEs have the same ports',
+        );
         expect(tableOf(machines ?? '').map(row => row.length)).toEqual(Array(services).fill(9));
         expect(tableOf(ports ?? '')).toEqual([['8030', '9020', '9030', '9010']]);
       }),

@@ -13,7 +13,9 @@ export const hasCommit = (commit: string): boolean =>
 export async function compilerOf(commit: string): Promise<typeof compile> {
   const root = mkdtempSync(join(tmpdir(), 'starrocks-ha-released-'));
   try {
-    const archive = execFileSync('git', ['archive', commit, 'compiler', 'package.json'], { maxBuffer: 2 ** 26 });
+    const archive = execFileSync('git', ['archive', commit, 'compiler', 'package.json'], {
+      maxBuffer: 2 ** 26,
+    });
     execFileSync('tar', ['-x', '-C', root], { input: archive });
     symlinkSync(resolve('node_modules'), join(root, 'node_modules'));
     const outfile = join(root, 'compile.cjs');

@@ -48,7 +48,11 @@ export const monitoring = (more: Partial<MonitoringSettings> = {}): MonitoringSe
 export const cluster = (more: Partial<Cluster> = {}): Cluster => ({ ...three, ...more });
 
 /** The cluster with one host changed. */
-export const withHost = (of: Cluster, address: string, change: (host: Host) => Partial<Host>): Cluster => ({
+export const withHost = (
+  of: Cluster,
+  address: string,
+  change: (host: Host) => Partial<Host>,
+): Cluster => ({
   ...of,
   hosts: of.hosts.map(one => (one.address === address ? { ...one, ...change(one) } : one)),
 });
@@ -71,7 +75,11 @@ const randomHost = fc.record({
   disks_lost: fc.boolean(),
   deploy_dir: fc.constantFrom('/opt/starrocks-ha', '/srv/sr'),
   labels: fc.constantFrom(labels, { location: 'rack:r1' }, { location: 'rack:r2' }),
-  folders: fc.constantFrom(folders, { ...folders, fe_meta: '/data/fe/meta', fe_log: '/var/log/starrocks' }),
+  folders: fc.constantFrom(folders, {
+    ...folders,
+    fe_meta: '/data/fe/meta',
+    fe_log: '/var/log/starrocks',
+  }),
   fe_java_options: fc.constantFrom(null, '-Dsun.security.krb5.debug=true'),
   fe_env: fc.constantFrom({}, { TZ: 'Asia/Shanghai' }),
   extra_hosts: fc.constantFrom({}, { 'kafka-1': '10.0.0.9' }),
@@ -89,7 +97,11 @@ const randomHost = fc.record({
     }),
   ),
   be: fc.array(
-    fc.record({ mem_limit: fc.constantFrom('70%', '50G'), storage, conf: conf('max_compaction_threads', 'pprof_dir') }),
+    fc.record({
+      mem_limit: fc.constantFrom('70%', '50G'),
+      storage,
+      conf: conf('max_compaction_threads', 'pprof_dir'),
+    }),
     { maxLength: 3 },
   ),
 });
@@ -112,6 +124,9 @@ export const randomCluster: fc.Arbitrary<Cluster> = fc
 export const digestsOf = ({ hosts }: ClusterJson): Record<string, string> =>
   Object.fromEntries(
     hosts.flatMap(({ address, fe, be, tools = [] }) =>
-      [...(fe === null ? [] : [fe]), ...be, ...tools].map(({ name, digest }) => [`${address} ${name}`, digest]),
+      [...(fe === null ? [] : [fe]), ...be, ...tools].map(({ name, digest }) => [
+        `${address} ${name}`,
+        digest,
+      ]),
     ),
   );

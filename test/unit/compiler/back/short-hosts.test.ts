@@ -6,7 +6,8 @@ import { withoutEmptyValues } from '#compiler/import/mapping.ts';
 import { moveSharedSettingsToDefaults } from '#compiler/import/write.ts';
 
 /** Mostly the first value, so that machines often share it. */
-const mostly = (usual: unknown, other: unknown) => fc.constantFrom(usual, usual, usual, usual, other, undefined);
+const mostly = (usual: unknown, other: unknown) =>
+  fc.constantFrom(usual, usual, usual, usual, other, undefined);
 
 const ofFe = fc.record({
   fe: fc.constantFrom(undefined, 'observer'),
@@ -21,7 +22,9 @@ const ofBe = fc.record({
 const ofAll = fc.record({ ssh: mostly({ port: 2222 }, { user: 'sr', sudo: true }) });
 
 const withoutFe = fc.constant({ fe: 'none' });
-const first = fc.tuple(ofFe, ofBe, ofAll).map(parts => Object.assign({}, ...parts, { fe: undefined }));
+const first = fc
+  .tuple(ofFe, ofBe, ofAll)
+  .map(parts => Object.assign({}, ...parts, { fe: undefined }));
 const further = fc
   .oneof(
     fc.tuple(fc.oneof(ofFe, withoutFe), ofBe, ofAll),
@@ -30,8 +33,15 @@ const further = fc
   .map(parts => Object.assign({}, ...parts));
 
 function hostsOf(keys: object) {
-  const head = { cluster: 'c', starrocks: { version: '4.1.8' }, master_host: '10.0.0.1', default_replication_num: 1 };
-  const text = stringify(withoutEmptyValues({ ...head, ...keys }), { aliasDuplicateObjects: false });
+  const head = {
+    cluster: 'c',
+    starrocks: { version: '4.1.8' },
+    master_host: '10.0.0.1',
+    default_replication_num: 1,
+  };
+  const text = stringify(withoutEmptyValues({ ...head, ...keys }), {
+    aliasDuplicateObjects: false,
+  });
   const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
   expect(diagnostics.filter(({ severity }) => severity === 'error')).toEqual([]);
   // They have the digest of each of their files.

@@ -33,10 +33,11 @@ hosts:
 
 /** Reasons for changed lines of a host's files, comments and digests apart. `+` is new, `-` is gone. */
 const INTENDED: Readonly<Record<string, readonly RegExp[]>> = {
-  'Containers see the names that the machine itself knows, and write their own name into /etc/hosts.': [
-    /^\.env: -HOST_(IP|NAME)=/,
-    /^docker-compose\.yml: - {4,6}(extra_hosts:|- \$\{HOST_NAME\}:\$\{HOST_IP\})$/,
-  ],
+  'Containers see the names that the machine itself knows, and write their own name into /etc/hosts.':
+    [
+      /^\.env: -HOST_(IP|NAME)=/,
+      /^docker-compose\.yml: - {4,6}(extra_hosts:|- \$\{HOST_NAME\}:\$\{HOST_IP\})$/,
+    ],
   'Java UDFs and lake catalogs work with Java 17.': [
     /^conf\/be(-1)?\/be\.conf: -JAVA_OPTS = /,
     /^conf\/be(-1)?\/be\.conf: \+JAVA_OPTS_FOR_JDK_9_AND_LATER = /,
@@ -47,10 +48,14 @@ const INTENDED: Readonly<Record<string, readonly RegExp[]>> = {
   'Backups keep names in every language.': [
     /^conf\/fe\/fe\.conf: (-JAVA_OPTS = "\S+|\+JAVA_OPTS = "\S+ -Dfile\.encoding=UTF-8) -Xmx/,
   ],
-  'Replicas catch up sooner after a restart.': [/^conf\/fe\/fe\.conf: \+tablet_sched_checker_interval_seconds = /],
+  'Replicas catch up sooner after a restart.': [
+    /^conf\/fe\/fe\.conf: \+tablet_sched_checker_interval_seconds = /,
+  ],
   'A retried load is recognised for longer.': [/^conf\/fe\/fe\.conf: \+label_keep_max_num = /],
   'Tablets leave room for the metadata on their disk.': [/^starrocks-fe\.env: \+SHARES_DISK=1$/],
-  'Plugins of an FE survive a new container.': [/^docker-compose\.yml: \+ +- \.\/data\/fe\/plugins:/],
+  'Plugins of an FE survive a new container.': [
+    /^docker-compose\.yml: \+ +- \.\/data\/fe\/plugins:/,
+  ],
   "Statements and profiles do not push the FE's own lines out of its log.": [
     /^conf\/fe\/fe\.conf: \+(sys_log_to_console|sys_log_enable_compress|audit_log_enable_compress|profile_log_roll_size_mb) = /,
   ],
@@ -62,14 +67,17 @@ const INTENDED: Readonly<Record<string, readonly RegExp[]>> = {
     /^docker-compose\.yml: - +- \.\/(state|run\/bin|conf\/[\w-]+):[\w/]+$/,
     /^docker-compose\.yml: \+ +- \.\/(state\/[\w-]+:[\w/-]+|(run\/bin|conf\/[\w-]+):[\w/]+:ro)$/,
   ],
-  'A proxy of the machine does not make a container unhealthy.': [/^docker-compose\.yml: \+ +- (--noproxy|"\*")$/],
+  'A proxy of the machine does not make a container unhealthy.': [
+    /^docker-compose\.yml: \+ +- (--noproxy|"\*")$/,
+  ],
 };
 
 /** Scripts change as a whole. */
 const SCRIPTS: Readonly<Record<string, string>> = {
   'run/bin/fe-entrypoint.sh':
     'the log of the container holds the lines of the FE alone; an FE that lost its *.jdb files joins again; a downgrade reads the newer journal; a missing name server costs no minutes',
-  'run/bin/be-entrypoint.sh': 'comments alone; BEs restart for their health check and conf file anyway',
+  'run/bin/be-entrypoint.sh':
+    'comments alone; BEs restart for their health check and conf file anyway',
   'run/bin/be-health-check.sh': 'a proxy of the machine does not make a BE unhealthy',
 };
 
@@ -83,7 +91,10 @@ beforeAll(async () => {
   withoutRestart = await compilerOf(WITHOUT_RESTART);
 });
 
-const filesOf = ({ files, diagnostics }: CompileResult): ReadonlyMap<string, { readonly text: string }> => {
+const filesOf = ({
+  files,
+  diagnostics,
+}: CompileResult): ReadonlyMap<string, { readonly text: string }> => {
   if (files === null) throw new Error(JSON.stringify(diagnostics));
   return files;
 };
@@ -122,15 +133,20 @@ describe.skipIf(!there)('compared with the compiler of the released version', ()
       const files = changes(text);
       for (const [file, lines] of files)
         for (const line of lines) if (!(file in SCRIPTS)) found.add(`${file}: ${line}`);
-      expect([...files.keys()].filter(file => file.startsWith('run/') && !(file in SCRIPTS))).toEqual([]);
+      expect(
+        [...files.keys()].filter(file => file.startsWith('run/') && !(file in SCRIPTS)),
+      ).toEqual([]);
       const reasons = Object.values(INTENDED).flat();
       expect([...found].filter(line => !reasons.some(reason => reason.test(line)))).toEqual([]);
     },
   );
 
-  it.each(Object.entries(INTENDED))('this intended change appears in the generated files: %s', (_, lines) => {
-    expect(lines.filter(line => ![...found].some(one => line.test(one)))).toEqual([]);
-  });
+  it.each(Object.entries(INTENDED))(
+    'this intended change appears in the generated files: %s',
+    (_, lines) => {
+      expect(lines.filter(line => ![...found].some(one => line.test(one)))).toEqual([]);
+    },
+  );
 });
 
 /** As people write them, with everything that reaches a service. */
@@ -170,14 +186,21 @@ const digests = (compiled: CompileResult): Record<string, string> => {
 
 /** The first compile of this release in a repository that another one has compiled. */
 const afterUpdate = (before: CompileResult, text: string): CompileResult =>
-  compile({ file: 'cluster.yaml', text, previous: filesOf(before).get('cluster.json')?.text ?? null });
+  compile({
+    file: 'cluster.yaml',
+    text,
+    previous: filesOf(before).get('cluster.json')?.text ?? null,
+  });
 
 describe.skipIf(!there)('an update from starrocks-ha 0.2.0 restarts nothing', () => {
   it.each(Object.entries(SETTINGS))('in a cluster %s', (_, rest) => {
     for (const release of RELEASES) {
       const text = `cluster: sales\nstarrocks: { version: ${release} }\nmaster_host: 10.0.0.1\n${rest}\n`;
       const before = withoutRestart({ file: 'cluster.yaml', text, previous: null });
-      const keptOpen = text.replace('monitoring: {', 'monitoring: { open: [grafana, prometheus, alertmanager],');
+      const keptOpen = text.replace(
+        'monitoring: {',
+        'monitoring: { open: [grafana, prometheus, alertmanager],',
+      );
       expect(digests(afterUpdate(before, keptOpen)), release).toEqual(digests(before));
     }
   });
@@ -231,7 +254,8 @@ describe.skipIf(!there)('a setting that starrocks-ha 0.1.0 accepted', () => {
       text: `${CLUSTERS['with defaults']}defaults: { ${line} }\n`,
       previous: null,
     });
-  const errors = ({ diagnostics }: CompileResult) => diagnostics.filter(({ severity }) => severity === 'error');
+  const errors = ({ diagnostics }: CompileResult) =>
+    diagnostics.filter(({ severity }) => severity === 'error');
 
   it.each([
     'be_conf: { spill_local_storage_dir: /opt/starrocks/be/storage/spill }',
@@ -249,23 +273,32 @@ describe.skipIf(!there)('a setting that starrocks-ha 0.1.0 accepted', () => {
   it('is still accepted if it is a secret that is already in generated/, but refused if it is new', () => {
     const line = 'fe_conf: { ssl_keystore_password: Geheim123 }';
     const before = filesOf(compiled(released, line));
-    const input = { file: 'cluster.yaml', text: `${CLUSTERS['with defaults']}defaults: { ${line} }\n` };
+    const input = {
+      file: 'cluster.yaml',
+      text: `${CLUSTERS['with defaults']}defaults: { ${line} }\n`,
+    };
     const previous = before.get('cluster.json')?.text ?? null;
     const conf = () => before.get('hosts/192.168.1.10/conf/fe/fe.conf')?.text ?? '';
     expect(errors(compile({ ...input, previous, readPreviousConf: conf }))).toEqual([]);
-    expect(errors(compile({ ...input, previous, readPreviousConf: () => '' })).map(({ code }) => code)).toEqual([
-      'E_CONF_SECRET',
-    ]);
+    expect(
+      errors(compile({ ...input, previous, readPreviousConf: () => '' })).map(({ code }) => code),
+    ).toEqual(['E_CONF_SECRET']);
   });
 
   it('changes no file if it repeats a value that the compiler writes anyway', () => {
-    const conf = (line: string) => filesOf(compiled(compile, line)).get('hosts/192.168.1.10/conf/be/be.conf')?.text;
-    expect(conf('be_conf: { spill_local_storage_dir: /opt/starrocks/be/storage/spill }')).toBe(conf('be_conf: {}'));
+    const conf = (line: string) =>
+      filesOf(compiled(compile, line)).get('hosts/192.168.1.10/conf/be/be.conf')?.text;
+    expect(conf('be_conf: { spill_local_storage_dir: /opt/starrocks/be/storage/spill }')).toBe(
+      conf('be_conf: {}'),
+    );
   });
 
   it('with the value `yes` or `no` is now written as true or false, which StarRocks understands', () => {
     const files = filesOf(
-      compiled(compile, 'fe_conf: { enable_auth_check: yes }, be_conf: { disable_storage_page_cache: no }'),
+      compiled(
+        compile,
+        'fe_conf: { enable_auth_check: yes }, be_conf: { disable_storage_page_cache: no }',
+      ),
     );
     const conf = (path: string) => files.get(`hosts/192.168.1.10/conf/${path}`)?.text;
     expect(conf('fe/fe.conf')).toContain('enable_auth_check = true\n');
@@ -274,8 +307,16 @@ describe.skipIf(!there)('a setting that starrocks-ha 0.1.0 accepted', () => {
 
   // `migrate` shows these lines with their hints.
   it.each<[string, string, RegExp]>([
-    ['a BE spills into its container', 'be_conf: { spill_local_storage_dir: /data/spill }', /`folders\.be_spill`/],
-    ['a BE deletes its data', 'be_conf: { spill_local_storage_dir: /opt/starrocks/be/storage }', /Delete the line/],
+    [
+      'a BE spills into its container',
+      'be_conf: { spill_local_storage_dir: /data/spill }',
+      /`folders\.be_spill`/,
+    ],
+    [
+      'a BE deletes its data',
+      'be_conf: { spill_local_storage_dir: /opt/starrocks/be/storage }',
+      /Delete the line/,
+    ],
     ['plugins go with the container', 'fe_conf: { plugin_dir: /data/plugins }', /delete the line/],
     ['files fill the disk of Docker', 'fe_conf: { small_file_dir: /data/small }', /`fe_files: /],
     ['a BE does not start', 'be_conf: { sys_log_level: WARN }', /Write `WARNING`/],

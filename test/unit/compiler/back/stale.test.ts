@@ -33,7 +33,9 @@ describe('comparing generated/ with a fresh compile', () => {
   });
 
   it('distinguishes a manual edit from a change of cluster.yaml', () => {
-    expect(touched(found => found.set(appEnv, file('KAFKA_HOST=evil\n')))).toEqual([{ path: appEnv, kind: 'edited' }]);
+    expect(touched(found => found.set(appEnv, file('KAFKA_HOST=evil\n')))).toEqual([
+      { path: appEnv, kind: 'edited' },
+    ]);
     const slower = emitCluster(
       withHost(cluster(), '192.168.1.10', () => ({ be: [be(0, { mem_limit: '50G' })] })),
     ).files;
@@ -49,7 +51,9 @@ describe('comparing generated/ with a fresh compile', () => {
     const script = 'hosts/192.168.1.10/run/bin/fe-entrypoint.sh';
     expect(touched(found => found.delete(appEnv))).toEqual([{ path: appEnv, kind: 'missing' }]);
     expect(touched(found => found.set(script, file(before.get(script)?.text ?? '')))).toEqual([]);
-    expect(touched(found => found.set(appEnv, file(null)))).toEqual([{ path: appEnv, kind: 'edited' }]);
+    expect(touched(found => found.set(appEnv, file(null)))).toEqual([
+      { path: appEnv, kind: 'edited' },
+    ]);
   });
 
   it('distinguishes leftovers of an earlier compile from files that a user added', () => {
@@ -80,7 +84,9 @@ describe('comparing generated/ with a fresh compile', () => {
   it('treats no host file as compiler output if the previous cluster.json is missing or malformed', () => {
     const always = [...before.keys()].filter(path => !path.startsWith('hosts/'));
     expect(always).toHaveLength(11);
-    expect([...filesOfLastCompile('{"hosts":[{"address":1,"files":"all"},null]}').keys()]).toEqual(always);
+    expect([...filesOfLastCompile('{"hosts":[{"address":1,"files":"all"},null]}').keys()]).toEqual(
+      always,
+    );
     expect([...filesOfLastCompile('no JSON').keys()]).toEqual(always);
     expect([...filesOfLastCompile(null).keys()]).toEqual([]);
   });
@@ -91,7 +97,10 @@ describe('the output of `compile --check`', () => {
 
   it('shows a unified diff from the file on disk to the compiled one, and how to fix it', () => {
     const text = before.get(appEnv)?.text ?? '';
-    const found = new Map<string, GeneratedFileOnDisk>(before).set(appEnv, file(text.replace('127.0.0.1', '10.0.0.9')));
+    const found = new Map<string, GeneratedFileOnDisk>(before).set(
+      appEnv,
+      file(text.replace('127.0.0.1', '10.0.0.9')),
+    );
     const stale = compareWithCompiled(before, found, filesOfLastCompile(previous));
     expect(renderStaleFiles(stale, before, found, names)).toMatchSnapshot();
   });

@@ -3,7 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import type { Cluster } from '#compiler/model/cluster.ts';
 import { seriesSelector } from '#compiler/monitoring/prometheus.ts';
-import { MONITORING_PATHS, standaloneMonitoringFiles } from '#compiler/monitoring/standalone-files.ts';
+import {
+  MONITORING_PATHS,
+  standaloneMonitoringFiles,
+} from '#compiler/monitoring/standalone-files.ts';
 import { be, cluster, fe, host, randomCluster } from './sample.ts';
 
 interface Rule {
@@ -17,7 +20,12 @@ interface Rule {
 interface Panel {
   readonly id: number;
   readonly title: string;
-  readonly gridPos: { readonly x: number; readonly y: number; readonly w: number; readonly h: number };
+  readonly gridPos: {
+    readonly x: number;
+    readonly y: number;
+    readonly w: number;
+    readonly h: number;
+  };
   readonly targets: readonly { readonly expr: string; readonly refId: string }[];
 }
 
@@ -40,7 +48,9 @@ const alertsOf = (of?: Cluster): Rule[] => rulesOf(of).filter(({ alert }) => ale
 const panelsOf = (file: 'overview' | 'nodes'): Panel[] => JSON.parse(textOf(file)).panels;
 
 const thirty = cluster({
-  hosts: Array.from({ length: 30 }, (_, index) => host(`10.0.0.${index + 1}`, index < 3 ? {} : { fe: null })),
+  hosts: Array.from({ length: 30 }, (_, index) =>
+    host(`10.0.0.${index + 1}`, index < 3 ? {} : { fe: null }),
+  ),
   master_host: '10.0.0.1',
 });
 
@@ -49,7 +59,11 @@ describe('monitoring/targets.yml', () => {
     const mixed = cluster({
       hosts: [
         host('192.168.1.10', { be: [], labels: { location: 'rack:r1' } }),
-        host('192.168.1.11', { fe: fe({ role: 'observer' }), be: [be(0), be(1)], maintenance: true }),
+        host('192.168.1.11', {
+          fe: fe({ role: 'observer' }),
+          be: [be(0), be(1)],
+          maintenance: true,
+        }),
       ],
     });
     const common = { cluster: 'analytics', host: '192.168.1.11', maintenance: 'true' };
@@ -64,7 +78,10 @@ describe('monitoring/targets.yml', () => {
           location: 'rack:r1',
         },
       },
-      { targets: ['192.168.1.11:8030'], labels: { ...common, service: 'starrocks-fe', role: 'observer' } },
+      {
+        targets: ['192.168.1.11:8030'],
+        labels: { ...common, service: 'starrocks-fe', role: 'observer' },
+      },
       {
         targets: ['192.168.1.11:8040'],
         labels: { ...common, service: 'starrocks-be', role: 'be', backend: '192.168.1.11:9050' },
@@ -112,7 +129,10 @@ describe('monitoring/alerts.yml', () => {
   it('says of each alert how urgent it is, what happened, and what to do', () => {
     expect(alertsOf().length).toBeGreaterThan(8);
     for (const { alert, labels, annotations, for: held } of alertsOf()) {
-      expect([alert, labels?.['severity']]).toEqual([alert, expect.stringMatching(/^(critical|warning)$/)]);
+      expect([alert, labels?.['severity']]).toEqual([
+        alert,
+        expect.stringMatching(/^(critical|warning)$/),
+      ]);
       expect([alert, held]).toEqual([alert, expect.stringMatching(/^\d+m$/)]);
       expect(annotations?.['summary']).toMatch(/^[A-Z{].*\{\{.*\.$/);
       expect(annotations?.['description']).toMatch(/^[A-Z].*\.$/);
@@ -131,7 +151,10 @@ describe('monitoring/alerts.yml', () => {
 describe.each(['overview', 'nodes'] as const)('monitoring/%s.json', file => {
   it('fills the width of the page, and no panel lies on another', () => {
     const fields = panelsOf(file).flatMap(({ gridPos: { x, y, w, h } }) =>
-      Array.from({ length: w * h }, (_, index) => `${x + (index % w)} ${y + Math.floor(index / w)}`),
+      Array.from(
+        { length: w * h },
+        (_, index) => `${x + (index % w)} ${y + Math.floor(index / w)}`,
+      ),
     );
     expect(new Set(fields).size).toBe(fields.length);
     expect(fields.length % 24).toBe(0);
@@ -148,16 +171,21 @@ describe.each(['overview', 'nodes'] as const)('monitoring/%s.json', file => {
     const { uid, links } = JSON.parse(textOf(file, cluster({ name: 'a'.repeat(40) })));
     expect(uid).toMatch(/^[a-z0-9-]{1,40}$/);
     expect(uid).not.toBe(JSON.parse(textOf(file)).uid);
-    const other = JSON.parse(textOf(file === 'nodes' ? 'overview' : 'nodes', cluster({ name: 'a'.repeat(40) })));
+    const other = JSON.parse(
+      textOf(file === 'nodes' ? 'overview' : 'nodes', cluster({ name: 'a'.repeat(40) })),
+    );
     expect(links[0].url).toBe(`/d/${other.uid}`);
   });
 });
 
 it('no stat panel of the overview dashboard is green when it has no data', () => {
-  const stats: Stat[] = JSON.parse(textOf('overview')).panels.filter(({ type }: Stat) => type === 'stat');
+  const stats: Stat[] = JSON.parse(textOf('overview')).panels.filter(
+    ({ type }: Stat) => type === 'stat',
+  );
   const colors = stats.map(
     ({ fieldConfig }) =>
-      fieldConfig.defaults.mappings.find(({ options }) => options.match === 'null+nan')?.options.result?.color,
+      fieldConfig.defaults.mappings.find(({ options }) => options.match === 'null+nan')?.options
+        .result?.color,
   );
   expect(colors).toEqual(['orange', 'orange', 'orange', 'orange', 'orange', 'gray']);
 });

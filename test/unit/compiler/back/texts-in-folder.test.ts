@@ -21,8 +21,15 @@ it('the digest of each service can be recomputed from the files in its host fold
   const { json, files } = side(yaml);
   const all = json.hosts.flatMap(host =>
     nodeServicesOf(host).map(({ name, digest }) => {
-      const texts = new Map(host.files.map(({ path }) => [path, files.get(`hosts/${host.address}/${path}`) ?? '']));
-      return isContainerDigestCurrent(digest, digestInputsFromHostFolder(host, name, texts), json.version, []);
+      const texts = new Map(
+        host.files.map(({ path }) => [path, files.get(`hosts/${host.address}/${path}`) ?? '']),
+      );
+      return isContainerDigestCurrent(
+        digest,
+        digestInputsFromHostFolder(host, name, texts),
+        json.version,
+        [],
+      );
     }),
   );
   expect(all).toEqual([true, true, true, true, true, true]);

@@ -24,7 +24,8 @@ const file = (text: string) => ({
   text,
 });
 
-const textOf = (of: Cluster, path: string): string => emitCluster(of).files.get(`hosts/${WATCHER}/${path}`)?.text ?? '';
+const textOf = (of: Cluster, path: string): string =>
+  emitCluster(of).files.get(`hosts/${WATCHER}/${path}`)?.text ?? '';
 
 const servicesOf = (
   of: Cluster,
@@ -33,8 +34,12 @@ const servicesOf = (
 
 /** The tools that an edit restarts. */
 function restarted(before: Cluster, after: Cluster): string[] {
-  const [old, now] = [before, after].map(of => emitCluster(of).clusterJson.hosts.flatMap(({ tools = [] }) => tools));
-  return (now ?? []).filter(({ digest }, index) => digest !== old?.[index]?.digest).map(({ kind }) => kind);
+  const [old, now] = [before, after].map(of =>
+    emitCluster(of).clusterJson.hosts.flatMap(({ tools = [] }) => tools),
+  );
+  return (now ?? [])
+    .filter(({ digest }, index) => digest !== old?.[index]?.digest)
+    .map(({ kind }) => kind);
 }
 
 describe('the monitoring host', () => {
@@ -43,25 +48,43 @@ describe('the monitoring host', () => {
     const env = textOf(watched(), '.env');
     const { tools = [] } = clusterJson.hosts[3] ?? {};
     expect(tools.map(({ name, image, port, data }) => [name, image, port, data])).toEqual([
-      ['starrocks-prometheus', 'prom/prometheus:v3.13.7', 9090, '/opt/starrocks-ha/data/prometheus'],
-      ['starrocks-alertmanager', 'prom/alertmanager:v0.35.1', 9093, '/opt/starrocks-ha/data/alertmanager'],
+      [
+        'starrocks-prometheus',
+        'prom/prometheus:v3.13.7',
+        9090,
+        '/opt/starrocks-ha/data/prometheus',
+      ],
+      [
+        'starrocks-alertmanager',
+        'prom/alertmanager:v0.35.1',
+        9093,
+        '/opt/starrocks-ha/data/alertmanager',
+      ],
       ['starrocks-grafana', 'grafana/grafana:13.3.3', 3000, '/opt/starrocks-ha/data/grafana'],
     ]);
     expect(Object.keys(servicesOf(watched()))).toEqual(tools.map(({ name }) => name));
-    for (const { kind, digest } of tools) expect(env).toContain(`\n${kind.toUpperCase()}_DIGEST=${digest}\n`);
+    for (const { kind, digest } of tools)
+      expect(env).toContain(`\n${kind.toUpperCase()}_DIGEST=${digest}\n`);
     expect(readClusterJson(files.get('cluster.json')?.text ?? '').problems).toBeUndefined();
   });
 
   it('changes no file of the other hosts when it is added', () => {
     const before = emitCluster(cluster()).files;
-    const others = [...emitCluster(watched()).files].filter(([path]) => /^hosts\/(?!192\.168\.1\.20)/.test(path));
+    const others = [...emitCluster(watched()).files].filter(([path]) =>
+      /^hosts\/(?!192\.168\.1\.20)/.test(path),
+    );
     expect(others.filter(([path, { text }]) => text !== before.get(path)?.text)).toEqual([]);
   });
 
   it('may be an existing host, whose FE and BE then do not restart', () => {
     const [before, after] = [null, monitoring()].map(own => {
-      const { clusterJson } = emitCluster(withHost(cluster(), '192.168.1.10', () => ({ monitoring: own })));
-      return clusterJson.hosts.flatMap(({ fe, be }) => [fe?.digest, ...be.map(({ digest }) => digest)]);
+      const { clusterJson } = emitCluster(
+        withHost(cluster(), '192.168.1.10', () => ({ monitoring: own })),
+      );
+      return clusterJson.hosts.flatMap(({ fe, be }) => [
+        fe?.digest,
+        ...be.map(({ digest }) => digest),
+      ]);
     });
     expect(after).toEqual(before);
   });
@@ -69,11 +92,19 @@ describe('the monitoring host', () => {
   it('restarts no tool for a new machine or label, because targets, rules and dashboards are reloaded', () => {
     const [first, ...rest] = cluster().hosts;
     const grown = cluster({
-      hosts: [{ ...(first ?? host('')), labels: { location: 'rack:r1' } }, ...rest, host('192.168.1.13')],
+      hosts: [
+        { ...(first ?? host('')), labels: { location: 'rack:r1' } },
+        ...rest,
+        host('192.168.1.13'),
+      ],
     });
-    expect(textOf(watched({}, grown), 'conf/prometheus/targets.yml')).toContain('"192.168.1.13:8030"');
+    expect(textOf(watched({}, grown), 'conf/prometheus/targets.yml')).toContain(
+      '"192.168.1.13:8030"',
+    );
     expect(restarted(watched(), watched({}, grown))).toEqual([]);
-    const read = emitCluster(watched()).clusterJson.hosts[3]?.files.filter(({ service }) => service === null);
+    const read = emitCluster(watched()).clusterJson.hosts[3]?.files.filter(
+      ({ service }) => service === null,
+    );
     expect(read?.map(({ path }) => path).filter(path => path.startsWith('conf/'))).toEqual([
       'conf/grafana/dashboards/nodes.json',
       'conf/grafana/dashboards/overview.json',
@@ -85,10 +116,15 @@ describe('the monitoring host', () => {
 
   it('restarts only the tools that a changed setting affects', () => {
     const { ports } = monitoring();
-    expect(restarted(watched(), watched({ alertmanager_files: [file('route: {}\n')] }))).toEqual(['alertmanager']);
+    expect(restarted(watched(), watched({ alertmanager_files: [file('route: {}\n')] }))).toEqual([
+      'alertmanager',
+    ]);
     expect(restarted(watched(), watched({ retention: '90d' }))).toEqual(['prometheus']);
     expect(
-      restarted(watched(), watched({}, cluster({ images: { ...cluster().images, grafana: 'grafana/grafana:14' } }))),
+      restarted(
+        watched(),
+        watched({}, cluster({ images: { ...cluster().images, grafana: 'grafana/grafana:14' } })),
+      ),
     ).toEqual(['grafana']);
     expect(restarted(watched(), watched({ ports: { ...ports, prometheus: 19090 } }))).toEqual([
       'prometheus',
@@ -97,10 +133,18 @@ describe('the monitoring host', () => {
   });
 
   it('has its address in no listener and in no link between the services, unless one is open', () => {
-    const paths = ['docker-compose.yml', 'conf/prometheus/prometheus.yml', 'conf/grafana/datasources/prometheus.yml'];
+    const paths = [
+      'docker-compose.yml',
+      'conf/prometheus/prometheus.yml',
+      'conf/grafana/datasources/prometheus.yml',
+    ];
     const texts = (of: Cluster): string => paths.map(path => textOf(of, path)).join('');
     expect(texts(watched())).not.toContain(WATCHER);
-    for (const text of ['listen-address=127.0.0.1:9090', 'listen-address=127.0.0.1:9093', 'HTTP_ADDR=127.0.0.1'])
+    for (const text of [
+      'listen-address=127.0.0.1:9090',
+      'listen-address=127.0.0.1:9093',
+      'HTTP_ADDR=127.0.0.1',
+    ])
       expect(texts(watched())).toContain(text);
 
     const open = watched({ addresses: { ...monitoring().addresses, grafana: WATCHER } });
@@ -110,23 +154,35 @@ describe('the monitoring host', () => {
     ]);
     expect(restarted(watched(), open)).toEqual(['grafana']);
     const { tools = [] } = emitCluster(open).clusterJson.hosts[3] ?? {};
-    expect(tools.map(({ local_address }) => local_address)).toEqual(['127.0.0.1', '127.0.0.1', undefined]);
+    expect(tools.map(({ local_address }) => local_address)).toEqual([
+      '127.0.0.1',
+      '127.0.0.1',
+      undefined,
+    ]);
   });
 
   it('has only its open services among the ports that `doctor` names for clients', () => {
-    const { clusterJson } = emitCluster(watched({ addresses: { ...monitoring().addresses, grafana: WATCHER } }));
-    expect(clusterJson.hosts.slice(3).flatMap(watcher => portsForClients(clusterJson, watcher))).toEqual([3000]);
+    const { clusterJson } = emitCluster(
+      watched({ addresses: { ...monitoring().addresses, grafana: WATCHER } }),
+    );
+    expect(
+      clusterJson.hosts.slice(3).flatMap(watcher => portsForClients(clusterJson, watcher)),
+    ).toEqual([3000]);
   });
 
   it('has a tunnel for its closed services in generated/README.md, and a port to open for the others', () => {
-    const page = renderReadme(watched({ addresses: { ...monitoring().addresses, grafana: WATCHER } }));
+    const page = renderReadme(
+      watched({ addresses: { ...monitoring().addresses, grafana: WATCHER } }),
+    );
     expect(page).toContain('-N -L 9090:127.0.0.1:9090 -L 9093:127.0.0.1:9093\n');
     expect(page).toMatch(/\| people +\| 192.168.1.20 +\| 3000 \(Grafana\) +\|/);
     expect(renderReadme(watched())).not.toContain('| people');
   });
 
   it('runs Grafana with anonymous access and with login disabled', () => {
-    const { environment } = parse(textOf(watched(), 'docker-compose.yml')).services['starrocks-grafana'];
+    const { environment } = parse(textOf(watched(), 'docker-compose.yml')).services[
+      'starrocks-grafana'
+    ];
     expect(environment).toEqual(
       expect.arrayContaining([
         'GF_AUTH_ANONYMOUS_ENABLED=true',
@@ -138,20 +194,35 @@ describe('the monitoring host', () => {
   });
 
   it('mounts a secret file from the machine without letting Docker create a folder if it is missing', () => {
-    const secret = { target: '/etc/alertmanager/slack-url', source: '/etc/starrocks/slack-url', text: null };
-    expect(servicesOf(watched({ alertmanager_files: [secret] }))['starrocks-alertmanager']?.volumes).toEqual([
+    const secret = {
+      target: '/etc/alertmanager/slack-url',
+      source: '/etc/starrocks/slack-url',
+      text: null,
+    };
+    expect(
+      servicesOf(watched({ alertmanager_files: [secret] }))['starrocks-alertmanager']?.volumes,
+    ).toEqual([
       './files/alertmanager/conf/alertmanager.yml:/etc/alertmanager/alertmanager.yml:ro',
-      { type: 'bind', source: secret.source, target: secret.target, bind: { create_host_path: false } },
+      {
+        type: 'bind',
+        source: secret.source,
+        target: secret.target,
+        bind: { create_host_path: false },
+      },
       './data/alertmanager:/alertmanager',
     ]);
   });
 
   it('is described in generated/README.md, with a note while alerts have no receiver', () => {
     const unsent = 'Nobody gets the alerts yet';
-    expect(renderReadme(watched())).toContain('Grafana at <http://127.0.0.1:3000> shows whether the cluster is well.');
+    expect(renderReadme(watched())).toContain(
+      'Grafana at <http://127.0.0.1:3000> shows whether the cluster is well.',
+    );
     expect(renderReadme(watched())).toContain('["Prometheus, Alertmanager, Grafana"]');
     expect(renderReadme(watched())).toContain(unsent);
-    expect(renderReadme(watched({ alertmanager_files: [file('route: {}\n')] }))).not.toContain(unsent);
+    expect(renderReadme(watched({ alertmanager_files: [file('route: {}\n')] }))).not.toContain(
+      unsent,
+    );
     expect(renderReadme(cluster())).not.toContain('Alertmanager');
   });
 });
@@ -168,7 +239,9 @@ describe('the generated monitoring files', () => {
   for (const [path, program, ...args] of checkers) {
     const there = spawnSync(program, ['--version']).status === 0;
     it.skipIf(!there)(`${program} accepts ${path}`, () => {
-      const checked = spawnSync(program, [...args, join(root, 'hosts', WATCHER, path)], { encoding: 'utf8' });
+      const checked = spawnSync(program, [...args, join(root, 'hosts', WATCHER, path)], {
+        encoding: 'utf8',
+      });
       expect(checked).toMatchObject({ status: 0, stderr: '' });
     });
   }

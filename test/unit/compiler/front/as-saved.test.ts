@@ -20,7 +20,9 @@ describe('a cluster.yaml as other programs save it', () => {
     ['with comments far to the right', three.replaceAll('\n', `${' '.repeat(200)}# why\n`)],
     [
       'with the text of a file in any language',
-      withLine('defaults:\n  fe_files:\n    a.xml: |\n      <!-- 告警发给运维 🔥 größe -->\n    b.txt: "é"'),
+      withLine(
+        'defaults:\n  fe_files:\n    a.xml: |\n      <!-- 告警发给运维 🔥 größe -->\n    b.txt: "é"',
+      ),
     ],
     ['between the marks of a document', `---\n${three}...\n`],
   ])('%s is read without any diagnostic', (_how, text) => {
@@ -32,7 +34,9 @@ describe('a cluster.yaml as other programs save it', () => {
     ['a program that leaves the mark out', utf16(three)],
     ['a program with the other byte order', utf16(`\ufeff${three}`).swap16()],
   ])('as UTF-16 by %s is read, with a warning about the encoding', (_who, bytes) => {
-    expect(diagnose(bytes)).toEqual([expect.stringMatching(/^1:1 W_FILE_ENCODING The file is saved as UTF-16/)]);
+    expect(diagnose(bytes)).toEqual([
+      expect.stringMatching(/^1:1 W_FILE_ENCODING The file is saved as UTF-16/),
+    ]);
   });
 });
 
@@ -68,7 +72,9 @@ describe('a non-ASCII look-alike character in cluster.yaml', () => {
       fc.property(places, fc.constantFrom(...unclear), (offset, [character, name]) => {
         const before = three.slice(0, offset).split('\n');
         const place = `${before.length}:${(before.at(-1) ?? '').length + 1}`;
-        const [first, ...others] = diagnose(three.slice(0, offset) + character + three.slice(offset));
+        const [first, ...others] = diagnose(
+          three.slice(0, offset) + character + three.slice(offset),
+        );
         expect(others).toEqual([]);
         expect(first).toContain(`${place} E_FILE_CHARACTER This is ${name}, which`);
       }),
@@ -83,7 +89,9 @@ describe('a non-ASCII look-alike character in cluster.yaml', () => {
 
   it('is reported once, with a list of the other lines that have one', () => {
     expect(diagnose(three.replaceAll('  - ', '  - ü'))).toEqual([
-      expect.stringMatching(/^5:5 E_FILE_CHARACTER This is the character `ü` .* \(the same in lines 6 and 7\)\. \|/),
+      expect.stringMatching(
+        /^5:5 E_FILE_CHARACTER This is the character `ü` .* \(the same in lines 6 and 7\)\. \|/,
+      ),
     ]);
   });
 });
@@ -132,7 +140,9 @@ describe('a look-alike character in the YAML syntax of cluster.yaml', () => {
     const { cluster } = read(clean);
     expect(cluster).not.toBeNull();
     const until = clean.indexOf('a.txt');
-    const places = [...clean.slice(0, until)].flatMap((character, at) => (character in alike ? [at] : []));
+    const places = [...clean.slice(0, until)].flatMap((character, at) =>
+      character in alike ? [at] : [],
+    );
     const change = fc.tuple(fc.constantFrom(...places), fc.nat());
     fc.assert(
       fc.property(fc.array(change, { minLength: 1, maxLength: 12 }), changes => {
@@ -154,9 +164,15 @@ describe('a look-alike character in the YAML syntax of cluster.yaml', () => {
   it.each<[string, string]>([
     ['without width at any place', clean.replaceAll(/(?<=[\w:] ?)(?=[\w:])/g, '\u200b')],
     ['byte order marks between joined files', clean.replaceAll('\n', '\n\ufeff')],
-    ['directional marks around a copied address', clean.replace('192.168.1.10\n', '\u200e192.168.1.10\u200f\n')],
+    [
+      'directional marks around a copied address',
+      clean.replace('192.168.1.10\n', '\u200e192.168.1.10\u200f\n'),
+    ],
     ['bullets for dashes', clean.replaceAll('  - ', '  • ')],
-    ['no spaces behind the signs of an input method', clean.replaceAll(/(\w): (?=[\w"{])/g, '$1：')],
+    [
+      'no spaces behind the signs of an input method',
+      clean.replaceAll(/(\w): (?=[\w"{])/g, '$1：'),
+    ],
     ['a comment behind a full-width sign', clean.replaceAll(' # ', '＃'.padStart(2))],
   ])('does not change the meaning of the file: %s', (_how, text) => {
     expect(read(text).cluster).toEqual(read(clean).cluster);
@@ -171,11 +187,16 @@ describe('a look-alike character in the YAML syntax of cluster.yaml', () => {
     expect(summarizeSpellingFixes(read(alone).spellingFixes, alone)).toBe(
       'line 5: read a dash that looks like `-` (U+2013) as -; see `npm run format`',
     );
-    const wrong = three.replace('cluster: a', 'cluster：a').replace('- 192.168.1.11', '“x” - 192.168.1.11');
+    const wrong = three
+      .replace('cluster: a', 'cluster：a')
+      .replace('- 192.168.1.11', '“x” - 192.168.1.11');
     expect(diagnose(wrong)[0]).toMatch(/^6:/);
   });
 
-  it.each(['10²', '192.168.1…', 'ß'])('in the value %s is refused, because it has no clear ASCII form', value => {
-    expect(read(three.replace('analytics', value)).cluster).toBeNull();
-  });
+  it.each(['10²', '192.168.1…', 'ß'])(
+    'in the value %s is refused, because it has no clear ASCII form',
+    value => {
+      expect(read(three.replace('analytics', value)).cluster).toBeNull();
+    },
+  );
 });

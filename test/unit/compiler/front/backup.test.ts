@@ -16,7 +16,10 @@ backup: ${backup}
 ${more}`;
 
 it('the `backup` settings go into cluster.json and change no file of any host', () => {
-  const [without, having] = [compiledQuietly(file().replace(/^backup:.*$/m, '')), compiledQuietly(file())];
+  const [without, having] = [
+    compiledQuietly(file().replace(/^backup:.*$/m, '')),
+    compiledQuietly(file()),
+  ];
   expect(having.clusterJson.backup).toEqual({
     location: 's3://backups/a',
     properties: { 'aws.s3.region': 'eu-central-1' },
@@ -26,17 +29,23 @@ it('the `backup` settings go into cluster.json and change no file of any host', 
     keep: 14,
   });
   expect(having.clusterJson.hosts).toEqual(without.clusterJson.hosts);
-  const changed = [...having.texts].filter(([path, text]) => without.texts.get(path) !== text).map(([path]) => path);
+  const changed = [...having.texts]
+    .filter(([path, text]) => without.texts.get(path) !== text)
+    .map(([path]) => path);
   expect(changed.filter(path => path.startsWith('hosts/'))).toEqual([]);
 });
 
 it('backup.databases selects databases, drops duplicates, and may not be empty', () => {
   const choosing = (list: string) => file(bucket.replace('{ ', `{ databases: ${list}, `));
-  expect(compiledQuietly(choosing('[sales, hr-2, sales]')).clusterJson.backup?.databases).toEqual(['sales', 'hr-2']);
+  expect(compiledQuietly(choosing('[sales, hr-2, sales]')).clusterJson.backup?.databases).toEqual([
+    'sales',
+    'hr-2',
+  ]);
   expect(diagnose(choosing('[]'))).toHaveLength(1);
 });
 
-const at = (properties: string): string => bucket.replace('aws.s3.region: eu-central-1', properties);
+const at = (properties: string): string =>
+  bucket.replace('aws.s3.region: eu-central-1', properties);
 
 it.each([
   'aws.s3.endpoint: "http://minio:9000"',
@@ -50,7 +59,8 @@ it.each([
 
 describe('the S3 endpoint under `shared_data`', () => {
   const fileWith = (properties: string): string => file(bucket, `shared_data: ${at(properties)}`);
-  const findingsOf = (properties: string, previous?: unknown) => diagnose(fileWith(properties), previous);
+  const findingsOf = (properties: string, previous?: unknown) =>
+    diagnose(fileWith(properties), previous);
   const advisedLines = ([finding = '']: string[]): string[] =>
     [...finding.matchAll(/`(.+?)`/g)].map(([, line = '']) => line);
 
@@ -72,13 +82,20 @@ describe('the S3 endpoint under `shared_data`', () => {
   it('only gets a warning with the lines to write if the cluster already has it, at every compile', () => {
     const line = 'aws.s3.endpoint: minio:9000';
     const earlier = compiledEarlier({ 'aws.s3.endpoint': 'minio:9000' });
-    const { clusterJson } = compile({ file: 'cluster.yaml', text: fileWith(line), previous: JSON.stringify(earlier) });
+    const { clusterJson } = compile({
+      file: 'cluster.yaml',
+      text: fileWith(line),
+      previous: JSON.stringify(earlier),
+    });
     expect(earlier).toMatchObject({ shared_data: clusterJson?.shared_data });
 
     for (const previous of [earlier, clusterJson]) {
       const findings = findingsOf(line, previous);
       expect(findings).toEqual([expect.stringMatching(/W_SHARED_DATA .*plain HTTP/)]);
-      expect(advisedLines(findings).map(advised => findingsOf(advised, previous))).toEqual([[], []]);
+      expect(advisedLines(findings).map(advised => findingsOf(advised, previous))).toEqual([
+        [],
+        [],
+      ]);
     }
   });
 
@@ -105,7 +122,11 @@ describe('an unusable `backup` setting', () => {
     ['a folder', '{ location: /mnt/nfs/backups }', '5:21 E_BACKUP'],
     ['a sign that StarRocks takes for a pattern', bucket.replace('/a"', '/a[1]"'), '5:21 E_BACKUP'],
     ['no location', '{}', '5:9 E_MISSING_KEY'],
-    ['a misspelt property', bucket.replace('region', 'regoin, aws.s3.region'), '5:53 E_UNKNOWN_KEY'],
+    [
+      'a misspelt property',
+      bucket.replace('region', 'regoin, aws.s3.region'),
+      '5:53 E_UNKNOWN_KEY',
+    ],
     ['an endpoint that may have no TLS', at('aws.s3.endpoint: minio:9000'), '5:70 E_BACKUP'],
     ['a secret in git', bucket.replace('KEY', 'wJalrXUtnFEMI/K7MDENG'), '5:137 E_PASSWORD'],
   ])('is refused: %s', (_, backup, expected) => {

@@ -5,15 +5,22 @@ import { diagnose, saidOf, withHost, withLine } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 
 it("one warning names all ports in Linux's ephemeral port range, and says which of them can never change", () => {
-  expectDiagnostics(saidOf('ports: { http_port: 38030, rpc_port: 39020, heartbeat_service_port: 39050 }'), [
-    '8:33 W_PORT_OF_CLIENTS',
-  ]);
+  expectDiagnostics(
+    saidOf('ports: { http_port: 38030, rpc_port: 39020, heartbeat_service_port: 39050 }'),
+    ['8:33 W_PORT_OF_CLIENTS'],
+  );
 });
 
 it.each([
   ['ports of one host', withHost('ports: { be_port: 40000 }')],
-  ['ports that only a conf file names', withLine('defaults: { fe_conf: { https_port: 40000, enable_https: true } }')],
-  ['ports of Prometheus', withLine('monitoring: { host: 192.168.1.10, ports: { prometheus: 40000 } }')],
+  [
+    'ports that only a conf file names',
+    withLine('defaults: { fe_conf: { https_port: 40000, enable_https: true } }'),
+  ],
+  [
+    'ports of Prometheus',
+    withLine('monitoring: { host: 192.168.1.10, ports: { prometheus: 40000 } }'),
+  ],
 ])('the warning about the ephemeral port range also covers %s', (_, text) => {
   expect(diagnose(text)).toEqual([expect.stringContaining('W_PORT_OF_CLIENTS')]);
 });

@@ -32,12 +32,18 @@ describe('a numeric conf key', () => {
       'be_conf: { query_cache_capacity: 10G }',
       'a BE does not start with `10G`. | Write 10737418240, if it counts bytes.',
     ],
-    ['be_conf: { chunk_reserved_bytes_limit: 20% }', 'a BE does not start with `20%`. | Write a number.'],
+    [
+      'be_conf: { chunk_reserved_bytes_limit: 20% }',
+      'a BE does not start with `20%`. | Write a number.',
+    ],
     ['fe_conf: { qe_max_connection: many }', 'an FE does not start with `many`.'],
-  ])('is refused with a non-numeric value, with which the node would not start: %s', (conf, message) => {
-    expect(saidOf(conf)).toEqual([expect.stringMatching(/ E_TYPE /)]);
-    expect(saidOf(conf)[0]).toContain(message);
-  });
+  ])(
+    'is refused with a non-numeric value, with which the node would not start: %s',
+    (conf, message) => {
+      expect(saidOf(conf)).toEqual([expect.stringMatching(/ E_TYPE /)]);
+      expect(saidOf(conf)[0]).toContain(message);
+    },
+  );
 
   it.each([
     'be_conf: { query_cache_capacity: 10737418240, storage_page_cache_limit: 20%, datacache_mem_size: 32G }',
@@ -51,8 +57,14 @@ describe('a line of `variables`', () => {
   const said = (line: string) => diagnose(withLine(`variables: { ${line} }`));
 
   it.each([
-    ['query_timeuot: 600', 'W_VARIABLE StarRocks has no variable `query_timeuot`. | Did you mean `query_timeout`?'],
-    ['QUERY_TIMEOUT: 600', 'E_VALUE StarRocks has no variable `QUERY_TIMEOUT`. | Did you mean `query_timeout`?'],
+    [
+      'query_timeuot: 600',
+      'W_VARIABLE StarRocks has no variable `query_timeuot`. | Did you mean `query_timeout`?',
+    ],
+    [
+      'QUERY_TIMEOUT: 600',
+      'E_VALUE StarRocks has no variable `QUERY_TIMEOUT`. | Did you mean `query_timeout`?',
+    ],
     [
       'qe_max_connection: 2048',
       'W_VARIABLE StarRocks has no variable `qe_max_connection`. | Write it under `defaults.fe_conf`.',
@@ -63,6 +75,8 @@ describe('a line of `variables`', () => {
   });
 
   it('may have an unknown name, which a newer release may know', () => {
-    expect(said('enable_query_queue_select: true, enable_something_of_next_year: true')).toEqual([]);
+    expect(said('enable_query_queue_select: true, enable_something_of_next_year: true')).toEqual(
+      [],
+    );
   });
 });

@@ -4,7 +4,9 @@ import { expectDiagnostics } from './expect-diagnostics.ts';
 import { clusterOf, compiled } from './reading.ts';
 
 const two = (instances: string): string =>
-  withHost(`be: { count: 2, instances: ${instances} }, be_conf: { arrow_flight_port: 9419, a: 1, b: 1 }`);
+  withHost(
+    `be: { count: 2, instances: ${instances} }, be_conf: { arrow_flight_port: 9419, a: 1, b: 1 }`,
+  );
 
 describe('settings of one BE instance', () => {
   it('override those of its host, which override `defaults`', () => {
@@ -17,7 +19,9 @@ describe('settings of one BE instance', () => {
   });
 
   it('are validated like those of a host', () => {
-    const found = diagnose(two('[{ be_conf: { be_port: 1 } }, { be_conf: { arrow_flight_port: 9420, x: yes } }]'));
+    const found = diagnose(
+      two('[{ be_conf: { be_port: 1 } }, { be_conf: { arrow_flight_port: 9420, x: yes } }]'),
+    );
     expect(found.map(line => line.split(' ')[1])).toEqual(['E_CONF_KEY', 'N_PORT_MOVED', 'E_TYPE']);
   });
 });
@@ -31,7 +35,10 @@ describe('a port set in fe_conf or be_conf', () => {
   });
 
   it.each([
-    ['fe_conf: { https_port: 9030 }', '`https_port` of the FE is 9030, and so is `query_port` of the FE, the default.'],
+    [
+      'fe_conf: { https_port: 9030 }',
+      '`https_port` of the FE is 9030, and so is `query_port` of the FE, the default.',
+    ],
     [
       'fe_conf: { arrow_flight_port: 9408 }, be_conf: { arrow_flight_port: 9408 }',
       '`arrow_flight_port` of BE 0 is 9408',
@@ -44,7 +51,9 @@ describe('a port set in fe_conf or be_conf', () => {
   ])('is refused if it collides with another port: %s', (conf, message) => {
     const found = saidOf(`${conf}`);
     expect(found).toEqual([expect.stringMatching(/ E_PORT_COLLISION /)]);
-    expect(found[0]).toContain(message === '`enable_https`' ? '`https_port` of the FE is 8443' : message);
+    expect(found[0]).toContain(
+      message === '`enable_https`' ? '`https_port` of the FE is 8443' : message,
+    );
   });
 
   it('stays as it is, and a new BE with the same default port gets the next one', () => {
@@ -53,7 +62,9 @@ describe('a port set in fe_conf or be_conf', () => {
   });
 
   it('must be a valid port number, or -1 or 0 for off', () => {
-    expect(saidOf('be_conf: { arrow_flight_port: -1 }, fe_conf: { arrow_flight_port: 0 }')).toEqual([]);
+    expect(saidOf('be_conf: { arrow_flight_port: -1 }, fe_conf: { arrow_flight_port: 0 }')).toEqual(
+      [],
+    );
     expectDiagnostics(saidOf('be_conf: { arrow_flight_port: 94190 }'), ['8:43 E_RANGE']);
   });
 

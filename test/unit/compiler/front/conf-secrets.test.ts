@@ -21,7 +21,9 @@ describe('a conf value that contains a shell variable', () => {
 describe('a conf key under fe_secrets or be_secrets', () => {
   it('gets a placeholder that a script fills at startup, so git has only the name of the variable', () => {
     const { fileOf, servicesOf, clusterJson } = compiledQuietly(withLine(line));
-    expect(fileOf(AT, 'conf/fe/fe.conf')).toContain('\nssl_keystore_password = ${SECRET_SSL_KEYSTORE_PASSWORD}\n');
+    expect(fileOf(AT, 'conf/fe/fe.conf')).toContain(
+      '\nssl_keystore_password = ${SECRET_SSL_KEYSTORE_PASSWORD}\n',
+    );
 
     expect(servicesOf(AT)['starrocks-fe'].command).toEqual([
       'bash',
@@ -37,7 +39,9 @@ describe('a conf key under fe_secrets or be_secrets', () => {
   it('must name a variable: the secret itself is refused and not repeated', () => {
     const [said, ...more] = diagnose(withLine(line.replace('KEYSTORE', 'hunter22')));
     expect(more).toEqual([]);
-    expect(said).toContain('E_PASSWORD `ssl_keystore_password` must name an environment variable of the run');
+    expect(said).toContain(
+      'E_PASSWORD `ssl_keystore_password` must name an environment variable of the run',
+    );
     expect(said).not.toContain('hunter22');
   });
 
@@ -53,7 +57,9 @@ describe('a conf key under fe_secrets or be_secrets', () => {
 });
 
 describe('a secret environment variable', () => {
-  const variables = withLine('defaults: { be_env: { TZ: UTC }, be_secrets: { AWS_SECRET_ACCESS_KEY: S3_KEY } }');
+  const variables = withLine(
+    'defaults: { be_env: { TZ: UTC }, be_secrets: { AWS_SECRET_ACCESS_KEY: S3_KEY } }',
+  );
 
   it('appears in neither docker-compose.yml nor be.conf', () => {
     const { fileOf, servicesOf, clusterJson } = compiledQuietly(variables);
@@ -69,14 +75,19 @@ describe('a secret environment variable', () => {
     ['HTTP_PORT: A', '8:27 E_ENVIRONMENT'],
     ['JAVA_TOOL_OPTIONS: A', '8:27 E_ENVIRONMENT'],
     ['AWS_SESSION_TOKEN: eyJhbGciOi', '8:46 E_PASSWORD'],
-  ])('is refused if its name is reserved or its value is the secret itself: %s', (written, expected) => {
-    expectDiagnostics(saidOf(`fe_secrets: { ${written} }`), [expected]);
-  });
+  ])(
+    'is refused if its name is reserved or its value is the secret itself: %s',
+    (written, expected) => {
+      expectDiagnostics(saidOf(`fe_secrets: { ${written} }`), [expected]);
+    },
+  );
 
   it('is refused in be_env, with a hint to use be_secrets', () => {
     const [said] = saidOf('be_env: { AWS_SECRET_ACCESS_KEY: geheim }');
     expect(said).toContain('E_CONF_SECRET `AWS_SECRET_ACCESS_KEY` holds a secret');
-    expect(said).toContain('Write `be_secrets: { AWS_SECRET_ACCESS_KEY: AWS_SECRET_ACCESS_KEY }` instead.');
+    expect(said).toContain(
+      'Write `be_secrets: { AWS_SECRET_ACCESS_KEY: AWS_SECRET_ACCESS_KEY }` instead.',
+    );
   });
 });
 
@@ -95,14 +106,21 @@ describe('a plain-text secret in fe_conf', () => {
 
   it('is only a warning if the generated fe.conf has it already', () => {
     const conf = () => 'priority_networks = 10.0.0.1/32\nssl_keystore_password = Geheim123\n';
-    const old = compile({ file: 'cluster.yaml', text: open, previous: null, readPreviousConf: conf });
+    const old = compile({
+      file: 'cluster.yaml',
+      text: open,
+      previous: null,
+      readPreviousConf: conf,
+    });
     expect(old.diagnostics.map(({ code }) => code)).toEqual(['W_CONF_SECRET']);
     expect(old.files).not.toBeNull();
   });
 
   it('is an error again once the generated fe.conf takes it from a variable', () => {
     const conf = () => 'ssl_keystore_password = ${SECRET_SSL_KEYSTORE_PASSWORD}\n';
-    expect(compile({ file: 'cluster.yaml', text: open, previous: null, readPreviousConf: conf }).files).toBeNull();
+    expect(
+      compile({ file: 'cluster.yaml', text: open, previous: null, readPreviousConf: conf }).files,
+    ).toBeNull();
   });
 
   it.each([

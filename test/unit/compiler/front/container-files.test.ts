@@ -16,17 +16,23 @@ const AT = '192.168.1.10';
 
 describe('an extra file in fe_files or be_files', () => {
   it('gets its exact text from cluster.yaml, and is mounted only into its own service', () => {
-    const { fileOf, servicesOf, clusterJson } = compiledQuietly(inDefaults('fe_files', 'hdfs-site.xml', xml));
+    const { fileOf, servicesOf, clusterJson } = compiledQuietly(
+      inDefaults('fe_files', 'hdfs-site.xml', xml),
+    );
     expect(fileOf(AT, 'files/fe/conf/hdfs-site.xml')).toBe(xml);
     const mount = './files/fe/conf/hdfs-site.xml:/opt/starrocks/fe/conf/hdfs-site.xml:ro';
     expect(servicesOf(AT)['starrocks-fe'].volumes).toContain(mount);
     expect(JSON.stringify(servicesOf(AT)['starrocks-be'])).not.toContain('hdfs-site');
-    expect(clusterJson.hosts[0]?.files.find(({ path }) => path.startsWith('files/'))?.service).toBe('starrocks-fe');
+    expect(clusterJson.hosts[0]?.files.find(({ path }) => path.startsWith('files/'))?.service).toBe(
+      'starrocks-fe',
+    );
   });
 
   it('is bind-mounted from the machine if given as a path, and must exist there', () => {
     const { servicesOf, texts } = compiled(
-      withLine('defaults: { fe_files: { keystore.p12: /etc/sr/k.p12 }, be_files: { /etc/krb5.conf: /etc/krb5.conf } }'),
+      withLine(
+        'defaults: { fe_files: { keystore.p12: /etc/sr/k.p12 }, be_files: { /etc/krb5.conf: /etc/krb5.conf } }',
+      ),
     );
     const of = (source: string, target: string) => ({
       type: 'bind',
@@ -37,17 +43,28 @@ describe('an extra file in fe_files or be_files', () => {
     expect(servicesOf(AT)['starrocks-fe'].volumes.at(-1)).toEqual(
       of('/etc/sr/k.p12', '/opt/starrocks/fe/conf/keystore.p12'),
     );
-    expect(servicesOf(AT)['starrocks-be'].volumes.at(-1)).toEqual(of('/etc/krb5.conf', '/etc/krb5.conf'));
+    expect(servicesOf(AT)['starrocks-be'].volumes.at(-1)).toEqual(
+      of('/etc/krb5.conf', '/etc/krb5.conf'),
+    );
     expect(texts.get(`hosts/${AT}/files/fe/conf/keystore.p12`)).toBeUndefined();
   });
 
   it('may be a single jar where StarRocks loads it, and cluster.json names its path on the machine', () => {
-    const [ofFe, ofBe] = ['/opt/starrocks/fe/lib/a.jar', '/opt/starrocks/be/lib/jni-packages/a.jar'];
+    const [ofFe, ofBe] = [
+      '/opt/starrocks/fe/lib/a.jar',
+      '/opt/starrocks/be/lib/jni-packages/a.jar',
+    ];
     const { clusterJson } = compiled(
-      withLine(`defaults: { fe_files: { ${ofFe}: /srv/a.jar, a.xml: a b }, be_files: { ${ofBe}: /srv/a.jar } }`),
+      withLine(
+        `defaults: { fe_files: { ${ofFe}: /srv/a.jar, a.xml: a b }, be_files: { ${ofBe}: /srv/a.jar } }`,
+      ),
     );
-    expect(clusterJson.hosts[0]?.fe?.machine_files).toEqual([{ host: '/srv/a.jar', container: ofFe }]);
-    expect(clusterJson.hosts[0]?.be[0]?.machine_files).toEqual([{ host: '/srv/a.jar', container: ofBe }]);
+    expect(clusterJson.hosts[0]?.fe?.machine_files).toEqual([
+      { host: '/srv/a.jar', container: ofFe },
+    ]);
+    expect(clusterJson.hosts[0]?.be[0]?.machine_files).toEqual([
+      { host: '/srv/a.jar', container: ofBe },
+    ]);
   });
 
   it('is shared by all BEs of a machine, and its text changes the digest of each', () => {
@@ -75,16 +92,21 @@ describe('an extra file in fe_files or be_files', () => {
     ['a.xml: ./a.xml', '8:32 E_FILE_CONTENT'],
     ['a.xml: /etc/../a.xml', '8:32 E_FILE_CONTENT'],
     ['a.xml: "/etc/a b:c"', '8:32 E_FILE_CONTENT'],
-  ])('is refused if its entry is invalid, with a hint at what to write instead: %s', (line, expected) => {
-    expectDiagnostics(saidOf(`fe_files: { ${line} }`), [expected]);
-  });
+  ])(
+    'is refused if its entry is invalid, with a hint at what to write instead: %s',
+    (line, expected) => {
+      expectDiagnostics(saidOf(`fe_files: { ${line} }`), [expected]);
+    },
+  );
 
   it.each([
     '-----BEGIN PRIVATE KEY-----\nAAAA\n',
     '<property><name>a.password</name><value>x</value></property>\n',
     'fs.s3a.secret.key = x\n',
   ])('causes a warning if its text contains a secret: %s', text => {
-    expect(diagnose(inDefaults('fe_files', 'a.txt', text))).toEqual([expect.stringContaining('W_CONF_SECRET `a.txt`')]);
+    expect(diagnose(inDefaults('fe_files', 'a.txt', text))).toEqual([
+      expect.stringContaining('W_CONF_SECRET `a.txt`'),
+    ]);
   });
 });
 
@@ -98,6 +120,8 @@ describe('a jar under a relative name', () => {
 
   it('gets no warning if a JVM option names it', () =>
     expect(
-      saidOf('fe_files: { agent.jar: /srv/a.jar }, fe_java_options: "-javaagent:/opt/starrocks/fe/conf/agent.jar"'),
+      saidOf(
+        'fe_files: { agent.jar: /srv/a.jar }, fe_java_options: "-javaagent:/opt/starrocks/fe/conf/agent.jar"',
+      ),
     ).toEqual([]));
 });

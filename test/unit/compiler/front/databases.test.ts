@@ -25,14 +25,19 @@ describe('backup.databases', () => {
     expect(underlined(text)).toEqual([]);
   });
 
-  it.each(['[sales_*]', 'sales_*', '[sales_%]', '[sales.orders]', '[sales hr]', '["sales,hr"]', '[<database>]'])(
-    '%s is refused, because it is not a database name',
-    written => {
-      expect(diagnose(withBackup(`databases: ${written}`))).toEqual([
-        expect.stringMatching(/^12:1[45] .*no pattern, no table, and no space or comma/),
-      ]);
-    },
-  );
+  it.each([
+    '[sales_*]',
+    'sales_*',
+    '[sales_%]',
+    '[sales.orders]',
+    '[sales hr]',
+    '["sales,hr"]',
+    '[<database>]',
+  ])('%s is refused, because it is not a database name', written => {
+    expect(diagnose(withBackup(`databases: ${written}`))).toEqual([
+      expect.stringMatching(/^12:1[45] .*no pattern, no table, and no space or comma/),
+    ]);
+  });
 
   it.each([
     ['\n    -sales\n    -hr', 'A space is missing after the dash. | Write `[sales, hr]`.'],
@@ -64,7 +69,9 @@ describe('backup.scratch_tables', () => {
   it.each(['[tmp_*]', '[dw]', '["*.*"]', '[dw*.tmp]', '[dw.tmp_%]', '[dw.tmp.*]', '[dw.]'])(
     '%s is refused',
     written => {
-      expect(diagnose(withBackup(`scratch_tables: ${written}`))).toEqual([expect.stringContaining('`DATABASE.TABLE`')]);
+      expect(diagnose(withBackup(`scratch_tables: ${written}`))).toEqual([
+        expect.stringContaining('`DATABASE.TABLE`'),
+      ]);
     },
   );
 });

@@ -15,7 +15,12 @@ export const withLine = (line: string): string => `${three}${line}\n`;
 
 /** The same with a fourth machine, a BE only, in line 8. */
 export const withHost = (keys: string): string =>
-  withHosts('192.168.1.10', '192.168.1.11', '192.168.1.12', `{ address: 192.168.1.13, fe: none, ${keys} }`);
+  withHosts(
+    '192.168.1.10',
+    '192.168.1.11',
+    '192.168.1.12',
+    `{ address: 192.168.1.13, fe: none, ${keys} }`,
+  );
 
 /** The same with these keys in `defaults`, in line 8. */
 export const withDefaults = (keys: string, release = '3.3.18'): string =>
@@ -38,7 +43,8 @@ export function diagnose(text: string | Uint8Array, previous?: unknown): string[
 }
 
 /** All that is said about a file with these keys in `defaults`. */
-export const saidOf = (keys: string, release?: string): string[] => diagnose(withDefaults(keys, release));
+export const saidOf = (keys: string, release?: string): string[] =>
+  diagnose(withDefaults(keys, release));
 
 /** The plain file with a `backup`, whose last key is in line 12. */
 export const withBackup = (line: string): string =>

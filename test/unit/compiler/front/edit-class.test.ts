@@ -22,16 +22,21 @@ function worldOf({ before, after }: Edited): World {
   const staged = new Map(after.hosts.map(({ address, digest }) => [address, [digest]]));
   const hosts = Object.entries(world.hosts).map(([address, answer]) => [
     address,
-    answer.known ? knownValue({ ...answer.value, staged_digests: staged.get(address) ?? [] }) : answer,
+    answer.known
+      ? knownValue({ ...answer.value, staged_digests: staged.get(address) ?? [] })
+      : answer,
   ]);
   return { ...world, hosts: Object.fromEntries(hosts) };
 }
 
 const keys = schemaKeys();
-const classed = keys.flatMap(key => (key.changeImpact === null ? [] : [{ ...key, changeImpact: key.changeImpact }]));
+const classed = keys.flatMap(key =>
+  key.changeImpact === null ? [] : [{ ...key, changeImpact: key.changeImpact }],
+);
 const byPath = (wanted: (key: (typeof classed)[number]) => boolean) =>
   classed.filter(wanted).map(key => [key.path, key] as const);
-const ofClass = (name: KeyChangeImpactKind) => byPath(({ changeImpact }) => changeImpact.class === name);
+const ofClass = (name: KeyChangeImpactKind) =>
+  byPath(({ changeImpact }) => changeImpact.class === name);
 
 /** The nodes of the schema that stand for keys, at any depth. */
 function keyNodes(owner: SchemaNode): SchemaNode[] {
@@ -51,7 +56,9 @@ function annotated(node: unknown): unknown[] {
 
 describe("the schema's edit class (x-edit), which says what changing a key does,", () => {
   it('is declared for every key that holds a value, and for no mapping that only holds keys', () => {
-    expect(keys.filter(key => (key.changeImpact === null) !== holdsOnly(key)).map(({ path }) => path)).toEqual([]);
+    expect(
+      keys.filter(key => (key.changeImpact === null) !== holdsOnly(key)).map(({ path }) => path),
+    ).toEqual([]);
   });
 
   it('appears only on keys of cluster.yaml', () => {
@@ -75,7 +82,9 @@ describe("the schema's edit class (x-edit), which says what changing a key does,
       const changes = editsOf(key).map(changeOf);
       expect([...new Set(changes.map(change => change.class))]).toEqual([changeImpact.class]);
       if (!changeImpact.redistributesMemory)
-        expect(new Set(changes.map(({ services }) => services))).toEqual(new Set([changeImpact.services]));
+        expect(new Set(changes.map(({ services }) => services))).toEqual(
+          new Set([changeImpact.services]),
+        );
       if (key.path.startsWith('hosts[].')) {
         const touched = new Set(changes.flatMap(({ hosts }) => hosts));
         expect([...touched].filter(address => !/\.1[34]$/.test(address))).toEqual([]);
@@ -110,7 +119,13 @@ function answersTo(key: SchemaKey): string[] {
   return [...new Set(said)];
 }
 
-const refused = ['E_OTHER_STORAGE', 'E_OTHER_CLUSTER', 'E_FE_PORT_MOVED', 'E_BE_PORT_MOVED', 'E_DATA_MOVED'];
+const refused = [
+  'E_OTHER_STORAGE',
+  'E_OTHER_CLUSTER',
+  'E_FE_PORT_MOVED',
+  'E_BE_PORT_MOVED',
+  'E_DATA_MOVED',
+];
 
 function expectRefusal(edited: Edited): void {
   const { operations, codes } = planOf(edited);
@@ -161,7 +176,9 @@ describe('the planner, for an edit of cluster.yaml,', () => {
     it(`restarts the services that ${path} affects, one at a time`, () => {
       for (const edited of editsOf(key)) {
         const { operations, codes } = planOf(edited);
-        const restarts = operations.map(wave => wave.flatMap(one => (one.kind === 'activate' ? [one.service] : [])));
+        const restarts = operations.map(wave =>
+          wave.flatMap(one => (one.kind === 'activate' ? [one.service] : [])),
+        );
         expect(codes).toEqual([]);
         expect(restarts.filter(wave => wave.length > 1)).toEqual([]);
         const kinds = restarts.flat().map(name => (name === 'starrocks-fe' ? 'fe' : 'be'));
@@ -173,20 +190,30 @@ describe('the planner, for an edit of cluster.yaml,', () => {
 
 describe('the schema annotation x-edit', () => {
   it('is rendered as a phrase that describes the effect of an edit', () => {
-    expect(describeKeyChangeImpact(parseKeyChangeImpact({ class: 'none' }))).toBe('changes nothing on the machines.');
-    expect(describeKeyChangeImpact(parseKeyChangeImpact({ class: 'restart', services: ['BE', 'FE'] }))).toBe(
-      'restarts BEs as replicas allow, then FEs one by one.',
+    expect(describeKeyChangeImpact(parseKeyChangeImpact({ class: 'none' }))).toBe(
+      'changes nothing on the machines.',
     );
     expect(
-      describeKeyChangeImpact(parseKeyChangeImpact({ class: 'membership', shares: true, note: 'One by one.' })),
-    ).toBe('lets nodes join or leave; services of the same machine whose memory it changes restart too. One by one.');
+      describeKeyChangeImpact(parseKeyChangeImpact({ class: 'restart', services: ['BE', 'FE'] })),
+    ).toBe('restarts BEs as replicas allow, then FEs one by one.');
+    expect(
+      describeKeyChangeImpact(
+        parseKeyChangeImpact({ class: 'membership', shares: true, note: 'One by one.' }),
+      ),
+    ).toBe(
+      'lets nodes join or leave; services of the same machine whose memory it changes restart too. One by one.',
+    );
   });
 
   it('is refused if it is incomplete or names an unknown class or service', () => {
     expect(() => parseKeyChangeImpact({ class: 'reboot' })).toThrow('there is no class reboot');
     expect(() => parseKeyChangeImpact({ class: 'restart' })).toThrow('restart lacks services');
-    expect(() => parseKeyChangeImpact({ class: 'live', services: ['FE'] })).toThrow('live has services');
+    expect(() => parseKeyChangeImpact({ class: 'live', services: ['FE'] })).toThrow(
+      'live has services',
+    );
     expect(() => parseKeyChangeImpact({ class: 'rolling', services: ['CN'] })).toThrow('not CN');
-    expect(() => parseKeyChangeImpact({ class: 'immutable' })).toThrow('does not say what to do instead');
+    expect(() => parseKeyChangeImpact({ class: 'immutable' })).toThrow(
+      'does not say what to do instead',
+    );
   });
 });

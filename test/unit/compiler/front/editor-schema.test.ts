@@ -10,7 +10,8 @@ const compiles = (text: string): boolean => read(text).cluster !== null;
 
 describe('the JSON schema for editors accepts what the compiler accepts:', () => {
   it.each(meanings)('every spelling of a value (%s: %s)', (place, clean, forms) => {
-    for (const form of [clean, ...forms]) expect([form, underlined(places[place]?.(form) ?? '')]).toEqual([form, []]);
+    for (const form of [clean, ...forms])
+      expect([form, underlined(places[place]?.(form) ?? '')]).toEqual([form, []]);
   });
 
   it.each([
@@ -40,9 +41,11 @@ describe('the JSON schema for editors accepts what the compiler accepts:', () =>
   });
 });
 
-it.each(['defualts: { fe: none }', 'allow_outage: maybe', 'timeouts: { fe_ready: 5x }', 'default_replication_num: 0'])(
-  'the JSON schema for editors refuses %s',
-  line => {
-    expect(underlined(withLine(line))).not.toEqual([]);
-  },
-);
+it.each([
+  'defualts: { fe: none }',
+  'allow_outage: maybe',
+  'timeouts: { fe_ready: 5x }',
+  'default_replication_num: 0',
+])('the JSON schema for editors refuses %s', line => {
+  expect(underlined(withLine(line))).not.toEqual([]);
+});

@@ -1,7 +1,17 @@
 /** Edits of every key of cluster.yaml, and what the compiler makes of them. `npm run docs` tries them too. */
 import { compile } from '#compiler/compile.ts';
-import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { type KeyChangeImpact, type KeyChangeImpactKind, type SchemaKey, schemaKeys } from '#compiler/schema/keys.ts';
+import type {
+  BeService,
+  ClusterJson,
+  CompiledHost,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
+import {
+  type KeyChangeImpact,
+  type KeyChangeImpactKind,
+  type SchemaKey,
+  schemaKeys,
+} from '#compiler/schema/keys.ts';
 import { isProxy } from '#deploy/planner/world/nodes/placement.ts';
 import { nodeKey } from '#deploy/planner/world/world.ts';
 
@@ -28,7 +38,10 @@ const HOSTS = [
   { address: '192.168.1.13' },
 ];
 
-const keysFrom = (name: string) => ({ 'aws.s3.access_key': `${name}_ID`, 'aws.s3.secret_key': `${name}_KEY` });
+const keysFrom = (name: string) => ({
+  'aws.s3.access_key': `${name}_ID`,
+  'aws.s3.secret_key': `${name}_KEY`,
+});
 
 /** Edits of a key by its path, or else by its name, where the example of the schema is not enough. */
 export const TRIED: Readonly<Record<string, Tried>> = {
@@ -38,7 +51,11 @@ export const TRIED: Readonly<Record<string, Tried>> = {
   master_host: bothWays('192.168.1.10', '192.168.1.11'),
   hosts: bothWays(HOSTS, [...HOSTS, '192.168.1.14']),
   address: bothWays('192.168.1.13', '192.168.1.14'),
-  fe: [...bothWays('follower', 'none'), ...bothWays('follower', 'observer'), ...bothWays('observer', 'none')],
+  fe: [
+    ...bothWays('follower', 'none'),
+    ...bothWays('follower', 'observer'),
+    ...bothWays('observer', 'none'),
+  ],
   be: bothWays({}, 'none'),
   cn: bothWays(true, 'none'),
   cache: [...bothWays(undefined, ['/ssd1/cn']), ...bothWays(['/ssd1/cn'], ['/ssd2/cn'])],
@@ -54,11 +71,20 @@ export const TRIED: Readonly<Record<string, Tried>> = {
   'images.login.user': bothWays('ci', 'deploy'),
   'images.login.password': bothWays('REGISTRY_PASSWORD', 'HUB_PASSWORD'),
   'monitoring.host': bothWays('192.168.1.12', '192.168.1.13'),
-  'clients.hosts': bothWays(['192.168.1.11', '192.168.1.12'], ['192.168.1.11', '192.168.1.12', '192.168.1.13']),
-  'clients.address': [...bothWays(undefined, '192.168.1.100'), ...bothWays('192.168.1.100', '192.168.1.101')],
+  'clients.hosts': bothWays(
+    ['192.168.1.11', '192.168.1.12'],
+    ['192.168.1.11', '192.168.1.12', '192.168.1.13'],
+  ),
+  'clients.address': [
+    ...bothWays(undefined, '192.168.1.100'),
+    ...bothWays('192.168.1.100', '192.168.1.101'),
+  ],
   'shared_data.location': bothWays('hdfs://10.0.0.9:8020/a', 'hdfs://10.0.0.9:8020/b'),
   'backup.location': bothWays('s3://backups/a', 's3://backups/b'),
-  'backup.properties': bothWays({ 'aws.s3.region': 'eu-central-1' }, { 'aws.s3.region': 'eu-west-1' }),
+  'backup.properties': bothWays(
+    { 'aws.s3.region': 'eu-central-1' },
+    { 'aws.s3.region': 'eu-west-1' },
+  ),
   'backup.secrets': bothWays(keysFrom('BACKUP'), keysFrom('S3')),
   default_replication_num: bothWays(1, 2),
   be_port: ports,
@@ -77,12 +103,18 @@ export const TRIED: Readonly<Record<string, Tried>> = {
   memory: [...bothWays(undefined, '96G'), ...bothWays('96G', '128G')],
   fe_heap: amounts,
   fe_conf: [[undefined, { max_query_retry_time: 3 }], ...bothWays({ max_query_retry_time: 3 }, {})],
-  fe_env: [...bothWays(undefined, { TZ: 'UTC' }), ...bothWays({ TZ: 'UTC' }, { TZ: 'Asia/Shanghai' })],
+  fe_env: [
+    ...bothWays(undefined, { TZ: 'UTC' }),
+    ...bothWays({ TZ: 'UTC' }, { TZ: 'Asia/Shanghai' }),
+  ],
   be_files: [
     ...bothWays({ 'a.xml': '<a/>\n' }, { 'a.xml': '<b/>\n' }),
     ...bothWays({ '/etc/krb5.conf': '/etc/krb5.conf' }, { '/etc/krb5.conf': '/srv/krb5.conf' }),
   ],
-  fe_meta: [...bothWays(undefined, '/data/fe/meta'), ...bothWays('/data/fe/meta', '/disk2/fe/meta')],
+  fe_meta: [
+    ...bothWays(undefined, '/data/fe/meta'),
+    ...bothWays('/data/fe/meta', '/disk2/fe/meta'),
+  ],
   host: bothWays('gate', 'bastion.internal'),
 };
 
@@ -99,7 +131,10 @@ export const PLAIN: Tree = {
 };
 
 /** Memory is shared out differently where its sum is known. */
-const MEASURED: Tree = { ...PLAIN, defaults: { resources: { memory: '64G' }, be: { mem_limit: '20G' } } };
+const MEASURED: Tree = {
+  ...PLAIN,
+  defaults: { resources: { memory: '64G' }, be: { mem_limit: '20G' } },
+};
 
 /** On object storage, machines have compute nodes and no BEs. */
 const SHARED: Tree = {
@@ -119,7 +154,10 @@ const BACKED_UP: Tree = {
 
 const WATCHED: Tree = { ...PLAIN, monitoring: { host: '192.168.1.13' } };
 
-const PROXIED: Tree = { ...PLAIN, clients: { hosts: ['192.168.1.12', '192.168.1.13'], address: '192.168.1.100' } };
+const PROXIED: Tree = {
+  ...PLAIN,
+  clients: { hosts: ['192.168.1.12', '192.168.1.13'], address: '192.168.1.100' },
+};
 
 /** What must stand beside a key that is written into a mapping of this name. */
 const BESIDE: Readonly<Record<string, Tree>> = {
@@ -147,7 +185,11 @@ function compiled(file: Tree, before: ClusterJson | null): ClusterJson {
     before === null
       ? { previous: null }
       : { previous: JSON.stringify(before), digestsFileText: digestsOf.get(before) ?? null };
-  const { clusterJson, files, diagnostics } = compile({ file: 'cluster.yaml', text: JSON.stringify(file), ...left });
+  const { clusterJson, files, diagnostics } = compile({
+    file: 'cluster.yaml',
+    text: JSON.stringify(file),
+    ...left,
+  });
   if (clusterJson === null) throw new Error(diagnostics.map(({ message }) => message).join('\n'));
   digestsOf.set(clusterJson, files?.get('digests.txt')?.text ?? '');
   return clusterJson;
@@ -172,29 +214,47 @@ export function edit(file: Tree, path: string, from: Value, to: Value): Edited {
 const compiledEdits = new Map<string, readonly Edited[]>();
 
 /** Every edit that is tried of a key: without other edits, its example is written and taken out again. */
-export function editsOf({ path, name, examples, changeImpact: described }: SchemaKey): readonly Edited[] {
+export function editsOf({
+  path,
+  name,
+  examples,
+  changeImpact: described,
+}: SchemaKey): readonly Edited[] {
   const tried = TRIED[path] ?? TRIED[name] ?? bothWays(undefined, examples[0]);
-  const special = { shared_data: SHARED, backup: BACKED_UP, clients: PROXIED }[path.split('.')[0] ?? ''];
+  const special = { shared_data: SHARED, backup: BACKED_UP, clients: PROXIED }[
+    path.split('.')[0] ?? ''
+  ];
   // Memory of one NUMA node needs a limit in bytes.
   const all = name === 'memory_nodes' ? [MEASURED] : [PLAIN, MEASURED];
   const usual = special === undefined ? all : [special];
-  const files = described?.class === 'tools' ? [WATCHED] : described?.class === 'proxy' ? [PROXIED] : usual;
-  const edits = compiledEdits.get(path) ?? files.flatMap(file => tried.map(([from, to]) => edit(file, path, from, to)));
+  const files =
+    described?.class === 'tools' ? [WATCHED] : described?.class === 'proxy' ? [PROXIED] : usual;
+  const edits =
+    compiledEdits.get(path) ??
+    files.flatMap(file => tried.map(([from, to]) => edit(file, path, from, to)));
   compiledEdits.set(path, edits);
   return edits;
 }
 
-const servicesOf = ({ fe, be }: CompiledHost): (FeService | BeService)[] => [...(fe === null ? [] : [fe]), ...be];
+const servicesOf = ({ fe, be }: CompiledHost): (FeService | BeService)[] => [
+  ...(fe === null ? [] : [fe]),
+  ...be,
+];
 
 const servicesByKey = ({ hosts }: ClusterJson) =>
   new Map(
-    hosts.flatMap(host => servicesOf(host).map(service => [nodeKey(host.address, service.name), service] as const)),
+    hosts.flatMap(host =>
+      servicesOf(host).map(service => [nodeKey(host.address, service.name), service] as const),
+    ),
   );
 
 /** An FE of another role is another node. */
 const nodesOf = (of: ClusterJson) =>
   new Map(
-    [...servicesByKey(of)].map(([key, service]) => [service.kind === 'fe' ? `${key} ${service.role}` : key, service]),
+    [...servicesByKey(of)].map(([key, service]) => [
+      service.kind === 'fe' ? `${key} ${service.role}` : key,
+      service,
+    ]),
   );
 
 /** Where the tools run that watch the cluster, or the proxies of clients, and what they read when they start. */
@@ -220,13 +280,22 @@ export function changeOf({ before, after }: Edited): Change {
     const was = old.get(key);
     return was === undefined ? [] : [{ was, service }];
   });
-  const anew = there.filter(({ was, service }) => was.digest !== service.digest).map(({ service }) => service.kind);
-  const contents = (of: ClusterJson) => new Map(of.hosts.map(({ address, digest }) => [address, digest]));
+  const anew = there
+    .filter(({ was, service }) => was.digest !== service.digest)
+    .map(({ service }) => service.kind);
+  const contents = (of: ClusterJson) =>
+    new Map(of.hosts.map(({ address, digest }) => [address, digest]));
   const [oldContents, contentsNow] = [contents(before), contents(after)];
   const addresses = [...new Set([...oldContents.keys(), ...contentsNow.keys()])];
   const hosts = addresses.filter(address => oldContents.get(address) !== contentsNow.get(address));
   const bySql = (of: ClusterJson) =>
-    JSON.stringify([of.user, of.password_env, of.shared_data, of.variables, of.hosts.map(({ location }) => location)]);
+    JSON.stringify([
+      of.user,
+      of.password_env,
+      of.shared_data,
+      of.variables,
+      of.hosts.map(({ location }) => location),
+    ]);
   const services = named(anew);
   const change = (name: Change['class']): Change => ({ class: name, services, hosts });
   if (old.size !== there.length || now.size !== there.length) return change('membership');
@@ -251,14 +320,19 @@ export function named(kinds: readonly ('fe' | 'be')[]): KeyChangeImpact['service
 export function misjudged(): string[] {
   const keys = schemaKeys().filter(({ path, name }) => (TRIED[path] ?? TRIED[name]) === undefined);
   // A key of a host means the same in `defaults`.
-  return [...new Map(keys.map(key => [`${key.name} ${key.description}`, key])).values()].flatMap(key => {
-    const { path, changeImpact: said } = key;
-    if (said === null) return holdsOnly(key) ? [] : `${path} lacks its x-edit.`;
-    if (said.class === 'immutable') return [];
-    const found = editsOf(key).map(changeOf);
-    const other = found.find(
-      is => is.class !== said.class || (!said.redistributesMemory && is.services !== said.services),
-    );
-    return other === undefined ? [] : `${path}: the class of its x-edit must be ${other.class} (${other.services}).`;
-  });
+  return [...new Map(keys.map(key => [`${key.name} ${key.description}`, key])).values()].flatMap(
+    key => {
+      const { path, changeImpact: said } = key;
+      if (said === null) return holdsOnly(key) ? [] : `${path} lacks its x-edit.`;
+      if (said.class === 'immutable') return [];
+      const found = editsOf(key).map(changeOf);
+      const other = found.find(
+        is =>
+          is.class !== said.class || (!said.redistributesMemory && is.services !== said.services),
+      );
+      return other === undefined
+        ? []
+        : `${path}: the class of its x-edit must be ${other.class} (${other.services}).`;
+    },
+  );
 }

@@ -17,7 +17,9 @@ describe('environment variables in fe_env or be_env', () => {
   });
 
   it('keep special characters and digits exactly as written, but may not contain a line break', () => {
-    const text = withLine(`defaults: { fe_env: { A: '$x "y" \`z\` \\ #', B: 1.10, C: true, http_proxy: http://p:1 } }`);
+    const text = withLine(
+      `defaults: { fe_env: { A: '$x "y" \`z\` \\ #', B: 1.10, C: true, http_proxy: http://p:1 } }`,
+    );
     expect(diagnose(text)).toEqual([]);
     expect(clusterOf(text).hosts[0]?.fe_env).toEqual({
       A: '$x "y" `z` \\ #',
@@ -48,7 +50,9 @@ describe('environment variables in fe_env or be_env', () => {
     const [machine] = of.hosts;
     if (machine === undefined) throw new Error('no host');
     const texts = [renderFeEnv(of, machine, fe()), renderBeEnv(of, machine, be())];
-    const names = texts.flatMap(text => [...text.matchAll(/^(\w+)=/gm)].map(([, name = '']) => name));
+    const names = texts.flatMap(text =>
+      [...text.matchAll(/^(\w+)=/gm)].map(([, name = '']) => name),
+    );
     expect(names.length).toBeGreaterThan(20);
     expect(names.filter(name => !isReservedEnvName(name))).toEqual([]);
   });

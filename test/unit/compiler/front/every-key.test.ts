@@ -7,7 +7,9 @@ import { read } from './reading.ts';
 
 describe('a cluster.yaml that uses every key', () => {
   it('compiles with only the warning that StarRocks ignores `capacity`', () => {
-    expect(new Set(read(everyKey).diagnostics.map(({ code }) => code))).toEqual(new Set(['W_STORAGE_CAPACITY']));
+    expect(new Set(read(everyKey).diagnostics.map(({ code }) => code))).toEqual(
+      new Set(['W_STORAGE_CAPACITY']),
+    );
     expect(read(everyKey).cluster?.hosts[2]).toMatchObject({
       maintenance: true,
       fe: { role: 'observer', heap_mib: 16384 },
@@ -17,7 +19,8 @@ describe('a cluster.yaml that uses every key', () => {
   });
 
   it('really contains every key of the schema', () => {
-    for (const { name, path } of schemaKeys()) expect(everyKey + shared, path).toMatch(new RegExp(`\\b${name}:`));
+    for (const { name, path } of schemaKeys())
+      expect(everyKey + shared, path).toMatch(new RegExp(`\\b${name}:`));
   });
 
   it('yields diagnostics, never an exception, after any random damage', () => {
@@ -50,7 +53,8 @@ describe('a cluster.yaml that uses every key', () => {
     fc.assert(
       fc.property(edits, all => {
         const text = all.reduce(
-          (before, { at, remove, insert }) => before.slice(0, at) + insert + before.slice(at + remove),
+          (before, { at, remove, insert }) =>
+            before.slice(0, at) + insert + before.slice(at + remove),
           everyKey,
         );
         const { cluster, diagnostics } = read(text);

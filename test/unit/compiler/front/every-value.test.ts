@@ -9,12 +9,20 @@ import { underlined } from './underlined.ts';
 
 type Forms = (value: string) => readonly string[];
 
-const whole: Forms = value => [`"${value}"`, `${value}.0`, `"+${value}"`, `"${value};"`, `'${value},'`];
+const whole: Forms = value => [
+  `"${value}"`,
+  `${value}.0`,
+  `"+${value}"`,
+  `"${value};"`,
+  `'${value},'`,
+];
 
 /** Other forms of a value, by the kind of its key: each means the same, wherever such a key stands. */
 const formsOf: Readonly<Record<string, Forms>> = {
   boolean: value =>
-    value === 'true' ? ['yes', 'On', '1', '"True"', 'enabled', 'y;'] : ['no', 'Off', '0', '"FALSE"', 'disabled', 'n'],
+    value === 'true'
+      ? ['yes', 'On', '1', '"True"', 'enabled', 'y;']
+      : ['no', 'Off', '0', '"FALSE"', 'disabled', 'n'],
   integer: value => (value === '-1' ? ['"-1"', 'unlimited', 'infinity'] : whole(value)),
   number: value => [`"${value}"`, `" ${value} "`, `${value};`],
   seconds: value => [...whole(value), `${value}s`, `"${value} seconds"`, `${value}000ms`],
@@ -33,7 +41,12 @@ const formsOf: Readonly<Record<string, Forms>> = {
     value.replace('://', ':/'),
   ],
   variable: value => [`$${value}`, `"\${${value}}"`, `"\${{ secrets.${value} }}"`],
-  version: value => [`v${value}`, value.replace(/\.(\d+)$/, '.0$1'), `"StarRocks ${value}"`, `${value};`],
+  version: value => [
+    `v${value}`,
+    value.replace(/\.(\d+)$/, '.0$1'),
+    `"StarRocks ${value}"`,
+    `${value};`,
+  ],
   name: value => [value.toUpperCase(), `"${value}. "`, `${value};`],
   label: value => [value.replace(':', '='), `"${value.replace(':', ': ')}"`, value.toUpperCase()],
   ...Object.fromEntries(
@@ -47,21 +60,31 @@ const formsOf: Readonly<Record<string, Forms>> = {
   host_key: value => [`"${value} root@db"`, `"256 ${value} root@db (ED25519)"`, `"${value}\\n"`],
 };
 // As in `kinds`, but for the entries of a mapping with names of its own.
-const entries: Readonly<Record<string, string>> = { variables: 'variable', addresses: 'address', files: 'path' };
+const entries: Readonly<Record<string, string>> = {
+  variables: 'variable',
+  addresses: 'address',
+  files: 'path',
+};
 const always: Forms = value => [`“${value}”`, `"${value}"`, `"${value}\u200b"`, `"\u00a0${value}"`];
 
 function kindOf(node: SchemaNode, value: unknown): string | undefined {
   const { 'x-kind': kind = '' } = node;
   if (node.properties === undefined && schemaTypes(node).includes('object')) {
     if (/_conf$|^volume$/.test(kind)) return typeof value === 'number' ? 'integer' : undefined;
-    return typeof value === 'string' && kind === 'files' && !value.startsWith('/') ? undefined : entries[kind];
+    return typeof value === 'string' && kind === 'files' && !value.startsWith('/')
+      ? undefined
+      : entries[kind];
   }
   if (node.enum !== undefined || value === 'none') return 'enum';
   if (kind === 'memory') return 'size';
   if (kind === 'share') return /%$/.test(String(value)) ? undefined : 'size';
-  if (kind !== '' && typeof value === 'string') return formsOf[kind] === undefined ? undefined : kind;
+  if (kind !== '' && typeof value === 'string')
+    return formsOf[kind] === undefined ? undefined : kind;
   if (typeof value === 'string') return 'text';
-  return kind || (typeof value === 'boolean' ? 'boolean' : Number.isInteger(value) ? 'integer' : 'number');
+  return (
+    kind ||
+    (typeof value === 'boolean' ? 'boolean' : Number.isInteger(value) ? 'integer' : 'number')
+  );
 }
 
 interface Value {
@@ -73,7 +96,10 @@ interface Value {
 /** Returns every value of a file whose kind has other forms. */
 function valuesOf(node: unknown, reference: SchemaNode, path: Value['path'] = []): Value[] {
   const described = resolveSchemaRef(reference);
-  if (isSeq(node)) return node.items.flatMap((item, index) => valuesOf(item, described.items ?? {}, [...path, index]));
+  if (isSeq(node))
+    return node.items.flatMap((item, index) =>
+      valuesOf(item, described.items ?? {}, [...path, index]),
+    );
   if (isMap(node))
     return node.items.flatMap(({ key, value }) =>
       valuesOf(value, described.properties?.[String(key)] ?? described, [...path, String(key)]),
@@ -81,7 +107,9 @@ function valuesOf(node: unknown, reference: SchemaNode, path: Value['path'] = []
   if (!isScalar(node)) return [];
   const value = String(node.value);
   const kind = kindOf(described, node.value);
-  return kind === undefined ? [] : [{ path, value, forms: [...(formsOf[kind]?.(value) ?? []), ...always(value)] }];
+  return kind === undefined
+    ? []
+    : [{ path, value, forms: [...(formsOf[kind]?.(value) ?? []), ...always(value)] }];
 }
 
 describe.each([
@@ -92,7 +120,10 @@ describe.each([
   const values = valuesOf(file.contents, schema);
   for (const [index, { path }] of values.entries()) file.setIn(path, `VALUE-${index}-`);
   const text = file.toString({ lineWidth: 0 });
-  const rounds = Array.from({ length: Math.max(...values.map(({ forms }) => forms.length)) }, (_, round) => round);
+  const rounds = Array.from(
+    { length: Math.max(...values.map(({ forms }) => forms.length)) },
+    (_, round) => round,
+  );
 
   it('include at least the expected number with alternative spellings to test', () => {
     expect(values.length).toBeGreaterThanOrEqual(least);
@@ -106,7 +137,11 @@ describe.each([
     const { cluster, errors } = meaningOf(written);
     expect(errors.map(({ line, message }) => `${line}: ${message}`)).toEqual([]);
     expect(cluster).toEqual(meaningOf(clean).cluster);
-    expect(meaningOf(formatClusterYamlWithoutVerifying(written))).toEqual({ cluster, taken: [], errors: [] });
+    expect(meaningOf(formatClusterYamlWithoutVerifying(written))).toEqual({
+      cluster,
+      taken: [],
+      errors: [],
+    });
     // An editor reads YAML, and no quotes of a word processor.
     expect(underlined(written.replaceAll(/[“”]/g, '"'))).toEqual([]);
   });

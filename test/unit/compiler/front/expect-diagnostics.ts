@@ -5,9 +5,13 @@ import { expect } from 'vitest';
  * @param diagnostics as `diagnose` returns them
  * @param expected `line:column CODE` for each, with its other places behind ` @ `
  */
-export function expectDiagnostics(diagnostics: readonly string[], expected: readonly string[]): void {
+export function expectDiagnostics(
+  diagnostics: readonly string[],
+  expected: readonly string[],
+): void {
   expect(diagnostics.map(codeAndPlaces), diagnostics.join('\n')).toEqual(expected);
   if (diagnostics.length > 0) expect(diagnostics.join('\n')).toMatchSnapshot();
 }
 
-const codeAndPlaces = (diagnostic: string): string => diagnostic.replace(/^(\S+ \S+) .*?((?: @ \d+:\d+)*)$/s, '$1$2');
+const codeAndPlaces = (diagnostic: string): string =>
+  diagnostic.replace(/^(\S+ \S+) .*?((?: @ \d+:\d+)*)$/s, '$1$2');

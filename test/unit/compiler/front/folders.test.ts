@@ -17,7 +17,9 @@ const mounts = ({ volumes }: { volumes: readonly string[] }) =>
 
 describe('custom folders under `folders`', () => {
   it('are mounted at the paths that StarRocks uses, with separate folders for each BE instance', () => {
-    const { fileOf, servicesOf, clusterJson } = compiled(`${withHost('be: { count: 2 }')}defaults: { ${folders} }\n`);
+    const { fileOf, servicesOf, clusterJson } = compiled(
+      `${withHost('be: { count: 2 }')}defaults: { ${folders} }\n`,
+    );
     const fe = mounts(servicesOf('192.168.1.10')['starrocks-fe']);
     expect(fe.get('/opt/starrocks/fe/meta')).toBe('/data/fe/meta');
     expect(fe.get('/opt/starrocks/fe/log')).toBe('/var/log/starrocks/fe');
@@ -61,13 +63,19 @@ describe('custom folders under `folders`', () => {
   );
 
   it('may not use a storage folder as be_spill, because a BE empties its spill folder', () => {
-    const line = 'defaults: { be: { storage: [{ path: /data/be }] }, folders: { be_spill: /data/be } }';
-    expect(diagnose(withLine(line))).toEqual([expect.stringContaining('`/data/be` of BE 0 is also a folder of BE 0.')]);
+    const line =
+      'defaults: { be: { storage: [{ path: /data/be }] }, folders: { be_spill: /data/be } }';
+    expect(diagnose(withLine(line))).toEqual([
+      expect.stringContaining('`/data/be` of BE 0 is also a folder of BE 0.'),
+    ]);
   });
 
   it('may not put be_spill inside a storage folder, where a BE spills by default', () => {
-    const line = 'defaults: { be: { storage: [{ path: /data/be }] }, folders: { be_spill: /data/be/spill } }';
-    expect(diagnose(withLine(line))).toEqual([expect.stringContaining('or leave `be_spill` out: a BE then spills')]);
+    const line =
+      'defaults: { be: { storage: [{ path: /data/be }] }, folders: { be_spill: /data/be/spill } }';
+    expect(diagnose(withLine(line))).toEqual([
+      expect.stringContaining('or leave `be_spill` out: a BE then spills'),
+    ]);
   });
 
   it('may be below /root, but not /root itself', () => {

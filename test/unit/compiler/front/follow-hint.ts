@@ -1,4 +1,13 @@
-import { type Document, isMap, isScalar, type Node, type Pair, parseDocument, visit, YAMLMap } from 'yaml';
+import {
+  type Document,
+  isMap,
+  isScalar,
+  type Node,
+  type Pair,
+  parseDocument,
+  visit,
+  YAMLMap,
+} from 'yaml';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
 import { read } from './reading.ts';
 
@@ -21,14 +30,20 @@ type Advice =
 
 function adviceOf(hint: string): Advice | null {
   if (/^Delete (it|the line)\b/.test(hint)) return { kind: 'delete' };
-  const [, renamed, under, path] = /^Write (?:it|`(\w+)`) (?:(under)|as) `([\w.]+)`/.exec(hint) ?? [];
+  const [, renamed, under, path] =
+    /^Write (?:it|`(\w+)`) (?:(under)|as) `([\w.]+)`/.exec(hint) ?? [];
   if (path !== undefined)
-    return { kind: 'move', path: [...path.split('.'), ...(under === undefined ? [] : [renamed ?? null])] };
+    return {
+      kind: 'move',
+      path: [...path.split('.'), ...(under === undefined ? [] : [renamed ?? null])],
+    };
   const [, entry, owner] = /^Write `(\w+: [^`]+)` under `(\w+)`/.exec(hint) ?? [];
   const below = parseDocument(`${owner}: { ${entry} }`).contents;
   if (owner !== undefined && isMap(below)) return { kind: 'add', entries: below.items };
   const written =
-    /^(?:Write|For example|Bring it from the machine:) `([^`]+)`(?! under| or `)|^Did you mean `([^`]+)`\?$/.exec(hint);
+    /^(?:Write|For example|Bring it from the machine:) `([^`]+)`(?! under| or `)|^Did you mean `([^`]+)`\?$/.exec(
+      hint,
+    );
   const text = written?.[1] ?? written?.[2];
   if (text === undefined || /[…]|^name\b|NAME/.test(text)) return null;
   // Several entries on one line, as they are written between braces.
@@ -64,7 +79,9 @@ export function refusedNext(
       .map(({ message, hint }) => `${message} | ${hint}`),
   );
   if (refused.length === 0 || refused.some(messages => messages.length === 0)) return [];
-  return [`“${one.message} | ${one.hint}” leads to: ${refused.map(messages => messages[0]).join(', or ')}`];
+  return [
+    `“${one.message} | ${one.hint}” leads to: ${refused.map(messages => messages[0]).join(', or ')}`,
+  ];
 }
 
 /** Returns the files that a person may write who does what the hint says; none if it leaves something to decide. */
@@ -81,7 +98,9 @@ export function followHint(text: string, { line, column, hint }: Diagnostic): st
     const done = follow(advice, place, { level: way >> 1, keeps: way % 2 === 1 });
     const [lines] = place.maps;
     if (lines !== undefined && hint.endsWith('and those about the storage.'))
-      lines.items = lines.items.filter(({ key }) => !/^(aws|azure|gcp|cloud_native)_/.test(String(key)));
+      lines.items = lines.items.filter(
+        ({ key }) => !/^(aws|azure|gcp|cloud_native)_/.test(String(key)),
+      );
     return done ? document.toString({ lineWidth: 0 }) : null;
   }).filter(file => file !== null);
 }
@@ -101,12 +120,14 @@ function follow(
   const isSimple = advice.kind === 'delete' || advice.kind === 'replace';
   if (isSimple && (level > 0 || keeps)) return false;
   if (advice.kind === 'replace') {
-    if (isKey && isScalar(advice.by) && !isMap(pair.value) && pair.value !== null) pair.key = advice.by;
+    if (isKey && isScalar(advice.by) && !isMap(pair.value) && pair.value !== null)
+      pair.key = advice.by;
     else pair.value = advice.by;
     return true;
   }
   if (!keeps) inner.items.splice(inner.items.indexOf(pair), 1);
-  if (advice.kind === 'add') for (const { key, value } of advice.entries) write(target, String(key).split('.'), value);
+  if (advice.kind === 'add')
+    for (const { key, value } of advice.entries) write(target, String(key).split('.'), value);
   if (advice.kind === 'move')
     write(
       target,
@@ -123,7 +144,8 @@ function write(map: YAMLMap, [name = '', ...rest]: readonly string[], value: unk
     const next = isMap(there) ? there : new YAMLMap();
     map.set(name, next);
     write(next, rest, value);
-  } else if (isMap(there) && isMap(value)) for (const one of value.items) write(there, [String(one.key)], one.value);
+  } else if (isMap(there) && isMap(value))
+    for (const one of value.items) write(there, [String(one.key)], one.value);
   else map.set(name, value);
 }
 

@@ -23,6 +23,9 @@ it.each([
   expect(warnings(racks)).toEqual([message]);
 });
 
-it.each(['ABCaaa', 'AABBC', 'AAA', 'Abc', '???ab'])('the racks %s get no warning about the quorum', racks => {
-  expect(warnings(racks)).toEqual([]);
-});
+it.each(['ABCaaa', 'AABBC', 'AAA', 'Abc', '???ab'])(
+  'the racks %s get no warning about the quorum',
+  racks => {
+    expect(warnings(racks)).toEqual([]);
+  },
+);

@@ -17,7 +17,11 @@ const filesOf = (text: string) => compile({ file: 'cluster.yaml', text, previous
 
 it('`format` refuses to rewrite a file if the result would mean something else', () => {
   const wrong = (text: string) => ({ text: text.replace('5m', '5'), passes: [] });
-  const input = { file: 'cluster.yaml', text: withLine('timeouts: { ssh: 5m }'), previous: undefined };
+  const input = {
+    file: 'cluster.yaml',
+    text: withLine('timeouts: { ssh: 5m }'),
+    previous: undefined,
+  };
   expect(formatClusterYaml(input, wrong)).toEqual({ outcome: 'would differ' });
 });
 
@@ -53,7 +57,8 @@ describe('expanding a range of hosts with `format`', () => {
   });
 
   it('also works for host names such as db[08:10]', () => {
-    const names = (...hosts: string[]): string => withHosts(...hosts).replace('192.168.1.10', 'db08');
+    const names = (...hosts: string[]): string =>
+      withHosts(...hosts).replace('192.168.1.10', 'db08');
     expect(written(names('db[08:10]'))).toBe(names('db08', 'db09', 'db10'));
   });
 
@@ -79,7 +84,10 @@ it.each([
 });
 
 /** Values that several keys take, and the lines that hold them, with `@` for a value. */
-const FAMILIES: readonly { readonly values: readonly string[]; readonly lines: readonly string[] }[] = [
+const FAMILIES: readonly {
+  readonly values: readonly string[];
+  readonly lines: readonly string[];
+}[] = [
   {
     values: ['30s', '5m', '"60"', '120', '1h'],
     lines: [
@@ -90,15 +98,27 @@ const FAMILIES: readonly { readonly values: readonly string[]; readonly lines: r
   },
   {
     values: ['yes', 'True', '1', '"false"', 'no'],
-    lines: ['allow_outage: @', 'defaults:\n  fe_conf:\n    enable_auth_check: @', 'defaults:\n  be_env:\n    FLAG: @'],
+    lines: [
+      'allow_outage: @',
+      'defaults:\n  fe_conf:\n    enable_auth_check: @',
+      'defaults:\n  be_env:\n    FLAG: @',
+    ],
   },
   {
     values: ['192.168.1.10', '192.168.001.011', '192.168.1.12:22'],
-    lines: ['monitoring: @', 'clients:\n  hosts: @', 'kafka_host: @', 'defaults:\n  extra_hosts:\n    nn: @'],
+    lines: [
+      'monitoring: @',
+      'clients:\n  hosts: @',
+      'kafka_host: @',
+      'defaults:\n  extra_hosts:\n    nn: @',
+    ],
   },
   {
     values: ['64 GiB', '32G', '17179869184'],
-    lines: ['defaults:\n  resources:\n    memory: @', 'defaults:\n  be_conf:\n    datacache_disk_size: @'],
+    lines: [
+      'defaults:\n  resources:\n    memory: @',
+      'defaults:\n  be_conf:\n    datacache_disk_size: @',
+    ],
   },
 ];
 
@@ -117,9 +137,15 @@ const use = fc.record({
 
 /** Files in which keys of different kinds share values through aliases. */
 const files = fc
-  .tuple(fc.constantFrom(...HOSTS), fc.array(use, { minLength: 12, maxLength: 12 }), fc.constantFrom('\n', '\r\n'))
+  .tuple(
+    fc.constantFrom(...HOSTS),
+    fc.array(use, { minLength: 12, maxLength: 12 }),
+    fc.constantFrom('\n', '\r\n'),
+  )
   .map(([hosts, uses, lineEnd]) => {
-    const all = FAMILIES.flatMap(({ values, lines }, family) => lines.map(line => ({ values, line, family })));
+    const all = FAMILIES.flatMap(({ values, lines }, family) =>
+      lines.map(line => ({ values, line, family })),
+    );
     const anchors = new Set<number>();
     const parents = new Set<string>();
     const lines = all
@@ -153,7 +179,10 @@ it('`format` keeps the compiled output, the comments and the line endings of any
       const after = filesOf(result.text);
       expect(after).not.toBeNull();
       if (before !== null) expect(after).toEqual(before);
-      expect([comments(result.text), lineEnds(result.text)]).toEqual([comments(text), lineEnds(text)]);
+      expect([comments(result.text), lineEnds(result.text)]).toEqual([
+        comments(text),
+        lineEnds(text),
+      ]);
       expect(written(result.text)).toBe(result.text);
     }),
     { numRuns: 60 },

@@ -47,13 +47,20 @@ it.each([
   ['CPUs', '0-7, 16-23'],
   ['name of a variable', '${S3_KEY}'],
   ['name of a variable', '${{ secrets.S3_KEY }}'],
-])('in a YAML flow mapping, an unquoted value (%s: %s) means the same as in quotes', (place, form) => {
-  const [bare = '', quoted = ''] = [form, `"${form}"`].map(value => places[place]?.(value));
-  const { cluster } = meaningOf(quoted);
-  expect(cluster).not.toBeNull();
-  expect(meaningOf(bare).cluster).toEqual(cluster);
-  expect(meaningOf(formatClusterYamlWithoutVerifying(bare))).toEqual({ cluster, errors: [], taken: [] });
-});
+])(
+  'in a YAML flow mapping, an unquoted value (%s: %s) means the same as in quotes',
+  (place, form) => {
+    const [bare = '', quoted = ''] = [form, `"${form}"`].map(value => places[place]?.(value));
+    const { cluster } = meaningOf(quoted);
+    expect(cluster).not.toBeNull();
+    expect(meaningOf(bare).cluster).toEqual(cluster);
+    expect(meaningOf(formatClusterYamlWithoutVerifying(bare))).toEqual({
+      cluster,
+      errors: [],
+      taken: [],
+    });
+  },
+);
 
 it('environment values such as True, 007 and 1e3 are kept exactly as written', () => {
   const env = 'A: True, B: 007, C: 1e3, D: "yes", E: FALSE, F: no';
@@ -133,7 +140,9 @@ defaults:
 
   it('changes nothing in a file that is already canonical', () => {
     for (const [place, clean] of meanings)
-      expect(formatClusterYamlWithoutVerifying(places[place]?.(clean) ?? '')).toBe(places[place]?.(clean));
+      expect(formatClusterYamlWithoutVerifying(places[place]?.(clean) ?? '')).toBe(
+        places[place]?.(clean),
+      );
   });
 
   it('leaves no non-canonical spelling behind and keeps the meaning, for any value', () => {

@@ -20,16 +20,22 @@ interface Kind {
 const upTo = (max: number, min = 1): fc.Arbitrary<string> => fc.integer({ min, max }).map(String);
 const oneOf = (...texts: string[]): fc.Arbitrary<string> => fc.constantFrom(...texts);
 const joined = (...parts: (string | fc.Arbitrary<string>)[]): fc.Arbitrary<string> =>
-  fc.tuple(...parts.map(part => (typeof part === 'string' ? fc.constant(part) : part))).map(all => all.join(''));
+  fc
+    .tuple(...parts.map(part => (typeof part === 'string' ? fc.constant(part) : part)))
+    .map(all => all.join(''));
 
 const last = ({ hosts }: Cluster) => hosts.at(-1);
 const ofBe = (key: string): Pick<Kind, 'file' | 'found'> => ({
   file: value => withHost(`be_conf: { ${key}: ${value} }`),
   found: cluster => last(cluster)?.be[0]?.conf[key],
 });
-const time = fc.oneof(joined(upTo(99), oneOf('m', 'h', 'd')), joined(upTo(9), 'h', upTo(59), 'min'));
+const time = fc.oneof(
+  joined(upTo(99), oneOf('m', 'h', 'd')),
+  joined(upTo(9), 'h', upTo(59), 'min'),
+);
 const address = joined('10.1.', upTo(9), '.', oneOf('16', '17', '20', '31', '100'));
-const truth = (text: string): boolean | undefined => ({ true: true, yes: true, false: false, off: false })[text.trim()];
+const truth = (text: string): boolean | undefined =>
+  ({ true: true, yes: true, false: false, off: false })[text.trim()];
 const KEYS = 'secrets: { aws.s3.access_key: ID, aws.s3.secret_key: KEY }';
 
 const kinds: Readonly<Record<string, Kind>> = {
@@ -67,7 +73,8 @@ const kinds: Readonly<Record<string, Kind>> = {
     clean: fc.oneof(joined(upTo(90), '%'), joined('0.', upTo(90)), joined(upTo(64), 'G')),
     file: places['share'],
     found: one => last(one)?.be[0]?.mem_limit,
-    meaning: text => (oracle.percent(text) === undefined ? oracle.mebibytes(text) : `${oracle.percent(text)} %`),
+    meaning: text =>
+      oracle.percent(text) === undefined ? oracle.mebibytes(text) : `${oracle.percent(text)} %`,
   },
   'a count of CPUs': {
     clean: fc.oneof(upTo(64), joined(upTo(9), '.5'), joined(upTo(9), '00m')),
@@ -155,9 +162,11 @@ const kinds: Readonly<Record<string, Kind>> = {
   },
   'the location of a bucket': {
     clean: oneOf('s3://backups', 's3://our-backups/sales/eu'),
-    file: value => withLine(`backup: { location: ${value}, properties: { aws.s3.region: us-east-1 }, ${KEYS} }`),
+    file: value =>
+      withLine(`backup: { location: ${value}, properties: { aws.s3.region: us-east-1 }, ${KEYS} }`),
     found: one => one.backup?.location,
-    meaning: text => (/^s3:\/+[^/]*:\d+(\/|$)/.test(text) ? undefined : text.trim().match(/[^/]+/g)),
+    meaning: text =>
+      /^s3:\/+[^/]*:\d+(\/|$)/.test(text) ? undefined : text.trim().match(/[^/]+/g),
   },
   'an endpoint': {
     clean: joined(oneOf('', 'http://'), 'minio.internal', oneOf('', ':9000')),
@@ -173,7 +182,11 @@ const kinds: Readonly<Record<string, Kind>> = {
     clean: upTo(9999),
     meaning: text => (Number.isInteger(oracle.count(text)) ? oracle.count(text) : undefined),
   },
-  'a fraction of a BE': { ...ofBe('dictionary_encoding_ratio'), clean: joined('0.', upTo(99)), meaning: oracle.count },
+  'a fraction of a BE': {
+    ...ofBe('dictionary_encoding_ratio'),
+    clean: joined('0.', upTo(99)),
+    meaning: oracle.count,
+  },
   'seconds of a BE': {
     ...ofBe('base_compaction_check_interval_seconds'),
     clean: time,

@@ -5,21 +5,35 @@ import { clusterOf, read } from './reading.ts';
 
 /** Errors only, without their places. */
 const errors = (text: string): string[] =>
-  diagnose(text).flatMap(line => (/^\d+:\d+ [EW]_(?!FOLLOWERS)/.test(line) ? [line.replace(/^\S+ /, '')] : []));
+  diagnose(text).flatMap(line =>
+    /^\d+:\d+ [EW]_(?!FOLLOWERS)/.test(line) ? [line.replace(/^\S+ /, '')] : [],
+  );
 
 it('conf values such as true, NONE and 0 keep their meaning in the compiled conf', () => {
-  const text = withLine('defaults: { fe_conf: { a: true, b: FALSE, c: NONE, d: "true", e: 0 }, be_conf: { f: slru } }');
-  expect(clusterOf(text).hosts[0]?.fe?.conf).toEqual({ a: 'true', b: 'false', c: 'NONE', d: 'true', e: '0' });
+  const text = withLine(
+    'defaults: { fe_conf: { a: true, b: FALSE, c: NONE, d: "true", e: 0 }, be_conf: { f: slru } }',
+  );
+  expect(clusterOf(text).hosts[0]?.fe?.conf).toEqual({
+    a: 'true',
+    b: 'false',
+    c: 'NONE',
+    d: 'true',
+    e: '0',
+  });
 });
 
 describe('the `starrocks.password` key of cluster.yaml', () => {
-  it.each(['ANALYTICS_ROOT_PASSWORD', 'MYSQL_PWD', 'ROOT_PW', 'DB_PASS', 'ROOT_SECRET', 'STARROCKS_PASSWORD2'])(
-    'accepts the variable name %s without a warning',
-    name => {
-      expect(errors(withVersion(`3.3.18, password: ${name}`))).toEqual([]);
-      expect(clusterOf(withVersion(`3.3.18, password: ${name}`)).password_env).toBe(name);
-    },
-  );
+  it.each([
+    'ANALYTICS_ROOT_PASSWORD',
+    'MYSQL_PWD',
+    'ROOT_PW',
+    'DB_PASS',
+    'ROOT_SECRET',
+    'STARROCKS_PASSWORD2',
+  ])('accepts the variable name %s without a warning', name => {
+    expect(errors(withVersion(`3.3.18, password: ${name}`))).toEqual([]);
+    expect(clusterOf(withVersion(`3.3.18, password: ${name}`)).password_env).toBe(name);
+  });
 
   it.each(['GEHEIM2024', 'WINTER', 'PASSWORD123', 'COMPASS', 'A1B2C3D4'])(
     'warns that %s may be the password itself, and never prints it',
@@ -27,7 +41,9 @@ describe('the `starrocks.password` key of cluster.yaml', () => {
       const text = withVersion(`3.3.18, password: ${word}`);
       const { diagnostics } = read(text);
       expect(diagnostics.map(({ code }) => code)).toEqual(['W_PASSWORD_NAME']);
-      expect(JSON.stringify(diagnostics) + renderForTerminal(diagnostics, text, 'never')).not.toContain(word);
+      expect(
+        JSON.stringify(diagnostics) + renderForTerminal(diagnostics, text, 'never'),
+      ).not.toContain(word);
     },
   );
 });
@@ -55,12 +71,17 @@ describe('a bastion host or ssh_host', () => {
     ['deploy@jump', 'host: jump, user: deploy'],
     ['ssh://deploy@jump:2222', 'host: jump, port: 2222, user: deploy'],
     ['[fe80::1]:2222', 'host: fe80::1, port: 2222'],
-  ])('%s is refused, with a hint to write host, port and user as separate keys', (written, keys) => {
-    const message = (name: string) =>
-      `E_FORMAT \`${name}\` is a host name or an address, without user and port. | Write \`${keys.replace('host', name)}\`.`;
-    expect(errors(withLine(`defaults: { ssh: { bastion: { host: "${written}" } } }`))).toEqual([message('host')]);
-    expect(errors(withHost(`ssh: { ssh_host: "${written}" }`))).toEqual([message('ssh_host')]);
-  });
+  ])(
+    '%s is refused, with a hint to write host, port and user as separate keys',
+    (written, keys) => {
+      const message = (name: string) =>
+        `E_FORMAT \`${name}\` is a host name or an address, without user and port. | Write \`${keys.replace('host', name)}\`.`;
+      expect(errors(withLine(`defaults: { ssh: { bastion: { host: "${written}" } } }`))).toEqual([
+        message('host'),
+      ]);
+      expect(errors(withHost(`ssh: { ssh_host: "${written}" }`))).toEqual([message('ssh_host')]);
+    },
+  );
 
   it.each(['jump', 'db_1.internal', '10.0.0.1', 'fe80::1', '::1'])('%s is accepted', host => {
     expect(clusterOf(withHost(`ssh: { ssh_host: "${host}" }`)).hosts[3]?.ssh.host).toBe(host);
@@ -75,8 +96,14 @@ describe('a key in the wrong place or by the wrong name', () => {
     [three.replace('master_host', 'masterHost'), 'master_host: 192.168.1.10'],
     [three.replace('master_host', 'master-host'), 'master_host: 192.168.1.10'],
     [three.replace('cluster:', 'Cluster:'), 'cluster: analytics'],
-    [three.replace('starrocks: { version: 3.3.18 }', 'version: 3.3.18'), 'starrocks: { version: 3.3.18 }'],
-    [withHosts('host: 192.168.1.10', 'host: 192.168.1.11', 'host: 192.168.1.12'), 'address: 192.168.1.10'],
+    [
+      three.replace('starrocks: { version: 3.3.18 }', 'version: 3.3.18'),
+      'starrocks: { version: 3.3.18 }',
+    ],
+    [
+      withHosts('host: 192.168.1.10', 'host: 192.168.1.11', 'host: 192.168.1.12'),
+      'address: 192.168.1.10',
+    ],
     [withHosts('ip: 192.168.1.10', '192.168.1.11', '192.168.1.12'), 'address: 192.168.1.10'],
     [withLine('ports: { http_port: 18030 }'), 'defaults: { ports: { http_port: 18030 } }'],
     [withLine('http_port: 18030'), 'defaults: { ports: { http_port: 18030 } }'],
@@ -99,7 +126,9 @@ describe('a key in the wrong place or by the wrong name', () => {
   });
 
   it('gets a hint to move it under the existing parent mapping', () => {
-    expect(errors(`${withLine('defaults: { deploy_dir: /srv/sr }')}ports: { http_port: 18030 }\n`)).toEqual([
+    expect(
+      errors(`${withLine('defaults: { deploy_dir: /srv/sr }')}ports: { http_port: 18030 }\n`),
+    ).toEqual([
       'E_UNKNOWN_KEY The file has no key `ports`. | Write `ports: { http_port: 18030 }` under `defaults`.',
     ]);
   });

@@ -14,28 +14,46 @@ type Follow = (...named: string[]) => string | readonly string[];
 const inDefaults = (keys: string): string => withDefaults(keys, '4.1.8');
 const twoHosts = withHosts('192.168.1.10', '192.168.1.11');
 const withThird = (entry: string): string => withHosts('192.168.1.10', '192.168.1.11', entry);
-const withFirst = (keys: string): string => three.replace('- 192.168.1.10', `- { address: 192.168.1.10, ${keys} }`);
-const without = (key: string): string => three.replace(new RegExp(`^${key}:.*\n(  - .*\n)*`, 'm'), '');
+const withFirst = (keys: string): string =>
+  three.replace('- 192.168.1.10', `- { address: 192.168.1.10, ${keys} }`);
+const without = (key: string): string =>
+  three.replace(new RegExp(`^${key}:.*\n(  - .*\n)*`, 'm'), '');
 
 /** Turns `be.storage` and a value into `be: { storage: VALUE }`. */
 const at = (path: string, value: string): string =>
   path
     .split('.')
-    .reduceRight((inner, key, index, keys) => `${key}: ${index === keys.length - 1 ? inner : `{ ${inner} }`}`, value);
+    .reduceRight(
+      (inner, key, index, keys) => `${key}: ${index === keys.length - 1 ? inner : `{ ${inner} }`}`,
+      value,
+    );
 
 const REGION = 'properties: { aws.s3.region: eu-central-1 }';
 const KEYS = 'secrets: { aws.s3.access_key: ID, aws.s3.secret_key: KEY }';
 const PLACE = 'location: s3://lake/a';
 const backup = (...keys: string[]): string => withLine(`backup: { ${keys.join(', ')} }`);
-const shared = (...keys: string[]): string => `${withVersion('4.1.8')}shared_data: { ${keys.join(', ')} }\n`;
-const sharedWith = (keys: string): string => `${shared(PLACE, REGION, KEYS)}defaults: { ${keys} }\n`;
-const withEndpoint = (line: string): string => backup(PLACE, `properties: { aws.s3.region: eu, ${line} }`, KEYS);
+const shared = (...keys: string[]): string =>
+  `${withVersion('4.1.8')}shared_data: { ${keys.join(', ')} }\n`;
+const sharedWith = (keys: string): string =>
+  `${shared(PLACE, REGION, KEYS)}defaults: { ${keys} }\n`;
+const withEndpoint = (line: string): string =>
+  backup(PLACE, `properties: { aws.s3.region: eu, ${line} }`, KEYS);
 const ipv6 = (...entries: string[]): string =>
   withHosts('fd00::a', 'fd00::b', ...entries).replace('192.168.1.10', 'fd00::a');
 const manyFollowers = (count: number, keys = (_: number): string => ''): string =>
-  withHosts(...Array.from({ length: count }, (_, index) => `{ address: 192.168.1.${10 + index}, ${keys(index)} }`));
+  withHosts(
+    ...Array.from(
+      { length: count },
+      (_, index) => `{ address: 192.168.1.${10 + index}, ${keys(index)} }`,
+    ),
+  );
 
-const CASES: readonly (readonly [code: string, mistake: string, follow: Follow, previous?: unknown])[] = [
+const CASES: readonly (readonly [
+  code: string,
+  mistake: string,
+  follow: Follow,
+  previous?: unknown,
+])[] = [
   ['E_ADDRESS', ipv6('fd00::c fd00::d'), (one, other) => ipv6(one.slice(2), other.slice(2))],
   [
     'E_ADDRESS',
@@ -73,8 +91,16 @@ const CASES: readonly (readonly [code: string, mistake: string, follow: Follow, 
   ],
   ['W_VERSION_UNTRIED', withVersion('2.5.22'), version => withVersion(version)],
   ['E_BACKUP', backup(PLACE, REGION), secrets => backup(PLACE, REGION, secrets)],
-  ['E_BACKUP', backup(PLACE, KEYS), (key, parent) => backup(PLACE, KEYS, `${parent}: { ${key}: eu-central-1 }`)],
-  ['E_BACKUP', withEndpoint('aws.s3.endpoint: "minio:9000"'), (...lines) => lines.map(withEndpoint)],
+  [
+    'E_BACKUP',
+    backup(PLACE, KEYS),
+    (key, parent) => backup(PLACE, KEYS, `${parent}: { ${key}: eu-central-1 }`),
+  ],
+  [
+    'E_BACKUP',
+    withEndpoint('aws.s3.endpoint: "minio:9000"'),
+    (...lines) => lines.map(withEndpoint),
+  ],
   [
     'E_BE_INSTANCES',
     withHost('be: { count: 1, instances: [{}, {}] }'),
@@ -93,7 +119,11 @@ const CASES: readonly (readonly [code: string, mistake: string, follow: Follow, 
     withLine('clients: { hosts: [192.168.1.20] }'),
     entry => `${three}  - ${entry}\nclients: { hosts: [192.168.1.20] }\n`,
   ],
-  ['E_CONF_KEY', inDefaults('fe_conf: { HTTP_PORT: 18030 }'), (key, path) => withLine(at(`${path}.${key}`, '18030'))],
+  [
+    'E_CONF_KEY',
+    inDefaults('fe_conf: { HTTP_PORT: 18030 }'),
+    (key, path) => withLine(at(`${path}.${key}`, '18030')),
+  ],
   [
     'E_CONF_KEY',
     inDefaults('fe_conf: { KRB5_CONFIG: /etc/a }'),
@@ -105,12 +135,36 @@ const CASES: readonly (readonly [code: string, mistake: string, follow: Follow, 
     (...paths) => paths.map(path => inDefaults(at(path, '/log'))),
   ],
   ['E_CONF_KEY', inDefaults('be_conf: { LOG_DIR: /log }'), path => inDefaults(at(path, '/log'))],
-  ['E_CONF_KEY', inDefaults('fe_conf: { meta_dir: /data/meta }'), path => inDefaults(at(path, '/data/meta'))],
-  ['E_CONF_KEY', inDefaults('be_conf: { storage_root_path: /data/be }'), path => inDefaults(at(path, '[/data/be]'))],
-  ['E_CONF_KEY', inDefaults('fe_conf: { run_mode: shared_data }'), () => shared(PLACE, REGION, KEYS)],
-  ['E_DUPLICATE_KEY', withLine('default_replication_num: 2\nreplication_num: 2'), key => withLine(`${key}: 2`)],
-  ['E_ENVIRONMENT', inDefaults('fe_env: { FE_JVM_XMX_PERCENTAGE: 50 }'), path => inDefaults(at(path, '8G'))],
-  ['E_ENVIRONMENT', inDefaults('fe_env: { JAVA_OPTS: -Xss4m }'), path => inDefaults(at(path, '-Xss4m'))],
+  [
+    'E_CONF_KEY',
+    inDefaults('fe_conf: { meta_dir: /data/meta }'),
+    path => inDefaults(at(path, '/data/meta')),
+  ],
+  [
+    'E_CONF_KEY',
+    inDefaults('be_conf: { storage_root_path: /data/be }'),
+    path => inDefaults(at(path, '[/data/be]')),
+  ],
+  [
+    'E_CONF_KEY',
+    inDefaults('fe_conf: { run_mode: shared_data }'),
+    () => shared(PLACE, REGION, KEYS),
+  ],
+  [
+    'E_DUPLICATE_KEY',
+    withLine('default_replication_num: 2\nreplication_num: 2'),
+    key => withLine(`${key}: 2`),
+  ],
+  [
+    'E_ENVIRONMENT',
+    inDefaults('fe_env: { FE_JVM_XMX_PERCENTAGE: 50 }'),
+    path => inDefaults(at(path, '8G')),
+  ],
+  [
+    'E_ENVIRONMENT',
+    inDefaults('fe_env: { JAVA_OPTS: -Xss4m }'),
+    path => inDefaults(at(path, '-Xss4m')),
+  ],
   [
     'E_EXTRA_HOSTS',
     inDefaults('extra_hosts: { "a b": 192.168.1.50 }'),
@@ -150,7 +204,11 @@ const CASES: readonly (readonly [code: string, mistake: string, follow: Follow, 
   ['E_MISSING_KEY', `${three}  - { fe: none }\n`, line => `${three}  - { fe: none, ${line} }\n`],
   ['E_MISSING_KEY', without('hosts'), line => `${without('hosts')}${line}\n`],
   ['E_MISSING_KEY', backup(REGION, KEYS), line => backup(REGION, KEYS, line)],
-  ['E_MISSING_KEY', without('master_host'), key => `${without('master_host')}${key}: 192.168.1.10\n`],
+  [
+    'E_MISSING_KEY',
+    without('master_host'),
+    key => `${without('master_host')}${key}: 192.168.1.10\n`,
+  ],
   [
     'E_MONITORING_HOST',
     withLine('monitoring: { host: 192.168.1.20 }'),
@@ -185,11 +243,18 @@ const CASES: readonly (readonly [code: string, mistake: string, follow: Follow, 
   ],
   ['E_REPLICATION', twoHosts, line => [`${twoHosts}${line}\n`, three]],
   ['E_SHARED_DATA', shared(PLACE, REGION), secrets => shared(PLACE, REGION, secrets)],
-  ['E_SHARED_DATA', shared(PLACE, KEYS), (key, parent) => shared(PLACE, KEYS, `${parent}: { ${key}: eu-central-1 }`)],
+  [
+    'E_SHARED_DATA',
+    shared(PLACE, KEYS),
+    (key, parent) => shared(PLACE, KEYS, `${parent}: { ${key}: eu-central-1 }`),
+  ],
   [
     'E_SHARED_DATA',
     sharedWith('be: { mem_limit: 50%, storage: [/data/a] }'),
-    (key, parent, cache) => [sharedWith(at(`${parent}.${key}`, '50%')), sharedWith(at(cache, '[/data/a]'))],
+    (key, parent, cache) => [
+      sharedWith(at(`${parent}.${key}`, '50%')),
+      sharedWith(at(cache, '[/data/a]')),
+    ],
   ],
   [
     'E_SSH_DUPLICATE',
@@ -204,7 +269,11 @@ const CASES: readonly (readonly [code: string, mistake: string, follow: Follow, 
     inDefaults('folders: { fe_log: /var/log }'),
     folder => inDefaults(`folders: { fe_log: ${folder} }`),
   ],
-  ['E_STORAGE_FOLDER', inDefaults('be: { storage: [/etc] }'), folder => inDefaults(`be: { storage: [${folder}] }`)],
+  [
+    'E_STORAGE_FOLDER',
+    inDefaults('be: { storage: [/etc] }'),
+    folder => inDefaults(`be: { storage: [${folder}] }`),
+  ],
   [
     'E_STORAGE_SHARED',
     withHost('be: { count: 2, storage: [/data/a] }'),
@@ -215,7 +284,11 @@ const CASES: readonly (readonly [code: string, mistake: string, follow: Follow, 
     inDefaults('be: { storage: [/opt/starrocks-ha] }'),
     key => [inDefaults(`be: { storage: [/opt/starrocks-ha] }, ${key}: /srv/ha`), three],
   ],
-  ['E_TIME_ZONE', inDefaults('fe_env: { TZ: Nowhere }'), zone => inDefaults(`fe_env: { TZ: ${zone} }`)],
+  [
+    'E_TIME_ZONE',
+    inDefaults('fe_env: { TZ: Nowhere }'),
+    zone => inDefaults(`fe_env: { TZ: ${zone} }`),
+  ],
   ['E_UNKNOWN_KEY', withLine('cn: true'), line => withFirst(line)],
   [
     'E_VALUE',
@@ -240,7 +313,11 @@ const CASES: readonly (readonly [code: string, mistake: string, follow: Follow, 
     inDefaults('be_conf: { sys_log_delete_age: 7d }'),
     (mode, count) => inDefaults(`be_conf: { ${mode}: TIME-DAY, ${count}: 7 }`),
   ],
-  ['W_FOLLOWERS_EVEN', manyFollowers(4), role => manyFollowers(4, index => (index === 3 ? role : ''))],
+  [
+    'W_FOLLOWERS_EVEN',
+    manyFollowers(4),
+    role => manyFollowers(4, index => (index === 3 ? role : '')),
+  ],
   [
     'W_FOLLOWERS_MANY',
     manyFollowers(9),
@@ -258,7 +335,8 @@ const CASES: readonly (readonly [code: string, mistake: string, follow: Follow, 
   ],
 ];
 
-const namedIn = (hint: string): string[] => [...hint.matchAll(/`([^`]+)`/g)].map(([, text = '']) => text);
+const namedIn = (hint: string): string[] =>
+  [...hint.matchAll(/`([^`]+)`/g)].map(([, text = '']) => text);
 const hintOf = (code: string, text: string, previous: unknown): string =>
   read(text, previous).diagnostics.find(one => one.code === code)?.hint ?? '';
 
@@ -269,7 +347,9 @@ it.each(CASES.map(([code, mistake, follow, previous]) => ({ code, mistake, follo
     expect(namedIn(hint), `the hint for\n${mistake}`).not.toEqual([]);
 
     for (const text of [follow(...namedIn(hint))].flat()) {
-      const left = read(text, previous).diagnostics.filter(one => one.severity === 'error' || one.code === code);
+      const left = read(text, previous).diagnostics.filter(
+        one => one.severity === 'error' || one.code === code,
+      );
       expect(
         left.map(({ message }) => message),
         `${hint}\n${text}`,
@@ -293,7 +373,9 @@ it('each hint in a snapshot that names a key or a value is followed by a program
       ),
     ].map(([, hint = '']) => hint.replaceAll('\\`', '`')),
   );
-  const followedHere = new Set(CASES.map(([code, mistake, , previous]) => formOf(hintOf(code, mistake, previous))));
+  const followedHere = new Set(
+    CASES.map(([code, mistake, , previous]) => formOf(hintOf(code, mistake, previous))),
+  );
   const unfollowed = hints.filter(
     hint =>
       hint.includes('`') &&

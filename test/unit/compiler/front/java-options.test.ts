@@ -14,12 +14,16 @@ describe('JVM options that the Java version of the StarRocks release does not kn
     expect(said('4.0.16', `fe_java_options: -XX:SurvivorRatio=8 ${CMS}`)).toEqual([
       `8:30 E_VALUE Java 17, which runs StarRocks 4.0, does not start with \`-XX:+CMSClassUnloadingEnabled\` and \`-XX:CMSInitiatingOccupancyFraction=80\`. | Write \`fe_java_options: -XX:SurvivorRatio=8\`.`,
     ]);
-    expect(said('4.0.16', `fe_java_options: ${CMS}`)).toEqual([expect.stringContaining('| Delete the line.')]);
+    expect(said('4.0.16', `fe_java_options: ${CMS}`)).toEqual([
+      expect.stringContaining('| Delete the line.'),
+    ]);
   });
 
   it('are refused only for releases whose Java lacks them', () => {
     expect(said('3.4.10', `fe_java_options: ${CMS}`)).toEqual([]);
-    expect(said('3.5.20', `fe_java_options: ${CMS}`)).toEqual([expect.stringContaining('E_VALUE Java 17')]);
+    expect(said('3.5.20', `fe_java_options: ${CMS}`)).toEqual([
+      expect.stringContaining('E_VALUE Java 17'),
+    ]);
     expect(said('3.4.10', 'fe_java_options: -XX:+UseNUMA -XX:SoftMaxHeapSize=4g')).toEqual([
       expect.stringContaining(
         'E_VALUE Java 11, which runs StarRocks 3.4, does not start with `-XX:SoftMaxHeapSize=4g`.',
@@ -33,20 +37,28 @@ describe('JVM options that the Java version of the StarRocks release does not kn
 
   it('are a warning for a BE, whose JVM ignores them', () => {
     expect(said('4.1.8', `be_java_options: -Xmx2g ${CMS}`)).toEqual([
-      expect.stringMatching(/W_JAVA_OPTION Java 17.* ignores `.*`\. \| Write `be_java_options: -Xmx2g`\.$/),
+      expect.stringMatching(
+        /W_JAVA_OPTION Java 17.* ignores `.*`\. \| Write `be_java_options: -Xmx2g`\.$/,
+      ),
     ]);
   });
 
   it('are refused for an FE even if it shares them with the BEs through a YAML alias', () => {
-    const { diagnostics } = read(withDefaults(`fe_java_options: &jvm ${CMS}, be_java_options: *jvm`, '4.1.8'));
+    const { diagnostics } = read(
+      withDefaults(`fe_java_options: &jvm ${CMS}, be_java_options: *jvm`, '4.1.8'),
+    );
     expect(diagnostics.map(({ code }) => code)).toContain('E_VALUE');
   });
 
   it('are also refused in JAVA_TOOL_OPTIONS, where shell characters are allowed', () => {
-    expect(said('4.1.8', 'fe_env: { JAVA_TOOL_OPTIONS: "-Da=* -Dhttp.nonProxyHosts=a|b" }')).toEqual([]);
+    expect(
+      said('4.1.8', 'fe_env: { JAVA_TOOL_OPTIONS: "-Da=* -Dhttp.nonProxyHosts=a|b" }'),
+    ).toEqual([]);
     for (const name of ['JAVA_TOOL_OPTIONS', '_JAVA_OPTIONS'])
       expect(said('4.1.8', `fe_env: { ${name}: -Xmx1g }`)).toEqual([
-        expect.stringContaining('W_JAVA_OPTION `-Xmx1g` is the heap of the FE. | Write it as `resources.fe_heap`.'),
+        expect.stringContaining(
+          'W_JAVA_OPTION `-Xmx1g` is the heap of the FE. | Write it as `resources.fe_heap`.',
+        ),
       ]);
     expect(said('4.1.8', `fe_env: { JAVA_TOOL_OPTIONS: ${CMS} }`)).toEqual([
       expect.stringContaining('E_VALUE Java 17'),
@@ -70,7 +82,9 @@ describe('a malformed JVM option', () => {
   ])('%s is refused with the correction %s', (wrong, right) => {
     for (const key of ['fe_java_options', 'be_java_options']) {
       expect(said('4.1.8', `${key}: ${wrong}`)).toEqual([
-        expect.stringMatching(new RegExp(`E_VALUE .*Write \`${key}: ${right.replaceAll('+', '\\+')}\`\\.$`)),
+        expect.stringMatching(
+          new RegExp(`E_VALUE .*Write \`${key}: ${right.replaceAll('+', '\\+')}\`\\.$`),
+        ),
       ]);
       expect(said('4.1.8', `${key}: ${right}`)).toEqual([]);
     }
@@ -78,14 +92,20 @@ describe('a malformed JVM option', () => {
 
   it('is a warning if it may be an option of the user’s own image', () => {
     expect(said('4.1.8', 'fe_java_options: -XX:+UseStringDedupliction')).toEqual([
-      expect.stringMatching(/W_JAVA_OPTION .*Write `fe_java_options: -XX:\+UseStringDeduplication`\.$/),
+      expect.stringMatching(
+        /W_JAVA_OPTION .*Write `fe_java_options: -XX:\+UseStringDeduplication`\.$/,
+      ),
     ]);
-    expect(said('4.1.8', 'fe_java_options: -XX:+UseWisp2')).toEqual([expect.stringContaining('of your own image')]);
+    expect(said('4.1.8', 'fe_java_options: -XX:+UseWisp2')).toEqual([
+      expect.stringContaining('of your own image'),
+    ]);
   });
 });
 
 it('JVM options are not checked if the StarRocks version is invalid', () => {
-  expect(diagnose(`${three.replace('3.3.18', 'x')}defaults: { fe_java_options: ${CMS} }\n`)).toHaveLength(1);
+  expect(
+    diagnose(`${three.replace('3.3.18', 'x')}defaults: { fe_java_options: ${CMS} }\n`),
+  ).toHaveLength(1);
 });
 
 const PROGRAM = 'java';
@@ -98,12 +118,17 @@ describe.skipIf(!RELEASE_SERIES.some(series => series.javaVersion === major))(
   () => {
     it('refuses none of the options that this Java lists', () => {
       const unlocked = ['-XX:+UnlockDiagnosticVMOptions', '-XX:+UnlockExperimentalVMOptions'];
-      const printed = execFileSync(PROGRAM, [...unlocked, '-XX:+PrintFlagsFinal', '-version'], { encoding: 'utf8' });
-      const flags = [...printed.matchAll(/^ *(\w+) (\w+) +:?= *(\S*)/gm)].map(([, type, name = '', value = '']) =>
-        type === 'bool' ? `-XX:${value === 'true' ? '+' : '-'}${name}` : `-XX:${name}=${value}`,
+      const printed = execFileSync(PROGRAM, [...unlocked, '-XX:+PrintFlagsFinal', '-version'], {
+        encoding: 'utf8',
+      });
+      const flags = [...printed.matchAll(/^ *(\w+) (\w+) +:?= *(\S*)/gm)].map(
+        ([, type, name = '', value = '']) =>
+          type === 'bool' ? `-XX:${value === 'true' ? '+' : '-'}${name}` : `-XX:${name}=${value}`,
       );
       expect(flags.length).toBeGreaterThan(500);
-      const refused = jvmOptionProblems([...unlocked, ...flags], major).filter(({ kind }) => kind !== 'strange');
+      const refused = jvmOptionProblems([...unlocked, ...flags], major).filter(
+        ({ kind }) => kind !== 'strange',
+      );
       expect(refused).toEqual([]);
     });
 

@@ -25,9 +25,12 @@ describe('log retention settings', () => {
     ['sys_log_roll_interval: WEEK', '8:47 E_FORMAT'],
     ['sys_log_roll_num: 0', '8:42 E_FORMAT'],
     ['log_roll_size_mb: 1K', '8:42 E_FORMAT'],
-  ])('are refused with a value with which an FE would not start or not log: %s', (line, expected) => {
-    expectDiagnostics(saidOf(`fe_conf: { ${line} }`), [expected]);
-  });
+  ])(
+    'are refused with a value with which an FE would not start or not log: %s',
+    (line, expected) => {
+      expectDiagnostics(saidOf(`fe_conf: { ${line} }`), [expected]);
+    },
+  );
 
   it('are checked against different keys for a BE and for an FE', () => {
     expect(saidOf('be_conf: { sys_log_roll_num: 5, sys_log_roll_mode: TIME-DAY }')).toEqual([]);
@@ -41,8 +44,16 @@ describe('log retention settings', () => {
 
 describe('the log level', () => {
   it.each([
-    ['be_conf', 'WARN', '`WARN` is not a log level of a BE, which would not start. | Write `WARNING`.'],
-    ['fe_conf', 'warning', '`warning` is not a log level of an FE, which would not start. | Write `WARN`.'],
+    [
+      'be_conf',
+      'WARN',
+      '`WARN` is not a log level of a BE, which would not start. | Write `WARNING`.',
+    ],
+    [
+      'fe_conf',
+      'warning',
+      '`warning` is not a log level of an FE, which would not start. | Write `WARN`.',
+    ],
     ['be_conf', 'DEBUG', '| Write `INFO`, `WARNING`, `ERROR`, `FATAL`.'],
     ['fe_conf', '3', '| Write `DEBUG`, `INFO`, `WARN`, `ERROR`, `FATAL`.'],
   ])('in %s is refused if it is %s', (file, level, message) => {
@@ -53,6 +64,8 @@ describe('the log level', () => {
   });
 
   it('is accepted as WARN for an FE and as warning for a BE', () => {
-    expect(saidOf('fe_conf: { sys_log_level: WARN }, be_conf: { sys_log_level: warning }')).toEqual([]);
+    expect(saidOf('fe_conf: { sys_log_level: WARN }, be_conf: { sys_log_level: warning }')).toEqual(
+      [],
+    );
   });
 });

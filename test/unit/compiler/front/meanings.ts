@@ -16,7 +16,8 @@ export const places: Readonly<Record<string, (value: string) => string>> = {
   path: value => withLine(`defaults: { deploy_dir: ${value} }`),
   address: value => withHosts(value, '192.168.1.11', '192.168.1.12'),
   'SSH server': value => withHost(`ssh: { ssh_host: ${value} }`),
-  'name of a variable': value => withLine(`defaults: { fe_secrets: { ssl_key_password: ${value} } }`),
+  'name of a variable': value =>
+    withLine(`defaults: { fe_secrets: { ssl_key_password: ${value} } }`),
   'line of /etc/hosts': value => withLine(`defaults: { extra_hosts: { nn1: ${value} } }`),
   location: value => withHost(`labels: { location: ${value} }`),
   'name of a cluster': value => three.replace('analytics', value),
@@ -34,23 +35,40 @@ export const places: Readonly<Record<string, (value: string) => string>> = {
   registry: value => withLine(`images: { registry: ${value} }`),
   user: value => withHost(`run_as: ${value}`),
   'name of a machine': value => withHosts('db-1', 'db-2', value).replace('192.168.1.10', 'db-1'),
-  'address of clients': value => withLine(`clients: { hosts: [192.168.1.10, 192.168.1.11], address: ${value} }`),
+  'address of clients': value =>
+    withLine(`clients: { hosts: [192.168.1.10, 192.168.1.11], address: ${value} }`),
   'JVM options': value => withLine(`defaults:\n  fe_java_options: ${value}`),
 };
 
 /** The clean form of a value, and others that mean the same. */
-export const meanings: readonly [place: keyof typeof places, clean: string, forms: readonly string[]][] = [
+export const meanings: readonly [
+  place: keyof typeof places,
+  clean: string,
+  forms: readonly string[],
+][] = [
   ['truth', 'true', ['yes', 'Yes', 'YES', 'on', 'y', '"true"', '"TRUE"', '1', 'enabled']],
   ['truth', 'false', ['no', 'No', 'off', 'N', '"False"', '0', 'disabled']],
   ['truth of a machine', 'true', ['yes', '1', 'On']],
   ['password', 'true', ['yes', '"true"', 'On']],
-  ['password', 'ROOT_PASSWORD', ['$ROOT_PASSWORD', '"${ROOT_PASSWORD}"', '"${{ secrets.ROOT_PASSWORD }}"']],
+  [
+    'password',
+    'ROOT_PASSWORD',
+    ['$ROOT_PASSWORD', '"${ROOT_PASSWORD}"', '"${{ secrets.ROOT_PASSWORD }}"'],
+  ],
   ['number', '3', ['"3"', "'3'", '3.0', '" 3 "', '"+3"']],
   ['port', '19060', ['"19060"', '19_060', '"19,060"']],
   ['limit of Linux', '-1', ['unlimited', '"-1"', 'infinity']],
-  ['seconds', '300', ['5m', '5min', '5 minutes', '300s', '"300"', '300 seconds', '0h5m', '300000ms']],
+  [
+    'seconds',
+    '300',
+    ['5m', '5min', '5 minutes', '300s', '"300"', '300 seconds', '0h5m', '300000ms'],
+  ],
   ['seconds', '5400', ['1.5h', '1h30m', '1h 30min', '90m']],
-  ['size', '64G', ['64GB', '64 GB', '64GiB', '64 GiB', '64Gi', '"64 gb"', '68719476736', '64.0G', '64G ']],
+  [
+    'size',
+    '64G',
+    ['64GB', '64 GB', '64GiB', '64 GiB', '64Gi', '"64 gb"', '68719476736', '64.0G', '64G '],
+  ],
   ['size', '1536M', ['1.5G', '1.5 GB', '1536 MiB', '1572864K']],
   ['share', '80%', ['0.8', '.8', '0.80', '80 %', '"80%"', '80.0%', '80 percent']],
   ['share', '66048M', ['64.5G', '64.5 GiB']],
@@ -82,10 +100,18 @@ export const meanings: readonly [place: keyof typeof places, clean: string, form
   ],
   ['SSH server', '192.168.1.14', ['192.168.001.014', '"192.168.1.14 "', 'ssh://192.168.1.14']],
   ['SSH server', 'db-3.internal', ['db-3.internal.', '"db-3.internal "', 'ssh://db-3.internal/']],
-  ['name of a variable', 'S3_KEY', ['$S3_KEY', '"${S3_KEY}"', '"${{ secrets.S3_KEY }}"', '"${{secrets.S3_KEY}}"']],
+  [
+    'name of a variable',
+    'S3_KEY',
+    ['$S3_KEY', '"${S3_KEY}"', '"${{ secrets.S3_KEY }}"', '"${{secrets.S3_KEY}}"'],
+  ],
   ['line of /etc/hosts', '192.168.1.50', ['192.168.001.050', '"192.168.1.50 "']],
   ['location', 'rack:r1', ['Rack:R1', '"rack: r1"', 'rack=r1']],
-  ['name of a cluster', 'analytics-eu', ['Analytics-EU', 'analytics_eu', 'Analytics EU', 'analytics-eu.']],
+  [
+    'name of a cluster',
+    'analytics-eu',
+    ['Analytics-EU', 'analytics_eu', 'Analytics EU', 'analytics-eu.'],
+  ],
   ['FE', 'none', ['no', 'None', 'false', '0']],
   ['FE', 'follower', ['yes', 'Follower', '1', 'true']],
   ['FE', 'observer', ['Observer', 'OBSERVER']],
@@ -113,12 +139,31 @@ export const meanings: readonly [place: keyof typeof places, clean: string, form
   [
     'machines',
     '[192.168.1.10, 192.168.1.11, 192.168.1.12]',
-    ['192.168.1.10, 192.168.1.11, 192.168.1.12', '>\n  192.168.1.10\n  192.168.1.11\n  192.168.1.12'],
+    [
+      '192.168.1.10, 192.168.1.11, 192.168.1.12',
+      '>\n  192.168.1.10\n  192.168.1.11\n  192.168.1.12',
+    ],
   ],
-  ['setting of an FE', 'enable_auth_check: true', ['enable_auth_check: 1', 'enable_auth_check: Yes']],
-  ['setting of an FE', 'qe_max_connection: 4096', ['qe_max_connection: 4096.0', 'qe_max_connection: 4_096']],
-  ['setting of an FE', 'label_keep_max_second: 259200', ['label_keep_max_second: 3d', 'label_keep_max_second: 72h']],
-  ['setting of a BE', 'datacache_disk_size: 500G', ['datacache_disk_size: 500GB', 'datacache_disk_size: 500 GiB']],
+  [
+    'setting of an FE',
+    'enable_auth_check: true',
+    ['enable_auth_check: 1', 'enable_auth_check: Yes'],
+  ],
+  [
+    'setting of an FE',
+    'qe_max_connection: 4096',
+    ['qe_max_connection: 4096.0', 'qe_max_connection: 4_096'],
+  ],
+  [
+    'setting of an FE',
+    'label_keep_max_second: 259200',
+    ['label_keep_max_second: 3d', 'label_keep_max_second: 72h'],
+  ],
+  [
+    'setting of a BE',
+    'datacache_disk_size: 500G',
+    ['datacache_disk_size: 500GB', 'datacache_disk_size: 500 GiB'],
+  ],
   ['setting of a BE', 'disable_storage_page_cache: true', ['disable_storage_page_cache: enabled']],
   [
     'setting of a BE',

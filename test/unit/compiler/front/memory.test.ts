@@ -6,7 +6,12 @@ const gib = 2 ** 30;
 
 /** What a host with these keys, besides three plain ones, gives FE and BEs. */
 function memoryOf(keys: string) {
-  const text = withHosts('192.168.1.10', '192.168.1.11', `{ address: 192.168.1.12, ${keys} }`, '192.168.1.13');
+  const text = withHosts(
+    '192.168.1.10',
+    '192.168.1.11',
+    `{ address: 192.168.1.12, ${keys} }`,
+    '192.168.1.13',
+  );
   const host = read(text).cluster?.hosts[2];
   return {
     heap_mib: host?.fe?.heap_mib,
@@ -41,7 +46,12 @@ describe('a machine without resources.memory', () => {
     ],
     ['a heap of its own', 'resources: { fe_heap: 12G }', 12288, [['70%', 0]]],
     ['a limit of its own', 'be: { mem_limit: 50G }', 4096, [['50G', 0]]],
-    ['amounts as the JVM writes them', 'resources: { fe_heap: 1536m }, be: { mem_limit: 50g }', 1536, [['50G', 0]]],
+    [
+      'amounts as the JVM writes them',
+      'resources: { fe_heap: 1536m }, be: { mem_limit: 50g }',
+      1536,
+      [['50G', 0]],
+    ],
   ])('gets the expected FE heap and BE mem_limit with %s', (_name, keys, heap_mib, be) => {
     expect(memoryOf(keys)).toMatchObject({ heap_mib, be });
   });
@@ -57,29 +67,35 @@ describe('BEs with a cpuset', () => {
 });
 
 describe('BEs on the memory of a NUMA node', () => {
-  const machine = (keys: string) => withHosts('192.168.1.10', '192.168.1.11', `{ address: 192.168.1.12, ${keys} }`);
+  const machine = (keys: string) =>
+    withHosts('192.168.1.10', '192.168.1.11', `{ address: 192.168.1.12, ${keys} }`);
 
   it('use the memory_nodes of their instance, or else those of the machine, as the FE does', () => {
-    const be = 'be: { count: 3, mem_limit: 40G, instances: [{ memory_nodes: 0 }, { memory_nodes: "1" }] }';
+    const be =
+      'be: { count: 3, mem_limit: 40G, instances: [{ memory_nodes: 0 }, { memory_nodes: "1" }] }';
     const text = machine(`${be}, resources: { memory_nodes: "0, 1" }`);
     const { servicesOf, clusterJson } = compiled(text);
-    const nodes = Object.entries<{ 'x-memory-nodes': string }>(servicesOf('192.168.1.12')).map(([name, one]) => [
-      name,
-      one['x-memory-nodes'],
-    ]);
+    const nodes = Object.entries<{ 'x-memory-nodes': string }>(servicesOf('192.168.1.12')).map(
+      ([name, one]) => [name, one['x-memory-nodes']],
+    );
     expect(nodes).toEqual([
       ['starrocks-fe', '0,1'],
       ['starrocks-be', '0'],
       ['starrocks-be-1', '1'],
       ['starrocks-be-2', '0,1'],
     ]);
-    expect(clusterJson.hosts[2]?.be.map(({ memory_nodes }) => memory_nodes)).toEqual(['0', '1', '0,1']);
+    expect(clusterJson.hosts[2]?.be.map(({ memory_nodes }) => memory_nodes)).toEqual([
+      '0',
+      '1',
+      '0,1',
+    ]);
     expect(clusterJson.hosts[1]?.be[0]).not.toHaveProperty('memory_nodes');
   });
 
   it('need an absolute mem_limit or resources.memory, because a percentage would refer to all memory', () => {
     const said = (keys: string) => diagnose(machine(keys));
-    const share = /E_MEMORY On 192\.168\.1\.12, `mem_limit` is a share of all memory, .* NUMA node 1\./;
+    const share =
+      /E_MEMORY On 192\.168\.1\.12, `mem_limit` is a share of all memory, .* NUMA node 1\./;
     expect(said('be: { memory_nodes: 1 }')).toEqual([expect.stringMatching(share)]);
     expect(said('be: { memory_nodes: 1, mem_limit: 60% }')).toEqual([expect.stringMatching(share)]);
     expect(said('be: { memory_nodes: 1, mem_limit: 60G }')).toEqual([]);
@@ -89,8 +105,16 @@ describe('BEs on the memory of a NUMA node', () => {
 
 describe('resources.memory of a machine', () => {
   it('gives a quarter, at most 8 GiB, to the FE heap, and the rest up to nine tenths to the BE in whole GiB', () => {
-    expect(memoryOf('resources: { memory: 64G }')).toEqual({ heap_mib: 8192, fe: 15 * gib, be: [['49G', 56 * gib]] });
-    expect(memoryOf('resources: { memory: 16G }')).toEqual({ heap_mib: 4096, fe: 6 * gib, be: [['10G', 12 * gib]] });
+    expect(memoryOf('resources: { memory: 64G }')).toEqual({
+      heap_mib: 8192,
+      fe: 15 * gib,
+      be: [['49G', 56 * gib]],
+    });
+    expect(memoryOf('resources: { memory: 16G }')).toEqual({
+      heap_mib: 4096,
+      fe: 6 * gib,
+      be: [['10G', 12 * gib]],
+    });
   });
 
   it('is shared by the BEs of the machine', () => {
@@ -106,11 +130,17 @@ describe('resources.memory of a machine', () => {
 
   it('gives a lone BE nine tenths as mem_limit, and the container of a lone FE or BE everything', () => {
     expect(memoryOf('fe: none, resources: { memory: 64G }').be).toEqual([['57G', 64 * gib]]);
-    expect(memoryOf('be: none, resources: { memory: 64G }')).toEqual({ heap_mib: 8192, fe: 64 * gib, be: [] });
+    expect(memoryOf('be: none, resources: { memory: 64G }')).toEqual({
+      heap_mib: 8192,
+      fe: 64 * gib,
+      be: [],
+    });
   });
 
   it('is the base for a mem_limit that is given as a percentage', () => {
-    expect(memoryOf('resources: { memory: 64G }, be: { mem_limit: 80% }').be).toEqual([['51G', 56 * gib]]);
+    expect(memoryOf('resources: { memory: 64G }, be: { mem_limit: 80% }').be).toEqual([
+      ['51G', 56 * gib],
+    ]);
   });
 });
 
@@ -124,6 +154,8 @@ it('E_MEMORY counts no node that gets nothing', () => {
       ),
     ),
   ).toContainEqual(
-    expect.stringContaining('E_MEMORY On 192.168.1.12, `resources.memory` (8 GiB) is too small for 12 GiB of FE heap.'),
+    expect.stringContaining(
+      'E_MEMORY On 192.168.1.12, `resources.memory` (8 GiB) is too small for 12 GiB of FE heap.',
+    ),
   );
 });

@@ -50,14 +50,22 @@ describe('the `monitoring` setting of cluster.yaml', () => {
   });
 
   it.each([
-    ['a machine that is no host', withLine('monitoring: { host: 192.168.1.20 }'), '8:21 E_MONITORING_HOST'],
+    [
+      'a machine that is no host',
+      withLine('monitoring: { host: 192.168.1.20 }'),
+      '8:21 E_MONITORING_HOST',
+    ],
     ['a name', withLine('monitoring: { host: grafana.internal }'), '8:21 E_MONITORING_HOST'],
     [
       'a port that StarRocks has there',
       withLine('monitoring: { host: 192.168.1.12, ports: { grafana: 8030 } }'),
       '8:53 E_PORT_COLLISION @ 7:5',
     ],
-    ['an image without a release', withLine('images: { prometheus: mirror/prometheus }'), '8:23 E_IMAGE'],
+    [
+      'an image without a release',
+      withLine('images: { prometheus: mirror/prometheus }'),
+      '8:23 E_IMAGE',
+    ],
     [
       'a path as the name of a file',
       withLine('monitoring: { host: 192.168.1.12, alertmanager_files: { /etc/a: /etc/b } }'),
@@ -68,7 +76,9 @@ describe('the `monitoring` setting of cluster.yaml', () => {
   });
 
   const withConfig = (line: string): string =>
-    withLine(`monitoring:\n  host: 192.168.1.12\n  alertmanager_files:\n    alertmanager.yml: |\n      ${line}`);
+    withLine(
+      `monitoring:\n  host: 192.168.1.12\n  alertmanager_files:\n    alertmanager.yml: |\n      ${line}`,
+    );
 
   it.each([
     ['smtp_auth_password: hunter2', 'smtp_auth_password'],
@@ -83,10 +93,10 @@ describe('the `monitoring` setting of cluster.yaml', () => {
     expect(message).not.toMatch(/hunter2|services\/T|abc/);
   });
 
-  it.each(['smtp_auth_password_file: /etc/alertmanager/password', 'opsgenie_api_url: https://api.opsgenie.com/'])(
-    'accepts an Alertmanager line that holds no secret: %s',
-    line => {
-      expect(diagnose(withConfig(line))).toEqual([]);
-    },
-  );
+  it.each([
+    'smtp_auth_password_file: /etc/alertmanager/password',
+    'opsgenie_api_url: https://api.opsgenie.com/',
+  ])('accepts an Alertmanager line that holds no secret: %s', line => {
+    expect(diagnose(withConfig(line))).toEqual([]);
+  });
 });

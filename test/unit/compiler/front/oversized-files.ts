@@ -23,7 +23,10 @@ export const OVERSIZED_FILES: Readonly<Record<string, () => string>> = {
   '50,000 machines': () => withMachines(50_000),
   'a list of 500,000 letters': () => `hosts: [${'a,'.repeat(500_000)}]\n`,
   '5,000 aliases of a long text': () =>
-    inDefaults('be_files', `    a: &long ${'x'.repeat(400_000)}\n${lines(5000, at => `    f${at}: *long`)}`),
+    inDefaults(
+      'be_files',
+      `    a: &long ${'x'.repeat(400_000)}\n${lines(5000, at => `    f${at}: *long`)}`,
+    ),
   'a long text under `defaults` for 1,000 machines': () =>
     inDefaults('be_files', `    a: ${'x'.repeat(900_000)}\n`, 1000),
   '20,000 unknown keys': () => withMachines(3) + lines(20_000, at => `key_${wordOf(at)}: 1`),
@@ -33,7 +36,9 @@ export const OVERSIZED_FILES: Readonly<Record<string, () => string>> = {
       lines(20_000, at => `    enable_some_${wordOf(at)}: []`),
     ),
   '20 unknown keys at each of 1,000 machines': () =>
-    withMachines(1000, () => Array.from({ length: 20 }, (_, at) => `key_${wordOf(at)}: 1`).join(', ')),
+    withMachines(1000, () =>
+      Array.from({ length: 20 }, (_, at) => `key_${wordOf(at)}: 1`).join(', '),
+    ),
   '20,000 repeated keys': () => withMachines(3) + lines(20_000, () => 'cluster: big'),
   '20,000 unknown aliases': () =>
     inDefaults(
@@ -45,5 +50,6 @@ export const OVERSIZED_FILES: Readonly<Record<string, () => string>> = {
       'be_env',
       lines(20_000, at => `    ${wordOf(at)}-x: 1`),
     ),
-  '20,000 wrong ranges': () => `${withMachines(3)}firewall:\n  allow:\n${lines(20_000, at => `    - ${wordOf(at)}/x`)}`,
+  '20,000 wrong ranges': () =>
+    `${withMachines(3)}firewall:\n  allow:\n${lines(20_000, at => `    - ${wordOf(at)}/x`)}`,
 };

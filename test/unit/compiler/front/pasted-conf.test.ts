@@ -9,40 +9,52 @@ import { underlined } from './underlined.ts';
 const below = (head: string, ...lines: string[]): string =>
   withLine(`defaults:\n  ${head}${lines.map(line => `\n    ${line}`).join('')}`);
 
-describe.each(['fe_conf:', 'fe_conf: |', 'fe_conf: >-   # from db-1'])('a conf file pasted below `%s`', head => {
-  it.each([
-    [['qe_slow_log_ms = 777', 'enable_udf=true'], { qe_slow_log_ms: '777', enable_udf: 'true' }],
-    [['# slow', 'qe_slow_log_ms = 777 # ms', '', '# x = 1', 'y: 2'], { qe_slow_log_ms: '777', y: '2' }],
-    [['qe_slow_log_ms\u00a0=\t5s'], { qe_slow_log_ms: '5000' }],
-    [['a = x', '  b = w', 'c = z'], { a: 'x', b: 'w', c: 'z' }],
-    [['"a_b" = "x",', 'export c=z'], { a_b: 'x', c: 'z' }],
-    [['log_roll_size_mb = 1G'], { log_roll_size_mb: '1024' }],
-    [['a = ou=x,dc=y', 'b = 1.10', 'c = 007'], { a: 'ou=x,dc=y', b: '1.10', c: '007' }],
-    [['a = *', 'b = [x]', 'c = x: y', 'd = null', 'e = @x'], { a: '*', b: '[x]', c: 'x: y', d: 'null', e: '@x' }],
-  ])('is read as key-value settings, before and after `format`: %j', (lines, conf) => {
-    for (const text of [below(head, ...lines), below(head, ...lines).replaceAll('\n', '\r\n')]) {
-      const { cluster, diagnostics } = read(text);
-      expect([cluster?.hosts[0]?.fe?.conf, diagnostics]).toEqual([conf, []]);
-      expect(read(formatClusterYamlWithoutVerifying(text))).toMatchObject({ cluster, spellingFixes: [] });
-    }
-  });
+describe.each(['fe_conf:', 'fe_conf: |', 'fe_conf: >-   # from db-1'])(
+  'a conf file pasted below `%s`',
+  head => {
+    it.each([
+      [['qe_slow_log_ms = 777', 'enable_udf=true'], { qe_slow_log_ms: '777', enable_udf: 'true' }],
+      [
+        ['# slow', 'qe_slow_log_ms = 777 # ms', '', '# x = 1', 'y: 2'],
+        { qe_slow_log_ms: '777', y: '2' },
+      ],
+      [['qe_slow_log_ms\u00a0=\t5s'], { qe_slow_log_ms: '5000' }],
+      [['a = x', '  b = w', 'c = z'], { a: 'x', b: 'w', c: 'z' }],
+      [['"a_b" = "x",', 'export c=z'], { a_b: 'x', c: 'z' }],
+      [['log_roll_size_mb = 1G'], { log_roll_size_mb: '1024' }],
+      [['a = ou=x,dc=y', 'b = 1.10', 'c = 007'], { a: 'ou=x,dc=y', b: '1.10', c: '007' }],
+      [
+        ['a = *', 'b = [x]', 'c = x: y', 'd = null', 'e = @x'],
+        { a: '*', b: '[x]', c: 'x: y', d: 'null', e: '@x' },
+      ],
+    ])('is read as key-value settings, before and after `format`: %j', (lines, conf) => {
+      for (const text of [below(head, ...lines), below(head, ...lines).replaceAll('\n', '\r\n')]) {
+        const { cluster, diagnostics } = read(text);
+        expect([cluster?.hosts[0]?.fe?.conf, diagnostics]).toEqual([conf, []]);
+        expect(read(formatClusterYamlWithoutVerifying(text))).toMatchObject({
+          cluster,
+          spellingFixes: [],
+        });
+      }
+    });
 
-  it('gets each diagnostic at the line that causes it', () => {
-    expect(diagnose(below(head, 'x = 1', 'http_port = 8030', 'y ='))).toEqual([
-      expect.stringMatching(/^11:5 E_CONF_KEY `http_port`/),
-      expect.stringMatching(/^12:5 E_TYPE `y` has no value/),
-    ]);
-  });
+    it('gets each diagnostic at the line that causes it', () => {
+      expect(diagnose(below(head, 'x = 1', 'http_port = 8030', 'y ='))).toEqual([
+        expect.stringMatching(/^11:5 E_CONF_KEY `http_port`/),
+        expect.stringMatching(/^12:5 E_TYPE `y` has no value/),
+      ]);
+    });
 
-  it('is accepted by the JSON schema for editors', () => {
-    expect(underlined(below(head, 'x = 1', 'y = 2'))).toEqual([]);
-  });
-});
+    it('is accepted by the JSON schema for editors', () => {
+      expect(underlined(below(head, 'x = 1', 'y = 2'))).toEqual([]);
+    });
+  },
+);
 
 it('format keeps the comments of a pasted file', () => {
-  expect(formatClusterYamlWithoutVerifying(below('be_conf: |  # db-1', '# why', 'a = *  # all'))).toBe(
-    below('be_conf:  # db-1', '# why', "a: '*'  # all"),
-  );
+  expect(
+    formatClusterYamlWithoutVerifying(below('be_conf: |  # db-1', '# why', 'a = *  # all')),
+  ).toBe(below('be_conf:  # db-1', '# why', "a: '*'  # all"));
 });
 
 it('an env file pasted below `be_env` is read as variables', () => {
@@ -50,12 +62,12 @@ it('an env file pasted below `be_env` is read as variables', () => {
   expect(cluster?.hosts[0]?.be_env).toEqual({ TZ: 'UTC', A: "{it's}", B: 'True', C: 'x # y' });
 });
 
-it.each([[below('fe_conf:', 'a: >', '  b=c')], [below('fe_files:', 'x.yaml: |', '  properties: |', '    a = b')]])(
-  'lines with `=` inside a multi-line value are not read as pasted settings: %j',
-  text => {
-    expect(read(text)).toMatchObject({ cluster: expect.anything(), spellingFixes: [] });
-  },
-);
+it.each([
+  [below('fe_conf:', 'a: >', '  b=c')],
+  [below('fe_files:', 'x.yaml: |', '  properties: |', '    a = b')],
+])('lines with `=` inside a multi-line value are not read as pasted settings: %j', text => {
+  expect(read(text)).toMatchObject({ cluster: expect.anything(), spellingFixes: [] });
+});
 
 it.each([
   ['fe_conf:', 'ssl_key_password = hunter2'],
@@ -89,7 +101,10 @@ describe('a conf line written as `key: = value`', () => {
   });
 
   it('keeps its `=` if the value is quoted, is only `=`, or belongs to an environment variable', () => {
-    expect(read(below('fe_conf:', 'a: "= x"', 'b: =')).cluster?.hosts[0]?.fe?.conf).toEqual({ a: '= x', b: '=' });
+    expect(read(below('fe_conf:', 'a: "= x"', 'b: =')).cluster?.hosts[0]?.fe?.conf).toEqual({
+      a: '= x',
+      b: '=',
+    });
     expect(read(below('fe_env:', 'A: = x')).cluster?.hosts[0]?.fe_env).toEqual({ A: '= x' });
   });
 });
@@ -102,13 +117,17 @@ describe('an unquoted value with commas in a YAML flow mapping', () => {
     expect(diagnose(below(`fe_conf: { ${name}: ${value}, b: 1 }`))).toEqual([
       `${place} E_YAML_SYNTAX Between braces, a comma ends the value of \`${name}\`, and YAML reads the rest as keys without values. | Put the whole value in quotes: \`${name}: "${value}"\`. If a key follows the comma, give it a colon and a value.`,
     ]);
-    expect(read(below(`fe_conf: { ${name}: "${value}" }`)).cluster?.hosts[0]?.fe?.conf).toEqual({ [name]: value });
+    expect(read(below(`fe_conf: { ${name}: "${value}" }`)).cluster?.hosts[0]?.fe?.conf).toEqual({
+      [name]: value,
+    });
   });
 
   it.each(['{ a: x, b: }', '{ a: "x", b }', '{ b }'])(
     'is not suspected in %s, where a key just lacks its value',
     lines => {
-      expect(diagnose(below(`fe_conf: ${lines}`))).toEqual([expect.stringContaining('E_TYPE `b` has no value.')]);
+      expect(diagnose(below(`fe_conf: ${lines}`))).toEqual([
+        expect.stringContaining('E_TYPE `b` has no value.'),
+      ]);
     },
   );
 });

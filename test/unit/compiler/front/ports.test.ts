@@ -1,6 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type AllocatedPorts, allocatePorts, type PortRequest, readPreviousPorts } from '#compiler/ports/allocate.ts';
+import {
+  type AllocatedPorts,
+  allocatePorts,
+  type PortRequest,
+  readPreviousPorts,
+} from '#compiler/ports/allocate.ts';
 import { bePortNames, fePortNames } from '#compiler/ports/names.ts';
 import { diagnose, three, withHosts } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
@@ -37,14 +42,21 @@ const allocate = (shape: Shape, previous?: unknown, fe?: PortRequest['fe']): All
 
 const shapes = fc
   .uniqueArray(
-    fc.record({ number: fc.integer({ min: 1, max: 250 }), fe: fc.boolean(), count: fc.integer({ min: 0, max: 5 }) }),
+    fc.record({
+      number: fc.integer({ min: 1, max: 250 }),
+      fe: fc.boolean(),
+      count: fc.integer({ min: 0, max: 5 }),
+    }),
     {
       minLength: 1,
       maxLength: 6,
       selector: ({ number }) => number,
     },
   )
-  .map((hosts): Shape => hosts.map(({ number, fe, count }) => ({ address: `10.0.0.${number}`, fe, count })));
+  .map(
+    (hosts): Shape =>
+      hosts.map(({ number, fe, count }) => ({ address: `10.0.0.${number}`, fe, count })),
+  );
 
 const fePort = fc.option(fc.constantFrom(8040, 8041, 9050, 9060, 9061, 18030), { nil: undefined });
 
@@ -114,7 +126,9 @@ describe('allocation of ports', () => {
     const shape: Shape = [{ address: '10.0.0.1', fe: true, count: 1 }];
     const first = allocate(shape, undefined, http);
     expect(first.be[0]?.[0]?.be_http_port).toBe(8041);
-    expect(allocate(shape, asPrevious(shape, first), { http_port: { value: 8030, at } }).be).toEqual(first.be);
+    expect(
+      allocate(shape, asPrevious(shape, first), { http_port: { value: 8030, at } }).be,
+    ).toEqual(first.be);
   });
 });
 
@@ -127,24 +141,43 @@ describe('port allocation with a previous cluster.json', () => {
       hosts: [{ address: '192.168.1.11', be: [{ index: 0, ports: { be_port: 19060 } }] }],
     };
     const cluster = portsIn(three, previous);
-    expect(cluster?.fe_ports).toEqual({ http_port: 8030, rpc_port: 9020, query_port: 19030, edit_log_port: 9010 });
+    expect(cluster?.fe_ports).toEqual({
+      http_port: 8030,
+      rpc_port: 9020,
+      query_port: 19030,
+      edit_log_port: 9010,
+    });
     expect(cluster?.hosts.map(({ be }) => be[0]?.ports.be_port)).toEqual([9060, 19060, 9060]);
   });
 
   it('prefers a port that cluster.yaml sets', () => {
-    const previous = { hosts: [{ address: '192.168.1.12', be: [{ index: 0, ports: { be_port: 19060 } }] }] };
-    const text = withHosts('192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, ports: { be_port: 9061 } }');
+    const previous = {
+      hosts: [{ address: '192.168.1.12', be: [{ index: 0, ports: { be_port: 19060 } }] }],
+    };
+    const text = withHosts(
+      '192.168.1.10',
+      '192.168.1.11',
+      '{ address: 192.168.1.12, ports: { be_port: 9061 } }',
+    );
     expect(portsIn(text, previous)?.hosts[2]?.be[0]?.ports.be_port).toBe(9061);
   });
 
   it('never moves an allocated port: what collides with it is an error', () => {
-    const previous = { hosts: [{ address: '192.168.1.12', be: [{ index: 0, ports: { brpc_port: 9061 } }] }] };
-    const text = withHosts('192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, ports: { be_port: 9061 } }');
+    const previous = {
+      hosts: [{ address: '192.168.1.12', be: [{ index: 0, ports: { brpc_port: 9061 } }] }],
+    };
+    const text = withHosts(
+      '192.168.1.10',
+      '192.168.1.11',
+      '{ address: 192.168.1.12, ports: { be_port: 9061 } }',
+    );
     expectDiagnostics(diagnose(text, previous), ['7:48 E_PORT_COLLISION @ 7:16']);
   });
 
   it('reports a collision instead of moving an allocated BE port that an FE now needs', () => {
-    const previous = { hosts: [{ address: '192.168.1.12', be: [{ index: 0, ports: { brpc_port: 9030 } }] }] };
+    const previous = {
+      hosts: [{ address: '192.168.1.12', be: [{ index: 0, ports: { brpc_port: 9030 } }] }],
+    };
     expectDiagnostics(diagnose(three, previous), ['7:5 E_PORT_COLLISION @ 7:5']);
   });
 

@@ -12,7 +12,12 @@ import { everyKey } from './every-key.ts';
 import { meaningOf } from './reading.ts';
 
 const file = JSON.parse(JSON.stringify(parse(everyKey)));
-file.variables = { query_timeout: 600, enable_profile: true, time_zone: 'UTC', spill_mem_limit_threshold: 0.8 };
+file.variables = {
+  query_timeout: 600,
+  enable_profile: true,
+  time_zone: 'UTC',
+  spill_mem_limit_threshold: 0.8,
+};
 file.backup.databases = ['sales', 'hr'];
 file.defaults.fe_conf = { max_query_retry_time: 3, enable_udf: true };
 
@@ -35,7 +40,8 @@ const slipsOfList = (items: readonly string[]): string[] => [
 ];
 
 const slipsOfMapping = (entries: readonly (readonly [string, unknown])[]): string[] => {
-  const lines = (line: (name: string, value: unknown) => string) => entries.map(entry => line(...entry));
+  const lines = (line: (name: string, value: unknown) => string) =>
+    entries.map(entry => line(...entry));
   const assigned = lines((name, value) => `${name}=${value}`);
   return [
     assigned,
@@ -62,10 +68,17 @@ function placesIn(value: unknown, reference: SchemaNode, path: Place['path'] = [
     return [{ path, grammar: `${grammar} ${typeof value}`, slips: slipsOfValue(String(value)) }];
   const entries = Object.entries(value);
   const inner = entries.flatMap(([key, one]) =>
-    placesIn(one, node.items ?? node.properties?.[key] ?? node, [...path, Array.isArray(value) ? Number(key) : key]),
+    placesIn(one, node.items ?? node.properties?.[key] ?? node, [
+      ...path,
+      Array.isArray(value) ? Number(key) : key,
+    ]),
   );
-  if (node.properties !== undefined || entries.some(([, one]) => typeof one === 'object')) return inner;
-  return [{ path, grammar, slips: Array.isArray(value) ? slipsOfList(value) : slipsOfMapping(entries) }, ...inner];
+  if (node.properties !== undefined || entries.some(([, one]) => typeof one === 'object'))
+    return inner;
+  return [
+    { path, grammar, slips: Array.isArray(value) ? slipsOfList(value) : slipsOfMapping(entries) },
+    ...inner,
+  ];
 }
 
 const SLOT = 'THE-VALUE';
@@ -80,11 +93,16 @@ function fileWith([top = '', inner = '']: Place['path']) {
 /** Returns the text that a hint proposes; '' if it says to delete what it points at. Examples and forms are no proposals. */
 function proposalOf({ hint }: Diagnostic): string | undefined {
   if (/^(Delete it|Write it without)\b/.test(hint)) return '';
-  const [, ...texts] = /^(?:Write|Did you mean) `([^`…]+)`[.?]|^Write ([\d.:]+)\.$/.exec(hint) ?? [];
+  const [, ...texts] =
+    /^(?:Write|Did you mean) `([^`…]+)`[.?]|^Write ([\d.:]+)\.$/.exec(hint) ?? [];
   return texts.find(text => text !== undefined && !/BUCKET|name=value/.test(text));
 }
 
-const places = [...new Map(placesIn(file, schema).map(place => [`${place.path[0]} ${place.grammar}`, place])).values()];
+const places = [
+  ...new Map(
+    placesIn(file, schema).map(place => [`${place.path[0]} ${place.grammar}`, place]),
+  ).values(),
+];
 let proposals = 0;
 
 it.each(places.map(place => [place.path.join('.'), place] as const))(
@@ -102,7 +120,9 @@ it.each(places.map(place => [place.path.join('.'), place] as const))(
       proposals += 1;
       const value = proposal.replace(`${path.at(-1)}: `, '');
       const { cluster } = meaningOf(text.replace(SLOT, () => value));
-      return JSON.stringify(cluster) === JSON.stringify(meant) ? [] : [`${slip}: ${error.message} | ${error.hint}`];
+      return JSON.stringify(cluster) === JSON.stringify(meant)
+        ? []
+        : [`${slip}: ${error.message} | ${error.hint}`];
     });
     expect(misleading).toEqual([]);
   },

@@ -9,20 +9,26 @@ const proxiesOf = (text: string) => {
   return cluster?.hosts.map(({ proxy }) => proxy);
 };
 
-const proxy = { address: null, port: 3306, http_port: 8080, hosts: ['192.168.1.12', '192.168.1.13'] };
+const proxy = {
+  address: null,
+  port: 3306,
+  http_port: 8080,
+  hosts: ['192.168.1.12', '192.168.1.13'],
+};
 
 describe('the `clients` setting (HAProxy)', () => {
   it('needs only the addresses of hosts, which need not run an FE or BE', () => {
-    expect(proxiesOf(`${withHost('be: none')}clients: { hosts: [192.168.1.12, 192.168.1.13] }\n`)).toEqual([
-      null,
-      null,
-      proxy,
-      proxy,
-    ]);
+    expect(
+      proxiesOf(`${withHost('be: none')}clients: { hosts: [192.168.1.12, 192.168.1.13] }\n`),
+    ).toEqual([null, null, proxy, proxy]);
   });
 
   it.each([
-    ['a machine that is no host', withLine('clients: { hosts: [192.168.1.20] }'), '8:20 E_CLIENTS_HOST'],
+    [
+      'a machine that is no host',
+      withLine('clients: { hosts: [192.168.1.20] }'),
+      '8:20 E_CLIENTS_HOST',
+    ],
     [
       'the port that the FE has there',
       withLine('clients: { hosts: [192.168.1.12], port: 9030 }'),
@@ -36,7 +42,8 @@ describe('the `clients` setting (HAProxy)', () => {
 describe('clients.address', () => {
   const line = (address: string, hosts = '192.168.1.10, 192.168.1.11'): string =>
     `clients: { address: ${address}, hosts: [${hosts}] }`;
-  const free = 'Write an IPv4 address of the same network that no machine has, and that DHCP gives to none.';
+  const free =
+    'Write an IPv4 address of the same network that no machine has, and that DHCP gives to none.';
 
   it('is the same on every host with a proxy', () => {
     const addresses = proxiesOf(withLine(line('192.168.1.100')))?.map(one => one?.address);
@@ -62,11 +69,14 @@ describe('clients.address', () => {
   });
 
   it('is refused with fewer than two proxy hosts', () => {
-    expectDiagnostics(diagnose(withLine(line('192.168.1.100', '192.168.1.10'))), ['8:21 E_CLIENTS_ADDRESS']);
+    expectDiagnostics(diagnose(withLine(line('192.168.1.100', '192.168.1.10'))), [
+      '8:21 E_CLIENTS_ADDRESS',
+    ]);
   });
 
   it('takes its keepalived image from `images.registry`, unless `images.keepalived` is set', () => {
-    const imageOf = (images: string) => read(withLine(`images: { ${images} }`)).cluster?.images.keepalived;
+    const imageOf = (images: string) =>
+      read(withLine(`images: { ${images} }`)).cluster?.images.keepalived;
     expect(imageOf('registry: mirror.internal')).toBe('mirror.internal/osixia/keepalived:2.3.4');
     expect(imageOf('registry: mirror.internal, keepalived: own/vrrp:1')).toBe('own/vrrp:1');
   });

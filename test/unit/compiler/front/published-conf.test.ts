@@ -2,12 +2,17 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose, three, withDefaults, withVersion } from './diagnose.ts';
 
-const said = (defaults: string, more = ''): string[] => diagnose(withDefaults(defaults, '4.1.8') + more);
+const said = (defaults: string, more = ''): string[] =>
+  diagnose(withDefaults(defaults, '4.1.8') + more);
 
 /** Returns the first text that the hint of a diagnostic tells to write. */
-const proposed = (diagnostic = ''): string => /\| .*?(?:Write|machine:) `([^`]+)`/.exec(diagnostic)?.[1] ?? '';
+const proposed = (diagnostic = ''): string =>
+  /\| .*?(?:Write|machine:) `([^`]+)`/.exec(diagnostic)?.[1] ?? '';
 
-const bucket = (properties: string, secrets = 'aws.s3.access_key: ID, aws.s3.secret_key: KEY'): string =>
+const bucket = (
+  properties: string,
+  secrets = 'aws.s3.access_key: ID, aws.s3.secret_key: KEY',
+): string =>
   `shared_data: { location: s3://lake/a, properties: { aws.s3.region: eu-west-1, ${properties} }, secrets: { ${secrets} } }\n`;
 
 describe('object storage settings in fe_conf', () => {
@@ -28,13 +33,17 @@ describe('object storage settings in fe_conf', () => {
       `aws_s3_bucket: lake${path}, aws_s3_region: eu-west-1, aws_s3_use_instance_profile: true`,
       `{ location: s3://lake${folder}, properties: { aws.s3.region: eu-west-1, aws.s3.use_instance_profile: true } }`,
     ]),
-    ...['aws_s3_use_ssl: false, aws_s3_url_protocol: http', 'aws_s3_enable_ssl: false, aws_s3_use_ssl: true'].map(
-      (ssl): [string, string] => [
-        `aws_s3_path: lake, aws_s3_regoin: eu-west-1, aws_s3_use_instance_profile: true, ${ssl}`,
-        '{ location: s3://lake, properties: { aws.s3.region: eu-west-1, aws.s3.use_instance_profile: true, aws.s3.enable_ssl: false } }',
-      ],
-    ),
-    ['cloud_native_storage_type: HDFS, cloud_native_hdfs_url: "hdfs://nn:9000/a"', '{ location: hdfs://nn:9000/a }'],
+    ...[
+      'aws_s3_use_ssl: false, aws_s3_url_protocol: http',
+      'aws_s3_enable_ssl: false, aws_s3_use_ssl: true',
+    ].map((ssl): [string, string] => [
+      `aws_s3_path: lake, aws_s3_regoin: eu-west-1, aws_s3_use_instance_profile: true, ${ssl}`,
+      '{ location: s3://lake, properties: { aws.s3.region: eu-west-1, aws.s3.use_instance_profile: true, aws.s3.enable_ssl: false } }',
+    ]),
+    [
+      'cloud_native_storage_type: HDFS, cloud_native_hdfs_url: "hdfs://nn:9000/a"',
+      '{ location: hdfs://nn:9000/a }',
+    ],
   ])('get a hint with an equivalent `shared_data` block that compiles: %s', (lines, shared) => {
     const [first, ...others] = said(`fe_conf: { run_mode: shared_data, ${lines} }`);
     expect(proposed(first)).toBe(`shared_data: ${shared}`);
@@ -42,27 +51,37 @@ describe('object storage settings in fe_conf', () => {
     expect(said('', proposed(first))).toEqual([]);
   });
 
-  it.each(['aws_s3_path: lake', 'aws_s3_path: lake, aws_s3_endpoint: "minio:9000", aws_s3_url_protocol: http'])(
-    'get a hint that names all that the compiler will say about its proposal: %s',
-    lines => {
-      const [first] = said(`fe_conf: { run_mode: shared_data, ${lines} }`);
-      const next = said('', proposed(first)).map(one => one.replace(/^\S+ \S+ /, '').replace(' | ', ' '));
-      expect(next).not.toEqual([]);
-      for (const one of next) expect(first).toContain(one);
-    },
-  );
+  it.each([
+    'aws_s3_path: lake',
+    'aws_s3_path: lake, aws_s3_endpoint: "minio:9000", aws_s3_url_protocol: http',
+  ])('get a hint that names all that the compiler will say about its proposal: %s', lines => {
+    const [first] = said(`fe_conf: { run_mode: shared_data, ${lines} }`);
+    const next = said('', proposed(first)).map(one =>
+      one.replace(/^\S+ \S+ /, '').replace(' | ', ' '),
+    );
+    expect(next).not.toEqual([]);
+    for (const one of next) expect(first).toContain(one);
+  });
 
   it.each([
     ['aws_s3_region: EU_WEST_1', /corrected `aws.s3.region`.*Write `eu-west-1`/],
-    ['aws_s3_endpoint: "http://minio:9000/lake"', /corrected `aws.s3.endpoint`.*Write `http:..minio:9000`/],
-  ])('get a hint that proposes no wrong value, and says how to correct it: %s', (line, correction) => {
-    const [first] = said(`fe_conf: { run_mode: shared_data, aws_s3_path: lake, ${line} }`);
-    expect(proposed(first)).toBe('shared_data: { location: s3://lake }');
-    expect(first).toMatch(correction);
-  });
+    [
+      'aws_s3_endpoint: "http://minio:9000/lake"',
+      /corrected `aws.s3.endpoint`.*Write `http:..minio:9000`/,
+    ],
+  ])(
+    'get a hint that proposes no wrong value, and says how to correct it: %s',
+    (line, correction) => {
+      const [first] = said(`fe_conf: { run_mode: shared_data, aws_s3_path: lake, ${line} }`);
+      expect(proposed(first)).toBe('shared_data: { location: s3://lake }');
+      expect(first).toMatch(correction);
+    },
+  );
 
   it('get a hint that names the lines that it leaves out, and proposes no unknown secret', () => {
-    const all = said('fe_conf: { run_mode: shared_data, aws_s3_path: lake, aws_s3_proxy_password: hunter2 }').join();
+    const all = said(
+      'fe_conf: { run_mode: shared_data, aws_s3_path: lake, aws_s3_proxy_password: hunter2 }',
+    ).join();
     expect(all).toContain('no property for `aws_s3_proxy_password`');
     expect(all).not.toMatch(/aws\.s3\.proxy|hunter2/);
   });
@@ -80,19 +99,29 @@ describe('object storage settings in fe_conf', () => {
   it.each([
     ['shared_nothing', ''],
     ['shared_data', bucket('')],
-  ])('`run_mode: %s` gets a hint to delete the line if cluster.yaml implies that mode already', (mode, more) => {
-    expect(said(`fe_conf: { run_mode: ${mode} }`, more)).toEqual([expect.stringContaining('| Delete the line:')]);
-  });
+  ])(
+    '`run_mode: %s` gets a hint to delete the line if cluster.yaml implies that mode already',
+    (mode, more) => {
+      expect(said(`fe_conf: { run_mode: ${mode} }`, more)).toEqual([
+        expect.stringContaining('| Delete the line:'),
+      ]);
+    },
+  );
 
   it.each(['shared_data', 'SHARED_DATA', 'shared-data'])(
     '`run_mode: %s` without `shared_data` never gets a hint to just delete the line',
     mode => {
-      expect(said(`fe_conf: { run_mode: ${mode} }`)).toEqual([expect.not.stringMatching(/delete/i)]);
+      expect(said(`fe_conf: { run_mode: ${mode} }`)).toEqual([
+        expect.not.stringMatching(/delete/i),
+      ]);
     },
   );
 
   it.each([
-    ['fe_conf: { cloud_native_storage_type: S3, aws_s3_path: lake/a }', '`cloud_native_storage_type` and 1 more line'],
+    [
+      'fe_conf: { cloud_native_storage_type: S3, aws_s3_path: lake/a }',
+      '`cloud_native_storage_type` and 1 more line',
+    ],
     ['fe_conf: { gcp_gcs_path: lake/a }', 'location: gs://lake/a'],
     ['fe_secrets: { aws_s3_secret_key: KEY }', '`aws_s3_secret_key` describes object storage'],
   ])('cause a warning without `shared_data`: %s', (lines, part) => {
@@ -101,7 +130,10 @@ describe('object storage settings in fe_conf', () => {
   });
 
   it.each([
-    ['fe_conf: { aws_s3_endpoint: minio }', 'Write `aws.s3.endpoint: minio` under `shared_data.properties`'],
+    [
+      'fe_conf: { aws_s3_endpoint: minio }',
+      'Write `aws.s3.endpoint: minio` under `shared_data.properties`',
+    ],
     [
       'fe_conf: { aws_s3_secret_key: hunter2 }',
       'Write `aws.s3.secret_key: AWS_S3_SECRET_KEY` under `shared_data.secrets`',
@@ -112,40 +144,54 @@ describe('object storage settings in fe_conf', () => {
     ],
     ['fe_conf: { aws_s3_use_ssl: false }', 'Write `aws.s3.enable_ssl: false` under'],
     ['fe_conf: { aws_s3_url_protocol: http }', 'Delete the line: a storage volume has no such'],
-    ['fe_conf: { aws_s3_region: us-east-1 }', '`aws.s3.region` of `shared_data` has another value.'],
+    [
+      'fe_conf: { aws_s3_region: us-east-1 }',
+      '`aws.s3.region` of `shared_data` has another value.',
+    ],
     ['fe_conf: { aws_s3_path: lake/b }', '`shared_data.location` is not s3://lake/b.'],
     ['fe_conf: { aws_s3_region: eu-west-1 }', 'Delete the line'],
     ['fe_conf: { aws_s3_path: lake/a/ }', 'Delete the line'],
     ['fe_conf: { cloud_native_storage_type: S3 }', 'Delete the line'],
   ])('beside `shared_data`, %s gets the hint: %s', (line, hint) => {
-    expect(said(line, bucket('aws.s3.use_instance_profile: true', ''))).toEqual([expect.stringContaining(`| ${hint}`)]);
+    expect(said(line, bucket('aws.s3.use_instance_profile: true', ''))).toEqual([
+      expect.stringContaining(`| ${hint}`),
+    ]);
   });
 });
 
-it.each(['shared_data', 'backup'])('a boolean S3 property under `%s` must be true or false', key => {
-  expect(said('', bucket('aws.s3.enable_path_style_access: maybe').replace('shared_data', key))).toEqual([
-    expect.stringContaining('| Write `true` or `false`.'),
-  ]);
-});
+it.each(['shared_data', 'backup'])(
+  'a boolean S3 property under `%s` must be true or false',
+  key => {
+    expect(
+      said('', bucket('aws.s3.enable_path_style_access: maybe').replace('shared_data', key)),
+    ).toEqual([expect.stringContaining('| Write `true` or `false`.')]);
+  },
+);
 
 it.each([
   ['aws.s3.use_instance_profile: false', 1],
   ['aws.s3.use_instance_profile: No, aws.s3.use_aws_sdk_default_behavior: "false"', 1],
   ['aws.s3.use_instance_profile: false, aws.s3.use_aws_sdk_default_behavior: true', 0],
   ['aws.s3.use_instance_profile: false, aws.s3.use_web_identity_token_file: true', 0],
-])('an S3 login method that is set to false does not count as a login: %s', (properties, errors) => {
-  const refusal = expect.stringContaining('Nothing says how the cluster logs in');
-  expect(said('', bucket(properties, ''))).toEqual(Array(errors).fill(refusal));
-});
+])(
+  'an S3 login method that is set to false does not count as a login: %s',
+  (properties, errors) => {
+    const refusal = expect.stringContaining('Nothing says how the cluster logs in');
+    expect(said('', bucket(properties, ''))).toEqual(Array(errors).fill(refusal));
+  },
+);
 
 it.each([
   ['be: none', [expect.stringMatching(/W_SHARED_DATA .* \| Write `cn: none`/)]],
   ['be: none, cn: none', []],
   ['be: none, cn: true', []],
-])('with `shared_data`, `be: none` on a host causes a warning only if `cn` is not set: %s', (keys, expected) => {
-  const text = three.replace('- 192.168.1.12', `- { address: 192.168.1.12, ${keys} }`);
-  expect(diagnose(text + bucket(''))).toEqual(expected);
-});
+])(
+  'with `shared_data`, `be: none` on a host causes a warning only if `cn` is not set: %s',
+  (keys, expected) => {
+    const text = three.replace('- 192.168.1.12', `- { address: 192.168.1.12, ${keys} }`);
+    expect(diagnose(text + bucket(''))).toEqual(expected);
+  },
+);
 
 it.each([
   ['fe_conf: { meta_dir: /opt/starrocks/fe/meta }', 'folders.fe_meta'],
@@ -163,14 +209,22 @@ describe('JVM options with several faults get one message with the line to write
   const policy = '-Djava.security.policy=${STARROCKS_HOME}/conf/udf_security.policy';
   it.each([
     ['fe', `-Xmx8g -XX:+UseG1GC -Xss4m ${stock} ${policy}`, '-Xss4m'],
-    ['fe', '-XX:+UseConcMarkSweepGC -XX:+UseMembar -Xloggc:$LOG_DIR/gc -XX:SurvivorRatio=8', '-XX:SurvivorRatio=8'],
+    [
+      'fe',
+      '-XX:+UseConcMarkSweepGC -XX:+UseMembar -Xloggc:$LOG_DIR/gc -XX:SurvivorRatio=8',
+      '-XX:SurvivorRatio=8',
+    ],
     ['fe', '-XX:HeapDumpPath=${LOG_DIR}/heap', '-XX:HeapDumpPath=/opt/starrocks/fe/log/heap'],
     ['fe', '-Xss4m, -ea', '-Xss4m -ea'],
     ['fe', '-xss4m', '-Xss4m'],
     ['fe', "JAVA_OPTS='-Xss4m -ea'", '-Xss4m -ea'],
     ['be', '-Xmx 2g', '-Xmx2g'],
     ['fe', '-Xmx8g -XX:+UseZGC -Xss4m', '-Xss4m'],
-    ['be', '-Xmx2g --add-opens java.base/java.lang=ALL-UNNAMED', '-Xmx2g --add-opens=java.base/java.lang=ALL-UNNAMED'],
+    [
+      'be',
+      '-Xmx2g --add-opens java.base/java.lang=ALL-UNNAMED',
+      '-Xmx2g --add-opens=java.base/java.lang=ALL-UNNAMED',
+    ],
   ])('for the %s: %s', (kind, options, right) => {
     const key = `${kind}_java_options`;
     for (const line of [`${key}: "${options}"`, `${kind}_conf: { JAVA_OPTS: "${options}" }`]) {
@@ -182,7 +236,9 @@ describe('JVM options with several faults get one message with the line to write
 
   it('and the message names an option that it had to drop, and hides passwords', () => {
     expect(said('fe_conf: { JAVA_OPTS: "-Dx.password=hunter2 -Da=b|c" }')).toEqual([
-      expect.stringMatching(/`fe_java_options: -Dx\.password=…`.* leaves out `-Da=b\|c`.*`JAVA_TOOL_OPTIONS`/),
+      expect.stringMatching(
+        /`fe_java_options: -Dx\.password=…`.* leaves out `-Da=b\|c`.*`JAVA_TOOL_OPTIONS`/,
+      ),
     ]);
   });
 });
@@ -190,7 +246,10 @@ describe('JVM options with several faults get one message with the line to write
 describe('a file that a JVM option names', () => {
   it.each([
     ['fe', '-Djava.security.auth.login.config=/etc/jaas.conf'],
-    ['be', '-Djava.security.auth.login.config==/etc/jaas.conf -Djava.security.krb5.conf=/etc/krb5.conf'],
+    [
+      'be',
+      '-Djava.security.auth.login.config==/etc/jaas.conf -Djava.security.krb5.conf=/etc/krb5.conf',
+    ],
     ['fe', '-Djavax.net.ssl.trustStore=/opt/starrocks/fe/conf/trust.jks'],
     ['fe', '-javaagent:/opt/agent.jar=8080:x'],
     ['fe', '-XX:CompileCommandFile=/etc/jit'],
@@ -219,14 +278,17 @@ describe('a file that a JVM option names', () => {
     ['-Xlog:gc+heap=debug:file=DIR/gc.log:time,uptime:filecount=5', 'does not start'],
     ['-XX:StartFlightRecording=duration=60s,filename=DIR/a.jfr,disk=true', 'does not start'],
     ['-XX:ErrorFile=DIR/hs_err_%p.log -XX:HeapDumpPath=DIR', 'would be lost'],
-  ])('causes a warning if the JVM writes it into a folder that is not mounted: %s', (options, effect) => {
-    const line = (folder: string) => `fe_java_options: "${options.replaceAll('DIR', folder)}"`;
-    const all = said(line('/data/jvm'));
-    expect(all).toEqual([expect.stringMatching(`W_CONF_PATH .*${effect}`)]);
-    expect(`fe_java_options: "${proposed(all[0])}"`).toBe(line('/opt/starrocks/fe/log'));
-    expect(said(line('/opt/starrocks/fe/log'))).toEqual([]);
-    expect(said(`${line('/data/jvm')}, fe_files: { /data/jvm: /data/jvm }`)).toEqual([]);
-  });
+  ])(
+    'causes a warning if the JVM writes it into a folder that is not mounted: %s',
+    (options, effect) => {
+      const line = (folder: string) => `fe_java_options: "${options.replaceAll('DIR', folder)}"`;
+      const all = said(line('/data/jvm'));
+      expect(all).toEqual([expect.stringMatching(`W_CONF_PATH .*${effect}`)]);
+      expect(`fe_java_options: "${proposed(all[0])}"`).toBe(line('/opt/starrocks/fe/log'));
+      expect(said(line('/opt/starrocks/fe/log'))).toEqual([]);
+      expect(said(`${line('/data/jvm')}, fe_files: { /data/jvm: /data/jvm }`)).toEqual([]);
+    },
+  );
 
   it.each([
     '-Xlog:gc:stdout:time',
@@ -243,15 +305,23 @@ it.each([
   ['4.0', '4.0.18'],
   ['"v3.4"', '3.4.10'],
   ['latest', '4.1.8'],
-])('the inexact version %s is refused with a matching release as the example: %s', (written, release) => {
-  expect(diagnose(withVersion(written))).toEqual([expect.stringContaining(`for example \`${release}\`.`)]);
-});
+])(
+  'the inexact version %s is refused with a matching release as the example: %s',
+  (written, release) => {
+    expect(diagnose(withVersion(written))).toEqual([
+      expect.stringContaining(`for example \`${release}\`.`),
+    ]);
+  },
+);
 
 it.each([
   ['fe_env', '[TZ=UTC, A=1]', '{ TZ: UTC, A: 1 }'],
   ['fe_conf', 'qe_max_connection = 10', '{ qe_max_connection: 10 }'],
   ['be_java_options', '[-Xss4m, -ea]', '"-Xss4m -ea"'],
-])('%s: %s is refused with a hint that has the same values in the right syntax', (key, wrong, right) => {
-  expect(said(`${key}: ${wrong}`).map(proposed)).toEqual([right]);
-  expect(said(`${key}: ${right}`)).toEqual([]);
-});
+])(
+  '%s: %s is refused with a hint that has the same values in the right syntax',
+  (key, wrong, right) => {
+    expect(said(`${key}: ${wrong}`).map(proposed)).toEqual([right]);
+    expect(said(`${key}: ${right}`)).toEqual([]);
+  },
+);

@@ -37,7 +37,13 @@ const plainHost = (address: string) => ({
   be: [
     {
       index: 0,
-      ports: { be_port: 9060, be_http_port: 8040, heartbeat_service_port: 9050, brpc_port: 8060, starlet_port: 9070 },
+      ports: {
+        be_port: 9060,
+        be_http_port: 8040,
+        heartbeat_service_port: 9050,
+        brpc_port: 8060,
+        starlet_port: 9070,
+      },
       mem_limit: '70%',
       container_memory: 0,
       storage: [{ path: null, medium: null, capacity: null }],
@@ -82,7 +88,11 @@ describe('a minimal cluster.yaml with three addresses', () => {
         drain: 300,
         lock: 600,
       },
-      images: { fe: 'starrocks/fe-ubuntu:3.3.18', be: 'starrocks/be-ubuntu:3.3.18', over_ssh: false },
+      images: {
+        fe: 'starrocks/fe-ubuntu:3.3.18',
+        be: 'starrocks/be-ubuntu:3.3.18',
+        over_ssh: false,
+      },
       shared_data: null,
       backup: null,
       hosts: ['192.168.1.10', '192.168.1.11', '192.168.1.12'].map(plainHost),
@@ -104,7 +114,12 @@ describe('a minimal cluster.yaml with three addresses', () => {
       '{ cluster: analytics, starrocks: { version: 3.3.18 }, master_host: 192.168.1.10, hosts: [192.168.1.10, 192.168.1.11, 192.168.1.12] }',
     ],
     ['with a comment behind a tab', three.replace('analytics', 'analytics\t# a comment')],
-    ['with an alias', three.replace('192.168.1.10\n', '&master 192.168.1.10\n').replace('- 192.168.1.10', '- *master')],
+    [
+      'with an alias',
+      three
+        .replace('192.168.1.10\n', '&master 192.168.1.10\n')
+        .replace('- 192.168.1.10', '- *master'),
+    ],
   ])('yields the same cluster as its plain form when it is given %s', (_name, text) => {
     expect(clusterOf(text)).toEqual(clusterOf(three));
   });
@@ -161,16 +176,22 @@ describe('the `defaults` of cluster.yaml', () => {
       host_key: null,
       bastion: { host: 'gate', port: 22, user: 'jump', host_key: null },
     });
-    expect(own?.ssh).toMatchObject({ host: 'db-3.internal', port: 2222, user: 'deploy', sudo: true });
+    expect(own?.ssh).toMatchObject({
+      host: 'db-3.internal',
+      port: 2222,
+      user: 'deploy',
+      sudo: true,
+    });
     expect(own?.ulimits).toMatchObject({ nofile: 70000, nproc: 2000 });
     expect(own?.be[0]?.conf).toEqual({ x: '9', y: '2' });
     expect([plain?.labels.location, plain?.deploy_dir]).toEqual(['rack:r1', '/srv/sr']);
   });
 
   it('let thirty machines with three FEs be written as one `fe: none` line and thirty entries', () => {
-    const entries = Array.from({ length: 30 }, (_, host) => `192.168.1.1${String(host).padStart(2, '0')}`).map(
-      (address, host) => (host < 3 ? `{ address: ${address}, fe: follower }` : address),
-    );
+    const entries = Array.from(
+      { length: 30 },
+      (_, host) => `192.168.1.1${String(host).padStart(2, '0')}`,
+    ).map((address, host) => (host < 3 ? `{ address: ${address}, fe: follower }` : address));
     const text = `${withHosts(...entries).replace('192.168.1.10\n', '192.168.1.100\n')}defaults: { fe: none }\n`;
     const { hosts } = clusterOf(text);
     expect(hosts.map(({ fe }) => fe?.role ?? 'none')).toEqual([
@@ -183,7 +204,11 @@ describe('the `defaults` of cluster.yaml', () => {
 
   it('with `be: none` give a BE only to hosts that declare one', () => {
     const text = `${withHosts('192.168.1.10', '{ address: 192.168.1.11, be: { count: 1 } }', '{ address: 192.168.1.12, be: { mem_limit: 40G } }')}defaults: { be: none }\ndefault_replication_num: 2\n`;
-    expect(clusterOf(text).hosts.map(({ be }) => be.map(({ mem_limit }) => mem_limit))).toEqual([[], ['70%'], ['40G']]);
+    expect(clusterOf(text).hosts.map(({ be }) => be.map(({ mem_limit }) => mem_limit))).toEqual([
+      [],
+      ['70%'],
+      ['40G'],
+    ]);
   });
 });
 
@@ -193,7 +218,12 @@ describe('a host entry written as a mapping', () => {
       'be: { mem_limit: 30%, instances: [{ storage: [{ path: /d1/be, medium: SSD, capacity: 2T }, { path: /d2/be }] }, { storage: [{ path: /d3/be }], mem_limit: 20G, ports: { be_port: 19060 } }] }, ports: { be_port: 9160 }',
     );
     expect(
-      host?.be.map(({ index, mem_limit, storage, ports }) => ({ index, mem_limit, storage, be_port: ports.be_port })),
+      host?.be.map(({ index, mem_limit, storage, ports }) => ({
+        index,
+        mem_limit,
+        storage,
+        be_port: ports.be_port,
+      })),
     ).toEqual([
       {
         index: 0,
@@ -204,17 +234,29 @@ describe('a host entry written as a mapping', () => {
           { path: '/d2/be', medium: null, capacity: null },
         ],
       },
-      { index: 1, mem_limit: '20G', be_port: 19060, storage: [{ path: '/d3/be', medium: null, capacity: null }] },
+      {
+        index: 1,
+        mem_limit: '20G',
+        be_port: 19060,
+        storage: [{ path: '/d3/be', medium: null, capacity: null }],
+      },
     ]);
   });
 
   it('keeps numbers in be_conf exactly as written, such as 1.10 and 64-bit integers', () => {
     const host = fourth('be_conf: { a: 1.10, b: 9223372036854775807, c: true, d: x=1;y }');
-    expect(host?.be[0]?.conf).toEqual({ a: '1.10', b: '9223372036854775807', c: 'true', d: 'x=1;y' });
+    expect(host?.be[0]?.conf).toEqual({
+      a: '1.10',
+      b: '9223372036854775807',
+      c: 'true',
+      d: 'x=1;y',
+    });
   });
 
   it('can be in maintenance, with a pinned key', () => {
-    const host = fourth('maintenance: true, ssh: { host_key: "SHA256:2ZRVFwGrqbGm1z1ZqWLTqSvxKpRk0wQSbiD5eLxtdIA" }');
+    const host = fourth(
+      'maintenance: true, ssh: { host_key: "SHA256:2ZRVFwGrqbGm1z1ZqWLTqSvxKpRk0wQSbiD5eLxtdIA" }',
+    );
     expect([host?.maintenance, host?.ssh.host_key]).toEqual([
       true,
       'SHA256:2ZRVFwGrqbGm1z1ZqWLTqSvxKpRk0wQSbiD5eLxtdIA',
@@ -236,9 +278,9 @@ describe('the cluster-wide settings', () => {
       user: 'starrocks_ha',
       password_env: 'STARROCKS_PASSWORD',
     });
-    expect(clusterOf(withVersion('3.3.18, user: starrocks_ha, password: HA_PASSWORD')).password_env).toBe(
-      'HA_PASSWORD',
-    );
+    expect(
+      clusterOf(withVersion('3.3.18, user: starrocks_ha, password: HA_PASSWORD')).password_env,
+    ).toBe('HA_PASSWORD');
   });
 
   it('accept a release candidate, an image digest and custom timeouts', () => {
@@ -246,14 +288,20 @@ describe('the cluster-wide settings', () => {
     const cluster = clusterOf(
       `${withVersion('3.5.0-rc01')}images: { be: "${digest}" }\ntimeouts: { lock: 5 }\nallow_outage: true\nkafka_host: kafka.internal:9092\n`,
     );
-    expect(cluster.images).toMatchObject({ fe: 'starrocks/fe-ubuntu:3.5.0-rc01', be: digest, over_ssh: false });
+    expect(cluster.images).toMatchObject({
+      fe: 'starrocks/fe-ubuntu:3.5.0-rc01',
+      be: digest,
+      over_ssh: false,
+    });
     expect(cluster.timeouts).toMatchObject({ ssh: 20, lock: 5 });
     expect([cluster.allow_outage, cluster.kafka_host]).toEqual([true, 'kafka.internal:9092']);
   });
 
   it('accept a key under its former name', () => {
     expect(clusterOf(withLine('replication_num: 2')).default_replication_num).toBe(2);
-    expect(fourth('ports: { webserver_port: 8041, heartbeat_port: 9051 }')?.be[0]?.ports).toMatchObject({
+    expect(
+      fourth('ports: { webserver_port: 8041, heartbeat_port: 9051 }')?.be[0]?.ports,
+    ).toMatchObject({
       be_http_port: 8041,
       heartbeat_service_port: 9051,
     });
@@ -269,14 +317,18 @@ describe('the cluster-wide settings', () => {
 
 describe('many hosts', () => {
   const addresses = (count: number): string[] =>
-    Array.from({ length: count }, (_, host) => `10.${1 + (host >> 14)}.${(host >> 7) & 127}.${1 + (host & 127)}`);
+    Array.from(
+      { length: count },
+      (_, host) => `10.${1 + (host >> 14)}.${(host >> 7) & 127}.${1 + (host & 127)}`,
+    );
 
   it('are read in the order of the file', () => {
     const all = addresses(1000);
-    const text = `${withHosts(...all).replace('192.168.1.10', '10.1.0.1')}defaults: { fe: observer }\n`.replace(
-      '- 10.1.0.1\n',
-      '- { address: 10.1.0.1, fe: follower }\n',
-    );
+    const text =
+      `${withHosts(...all).replace('192.168.1.10', '10.1.0.1')}defaults: { fe: observer }\n`.replace(
+        '- 10.1.0.1\n',
+        '- { address: 10.1.0.1, fe: follower }\n',
+      );
     expect(clusterOf(text).hosts.map(({ address }) => address)).toEqual(all);
   });
 

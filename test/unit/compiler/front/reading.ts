@@ -17,10 +17,15 @@ export function clusterOf(text: string | Uint8Array): Cluster {
 
 /** @throws if the file has an error */
 export function compiled(text: string) {
-  const { files, clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
+  const { files, clusterJson, diagnostics } = compile({
+    file: 'cluster.yaml',
+    text,
+    previous: null,
+  });
   if (files === null || clusterJson === null) throw new Error(JSON.stringify(diagnostics));
   const texts = new Map([...files].map(([path, file]) => [path, file.text]));
-  const fileOf = (address: string, path: string): string => texts.get(`hosts/${address}/${path}`) ?? '';
+  const fileOf = (address: string, path: string): string =>
+    texts.get(`hosts/${address}/${path}`) ?? '';
   const servicesOf = (address: string) => parse(fileOf(address, 'docker-compose.yml')).services;
   return { clusterJson, diagnostics, texts, fileOf, servicesOf };
 }
@@ -35,5 +40,9 @@ export function compiledQuietly(text: string): ReturnType<typeof compiled> {
 /** What a file means, in a form that is equal for all files that mean the same. */
 export function meaningOf(text: string) {
   const { cluster, diagnostics, spellingFixes } = read(text);
-  return { cluster, taken: spellingFixes, errors: diagnostics.filter(({ severity }) => severity === 'error') };
+  return {
+    cluster,
+    taken: spellingFixes,
+    errors: diagnostics.filter(({ severity }) => severity === 'error'),
+  };
 }

@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
-import { renderAsAnnotations, renderAsJson, renderForTerminal } from '#compiler/diagnostics/render.ts';
+import {
+  renderAsAnnotations,
+  renderAsJson,
+  renderForTerminal,
+} from '#compiler/diagnostics/render.ts';
 import { three, withHosts, withLine, withVersion } from './diagnose.ts';
 import { read } from './reading.ts';
 
@@ -28,9 +32,12 @@ describe('diagnostics on a terminal', () => {
 
   it('show both lines of a duplicate', () => {
     expect(onTerminal(withHosts('192.168.1.10', '192.168.1.11', '192.168.1.11'))).toContain(
-      ['7 |   - 192.168.1.11', '  |     ^^^^^^^^^^^^', '6 |   - 192.168.1.11', '  |     - first written here'].join(
-        '\n',
-      ),
+      [
+        '7 |   - 192.168.1.11',
+        '  |     ^^^^^^^^^^^^',
+        '6 |   - 192.168.1.11',
+        '  |     - first written here',
+      ].join('\n'),
     );
   });
 
@@ -55,7 +62,11 @@ describe('diagnostics on a terminal', () => {
     const shown = onTerminal(withVersion('latest, password: hunter2, x: 1'));
     const stars = '*'.repeat('hunter2, x: 1 }'.length);
     expect(shown).toContain(`2 | starrocks: { version: latest, password: ${stars}\n`);
-    expect(shown.match(/^error\[\w+/gm)).toEqual(['error[E_VERSION', 'error[E_PASSWORD', 'error[E_UNKNOWN_KEY']);
+    expect(shown.match(/^error\[\w+/gm)).toEqual([
+      'error[E_VERSION',
+      'error[E_PASSWORD',
+      'error[E_UNKNOWN_KEY',
+    ]);
     expect(shown).not.toContain('hunter2');
     expect(onTerminal('starrocks:\n  "password": hun: ter2\n')).not.toContain('ter2');
   });
@@ -81,15 +92,17 @@ describe('diagnostics on a terminal', () => {
 
   it('contain no control characters from the file', () => {
     expect(onTerminal(`cluster: \x1b[31mred\n`)).not.toContain('\x1b');
-    expect(onTerminal(three.replace('analytics', '"\\e[31m"').replace('192.168.1.11', '"\\e]0;x\\a"'))).not.toMatch(
-      /(?!\n)\p{Cc}/u,
-    );
+    expect(
+      onTerminal(three.replace('analytics', '"\\e[31m"').replace('192.168.1.11', '"\\e]0;x\\a"')),
+    ).not.toMatch(/(?!\n)\p{Cc}/u);
   });
 });
 
 describe('diagnostics as GitHub annotations', () => {
   it('are workflow commands with the file, line and column', () => {
-    const annotations = renderAsAnnotations(diagnosticsOf(withHosts('192.168.1.10', '192.168.1.11', 'db-3')));
+    const annotations = renderAsAnnotations(
+      diagnosticsOf(withHosts('192.168.1.10', '192.168.1.11', 'db-3')),
+    );
     expect(annotations).toMatch(
       /^::error file=cluster.yaml,line=7,endLine=7,col=5,endColumn=9,title=.*\(E_ADDRESS_NAME\)::/,
     );
@@ -99,7 +112,11 @@ describe('diagnostics as GitHub annotations', () => {
   it('escape text from the file, so that it cannot inject another workflow command', () => {
     const [diagnostic] = diagnosticsOf(withLine('zzz: 1'));
     if (diagnostic === undefined) throw new Error('no diagnostic');
-    const hostile = { ...diagnostic, file: 'a,line=1:b\n::error::', message: '100%\r\n::set-output name=x::y' };
+    const hostile = {
+      ...diagnostic,
+      file: 'a,line=1:b\n::error::',
+      message: '100%\r\n::set-output name=x::y',
+    };
     const written = renderAsAnnotations([hostile]);
     expect(written.split('\n')).toHaveLength(2);
     expect(written).toContain('file=a%2Cline=1%3Ab%0A%3A%3Aerror%3A%3A,');
@@ -108,7 +125,11 @@ describe('diagnostics as GitHub annotations', () => {
 
   it("use GitHub's word for each severity", () => {
     const text = withHosts('192.168.1.10', '{ address: 192.168.1.11, be: { count: 2 } }');
-    expect(renderAsAnnotations(diagnosticsOf(text)).match(/^::\w+/gm)).toEqual(['::warning', '::warning', '::notice']);
+    expect(renderAsAnnotations(diagnosticsOf(text)).match(/^::\w+/gm)).toEqual([
+      '::warning',
+      '::warning',
+      '::notice',
+    ]);
   });
 });
 

@@ -5,7 +5,11 @@ const CLUSTER =
   'cluster: analytics\nstarrocks: { version: 4.1.8 }\nhosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]\nmaster_host: 10.0.0.1\n';
 
 const compiled = (window?: string) =>
-  compile({ file: 'cluster.yaml', text: CLUSTER + (window ? `restart_window: ${window}\n` : ''), previous: null });
+  compile({
+    file: 'cluster.yaml',
+    text: CLUSTER + (window ? `restart_window: ${window}\n` : ''),
+    previous: null,
+  });
 
 it.each([
   'never',
@@ -17,7 +21,9 @@ it.each([
   const without = compiled().files;
   const { files } = compiled(window);
 
-  const changed = [...(files ?? [])].filter(([path, { text }]) => without?.get(path)?.text !== text);
+  const changed = [...(files ?? [])].filter(
+    ([path, { text }]) => without?.get(path)?.text !== text,
+  );
   expect(changed.map(([path, { text }]) => [path, JSON.parse(text).restart_window])).toEqual([
     ['cluster.json', window],
   ]);
@@ -39,11 +45,20 @@ it.each([
   ['22:00-24:01 UTC', 'must open between'],
   ['02:00-02:00 UTC', 'at the same time'],
 ])('`%s` is an error that shows a right window', (window, words) => {
-  expect(compiled(window).diagnostics.filter(({ severity }) => severity === 'error')).toMatchObject([
-    { code: 'E_FORMAT', message: expect.stringContaining(words), hint: expect.stringContaining('Mon-Fri 02:00-05:00') },
-  ]);
+  expect(compiled(window).diagnostics.filter(({ severity }) => severity === 'error')).toMatchObject(
+    [
+      {
+        code: 'E_FORMAT',
+        message: expect.stringContaining(words),
+        hint: expect.stringContaining('Mon-Fri 02:00-05:00'),
+      },
+    ],
+  );
 });
 
-it.each(['false', '[never]', '~', '""'])('`%s` is an error, and not a cluster without a window', window => {
-  expect(compiled(window).files).toBeNull();
-});
+it.each(['false', '[never]', '~', '""'])(
+  '`%s` is an error, and not a cluster without a window',
+  window => {
+    expect(compiled(window).files).toBeNull();
+  },
+);

@@ -10,13 +10,20 @@ const rewritten = (text: string, wanted: Partial<PortsToWrite>): string => {
   return result.text;
 };
 
-const be = (address: string, ports: PortsToWrite['be'][number]['ports'], index = 0) => ({ address, index, ports });
+const be = (address: string, ports: PortsToWrite['be'][number]['ports'], index = 0) => ({
+  address,
+  index,
+  ports,
+});
 
 describe('ports written into cluster.yaml', () => {
   it('turn a plain address entry into a mapping, and keep its comment', () => {
     const text = three.replace('- 192.168.1.11\n', '- 192.168.1.11       # rack 2\n');
     expect(rewritten(text, { be: [be('192.168.1.11', { be_port: 9061, brpc_port: 8061 })] })).toBe(
-      text.replace('- 192.168.1.11 ', '- { address: 192.168.1.11, ports: { be_port: 9061, brpc_port: 8061 } } '),
+      text.replace(
+        '- 192.168.1.11 ',
+        '- { address: 192.168.1.11, ports: { be_port: 9061, brpc_port: 8061 } } ',
+      ),
     );
   });
 
@@ -28,7 +35,9 @@ describe('ports written into cluster.yaml', () => {
     );
     const ports = { be_port: 9061, starlet_port: 9071 };
     expect(
-      rewritten(text, { be: ['192.168.1.10', '192.168.1.11', '192.168.1.12'].map(address => be(address, ports)) }),
+      rewritten(text, {
+        be: ['192.168.1.10', '192.168.1.11', '192.168.1.12'].map(address => be(address, ports)),
+      }),
     ).toBe(
       withHosts(
         '{ address: 192.168.1.10, ports: { be_port: 9061, starlet_port: 9071 } }',
@@ -46,7 +55,10 @@ describe('ports written into cluster.yaml', () => {
     );
     expect(
       rewritten(text, {
-        be: [be('192.168.1.10', { be_port: 9061, brpc_port: 8061 }), be('192.168.1.11', { be_port: 9062 })],
+        be: [
+          be('192.168.1.10', { be_port: 9061, brpc_port: 8061 }),
+          be('192.168.1.11', { be_port: 9062 }),
+        ],
       }),
     ).toBe(
       withHosts(
@@ -72,7 +84,10 @@ describe('ports written into cluster.yaml', () => {
     expect(rewritten(flow, { fe: { http_port: 8031 } })).toBe(
       flow.replace('follower, }', 'follower, ports: { http_port: 8031 }, }'),
     );
-    const block = three.replace('hosts:', '# policy\ndefaults:\n  ports:\n    # moved\n    http_port: 8030\nhosts:');
+    const block = three.replace(
+      'hosts:',
+      '# policy\ndefaults:\n  ports:\n    # moved\n    http_port: 8030\nhosts:',
+    );
     expect(rewritten(block, { fe: { http_port: 8031, rpc_port: 9021 } })).toBe(
       block.replace('8030\n', '8031\n    rpc_port: 9021\n'),
     );
@@ -97,7 +112,9 @@ describe('ports written into cluster.yaml', () => {
 
   it('keep the former name of a port key if the file uses it', () => {
     const text = withHosts('{ address: 192.168.1.10, ports: { webserver_port: 8040 } }');
-    expect(rewritten(text, { be: [be('192.168.1.10', { be_http_port: 8041 })] })).toBe(text.replace('8040', '8041'));
+    expect(rewritten(text, { be: [be('192.168.1.10', { be_http_port: 8041 })] })).toBe(
+      text.replace('8040', '8041'),
+    );
   });
 
   it('keep CRLF, a byte order mark, and a missing line feed at the end', () => {
@@ -112,16 +129,26 @@ describe('ports written into cluster.yaml', () => {
       '{ address: 192.168.1.10, ports: &p { be_port: 1 } }',
       '{ address: 192.168.1.11, ports: *p }',
     );
-    const wanted = { fe: {}, be: [be('192.168.1.11', { be_port: 9061 }), be('192.168.1.99', { be_port: 9061 })] };
-    expect(rewritePorts(shared, wanted)).toEqual({ text: shared, unplacedAddresses: ['192.168.1.11', '192.168.1.99'] });
+    const wanted = {
+      fe: {},
+      be: [be('192.168.1.11', { be_port: 9061 }), be('192.168.1.99', { be_port: 9061 })],
+    };
+    expect(rewritePorts(shared, wanted)).toEqual({
+      text: shared,
+      unplacedAddresses: ['192.168.1.11', '192.168.1.99'],
+    });
     const defaults = `${three}defaults: { be: { instances: [{ storage: [{ path: /d1 }] }, {}] } }\n`;
     expect(
-      rewritePorts(defaults, { fe: {}, be: [be('192.168.1.10', { be_port: 9062 }, 1)] }).unplacedAddresses,
+      rewritePorts(defaults, { fe: {}, be: [be('192.168.1.10', { be_port: 9062 }, 1)] })
+        .unplacedAddresses,
     ).toEqual(['192.168.1.10']);
   });
 
   it('are read back by the compiler, and nothing else changes', () => {
-    const hosts = fc.array(fc.constantFrom('plain', 'flow', 'block', 'two', 'ports'), { minLength: 1, maxLength: 6 });
+    const hosts = fc.array(fc.constantFrom('plain', 'flow', 'block', 'two', 'ports'), {
+      minLength: 1,
+      maxLength: 6,
+    });
     const entry = (kind: string, address: string): string =>
       ({
         flow: `{ address: ${address}, fe: follower } # flow`,
@@ -130,39 +157,48 @@ describe('ports written into cluster.yaml', () => {
         ports: `address: ${address}\n    ports:\n      be_port: 9060 # old\n    maintenance: true`,
       })[kind] ?? address;
     fc.assert(
-      fc.property(hosts, fc.boolean(), fc.integer({ min: 20000, max: 20100 }), (kinds, crlf, port) => {
-        const addresses = kinds.map((_kind, host) => `192.168.1.1${host}`);
-        const plain = withHosts(...kinds.map((kind, host) => entry(kind, addresses[host] ?? '')));
-        const text = `${crlf ? plain.replaceAll('\n', '\r\n') : plain}default_replication_num: 1 # last\n`;
-        const wanted: PortsToWrite = {
-          fe: { http_port: 30001, edit_log_port: 30002 },
-          be: kinds.flatMap((kind, host) =>
-            [0, ...(kind === 'two' ? [1] : [])].map(index =>
-              be(addresses[host] ?? '', { be_port: port + index, brpc_port: port + 200 + index }, index),
+      fc.property(
+        hosts,
+        fc.boolean(),
+        fc.integer({ min: 20000, max: 20100 }),
+        (kinds, crlf, port) => {
+          const addresses = kinds.map((_kind, host) => `192.168.1.1${host}`);
+          const plain = withHosts(...kinds.map((kind, host) => entry(kind, addresses[host] ?? '')));
+          const text = `${crlf ? plain.replaceAll('\n', '\r\n') : plain}default_replication_num: 1 # last\n`;
+          const wanted: PortsToWrite = {
+            fe: { http_port: 30001, edit_log_port: 30002 },
+            be: kinds.flatMap((kind, host) =>
+              [0, ...(kind === 'two' ? [1] : [])].map(index =>
+                be(
+                  addresses[host] ?? '',
+                  { be_port: port + index, brpc_port: port + 200 + index },
+                  index,
+                ),
+              ),
             ),
-          ),
-        };
-        const result = rewritten(text, wanted);
+          };
+          const result = rewritten(text, wanted);
 
-        const [before, after] = [read(text).cluster, read(result).cluster];
-        expect(after).toEqual({
-          ...before,
-          fe_ports: { ...before?.fe_ports, http_port: 30001, edit_log_port: 30002 },
-          hosts: before?.hosts.map(host => ({
-            ...host,
-            be: host.be.map(instance => ({
-              ...instance,
-              ports: {
-                ...instance.ports,
-                be_port: port + Number(instance.index),
-                brpc_port: port + 200 + Number(instance.index),
-              },
+          const [before, after] = [read(text).cluster, read(result).cluster];
+          expect(after).toEqual({
+            ...before,
+            fe_ports: { ...before?.fe_ports, http_port: 30001, edit_log_port: 30002 },
+            hosts: before?.hosts.map(host => ({
+              ...host,
+              be: host.be.map(instance => ({
+                ...instance,
+                ports: {
+                  ...instance.ports,
+                  be_port: port + Number(instance.index),
+                  brpc_port: port + 200 + Number(instance.index),
+                },
+              })),
             })),
-          })),
-        });
-        expect(result.match(/#.*/g)).toEqual(text.match(/#.*/g));
-        expect(rewritten(result, wanted)).toBe(result);
-      }),
+          });
+          expect(result.match(/#.*/g)).toEqual(text.match(/#.*/g));
+          expect(rewritten(result, wanted)).toBe(result);
+        },
+      ),
     );
   });
 });

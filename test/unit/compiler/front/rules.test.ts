@@ -17,16 +17,32 @@ const cases: readonly [string, string, ...string[]][] = [
     withHosts('192.168.1.10', address, '192.168.1.12'),
     '6:5 E_ADDRESS_RESERVED',
   ]),
-  ['an address of three numbers', withHosts('192.168.1.10', '192.168.1', '192.168.1.12'), '6:5 E_ADDRESS'],
-  ['a number above 255', withHosts('192.168.1.10', '192.168.1.256', '192.168.1.12'), '6:5 E_ADDRESS'],
+  [
+    'an address of three numbers',
+    withHosts('192.168.1.10', '192.168.1', '192.168.1.12'),
+    '6:5 E_ADDRESS',
+  ],
+  [
+    'a number above 255',
+    withHosts('192.168.1.10', '192.168.1.256', '192.168.1.12'),
+    '6:5 E_ADDRESS',
+  ],
   ['a command as an address', withHosts('192.168.1.10', '$(id)', '192.168.1.12'), '6:5 E_ADDRESS'],
-  ['one address twice', withHosts('192.168.1.10', '192.168.1.11', '192.168.1.11'), '7:5 E_ADDRESS_DUPLICATE @ 6:5'],
+  [
+    'one address twice',
+    withHosts('192.168.1.10', '192.168.1.11', '192.168.1.11'),
+    '7:5 E_ADDRESS_DUPLICATE @ 6:5',
+  ],
   [
     'one address in both forms',
     withHosts('192.168.1.10', '192.168.1.11', '{ address: 192.168.1.10 }'),
     '7:16 E_ADDRESS_DUPLICATE @ 5:5',
   ],
-  ['loopback among others', withHosts('192.168.1.10', '127.0.0.2', '192.168.1.12'), '6:5 E_ADDRESS_LOOPBACK'],
+  [
+    'loopback among others',
+    withHosts('192.168.1.10', '127.0.0.2', '192.168.1.12'),
+    '6:5 E_ADDRESS_LOOPBACK',
+  ],
   [
     'a master_host that is no host',
     three.replace('master_host: 192.168.1.10', 'master_host: 192.168.1.13'),
@@ -39,16 +55,32 @@ const cases: readonly [string, string, ...string[]][] = [
   ],
   [
     'a master_host without an FE',
-    withHosts('{ address: 192.168.1.10, fe: none }', '{ address: 192.168.1.11, fe: observer }', '192.168.1.12'),
+    withHosts(
+      '{ address: 192.168.1.10, fe: none }',
+      '{ address: 192.168.1.11, fe: observer }',
+      '192.168.1.12',
+    ),
     '3:14 E_MASTER_HOST @ 5:16',
   ],
   [
     'an observer as master_host',
-    withHosts('{ address: 192.168.1.10, fe: observer }', '{ address: 192.168.1.11, fe: observer }', '192.168.1.12'),
+    withHosts(
+      '{ address: 192.168.1.10, fe: observer }',
+      '{ address: 192.168.1.11, fe: observer }',
+      '192.168.1.12',
+    ),
     '3:14 E_MASTER_HOST @ 5:16',
   ],
-  ['a name as master_host', three.replace('master_host: 192.168.1.10', 'master_host: db1'), '3:14 E_ADDRESS_NAME'],
-  ['two followers', `${withHosts('192.168.1.10', '192.168.1.11')}default_replication_num: 2\n`, '4:1 W_FOLLOWERS_EVEN'],
+  [
+    'a name as master_host',
+    three.replace('master_host: 192.168.1.10', 'master_host: db1'),
+    '3:14 E_ADDRESS_NAME',
+  ],
+  [
+    'two followers',
+    `${withHosts('192.168.1.10', '192.168.1.11')}default_replication_num: 2\n`,
+    '4:1 W_FOLLOWERS_EVEN',
+  ],
   [
     'nine followers',
     withHosts(...Array.from({ length: 9 }, (_, host) => `192.168.1.1${host}`)),
@@ -77,14 +109,30 @@ const cases: readonly [string, string, ...string[]][] = [
   ['an old release', withVersion('2.5.22'), '2:23 W_VERSION_UNTRIED'],
   ['a word as version', withVersion('three'), '2:23 E_VERSION'],
   ['an image without a tag', withLine('images: { fe: starrocks/fe-ubuntu }'), '8:15 E_IMAGE'],
-  ['an image with a moving tag', withLine('images: { fe: "starrocks/fe-ubuntu:3.3-latest" }'), '8:15 E_IMAGE'],
-  ['an image of another release', withLine('images: { be: "starrocks/be-ubuntu:3.3.17" }'), '8:15 W_IMAGE_VERSION'],
+  [
+    'an image with a moving tag',
+    withLine('images: { fe: "starrocks/fe-ubuntu:3.3-latest" }'),
+    '8:15 E_IMAGE',
+  ],
+  [
+    'an image of another release',
+    withLine('images: { be: "starrocks/be-ubuntu:3.3.17" }'),
+    '8:15 W_IMAGE_VERSION',
+  ],
   ['an image with a space', withLine('images: { be: starrocks/be ubuntu }'), '8:15 E_IMAGE'],
   ['a password', withVersion('3.3.18, password: hunter2'), '2:41 E_PASSWORD'],
-  ['a user for deploys without a password', withVersion('3.3.18, user: starrocks_ha, password: false'), '2:61 E_VALUE'],
+  [
+    'a user for deploys without a password',
+    withVersion('3.3.18, user: starrocks_ha, password: false'),
+    '2:61 E_VALUE',
+  ],
   ['a password of digits', withVersion('3.3.18, password: 12345'), '2:41 E_PASSWORD'],
   ['a password of strange characters', withVersion('3.3.18, password: "a$b"'), '2:41 E_PASSWORD'],
-  ['two written ports', withHost('ports: { be_port: 9999, brpc_port: 9999 }'), '8:75 E_PORT_COLLISION @ 8:58'],
+  [
+    'two written ports',
+    withHost('ports: { be_port: 9999, brpc_port: 9999 }'),
+    '8:75 E_PORT_COLLISION @ 8:58',
+  ],
   [
     'an FE port on a BE port, both written',
     withLine('defaults: { ports: { http_port: 8040, be_http_port: 8040 } }'),
@@ -92,7 +140,11 @@ const cases: readonly [string, string, ...string[]][] = [
   ],
   [
     'a BE port on the FE’s default',
-    withHosts('192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, ports: { be_port: 9030 } }'),
+    withHosts(
+      '192.168.1.10',
+      '192.168.1.11',
+      '{ address: 192.168.1.12, ports: { be_port: 9030 } }',
+    ),
     '7:48 E_PORT_COLLISION @ 7:16',
   ],
   [
@@ -102,8 +154,11 @@ const cases: readonly [string, string, ...string[]][] = [
   ],
   [
     'a written FE port on a default BE port',
-    withHosts('192.168.1.10', '{ address: 192.168.1.11, fe: none }', '{ address: 192.168.1.12, fe: none }') +
-      'defaults: { ports: { http_port: 8040 } }\n',
+    `${withHosts(
+      '192.168.1.10',
+      '{ address: 192.168.1.11, fe: none }',
+      '{ address: 192.168.1.12, fe: none }',
+    )}defaults: { ports: { http_port: 8040 } }\n`,
     '5:5 N_PORT_MOVED',
     '6:16 N_PORT_MOVED',
     '7:16 N_PORT_MOVED',
@@ -129,7 +184,9 @@ const cases: readonly [string, string, ...string[]][] = [
   ],
   [
     'heap and limit above the memory',
-    withHost('fe: observer, be: { mem_limit: 60G }, resources: { memory: 64G, fe_heap: 8G }').replace('fe: none, ', ''),
+    withHost(
+      'fe: observer, be: { mem_limit: 60G }, resources: { memory: 64G, fe_heap: 8G }',
+    ).replace('fe: none, ', ''),
     '8:61 E_MEMORY @ 8:89',
   ],
   [
@@ -145,13 +202,22 @@ const cases: readonly [string, string, ...string[]][] = [
     '8:51 N_PORT_MOVED',
     '8:51 N_PORT_MOVED',
   ],
-  ['two BEs of 60 %', withHost('be: { mem_limit: 60%, instances: [{}, {}] }'), '8:57 E_MEMORY', '8:78 N_PORT_MOVED'],
+  [
+    'two BEs of 60 %',
+    withHost('be: { mem_limit: 60%, instances: [{}, {}] }'),
+    '8:57 E_MEMORY',
+    '8:78 N_PORT_MOVED',
+  ],
   [
     '90 % beside an FE',
     withHosts('192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, be: { mem_limit: 90% } }'),
     '7:47 W_MEMORY_SHARED',
   ],
-  ['a bad memory limit for every host', withLine('defaults: { be: { mem_limit: 95% } }'), '8:30 W_MEMORY_SHARED'],
+  [
+    'a bad memory limit for every host',
+    withLine('defaults: { be: { mem_limit: 95% } }'),
+    '8:30 W_MEMORY_SHARED',
+  ],
   ['a relative folder', withHost('be: { storage: [{ path: data/be }] }'), '8:64 E_STORAGE_FOLDER'],
   [
     'a capacity, which StarRocks ignores',
@@ -173,9 +239,17 @@ const cases: readonly [string, string, ...string[]][] = [
     withHost('be: { storage: [{ path: /d/a }, { path: /d/a/b }] }'),
     '8:80 E_STORAGE_SHARED @ 8:64',
   ],
-  ['a folder of the system', withHost('be: { storage: [{ path: /etc/be }] }'), '8:64 E_STORAGE_FOLDER'],
+  [
+    'a folder of the system',
+    withHost('be: { storage: [{ path: /etc/be }] }'),
+    '8:64 E_STORAGE_FOLDER',
+  ],
   ['the root folder', withHost('be: { storage: [{ path: / }] }'), '8:64 E_STORAGE_FOLDER'],
-  ['a mount point of others', withHost('be: { storage: [{ path: /mnt }] }'), '8:64 E_STORAGE_FOLDER'],
+  [
+    'a mount point of others',
+    withHost('be: { storage: [{ path: /mnt }] }'),
+    '8:64 E_STORAGE_FOLDER',
+  ],
   ['a folder with ..', withHost('be: { storage: [{ path: /d/../etc }] }'), '8:64 E_STORAGE_FOLDER'],
   [
     'a folder that two instances share',
@@ -194,7 +268,11 @@ const cases: readonly [string, string, ...string[]][] = [
     withHost('be: { storage: [{ path: /opt/starrocks-ha/data/be }] }'),
     '8:64 E_STORAGE_SHARED @ 8:16',
   ],
-  ['a folder that is emptied at boot', withHost('be: { storage: [{ path: /tmp/x }] }'), '8:64 E_STORAGE_FOLDER'],
+  [
+    'a folder that is emptied at boot',
+    withHost('be: { storage: [{ path: /tmp/x }] }'),
+    '8:64 E_STORAGE_FOLDER',
+  ],
   [
     'a folder where a state lies',
     withHost('be: { storage: [{ path: /d/a }, { path: /d/a.state }] }'),
@@ -202,12 +280,28 @@ const cases: readonly [string, string, ...string[]][] = [
   ],
   ['a deploy_dir of the system', withHost('deploy_dir: /usr/local/sr'), '8:52 E_STORAGE_FOLDER'],
   ['a relative deploy_dir', withHost('deploy_dir: sr'), '8:52 E_STORAGE_FOLDER'],
-  ['more instances than count', withHost('be: { count: 1, instances: [{}, {}] }'), '8:72 E_BE_INSTANCES'],
-  ['a conf key of the compiler', withLine('defaults: { fe_conf: { http_port: 8031 } }'), '8:24 E_CONF_KEY'],
+  [
+    'more instances than count',
+    withHost('be: { count: 1, instances: [{}, {}] }'),
+    '8:72 E_BE_INSTANCES',
+  ],
+  [
+    'a conf key of the compiler',
+    withLine('defaults: { fe_conf: { http_port: 8031 } }'),
+    '8:24 E_CONF_KEY',
+  ],
   ['shared data', withLine('defaults: { fe_conf: { run_mode: shared_data } }'), '8:24 E_CONF_KEY'],
   ['JAVA_OPTS', withLine('defaults: { fe_conf: { JAVA_OPTS: "-Xmx1g" } }'), '8:24 E_CONF_KEY'],
-  ['a conf key in upper case', withLine('defaults: { fe_conf: { HTTP_PORT: 1 } }'), '8:24 E_CONF_KEY'],
-  ['a conf key that is a command', withLine('defaults: { fe_conf: { FOO: 1 } }'), '8:24 E_CONF_KEY'],
+  [
+    'a conf key in upper case',
+    withLine('defaults: { fe_conf: { HTTP_PORT: 1 } }'),
+    '8:24 E_CONF_KEY',
+  ],
+  [
+    'a conf key that is a command',
+    withLine('defaults: { fe_conf: { FOO: 1 } }'),
+    '8:24 E_CONF_KEY',
+  ],
   [
     'lines that every published conf file has',
     withLine(
@@ -223,14 +317,26 @@ const cases: readonly [string, string, ...string[]][] = [
     withLine('defaults: { fe_conf: { bdbje_reset_election_group: true } }'),
     '8:24 E_CONF_KEY',
   ],
-  ['no authentication', withLine('defaults: { fe_conf: { enable_auth_check: false } }'), '8:24 W_CONF_EMERGENCY'],
+  [
+    'no authentication',
+    withLine('defaults: { fe_conf: { enable_auth_check: false } }'),
+    '8:24 W_CONF_EMERGENCY',
+  ],
   [
     'recovery mode',
     withLine('defaults: { fe_conf: { metadata_enable_recovery_mode: true } }'),
     '8:24 W_CONF_EMERGENCY',
   ],
-  ['a command as a conf value', withLine('defaults: { be_conf: { a: x$(id) } }'), '8:27 E_CHARACTER'],
-  ['a conf value of two lines', withLine('defaults: { be_conf: { a: "x\\ny" } }'), '8:27 E_CHARACTER'],
+  [
+    'a command as a conf value',
+    withLine('defaults: { be_conf: { a: x$(id) } }'),
+    '8:27 E_CHARACTER',
+  ],
+  [
+    'a conf value of two lines',
+    withLine('defaults: { be_conf: { a: "x\\ny" } }'),
+    '8:27 E_CHARACTER',
+  ],
   ['a backtick', withLine('kafka_host: "a`id`"'), '8:13 E_CHARACTER'],
   ['a quote', withHost('labels: { location: "rack:r\'1" }'), '8:60 E_CHARACTER'],
   ['an escape sequence', three.replace('analytics', '"a\\e[31mb"'), '1:10 E_CHARACTER'],
@@ -246,7 +352,11 @@ const cases: readonly [string, string, ...string[]][] = [
   ],
   [
     'the address of another as ssh_host',
-    withHosts('{ address: 192.168.1.10, ssh: { ssh_host: 192.168.1.11 } }', '192.168.1.11', '192.168.1.12'),
+    withHosts(
+      '{ address: 192.168.1.10, ssh: { ssh_host: 192.168.1.11 } }',
+      '192.168.1.11',
+      '192.168.1.12',
+    ),
     '6:5 E_SSH_DUPLICATE @ 5:47',
   ],
   [
@@ -271,8 +381,12 @@ const FREE =
   /log_(level|roll_num|roll_mode|roll_size_mb|delete_age|enable_compress)$|^(tablet_sched_checker|graceful_exit|loop_count|label_keep)_/;
 
 const compiled = [
-  ...[...renderFeConf({}).matchAll(/^([a-z]\w*) = /gm)].map(([, key = '']) => ['fe_conf', key] as const),
-  ...[...renderBeConf({}).matchAll(/^([a-z]\w*) = /gm)].map(([, key = '']) => ['be_conf', key] as const),
+  ...[...renderFeConf({}).matchAll(/^([a-z]\w*) = /gm)].map(
+    ([, key = '']) => ['fe_conf', key] as const,
+  ),
+  ...[...renderBeConf({}).matchAll(/^([a-z]\w*) = /gm)].map(
+    ([, key = '']) => ['be_conf', key] as const,
+  ),
 ].filter(([, key]) => !FREE.test(key));
 
 it.each([...compiled, ['fe_conf', 'big_query_log_dir'] as const])(
@@ -285,7 +399,7 @@ it.each([...compiled, ['fe_conf', 'big_query_log_dir'] as const])(
 );
 
 it('a cache in `deploy_dir` gets a hint that names `cn.cache`', () => {
-  expect(diagnose(withHost('deploy_dir: /data/sr, cn: { cache: [/data/sr/cache] }'))).toContainEqual(
-    expect.stringMatching(/E_STORAGE_SHARED .* leave `cn.cache` out/),
-  );
+  expect(
+    diagnose(withHost('deploy_dir: /data/sr, cn: { cache: [/data/sr/cache] }')),
+  ).toContainEqual(expect.stringMatching(/E_STORAGE_SHARED .* leave `cn.cache` out/));
 });

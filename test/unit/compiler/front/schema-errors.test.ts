@@ -4,18 +4,37 @@ import { expectDiagnostics } from './expect-diagnostics.ts';
 
 /** The fault, the file, and each of its diagnostics as `line:column CODE @ other place`. */
 const cases: readonly [string, string, ...string[]][] = [
-  ['a slip in a key', withLine('defualts: { fe: none }'), '3:14 E_MASTER_HOST @ 5:5', '8:1 E_UNKNOWN_KEY'],
-  ['a slip in a nested key', withLine('defaults: { ports: { edit_log_prot: 9010 } }'), '8:22 E_UNKNOWN_KEY'],
+  [
+    'a slip in a key',
+    withLine('defualts: { fe: none }'),
+    '3:14 E_MASTER_HOST @ 5:5',
+    '8:1 E_UNKNOWN_KEY',
+  ],
+  [
+    'a slip in a nested key',
+    withLine('defaults: { ports: { edit_log_prot: 9010 } }'),
+    '8:22 E_UNKNOWN_KEY',
+  ],
   ['a key that is like none', withLine('zzz: 1'), '8:1 E_UNKNOWN_KEY'],
   ['a key with the name of a built-in property', withLine('constructor: 1'), '8:1 E_UNKNOWN_KEY'],
   ['a key __proto__', withLine('__proto__: { a: 1 }'), '8:1 E_UNKNOWN_KEY'],
-  ['a key of the top level in defaults', withLine('defaults: { kafka_host: 10.0.0.1 }'), '8:13 E_UNKNOWN_KEY'],
+  [
+    'a key of the top level in defaults',
+    withLine('defaults: { kafka_host: 10.0.0.1 }'),
+    '8:13 E_UNKNOWN_KEY',
+  ],
   ['a key of ssh beside it', withHost('ssh_host: db1'), '8:40 E_UNKNOWN_KEY'],
   ['compute nodes of a host', withHost('compute_nodes: 1'), '8:40 E_UNKNOWN_KEY'],
   ['compute nodes by their short name', withHost('cns: 2'), '8:40 E_UNKNOWN_KEY'],
   ['a compute node at the top level', withLine('cn: true'), '8:1 E_UNKNOWN_KEY'],
   ['a merge key', withLine('defaults:\n  <<: { fe: none }'), '9:3 E_UNKNOWN_KEY'],
-  ['three missing keys', 'cluster: analytics\n', '1:1 E_MISSING_KEY', '1:1 E_MISSING_KEY', '1:1 E_MISSING_KEY'],
+  [
+    'three missing keys',
+    'cluster: analytics\n',
+    '1:1 E_MISSING_KEY',
+    '1:1 E_MISSING_KEY',
+    '1:1 E_MISSING_KEY',
+  ],
   [
     'a host without an address',
     withHosts('192.168.1.10', '192.168.1.11', '192.168.1.12', '{ fe: none }'),

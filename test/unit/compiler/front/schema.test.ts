@@ -2,13 +2,24 @@ import { Ajv } from 'ajv';
 import { describe, expect, it } from 'vitest';
 import contract from '#compiler/contract/cluster-json.schema.json' with { type: 'json' };
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
-import { ANNOTATION_KEYWORDS, resolveSchemaRef, type SchemaNode, schemaKeys } from '#compiler/schema/keys.ts';
+import {
+  ANNOTATION_KEYWORDS,
+  resolveSchemaRef,
+  type SchemaNode,
+  schemaKeys,
+} from '#compiler/schema/keys.ts';
 
 /** Every subschema with its path, references followed. */
 function nodes(node: SchemaNode, path: string): [string, SchemaNode][] {
   const here = resolveSchemaRef(node);
-  const inner = Object.entries(here.properties ?? {}).flatMap(([name, property]) => nodes(property, `${path}.${name}`));
-  return [[path, here], ...inner, ...(here.items === undefined ? [] : nodes(here.items, `${path}[]`))];
+  const inner = Object.entries(here.properties ?? {}).flatMap(([name, property]) =>
+    nodes(property, `${path}.${name}`),
+  );
+  return [
+    [path, here],
+    ...inner,
+    ...(here.items === undefined ? [] : nodes(here.items, `${path}[]`)),
+  ];
 }
 
 const all = nodes(schema, 'file');
@@ -16,14 +27,16 @@ const all = nodes(schema, 'file');
 describe('the JSON schema of cluster.yaml', () => {
   it('is draft-07 and forbids unknown keys, so that editors flag a misspelt key', () => {
     expect(schema.$schema).toBe('http://json-schema.org/draft-07/schema#');
-    const open = all.filter(([, node]) => node.properties !== undefined && !('additionalProperties' in node));
+    const open = all.filter(
+      ([, node]) => node.properties !== undefined && !('additionalProperties' in node),
+    );
     expect(open).toEqual([]);
   });
 
   it('refers from a key only to the definition of the same name, because the TypeScript types rely on that', () => {
-    const strayed = [...JSON.stringify(schema).matchAll(/"(\w+)":\{"\$ref":"#\/definitions\/(\w+)"\}/g)].filter(
-      ([, key, name]) => key !== name && key !== 'items',
-    );
+    const strayed = [
+      ...JSON.stringify(schema).matchAll(/"(\w+)":\{"\$ref":"#\/definitions\/(\w+)"\}/g),
+    ].filter(([, key, name]) => key !== name && key !== 'items');
     expect(strayed).toEqual([]);
   });
 
@@ -39,7 +52,8 @@ describe('the JSON schema of cluster.yaml', () => {
     ajv.addVocabulary(ANNOTATION_KEYWORDS);
     for (const [path, node] of all) {
       const validate = ajv.compile({ ...node, definitions: schema.definitions });
-      if (path !== 'file') expect(node.examples?.length ?? 0, `examples of ${path}`).toBeGreaterThan(0);
+      if (path !== 'file')
+        expect(node.examples?.length ?? 0, `examples of ${path}`).toBeGreaterThan(0);
       for (const example of node.examples ?? [])
         expect([path, example, validate(example)]).toEqual([path, example, true]);
       if (node.default !== undefined)
@@ -81,7 +95,12 @@ describe('the JSON schema of cluster.yaml', () => {
       'variables',
       'timeouts',
     ]);
-    expect(keysIn('hosts[]')).toEqual(['address', 'maintenance', 'disks_lost', ...keysIn('defaults')]);
+    expect(keysIn('hosts[]')).toEqual([
+      'address',
+      'maintenance',
+      'disks_lost',
+      ...keysIn('defaults'),
+    ]);
     expect(keysIn('defaults.ports')).toEqual(expect.arrayContaining(keysIn('hosts[].ports')));
   });
 });

@@ -22,16 +22,24 @@ describe('the default storage folder of a BE', () => {
   });
 
   it('stays where it is when a second disk is added, and only that BE restarts', () => {
-    const { waves, problems, postponed } = reviewChange(sides(yaml(three), storing(DEFAULT, '/data2/be')));
+    const { waves, problems, postponed } = reviewChange(
+      sides(yaml(three), storing(DEFAULT, '/data2/be')),
+    );
     const steps = waves.flatMap(wave => wave.steps).filter(({ action }) => action !== 'prepare');
     expect([problems, postponed]).toEqual([[], []]);
-    expect(steps.map(({ host, service, operations }) => [host, service, operations.map(({ kind }) => kind)])).toEqual([
-      ['192.168.1.12', 'starrocks-be', ['activate']],
-    ]);
+    expect(
+      steps.map(({ host, service, operations }) => [
+        host,
+        service,
+        operations.map(({ kind }) => kind),
+      ]),
+    ).toEqual([['192.168.1.12', 'starrocks-be', ['activate']]]);
   });
 
   it('stays when the second disk is removed: the review names the restart, and warns of tablets on that disk', () => {
-    const { waves, problems, dangers } = reviewChange(sides(storing(DEFAULT, '/data2/be'), yaml(three)));
+    const { waves, problems, dangers } = reviewChange(
+      sides(storing(DEFAULT, '/data2/be'), yaml(three)),
+    );
     const restarts = waves.flatMap(wave => wave.steps).filter(({ action }) => action === 'restart');
     expect([problems, restarts.map(({ host }) => host)]).toEqual([[], ['192.168.1.12']]);
     expect(dangers).toContainEqual(expect.stringContaining('/data2/be on 192.168.1.12'));
@@ -44,14 +52,23 @@ describe('the default storage folder of a BE', () => {
 
   it('must stay first in the storage list once it has data', () => {
     const { problems } = reviewChange(sides(yaml(three), storing('/data2/be', DEFAULT)));
-    expect(problems).toMatchObject([{ code: 'E_DATA_MOVED', hint: expect.stringContaining(`${DEFAULT} comes first`) }]);
+    expect(problems).toMatchObject([
+      { code: 'E_DATA_MOVED', hint: expect.stringContaining(`${DEFAULT} comes first`) },
+    ]);
   });
 
   it('may be listed together with a sibling folder', () => {
     expect(errors(storing(DEFAULT, `${DEFAULT}2`))).toEqual([]);
   });
 
-  it.each(['data/be', 'data/be/state', 'data/be/state/a', 'data/be-1/storage', 'data/fe/meta', 'conf/be'])(
+  it.each([
+    'data/be',
+    'data/be/state',
+    'data/be/state/a',
+    'data/be-1/storage',
+    'data/fe/meta',
+    'conf/be',
+  ])(
     'does not make other folders in deploy_dir usable: deploy_dir/%s is refused as storage',
     path => expect(errors(storing(`/opt/starrocks-ha/${path}`))).toEqual(['E_STORAGE_SHARED']),
   );

@@ -40,10 +40,19 @@ describe('the source excerpt of a diagnostic masks secrets', () => {
 
   it.each([
     ['two in one mapping', 'defaults: { fe_secrets: { one: hunter2, other: GEHEIM2024 } }'],
-    ['a key that is there twice', 'defaults:\n  fe_secrets:\n    one: hunter2\n    one: GEHEIM2024'],
-    ['a key that the conf has too', 'defaults:\n  fe_conf: { one: 1 }\n  fe_secrets:\n    one: hunter2'],
+    [
+      'a key that is there twice',
+      'defaults:\n  fe_secrets:\n    one: hunter2\n    one: GEHEIM2024',
+    ],
+    [
+      'a key that the conf has too',
+      'defaults:\n  fe_conf: { one: 1 }\n  fe_secrets:\n    one: hunter2',
+    ],
     ['a list in the place of a mapping', 'defaults:\n  fe_secrets: [hunter2]'],
-    ['a broken line below `secrets`', 'backup:\n  secrets:\n    # of the bucket\n    one: "hunter2'],
+    [
+      'a broken line below `secrets`',
+      'backup:\n  secrets:\n    # of the bucket\n    one: "hunter2',
+    ],
     ['a value in the line below its key', 'images:\n  login:\n    password:\n      @hunter2'],
     [
       'a line within a private key',
@@ -74,7 +83,10 @@ it.each([
   ['fe_secrets: { one: $GEHEIM2024 }', 'read *** as ***'],
   ['fe_secrets: { ssl_keystore_password: $WINTER }', 'read *** as ***'],
   ['fe_secrets: { ssl_keystore_password: $KEY_STORE }', 'read $KEY_STORE as KEY_STORE'],
-])('the notice about the non-canonical spelling in `%s` masks only possible secrets: %s', (keys, said) => {
-  const text = `${three}defaults: { ${keys} }\n`;
-  expect(summarizeSpellingFixes(read(text).spellingFixes, text)).toContain(said);
-});
+])(
+  'the notice about the non-canonical spelling in `%s` masks only possible secrets: %s',
+  (keys, said) => {
+    const text = `${three}defaults: { ${keys} }\n`;
+    expect(summarizeSpellingFixes(read(text).spellingFixes, text)).toContain(said);
+  },
+);

@@ -45,25 +45,28 @@ const slips: readonly [string, (line: string) => string][] = [
 ];
 
 describe('a line of cluster.yaml with a YAML typo', () => {
-  it.each(slips)('(%s) either means the same, or causes one error at that line or its neighbour', (_what, slip) => {
-    const clean = read(file);
-    let refused = 0;
-    for (const [index, line] of lines.entries()) {
-      const changed = slip(line);
-      if (changed === line) continue;
-      const text = `${lines.with(index, changed).join('\n')}\n`;
-      const { cluster, diagnostics } = read(text);
-      if (cluster !== null) {
-        expect(cluster, changed).toEqual(clean.cluster);
-        continue;
+  it.each(slips)(
+    '(%s) either means the same, or causes one error at that line or its neighbour',
+    (_what, slip) => {
+      const clean = read(file);
+      let refused = 0;
+      for (const [index, line] of lines.entries()) {
+        const changed = slip(line);
+        if (changed === line) continue;
+        const text = `${lines.with(index, changed).join('\n')}\n`;
+        const { cluster, diagnostics } = read(text);
+        if (cluster !== null) {
+          expect(cluster, changed).toEqual(clean.cluster);
+          continue;
+        }
+        refused += 1;
+        const errors = diagnostics.filter(({ severity }) => severity === 'error');
+        expect(errors.length, `${changed}: ${JSON.stringify(errors)}`).toBe(1);
+        expect(Math.abs((errors[0]?.line ?? 0) - index - 1), changed).toBeLessThanOrEqual(1);
       }
-      refused += 1;
-      const errors = diagnostics.filter(({ severity }) => severity === 'error');
-      expect(errors.length, `${changed}: ${JSON.stringify(errors)}`).toBe(1);
-      expect(Math.abs((errors[0]?.line ?? 0) - index - 1), changed).toBeLessThanOrEqual(1);
-    }
-    expect(refused).toBeGreaterThan(2);
-  });
+      expect(refused).toBeGreaterThan(2);
+    },
+  );
 });
 
 describe('following the hints for a line with a YAML typo', () => {
@@ -89,24 +92,39 @@ describe('the error message for a typo', () => {
       three.replace('  - 192.168.1.11', '    - 192.168.1.11'),
       '6:5 E_YAML_SYNTAX',
     ],
-    ['an entry without its dash', three.replace('- 192.168.1.11', '  192.168.1.11'), '6:5 E_YAML_SYNTAX'],
+    [
+      'an entry without its dash',
+      three.replace('- 192.168.1.11', '  192.168.1.11'),
+      '6:5 E_YAML_SYNTAX',
+    ],
     ['a bullet', three.replace('- 192.168.1.11', '* 192.168.1.11'), '6:3 E_YAML_SYNTAX'],
     [
       'keys on one line without braces',
       three.replace('- 192.168.1.10', '- address: 192.168.1.10, fe: follower'),
       '5:3 E_YAML_SYNTAX',
     ],
-    ['a mapping on the line of its key', three.replace('{ version: 3.3.18 }', 'version: 3.3.18'), '2:1 E_YAML_SYNTAX'],
+    [
+      'a mapping on the line of its key',
+      three.replace('{ version: 3.3.18 }', 'version: 3.3.18'),
+      '2:1 E_YAML_SYNTAX',
+    ],
     [
       'a list on the line of its key',
       `${three.replace(/hosts:[\s\S]*/, '')}hosts: - 192.168.1.10\n`,
       '4:1 E_YAML_SYNTAX',
     ],
     ['a word alone', `${three}hello\n`, '8:1 E_YAML_SYNTAX'],
-    ['a password on such a line', three.replace('cluster:', 'password hunter2\ncluster:'), '1:1 E_YAML_SYNTAX'],
+    [
+      'a password on such a line',
+      three.replace('cluster:', 'password hunter2\ncluster:'),
+      '1:1 E_YAML_SYNTAX',
+    ],
     [
       'a conflict that a merge left',
-      three.replace('  - 192.168.1.12', '<<<<<<< HEAD\n  - 192.168.1.12\n=======\n  - 192.168.1.13\n>>>>>>> other'),
+      three.replace(
+        '  - 192.168.1.12',
+        '<<<<<<< HEAD\n  - 192.168.1.12\n=======\n  - 192.168.1.13\n>>>>>>> other',
+      ),
       '7:1 E_FILE_PASTED',
     ],
     ['a fence of Markdown', `\`\`\`yaml\n${three}\`\`\`\n`, '1:1 E_FILE_PASTED'],
@@ -121,10 +139,15 @@ describe('the error message for a typo', () => {
   });
 
   it('is printed once for the same typo on three hundred lines', () => {
-    const hosts = Array.from({ length: 300 }, (_, index) => `10.0.${index >> 7}.${(index & 127) + 1}:2222`);
+    const hosts = Array.from(
+      { length: 300 },
+      (_, index) => `10.0.${index >> 7}.${(index & 127) + 1}:2222`,
+    );
     const said = diagnose(withHosts(...hosts).replace('192.168.1.10', '10.0.0.1'));
     expect(said.filter(line => line.includes(' E_'))).toEqual([
-      expect.stringMatching(/^5:5 E_ADDRESS .* contains a port \(the same in lines 6, 7, 8 and 296 more\)\./),
+      expect.stringMatching(
+        /^5:5 E_ADDRESS .* contains a port \(the same in lines 6, 7, 8 and 296 more\)\./,
+      ),
     ]);
   });
 });

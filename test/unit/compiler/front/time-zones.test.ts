@@ -23,7 +23,9 @@ describe('`TZ`', () => {
     ['Etc/GMT+8', 'Asia/Shanghai'],
     ['CST+8', 'Asia/Shanghai'],
   ])('is refused as %s, and compiles as the proposed %s', (zone, meant) => {
-    expect(diagnose(withTz(zone))).toEqual([expect.stringMatching(`^8:27 E_TIME_ZONE .* \\| Write \`${meant}\`\\.`)]);
+    expect(diagnose(withTz(zone))).toEqual([
+      expect.stringMatching(`^8:27 E_TIME_ZONE .* \\| Write \`${meant}\`\\.`),
+    ]);
     expect(wayOut(withTz(zone)).slice(1)).toEqual(['compiled']);
   });
 
@@ -32,7 +34,16 @@ describe('`TZ`', () => {
   });
 
   it.each([
-    ...['Asia/Shanghai', 'Asia/Kolkata', 'America/Port-au-Prince', ':Europe/Berlin', 'UTC', 'UTC0', 'Etc/GMT+0', ''],
+    ...[
+      'Asia/Shanghai',
+      'Asia/Kolkata',
+      'America/Port-au-Prince',
+      ':Europe/Berlin',
+      'UTC',
+      'UTC0',
+      'Etc/GMT+0',
+      '',
+    ],
     ...['CST-8', 'EST5EDT', ':/etc/localtime'],
   ])('may be "%s"', zone => {
     expect(diagnose(withTz(zone))).toEqual([]);
@@ -40,7 +51,8 @@ describe('`TZ`', () => {
 });
 
 describe('`TZ` beside the variable `time_zone`', () => {
-  const said = (tz: string, sql: string) => diagnose(`${withTz(tz)}variables: { time_zone: "${sql}" }\n`);
+  const said = (tz: string, sql: string) =>
+    diagnose(`${withTz(tz)}variables: { time_zone: "${sql}" }\n`);
 
   it.each([
     ['Asia/Shanghai', 'UTC'],

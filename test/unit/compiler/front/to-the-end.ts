@@ -51,14 +51,19 @@ function inLines(text: string, { code, line, column, hint }: Diagnostic): string
   }
   if (hint.startsWith('Delete the dash')) return [lines.toSpliced(line - 1, 1).join('\n')];
   const [, above] = /^Write `(- [^`]+)` above it/.exec(hint) ?? [];
-  if (above !== undefined) return [lines.with(line - 2, lines[line - 2]?.replace(/- .*/, above) ?? '').join('\n')];
+  if (above !== undefined)
+    return [lines.with(line - 2, lines[line - 2]?.replace(/- .*/, above) ?? '').join('\n')];
   const [, written] = /^Write `(?:- )?([{[][^`]*[}\]])`\.$/.exec(hint) ?? [];
   const [, whole, place = column] = /^Write `([^`]+)`(?: in column (\d+)|\.$)/.exec(hint) ?? [];
   if (code === 'E_YAML_SYNTAX' && whole !== undefined && written === undefined)
     return [
-      lines.with(line - 1, ' '.repeat(Number(place) - 1) + dashBefore(lines[line - 1], whole) + whole).join('\n'),
+      lines
+        .with(line - 1, ' '.repeat(Number(place) - 1) + dashBefore(lines[line - 1], whole) + whole)
+        .join('\n'),
     ];
-  return written === undefined ? [] : replaced(text, lines.slice(0, line - 1).join('\n').length + column, written);
+  return written === undefined
+    ? []
+    : replaced(text, lines.slice(0, line - 1).join('\n').length + column, written);
 }
 
 /** Writes another value in place of the outermost mapping at an offset. */

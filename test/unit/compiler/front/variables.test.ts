@@ -69,17 +69,25 @@ describe('the value of a StarRocks system variable', () => {
     ['spill_mode: true', 'Write one of `auto`, `force`, `none`, `random`.'],
     ['sql_dialect: presto', 'Write one of `starrocks`, `trino`.'],
     ['query_mem_limit: 8', 'Write a number that is in bytes or with a unit, such as 8G.'],
-    ['global: { query_timeout: 600 }', 'Write each variable directly below `variables`, as `name: value`.'],
+    [
+      'global: { query_timeout: 600 }',
+      'Write each variable directly below `variables`, as `name: value`.',
+    ],
     ['pipeline_dop: 4m', 'Write a whole number.'],
     ['query_queue_mem_used_pct_limit: 80', 'Write a number that is a share, such as 0.8 or 80%.'],
   ])('%s is refused: %s', (line, hint) => {
     const place = `9:${line.indexOf(': ') + 5} E_TYPE`;
-    expect(diagnose(withVariable(line)).map(one => one.replace(/ `.* \| /, ' '))).toEqual([`${place} ${hint}`]);
+    expect(diagnose(withVariable(line)).map(one => one.replace(/ `.* \| /, ' '))).toEqual([
+      `${place} ${hint}`,
+    ]);
   });
 
   it.each([
     ['pipes_as_concat,ONLY_FULL_GROUPBY', '`ONLY_FULL_GROUPBY`. | Its name is ONLY_FULL_GROUP_BY.'],
-    ['NO_AUTO_CREATE_USER', '`NO_AUTO_CREATE_USER`. | The deploy fails unless your release has it.'],
+    [
+      'NO_AUTO_CREATE_USER',
+      '`NO_AUTO_CREATE_USER`. | The deploy fails unless your release has it.',
+    ],
   ])('gets a warning if sql_mode has an unknown mode: %s', (modes, end) => {
     expect(diagnose(withVariable(`sql_mode: ${modes}`))).toEqual([
       `9:13 W_VARIABLE \`sql_mode\` has the unknown mode ${end}`,
@@ -87,14 +95,20 @@ describe('the value of a StarRocks system variable', () => {
   });
 
   it("is accepted unchanged if it is the variable's default", () => {
-    const read = Object.entries(defaults).map(([name, value]) => [name, readVariableValue(name, value)] as const);
+    const read = Object.entries(defaults).map(
+      ([name, value]) => [name, readVariableValue(name, value)] as const,
+    );
     expect(
-      read.filter(([, { correctedText, problem }]) => correctedText !== undefined || problem !== undefined),
+      read.filter(
+        ([, { correctedText, problem }]) => correctedText !== undefined || problem !== undefined,
+      ),
     ).toEqual([]);
   });
 
   it('is numeric for every variable that has a unit', () => {
-    const kinds = Object.keys(defaults).flatMap(name => (variableUnit(name) === undefined ? [] : variableKind(name)));
+    const kinds = Object.keys(defaults).flatMap(name =>
+      variableUnit(name) === undefined ? [] : variableKind(name),
+    );
     expect(new Set(kinds)).toEqual(new Set(['whole', 'number']));
   });
 });
@@ -107,12 +121,18 @@ describe('system variables written as SQL SET statements in cluster.yaml', () =>
   ])('are read, and formatted as YAML: %j', lines => {
     const { cluster } = meaningOf(withLine(lines));
     expect(cluster?.variables).toEqual({ query_timeout: '600', time_zone: 'UTC' });
-    expect(meaningOf(formatClusterYamlWithoutVerifying(withLine(lines)))).toEqual({ cluster, taken: [], errors: [] });
+    expect(meaningOf(formatClusterYamlWithoutVerifying(withLine(lines)))).toEqual({
+      cluster,
+      taken: [],
+      errors: [],
+    });
     expect(underlined(withLine(lines))).toEqual([]);
   });
 
   it('get no hint to make them global if they use SET SESSION', () => {
-    expect(diagnose(withVariable('SET SESSION wait_timeout = 5;'))).toEqual([expect.stringContaining('| For example')]);
+    expect(diagnose(withVariable('SET SESSION wait_timeout = 5;'))).toEqual([
+      expect.stringContaining('| For example'),
+    ]);
   });
 
   it('get a hint with the bare name if `global` precedes the name in a YAML key', () => {
@@ -122,7 +142,12 @@ describe('system variables written as SQL SET statements in cluster.yaml', () =>
   });
 
   it('are not split at the commas of sql_mode inside a YAML flow mapping', () => {
-    const text = withLine('variables: { sql_mode: ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT, query_timeout: 5 }');
-    expect(clusterOf(text).variables).toEqual({ sql_mode: 'ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT', query_timeout: '5' });
+    const text = withLine(
+      'variables: { sql_mode: ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT, query_timeout: 5 }',
+    );
+    expect(clusterOf(text).variables).toEqual({
+      sql_mode: 'ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT',
+      query_timeout: '5',
+    });
   });
 });

@@ -12,20 +12,42 @@ const numbered = (before: string, behind: string): string =>
     .join('\n');
 
 const slips: Readonly<Record<string, string>> = {
-  'an address as a key': withHosts('192.168.1.10', '192.168.1.11', '192.168.1.12: { fe: follower, be: { count: 1 } }'),
+  'an address as a key': withHosts(
+    '192.168.1.10',
+    '192.168.1.11',
+    '192.168.1.12: { fe: follower, be: { count: 1 } }',
+  ),
   'an address as a key, over several lines': withHosts(
     '192.168.1.10',
     '192.168.1.11',
     '192.168.1.12:\n      be: { count: 1 }',
   ),
-  'an address as a key beside others': withHosts('192.168.1.10', '192.168.1.11', '192.168.1.12:\n    fe: follower'),
-  'an address with the role behind it': withHosts('192.168.1.10', '192.168.1.11', '192.168.1.12: follower'),
+  'an address as a key beside others': withHosts(
+    '192.168.1.10',
+    '192.168.1.11',
+    '192.168.1.12:\n    fe: follower',
+  ),
+  'an address with the role behind it': withHosts(
+    '192.168.1.10',
+    '192.168.1.11',
+    '192.168.1.12: follower',
+  ),
   'machines as keys': `${withHosts().trimEnd()}\n  192.168.1.10:\n  192.168.1.11: { fe: observer }\n  192.168.1.12:\n`,
   'a folder as a key': withLine('defaults: { be: { storage: [{ /disk1: { medium: SSD } }] } }'),
-  'a folder with the kind of disk behind it': withLine('defaults: { be: { storage: [{ /disk1: ssd }] } }'),
-  'no spaces between braces': withHosts('192.168.1.10', '192.168.1.11', '{address:192.168.1.12,fe:observer}'),
+  'a folder with the kind of disk behind it': withLine(
+    'defaults: { be: { storage: [{ /disk1: ssd }] } }',
+  ),
+  'no spaces between braces': withHosts(
+    '192.168.1.10',
+    '192.168.1.11',
+    '{address:192.168.1.12,fe:observer}',
+  ),
   'no space in a conf line': withLine('defaults: { fe_conf: {qe_max_connection:2048} }'),
-  'a key below an address': withHosts('192.168.1.10', '192.168.1.11\n    fe: observer', '192.168.1.12'),
+  'a key below an address': withHosts(
+    '192.168.1.10',
+    '192.168.1.11\n    fe: observer',
+    '192.168.1.12',
+  ),
   'a key below a folder': withLine(
     'defaults:\n  be:\n    storage:\n      - /disk1\n        medium: SSD\n      - /disk2',
   ),
@@ -66,7 +88,10 @@ describe('a host entry that cannot be parsed', () => {
   it.each([
     ['a range', withHosts('192.168.1.10~12')],
     ['a number for an address', withHosts('192.168.1.10', '192.168.1', '192.168.1.12')],
-    ['an unknown word for `be`', withHosts('192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, be: nine }')],
+    [
+      'an unknown word for `be`',
+      withHosts('192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, be: nine }'),
+    ],
     ['an unknown key', withHosts('192.168.1.10', '{ address: 192.168.1.11, zzz: 1 }')],
   ])('(%s) causes no follow-up error about replicas, followers or memory', (_what, text) => {
     const { cluster, diagnostics } = read(text);
@@ -82,8 +107,14 @@ describe('a host entry that cannot be parsed', () => {
 
 describe("another tool's file saved as cluster.yaml", () => {
   it.each([
-    ['a StarGo topology', 'global: { user: sr }\nfe_servers:\n  - host: 10.0.0.1\nbe_servers:\n  - host: 10.0.0.1\n'],
-    ['a Kubernetes manifest', 'apiVersion: starrocks.com/v1\nkind: StarRocksCluster\nspec: { starRocksFeSpec: {} }\n'],
+    [
+      'a StarGo topology',
+      'global: { user: sr }\nfe_servers:\n  - host: 10.0.0.1\nbe_servers:\n  - host: 10.0.0.1\n',
+    ],
+    [
+      'a Kubernetes manifest',
+      'apiVersion: starrocks.com/v1\nkind: StarRocksCluster\nspec: { starRocksFeSpec: {} }\n',
+    ],
     ['a Docker Compose file', 'services:\n  fe:\n    image: starrocks/fe-ubuntu:4.1.8\n'],
     [
       'an Ansible inventory',
@@ -91,8 +122,14 @@ describe("another tool's file saved as cluster.yaml", () => {
     ],
     ['an Ansible inventory', 'starrocks:\n  hosts:\n    10.0.0.1:\n'],
   ])('(%s) causes one error that suggests `npm run import`', (name, text) => {
-    const { diagnostics } = readCluster({ file: 'clusters/eu/cluster.yaml', text, previous: undefined });
-    expect(diagnostics.map(({ message }) => message)).toEqual([`This is ${name}, not a cluster.yaml.`]);
+    const { diagnostics } = readCluster({
+      file: 'clusters/eu/cluster.yaml',
+      text,
+      previous: undefined,
+    });
+    expect(diagnostics.map(({ message }) => message)).toEqual([
+      `This is ${name}, not a cluster.yaml.`,
+    ]);
     expect(diagnostics[0]?.hint).toMatch(/`npm run import -- .*--out clusters\/eu\/cluster\.yaml/);
   });
 

@@ -33,12 +33,18 @@ const IDLE: readonly Sample[] = [
 const metrics = (...all: Sample[]) =>
   onlyMetrics(...all, ...IDLE.filter(([name]) => all.every(([own]) => own !== name)));
 const heapOfZgc = (usedShare: number) =>
-  metrics(['jvm_heap_size_bytes', GIB, { type: 'max' }], ['jvm_heap_size_bytes', usedShare * GIB, { type: 'used' }]);
+  metrics(
+    ['jvm_heap_size_bytes', GIB, { type: 'max' }],
+    ['jvm_heap_size_bytes', usedShare * GIB, { type: 'used' }],
+  );
 const denied = { known: false, reason: 'access denied' };
-const user = (open: number, limit: object) => ({ userConnections: read([{ user: 'app', open, limit }]) });
+const user = (open: number, limit: object) => ({
+  userConnections: read([{ user: 'app', open, limit }]),
+});
 const image = (entries: number, seconds: unknown) => ({ sinceImage: read({ entries, seconds }) });
 const limitsAt = (percent: number) => ({
-  runningSettingValue: (name: string) => (name.endsWith('_percent') ? percent : defaultHealthSetting(name)),
+  runningSettingValue: (name: string) =>
+    name.endsWith('_percent') ? percent : defaultHealthSetting(name),
 });
 const heap = (oldShare: number, fullCollections: number) =>
   metrics(
@@ -65,7 +71,11 @@ const sixSecondsAhead = { clockOffset: read({ ms: 6000, comparedWith: '10.0.0.2'
 const score = (value: number) => metrics(['starrocks_fe_max_tablet_compaction_score', value]);
 const missingMounts = (...kinds: string[]) => ({
   mounts: read({
-    missing: kinds.map(kind => ({ kind, message: `The ${kind} mount is gone.`, advice: manualWay('Mount it.') })),
+    missing: kinds.map(kind => ({
+      kind,
+      message: `The ${kind} mount is gone.`,
+      advice: manualWay('Mount it.'),
+    })),
     changed: [],
   }),
 });
@@ -74,7 +84,13 @@ const missingMounts = (...kinds: string[]) => ({
 const ON_OBJECT_STORAGE = { shared_data: {} };
 
 const tablets = (troubles: object, inconsistent = 0) => ({
-  tabletTroubles: read({ unreadable: {}, lacking_replica: {}, missing_replicas: {}, in_error_state: {}, ...troubles }),
+  tabletTroubles: read({
+    unreadable: {},
+    lacking_replica: {},
+    missing_replicas: {},
+    in_error_state: {},
+    ...troubles,
+  }),
   inconsistentTablets: read(inconsistent),
   backendsDown: 'others',
   defaultReplicas: 3,
@@ -103,7 +119,12 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
   ['fe', 'that has never written an image', image(100_001, DOES_NOT_APPLY), 'warn checkpoint'],
   ['fe', 'whose image has no known age', image(100_001, denied), 'unknown checkpoint'],
   ['fe', 'that leads alone', { leaderAddresses: read(['10.0.0.1']) }, ''],
-  ['fe', 'that leads beside another', { leaderAddresses: read(['10.0.0.1', '10.0.0.2']) }, 'fail two-leaders'],
+  [
+    'fe',
+    'that leads beside another',
+    { leaderAddresses: read(['10.0.0.1', '10.0.0.2']) },
+    'fail two-leaders',
+  ],
   [
     'fe',
     'with the reset flag',
@@ -116,7 +137,12 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     { settingTexts: read({ metadata_enable_recovery_mode: 'true' }) },
     'fail recovery-setting',
   ],
-  ['fe', 'that checks no password', { settingTexts: read({ enable_auth_check: 'false' }) }, 'warn no-authentication'],
+  [
+    'fe',
+    'that checks no password',
+    { settingTexts: read({ enable_auth_check: 'false' }) },
+    'warn no-authentication',
+  ],
   ['fe', 'with a busy heap', heap(0.84, 0), ''],
   ['fe', 'with room after a full collection', heap(0.5, 3), ''],
   ['fe', 'without room after a full collection', heap(0.86, 3), 'warn heap'],
@@ -130,15 +156,30 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
   ['fe', 'with 1,024 connections of one user', user(1024, read(1024)), 'warn user-connections'],
   ['fe', 'with 1,024 connections of a user who may have more', user(1024, read(2000)), ''],
   ['fe', 'with few connections of a user whose limit is hidden', user(30, denied), ''],
-  ['fe', 'with many connections of a user whose limit is hidden', user(900, denied), 'unknown user-connections'],
+  [
+    'fe',
+    'with many connections of a user whose limit is hidden',
+    user(900, denied),
+    'unknown user-connections',
+  ],
   ['fe', 'with 3,000 connections', connections(3000), ''],
   ['fe', 'with 3,300 connections', connections(3300), 'warn connections'],
-  ['fe', 'with 50 of 50 connections', { ...connections(50), ...set('qe_max_connection', 50) }, 'fail connections'],
+  [
+    'fe',
+    'with 50 of 50 connections',
+    { ...connections(50), ...set('qe_max_connection', 50) },
+    'fail connections',
+  ],
   ['fe', 'whose certificate lasts a month', { certificateDaysLeft: read(30) }, ''],
   ['fe', 'whose certificate lasts a week', { certificateDaysLeft: read(7.5) }, 'warn certificate'],
   ['fe', 'whose certificate has expired', { certificateDaysLeft: read(-30.2) }, 'fail certificate'],
   ['fe', 'that knows all its keys', { unknownConfKeys: read([]) }, ''],
-  ['fe', 'that does not know a key', { unknownConfKeys: read(['enable_ssl']) }, 'warn unknown-fe-setting'],
+  [
+    'fe',
+    'that does not know a key',
+    { unknownConfKeys: read(['enable_ssl']) },
+    'warn unknown-fe-setting',
+  ],
   [
     'fe',
     'whose metrics cannot be read',
@@ -155,8 +196,18 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     { ...disk(20), ...set('storage_flood_stage_usage_percent', 99) },
     'fail disk-full',
   ],
-  ['be', 'that takes loads up to 99 %, as the leader does', { ...disk(20), ...limitsAt(99) }, 'warn disk-filling'],
-  ['be', 'that is a compute node with a full cache', { cacheDisks: disk(20).disks }, 'warn cache-full'],
+  [
+    'be',
+    'that takes loads up to 99 %, as the leader does',
+    { ...disk(20), ...limitsAt(99) },
+    'warn disk-filling',
+  ],
+  [
+    'be',
+    'that is a compute node with a full cache',
+    { cacheDisks: disk(20).disks },
+    'warn cache-full',
+  ],
   ['be', 'that is a compute node whose cache takes 90 %', { cacheDisks: disk(50).disks }, ''],
   ...(['fe', 'be'] as const).flatMap((kind): [string, string, object, string][] => {
     const exits = (restarts: number, kernelLine: string | null) => ({
@@ -165,10 +216,20 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     return [
       [kind, 'that has exited twice', exits(2, null), ''],
       [kind, 'that has exited three times', exits(3, null), `warn ${kind}-crashes`],
-      [kind, 'that the kernel keeps killing', exits(3, 'Out of memory: Killed process 7'), `fail ${kind}-crashes`],
+      [
+        kind,
+        'that the kernel keeps killing',
+        exits(3, 'Out of memory: Killed process 7'),
+        `fail ${kind}-crashes`,
+      ],
     ];
   }),
-  ['be', 'whose metrics are missing', onlyMetrics(), 'unknown disk-broken, unknown tablet-versions'],
+  [
+    'be',
+    'whose metrics are missing',
+    onlyMetrics(),
+    'unknown disk-broken, unknown tablet-versions',
+  ],
   ['be', 'that has not reported its disks yet', diskState(0, 0), 'unknown disk-broken'],
   ['be', 'that has given up a disk', diskState(0, GIB), 'fail disk-broken'],
   ['be', 'with 499 versions of a tablet', versions(499), ''],
@@ -179,10 +240,25 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     { ...versions(51), ...set('tablet_max_versions', 50) },
     'fail tablet-versions',
   ],
-  ['be', 'that does not know a key', { unknownConfKeys: read(['no_such']) }, 'warn unknown-be-setting'],
+  [
+    'be',
+    'that does not know a key',
+    { unknownConfKeys: read(['no_such']) },
+    'warn unknown-be-setting',
+  ],
   ['machine', 'with the clock of the FEs', { hasFrontend: true, clockOffset: read(null) }, ''],
-  ['machine', 'without an FE and with a wrong clock', { hasFrontend: false, ...sixSecondsAhead }, 'warn wrong-clock'],
-  ['machine', 'with an FE and a wrong clock', { hasFrontend: true, ...sixSecondsAhead }, 'fail wrong-clock'],
+  [
+    'machine',
+    'without an FE and with a wrong clock',
+    { hasFrontend: false, ...sixSecondsAhead },
+    'warn wrong-clock',
+  ],
+  [
+    'machine',
+    'with an FE and a wrong clock',
+    { hasFrontend: true, ...sixSecondsAhead },
+    'fail wrong-clock',
+  ],
   [
     'machine',
     'that shows an older copy of the data of a running node',
@@ -192,11 +268,21 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
   ['machine', 'that has all its mounts', missingMounts(), ''],
   ['machine', 'without the disk of a cache', missingMounts('scratch'), 'warn missing-mount'],
   ['machine', 'without a mounted file', missingMounts('file'), 'fail missing-mount'],
-  ['machine', 'without the disks of a cache and of data', missingMounts('scratch', 'data'), 'fail missing-mount'],
+  [
+    'machine',
+    'without the disks of a cache and of data',
+    missingMounts('scratch', 'data'),
+    'fail missing-mount',
+  ],
   [
     'machine',
     'with a renewed keystore',
-    { mounts: read({ missing: [], changed: [{ service: 'starrocks-fe', path: '/etc/keystore.p12' }] }) },
+    {
+      mounts: read({
+        missing: [],
+        changed: [{ service: 'starrocks-fe', path: '/etc/keystore.p12' }],
+      }),
+    },
     'warn changed-file',
   ],
   ['fe', 'with local disks and a high compaction score', score(5000), ''],
@@ -205,7 +291,12 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
       ['fe', 'with the compaction score 100', score(100), ''],
       ['fe', 'with the compaction score 101', score(101), 'warn compaction'],
       ['fe', 'with the compaction score 2,001', score(2001), 'fail compaction'],
-      ['fe', 'that delays loads only later', { ...score(400), ...set('lake_ingest_slowdown_threshold', 500) }, ''],
+      [
+        'fe',
+        'that delays loads only later',
+        { ...score(400), ...set('lake_ingest_slowdown_threshold', 500) },
+        '',
+      ],
       [
         'fe',
         'that refuses loads at no score',
@@ -214,9 +305,19 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
       ],
       ['fe', 'whose metrics lack the compaction score', metrics(), 'unknown compaction'],
       ['be', 'with many versions of a local tablet', versions(5000), ''],
-      ['cluster', 'whose tablets have no replicas', tablets({ lacking_replica: { 'shop.a': 1 } }), ''],
+      [
+        'cluster',
+        'whose tablets have no replicas',
+        tablets({ lacking_replica: { 'shop.a': 1 } }),
+        '',
+      ],
       ['bucket', 'that answers', { failure: null, untested: null }, ''],
-      ['bucket', 'that refuses', { failure: { message: 'It answers 403.', hint: 'Check the keys.' } }, 'fail bucket'],
+      [
+        'bucket',
+        'that refuses',
+        { failure: { message: 'It answers 403.', hint: 'Check the keys.' } },
+        'fail bucket',
+      ],
     ] as const
   ).map(([subject, what, facts, found]): [string, string, object, string] => [
     subject,
@@ -232,11 +333,19 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     'fail unreadable-tablets',
   ],
   ['cluster', 'with replicas that differ', tablets({}, 2), 'warn replicas-differ'],
-  ['cluster', 'that lacks replicas', tablets({ lacking_replica: { 'shop.a': 1 } }), 'warn missing-replicas'],
+  [
+    'cluster',
+    'that lacks replicas',
+    tablets({ lacking_replica: { 'shop.a': 1 } }),
+    'warn missing-replicas',
+  ],
   [
     'cluster',
     'that copies replicas',
-    { ...tablets({ lacking_replica: { 'shop.a': 2 }, missing_replicas: { 'shop.a': 3 } }), backendsDown: 'none' },
+    {
+      ...tablets({ lacking_replica: { 'shop.a': 2 }, missing_replicas: { 'shop.a': 3 } }),
+      backendsDown: 'none',
+    },
     'warn missing-replicas',
   ],
   [
@@ -251,8 +360,18 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     tablets({ in_error_state: { 'shop.a': 1 } }),
     'warn replica-error-state',
   ],
-  ['load', 'paused', read({ name: 'shop.feed', state: 'paused', reason: '' }), 'warn routine-load-paused'],
-  ['load', 'stalled', read({ name: 'shop.feed', state: 'stalled', reason: 'no broker' }), 'warn routine-load-paused'],
+  [
+    'load',
+    'paused',
+    read({ name: 'shop.feed', state: 'paused', reason: '' }),
+    'warn routine-load-paused',
+  ],
+  [
+    'load',
+    'stalled',
+    read({ name: 'shop.feed', state: 'stalled', reason: 'no broker' }),
+    'warn routine-load-paused',
+  ],
   [
     'view',
     'inactive',
@@ -272,19 +391,22 @@ const UNREAD = {
 };
 
 const judge = (subject: string, facts: object) =>
-  judgeHealth(subject as never, { ...UNREAD, ...facts } as never, facts).filter(({ wasNotAsked }) => !wasNotAsked);
+  judgeHealth(subject as never, { ...UNREAD, ...facts } as never, facts).filter(
+    ({ wasNotAsked }) => !wasNotAsked,
+  );
 
 describe('the health checks', () => {
-  it.each(cases.map(([subject, what, facts, found]) => [subject, what, found || 'nothing', facts, found] as const))(
-    'for the %s (%s) report %s',
-    (subject, _what, _title, facts, found) => {
-      expect(
-        judge(subject, facts)
-          .map(({ level, check }) => `${level} ${check.name}`)
-          .join(', '),
-      ).toBe(found);
-    },
-  );
+  it.each(
+    cases.map(
+      ([subject, what, facts, found]) => [subject, what, found || 'nothing', facts, found] as const,
+    ),
+  )('for the %s (%s) report %s', (subject, _what, _title, facts, found) => {
+    expect(
+      judge(subject, facts)
+        .map(({ level, check }) => `${level} ${check.name}`)
+        .join(', '),
+    ).toBe(found);
+  });
 
   it('have messages that name the affected node or disk and say how much is left', () => {
     expect(
@@ -293,7 +415,9 @@ describe('the health checks', () => {
   });
 
   it('have a test case for each documented warning and failure level, and for no other', () => {
-    const seen = new Set(cases.flatMap(([, , , found]) => (/^(warn|fail) /.test(found) ? found : [])));
+    const seen = new Set(
+      cases.flatMap(([, , , found]) => (/^(warn|fail) /.test(found) ? found : [])),
+    );
     const promised = HEALTH_CHECKS.filter(({ judge }) => judge !== undefined).flatMap(
       ({ name, warnsWhen, failsWhen }) => [
         ...(warnsWhen === undefined ? [] : [`warn ${name}`]),
@@ -303,13 +427,22 @@ describe('the health checks', () => {
     expect([...seen].sort()).toEqual(promised.sort());
   });
 
-  it.each(['fe', 'be', 'machine'] as const)('all say unknown for the %s of which nothing was read', subject => {
-    const checks = HEALTH_CHECKS.filter(check => check.subject === subject && check.judge !== undefined);
-    for (const cluster of [{}, ON_OBJECT_STORAGE])
-      expect(judgeHealth(subject, UNREAD, cluster).map(({ level, check }) => `${level} ${check.name}`)).toEqual(
-        checks.filter(({ modes }) => holdsFor(modes, cluster)).map(({ name }) => `unknown ${name}`),
+  it.each(['fe', 'be', 'machine'] as const)(
+    'all say unknown for the %s of which nothing was read',
+    subject => {
+      const checks = HEALTH_CHECKS.filter(
+        check => check.subject === subject && check.judge !== undefined,
       );
-  });
+      for (const cluster of [{}, ON_OBJECT_STORAGE])
+        expect(
+          judgeHealth(subject, UNREAD, cluster).map(({ level, check }) => `${level} ${check.name}`),
+        ).toEqual(
+          checks
+            .filter(({ modes }) => holdsFor(modes, cluster))
+            .map(({ name }) => `unknown ${name}`),
+        );
+    },
+  );
 
   it('have unique names', () => {
     expect(new Set(HEALTH_CHECKS.map(({ name }) => name)).size).toBe(HEALTH_CHECKS.length);
@@ -326,7 +459,9 @@ describe('cluster.yaml', () => {
   const alerts = (lines: string) => compiled(lines).files?.get('monitoring/alerts.yml')?.text ?? '';
 
   it('sets the alert thresholds through qe_max_connection and tablet_max_versions', () => {
-    const text = alerts('defaults: { fe_conf: { qe_max_connection: 500 }, be_conf: { tablet_max_versions: 5000 } }');
+    const text = alerts(
+      'defaults: { fe_conf: { qe_max_connection: 500 }, be_conf: { tablet_max_versions: 5000 } }',
+    );
     expect(text).toContain('starrocks_fe_connection_total{cluster="a"} >= 0.8 * 500');
     expect(text).toContain('starrocks_be_max_tablet_rowset_num{cluster="a"} >= 0.5 * 5000');
   });
@@ -339,8 +474,13 @@ describe('cluster.yaml', () => {
   });
 
   it('with accept_warnings drops the alert for that warning, and changes no file of any host', () => {
-    const [plain, accepting] = [compiled('').files, compiled('accept_warnings: [disk-filling]').files];
-    const changed = [...(plain ?? [])].filter(([path, { text }]) => accepting?.get(path)?.text !== text);
+    const [plain, accepting] = [
+      compiled('').files,
+      compiled('accept_warnings: [disk-filling]').files,
+    ];
+    const changed = [...(plain ?? [])].filter(
+      ([path, { text }]) => accepting?.get(path)?.text !== text,
+    );
     expect(changed.map(([path]) => path).sort()).toEqual(['cluster.json', 'monitoring/alerts.yml']);
     expect(alerts('accept_warnings: [disk-filling]')).not.toContain('StarRocksDiskFilling');
     expect(alerts('accept_warnings: [disk-filling]')).toContain('StarRocksDiskFull');
@@ -352,7 +492,9 @@ describe('cluster.yaml', () => {
     const { accept_warnings } = JSON.parse(
       compiled(`accept_warnings: [${entry}]`).files?.get('cluster.json')?.text ?? '',
     );
-    const value = ['shop.Old_Feed', 'shop.feed'].map(name => ({ name, state: 'paused', reason: '' }) as const);
+    const value = ['shop.Old_Feed', 'shop.feed'].map(
+      name => ({ name, state: 'paused', reason: '' }) as const,
+    );
     expect(judgeLoads({ known: true, value }, accept_warnings)).toMatchObject([
       { message: expect.stringContaining('shop.feed') },
     ]);

@@ -135,15 +135,20 @@ describe('the metadata that an FE has ever written', () => {
 });
 
 it('an allowed upgrade has a warning exactly if its rollback is refused', () => {
-  const releases = [...RELEASE_SERIES.map(({ name }) => name), '4.3', '4.4', '5.0'].flatMap(series =>
-    ['0-rc01', '0', '1', '2', '6', '9', '11', '22'].map(patch => `${series}.${patch}`),
+  const releases = [...RELEASE_SERIES.map(({ name }) => name), '4.3', '4.4', '5.0'].flatMap(
+    series => ['0-rc01', '0', '1', '2', '6', '9', '11', '22'].map(patch => `${series}.${patch}`),
   );
   const upgrades = releases
     .flatMap(from => releases.map(to => ({ from, to })))
-    .filter(({ from, to }) => !isAtLeast(from, to) && directVersionChangeObstacle('fe', from, to) === null);
+    .filter(
+      ({ from, to }) =>
+        !isAtLeast(from, to) && directVersionChangeObstacle('fe', from, to) === null,
+    );
 
   const warned = upgrades.filter(({ from, to }) => downgradeWarning(from, to) !== null);
-  expect(warned).toEqual(upgrades.filter(({ from, to }) => directVersionChangeObstacle('fe', to, from) !== null));
+  expect(warned).toEqual(
+    upgrades.filter(({ from, to }) => directVersionChangeObstacle('fe', to, from) !== null),
+  );
   expect(warned).toContainEqual({ from: '3.2.11', to: '3.3.22' });
 });
 
@@ -157,7 +162,9 @@ describe('the advice about the StarRocks version', () => {
   });
 
   it('says that a series is unknown', () => {
-    expect(newerPatchOrEndOfLifeNotice('9.9.9')).toEqual([expect.stringContaining('does not know StarRocks 9.9')]);
+    expect(newerPatchOrEndOfLifeNotice('9.9.9')).toEqual([
+      expect.stringContaining('does not know StarRocks 9.9'),
+    ]);
   });
 
   it('says when a series gets no more fixes', () => {
@@ -170,8 +177,12 @@ describe('the advice about the StarRocks version', () => {
   });
 
   it('warns of an upgrade that cannot be rolled back, and names the release to install first', () => {
-    expect(downgradeWarning('3.5.6', '4.0.16')).toContain('Upgrade to 3.5.11 or a later release of 3.5 first');
-    expect(downgradeWarning('4.1.8', '4.2.0')).toContain('No release of 4.1 that could read it is known yet (4.1.9');
+    expect(downgradeWarning('3.5.6', '4.0.16')).toContain(
+      'Upgrade to 3.5.11 or a later release of 3.5 first',
+    );
+    expect(downgradeWarning('4.1.8', '4.2.0')).toContain(
+      'No release of 4.1 that could read it is known yet (4.1.9',
+    );
     expect(downgradeWarning('4.0.16', '4.1.8')).toBeNull();
     expect(downgradeWarning('4.0.16', '3.5.20')).toBeNull();
   });

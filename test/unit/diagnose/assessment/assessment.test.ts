@@ -46,23 +46,37 @@ function loaded(desired: ClusterJson): World {
 
 /** Each table of these tests has the default quorum, unless `quorums` has another one. */
 function withRules(world: World, quorums: WriteRules['quorum_by_table'] = {}, groups = {}): World {
-  const defaults = { 'shop.orders': 'MAJORITY', 'shop.items': 'MAJORITY', 'shop.log': 'MAJORITY' } as const;
-  return { ...world, write_rules: { quorum_by_table: { ...defaults, ...quorums }, backend_ids_by_group: groups } };
+  const defaults = {
+    'shop.orders': 'MAJORITY',
+    'shop.items': 'MAJORITY',
+    'shop.log': 'MAJORITY',
+  } as const;
+  return {
+    ...world,
+    write_rules: { quorum_by_table: { ...defaults, ...quorums }, backend_ids_by_group: groups },
+  };
 }
 
 const PARTITIONS = 'INSERT OVERWRITE, refreshes of views and loads that need a new partition';
 
-const assess = (world: World, desired = three) => assessDeclaredCluster(readOnlyView(desired, world));
-const verdictOn = (world: World, desired = three): string => assess(world, desired).verdict.join(' ');
-const cellsOf = (world: World): string[] => assess(world).machines.map(({ if_it_fails }) => if_it_fails.why);
+const assess = (world: World, desired = three) =>
+  assessDeclaredCluster(readOnlyView(desired, world));
+const verdictOn = (world: World, desired = three): string =>
+  assess(world, desired).verdict.join(' ');
+const cellsOf = (world: World): string[] =>
+  assess(world).machines.map(({ if_it_fails }) => if_it_fails.why);
 
 const withoutService = (service: string, world: World, hosts: readonly number[]): World =>
   hosts.reduce((before, host) => stopped(before, at(host), service), world);
-const withBackendsDown = (world: World, ...hosts: readonly number[]) => withoutService('starrocks-be', world, hosts);
+const withBackendsDown = (world: World, ...hosts: readonly number[]) =>
+  withoutService('starrocks-be', world, hosts);
 
 const unreached = (world: World, ...hosts: readonly number[]): World => ({
   ...unasked(world, hosts.map(at)),
-  hosts: { ...world.hosts, ...Object.fromEntries(hosts.map(host => [at(host), unknownWithReason('EHOSTUNREACH')])) },
+  hosts: {
+    ...world.hosts,
+    ...Object.fromEntries(hosts.map(host => [at(host), unknownWithReason('EHOSTUNREACH')])),
+  },
 });
 
 const blacklisted = (world: World, host: number, frontends = [1, 2, 3]): World =>
@@ -97,8 +111,16 @@ describe('BEs that are down', () => {
     expect(verdictOn(world)).toBe(
       'analytics cannot take writes: 2 of 3 BEs are down. INSERTs and loads fail. Reads work.',
     );
-    expect(assess(world)).toMatchObject({ state: 'outage', writes: { answer: 'no' }, reads: { answer: 'yes' } });
-    expect(cellsOf(world)).toEqual(['outage: no other BEs run', 'writes fail even now', 'writes fail even now']);
+    expect(assess(world)).toMatchObject({
+      state: 'outage',
+      writes: { answer: 'no' },
+      reads: { answer: 'yes' },
+    });
+    expect(cellsOf(world)).toEqual([
+      'outage: no other BEs run',
+      'writes fail even now',
+      'writes fail even now',
+    ]);
   });
 
   it('two of three stop all writes before the leader has missed them', () => {
@@ -113,14 +135,24 @@ describe('BEs that are down', () => {
 
   it('two of five stop the writes into the tables that have a tablet on both', () => {
     const world = withBackendsDown(loaded(five), 4, 5);
-    expect(verdictOn(world, five)).toBe('analytics may fail writes: 2 of 5 BEs are down. Reads work.');
+    expect(verdictOn(world, five)).toBe(
+      'analytics may fail writes: 2 of 5 BEs are down. Reads work.',
+    );
     expect(replicaDepthForAssessment(readOnlyView(five, world))).toBe('all');
 
-    const read = withTablets(world, tabletOn([3, 4, 5]), tabletOn([1, 2, 5], { tables: ['shop.items'] }));
+    const read = withTablets(
+      world,
+      tabletOn([3, 4, 5]),
+      tabletOn([1, 2, 5], { tables: ['shop.items'] }),
+    );
     expect(verdictOn(read, five)).toBe(
       'analytics cannot take writes into shop.orders: 2 of 5 BEs are down. Reads work.',
     );
-    expect(assess(read, five).writes).toEqual({ answer: 'partly', failing: ['shop.orders'], at_risk: [] });
+    expect(assess(read, five).writes).toEqual({
+      answer: 'partly',
+      failing: ['shop.orders'],
+      at_risk: [],
+    });
   });
 
   it('one stops the reads of a table whose only replica it has', () => {
@@ -149,15 +181,25 @@ describe('the kinds of write', () => {
       tableWith('shop.items', 3, { next_partition_from: '2027-01-06' }),
       tableWith('shop.log', 2, { next_partition_from: '2027-01-05' }),
     ];
-    const { verdict, new_partitions } = assess(withRules(withTables(oneDown, ...tables), { 'shop.log': 'ONE' }));
+    const { verdict, new_partitions } = assess(
+      withRules(withTables(oneDown, ...tables), { 'shop.log': 'ONE' }),
+    );
     expect(verdict).toContain('shop.items needs a new partition for rows from 2027-01-06 on.');
-    expect(new_partitions).toMatchObject({ answer: 'partly', failing: ['shop.items', 'shop.orders'] });
+    expect(new_partitions).toMatchObject({
+      answer: 'partly',
+      failing: ['shop.items', 'shop.orders'],
+    });
   });
 
   it('write_quorum ALL fails with one BE down, and ONE works with two down', () => {
     const strict = { 'shop.items': 'ALL' } as const;
-    expect(assess(withRules(oneDown, strict))).toMatchObject({ state: 'outage', writes: { failing: ['shop.items'] } });
-    expect(cellsOf(withRules(healthy, strict))).toEqual(Array(3).fill('loads may fail: shop.items'));
+    expect(assess(withRules(oneDown, strict))).toMatchObject({
+      state: 'outage',
+      writes: { failing: ['shop.items'] },
+    });
+    expect(cellsOf(withRules(healthy, strict))).toEqual(
+      Array(3).fill('loads may fail: shop.items'),
+    );
 
     const twoDown = withRules(withBackendsDown(healthy, 2, 3), { 'shop.items': 'ONE' });
     expect(assess(twoDown).writes.failing).toEqual(['shop.orders']);
@@ -165,20 +207,31 @@ describe('the kinds of write', () => {
 
   it('the verdict warns of write_quorum ALL if the user does not see every table', () => {
     const world = withTables(oneDown, tableWith('shop.orders', 3), tableWith('hr.salaries', 3));
-    expect(assess(world).verdict).toContain('Tables with write_quorum ALL, if there are any, may take no writes.');
+    expect(assess(world).verdict).toContain(
+      'Tables with write_quorum ALL, if there are any, may take no writes.',
+    );
   });
 
   it('a spare BE gives new partitions to all tables but those whose colocation group has the dead BE', () => {
     const colocated = (table: string, name: string) =>
       tableWith(table, 3, { colocation_group: { name, table_count: 1 } });
-    const tables = [tableWith('shop.orders', 3), colocated('shop.items', 'hit'), colocated('shop.log', 'spared')];
+    const tables = [
+      tableWith('shop.orders', 3),
+      colocated('shop.items', 'hit'),
+      colocated('shop.log', 'spared'),
+    ];
     const idsOf = (...hosts: number[]) => hosts.map(host => `${at(host)}:9050`);
     const world = withTables(withBackendsDown(loaded(five), 5), ...tables);
 
-    expect(verdictOn(withRules(world, {}, { hit: idsOf(3, 4, 5), spared: idsOf(1, 2, 3) }), five)).toContain(
+    expect(
+      verdictOn(withRules(world, {}, { hit: idsOf(3, 4, 5), spared: idsOf(1, 2, 3) }), five),
+    ).toContain(
       `but not every new partition: the BE on 10.0.0.5 is down. ${PARTITIONS} fail for the colocated table shop.items.`,
     );
-    expect(assess(world, five).new_partitions).toMatchObject({ failing: [], at_risk: ['shop.items', 'shop.log'] });
+    expect(assess(world, five).new_partitions).toMatchObject({
+      failing: [],
+      at_risk: ['shop.items', 'shop.log'],
+    });
   });
 
   it('a maintenance is no trouble, but the new partitions that it stops are named', () => {
@@ -187,7 +240,11 @@ describe('the kinds of write', () => {
       withBackendsDown(loaded(cluster([{}, {}, {}, { fe: null }])), 4),
       tableWith('shop.orders', 4),
     );
-    expect(assess(world, desired)).toMatchObject({ state: 'warning', verdict: [], caveat: `${PARTITIONS} fail.` });
+    expect(assess(world, desired)).toMatchObject({
+      state: 'warning',
+      verdict: [],
+      caveat: `${PARTITIONS} fail.`,
+    });
   });
 });
 
@@ -213,7 +270,9 @@ describe('IF IT FAILS', () => {
 describe('a BE on blacklists', () => {
   it('allows no promise', () => {
     const { verdict, survives_any_loss } = assess(blacklisted(healthy, 2));
-    expect(verdict[0]).toBe('analytics takes reads and writes, but the BE on 10.0.0.2 is blacklisted.');
+    expect(verdict[0]).toBe(
+      'analytics takes reads and writes, but the BE on 10.0.0.2 is blacklisted.',
+    );
     expect(survives_any_loss).toBe(false);
   });
 
@@ -232,7 +291,9 @@ describe('a BE on blacklists', () => {
 });
 
 it('a full disk is sure to stop only new partitions, because real nodes have taken loads beyond both limits', () => {
-  const [path = ''] = three.hosts[1]?.be[0]?.folders.flatMap(({ use, host }) => (use === 'storage' ? host : [])) ?? [];
+  const [path = ''] =
+    three.hosts[1]?.be[0]?.folders.flatMap(({ use, host }) => (use === 'storage' ? host : [])) ??
+    [];
   const world = withMachine(healthy, at(2), machine => ({
     ...machine,
     disks: [{ path, free_bytes: 1e9, total_bytes: 1e12, access: 'writable' }],
@@ -244,7 +305,9 @@ it('a full disk is sure to stop only new partitions, because real nodes have tak
 
 describe('the quorum', () => {
   it('is lost although the last FE still calls itself the leader', () => {
-    const world = withFrontends(withoutService('starrocks-fe', healthy, [2, 3]), () => true, { alive: true });
+    const world = withFrontends(withoutService('starrocks-fe', healthy, [2, 3]), () => true, {
+      alive: true,
+    });
     expect(verdictOn(world)).toBe(
       'analytics cannot take writes: the FEs have no quorum, and 2 of 3 FEs are down. INSERTs and loads fail. Reads may fail too.',
     );
@@ -267,7 +330,9 @@ describe('the quorum', () => {
 describe('not seen is neither down nor fine', () => {
   it('a machine that the leader has not missed yet allows no promise', () => {
     const world = unreached(healthy, 3);
-    expect(verdictOn(world)).toBe('analytics may fail reads and writes: the FE and the BE on 10.0.0.3 do not answer.');
+    expect(verdictOn(world)).toBe(
+      'analytics may fail reads and writes: the FE and the BE on 10.0.0.3 do not answer.',
+    );
     expect(cellsOf(world)).toEqual([
       'not known: an FE may be down',
       'not known: an FE may be down',
@@ -285,19 +350,36 @@ describe('not seen is neither down nor fine', () => {
   });
 
   it('a table that could not be listed may have its only replica on a dead BE', () => {
-    const world = { ...withBackendsDown(healthy, 3), table_replication: unknownWithReason('no answer in time') };
-    expect(verdictOn(world)).toBe('analytics may fail reads and writes: the BE on 10.0.0.3 is down.');
+    const world = {
+      ...withBackendsDown(healthy, 3),
+      table_replication: unknownWithReason('no answer in time'),
+    };
+    expect(verdictOn(world)).toBe(
+      'analytics may fail reads and writes: the BE on 10.0.0.3 is down.',
+    );
   });
 
   it('beside a dead BE, unread blacklists allow no promise that queries survive the next failure', () => {
-    const world = { ...withBackendsDown(loaded(five), 4), lacks_blacklist_privilege: true } as const;
-    expect(assess(world, five).machines.at(-1)?.if_it_fails.why).toBe('not known: blacklists not seen');
+    const world = {
+      ...withBackendsDown(loaded(five), 4),
+      lacks_blacklist_privilege: true,
+    } as const;
+    expect(assess(world, five).machines.at(-1)?.if_it_fails.why).toBe(
+      'not known: blacklists not seen',
+    );
   });
 
   it('beside a BE in maintenance, unread blacklists get a caveat and no verdict', () => {
     const desired = cluster([{}, {}, {}, { fe: null }, { fe: null, maintenance: true }]);
-    const world = { ...withBackendsDown(loaded(five), 5), lacks_blacklist_privilege: true } as const;
-    expect(assess(world, desired)).toMatchObject({ state: 'warning', verdict: [], caveat: expect.any(String) });
+    const world = {
+      ...withBackendsDown(loaded(five), 5),
+      lacks_blacklist_privilege: true,
+    } as const;
+    expect(assess(world, desired)).toMatchObject({
+      state: 'warning',
+      verdict: [],
+      caveat: expect.any(String),
+    });
   });
 
   it('blacklists that the user may not read allow no promise', () => {
@@ -323,21 +405,32 @@ describe('not seen is neither down nor fine', () => {
     const unseen: World = {
       ...[1, 2, 3].reduce(
         (all, host) =>
-          withMachine(all, at(host), machine => ({ ...machine, containers: [], neighbour_cluster: 'old' })),
+          withMachine(all, at(host), machine => ({
+            ...machine,
+            containers: [],
+            neighbour_cluster: 'old',
+          })),
         healthy,
       ),
       cluster: unknownWithReason('no FE to ask'),
-      node_answers: Object.fromEntries(Object.keys(healthy.node_answers).map(key => [key, knownValue(false)])),
+      node_answers: Object.fromEntries(
+        Object.keys(healthy.node_answers).map(key => [key, knownValue(false)]),
+      ),
     };
     expect(assess(unseen)).toMatchObject({
-      verdict: ['It is not known whether analytics takes reads and writes: its machines belong to the cluster old.'],
+      verdict: [
+        'It is not known whether analytics takes reads and writes: its machines belong to the cluster old.',
+      ],
       nodes: [],
     });
   });
 
   it('a new machine does not prove that no cluster runs on those that did not answer', () => {
     const { hosts, ...world } = emptyWorld(three);
-    const unseen = { ...world, hosts: { ...hosts, [at(1)]: unknownWithReason('it does not answer') } };
+    const unseen = {
+      ...world,
+      hosts: { ...hosts, [at(1)]: unknownWithReason('it does not answer') },
+    };
     expect(assess(unseen)).toMatchObject({ state: 'unknown', reads: { answer: 'unknown' } });
   });
 
@@ -371,7 +464,9 @@ describe('unfinished work', () => {
   });
 
   it('is named after a cancellation, which leaves the rest unknown', () => {
-    expect(assessAfterCutOff(readOnlyView(three, withStoppedUpgrade(three, healthy))).verdict).toEqual([
+    expect(
+      assessAfterCutOff(readOnlyView(three, withStoppedUpgrade(three, healthy))).verdict,
+    ).toEqual([
       'It is not known whether analytics takes reads and writes: this run ended before it could look again.',
       'The upgrade to 4.1.8 stopped at node 3 of 6.',
       'Deploy to finish it, or revert.',

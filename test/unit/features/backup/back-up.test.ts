@@ -31,14 +31,19 @@ describe('a backup', () => {
     expect([report.outcome, report.problems, report.headline]).toEqual([
       'changed',
       [],
-      expect.stringMatching(/^backed up 2 databases with 3 tables to s3:\/\/starrocks\/test-\d+, as \d{8}T\d{6}Z$/),
+      expect.stringMatching(
+        /^backed up 2 databases with 3 tables to s3:\/\/starrocks\/test-\d+, as \d{8}T\d{6}Z$/,
+      ),
     ]);
     const [manifest] = await manifests();
     expect(manifest).toMatchObject({
       cluster: desired.cluster,
       missing: [],
       databases: {
-        sales: { tables: ['orders', 'items'], timestamp: expect.stringMatching(/^2026-12-24-01-00-00-\d{3}$/) },
+        sales: {
+          tables: ['orders', 'items'],
+          timestamp: expect.stringMatching(/^2026-12-24-01-00-00-\d{3}$/),
+        },
         hr: { tables: ['people'] },
       },
     });
@@ -61,11 +66,15 @@ describe('a backup', () => {
       'differs',
       ['back up sales', 'back up hr', 'back up the metadata of the FEs', 'run a test restore'],
     ]);
-    expect([fe.statements.filter(sql => /^(BACKUP|CREATE|DROP)/.test(sql)), own()]).toEqual([[], []]);
+    expect([fe.statements.filter(sql => /^(BACKUP|CREATE|DROP)/.test(sql)), own()]).toEqual([
+      [],
+      [],
+    ]);
   });
 
   it('reports no secret, even if a StarRocks error quotes it', async () => {
-    starrocks.refuse = sql => (sql.startsWith('CREATE REPOSITORY') ? `cannot do: ${sql}` : undefined);
+    starrocks.refuse = sql =>
+      sql.startsWith('CREATE REPOSITORY') ? `cannot do: ${sql}` : undefined;
     const report = await run();
     expect(report.outcome).toBe('refused');
     expect(JSON.stringify(report)).toContain('cannot do');
@@ -75,18 +84,23 @@ describe('a backup', () => {
 
 describe('a database that StarRocks refuses to back up', () => {
   it('is reported, and the other databases are still backed up', async () => {
-    starrocks.refuse = sql => (sql.startsWith('BACKUP SNAPSHOT `sales`') ? 'no healthy replica' : undefined);
+    starrocks.refuse = sql =>
+      sql.startsWith('BACKUP SNAPSHOT `sales`') ? 'no healthy replica' : undefined;
     const report = await run();
     expect([report.outcome, report.problems.map(({ message }) => message)]).toEqual([
       'failed',
       ['The database sales is not in the backup: no healthy replica.'],
     ]);
-    expect(await manifests()).toMatchObject([{ databases: { hr: {} }, missing: [{ what: 'sales' }] }]);
+    expect(await manifests()).toMatchObject([
+      { databases: { hr: {} }, missing: [{ what: 'sales' }] },
+    ]);
   });
 
   it('because of one table is backed up without that table', async () => {
     starrocks.refuse = sql =>
-      /^BACKUP SNAPSHOT `sales`(?!.*ON \(`orders`\))/.test(sql) ? 'Table: items can not support backup' : undefined;
+      /^BACKUP SNAPSHOT `sales`(?!.*ON \(`orders`\))/.test(sql)
+        ? 'Table: items can not support backup'
+        : undefined;
     const report = await run();
     expect(report.problems.map(({ message }) => message)).toEqual([
       'The table sales.items is not in the backup: Table: items can not support backup.',
@@ -146,13 +160,22 @@ it('tables whose names differ only in their case are all in the backup', async (
 
 describe('the row counts stored with a backup', () => {
   const counts = async () => {
-    const text = String(await bucketFor(desired.cluster).readBytes(`${(await manifests())[0]?.name}/rows.json`));
+    const text = String(
+      await bucketFor(desired.cluster).readBytes(`${(await manifests())[0]?.name}/rows.json`),
+    );
     return JSON.parse(text).sales;
   };
   const orders = () => starrocks.catalog.table('sales', 'orders');
-  const partition = (name: string) => ({ name, id: 99, version: 2, written: Date.now(), rows: [{ id: 1 }] });
+  const partition = (name: string) => ({
+    name,
+    id: 99,
+    version: 2,
+    written: Date.now(),
+    rows: [{ id: 1 }],
+  });
   const afterSnapshot = (change: () => void) => {
-    starrocks.faults.hold = (database, state) => void (database === 'sales' && state === 'SNAPSHOTING' && change());
+    starrocks.faults.hold = (database, state) =>
+      void (database === 'sales' && state === 'SNAPSHOTING' && change());
   };
 
   it('exclude partitions and loads that arrived after the snapshot', async () => {
@@ -161,7 +184,10 @@ describe('the row counts stored with a backup', () => {
       starrocks.load('sales', { items: 5 });
     });
     expect((await run()).problems).toEqual([]);
-    expect(await counts()).toEqual({ orders: { p1: [2, 3, `${orders().partitions[0]?.id}`] }, items: {} });
+    expect(await counts()).toEqual({
+      orders: { p1: [2, 3, `${orders().partitions[0]?.id}`] },
+      items: {},
+    });
   });
 
   it('skip temporary partitions, which would fail the count of the others', async () => {
@@ -174,8 +200,13 @@ describe('the row counts stored with a backup', () => {
     const behind = fe.answer;
     const limits = new Map<string, number>();
     fe.answer = sql => {
-      const [kind = ''] = /partitions_meta|found FROM `sales`|found FROM `hr`|xx_hash|^SHOW BACKUP/.exec(sql) ?? [];
-      limits.set(kind, Number(/ query_timeout = (\d+)/.exec(fe.sessions.at(-1) ?? '')?.[1]) - desired.timeouts.query);
+      const [kind = ''] =
+        /partitions_meta|found FROM `sales`|found FROM `hr`|xx_hash|^SHOW BACKUP/.exec(sql) ?? [];
+      limits.set(
+        kind,
+        Number(/ query_timeout = (\d+)/.exec(fe.sessions.at(-1) ?? '')?.[1]) -
+          desired.timeouts.query,
+      );
       const rows = behind(sql);
       const isLarge = sql.endsWith("DB_NAME = 'sales'") && Array.isArray(rows);
       return isLarge ? rows.map(row => ({ ...row, DATA_SIZE: `${21 * 2 ** 30}` })) : rows;
@@ -210,7 +241,8 @@ describe('a stalled BACKUP job', () => {
       name,
       begin,
     ) {
-      if (isSlow() && name.startsWith('sales')) yield [{ name: 'large.dat', size: ++readings, etag: '' }];
+      if (isSlow() && name.startsWith('sales'))
+        yield [{ name: 'large.dat', size: ++readings, etag: '' }];
       else yield* snapshotObjects.call(this, name, begin);
     });
     starrocks.faults.hold = (of, state) =>
@@ -220,20 +252,27 @@ describe('a stalled BACKUP job', () => {
   });
 
   it('of one database does not stop the backup of the others', async () => {
-    starrocks.faults.hold = (of, state) => (of === 'sales' && state === 'UPLOADING' ? 'disk broken' : undefined);
+    starrocks.faults.hold = (of, state) =>
+      of === 'sales' && state === 'UPLOADING' ? 'disk broken' : undefined;
     expect((await run()).problems).toMatchObject([
       { message: 'The database sales is not in the backup: disk broken.' },
     ]);
-    expect(await manifests()).toMatchObject([{ databases: { hr: {} }, missing: [{ what: 'sales' }] }]);
+    expect(await manifests()).toMatchObject([
+      { databases: { hr: {} }, missing: [{ what: 'sales' }] },
+    ]);
   });
 
-  it.each(['PENDING', 'UPLOADING'])('that stays in %s without an error is cancelled in the end', async still => {
-    starrocks.faults.hold = (database, state) => (database === 'sales' && state === still ? '' : undefined);
-    expect((await run()).problems).toMatchObject([
-      { message: expect.stringContaining(`it has stayed in ${still} without`) },
-    ]);
-    expect(starrocks.jobOf('sales')['State']).toBe('CANCELLED');
-  });
+  it.each(['PENDING', 'UPLOADING'])(
+    'that stays in %s without an error is cancelled in the end',
+    async still => {
+      starrocks.faults.hold = (database, state) =>
+        database === 'sales' && state === still ? '' : undefined;
+      expect((await run()).problems).toMatchObject([
+        { message: expect.stringContaining(`it has stayed in ${still} without`) },
+      ]);
+      expect(starrocks.jobOf('sales')['State']).toBe('CANCELLED');
+    },
+  );
 
   it('left from restored metadata is cancelled if it is ours, and reported if a person started it', async () => {
     const old = snapshotName('sales', new Date(0), false);
@@ -247,15 +286,20 @@ describe('a stalled BACKUP job', () => {
         hint: expect.stringContaining('CANCEL BACKUP FROM hr'),
       },
     ]);
-    expect(fe.statements.filter(sql => sql.startsWith('CANCEL'))).toEqual(['CANCEL BACKUP FROM `sales`']);
-    expect(await manifests()).toMatchObject([{ databases: { sales: {} }, missing: [{ what: 'hr' }] }]);
+    expect(fe.statements.filter(sql => sql.startsWith('CANCEL'))).toEqual([
+      'CANCEL BACKUP FROM `sales`',
+    ]);
+    expect(await manifests()).toMatchObject([
+      { databases: { sales: {} }, missing: [{ what: 'hr' }] },
+    ]);
   });
 
   it('is started again under a new name after a leader change', async () => {
     let times = 0;
     starrocks.faults.hold = (database, state) => {
       if (database !== 'sales' || state !== 'UPLOAD_INFO') return undefined;
-      return fe.statements.filter(sql => sql.startsWith('BACKUP SNAPSHOT `sales`')).length === 1 && ++times > 0
+      return fe.statements.filter(sql => sql.startsWith('BACKUP SNAPSHOT `sales`')).length === 1 &&
+        ++times > 0
         ? ''
         : undefined;
     };
@@ -295,7 +339,9 @@ it('a backup outwaits a rollout of three hours, and records the release that the
 it('the bucket keys are never sent to a StarRocks release that logs them', async () => {
   play.release = '3.5.7-0fee310';
   expect(await run()).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_BACKUP' }] });
-  expect(fe.statements.filter(sql => sql.includes('REPOSITORY') || sql.includes('sesame'))).toEqual([]);
+  expect(fe.statements.filter(sql => sql.includes('REPOSITORY') || sql.includes('sesame'))).toEqual(
+    [],
+  );
 });
 
 it('a backup is refused before StarRocks starts anything if the bucket rejects the keys', async () => {
@@ -308,6 +354,9 @@ it('a backup is refused before StarRocks starts anything if the bucket rejects t
 });
 
 it('a manifest in an unknown format is skipped without an error', () => {
-  expect([parseBackupManifest('{"format":2}'), parseBackupManifest('no JSON')]).toEqual([null, null]);
+  expect([parseBackupManifest('{"format":2}'), parseBackupManifest('no JSON')]).toEqual([
+    null,
+    null,
+  ]);
   expect(snapshotName('a', new Date(0), false)).toBe('a_19700101T000000000Z');
 });

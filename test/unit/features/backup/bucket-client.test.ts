@@ -32,11 +32,20 @@ const machine: MachineRoute = {
 const settingsOf = (folder: string, properties = {}, secrets = {}): VolumeSettings => ({
   location: `s3://starrocks/${folder}`,
   properties: { 'aws.s3.endpoint': s3.endpoint, ...properties },
-  secrets: { 'aws.s3.access_key': s3.keys.access_key, 'aws.s3.secret_key': s3.keys.secret_key, ...secrets },
+  secrets: {
+    'aws.s3.access_key': s3.keys.access_key,
+    'aws.s3.secret_key': s3.keys.secret_key,
+    ...secrets,
+  },
 });
 const clientOf = (settings: VolumeSettings) =>
-  new BucketClient(settings, { machineRoutes: () => [machine], timeoutMs: 30_000, retryPausesMs: [1, 1, 1] });
-const tried = (settings: VolumeSettings) => checkStorage(machine, settings, { key: 'backup', timeoutMs: 30_000 });
+  new BucketClient(settings, {
+    machineRoutes: () => [machine],
+    timeoutMs: 30_000,
+    retryPausesMs: [1, 1, 1],
+  });
+const tried = (settings: VolumeSettings) =>
+  checkStorage(machine, settings, { key: 'backup', timeoutMs: 30_000 });
 
 async function namesIn(client: BucketClient): Promise<string[]> {
   const found: string[] = [];
@@ -55,7 +64,9 @@ it.each([
     throw new Error('connection refused');
   };
   const settings = { ...settingsOf('a'), properties: { 'aws.s3.region': region } };
-  await expect(checkStorage({ ...machine, forward }, settings, { key: 'backup', timeoutMs: 30_000 })).rejects.toThrow();
+  await expect(
+    checkStorage({ ...machine, forward }, settings, { key: 'backup', timeoutMs: 30_000 }),
+  ).rejects.toThrow();
   expect(asked[0]).toBe(`s3.${region}.${domain}`);
 });
 
@@ -64,7 +75,11 @@ it('a run that has lost its locks still reads the bucket, and neither writes nor
   await clientOf(settings).write('kept', 'text');
   const lost = new DeployError({ code: 'E_LOCK_LOST', message: '', hint: '' });
   const beforeChange = () => Promise.reject(lost);
-  const client = new BucketClient(settings, { machineRoutes: () => [machine], timeoutMs: 30_000, beforeChange });
+  const client = new BucketClient(settings, {
+    machineRoutes: () => [machine],
+    timeoutMs: 30_000,
+    beforeChange,
+  });
   await expect(client.delete(['kept'])).rejects.toBe(lost);
   await expect(client.write('new', 'text')).rejects.toBe(lost);
   expect(await namesIn(client)).toEqual(['kept']);
@@ -76,11 +91,11 @@ it.each(['prod+dr', 'cluster#1', 'my%20cluster', 'ü=,@'])(
     const client = clientOf(settingsOf(folder));
     await client.write('a/b.json', 'text');
     expect(s3.objects()).toContain(`${folder}/a/b.json._S3rver_object`);
-    expect([await namesIn(client), await client.folders(''), String(await client.read('a/b.json'))]).toEqual([
-      ['a/b.json'],
-      ['a'],
-      'text',
-    ]);
+    expect([
+      await namesIn(client),
+      await client.folders(''),
+      String(await client.read('a/b.json')),
+    ]).toEqual([['a/b.json'], ['a'], 'text']);
     await client.delete(['a/b.json']);
     expect(await namesIn(client)).toEqual([]);
   },
@@ -138,7 +153,9 @@ describe('a bucket with Object Lock', () => {
     'Content-MD5 OR x-amz-checksum- HTTP header is required for Put Object requests with Object Lock parameters';
   beforeEach(() => {
     s3.fault = (method, _url, headers) =>
-      /^(PUT|POST)$/.test(method) && !headers['content-md5'] ? refusal(400, 'InvalidRequest', DEMAND) : undefined;
+      /^(PUT|POST)$/.test(method) && !headers['content-md5']
+        ? refusal(400, 'InvalidRequest', DEMAND)
+        : undefined;
   });
 
   it('accepts our uploads, because each has a Content-MD5 header', async () => {
@@ -155,17 +172,28 @@ describe('a bucket with Object Lock', () => {
     const sent: string[] = [];
     const query = async (sql: string) => {
       sent.push(sql.split(' ', 2).join(' '));
-      const [, name, location = ''] = /^CREATE REPOSITORY `(\w+)` .*?LOCATION '(.*?)'/.exec(sql) ?? [];
+      const [, name, location = ''] =
+        /^CREATE REPOSITORY `(\w+)` .*?LOCATION '(.*?)'/.exec(sql) ?? [];
       if (name !== undefined && fe === 'with checksums')
-        await clientOf({ ...settings, location }).write(`__starrocks_repository_${name}/__repo_info`, '{}');
+        await clientOf({ ...settings, location }).write(
+          `__starrocks_repository_${name}/__repo_info`,
+          '{}',
+        );
       return [];
     };
-    await checkStorage(machine, settings, { key: 'backup', timeoutMs: 30_000 }, uploadByFrontend({ query }, settings));
+    await checkStorage(
+      machine,
+      settings,
+      { key: 'backup', timeoutMs: 30_000 },
+      uploadByFrontend({ query }, settings),
+    );
     return sent;
   }
 
   it('is refused before the copy if the FEs send no checksums', async () => {
-    const error = await triedWith('without checksums', settingsOf('default-fe')).catch(thrown => thrown);
+    const error = await triedWith('without checksums', settingsOf('default-fe')).catch(
+      thrown => thrown,
+    );
     expect(error.problem).toMatchSnapshot({ code: 'E_STORAGE' });
   });
 
@@ -190,7 +218,9 @@ it('a folder of a versioned bucket is no longer listed once its last object is d
   for (const name of ['old/a', 'new/a', 'new/b']) await client.write(name, 'text');
   await client.delete(['old/a']);
   // MinIO 2025-01-20 still lists the folder, until the delete markers expire.
-  const folders = ['new', 'old'].map(name => `<CommonPrefixes><Prefix>versioned/${name}/</Prefix></CommonPrefixes>`);
+  const folders = ['new', 'old'].map(
+    name => `<CommonPrefixes><Prefix>versioned/${name}/</Prefix></CommonPrefixes>`,
+  );
   const body = `<ListBucketResult><IsTruncated>false</IsTruncated>${folders.join('')}</ListBucketResult>`;
   s3.fault = (_method, url) => (url.includes('delimiter=') ? { status: 200, body } : undefined);
   expect(await client.folders('')).toEqual(['new']);
@@ -203,27 +233,43 @@ describe('a service with only the first version of ListObjects', () => {
   });
 
   it('is listed to the end', async () => {
-    s3.fault = (_method, url) => (url.includes('marker=old%2Fa%26b') ? pageOf('c', false) : pageOf('a&amp;b', true));
+    s3.fault = (_method, url) =>
+      url.includes('marker=old%2Fa%26b') ? pageOf('c', false) : pageOf('a&amp;b', true);
     expect(await namesIn(clientOf(settingsOf('old')))).toEqual(['a&b', 'c']);
   });
 
   it('is refused if it repeats a page, because its other objects would seem lost', async () => {
     s3.fault = () => pageOf('a', true);
-    await expect(namesIn(clientOf(settingsOf('old')))).rejects.toMatchObject({ problem: { code: 'E_STORAGE' } });
+    await expect(namesIn(clientOf(settingsOf('old')))).rejects.toMatchObject({
+      problem: { code: 'E_STORAGE' },
+    });
   });
 });
 
 describe('an S3 error gets a hint that fits its cause', () => {
-  const region = 'The authorization header is malformed; the region is wrong; expecting &#39;home&#39;.';
+  const region =
+    'The authorization header is malformed; the region is wrong; expecting &#39;home&#39;.';
   const skew = 'The difference between the request time and the server&#39;s time is too large.';
 
   // Answers of MinIO 2025-01-20, without the ids of their requests.
   it.each([
-    ['another region', refusal(400, 'AuthorizationHeaderMalformed', region, '<Region>home</Region>'), false],
+    [
+      'another region',
+      refusal(400, 'AuthorizationHeaderMalformed', region, '<Region>home</Region>'),
+      false,
+    ],
     ['a wrong clock', refusal(403, 'RequestTimeTooSkewed', skew), false],
     ['no bucket', refusal(404, 'NoSuchBucket', 'The specified bucket does not exist'), false],
-    ['a full bucket', refusal(400, 'XMinioAdminBucketQuotaExceeded', 'Bucket quota exceeded'), false],
-    ['a port for TLS', { status: 400, body: 'Client sent an HTTP request to an HTTPS server.\n' }, false],
+    [
+      'a full bucket',
+      refusal(400, 'XMinioAdminBucketQuotaExceeded', 'Bucket quota exceeded'),
+      false,
+    ],
+    [
+      'a port for TLS',
+      { status: 400, body: 'Client sent an HTTP request to an HTTPS server.\n' },
+      false,
+    ],
     [
       'a changed upload',
       refusal(400, 'BadDigest', 'The Content-Md5 you specified did not match what we received.'),
@@ -232,7 +278,11 @@ describe('an S3 error gets a hint that fits its cause', () => {
     ['too few rights', refusal(403, 'AccessDenied', 'Access Denied.'), true],
     [
       'unknown keys',
-      refusal(403, 'InvalidAccessKeyId', 'The Access Key Id you provided does not exist in our records.'),
+      refusal(
+        403,
+        'InvalidAccessKeyId',
+        'The Access Key Id you provided does not exist in our records.',
+      ),
       true,
     ],
   ])('%s', async (_name, answer, isAboutKeys) => {
@@ -258,41 +308,64 @@ describe('the bucket login', () => {
   }
 
   it('sends the session token if there is one', async () => {
-    expect(await tokensOf(settingsOf('token', {}, { 'aws.s3.session_token': 'for-today' }))).toEqual(['for-today']);
+    expect(
+      await tokensOf(settingsOf('token', {}, { 'aws.s3.session_token': 'for-today' })),
+    ).toEqual(['for-today']);
   });
 
-  const role = { 'aws.s3.iam_role_arn': 'arn:aws:iam::1:role/backup', 'aws.s3.external_id': 'ours' };
+  const role = {
+    'aws.s3.iam_role_arn': 'arn:aws:iam::1:role/backup',
+    'aws.s3.external_id': 'ours',
+  };
 
   it('assumes the IAM role with the keys, and reports when that is denied', async () => {
     const sts = createServer(async (request, response) => {
       const form = new URLSearchParams(await text(request));
-      const isSigned = /Credential=of-a-person\/.*\/sts\//.test(request.headers.authorization ?? '');
+      const isSigned = /Credential=of-a-person\/.*\/sts\//.test(
+        request.headers.authorization ?? '',
+      );
       const isTrusted =
-        isSigned && form.get('RoleArn') === role['aws.s3.iam_role_arn'] && form.get('ExternalId') === 'ours';
+        isSigned &&
+        form.get('RoleArn') === role['aws.s3.iam_role_arn'] &&
+        form.get('ExternalId') === 'ours';
       const keys = `<AccessKeyId>${s3.keys.access_key}</AccessKeyId><SecretAccessKey>${s3.keys.secret_key}</SecretAccessKey>`;
       response.statusCode = isTrusted ? 200 : 403;
-      response.end(isTrusted ? `${keys}<SessionToken>of-the-role</SessionToken>` : '<Code>AccessDenied</Code>');
+      response.end(
+        isTrusted ? `${keys}<SessionToken>of-the-role</SessionToken>` : '<Code>AccessDenied</Code>',
+      );
     }).listen(0, '127.0.0.1');
     await once(sts, 'listening');
-    const properties = { ...role, 'aws.s3.sts.endpoint': `http://127.0.0.1:${(sts.address() as AddressInfo).port}` };
+    const properties = {
+      ...role,
+      'aws.s3.sts.endpoint': `http://127.0.0.1:${(sts.address() as AddressInfo).port}`,
+    };
     const person = { 'aws.s3.access_key': 'of-a-person' };
     try {
       expect(await tokensOf(settingsOf('role', properties, person))).toEqual(['of-the-role']);
-      const stranger = settingsOf('role', { ...properties, 'aws.s3.external_id': 'theirs' }, person);
-      await expect(clientOf(stranger).find('one')).rejects.toThrow(/cannot assume the role arn.* 403 \(AccessDenied\)/);
+      const stranger = settingsOf(
+        'role',
+        { ...properties, 'aws.s3.external_id': 'theirs' },
+        person,
+      );
+      await expect(clientOf(stranger).find('one')).rejects.toThrow(
+        /cannot assume the role arn.* 403 \(AccessDenied\)/,
+      );
     } finally {
       sts.close();
     }
   });
 
   it('uses the plain keys, not the IAM role, if the machines log in by instance profile', async () => {
-    expect(await tokensOf(settingsOf('own', { ...role, 'aws.s3.use_instance_profile': 'true' }))).toEqual([undefined]);
+    expect(
+      await tokensOf(settingsOf('own', { ...role, 'aws.s3.use_instance_profile': 'true' })),
+    ).toEqual([undefined]);
   });
 });
 
 it('sends neither an object nor a list to delete as a form', async () => {
   const types: unknown[] = [];
-  s3.fault = (method, _url, headers) => void (['PUT', 'POST'].includes(method) && types.push(headers['content-type']));
+  s3.fault = (method, _url, headers) =>
+    void (['PUT', 'POST'].includes(method) && types.push(headers['content-type']));
   const client = clientOf(settingsOf('typed'));
   await client.write('one', 'a=b');
   await client.delete(['one']);

@@ -66,13 +66,16 @@ describe('a table that is dropped and created again during a backup', () => {
   it.each([
     [8, WHOLE],
     [1000, NAMED],
-  ])('and makes StarRocks cancel up to %i jobs costs no other table its backup', async (times, ending) => {
-    let jobs = 0;
-    starrocks.faults.hold = (database, state) =>
-      void (database === 'dw' && state === 'PENDING' && jobs++ < times && drop());
-    starrocks.refuse = sql => void (sql.startsWith('SHOW BACKUP') && create());
-    expect(await warehouse.backUp()).toMatchObject(ending);
-  });
+  ])(
+    'and makes StarRocks cancel up to %i jobs costs no other table its backup',
+    async (times, ending) => {
+      let jobs = 0;
+      starrocks.faults.hold = (database, state) =>
+        void (database === 'dw' && state === 'PENDING' && jobs++ < times && drop());
+      starrocks.refuse = sql => void (sql.startsWith('SHOW BACKUP') && create());
+      expect(await warehouse.backUp()).toMatchObject(ending);
+    },
+  );
 
   it('leaves no gap if its count fails for that reason', async () => {
     happen([/COUNT.*model/, drop], [/COUNT/, create]);
@@ -85,16 +88,22 @@ describe('a scratch table that exists at both ends of a backup, and not at the m
   function comeAndGo(...tables: readonly string[]): void {
     const make = () => starrocks.load('dw', Object.fromEntries(tables.map(table => [table, 1])));
     make();
-    happen([/^BACKUP/, () => tables.map(table => starrocks.drop(`dw.${table}`))], [/^SHOW BACKUP/, make]);
+    happen(
+      [/^BACKUP/, () => tables.map(table => starrocks.drop(`dw.${table}`))],
+      [/^SHOW BACKUP/, make],
+    );
   }
 
-  it.each(['model__dbt_tmp', 'model__dbt_backup'])("gets only a note if it has dbt's name %s", async table => {
-    for (const _night of [1, 2]) {
-      comeAndGo(table);
-      const text = expect.stringContaining(`scratch tables are not in the backup: dw.${table}.`);
-      expect(await warehouse.backUp()).toMatchObject({ ...WHOLE, text });
-    }
-  });
+  it.each(['model__dbt_tmp', 'model__dbt_backup'])(
+    "gets only a note if it has dbt's name %s",
+    async table => {
+      for (const _night of [1, 2]) {
+        comeAndGo(table);
+        const text = expect.stringContaining(`scratch tables are not in the backup: dw.${table}.`);
+        expect(await warehouse.backUp()).toMatchObject({ ...WHOLE, text });
+      }
+    },
+  );
 
   it('fails the backup under another name, until cluster.yaml lists it as the hint says', async () => {
     comeAndGo('tmp_1');
@@ -111,8 +120,12 @@ describe('a scratch table that exists at both ends of a backup, and not at the m
 
   it("is no excuse for a model that the snapshot meets between dbt's two renames", async () => {
     starrocks.load('dw', { model__dbt_tmp: 5 });
-    const move = (from: string, to: string) => () => rename(starrocks.catalog.table('dw', from), to);
-    happen([/^BACKUP/, move('model', 'model__dbt_backup')], [/^SHOW BACKUP/, move('model__dbt_tmp', 'model')]);
+    const move = (from: string, to: string) => () =>
+      rename(starrocks.catalog.table('dw', from), to);
+    happen(
+      [/^BACKUP/, move('model', 'model__dbt_backup')],
+      [/^SHOW BACKUP/, move('model__dbt_tmp', 'model')],
+    );
     expect(await warehouse.backUp()).toMatchObject({ code: 1, missing: ['dw.model'] });
   });
 });
@@ -143,19 +156,25 @@ it('a table of the last backup that has become a view is not expected as a table
   const dw = { snapshot: 's', timestamp: '', as_of: '', tables: ['model', 'raw'] };
   const last = { ...lostManifestPlaceholder(''), proven: false, databases: { dw } };
   const views = [{ database: 'dw', table: 'model', type: 'VIEW', text: '' }];
-  expect(tablesOwedBy({ name: 'dw', id: '1', tables: [] }, { ...NO_DEFINITIONS, views }, [last])).toEqual(['raw']);
+  expect(
+    tablesOwedBy({ name: 'dw', id: '1', tables: [] }, { ...NO_DEFINITIONS, views }, [last]),
+  ).toEqual(['raw']);
 });
 
 it('scratch tables with ever new names cost no table its backup', async () => {
   let count = 0;
-  starrocks.refuse = sql => void (sql.startsWith('SHOW BACKUP') && starrocks.load('dw', { [`tmp${count}`]: 1 }));
-  starrocks.faults.hold = (_, state) => void (state === 'PENDING' && starrocks.drop(`dw.tmp${count++}`));
+  starrocks.refuse = sql =>
+    void (sql.startsWith('SHOW BACKUP') && starrocks.load('dw', { [`tmp${count}`]: 1 }));
+  starrocks.faults.hold = (_, state) =>
+    void (state === 'PENDING' && starrocks.drop(`dw.tmp${count++}`));
   expect(await warehouse.backUp()).toMatchObject(WHOLE);
 });
 
 describe('an INSERT OVERWRITE during a backup', () => {
   const begin = () =>
-    Object.assign(model(), { temporaryPartition: { name: 't', id: 9, version: 1, written: 0, rows: [] } });
+    Object.assign(model(), {
+      temporaryPartition: { name: 't', id: 9, version: 1, written: 0, rows: [] },
+    });
   const end = () => Object.assign(model(), { temporaryPartition: undefined });
 
   it('is waited for, also if it has ended before the run can ask which table it was', async () => {
@@ -165,7 +184,10 @@ describe('an INSERT OVERWRITE during a backup', () => {
 
   it('costs only its own table if it lasts', async () => {
     begin();
-    expect(await warehouse.backUp()).toMatchObject({ ...NAMED, text: expect.stringContaining('INSERT OVERWRITE') });
+    expect(await warehouse.backUp()).toMatchObject({
+      ...NAMED,
+      text: expect.stringContaining('INSERT OVERWRITE'),
+    });
   });
 
   it('that lasts fails the backup also if a pattern of scratch tables is too wide', async () => {
@@ -176,12 +198,15 @@ describe('an INSERT OVERWRITE during a backup', () => {
   it.each([
     [4, WHOLE],
     [1000, { code: 1, text: expect.stringContaining('tablet not found') }],
-  ])('that takes a tablet away from up to %i jobs starts them again, but not for ever', async (times, ending) => {
-    const error = 'make_snapshot failed. status: Runtime error: tablet not found';
-    starrocks.faults.hold = (_, state) =>
-      state === 'SNAPSHOTING' && starrocks.snapshots.size <= times ? error : undefined;
-    expect(await warehouse.backUp()).toMatchObject(ending);
-  });
+  ])(
+    'that takes a tablet away from up to %i jobs starts them again, but not for ever',
+    async (times, ending) => {
+      const error = 'make_snapshot failed. status: Runtime error: tablet not found';
+      starrocks.faults.hold = (_, state) =>
+        state === 'SNAPSHOTING' && starrocks.snapshots.size <= times ? error : undefined;
+      expect(await warehouse.backUp()).toMatchObject(ending);
+    },
+  );
 });
 
 describe('a later backup counts', () => {
@@ -190,7 +215,9 @@ describe('a later backup counts', () => {
       sql => (sql.includes(' AS part,') && sql.match(/dw\.\w+ PARTITION \(\w+\)/g)) || [],
     );
   const changeFirst = (change: Partial<Partition>) => {
-    model().partitions = model().partitions.map((one, at) => (at === 0 ? { ...one, ...change } : one));
+    model().partitions = model().partitions.map((one, at) =>
+      at === 0 ? { ...one, ...change } : one,
+    );
   };
 
   it('no partition that has not changed, and still has their counts for its test restore', async () => {
@@ -202,7 +229,10 @@ describe('a later backup counts', () => {
   it.each([
     ['has another version', () => changeFirst({ version: 3 })],
     ['was replaced by one with the same version', () => changeFirst({ id: 7 })],
-    ['has got the same version again, after a recovery', () => changeFirst({ written: starrocks.clock.now })],
+    [
+      'has got the same version again, after a recovery',
+      () => changeFirst({ written: starrocks.clock.now }),
+    ],
   ])('only the partition that %s', async (_, change) => {
     await warehouse.backUp();
     change();

@@ -10,7 +10,10 @@ import { afterNewIds, newIds } from '../../../stand-in/fe/written-tables.ts';
 
 export function newCluster(): ClusterState {
   const founded = foundedBy('fe', '10.0.0.1', 9010, 'shared_nothing');
-  const { backends } = [1, 2, 3].reduce((state, at) => addBackend(state, `10.0.0.${at}`, 9050, 'backend'), founded);
+  const { backends } = [1, 2, 3].reduce(
+    (state, at) => addBackend(state, `10.0.0.${at}`, 9050, 'backend'),
+    founded,
+  );
   return { ...founded, backends: backends.map(be => ({ ...be, alive: true })) };
 }
 

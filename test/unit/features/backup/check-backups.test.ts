@@ -34,23 +34,54 @@ async function backUp(): Promise<Backup> {
   return newest;
 }
 
-const inSales = ({ databases }: Backup, files: string) => new RegExp(`__ss_${databases['sales']?.snapshot}/.*${files}`);
-const inFolder = ({ name }: Backup, files: string) => new RegExp(`${play.folder}/.*${name}/${files}`);
+const inSales = ({ databases }: Backup, files: string) =>
+  new RegExp(`__ss_${databases['sales']?.snapshot}/.*${files}`);
+const inFolder = ({ name }: Backup, files: string) =>
+  new RegExp(`${play.folder}/.*${name}/${files}`);
 const DATA = String.raw`\.dat\.`;
 const options = () => optionsOf(new AbortController().signal, false, nobody);
 const findings = async () =>
-  (await checkBackupStatus({ ...options(), mode: 'status' }, new ClusterMachines(options()))).findings;
+  (await checkBackupStatus({ ...options(), mode: 'status' }, new ClusterMachines(options())))
+    .findings;
 const restores = () => fe.statements.filter(sql => sql.startsWith('RESTORE'));
 
 describe('the integrity check in each backup run', () => {
   it.each([
-    ['a data file is gone', (one: Backup) => s3.lose(inSales(one, DATA)), /in sales\.orders, \w+_0\.dat is missing/],
-    ['a data file has other bytes', (one: Backup) => s3.overwrite(inSales(one, DATA)), /\.dat has changed/],
-    ['__meta is gone', (one: Backup) => s3.lose(inSales(one, '__meta')), /in sales, __meta is missing/],
-    ['its metadata is gone', (one: Backup) => s3.lose(inFolder(one, 'metadata')), /enc\.00000 is missing/],
-    ['its list is spoilt', (one: Backup) => s3.overwrite(inFolder(one, 'files/hr')), /files of hr cannot be read/],
-    ['its manifest is spoilt', (one: Backup) => s3.overwrite(inFolder(one, 'manifest.json')), /json has changed/],
-    ['its manifest is gone with the copy', (one: Backup) => s3.lose(inFolder(one, 'manifest')), /has no copy/],
+    [
+      'a data file is gone',
+      (one: Backup) => s3.lose(inSales(one, DATA)),
+      /in sales\.orders, \w+_0\.dat is missing/,
+    ],
+    [
+      'a data file has other bytes',
+      (one: Backup) => s3.overwrite(inSales(one, DATA)),
+      /\.dat has changed/,
+    ],
+    [
+      '__meta is gone',
+      (one: Backup) => s3.lose(inSales(one, '__meta')),
+      /in sales, __meta is missing/,
+    ],
+    [
+      'its metadata is gone',
+      (one: Backup) => s3.lose(inFolder(one, 'metadata')),
+      /enc\.00000 is missing/,
+    ],
+    [
+      'its list is spoilt',
+      (one: Backup) => s3.overwrite(inFolder(one, 'files/hr')),
+      /files of hr cannot be read/,
+    ],
+    [
+      'its manifest is spoilt',
+      (one: Backup) => s3.overwrite(inFolder(one, 'manifest.json')),
+      /json has changed/,
+    ],
+    [
+      'its manifest is gone with the copy',
+      (one: Backup) => s3.lose(inFolder(one, 'manifest')),
+      /has no copy/,
+    ],
   ])('fails the run and marks an older backup as damaged if %s', async (_, spoil, why) => {
     const old = await backUp();
     spoil(old);
@@ -60,7 +91,10 @@ describe('the integrity check in each backup run', () => {
       problems: [{ code: 'E_ROWS_LOST', message: expect.stringMatching(why) }],
     });
     const [, marked] = await manifests();
-    expect(marked).toMatchObject({ name: old.name, damaged: { by: 'check', why: expect.stringMatching(why) } });
+    expect(marked).toMatchObject({
+      name: old.name,
+      damaged: { by: 'check', why: expect.stringMatching(why) },
+    });
   });
 
   it('keeps an extra good backup for a damaged one, fails only once, and unmarks it when its files return', async () => {
@@ -88,7 +122,9 @@ describe('a new backup', () => {
       format: 2,
       cluster_id: play.id,
       databases: { sales: { files: { objects: 7, gaps: [] } } },
-      objects: expect.arrayContaining([{ name: 'rows.json', size: expect.any(Number), etag: expect.any(String) }]),
+      objects: expect.arrayContaining([
+        { name: 'rows.json', size: expect.any(Number), etag: expect.any(String) },
+      ]),
     });
   });
 
@@ -96,17 +132,27 @@ describe('a new backup', () => {
     ['its data files', DATA, 'in sales.orders, the data files of the partition p1 are missing'],
     ['the files of its generated columns', 'dcgs_snapshot', '.dcgs_snapshot is missing'],
     ['its tablets', '__idx_', 'in sales.orders, the tablet'],
-  ])('fails and deletes no older backup if it loses %s before its files are listed', async (_, files, why) => {
-    play.keep = 1;
-    const good = await backUp();
-    const lose = () =>
-      s3.lose(new RegExp(`${play.folder}/.*__ss_(?!${good.databases['sales']?.snapshot})sales.*${files}`));
-    const report = await run({
-      onProgress: ({ activity }) => void (activity === 'listing the files of sales' && lose()),
-    });
-    expect(report).toMatchObject({ outcome: 'failed', problems: [{ message: expect.stringContaining(why) }] });
-    expect((await manifests()).map(({ damaged }) => damaged?.by)).toEqual(['check', undefined]);
-  });
+  ])(
+    'fails and deletes no older backup if it loses %s before its files are listed',
+    async (_, files, why) => {
+      play.keep = 1;
+      const good = await backUp();
+      const lose = () =>
+        s3.lose(
+          new RegExp(
+            `${play.folder}/.*__ss_(?!${good.databases['sales']?.snapshot})sales.*${files}`,
+          ),
+        );
+      const report = await run({
+        onProgress: ({ activity }) => void (activity === 'listing the files of sales' && lose()),
+      });
+      expect(report).toMatchObject({
+        outcome: 'failed',
+        problems: [{ message: expect.stringContaining(why) }],
+      });
+      expect((await manifests()).map(({ damaged }) => damaged?.by)).toEqual(['check', undefined]);
+    },
+  );
 
   it('that lost the files of an uncounted partition warns of missing rows, and the good backup is kept', async () => {
     play.keep = 1;
@@ -138,7 +184,11 @@ describe('a new backup', () => {
       const report = await run({
         onProgress: ({ activity }) => void (activity?.startsWith('choosing tables') && lose()),
       });
-      expect([report.outcome, report.problems, restores()]).toMatchObject(['failed', [{ code: 'E_ROWS_LOST' }], []]);
+      expect([report.outcome, report.problems, restores()]).toMatchObject([
+        'failed',
+        [{ code: 'E_ROWS_LOST' }],
+        [],
+      ]);
       expect(await manifests()).toMatchObject([{ proven: false, damaged: { by: 'check' } }]);
     },
   );
@@ -161,7 +211,9 @@ describe('a new backup', () => {
     };
     expect(await run()).toMatchObject({
       outcome: 'failed',
-      problems: [{ code: 'E_STORAGE', message: expect.stringContaining('the bucket does not list it') }],
+      problems: [
+        { code: 'E_STORAGE', message: expect.stringContaining('the bucket does not list it') },
+      ],
     });
   });
 });
@@ -176,15 +228,23 @@ describe('the file check before a restore', () => {
       [{ code: 'E_ROWS_LOST', hint: expect.stringContaining(`sales.orders --from ${good.name}`) }],
       [],
     ]);
-    expect((await manifests())[0]?.damaged?.why).toMatch(/^in sales\.orders, \d+\.dcgs_snapshot is missing$/);
-    expect((await restored({ scopeText: 'sales.orders', backupName: good.name })).problems).toEqual([]);
+    expect((await manifests())[0]?.damaged?.why).toMatch(
+      /^in sales\.orders, \d+\.dcgs_snapshot is missing$/,
+    );
+    expect((await restored({ scopeText: 'sales.orders', backupName: good.name })).problems).toEqual(
+      [],
+    );
   });
 
   it('marks the table as not compared and offers no swap if the file list is unreadable', async () => {
     s3.overwrite(inFolder(await backUp(), 'files/hr'));
     const { results, beside } = await restored({ scopeText: 'hr.people' });
-    const message = 'hr.people_restored may differ from the backup: the list of the files of hr cannot be read.';
-    expect(results?.find(({ item }) => item === 'table')).toMatchObject({ kind: 'not-compared', message });
+    const message =
+      'hr.people_restored may differ from the backup: the list of the files of hr cannot be read.';
+    expect(results?.find(({ item }) => item === 'table')).toMatchObject({
+      kind: 'not-compared',
+      message,
+    });
     expect(beside).toBeUndefined();
   });
 
@@ -202,7 +262,9 @@ describe('the file check before a restore', () => {
   it('allows restoring a table although another table is damaged', async () => {
     s3.lose(inSales(await backUp(), DATA));
     expect((await restored({ scopeText: 'sales.items' })).problems).toEqual([]);
-    expect((await restored({ scopeText: 'sales' })).problems).toMatchObject([{ code: 'E_ROWS_LOST' }]);
+    expect((await restored({ scopeText: 'sales' })).problems).toMatchObject([
+      { code: 'E_ROWS_LOST' },
+    ]);
   });
 
   it('uses the copy of a lost manifest, and warns about it', async () => {
@@ -211,7 +273,9 @@ describe('the file check before a restore', () => {
     expect(await restored({ scopeText: 'hr.people', backupName: backup.name })).toMatchObject({
       outcome: 'differs',
       problems: [],
-      dangers: expect.arrayContaining([expect.stringContaining('is damaged: manifest.json is missing')]),
+      dangers: expect.arrayContaining([
+        expect.stringContaining('is damaged: manifest.json is missing'),
+      ]),
     });
   });
 
@@ -234,7 +298,10 @@ describe('the file check before a restore', () => {
       backupName: backup.name,
       snapshotName: backup.databases['sales']?.snapshot ?? '',
     };
-    expect(files && (await checkSnapshotFiles(listed, files, null))).toEqual({ losses: [], unreadListParts: [] });
+    expect(files && (await checkSnapshotFiles(listed, files, null))).toEqual({
+      losses: [],
+      unreadListParts: [],
+    });
   });
 });
 
@@ -243,19 +310,26 @@ describe('an incomplete backup', () => {
     const backup = await backUp();
     s3.lose(inSales(backup, '__meta'));
     for (const _time of ['first', 'again']) {
-      const report = await runTestRestore(options(), { polling: quick, access: new BackupConnections(options(), gap) });
+      const report = await runTestRestore(options(), {
+        polling: quick,
+        access: new BackupConnections(options(), gap),
+      });
       expect(report).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
       // A sample that happens to be from `sales` fails with the same code.
       expect(JSON.stringify(report)).toContain('nothing came back, because it is damaged');
     }
-    expect(backupListText(await manifests())).toMatch(/3 tables\n {2}DAMAGED: in sales, __meta is missing$/);
+    expect(backupListText(await manifests())).toMatch(
+      /3 tables\n {2}DAMAGED: in sales, __meta is missing$/,
+    );
     expect(await findings()).toMatchObject([
       { found: `that the newest, ${backup.name}, is damaged: in sales, __meta is missing` },
       { kind: 'no-new-backup', found: 'none' },
     ]);
-    expect(renderBackupPrometheusRules(options().desired.cluster, await manifests()).match(/starrocks_\w+/g)).toEqual([
-      'starrocks_incomplete_backup_timestamp_seconds',
-    ]);
+    expect(
+      renderBackupPrometheusRules(options().desired.cluster, await manifests()).match(
+        /starrocks_\w+/g,
+      ),
+    ).toEqual(['starrocks_incomplete_backup_timestamp_seconds']);
   });
 
   it('without users is flagged in the backup list and status, also if release 0.4.0 made it', async () => {
@@ -277,7 +351,8 @@ describe('an incomplete backup', () => {
 
   it('that lacks a database is flagged in the backup list and status, even if a recent full one exists', async () => {
     await backUp();
-    starrocks.refuse = sql => (sql.startsWith('BACKUP SNAPSHOT `sales`') ? 'no healthy replica' : undefined);
+    starrocks.refuse = sql =>
+      sql.startsWith('BACKUP SNAPSHOT `sales`') ? 'no healthy replica' : undefined;
     await run();
     expect(backupListText(await manifests())).toMatch(/1 table\n {2}WITHOUT sales\n/);
     expect(await findings()).toMatchObject([

@@ -19,7 +19,9 @@ it.each(['s3://old/a', 's3://old/a/'])(
     const sql = new Volumes();
     expect(await newestClusterSnapshot(sql, bucket(location))).toBeNull();
     await enableClusterSnapshots(sql, bucket('s3://old/a'), false);
-    expect((await newestClusterSnapshot(sql, bucket(location)))?.path).toMatch(/^s3:\/\/old\/a\/service\//);
+    expect((await newestClusterSnapshot(sql, bucket(location)))?.path).toMatch(
+      /^s3:\/\/old\/a\/service\//,
+    );
   },
 );
 
@@ -28,7 +30,9 @@ it.each(['s3://new/a', 's3://old'])(
   async location => {
     const sql = new Volumes();
     await enableClusterSnapshots(sql, bucket('s3://old/a'), false);
-    const error = await enableClusterSnapshots(sql, bucket(location, 'new-key'), false).catch(thrown => thrown);
+    const error = await enableClusterSnapshots(sql, bucket(location, 'new-key'), false).catch(
+      thrown => thrown,
+    );
     expect(error.problem).toMatchSnapshot({ code: 'E_BACKUP' });
     expect(sql.params['aws.s3.secret_key']).toBe('old-key');
   },
@@ -63,7 +67,10 @@ describe('the keys of the snapshots', () => {
 
     await enableClusterSnapshots(sql, outdated, false);
 
-    expect(sql.params).toMatchObject({ 'aws.s3.secret_key': 'second', 'aws.s3.region': 'eu-central-1' });
+    expect(sql.params).toMatchObject({
+      'aws.s3.secret_key': 'second',
+      'aws.s3.region': 'eu-central-1',
+    });
     expect(await compareSnapshotKeys(sql, outdated)).toBe('outdated');
     expect(await compareSnapshotKeys(sql, withKey('second'))).toBe('same');
   });

@@ -48,7 +48,8 @@ const rows = transcript('4.1/show-frontends.tsv').map(row =>
     ]),
   ),
 );
-const frontendsOf = (version: string) => rows.map(row => ({ ...row, Version: version, ClusterId: play.id }));
+const frontendsOf = (version: string) =>
+  rows.map(row => ({ ...row, Version: version, ClusterId: play.id }));
 /** `deploys`: another run holds the lock of every machine. `id` and `snapshots`: of the cluster. */
 export const play = {
   release: '',
@@ -96,7 +97,8 @@ function answer(sql: string): Answer {
   if (sql.endsWith('information_schema.cluster_snapshots')) return play.snapshots;
   if (sql.endsWith('information_schema.cluster_snapshot_jobs')) return play.snapshotJobs;
   if (sql === 'ALTER SYSTEM CREATE IMAGE') disks.checkpoint();
-  if (/^(ALTER SYSTEM CREATE IMAGE|(CREATE|ALTER) STORAGE VOLUME|ADMIN SET AUTOMATED)/.test(sql)) return 'ok';
+  if (/^(ALTER SYSTEM CREATE IMAGE|(CREATE|ALTER) STORAGE VOLUME|ADMIN SET AUTOMATED)/.test(sql))
+    return 'ok';
   try {
     return starrocks.answer(sql);
   } catch (error) {
@@ -109,11 +111,18 @@ function answer(sql: string): Answer {
 export function clusterWithBucket(): void {
   beforeAll(async () => {
     unknown.clear();
-    s3 = await startS3({ address: '127.0.0.1', port: 0, keys: { access_key: 'open', secret_key: 'sesame-street' } });
+    s3 = await startS3({
+      address: '127.0.0.1',
+      port: 0,
+      keys: { access_key: 'open', secret_key: 'sesame-street' },
+    });
   });
   afterAll(async () => {
     await s3.stop();
-    expect([...unknown].toSorted(), 'statements that the stand-in or the model does not know').toEqual([]);
+    expect(
+      [...unknown].toSorted(),
+      'statements that the stand-in or the model does not know',
+    ).toEqual([]);
   });
 
   aroundEach(test => {
@@ -145,17 +154,25 @@ export function clusterWithBucket(): void {
         forward: host => dial(host === address ? fe.port : port),
       }),
     );
-    vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockImplementation(async () => disks.hosts());
-    vi.spyOn(MachineConnections.prototype, 'observe').mockImplementation(async ({ address }) => disks.seen(address));
+    vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockImplementation(async () =>
+      disks.hosts(),
+    );
+    vi.spyOn(MachineConnections.prototype, 'observe').mockImplementation(async ({ address }) =>
+      disks.seen(address),
+    );
     restoreRecords.clear();
     vi.spyOn(MachineConnections.prototype, 'exec').mockImplementation(async ({ address }) => ({
       exitCode: 0,
       stdout: `Welcome\nstarrocks-ha restores\n${restoreRecords.get(address) ?? ''}`,
       stderr: '',
     }));
-    vi.spyOn(MachineConnections.prototype, 'reached').mockImplementation(address => disks.connection(address));
+    vi.spyOn(MachineConnections.prototype, 'reached').mockImplementation(address =>
+      disks.connection(address),
+    );
     vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks);
-    vi.spyOn(MachineConnections.prototype, 'addresses', 'get').mockReturnValue(asks.map(({ address }) => address));
+    vi.spyOn(MachineConnections.prototype, 'addresses', 'get').mockReturnValue(
+      asks.map(({ address }) => address),
+    );
     vi.spyOn(MachineConnections.prototype, 'findRoute').mockImplementation(address =>
       asks.find(one => one.address === address),
     );
@@ -164,11 +181,15 @@ export function clusterWithBucket(): void {
     vi.spyOn(ClusterMachines.prototype, 'holdCluster').mockReturnValue();
     vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
       locked.add(address);
-      const answer = play.deploys ? { locked: false, owner } : { locked: true, machine: emptyMachine() };
+      const answer = play.deploys
+        ? { locked: false, owner }
+        : { locked: true, machine: emptyMachine() };
       const writeRestores = async (text: string) => void restoreRecords.set(address, text);
       return { lock: async () => answer, writeRestores } as unknown as MachineSession;
     });
-    vi.spyOn(ClusterMachines.prototype, 'release').mockImplementation(async address => void locked.delete(address));
+    vi.spyOn(ClusterMachines.prototype, 'release').mockImplementation(
+      async address => void locked.delete(address),
+    );
   });
 
   afterEach(async () => {
@@ -187,7 +208,11 @@ export const desired = { ...others, timeouts: { ...timeouts, lock: 0, image: 0 }
 
 /** Each test has a folder of its own. */
 let folder = 0;
-export function optionsOf(signal: AbortSignal, dryRun: boolean, onProgress: ProgressCallback): RunOptions {
+export function optionsOf(
+  signal: AbortSignal,
+  dryRun: boolean,
+  onProgress: ProgressCallback,
+): RunOptions {
   const backup = {
     location: `s3://starrocks/${play.folder}`,
     properties: { 'aws.s3.endpoint': s3.endpoint },
@@ -197,7 +222,10 @@ export function optionsOf(signal: AbortSignal, dryRun: boolean, onProgress: Prog
     keep: play.keep,
   } as const;
   const keys = { service_secrets: secrets, secrets: Object.values(secrets) };
-  return runOptions({ ...desired, backup }, { mode: 'backup', dryRun, onProgress, signal, ...keys });
+  return runOptions(
+    { ...desired, backup },
+    { mode: 'backup', dryRun, onProgress, signal, ...keys },
+  );
 }
 
 export const quick = { pollMs: 3000, stallLimitMs: 30_000 };
@@ -210,8 +238,15 @@ export async function run(more: Partial<RunOptions> = {}) {
   return runBackup(options, { polling: quick, access: new BackupConnections(options, gap) });
 }
 
-export function restored(wanted: Partial<RestoreRequest>, { dryRun = false, ...more }: Partial<RunOptions> = {}) {
-  const options = { ...optionsOf(new AbortController().signal, dryRun, nobody), mode: 'restore' as const, ...more };
+export function restored(
+  wanted: Partial<RestoreRequest>,
+  { dryRun = false, ...more }: Partial<RunOptions> = {},
+) {
+  const options = {
+    ...optionsOf(new AbortController().signal, dryRun, nobody),
+    mode: 'restore' as const,
+    ...more,
+  };
   return runRestore(
     options,
     { scopeText: '', backupName: '', ...wanted },
@@ -220,10 +255,15 @@ export function restored(wanted: Partial<RestoreRequest>, { dryRun = false, ...m
 }
 
 export const bucketFor = (cluster: string) => {
-  const { desired: of, service_secrets = {} } = optionsOf(new AbortController().signal, false, nobody);
+  const { desired: of, service_secrets = {} } = optionsOf(
+    new AbortController().signal,
+    false,
+    nobody,
+  );
   const { backup } = of.cluster;
   if (backup === undefined) throw new Error('no bucket');
-  const machineRoutes = () => ['10.0.0.1'].flatMap(address => MachineConnections.prototype.findRoute(address) ?? []);
+  const machineRoutes = () =>
+    ['10.0.0.1'].flatMap(address => MachineConnections.prototype.findRoute(address) ?? []);
   return new BackupBucket(
     new BucketClient(volumeSettings(backup, service_secrets), { machineRoutes, timeoutMs: 5000 }),
     cluster,

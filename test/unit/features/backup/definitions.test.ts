@@ -13,14 +13,20 @@ import { grantStatement, parseGrantRows } from '#deploy/features/backup/definiti
 import { quotaChanges, sqlBlacklistChanges } from '#deploy/features/backup/definitions/limits.ts';
 import { listNameOnlyObjects } from '#deploy/features/backup/definitions/name-only-objects.ts';
 import { routineLoadResult } from '#deploy/features/backup/definitions/recreate-load.ts';
-import { readResourceGroups, resourceGroupChanges } from '#deploy/features/backup/definitions/resource-groups.ts';
+import {
+  readResourceGroups,
+  resourceGroupChanges,
+} from '#deploy/features/backup/definitions/resource-groups.ts';
 import { readRoutineLoads } from '#deploy/features/backup/definitions/routine-loads.ts';
 import {
   createSqlErrorCollector,
   executeSqlChangesWithRetry,
   type SqlChange,
 } from '#deploy/features/backup/definitions/sql-changes.ts';
-import { readPartitionExpiry, showCreateTable } from '#deploy/features/backup/definitions/tables-and-views.ts';
+import {
+  readPartitionExpiry,
+  showCreateTable,
+} from '#deploy/features/backup/definitions/tables-and-views.ts';
 import { createViewSqlChange } from '#deploy/features/backup/definitions/views.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
@@ -36,7 +42,9 @@ const [CATALOG, SETTINGS] = [transcript('catalog'), transcript('settings')];
 
 /** catalog.txt has two statements in an earlier form. */
 const earlierForm = (sql: string): string =>
-  sql.replace('CONCAT(CURRENT_USER())', 'CURRENT_USER()').replace('`DATABASE`', '`DATABASE`, DEFINITION');
+  sql
+    .replace('CONCAT(CURRENT_USER())', 'CURRENT_USER()')
+    .replace('`DATABASE`', '`DATABASE`, DEFINITION');
 
 /** Answers as the real StarRocks did. */
 function real(recorded = CATALOG) {
@@ -48,18 +56,24 @@ function real(recorded = CATALOG) {
     const [, head = '', ...lines] = recorded[last] ?? [];
     const columns = head.split('\t');
     return lines.map(line =>
-      Object.fromEntries(line.split('\t').map((value, at) => [columns[at], value.replaceAll('\\n', '\n')])),
+      Object.fromEntries(
+        line.split('\t').map((value, at) => [columns[at], value.replaceAll('\\n', '\n')]),
+      ),
     );
   };
   return { query, close: () => undefined };
 }
 
-const statementsOf = (changes: readonly SqlChange[]): string[] => changes.flatMap(({ statements }) => statements);
+const statementsOf = (changes: readonly SqlChange[]): string[] =>
+  changes.flatMap(({ statements }) => statements);
 
 /** Returns those that the real StarRocks has not taken. */
 const untried = (statements: readonly string[], recorded = CATALOG): string[] =>
   statements.filter(
-    one => !recorded.some(([first, answer]) => first === one.replaceAll('\n', '\\n') && answer === undefined),
+    one =>
+      !recorded.some(
+        ([first, answer]) => first === one.replaceAll('\n', '\\n') && answer === undefined,
+      ),
   );
 
 describe('definitions read from a real StarRocks become statements that it accepts, for', () => {
@@ -72,7 +86,10 @@ describe('definitions read from a real StarRocks become statements that it accep
       roles: all.roles.filter(({ name }) => own(name)),
       grants: all.grants.filter(({ to }) => own('role' in to ? to.role : to.user.name)),
     };
-    const statements = statementsOf([...userAndRoleChanges(all, present), ...grantChanges(all, present)]);
+    const statements = statementsOf([
+      ...userAndRoleChanges(all, present),
+      ...grantChanges(all, present),
+    ]);
     expect([untried(statements), all.otherRights]).toEqual([[], []]);
     expect(statements).toEqual(
       expect.arrayContaining([
@@ -89,26 +106,36 @@ describe('definitions read from a real StarRocks become statements that it accep
     const sql = real();
     const users = (await readAccounts(sql)).users.filter(({ name }) => name === 'ann');
     const habits = await readLoginSettings(sql, users);
-    const fresh = habits.map(one => ({ ...one, defaultRoles: [], properties: { catalog: 'default_catalog' } }));
+    const fresh = habits.map(one => ({
+      ...one,
+      defaultRoles: [],
+      properties: { catalog: 'default_catalog' },
+    }));
     const statements = statementsOf(loginSettingChanges(habits, fresh));
     expect([users[0]?.roles, statements, untried(statements)]).toEqual([
       ['db_admin', 'analyst'],
-      ["SET DEFAULT ROLE 'analyst' TO 'ann'@'%'", "SET PROPERTY FOR 'ann' 'max_user_connections' = '7'"],
+      [
+        "SET DEFAULT ROLE 'analyst' TO 'ann'@'%'",
+        "SET PROPERTY FOR 'ann' 'max_user_connections' = '7'",
+      ],
       [],
     ]);
   });
 
   it('resource groups, also one without a classifier', async () => {
-    const groups = (await readResourceGroups(real())).filter(({ name }) => /^rg_(all|etl|mv)$/.test(name));
+    const groups = (await readResourceGroups(real())).filter(({ name }) =>
+      /^rg_(all|etl|mv)$/.test(name),
+    );
     const statements = statementsOf(resourceGroupChanges(groups, []));
     expect([statements.length, untried(statements)]).toEqual([3, []]);
   });
 
   it('routine loads, without the digit 0 as their escape character', async () => {
-    const statements = (await readRoutineLoads(real(), 'sales', createSqlErrorCollector([]))).map(load =>
-      `${routineLoadResult(load, 'lost').statements?.at(-1)}`
-        .replace('<your clauses>', "COLUMNS TERMINATED BY ',', COLUMNS (id, msg), WHERE id > 5")
-        .slice(0, -1),
+    const statements = (await readRoutineLoads(real(), 'sales', createSqlErrorCollector([]))).map(
+      load =>
+        `${routineLoadResult(load, 'lost').statements?.at(-1)}`
+          .replace('<your clauses>', "COLUMNS TERMINATED BY ',', COLUMNS (id, msg), WHERE id > 5")
+          .slice(0, -1),
     );
     expect([statements.length, untried(statements)]).toEqual([2, []]);
     expect(statements.join()).not.toContain('escape');
@@ -120,7 +147,9 @@ describe('definitions read from a real StarRocks become statements that it accep
     expect(untried(createViewSqlChange(view, 3, new Map()).statements)).toEqual([
       expect.stringMatching(/^SET sql_mode/),
     ]);
-    expect(createViewSqlChange(view, 1, new Map()).statements[2]).toContain('"replication_num" = "1"');
+    expect(createViewSqlChange(view, 1, new Map()).statements[2]).toContain(
+      '"replication_num" = "1"',
+    );
   });
 });
 
@@ -149,8 +178,12 @@ describe('a backup of a real StarRocks', () => {
 
   it('stores views that StarRocks accepts, except those with a secret or with SQL in a name or value', async () => {
     const globals = await readGlobalVariables(real(SETTINGS));
-    const changes = (await readDefinitions(real(SETTINGS))).views.map(view => createViewSqlChange(view, 1, globals));
-    const leftOut = changes.flatMap(({ what, whyLeftOut: why }) => (why === undefined ? [] : what.replace(/.*\./, '')));
+    const changes = (await readDefinitions(real(SETTINGS))).views.map(view =>
+      createViewSqlChange(view, 1, globals),
+    );
+    const leftOut = changes.flatMap(({ what, whyLeftOut: why }) =>
+      why === undefined ? [] : what.replace(/.*\./, ''),
+    );
     expect([changes.length, leftOut, untried(statementsOf(changes), SETTINGS)]).toEqual([
       12,
       ['tick2', 'my', 'j2', 'f'],
@@ -182,7 +215,9 @@ describe('a backup of a real StarRocks', () => {
 });
 
 it('every kind of partition expiry property is read from a table', async () => {
-  const tables = ['dyn', 'live', 'ttl', 'cond'].map(table => readPartitionExpiry(real(), { database: 'aging', table }));
+  const tables = ['dyn', 'live', 'ttl', 'cond'].map(table =>
+    readPartitionExpiry(real(), { database: 'aging', table }),
+  );
   expect(await Promise.all(tables)).toEqual([
     { 'dynamic_partition.enable': 'true' },
     { partition_live_number: '3' },
@@ -193,7 +228,10 @@ it('every kind of partition expiry property is read from a table', async () => {
 
 it('a backup lists user tasks by name, and leaves out an external table whose password StarRocks hides', async () => {
   expect(await listNameOnlyObjects(real(), [], createSqlErrorCollector([]))).toEqual([
-    { what: 'the task nightly (PERIODICAL START(2026-12-26T12:11:10) EVERY(1 DAYS))', database: 'sales' },
+    {
+      what: 'the task nightly (PERIODICAL START(2026-12-26T12:11:10) EVERY(1 DAYS))',
+      database: 'sales',
+    },
   ]);
   const name = { database: 'reports', table: 'my' };
   const table = { ...name, type: 'MYSQL', text: await showCreateTable(real(), name) };
@@ -207,17 +245,21 @@ it('a recreated routine load resumes after the last Kafka offset that it loaded'
   const job = { clauses: '', properties: {}, kafka: { kafka_offsets: 'OFFSET_BEGINNING' } };
   const progress = { 0: '9007199254740993', 1: 'OFFSET_ZERO' };
   expect(
-    routineLoadResult({ database: 'a', table: 'b', name: 'c', state: 'RUNNING', progress, job }, 'lost').statements?.at(
-      -1,
-    ),
+    routineLoadResult(
+      { database: 'a', table: 'b', name: 'c', state: 'RUNNING', progress, job },
+      'lost',
+    ).statements?.at(-1),
   ).toContain("('kafka_offsets' = '9007199254740994,0', 'kafka_partitions' = '0,1')");
 });
 
 describe('a saved grant', () => {
   const read = (object: string, Catalog = 'default_catalog') => {
-    const { grants, unparsedGrants } = parseGrantRows([{ Catalog, Grants: `GRANT DROP ON ${object} TO ROLE 'a'` }], {
-      role: 'a',
-    });
+    const { grants, unparsedGrants } = parseGrantRows(
+      [{ Catalog, Grants: `GRANT DROP ON ${object} TO ROLE 'a'` }],
+      {
+        role: 'a',
+      },
+    );
     return [grants.map(grantStatement), unparsedGrants.length];
   };
 
@@ -229,21 +271,35 @@ describe('a saved grant', () => {
   });
 
   it('is reported and not restored if its GRANT statement would give wider privileges', () => {
-    const all = [read('ALL TABLES IN ALL DATABASES', 'hive'), read('TABLE sales.*'), read('ALL DATABASES')];
+    const all = [
+      read('ALL TABLES IN ALL DATABASES', 'hive'),
+      read('TABLE sales.*'),
+      read('ALL DATABASES'),
+    ];
     expect(all).toEqual(all.map(() => [[], 1]));
   });
 });
 
 it("the roles of the backup's own session are not mistaken for a user's default roles", async () => {
-  const user = { name: 'ann', host: '%', isDomain: false, login: 'open', roles: ['db_admin'] } as const;
-  const query = async (sql: string) => (sql.startsWith('SELECT') ? [{ who: "'dep'@'%'", roles: 'db_admin' }] : []);
-  expect(await readLoginSettings({ query, close: () => undefined }, [user])).toMatchObject([{ defaultRoles: null }]);
+  const user = {
+    name: 'ann',
+    host: '%',
+    isDomain: false,
+    login: 'open',
+    roles: ['db_admin'],
+  } as const;
+  const query = async (sql: string) =>
+    sql.startsWith('SELECT') ? [{ who: "'dep'@'%'", roles: 'db_admin' }] : [];
+  expect(await readLoginSettings({ query, close: () => undefined }, [user])).toMatchObject([
+    { defaultRoles: null },
+  ]);
 });
 
 it('creating a view is retried if it depends on a view that is created later', async () => {
   const made: string[] = [];
   const query = async (view: string): Promise<SqlRow[]> => {
-    if (view === 'never' || (view === 'first' && !made.includes('second'))) throw new SqlFailure('refused', 'No.');
+    if (view === 'never' || (view === 'first' && !made.includes('second')))
+      throw new SqlFailure('refused', 'No.');
     made.push(view);
     return [];
   };

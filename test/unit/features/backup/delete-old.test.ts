@@ -2,7 +2,16 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { backupsBeyondRetention } from '#deploy/features/backup/decide/decide-backup.ts';
 import { type Backup, repositoryName } from '#deploy/features/backup/decide/manifest.ts';
 import { loseRows } from '../../../backup-model/staged-starrocks.ts';
-import { bucketFor, clusterWithBucket, desired, manifests, own, play, run, starrocks } from './cluster-with-bucket.ts';
+import {
+  bucketFor,
+  clusterWithBucket,
+  desired,
+  manifests,
+  own,
+  play,
+  run,
+  starrocks,
+} from './cluster-with-bucket.ts';
 
 const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
   format: 1,
@@ -27,8 +36,17 @@ describe('backup retention', () => {
   });
 
   it('keeps the last backup of a dropped database, however many backups follow', () => {
-    const databases = { ...backup(1).databases, hr: { snapshot: 'hr', timestamp: '1', as_of: '', tables: ['staff'] } };
-    const all = [backup(5), backup(4), backup(3), backup(2, { databases }), backup(1, { databases })];
+    const databases = {
+      ...backup(1).databases,
+      hr: { snapshot: 'hr', timestamp: '1', as_of: '', tables: ['staff'] },
+    };
+    const all = [
+      backup(5),
+      backup(4),
+      backup(3),
+      backup(2, { databases }),
+      backup(1, { databases }),
+    ];
     expect(days(all, 2)).toEqual([3, 1]);
   });
 
@@ -44,39 +62,56 @@ describe('backup retention', () => {
   });
 
   it('keeps an older backup that has data which the newer ones lack', () => {
-    expect(days([backup(4, { missing }), backup(3, { missing }), backup(2), backup(1)], 1)).toEqual([1]);
+    expect(days([backup(4, { missing }), backup(3, { missing }), backup(2), backup(1)], 1)).toEqual(
+      [1],
+    );
   });
 
   it('counts neither damaged backups nor their test restores', () => {
     const damaged = { why: 'in sales.orders, a.dat is missing', by: 'check' } as const;
-    const all = [backup(5, { damaged }), backup(4), backup(3, { damaged, proven: true }), backup(2, { proven: true })];
+    const all = [
+      backup(5, { damaged }),
+      backup(4),
+      backup(3, { damaged, proven: true }),
+      backup(2, { proven: true }),
+    ];
     expect(days(all, 1)).toEqual([3]);
   });
 
   it('neither deletes nor counts the backups of another cluster', () => {
     const foreign = true;
-    expect(days([backup(4, { foreign }), backup(3), backup(2, { foreign }), backup(1)], 1)).toEqual([1]);
+    expect(days([backup(4, { foreign }), backup(3), backup(2, { foreign }), backup(1)], 1)).toEqual(
+      [1],
+    );
   });
 
   it('keeps an older backup with users or metadata that the newer ones lack', () => {
     const gaps = [{ what: 'users, roles and grants', why: 'access denied' }];
-    expect(days([backup(4, { gaps }), backup(3, { gaps }), backup(2), backup(1)], 1)).toEqual([3, 1]);
+    expect(days([backup(4, { gaps }), backup(3, { gaps }), backup(2), backup(1)], 1)).toEqual([
+      3, 1,
+    ]);
     const metadata = { host: '10.0.0.1', image: 7, parts: 1, sha256: '' };
     expect(days([backup(3), backup(2, { metadata }), backup(1, { metadata })], 1)).toEqual([1]);
   });
 
   it("does not count a backup that holds only this program's test rows", () => {
-    const databases = { starrocks_ha_write_check: { snapshot: 's', timestamp: '1', as_of: '', tables: ['loaded'] } };
+    const databases = {
+      starrocks_ha_write_check: { snapshot: 's', timestamp: '1', as_of: '', tables: ['loaded'] },
+    };
     expect(days([backup(2, { databases }), backup(1)], 1)).toEqual([]);
   });
 
   it('keeps a full backup when the newer ones have only chosen databases', () => {
     const chosen = ['sales'];
-    expect(days([backup(4, { chosen }), backup(3, { chosen }), backup(2), backup(1)], 1)).toEqual([3, 1]);
+    expect(days([backup(4, { chosen }), backup(3, { chosen }), backup(2), backup(1)], 1)).toEqual([
+      3, 1,
+    ]);
   });
 
   it('keeps a backup with data when the newer ones are of an empty cluster', () => {
-    expect(days([backup(4, { databases: {} }), backup(3, { databases: {} }), backup(2), backup(1)], 1)).toEqual([1]);
+    expect(
+      days([backup(4, { databases: {} }), backup(3, { databases: {} }), backup(2), backup(1)], 1),
+    ).toEqual([1]);
   });
 });
 
@@ -95,8 +130,12 @@ describe('old backups in the bucket', () => {
   };
   /** Days whose manifest is there, and snapshots that have files. */
   const left = async () => ({
-    backups: (await manifests()).flatMap(({ name }) => (name.startsWith('202601') ? Number(name.slice(6, 8)) : [])),
-    data: [...new Set(own().flatMap(name => /__ss_(sales_\d)\/.*\.\w+$/.exec(name)?.[1] ?? []))].sort(),
+    backups: (await manifests()).flatMap(({ name }) =>
+      name.startsWith('202601') ? Number(name.slice(6, 8)) : [],
+    ),
+    data: [
+      ...new Set(own().flatMap(name => /__ss_(sales_\d)\/.*\.\w+$/.exec(name)?.[1] ?? [])),
+    ].sort(),
   });
 
   beforeEach(() => {
@@ -109,7 +148,11 @@ describe('old backups in the bucket', () => {
     await copy('sales_9');
     await bucketFor(`${desired.cluster}-2`).write('20260101T000000Z/manifest.json', '{}');
     const report = await run();
-    expect([report.problems, report.dangers, report.advice]).toEqual([[], [], ['2 old backups were deleted.']]);
+    expect([report.problems, report.dangers, report.advice]).toEqual([
+      [],
+      [],
+      ['2 old backups were deleted.'],
+    ]);
     expect(await left()).toEqual({ backups: [3], data: ['sales_3', 'sales_9'] });
     expect(own().filter(name => /2026010[12]T.*\._S3rver_object$/.test(name))).toEqual([
       expect.stringContaining(`/${desired.cluster}-2/20260101T000000Z/manifest.json`),
@@ -121,7 +164,10 @@ describe('old backups in the bucket', () => {
     starrocks.beginJob('restore', 'copy', 'sales_1');
     starrocks.faults.hold = database => (database === 'copy' ? '' : undefined);
     expect((await run()).dangers).toMatchSnapshot();
-    expect(await left()).toMatchObject({ backups: [3, 2, 1], data: ['sales_1', 'sales_2', 'sales_3'] });
+    expect(await left()).toMatchObject({
+      backups: [3, 2, 1],
+      data: ['sales_1', 'sales_2', 'sales_3'],
+    });
   });
 
   it('stay if the new backup has lost rows', async () => {

@@ -30,18 +30,27 @@ export class FeDisks {
     for (const address of Object.keys(this.#hosts)) {
       const image = join(this.meta(address), 'image');
       mkdirSync(join(image, 'v2'), { recursive: true });
-      const files = { ROLE: address, VERSION: 'clusterId=7', [`v2/image.${this.#number}`]: this.content };
-      for (const [name, content] of Object.entries(files)) writeFileSync(join(image, name), content);
+      const files = {
+        ROLE: address,
+        VERSION: 'clusterId=7',
+        [`v2/image.${this.#number}`]: this.content,
+      };
+      for (const [name, content] of Object.entries(files))
+        writeFileSync(join(image, name), content);
     }
   }
 
   seen(address: string): World['hosts'][string] {
     const machine = this.#hosts[address];
     if (machine?.known !== true || this.down.has(address)) return unknownWithReason('it is down');
-    return knownValue({ ...machine.value, fe: { ...machine.value.fe, image_journal_id: this.#number } });
+    return knownValue({
+      ...machine.value,
+      fe: { ...machine.value.fe, image_journal_id: this.#number },
+    });
   }
 
-  hosts = (): World['hosts'] => Object.fromEntries(Object.keys(this.#hosts).map(one => [one, this.seen(one)]));
+  hosts = (): World['hosts'] =>
+    Object.fromEntries(Object.keys(this.#hosts).map(one => [one, this.seen(one)]));
 
   connection(address: string): StreamingConnection {
     const attach: StreamingConnection['attach'] = async (command, to) => {

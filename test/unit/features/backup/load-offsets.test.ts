@@ -3,7 +3,14 @@ import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import type { Answer } from '../../remote/starrocks/fake-fe.ts';
 import { recordedLoadRows } from '../../remote/starrocks/recorded-loads.ts';
-import { clusterWithBucket, fe, manifests, restored, run, starrocks } from './cluster-with-bucket.ts';
+import {
+  clusterWithBucket,
+  fe,
+  manifests,
+  restored,
+  run,
+  starrocks,
+} from './cluster-with-bucket.ts';
 
 clusterWithBucket();
 
@@ -31,13 +38,19 @@ beforeEach(() => {
     if (sql !== 'SHOW ROUTINE LOAD FROM `shop`') return behind(sql);
     starrocks.work();
     const last = offsets[isTaken() ? 'afterSnapshot' : isBegun() ? 'pending' : 'beforeStatement'];
-    return jobNames.map(Name => ({ Name, TableName: 'state', State: 'RUNNING', Progress: `{"0":"${last}"}` }));
+    return jobNames.map(Name => ({
+      Name,
+      TableName: 'state',
+      State: 'RUNNING',
+      Progress: `{"0":"${last}"}`,
+    }));
   };
 });
 
 async function boundsOfBackup(): Promise<(string | undefined)[]> {
   expect((await run()).problems).toEqual([]);
-  const { before, after } = (await manifests())[0]?.databases['shop']?.offsets?.['load_state'] ?? {};
+  const { before, after } =
+    (await manifests())[0]?.databases['shop']?.offsets?.['load_state'] ?? {};
   return [before?.['0'], after?.['0']];
 }
 
@@ -47,7 +60,11 @@ describe('the offsets in a backup', () => {
   });
 
   it('do not count a task that has committed, and is published only after the snapshot', async () => {
-    const task = { TransactionId: '7', TransactionStatus: 'COMMITTED', LoadJobSourceType: 'ROUTINE_LOAD_TASK' };
+    const task = {
+      TransactionId: '7',
+      TransactionStatus: 'COMMITTED',
+      LoadJobSourceType: 'ROUTINE_LOAD_TASK',
+    };
     transactions = () => (isBegun() && !isTaken() ? [task] : []);
     expect(await boundsOfBackup()).toEqual(['99', '199']);
   });
@@ -107,10 +124,13 @@ it('a backup whose only table is always being loaded passes its test restore, an
   const behind = fe.answer;
   let rows = 7;
   fe.answer = sql => {
-    if (sql.includes('COUNT(*) AS found FROM `shop`.`state`')) starrocks.load('shop', { state: ++rows });
+    if (sql.includes('COUNT(*) AS found FROM `shop`.`state`'))
+      starrocks.load('shop', { state: ++rows });
     return behind(sql);
   };
-  expect((await run()).steps.at(-1)?.reason).toBe('shop.state came back at the versions of the backup, with 7 rows');
+  expect((await run()).steps.at(-1)?.reason).toBe(
+    'shop.state came back at the versions of the backup, with 7 rows',
+  );
   expect(await manifests()).toMatchObject([{ proven: true }]);
   expect((await restored({ scopeText: 'shop.state' })).steps[0]?.reason).toBe(
     '1 partition has the version of the backup',

@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { runBackup } from '#deploy/features/backup/back-up.ts';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
-import { filesOfResumableBackups, unfinishedBackups } from '#deploy/features/backup/bucket/unfinished-backup.ts';
+import {
+  filesOfResumableBackups,
+  unfinishedBackups,
+} from '#deploy/features/backup/bucket/unfinished-backup.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import {
   bucketFor,
@@ -26,10 +29,15 @@ const later = (hours: number) => clock.pass(hours * HOUR);
 const begun = () => fe.statements.filter(sql => sql.startsWith('BACKUP')).length;
 const days = async () => (await manifests()).map(({ name }) => name.slice(0, 11));
 
-function backUp(hear: (doing: string, stop: () => void) => void = () => undefined, more: Partial<RunOptions> = {}) {
+function backUp(
+  hear: (doing: string, stop: () => void) => void = () => undefined,
+  more: Partial<RunOptions> = {},
+) {
   const cancel = new AbortController();
   const options = {
-    ...optionsOf(cancel.signal, false, ({ activity }) => hear(activity ?? '', () => cancel.abort())),
+    ...optionsOf(cancel.signal, false, ({ activity }) =>
+      hear(activity ?? '', () => cancel.abort()),
+    ),
     ...more,
   };
   return runBackup(options, { polling: pace, access: new BackupConnections(options, gap) });
@@ -38,7 +46,9 @@ function backUp(hear: (doing: string, stop: () => void) => void = () => undefine
 /** Holds the uploads of all snapshots of a day. */
 function hold(day: string): void {
   starrocks.faults.hold = (database, state) =>
-    state === 'UPLOADING' && starrocks.jobOf(database)['SnapshotName']?.includes(day) ? '' : undefined;
+    state === 'UPLOADING' && starrocks.jobOf(database)['SnapshotName']?.includes(day)
+      ? ''
+      : undefined;
 }
 
 async function interrupted(more: Partial<RunOptions> = {}) {
@@ -56,10 +66,17 @@ describe('an interrupted backup run', () => {
     const next = await backUp();
     expect([next.outcome, next.dangers, begun()]).toEqual([
       'changed',
-      [expect.stringMatching(/^This run completed the backup 20261224T01\w+, which is as of 2026-12-24 01:00 UTC\.$/)],
+      [
+        expect.stringMatching(
+          /^This run completed the backup 20261224T01\w+, which is as of 2026-12-24 01:00 UTC\.$/,
+        ),
+      ],
       2,
     ]);
-    expect([await days(), await unfinishedBackups(bucketFor(desired.cluster))]).toEqual([['20261224T01'], []]);
+    expect([await days(), await unfinishedBackups(bucketFor(desired.cluster))]).toEqual([
+      ['20261224T01'],
+      [],
+    ]);
     expect([(await backUp()).dangers, begun()]).toEqual([[], 4]);
   });
 
@@ -68,14 +85,19 @@ describe('an interrupted backup run', () => {
     await interrupted();
     starrocks.refuse = () => undefined;
     const { outcome, dangers } = await backUp();
-    expect([outcome, dangers[0]]).toEqual(['differs', expect.stringMatching(/^The backup has no .*not today\.$/)]);
+    expect([outcome, dangers[0]]).toEqual([
+      'differs',
+      expect.stringMatching(/^The backup has no .*not today\.$/),
+    ]);
   });
 
   it('keeps its row counts, even if rows are written before the next run', async () => {
     await interrupted();
     starrocks.load('hr', { people: 9 });
     await backUp();
-    const rows = String(await bucketFor(desired.cluster).readBytes(`${(await manifests())[0]?.name}/rows.json`));
+    const rows = String(
+      await bucketFor(desired.cluster).readBytes(`${(await manifests())[0]?.name}/rows.json`),
+    );
     expect(JSON.parse(rows).hr.people.p1).toEqual([2, 7, expect.any(String)]);
   });
 
@@ -91,12 +113,15 @@ describe('an interrupted backup run', () => {
   });
 
   it('keeps its snapshot of a database that is dropped before the next run', async () => {
-    starrocks.faults.hold = (database, state) => (database === 'sales' && state === 'UPLOADING' ? '' : undefined);
+    starrocks.faults.hold = (database, state) =>
+      database === 'sales' && state === 'UPLOADING' ? '' : undefined;
     await backUp((doing, stop) => doing.startsWith('backing up sales: ') && stop());
     starrocks.faults.hold = () => undefined;
     starrocks.drop('hr');
     expect((await backUp()).problems).toEqual([]);
-    expect(await manifests()).toMatchObject([{ databases: { sales: {}, hr: { tables: ['people'] } } }]);
+    expect(await manifests()).toMatchObject([
+      { databases: { sales: {}, hr: { tables: ['people'] } } },
+    ]);
   });
 
   it('whose jobs were cancelled is not resumed: the next backup gets a new name', async () => {
@@ -163,7 +188,9 @@ it('of two concurrent backup runs, the later one takes over and completes the ba
     if (!isUpload(doing)) return;
     second ??= backUp(other => other.startsWith('backing up') && hold('no day'));
   });
-  expect(first.problems).toMatchObject([{ message: expect.stringContaining('Another run has taken over') }]);
+  expect(first.problems).toMatchObject([
+    { message: expect.stringContaining('Another run has taken over') },
+  ]);
   expect([(await second)?.problems, begun(), await days()]).toEqual([[], 2, ['20261224T01']]);
 });
 
@@ -174,15 +201,24 @@ it('a long upload reports how many bytes have reached the bucket', async () => {
     told = doing;
     if (doing.includes('so far')) stop();
   });
-  const files = [...starrocks.snapshots.values()].flatMap(one => one.files).filter(one => one.partition !== null);
-  expect(told).toBe(`backing up 2 databases: uploading, ${files.map(({ body }) => body).join('').length} B so far`);
+  const files = [...starrocks.snapshots.values()]
+    .flatMap(one => one.files)
+    .filter(one => one.partition !== null);
+  expect(told).toBe(
+    `backing up 2 databases: uploading, ${files.map(({ body }) => body).join('').length} B so far`,
+  );
 });
 
 describe('a backup of chosen databases', () => {
   const declaring = (databases: readonly string[]): Partial<RunOptions> => {
     const { desired: own } = optionsOf(new AbortController().signal, false, () => undefined);
     const { backup } = own.cluster;
-    return { desired: { ...own, cluster: { ...own.cluster, ...(backup && { backup: { ...backup, databases } }) } } };
+    return {
+      desired: {
+        ...own,
+        cluster: { ...own.cluster, ...(backup && { backup: { ...backup, databases } }) },
+      },
+    };
   };
 
   it('holds only those and says so; the command line overrides cluster.yaml', async () => {
@@ -216,6 +252,8 @@ describe('a backup of chosen databases', () => {
 
   it('fails if a database listed in cluster.yaml does not exist, but backs up the others', async () => {
     expect((await backUp(undefined, declaring(['sales', 'gone']))).outcome).toBe('failed');
-    expect(await manifests()).toMatchObject([{ databases: { sales: {} }, missing: [{ what: 'gone' }] }]);
+    expect(await manifests()).toMatchObject([
+      { databases: { sales: {} }, missing: [{ what: 'gone' }] },
+    ]);
   });
 });

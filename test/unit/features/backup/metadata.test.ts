@@ -1,10 +1,21 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { downloadDecrypted, uploadEncrypted } from '#deploy/features/backup/bucket/encrypted-archive.ts';
+import {
+  downloadDecrypted,
+  uploadEncrypted,
+} from '#deploy/features/backup/bucket/encrypted-archive.ts';
 import { writeMetadataImage } from '#deploy/remote/machine/releases/metadata-image.ts';
 import { shBlock } from '../../../check/examples.ts';
 import {
@@ -29,7 +40,13 @@ async function backUp() {
   const [{ name = '', metadata } = {}] = await manifests();
   const bucket = bucketFor(desired.cluster);
   const parts = (await bucket.names(`${name}/`)).filter(one => one.includes('metadata'));
-  return { name, metadata, bucket, parts, on: (address: string) => `${disks.meta(address)}.backup-${name}` };
+  return {
+    name,
+    metadata,
+    bucket,
+    parts,
+    on: (address: string) => `${disks.meta(address)}.backup-${name}`,
+  };
 }
 
 describe('the FE metadata in a backup', () => {
@@ -41,7 +58,9 @@ describe('the FE metadata in a backup', () => {
     expect([(await fetched(true)).outcome, existsSync(on('10.0.0.1'))]).toEqual(['differs', false]);
     const report = await fetched();
     expect([report.outcome, report.problems, fe.statements]).toEqual(['changed', [], []]);
-    expect(report.dangers.join()).toContain('BEs delete every table and partition that is newer than the backup');
+    expect(report.dangers.join()).toContain(
+      'BEs delete every table and partition that is newer than the backup',
+    );
     expect(report.dangers.join()).toContain('acknowledges writes that it loses');
     expect(readFileSync(`${on('10.0.0.1')}/image/v2/image.101`).equals(disks.content)).toBe(true);
     expect(statSync(on('10.0.0.1')).mode & 0o777).toBe(0o700);
@@ -51,10 +70,16 @@ describe('the FE metadata in a backup', () => {
     const { bucket, parts } = await backUp();
     const cwd = mkdtempSync(join(tmpdir(), 'starrocks-ha-image-'));
     onTestFinished(() => rmSync(cwd, { recursive: true }));
-    for (const part of parts) writeFileSync(join(cwd, basename(part)), await bucket.readBytes(part));
+    for (const part of parts)
+      writeFileSync(join(cwd, basename(part)), await bucket.readBytes(part));
     const command = `${shBlock('restore.md', 'openssl enc').trim()} && cat image/v2/image.101`;
     const opened = (KEY: string) =>
-      execFileSync('sh', ['-c', command], { cwd, env: { ...process.env, KEY }, encoding: 'utf8', stdio: 'pipe' });
+      execFileSync('sh', ['-c', command], {
+        cwd,
+        env: { ...process.env, KEY },
+        encoding: 'utf8',
+        stdio: 'pipe',
+      });
     expect(opened(secrets.BACKUP_KEY)).toBe('the key of a catalog');
     expect(() => opened('the key of a colleague')).toThrow();
   });
@@ -70,7 +95,9 @@ describe('the FE metadata in a backup', () => {
   it('is not restored over an existing folder', async () => {
     await backUp();
     await fetched();
-    expect((await fetched()).problems).toMatchObject([{ message: expect.stringContaining('is there already') }]);
+    expect((await fetched()).problems).toMatchObject([
+      { message: expect.stringContaining('is there already') },
+    ]);
   });
 
   it('is not restored if one of its objects is corrupted', async () => {
@@ -82,7 +109,11 @@ describe('the FE metadata in a backup', () => {
   });
 
   it('is rejected if its objects were replaced by those of another backup', async () => {
-    const place = { bucket: bucketFor(desired.cluster), objectNamePrefix: 'a/metadata', encryptionKey: 'k' };
+    const place = {
+      bucket: bucketFor(desired.cluster),
+      objectNamePrefix: 'a/metadata',
+      encryptionKey: 'k',
+    };
     const archive = async function* (text: string) {
       yield Buffer.from(text);
     };
@@ -102,28 +133,47 @@ describe('the FE metadata in a backup', () => {
     const cut = async function* () {
       yield execFileSync('tar', ['-C', meta, '-cf', '-', 'image/v2', 'image/ROLE']);
     };
-    const writing = writeMetadataImage({ host, connection: disks.connection(host.address) }, `${meta}.backup-1`, cut());
+    const writing = writeMetadataImage(
+      { host, connection: disks.connection(host.address) },
+      `${meta}.backup-1`,
+      cut(),
+    );
     await expect(writing).rejects.toThrow('the archive is cut off');
     expect(existsSync(`${meta}.backup-1`)).toBe(false);
   });
 });
 
 it.each([
-  ['writes no new image', () => Object.assign(disks, { isStuck: true }), 'no FE has written a new image within 0 s'],
+  [
+    'writes no new image',
+    () => Object.assign(disks, { isStuck: true }),
+    'no FE has written a new image within 0 s',
+  ],
   [
     'refuses to write an image',
-    () => Object.assign(starrocks, { refuse: (sql: string) => (sql.endsWith('IMAGE') ? 'Access denied' : undefined) }),
+    () =>
+      Object.assign(starrocks, {
+        refuse: (sql: string) => (sql.endsWith('IMAGE') ? 'Access denied' : undefined),
+      }),
     'Access denied',
   ],
-])('a backup keeps the data but fails for lack of FE metadata if StarRocks %s', async (_, trouble, why) => {
-  disks.checkpoint();
-  trouble();
-  const report = await run();
-  expect([report.outcome, report.problems.map(({ message }) => message)]).toEqual([
-    'failed',
-    [`The metadata of the FEs is not in the backup: ${why}.`],
-  ]);
-  const [manifest] = await manifests();
-  expect([Object.keys(manifest?.databases ?? {}), manifest?.metadata]).toEqual([['sales', 'hr'], undefined]);
-  expect((await fetched()).problems).toMatchObject([{ message: expect.stringContaining('has no metadata') }]);
-});
+])(
+  'a backup keeps the data but fails for lack of FE metadata if StarRocks %s',
+  async (_, trouble, why) => {
+    disks.checkpoint();
+    trouble();
+    const report = await run();
+    expect([report.outcome, report.problems.map(({ message }) => message)]).toEqual([
+      'failed',
+      [`The metadata of the FEs is not in the backup: ${why}.`],
+    ]);
+    const [manifest] = await manifests();
+    expect([Object.keys(manifest?.databases ?? {}), manifest?.metadata]).toEqual([
+      ['sales', 'hr'],
+      undefined,
+    ]);
+    expect((await fetched()).problems).toMatchObject([
+      { message: expect.stringContaining('has no metadata') },
+    ]);
+  },
+);

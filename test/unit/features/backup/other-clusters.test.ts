@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
-import { type Backup, markBackupsOfOtherClusters } from '#deploy/features/backup/decide/manifest.ts';
+import {
+  type Backup,
+  markBackupsOfOtherClusters,
+} from '#deploy/features/backup/decide/manifest.ts';
 import { parseExternalBackupSource } from '#deploy/remote/repository/external-backups.ts';
 import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import {
@@ -36,17 +39,24 @@ describe('clusters with the same name that share a backup folder', () => {
     const [proven, , drill] = [await backUpAs('2'), await backUpAs('2'), await backUpAs('2')];
     expect((await manifests()).map(({ name }) => name)).toEqual([drill, proven, production]);
     play.id = '1';
-    expect((await restored({ scopeText: 'hr.people' }, { dryRun: true })).headline).toContain(production);
+    expect((await restored({ scopeText: 'hr.people' }, { dryRun: true })).headline).toContain(
+      production,
+    );
   });
 
   it('a recreated cluster reports no backup of its own, and can restore that of the lost cluster', async () => {
     const lost = await backUpAs('1');
     play.id = '2';
-    const { findings } = await checkBackupStatus({ ...options(), mode: 'status' }, new ClusterMachines(options()));
+    const { findings } = await checkBackupStatus(
+      { ...options(), mode: 'status' },
+      new ClusterMachines(options()),
+    );
     expect(findings).toMatchObject([{ kind: 'no-new-backup', found: 'none' }]);
     expect(await restored({ scopeText: 'hr.people' })).toMatchObject({
       problems: [],
-      dangers: expect.arrayContaining([expect.stringMatching(`^Another cluster of this name.* ${lost}`)]),
+      dangers: expect.arrayContaining([
+        expect.stringMatching(`^Another cluster of this name.* ${lost}`),
+      ]),
     });
   });
 
@@ -55,9 +65,14 @@ describe('clusters with the same name that share a backup folder', () => {
     await backUpAs('2');
     play.id = '3';
     expect((await restored({ scopeText: 'hr.people' })).problems).toMatchObject([
-      { code: 'E_RESTORE', detail: expect.arrayContaining([`  npm run restore -- hr.people --from ${production}`]) },
+      {
+        code: 'E_RESTORE',
+        detail: expect.arrayContaining([`  npm run restore -- hr.people --from ${production}`]),
+      },
     ]);
-    expect((await restored({ scopeText: 'hr.people', backupName: production })).problems).toEqual([]);
+    expect((await restored({ scopeText: 'hr.people', backupName: production })).problems).toEqual(
+      [],
+    );
   });
 });
 
@@ -76,14 +91,20 @@ it('a backup without a cluster id counts as ours only if its metadata came from 
 });
 
 describe('the backups of another cluster', () => {
-  const keys = () => ({ RESTORE_ACCESS_KEY: s3.reader.access_key, RESTORE_SECRET_KEY: s3.reader.secret_key });
+  const keys = () => ({
+    RESTORE_ACCESS_KEY: s3.reader.access_key,
+    RESTORE_SECRET_KEY: s3.reader.secret_key,
+  });
 
   it('can be restored with read-only keys, and the repository with those keys is dropped afterwards', async () => {
     await backUpAs('1');
     const before = own();
     const from = `s3://starrocks/${play.folder}/${desired.cluster}`;
     const staging = { ...desired, cluster: 'staging' };
-    const externalBackups = parseExternalBackupSource(from, staging, { ...keys(), RESTORE_ENDPOINT: s3.endpoint });
+    const externalBackups = parseExternalBackupSource(from, staging, {
+      ...keys(),
+      RESTORE_ENDPOINT: s3.endpoint,
+    });
     starrocks.foundAnew();
     [play.id, fe.statements.length] = ['2', 0];
     const more = { desired: { ...options().desired, cluster: staging }, service_secrets: {} };
@@ -94,7 +115,9 @@ describe('the backups of another cluster', () => {
     expect([report.problems, starrocks.rowCounts]).toEqual([[], { hr: { people: 7 } }]);
     expect(report.dangers.join()).not.toContain('bucket');
     expect(fe.statements.filter(sql => sql.includes('REPOSITORY '))).toEqual([
-      expect.stringMatching(`^CREATE REPOSITORY \`backup_${desired.cluster}\` .*${s3.reader.secret_key}`),
+      expect.stringMatching(
+        `^CREATE REPOSITORY \`backup_${desired.cluster}\` .*${s3.reader.secret_key}`,
+      ),
       `DROP REPOSITORY \`backup_${desired.cluster}\``,
     ]);
     expect(own()).toEqual(before);
@@ -109,7 +132,9 @@ describe('the backups of another cluster', () => {
   it("are addressed by their s3:// folder, and use this cluster's S3 endpoint by default", () => {
     const { cluster } = options().desired;
     expect(parseExternalBackupSource('20261224T010000Z', cluster, {})).toBeNull();
-    expect(parseExternalBackupSource('s3://backups/a/b/shop/20261224T010000Z/', cluster, keys())).toMatchObject({
+    expect(
+      parseExternalBackupSource('s3://backups/a/b/shop/20261224T010000Z/', cluster, keys()),
+    ).toMatchObject({
       location: 's3://backups/a/b',
       cluster: 'shop',
       backupName: '20261224T010000Z',
@@ -119,7 +144,9 @@ describe('the backups of another cluster', () => {
       location: 's3://backups',
       backupName: '',
     });
-    expect(() => parseExternalBackupSource('s3://backups', cluster, keys())).toThrow('is neither the name of a backup');
+    expect(() => parseExternalBackupSource('s3://backups', cluster, keys())).toThrow(
+      'is neither the name of a backup',
+    );
     expect(() => parseExternalBackupSource('s3://backups/shop', cluster, {})).toThrow(
       'has no keys for the backups of shop',
     );

@@ -8,7 +8,11 @@ clusterWithBucket();
 
 it('a backup that cannot read the bucket still resumes the loads of a killed one', async () => {
   onTestFinished(() => void vi.restoreAllMocks());
-  const down = new DeployError({ code: 'E_STORAGE', message: 'The bucket does not answer.', hint: '' });
+  const down = new DeployError({
+    code: 'E_STORAGE',
+    message: 'The bucket does not answer.',
+    hint: '',
+  });
   vi.spyOn(BackupOrRestoreRun.prototype, 'backups').mockRejectedValue(down);
   const resume = vi.spyOn(BackupConnections.prototype, 'resumePausedLoads');
   expect(await run()).toMatchObject({ problems: [{ code: 'E_STORAGE' }], steps: [] });

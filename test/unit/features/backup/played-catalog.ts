@@ -19,7 +19,9 @@ export class PlayedCatalog {
     const behind = fe.answer;
     fe.answer = sql => {
       try {
-        return starrocks.refuse(sql) === undefined ? (this.#answer(sql) ?? behind(sql)) : behind(sql);
+        return starrocks.refuse(sql) === undefined
+          ? (this.#answer(sql) ?? behind(sql))
+          : behind(sql);
       } catch (error) {
         if (error instanceof SqlError) return { error: error.message };
         throw error;
@@ -43,7 +45,9 @@ export class PlayedCatalog {
   /** Returns those that SHOW CREATE TABLE has. */
   propertiesOf(table: string): Record<string, string> {
     const text = this.sql(`SHOW CREATE TABLE ${table}`)[0]?.['Create Table'] ?? '';
-    return Object.fromEntries([...text.matchAll(/"(.+)" = "(.*)"/g)].map(([, key, value]) => [key, value]));
+    return Object.fromEntries(
+      [...text.matchAll(/"(.+)" = "(.*)"/g)].map(([, key, value]) => [key, value]),
+    );
   }
 
   /** All machines are new. */

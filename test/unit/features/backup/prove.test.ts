@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
-import { chooseSamplePartitions, type SamplePartition } from '#deploy/features/backup/starrocks/test-restore-data.ts';
+import {
+  chooseSamplePartitions,
+  type SamplePartition,
+} from '#deploy/features/backup/starrocks/test-restore-data.ts';
 import { runTestRestore } from '#deploy/features/backup/test-restore.ts';
 import { isTestRestoreDatabase } from '#deploy/remote/starrocks/databases.ts';
 import type { ProgressCallback } from '#deploy/run/converge-types.ts';
@@ -29,7 +32,8 @@ const prove = (signal = new AbortController().signal) => {
 };
 const proofs = () => Object.keys(starrocks.rowCounts).filter(isTestRestoreDatabase);
 const notes = () => own().filter(name => /proofs\/.*\.json\._S3rver_object$/.test(name));
-const dropped = () => fe.statements.filter(sql => sql.startsWith('DROP') && !sql.includes('REPOSITORY'));
+const dropped = () =>
+  fe.statements.filter(sql => sql.startsWith('DROP') && !sql.includes('REPOSITORY'));
 
 describe('the test restore of a backup', () => {
   it('runs with the first backup, and not again while the last test is recent', async () => {
@@ -38,7 +42,9 @@ describe('the test restore of a backup', () => {
     expect(report.steps.at(-1)).toMatchObject({
       title: 'run a test restore',
       outcome: 'done',
-      reason: expect.stringMatching(/^(sales\.orders|hr\.people) came back with all [37] rows, and their values$/),
+      reason: expect.stringMatching(
+        /^(sales\.orders|hr\.people) came back with all [37] rows, and their values$/,
+      ),
     });
     expect([proofs(), notes()]).toEqual([[], []]);
     expect(await manifests()).toMatchObject([{ proven: true }]);
@@ -54,7 +60,9 @@ describe('the test restore of a backup', () => {
     const report = await prove();
     expect([report.outcome, report.headline]).toEqual([
       'changed',
-      expect.stringMatching(/^verified the backup \w+: .* came back with all \d rows, and their values$/),
+      expect.stringMatching(
+        /^verified the backup \w+: .* came back with all \d rows, and their values$/,
+      ),
     ]);
   });
 
@@ -62,14 +70,19 @@ describe('the test restore of a backup', () => {
     starrocks.faults.onRestored = loseRows;
     const report = await run();
     expect(report).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
-    expect(report.problems[0]?.message).toMatch(/^\w+\.\w+ of the backup \w+ is not whole: partition p1 has 0 of/);
+    expect(report.problems[0]?.message).toMatch(
+      /^\w+\.\w+ of the backup \w+ is not whole: partition p1 has 0 of/,
+    );
     expect(await manifests()).toMatchObject([{ proven: false }]);
     expect(proofs()).toEqual([]);
   });
 
   it('fails if the row count matches but the values differ', async () => {
     starrocks.faults.onRestored = spoilValues;
-    expect(await run()).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST', step: 'prove' }] });
+    expect(await run()).toMatchObject({
+      outcome: 'failed',
+      problems: [{ code: 'E_ROWS_LOST', step: 'prove' }],
+    });
     expect(await manifests()).toMatchObject([{ proven: false }]);
   });
 
@@ -99,7 +112,10 @@ describe('the test restore of a backup', () => {
 describe('the scratch database of a test restore', () => {
   const abandoned = `backup_proof_${'ab'.repeat(12)}`;
   const leave = (tables: readonly string[], beat = 0) =>
-    s3.write(`${play.folder}/${desired.cluster}/proofs/${abandoned}.json`, JSON.stringify({ tables, beat }));
+    s3.write(
+      `${play.folder}/${desired.cluster}/proofs/${abandoned}.json`,
+      JSON.stringify({ tables, beat }),
+    );
 
   it('is dropped by the next run if its own run was killed, and is never backed up', async () => {
     leave(['orders']);
@@ -120,7 +136,10 @@ describe('the scratch database of a test restore', () => {
       if (activity?.startsWith('checking for another test restore') === true) leave(['orders'], 4);
     };
     const options = optionsOf(new AbortController().signal, false, onProgress);
-    const report = await runTestRestore(options, { polling: quick, access: new BackupConnections(options, gap) });
+    const report = await runTestRestore(options, {
+      polling: quick,
+      access: new BackupConnections(options, gap),
+    });
     expect([report.outcome, proofs()]).toEqual(['changed', [abandoned]]);
   });
 
@@ -128,7 +147,9 @@ describe('the scratch database of a test restore', () => {
     leave(['orders']);
     starrocks.load(abandoned, { orders: 3, mine: 1 });
     const report = await run();
-    expect(report.dangers).toContain(`The database ${abandoned} stays, because somebody has created mine in it.`);
+    expect(report.dangers).toContain(
+      `The database ${abandoned} stays, because somebody has created mine in it.`,
+    );
     expect(starrocks.rowCounts[abandoned]).toEqual({ mine: 1 });
   });
 
@@ -142,7 +163,11 @@ describe('the scratch database of a test restore', () => {
 
 describe('the sample of partitions for a test restore', () => {
   const GB = 2 ** 30;
-  const sample = (table: string, gigabytes: number, more: Partial<SamplePartition> = {}): SamplePartition => ({
+  const sample = (
+    table: string,
+    gigabytes: number,
+    more: Partial<SamplePartition> = {},
+  ): SamplePartition => ({
     database: 'sales',
     table,
     partition: null,
@@ -154,7 +179,9 @@ describe('the sample of partitions for a test restore', () => {
     chooseSamplePartitions(all, seed, free).map(({ table }) => table);
 
   it('varies from run to run, and has each table at most once', () => {
-    const all = [...'abcdefghij'].flatMap(table => [1, 2].map(part => sample(table, 1, { partition: `p${part}` })));
+    const all = [...'abcdefghij'].flatMap(table =>
+      [1, 2].map(part => sample(table, 1, { partition: `p${part}` })),
+    );
     const seeds = ['1', '2', '3', '4', '5', '6', '7', '8'];
     const chosen = seeds.map(seed => names(all, seed));
     expect(chosen.map(one => [one.length, new Set(one).size])).toEqual(seeds.map(() => [4, 4]));
@@ -162,7 +189,9 @@ describe('the sample of partitions for a test restore', () => {
   });
 
   it('prefers tables that are unchanged since the backup', () => {
-    expect(names([sample('busy', 3, { isUnchangedSinceBackup: false }), sample('quiet', 3)])).toEqual(['quiet']);
+    expect(
+      names([sample('busy', 3, { isUnchangedSinceBackup: false }), sample('quiet', 3)]),
+    ).toEqual(['quiet']);
   });
 
   it('fits into the free space, and is the smallest table if all are large', () => {

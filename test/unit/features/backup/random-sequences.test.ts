@@ -54,11 +54,14 @@ describe('regression cases from random backup sequences', () => {
     ['meta', 'changes'],
     ['header', 'vanishes'],
     ['dcgs', 'vanishes'],
-  ] as const)('a backup fails if its %s file %s before the manifest is written', async (file, how) => {
-    // The second header is that of a table with a primary key.
-    const spoiling = { kind: 'spoil', how, file, at: 1, of: 'unfinished' } as const;
-    expect(await exitCodes(BACKUP, ...KILLED_IN_UPLOAD, spoiling, BACKUP)).toEqual([0, 1]);
-  });
+  ] as const)(
+    'a backup fails if its %s file %s before the manifest is written',
+    async (file, how) => {
+      // The second header is that of a table with a primary key.
+      const spoiling = { kind: 'spoil', how, file, at: 1, of: 'unfinished' } as const;
+      expect(await exitCodes(BACKUP, ...KILLED_IN_UPLOAD, spoiling, BACKUP)).toEqual([0, 1]);
+    },
+  );
 
   it.each(['changes', 'vanishes'] as const)(
     'a backup fails if its metadata image %s before the manifest is written',
@@ -73,11 +76,15 @@ describe('regression cases from random backup sequences', () => {
     const act = { kind: 'spoil', how: 'vanishes', file: 'dcgs', at: 0, of: 'finished' } as const;
     const trouble = { kind: 'meanwhile', at: { changes: 1, later: 0 }, act } as const;
     const swap = { kind: 'swap', what: 'shop.gen' } as const;
-    expect(await exitCodes(BACKUP, { kind: 'restore', what: 'shop.gen', trouble }, swap)).toEqual([0, 2, 1]);
+    expect(await exitCodes(BACKUP, { kind: 'restore', what: 'shop.gen', trouble }, swap)).toEqual([
+      0, 2, 1,
+    ]);
   });
 
   it('a test restore passes after a column was dropped and added again', async () => {
-    const altered = ['shop.orders', 'shop.gen', 'hr.staff'].map(table => ({ kind: 'replace-column', table }) as const);
+    const altered = ['shop.orders', 'shop.gen', 'hr.staff'].map(
+      table => ({ kind: 'replace-column', table }) as const,
+    );
     expect(await exitCodes(BACKUP, ...altered, { kind: 'prove' })).toEqual([0, 0]);
   });
 
@@ -103,7 +110,10 @@ describe('regression cases from random backup sequences', () => {
 
   it('a backup run succeeds when the interrupted backup that it completes is older than the newest one', async () => {
     const ofShop = { kind: 'backup', databases: ['shop'] } as const;
-    const killed = { ...ofShop, trouble: { kind: 'killed', at: { changes: 6, later: 0 } } } as const;
+    const killed = {
+      ...ofShop,
+      trouble: { kind: 'killed', at: { changes: 6, later: 0 } },
+    } as const;
     expect(await exitCodes(killed, BACKUP, ofShop)).toEqual([0, 0]);
   });
 
@@ -121,9 +131,20 @@ describe('regression cases from random backup sequences', () => {
 
   it('`restore all` does not end with 0 if it only compares a database that came back without its users', async () => {
     const all = { kind: 'restore', what: 'all', databases: ['shop'] } as const;
-    const uncounted = { kind: 'restore', what: 'shop', trouble: { kind: 'refused', query: 'COUNT' } } as const;
+    const uncounted = {
+      kind: 'restore',
+      what: 'shop',
+      trouble: { kind: 'refused', query: 'COUNT' },
+    } as const;
     expect(
-      await exitCodes(BACKUP, { kind: 'found-anew' }, uncounted, all, { kind: 'drop-all-databases' }, all),
+      await exitCodes(
+        BACKUP,
+        { kind: 'found-anew' },
+        uncounted,
+        all,
+        { kind: 'drop-all-databases' },
+        all,
+      ),
     ).toEqual([0, 2, 2, 0]);
   });
 
@@ -133,8 +154,17 @@ describe('regression cases from random backup sequences', () => {
   });
 
   it('a resumed restore does not list the built-in information_schema grant as one that it may have given', async () => {
-    const killed = { kind: 'restore', what: 'all', trouble: { kind: 'killed', at: { changes: 4, later: 0 } } } as const;
-    const steps: Step[] = [BACKUP, { kind: 'found-anew' }, killed, { kind: 'restore', what: 'all' }];
+    const killed = {
+      kind: 'restore',
+      what: 'all',
+      trouble: { kind: 'killed', at: { changes: 4, later: 0 } },
+    } as const;
+    const steps: Step[] = [
+      BACKUP,
+      { kind: 'found-anew' },
+      killed,
+      { kind: 'restore', what: 'all' },
+    ];
     const story = (await play({ keep: 1, steps })).story.join('\n');
     expect(story).toContain('finish the restore of');
     expect(story).not.toContain('information_schema');

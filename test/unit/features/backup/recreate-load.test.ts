@@ -1,12 +1,19 @@
 import { describe, expect, it } from 'vitest';
 import type { RoutineLoad } from '#deploy/features/backup/decide/routine-load.ts';
-import { describeOffsets, routineLoadResult } from '#deploy/features/backup/definitions/recreate-load.ts';
+import {
+  describeOffsets,
+  routineLoadResult,
+} from '#deploy/features/backup/definitions/recreate-load.ts';
 import { readRoutineLoads } from '#deploy/features/backup/definitions/routine-loads.ts';
 import { createSqlErrorCollector } from '#deploy/features/backup/definitions/sql-changes.ts';
 import { recordedLoadRows } from '../../remote/starrocks/recorded-loads.ts';
 
 /** Returns a job of the transcript as a backup saves it. */
-async function saved(name: string, properties = {}, edit = (text: string) => text): Promise<RoutineLoad> {
+async function saved(
+  name: string,
+  properties = {},
+  edit = (text: string) => text,
+): Promise<RoutineLoad> {
   const [{ Job = '', 'Create Job': text = '' } = {}] = recordedLoadRows(
     'show-create',
     `SHOW CREATE ROUTINE LOAD ${name}`,
@@ -17,12 +24,15 @@ async function saved(name: string, properties = {}, edit = (text: string) => tex
     Progress: '{"0":"9","1":"19"}',
     JobProperties: JSON.stringify(properties),
   };
-  const query = async (sql: string) => [sql.startsWith('SHOW CREATE') ? { Job, text: edit(text) } : row];
+  const query = async (sql: string) => [
+    sql.startsWith('SHOW CREATE') ? { Job, text: edit(text) } : row,
+  ];
   const [load] = await readRoutineLoads({ query }, 'shop', createSqlErrorCollector([]));
   return load ?? expect.unreachable();
 }
 
-const script = (load: RoutineLoad): string => routineLoadResult(load, 'lost').statements?.join('\n') ?? '';
+const script = (load: RoutineLoad): string =>
+  routineLoadResult(load, 'lost').statements?.join('\n') ?? '';
 const clausesOf = (load: RoutineLoad) => / ON `\w+` (.*) PROPERTIES/.exec(script(load))?.[1];
 
 describe('the printed statement of a routine load', () => {
@@ -34,12 +44,18 @@ describe('the printed statement of a routine load', () => {
   );
 
   it('has a placeholder for a separator that StarRocks shows as a Java escape', async () => {
-    expect(clausesOf(await saved('tls.load_tls', {}, text => text.replace("','", "'\\u00A7'")))).toBe('<your clauses>');
+    expect(
+      clausesOf(await saved('tls.load_tls', {}, text => text.replace("','", "'\\u00A7'"))),
+    ).toBe('<your clauses>');
   });
 
   it('quotes the columns, and has what SHOW CREATE leaves out', async () => {
-    const load = await saved('tls.odd_word', { rowDelimiter: '|' }, text => text.replace(', w=n - id - 1', ''));
-    expect(clausesOf(load)).toBe("COLUMNS TERMINATED BY '\\t', ROWS TERMINATED BY '|', COLUMNS (`id`, `n`, `order`)");
+    const load = await saved('tls.odd_word', { rowDelimiter: '|' }, text =>
+      text.replace(', w=n - id - 1', ''),
+    );
+    expect(clausesOf(load)).toBe(
+      "COLUMNS TERMINATED BY '\\t', ROWS TERMINATED BY '|', COLUMNS (`id`, `n`, `order`)",
+    );
   });
 
   it('says that it pins the partitions, and pins none without offsets', async () => {
@@ -73,17 +89,29 @@ it.each([
   ['4.1.8', { kafka_offsets: '0,0,0' }, false],
   ['4.1.8', { kafka_offsets: '0,0,0', 'property.kafka_partition_discovery': 'TRUE' }, true],
   ['4.0.18', { 'property.kafka_partition_discovery': 'true' }, false],
-])('on %s, the successor of a job with %j finds new partitions: %s', async (release, more, finds) => {
-  const load = await saved('shop.load_events');
-  const job = load.job && { ...load.job, kafka: { ...load.job.kafka, ...more } };
-  const { statements = [] } = routineLoadResult({ ...load, job }, 'lost', release);
-  expect([/discovery. = .true/.test(statements.at(-1) ?? ''), statements.length]).toEqual([finds, finds ? 1 : 2]);
-});
+])(
+  'on %s, the successor of a job with %j finds new partitions: %s',
+  async (release, more, finds) => {
+    const load = await saved('shop.load_events');
+    const job = load.job && { ...load.job, kafka: { ...load.job.kafka, ...more } };
+    const { statements = [] } = routineLoadResult({ ...load, job }, 'lost', release);
+    expect([/discovery. = .true/.test(statements.at(-1) ?? ''), statements.length]).toEqual([
+      finds,
+      finds ? 1 : 2,
+    ]);
+  },
+);
 
 it('a job that reads Pulsar gets no offsets', async () => {
   const progress = { 'persistent://public/default/orders-partition-0(BacklogNum)': '0' };
-  const result = routineLoadResult({ ...(await saved('shop.load_events')), progress, job: null }, 'lost', '4.1.8');
+  const result = routineLoadResult(
+    { ...(await saved('shop.load_events')), progress, job: null },
+    'lost',
+    '4.1.8',
+  );
   expect(result).toMatchObject({
-    message: expect.stringMatching(/no offsets of it\. Create it again on \w+, with your own statement\.$/),
+    message: expect.stringMatching(
+      /no offsets of it\. Create it again on \w+, with your own statement\.$/,
+    ),
   });
 });

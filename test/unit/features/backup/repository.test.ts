@@ -5,7 +5,11 @@ import {
 } from '#deploy/features/backup/starrocks/backup-repository.ts';
 
 const secrets = { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'geheim' };
-const settings = (properties: Readonly<Record<string, string>> = {}) => ({ location: 's3://b/a', properties, secrets });
+const settings = (properties: Readonly<Record<string, string>> = {}) => ({
+  location: 's3://b/a',
+  properties,
+  secrets,
+});
 
 describe('the keys of the bucket', () => {
   const accepts = (release: string, properties = {}) => {
@@ -19,7 +23,9 @@ describe('the keys of the bucket', () => {
 
   it('are sent only to StarRocks releases that keep them out of their logs', () => {
     expect(['3.4.10', '3.5.11', '4.0.3-0fee310'].filter(one => accepts(one))).toEqual([]);
-    expect(['3.5.12', '3.5.21', '4.0.4', '4.1.0', '4.2.0'].filter(one => !accepts(one))).toEqual([]);
+    expect(['3.5.12', '3.5.21', '4.0.4', '4.1.0', '4.2.0'].filter(one => !accepts(one))).toEqual(
+      [],
+    );
   });
 
   it('are not sent to StarRocks if the machines log in by instance profile', () => {
@@ -30,7 +36,9 @@ describe('the keys of the bucket', () => {
 });
 
 it('path-style S3 access is switched on for a bucket that has no host name of its own', () => {
-  expect(repositoryProperties(settings({ 'aws.s3.endpoint': 'http://10.0.0.9:9000' }), true)).toEqual({
+  expect(
+    repositoryProperties(settings({ 'aws.s3.endpoint': 'http://10.0.0.9:9000' }), true),
+  ).toEqual({
     'aws.s3.endpoint': 'http://10.0.0.9:9000',
     'aws.s3.enable_path_style_access': 'true',
     ...secrets,
@@ -38,7 +46,11 @@ it('path-style S3 access is switched on for a bucket that has no host name of it
   const byName = { 'aws.s3.endpoint': 'https://oss.example.com' };
   expect(repositoryProperties(settings(byName), false)).toEqual({ ...byName, ...secrets });
   const aws = { 'aws.s3.endpoint': 'https://s3.eu-central-1.amazonaws.com' };
-  expect(repositoryProperties(settings(aws), true)).toEqual({ ...aws, 'aws.s3.region': 'eu-central-1', ...secrets });
+  expect(repositoryProperties(settings(aws), true)).toEqual({
+    ...aws,
+    'aws.s3.region': 'eu-central-1',
+    ...secrets,
+  });
   const balancer = { 'aws.s3.endpoint': 'https://minio-1.eu-central-1.elb.amazonaws.com' };
   expect(repositoryProperties(settings(balancer), true)).toEqual({
     ...balancer,
@@ -53,10 +65,16 @@ it.each([
   ['minio:9000', { 'aws.s3.enable_ssl': 'no thanks' }, 'https://minio:9000'],
   ['minio:9000', { 'aws.s3.enable_ssl': 'false' }, 'http://minio:9000'],
   ['http://minio:9000', {}, 'http://minio:9000'],
-])('StarRocks sends a backup in plain HTTP only if cluster.yaml says so: %s %j', (endpoint, more, told) => {
-  const properties = repositoryProperties(settings({ 'aws.s3.endpoint': endpoint, ...more }), false);
-  expect(properties['aws.s3.endpoint']).toBe(told);
-});
+])(
+  'StarRocks sends a backup in plain HTTP only if cluster.yaml says so: %s %j',
+  (endpoint, more, told) => {
+    const properties = repositoryProperties(
+      settings({ 'aws.s3.endpoint': endpoint, ...more }),
+      false,
+    );
+    expect(properties['aws.s3.endpoint']).toBe(told);
+  },
+);
 
 it.each([
   ['s3.eu-central-1.amazonaws.com', 'eu-central-1'],
@@ -74,10 +92,15 @@ it.each([
   ['http://s3-store-1.eu-west-1.elb.amazonaws.com', undefined],
   ['https://s3.eu-west-1.amazonaws.com.example.com', undefined],
 ])('the endpoint %s gives the region %s', (endpoint, region) => {
-  expect(repositoryProperties(settings({ 'aws.s3.endpoint': endpoint }), false)['aws.s3.region']).toBe(region);
+  expect(
+    repositoryProperties(settings({ 'aws.s3.endpoint': endpoint }), false)['aws.s3.region'],
+  ).toBe(region);
 });
 
 it('a region that cluster.yaml names is kept', () => {
-  const named = { 'aws.s3.endpoint': 'https://s3.eu-central-1.amazonaws.com', 'aws.s3.region': 'eu-west-1' };
+  const named = {
+    'aws.s3.endpoint': 'https://s3.eu-central-1.amazonaws.com',
+    'aws.s3.region': 'eu-west-1',
+  };
   expect(repositoryProperties(settings(named), false)).toEqual({ ...named, ...secrets });
 });

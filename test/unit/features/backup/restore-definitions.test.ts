@@ -1,5 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { parseRestoreScope, type RestorePlan } from '#deploy/features/backup/decide/restore-plan.ts';
+import {
+  parseRestoreScope,
+  type RestorePlan,
+} from '#deploy/features/backup/decide/restore-plan.ts';
 import { readDefinitions } from '#deploy/features/backup/definitions/definitions.ts';
 import {
   type DefinitionsTarget,
@@ -49,15 +52,22 @@ const grantsOf = (whom: string) =>
 
 const everything = () => ({
   grants: [grantsOf('ann'), grantsOf('ROLE analyst')],
-  login: catalog.sql('EXECUTE AS ann WITH NO REVERT', 'SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles'),
+  login: catalog.sql(
+    'EXECUTE AS ann WITH NO REVERT',
+    'SELECT CURRENT_USER() AS who, CURRENT_ROLE() AS roles',
+  ),
   shown: [
-    ...['sales.orders', 'sales.items', 'sales.by_day', 'reports.top'].map(name => `SHOW CREATE TABLE ${name}`),
+    ...['sales.orders', 'sales.items', 'sales.by_day', 'reports.top'].map(
+      name => `SHOW CREATE TABLE ${name}`,
+    ),
     "SHOW PROPERTY FOR 'ann'",
     'SHOW GLOBAL VARIABLES',
     'SHOW SQLBLACKLIST',
   ].map(statement => catalog.sql(statement)),
   quotas: Object.fromEntries(
-    catalog.sql("SHOW PROC '/dbs'").map(row => [row['DbName'], [row['Quota'], row['ReplicaQuota']]]),
+    catalog
+      .sql("SHOW PROC '/dbs'")
+      .map(row => [row['DbName'], [row['Quota'], row['ReplicaQuota']]]),
   ),
   groups: catalog
     .sql('SHOW VERBOSE RESOURCE GROUPS ALL')
@@ -84,7 +94,11 @@ function targetOf(what: string, more: Partial<DefinitionsTarget> = {}): Definiti
   };
 }
 
-function restore(saved: string | SavedDefinitions, what = 'all', more: Partial<DefinitionsTarget> = {}) {
+function restore(
+  saved: string | SavedDefinitions,
+  what = 'all',
+  more: Partial<DefinitionsTarget> = {},
+) {
   const parsed = typeof saved === 'string' ? parseSavedDefinitions(2, saved) : saved;
   return restoreDefinitions(catalog, parsed, targetOf(what, more), () => undefined);
 }
@@ -95,7 +109,9 @@ const messagesOf = (results: readonly ItemResult[]): string[] => [
 
 /** Returns the results that make a run exit with 2, each as its kind and its message. */
 const openOf = (results: readonly ItemResult[]): string[] =>
-  results.flatMap(one => (/verified|present/.test(one.kind) ? [] : `${one.kind}: ${messagesOf([one])}`));
+  results.flatMap(one =>
+    /verified|present/.test(one.kind) ? [] : `${one.kind}: ${messagesOf([one])}`,
+  );
 
 describe('a restored view whose query names a table without its database', () => {
   it.each([
@@ -134,12 +150,20 @@ describe('restoring definitions (users, grants, views, settings)', () => {
     ['all', () => lose()],
     [
       'sales',
-      () => void (catalog.sql('DROP DATABASE IF EXISTS `sales`') && catalog.withTables('sales.orders', 'sales.items')),
+      () =>
+        void (
+          catalog.sql('DROP DATABASE IF EXISTS `sales`') &&
+          catalog.withTables('sales.orders', 'sales.items')
+        ),
     ],
     ['reports', () => catalog.sql('DROP DATABASE IF EXISTS `reports`')],
     [
       'sales.orders',
-      () => void (catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE') && catalog.withTables('sales.orders')),
+      () =>
+        void (
+          catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE') &&
+          catalog.withTables('sales.orders')
+        ),
     ],
   ])('brings everything back as it was for the scope %s', async (what, loseIt) => {
     const [before, saved] = [everything(), await backUp()];
@@ -149,14 +173,19 @@ describe('restoring definitions (users, grants, views, settings)', () => {
 
   it('changes nothing if all are already present', async () => {
     const results = await restore(await backUp());
-    expect([new Set(results.map(({ kind }) => kind)), messagesOf(results)]).toEqual([new Set(['present']), []]);
+    expect([new Set(results.map(({ kind }) => kind)), messagesOf(results)]).toEqual([
+      new Set(['present']),
+      [],
+    ]);
     expect(sent(/^(ADD|ALTER|CREATE|GRANT|SET)/)).toEqual([]);
   });
 
   it('brings back only the grants on the chosen databases', async () => {
     const saved = await backUp();
     lose(['hr.people']);
-    expect(openOf(await restore(saved, 'all', { scope: { kind: 'all', databases: ['hr'] } }))).toEqual([]);
+    expect(
+      openOf(await restore(saved, 'all', { scope: { kind: 'all', databases: ['hr'] } })),
+    ).toEqual([]);
     expect(grantsOf('ROLE analyst')).toEqual([
       "GRANT ALTER ON RESOURCE GROUP bi TO ROLE 'analyst'",
       "GRANT SELECT ON ALL TABLES IN DATABASE hr TO ROLE 'analyst'",
@@ -176,16 +205,24 @@ describe('restoring definitions (users, grants, views, settings)', () => {
       as_of: '',
     };
     lose(['copy.orders']);
-    expect([openOf(await restore(saved, 'sales', { plans: [plan] })), sent(/^(GRANT|CREATE)/)]).toEqual([[], []]);
-    expect(catalog.sql('SHOW CREATE TABLE copy.orders')[0]?.['Create Table']).toContain('"colocate_with" = "g1"');
+    expect([
+      openOf(await restore(saved, 'sales', { plans: [plan] })),
+      sent(/^(GRANT|CREATE)/),
+    ]).toEqual([[], []]);
+    expect(catalog.sql('SHOW CREATE TABLE copy.orders')[0]?.['Create Table']).toContain(
+      '"colocate_with" = "g1"',
+    );
   });
 
-  it.each(['all', 'sales'])('for the scope %s creates no view in a database whose restore failed', async what => {
-    const saved = await backUp();
-    lose(['hr.people']);
-    await restore(saved, what, { failedDatabases: ['sales'] });
-    expect(sent(/^CREATE (MAT|DATABASE.*sales)/)).toEqual([]);
-  });
+  it.each(['all', 'sales'])(
+    'for the scope %s creates no view in a database whose restore failed',
+    async what => {
+      const saved = await backUp();
+      lose(['hr.people']);
+      await restore(saved, what, { failedDatabases: ['sales'] });
+      expect(sent(/^CREATE (MAT|DATABASE.*sales)/)).toEqual([]);
+    },
+  );
 
   it('sets quotas and the SQL blacklist last, since they may block other statements', async () => {
     const saved = await backUp();
@@ -199,7 +236,11 @@ describe('restoring definitions (users, grants, views, settings)', () => {
   });
 
   it('works from a backup of release 0.4.0, which has no quotas or SQL blacklist', async () => {
-    const saved = JSON.stringify({ ...JSON.parse(await backUp()), quotas: undefined, blacklist: undefined });
+    const saved = JSON.stringify({
+      ...JSON.parse(await backUp()),
+      quotas: undefined,
+      blacklist: undefined,
+    });
     lose();
     expect([openOf(await restore(saved)), sent(/^CREATE VIEW|QUOTA|^ADD/).length]).toEqual([[], 1]);
   });
@@ -227,8 +268,14 @@ describe('a restore reports every privilege that it grants', () => {
     lose();
     const results = await restore(saved);
     expect(messagesOf(results)).toEqual(SENTENCES);
-    const named = results.filter(one => one.kind === 'verified' && one.message !== undefined).map(({ name }) => name);
-    expect(named).toEqual(['the role analyst', "the user 'ann'@'%'", ...sent(/^(GRANT|SET DEFAULT)/)]);
+    const named = results
+      .filter(one => one.kind === 'verified' && one.message !== undefined)
+      .map(({ name }) => name);
+    expect(named).toEqual([
+      'the role analyst',
+      "the user 'ann'@'%'",
+      ...sent(/^(GRANT|SET DEFAULT)/),
+    ]);
   });
 
   it('in a preview that changes nothing', async () => {
@@ -242,17 +289,24 @@ describe('a restore reports every privilege that it grants', () => {
 
   it('also if an earlier, killed run granted it', async () => {
     expect(messagesOf(await restore(await backUp(), 'all', { isResumedRestore: true }))).toEqual(
-      SENTENCES.map(text => text.replace('The restore', 'An earlier run may have').replace('gave', 'given')),
+      SENTENCES.map(text =>
+        text.replace('The restore', 'An earlier run may have').replace('gave', 'given'),
+      ),
     );
   });
 
   it('also if StarRocks does not show it afterwards', async () => {
     const saved = await backUp();
     lose();
-    catalog.instead = sql => (sql === 'SHOW ROLES' && sent(/^GRANT/).length > 0 ? 'Not now' : undefined);
-    expect((await restore(saved)).find(({ name }) => name.startsWith('GRANT `db_admin`'))).toMatchObject({
+    catalog.instead = sql =>
+      sql === 'SHOW ROLES' && sent(/^GRANT/).length > 0 ? 'Not now' : undefined;
+    expect(
+      (await restore(saved)).find(({ name }) => name.startsWith('GRANT `db_admin`')),
+    ).toMatchObject({
       kind: 'not-compared',
-      message: expect.stringMatching(/^The restore gave 'ann'@'%': .* the role db_admin\. .*: Not now\.$/),
+      message: expect.stringMatching(
+        /^The restore gave 'ann'@'%': .* the role db_admin\. .*: Not now\.$/,
+      ),
     });
   });
 
@@ -260,7 +314,9 @@ describe('a restore reports every privilege that it grants', () => {
     catalog.sql('SET GLOBAL activate_all_roles_on_login = true');
     const saved = await backUp();
     lose();
-    expect(messagesOf(await restore(saved))).toContain('The restore gave every user: all their roles at each login.');
+    expect(messagesOf(await restore(saved))).toContain(
+      'The restore gave every user: all their roles at each login.',
+    );
   });
 
   it('in one shared sentence for 300 users with the same privileges', async () => {
@@ -270,7 +326,10 @@ describe('a restore reports every privilege that it grants', () => {
     lose();
     const names = users.map(user => `'${user}'@'%'`).join(', ');
     const sentences = messagesOf(await restore(saved));
-    expect([sentences.length, sentences.at(-1)]).toEqual([5, `The restore gave ${names}: the role analyst.`]);
+    expect([sentences.length, sentences.at(-1)]).toEqual([
+      5,
+      `The restore gave ${names}: the role analyst.`,
+    ]);
   });
 });
 
@@ -284,7 +343,9 @@ describe('a restore asks for manual follow-up on', () => {
 
   it('each statement that StarRocks refuses', async () => {
     const open = await afterLoss('all', sql => (sql.startsWith('GRANT') ? 'Not today' : undefined));
-    expect(open.filter(text => /^left-out: StarRocks refused GRANT .*: Not today\.$/.test(text))).toHaveLength(8);
+    expect(
+      open.filter(text => /^left-out: StarRocks refused GRANT .*: Not today\.$/.test(text)),
+    ).toHaveLength(8);
   });
 
   it('a statement that StarRocks accepts without effect', async () => {
@@ -305,14 +366,18 @@ describe('a restore asks for manual follow-up on', () => {
     const rest =
       "created 'bob'@'%' with a password that nobody knows. They cannot log in before they get new passwords.";
     expect(await afterLoss()).toEqual([`differs: The restore ${rest}`]);
-    expect(catalog.sql('SHOW ALL AUTHENTICATION').at(-1)).toMatchObject({ UserIdentity: "'bob'@'%'", Password: 'Yes' });
+    expect(catalog.sql('SHOW ALL AUTHENTICATION').at(-1)).toMatchObject({
+      UserIdentity: "'bob'@'%'",
+      Password: 'Yes',
+    });
     expect(openOf(await restore(await backUp(), 'all', { isResumedRestore: true }))).toEqual([
       `differs: An earlier run may have ${rest}`,
     ]);
   });
 
   it('default roles that the backup could not read, and activates none', async () => {
-    catalog.instead = sql => (sql.startsWith('EXECUTE AS') ? 'Access denied; you need IMPERSONATE' : undefined);
+    catalog.instead = sql =>
+      sql.startsWith('EXECUTE AS') ? 'Access denied; you need IMPERSONATE' : undefined;
     expect(await afterLoss()).toContainEqual(
       expect.stringMatching(/SET DEFAULT ROLE 'analyst', 'db_admin' TO 'ann'@'%';$/),
     );
@@ -320,13 +385,20 @@ describe('a restore asks for manual follow-up on', () => {
   });
 
   it('definitions that StarRocks refused to show to the backup', async () => {
-    catalog.instead = sql => (sql === 'SHOW ROLES' ? 'Access denied; you need the GRANT privilege' : undefined);
-    const untold = 'left-out: The backup has no users, roles and grants: Access denied; you need the GRANT privilege.';
+    catalog.instead = sql =>
+      sql === 'SHOW ROLES' ? 'Access denied; you need the GRANT privilege' : undefined;
+    const untold =
+      'left-out: The backup has no users, roles and grants: Access denied; you need the GRANT privilege.';
     expect([await afterLoss(), sent(/^CREATE VIEW/).length]).toEqual([[untold], 1]);
   });
 
   it('a routine load, listing its offsets without starting it', async () => {
-    const load = { Name: 'from_kafka', TableName: 'orders', State: 'PAUSED', Progress: '{"0":"499"}' };
+    const load = {
+      Name: 'from_kafka',
+      TableName: 'orders',
+      State: 'PAUSED',
+      Progress: '{"0":"499"}',
+    };
     catalog.instead = sql => (sql === 'SHOW ROUTINE LOAD FROM `sales`' ? [load] : undefined);
     expect(await afterLoss()).toEqual([
       'left-out: The routine load sales.from_kafka did not come back; it was paused. The backup began at the offsets 500 (partitions 0), and its rows are newer, so an unknown number of messages will load twice. Create it again on orders, with your own statement. A job with kafka_partitions never reads other partitions: add any new ones.',
@@ -347,13 +419,19 @@ describe("a backup's list of missing definitions", () => {
     ['SHOW SQLBLACKLIST', 'SQL blacklist'],
     ['SHOW DICTIONARY', 'list of dictionaries'],
   ])('gets an entry if StarRocks refuses %s', async (begin, what) => {
-    expect(await gapsIf(sql => (sql.startsWith(begin) ? 'Access denied' : undefined))).toEqual([what]);
+    expect(await gapsIf(sql => (sql.startsWith(begin) ? 'Access denied' : undefined))).toEqual([
+      what,
+    ]);
   });
 
   it('gets an entry if StarRocks refuses to show a routine load, unless it reads from Pulsar', async () => {
     const loads = ['KAFKA', 'PULSAR'].map(type => ({ Name: type, DataSourceType: type }));
     const instead = (sql: string) =>
-      sql === 'SHOW ROUTINE LOAD FROM `hr`' ? loads : sql.startsWith('SHOW CREATE ROUTINE') ? 'No' : undefined;
+      sql === 'SHOW ROUTINE LOAD FROM `hr`'
+        ? loads
+        : sql.startsWith('SHOW CREATE ROUTINE')
+          ? 'No'
+          : undefined;
     expect(await gapsIf(instead)).toEqual(['definition of the routine load hr.KAFKA']);
   });
 
@@ -378,16 +456,24 @@ describe('an object of which a backup has only the name', () => {
     [
       'Not now',
       [
-        expect.stringContaining('gave no list of resources, so the run may name some that exist: Not now.'),
+        expect.stringContaining(
+          'gave no list of resources, so the run may name some that exist: Not now.',
+        ),
         expect.stringContaining('resource pg'),
       ],
     ],
-  ])('is reported once by a restore unless the cluster already has it: %j', async (answer, open) => {
-    catalog.instead = sql => (sql === 'SHOW RESOURCES' ? rows : undefined);
-    const saved = await backUp();
-    catalog.instead = sql => (sql === 'SHOW RESOURCES' ? answer : undefined);
-    expect([openOf(await restore(saved)), saved]).toEqual([open, expect.not.stringContaining('sesame')]);
-  });
+  ])(
+    'is reported once by a restore unless the cluster already has it: %j',
+    async (answer, open) => {
+      catalog.instead = sql => (sql === 'SHOW RESOURCES' ? rows : undefined);
+      const saved = await backUp();
+      catalog.instead = sql => (sql === 'SHOW RESOURCES' ? answer : undefined);
+      expect([openOf(await restore(saved)), saved]).toEqual([
+        open,
+        expect.not.stringContaining('sesame'),
+      ]);
+    },
+  );
 });
 
 describe('definitions.json', () => {
@@ -398,7 +484,10 @@ describe('definitions.json', () => {
     ['lacks a key', (text: string) => text.replace('"habits"', '"other"')],
     ['has a text for a number', (text: string) => text.replace('"replicas":3', '"replicas":"3"')],
     ['has SQL in a quota', (text: string) => text.replace('"5000"', '"5000 -- "')],
-    ['has a grant without a grantee', (text: string) => text.replace('"to":{"role":"analyst"}', '"to":{}')],
+    [
+      'has a grant without a grantee',
+      (text: string) => text.replace('"to":{"role":"analyst"}', '"to":{}'),
+    ],
   ])('that %s is reported, and none of its statements are run', async (_, spoil) => {
     const saved = parseSavedDefinitions(2, spoil(await backUp()));
     lose();
@@ -417,12 +506,16 @@ describe('definitions.json', () => {
   ])('tampered so that %s reads %s has that grant left out of the restore', async (from, to) => {
     const saved = (await backUp()).replace(from, to);
     lose();
-    expect(openOf(await restore(saved))).toEqual([expect.stringMatching(/^left-out: .* could mean more/)]);
+    expect(openOf(await restore(saved))).toEqual([
+      expect.stringMatching(/^left-out: .* could mean more/),
+    ]);
     expect(sent(/^GRANT/)).toHaveLength(7);
   });
 
   it('does not store the secret key of a view on FILES()', async () => {
-    catalog.sql('CREATE VIEW hr.v AS SELECT id FROM hr.people, FILES("aws.s3.secret_key" = "sesame")');
+    catalog.sql(
+      'CREATE VIEW hr.v AS SELECT id FROM hr.people, FILES("aws.s3.secret_key" = "sesame")',
+    );
     expect(await backUp()).toMatch(/secret_key.{7}\*{6}(?!.*sesame)/);
   });
 
@@ -535,7 +628,10 @@ FROM KAFKA
     ],
   ])('runs no SQL that was injected through the name of %s', async (_, name, forged) => {
     const results = await restore(parseSavedDefinitions(1, TEXT.replace(name, forged)));
-    expect([grantsOf('ann'), sent(/MANUAL|^CREATE VIEW/)]).toEqual([["GRANT 'analyst' TO 'ann'@'%'"], []]);
+    expect([grantsOf('ann'), sent(/MANUAL|^CREATE VIEW/)]).toEqual([
+      ["GRANT 'analyst' TO 'ann'@'%'"],
+      [],
+    ]);
     expect(openOf(results)).toContainEqual(
       expect.stringMatching(/not run|refused GRANT SELECT ON TABLE `sales`.`orders TO/),
     );
@@ -544,8 +640,12 @@ FROM KAFKA
   it('reports the statements that a stray quote has swallowed', async () => {
     const more =
       '\n-- views of hr\n\nCREATE DATABASE IF NOT EXISTS `hr`;\n\nUSE `hr`;\n\nCREATE VIEW `v` (`a`) AS SELECT 1;\n';
-    const results = await restore(parseSavedDefinitions(1, TEXT.replace('"orders"', '"ord"ers"') + more));
-    expect(openOf(results)).toContainEqual(expect.stringContaining('the text at "CREATE VIEW `v`"'));
+    const results = await restore(
+      parseSavedDefinitions(1, TEXT.replace('"orders"', '"ord"ers"') + more),
+    );
+    expect(openOf(results)).toContainEqual(
+      expect.stringContaining('the text at "CREATE VIEW `v`"'),
+    );
   });
 
   it.each([
@@ -554,7 +654,9 @@ FROM KAFKA
     ['sales', ['GRANT SELECT', 'GRANT SELECT', 'the materialized', 'the routine']],
   ])('reports the definitions that a restore of only %s leaves out', async (what, begins) => {
     const open = openOf(await restore(parseSavedDefinitions(1, TEXT), what));
-    expect(open.map(text => /did not come back with \S+: (\w+ \w+)/.exec(text)?.[1])).toEqual(begins);
+    expect(open.map(text => /did not come back with \S+: (\w+ \w+)/.exec(text)?.[1])).toEqual(
+      begins,
+    );
     expect(sent(/^(?!SHOW )/)).toEqual([]);
   });
 });

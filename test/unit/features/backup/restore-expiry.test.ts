@@ -21,7 +21,11 @@ describe("after a restore, a table's partition expiry", () => {
       await run();
       catalog.lose();
       const { outcome, dangers } = await restored({ scopeText: 'all' });
-      expect([outcome, dangers.length, catalog.propertiesOf('hr.people')[key]]).toEqual(['changed', 1, held]);
+      expect([outcome, dangers.length, catalog.propertiesOf('hr.people')[key]]).toEqual([
+        'changed',
+        1,
+        held,
+      ]);
       catalog.sql(dangers.join().replace(/.* again: /, ''));
       expect(catalog.propertiesOf('hr.people')[key]).toBe(value);
     },
@@ -30,8 +34,12 @@ describe("after a restore, a table's partition expiry", () => {
   it('causes a warning if StarRocks refuses to switch it off', async () => {
     catalog.sql("ALTER TABLE hr.people SET ('partition_ttl' = '2 DAY')");
     await run();
-    starrocks.refuse = sql => (sql.includes('partition_ttl') ? 'Unknown table property' : undefined);
+    starrocks.refuse = sql =>
+      sql.includes('partition_ttl') ? 'Unknown table property' : undefined;
     const { outcome, dangers } = await restored({ scopeText: 'hr' });
-    expect([outcome, dangers]).toEqual(['differs', [expect.stringContaining('so it may soon delete old partitions')]]);
+    expect([outcome, dangers]).toEqual([
+      'differs',
+      [expect.stringContaining('so it may soon delete old partitions')],
+    ]);
   });
 });

@@ -26,7 +26,9 @@ const failing = (text: string): SqlRow =>
 beforeEach(async () => {
   told = [];
   follower = await fakeFe(text => (text.startsWith('SHOW') ? [row('COMMIT')] : 'ok'));
-  leader = await fakeFe(text => (text.startsWith('SHOW') ? (rows.length > 1 ? rows.splice(0, 1) : rows) : 'ok'));
+  leader = await fakeFe(text =>
+    text.startsWith('SHOW') ? (rows.length > 1 ? rows.splice(0, 1) : rows) : 'ok',
+  );
   const asks = [follower, leader].map(({ port }) => ({
     address: `${port}`,
     clock_skew_ms: 0,
@@ -90,10 +92,17 @@ it.each([
 
 it('a restore reports its progress and transient errors, and keeps waiting', async () => {
   const downloading = (UnfinishedTasks: string) => row('DOWNLOADING', { UnfinishedTasks });
-  rows = [downloading('1=9, 2=9'), downloading('2=9'), failing('Connection refused'), row('FINISHED')];
+  rows = [
+    downloading('1=9, 2=9'),
+    downloading('2=9'),
+    failing('Connection refused'),
+    row('FINISHED'),
+  ];
   expect([await ended(), cancels()]).toEqual([null, []]);
   expect(told).toEqual(
-    ['downloading', 'downloading, 50%', 'trying again: Connection refused'].map(text => `restoring sales: ${text}`),
+    ['downloading', 'downloading, 50%', 'trying again: Connection refused'].map(
+      text => `restoring sales: ${text}`,
+    ),
   );
 });
 
@@ -112,5 +121,7 @@ it('every SQL session disables metadata-only counting, so that row counts scan t
   rows = [row('FINISHED')];
   await ended();
   for (const { sessions } of [follower, leader])
-    expect(sessions).toEqual([expect.stringContaining('enable_rewrite_simple_agg_to_meta_scan = false')]);
+    expect(sessions).toEqual([
+      expect.stringContaining('enable_rewrite_simple_agg_to_meta_scan = false'),
+    ]);
 });

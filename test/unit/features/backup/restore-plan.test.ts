@@ -9,7 +9,12 @@ import {
   recordWithRestores,
 } from '#deploy/features/backup/decide/restore-record.ts';
 
-const copied = (...tables: readonly string[]) => ({ snapshot: 's', timestamp: 't', as_of: '', tables });
+const copied = (...tables: readonly string[]) => ({
+  snapshot: 's',
+  timestamp: 't',
+  as_of: '',
+  tables,
+});
 const nameOf = (day: number) => `202612${day}T010000Z`;
 const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
   format: 2,
@@ -24,10 +29,26 @@ const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
   ...more,
 });
 const tablesOf = (present: Readonly<Record<string, readonly string[]>>) =>
-  new Map(Object.entries(present).map(([name, tables]) => [name, new Map(tables.map(table => [table, 1]))]));
+  new Map(
+    Object.entries(present).map(([name, tables]) => [
+      name,
+      new Map(tables.map(table => [table, 1])),
+    ]),
+  );
 
-function decide(what: string, world: Partial<RestoreWorld> = {}, backupName = '', databases?: readonly string[]) {
-  const seen = { backups: [backup(24)], tables: new Map(), restores: [], lastJobByDatabase: new Map(), ...world };
+function decide(
+  what: string,
+  world: Partial<RestoreWorld> = {},
+  backupName = '',
+  databases?: readonly string[],
+) {
+  const seen = {
+    backups: [backup(24)],
+    tables: new Map(),
+    restores: [],
+    lastJobByDatabase: new Map(),
+    ...world,
+  };
   return decideRestore({ scope: parseRestoreScope(what, databases), backupName, databases }, seen);
 }
 
@@ -39,8 +60,11 @@ function refusal(...asked: Parameters<typeof decide>) {
   }
 }
 
-const planned = (what: string, present: Readonly<Record<string, readonly string[]>>, databases?: readonly string[]) =>
-  decide(what, { tables: tablesOf(present) }, '', databases).steps.map(({ plan: one }) => one);
+const planned = (
+  what: string,
+  present: Readonly<Record<string, readonly string[]>>,
+  databases?: readonly string[],
+) => decide(what, { tables: tablesOf(present) }, '', databases).steps.map(({ plan: one }) => one);
 const plan = (
   what: string,
   present: Readonly<Record<string, readonly string[]>> = {},
@@ -64,14 +88,22 @@ describe('a restore plan', () => {
   });
 
   it('restores data under a _restored name if the table or database already has data', () => {
-    expect(plan('sales.orders', { sales: ['orders'] })).toEqual(['sales → sales: orders → orders_restored']);
-    expect(plan('sales', { sales: ['new'] })).toEqual(['sales → sales_restored: orders → orders, a.b → a.b']);
+    expect(plan('sales.orders', { sales: ['orders'] })).toEqual([
+      'sales → sales: orders → orders_restored',
+    ]);
+    expect(plan('sales', { sales: ['new'] })).toEqual([
+      'sales → sales_restored: orders → orders, a.b → a.b',
+    ]);
   });
 
   it('never overwrites existing tables, not even those of an earlier restore', () => {
     const there = { sales: ['orders', 'orders_restored'], sales_restored: ['orders'] };
-    expect(plan('sales.orders', there)).toEqual([expect.stringContaining('sales.orders_restored already exists')]);
-    expect(plan('sales', there)).toEqual([expect.stringContaining('sales_restored already exists')]);
+    expect(plan('sales.orders', there)).toEqual([
+      expect.stringContaining('sales.orders_restored already exists'),
+    ]);
+    expect(plan('sales', there)).toEqual([
+      expect.stringContaining('sales_restored already exists'),
+    ]);
     expect(plan('all', { hr: ['x'] })).toEqual([
       expect.stringContaining('has tables in hr, which `all` would overwrite'),
     ]);
@@ -79,20 +111,28 @@ describe('a restore plan', () => {
 });
 
 it('a restore of a table that is not in the backup is refused', () => {
-  expect(plan('sales.nothing')).toEqual([expect.stringContaining('has no database and no table sales.nothing')]);
+  expect(plan('sales.nothing')).toEqual([
+    expect.stringContaining('has no database and no table sales.nothing'),
+  ]);
 });
 
 it('a restore accepts backquoted names, and suggests the right name if only the case differs', () => {
   expect(plan('`sales`.`a.b`')).toEqual(['sales → sales: a.b → a.b']);
   expect(() => planned('SALES.ORDERS', {})).toThrow(
-    expect.objectContaining({ problem: expect.objectContaining({ hint: 'Did you mean sales.orders?' }) }),
+    expect.objectContaining({
+      problem: expect.objectContaining({ hint: 'Did you mean sales.orders?' }),
+    }),
   );
-  expect(plan('constructor')).toEqual([expect.stringContaining('has no database and no table constructor')]);
+  expect(plan('constructor')).toEqual([
+    expect.stringContaining('has no database and no table constructor'),
+  ]);
 });
 
 it('a restore of chosen databases works while other databases have tables', () => {
   expect(plan('all', { sales: ['orders'] }, ['hr'])).toEqual(['hr → hr']);
-  expect(plan('all', {}, ['hr', 'typo'])).toEqual([expect.stringContaining('has no database and no table typo')]);
+  expect(plan('all', {}, ['hr', 'typo'])).toEqual([
+    expect.stringContaining('has no database and no table typo'),
+  ]);
   expect(plan('sales', {}, ['hr'])).toEqual([expect.stringContaining('Only `all` takes a choice')]);
 });
 
@@ -125,15 +165,21 @@ describe('choosing the backup to restore', () => {
         `  npm run restore -- all --from ${nameOf(26)}`,
       ],
     });
-    expect(['sales', 'hr'].map(one => decide('all', { backups }, '', [one]).backup.name)).toEqual([26, 24].map(nameOf));
+    expect(['sales', 'hr'].map(one => decide('all', { backups }, '', [one]).backup.name)).toEqual(
+      [26, 24].map(nameOf),
+    );
   });
 
   it('takes the full backup if the newer one of a database is damaged', () => {
-    expect(decide('all', { backups: [backup(25, { ...ofSales, damaged }), backup(24)] }).backup.name).toBe(nameOf(24));
+    expect(
+      decide('all', { backups: [backup(25, { ...ofSales, damaged }), backup(24)] }).backup.name,
+    ).toBe(nameOf(24));
   });
 
   it("takes this cluster's backup beside the newer one of a later cluster, and names that", () => {
-    expect(decide('hr', { backups: [backup(25, { foreign: true, cluster_id: '9' }), backup(24)] })).toMatchObject({
+    expect(
+      decide('hr', { backups: [backup(25, { foreign: true, cluster_id: '9' }), backup(24)] }),
+    ).toMatchObject({
       backup: { name: nameOf(24) },
       notes: [expect.stringContaining(nameOf(25))],
     });
@@ -147,15 +193,22 @@ describe('choosing the backup to restore', () => {
   it.each([
     ['scratch data', { scratch: copied('t') }],
     ['tables of the same names', lost.databases],
-  ])("is left to a person if a new cluster has backed up %s beside the lost one's backup", (_, databases) => {
-    expect(refusal('all', { backups: [backup(24, { databases }), lost] })).toMatchObject({
-      detail: expect.arrayContaining([24, 20].map(day => `  npm run restore -- all --from ${nameOf(day)}`)),
-    });
-  });
+  ])(
+    "is left to a person if a new cluster has backed up %s beside the lost one's backup",
+    (_, databases) => {
+      expect(refusal('all', { backups: [backup(24, { databases }), lost] })).toMatchObject({
+        detail: expect.arrayContaining(
+          [24, 20].map(day => `  npm run restore -- all --from ${nameOf(day)}`),
+        ),
+      });
+    },
+  );
 
   it("picks this cluster's newest once it has restored the lost cluster's data and backed that up", () => {
     const chosen = (started: string) => {
-      const restores = [entry({ what: 'sales', backup: lost.name, started, todo: [], isVerified: true })];
+      const restores = [
+        entry({ what: 'sales', backup: lost.name, started, todo: [], isVerified: true }),
+      ];
       return refusal('sales.orders', { backups: [backup(24), lost], restores });
     };
     expect(chosen('2026-12-21T00:00:00.000Z')).toMatchObject({ backup: { name: nameOf(24) } });
@@ -172,7 +225,9 @@ describe('choosing the backup to restore', () => {
     expect(refusal('sales.orders', { backups })).toMatchObject({
       hint: expect.stringContaining(`npm run restore -- sales.orders --from ${nameOf(23)}`),
     });
-    expect(decide('sales', { backups }).notes).toEqual([expect.stringContaining(`sales.orders (${nameOf(23)})`)]);
+    expect(decide('sales', { backups }).notes).toEqual([
+      expect.stringContaining(`sales.orders (${nameOf(23)})`),
+    ]);
   });
 
   it('says why a backup lacks a database', () => {
@@ -203,15 +258,24 @@ const entry = (more: Partial<RecordedRestore> = {}): RecordedRestore => ({
 
 describe('an interrupted restore', () => {
   const job = (more: Partial<RestoreJob> = {}) =>
-    new Map([['hr', { id: 8, snapshotName: 's', state: 'finished', finishedAt: '', ...more } as const]]);
+    new Map([
+      ['hr', { id: 8, snapshotName: 's', state: 'finished', finishedAt: '', ...more } as const],
+    ]);
   const goesOn = (world: Partial<RestoreWorld>) =>
-    decide('hr', { tables: tablesOf({ hr: ['people'] }), restores: [entry()], lastJobByDatabase: job(), ...world })
-      .steps[0]?.restoreToResume !== null;
+    decide('hr', {
+      tables: tablesOf({ hr: ['people'] }),
+      restores: [entry()],
+      lastJobByDatabase: job(),
+      ...world,
+    }).steps[0]?.restoreToResume !== null;
 
   it('is resumed if it is recorded as unfinished, and its job exists or was seen to end', () => {
     expect([
       goesOn({}),
-      goesOn({ lastJobByDatabase: job({ id: -1, state: 'running' }), tables: tablesOf({ hr: [] }) }),
+      goesOn({
+        lastJobByDatabase: job({ id: -1, state: 'running' }),
+        tables: tablesOf({ hr: [] }),
+      }),
       goesOn({ lastJobByDatabase: new Map(), restores: [entry({ digests: {} })] }),
     ]).toEqual([true, true, true]);
   });
@@ -234,7 +298,9 @@ describe('an interrupted restore', () => {
       restores: [entry()],
     };
     expect(refusal('hr', world)).toMatchObject({
-      detail: expect.arrayContaining([25, 24].map(day => `  npm run restore -- hr --from ${nameOf(day)}`)),
+      detail: expect.arrayContaining(
+        [25, 24].map(day => `  npm run restore -- hr --from ${nameOf(day)}`),
+      ),
     });
     expect([24, 25].flatMap(day => decide('hr', world, nameOf(day)).steps)).toMatchObject([
       { restoreToResume: { what: 'hr' } },
@@ -248,7 +314,10 @@ describe('an interrupted restore', () => {
   });
 
   it('resumes without repeating the grants if only the row comparison is left', () => {
-    const world = { tables: tablesOf({ hr: ['people'] }), restores: [entry({ todo: ['rows'], digests: {} })] };
+    const world = {
+      tables: tablesOf({ hr: ['people'] }),
+      restores: [entry({ todo: ['rows'], digests: {} })],
+    };
     expect(decide('hr', world)).toMatchObject({
       restoresDefinitions: false,
       steps: [{ restoreToResume: { what: 'hr' } }],
@@ -262,19 +331,28 @@ describe('the record of restores', () => {
   it('is read from the newest valid copy that belongs to this cluster', () => {
     const first = recordWithRestores(empty, [entry()]);
     const second = recordWithRestores(first, [entry({ todo: [] })]);
-    const texts = [first, second, { ...second, cluster_id: '2', revision: 9 }].map(one => JSON.stringify(one));
-    expect(newestRestoreRecord(['', '{"format', 'null', ...texts, texts[0] ?? ''], '1')).toEqual(second);
+    const texts = [first, second, { ...second, cluster_id: '2', revision: 9 }].map(one =>
+      JSON.stringify(one),
+    );
+    expect(newestRestoreRecord(['', '{"format', 'null', ...texts, texts[0] ?? ''], '1')).toEqual(
+      second,
+    );
     expect(second.restores).toEqual([entry({ todo: [] })]);
   });
 
   it('drops an unfinished restore whose job another one replaces', () => {
-    const { restores } = recordWithRestores(recordWithRestores(empty, [entry()]), [entry({ what: 'hr.people' })]);
+    const { restores } = recordWithRestores(recordWithRestores(empty, [entry()]), [
+      entry({ what: 'hr.people' }),
+    ]);
     expect(restores.map(({ what }) => what)).toEqual(['hr.people']);
   });
 
-  const uncounted = (more: Partial<RecordedRestore> = {}) => entry({ todo: ['rows'], digests: {}, ...more });
+  const uncounted = (more: Partial<RecordedRestore> = {}) =>
+    entry({ todo: ['rows'], digests: {}, ...more });
   const namesAfter = (...entries: readonly RecordedRestore[]) =>
-    entries.reduce((record, one) => recordWithRestores(record, [one]), empty).restores.map(({ what }) => what);
+    entries
+      .reduce((record, one) => recordWithRestores(record, [one]), empty)
+      .restores.map(({ what }) => what);
 
   it('drops an unfinished restore whose table a later one brings back anew', () => {
     expect(namesAfter(uncounted(), entry({ what: 'hr.people' }))).toEqual(['hr.people']);
@@ -284,7 +362,11 @@ describe('the record of restores', () => {
   it.each([
     ['puts a copy beside its table', uncounted(), entry({ what: 'hr.people', isCopy: true })],
     ['is of another table', uncounted({ what: 'hr.people' }), entry({ what: 'hr.pay' })],
-    ['goes into another database', uncounted({ what: 'hr.people' }), entry({ into: 'hr_restored', isCopy: true })],
+    [
+      'goes into another database',
+      uncounted({ what: 'hr.people' }),
+      entry({ into: 'hr_restored', isCopy: true }),
+    ],
   ])('keeps an unfinished restore if a later one %s', (_, earlier, later) => {
     expect(namesAfter(earlier, later)).toEqual([later.what, earlier.what]);
   });
@@ -308,8 +390,12 @@ describe('the arguments of `restore`', () => {
   });
 
   it('a day with two backups is refused, with the command for each', () => {
-    const commands = ['20261225T170212Z', nameOf(25)].map(name => `  npm run restore -- sales --from ${name}`);
-    expect(refusal('sales', { backups }, '2026-12-25')).toMatchObject({ detail: expect.arrayContaining(commands) });
+    const commands = ['20261225T170212Z', nameOf(25)].map(
+      name => `  npm run restore -- sales --from ${name}`,
+    );
+    expect(refusal('sales', { backups }, '2026-12-25')).toMatchObject({
+      detail: expect.arrayContaining(commands),
+    });
   });
 
   it('a time without a backup is refused, with the backups that are there', () => {
@@ -326,7 +412,9 @@ describe('the arguments of `restore`', () => {
   });
 
   it('a list of tables is refused with the advice to take one at a time', () => {
-    expect(refusal('sales.orders, hr.people')).toMatchObject({ hint: 'Restore one table or database at a time.' });
+    expect(refusal('sales.orders, hr.people')).toMatchObject({
+      hint: 'Restore one table or database at a time.',
+    });
   });
 
   it('`--databases all` chooses every database', () => {
@@ -334,6 +422,8 @@ describe('the arguments of `restore`', () => {
   });
 
   it('a table name may have a default_catalog prefix', () => {
-    expect(parseRestoreScope('default_catalog.sales.orders')).toEqual(parseRestoreScope('sales.orders'));
+    expect(parseRestoreScope('default_catalog.sales.orders')).toEqual(
+      parseRestoreScope('sales.orders'),
+    );
   });
 });

@@ -38,7 +38,10 @@ describe('a restore', () => {
       expect.stringMatching(/^restored sales.orders as sales.orders_restored from the backup \w+$/),
     ]);
     expect(report.steps).toMatchObject([
-      { title: 'restore sales.orders as sales.orders_restored', reason: '1 partition has all rows' },
+      {
+        title: 'restore sales.orders as sales.orders_restored',
+        reason: '1 partition has all rows',
+      },
       { title: 'restore replicas and colocation, and no grants', outcome: 'done' },
     ]);
     expect(restores()).toEqual([expect.stringContaining(' ON (`orders` AS `orders_restored`) ')]);
@@ -72,7 +75,12 @@ describe('a restore', () => {
     const report = await restore('sales.orders');
     expect(report).toMatchObject({
       outcome: 'failed',
-      problems: [{ code: 'E_ROWS_LOST', message: 'sales.orders_restored is not whole: partition p1 has 0 of 3 rows.' }],
+      problems: [
+        {
+          code: 'E_ROWS_LOST',
+          message: 'sales.orders_restored is not whole: partition p1 has 0 of 3 rows.',
+        },
+      ],
     });
     expect([report.beside, report.dangers]).toEqual([undefined, []]);
     expect(await manifests()).toMatchObject([{ proven: false, damaged: { by: 'restore' } }]);
@@ -82,8 +90,13 @@ describe('a restore', () => {
     await backUp();
     await bucketFor(desired.cluster).remove(`${(await manifests())[0]?.name}/rows.json`);
     const { outcome, dangers, results } = await restore('sales.orders');
-    expect([outcome, dangers[0]]).toEqual(['differs', expect.stringContaining('is damaged: rows.json is missing')]);
-    expect(results).toContainEqual(expect.objectContaining({ name: 'sales.orders_restored', kind: 'not-compared' }));
+    expect([outcome, dangers[0]]).toEqual([
+      'differs',
+      expect.stringContaining('is damaged: rows.json is missing'),
+    ]);
+    expect(results).toContainEqual(
+      expect.objectContaining({ name: 'sales.orders_restored', kind: 'not-compared' }),
+    );
     expect(starrocks.rowCounts['sales']).toMatchObject({ orders_restored: 3 });
   });
 
@@ -91,19 +104,32 @@ describe('a restore', () => {
     await backUp();
     starrocks.refuse = sql => (sql.startsWith('SELECT 0 AS part') ? 'in the blacklist' : undefined);
     const first = await restore('sales.orders');
-    expect([first.outcome, first.undone, first.results?.[0], (await manifests())[0]?.proven]).toMatchObject([
+    expect([
+      first.outcome,
+      first.undone,
+      first.results?.[0],
+      (await manifests())[0]?.proven,
+    ]).toMatchObject([
       'differs',
       true,
-      { kind: 'not-compared', message: expect.stringContaining('counting failed (in the blacklist)') },
+      {
+        kind: 'not-compared',
+        message: expect.stringContaining('counting failed (in the blacklist)'),
+      },
       false,
     ]);
     starrocks.refuse = () => undefined;
     const second = await restore('sales.orders');
-    expect([second.outcome, second.beside, restores().length]).toEqual(['changed', 'sales.orders', 1]);
+    expect([second.outcome, second.beside, restores().length]).toEqual([
+      'changed',
+      'sales.orders',
+      1,
+    ]);
   });
 
   it('from a backup that could not count its rows exits with 2, as that backup did', async () => {
-    starrocks.refuse = sql => (sql.includes('partitions_meta') ? 'deserialize chunk data failed' : undefined);
+    starrocks.refuse = sql =>
+      sql.includes('partitions_meta') ? 'deserialize chunk data failed' : undefined;
     const made = await run();
     expect([made.outcome, made.dangers[0]]).toEqual([
       'differs',
@@ -122,7 +148,10 @@ describe('a restore', () => {
     const { name = '' } = (await manifests())[0] ?? {};
     expect((await restore('hr')).outcome).toBe('refused');
     const { outcome, results } = await restore('hr', name);
-    expect([outcome, results?.map(({ kind }) => kind)]).toEqual(['differs', ['damaged', 'not-compared', 'present']]);
+    expect([outcome, results?.map(({ kind }) => kind)]).toEqual([
+      'differs',
+      ['damaged', 'not-compared', 'present'],
+    ]);
     expect(await manifests()).toMatchObject([{ proven: false }]);
   });
 
@@ -140,7 +169,10 @@ describe('a restore', () => {
     await backUp();
     catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
     await restore('sales.orders');
-    expect([(await restore('sales.orders')).beside, restores().length]).toEqual(['sales.orders', 2]);
+    expect([(await restore('sales.orders')).beside, restores().length]).toEqual([
+      'sales.orders',
+      2,
+    ]);
   });
 
   it('sends no second RESTORE when the answer to the first is lost', async () => {
@@ -155,16 +187,26 @@ describe('a restore', () => {
     await bucketFor(desired.cluster).remove(`${(await manifests())[0]?.name}/definitions.json`);
     catalog.lose();
     const { outcome, dangers } = await restore('all');
-    expect([outcome, starrocks.rowCounts]).toEqual(['differs', { sales: { orders: 3, items: 0 }, hr: { people: 7 } }]);
-    expect(dangers).toContainEqual(expect.stringContaining('The backup has no users, grants, views or settings'));
+    expect([outcome, starrocks.rowCounts]).toEqual([
+      'differs',
+      { sales: { orders: 3, items: 0 }, hr: { people: 7 } },
+    ]);
+    expect(dangers).toContainEqual(
+      expect.stringContaining('The backup has no users, grants, views or settings'),
+    );
   });
 
   it('warns in its dry run of the tables that the backup lacks', async () => {
     starrocks.refuse = sql =>
-      /^BACKUP SNAPSHOT `sales`(?!.*ON \(`orders`\))/.test(sql) ? 'Table: items can not support backup' : undefined;
+      /^BACKUP SNAPSHOT `sales`(?!.*ON \(`orders`\))/.test(sql)
+        ? 'Table: items can not support backup'
+        : undefined;
     await backUp();
     const told = async (what: string) => (await restore(what, '', true)).dangers;
-    expect([await told('sales'), await told('hr')]).toEqual([[expect.stringContaining(' lacks sales.items. ')], []]);
+    expect([await told('sales'), await told('hr')]).toEqual([
+      [expect.stringContaining(' lacks sales.items. ')],
+      [],
+    ]);
   });
 
   it('checks again right before it writes, and stops if the table was created meanwhile', async () => {
@@ -176,7 +218,9 @@ describe('a restore', () => {
       return stop(sql);
     };
     const report = await restore('hr.people');
-    expect(report.problems).toMatchObject([{ message: expect.stringContaining('has created hr.people meanwhile') }]);
+    expect(report.problems).toMatchObject([
+      { message: expect.stringContaining('has created hr.people meanwhile') },
+    ]);
     expect(restores()).toEqual([]);
   });
 
@@ -189,7 +233,9 @@ describe('a restore', () => {
 
   it('reports that the requested backup does not exist', async () => {
     const report = await restore('all', '20200101T000000Z');
-    expect(report.problems).toMatchObject([{ message: 'The bucket has no backup 20200101T000000Z.' }]);
+    expect(report.problems).toMatchObject([
+      { message: 'The bucket has no backup 20200101T000000Z.' },
+    ]);
   });
 });
 
@@ -197,24 +243,33 @@ describe('restoring a dropped table', () => {
   it('first advises RECOVER, since the table may still be in the recycle bin', async () => {
     await backUp();
     catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE', 'DROP DATABASE IF EXISTS `hr`');
-    const first = async (what: string) => (await restore(what, '', true)).dangers[0]?.replace(/.*: /, '');
-    expect([await first('sales.orders'), await first('hr.people'), await first('sales.items')]).toEqual([
-      'RECOVER TABLE `sales`.`orders`;',
-      'RECOVER DATABASE `hr`;',
-      undefined,
-    ]);
+    const first = async (what: string) =>
+      (await restore(what, '', true)).dangers[0]?.replace(/.*: /, '');
+    expect([
+      await first('sales.orders'),
+      await first('hr.people'),
+      await first('sales.items'),
+    ]).toEqual(['RECOVER TABLE `sales`.`orders`;', 'RECOVER DATABASE `hr`;', undefined]);
   });
 
   it.each([
-    ['TABLE', 'sales.orders', '`sales`.`orders`', 'ALTER TABLE `sales`.`orders_restored` RENAME `orders`;'],
+    [
+      'TABLE',
+      'sales.orders',
+      '`sales`.`orders`',
+      'ALTER TABLE `sales`.`orders_restored` RENAME `orders`;',
+    ],
     ['DATABASE', 'hr', '`hr`', 'ALTER DATABASE `hr_restored` RENAME `hr`;'],
-  ])('says that FORCE leaves nothing to recover, and how the %s gets its name back', async (kind, what, name, undo) => {
-    await backUp();
-    catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE', 'DROP DATABASE IF EXISTS `hr`');
-    const advice = (await restore(what)).dangers.find(text => text.includes('RECOVER'));
-    expect(advice).toContain('without FORCE, StarRocks may still have it');
-    expect(advice?.split(`RECOVER ${kind} ${name};`)[1]).toBe(` If RECOVER fails: ${undo}`);
-  });
+  ])(
+    'says that FORCE leaves nothing to recover, and how the %s gets its name back',
+    async (kind, what, name, undo) => {
+      await backUp();
+      catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE', 'DROP DATABASE IF EXISTS `hr`');
+      const advice = (await restore(what)).dangers.find(text => text.includes('RECOVER'));
+      expect(advice).toContain('without FORCE, StarRocks may still have it');
+      expect(advice?.split(`RECOVER ${kind} ${name};`)[1]).toBe(` If RECOVER fails: ${undo}`);
+    },
+  );
 
   it('does not advise RECOVER if no backup has that name', async () => {
     await backUp();
@@ -228,7 +283,9 @@ describe('restoring a dropped table', () => {
     catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
     await run();
     const { problems, dangers } = await restore('sales.orders');
-    expect(problems).toMatchObject([{ code: 'E_RESTORE', hint: expect.stringContaining(`--from ${older?.name}`) }]);
+    expect(problems).toMatchObject([
+      { code: 'E_RESTORE', hint: expect.stringContaining(`--from ${older?.name}`) },
+    ]);
     expect(dangers).toEqual([expect.stringContaining('RECOVER TABLE')]);
   });
 });
@@ -236,7 +293,8 @@ describe('restoring a dropped table', () => {
 describe('if a restore is killed after its RESTORE statement, the next run', () => {
   /** The run ends at the first statement that looks at a restored table. */
   async function killed(what: string): Promise<void> {
-    starrocks.refuse = sql => (sql.startsWith('SHOW CREATE TABLE') ? 'The runner is gone' : undefined);
+    starrocks.refuse = sql =>
+      sql.startsWith('SHOW CREATE TABLE') ? 'The runner is gone' : undefined;
     expect((await restore(what)).outcome).toBe('failed');
     starrocks.refuse = () => undefined;
     fe.statements.length = 0;
@@ -254,18 +312,23 @@ describe('if a restore is killed after its RESTORE statement, the next run', () 
     ['all', () => catalog.lose(), 1],
     ['sales', () => catalog.sql('DROP DATABASE IF EXISTS `sales`'), 0],
     ['sales.orders', () => catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE'), 0],
-  ])('finishes the restore of %s, including partition expiry and grants', async (what, lose, others) => {
-    lose();
-    await killed(what);
-    const { outcome, steps } = await restore(what);
-    expect([outcome, restores().length]).toEqual(['changed', others]);
-    expect(steps[0]).toMatchObject({
-      title: expect.stringMatching(/^finish the restore of sales/),
-      reason: expect.stringMatching(/^[12] partitions? ha(s|ve) all rows$/),
-    });
-    expect(catalog.propertiesOf('sales.orders')['partition_ttl']).toBe('0 DAY');
-    expect(catalog.grantsOf('ROLE public')).toEqual(["GRANT SELECT ON TABLE sales.orders TO ROLE 'public'"]);
-  });
+  ])(
+    'finishes the restore of %s, including partition expiry and grants',
+    async (what, lose, others) => {
+      lose();
+      await killed(what);
+      const { outcome, steps } = await restore(what);
+      expect([outcome, restores().length]).toEqual(['changed', others]);
+      expect(steps[0]).toMatchObject({
+        title: expect.stringMatching(/^finish the restore of sales/),
+        reason: expect.stringMatching(/^[12] partitions? ha(s|ve) all rows$/),
+      });
+      expect(catalog.propertiesOf('sales.orders')['partition_ttl']).toBe('0 DAY');
+      expect(catalog.grantsOf('ROLE public')).toEqual([
+        "GRANT SELECT ON TABLE sales.orders TO ROLE 'public'",
+      ]);
+    },
+  );
 
   it('counts the restored rows, and fails if some are lost', async () => {
     catalog.lose();
@@ -280,16 +343,21 @@ describe('if a restore is killed after its RESTORE statement, the next run', () 
   it.each([
     ['written to', () => starrocks.load('sales', { orders: 3 })],
     ['altered', () => starrocks.catalog.table('sales', 'orders').schemaVersion++],
-  ])('does not verify a table that was %s since, and leaves its partition expiry alone', async (_, change) => {
-    catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
-    await killed('sales.orders');
-    clock.pass(60_000);
-    change();
-    const { outcome, results } = await restore('sales.orders');
-    expect([outcome, results?.[0]?.kind]).toEqual(['differs', 'not-compared']);
-    expect(catalog.propertiesOf('sales.orders')['partition_ttl']).toBe('2 DAY');
-    expect((await restore('sales.orders')).steps[0]?.title).toBe('restore sales.orders as sales.orders_restored');
-  });
+  ])(
+    'does not verify a table that was %s since, and leaves its partition expiry alone',
+    async (_, change) => {
+      catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
+      await killed('sales.orders');
+      clock.pass(60_000);
+      change();
+      const { outcome, results } = await restore('sales.orders');
+      expect([outcome, results?.[0]?.kind]).toEqual(['differs', 'not-compared']);
+      expect(catalog.propertiesOf('sales.orders')['partition_ttl']).toBe('2 DAY');
+      expect((await restore('sales.orders')).steps[0]?.title).toBe(
+        'restore sales.orders as sales.orders_restored',
+      );
+    },
+  );
 
   it('reads partition times in the time zone in which StarRocks 4.1 shows the end of a job', () => {
     expect(fe.sessions).toContainEqual(expect.stringContaining("time_zone = '+08:00'"));

@@ -21,9 +21,15 @@ clusterWithBucket();
 const options = () => {
   const given = optionsOf(new AbortController().signal, false, nobody);
   const shared_data = { location: 's3://lake/data', properties: {}, secrets: {} };
-  return { ...given, desired: { ...given.desired, cluster: { ...given.desired.cluster, shared_data } } };
+  return {
+    ...given,
+    desired: { ...given.desired, cluster: { ...given.desired.cluster, shared_data } },
+  };
 };
-const means = (of: ReturnType<typeof options>) => ({ polling: quick, access: new BackupConnections(of, gap) });
+const means = (of: ReturnType<typeof options>) => ({
+  polling: quick,
+  access: new BackupConnections(of, gap),
+});
 /** ClusterSnapshotAnalyzer.java */
 const ALREADY_ON = 'Getting analyzing error. Detail message: Automated snapshot has been turn on.';
 const snapshot = (made: string) => ({
@@ -35,14 +41,20 @@ it('backing up a shared-data cluster switches on automated snapshots, and lists 
   const first = options();
   const begun = await runBackup(first, means(first));
   expect([begun.outcome, begun.problems]).toEqual(['changed', []]);
-  expect(begun.dangers).toContain('StarRocks makes the first snapshot within half an hour. Run this again then.');
-  expect(fe.statements).toContain('ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME `backup_volume`');
+  expect(begun.dangers).toContain(
+    'StarRocks makes the first snapshot within half an hour. Run this again then.',
+  );
+  expect(fe.statements).toContain(
+    'ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME `backup_volume`',
+  );
   starrocks.refuse = sql => (sql.startsWith('ADMIN SET AUTOMATED') ? ALREADY_ON : undefined);
   for (const day of ['2026-12-23', '2026-12-24', '2026-12-24']) {
     play.snapshots = [snapshot(`${day}T01:00:00Z`)];
     const next = options();
     const report = await runBackup(next, means(next));
-    expect(report.dangers).toEqual([expect.stringContaining('saves a lost cluster, and no single table')]);
+    expect(report.dangers).toEqual([
+      expect.stringContaining('saves a lost cluster, and no single table'),
+    ]);
   }
   expect(backupListText(await manifests())).toBe(
     `2026-12-24 01:00 UTC  the whole cluster, in s3://starrocks/${play.folder}/service/meta/image/one`,
@@ -52,9 +64,14 @@ it('backing up a shared-data cluster switches on automated snapshots, and lists 
 it.each([false, true])(
   'a backup is refused if cluster snapshots go to another location (dry run: %s)',
   async dryRun => {
-    play.snapshots = [{ ...snapshot('2026-12-24T01:00:00Z'), place: 's3://old/a/service/meta/image/one' }];
+    play.snapshots = [
+      { ...snapshot('2026-12-24T01:00:00Z'), place: 's3://old/a/service/meta/image/one' },
+    ];
     const of = { ...options(), dryRun };
-    expect(await runBackup(of, means(of))).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_BACKUP' }] });
+    expect(await runBackup(of, means(of))).toMatchObject({
+      outcome: 'refused',
+      problems: [{ code: 'E_BACKUP' }],
+    });
     expect(await manifests()).toEqual([]);
   },
 );
@@ -65,7 +82,11 @@ it.each([
 ])(
   "a backup fails with the last job's error while snapshots fail and %s, and succeeds after the next good one",
   async (_when, made) => {
-    const job = (id: number, STATE: string, ERROR_MESSAGE = '') => ({ JOB_ID: `${id}`, STATE, ERROR_MESSAGE });
+    const job = (id: number, STATE: string, ERROR_MESSAGE = '') => ({
+      JOB_ID: `${id}`,
+      STATE,
+      ERROR_MESSAGE,
+    });
     const backUp = () => {
       const of = options();
       return runBackup(of, means(of));
@@ -80,7 +101,9 @@ it.each([
     ];
     const failed = await backUp();
     expect(failed).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_BACKUP' }] });
-    expect(failed.problems[0]?.message).toContain('has failed: UnknownHostException: backups.minio.');
+    expect(failed.problems[0]?.message).toContain(
+      'has failed: UnknownHostException: backups.minio.',
+    );
     // Corrected keys reach StarRocks although the run fails.
     expect(fe.statements).toContainEqual(expect.stringMatching(/^(CREATE|ALTER) STORAGE VOLUME/));
     expect(await manifests()).toHaveLength(made.length);
@@ -93,7 +116,11 @@ it('a restore from a cluster snapshot is refused, since it holds only the whole 
   play.snapshots = [snapshot('2026-12-24T01:00:00Z')];
   const of = options();
   await runBackup(of, means(of));
-  const report = await runRestore({ ...of, mode: 'restore' }, { scopeText: 'all', backupName: '' }, means(of));
+  const report = await runRestore(
+    { ...of, mode: 'restore' },
+    { scopeText: 'all', backupName: '' },
+    means(of),
+  );
   expect(report).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_RESTORE' }] });
   expect(report.problems[0]?.message).toContain('only a snapshot of the whole cluster');
 });

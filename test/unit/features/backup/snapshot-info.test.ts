@@ -6,7 +6,10 @@ import {
   tablesWithGarbledNames,
 } from '#deploy/features/backup/bucket/snapshot-info.ts';
 import { lostManifestPlaceholder } from '#deploy/features/backup/decide/manifest.ts';
-import { PLACEHOLDER_PARTITION_NAME, readPartitions } from '#deploy/features/backup/starrocks/partitions.ts';
+import {
+  PLACEHOLDER_PARTITION_NAME,
+  readPartitions,
+} from '#deploy/features/backup/starrocks/partitions.ts';
 import { samplePartitionCandidates } from '#deploy/features/backup/starrocks/test-restore-data.ts';
 import type { ClusterSql } from '#deploy/remote/starrocks/session/cluster-sql.ts';
 
@@ -19,7 +22,9 @@ const infoOf = (
   tables: Readonly<Record<string, SnapshotInfo['backup_objects'][string]['partitions']>>,
 ): SnapshotInfo => ({
   id: 1,
-  backup_objects: Object.fromEntries(Object.entries(tables).map(([name, partitions]) => [name, { id: 2, partitions }])),
+  backup_objects: Object.fromEntries(
+    Object.entries(tables).map(([name, partitions]) => [name, { id: 2, partitions }]),
+  ),
 });
 
 /** Answers with rows of partitions_meta. */
@@ -42,7 +47,10 @@ it('a partition with sub-partitions gets the same combined version from the clus
       [PLACEHOLDER_PARTITION_NAME]: part(11, 1),
     },
   });
-  const now = await readPartitions(sqlWith(['p1', 9, 3], ['p1', 10, 2], [PLACEHOLDER_PARTITION_NAME, 11, 1]), 'sales');
+  const now = await readPartitions(
+    sqlWith(['p1', 9, 3], ['p1', 10, 2], [PLACEHOLDER_PARTITION_NAME, 11, 1]),
+    'sales',
+  );
   expect(snapshotPartitionVersions(info).get('orders')).toEqual(
     new Map([['p1', { version: 4, subPartitionIds: '9 10' }]]),
   );
@@ -74,7 +82,12 @@ it('a test restore takes partition sizes from the bucket, and skips partitions o
     etag: '',
   }));
   const bucket = { snapshotObjects: () => [objects] } as unknown as BackupBucket;
-  const orders = { truncated: [2, 9, '10'], orders: [2, 9, '20'], unknown: [2, 9, '30'], empty: [1, 0, '40'] } as const;
+  const orders = {
+    truncated: [2, 9, '10'],
+    orders: [2, 9, '20'],
+    unknown: [2, 9, '30'],
+    empty: [1, 0, '40'],
+  } as const;
   const databases = { sales: { snapshot: 's', timestamp: '', as_of: '', tables: ['orders'] } };
   const samples = await samplePartitionCandidates(
     { sql: sqlWith(['truncated', 50, 1]), bucket },

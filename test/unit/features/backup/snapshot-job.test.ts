@@ -12,12 +12,15 @@ const noon = new Date('2026-12-24T12:00:00.123Z');
 describe('the name of a snapshot', () => {
   it('has the database and a timestamp, and no characters that StarRocks refuses', () => {
     expect(snapshotName('sales', noon, false)).toBe('sales_20261224T120000123Z');
-    expect(snapshotName('Umsätze 2026!', noon, true)).toBe('Ums_tze_2026__20261224T120000123Z_part');
+    expect(snapshotName('Umsätze 2026!', noon, true)).toBe(
+      'Ums_tze_2026__20261224T120000123Z_part',
+    );
     expect(snapshotName('x'.repeat(200), noon, false).length).toBeLessThan(64);
   });
 
   it('gives back its start time, or null if this program did not make it', () => {
-    for (const isPart of [true, false]) expect(snapshotStartTime(snapshotName('a', noon, isPart))).toEqual(noon);
+    for (const isPart of [true, false])
+      expect(snapshotStartTime(snapshotName('a', noon, isPart))).toEqual(noon);
     expect(snapshotStartTime('monday')).toBeNull();
   });
 });
@@ -28,12 +31,19 @@ describe('a BACKUP job', () => {
   it('counts as hanging if it stalls with an upload error, or in a state where StarRocks hides errors', () => {
     const error = { TaskErrMsg: '[10001: Access Denied.]', UnfinishedTasks: '10001=10002' };
     expect(jobProgress(row('UPLOADING', error), false).kind).toBe('running');
-    expect(jobProgress(row('UPLOADING', error), true)).toEqual({ kind: 'hangs', why: 'Access Denied' });
+    expect(jobProgress(row('UPLOADING', error), true)).toEqual({
+      kind: 'hangs',
+      why: 'Access Denied',
+    });
     expect(jobProgress(row('UPLOAD_INFO'), true)).toMatchObject({ kind: 'hangs' });
   });
 
   it('counts as running while it uploads without an error', () => {
-    expect(jobProgress(row('UPLOADING'), true)).toEqual({ kind: 'running', activity: 'uploading', error: null });
+    expect(jobProgress(row('UPLOADING'), true)).toEqual({
+      kind: 'running',
+      activity: 'uploading',
+      error: null,
+    });
   });
 
   it('counts as running if the task with the error has succeeded since', () => {
@@ -41,7 +51,10 @@ describe('a BACKUP job', () => {
     const waitingFor = (UnfinishedTasks: string) =>
       jobProgress(row('UPLOADING', { TaskErrMsg, UnfinishedTasks }), true);
     expect(waitingFor('13056=13047')).toMatchObject({ kind: 'running', error: null });
-    expect(waitingFor('13056=10001, 13048=10001')).toEqual({ kind: 'hangs', why: '503 [SlowDown]' });
+    expect(waitingFor('13056=10001, 13048=10001')).toEqual({
+      kind: 'hangs',
+      why: '503 [SlowDown]',
+    });
   });
 
   it("reports StarRocks' own reason if it was cancelled", () => {

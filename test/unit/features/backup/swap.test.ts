@@ -1,7 +1,15 @@
 import { beforeEach, expect, it } from 'vitest';
 import { confirmationQuestion } from '#deploy/report/run-screen.ts';
 import { loseRows } from '../../../backup-model/staged-starrocks.ts';
-import { clusterWithBucket, fe, play, restored, restoreRecords, run, starrocks } from './cluster-with-bucket.ts';
+import {
+  clusterWithBucket,
+  fe,
+  play,
+  restored,
+  restoreRecords,
+  run,
+  starrocks,
+} from './cluster-with-bucket.ts';
 import { PlayedCatalog } from './played-catalog.ts';
 
 clusterWithBucket();
@@ -20,9 +28,11 @@ async function restoreBeside() {
   return report;
 }
 
-const swap = (what = 'sales.orders', dryRun = false) => restored({ scopeText: what, task: 'swap' }, { dryRun });
+const swap = (what = 'sales.orders', dryRun = false) =>
+  restored({ scopeText: what, task: 'swap' }, { dryRun });
 const changes = () => fe.statements.filter(sql => /^(ALTER|GRANT|DROP)/.test(sql));
-const refuseCounts = (sql: string) => (sql.startsWith('SELECT 0 AS part') ? 'in the blacklist' : undefined);
+const refuseCounts = (sql: string) =>
+  sql.startsWith('SELECT 0 AS part') ? 'in the blacklist' : undefined;
 const SWAPPED = { sales: { orders: 3, orders_replaced: 5 } };
 
 it("a swap's confirmation names the table and both row counts, and nothing changes before the answer", async () => {
@@ -38,7 +48,9 @@ it("a swap's confirmation names the table and both row counts, and nothing chang
     [],
     'sales.orders has 5 rows, and the restored table has 3 rows. The old one stays as orders_replaced. Replace sales.orders?',
   ]);
-  expect(report.dangers).toEqual([expect.stringContaining('from_kafka keeps writing into the old table')]);
+  expect(report.dangers).toEqual([
+    expect.stringContaining('from_kafka keeps writing into the old table'),
+  ]);
 });
 
 it('a swap names the columns that were added since the backup, in its question and in its report', async () => {
@@ -56,7 +68,10 @@ it('a swap first gives the restored table exactly the grants of the old table', 
     'GRANT DROP ON TABLE hr.orders TO USER ann',
     'GRANT SELECT ON TABLE sales.orders TO ROLE public',
   );
-  expect([(await swap()).outcome, starrocks.rowCounts['sales']]).toEqual(['changed', SWAPPED.sales]);
+  expect([(await swap()).outcome, starrocks.rowCounts['sales']]).toEqual([
+    'changed',
+    SWAPPED.sales,
+  ]);
   expect(changes()).toEqual([
     'GRANT SELECT ON TABLE `sales`.`orders_restored` TO ROLE `public`',
     "GRANT INSERT ON TABLE `sales`.`orders_restored` TO USER 'ann'@'%' WITH GRANT OPTION",
@@ -81,9 +96,13 @@ it("a swap keeps the old table's colocation, and prints how to switch partition 
 
 it('a swap warns if StarRocks refuses the colocation', async () => {
   catalog.sql("ALTER TABLE sales.orders SET ('colocate_with' = 'g1')");
-  starrocks.refuse = sql => (sql.includes('colocate_with') ? 'Another number of buckets' : undefined);
+  starrocks.refuse = sql =>
+    sql.includes('colocate_with') ? 'Another number of buckets' : undefined;
   const { outcome, dangers } = await swap();
-  expect([outcome, dangers[0]]).toEqual(['differs', expect.stringContaining('refused the colocation of')]);
+  expect([outcome, dangers[0]]).toEqual([
+    'differs',
+    expect.stringContaining('refused the colocation of'),
+  ]);
 });
 
 it("a swap is not repeated, and so undone, when StarRocks' answer gets lost", async () => {
@@ -97,7 +116,9 @@ it("a swap is not repeated, and so undone, when StarRocks' answer gets lost", as
 
 it('a swap that failed halfway is finished by the next run, and a third run does not undo it', async () => {
   starrocks.refuse = sql => (sql.includes(' SWAP ') ? 'The table is busy' : undefined);
-  expect((await swap()).problems).toMatchObject([{ message: 'sales.orders was not replaced: The table is busy.' }]);
+  expect((await swap()).problems).toMatchObject([
+    { message: 'sales.orders was not replaced: The table is busy.' },
+  ]);
   starrocks.refuse = () => undefined;
   expect([(await swap()).outcome, starrocks.rowCounts]).toEqual(['changed', SWAPPED]);
   expect([(await swap()).outcome, starrocks.rowCounts]).toEqual(['refused', SWAPPED]);
@@ -126,7 +147,10 @@ it.each([
   ['is in no record', () => restoreRecords.clear(), 'was not found equal'],
 ])('a swap is refused if the restored copy %s', async (_, change, why) => {
   change();
-  expect([(await swap()).problems, changes()]).toMatchObject([[{ message: expect.stringContaining(why) }], []]);
+  expect([(await swap()).problems, changes()]).toMatchObject([
+    [{ message: expect.stringContaining(why) }],
+    [],
+  ]);
 });
 
 it.each([
@@ -146,7 +170,9 @@ it.each([
 
 it('a swap warns of a grant that only the restored copy had', async () => {
   catalog.sql('CREATE USER ann', 'GRANT SELECT ON TABLE sales.orders_restored TO USER ann');
-  expect((await swap()).dangers[0]).toContain("GRANT SELECT ON TABLE `sales`.`orders` TO USER 'ann'@'%'");
+  expect((await swap()).dangers[0]).toContain(
+    "GRANT SELECT ON TABLE `sales`.`orders` TO USER 'ann'@'%'",
+  );
 });
 
 it('a swap is refused while a deploy runs', async () => {

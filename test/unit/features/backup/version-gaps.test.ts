@@ -30,14 +30,20 @@ describe('a table that was backed up between the commit and the publication of a
 
   it('comes back as a copy that can be swapped in, and the original keeps its committed load', async () => {
     await restored({ scopeText: 'sales.orders' });
-    expect([partitionOf('orders')?.unpublished, partitionOf('orders_restored')?.unpublished]).toEqual([1, 0]);
+    expect([
+      partitionOf('orders')?.unpublished,
+      partitionOf('orders_restored')?.unpublished,
+    ]).toEqual([1, 0]);
     expect((await restored({ scopeText: 'sales.orders', task: 'swap' })).outcome).toBe('changed');
   });
 
   it('is not swapped in if StarRocks refuses to close the gap, and the printed statement leads to the swap', async () => {
     starrocks.refuse = sql => (sql.startsWith('ADMIN SET TABLE') ? 'Access denied' : undefined);
     const { outcome, dangers, statements = [] } = await restored({ scopeText: 'sales.orders' });
-    expect([outcome, dangers]).toEqual(['differs', [expect.stringMatching(/^Loads into sales.orders_restored hang /)]]);
+    expect([outcome, dangers]).toEqual([
+      'differs',
+      [expect.stringMatching(/^Loads into sales.orders_restored hang /)],
+    ]);
     expect(await restored({ scopeText: 'sales.orders', task: 'swap' })).toMatchObject({
       outcome: 'refused',
       statements,
@@ -75,7 +81,8 @@ describe('a restored table without a gap', () => {
         change('orders_restored', { unpublished: 1 });
       }
       // The load becomes visible after some seconds, and the client has committed the next one by then.
-      if (isPartitionQuery(sql) && isCompared && ++polls === 3) change('orders_restored', { version: 3 });
+      if (isPartitionQuery(sql) && isCompared && ++polls === 3)
+        change('orders_restored', { version: 3 });
       return undefined;
     };
     const { outcome, dangers } = await restoreBeside();

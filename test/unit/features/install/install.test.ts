@@ -27,14 +27,20 @@ describe('a new repository', () => {
   });
 
   it('gets one follower for two machines, because two followers would stop with either of them', () => {
-    const text = newClusterYaml({ name: 'analytics', hosts: ['10.0.0.1', '10.0.0.2'], version: '4.1.8' });
+    const text = newClusterYaml({
+      name: 'analytics',
+      hosts: ['10.0.0.1', '10.0.0.2'],
+      version: '4.1.8',
+    });
     const { clusterJson } = compile({ file: 'cluster.yaml', text, previous: null });
     expect(clusterJson?.hosts.map(({ fe }) => fe?.role)).toEqual(['follower', 'observer']);
   });
 
   it('keeps a cluster name with YAML syntax in it as plain text', () => {
     const name = 'a: {b} # c';
-    expect(parse(newClusterYaml({ name, hosts: ['10.0.0.1'], version: '4.1.8' })).cluster).toBe(name);
+    expect(parse(newClusterYaml({ name, hosts: ['10.0.0.1'], version: '4.1.8' })).cluster).toBe(
+      name,
+    );
   });
 
   it('has no broken link in its Markdown pages', () => {
@@ -44,7 +50,9 @@ describe('a new repository', () => {
       ...Object.entries(action),
       ...Object.entries(workflows),
     ]);
-    const pages = [...files].filter(([path]) => path.endsWith('.md') && !path.endsWith('CHANGELOG.md'));
+    const pages = [...files].filter(
+      ([path]) => path.endsWith('.md') && !path.endsWith('CHANGELOG.md'),
+    );
     const links = pages.flatMap(([path, text]) =>
       [...text.matchAll(/\]\((?!https?:)([^)]+)\)/g)].map(([, link = '']) => {
         const { pathname, hash } = new URL(link, `file:///${path}`);
@@ -74,8 +82,18 @@ const release = (
 });
 
 describe('an update of this tool', () => {
-  const old = release('1.0.0', { 'a.yml': 'one', 'b.yml': 'one', 'c.yml': 'one', 'd.yml': 'one' }, { 'gone.md': 'x' });
-  const next = release('1.1.0', { 'a.yml': 'two', 'b.yml': 'two', 'c.yml': 'two', 'd.yml': 'one', 'e.yml': 'new' });
+  const old = release(
+    '1.0.0',
+    { 'a.yml': 'one', 'b.yml': 'one', 'c.yml': 'one', 'd.yml': 'one' },
+    { 'gone.md': 'x' },
+  );
+  const next = release('1.1.0', {
+    'a.yml': 'two',
+    'b.yml': 'two',
+    'c.yml': 'two',
+    'd.yml': 'one',
+    'e.yml': 'new',
+  });
   const there = new Map([
     ['a.yml', 'one'] as const,
     ['b.yml', 'own words'] as const,
@@ -95,17 +113,19 @@ describe('an update of this tool', () => {
   });
 
   it('writes no workflow where GitHub does not allow it', () => {
-    const { filesToWrite, manualWorkflowChanges } = planUpdate(old, next, there, { mayWriteWorkflows: false });
+    const { filesToWrite, manualWorkflowChanges } = planUpdate(old, next, there, {
+      mayWriteWorkflows: false,
+    });
     expect([...filesToWrite.keys()]).toEqual([]);
     expect(manualWorkflowChanges.map(({ path }) => path)).toEqual(['a.yml', 'b.yml', 'e.yml']);
-    expect(workflowPatch({ path: 'a.yml', oldText: 'one\n', newText: 'two\n' }).split('\n').slice(-2)).toEqual([
-      '-one',
-      '+two',
-    ]);
+    expect(
+      workflowPatch({ path: 'a.yml', oldText: 'one\n', newText: 'two\n' }).split('\n').slice(-2),
+    ).toEqual(['-one', '+two']);
   });
 
   it('shows the changelog entries since the installed release', () => {
-    const changelog = '# Changes\n\nWords.\n\n## 1.10.0\n\n- c\n\n## 1.9.0\n\n- b\n\n## 1.8.0\n\n- a\n';
+    const changelog =
+      '# Changes\n\nWords.\n\n## 1.10.0\n\n- c\n\n## 1.9.0\n\n- b\n\n## 1.8.0\n\n- a\n';
     expect(changelogSince(changelog, '1.8.0')).toBe('## 1.10.0\n\n- c\n\n## 1.9.0\n\n- b');
     expect(changelogSince(changelog, '1.10.0')).toBe('');
     expect([
@@ -131,7 +151,13 @@ describe('an update of this tool', () => {
 
 describe('a repository that was made from the template', () => {
   it('never has its cluster.yaml, generated/ or LICENSE treated as removable template files', () => {
-    const paths = ['cluster.yaml', 'generated/cluster.json', 'LICENSE', '.gitignore', 'compiler/compile.ts'];
+    const paths = [
+      'cluster.yaml',
+      'generated/cluster.json',
+      'LICENSE',
+      '.gitignore',
+      'compiler/compile.ts',
+    ];
     const unchangedPaths = new Set(paths);
     const copied = { allPaths: unchangedPaths, unchangedPaths, readme: '', packageJson: {} };
     expect(paths.filter(path => createTemplateFileMatcher(copied).isUnchanged(path, ''))).toEqual([

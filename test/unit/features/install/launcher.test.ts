@@ -30,7 +30,11 @@ beforeAll(() => {
 
 function start(text: string, words = ['--version'], env = {}) {
   writeFileSync(file, text);
-  const options = { cwd: folder, env: { PATH: process.env['PATH'], ...env }, encoding: 'utf8' } as const;
+  const options = {
+    cwd: folder,
+    env: { PATH: process.env['PATH'], ...env },
+    encoding: 'utf8',
+  } as const;
   const { status, stdout, stderr } = spawnSync(process.execPath, [file, ...words], options);
   return { status, stdout, stderr };
 }
@@ -64,7 +68,10 @@ it.each<[string, (text: string) => string]>([
   writeFileSync(file, damage(built));
   commit();
   const { status, stderr } = start(damage(built));
-  expect([status, stderr]).toEqual([1, expect.stringContaining(`E_PROGRAM_DAMAGED ${PROGRAM_PATH}`)]);
+  expect([status, stderr]).toEqual([
+    1,
+    expect.stringContaining(`E_PROGRAM_DAMAGED ${PROGRAM_PATH}`),
+  ]);
   expect(stderr).not.toMatch(/^\s+at |Error/m);
   execSync(commandIn(stderr), { cwd: folder, stdio: 'pipe' });
   expect(readFileSync(file, 'utf8') === built).toBe(true);
@@ -73,7 +80,10 @@ it.each<[string, (text: string) => string]>([
 it('in a workflow, the damage is an annotation', () => {
   const env = { GITHUB_ACTIONS: 'true', INPUT_MODE: 'check' };
   const { status, stderr } = start(built.replace('function runMode(', 'function other('), [], env);
-  expect([status, stderr]).toEqual([1, expect.stringMatching(/^::error::E_PROGRAM_DAMAGED .*git checkout/m)]);
+  expect([status, stderr]).toEqual([
+    1,
+    expect.stringMatching(/^::error::E_PROGRAM_DAMAGED .*git checkout/m),
+  ]);
   expect(stderr).not.toMatch(/^\s+at /m);
 });
 

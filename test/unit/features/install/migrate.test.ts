@@ -1,5 +1,13 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -22,7 +30,10 @@ class Repository {
     copyTemplate(this.at);
     this.git('init', '-q', '-b', 'main');
     // GitHub itself makes the first commit of such a repository.
-    this.commit('Initial commit', { GIT_COMMITTER_NAME: 'GitHub', GIT_COMMITTER_EMAIL: 'noreply@github.com' });
+    this.commit('Initial commit', {
+      GIT_COMMITTER_NAME: 'GitHub',
+      GIT_COMMITTER_EMAIL: 'noreply@github.com',
+    });
   }
   git(...args: readonly string[]): string {
     return execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], {
@@ -32,9 +43,16 @@ class Repository {
   }
   commit(message: string, env: Readonly<Record<string, string>> = {}): void {
     this.git('add', '-A');
-    const own = { GIT_AUTHOR_NAME: 'a', GIT_AUTHOR_EMAIL: 'a@example.com', PATH: process.env['PATH'] };
+    const own = {
+      GIT_AUTHOR_NAME: 'a',
+      GIT_AUTHOR_EMAIL: 'a@example.com',
+      PATH: process.env['PATH'],
+    };
     const committer = { GIT_COMMITTER_NAME: 'a', GIT_COMMITTER_EMAIL: 'a@example.com' };
-    execFileSync('git', ['commit', '-qm', message], { cwd: this.at, env: { ...own, ...committer, ...env } });
+    execFileSync('git', ['commit', '-qm', message], {
+      cwd: this.at,
+      env: { ...own, ...committer, ...env },
+    });
   }
   files(): string[] {
     return this.git('ls-files').trim().split('\n');
@@ -58,84 +76,108 @@ class Repository {
 const OWN: Readonly<Record<string, string>> = {
   '.github/known_hosts': '192.0.2.1 ssh-ed25519 AAAA\n',
   '.github/workflows/backup.yml': 'on: push\n',
-  '.github/workflows/ci.yml': 'name: our ci\non: [push]\njobs: { a: { steps: [{ run: npm run check }] } }\n',
+  '.github/workflows/ci.yml':
+    'name: our ci\non: [push]\njobs: { a: { steps: [{ run: npm run check }] } }\n',
   'test/smoke/query.sh': 'mysql -e "SELECT 1"\n',
   'test/e2e/reporting-smoke.mjs': "import { parse } from 'yaml';\n",
   'compiler/rules/ours.txt': 'a note\n',
 };
 
-describe.each(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'] as const)(
-  'migrate of a repository from the template of %s',
-  version => {
-    it.skipIf(!hasRelease(version))('keeps everything that its owner has written or changed', () => {
-      const repository = new Repository(version, into => unpackRelease(version, into));
-      const { scripts } = JSON.parse(repository.read('package.json'));
-      for (const [path, text] of Object.entries(OWN)) repository.write(path, text);
-      const changed = ['.npmrc', 'compiler/rules/names.ts', '.github/actions/deploy/action.yml', '.gitattributes'];
-      const texts = changed.map(
-        path => `${existsSync(join(repository.at, path)) ? repository.read(path) : ''}# ours\n`,
-      );
-      for (const [at, path] of changed.entries()) repository.write(path, texts[at] ?? '');
-      repository.write('README.md', `${repository.read('README.md')}\n## Our on-call rota\n\nann\n`);
-      repository.git('rm', '-q', '.github/workflows/drift.yml');
-      repository.run(
-        'npm',
-        'pkg',
-        'set',
-        'scripts.typecheck=tsc -p x',
-        `scripts.compile=${scripts.compile} && ./ours.sh`,
-      );
-      // As git or an editor on Windows leaves a file that nobody has changed.
-      repository.write('compiler/read.ts', repository.read('compiler/read.ts').replaceAll('\n', '\r\n'));
-      repository.commit('Ours');
+describe.each([
+  '0.1.0',
+  '0.2.0',
+  '0.3.0',
+  '0.4.0',
+  '0.5.0',
+  '0.6.0',
+  '0.7.0',
+  '0.8.0',
+  '0.9.0',
+  '0.10.0',
+] as const)('migrate of a repository from the template of %s', version => {
+  it.skipIf(!hasRelease(version))('keeps everything that its owner has written or changed', () => {
+    const repository = new Repository(version, into => unpackRelease(version, into));
+    const { scripts } = JSON.parse(repository.read('package.json'));
+    for (const [path, text] of Object.entries(OWN)) repository.write(path, text);
+    const changed = [
+      '.npmrc',
+      'compiler/rules/names.ts',
+      '.github/actions/deploy/action.yml',
+      '.gitattributes',
+    ];
+    const texts = changed.map(
+      path => `${existsSync(join(repository.at, path)) ? repository.read(path) : ''}# ours\n`,
+    );
+    for (const [at, path] of changed.entries()) repository.write(path, texts[at] ?? '');
+    repository.write('README.md', `${repository.read('README.md')}\n## Our on-call rota\n\nann\n`);
+    repository.git('rm', '-q', '.github/workflows/drift.yml');
+    repository.run(
+      'npm',
+      'pkg',
+      'set',
+      'scripts.typecheck=tsc -p x',
+      `scripts.compile=${scripts.compile} && ./ours.sh`,
+    );
+    // As git or an editor on Windows leaves a file that nobody has changed.
+    repository.write(
+      'compiler/read.ts',
+      repository.read('compiler/read.ts').replaceAll('\n', '\r\n'),
+    );
+    repository.commit('Ours');
 
-      const { status, stdout, stderr } = repository.program(...callsIn(shBlock('update.md', 'migrate')).flat());
-      expect(status, stdout + stderr).toBe(0);
-      repository.git('add', '-A');
+    const { status, stdout, stderr } = repository.program(
+      ...callsIn(shBlock('update.md', 'migrate')).flat(),
+    );
+    expect(status, stdout + stderr).toBe(0);
+    repository.git('add', '-A');
 
-      for (const [path, text] of Object.entries(OWN)) expect(repository.read(path), path).toBe(text);
-      const places = changed.map(path => (path.endsWith('action.yml') ? `${path}.orig` : path));
-      expect(places.map(path => repository.read(path))).toEqual(texts);
-      expect(repository.read('README.md')).toMatch(
-        /^# The StarRocks cluster analytics\n.*\n## Our on-call rota\n\nann\n$/s,
-      );
-      expect(repository.read('README.md')).not.toContain('npm ci');
-      expect(repository.files()).not.toContain('.github/workflows/drift.yml');
-      const manifest = JSON.parse(repository.read('package.json'));
-      expect(manifest.scripts).toMatchObject({
-        typecheck: 'tsc -p x',
-        compile: 'node .github/actions/deploy/dist/index.cjs compile && ./ours.sh',
-      });
-      // A script needs the one, and a file the other.
-      expect(Object.keys({ ...manifest.dependencies, ...manifest.devDependencies }).sort()).toEqual([
-        'typescript',
-        'yaml',
-      ]);
-      expect(stdout).toContain('.github/workflows/ci.yml: npm run check');
-
-      const sources = repository
-        .files()
-        .filter(path => /^(compiler|test|\.ci|\.github\/actions\/deploy\/src)\//.test(path));
-      expect(sources.sort()).toEqual(
-        [...Object.keys(OWN), ...changed].filter(path => /^(compiler|test)\//.test(path)).sort(),
-      );
-      const installed = repository.run('npm', 'ci', '--dry-run', '--offline');
-      expect(installed.status, installed.stderr).toBe(0);
+    for (const [path, text] of Object.entries(OWN)) expect(repository.read(path), path).toBe(text);
+    const places = changed.map(path => (path.endsWith('action.yml') ? `${path}.orig` : path));
+    expect(places.map(path => repository.read(path))).toEqual(texts);
+    expect(repository.read('README.md')).toMatch(
+      /^# The StarRocks cluster analytics\n.*\n## Our on-call rota\n\nann\n$/s,
+    );
+    expect(repository.read('README.md')).not.toContain('npm ci');
+    expect(repository.files()).not.toContain('.github/workflows/drift.yml');
+    const manifest = JSON.parse(repository.read('package.json'));
+    expect(manifest.scripts).toMatchObject({
+      typecheck: 'tsc -p x',
+      compile: 'node .github/actions/deploy/dist/index.cjs compile && ./ours.sh',
     });
-  },
-);
+    // A script needs the one, and a file the other.
+    expect(Object.keys({ ...manifest.dependencies, ...manifest.devDependencies }).sort()).toEqual([
+      'typescript',
+      'yaml',
+    ]);
+    expect(stdout).toContain('.github/workflows/ci.yml: npm run check');
+
+    const sources = repository
+      .files()
+      .filter(path => /^(compiler|test|\.ci|\.github\/actions\/deploy\/src)\//.test(path));
+    expect(sources.sort()).toEqual(
+      [...Object.keys(OWN), ...changed].filter(path => /^(compiler|test)\//.test(path)).sort(),
+    );
+    const installed = repository.run('npm', 'ci', '--dry-run', '--offline');
+    expect(installed.status, installed.stderr).toBe(0);
+  });
+});
 
 describe('migrate of a repository from the template as it is today', () => {
   let repository: Repository;
   beforeAll(() => {
     repository = new Repository('today', into => {
       const listed = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
-      for (const file of execFileSync('git', listed, { encoding: 'utf8' }).split('\0').filter(existsSync)) {
+      for (const file of execFileSync('git', listed, { encoding: 'utf8' })
+        .split('\0')
+        .filter(existsSync)) {
         mkdirSync(dirname(join(into, file)), { recursive: true });
         copyFileSync(file, join(into, file));
       }
     });
-    repository.write('cluster.yaml', repository.read('cluster.yaml').replace('cluster: analytics', 'cluster: sales'));
+    repository.write(
+      'cluster.yaml',
+      repository.read('cluster.yaml').replace('cluster: analytics', 'cluster: sales'),
+    );
     repository.write('README.md', '# Our clusters\n');
     expect(repository.program('compile').status).toBe(0);
     repository.commit('Our cluster');
@@ -171,9 +213,13 @@ describe('migrate of a repository from the template as it is today', () => {
     expect(repository.files().filter(file => file.startsWith('generated/'))).toEqual(compiled);
     expect(repository.git('diff', '--cached', '--stat', '--', 'generated')).toBe('');
     expect(repository.read('README.md')).toBe('# Our clusters\n');
-    expect(repository.files().filter(file => /^(compiler|\.ci|test)\/|tsconfig/.test(file))).toEqual([]);
+    expect(
+      repository.files().filter(file => /^(compiler|\.ci|test)\/|tsconfig/.test(file)),
+    ).toEqual([]);
     expect(repository.files()).toEqual(expect.arrayContaining(Object.keys(MANUAL_PAGES)));
-    expect(repository.files().filter(file => !(file in MANUAL_PAGES)).length - compiled.length).toBeLessThan(27);
+    expect(
+      repository.files().filter(file => !(file in MANUAL_PAGES)).length - compiled.length,
+    ).toBeLessThan(27);
   });
 
   it('ends in a repository that compiles, installs and can be updated', () => {
@@ -193,7 +239,12 @@ describe('migrate of a repository from the template as it is today', () => {
 
 const versions = Object.keys(released.releases) as OldRelease[];
 
-it.skipIf(!versions.every(hasRelease))('`migrate` removes only files that a release held, byte for byte', () => {
-  const { status, stderr } = spawnSync('node', ['.ci/released-files.mjs', '--check'], { encoding: 'utf8' });
-  expect(status, stderr).toBe(0);
-});
+it.skipIf(!versions.every(hasRelease))(
+  '`migrate` removes only files that a release held, byte for byte',
+  () => {
+    const { status, stderr } = spawnSync('node', ['.ci/released-files.mjs', '--check'], {
+      encoding: 'utf8',
+    });
+    expect(status, stderr).toBe(0);
+  },
+);

@@ -6,12 +6,16 @@ const release = { version: '1.0.0', changelog: '', action: {}, workflows: {} };
 const { backup, ...earlier } = NPM_SCRIPTS;
 
 const written = (manifest: string | null): string | undefined =>
-  planUpdate(release, addMissingNpmScripts(release, manifest), new Map(), { mayWriteWorkflows: true }).filesToWrite.get(
-    'package.json',
-  );
+  planUpdate(release, addMissingNpmScripts(release, manifest), new Map(), {
+    mayWriteWorkflows: true,
+  }).filesToWrite.get('package.json');
 
 it('an update adds missing npm scripts to package.json, and keeps all that the owner wrote', () => {
-  const own = { name: 'ours', scripts: { ...earlier, format: 'prettier -w .' }, devDependencies: { prettier: '3' } };
+  const own = {
+    name: 'ours',
+    scripts: { ...earlier, format: 'prettier -w .' },
+    devDependencies: { prettier: '3' },
+  };
   const next = { ...own, scripts: { ...own.scripts, backup } };
   expect(written(JSON.stringify(own, null, '\t'))).toBe(`${JSON.stringify(next, null, '\t')}\n`);
 });
@@ -29,6 +33,7 @@ it('an update never removes package.json', () => {
   const manifest = JSON.stringify({ scripts: earlier });
   const there = new Map([['package.json', manifest]]);
   expect(
-    planUpdate(addMissingNpmScripts(release, manifest), release, there, { mayWriteWorkflows: true }).filesToRemove,
+    planUpdate(addMissingNpmScripts(release, manifest), release, there, { mayWriteWorkflows: true })
+      .filesToRemove,
   ).toEqual([]);
 });

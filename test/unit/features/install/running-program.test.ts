@@ -10,8 +10,14 @@ it.each([
     'https://github.com/acme/starrocks-ha/releases/download/v0.3.0/starrocks-ha-0.3.0.tgz',
     'github.com/acme/starrocks-ha',
   ],
-  ['git+ssh://git@ghe.example/tools/starrocks-ha.git#1a2b3c', 'ssh://git@ghe.example/tools/starrocks-ha.git'],
-  ['git+https://ann:secret@git.example/tools/starrocks-ha.git#1a2b', 'https://git.example/tools/starrocks-ha.git'],
+  [
+    'git+ssh://git@ghe.example/tools/starrocks-ha.git#1a2b3c',
+    'ssh://git@ghe.example/tools/starrocks-ha.git',
+  ],
+  [
+    'git+https://ann:secret@git.example/tools/starrocks-ha.git#1a2b',
+    'https://git.example/tools/starrocks-ha.git',
+  ],
   ['git+file:///srv/git/starrocks-ha.git#1a2b3c', 'file:///srv/git/starrocks-ha.git'],
   ['https://registry.example/starrocks-ha/-/starrocks-ha-0.3.0.tgz', null],
   ['file:starrocks-ha-0.3.0.tgz', null],

@@ -22,17 +22,33 @@ describe('.prettierignore', () => {
   afterEach(() => rmSync(top, { recursive: true }));
 
   function write(folder: string): void {
-    for (const [path, text] of prettierIgnoreUpdates(folder)) writeFileAtomically(join(folder, path), text);
+    for (const [path, text] of prettierIgnoreUpdates(folder))
+      writeFileAtomically(join(folder, path), text);
   }
 
-  it.each(['.', 'infra/[star] rocks'])("hides our files in %s, and none of the owner's", async place => {
-    const folder = join(top, place);
-    write(folder);
-    const ours = [PROGRAM_PATH, DRIFT, 'generated/cluster.json', 'clusters/staging/generated/README.md'];
-    for (const ignorePath of [file, join(folder, '.prettierignore')])
-      for (const path of [...ours, 'cluster.yaml', '.github/workflows/lint.yml', 'app/generated/api.ts'])
-        expect((await getFileInfo(join(folder, path), { ignorePath })).ignored, path).toBe(ours.includes(path));
-  });
+  it.each(['.', 'infra/[star] rocks'])(
+    "hides our files in %s, and none of the owner's",
+    async place => {
+      const folder = join(top, place);
+      write(folder);
+      const ours = [
+        PROGRAM_PATH,
+        DRIFT,
+        'generated/cluster.json',
+        'clusters/staging/generated/README.md',
+      ];
+      for (const ignorePath of [file, join(folder, '.prettierignore')])
+        for (const path of [
+          ...ours,
+          'cluster.yaml',
+          '.github/workflows/lint.yml',
+          'app/generated/api.ts',
+        ])
+          expect((await getFileInfo(join(folder, path), { ignorePath })).ignored, path).toBe(
+            ours.includes(path),
+          );
+    },
+  );
 
   it("keeps the owner's lines, line ends and exceptions, and is written once", () => {
     const own = `# /generated/\r\n!/${DRIFT}\r\nvendor`;
@@ -48,7 +64,8 @@ describe('.prettierignore', () => {
     const action = { '.prettierignore': 'a', '../.prettierignore': 'b' };
     const there = new Map(Object.entries(action));
     expect(
-      planUpdate({ ...EMPTY_RELEASE, action }, EMPTY_RELEASE, there, { mayWriteWorkflows: true }).filesToRemove,
+      planUpdate({ ...EMPTY_RELEASE, action }, EMPTY_RELEASE, there, { mayWriteWorkflows: true })
+        .filesToRemove,
     ).toEqual([]);
   });
 });
@@ -66,7 +83,12 @@ describe('an update of a workflow with another pin', () => {
     ['takes a lowered pin for an edit', pinned(19), pinned(20, NEW), undefined, 1],
     ['sees an edit beside a raised pin', pinned(21, '# ours\n'), pinned(20, NEW), undefined, 1],
   ])('%s', (_, own, next, written, manual) => {
-    const plan = planUpdate(release(pinned(20)), release(next), new Map([[DRIFT, own]]), { mayWriteWorkflows: true });
-    expect([plan.filesToWrite.get(DRIFT), plan.manualWorkflowChanges.length]).toEqual([written, manual]);
+    const plan = planUpdate(release(pinned(20)), release(next), new Map([[DRIFT, own]]), {
+      mayWriteWorkflows: true,
+    });
+    expect([plan.filesToWrite.get(DRIFT), plan.manualWorkflowChanges.length]).toEqual([
+      written,
+      manual,
+    ]);
   });
 });

@@ -1,6 +1,14 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -22,7 +30,8 @@ let folder: string;
 let repository: string;
 let newer: string;
 
-const sha256 = (file: string): string => createHash('sha256').update(readFileSync(file)).digest('hex');
+const sha256 = (file: string): string =>
+  createHash('sha256').update(readFileSync(file)).digest('hex');
 
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-test-'));
@@ -52,7 +61,8 @@ beforeAll(() => {
   repository = join(folder, 'fresh');
   mkdirSync(repository);
   const cluster = ['--name', 'analytics', '--hosts', '192.0.2.1,192.0.2.2,192.0.2.3'];
-  const run = (...args: string[]) => execFileSync('node', [TODAY, ...args], { cwd: repository, stdio: 'pipe' });
+  const run = (...args: string[]) =>
+    execFileSync('node', [TODAY, ...args], { cwd: repository, stdio: 'pipe' });
   run('init', ...cluster);
   run('compile');
   git('init', '-q', '-b', 'main');
@@ -79,7 +89,8 @@ const read = (path: string): string => readFileSync(join(repository, path), 'utf
 
 it("neither init nor update copies this project's guide, security policy or issue forms", async () => {
   const projectFiles = ['.github/CONTRIBUTING.md', '.github/SECURITY.md', '.github/ISSUE_TEMPLATE'];
-  const presentIn = (root: string): string[] => projectFiles.filter(path => existsSync(join(root, path)));
+  const presentIn = (root: string): string[] =>
+    projectFiles.filter(path => existsSync(join(root, path)));
   expect(presentIn('.')).toEqual(projectFiles);
   expect(presentIn(repository)).toEqual([]);
 
@@ -107,7 +118,10 @@ it('update succeeds in a folder of init that is not yet a git repository', async
 
 describe('update in a terminal', () => {
   it('installs the new program, recompiles, and says that a deploy restarts no node', async () => {
-    writeFileSync(join(repository, '.github/workflows/drift.yml'), `${read('.github/workflows/drift.yml')}# ours\n`);
+    writeFileSync(
+      join(repository, '.github/workflows/drift.yml'),
+      `${read('.github/workflows/drift.yml')}# ours\n`,
+    );
     git('commit', '-qam', 'a line of our own');
     const { code, said } = await installed(['update', newer]);
     expect(code, said).toBe(0);
@@ -122,8 +136,14 @@ describe('update in a terminal', () => {
     // The edited workflow is named until it has the line of the new version.
     const drift = '.github/workflows/drift.yml';
     expect((await installed(['update', '--dry-run'])).said).toContain(`warning: ${drift}`);
-    writeFileSync(join(repository, drift), read(drift).replace(/(Last changed in starrocks-ha) .*/, `$1 ${NEXT}`));
-    expect(await installed(['update'])).toMatchObject({ code: 0, said: expect.stringContaining('newest version') });
+    writeFileSync(
+      join(repository, drift),
+      read(drift).replace(/(Last changed in starrocks-ha) .*/, `$1 ${NEXT}`),
+    );
+    expect(await installed(['update'])).toMatchObject({
+      code: 0,
+      said: expect.stringContaining('newest version'),
+    });
   });
 
   it("adds our files to the owner's .prettierignore", async () => {
@@ -135,7 +155,10 @@ describe('update in a terminal', () => {
   it('remembers its first source, even if that has nothing newer', async () => {
     expect((await installed(['update'])).code).toBe(1);
     expect((await installed(['update', TODAY])).code).toBe(0);
-    expect(await installed(['update'])).toMatchObject({ code: 0, said: expect.stringContaining('newest version') });
+    expect(await installed(['update'])).toMatchObject({
+      code: 0,
+      said: expect.stringContaining('newest version'),
+    });
   });
 
   it('changes nothing if the checksum is wrong, the release is older, or the source is not a release', async () => {
@@ -150,7 +173,10 @@ describe('update in a terminal', () => {
     });
     const older = join(folder, 'older.cjs');
     writeFileSync(older, readFileSync(TODAY, 'utf8').replaceAll(VERSION, '0.0.9'));
-    expect(await installed(['update', older])).toMatchObject({ code: 1, said: expect.stringContaining('E_OLDER') });
+    expect(await installed(['update', older])).toMatchObject({
+      code: 1,
+      said: expect.stringContaining('E_OLDER'),
+    });
     expect(git('status', '--porcelain')).toBe('');
   });
 });
@@ -161,31 +187,55 @@ describe('the workflow `update`', () => {
     api = await GitHubServer.start();
     api.assets.set(PACKAGE, readFileSync(newer));
     api.assets.set('SHA256SUMS', Buffer.from(`${sha256(newer)}  ${PACKAGE}\n`));
-    writeFileSync(join(repository, '.github/actions/deploy/release.json'), '{ "source": "acme/starrocks-ha" }\n');
+    writeFileSync(
+      join(repository, '.github/actions/deploy/release.json'),
+      '{ "source": "acme/starrocks-ha" }\n',
+    );
     git('add', '-A');
     git('commit', '-qm', 'where releases are');
   });
   afterEach(() => api.stop());
 
   const look = async (more: Readonly<Record<string, string>> = {}) => {
-    const env = { GITHUB_API_URL: api.url, GITHUB_REPOSITORY: 'acme/infra', GITHUB_REF_NAME: 'main', ...more };
-    const ran = await installed([], { ...env, INPUT_MODE: 'update', 'INPUT_GITHUB-TOKEN': 'a-token' });
+    const env = {
+      GITHUB_API_URL: api.url,
+      GITHUB_REPOSITORY: 'acme/infra',
+      GITHUB_REF_NAME: 'main',
+      ...more,
+    };
+    const ran = await installed([], {
+      ...env,
+      INPUT_MODE: 'update',
+      'INPUT_GITHUB-TOKEN': 'a-token',
+    });
     git('reset', '-q', '--hard');
     return ran;
   };
 
   it('opens one pull request with all changes except workflows, and updates it on the next run', async () => {
-    expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('#70 was opened') });
+    expect(await look()).toMatchObject({
+      code: 0,
+      said: expect.stringContaining('#70 was opened'),
+    });
     const [pull] = api.git.pulls;
-    expect(pull).toMatchObject({ title: `Update starrocks-ha to ${NEXT}`, head: 'starrocks-ha/update', base: 'main' });
+    expect(pull).toMatchObject({
+      title: `Update starrocks-ha to ${NEXT}`,
+      head: 'starrocks-ha/update',
+      base: 'main',
+    });
     expect(pull?.body).toContain(`### ${NEXT}`);
     expect(pull?.body).toContain("+    - cron: '18 */6 * * *'");
     expect(pull?.body).toContain('restarts no node');
     const changes = api.git.changes('starrocks-ha/update');
     expect(changes.get(BUILT)).toContain(NEXT);
-    expect([...changes.keys()].filter(path => path.startsWith('generated/hosts/')).length).toBeGreaterThan(3);
+    expect(
+      [...changes.keys()].filter(path => path.startsWith('generated/hosts/')).length,
+    ).toBeGreaterThan(3);
     expect([...changes.keys()].filter(path => path.startsWith('.github/workflows/'))).toEqual([]);
-    expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('#70 was updated') });
+    expect(await look()).toMatchObject({
+      code: 0,
+      said: expect.stringContaining('#70 was updated'),
+    });
     expect(api.git.pulls).toHaveLength(1);
   });
 
@@ -194,7 +244,10 @@ describe('the workflow `update`', () => {
     async () => {
       await installed(['update', newer]);
       const path = '.github/workflows/repair.yml';
-      writeFileSync(join(repository, path), execFileSync('git', ['show', `${released.releases['0.4.0']}:${path}`]));
+      writeFileSync(
+        join(repository, path),
+        execFileSync('git', ['show', `${released.releases['0.4.0']}:${path}`]),
+      );
       git('commit', '-qam', 'the update, without a workflow');
       expect(await look()).toMatchObject({
         code: 0,
@@ -209,8 +262,15 @@ describe('the workflow `update`', () => {
     const commit = api.git.amend('starrocks-ha/update');
     expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('left alone') });
     expect(api.git.branches.get('starrocks-ha/update')).toBe(commit);
-    Object.assign(api.git.pulls[0] ?? {}, { state: 'closed', merged_at: '2026-01-01', title: 'An earlier update' });
-    expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('#71 was opened') });
+    Object.assign(api.git.pulls[0] ?? {}, {
+      state: 'closed',
+      merged_at: '2026-01-01',
+      title: 'An earlier update',
+    });
+    expect(await look()).toMatchObject({
+      code: 0,
+      said: expect.stringContaining('#71 was opened'),
+    });
   });
 
   it('leaves out a release whose pull request somebody closed', async () => {
@@ -222,10 +282,16 @@ describe('the workflow `update`', () => {
 
   const SOURCE = '.github/actions/deploy/release.json';
   it.each<[string, () => void, Readonly<Record<string, string>>, string]>([
-    ['nobody has said where releases are', () => rmSync(join(repository, SOURCE)), {}, 'Set it once: `npm run update'],
+    [
+      'nobody has said where releases are',
+      () => rmSync(join(repository, SOURCE)),
+      {},
+      'Set it once: `npm run update',
+    ],
     [
       'a person updated from a file of their own machine',
-      () => writeFileSync(join(repository, SOURCE), '{ "source": "/home/ann/starrocks-ha-0.3.0.tgz" }'),
+      () =>
+        writeFileSync(join(repository, SOURCE), '{ "source": "/home/ann/starrocks-ha-0.3.0.tgz" }'),
       {},
       'is not a folder, file, git URL or GitHub release',
     ],
@@ -247,27 +313,37 @@ describe('the workflow `update`', () => {
       { GITHUB_SERVER_URL: 'https://ghe.example' },
       'https://api.github.com/repos/acme/starrocks-ha/releases/latest cannot be reached',
     ],
-  ])('warns and exits with 0 if %s, instead of failing every week', async (_, prepare, env, words) => {
-    prepare();
-    // So no request leaves this machine.
-    const { code, said } = await look({ https_proxy: api.url, ...env });
-    expect(said).toContain('::warning');
-    expect(said).toContain(words);
-    expect(code).toBe(0);
-  });
+  ])(
+    'warns and exits with 0 if %s, instead of failing every week',
+    async (_, prepare, env, words) => {
+      prepare();
+      // So no request leaves this machine.
+      const { code, said } = await look({ https_proxy: api.url, ...env });
+      expect(said).toContain('::warning');
+      expect(said).toContain(words);
+      expect(code).toBe(0);
+    },
+  );
 
   it('fails, so that GitHub notifies somebody, until it may write and open its pull request', async () => {
     const failure = (words: string) => ({
       code: 1,
-      said: expect.stringMatching(`::error::E_GITHUB_FORBIDDEN: No pull request offers starrocks-ha ${NEXT}.*${words}`),
+      said: expect.stringMatching(
+        `::error::E_GITHUB_FORBIDDEN: No pull request offers starrocks-ha ${NEXT}.*${words}`,
+      ),
     });
     api.readOnly = true;
     expect(await look()).toEqual(failure('permission'));
     api.readOnly = false;
     api.settings.workflowsMayOpenPullRequests = false;
-    expect(await look()).toEqual(failure('allow GitHub Actions to create pull requests.*starrocks-ha/update'));
+    expect(await look()).toEqual(
+      failure('allow GitHub Actions to create pull requests.*starrocks-ha/update'),
+    );
     api.settings.workflowsMayOpenPullRequests = true;
-    expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('#70 was opened') });
+    expect(await look()).toMatchObject({
+      code: 0,
+      said: expect.stringContaining('#70 was opened'),
+    });
   });
 
   it('does not go back to an older release than that of the repository', async () => {
@@ -280,7 +356,10 @@ describe('the workflow `update`', () => {
     execFileSync('tar', ['-czf', older, '-C', join(folder, 'older'), 'package']);
     api.assets.set(PACKAGE, readFileSync(older));
     api.assets.set('SHA256SUMS', Buffer.from(`${sha256(older)}  ${PACKAGE}\n`));
-    expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('already has the newest version') });
+    expect(await look()).toMatchObject({
+      code: 0,
+      said: expect.stringContaining('already has the newest version'),
+    });
   });
 
   it('refuses a release whose checksum does not match', async () => {

@@ -7,7 +7,11 @@ import { parse } from 'yaml';
 import { openingsFrom } from '#deploy/base/window-times.ts';
 import { bundledReleaseFiles } from '#deploy/features/install/program-files.ts';
 import { planUpdate } from '#deploy/features/install/repository-update.ts';
-import { readScheduleGap, WINDOW_WORKFLOW_PATH, workflowForWindows } from '#deploy/features/install/window-schedule.ts';
+import {
+  readScheduleGap,
+  WINDOW_WORKFLOW_PATH,
+  workflowForWindows,
+} from '#deploy/features/install/window-schedule.ts';
 import { program } from '../../../program.ts';
 
 const NIGHTS = 'Mon-Fri 02:00-05:00 Europe/Berlin';
@@ -19,20 +23,28 @@ const DAY_MS = 1440 * MINUTE_MS;
 const RELEASED = readFileSync(WINDOW_WORKFLOW_PATH, 'utf8');
 const compiled = (windows: readonly string[], workflow = RELEASED): string =>
   workflowForWindows(workflow, windows, NOW) ?? workflow;
-const timesIn = (workflow: string): string[] => parse(workflow).on.schedule.map(({ cron }: { cron: string }) => cron);
+const timesIn = (workflow: string): string[] =>
+  parse(workflow).on.schedule.map(({ cron }: { cron: string }) => cron);
 
 /** Returns the times at which GitHub is to start the workflow, in so many days from NOW. */
 function startsOf(workflow: string, dayCount: number): number[] {
   return timesIn(workflow).flatMap(time => {
     const [minute = '', hours = '', , , days = ''] = time.split(' ');
     return Array.from({ length: dayCount }, (_, day) => NOW + day * DAY_MS)
-      .filter(dayMs => days === '*' || days.split(',').includes(String(new Date(dayMs).getUTCDay())))
-      .flatMap(dayMs => hours.split(',').map(hour => dayMs + (Number(hour) * 60 + Number(minute)) * MINUTE_MS));
+      .filter(
+        dayMs => days === '*' || days.split(',').includes(String(new Date(dayMs).getUTCDay())),
+      )
+      .flatMap(dayMs =>
+        hours.split(',').map(hour => dayMs + (Number(hour) * 60 + Number(minute)) * MINUTE_MS),
+      );
   });
 }
 
 it("the manual's window starts the workflow nine times a night, and not at the weekend", () => {
-  expect(timesIn(compiled([NIGHTS]))).toEqual(['2 0,1,2 * * 1,2,3,4,5', '2 18,19,20,21,22,23 * * 0,1,2,3,4']);
+  expect(timesIn(compiled([NIGHTS]))).toEqual([
+    '2 0,1,2 * * 1,2,3,4,5',
+    '2 18,19,20,21,22,23 * * 0,1,2,3,4',
+  ]);
 });
 
 it('without a window that opens, it starts once a year', () => {
@@ -59,7 +71,9 @@ it.each([
   const missed = openings.filter(({ opensAtMs, closesAtMs }) => {
     const near = starts.filter(start => Math.abs(start - opensAtMs) < DAY_MS);
     const latestMs = Math.min(closesAtMs, opensAtMs + 60 * MINUTE_MS);
-    return delaysMs.some(delayMs => !near.some(start => start + delayMs >= opensAtMs && start + delayMs < latestMs));
+    return delaysMs.some(
+      delayMs => !near.some(start => start + delayMs >= opensAtMs && start + delayMs < latestMs),
+    );
   });
   expect([openings.length > 50, missed]).toEqual([true, []]);
 });
@@ -85,15 +99,22 @@ describe('a Node with other rules for the time zone', () => {
 it('the times of a former window go, and those that a person has added or written otherwise stay', () => {
   expect(compiled([NIGHTS], compiled([NIGHTS, 'Sat 12:00-14:00 UTC']))).toBe(compiled([NIGHTS]));
 
-  const added = compiled([NIGHTS]).replace('  schedule:\n', "$&    - cron: '32 1 * * *' # once more\n");
+  const added = compiled([NIGHTS]).replace(
+    '  schedule:\n',
+    "$&    - cron: '32 1 * * *' # once more\n",
+  );
   const byHand = RELEASED.replace("'2 0 1 1 *'", '"2 0-2,18-23/1 * * *"');
   for (const workflow of [added, byHand, compiled([NIGHTS]).replaceAll('\n', '\r\n')])
     expect(workflowForWindows(workflow, [NIGHTS], NOW)).toBeNull();
 });
 
 it('a window that only closes later needs no new times, but those of version 0.11.0 are too few', () => {
-  expect(workflowForWindows(compiled([NIGHTS]), [NIGHTS.replace('05:00', '06:00')], NOW)).toBeNull();
-  expect(compiled([NIGHTS], RELEASED.replace('2 0 1 1 *', '2 0,1,2 * * *'))).toBe(compiled([NIGHTS]));
+  expect(
+    workflowForWindows(compiled([NIGHTS]), [NIGHTS.replace('05:00', '06:00')], NOW),
+  ).toBeNull();
+  expect(compiled([NIGHTS], RELEASED.replace('2 0 1 1 *', '2 0,1,2 * * *'))).toBe(
+    compiled([NIGHTS]),
+  );
 });
 
 it('`compile` writes the times, and an update keeps them', () => {
@@ -112,6 +133,8 @@ it('`compile` writes the times, and an update keeps them', () => {
   const old = bundledReleaseFiles('');
   const released = `${old.workflows[WINDOW_WORKFLOW_PATH]}# newer\n`;
   const next = { ...old, workflows: { [WINDOW_WORKFLOW_PATH]: released } };
-  const { filesToWrite } = planUpdate(old, next, new Map([[WINDOW_WORKFLOW_PATH, own]]), { mayWriteWorkflows: true });
+  const { filesToWrite } = planUpdate(old, next, new Map([[WINDOW_WORKFLOW_PATH, own]]), {
+    mayWriteWorkflows: true,
+  });
   expect(filesToWrite.get(WINDOW_WORKFLOW_PATH)).toBe(`${own}# newer\n`);
 });

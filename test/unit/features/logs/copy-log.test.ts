@@ -17,7 +17,9 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 const connection: LogQuery['connection'] = {
   attach: async (command, to) => {
-    const child = spawn('sh', ['-c', `printf welcome; ${command}`], { env: { ...process.env, SHELL: '/bin/sh' } });
+    const child = spawn('sh', ['-c', `printf welcome; ${command}`], {
+      env: { ...process.env, SHELL: '/bin/sh' },
+    });
     child.stdin.on('error', () => undefined);
     child.stdout.pipe(to.stdout, { end: false });
     return { input: child.stdin, exitCode: once(child, 'close').then(([code]) => code) };
@@ -31,7 +33,11 @@ function write(name: string, text: string | Buffer, written = '2026-01-01T00:01:
 }
 
 /** Returns the text and the gaps of each log, from the start of 2026. */
-async function collected({ text = '', maxBytes = 2 ** 30, meanwhile = (): void => undefined } = {}) {
+async function collected({
+  text = '',
+  maxBytes = 2 ** 30,
+  meanwhile = (): void => undefined,
+} = {}) {
   const host = { address: '10.0.0.1', ssh: { sudo: false } };
   const query = { connection, host, sinceMs: Date.parse('2026-01-01T00:00:00Z'), nowMs: 0, text };
   const logs = await measureLogs(
@@ -43,7 +49,10 @@ async function collected({ text = '', maxBytes = 2 ** 30, meanwhile = (): void =
   for (const log of logs) {
     const gaps = [...log.errors];
     const lines = await readText(
-      wholeLinesOfLog(query, log, maxBytes, { onBytes: () => undefined, onGap: gap => gaps.push(gap) }),
+      wholeLinesOfLog(query, log, maxBytes, {
+        onBytes: () => undefined,
+        onGap: gap => gaps.push(gap),
+      }),
     );
     found[log.name.slice(1)] = [lines, ...gaps];
   }
@@ -53,7 +62,11 @@ async function collected({ text = '', maxBytes = 2 ** 30, meanwhile = (): void =
 it.each([
   ['fe.log', '2025-12-31 23:59:00.000Z', '2026-01-01 00:01:00.000Z'],
   ['fe.log', '2026-01-01 05:29:00.000+05:30', '2025-12-31 20:01:00.000-04:00'],
-  ['fe.log', '{"@timestamp":"2025-12-31 23:59:00.000Z"', '{"@timestamp":"2026-01-01 00:01:00.000Z"'],
+  [
+    'fe.log',
+    '{"@timestamp":"2025-12-31 23:59:00.000Z"',
+    '{"@timestamp":"2026-01-01 00:01:00.000Z"',
+  ],
   ['fe.warn.log', ' 2025-12-31 23:59:59.000Z', ' 2026-01-01 00:01:00.000Z'],
   ['fe.gc.log', '[2026-01-01T07:59:00.000+0800]', '[2026-01-01T08:01:00.000+0800]'],
   ['be.INFO', 'I20251231 23:59:00.000000', 'W20260101 00:01:00.000000'],
@@ -92,7 +105,10 @@ it('a limit keeps the newest lines, and no half of one', async () => {
 });
 
 it('a limit cuts only the largest logs', () => {
-  expect([largestLogSize([900, 10, 0, 500], 210), largestLogSize([200, 10], 210)]).toEqual([100, Infinity]);
+  expect([largestLogSize([900, 10, 0, 500], 210), largestLogSize([200, 10], 210)]).toEqual([
+    100,
+    Infinity,
+  ]);
 });
 
 it('a damaged file, a huge line and a rotation during the copy are named', async () => {

@@ -11,7 +11,11 @@ import type {
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, container, disk, frontend, node } from './seen.ts';
 
-const machine = (...nodes: RunningNode[]): MachineInventory => ({ probeFactsByName: {}, nodes, ranAsRoot: true });
+const machine = (...nodes: RunningNode[]): MachineInventory => ({
+  probeFactsByName: {},
+  nodes,
+  ranAsRoot: true,
+});
 
 /** The same nodes on each machine of the cluster. */
 const everywhere = (seen: ClusterSurvey, ...nodes: RunningNode[]): InventoryByAddress =>
@@ -50,11 +54,14 @@ test('importing three machines with containers gives a complete cluster.yaml tha
     ...seen,
     fe_settings: Object.fromEntries(seen.frontends.map(({ host }) => [host, knownValue(settings)])),
     be_settings: knownValue(
-      Object.fromEntries(seen.backends.map(({ id }) => [id, { mem_limit: '60%', sys_log_dir: '/x' }])),
+      Object.fromEntries(
+        seen.backends.map(({ id }) => [id, { mem_limit: '60%', sys_log_dir: '/x' }]),
+      ),
     ),
     backends: seen.backends.map((row, at) => ({ ...row, location: `rack:r${at}` })),
   };
-  const conf = 'JAVA_OPTS="-Xmx16384m"\nqe_slow_log_ms = 777\naudit_log_modules = query\nqe_max_connection = 4096\n';
+  const conf =
+    'JAVA_OPTS="-Xmx16384m"\nqe_slow_log_ms = 777\naudit_log_modules = query\nqe_max_connection = 4096\n';
   const { clusterYaml, notes } = importRunningCluster(
     changed,
     everywhere(seen, node('fe', { confText: conf }), node('be')),
@@ -107,7 +114,11 @@ hosts:
 });
 
 test('importing over SQL alone gives a cluster.yaml that compiles, with notes on what it could not see', () => {
-  const { clusterYaml, notes } = importRunningCluster(cluster(3, { logs_in_without_password: true }), {}, null);
+  const { clusterYaml, notes } = importRunningCluster(
+    cluster(3, { logs_in_without_password: true }),
+    {},
+    null,
+  );
   expect(body(clusterYaml)).toBe(`cluster: starrocks
 starrocks:
   version: 4.1.8
@@ -168,7 +179,9 @@ test('import keeps custom ports, an observer, and two BEs on one machine', () =>
   );
   expect(body(clusterYaml)).toContain('  ports:\n    http_port: 18030\n    query_port: 19030\n');
   expect(body(clusterYaml)).toContain('  - address: 10.0.0.14\n    fe: observer\n    be: none\n');
-  expect(body(clusterYaml)).toContain('        - mem_limit: 35%\n          ports:\n            be_port: 9061\n');
+  expect(body(clusterYaml)).toContain(
+    '        - mem_limit: 35%\n          ports:\n            be_port: 9061\n',
+  );
   expect(errors(clusterYaml)).toEqual([]);
 });
 
@@ -192,7 +205,9 @@ test('import leaves out what StarRocks does not read, and writes settings common
   expect(notes).toEqual([FE_DEFAULTS_CHANGE, BE_DEFAULTS_CHANGE]);
   expect(clusterYaml).not.toMatch(/_HOST|\.sh/);
   expect(body(clusterYaml)).toMatch(/^ {2}ports:\n {4}be_http_port: 18040\n/m);
-  expect(body(clusterYaml)).toMatch(/hosts:\n {2}- 10\.0\.0\.11\n {2}- 10\.0\.0\.12\n {2}- 10\.0\.0\.13\n$/);
+  expect(body(clusterYaml)).toMatch(
+    /hosts:\n {2}- 10\.0\.0\.11\n {2}- 10\.0\.0\.12\n {2}- 10\.0\.0\.13\n$/,
+  );
   expect(errors(clusterYaml)).toEqual([]);
 });
 
@@ -215,13 +230,21 @@ test('import keeps secrets out of cluster.yaml, and notes settings that cluster.
   const { clusterYaml, notes } = importRunningCluster(
     {
       ...seen,
-      fe_settings: { '10.0.0.11': knownValue({ ssl_keystore_password: 'hunter2', default_replication_num: '3' }) },
+      fe_settings: {
+        '10.0.0.11': knownValue({ ssl_keystore_password: 'hunter2', default_replication_num: '3' }),
+      },
     },
-    everywhere(seen, fe, node('be', { container: container({ image: 'starrocks/be-ubuntu:latest' }) })),
+    everywhere(
+      seen,
+      fe,
+      node('be', { container: container({ image: 'starrocks/be-ubuntu:latest' }) }),
+    ),
     { user: 'root', port: 22 },
   );
   expect(clusterYaml).not.toContain('hunter2');
-  expect(body(clusterYaml)).toContain('    fe_java_options: -Djava.security.krb5.conf=/etc/krb5.conf\n');
+  expect(body(clusterYaml)).toContain(
+    '    fe_java_options: -Djava.security.krb5.conf=/etc/krb5.conf\n',
+  );
   expect(body(clusterYaml)).toContain('    fe_env:\n      TZ: Asia/Shanghai\n');
   expect(body(clusterYaml)).toContain(
     '    fe_secrets:\n      ssl_keystore_password: SSL_KEYSTORE_PASSWORD\n      AWS_SECRET_ACCESS_KEY: AWS_SECRET_ACCESS_KEY\n',
@@ -245,7 +268,9 @@ test("import leaves out JVM options that the image's Java lacks, and notes them"
     everywhere(seen, node('fe', { confText: conf }), node('be')),
     null,
   );
-  expect(body(clusterYaml)).toContain('    fe_java_options: -XX:SurvivorRatio=8 -XX:MaxDirectMemorySize=8G\n');
+  expect(body(clusterYaml)).toContain(
+    '    fe_java_options: -XX:SurvivorRatio=8 -XX:MaxDirectMemorySize=8G\n',
+  );
   expect(notes).toEqual([
     FE_DEFAULTS_CHANGE,
     'JVM options of the FE on 10.0.0.11 had -XX:+UseConcMarkSweepGC, and the compiler chooses G1.',
@@ -257,19 +282,29 @@ test("import leaves out JVM options that the image's Java lacks, and notes them"
 });
 
 test("import keeps a BE's CPU set, NUMA memory node and user", () => {
-  const seen = inContainers(cluster(1, { be_settings: knownValue({ '10011': { mem_limit: '240G' } }) }, 1));
+  const seen = inContainers(
+    cluster(1, { be_settings: knownValue({ '10011': { mem_limit: '240G' } }) }, 1),
+  );
   const settings = { user: '998:998', cpuset: '0-71', memory_nodes: '0' };
   const { clusterYaml } = importRunningCluster(
     seen,
     everywhere(seen, node('fe', { user: '998:998' }), node('be', settings)),
     null,
   );
-  expect(body(clusterYaml)).toContain('      mem_limit: 240G\n      cpuset: 0-71\n      memory_nodes: "0"\n');
+  expect(body(clusterYaml)).toContain(
+    '      mem_limit: 240G\n      cpuset: 0-71\n      memory_nodes: "0"\n',
+  );
   expect(body(clusterYaml)).toContain('    run_as: "998"\n');
   expect(errors(clusterYaml)).toEqual([]);
-  const mixed = importRunningCluster(seen, everywhere(seen, node('fe'), node('be', settings)), null);
+  const mixed = importRunningCluster(
+    seen,
+    everywhere(seen, node('fe'), node('be', settings)),
+    null,
+  );
   expect(mixed.clusterYaml).not.toContain('run_as:');
-  expect(mixed.notes).toContain('The nodes on 10.0.0.11 run as different users, and `run_as` applies to all.');
+  expect(mixed.notes).toContain(
+    'The nodes on 10.0.0.11 run as different users, and `run_as` applies to all.',
+  );
 });
 
 test('import takes a setting that this program does not know only if the conf file has it', () => {
@@ -281,7 +316,9 @@ test('import takes a setting that this program does not know only if the conf fi
     'The FEs may have their own brand_new, enable_http_auth: this program does not know the defaults of 4.1.8.',
   );
   const conf = 'JAVA_OPTS="-Xmx4096m"\nbrand_new = 7\n';
-  const { clusterYaml } = described({ '10.0.0.11': knownValue(machine(node('fe', { confText: conf }))) });
+  const { clusterYaml } = described({
+    '10.0.0.11': knownValue(machine(node('fe', { confText: conf }))),
+  });
   expect(body(clusterYaml)).toContain('\n      brand_new: 7\n');
   expect(clusterYaml).not.toContain('enable_http_auth');
 });
@@ -306,15 +343,26 @@ test.each([
     { backends: [backend('be-1.example.com')] },
     /\(be-1\.example\.com\), and the others are not/,
   ],
-  ['object storage and no volume', { backends: [], volume: knownValue(null) }, /no default storage volume/],
-  ['object storage and BEs', { volume: knownValue({ location: 's3://a/b', properties: {} }) }, /and has BEs/],
+  [
+    'object storage and no volume',
+    { backends: [], volume: knownValue(null) },
+    /no default storage volume/,
+  ],
+  [
+    'object storage and BEs',
+    { volume: knownValue({ location: 's3://a/b', properties: {} }) },
+    /and has BEs/,
+  ],
 ])('importing a cluster with %s is refused with the reason', (_name, more, message) => {
   expect(() => importRunningCluster(cluster(3, more), {}, null)).toThrow(message);
 });
 
 test('importing a shared-data cluster writes its storage volume, and turns its secrets into variables', () => {
   const seen = cluster(3, {
-    compute_nodes: ['10.0.0.11', '10.0.0.12'].map(host => ({ ...backend(host), is_compute_node: true })),
+    compute_nodes: ['10.0.0.11', '10.0.0.12'].map(host => ({
+      ...backend(host),
+      is_compute_node: true,
+    })),
     backends: [],
     volume: knownValue({
       location: 's3://lake/a',
@@ -364,7 +412,9 @@ hosts:
   - address: 10.0.0.13
     cn: none
 `);
-  expect(notes).toContain('Give the run the secrets of the storage volume as AWS_S3_ACCESS_KEY and AWS_S3_SECRET_KEY.');
+  expect(notes).toContain(
+    'Give the run the secrets of the storage volume as AWS_S3_ACCESS_KEY and AWS_S3_SECRET_KEY.',
+  );
   expect(errors(clusterYaml)).toEqual([]);
 });
 
@@ -375,9 +425,14 @@ test('import notes the machines and FEs that it could not inspect', () => {
       ...seen,
       fe_settings: { ...seen.fe_settings, '10.0.0.13': unknownWithReason('closed') },
       be_settings: unknownWithReason('slow'),
-      backends: seen.backends.map((row, at) => (at === 2 ? { ...row, version: '4.0.16-1234567' } : row)),
+      backends: seen.backends.map((row, at) =>
+        at === 2 ? { ...row, version: '4.0.16-1234567' } : row,
+      ),
     },
-    { ...everywhere(seen, node('fe'), node('be')), '10.0.0.12': unknownWithReason('SSH does not answer') },
+    {
+      ...everywhere(seen, node('fe'), node('be')),
+      '10.0.0.12': unknownWithReason('SSH does not answer'),
+    },
     { user: 'root', port: 22 },
   );
   expect(notes).toEqual(
@@ -392,15 +447,24 @@ test('import notes the machines and FEs that it could not inspect', () => {
 
 test('import keeps host names, and refuses a cluster that mixes names and IP addresses', () => {
   const names = ['db-1.internal', 'db-2.internal', 'db-10.internal'];
-  const [frontends, backends] = [names.map(host => ({ ...frontend(host) })), names.map(host => backend(host))];
+  const [frontends, backends] = [
+    names.map(host => ({ ...frontend(host) })),
+    names.map(host => backend(host)),
+  ];
   const { clusterYaml } = importRunningCluster(cluster(3, { frontends, backends }), {}, null);
   expect(clusterYaml).toContain('master_host: db-1.internal\n');
-  expect(body(clusterYaml)).toMatch(/hosts:\n {2}- db-1\.internal\n {2}- db-2\.internal\n {2}- db-10\.internal\n$/);
-  const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text: clusterYaml, previous: null });
-  expect([diagnostics.filter(({ severity }) => severity === 'error'), clusterJson?.master_host]).toEqual([
-    [],
-    'db-1.internal',
-  ]);
+  expect(body(clusterYaml)).toMatch(
+    /hosts:\n {2}- db-1\.internal\n {2}- db-2\.internal\n {2}- db-10\.internal\n$/,
+  );
+  const { clusterJson, diagnostics } = compile({
+    file: 'cluster.yaml',
+    text: clusterYaml,
+    previous: null,
+  });
+  expect([
+    diagnostics.filter(({ severity }) => severity === 'error'),
+    clusterJson?.master_host,
+  ]).toEqual([[], 'db-1.internal']);
   const mixed = cluster(3, { frontends, backends: [...backends, backend('10.0.0.9')] });
   expect(() => importRunningCluster(mixed, {}, null)).toThrow(/under addresses \(10\.0\.0\.9\)/);
 });
@@ -410,7 +474,10 @@ test('importing a cluster that cluster.yaml cannot describe is refused with the 
     expect.objectContaining({
       problem: expect.objectContaining({
         code: 'E_NOT_IMPORTED',
-        detail: expect.arrayContaining([expect.stringContaining('No host has a BE'), 'master_host: 10.0.0.11']),
+        detail: expect.arrayContaining([
+          expect.stringContaining('No host has a BE'),
+          'master_host: 10.0.0.11',
+        ]),
       }),
     }),
   );
@@ -420,12 +487,16 @@ test("import leaves out an FE's ulimit that would keep the BE beside it from sta
   const seen = inContainers(cluster(1, {}, 1));
   const fe = node('fe', { limits: { nofile: '4096', nproc: '65535' } });
   const { clusterYaml, notes } = importRunningCluster(seen, everywhere(seen, fe, node('be')), null);
-  expect(notes).toContainEqual(expect.stringMatching(/^Not imported: ulimits\.nofile of 10\.0\.0\.11\. /));
+  expect(notes).toContainEqual(
+    expect.stringMatching(/^Not imported: ulimits\.nofile of 10\.0\.0\.11\. /),
+  );
   expect(errors(clusterYaml)).toEqual([]);
 });
 
 test('an imported cluster gets the name that the person has chosen', () => {
-  expect(body(importRunningCluster(cluster(3), {}, null, 'analytics').clusterYaml)).toMatch(/^cluster: analytics\n/);
+  expect(body(importRunningCluster(cluster(3), {}, null, 'analytics').clusterYaml)).toMatch(
+    /^cluster: analytics\n/,
+  );
 });
 
 describe('a value that the compiler would change', () => {
@@ -483,14 +554,20 @@ describe('a value that the compiler would change', () => {
       'LOG_DIR = ${STARROCKS_HOME}/log\naudit_log_dir = /audit\naudit_log_modules =\nhttp_port = 8030\n',
       'JEMALLOC_CONF = "hunter2"\nbe_port = 9060\n',
     );
-    expect(notes.match(/^`\w+`(?= of the)/gm)).toEqual(['`audit_log_dir`', '`audit_log_modules`', '`JEMALLOC_CONF`']);
+    expect(notes.match(/^`\w+`(?= of the)/gm)).toEqual([
+      '`audit_log_dir`',
+      '`audit_log_modules`',
+      '`JEMALLOC_CONF`',
+    ]);
     expect(notes).not.toContain('hunter2');
   });
 
   test('is kept or named for a compute node too', () => {
     const confText = `query_cache_capacity = 1024\nstorage_root_path = /ssd/cache\nJAVA_OPTS="${LANG}"\n`;
     const withCn = { ...seen, compute_nodes: [backend('10.0.0.12', { id: '7' })] };
-    const machines = { '10.0.0.12': knownValue(machine({ ...node('be', { confText }), kind: 'cn' })) };
+    const machines = {
+      '10.0.0.12': knownValue(machine({ ...node('be', { confText }), kind: 'cn' })),
+    };
     const { clusterYaml, notes } = importRunningCluster(withCn, machines, null);
     expect(parse(clusterYaml).hosts[1]).toMatchObject({
       cn: { be_conf: { query_cache_capacity: 1024 } },
@@ -504,10 +581,19 @@ describe('a value that a node has from its machine', () => {
   const GIB = 2 ** 30;
   const bare = { container: null, confText: '' };
 
-  function importOne(zone: string | undefined, fe: Partial<RunningNode>, be: Partial<RunningNode>, gib = 128) {
+  function importOne(
+    zone: string | undefined,
+    fe: Partial<RunningNode>,
+    be: Partial<RunningNode>,
+    gib = 128,
+  ) {
     const seen = cluster(1, { fe_time_zones: zone === undefined ? {} : { '10.0.0.11': zone } }, 1);
     const inventory = { ...machine(node('fe', fe), node('be', be)), memory_bytes: gib * GIB };
-    const { clusterYaml, notes } = importRunningCluster(seen, { '10.0.0.11': knownValue(inventory) }, null);
+    const { clusterYaml, notes } = importRunningCluster(
+      seen,
+      { '10.0.0.11': knownValue(inventory) },
+      null,
+    );
     return { host: parse(clusterYaml).hosts[0], notes: notes.join('\n') };
   }
 
@@ -515,8 +601,18 @@ describe('a value that a node has from its machine', () => {
     ['a link', 'Asia/Shanghai', { timeZone: 'Asia/Shanghai' }, ['Asia/Shanghai', 'Asia/Shanghai']],
     ['a copied file', 'Asia/Shanghai', {}, ['Asia/Shanghai', 'Asia/Shanghai']],
     ['a zone without a name', 'GMT+08:00', {}, ['Asia/Shanghai', 'Asia/Shanghai']],
-    ['a link to an offset', 'Etc/GMT-8', { timeZone: 'Etc/GMT-8' }, ['Asia/Shanghai', 'Asia/Shanghai']],
-    ['a variable', 'Asia/Tokyo', { env: { TZ: 'Asia/Tokyo' }, timeZone: 'UTC' }, ['Asia/Tokyo', 'Asia/Tokyo']],
+    [
+      'a link to an offset',
+      'Etc/GMT-8',
+      { timeZone: 'Etc/GMT-8' },
+      ['Asia/Shanghai', 'Asia/Shanghai'],
+    ],
+    [
+      'a variable',
+      'Asia/Tokyo',
+      { env: { TZ: 'Asia/Tokyo' }, timeZone: 'UTC' },
+      ['Asia/Tokyo', 'Asia/Tokyo'],
+    ],
     ['another zone in Java', 'Asia/Tokyo', { timeZone: 'Etc/UTC' }, ['Asia/Tokyo', undefined]],
     ['UTC', 'Etc/UTC', { timeZone: 'Etc/UTC' }, [undefined, undefined]],
   ])('is the time zone of nodes without a container, by %s', (_how, zone, seen, zones) => {
@@ -527,7 +623,10 @@ describe('a value that a node has from its machine', () => {
   test('is no new variable for a container that mounts the zone, so that `adopt` finds no difference', () => {
     const mounting = container({ mount_sources_by_target: { '/etc/localtime': '/etc/localtime' } });
     const { host } = importOne('Asia/Shanghai', { container: mounting }, { timeZone: 'UTC' });
-    expect([host.fe_env, host.fe_files]).toEqual([undefined, { '/etc/localtime': '/etc/localtime' }]);
+    expect([host.fe_env, host.fe_files]).toEqual([
+      undefined,
+      { '/etc/localtime': '/etc/localtime' },
+    ]);
   });
 
   test('is named if nobody could tell the time zone', () => {
@@ -549,12 +648,20 @@ describe('a value that a node has from its machine', () => {
     });
 
     const small = importOne('UTC', bare, bare, 32);
-    expect([small.host.be.mem_limit, small.notes]).toEqual(['65%', expect.stringContaining('mem_limit 90% → 65%')]);
+    expect([small.host.be.mem_limit, small.notes]).toEqual([
+      '65%',
+      expect.stringContaining('mem_limit 90% → 65%'),
+    ]);
     const adopted = importOne('UTC', { confText: '' }, {}, 32);
-    expect([adopted.host.be.mem_limit, adopted.notes]).toEqual(['90%', expect.stringContaining('lower one of them')]);
+    expect([adopted.host.be.mem_limit, adopted.notes]).toEqual([
+      '90%',
+      expect.stringContaining('lower one of them'),
+    ]);
   });
 
   test('is named if it is a heap that the JVM has chosen', () => {
-    expect(importOne('UTC', { confText: 'JAVA_OPTS="-Xss4m"' }, {}).notes).toContain('leave the heap to a share');
+    expect(importOne('UTC', { confText: 'JAVA_OPTS="-Xss4m"' }, {}).notes).toContain(
+      'leave the heap to a share',
+    );
   });
 });

@@ -12,14 +12,17 @@ const withDisk = (more: Partial<StorageDisk>): ClusterSurvey => ({
   ...three,
   disks: { ...three.disks, 10012: knownValue([disk(), disk({ path: '/data2', ...more })]) },
 });
-const fe = (settings: Record<string, string>) => knownValue({ qe_max_connection: '4096', ...settings });
+const fe = (settings: Record<string, string>) =>
+  knownValue({ qe_max_connection: '4096', ...settings });
 
 test('a healthy cluster has no findings', () => {
   expect(told(three)).toEqual([]);
 });
 
 test('a stopped routine load is named with its reason', () => {
-  const stopped_loads = knownValue([{ name: 'shop.feed', state: 'cancelled', reason: 'table not exist' } as const]);
+  const stopped_loads = knownValue([
+    { name: 'shop.feed', state: 'cancelled', reason: 'table not exist' } as const,
+  ]);
   expect(told({ ...three, stopped_loads })).toEqual([
     'warning routine-load-paused: The routine load shop.feed was cancelled: table not exist.',
   ]);
@@ -33,9 +36,15 @@ test.each<[string, ClusterSurvey, string[]]>([
       logs_in_without_password: true,
       frontends: [
         ...three.frontends.slice(0, 2),
-        frontend('10.0.0.13', { alive: false, err_msg: 'Cannot invoke "String.length()" because "s" is null' }),
+        frontend('10.0.0.13', {
+          alive: false,
+          err_msg: 'Cannot invoke "String.length()" because "s" is null',
+        }),
       ],
-      backends: [...three.backends.slice(0, 2), backend('10.0.0.13', { alive: false, err_msg: 'Unmatched token. ' })],
+      backends: [
+        ...three.backends.slice(0, 2),
+        backend('10.0.0.13', { alive: false, err_msg: 'Unmatched token. ' }),
+      ],
     },
     ['bad fe-down', 'bad be-down', 'warning no-password'],
   ],
@@ -73,7 +82,11 @@ test.each<[string, ClusterSurvey, string[]]>([
       ...three,
       fe_settings: {
         '10.0.0.11': fe({ meta_dir: '/a', ssl_keystore_password: 'one' }),
-        '10.0.0.12': fe({ meta_dir: '/b', ssl_keystore_password: 'one', qe_max_connection: '1024' }),
+        '10.0.0.12': fe({
+          meta_dir: '/b',
+          ssl_keystore_password: 'one',
+          qe_max_connection: '1024',
+        }),
         '10.0.0.13': fe({ meta_dir: '/c', ssl_keystore_password: 'two' }),
       },
     },
@@ -97,7 +110,10 @@ test.each<[string, ClusterSurvey, string[]]>([
     },
     ['warning mixed-releases'],
   ],
-])('the cluster assessment reports the expected findings for this case: %s', (_name, seen, wanted) => {
-  expect(clusterFindings(seen).map(({ level, code }) => `${level} ${code}`)).toEqual(wanted);
-  expect(told(seen)).toMatchSnapshot();
-});
+])(
+  'the cluster assessment reports the expected findings for this case: %s',
+  (_name, seen, wanted) => {
+    expect(clusterFindings(seen).map(({ level, code }) => `${level} ${code}`)).toEqual(wanted);
+    expect(told(seen)).toMatchSnapshot();
+  },
+);

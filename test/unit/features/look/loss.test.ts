@@ -15,14 +15,21 @@ const worded = ({ severity, why }: MachineFailureImpact): string => `${severity}
 const PAUSE = 'pause: about 60 s without a leader';
 const NOTHING = 'none: nothing stops';
 const thin = (one: readonly string[], two: readonly string[] = []): Partial<ClusterSurvey> => ({
-  table_replication: knownValue([...one.map(name => tableWith(name, 1)), ...two.map(name => tableWith(name, 2))]),
+  table_replication: knownValue([
+    ...one.map(name => tableWith(name, 1)),
+    ...two.map(name => tableWith(name, 2)),
+  ]),
 });
 
 const DOWN = 'none: it is down already';
 const unhealthy = (count: number, own = 0): Partial<ClusterSurvey> => ({
   tablets: knownValue({ total: 144, unhealthy: count, unhealthy_internal: own }),
 });
-const withBackends = (seen: ClusterSurvey, chosen: readonly number[], change: Partial<BackendRow>): ClusterSurvey => ({
+const withBackends = (
+  seen: ClusterSurvey,
+  chosen: readonly number[],
+  change: Partial<BackendRow>,
+): ClusterSurvey => ({
   ...seen,
   backends: seen.backends.map((row, at) => (chosen.includes(at) ? { ...row, ...change } : row)),
 });
@@ -36,10 +43,17 @@ test.each<[string, ClusterSurvey, string[]]>([
     cluster(3, {}, 2),
     ['outage: outage: 1 of 2 voting FEs left', 'outage: outage: 1 of 2 voting FEs left', NOTHING],
   ],
-  ['one FE leads alone', cluster(3, {}, 1), ['outage: outage: no other FE can lead', NOTHING, NOTHING]],
+  [
+    'one FE leads alone',
+    cluster(3, {}, 1),
+    ['outage: outage: no other FE can lead', NOTHING, NOTHING],
+  ],
   [
     'a dead follower takes the reserve',
-    { ...three, frontends: three.frontends.map((row, at) => (at === 2 ? { ...row, alive: false } : row)) },
+    {
+      ...three,
+      frontends: three.frontends.map((row, at) => (at === 2 ? { ...row, alive: false } : row)),
+    },
     ['outage: outage: 1 of 3 voting FEs left', 'outage: outage: 1 of 3 voting FEs left', NOTHING],
   ],
   [
@@ -107,13 +121,20 @@ test.each<[string, ClusterSurvey, string[]]>([
   ],
   [
     'a BE without tablets may go, whatever the tables are',
-    { ...cluster(3, thin(['a.b'])), backends: three.backends.map(row => ({ ...row, tablet_num: 0 })) },
+    {
+      ...cluster(3, thin(['a.b'])),
+      backends: three.backends.map(row => ({ ...row, tablet_num: 0 })),
+    },
     [PAUSE, NOTHING, NOTHING],
   ],
   [
     'the last BE that runs is needed',
     { ...three, backends: [backend('10.0.0.11', { alive: false }), backend('10.0.0.13')] },
-    ['loads: writes fail even now', 'loads: writes fail even now', 'outage: outage: no other BEs run'],
+    [
+      'loads: writes fail even now',
+      'loads: writes fail even now',
+      'outage: outage: no other BEs run',
+    ],
   ],
   [
     'compute nodes hold no data: one must stay',
@@ -130,7 +151,11 @@ test.each<[string, ClusterSurvey, string[]]>([
   ],
   [
     'without a leader nothing works now',
-    { ...three, has_leader: false, frontends: three.frontends.map(row => ({ ...row, role: 'FOLLOWER' })) },
+    {
+      ...three,
+      has_leader: false,
+      frontends: three.frontends.map(row => ({ ...row, role: 'FOLLOWER' })),
+    },
     Array.from({ length: 3 }, () => 'outage: no FE leads even now'),
   ],
   [
@@ -138,6 +163,9 @@ test.each<[string, ClusterSurvey, string[]]>([
     { ...three, has_leader: false },
     Array.from({ length: 3 }, () => 'unknown: not known: no FE shows a leader'),
   ],
-])('the predicted impact of losing each machine is right for this case: %s', (_name, seen, wanted) => {
-  expect(losses(seen)).toEqual(wanted);
-});
+])(
+  'the predicted impact of losing each machine is right for this case: %s',
+  (_name, seen, wanted) => {
+    expect(losses(seen)).toEqual(wanted);
+  },
+);

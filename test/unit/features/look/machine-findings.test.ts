@@ -1,13 +1,22 @@
 import { expect, test } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { machineFindings } from '#deploy/features/look/machine-findings.ts';
-import type { MachineInventory, RunningNode } from '#deploy/remote/machine/observation/inventory-types.ts';
+import type {
+  MachineInventory,
+  RunningNode,
+} from '#deploy/remote/machine/observation/inventory-types.ts';
 import { node } from './seen.ts';
 
 const fe = (more: Partial<RunningNode> = {}): RunningNode =>
-  node('fe', { confText: 'JAVA_OPTS = "-Xmx8192m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n', ...more });
+  node('fe', {
+    confText: 'JAVA_OPTS = "-Xmx8192m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n',
+    ...more,
+  });
 
-const machine = (nodes: readonly RunningNode[], facts: Record<string, string> = {}): MachineInventory => ({
+const machine = (
+  nodes: readonly RunningNode[],
+  facts: Record<string, string> = {},
+): MachineInventory => ({
   probeFactsByName: {
     last_oom_kill: '',
     swap_kib: '0',
@@ -31,7 +40,9 @@ test('identical, well-configured machines have no findings', () => {
 
 test('a nearly full FE metadata disk is reported as a warning or an error, depending on free space', () => {
   const meta = (free: number) =>
-    machine([fe({ metadataFolder: { path: '/data/fe/meta', free_bytes: free, total_bytes: 100e9 } })]);
+    machine([
+      fe({ metadataFolder: { path: '/data/fe/meta', free_bytes: free, total_bytes: 100e9 } }),
+    ]);
   expect(told(meta(5.3e9), meta(9e9), meta(11e9))).toEqual([
     'bad meta-disk: The disk of /data/fe/meta on 10.0.0.11 has 5.3 GB free.',
     'warning meta-disk: The disk of /data/fe/meta on 10.0.0.12 has 9.0 GB free.',
@@ -41,14 +52,20 @@ test('a nearly full FE metadata disk is reported as a warning or an error, depen
 test('swap and huge pages are each reported once for all affected machines', () => {
   const swapping = machine([], { swap_kib: '1000', huge_pages: '[always] madvise never' });
   expect(told(swapping, swapping)).toEqual([
-    expect.stringMatching(/^warning swap: 10\.0\.0\.11 has 1 MiB of swap\. The same on 10\.0\.0\.12\./),
-    expect.stringMatching(/^warning huge-pages: .* always on 10\.0\.0\.11\. The same on 10\.0\.0\.12\./),
+    expect.stringMatching(
+      /^warning swap: 10\.0\.0\.11 has 1 MiB of swap\. The same on 10\.0\.0\.12\./,
+    ),
+    expect.stringMatching(
+      /^warning huge-pages: .* always on 10\.0\.0\.11\. The same on 10\.0\.0\.12\./,
+    ),
   ]);
 });
 
 test('swap that is in use may be switched off only if the memory can take it, as `doctor` says', () => {
   const adviceWith = (swap_used_kib: string) =>
-    machineFindings({ '10.0.0.11': knownValue(machine([], { swap_kib: '1000', swap_used_kib })) })[0]?.todo;
+    machineFindings({
+      '10.0.0.11': knownValue(machine([], { swap_kib: '1000', swap_used_kib })),
+    })[0]?.todo;
   expect(adviceWith('0')).toMatch(/^Switch swap off.*sudo swapoff -a/);
   expect(adviceWith('900')).toMatch(/^If `free -h` shows more available memory.*sudo swapoff -a/);
 });
@@ -78,7 +95,9 @@ test('the JVM options that are compared are those that the start script uses', (
 
 test('StarRocks running outside containers is reported with the systemd unit that started it', () => {
   const plain = { container: null, starRocksHome: '/home/sr/fe' };
-  expect(told(machine([fe({ ...plain, systemdUnit: 'starrocks-fe.service' })]), machine([fe(plain)]))).toEqual([
+  expect(
+    told(machine([fe({ ...plain, systemdUnit: 'starrocks-fe.service' })]), machine([fe(plain)])),
+  ).toEqual([
     'warning no-container: 2 nodes run without a container on 10.0.0.11–12, such as /home/sr/fe (by starrocks-fe.service).',
   ]);
 });

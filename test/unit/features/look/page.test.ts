@@ -1,17 +1,23 @@
 import { expect, test } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { assessCluster, renderClusterAssessment } from '#deploy/features/look/assessment.ts';
-import type { MachineInventory, RunningNode } from '#deploy/remote/machine/observation/inventory-types.ts';
+import type {
+  MachineInventory,
+  RunningNode,
+} from '#deploy/remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { textWidth } from '#deploy/report/terminal-text.ts';
 import { tableWith } from '../../planner/plan/worlds.ts';
 import { backend, cluster, frontend } from './seen.ts';
 
-const shown = (seen: ClusterSurvey): string => renderClusterAssessment(assessCluster(seen), 'never');
+const shown = (seen: ClusterSurvey): string =>
+  renderClusterAssessment(assessCluster(seen), 'never');
 const widest = (text: string): number => Math.max(...text.split('\n').map(textWidth));
 
 test('the assessment of three machines fits on a screen, and lists what the next release requires', () => {
-  const seen = cluster(3, { fe_settings: { '10.0.0.12': unknownWithReason('10.0.0.12:9030 cannot be reached') } });
+  const seen = cluster(3, {
+    fe_settings: { '10.0.0.12': unknownWithReason('10.0.0.12:9030 cannot be reached') },
+  });
   expect(shown(seen)).toMatchSnapshot();
 });
 
@@ -35,7 +41,10 @@ test('the assessment explains how to move StarRocks from plain processes into co
       ranAsRoot: true,
       nodes: [node('fe', unit), node('be', '')],
     } satisfies MachineInventory);
-  const machines = { '10.0.0.11': machine('starrocks-fe.service'), '10.0.0.12': machine('starrocks-fe.service') };
+  const machines = {
+    '10.0.0.11': machine('starrocks-fe.service'),
+    '10.0.0.12': machine('starrocks-fe.service'),
+  };
   const text = renderClusterAssessment(assessCluster(cluster(3), machines), 'never');
   expect(text.slice(text.indexOf('From processes'))).toMatchSnapshot();
 });
@@ -59,7 +68,10 @@ test('without an FE majority, the assessment shows an FE that does not answer as
 
 test('the assessment groups thirty similar machines into one line per kind', () => {
   const seen = cluster(30);
-  const one = { ...seen, backends: seen.backends.map((row, at) => (at === 20 ? { ...row, alive: false } : row)) };
+  const one = {
+    ...seen,
+    backends: seen.backends.map((row, at) => (at === 20 ? { ...row, alive: false } : row)),
+  };
   expect(shown(one).split('\n').slice(0, 14)).toMatchSnapshot();
 });
 
@@ -71,7 +83,10 @@ test('the assessment is at most 80 columns wide, and escapes control characters 
       ...[long, 'shop.\u001b[2J', 'a.b'].map(name => tableWith(name, 1)),
       tableWith('数据库.订单', 2),
     ]),
-    backends: [backend('10.0.0.11'), backend('warehouse-node-17.frankfurt.example.com', { alive: false })],
+    backends: [
+      backend('10.0.0.11'),
+      backend('warehouse-node-17.frankfurt.example.com', { alive: false }),
+    ],
   });
   expect(widest(text)).toBeLessThanOrEqual(80);
   expect(text).not.toContain('\u001b');
@@ -90,13 +105,19 @@ test('the assessment shows both releases during an upgrade', () => {
 });
 
 test('the assessment counts compute nodes separately, and not as substitutes for BEs', () => {
-  const compute_nodes = ['10.0.0.11', '10.0.0.12'].map(host => backend(host, { is_compute_node: true, tablet_num: 0 }));
+  const compute_nodes = ['10.0.0.11', '10.0.0.12'].map(host =>
+    backend(host, { is_compute_node: true, tablet_num: 0 }),
+  );
   const text = shown(cluster(3, { compute_nodes }));
   expect(text).toMatch(/: 3 FEs, 3 BEs, 2 CNs; all run\.\n/);
   expect(text).toMatch(/^10\.0\.0\.12 +follower +1 \+ 1 CN /m);
   const dead = compute_nodes.map(row => ({ ...row, alive: false }));
-  expect(shown(cluster(3, { compute_nodes: dead }))).toMatch(/^10\.0\.0\.12 +follower +1 \+ CN down /m);
-  const [first] = assessCluster(cluster(3, { compute_nodes, backends: [backend('10.0.0.11')] })).machines;
+  expect(shown(cluster(3, { compute_nodes: dead }))).toMatch(
+    /^10\.0\.0\.12 +follower +1 \+ CN down /m,
+  );
+  const [first] = assessCluster(
+    cluster(3, { compute_nodes, backends: [backend('10.0.0.11')] }),
+  ).machines;
   expect(first?.if_it_fails.why).toBe('outage: no other BEs run');
 });
 
@@ -109,9 +130,9 @@ test('a blacklisted BE beside a dead one stops the writes, and an unread blackli
     blacklists_by_fe: Object.fromEntries(seen.frontends.map(({ host }) => [host, ids])),
   };
   expect(shown(outage)).toMatch(/^The cluster cannot take writes: /);
-  expect(shown({ ...seen, blacklists_by_fe: { '10.0.0.12': unknownWithReason('no answer') } })).not.toContain(
-    'survives',
-  );
+  expect(
+    shown({ ...seen, blacklists_by_fe: { '10.0.0.12': unknownWithReason('no answer') } }),
+  ).not.toContain('survives');
 });
 
 test('a new cluster with one BE has no outage for lack of three replicas, but one without a BE has', () => {

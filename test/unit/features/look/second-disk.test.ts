@@ -22,7 +22,9 @@ it.each(['/data2/be', '/srv/sr/data/be/storage2', '/srv/sr/disk2'])(
       })),
     );
     const nodes = [
-      node('fe', { container: container({ mount_sources_by_target: { [META]: '/srv/sr/data/fe/meta' } }) }),
+      node('fe', {
+        container: container({ mount_sources_by_target: { [META]: '/srv/sr/data/fe/meta' } }),
+      }),
       node('be', { container: container({ mount_sources_by_target: mounts }) }),
     ];
     const { clusterYaml } = importRunningCluster(
@@ -30,7 +32,8 @@ it.each(['/data2/be', '/srv/sr/data/be/storage2', '/srv/sr/disk2'])(
       { '10.0.0.11': knownValue({ probeFactsByName: {}, ranAsRoot: true, nodes }) },
       null,
     );
-    const [host] = compile({ file: 'cluster.yaml', text: clusterYaml, previous: null }).clusterJson?.hosts ?? [];
+    const [host] =
+      compile({ file: 'cluster.yaml', text: clusterYaml, previous: null }).clusterJson?.hosts ?? [];
     const data = [...(host?.fe?.folders ?? []), ...(host?.be[0]?.folders ?? [])].filter(({ use }) =>
       ['meta', 'storage'].includes(use),
     );

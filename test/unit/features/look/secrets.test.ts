@@ -17,7 +17,13 @@ const codes = (text: string): string[] =>
 const imported = (fe: Partial<RunningNode>, more: Partial<ClusterSurvey> = {}): string =>
   importRunningCluster(
     cluster(1, more, 1),
-    { '10.0.0.11': knownValue({ probeFactsByName: {}, ranAsRoot: true, nodes: [node('fe', fe), node('be')] }) },
+    {
+      '10.0.0.11': knownValue({
+        probeFactsByName: {},
+        ranAsRoot: true,
+        nodes: [node('fe', fe), node('be')],
+      }),
+    },
     null,
   ).clusterYaml;
 
@@ -36,7 +42,9 @@ describe.each([
   });
 
   test('in a setting that the FE reports becomes a secret variable', () => {
-    expect(imported({ confText: null }, told)).toContain('fe_secrets:\n      jwt_jwks_url: JWT_JWKS_URL\n');
+    expect(imported({ confText: null }, told)).toContain(
+      'fe_secrets:\n      jwt_jwks_url: JWT_JWKS_URL\n',
+    );
   });
 
   test("in the container's environment becomes a secret variable", () => {
@@ -48,10 +56,18 @@ describe.each([
   test('among the properties of the storage volume becomes a secret variable', () => {
     const volume = knownValue({
       location: 's3://lake/a',
-      properties: { 'aws.s3.endpoint': url, 'aws.s3.region': 'eu-central-1', 'aws.s3.use_instance_profile': 'true' },
+      properties: {
+        'aws.s3.endpoint': url,
+        'aws.s3.region': 'eu-central-1',
+        'aws.s3.use_instance_profile': 'true',
+      },
     });
     const compute_nodes = [backend('10.0.0.11', { is_compute_node: true })];
-    const { clusterYaml } = importRunningCluster(cluster(1, { backends: [], compute_nodes, volume }, 1), {}, null);
+    const { clusterYaml } = importRunningCluster(
+      cluster(1, { backends: [], compute_nodes, volume }, 1),
+      {},
+      null,
+    );
     expect(clusterYaml).not.toContain('hunter2');
     expect(clusterYaml).toContain('secrets:\n    aws.s3.endpoint: AWS_S3_ENDPOINT\n');
   });
@@ -63,13 +79,17 @@ describe.each([
   });
 
   test('in a JVM option is left out', () => {
-    const text = imported({ confText: `JAVA_OPTS="-Xmx4096m -Dkeys.url=${url} -Duser.timezone=UTC"\n` });
+    const text = imported({
+      confText: `JAVA_OPTS="-Xmx4096m -Dkeys.url=${url} -Duser.timezone=UTC"\n`,
+    });
     expect(text).not.toContain('hunter2');
     expect(text).toContain('fe_java_options: -Duser.timezone=UTC\n');
   });
 
   test('in a variable that every JVM prints is left out, and the file compiles', () => {
-    const text = imported({ container: container({ env: { JAVA_TOOL_OPTIONS: `-Dkeys.url=${url}` } }) });
+    const text = imported({
+      container: container({ env: { JAVA_TOOL_OPTIONS: `-Dkeys.url=${url}` } }),
+    });
     expect(text).not.toContain('hunter2');
     expect(text).toContain('Not imported: fe_secrets.JAVA_TOOL_OPTIONS of 10.0.0.11.');
     expect(codes(text)).toEqual([]);
@@ -100,14 +120,25 @@ test.each([
   [{}, 'http'],
   [{ 'aws.s3.enable_ssl': 'false' }, 'http'],
   [{ 'aws.s3.enable_ssl': 'true' }, 'https'],
-])("import writes the scheme that a volume's endpoint lacks, so that the file compiles: %j", (ssl, scheme) => {
-  const properties = { 'aws.s3.endpoint': 'minio:9000', 'aws.s3.use_instance_profile': 'true', ...ssl };
-  const volume = knownValue({ location: 's3://lake/a', properties });
-  const compute_nodes = [backend('10.0.0.11', { is_compute_node: true })];
-  const { clusterYaml } = importRunningCluster(cluster(1, { backends: [], compute_nodes, volume }, 1), {}, null);
-  expect(clusterYaml).toContain(`${scheme}://minio:9000`);
-  expect(codes(clusterYaml)).toEqual([]);
-});
+])(
+  "import writes the scheme that a volume's endpoint lacks, so that the file compiles: %j",
+  (ssl, scheme) => {
+    const properties = {
+      'aws.s3.endpoint': 'minio:9000',
+      'aws.s3.use_instance_profile': 'true',
+      ...ssl,
+    };
+    const volume = knownValue({ location: 's3://lake/a', properties });
+    const compute_nodes = [backend('10.0.0.11', { is_compute_node: true })];
+    const { clusterYaml } = importRunningCluster(
+      cluster(1, { backends: [], compute_nodes, volume }, 1),
+      {},
+      null,
+    );
+    expect(clusterYaml).toContain(`${scheme}://minio:9000`);
+    expect(codes(clusterYaml)).toEqual([]);
+  },
+);
 
 test("compile refuses a password in a bucket's endpoint URL, but allows a plain user name", () => {
   const file = (endpoint: string): string =>

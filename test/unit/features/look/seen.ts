@@ -1,6 +1,9 @@
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { BackendRow, FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
-import type { InventoryContainer, RunningNode } from '#deploy/remote/machine/observation/inventory-types.ts';
+import type {
+  InventoryContainer,
+  RunningNode,
+} from '#deploy/remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey, StorageDisk } from '#deploy/remote/starrocks/survey-types.ts';
 
 export const frontend = (host: string, more: Partial<FrontendRow> = {}): FrontendRow => ({
@@ -79,15 +82,22 @@ export const node = (kind: 'fe' | 'be', more: Partial<RunningNode> = {}): Runnin
   user: '0:0',
   cpuset: '',
   memory_nodes: '',
-  metadataFolder: kind === 'fe' ? { path: '/opt/starrocks/fe/meta', free_bytes: 5e10, total_bytes: 1e11 } : null,
+  metadataFolder:
+    kind === 'fe' ? { path: '/opt/starrocks/fe/meta', free_bytes: 5e10, total_bytes: 1e11 } : null,
   ...more,
 });
 
 /** A healthy cluster: machines with an FE and a BE each, and then machines with a BE alone. The first FE leads. */
-export function cluster(machines: number, more: Partial<ClusterSurvey> = {}, fes = 3): ClusterSurvey {
+export function cluster(
+  machines: number,
+  more: Partial<ClusterSurvey> = {},
+  fes = 3,
+): ClusterSurvey {
   const hosts = Array.from({ length: machines }, (_, index) => `10.0.0.${11 + index}`);
   const backends = hosts.map(host => backend(host));
-  const frontends = hosts.slice(0, fes).map((host, at) => frontend(host, at === 0 ? { role: 'LEADER' } : {}));
+  const frontends = hosts
+    .slice(0, fes)
+    .map((host, at) => frontend(host, at === 0 ? { role: 'LEADER' } : {}));
   return {
     answering_fe: '10.0.0.11:9030',
     user: 'root',
@@ -99,7 +109,9 @@ export function cluster(machines: number, more: Partial<ClusterSurvey> = {}, fes
     tablets: knownValue({ total: 120, unhealthy: 0 }),
     table_replication: knownValue([]),
     disks: Object.fromEntries(backends.map(({ id }) => [id, knownValue([disk()])])),
-    fe_settings: Object.fromEntries(frontends.map(({ host }) => [host, knownValue({ qe_max_connection: '4096' })])),
+    fe_settings: Object.fromEntries(
+      frontends.map(({ host }) => [host, knownValue({ qe_max_connection: '4096' })]),
+    ),
     fe_time_zones: Object.fromEntries(frontends.map(({ host }) => [host, 'Etc/UTC'])),
     fe_setting_aliases: { disable_balance: 'tablet_sched_disable_balance' },
     be_settings: knownValue({}),

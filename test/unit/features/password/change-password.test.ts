@@ -1,7 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
 import { passwordHash } from '#deploy/base/safe-text/password-hash.ts';
-import { type PasswordChangeRequest, runPasswordChange } from '#deploy/features/password/change-password.ts';
+import {
+  type PasswordChangeRequest,
+  runPasswordChange,
+} from '#deploy/features/password/change-password.ts';
 import { MachineConnections } from '#deploy/remote/machine/session/connections.ts';
 import type { MachineSession } from '#deploy/remote/machine/session/session.ts';
 import type { StreamingConnection } from '#deploy/remote/ssh/connection.ts';
@@ -28,7 +31,9 @@ const LEADER = '10.0.0.3';
 
 /** The transcript's machines have the addresses 10.88.0.11 to 13. */
 const frontends = transcript('3.3/show-frontends.tsv').map(row =>
-  Object.fromEntries(Object.entries(row).map(([name, value]) => [name, value.replaceAll('10.88.0.1', '10.0.0.')])),
+  Object.fromEntries(
+    Object.entries(row).map(([name, value]) => [name, value.replaceAll('10.88.0.1', '10.0.0.')]),
+  ),
 );
 
 /** Three FEs that share root's password. */
@@ -41,7 +46,9 @@ let deaf: readonly string[] = [];
 function recordsEndWith(code: number): void {
   const input = { end: (text: string) => records.includes(text) || records.push(text) };
   const connection = { attach: async () => ({ input, exitCode: Promise.resolve(code) }) };
-  vi.spyOn(MachineConnections.prototype, 'reached').mockReturnValue(connection as unknown as StreamingConnection);
+  vi.spyOn(MachineConnections.prototype, 'reached').mockReturnValue(
+    connection as unknown as StreamingConnection,
+  );
 }
 let validates = 'false';
 
@@ -57,25 +64,37 @@ function answer(sql: string): Answer {
   if (sql.startsWith('ADMIN SHOW')) return [{ Key: 'enable_validate_password', Value: validates }];
   const hash = /^SET PASSWORD = '(.+)'$/.exec(sql)?.[1];
   const word = [NEW, OLD].find(one => passwordHash(one) === hash);
-  if (word !== undefined) for (const [address, one] of fes) if (!deaf.includes(address)) one.password = word;
+  if (word !== undefined)
+    for (const [address, one] of fes) if (!deaf.includes(address)) one.password = word;
   return 'ok';
 }
 
 const statements = (begin: string): string[] =>
-  [...fes].flatMap(([address, one]) => one.statements.filter(sql => sql.startsWith(begin)).map(() => address));
+  [...fes].flatMap(([address, one]) =>
+    one.statements.filter(sql => sql.startsWith(begin)).map(() => address),
+  );
 
 beforeEach(async () => {
-  for (const { address } of desired.hosts) fes.set(address, Object.assign(await fakeFe(answer), { password: OLD }));
+  for (const { address } of desired.hosts)
+    fes.set(address, Object.assign(await fakeFe(answer), { password: OLD }));
   const asks = [...fes].map(
-    ([address, { port }]): MachineRoute => ({ address, clock_skew_ms: 0, forward: () => dial(port) }),
+    ([address, { port }]): MachineRoute => ({
+      address,
+      clock_skew_ms: 0,
+      forward: () => dial(port),
+    }),
   );
   vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockResolvedValue(deployed(desired).hosts);
   vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks);
-  vi.spyOn(ClusterMachines.prototype, 'lockedHosts', 'get').mockImplementation(() => new Set(locked));
+  vi.spyOn(ClusterMachines.prototype, 'lockedHosts', 'get').mockImplementation(
+    () => new Set(locked),
+  );
   vi.spyOn(ClusterMachines.prototype, 'holdCluster').mockReturnValue();
   vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
     locked.push(address);
-    return { lock: async () => ({ locked: true, machine: emptyMachine() }) } as unknown as MachineSession;
+    return {
+      lock: async () => ({ locked: true, machine: emptyMachine() }),
+    } as unknown as MachineSession;
   });
   recordsEndWith(0);
 });
@@ -106,7 +125,10 @@ describe("changing root's password", () => {
       [LEADER, 'applied'],
     ]);
     expect(report.todo).toMatch(/^Now put it into STARROCKS_PASSWORD, .+E_PASSWORD_WRONG\./);
-    expect([statements('SET PASSWORD'), locked]).toEqual([[LEADER], ['10.0.0.1', '10.0.0.2', '10.0.0.3']]);
+    expect([statements('SET PASSWORD'), locked]).toEqual([
+      [LEADER],
+      ['10.0.0.1', '10.0.0.2', '10.0.0.3'],
+    ]);
   });
 
   it('writes a run record, and neither record nor report holds a password or its hash', async () => {
@@ -116,14 +138,19 @@ describe("changing root's password", () => {
       { mode: 'password', outcome: 'changed', actor: 'ada' },
     ]);
     const told = JSON.stringify([report, records]);
-    expect([OLD, NEW].flatMap(one => [...formsOf(one), passwordHash(one)]).filter(one => told.includes(one))).toEqual(
-      [],
-    );
+    expect(
+      [OLD, NEW]
+        .flatMap(one => [...formsOf(one), passwordHash(one)])
+        .filter(one => told.includes(one)),
+    ).toEqual([]);
   });
 
   it('in a dry run lists the step and changes nothing', async () => {
     const { outcome, steps } = await run({}, true);
-    expect([outcome, steps]).toMatchObject(['differs', [{ title: "set root's password", outcome: 'planned' }]]);
+    expect([outcome, steps]).toMatchObject([
+      'differs',
+      [{ title: "set root's password", outcome: 'planned' }],
+    ]);
     expect([statements('SET PASSWORD'), locked, records]).toEqual([[], [], []]);
   });
 
@@ -133,7 +160,9 @@ describe("changing root's password", () => {
     [{ old: true, new: true }, [false, false]],
   ])('names only the variables that the person has set, if %o was typed', async (typed, named) => {
     const { todo = '' } = await run({ typed });
-    expect([todo.includes('in your shell'), todo.includes('STARROCKS_PASSWORD_NEW')]).toEqual(named);
+    expect([todo.includes('in your shell'), todo.includes('STARROCKS_PASSWORD_NEW')]).toEqual(
+      named,
+    );
   });
 
   it('changes nothing if a killed run has already set the new password', async () => {
@@ -141,7 +170,9 @@ describe("changing root's password", () => {
     const report = await run();
     expect(report).toMatchObject({ outcome: 'converged', problems: [], steps: [] });
     expect(report.todo).toMatch(/^Now put it into STARROCKS_PASSWORD, /);
-    expect((await run({ oldPassword: NEW })).todo).toBe('STARROCKS_PASSWORD holds it too, so nothing is left to do.');
+    expect((await run({ oldPassword: NEW })).todo).toBe(
+      'STARROCKS_PASSWORD holds it too, so nothing is left to do.',
+    );
     expect([statements('SET PASSWORD'), locked, records]).toEqual([[], [], []]);
   });
 
@@ -195,17 +226,29 @@ describe('an FE that does not take the new password', () => {
     expect([outcome, hosts[0]?.outcome, dangers]).toEqual([
       'changed',
       'not-reached',
-      [expect.stringMatching(/^The FE on 10\.0\.0\.1 could not be asked \(10\.0\.0\.1:9030 is closed\)\./)],
+      [
+        expect.stringMatching(
+          /^The FE on 10\.0\.0\.1 could not be asked \(10\.0\.0\.1:9030 is closed\)\./,
+        ),
+      ],
     ]);
   });
 
   it('is named in a warning if its machine is unreachable, even if it is the leader', async () => {
     const asks = [...fes].map(
-      ([address, { port }]): MachineRoute => ({ address, clock_skew_ms: 0, forward: () => dial(port) }),
+      ([address, { port }]): MachineRoute => ({
+        address,
+        clock_skew_ms: 0,
+        forward: () => dial(port),
+      }),
     );
-    vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks.filter(({ address }) => address !== LEADER));
+    vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(
+      asks.filter(({ address }) => address !== LEADER),
+    );
     const gone = new DeployError({ code: 'E_UNREACHABLE', message: 'It is away.', hint: '' });
-    vi.spyOn(ClusterMachines.prototype, 'unreached', 'get').mockReturnValue(new Map([[LEADER, gone]]));
+    vi.spyOn(ClusterMachines.prototype, 'unreached', 'get').mockReturnValue(
+      new Map([[LEADER, gone]]),
+    );
     const { outcome, dangers } = await run();
     expect([outcome, dangers]).toEqual([
       'changed',
@@ -237,7 +280,10 @@ describe('the password change is refused', () => {
 
   it('if no FE answers', async () => {
     for (const one of fes.values()) await one.close();
-    expect(await problems()).toEqual(['refused', expect.stringMatching(/^E_NO_LEADER .+10\.0\.0\.1:9030 is closed/)]);
+    expect(await problems()).toEqual([
+      'refused',
+      expect.stringMatching(/^E_NO_LEADER .+10\.0\.0\.1:9030 is closed/),
+    ]);
   });
 
   it('if no machine is reachable, with the reason for each', async () => {
@@ -249,7 +295,13 @@ describe('the password change is refused', () => {
     const { outcome, problems: found } = await run();
     expect([outcome, found]).toMatchObject([
       'refused',
-      [{ code: 'E_UNREACHABLE', host: '10.0.0.1', detail: ['10.0.0.2 is away.', '10.0.0.3 is away.'] }],
+      [
+        {
+          code: 'E_UNREACHABLE',
+          host: '10.0.0.1',
+          detail: ['10.0.0.2 is away.', '10.0.0.3 is away.'],
+        },
+      ],
     ]);
   });
 
@@ -258,7 +310,10 @@ describe('the password change is refused', () => {
     ['long but no digit', 'lacks a digit'],
   ])("if StarRocks' password policy would reject %s", async (wanted, why) => {
     validates = 'true';
-    expect(await problems({ newPassword: wanted })).toEqual(['refused', expect.stringContaining(why)]);
+    expect(await problems({ newPassword: wanted })).toEqual([
+      'refused',
+      expect.stringContaining(why),
+    ]);
   });
 });
 

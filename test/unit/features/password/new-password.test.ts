@@ -33,7 +33,11 @@ describe('a change of the password', () => {
   afterAll(() => project.remove());
 
   /** @returns the problem with which it ends before it looks at any machine */
-  async function refused(password: string, more: Partial<RunInput> = {}, envName: string | null = null) {
+  async function refused(
+    password: string,
+    more: Partial<RunInput> = {},
+    envName: string | null = null,
+  ) {
     project.compile(yaml(three).replace('3.3.18', `3.3.18, password: ${password}`));
     const input: RunInput = {
       mode: 'password',
@@ -55,7 +59,11 @@ describe('a change of the password', () => {
     };
     const env = { STARROCKS_PASSWORD: 'old' };
     const { signal } = new AbortController();
-    return changePassword(input, { envName, value: null }, { env, onProgress: () => undefined, signal }).then(
+    return changePassword(
+      input,
+      { envName, value: null },
+      { env, onProgress: () => undefined, signal },
+    ).then(
       () => 'not refused',
       error => `${error.problem.code} ${error.problem.message}`,
     );
@@ -69,7 +77,9 @@ describe('a change of the password', () => {
   });
 
   it('is refused if cluster.yaml says that root has no password, because every later deploy would fail', async () => {
-    expect(await refused('false')).toBe('E_PASSWORD_MISSING cluster.yaml does not say that root has a password.');
+    expect(await refused('false')).toBe(
+      'E_PASSWORD_MISSING cluster.yaml does not say that root has a password.',
+    );
   });
 
   it('is refused when limited to some hosts or one service', async () => {

@@ -1,7 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  knownValue,
+  unknownWithCause,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import {
@@ -36,7 +40,9 @@ const two = withExtraNeeds(cluster([{ tools: '' }, { tools: '' }]));
 
 /** Two new machines: on the first one, all these things are wrong. */
 function machineWith(lacks: readonly Lack[]) {
-  const images = Object.fromEntries(two.hosts.flatMap(allServicesOf).map(({ image }) => [image, 'sha256:a']));
+  const images = Object.fromEntries(
+    two.hosts.flatMap(allServicesOf).map(({ image }) => [image, 'sha256:a']),
+  );
   const machine: ObservedMachine = Object.assign(
     {},
     wellMachine(),
@@ -67,21 +73,30 @@ function foundOnBoth(lacks: readonly Lack[]) {
   return two.hosts
     .flatMap((host, at) => {
       const machine = fleet.machines.get(host.address) ?? wellMachine();
-      return runMachineChecks({ host, machine, fleet, probeAnswer: answers[at] ?? answer }).map(checkAsJson);
+      return runMachineChecks({ host, machine, fleet, probeAnswer: answers[at] ?? answer }).map(
+        checkAsJson,
+      );
     })
     .filter(({ level }) => level === 'fail' || level === 'warn');
 }
 
-const found = (lacks: readonly Lack[]) => foundOnBoth(lacks).filter(({ host }) => host === '10.0.0.1');
+const found = (lacks: readonly Lack[]) =>
+  foundOnBoth(lacks).filter(({ host }) => host === '10.0.0.1');
 
 /** What a first deploy says before it changes anything: the refusals of its plan, or else what the machine answers. */
 function told(lacks: readonly Lack[]): string[] {
   const { answer, world } = machineWith(lacks);
   const { problems } = makePlan(two, world, everything);
-  const asked = evaluatePreflight({ cluster: two, filesByHost: new Map() }, world, new Map([['10.0.0.1', answer]]));
+  const asked = evaluatePreflight(
+    { cluster: two, filesByHost: new Map() },
+    world,
+    new Map([['10.0.0.1', answer]]),
+  );
   const { warnings } = problems.length > 0 ? { warnings: [] } : asked;
   return [
-    ...(problems.length > 0 ? problems : asked.problems).map(({ message, hint }) => `${message} ${hint}`),
+    ...(problems.length > 0 ? problems : asked.problems).map(
+      ({ message, hint }) => `${message} ${hint}`,
+    ),
     ...warnings,
   ];
 }
@@ -101,7 +116,8 @@ describe('doctor and a deploy', () => {
       // A machine with too little for its nodes is a small one, too.
       expect(more.map(({ check }) => check).filter(name => name !== 'memory')).toEqual([]);
       const deploy = told([lack]);
-      if (MACHINE_CONDITIONS.find(({ name }) => name === check)?.checkedBefore === null) expect(deploy).toEqual([]);
+      if (MACHINE_CONDITIONS.find(({ name }) => name === check)?.checkedBefore === null)
+        expect(deploy).toEqual([]);
       else if (check !== 'SSH server forwards ports') {
         expect(deploy).toEqual([expect.stringContaining(one?.seen ?? '')]);
         const [, todo = ''] = /# (.*)$/.exec(one?.mend ?? '') ?? [];
@@ -112,15 +128,24 @@ describe('doctor and a deploy', () => {
 
   it('have a test case for every machine check', () => {
     // names.test.ts has machines with names, and machine-checks.test.ts has machines that only have a proxy or Prometheus.
-    const ofTools = ['Prometheus reaches the nodes', 'HAProxy reaches the FEs', 'address of clients is free'];
+    const ofTools = [
+      'Prometheus reaches the nodes',
+      'HAProxy reaches the FEs',
+      'address of clients is free',
+    ];
     // folders.test.ts has machines with further disks.
     // closed-folders.test.ts has machines with real folders.
-    const ofModes = ['folders are closed to other accounts', 'shared folders are closed to other accounts'];
+    const ofModes = [
+      'folders are closed to other accounts',
+      'shared folders are closed to other accounts',
+    ];
     const elsewhere = [...ofTools, ...ofModes, 'new folders are not on the root disk'];
     const others = MACHINE_CONDITIONS.filter(
       ({ appliesTo, name }) => appliesTo !== 'named' && !elsewhere.includes(name),
     );
-    expect(others.map(({ name }) => name).toSorted()).toEqual(lacking.map(([check]) => check).toSorted());
+    expect(others.map(({ name }) => name).toSorted()).toEqual(
+      lacking.map(([check]) => check).toSorted(),
+    );
   });
 
   it('never contradict each other, whatever is wrong at the same time', () => {
@@ -129,7 +154,9 @@ describe('doctor and a deploy', () => {
       fc.property(lacks, wrong => {
         const checks = foundOnBoth(wrong);
         for (const sentence of told(wrong))
-          expect(checks.filter(({ seen }) => sentence.includes(seen)).map(({ level }) => level)).not.toEqual([]);
+          expect(
+            checks.filter(({ seen }) => sentence.includes(seen)).map(({ level }) => level),
+          ).not.toEqual([]);
       }),
       { numRuns: 500 },
     );
@@ -142,7 +169,9 @@ it('a machine with a cluster in another deploy_dir gets one refusal, which offer
     foreign_starrocks: ['the container starrocks-fe of the cluster billing of this program'],
     listeners: [{ port: 9030, owner_process: 'java (9)', service: null }],
   };
-  expect(told([{ machine }])).toEqual([expect.stringMatching(/belongs to the cluster billing.* name another machine/)]);
+  expect(told([{ machine }])).toEqual([
+    expect.stringMatching(/belongs to the cluster billing.* name another machine/),
+  ]);
 });
 
 describe('in `doctor`, a machine', () => {
@@ -157,20 +186,29 @@ describe('in `doctor`, a machine', () => {
     ['yes', /^# To be root there, write `ssh: \{ user: root, sudo: true \}`/],
     ['no', /sudoers\.d\/starrocks-ha {3}# To be root there, write `ssh:/],
   ])('whose SSH user lacks root gets only that finding; sudo allowed: %s', (sudo, mend) => {
-    const docker = unknownWithCause('forbidden', 'the SSH user may not use it (permission denied on its socket)');
-    expect(checksOf({ sudo, swap_kib: '9' }, { ...wellMachine(), docker, is_without_root: true })).toEqual([
+    const docker = unknownWithCause(
+      'forbidden',
+      'the SSH user may not use it (permission denied on its socket)',
+    );
+    expect(
+      checksOf({ sudo, swap_kib: '9' }, { ...wellMachine(), docker, is_without_root: true }),
+    ).toEqual([
       {
         host: '10.0.0.1',
         check: 'root, or sudo without a password',
         level: 'fail',
-        seen: expect.stringMatching(/^root is not root on 10\.0\.0\.1\. .*the group docker is not enough/),
+        seen: expect.stringMatching(
+          /^root is not root on 10\.0\.0\.1\. .*the group docker is not enough/,
+        ),
         mend: expect.stringMatching(mend),
       },
     ]);
   });
 
   it('that belongs to another cluster gets only that finding', () => {
-    const lacks = [{ machine: { last_deploy: other, foreign_starrocks: ['the container x'], memory_bytes: 1 } }];
+    const lacks = [
+      { machine: { last_deploy: other, foreign_starrocks: ['the container x'], memory_bytes: 1 } },
+    ];
     expect(found(lacks).map(({ check }) => check)).toEqual(['belongs to no other cluster']);
   });
 
@@ -184,7 +222,9 @@ describe('in `doctor`, a machine', () => {
   });
 
   it('without a BE skips the checks that only a BE needs', () => {
-    const names = checksOf({ avx2: 'no' }, wellMachine(), cluster([{ be: 0 }])).map(one => one.check);
+    const names = checksOf({ avx2: 'no' }, wellMachine(), cluster([{ be: 0 }])).map(
+      one => one.check,
+    );
     expect(names).not.toContain('AVX2');
     expect(names).not.toContain('vm.max_map_count');
   });
@@ -192,8 +232,14 @@ describe('in `doctor`, a machine', () => {
   it('that only runs monitoring needs Docker, but not the memory or kernel settings of a node', () => {
     const idle = cluster([{ fe: null, be: 0, tools: '' }]);
     const small = { ...wellMachine(), memory_bytes: 2 ** 30 };
-    const checked = checksOf({ cpus: '1', swap_kib: '99', swappiness: '60', huge_pages: '[always]' }, small, idle);
-    expect(checked.filter(({ level }) => level !== 'ok').map(({ check, seen }) => [check, seen])).toEqual([
+    const checked = checksOf(
+      { cpus: '1', swap_kib: '99', swappiness: '60', huge_pages: '[always]' },
+      small,
+      idle,
+    );
+    expect(
+      checked.filter(({ level }) => level !== 'ok').map(({ check, seen }) => [check, seen]),
+    ).toEqual([
       ['images', expect.stringContaining('prometheus:13.3.3, alertmanager:13.3.3, grafana:13.3.3')],
     ]);
     expect(checked.map(({ check }) => check)).toContain('Docker Engine');
@@ -210,7 +256,9 @@ describe('in `doctor`, a machine', () => {
   });
 
   it('passes with a low open-files limit if Docker may raise it', () => {
-    const limits = checksOf({ docker_nofile: '1024' }).find(one => one.check === 'limits that Docker may give');
+    const limits = checksOf({ docker_nofile: '1024' }).find(
+      one => one.check === 'limits that Docker may give',
+    );
     expect(limits?.level).toBe('ok');
   });
 });
@@ -219,7 +267,9 @@ describe("the check of Docker's ulimits", () => {
   it('passes a low limit if cluster.yaml lowers the requirement to match', () => {
     const low = { docker_nofile: '20000', docker_caps: '00000000a80425fb' };
     const files = new Map([['.env', Buffer.from('NOFILE=20000\n')]]);
-    expect(checksOf(low, wellMachine(), desired, files).filter(one => one.level !== 'ok')).toEqual([]);
+    expect(checksOf(low, wellMachine(), desired, files).filter(one => one.level !== 'ok')).toEqual(
+      [],
+    );
   });
 });
 
@@ -242,17 +292,27 @@ describe("the free-space check of a BE's disk", () => {
 
   it('does not judge the root disk in place of a disk that is not mounted', () => {
     const disks = wellMachine().disks.map(disk => ({ ...disk, free_bytes: 19e9 }));
-    const checked = checksOf({}, { ...wellMachine(), disks, unmounted_folders: disks.map(({ path }) => path) });
+    const checked = checksOf(
+      {},
+      { ...wellMachine(), disks, unmounted_folders: disks.map(({ path }) => path) },
+    );
     expect(checked.find(({ check }) => check === 'disks of the BE storage')?.level).toBe('unknown');
   });
 
   it('allows as little as a tenth free from StarRocks 4.0 on, where the data cache may fill the disk', () => {
-    expect([used('4.1.8', 15e9), used('4.1.8', 9e9), used('3.5.12', 15e9)]).toEqual(['ok', 'warn', 'warn']);
+    expect([used('4.1.8', 15e9), used('4.1.8', 9e9), used('3.5.12', 15e9)]).toEqual([
+      'ok',
+      'warn',
+      'warn',
+    ]);
   });
 });
 
 describe('the install advice of `doctor` fits the Linux distribution', () => {
-  const bare = { ...wellMachine(), docker: unknownWithCause('not-installed', 'docker is not installed') };
+  const bare = {
+    ...wellMachine(),
+    docker: unknownWithCause('not-installed', 'docker is not installed'),
+  };
   const old = {
     ...wellMachine(),
     docker: unknownWithCause('no-compose', 'the Compose plugin (docker compose, v2) is missing'),
@@ -267,9 +327,15 @@ describe('the install advice of `doctor` fits the Linux distribution', () => {
       'ubuntu debian 24.04',
       'sudo apt-get install -y docker.io docker-compose-v2 && sudo systemctl enable --now docker',
     ],
-    ['debian 13', 'sudo apt-get install -y docker.io docker-compose docker-cli && sudo systemctl enable --now docker'],
+    [
+      'debian 13',
+      'sudo apt-get install -y docker.io docker-compose docker-cli && sudo systemctl enable --now docker',
+    ],
     ['debian 12', "/linux/debian/gpg && printf '%s\\n' 'Types: deb' 'URIs: "],
-    ['rocky rhel centos fedora 9.5', '/linux/centos/docker-ce.repo && sudo dnf install -y docker-ce '],
+    [
+      'rocky rhel centos fedora 9.5',
+      '/linux/centos/docker-ce.repo && sudo dnf install -y docker-ce ',
+    ],
     ['rhel fedora 9.5', '/linux/rhel/docker-ce.repo && sudo dnf install -y docker-ce '],
     ['rhel fedora 8.7', '/linux/rhel/docker-ce.repo && sudo dnf install -y docker-ce '],
     ['fedora 42', '/linux/fedora/docker-ce.repo && sudo dnf install -y docker-ce '],
@@ -284,7 +350,8 @@ describe('the install advice of `doctor` fits the Linux distribution', () => {
   it.each(['amzn fedora 2023', 'ol fedora 9.5', 'sles suse 15.6'])(
     'on %s it says that Docker must be installed by hand',
     system => {
-      const todo = (of: string) => checksOf({ system: of }, bare).find(one => one.check === 'Docker Engine')?.mend;
+      const todo = (of: string) =>
+        checksOf({ system: of }, bare).find(one => one.check === 'Docker Engine')?.mend;
       expect(todo(system)).toMatch(/by hand: `doctor --fix` does that only on .*Ubuntu.* https:/);
       expect(todo('')).not.toContain('by hand');
     },
@@ -297,14 +364,19 @@ describe('the install advice of `doctor` fits the Linux distribution', () => {
     ['almalinux rhel centos fedora 10.2', '', false],
     ['rocky rhel centos fedora 9.6', '5.14.0-570.el9_6.x86_64', false],
     ['fedora 42', '6.14.0-63.fc42.x86_64', false],
-  ])('on "%s" with the kernel "%s", Docker gets its module before it starts: %s', (system, kernel, isNeeded) => {
-    const stopped = { ...wellMachine(), docker: unknownWithReason('it does not run') };
-    for (const machine of [bare, stopped]) {
-      const checks = checksOf({ system, kernel_without_addrtype: kernel }, machine);
-      const line = checks.find(({ check }) => check === 'Docker Engine')?.mend ?? '';
-      expect(line.includes(`dnf install -y kernel-modules-extra-${kernel}; sudo systemctl enable`)).toBe(isNeeded);
-    }
-  });
+  ])(
+    'on "%s" with the kernel "%s", Docker gets its module before it starts: %s',
+    (system, kernel, isNeeded) => {
+      const stopped = { ...wellMachine(), docker: unknownWithReason('it does not run') };
+      for (const machine of [bare, stopped]) {
+        const checks = checksOf({ system, kernel_without_addrtype: kernel }, machine);
+        const line = checks.find(({ check }) => check === 'Docker Engine')?.mend ?? '';
+        expect(
+          line.includes(`dnf install -y kernel-modules-extra-${kernel}; sudo systemctl enable`),
+        ).toBe(isNeeded);
+      }
+    },
+  );
 
   it.each([
     ['debian 11', {}, 'its release has ended'],
@@ -314,12 +386,18 @@ describe('the install advice of `doctor` fits the Linux distribution', () => {
   ])('on "%s" with %j it leaves Docker to a person, and says why', (system, facts, reason) => {
     const results = evaluateAllMachineConditions(examined({ system, ...facts }, bare));
     const docker = results.find(({ name }) => name === 'Docker Engine');
-    expect([docker?.todo, docker?.command, docker?.changes]).toEqual([expect.stringContaining(reason), '', undefined]);
+    expect([docker?.todo, docker?.command, docker?.changes]).toEqual([
+      expect.stringContaining(reason),
+      '',
+      undefined,
+    ]);
   });
 
   it('it leaves an existing Docker daemon.json alone', () => {
     expect(mend('debian 13', bare, 'Docker Engine')).toContain('/etc/docker/daemon.json');
-    expect(mend('debian 13', bare, 'Docker Engine', { docker_conf: 'own' })).not.toContain('daemon.json');
+    expect(mend('debian 13', bare, 'Docker Engine', { docker_conf: 'own' })).not.toContain(
+      'daemon.json',
+    );
   });
 
   it.each([
@@ -339,9 +417,14 @@ describe('the install advice of `doctor` fits the Linux distribution', () => {
   it.each([
     ['rhel fedora 9.5', 'sudo dnf install -y chrony && sudo systemctl enable --now chronyd'],
     ['sles suse 15.6', 'sudo zypper install -y chrony && sudo systemctl enable --now chronyd'],
-    ['debian 12', 'sudo apt-get update; sudo apt-get install -y chrony && sudo systemctl enable --now chrony'],
+    [
+      'debian 12',
+      'sudo apt-get update; sudo apt-get install -y chrony && sudo systemctl enable --now chrony',
+    ],
   ])('on %s it gives the right command for chrony', (system, command) => {
-    expect(mend(system, wellMachine(), 'clock is synchronised', { clock_synchronised: 'no' })).toBe(command);
+    expect(mend(system, wellMachine(), 'clock is synchronised', { clock_synchronised: 'no' })).toBe(
+      command,
+    );
   });
 
   it.each([
@@ -355,7 +438,8 @@ describe('the install advice of `doctor` fits the Linux distribution', () => {
 });
 
 const shell = 'dash';
-const shellErrors = (input: string): string => spawnSync(shell, ['-n'], { input }).stderr.toString();
+const shellErrors = (input: string): string =>
+  spawnSync(shell, ['-n'], { input }).stderr.toString();
 
 describe('the fix command that `doctor` prints', () => {
   it('is valid shell syntax for every check', () => {
@@ -364,30 +448,56 @@ describe('the fix command that `doctor` prints', () => {
   });
 
   it('has no line break, which a screen would show as a backslash and an n', () => {
-    const onDebian = lacking.flatMap(([, lack]) => found([lack, { facts: { system: 'debian 12' } }]));
+    const onDebian = lacking.flatMap(([, lack]) =>
+      found([lack, { facts: { system: 'debian 12' } }]),
+    );
     expect(onDebian.filter(({ mend }) => mend.includes('\n'))).toEqual([]);
   });
 
   it.each([
-    ['firewalld ', 'sudo firewall-cmd --permanent', 'address=10.0.0.2 port port=9010 protocol=tcp accept', '10.0.0.3'],
-    ['ufw ', 'sudo ufw allow proto tcp from 10.0.0.3 to any port 8030,8040,8060,9010,9020,9030,9050,9060 '],
-  ])("opens this machine's ports in %sfor the other machines of the cluster", (firewall, ...words) => {
-    const three = cluster([{}, {}, {}]);
-    const mend = checksOf({ firewall }, wellMachine(), three).find(one => one.check === 'firewall')?.mend ?? '';
-    for (const word of words) expect(mend).toContain(word);
-    expect(shellErrors(mend)).toBe('');
-  });
+    [
+      'firewalld ',
+      'sudo firewall-cmd --permanent',
+      'address=10.0.0.2 port port=9010 protocol=tcp accept',
+      '10.0.0.3',
+    ],
+    [
+      'ufw ',
+      'sudo ufw allow proto tcp from 10.0.0.3 to any port 8030,8040,8060,9010,9020,9030,9050,9060 ',
+    ],
+  ])(
+    "opens this machine's ports in %sfor the other machines of the cluster",
+    (firewall, ...words) => {
+      const three = cluster([{}, {}, {}]);
+      const mend =
+        checksOf({ firewall }, wellMachine(), three).find(one => one.check === 'firewall')?.mend ??
+        '';
+      for (const word of words) expect(mend).toContain(word);
+      expect(shellErrors(mend)).toBe('');
+    },
+  );
 
   it('shell-quotes paths and user names from cluster.yaml', () => {
     const [host] = cluster([{}]).hosts;
     if (host === undefined) throw new Error('there is a host');
-    const hostile = { ...host, deploy_dir: "/srv/$(reboot)'; x", ssh: { ...host.ssh, user: 'a; reboot' } };
-    const disks = [{ path: hostile.deploy_dir, free_bytes: 1, total_bytes: 1, access: 'forbidden' as const }];
+    const hostile = {
+      ...host,
+      deploy_dir: "/srv/$(reboot)'; x",
+      ssh: { ...host.ssh, user: 'a; reboot' },
+    };
+    const disks = [
+      { path: hostile.deploy_dir, free_bytes: 1, total_bytes: 1, access: 'forbidden' as const },
+    ];
     const from: ClusterJson = { ...desired, hosts: [hostile] };
     const facts = { inodes_free: '1', mount_options: 'noexec', selinux: 'Enforcing', sudo: 'no' };
     const mendOf = (name: string, machine: ObservedMachine) =>
       checksOf(facts, machine, from).find(({ check }) => check === name)?.mend;
-    for (const check of ['deploy_dir can be written', 'inodes', 'SELinux', 'deploy_dir allows programs'])
+    for (const check of [
+      'deploy_dir can be written',
+      'inodes',
+      'SELinux',
+      'deploy_dir allows programs',
+    ])
       expect(mendOf(check, { ...wellMachine(), disks })).toContain("'/srv/$(reboot)'\\''; x'");
     const visitor = { ...wellMachine(), ...withoutRights };
     expect(mendOf('root, or sudo without a password', visitor)).toContain(
@@ -403,7 +513,8 @@ describe('`doctor --fix`', () => {
   it('never reboots, restarts, kills or removes anything', () => {
     const hurts = /\b(reboot|restart|kill|rm|remount|makestep|sshd|prune|purge|remove)\b/;
     // This script acts only at a boot or shutdown, which boot-units.test.ts shows.
-    const isBootScript = (change: MachineChange) => 'path' in change && change.path.endsWith('/starrocks-ha-nodes');
+    const isBootScript = (change: MachineChange) =>
+      'path' in change && change.path.endsWith('/starrocks-ha-nodes');
     const all = lacking.flatMap(([check, { facts, machine }]) =>
       changesOf(facts ?? {}, { ...wellMachine(), ...machine })
         .filter(change => !isBootScript(change))
@@ -415,8 +526,14 @@ describe('`doctor --fix`', () => {
 
   it.each([
     ['switches swap off only while nothing is in it', { swap_kib: '9', swap_used_kib: '5' }],
-    ['lets containers outlive Docker only outside of a swarm', { live_restore: 'false', docker_swarm: 'active' }],
-    ['changes no settings of Docker that somebody has written', { live_restore: 'false', docker_conf: 'own' }],
+    [
+      'lets containers outlive Docker only outside of a swarm',
+      { live_restore: 'false', docker_swarm: 'active' },
+    ],
+    [
+      'changes no settings of Docker that somebody has written',
+      { live_restore: 'false', docker_conf: 'own' },
+    ],
   ])('%s', (_what, facts) => {
     expect(changesOf(facts)).toEqual([]);
   });
@@ -425,17 +542,22 @@ describe('`doctor --fix`', () => {
     const firewall = 'ufw ';
     const three = cluster([{}, {}, {}]);
     const level = (shut_out: string, of = three) =>
-      checksOf({ firewall, shut_out }, wellMachine(), of).find(({ check }) => check === 'firewall')?.level;
+      checksOf({ firewall, shut_out }, wellMachine(), of).find(({ check }) => check === 'firewall')
+        ?.level;
     expect([level('yes'), level('no'), level('?', desired)]).toEqual(['warn', 'ok', 'ok']);
     const changes = (facts: Readonly<Record<string, string>>) =>
-      evaluateAllMachineConditions(examined(facts, wellMachine(), three)).flatMap(one => one.changes ?? []);
+      evaluateAllMachineConditions(examined(facts, wellMachine(), three)).flatMap(
+        one => one.changes ?? [],
+      );
     expect(changes({ firewall, shut_out: 'yes' })).toHaveLength(2);
     expect(changes({ firewall })).toEqual([]);
   });
 
   it('opens to each machine only the ports that it needs, in rules that ufw accepts', () => {
     const mixed = cluster([{ be: 4 }, { fe: null }, { fe: null, be: 0, tools: '' }, { be: 0 }]);
-    const results = evaluateAllMachineConditions(examined({ firewall: 'ufw ', shut_out: 'yes' }, wellMachine(), mixed));
+    const results = evaluateAllMachineConditions(
+      examined({ firewall: 'ufw ', shut_out: 'yes' }, wellMachine(), mixed),
+    );
     const rules = (results.find(({ name }) => name === 'firewall')?.changes ?? []).map(change =>
       'commandWords' in change ? `${change.commandWords[5]} ${change.commandWords.at(-1)}` : '',
     );

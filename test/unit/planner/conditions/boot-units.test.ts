@@ -32,12 +32,18 @@ esac`;
 describe('the script of the boot units', () => {
   let machine: Machine;
 
-  function container(name: string, state: 'running' | 'exited', { started = 'monday', error = '' } = {}): void {
+  function container(
+    name: string,
+    state: 'running' | 'exited',
+    { started = 'monday', error = '' } = {},
+  ): void {
     const files = { state, started, error, mounts: join(machine.fake, 'box', name) };
-    for (const [file, text] of Object.entries(files)) machine.set(`box/${name}/${file}`, `${text}\n`);
+    for (const [file, text] of Object.entries(files))
+      machine.set(`box/${name}/${file}`, `${text}\n`);
   }
 
-  const run = async (verb: 'start' | 'stop') => (await machine.exec(`sh -c ${shellQuote(script)} sh ${verb}`)).exitCode;
+  const run = async (verb: 'start' | 'stop') =>
+    (await machine.exec(`sh -c ${shellQuote(script)} sh ${verb}`)).exitCode;
   const starts = () => machine.calls.filter(call => call.startsWith('start'));
 
   beforeEach(() => {
@@ -52,7 +58,8 @@ describe('the script of the boot units', () => {
   afterEach(() => machine.remove());
 
   it('stops the BEs and then the FE at a shutdown, and no other container', async () => {
-    for (const name of ['starrocks-be-1', 'starrocks-cn', 'starrocks-fe-of-mine']) container(name, 'running');
+    for (const name of ['starrocks-be-1', 'starrocks-cn', 'starrocks-fe-of-mine'])
+      container(name, 'running');
     expect(await run('stop')).toBe(0);
     expect([machine.calls.slice(0, 3).sort(), machine.calls.slice(3)]).toEqual([
       ['stop starrocks-be', 'stop starrocks-be-1', 'stop starrocks-cn'],
@@ -82,7 +89,10 @@ describe('the script of the boot units', () => {
   ])('starts the nodes if %s', async (_, trouble) => {
     machine.set(trouble, '');
     await run('stop');
-    expect([await run('start'), starts()]).toEqual([0, ['start starrocks-be', 'start starrocks-fe']]);
+    expect([await run('start'), starts()]).toEqual([
+      0,
+      ['start starrocks-be', 'start starrocks-fe'],
+    ]);
   });
 
   it('forgets the unfinished note of a node that Docker has started, which a person may stop later', async () => {
@@ -97,12 +107,15 @@ describe('the script of the boot units', () => {
   it.each([
     [19, 1, 0],
     [20, 0, 2],
-  ])('after %i tries without the disk, ends with %i and starts %i nodes', async (tries, code, started) => {
-    await run('stop');
-    machine.set('unmounted', '');
-    machine.fakeCommand('systemctl', `echo ${tries}`);
-    expect([await run('start'), starts().length]).toEqual([code, started]);
-  });
+  ])(
+    'after %i tries without the disk, ends with %i and starts %i nodes',
+    async (tries, code, started) => {
+      await run('stop');
+      machine.set('unmounted', '');
+      machine.fakeCommand('systemctl', `echo ${tries}`);
+      expect([await run('start'), starts().length]).toEqual([code, started]);
+    },
+  );
 
   it('starts the nodes that it has stopped, but only when their disk is mounted', async () => {
     await run('stop');
@@ -110,7 +123,10 @@ describe('the script of the boot units', () => {
     expect([await run('start'), starts()]).toEqual([1, []]);
 
     machine.fakeCommand('mountpoint', 'true');
-    expect([await run('start'), starts()]).toEqual([0, ['start starrocks-be', 'start starrocks-fe']]);
+    expect([await run('start'), starts()]).toEqual([
+      0,
+      ['start starrocks-be', 'start starrocks-fe'],
+    ]);
     expect(readdirSync(join(machine.root, 'stopped-1'))).toEqual([]);
   });
 
@@ -127,7 +143,8 @@ describe('the script of the boot units', () => {
   });
 
   it("repeats Docker's failed start after a power cut, but not for other people's containers", async () => {
-    for (const name of ['bystander', 'starrocks-fe']) container(name, 'exited', { error: ' failed' });
+    for (const name of ['bystander', 'starrocks-fe'])
+      container(name, 'exited', { error: ' failed' });
     expect([await run('start'), starts()]).toEqual([0, ['start starrocks-fe']]);
 
     container('starrocks-fe', 'exited', { error: ' failed' });
@@ -155,7 +172,8 @@ describe('the boot units', () => {
     evaluateAllMachineConditions(examined({ boot_units }, wellMachine(), of)).find(
       ({ name }) => name === NODES_FOLLOW_THE_MACHINE.name,
     );
-  const filesFor = (of = desired) => (resultFor('none', of)?.changes ?? []).flatMap(one => ('path' in one ? one : []));
+  const filesFor = (of = desired) =>
+    (resultFor('none', of)?.changes ?? []).flatMap(one => ('path' in one ? one : []));
 
   it('stop the nodes before Docker, the network and every disk that could hold a folder of theirs', () => {
     const lines = filesFor(cluster([{ data: '/mnt/my disk' }])).at(-1)?.lines ?? [];
@@ -176,13 +194,19 @@ describe('the boot units', () => {
     expect(ties).toEqual([[], ['PartOf=docker.service', 'WantedBy=docker.service'], []]);
   });
 
-  it('count as installed with exactly the files that `doctor --fix` writes', async ({ onTestFinished }) => {
+  it('count as installed with exactly the files that `doctor --fix` writes', async ({
+    onTestFinished,
+  }) => {
     const machine = new Machine('dash', { commands: 'all' });
     onTestFinished(() => machine.remove());
-    machine.fakeCommand('systemctl', 'case $1 in is-enabled) echo enabled; echo static ;; *) echo active ;; esac');
+    machine.fakeCommand(
+      'systemctl',
+      'case $1 in is-enabled) echo enabled; echo static ;; *) echo active ;; esac',
+    );
     const level = async () => {
       const probe = NODES_FOLLOW_THE_MACHINE.factCommands?.['boot_units'];
-      return resultFor((await machine.exec(`machine_root=${machine.root}; ${probe}`)).stdout.trim())?.level;
+      return resultFor((await machine.exec(`machine_root=${machine.root}; ${probe}`)).stdout.trim())
+        ?.level;
     };
     mkdirSync(join(machine.root, 'run/systemd/system'), { recursive: true });
     expect(await level()).toBe('warn');
@@ -206,7 +230,10 @@ describe('the boot units', () => {
   });
 
   it('are a warning without a change on a machine without systemd', () => {
-    expect(resultFor('')).toMatchObject({ level: 'warn', says: expect.stringContaining('does not run systemd') });
+    expect(resultFor('')).toMatchObject({
+      level: 'warn',
+      says: expect.stringContaining('does not run systemd'),
+    });
     expect(resultFor('')).not.toHaveProperty('changes');
   });
 

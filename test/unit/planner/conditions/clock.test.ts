@@ -17,7 +17,11 @@ it('the clock check scans the host list for FEs once, not once per machine', () 
     },
   }));
   const fleet = { desired: { ...desired, hosts }, machines };
-  expect(hosts.map(({ address }) => clockOffsetFromFrontends(address, fleet))).toEqual([null, null, null]);
+  expect(hosts.map(({ address }) => clockOffsetFromFrontends(address, fleet))).toEqual([
+    null,
+    null,
+    null,
+  ]);
   expect(reads).toBe(2);
 });
 

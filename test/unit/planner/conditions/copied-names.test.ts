@@ -9,12 +9,18 @@ import { CONTAINER_HOSTS_FILE_IS_CURRENT } from '#deploy/planner/conditions/host
 import type { StepAction } from '#deploy/planner/world/step.ts';
 import { reachedMachines, type World } from '#deploy/planner/world/world.ts';
 import { machineFixCommand } from '#deploy/remote/machine/machines/make-change.ts';
-import { type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/observation/probe.ts';
+import {
+  type ProbeQuestion,
+  parseProbeAnswer,
+  probeCommand,
+} from '#deploy/remote/machine/observation/probe.ts';
 import { Machine } from '../../remote/machine/machine.ts';
 import { cluster, deployed, emptyMachine } from '../plan/worlds.ts';
 
 const addressed = cluster([{}, {}, {}]);
-const named: ClusterJson = JSON.parse(JSON.stringify(addressed).replaceAll(/10\.0\.0\.([123])/g, 'db-$1'));
+const named: ClusterJson = JSON.parse(
+  JSON.stringify(addressed).replaceAll(/10\.0\.0\.([123])/g, 'db-$1'),
+);
 const running = deployed(named);
 const withNew = (world: World, address: string): World => ({
   ...world,
@@ -33,9 +39,17 @@ describe('the copy of /etc/hosts in a running container', () => {
     copy = join(machine.root, 'copy');
     mkdirSync(join(machine.root, 'etc'));
     writeFileSync(join(machine.root, 'etc/hosts'), ALL);
-    machine.fakeCommand('getent', 'case $2 in db-?) echo "10.0.0.${2#db-} STREAM" ;; *) exit 2 ;; esac');
-    const containers = ['true /starrocks-fe', 'false /starrocks-be', 'true /theirs'].map(one => `'${one} ${copy}'`);
-    machine.fakeCommand('docker', `case $1 in ps) echo 1a ;; inspect) printf '%s\\n' ${containers.join(' ')} ;; esac`);
+    machine.fakeCommand(
+      'getent',
+      'case $2 in db-?) echo "10.0.0.${2#db-} STREAM" ;; *) exit 2 ;; esac',
+    );
+    const containers = ['true /starrocks-fe', 'false /starrocks-be', 'true /theirs'].map(
+      one => `'${one} ${copy}'`,
+    );
+    machine.fakeCommand(
+      'docker',
+      `case $1 in ps) echo 1a ;; inspect) printf '%s\\n' ${containers.join(' ')} ;; esac`,
+    );
   });
   afterEach(() => machine.remove());
 
@@ -61,12 +75,17 @@ describe('the copy of /etc/hosts in a running container', () => {
   }
 
   it('causes a warning if it lacks a name or has an old address, and is corrected in place', async () => {
-    writeFileSync(copy, '10.0.0.1 db-1 # this machine, not db-2\n10.0.0.7 db-2\n10.0.0.9 db-2.kafka');
+    writeFileSync(
+      copy,
+      '10.0.0.1 db-1 # this machine, not db-2\n10.0.0.7 db-2\n10.0.0.9 db-2.kafka',
+    );
     const { ino } = statSync(copy);
     const one = await found();
     expect([one?.level, one?.says]).toEqual([
       'warn',
-      expect.stringMatching(/^On db-1, the address of db-2.* db-3 is old or missing in starrocks-fe\. /),
+      expect.stringMatching(
+        /^On db-1, the address of db-2.* db-3 is old or missing in starrocks-fe\. /,
+      ),
     ]);
     for (const change of one?.changes ?? []) await machine.exec(machineFixCommand(change));
     expect([readFileSync(copy, 'utf8'), statSync(copy).ino]).toEqual([
@@ -107,21 +126,32 @@ describe('the host name check before a deploy', () => {
       gates: [],
       outage: null,
     };
-    return [...probesForPreflightChecks(desired, world, [{ steps: [step] }])].flatMap(([address, all]) =>
-      all.flatMap(one => (one.kind === 'machine' ? [`${address} ${one.beforeTask}`] : [])),
+    return [...probesForPreflightChecks(desired, world, [{ steps: [step] }])].flatMap(
+      ([address, all]) =>
+        all.flatMap(one => (one.kind === 'machine' ? [`${address} ${one.beforeTask}`] : [])),
     );
   }
 
   it('probes every machine when a new machine is added', () => {
-    expect(asked(named, withNew(running, 'db-3'), 'add', 'db-3')).toEqual(['db-1 start', 'db-2 start', 'db-3 add']);
+    expect(asked(named, withNew(running, 'db-3'), 'add', 'db-3')).toEqual([
+      'db-1 start',
+      'db-2 start',
+      'db-3 add',
+    ]);
   });
 
   it('probes the containers of every machine, even if a node only starts', () => {
-    expect(asked(named, running, 'start', 'db-3')).toEqual(['db-1 change', 'db-2 change', 'db-3 change']);
+    expect(asked(named, running, 'start', 'db-3')).toEqual([
+      'db-1 change',
+      'db-2 change',
+      'db-3 change',
+    ]);
   });
 
   it('probes no other machine in a cluster of IP addresses, and none for an empty plan', () => {
-    expect(asked(addressed, withNew(deployed(addressed), '10.0.0.3'), 'add', '10.0.0.3')).toEqual(['10.0.0.3 add']);
+    expect(asked(addressed, withNew(deployed(addressed), '10.0.0.3'), 'add', '10.0.0.3')).toEqual([
+      '10.0.0.3 add',
+    ]);
     expect(probesForPreflightChecks(named, running, []).size).toBe(0);
   });
 });

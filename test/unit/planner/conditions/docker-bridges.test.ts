@@ -12,23 +12,36 @@ const two = cluster([{}, {}]);
 
 /** Returns the failed checks of the network on two machines, of which the first has these routes. */
 function failures(routes: string, result: ConnectResult): string[] {
-  const fleet = { desired: two, machines: new Map(two.hosts.map(({ address }) => [address, wellMachine()])) };
+  const fleet = {
+    desired: two,
+    machines: new Map(two.hosts.map(({ address }) => [address, wellMachine()])),
+  };
   const inputs = two.hosts.map((host, at): MachineCheckInput => {
     const machineFacts = { ...good, routes_beside_docker: at === 0 ? routes : '' };
     const connectResultsByTarget = { [`10.0.0.${2 - at}:9010`]: result };
-    return { host, machine: wellMachine(), fleet, probeAnswer: { machineFacts, connectResultsByTarget } };
+    return {
+      host,
+      machine: wellMachine(),
+      fleet,
+      probeAnswer: { machineFacts, connectResultsByTarget },
+    };
   });
 
   return withBridgesOfPeers(inputs).flatMap(input =>
     evaluateAllMachineConditions(input)
-      .filter(({ name, level }) => level === 'fail' && (name === BRIDGES || name === 'reaches the other machines'))
+      .filter(
+        ({ name, level }) =>
+          level === 'fail' && (name === BRIDGES || name === 'reaches the other machines'),
+      )
       .map(({ name }) => `${input.host.address} ${name}`),
   );
 }
 
 it('a bridge that hides a machine is named, and neither side blames a firewall', () => {
   expect(failures('docker0 0000000A 0000FFFF;', 'timeout')).toEqual([`10.0.0.1 ${BRIDGES}`]);
-  expect(failures('br-0123456789ab 0000000A 0000FFFF;', 'timeout')).toEqual([`10.0.0.1 ${BRIDGES}`]);
+  expect(failures('br-0123456789ab 0000000A 0000FFFF;', 'timeout')).toEqual([
+    `10.0.0.1 ${BRIDGES}`,
+  ]);
 });
 
 it('a bridge hides no machine that has a narrower route, or that answers', () => {
@@ -48,19 +61,40 @@ it.each<[Partial<ClusterJson>, string]>([
   [bucketAt('https://minio.corp'), 'the bucket at minio.corp'],
   [{ firewall: { allow: ['10.1.0.0/16', '172.17.8.0/24'] } }, 'clients at 172.17.8.0/24'],
   [{ firewall: { allow: ['172.16.0.0/12'] } }, 'clients at 172.16.0.0/12'],
-  [{ firewall: { allow: ['0.0.0.0/0', 'fd00::/8', '172.18.0.1'] }, ...bucketAt('https://s3.corp') }, ''],
+  [
+    {
+      firewall: { allow: ['0.0.0.0/0', 'fd00::/8', '172.18.0.1'] },
+      ...bucketAt('https://s3.corp'),
+    },
+    '',
+  ],
 ])('with %j, the default bridge hides "%s"', (keys, hidden) => {
-  const input = examined({ bucket_addresses: 'minio.corp=172.17.0.9' }, wellMachine(), { ...desired, ...keys });
-  const { level, says = '' } = evaluateAllMachineConditions(input).find(({ name }) => name === BRIDGES) ?? {};
-  expect([level, /hides (.*?)\. /.exec(says)?.[1] ?? '']).toEqual([hidden === '' ? 'ok' : 'warn', hidden]);
+  const input = examined({ bucket_addresses: 'minio.corp=172.17.0.9' }, wellMachine(), {
+    ...desired,
+    ...keys,
+  });
+  const { level, says = '' } =
+    evaluateAllMachineConditions(input).find(({ name }) => name === BRIDGES) ?? {};
+  expect([level, /hides (.*?)\. /.exec(says)?.[1] ?? '']).toEqual([
+    hidden === '' ? 'ok' : 'warn',
+    hidden,
+  ]);
 });
 
 it("the hint for a silent machine names a bridge that may hide this computer, or this computer's own", () => {
-  const routeTable = 'Iface\tDestination\ndocker0\t000011AC\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\t0\t0   \n';
+  const routeTable =
+    'Iface\tDestination\ndocker0\t000011AC\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\t0\t0   \n';
   const hint = (address: string, own: string, table: string) =>
-    hintForSilentMachine(address, 'Check the cable.', { addresses: [own, '::1'], routeTable: table });
+    hintForSilentMachine(address, 'Check the cable.', {
+      addresses: [own, '::1'],
+      routeTable: table,
+    });
 
-  expect(hint('10.0.0.1', '172.17.5.5', '')).toMatch(/^This computer has the address 172.17.5.5.*docker0.*cable/);
-  expect(hint('172.17.0.10', '172.17.0.1', routeTable)).toContain('docker0 (172.17.0.0/16) on this computer hides');
+  expect(hint('10.0.0.1', '172.17.5.5', '')).toMatch(
+    /^This computer has the address 172.17.5.5.*docker0.*cable/,
+  );
+  expect(hint('172.17.0.10', '172.17.0.1', routeTable)).toContain(
+    'docker0 (172.17.0.0/16) on this computer hides',
+  );
   expect(hint('10.0.0.1', '172.17.0.1', routeTable)).toBe('Check the cable.');
 });

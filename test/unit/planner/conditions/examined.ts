@@ -6,7 +6,10 @@ import type { ConnectResult, MachineCheckInput } from '#deploy/planner/condition
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import { cluster, emptyMachine } from '../plan/worlds.ts';
 
-const EXTRA_NEEDS = { memory_nodes: '0', machine_files: [{ host: '/srv/a.jar', container: '/opt/a.jar' }] };
+const EXTRA_NEEDS = {
+  memory_nodes: '0',
+  machine_files: [{ host: '/srv/a.jar', container: '/opt/a.jar' }],
+};
 
 /** The same cluster, whose BEs use the memory of one NUMA node, and mount a file of the machine. */
 export const withExtraNeeds = (of: ClusterJson): ClusterJson => ({
@@ -68,9 +71,17 @@ export const good: Readonly<Record<string, string>> = {
 };
 
 const GB = 1e9;
-const disk = (path: string) => ({ path, free_bytes: 500 * GB, total_bytes: 1000 * GB, access: 'writable' as const });
+const disk = (path: string) => ({
+  path,
+  free_bytes: 500 * GB,
+  total_bytes: 1000 * GB,
+  access: 'writable' as const,
+});
 
-export const dockerOf = (engine_version: string, compose_version = '2.40.0'): Pick<ObservedMachine, 'docker'> => ({
+export const dockerOf = (
+  engine_version: string,
+  compose_version = '2.40.0',
+): Pick<ObservedMachine, 'docker'> => ({
   docker: knownValue({ engine_version, compose_version }),
 });
 
@@ -78,8 +89,15 @@ export const dockerOf = (engine_version: string, compose_version = '2.40.0'): Pi
 export const wellMachine = (): ObservedMachine => ({
   ...emptyMachine(),
   ...dockerOf('28.5.2'),
-  disks: ['/opt/starrocks-ha', '/opt/starrocks-ha/data/fe/meta', '/opt/starrocks-ha/data/be-0/storage'].map(disk),
-  image_ids_by_reference: { 'starrocks/fe-ubuntu:3.3.18': 'sha256:a', 'starrocks/be-ubuntu:3.3.18': 'sha256:b' },
+  disks: [
+    '/opt/starrocks-ha',
+    '/opt/starrocks-ha/data/fe/meta',
+    '/opt/starrocks-ha/data/be-0/storage',
+  ].map(disk),
+  image_ids_by_reference: {
+    'starrocks/fe-ubuntu:3.3.18': 'sha256:a',
+    'starrocks/be-ubuntu:3.3.18': 'sha256:b',
+  },
 });
 
 /** What one machine lacks. */
@@ -90,7 +108,9 @@ export interface Lack {
 }
 
 const withDisk = (path: string, change: Partial<ObservedMachine['disks'][number]>): Lack => ({
-  machine: { disks: wellMachine().disks.map(one => (one.path === path ? { ...one, ...change } : one)) },
+  machine: {
+    disks: wellMachine().disks.map(one => (one.path === path ? { ...one, ...change } : one)),
+  },
 });
 export const other = { cluster: 'billing', repository: 'a/b', commit: '', run: '', time: '' };
 
@@ -126,7 +146,13 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     { facts: { disks_by_device: '/dev/nvme1n1 /data1;' } },
     ...(['warn', '/dev/nvme1n1 at /data1', 'UUID='] as const),
   ],
-  ['no other StarRocks', { machine: { foreign_starrocks: ['the container theirs (x)'] } }, 'fail', 'theirs', 'adopt'],
+  [
+    'no other StarRocks',
+    { machine: { foreign_starrocks: ['the container theirs (x)'] } },
+    'fail',
+    'theirs',
+    'adopt',
+  ],
   [
     'nobody else deploys',
     { machine: { lock: { run: 'run 7', actor: 'you', commit: '', since: '' } } },
@@ -139,8 +165,18 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     'not installed',
     'docker.io',
   ],
-  ['Compose v2', { machine: dockerOf('28.5.2', '1.29.2') }, ...(['fail', '1.29.2', 'docker-compose-plugin'] as const)],
-  ['version of Docker', { machine: dockerOf('20.10.9+dfsg1') }, 'warn', 'is 20.10.9.', 'Upgrade Docker Engine'],
+  [
+    'Compose v2',
+    { machine: dockerOf('28.5.2', '1.29.2') },
+    ...(['fail', '1.29.2', 'docker-compose-plugin'] as const),
+  ],
+  [
+    'version of Docker',
+    { machine: dockerOf('20.10.9+dfsg1') },
+    'warn',
+    'is 20.10.9.',
+    'Upgrade Docker Engine',
+  ],
   [
     'files that containers mount',
     { machine: { missing_files: ['/srv/a.jar'] } },
@@ -151,8 +187,20 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     { facts: { boot_units: 'e3b0c442 not-found not-found inactive' } },
     ...(['warn', 'lacks the current systemd units', 'Install two systemd units'] as const),
   ],
-  ['Docker starts at boot', { facts: { docker_restarts_at_boot: 'disabled' } }, 'warn', 'disabled', 'enable docker'],
-  ['containers outlive Docker', { facts: { live_restore: 'false' } }, 'warn', 'stop with Docker', 'live-restore'],
+  [
+    'Docker starts at boot',
+    { facts: { docker_restarts_at_boot: 'disabled' } },
+    'warn',
+    'disabled',
+    'enable docker',
+  ],
+  [
+    'containers outlive Docker',
+    { facts: { live_restore: 'false' } },
+    'warn',
+    'stop with Docker',
+    'live-restore',
+  ],
   [
     'limits that Docker may give',
     { facts: { docker_nofile: '20000', docker_caps: '00000000a80425fb' } },
@@ -161,7 +209,11 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   [
     'images',
     { machine: { image_ids_by_reference: {} } },
-    ...(['warn', 'starrocks/fe-ubuntu:3.3.18', "docker pull 'starrocks/be-ubuntu:3.3.18'"] as const),
+    ...([
+      'warn',
+      'starrocks/fe-ubuntu:3.3.18',
+      "docker pull 'starrocks/be-ubuntu:3.3.18'",
+    ] as const),
   ],
   [
     'space for images',
@@ -170,7 +222,13 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     '/var/lib/containerd on 10.0.0.1 has 1.0 GB',
     'docker image prune',
   ],
-  ['programs that a deploy uses', { facts: { missing_tools: 'flock tar' } }, 'fail', 'no flock, no tar', 'util-linux'],
+  [
+    'programs that a deploy uses',
+    { facts: { missing_tools: 'flock tar' } },
+    'fail',
+    'no flock, no tar',
+    'util-linux',
+  ],
   [
     'disk of deploy_dir is mounted',
     { machine: { unmounted_folders: ['/opt/starrocks-ha'] } },
@@ -196,9 +254,19 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   [
     'deploy_dir can be written',
     withDisk('/opt/starrocks-ha', { access: 'forbidden' }),
-    ...(['fail', 'cannot write /opt/starrocks-ha', 'install -d -o root /opt/starrocks-ha'] as const),
+    ...([
+      'fail',
+      'cannot write /opt/starrocks-ha',
+      'install -d -o root /opt/starrocks-ha',
+    ] as const),
   ],
-  ['deploy_dir allows programs', { facts: { mount_options: 'rw,noexec' } }, 'warn', 'noexec', 'remount,exec'],
+  [
+    'deploy_dir allows programs',
+    { facts: { mount_options: 'rw,noexec' } },
+    'warn',
+    'noexec',
+    'remount,exec',
+  ],
   [
     'disk of the FE metadata',
     withDisk('/opt/starrocks-ha/data/fe/meta', { free_bytes: 5.3e9 }),
@@ -217,7 +285,11 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   [
     'new folders hold no other files',
     { facts: { folder_entries: './notes/.ssh/././' } },
-    ...(['warn', '/opt/starrocks-ha on 10.0.0.1 already holds .ssh and notes.', 'a folder of its own'] as const),
+    ...([
+      'warn',
+      '/opt/starrocks-ha on 10.0.0.1 already holds .ssh and notes.',
+      'a folder of its own',
+    ] as const),
   ],
   ['inodes', { facts: { inodes_free: '12' } }, 'warn', '12', 'df -i'],
   [
@@ -233,7 +305,13 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     { facts: { numa_kib: '1 67108864 ' } },
     ...(['fail', 'no memory on NUMA node 0, which starrocks-be', 'numactl --hardware'] as const),
   ],
-  ['memory for FEs and BEs', { machine: { memory_bytes: 2 ** 31 } }, 'fail', 'need 3.0 GiB', 'mem_limit'],
+  [
+    'memory for FEs and BEs',
+    { machine: { memory_bytes: 2 ** 31 } },
+    'fail',
+    'need 3.0 GiB',
+    'mem_limit',
+  ],
   ['memory', { machine: { memory_bytes: 2 ** 32 } }, 'warn', '4.0 GiB', 'free -h'],
   [
     'memory kills',
@@ -242,26 +320,68 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   ],
   ['swap is off', { facts: { swap_kib: '2097152' } }, 'warn', '2048 MiB', 'swapoff -a'],
   ['vm.swappiness', { facts: { swappiness: '60' } }, 'warn', '60', 'vm.swappiness = 0'],
-  ['vm.overcommit_memory', { facts: { overcommit_memory: '0' } }, 'warn', '0', 'vm.overcommit_memory = 1'],
-  ['vm.max_map_count', { facts: { max_map_count: '65530' } }, 'warn', '65530', 'vm.max_map_count = 262144'],
+  [
+    'vm.overcommit_memory',
+    { facts: { overcommit_memory: '0' } },
+    'warn',
+    '0',
+    'vm.overcommit_memory = 1',
+  ],
+  [
+    'vm.max_map_count',
+    { facts: { max_map_count: '65530' } },
+    'warn',
+    '65530',
+    'vm.max_map_count = 262144',
+  ],
   [
     'transparent huge pages',
     { facts: { huge_pages: '[always] madvise never' } },
     ...(['warn', 'always', 'transparent_hugepage'] as const),
   ],
-  ['net.core.somaxconn', { facts: { somaxconn: '128' } }, 'warn', '128', 'net.core.somaxconn = 1024'],
+  [
+    'net.core.somaxconn',
+    { facts: { somaxconn: '128' } },
+    'warn',
+    '128',
+    'net.core.somaxconn = 1024',
+  ],
   [
     'net.ipv4.tcp_abort_on_overflow',
     { facts: { tcp_abort_on_overflow: '0' } },
     ...(['warn', '0', 'tcp_abort_on_overflow = 1'] as const),
   ],
-  ['kernel.threads-max', { facts: { threads_max: '1000' } }, 'warn', '1000', 'kernel.threads-max = 120000'],
+  [
+    'kernel.threads-max',
+    { facts: { threads_max: '1000' } },
+    'warn',
+    '1000',
+    'kernel.threads-max = 120000',
+  ],
   ['kernel.pid_max', { facts: { pid_max: '32768' } }, 'warn', '32768', 'kernel.pid_max = 200000'],
   ['open files', { facts: { nr_open: '20000' } }, 'warn', '20000', 'fs.nr_open = 1048576'],
   ['SELinux', { facts: { selinux: 'Enforcing' } }, 'warn', 'enforcing', 'container_file_t'],
-  ['clock is synchronised', { facts: { clock_synchronised: 'no' } }, 'warn', 'No NTP client', 'chrony'],
-  ['clock agrees with this one', { machine: { clock_skew_ms: -9000 } }, 'fail', '9.0 s away', 'chronyc'],
-  ['SSH server forwards ports', { facts: { forwards: 'no' } }, 'fail', 'forwards no ports', 'AllowTcpForwarding local'],
+  [
+    'clock is synchronised',
+    { facts: { clock_synchronised: 'no' } },
+    'warn',
+    'No NTP client',
+    'chrony',
+  ],
+  [
+    'clock agrees with this one',
+    { machine: { clock_skew_ms: -9000 } },
+    'fail',
+    '9.0 s away',
+    'chronyc',
+  ],
+  [
+    'SSH server forwards ports',
+    { facts: { forwards: 'no' } },
+    'fail',
+    'forwards no ports',
+    'AllowTcpForwarding local',
+  ],
   [
     'reverse look-up of its own address',
     { facts: { reverse_lookup: 'hangs' } },
@@ -270,23 +390,39 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   [
     'reaches the other machines',
     { reach: { '10.0.0.2:9010': 'timeout', '10.0.0.2:9030': 'refused' } },
-    ...(['fail', '10.0.0.1 cannot reach 10.0.0.2:9010 (edit_log_port).', 'Open these ports'] as const),
+    ...([
+      'fail',
+      '10.0.0.1 cannot reach 10.0.0.2:9010 (edit_log_port).',
+      'Open these ports',
+    ] as const),
   ],
   [
     "Docker's bridges hide nobody",
     { facts: { routes_beside_docker: 'docker0 0000000A 0000FFFF;' } },
-    ...(['fail', 'docker0 (10.0.0.0/16) on 10.0.0.1 hides the machine 10.0.0.2.', '"bip"'] as const),
+    ...([
+      'fail',
+      'docker0 (10.0.0.0/16) on 10.0.0.1 hides the machine 10.0.0.2.',
+      '"bip"',
+    ] as const),
   ],
   ['firewall', { facts: { firewall: 'firewalld ' } }, 'warn', 'firewalld', '9010'],
   [
     'ports are free',
     { machine: { listeners: [{ port: 9030, owner_process: 'mysqld (9)', service: null }] } },
-    ...(['fail', 'query_port 9030 of starrocks-fe on 10.0.0.1 is in use by mysqld (9).', 'Stop that program'] as const),
+    ...([
+      'fail',
+      'query_port 9030 of starrocks-fe on 10.0.0.1 is in use by mysqld (9).',
+      'Stop that program',
+    ] as const),
   ],
   [
     'can have a packet filter',
     { machine: { network: { addresses: [], connected: [], obstacle: 'no-program' } } },
-    ...(['fail', '10.0.0.1 has neither nft nor iptables.', 'Install the package nftables'] as const),
+    ...([
+      'fail',
+      '10.0.0.1 has neither nft nor iptables.',
+      'Install the package nftables',
+    ] as const),
   ],
   [
     'ports are not given to clients',
@@ -301,9 +437,16 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   [
     'names outlast the next boot',
     {
-      facts: { passing_lines: '10.0.0.1 starrocks-10-0-0-1;', hosts_template: '/etc/cloud/templates/hosts.suse.tmpl' },
+      facts: {
+        passing_lines: '10.0.0.1 starrocks-10-0-0-1;',
+        hosts_template: '/etc/cloud/templates/hosts.suse.tmpl',
+      },
     },
-    ...(['warn', 'without starrocks-10-0-0-1', 'tee -a /etc/cloud/templates/hosts.suse.tmpl'] as const),
+    ...([
+      'warn',
+      'without starrocks-10-0-0-1',
+      'tee -a /etc/cloud/templates/hosts.suse.tmpl',
+    ] as const),
   ],
 ];
 
@@ -329,4 +472,5 @@ export function examined(
   };
 }
 
-export const checksOf = (...what: Parameters<typeof examined>) => runMachineChecks(examined(...what)).map(checkAsJson);
+export const checksOf = (...what: Parameters<typeof examined>) =>
+  runMachineChecks(examined(...what)).map(checkAsJson);

@@ -41,7 +41,8 @@ const diskAt = (path: string, mount_point: string, free_bytes = 5e11) =>
 /** @param mounts where the file system of the added folder is mounted, on each machine */
 const mounted = (world: World, ...mounts: readonly string[]): World =>
   mounts.reduce(
-    (all, mount, at) => withMachine(all, `10.0.0.${at + 1}`, one => ({ ...one, disks: [diskAt(ADDED, mount)] })),
+    (all, mount, at) =>
+      withMachine(all, `10.0.0.${at + 1}`, one => ({ ...one, disks: [diskAt(ADDED, mount)] })),
     world,
   );
 
@@ -51,7 +52,9 @@ function checked(name: string, desired: ClusterJson, world: World, facts: object
   const probeAnswer = { machineFacts: { ...good, ...facts }, connectResultsByTarget: {} };
   const all = desired.hosts
     .slice(0, 1)
-    .flatMap(host => runMachineChecks({ host, machine: machineOf(world, host.address), fleet, probeAnswer }))
+    .flatMap(host =>
+      runMachineChecks({ host, machine: machineOf(world, host.address), fleet, probeAnswer }),
+    )
     .map(checkAsJson);
   const found = all.find(({ check }) => check === name);
   return found?.level === 'ok' ? 'ok' : `${found?.level} ${found?.seen.split('. ')[0]}`;
@@ -70,7 +73,9 @@ describe('a folder on the root disk', () => {
     const world = mounted(before, '/', '/data2', '/data2');
     expect(rootDisk(grown, world)).toBe(REFUSED);
     const steps = makePlan(grown, world, everything).waves.flatMap(wave => wave.steps);
-    expect(steps.filter(({ host, service }) => host === '10.0.0.1' && service === 'starrocks-be')).toEqual([]);
+    expect(
+      steps.filter(({ host, service }) => host === '10.0.0.1' && service === 'starrocks-be'),
+    ).toEqual([]);
   });
 
   it.each([
@@ -92,11 +97,16 @@ describe('a folder on the root disk', () => {
       })),
     }));
     const world = mounted(deployed(three), '/', '/', '/');
-    expect(rootDisk({ ...three, hosts }, world)).toBe(`warn ${ADDED} on 10.0.0.1 is on the root disk`);
+    expect(rootDisk({ ...three, hosts }, world)).toBe(
+      `warn ${ADDED} on 10.0.0.1 is on the root disk`,
+    );
   });
 
   it('is accepted with `root_disk: true`', () => {
-    const meant = { ...grown, hosts: grown.hosts.map(host => ({ ...host, root_disk: true as const })) };
+    const meant = {
+      ...grown,
+      hosts: grown.hosts.map(host => ({ ...host, root_disk: true as const })),
+    };
     expect(rootDisk(meant, mounted(deployed(three), '/', '/data2', '/data2'))).toBe('ok');
   });
 
@@ -107,7 +117,8 @@ describe('a folder on the root disk', () => {
   });
 
   it('that holds logs is reported only if the other machines have a disk there', () => {
-    const logs = (others: string) => rootDisk(withFolder('log'), mounted(deployed(three), '/', others, others));
+    const logs = (others: string) =>
+      rootDisk(withFolder('log'), mounted(deployed(three), '/', others, others));
     expect([logs('/'), logs('/data2')]).toEqual(['ok', REFUSED]);
   });
 
@@ -117,11 +128,16 @@ describe('a folder on the root disk', () => {
       '10.0.0.1',
       { tablet_num: 5 },
     );
-    const be = { 'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: null } } as const;
+    const be = {
+      'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: null },
+    } as const;
     const reinstalled = withMachine(before, '10.0.0.1', () => ({ ...emptyMachine(), be }));
     const world = mounted(reinstalled, '/', '/data2', '/data2');
     const { waves, postponed } = makePlan(grown, world, everything);
-    expect([waves, postponed.map(({ code }) => code)]).toEqual([[], ['E_NOT_MOUNTED', 'E_STORAGE_LOST']]);
+    expect([waves, postponed.map(({ code }) => code)]).toEqual([
+      [],
+      ['E_NOT_MOUNTED', 'E_STORAGE_LOST'],
+    ]);
   });
 });
 
@@ -131,7 +147,11 @@ describe('`doctor` examines a folder on another disk', () => {
 
   it.each([
     ['file system', { file_system: 'xfs xfs xfs nfs' }, `${ADDED} on 10.0.0.1 is on nfs`],
-    ['inodes', { inodes_free: '0 0 0 990' }, `The file system of ${ADDED} on 10.0.0.1 has room for 990 more files`],
+    [
+      'inodes',
+      { inodes_free: '0 0 0 990' },
+      `The file system of ${ADDED} on 10.0.0.1 has room for 990 more files`,
+    ],
     [
       'new folders hold no other files',
       { folder_entries: './conf/././data/./a/b/c/d/' },
@@ -142,12 +162,19 @@ describe('`doctor` examines a folder on another disk', () => {
   });
 
   it('for its SELinux label, until it has it', () => {
-    const [right, wrong] = ['system_u:object_r:container_file_t:s0', 'system_u:object_r:default_t:s0'];
+    const [right, wrong] = [
+      'system_u:object_r:container_file_t:s0',
+      'system_u:object_r:default_t:s0',
+    ];
     const mend = (last: string) =>
-      checksOf({ selinux: `Enforcing ${right} ${right} ${right} ${last}` }, wellMachine(), grown).find(
-        ({ check }) => check === 'SELinux',
-      )?.mend;
-    expect(mend(wrong)).toContain(`sudo mkdir -p '${ADDED}' && sudo chcon -Rt container_file_t '${ADDED}' `);
+      checksOf(
+        { selinux: `Enforcing ${right} ${right} ${right} ${last}` },
+        wellMachine(),
+        grown,
+      ).find(({ check }) => check === 'SELinux')?.mend;
+    expect(mend(wrong)).toContain(
+      `sudo mkdir -p '${ADDED}' && sudo chcon -Rt container_file_t '${ADDED}' `,
+    );
     expect(mend(right)).toBe('');
   });
 });
@@ -155,10 +182,14 @@ describe('`doctor` examines a folder on another disk', () => {
 it("a compute node's full disk gets advice for a cache, and none for data", () => {
   const desired = cluster([{ be: 0, cn: '' }]);
   const folders = desired.hosts[0]?.be[0]?.folders ?? [];
-  const disks = folders.flatMap(({ use, host }) => (use === 'storage' ? diskAt(host, '/ssd', 1e8) : []));
+  const disks = folders.flatMap(({ use, host }) =>
+    use === 'storage' ? diskAt(host, '/ssd', 1e8) : [],
+  );
   const world = withMachine(deployed(desired), '10.0.0.1', one => ({ ...one, disks }));
   const findings = healthFindingsOf(readOnlyView(desired, world));
   expect(findings.map(({ level, check }) => `${level} ${check.name}`)).toEqual(['warn cache-full']);
   expect(checked('disks of the BE storage', desired, world)).toBe('ok');
-  expect(checked('disks of logs, caches and spilled rows', desired, world)).toMatch(/^warn .* has 0\.1 GB free/);
+  expect(checked('disks of logs, caches and spilled rows', desired, world)).toMatch(
+    /^warn .* has 0\.1 GB free/,
+  );
 });

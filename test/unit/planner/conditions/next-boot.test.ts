@@ -5,7 +5,11 @@ import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts
 import { type MachineChange, shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
 import { FIREWALL_LETS_MACHINES_IN } from '#deploy/planner/conditions/firewall.ts';
 import { machineFixCommand } from '#deploy/remote/machine/machines/make-change.ts';
-import { type ProbeQuestion, parseProbeAnswer, probeCommand } from '#deploy/remote/machine/observation/probe.ts';
+import {
+  type ProbeQuestion,
+  parseProbeAnswer,
+  probeCommand,
+} from '#deploy/remote/machine/observation/probe.ts';
 import { Machine } from '../../remote/machine/machine.ts';
 import { examined } from './examined.ts';
 
@@ -29,22 +33,37 @@ async function found(facts: Readonly<Record<string, string>> = {}) {
     { kind: 'machine', address: '10.0.0.1', deployFolder: '/', hostNames: ['db-1', 'db-2'] },
   ];
   machine.fakeCommand('getent', 'exit 2');
-  const told = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout).machineFacts;
+  const told = parseProbeAnswer(
+    asked,
+    (await machine.exec(probeCommand(asked))).stdout,
+  ).machineFacts;
   const { late_settings = '?', hosts_template = '?', passing_lines = '?' } = told;
-  const all = evaluateAllMachineConditions(examined({ late_settings, hosts_template, passing_lines, ...facts }));
+  const all = evaluateAllMachineConditions(
+    examined({ late_settings, hosts_template, passing_lines, ...facts }),
+  );
   return all.filter(({ level }) => level !== 'ok');
 }
 
 describe.each([
   ['`doctor --fix`', machineFixCommand],
-  ['the printed command', (change: MachineChange) => shellCommandOfChanges([change]).replace('sudo ', '')],
+  [
+    'the printed command',
+    (change: MachineChange) => shellCommandOfChanges([change]).replace('sudo ', ''),
+  ],
 ])('fixing a machine with %s', (_, command) => {
   it.each(['10.0.0.1 db-1', '10.0.0.1 db-1\n'])(
     'appends each new entry on its own line to a hosts file that contains %j',
     async text => {
       const path = write('hosts', text);
-      await machine.exec(command({ kind: 'add', path, lines: ['10.0.0.2 db-2', '10.0.0.3 %s\\n'] }));
-      expect(readFileSync(path, 'utf8').split(/\n+/)).toEqual(['10.0.0.1 db-1', '10.0.0.2 db-2', '10.0.0.3 %s\\n', '']);
+      await machine.exec(
+        command({ kind: 'add', path, lines: ['10.0.0.2 db-2', '10.0.0.3 %s\\n'] }),
+      );
+      expect(readFileSync(path, 'utf8').split(/\n+/)).toEqual([
+        '10.0.0.1 db-1',
+        '10.0.0.2 db-2',
+        '10.0.0.3 %s\\n',
+        '',
+      ]);
     },
   );
 });
@@ -52,7 +71,10 @@ describe.each([
 describe('`doctor`, on a kernel setting that may be overridden at the next boot,', () => {
   it('reports the later sysctl file that overrides it', async () => {
     write('etc/sysctl.d/90-starrocks.conf', 'vm.max_map_count = 262144\n');
-    write('etc/sysctl.conf', '#vm.swappiness=60\n -vm/max_map_count= 65530 \nnet.ipv4.ip_forward = 1');
+    write(
+      'etc/sysctl.conf',
+      '#vm.swappiness=60\n -vm/max_map_count= 65530 \nnet.ipv4.ip_forward = 1',
+    );
     symlinkSync('../sysctl.conf', join(machine.root, 'etc/sysctl.d/99-sysctl.conf'));
     expect((await found()).map(({ says }) => says)).toEqual([
       expect.stringMatching(
@@ -87,7 +109,10 @@ describe('`doctor`, on /etc/hosts,', () => {
     write(TEMPLATE, '127.0.1.1 {{fqdn}}\n');
     const lines = ['10.0.0.2 db-2 two', '10.0.0.1 starrocks-10-0-0-1'];
     expect(await found()).toMatchObject([
-      { says: expect.stringContaining('cloud-init'), changes: [{ kind: 'add', path: TEMPLATE, lines }] },
+      {
+        says: expect.stringContaining('cloud-init'),
+        changes: [{ kind: 'add', path: TEMPLATE, lines }],
+      },
     ]);
     write(TEMPLATE, lines.join('\n'));
     expect(await found()).toEqual([]);
@@ -102,7 +127,9 @@ describe('`doctor`, on /etc/hosts,', () => {
 
   it('only warns, without a fix, if the cloud-init template is not found', async () => {
     write('etc/hosts', `${MANAGED}${LINES}`);
-    expect(await found()).toMatchObject([{ says: expect.stringContaining('cloud-init'), command: '' }]);
+    expect(await found()).toMatchObject([
+      { says: expect.stringContaining('cloud-init'), command: '' },
+    ]);
   });
 
   it('reports nothing if cloud-init does not manage the file', async () => {
@@ -113,7 +140,9 @@ describe('`doctor`, on /etc/hosts,', () => {
 });
 
 it('the fix for swap also masks swap.target, so that systemd cannot switch it on again', () => {
-  const [swap] = evaluateAllMachineConditions(examined({ swap_kib: '9' })).filter(({ level }) => level !== 'ok');
+  const [swap] = evaluateAllMachineConditions(examined({ swap_kib: '9' })).filter(
+    ({ level }) => level !== 'ok',
+  );
   expect(swap?.command).toContain('sudo systemctl mask swap.target');
 });
 
@@ -121,15 +150,31 @@ it('a fix that writes a file keeps a copy of another text there, and none of its
   const path = write('etc/docker.sources', 'mine\n');
   const command = machineFixCommand({ kind: 'write', path, lines: ['ours'] });
   for (const _ of [1, 2]) expect((await machine.exec(command)).exitCode).toBe(0);
-  const texts = readdirSync(dirname(path)).map(name => readFileSync(join(dirname(path), name), 'utf8'));
+  const texts = readdirSync(dirname(path)).map(name =>
+    readFileSync(join(dirname(path), name), 'utf8'),
+  );
   expect(texts).toEqual(['ours\n', 'mine\n']);
 });
 
 it("`doctor` warns of the cluster's disks that /etc/fstab names by device, and of no others", async () => {
-  const lines = ['/dev/sda1 /', '/dev/nvme1n1 /srv/', '/dev/sdb /sr', 'UUID=1 /srv/a', '/dev/mapper/v /srv/a/b'];
-  write('etc/fstab', [...lines, '#/dev/sdc /srv'].map(line => `${line} ext4 defaults 0 0\n`).join(''));
-  const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.1', deployFolder: '/srv/a/b', hostNames: [] }];
-  const { machineFacts } = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout);
+  const lines = [
+    '/dev/sda1 /',
+    '/dev/nvme1n1 /srv/',
+    '/dev/sdb /sr',
+    'UUID=1 /srv/a',
+    '/dev/mapper/v /srv/a/b',
+  ];
+  write(
+    'etc/fstab',
+    [...lines, '#/dev/sdc /srv'].map(line => `${line} ext4 defaults 0 0\n`).join(''),
+  );
+  const asked: ProbeQuestion[] = [
+    { kind: 'machine', address: '10.0.0.1', deployFolder: '/srv/a/b', hostNames: [] },
+  ];
+  const { machineFacts } = parseProbeAnswer(
+    asked,
+    (await machine.exec(probeCommand(asked))).stdout,
+  );
   expect(machineFacts['disks_by_device']).toBe('/dev/nvme1n1 /srv;');
 });
 

@@ -23,7 +23,10 @@ const rowsOf = ({ cluster }: World): readonly Row[] =>
 /** A command for a machine names all its nodes, unless it is limited to the FE. */
 function namesNode(text: string, row: Row): boolean {
   const { host } = row;
-  const rest = 'heartbeat_port' in row ? text.replaceAll(`--hosts ${host} --service starrocks-fe\``, '') : text;
+  const rest =
+    'heartbeat_port' in row
+      ? text.replaceAll(`--hosts ${host} --service starrocks-fe\``, '')
+      : text;
   return rest.includes(`${host}:`) || rest.includes(`--hosts ${host} `);
 }
 
@@ -34,17 +37,27 @@ const surprise = fc.record({
   looked_up: fc.boolean(),
 });
 
-function surprised(world: World, { kind, at, looked_up }: typeof surprise extends fc.Arbitrary<infer T> ? T : never) {
+function surprised(
+  world: World,
+  { kind, at, looked_up }: typeof surprise extends fc.Arbitrary<infer T> ? T : never,
+) {
   const rows = rowsOf(world);
   const row = rows[at % Math.max(1, rows.length)];
   const changed = (change: (one: Row) => Row): World => {
     if (!world.cluster.known) return world;
     const { value } = world.cluster;
-    const edit = <T extends Row>(all: readonly T[]): T[] => all.map(one => (one === row ? (change(one) as T) : one));
-    const names = looked_up && row !== undefined ? { ip_by_host_name: { 'node.example': row.host } } : {};
+    const edit = <T extends Row>(all: readonly T[]): T[] =>
+      all.map(one => (one === row ? (change(one) as T) : one));
+    const names =
+      looked_up && row !== undefined ? { ip_by_host_name: { 'node.example': row.host } } : {};
     return {
       ...world,
-      cluster: knownValue({ ...value, ...names, frontends: edit(value.frontends), backends: edit(value.backends) }),
+      cluster: knownValue({
+        ...value,
+        ...names,
+        frontends: edit(value.frontends),
+        backends: edit(value.backends),
+      }),
     };
   };
   if (kind === 'renamed') return changed(one => ({ ...one, host: 'node.example' }));
@@ -53,7 +66,9 @@ function surprised(world: World, { kind, at, looked_up }: typeof surprise extend
     return changed(one =>
       'heartbeat_port' in one ? { ...one, heartbeat_port: 9777 } : { ...one, edit_log_port: 9777 },
     );
-  const [address] = Object.entries(world.hosts).flatMap(([host, answer]) => (answer.known ? [host] : []));
+  const [address] = Object.entries(world.hosts).flatMap(([host, answer]) =>
+    answer.known ? [host] : [],
+  );
   if (kind === 'none' || address === undefined) return world;
   const marker = { cluster: 'billing', repository: 'a/b', commit: '', run: '', time: '' };
   return withMachine(world, address, machine => ({ ...machine, last_deploy: marker }));
@@ -67,7 +82,9 @@ it('no advice proposes dropping or draining a live node, unless it was removed f
     const { problems } = makePlan(desired, world, FULL_DEPLOY);
     const texts = [
       ...problems.map(({ message, hint }) => `${message} ${hint}`),
-      ...verifyCluster(desired, null, world, new Set()).map(({ node, found, hint }) => `${node} ${found} ${hint}`),
+      ...verifyCluster(desired, null, world, new Set()).map(
+        ({ node, found, hint }) => `${node} ${found} ${hint}`,
+      ),
       ...diagnoseCluster(desired, world, new Map()).map(
         ({ node, seen, cause, todo }) => `${node} ${seen} ${cause} ${todo}`,
       ),
@@ -82,7 +99,8 @@ it('no advice proposes dropping or draining a live node, unless it was removed f
     }
     // Of a machine of another cluster, nothing else is said, and nothing of its neighbours.
     const others = otherClusterProblems(desired, world);
-    if (others.length > 0) expect([...new Set(problems.map(({ code }) => code))]).toEqual(['E_OTHER_CLUSTER']);
+    if (others.length > 0)
+      expect([...new Set(problems.map(({ code }) => code))]).toEqual(['E_OTHER_CLUSTER']);
   });
   fc.assert(property, { numRuns: 1500 });
   expect(seen).toBeGreaterThan(1000);

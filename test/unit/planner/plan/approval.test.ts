@@ -17,15 +17,29 @@ describe('a plan approval', () => {
 
   it('names services, actions and new digests, and not who leads or what runs now', () => {
     expect(approval.steps).toEqual([
-      { host: '10.0.0.1', service: 'starrocks-be', action: 'restart', digest: 'be-0-new', outage: null },
-      { host: '10.0.0.2', service: 'starrocks-be', action: 'restart', digest: 'be-0-new', outage: null },
+      {
+        host: '10.0.0.1',
+        service: 'starrocks-be',
+        action: 'restart',
+        digest: 'be-0-new',
+        outage: null,
+      },
+      {
+        host: '10.0.0.2',
+        service: 'starrocks-be',
+        action: 'restart',
+        digest: 'be-0-new',
+        outage: null,
+      },
     ]);
     const down = stopped(deployed(before), '10.0.0.1', 'starrocks-fe');
     expect(approvalForPlan(changed, planOf(changed, down)).tree).toBe(approval.tree);
   });
 
   it('covers a subset of its steps, as when another run has done the rest', () => {
-    const [, ...rest] = plannedSteps(changed, deployed(before)).filter(step => step.action === 'restart');
+    const [, ...rest] = plannedSteps(changed, deployed(before)).filter(
+      step => step.action === 'restart',
+    );
     expect(unapprovedSteps(approval, changed, rest)).toEqual([]);
   });
 
@@ -37,14 +51,13 @@ describe('a plan approval', () => {
 
   it('does not cover another service, another digest, or another machine', () => {
     const more = cluster([{ be_conf: 'newer', fe_conf: 'x' }, { be_conf: 'new' }, {}]);
-    expect(unapprovedSteps(approval, more, plannedSteps(more, deployed(before))).map(stepTitle)).toEqual([
-      'restart starrocks-be on 10.0.0.1',
-      'restart starrocks-fe on 10.0.0.1',
-    ]);
+    expect(
+      unapprovedSteps(approval, more, plannedSteps(more, deployed(before))).map(stepTitle),
+    ).toEqual(['restart starrocks-be on 10.0.0.1', 'restart starrocks-fe on 10.0.0.1']);
     const stranger = stopped(deployed(before), '10.0.0.3', 'starrocks-be');
-    expect(unapprovedSteps(approval, changed, plannedSteps(changed, stranger)).map(stepTitle)).toEqual([
-      'start starrocks-be on 10.0.0.3',
-    ]);
+    expect(
+      unapprovedSteps(approval, changed, plannedSteps(changed, stranger)).map(stepTitle),
+    ).toEqual(['start starrocks-be on 10.0.0.3']);
   });
 
   const renamed = (desired: ClusterJson, changes: object): ClusterJson => ({
@@ -65,19 +78,28 @@ describe('a plan approval', () => {
     ['allow_outage', { ...changed, allow_outage: true }],
     ['a timeout', { ...changed, timeouts: { ...changed.timeouts, drain: 1 } }],
     ['the variable of the password', { ...changed, password_env: 'STARROCKS_PASSWORD' }],
-  ])("gets another configuration hash when %s changes, although no host's files do", (_what, other) => {
-    expect(approvalForPlan(other, planOf(changed, deployed(before))).tree).not.toBe(approval.tree);
-  });
+  ])(
+    "gets another configuration hash when %s changes, although no host's files do",
+    (_what, other) => {
+      expect(approvalForPlan(other, planOf(changed, deployed(before))).tree).not.toBe(
+        approval.tree,
+      );
+    },
+  );
 
   it("covers a step's outage only if the approved plan showed it, and also covers that step without the outage", () => {
-    const small = (fe_conf: string) => cluster([{ fe_conf }], { allow_outage: true, default_replication_num: 1 });
+    const small = (fe_conf: string) =>
+      cluster([{ fe_conf }], { allow_outage: true, default_replication_num: 1 });
     const [was, desired] = [small(''), small('x')];
     const steps = plannedSteps(desired, deployed(was));
     const outages = steps.flatMap(step => step.outage ?? []);
     expect(outages.length).toBe(1);
     const shown = approvalForPlan(desired, planOf(desired, deployed(was)));
     const quiet = steps.map(step => ({ ...step, outage: null }));
-    expect([unapprovedSteps(shown, desired, steps), unapprovedSteps(shown, desired, quiet)]).toEqual([[], []]);
+    expect([
+      unapprovedSteps(shown, desired, steps),
+      unapprovedSteps(shown, desired, quiet),
+    ]).toEqual([[], []]);
     const unseen = approvalForPlan(desired, { digest: '', waves: [{ steps: quiet }] });
     expect(unapprovedSteps(unseen, desired, steps).map(step => step.outage)).toEqual(outages);
   });
@@ -111,7 +133,8 @@ describe('the availability impact of a plan', () => {
           down: ['10.0.0.2/starrocks-be'],
           quorum: { up: 3, needed: 2, all: 3 },
           replicas: { away: 1, allowed: 1, left: 2, all: 3 },
-          next_failure: 'If one more BE fails, writes may stop for tablets with 1 of 3 replicas left.',
+          next_failure:
+            'If one more BE fails, writes may stop for tablets with 1 of 3 replicas left.',
           is_routine: true,
           clients: ['CREATE TABLE fails while only 2 of 3 machines run a BE: a table needs 3.'],
         },
@@ -124,7 +147,10 @@ describe('the availability impact of a plan', () => {
           replicas: { away: 0, allowed: 1, left: 3, all: 3 },
           next_failure: 'If one more FE fails, there is no leader until one is back.',
           is_routine: true,
-          clients: [expect.stringMatching(/^Writes and DDL pause/), expect.stringMatching(/^Queries .* cut off/)],
+          clients: [
+            expect.stringMatching(/^Writes and DDL pause/),
+            expect.stringMatching(/^Queries .* cut off/),
+          ],
         },
       ],
     ]);
@@ -133,6 +159,8 @@ describe('the availability impact of a plan', () => {
   it('has no node down when a machine is added', () => {
     const grown = cluster([{}, {}, {}, {}]);
     const world = meets(grown, deployed(before));
-    expect(availabilityImpactPerWave(grown, planOf(grown, world)).flatMap(impact => impact.down)).toEqual([]);
+    expect(
+      availabilityImpactPerWave(grown, planOf(grown, world)).flatMap(impact => impact.down),
+    ).toEqual([]);
   });
 });

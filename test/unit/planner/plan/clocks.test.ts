@@ -21,10 +21,16 @@ function back({ start, heard, container, ahead }: Restart): boolean {
   const started = withMachine(deployed(desired), '10.0.0.3', machine => ({
     ...machine,
     clock_skew_ms: ahead * 1000,
-    containers: machine.containers.map(one => ({ ...one, started_at: `2026-12-17T${container}.5Z` })),
+    containers: machine.containers.map(one => ({
+      ...one,
+      started_at: `2026-12-17T${container}.5Z`,
+    })),
   }));
   const times = { last_start_time: `2026-12-17 ${start}`, last_heartbeat: `2026-12-17 ${heard}` };
-  const now = withRows(started, rows => ({ ...rows, backends: rows.backends.map(row => ({ ...row, ...times })) }));
+  const now = withRows(started, rows => ({
+    ...rows,
+    backends: rows.backends.map(row => ({ ...row, ...times })),
+  }));
   const progress = {
     started_nodes: { '10.0.0.3/starrocks-be': { start_time: '2026-12-17 12:00:00' } },
     unhealthy_tablets_before: 0,
@@ -43,7 +49,9 @@ describe('a BE that this run restarted', () => {
   });
 
   it("counts as up with a new start time, even if its clock is five minutes ahead of the leader's", () => {
-    expect(back({ start: '13:05:01', heard: '13:00:04', container: '13:05:00', ahead: 300 })).toBe(true);
+    expect(back({ start: '13:05:01', heard: '13:00:04', container: '13:05:00', ahead: 300 })).toBe(
+      true,
+    );
   });
 
   it('counts as up after a new heartbeat if its clock was set back and the old start time remains', () => {
@@ -53,6 +61,8 @@ describe('a BE that this run restarted', () => {
   });
 
   it('does not count as up from an old heartbeat that only its slow clock makes look new', () => {
-    expect(back({ start: '12:00:00', container: '12:55:00', heard: '12:59:58', ahead: -300 })).toBe(false);
+    expect(back({ start: '12:00:00', container: '12:55:00', heard: '12:59:58', ahead: -300 })).toBe(
+      false,
+    );
   });
 });

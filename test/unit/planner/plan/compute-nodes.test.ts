@@ -29,19 +29,25 @@ const lake = (nodes: readonly string[]): HostSketch[] => [
 
 const cnOn = (host: number): string => `starrocks-cn on 10.0.0.${host}`;
 
-const statements = (world: World, desired = cluster(lake(['a']))) => plannedStatements(desired, world);
+const statements = (world: World, desired = cluster(lake(['a']))) =>
+  plannedStatements(desired, world);
 
 it('the planner adds a compute node together with the BEs, and registers it as a compute node', () => {
   const desired = cluster(lake(['a']));
-  const wave = story(desired, emptyWorld(desired)).find(titles => titles.includes(`add ${cnOn(4)}`)) ?? [];
+  const wave =
+    story(desired, emptyWorld(desired)).find(titles => titles.includes(`add ${cnOn(4)}`)) ?? [];
   expect(wave.filter(title => title.startsWith('add'))).toEqual([
     ...[1, 2, 3].map(host => `add starrocks-be on 10.0.0.${host}`),
     `add ${cnOn(4)}`,
   ]);
-  expect(statements(emptyWorld(desired))).toContainEqual({ kind: 'addComputeNode', host: '10.0.0.4', port: 9052 });
-  expect(rowsOf(deployed(desired)).backends.filter(({ is_compute_node }) => is_compute_node)).toMatchObject([
-    { alive: true },
-  ]);
+  expect(statements(emptyWorld(desired))).toContainEqual({
+    kind: 'addComputeNode',
+    host: '10.0.0.4',
+    port: 9052,
+  });
+  expect(
+    rowsOf(deployed(desired)).backends.filter(({ is_compute_node }) => is_compute_node),
+  ).toMatchObject([{ alive: true }]);
 });
 
 it('the planner restarts a third of the compute nodes at a time', () => {
@@ -87,20 +93,31 @@ describe('on object storage, the only compute node that has joined', () => {
 
   it('restarts after a new one has joined, and the proof accepts that plan', () => {
     expect(story(desired, world).slice(1)).toEqual([[`add ${cnOn(3)}`], [`restart ${cnOn(2)}`]]);
-    expect(provePlan(desired, world, everything, makePlan(desired, world, everything)).problem).toBeNull();
+    expect(
+      provePlan(desired, world, everything, makePlan(desired, world, everything)).problem,
+    ).toBeNull();
   });
 
   it('keeps running while the new machine is away, and the hint names that machine', () => {
     const { waves, postponed } = makePlan(desired, withoutNewMachine, everything);
-    expect(waves.flatMap(({ steps }) => steps).filter(({ action }) => action === 'restart')).toEqual([]);
+    expect(
+      waves.flatMap(({ steps }) => steps).filter(({ action }) => action === 'restart'),
+    ).toEqual([]);
     expect(postponed).toMatchObject([{ code: 'E_GATE', host: '10.0.0.2' }]);
-    expect(postponed[0]?.ways_out[0]).toEqual([{ fix: 'reconnect', host: '10.0.0.3' }, { run: 'again' }]);
+    expect(postponed[0]?.ways_out[0]).toEqual([
+      { fix: 'reconnect', host: '10.0.0.3' },
+      { run: 'again' },
+    ]);
   });
 
   it('restarts with an allowed outage if the new machine is in maintenance', () => {
     const resting = [{ cn: 'b' }, { cn: 'b', maintenance: true }];
-    expect(story(declared(resting), withoutNewMachine).at(-1)).toEqual(['later: E_OUTAGE 10.0.0.2']);
-    expect(story(declared(resting, { allow_outage: true }), withoutNewMachine).at(-1)).toEqual([`restart ${cnOn(2)}`]);
+    expect(story(declared(resting), withoutNewMachine).at(-1)).toEqual([
+      'later: E_OUTAGE 10.0.0.2',
+    ]);
+    expect(story(declared(resting, { allow_outage: true }), withoutNewMachine).at(-1)).toEqual([
+      `restart ${cnOn(2)}`,
+    ]);
   });
 });
 
@@ -112,7 +129,10 @@ it('the planner restarts BEs before compute nodes, and even while a compute node
     hosts: { ...was.hosts, '10.0.0.5': { known: false, reason: 'off' } as const },
   };
   const world = withBackends(dead, '10.0.0.5', { alive: false });
-  expect(story(desired, world).slice(1)).toEqual([['restart starrocks-be on 10.0.0.1'], ['later: E_GATE 10.0.0.4']]);
+  expect(story(desired, world).slice(1)).toEqual([
+    ['restart starrocks-be on 10.0.0.1'],
+    ['later: E_GATE 10.0.0.4'],
+  ]);
   expect(story(desired, meets(desired, was)).slice(1)).toEqual([
     ['restart starrocks-be on 10.0.0.1'],
     [`restart ${cnOn(4)}`],
@@ -123,7 +143,9 @@ it('the planner drops a compute node at once, without draining it', () => {
   const [was, desired] = [cluster(lake(['a', 'a'])), cluster(lake(['a']))];
   const world = becomes(desired, was);
   expect(story(desired, world)).toEqual([[`remove ${cnOn(5)}`]]);
-  expect(statements(world, desired)).toEqual([{ kind: 'dropComputeNode', host: '10.0.0.5', port: 9052 }]);
+  expect(statements(world, desired)).toEqual([
+    { kind: 'dropComputeNode', host: '10.0.0.5', port: 9052 },
+  ]);
 });
 
 it("the planner does not count compute nodes as holders of a leaving BE's replicas", () => {
@@ -147,10 +169,13 @@ it('the planner upgrades compute nodes with the BEs, before the FEs', () => {
 
 it('the planner refuses a compute node that is not in cluster.yaml, and names it', () => {
   const strange = newBackendRow('10.0.0.8', 9050, 'cn');
-  const world = withRows(deployed(cluster(lake([]))), rows => ({ ...rows, backends: [...rows.backends, strange] }));
+  const world = withRows(deployed(cluster(lake([]))), rows => ({
+    ...rows,
+    backends: [...rows.backends, strange],
+  }));
   const { waves, problems } = makePlan(cluster([{}, {}, { be_conf: 'x' }]), world, everything);
-  expect([waves, problems.map(({ code, message }) => [code, message.includes('10.0.0.8:9050')])]).toEqual([
-    [],
-    [['E_COMPUTE_NODES', true]],
-  ]);
+  expect([
+    waves,
+    problems.map(({ code, message }) => [code, message.includes('10.0.0.8:9050')]),
+  ]).toEqual([[], [['E_COMPUTE_NODES', true]]]);
 });

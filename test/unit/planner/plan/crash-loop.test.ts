@@ -8,7 +8,10 @@ const HOSTS = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const three = cluster([{}, {}, {}]);
 
 const crashing = (service: string, container: Partial<Container>): World =>
-  HOSTS.reduce((at, host) => withContainer(stopped(at, host, service), host, service, container), deployed(three));
+  HOSTS.reduce(
+    (at, host) => withContainer(stopped(at, host, service), host, service, container),
+    deployed(three),
+  );
 
 const MOMENTS: readonly Partial<Container>[] = [
   { state: 'restarting', health: 'unhealthy', restarts: 9 },
@@ -30,7 +33,10 @@ it.each(MOMENTS)(
   'FEs in a crash loop are all started at once with the corrected fe.conf (container state %j)',
   container => {
     const corrected = cluster(HOSTS.map(() => ({ fe_conf: 'x' })));
-    const dark = { ...crashing('starrocks-fe', container), cluster: unknownWithReason('no FE answers') };
+    const dark = {
+      ...crashing('starrocks-fe', container),
+      cluster: unknownWithReason('no FE answers'),
+    };
     expect(story(corrected, meets(corrected, dark))).toEqual([
       prepared(1, 2, 3),
       HOSTS.map(host => `start starrocks-fe on ${host}`),

@@ -13,7 +13,14 @@ const desired = cluster([each, each, each], { restart_window: 'Sun 02:00-05:00 U
 const world = becomes(desired, cluster([{}, {}, {}]));
 const work = findWaitingWork(desired, world) ?? expect.unreachable();
 const ending = { kind: 'approves', secrets: ['NAMED'] } as const;
-const saved = approvalAfterRun(null, { desired, world, ending, work, isDraining: false, nowMs: FRIDAY_MS });
+const saved = approvalAfterRun(null, {
+  desired,
+  world,
+  ending,
+  work,
+  isDraining: false,
+  nowMs: FRIDAY_MS,
+});
 
 const due = (facts: Partial<DueFacts>) =>
   whatIsDue(work, { desired, world, saved, changedSecrets: [], nowMs: FRIDAY_MS, ...facts });
@@ -25,7 +32,12 @@ it.each<[string, Partial<DueFacts>, string, string]>([
     'approved',
     'the restart window of Sun 2027-01-10 02:00 UTC.',
   ],
-  ['another secret has a new value', { changedSecrets: ['OTHER'] }, 'not approved', 'The secret in OTHER has changed'],
+  [
+    'another secret has a new value',
+    { changedSecrets: ['OTHER'] },
+    'not approved',
+    'The secret in OTHER has changed',
+  ],
   [
     'an FE is down',
     { world: stopped(world, '10.0.0.2', 'starrocks-fe') },
@@ -33,9 +45,15 @@ it.each<[string, Partial<DueFacts>, string, string]>([
     'start starrocks-fe on 10.0.0.2',
   ],
   ['the records cannot be read', { saved: 'unread' }, 'unknown', 'may not be approved'],
-])('if %s since the deploy, the answer is that of the scheduled run', (_name, facts, state, words) => {
-  expect([approvalStateOf(due(facts)), dueSummary(due(facts))]).toEqual([state, expect.stringContaining(words)]);
-});
+])(
+  'if %s since the deploy, the answer is that of the scheduled run',
+  (_name, facts, state, words) => {
+    expect([approvalStateOf(due(facts)), dueSummary(due(facts))]).toEqual([
+      state,
+      expect.stringContaining(words),
+    ]);
+  },
+);
 
 it('after a missed window, the work is due in the next', () => {
   expect(due({ nowMs: MONDAY_MS })).toMatchObject({

@@ -8,7 +8,9 @@ const was = cluster([{}, {}, {}]);
 const changed = cluster([{ be_conf: 'x' }, {}, {}]);
 const healthy = deployed(was);
 const broken = stopped(healthy, '10.0.0.2', 'starrocks-be');
-const refusals = ['10.0.0.1', '10.0.0.2'].map(host => planProblem('E_GATE', host, 'No.', way`${DEPLOY} later.`));
+const refusals = ['10.0.0.1', '10.0.0.2'].map(host =>
+  planProblem('E_GATE', host, 'No.', way`${DEPLOY} later.`),
+);
 
 describe('the general way out', () => {
   it('is offered once, after all others, if a change has met a fault', () => {
@@ -21,7 +23,9 @@ describe('the general way out', () => {
   });
 
   it('is not offered instead of the consent to a loss, which only a recovery can ask for', () => {
-    const consent = [planProblem('E_RECOVERY_LOSS', '10.0.0.1', 'Rows may be lost.', way`${DEPLOY} later.`)];
+    const consent = [
+      planProblem('E_RECOVERY_LOSS', '10.0.0.1', 'Rows may be lost.', way`${DEPLOY} later.`),
+    ];
     expect(withGeneralWayOut(consent, changed, broken)).toEqual(consent);
   });
 

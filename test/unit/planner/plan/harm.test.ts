@@ -27,7 +27,11 @@ const TABLES = 'shop.a, shop.b, shop.c';
 const accepting = (...kinds: readonly RecoveryLoss['kind'][]): Confirmation => ({
   warnings: [TABLES],
   stopsCluster: false,
-  recovery: { losses: kinds.map(kind => ({ kind, text: TABLES })), unreadLostHosts: [], silentLostHosts: [] },
+  recovery: {
+    losses: kinds.map(kind => ({ kind, text: TABLES })),
+    unreadLostHosts: [],
+    silentLostHosts: [],
+  },
 });
 
 /** Stops this service on the first two of three machines, in one wave with these outages. */
@@ -46,7 +50,9 @@ describe('the judge objects', () => {
       judge.confirm(confirmation);
       judge.watch(() => cluster.tablets.destroy(() => true));
     };
-    expect(loseAll(accepting('reused-ids', 'hidden-rows'))).toThrow(expect.objectContaining({ kind: 'lost-rows' }));
+    expect(loseAll(accepting('reused-ids', 'hidden-rows'))).toThrow(
+      expect.objectContaining({ kind: 'lost-rows' }),
+    );
     expect(loseAll(accepting('no-replica'))).not.toThrow();
   });
 
@@ -56,7 +62,9 @@ describe('the judge objects', () => {
     expect(() => stopTwo('starrocks-fe', outageOf(TABLES))).toThrow(unannounced);
     expect(() => stopTwo('starrocks-be', outageOf('shop.a'))).toThrow(unannounced);
     expect(() => stopTwo('starrocks-be', outageOf('10.0.0.1/starrocks-be'))).toThrow(unannounced);
-    expect(() => stopTwo('starrocks-be', outageOf('10.0.0.1/starrocks-be, 10.0.0.2/starrocks-be'))).not.toThrow();
+    expect(() =>
+      stopTwo('starrocks-be', outageOf('10.0.0.1/starrocks-be, 10.0.0.2/starrocks-be')),
+    ).not.toThrow();
     expect(() => stopTwo('starrocks-be', outageOf(TABLES))).not.toThrow();
     expect(() => stopTwo('starrocks-fe', { texts: [], isOfWholeCluster: true })).not.toThrow();
   });
@@ -65,12 +73,16 @@ describe('the judge objects', () => {
     const { cluster, judge } = stageAfter(CALM_DAY);
     judge.confirm(accepting('unreadable', 'reused-ids'));
     cluster.tablets.forgetAfter(0);
-    expect(() => judge.watch(() => cluster.settle())).toThrow(expect.objectContaining({ kind: 'uncompared-data' }));
+    expect(() => judge.watch(() => cluster.settle())).toThrow(
+      expect.objectContaining({ kind: 'uncompared-data' }),
+    );
   });
 
   it('to good news while a node is down, and only then', () => {
     const { judge } = stageAfter({ ...CALM_DAY, faults: [{ kind: 'node-stopped', at: 1 }] });
-    expect(() => judge.judgeGoodNews('deploy')).toThrow(expect.objectContaining({ kind: 'false-good-news' }));
+    expect(() => judge.judgeGoodNews('deploy')).toThrow(
+      expect.objectContaining({ kind: 'false-good-news' }),
+    );
     expect(() => stageAfter(CALM_DAY).judge.judgeGoodNews('deploy')).not.toThrow();
   });
 });

@@ -51,17 +51,30 @@ describe('the worst-case replica count that a plan predicts for a tablet', () =>
     const twins = of([{ be: 2 }, { be: 1 }, {}, {}, {}], '', 3);
     const world = stopped(deployed(twins), '10.0.0.1', 'starrocks-be');
     const plan = { waves: [{ title: 'look', steps: [], worldBefore: world }] };
-    expect(availabilityImpactPerWave(twins, plan)[0]?.replicas).toEqual({ away: 2, allowed: 1, left: 2, all: 3 });
+    expect(availabilityImpactPerWave(twins, plan)[0]?.replicas).toEqual({
+      away: 2,
+      allowed: 1,
+      left: 2,
+      all: 3,
+    });
   });
 });
 
 describe('the client impact that a plan predicts', () => {
-  const three = (fe_conf: string, be_conf = ''): HostSketch[] => [1, 2, 3].map(() => ({ fe_conf, be_conf }));
+  const three = (fe_conf: string, be_conf = ''): HostSketch[] =>
+    [1, 2, 3].map(() => ({ fe_conf, be_conf }));
   const noticed = (was: ClusterJson, now: ClusterJson) => {
-    const impact = availabilityImpactPerWave(now, makePlan(now, meets(now, deployed(was)), everything));
+    const impact = availabilityImpactPerWave(
+      now,
+      makePlan(now, meets(now, deployed(was)), everything),
+    );
     return [...new Set(impact.flatMap(({ clients }) => clients.map(text => text.slice(0, 20))))];
   };
-  const [tables, queries, election] = ['CREATE TABLE fails w', 'Queries that run on ', 'Writes and DDL pause'];
+  const [tables, queries, election] = [
+    'CREATE TABLE fails w',
+    'Queries that run on ',
+    'Writes and DDL pause',
+  ];
 
   it('lists only the effects that apply to the restarted nodes', () => {
     const before = cluster(three(''));

@@ -23,7 +23,8 @@ import {
   withMachine,
 } from './worlds.ts';
 
-const later = (code: string, ...hosts: number[]) => hosts.map(host => `later: ${code} 10.0.0.${host}`);
+const later = (code: string, ...hosts: number[]) =>
+  hosts.map(host => `later: ${code} 10.0.0.${host}`);
 const two = { default_replication_num: 2 };
 
 describe('when BE restarts are postponed because two replicas make each one an outage', () => {
@@ -69,14 +70,28 @@ describe('when BE restarts are postponed because two replicas make each one an o
 
   it('a leaving BE is still drained, and the run reports both the drain and the postponed restarts', () => {
     const four = cluster([{}, {}, {}, {}], two);
-    const { waves, postponed, waitsForDrain } = simulateRun(desired, becomes(desired, four), everything);
+    const { waves, postponed, waitsForDrain } = simulateRun(
+      desired,
+      becomes(desired, four),
+      everything,
+    );
     expect(waves.flatMap(wave => wave.steps.map(step => step.action))).toContain('drain');
-    expect([waitsForDrain, postponed.map(one => one.code)]).toEqual([true, ['E_OUTAGE', 'E_OUTAGE', 'E_OUTAGE']]);
+    expect([waitsForDrain, postponed.map(one => one.code)]).toEqual([
+      true,
+      ['E_OUTAGE', 'E_OUTAGE', 'E_OUTAGE'],
+    ]);
   });
 
   it('a repair command that asks for the restart is refused', () => {
-    const { waves, problems, postponed } = makePlan(was, deployed(was), { ...everything, intent: 'restart' });
-    expect([waves, postponed, problems.map(one => one.code)]).toEqual([[], [], ['E_OUTAGE', 'E_OUTAGE', 'E_OUTAGE']]);
+    const { waves, problems, postponed } = makePlan(was, deployed(was), {
+      ...everything,
+      intent: 'restart',
+    });
+    expect([waves, postponed, problems.map(one => one.code)]).toEqual([
+      [],
+      [],
+      ['E_OUTAGE', 'E_OUTAGE', 'E_OUTAGE'],
+    ]);
   });
 });
 
@@ -84,7 +99,11 @@ it('a cluster of one machine starts its BE, and leaves the restart of its FE for
   const alone = (sketch: HostSketch) => cluster([sketch], { default_replication_num: 1 });
   const desired = alone({ fe_conf: 'x', be_conf: 'x' });
   const world = stopped(meets(desired, deployed(alone({}))), '10.0.0.1', 'starrocks-be');
-  expect(story(desired, world)).toEqual([prepared(1), ['start starrocks-be on 10.0.0.1'], later('E_OUTAGE', 1)]);
+  expect(story(desired, world)).toEqual([
+    prepared(1),
+    ['start starrocks-be on 10.0.0.1'],
+    later('E_OUTAGE', 1),
+  ]);
 });
 
 describe('a release change with a restart that has to wait', () => {
@@ -101,16 +120,32 @@ describe('a release change with a restart that has to wait', () => {
     ]);
     const { worldAfter } = simulateRun(desired, down, everything);
     const { frontends, backends } = rowsOf(worldAfter);
-    expect(new Set([...frontends, ...backends].map(row => row.version))).toEqual(new Set(['3.3.18']));
-    expect(machineOf(worldAfter, '10.0.0.3').file_hashes).toEqual(machineOf(before, '10.0.0.3').file_hashes);
+    expect(new Set([...frontends, ...backends].map(row => row.version))).toEqual(
+      new Set(['3.3.18']),
+    );
+    expect(machineOf(worldAfter, '10.0.0.3').file_hashes).toEqual(
+      machineOf(before, '10.0.0.3').file_hashes,
+    );
   });
 });
 
 it('an FE whose role change is postponed is not restarted with the new role either', () => {
   const was = cluster([{}, {}, {}, { fe: 'observer', be: 0 }]);
-  const desired = cluster([{}, {}, { fe: 'observer', fe_conf: 'x' }, { fe: 'observer', be: 0, fe_conf: 'x' }]);
-  const down = stopped(uploaded(desired, meets(desired, deployed(was))), '10.0.0.2', 'starrocks-fe');
-  const cut = { ...down, hosts: { ...down.hosts, '10.0.0.2': unknownWithReason('no route to host') } };
+  const desired = cluster([
+    {},
+    {},
+    { fe: 'observer', fe_conf: 'x' },
+    { fe: 'observer', be: 0, fe_conf: 'x' },
+  ]);
+  const down = stopped(
+    uploaded(desired, meets(desired, deployed(was))),
+    '10.0.0.2',
+    'starrocks-fe',
+  );
+  const cut = {
+    ...down,
+    hosts: { ...down.hosts, '10.0.0.2': unknownWithReason('no route to host') },
+  };
   expect(story(desired, cut)).toEqual([['restart starrocks-fe on 10.0.0.4'], later('E_GATE', 3)]);
 });
 
@@ -158,9 +193,14 @@ describe('a machine with a local problem, such as too little memory,', () => {
       );
     expect(decision(world)).toMatchObject({ kind: 'wait', reason: 'a leader answers' });
     // Two of three are down. The one that is not on that machine suffices.
-    const stands = ['10.0.0.1', '10.0.0.2'].reduce((met, host) => stopped(met, host, 'starrocks-fe'), world);
+    const stands = ['10.0.0.1', '10.0.0.2'].reduce(
+      (met, host) => stopped(met, host, 'starrocks-fe'),
+      world,
+    );
     const steps = plannedSteps(desired, { ...stands, cluster: unknownWithReason('no FE leads') });
-    expect(steps.filter(({ action }) => action === 'start').map(({ host }) => host)).toEqual(['10.0.0.1']);
+    expect(steps.filter(({ action }) => action === 'start').map(({ host }) => host)).toEqual([
+      '10.0.0.1',
+    ]);
   });
 
   it('keeps a new cluster from being bootstrapped', () => {
@@ -174,7 +214,10 @@ describe('a machine with a local problem, such as too little memory,', () => {
   it('stops the whole deploy if it also runs a StarRocks that this tool did not start', () => {
     const desired = cluster([{}, changed, changed]);
     const world = withoutRoom(meets(desired, deployed(cluster([{}, {}, {}]))), '10.0.0.2');
-    const strange = withMachine(world, '10.0.0.2', machine => ({ ...machine, foreign_starrocks: ['a container'] }));
+    const strange = withMachine(world, '10.0.0.2', machine => ({
+      ...machine,
+      foreign_starrocks: ['a container'],
+    }));
     expect(story(desired, strange)).toEqual([['E_FOREIGN_STARROCKS', 'E_MEMORY']]);
   });
 
@@ -186,6 +229,8 @@ describe('a machine with a local problem, such as too little memory,', () => {
 
   it('stops a release change, which needs all machines', () => {
     const desired = cluster(four, { version: '3.4.10' });
-    expect(story(desired, withoutRoom(meets(desired, deployed(cluster(four))), '10.0.0.2'))).toEqual([['E_MEMORY']]);
+    expect(
+      story(desired, withoutRoom(meets(desired, deployed(cluster(four))), '10.0.0.2')),
+    ).toEqual([['E_MEMORY']]);
   });
 });

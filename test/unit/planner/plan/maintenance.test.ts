@@ -17,7 +17,9 @@ import {
 
 /** The last of the machines is in maintenance, so nobody has looked at it. */
 const away = (sketches: readonly HostSketch[]): HostSketch[] =>
-  sketches.map((sketch, index) => (index === sketches.length - 1 ? { ...sketch, maintenance: true } : sketch));
+  sketches.map((sketch, index) =>
+    index === sketches.length - 1 ? { ...sketch, maintenance: true } : sketch,
+  );
 
 function unseen(world: World, address: string): World {
   const answers = Object.fromEntries(
@@ -35,7 +37,9 @@ const three = [{}, {}, {}];
 describe('a machine in maintenance', () => {
   it('gets no step, even if its compiled files have changed', () => {
     const desired = cluster(away([{}, {}, { fe_conf: 'x', be_conf: 'y' }]));
-    expect(story(desired, unseen(meets(desired, deployed(cluster(three))), '10.0.0.3'))).toEqual([]);
+    expect(story(desired, unseen(meets(desired, deployed(cluster(three))), '10.0.0.3'))).toEqual(
+      [],
+    );
   });
 
   it('counts as down for the quorum: with three followers, no other one is stopped', () => {
@@ -79,19 +83,26 @@ describe('a machine in maintenance', () => {
   it.each([
     ['is waited for, and not in the way once it is empty', 4, [], ['restart BEs']],
     ['is not waited for where the others cannot take what it holds', 3, ['E_GATE'], []],
-  ])('with a BE that is being decommissioned: before other BEs restart, that BE %s', (_, count, codes, titles) => {
-    const plain = Array.from({ length: count }, () => ({}));
-    const last = `10.0.0.${count}`;
-    const desired = cluster(away(plain.map((_, index) => (index === 0 ? { be_conf: 'y' } : {}))));
-    const world = withBackends(unseen(uploaded(desired, meets(desired, deployed(cluster(plain)))), last), last, {
-      system_decommissioned: true,
-      tablet_num: 5,
-    });
-    const { waves, postponed, waitsForDrain } = makePlan(desired, world, everything);
-    expect(postponed.map(one => one.code)).toEqual(codes);
-    expect(waitsForDrain).toBe(codes.length === 0);
-    expect(waves.map(wave => wave.title)).toEqual(titles);
-  });
+  ])(
+    'with a BE that is being decommissioned: before other BEs restart, that BE %s',
+    (_, count, codes, titles) => {
+      const plain = Array.from({ length: count }, () => ({}));
+      const last = `10.0.0.${count}`;
+      const desired = cluster(away(plain.map((_, index) => (index === 0 ? { be_conf: 'y' } : {}))));
+      const world = withBackends(
+        unseen(uploaded(desired, meets(desired, deployed(cluster(plain)))), last),
+        last,
+        {
+          system_decommissioned: true,
+          tablet_num: 5,
+        },
+      );
+      const { waves, postponed, waitsForDrain } = makePlan(desired, world, everything);
+      expect(postponed.map(one => one.code)).toEqual(codes);
+      expect(waitsForDrain).toBe(codes.length === 0);
+      expect(waves.map(wave => wave.title)).toEqual(titles);
+    },
+  );
 
   it('keeps its FE and BE registered: they are neither reported as unknown nor dropped', () => {
     const desired = cluster(away([...three, {}]));
@@ -102,8 +113,15 @@ describe('a machine in maintenance', () => {
 
   it("blocks creating a new cluster, since it may hold the existing cluster's metadata", () => {
     const desired = cluster(away(three));
-    const { problems, waves } = makePlan(desired, unseen(emptyWorld(desired), '10.0.0.3'), everything);
-    expect(waves.flatMap(wave => wave.steps.map(step => step.action))).toEqual(['prepare', 'prepare']);
+    const { problems, waves } = makePlan(
+      desired,
+      unseen(emptyWorld(desired), '10.0.0.3'),
+      everything,
+    );
+    expect(waves.flatMap(wave => wave.steps.map(step => step.action))).toEqual([
+      'prepare',
+      'prepare',
+    ]);
     expect(problems).toMatchSnapshot([{ code: 'E_FOUNDING_REFUSED' }]);
   });
 });

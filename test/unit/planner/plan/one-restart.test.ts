@@ -1,5 +1,8 @@
 import { afterEach, expect, it } from 'vitest';
-import { CONTAINER_CHANGES, type ReleaseChangeNeedingNewContainer } from '#compiler/emit/kept-digests.ts';
+import {
+  CONTAINER_CHANGES,
+  type ReleaseChangeNeedingNewContainer,
+} from '#compiler/emit/kept-digests.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -32,7 +35,9 @@ function restarts(after: Compiled, world: World): Record<string, number> {
 
 const each = (...services: readonly string[]) =>
   Object.fromEntries(
-    ['192.168.1.10', '192.168.1.11', '192.168.1.12'].flatMap(host => services.map(name => [`${host} ${name}`, 1])),
+    ['192.168.1.10', '192.168.1.11', '192.168.1.12'].flatMap(host =>
+      services.map(name => [`${host} ${name}`, 1]),
+    ),
   );
 
 it('each node restarts only once if a deploy combines an upgrade, a restart forced by this tool, and new settings', () => {
@@ -50,7 +55,7 @@ it('each node restarts only once if a deploy changes both dynamic settings and s
   const before = new Compiled();
   const after = new Compiled(SETTINGS);
   const world = after.runningAs(before);
-  expect(restarts(after, { ...world, ...diffSettingsAgainstMachines(after.desired, world) })).toEqual(
-    each('starrocks-fe', 'starrocks-be'),
-  );
+  expect(
+    restarts(after, { ...world, ...diffSettingsAgainstMachines(after.desired, world) }),
+  ).toEqual(each('starrocks-fe', 'starrocks-be'));
 });

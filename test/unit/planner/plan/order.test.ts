@@ -40,7 +40,9 @@ describe('the planner first handles the node that blocks others', () => {
     const world = wiped(meets(now, deployed(was)), '10.0.0.2');
     const lines = story(now, world);
     expect(lines.flat().filter(line => line.startsWith('E_'))).toEqual([]);
-    expect(first(lines, 'join starrocks-fe on 10.0.0.2')).toBeLessThan(first(lines, 'stop starrocks-fe on 10.0.0.4'));
+    expect(first(lines, 'join starrocks-fe on 10.0.0.2')).toBeLessThan(
+      first(lines, 'stop starrocks-fe on 10.0.0.4'),
+    );
   });
 
   it('a dead, leaving FE is removed before another FE changes its role', () => {
@@ -58,7 +60,9 @@ describe('the planner first handles the node that blocks others', () => {
     const world = stopped(becomes(now, was), '10.0.0.4', 'starrocks-be');
     const lines = story(now, world);
     expect(lines.flat().filter(line => line.startsWith('E_'))).toEqual([]);
-    expect(first(lines, 'remove starrocks-be on 10.0.0.4')).toBeLessThan(first(lines, 'restart starrocks-be'));
+    expect(first(lines, 'remove starrocks-be on 10.0.0.4')).toBeLessThan(
+      first(lines, 'restart starrocks-be'),
+    );
   });
 });
 
@@ -66,7 +70,10 @@ describe('the number of BEs that restart together', () => {
   it('shrinks while another BE is down', () => {
     const five = (conf: string) =>
       cluster(
-        [{}, {}, {}, {}, { fe: null }].map((host, at) => ({ ...host, be_conf: at === 4 ? '' : conf })),
+        [{}, {}, {}, {}, { fe: null }].map((host, at) => ({
+          ...host,
+          be_conf: at === 4 ? '' : conf,
+        })),
         {
           default_replication_num: 5,
         },
@@ -76,7 +83,9 @@ describe('the number of BEs that restart together', () => {
       '10.0.0.5',
       'starrocks-be',
     );
-    const restarts = story(five('x'), world).filter(line => line[0]?.startsWith('restart starrocks-be'));
+    const restarts = story(five('x'), world).filter(line =>
+      line[0]?.startsWith('restart starrocks-be'),
+    );
     expect(restarts.map(line => line.length)).toEqual([1, 1, 1, 1]);
   });
 });
@@ -87,7 +96,9 @@ describe('a BE that nobody registered', () => {
 
   it('is registered with its old release during an upgrade, and is upgraded in its turn', () => {
     const lines = story(newer, withoutBackends(meets(newer, deployed(was)), '10.0.0.2'));
-    expect(first(lines, 'register starrocks-be on 10.0.0.2')).toBeLessThan(first(lines, 'switch tablet balancing off'));
+    expect(first(lines, 'register starrocks-be on 10.0.0.2')).toBeLessThan(
+      first(lines, 'switch tablet balancing off'),
+    );
     expect(lines.flat()).toContain('upgrade starrocks-be on 10.0.0.2');
   });
 
@@ -103,8 +114,13 @@ describe('a BE that nobody registered', () => {
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-be'),
     }));
-    const world = { ...bare, node_answers: { ...bare.node_answers, '10.0.0.2/starrocks-be': knownValue(false) } };
-    const steps = plannedSteps(was, world).filter(({ action }) => action === 'downgrade' || action === 'add');
+    const world = {
+      ...bare,
+      node_answers: { ...bare.node_answers, '10.0.0.2/starrocks-be': knownValue(false) },
+    };
+    const steps = plannedSteps(was, world).filter(
+      ({ action }) => action === 'downgrade' || action === 'add',
+    );
     expect(steps.map(({ action, service }) => `${action} ${service}`).slice(2, 4)).toEqual([
       'downgrade starrocks-fe',
       'add starrocks-be',
@@ -120,14 +136,20 @@ describe('an FE that lost its container while the release changes', () => {
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-fe'),
     }));
-    return { ...world, node_answers: { ...world.node_answers, '10.0.0.2/starrocks-fe': knownValue(false) } };
+    return {
+      ...world,
+      node_answers: { ...world.node_answers, '10.0.0.2/starrocks-fe': knownValue(false) },
+    };
   };
 
   it('stays down in an upgrade until the BEs have the new release', () => {
     const titles = story(newer, bare(was, newer))
       .flat()
       .filter(title => title.startsWith('upgrade'));
-    expect(titles.slice(2, 4)).toEqual(['upgrade starrocks-be on 10.0.0.3', 'upgrade starrocks-fe on 10.0.0.2']);
+    expect(titles.slice(2, 4)).toEqual([
+      'upgrade starrocks-be on 10.0.0.3',
+      'upgrade starrocks-fe on 10.0.0.2',
+    ]);
   });
 
   it('starts with the target release in a downgrade, after its metadata is copied', () => {
@@ -146,7 +168,10 @@ describe('an FE that leaves', () => {
     const was = cluster([{}, { fe: 'observer' }, {}]);
     const now = cluster([{}, { fe: null }, {}]);
     const world = cut(becomes(now, was), '10.0.0.3', 'starrocks-fe');
-    expect(story(now, world)).toEqual([['stop starrocks-fe on 10.0.0.2'], ['remove starrocks-fe on 10.0.0.2']]);
+    expect(story(now, world)).toEqual([
+      ['stop starrocks-fe on 10.0.0.2'],
+      ['remove starrocks-fe on 10.0.0.2'],
+    ]);
   });
 
   it('is not dropped unless the remaining followers have a quorum of the current voters', () => {

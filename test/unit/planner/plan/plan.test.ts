@@ -5,7 +5,10 @@ import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { withNewLeader } from '#deploy/planner/world/build-world.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import type {
+  Container,
+  ObservedMachine,
+} from '#deploy/planner/world/machines/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   addedAgain,
@@ -75,7 +78,11 @@ describe('the plan for a new cluster', () => {
     const desired = cluster(three);
     const world = emptyWorld(desired);
     const hosts = { ...world.hosts, '10.0.0.3': unknownWithReason('connection refused') };
-    const plan = makePlan(desired, { ...world, hosts }, { ...everything, hosts: new Set(['10.0.0.1', '10.0.0.2']) });
+    const plan = makePlan(
+      desired,
+      { ...world, hosts },
+      { ...everything, hosts: new Set(['10.0.0.1', '10.0.0.2']) },
+    );
     expect(plan.problems).toMatchSnapshot([{ code: 'E_FOUNDING_REFUSED' }]);
   });
 
@@ -174,13 +181,20 @@ describe('the plan for a new cluster', () => {
   it.each(traces)('creates no cluster if any machine has %s', (_trace, change) => {
     const desired = cluster(three);
     for (const address of ['10.0.0.1', '10.0.0.2']) {
-      const { waves } = makePlan(desired, withMachine(emptyWorld(desired), address, change), everything);
+      const { waves } = makePlan(
+        desired,
+        withMachine(emptyWorld(desired), address, change),
+        everything,
+      );
       expect(waves.flatMap(wave => wave.steps).filter(step => step.action === 'found')).toEqual([]);
     }
   });
 
   it.each<[string, Parameters<typeof withMachine>[2]]>([
-    ['an FE that runs there', machine => ({ ...machine, containers: [container('starrocks-fe', 'running')] })],
+    [
+      'an FE that runs there',
+      machine => ({ ...machine, containers: [container('starrocks-fe', 'running')] }),
+    ],
     [
       'StarRocks that somebody else started',
       machine => ({ ...machine, foreign_starrocks: ['the process java (812)'] }),
@@ -207,17 +221,24 @@ describe('the plan for a new cluster', () => {
         ],
       }),
     ],
-  ])('is refused if a machine has %s, even one that is not selected and gets no FE', (_trace, change) => {
-    const desired = cluster([{}, {}, { fe: null }]);
-    const world = withMachine(emptyWorld(desired), '10.0.0.3', change);
-    const chosen = { ...everything, hosts: new Set(['10.0.0.1', '10.0.0.2']) };
-    const { problems } = makePlan(desired, world, chosen);
-    expect(problems.map(({ code, message }) => [code, message.includes('10.0.0.3')])).toEqual([
-      ['E_FOUNDING_REFUSED', true],
-    ]);
-  });
+  ])(
+    'is refused if a machine has %s, even one that is not selected and gets no FE',
+    (_trace, change) => {
+      const desired = cluster([{}, {}, { fe: null }]);
+      const world = withMachine(emptyWorld(desired), '10.0.0.3', change);
+      const chosen = { ...everything, hosts: new Set(['10.0.0.1', '10.0.0.2']) };
+      const { problems } = makePlan(desired, world, chosen);
+      expect(problems.map(({ code, message }) => [code, message.includes('10.0.0.3')])).toEqual([
+        ['E_FOUNDING_REFUSED', true],
+      ]);
+    },
+  );
 
-  const founding = (desired: ClusterJson, more: Partial<ObservedMachine>, refused: boolean): World => {
+  const founding = (
+    desired: ClusterJson,
+    more: Partial<ObservedMachine>,
+    refused: boolean,
+  ): World => {
     const state = {
       joined_cluster_id: null,
       joining: false,
@@ -245,15 +266,18 @@ describe('the plan for a new cluster', () => {
   it.each([
     ['nothing runs', {}, false],
     ['its script does not start it', { containers: [container('starrocks-fe', 'running')] }, true],
-  ])("starts over if the first FE's bootstrap was cut off before anything else existed: %s", (_what, more, refused) => {
-    const desired = cluster(three);
-    const world = founding(desired, more, refused);
-    expect(story(desired, world).slice(0, 3)).toEqual([
-      prepared(1, 2, 3),
-      ['move the metadata on 10.0.0.1 aside'],
-      ['bootstrap the cluster on 10.0.0.1'],
-    ]);
-  });
+  ])(
+    "starts over if the first FE's bootstrap was cut off before anything else existed: %s",
+    (_what, more, refused) => {
+      const desired = cluster(three);
+      const world = founding(desired, more, refused);
+      expect(story(desired, world).slice(0, 3)).toEqual([
+        prepared(1, 2, 3),
+        ['move the metadata on 10.0.0.1 aside'],
+        ['bootstrap the cluster on 10.0.0.1'],
+      ]);
+    },
+  );
 });
 
 describe('a deployed cluster', () => {
@@ -264,7 +288,10 @@ describe('a deployed cluster', () => {
 
   it('restarts only the BE whose conf changed', () => {
     const desired = cluster([{}, { be_conf: 'changed' }, {}]);
-    expect(story(desired, deployed(cluster(three)))).toEqual([prepared(2), ['restart starrocks-be on 10.0.0.2']]);
+    expect(story(desired, deployed(cluster(three)))).toEqual([
+      prepared(2),
+      ['restart starrocks-be on 10.0.0.2'],
+    ]);
   });
 
   it('gets BEs restarted in waves of one, then followers one by one, and the live leader last', () => {
@@ -302,18 +329,29 @@ describe('a deployed cluster', () => {
     const { waves } = makePlan(desired, meets(desired, deployed(cluster(three))), everything);
     const [add] = waves.flatMap(wave => wave.steps).filter(step => step.action === 'add');
     expect(
-      add?.operations.map(one => (one.kind === 'writeState' ? [one.kind, one.host, one.peers] : one.kind)),
-    ).toEqual([['writeState', '10.0.0.4', ['10.0.0.1', '10.0.0.2', '10.0.0.3']], 'activate', 'sql']);
+      add?.operations.map(one =>
+        one.kind === 'writeState' ? [one.kind, one.host, one.peers] : one.kind,
+      ),
+    ).toEqual([
+      ['writeState', '10.0.0.4', ['10.0.0.1', '10.0.0.2', '10.0.0.3']],
+      'activate',
+      'sql',
+    ]);
   });
 
   it("removes an FE that has left from every machine's list of FEs", () => {
     const desired = cluster(three);
     const world = withMachine(deployed(desired), '10.0.0.2', machine => ({
       ...machine,
-      fe: { ...machine.fe, state: { ...machine.fe.state, peers: ['10.0.0.1', '10.0.0.3', '10.0.0.9'] } },
+      fe: {
+        ...machine.fe,
+        state: { ...machine.fe.state, peers: ['10.0.0.1', '10.0.0.3', '10.0.0.9'] },
+      },
     }));
     const { waves } = makePlan(desired, world, everything);
-    expect(waves.flatMap(wave => wave.steps.map(step => [step.host, step.reason, step.operations]))).toEqual([
+    expect(
+      waves.flatMap(wave => wave.steps.map(step => [step.host, step.reason, step.operations])),
+    ).toEqual([
       [
         '10.0.0.2',
         '10.0.0.9 left the cluster',
@@ -326,19 +364,33 @@ describe('a deployed cluster', () => {
     const desired = cluster(three);
     const world = withBackends(deployed(desired), '10.0.0.2', { location: 'rack:r2' });
     expect(makePlan(desired, world, everything).waves).toEqual([]);
-    const { waves } = makePlan(desired, { ...world, old_locations_by_host: { '10.0.0.2': 'rack:r2' } }, everything);
-    expect(waves.flatMap(wave => wave.steps.map(step => [step.host, step.reason, step.operations]))).toEqual([
+    const { waves } = makePlan(
+      desired,
+      { ...world, old_locations_by_host: { '10.0.0.2': 'rack:r2' } },
+      everything,
+    );
+    expect(
+      waves.flatMap(wave => wave.steps.map(step => [step.host, step.reason, step.operations])),
+    ).toEqual([
       [
         '10.0.0.2',
         'cluster.yaml no longer names rack:r2',
-        [{ kind: 'sql', statement: { kind: 'setLocation', host: '10.0.0.2', port: 9050, location: '' } }],
+        [
+          {
+            kind: 'sql',
+            statement: { kind: 'setLocation', host: '10.0.0.2', port: 9050, location: '' },
+          },
+        ],
       ],
     ]);
   });
 
   it('updates files that no service uses without restarting anything', () => {
     const desired = cluster([{}, { app: 'kafka moved' }, {}]);
-    expect(story(desired, deployed(cluster(three)))).toEqual([prepared(2), ['refresh files on 10.0.0.2']]);
+    expect(story(desired, deployed(cluster(three)))).toEqual([
+      prepared(2),
+      ['refresh files on 10.0.0.2'],
+    ]);
   });
 
   it('restarts two BEs at once with five replicas, but never from two locations', () => {
@@ -360,11 +412,20 @@ describe('a deployed cluster', () => {
 it("removing a BE's disk that holds data is postponed, with a hint to drain the BE first", () => {
   const desired = cluster(three);
   const mounts = { '/opt/starrocks/be/storage-1': '/data/disk2' };
-  const world = withContainer(deployed(desired), '10.0.0.3', 'starrocks-be', { mount_sources_by_target: mounts });
+  const world = withContainer(deployed(desired), '10.0.0.3', 'starrocks-be', {
+    mount_sources_by_target: mounts,
+  });
   const { waves, postponed } = makePlan(desired, world, everything);
-  expect([waves, postponed.map(({ code, host }) => [code, host])]).toEqual([[], [['E_DATA_MOVED', '10.0.0.3']]]);
-  expect(postponed[0]?.message).toContain('keeps data in /data/disk2, but cluster.yaml says nothing about that folder');
-  expect(postponed[0]?.hint).toContain('take the BE out (`be: none`), deploy until it is drained and gone');
+  expect([waves, postponed.map(({ code, host }) => [code, host])]).toEqual([
+    [],
+    [['E_DATA_MOVED', '10.0.0.3']],
+  ]);
+  expect(postponed[0]?.message).toContain(
+    'keeps data in /data/disk2, but cluster.yaml says nothing about that folder',
+  );
+  expect(postponed[0]?.hint).toContain(
+    'take the BE out (`be: none`), deploy until it is drained and gone',
+  );
 });
 
 it("a BE's disk without tablets is removed with a restart", () => {
@@ -377,7 +438,10 @@ it("a BE's disk without tablets is removed with a restart", () => {
     ),
   }));
   const desired = cluster([{}, {}, { be_conf: 'of one disk' }]);
-  expect(story(desired, world)).toEqual([['prepare 10.0.0.3'], ['restart starrocks-be on 10.0.0.3']]);
+  expect(story(desired, world)).toEqual([
+    ['prepare 10.0.0.3'],
+    ['restart starrocks-be on 10.0.0.3'],
+  ]);
   const [restart] = makePlan(desired, world, everything).waves[1]?.steps ?? [];
   expect(restart?.reason).toContain('it no longer uses /data/disk2 (no tablets there)');
 });
@@ -387,16 +451,21 @@ it('a deploy that another version of this tool left half done is finished one no
   const older = (world: World, address: string, services: readonly string[]): World =>
     withMachine(world, address, machine => ({
       ...machine,
-      last_deploy: { ...machine.last_deploy, cluster: desired.cluster } as ObservedMachine['last_deploy'],
+      last_deploy: {
+        ...machine.last_deploy,
+        cluster: desired.cluster,
+      } as ObservedMachine['last_deploy'],
       file_hashes: { ...machine.file_hashes, '.env': 'of the older version' },
       staged_digests: ['of the older version'],
       containers: machine.containers.map(one =>
         services.includes(one.service) ? { ...one, digest: 'of the older version' } : one,
       ),
     }));
-  const world = older(older(deployed(desired), '10.0.0.2', ['starrocks-fe', 'starrocks-be']), '10.0.0.3', [
-    'starrocks-be',
-  ]);
+  const world = older(
+    older(deployed(desired), '10.0.0.2', ['starrocks-fe', 'starrocks-be']),
+    '10.0.0.3',
+    ['starrocks-be'],
+  );
   expect(story(desired, world)).toEqual([
     prepared(2, 3),
     ['restart starrocks-be on 10.0.0.2'],
@@ -415,15 +484,24 @@ describe('a node that is down', () => {
   it('keeps another follower from being restarted', () => {
     const before = deployed(cluster(three));
     const world = stopped(before, '10.0.0.3', 'starrocks-fe');
-    const gone = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no route to host') } };
+    const gone = {
+      ...world,
+      hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no route to host') },
+    };
     const desired = cluster([{}, { fe_conf: 'x' }, {}]);
     expect(story(desired, gone)).toEqual([prepared(2), ['later: E_GATE 10.0.0.2']]);
   });
 
   it('keeps another BE from being restarted', () => {
     const world = stopped(deployed(cluster(three)), '10.0.0.3', 'starrocks-be');
-    const gone = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no route to host') } };
-    expect(story(cluster([{}, { be_conf: 'x' }, {}]), gone)).toEqual([prepared(2), ['later: E_GATE 10.0.0.2']]);
+    const gone = {
+      ...world,
+      hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no route to host') },
+    };
+    expect(story(cluster([{}, { be_conf: 'x' }, {}]), gone)).toEqual([
+      prepared(2),
+      ['later: E_GATE 10.0.0.2'],
+    ]);
   });
 
   it('makes the next BE restart wait until the tablets are healthy again', () => {
@@ -435,19 +513,26 @@ describe('a node that is down', () => {
       ...machine,
       staged_digests: desired.hosts.map(host => host.digest),
     }));
-    expect(decideNext(buildView({ desired, world: ready, request: everything, progress }))).toEqual({
-      kind: 'wait',
-      reason: '10.0.0.1/starrocks-be may be restarted',
-      hosts_to_observe: [],
-      service: null,
-      limit_seconds: desired.timeouts.be_ready,
-      limit_key: 'be_ready',
-      tablets_left: 4,
-      replica_obstacle: '4 tablets are unhealthy, compared with 0 before this run',
-    });
+    expect(decideNext(buildView({ desired, world: ready, request: everything, progress }))).toEqual(
+      {
+        kind: 'wait',
+        reason: '10.0.0.1/starrocks-be may be restarted',
+        hosts_to_observe: [],
+        service: null,
+        limit_seconds: desired.timeouts.be_ready,
+        limit_key: 'be_ready',
+        tablets_left: 4,
+        replica_obstacle: '4 tablets are unhealthy, compared with 0 before this run',
+      },
+    );
     // As many as before this run are nobody's doing.
     const as = decideNext(
-      buildView({ desired, world: ready, request: everything, progress: { ...progress, unhealthy_tablets_before: 4 } }),
+      buildView({
+        desired,
+        world: ready,
+        request: everything,
+        progress: { ...progress, unhealthy_tablets_before: 4 },
+      }),
     );
     expect(as.kind).toBe('wave');
   });
@@ -458,10 +543,13 @@ describe('a node that is down', () => {
     // What its metadata says is what it is, whatever it is to become.
     const was = deployed(cluster(observed));
     const all = desired.hosts.reduce(
-      (world, { address }) => stopped(stopped(world, address, 'starrocks-fe'), address, 'starrocks-be'),
+      (world, { address }) =>
+        stopped(stopped(world, address, 'starrocks-fe'), address, 'starrocks-be'),
       was,
     );
-    expect(story(desired, { ...all, cluster: unknownWithReason('connection refused') }).slice(0, 4)).toEqual([
+    expect(
+      story(desired, { ...all, cluster: unknownWithReason('connection refused') }).slice(0, 4),
+    ).toEqual([
       ['prepare 10.0.0.4'],
       [1, 2, 4].map(host => `start starrocks-fe on 10.0.0.${host}`),
       ['start starrocks-fe on 10.0.0.3'],
@@ -471,30 +559,38 @@ describe('a node that is down', () => {
 
   it('rejoins under its name if it is an FE that lost its metadata, and never creates a new cluster', () => {
     const desired = cluster(three);
-    const world = withMachine(stopped(deployed(desired), '10.0.0.1', 'starrocks-fe'), '10.0.0.1', machine => ({
-      ...machine,
-      containers: machine.containers.filter(one => one.service !== 'starrocks-fe'),
-      fe: {
-        metadata: 'empty',
-        image_journal_id: null,
-        cluster_id: null,
-        state: {
-          joined_cluster_id: null,
-          joining: false,
-          founding: false,
-          metadata_refused: false,
-          peers: [],
-          settings_before_upgrade: null,
+    const world = withMachine(
+      stopped(deployed(desired), '10.0.0.1', 'starrocks-fe'),
+      '10.0.0.1',
+      machine => ({
+        ...machine,
+        containers: machine.containers.filter(one => one.service !== 'starrocks-fe'),
+        fe: {
+          metadata: 'empty',
+          image_journal_id: null,
+          cluster_id: null,
+          state: {
+            joined_cluster_id: null,
+            joining: false,
+            founding: false,
+            metadata_refused: false,
+            peers: [],
+            settings_before_upgrade: null,
+          },
         },
-      },
-    }));
+      }),
+    );
     expect(story(desired, world)[0]).toEqual(['join starrocks-fe on 10.0.0.1']);
   });
 
   it('keeps its metadata if only its container is gone, and an upgrade reaches it in the usual order', () => {
     const desired = cluster(three, { version: '3.4.10' });
     // As a run leaves it that is killed between the end of the old container and the start of the new one.
-    const world = simulateRun(desired, meets(desired, deployed(cluster(three))), everything).worldAfter;
+    const world = simulateRun(
+      desired,
+      meets(desired, deployed(cluster(three))),
+      everything,
+    ).worldAfter;
     const bare = withMachine(stopped(world, '10.0.0.2', 'starrocks-fe'), '10.0.0.2', machine => ({
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-fe'),
@@ -504,7 +600,11 @@ describe('a node that is down', () => {
       frontends: rows.frontends.map(row =>
         row.host === '10.0.0.2'
           ? { ...row, version: '3.3.18' }
-          : { ...row, last_heartbeat: row.host === '10.0.0.3' ? '2026-01-01 00:00:00' : '2026-01-01 00:05:00' },
+          : {
+              ...row,
+              last_heartbeat:
+                row.host === '10.0.0.3' ? '2026-01-01 00:00:00' : '2026-01-01 00:05:00',
+            },
       ),
     }));
     expect(story(desired, unheard)).toEqual([['upgrade starrocks-fe on 10.0.0.2']]);
@@ -537,34 +637,51 @@ describe('a node that is down', () => {
     }));
 
   it.each([
-    ['stands still', (world: World) => joining(stopped(world, '10.0.0.2', 'starrocks-fe'), 'whole', false)],
+    [
+      'stands still',
+      (world: World) => joining(stopped(world, '10.0.0.2', 'starrocks-fe'), 'whole', false),
+    ],
     ['is not started by its script', (world: World) => joining(world, 'whole', true)],
-    ['is incomplete, and not started by its script', (world: World) => joining(world, 'partial', true)],
-  ])('has the metadata of a cut-off join moved aside before it joins again: it %s', (_what, change) => {
-    const desired = cluster(three);
-    expect(story(desired, change(deployed(desired))).slice(0, 2)).toEqual([
-      ['move the metadata on 10.0.0.2 aside'],
-      ['join starrocks-fe on 10.0.0.2'],
-    ]);
-  });
-
-  it.each(['partial', 'whole'] as const)('is waited for while it joins, whoever began it (metadata %s)', meta => {
-    const desired = cluster(three);
-    const other = cluster([{}, { fe_conf: 'x' }, {}]);
-    for (const [what, wanted] of [
-      ['as declared', desired],
-      ['other files', other],
-    ] as const) {
-      const world = uploaded(wanted, joining(deployed(desired), meta, false));
-      const decided = decideNext(
-        buildView({ desired: wanted, world, request: everything, progress: initialRunProgress(world) }),
-      );
-      expect([what, decided]).toMatchObject([
-        what,
-        { kind: 'wait', hosts_to_observe: ['10.0.0.2'], service: 'starrocks-fe' },
+    [
+      'is incomplete, and not started by its script',
+      (world: World) => joining(world, 'partial', true),
+    ],
+  ])(
+    'has the metadata of a cut-off join moved aside before it joins again: it %s',
+    (_what, change) => {
+      const desired = cluster(three);
+      expect(story(desired, change(deployed(desired))).slice(0, 2)).toEqual([
+        ['move the metadata on 10.0.0.2 aside'],
+        ['join starrocks-fe on 10.0.0.2'],
       ]);
-    }
-  });
+    },
+  );
+
+  it.each(['partial', 'whole'] as const)(
+    'is waited for while it joins, whoever began it (metadata %s)',
+    meta => {
+      const desired = cluster(three);
+      const other = cluster([{}, { fe_conf: 'x' }, {}]);
+      for (const [what, wanted] of [
+        ['as declared', desired],
+        ['other files', other],
+      ] as const) {
+        const world = uploaded(wanted, joining(deployed(desired), meta, false));
+        const decided = decideNext(
+          buildView({
+            desired: wanted,
+            world,
+            request: everything,
+            progress: initialRunProgress(world),
+          }),
+        );
+        expect([what, decided]).toMatchObject([
+          what,
+          { kind: 'wait', hosts_to_observe: ['10.0.0.2'], service: 'starrocks-fe' },
+        ]);
+      }
+    },
+  );
 });
 
 describe('an outage that cannot be avoided', () => {
@@ -580,10 +697,20 @@ describe('an outage that cannot be avoided', () => {
   it('is planned, and marked as an outage, with allow_outage', () => {
     const desired = cluster([{ fe_conf: 'x', be_conf: 'y' }], { ...policy, allow_outage: true });
     const { waves } = makePlan(desired, deployed(cluster(one, policy)), everything);
-    expect(waves.flatMap(wave => wave.steps.map(step => [step.action, step.service, step.outage]))).toEqual([
+    expect(
+      waves.flatMap(wave => wave.steps.map(step => [step.action, step.service, step.outage])),
+    ).toEqual([
       ['prepare', null, null],
-      ['restart', 'starrocks-be', 'the data on 10.0.0.1/starrocks-be: each tablet has only 1 replica'],
-      ['restart', 'starrocks-fe', 'the whole cluster: without this FE no quorum of followers remains'],
+      [
+        'restart',
+        'starrocks-be',
+        'the data on 10.0.0.1/starrocks-be: each tablet has only 1 replica',
+      ],
+      [
+        'restart',
+        'starrocks-fe',
+        'the whole cluster: without this FE no quorum of followers remains',
+      ],
     ]);
   });
 });
@@ -624,10 +751,21 @@ describe('before touching anything, the planner', () => {
     [
       'no docker',
       'E_DOCKER',
-      withMachine(base, '10.0.0.1', m => ({ ...m, docker: unknownWithReason('docker: not found') })),
+      withMachine(base, '10.0.0.1', m => ({
+        ...m,
+        docker: unknownWithReason('docker: not found'),
+      })),
     ],
-    ['too little memory', 'E_MEMORY', withMachine(base, '10.0.0.1', m => ({ ...m, memory_bytes: 2 ** 30 }))],
-    ['clocks apart', 'E_CLOCK', withMachine(base, '10.0.0.1', m => ({ ...m, clock_skew_ms: 61_000 }))],
+    [
+      'too little memory',
+      'E_MEMORY',
+      withMachine(base, '10.0.0.1', m => ({ ...m, memory_bytes: 2 ** 30 })),
+    ],
+    [
+      'clocks apart',
+      'E_CLOCK',
+      withMachine(base, '10.0.0.1', m => ({ ...m, clock_skew_ms: 61_000 })),
+    ],
     [
       'moved data',
       'E_DATA_MOVED',
@@ -679,7 +817,10 @@ describe('before touching anything, the planner', () => {
         ...base,
         cluster: knownValue({
           ...rows,
-          frontends: [...rows.frontends, ...rows.frontends.slice(1, 2).map(row => ({ ...row, host: '10.0.0.9' }))],
+          frontends: [
+            ...rows.frontends,
+            ...rows.frontends.slice(1, 2).map(row => ({ ...row, host: '10.0.0.9' })),
+          ],
         }),
       },
     ],
@@ -690,7 +831,10 @@ describe('before touching anything, the planner', () => {
         ...base,
         cluster: knownValue({
           ...rows,
-          backends: [...rows.backends, ...rows.backends.slice(0, 1).map(row => ({ ...row, host: '10.0.0.9' }))],
+          backends: [
+            ...rows.backends,
+            ...rows.backends.slice(0, 1).map(row => ({ ...row, host: '10.0.0.9' })),
+          ],
         }),
       },
     ],
@@ -699,7 +843,10 @@ describe('before touching anything, the planner', () => {
       'E_FE_PORT_MOVED',
       {
         ...base,
-        cluster: knownValue({ ...rows, frontends: rows.frontends.map(row => ({ ...row, edit_log_port: 9011 })) }),
+        cluster: knownValue({
+          ...rows,
+          frontends: rows.frontends.map(row => ({ ...row, edit_log_port: 9011 })),
+        }),
       },
     ],
   ] as const)('refuses to deploy when it finds %s', (_what, code, world: World) => {
@@ -751,14 +898,21 @@ describe('before touching anything, the planner', () => {
       ['while all machines are new', emptyWorld(three), 9010, /, or run `npm run ports`/],
       ['for the BE of a new machine', last, 9050, /, or run `npm run ports`/],
       ['for an FE that joins others', last, 9010, /, or write `fe: none` at this host/],
-      ['for a new BE beside an FE', withoutBe, 9050, /, or write another port into `ports` of this host/],
+      [
+        'for a new BE beside an FE',
+        withoutBe,
+        9050,
+        /, or write another port into `ports` of this host/,
+      ],
       ['for a node that was deployed', whole, 9050, /: this node was deployed with that port/],
     ])('%s', (_when, world, port, way) => {
       expect(taken(world, port)).toEqual([['E_PORT_TAKEN', expect.stringMatching(way)]]);
     });
 
     it("when the port's owner is not visible without root", () => {
-      expect(taken(whole, 9010, '?')).toEqual([['E_PORT_TAKEN', expect.stringMatching(/Log in as root, or set `ssh/)]]);
+      expect(taken(whole, 9010, '?')).toEqual([
+        ['E_PORT_TAKEN', expect.stringMatching(/Log in as root, or set `ssh/)],
+      ]);
     });
   });
 
@@ -766,7 +920,12 @@ describe('before touching anything, the planner', () => {
     const hosts = desired.hosts.map(host => ({ ...host, ssh: { ...host.ssh, user: 'deployer' } }));
     const unseen = [9010, 9020, 9030].map(port => ({ port, owner_process: '?', service: null }));
     const world = ['10.0.0.1', '10.0.0.2'].reduce(
-      (at, address) => withMachine(at, address, machine => ({ ...machine, is_without_root: true, listeners: unseen })),
+      (at, address) =>
+        withMachine(at, address, machine => ({
+          ...machine,
+          is_without_root: true,
+          listeners: unseen,
+        })),
       base,
     );
     const { problems } = makePlan({ ...desired, hosts }, world, everything);
@@ -785,10 +944,14 @@ describe('before touching anything, the planner', () => {
     }));
     const listeners = [{ port: 9408, owner_process: 'nginx (812)', service: null }];
     const world = withMachine(base, '10.0.0.1', machine => ({ ...machine, listeners }));
-    expect(undone({ ...desired, hosts }, world).map(({ code, message, hint }) => [code, message, hint])).toEqual([
+    expect(
+      undone({ ...desired, hosts }, world).map(({ code, message, hint }) => [code, message, hint]),
+    ).toEqual([
       [
         'E_PORT_TAKEN',
-        expect.stringMatching(/^arrow_flight_port 9408 of starrocks-fe on 10\.0\.0\.1 is in use by nginx \(812\)\./),
+        expect.stringMatching(
+          /^arrow_flight_port 9408 of starrocks-fe on 10\.0\.0\.1 is in use by nginx \(812\)\./,
+        ),
         'Stop that program, or write another port into `fe_conf`.',
       ],
     ]);
@@ -820,7 +983,9 @@ describe('before touching anything, the planner', () => {
       'start starrocks-fe on 10.0.0.1',
       'start starrocks-be on 10.0.0.1',
     ]);
-    expect(undone(desired, closed('/opt/starrocks-ha')).map(({ code }) => code)).toEqual(['E_READ_ONLY']);
+    expect(undone(desired, closed('/opt/starrocks-ha')).map(({ code }) => code)).toEqual([
+      'E_READ_ONLY',
+    ]);
   });
 
   it('finds no foreign StarRocks on an empty machine', () => {
@@ -835,6 +1000,8 @@ describe('a plan digest', () => {
     const elsewhere = withRows(world, rows => ({ ...rows, leader: '10.0.0.3' }));
     const digest = makePlan(desired, world, everything).digest;
     expect(makePlan(desired, elsewhere, everything).digest).toBe(digest);
-    expect(makePlan(cluster([{}, { be_conf: 'y' }, {}]), world, everything).digest).not.toBe(digest);
+    expect(makePlan(cluster([{}, { be_conf: 'y' }, {}]), world, everything).digest).not.toBe(
+      digest,
+    );
   });
 });

@@ -17,7 +17,10 @@ const restart: Step = {
   gates: [{ kind: 'quorum-without', node: `${host}/${service}` }],
   outage: null,
 };
-const statement: Step = { ...restart, operations: [{ kind: 'sql', statement: { kind: 'setRootPassword' } }] };
+const statement: Step = {
+  ...restart,
+  operations: [{ kind: 'sql', statement: { kind: 'setRootPassword' } }],
+};
 
 interface Given {
   readonly locked?: readonly string[];
@@ -46,7 +49,11 @@ describe('in the last safety check before it runs, a plan step', () => {
       'is refused when a gate no longer holds',
       restart,
       { world: another },
-      ['E_GATE', host, expect.stringMatching(/^The step "restart starrocks-fe on 10\.0\.0\.2" was not started: /)],
+      [
+        'E_GATE',
+        host,
+        expect.stringMatching(/^The step "restart starrocks-fe on 10\.0\.0\.2" was not started: /),
+      ],
     ],
     [
       'is refused when it would take an outage that nobody allowed',

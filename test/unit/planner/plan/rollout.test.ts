@@ -14,12 +14,16 @@ import { becomes, cluster, deployed, heardAt, stopped, story, uploaded } from '.
 
 /** Random clusters in random trouble, in which every BE also gets a new conf. */
 const rollout = recipe.map(
-  (one): Recipe => ({ ...one, edits: [...one.edits, { kind: 'conf', of: 'be', at: 0, everywhere: true }] }),
+  (one): Recipe => ({
+    ...one,
+    edits: [...one.edits, { kind: 'conf', of: 'be', at: 0, everywhere: true }],
+  }),
 );
 
 describe('a rollout over BEs', () => {
   it('restarts every BE and ends, even with twelve BEs per machine', () => {
-    const twelve = (be_conf: string) => cluster(Array.from({ length: 3 }, () => ({ be: 12, be_conf })));
+    const twelve = (be_conf: string) =>
+      cluster(Array.from({ length: 3 }, () => ({ be: 12, be_conf })));
     const now = twelve('x');
     const lines = story(now, uploaded(now, deployed(twelve(''))));
     expect(lines.filter(([line]) => line?.startsWith('restart starrocks-be'))).toHaveLength(36);
@@ -30,8 +34,11 @@ describe('a rollout over BEs', () => {
       const { desired, truth } = triple(one);
       const progress = initialRunProgress(truth.world);
       let at = truth.world;
-      for (const { title, steps, worldBefore } of simulateRun(desired, truth.world, FULL_DEPLOY).waves) {
-        let decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, progress }));
+      for (const { title, steps, worldBefore } of simulateRun(desired, truth.world, FULL_DEPLOY)
+        .waves) {
+        let decision = decideNext(
+          buildView({ desired, world: at, request: FULL_DEPLOY, progress }),
+        );
         while (decision.kind === 'wait') {
           at = worldAfterWait(desired, at);
           decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, progress }));
@@ -50,7 +57,9 @@ describe('a rollout over BEs', () => {
     const property = fc.property(rollout, sample => {
       const { desired, truth } = triple(sample);
       const { waves } = simulateRun(desired, truth.world, FULL_DEPLOY);
-      sharedWorlds += waves.filter(wave => (wave.worldBeforeRollout ?? wave.worldBefore) !== wave.worldBefore).length;
+      sharedWorlds += waves.filter(
+        wave => (wave.worldBeforeRollout ?? wave.worldBefore) !== wave.worldBefore,
+      ).length;
 
       const separateWaves = waves.map(({ worldBeforeRollout: _, ...wave }) => wave);
       expect(availabilityImpactPerWave(desired, { waves })).toEqual(
@@ -68,22 +77,29 @@ describe('a rollout over BEs', () => {
       'answers',
       world => ({
         ...world,
-        node_answers: { ...world.node_answers, [`${slow}/starrocks-be`]: unknownWithReason('timed out') },
+        node_answers: {
+          ...world.node_answers,
+          [`${slow}/starrocks-be`]: unknownWithReason('timed out'),
+        },
       }),
     ],
     [
       'is heard of',
-      world => heardAt(world, '2026-12-23 10:00:30', { [`${slow}/starrocks-be`]: '2026-12-23 10:00:00' }),
+      world =>
+        heardAt(world, '2026-12-23 10:00:30', { [`${slow}/starrocks-be`]: '2026-12-23 10:00:00' }),
     ],
-  ])('drains a dead BE that leaves as soon as the last BE that must take its tablets %s', (_, slowed) => {
-    const five = (be_conf: string) => Array.from({ length: 5 }, () => ({ be_conf }));
-    const policy = { default_replication_num: 5 };
-    const now = cluster(five('x'), policy);
-    const before = becomes(now, cluster([...five(''), { fe: null }], policy));
-    const world = uploaded(now, slowed(stopped(before, dead, 'starrocks-be')));
-    expect(story(now, world).slice(0, 2)).toEqual([
-      [`restart starrocks-be on ${slow}`],
-      [`drain starrocks-be on ${dead}`],
-    ]);
-  });
+  ])(
+    'drains a dead BE that leaves as soon as the last BE that must take its tablets %s',
+    (_, slowed) => {
+      const five = (be_conf: string) => Array.from({ length: 5 }, () => ({ be_conf }));
+      const policy = { default_replication_num: 5 };
+      const now = cluster(five('x'), policy);
+      const before = becomes(now, cluster([...five(''), { fe: null }], policy));
+      const world = uploaded(now, slowed(stopped(before, dead, 'starrocks-be')));
+      expect(story(now, world).slice(0, 2)).toEqual([
+        [`restart starrocks-be on ${slow}`],
+        [`drain starrocks-be on ${dead}`],
+      ]);
+    },
+  );
 });

@@ -25,7 +25,8 @@ async function failuresOf(days: readonly BadDay[]): Promise<string[]> {
   const failures: string[] = [];
   for (const day of days) {
     const outcome = await liveThrough(day);
-    if ('why' in outcome) failures.push([JSON.stringify(day), ...outcome.story, outcome.why].join('\n'));
+    if ('why' in outcome)
+      failures.push([JSON.stringify(day), ...outcome.story, outcome.why].join('\n'));
   }
   return failures;
 }
@@ -55,12 +56,16 @@ describe('a person who does only what the program says has a healthy cluster, an
         ),
       ),
     );
-    for (const day of days) expect(await liveThrough(day)).toMatchObject({ kind: 'healthy', tookGeneralWayOut: false });
+    for (const day of days)
+      expect(await liveThrough(day)).toMatchObject({ kind: 'healthy', tookGeneralWayOut: false });
   });
 
   it('after a dead machine was put into maintenance', async () => {
     expect(
-      await liveThrough({ ...CALM_DAY, faults: [{ kind: 'machine-dies-and-gets-maintenance', at: 4 }] }),
+      await liveThrough({
+        ...CALM_DAY,
+        faults: [{ kind: 'machine-dies-and-gets-maintenance', at: 4 }],
+      }),
     ).toMatchObject({
       kind: 'healthy',
       commands: 1,
@@ -68,27 +73,35 @@ describe('a person who does only what the program says has a healthy cluster, an
   });
 
   it('after the first FE has crashed with a release that has no way back', async () => {
-    expect(await liveThrough({ ...UPGRADE, crashing: 'fe' })).toMatchObject({ kind: 'healthy', commands: 1 });
+    expect(await liveThrough({ ...UPGRADE, crashing: 'fe' })).toMatchObject({
+      kind: 'healthy',
+      commands: 1,
+    });
   });
 });
 
 describe.each(['old-snapshot', 'data-lost', 'data-of-other-cluster'] as const)(
   'with the fault %s at one node',
   kind => {
-    it.each(['converge', 'start'] as const)('a run of %s starts all other nodes of a stopped cluster', intent => {
-      for (const at of NODES) {
-        const stage = stageAfter({
-          ...CALM_DAY,
-          faults: [
-            { kind, at },
-            { kind: 'all-stopped', at: 1 },
-          ],
-        });
-        simulateCommand(stage, { ...FULL_DEPLOY, intent });
-        const { frontends, backends } = rowsOf(stage.cluster.world);
-        expect([...frontends, ...backends].filter(row => row.alive).length).toBeGreaterThanOrEqual(NODES.length - 1);
-      }
-    });
+    it.each(['converge', 'start'] as const)(
+      'a run of %s starts all other nodes of a stopped cluster',
+      intent => {
+        for (const at of NODES) {
+          const stage = stageAfter({
+            ...CALM_DAY,
+            faults: [
+              { kind, at },
+              { kind: 'all-stopped', at: 1 },
+            ],
+          });
+          simulateCommand(stage, { ...FULL_DEPLOY, intent });
+          const { frontends, backends } = rowsOf(stage.cluster.world);
+          expect(
+            [...frontends, ...backends].filter(row => row.alive).length,
+          ).toBeGreaterThanOrEqual(NODES.length - 1);
+        }
+      },
+    );
 
     it('that node can stop, although no FE leads', () => {
       for (const at of NODES) {
@@ -98,7 +111,9 @@ describe.each(['old-snapshot', 'data-lost', 'data-of-other-cluster'] as const)(
         const [host, service] = key.split('/') as [string, ServiceName];
         cluster.change(host, changeContainer(service, { state: 'running' }));
         cluster.settle();
-        expect(simulateCommand(stage, { intent: 'stop', hosts: new Set([host]), service })).toEqual([]);
+        expect(simulateCommand(stage, { intent: 'stop', hosts: new Set([host]), service })).toEqual(
+          [],
+        );
         expect(findNodeContainer(cluster.world.hosts, key)?.state).toBe('exited');
       }
     });

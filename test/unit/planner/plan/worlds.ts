@@ -11,9 +11,20 @@ import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { emptyObservedMachine, worldOfEmptyMachines } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
-import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
-import type { TableReplication, TabletGroup, TabletTotals } from '#deploy/planner/world/replicas/replica-map.ts';
+import type {
+  Container,
+  ObservedMachine,
+} from '#deploy/planner/world/machines/observed-machine.ts';
+import type {
+  BackendRow,
+  ClusterStatusRows,
+  FrontendRow,
+} from '#deploy/planner/world/nodes/status-rows.ts';
+import type {
+  TableReplication,
+  TabletGroup,
+  TabletTotals,
+} from '#deploy/planner/world/replicas/replica-map.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
 import { failuresAmongPostponedChanges, type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -48,7 +59,11 @@ export interface HostSketch {
   keepalived?: string;
 }
 
-const folder = (use: 'meta' | 'storage', container: string, host: string) => ({ use, container, host });
+const folder = (use: 'meta' | 'storage', container: string, host: string) => ({
+  use,
+  container,
+  host,
+});
 
 /** Part of every digest, as it is of the compiled ones. */
 const released = (version: string): string => (version === FIRST ? '' : `-${version}`);
@@ -62,7 +77,13 @@ function fe(sketch: HostSketch, version: string): FeService | null {
     role: sketch.fe ?? 'follower',
     image: `starrocks/fe-ubuntu:${version}`,
     digest: `fe-${sketch.fe_conf ?? ''}${sketch.meta ?? ''}${released(version)}`,
-    folders: [folder('meta', '/opt/starrocks/fe/meta', `${sketch.meta ?? '/opt/starrocks-ha/data/fe'}/meta`)],
+    folders: [
+      folder(
+        'meta',
+        '/opt/starrocks/fe/meta',
+        `${sketch.meta ?? '/opt/starrocks-ha/data/fe'}/meta`,
+      ),
+    ],
     ports,
     heap_mib: 1024,
   };
@@ -79,7 +100,11 @@ const be = (sketch: HostSketch, index: number, version: string): BeService => ({
   folders: Array.from({ length: sketch.disks ?? 1 }, (_, disk) => {
     const which = disk === 0 ? '' : `-${disk}`;
     const root = sketch.data ?? '/opt/starrocks-ha/data';
-    return folder('storage', `/opt/starrocks/be/storage${which}`, `${root}/be-${index}/storage${which}`);
+    return folder(
+      'storage',
+      `/opt/starrocks/be/storage${which}`,
+      `${root}/be-${index}/storage${which}`,
+    );
   }),
   ports: {
     be_port: 9060 + index,
@@ -113,23 +138,41 @@ export const MOVING = '10.0.0.100';
 const tools = ({ tools: text, proxy, keepalived }: HostSketch): AuxiliaryService[] => [
   ...(text === undefined
     ? []
-    : [tool('prometheus', 9090, text), tool('alertmanager', 9093, text), tool('grafana', 3000, text)]),
+    : [
+        tool('prometheus', 9090, text),
+        tool('alertmanager', 9093, text),
+        tool('grafana', 3000, text),
+      ]),
   ...(proxy === undefined ? [] : [{ ...tool('haproxy', 3306, proxy), http_port: 8080 }]),
-  ...(keepalived === undefined ? [] : [{ ...tool('keepalived', 3306, keepalived), moving_address: MOVING }]),
+  ...(keepalived === undefined
+    ? []
+    : [{ ...tool('keepalived', 3306, keepalived), moving_address: MOVING }]),
 ];
 
 /** Hosts 10.0.0.1, 10.0.0.2, … in the order of the sketches. */
-export function cluster(sketches: readonly HostSketch[], policy: Partial<ClusterJson> = {}): ClusterJson {
+export function cluster(
+  sketches: readonly HostSketch[],
+  policy: Partial<ClusterJson> = {},
+): ClusterJson {
   const version = policy.version ?? FIRST;
   const hosts = sketches.map((sketch, index): CompiledHost => {
     const frontend = fe(sketch, version);
-    const storing = Array.from({ length: sketch.be ?? 1 }, (_, instance) => be(sketch, instance, version));
+    const storing = Array.from({ length: sketch.be ?? 1 }, (_, instance) =>
+      be(sketch, instance, version),
+    );
     const backends = [...storing, ...(sketch.cn === undefined ? [] : [cn(sketch, version)])];
     const watching = tools(sketch);
     const services = [...(frontend === null ? [] : [frontend]), ...backends, ...watching];
     return {
       address: `10.0.0.${index + 1}`,
-      ssh: { host: `10.0.0.${index + 1}`, port: 22, user: 'root', sudo: false, host_key: null, bastion: null },
+      ssh: {
+        host: `10.0.0.${index + 1}`,
+        port: 22,
+        user: 'root',
+        sudo: false,
+        host_key: null,
+        bastion: null,
+      },
       maintenance: sketch.maintenance ?? false,
       deploy_dir: '/opt/starrocks-ha',
       location: sketch.location ?? null,
@@ -177,7 +220,8 @@ export function cluster(sketches: readonly HostSketch[], policy: Partial<Cluster
 export const emptyMachine = (): ObservedMachine => emptyObservedMachine(64 * 2 ** 30);
 
 /** Fresh machines that all answer. */
-export const emptyWorld = (desired: ClusterJson): World => worldOfEmptyMachines(desired, 64 * 2 ** 30);
+export const emptyWorld = (desired: ClusterJson): World =>
+  worldOfEmptyMachines(desired, 64 * 2 ** 30);
 
 /** Where a deploy of `desired` onto fresh machines ends. */
 export function deployed(desired: ClusterJson): World {
@@ -193,12 +237,19 @@ export const withBlacklists = (desired: ClusterJson, world: World): World =>
 /** The same for a cluster that was declared as `was`: what `desired` no longer names leaves. */
 export const becomes = (desired: ClusterJson, was: ClusterJson, before = deployed(was)): World => {
   const world = meets(desired, before);
-  return { ...world, hosts: { ...before.hosts, ...world.hosts }, leaving_hosts: removedServicesByHost(was, desired) };
+  return {
+    ...world,
+    hosts: { ...before.hosts, ...world.hosts },
+    leaving_hosts: removedServicesByHost(was, desired),
+  };
 };
 
 /** The world of `desired` met by the machines of a cluster that ran before, with new machines fresh. */
 export function meets(desired: ClusterJson, before: World): World {
-  const hosts = desired.hosts.map(host => [host.address, before.hosts[host.address] ?? knownValue(emptyMachine())]);
+  const hosts = desired.hosts.map(host => [
+    host.address,
+    before.hosts[host.address] ?? knownValue(emptyMachine()),
+  ]);
   return { ...before, hosts: Object.fromEntries(hosts) };
 }
 
@@ -207,7 +258,10 @@ export function rowsOf({ cluster }: World): ClusterStatusRows {
   return cluster.value;
 }
 
-export const withRows = (world: World, change: (rows: ClusterStatusRows) => ClusterStatusRows): World => ({
+export const withRows = (
+  world: World,
+  change: (rows: ClusterStatusRows) => ClusterStatusRows,
+): World => ({
   ...world,
   cluster: knownValue(change(rowsOf(world))),
 });
@@ -220,7 +274,11 @@ export const withBackends = (world: World, host: string, change: Partial<Backend
   }));
 
 /** The FEs of the chosen machines, their rows changed. */
-export const withFrontends = (world: World, isChosen: (host: string) => boolean, change: Partial<FrontendRow>): World =>
+export const withFrontends = (
+  world: World,
+  isChosen: (host: string) => boolean,
+  change: Partial<FrontendRow>,
+): World =>
   withRows(world, rows => ({
     ...rows,
     frontends: rows.frontends.map(row => (isChosen(row.host) ? { ...row, ...change } : row)),
@@ -228,13 +286,19 @@ export const withFrontends = (world: World, isChosen: (host: string) => boolean,
 
 /** Somebody dropped the FE of this machine by hand. */
 export const withoutFrontend = (world: World, host: string): World =>
-  withRows(world, rows => ({ ...rows, frontends: rows.frontends.filter(row => row.host !== host) }));
+  withRows(world, rows => ({
+    ...rows,
+    frontends: rows.frontends.filter(row => row.host !== host),
+  }));
 
 export const withoutBackends = (world: World, host: string): World =>
   withRows(world, rows => ({ ...rows, backends: rows.backends.filter(row => row.host !== host) }));
 
 /** One tablet of shop.orders that should have three replicas, and has complete ones on the machines with these numbers. */
-export const tabletOn = (hosts: readonly number[], more: Partial<TabletGroup> = {}): TabletGroup => ({
+export const tabletOn = (
+  hosts: readonly number[],
+  more: Partial<TabletGroup> = {},
+): TabletGroup => ({
   tables: ['shop.orders'],
   tablet_count: 1,
   is_internal: false,
@@ -266,7 +330,11 @@ export const withLateReplicas = (world: World): World => ({
 });
 
 /** A table, by `database.table`, whose partitions all have this many replicas. */
-export function tableWith(name: string, replicas: number, more: Partial<TableReplication> = {}): TableReplication {
+export function tableWith(
+  name: string,
+  replicas: number,
+  more: Partial<TableReplication> = {},
+): TableReplication {
   const [database = '', table = ''] = name.split('.');
   return {
     database,
@@ -299,10 +367,17 @@ export const withMachine = (
   hosts: { ...world.hosts, [address]: knownValue(change(machineOf(world, address))) },
 });
 
-export const withContainer = (world: World, address: string, service: string, change: Partial<Container>): World =>
+export const withContainer = (
+  world: World,
+  address: string,
+  service: string,
+  change: Partial<Container>,
+): World =>
   withMachine(world, address, machine => ({
     ...machine,
-    containers: machine.containers.map(one => (one.service === service ? { ...one, ...change } : one)),
+    containers: machine.containers.map(one =>
+      one.service === service ? { ...one, ...change } : one,
+    ),
   }));
 
 /** The node with this `address/service` does not answer. */
@@ -313,7 +388,10 @@ export const silent = (world: World, key: string): World => ({
 
 /** A container that is there and does not run, and its node's silence. */
 export function stopped(world: World, address: string, service: string): World {
-  const still = silent(withContainer(world, address, service, { state: 'exited' }), `${address}/${service}`);
+  const still = silent(
+    withContainer(world, address, service, { state: 'exited' }),
+    `${address}/${service}`,
+  );
   if (!still.cluster.known) return still;
   const rows = still.cluster.value;
   const fe = service === 'starrocks-fe';
@@ -322,17 +400,28 @@ export function stopped(world: World, address: string, service: string): World {
     cluster: knownValue({
       ...rows,
       leader: fe && rows.leader === address ? null : rows.leader,
-      frontends: rows.frontends.map(row => (fe && row.host === address ? { ...row, alive: false } : row)),
-      backends: rows.backends.map(row => (!fe && row.host === address ? { ...row, alive: false } : row)),
+      frontends: rows.frontends.map(row =>
+        fe && row.host === address ? { ...row, alive: false } : row,
+      ),
+      backends: rows.backends.map(row =>
+        !fe && row.host === address ? { ...row, alive: false } : row,
+      ),
     }),
   };
 }
 
 /** The leader heard of every node at that time of its clock, but of some, by `address/service`, at another. */
-export function heardAt(world: World, time: string, late: Readonly<Record<string, string>> = {}): World {
+export function heardAt(
+  world: World,
+  time: string,
+  late: Readonly<Record<string, string>> = {},
+): World {
   if (!world.cluster.known) return world;
   const rows = world.cluster.value;
-  const heard = <Row extends { host: string; last_heartbeat: string | null }>(row: Row, service: string): Row => ({
+  const heard = <Row extends { host: string; last_heartbeat: string | null }>(
+    row: Row,
+    service: string,
+  ): Row => ({
     ...row,
     last_heartbeat: late[`${row.host}/${service}`] ?? time,
   });
@@ -346,14 +435,17 @@ export const addedAgain = (world: World, host: string): World =>
   withRows(silent(world, `${host}/starrocks-fe`), rows => ({
     ...rows,
     frontends: rows.frontends.map(row =>
-      row.host === host ? { ...row, name: `${row.name}_2`, alive: false, join: false, last_heartbeat: null } : row,
+      row.host === host
+        ? { ...row, name: `${row.name}_2`, alive: false, join: false, last_heartbeat: null }
+        : row,
     ),
   }));
 
 /** Every machine has the new files, and none has moved them into place. */
 export const uploaded = (desired: ClusterJson, world: World): World =>
   desired.hosts.reduce(
-    (at, { address, digest }) => withMachine(at, address, machine => ({ ...machine, staged_digests: [digest] })),
+    (at, { address, digest }) =>
+      withMachine(at, address, machine => ({ ...machine, staged_digests: [digest] })),
     world,
   );
 
@@ -373,7 +465,11 @@ export const prepared = (...hosts: number[]) => hosts.map(host => `prepare 10.0.
 export const plannedSteps = (desired: ClusterJson, world: World, request = everything): Step[] =>
   makePlan(desired, world, request).waves.flatMap(wave => wave.steps);
 
-export const plannedStatements = (desired: ClusterJson, world: World, request = everything): SqlStatement[] =>
+export const plannedStatements = (
+  desired: ClusterJson,
+  world: World,
+  request = everything,
+): SqlStatement[] =>
   plannedSteps(desired, world, request).flatMap(({ operations }) =>
     operations.flatMap(one => (one.kind === 'sql' ? [one.statement] : [])),
   );
@@ -386,19 +482,28 @@ export const holding = (world: World, address: string): World =>
   }));
 
 /** The same cluster after somebody wrote `disks_lost: true` at these machines. */
-export const withDisksLost = (desired: ClusterJson, ...addresses: readonly string[]): ClusterJson => ({
+export const withDisksLost = (
+  desired: ClusterJson,
+  ...addresses: readonly string[]
+): ClusterJson => ({
   ...desired,
-  hosts: desired.hosts.map(host => (addresses.includes(host.address) ? { ...host, disks_lost: true } : host)),
+  hosts: desired.hosts.map(host =>
+    addresses.includes(host.address) ? { ...host, disks_lost: true } : host,
+  ),
 });
 
 /** The folder that the FE of this machine uses has 4 GB free, so that the FE runs on but could not start again. */
 export const withoutRoom = ({ hosts }: ClusterJson, world: World, address: string): World =>
   withMachine(world, address, machine => {
-    const path = machine.containers.find(one => one.service === 'starrocks-fe')?.mount_sources_by_target[
-      '/opt/starrocks/fe/meta'
-    ];
-    const disks = path === undefined ? [] : [{ path, free_bytes: 4e9, total_bytes: 8e9, access: 'writable' } as const];
-    const isDeclared = hosts.some(host => host.address === address && host.fe?.folders[0]?.host === path);
+    const path = machine.containers.find(one => one.service === 'starrocks-fe')
+      ?.mount_sources_by_target['/opt/starrocks/fe/meta'];
+    const disks =
+      path === undefined
+        ? []
+        : [{ path, free_bytes: 4e9, total_bytes: 8e9, access: 'writable' } as const];
+    const isDeclared = hosts.some(
+      host => host.address === address && host.fe?.folders[0]?.host === path,
+    );
     return isDeclared ? { ...machine, disks } : { ...machine, disks_of_old_folders: disks };
   });
 
@@ -409,10 +514,16 @@ export function farBehind(world: World, address: string): World {
   const hasJournal = frontends.some(row => row.host === leader && row.replayed_journal_id > 0);
   const rest = hasJournal
     ? world
-    : withFrontends(world, host => frontends.some(row => row.host === host && row.replayed_journal_id === 0), {
-        replayed_journal_id: 1e6,
-      });
-  return withFrontends(rest, host => host === address && host !== leader, { replayed_journal_id: 1 });
+    : withFrontends(
+        world,
+        host => frontends.some(row => row.host === host && row.replayed_journal_id === 0),
+        {
+          replayed_journal_id: 1e6,
+        },
+      );
+  return withFrontends(rest, host => host === address && host !== leader, {
+    replayed_journal_id: 1,
+  });
 }
 
 export const withWrongClock = (world: World, address: string): World =>
@@ -422,8 +533,19 @@ export const withWrongClock = (world: World, address: string): World =>
 export const withTabletTotals = (world: World, totals: Partial<TabletTotals> = {}): World => ({
   ...world,
   tablet_health: {
-    totals: knownValue({ total: 30, unhealthy: 0, unhealthy_internal: 0, inconsistent: 0, ...totals }),
-    troubles: knownValue({ unreadable: {}, lacking_replica: {}, missing_replicas: {}, in_error_state: {} }),
+    totals: knownValue({
+      total: 30,
+      unhealthy: 0,
+      unhealthy_internal: 0,
+      inconsistent: 0,
+      ...totals,
+    }),
+    troubles: knownValue({
+      unreadable: {},
+      lacking_replica: {},
+      missing_replicas: {},
+      in_error_state: {},
+    }),
   },
 });
 

@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { exploreStates, type StateSearchLimits, type StateSearchResult } from '#deploy/planner/prove/prove.ts';
+import {
+  exploreStates,
+  type StateSearchLimits,
+  type StateSearchResult,
+} from '#deploy/planner/prove/prove.ts';
 import type { BackendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
@@ -39,10 +43,11 @@ const locked = cluster(
 );
 
 const grown = cluster([...three, {}]);
-const leaves = (was: ClusterJson, now: ClusterJson, row: Partial<BackendRow> = {}): [ClusterJson, World] => [
-  now,
-  withBackends(becomes(now, was), '10.0.0.4', row),
-];
+const leaves = (
+  was: ClusterJson,
+  now: ClusterJson,
+  row: Partial<BackendRow> = {},
+): [ClusterJson, World] => [now, withBackends(becomes(now, was), '10.0.0.4', row)];
 
 const off = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].reduce(
   (world, host) => stopped(stopped(world, host, 'starrocks-fe'), host, 'starrocks-be'),
@@ -71,14 +76,21 @@ const pair = (conf: string) =>
 
 const racks = (conf: string) =>
   cluster(
-    [0, 1, 2, 3, 4].map(at => ({ be_conf: conf, location: `rack:${at < 3 ? 1 : 2}`, ...(at > 2 ? { fe: null } : {}) })),
+    [0, 1, 2, 3, 4].map(at => ({
+      be_conf: conf,
+      location: `rack:${at < 3 ? 1 : 2}`,
+      ...(at > 2 ? { fe: null } : {}),
+    })),
     { default_replication_num: 5 },
   );
 
 const lake = (cn: string) =>
   cluster(
     three.map(() => ({ be: 0, cn })),
-    { default_replication_num: 1, shared_data: { location: 's3://lake', properties: {}, secrets: {} } },
+    {
+      default_replication_num: 1,
+      shared_data: { location: 's3://lake', properties: {}, secrets: {} },
+    },
   );
 
 /** What is met, and how many states two faults lead to at least: fewer mean that something is not looked at any more. */
@@ -94,8 +106,18 @@ const SITUATIONS: readonly (readonly [what: string, states: number, ClusterJson,
   ],
   ['has nothing to do', 350, plain, deployed(plain)],
   ['changes FEs and BEs', 4000, changed, meets(changed, deployed(plain))],
-  ['changes FEs and BEs that leave first', 4000, changed, meets(changed, withBlacklists(plain, deployed(plain)))],
-  ['changes five FEs and six BEs', 20_000, fiveAndSix('x'), meets(fiveAndSix('x'), deployed(fiveAndSix('')))],
+  [
+    'changes FEs and BEs that leave first',
+    4000,
+    changed,
+    meets(changed, withBlacklists(plain, deployed(plain))),
+  ],
+  [
+    'changes five FEs and six BEs',
+    20_000,
+    fiveAndSix('x'),
+    meets(fiveAndSix('x'), deployed(fiveAndSix(''))),
+  ],
   [
     'leaves a restart with an outage for later',
     2500,
@@ -131,7 +153,10 @@ const SITUATIONS: readonly (readonly [what: string, states: number, ClusterJson,
     'gives a BE whose storage is gone a new row',
     1000,
     cluster([...three, be]),
-    withoutStorage(stopped(deployed(cluster([...three, be])), '10.0.0.4', 'starrocks-be'), '10.0.0.4'),
+    withoutStorage(
+      stopped(deployed(cluster([...three, be])), '10.0.0.4', 'starrocks-be'),
+      '10.0.0.4',
+    ),
   ],
   ['takes an FE out', 2500, ...leaves(cluster([...three, { be: 0 }]), plain)],
   ['takes two FEs out of five', 5000, ...leaves(cluster([...three, { be: 0 }, { be: 0 }]), plain)],
@@ -145,11 +170,20 @@ const SITUATIONS: readonly (readonly [what: string, states: number, ClusterJson,
     2000,
     ...leaves(cluster([...three, { be: 0 }]), cluster([...three, { fe: 'observer', be: 0 }])),
   ],
-  ['replaces a machine by another', 5000, ...leaves(cluster([...three, be]), cluster([{}, {}, be, {}]))],
+  [
+    'replaces a machine by another',
+    5000,
+    ...leaves(cluster([...three, be]), cluster([{}, {}, be, {}])),
+  ],
   ['upgrades', 13_000, newer, meets(newer, deployed(plain))],
   ['downgrades', 17_000, plain, meets(plain, deployed(newer))],
   ['finds an FE that somebody dropped', 1000, plain, withoutFrontend(deployed(plain), '10.0.0.1')],
-  ['finds an FE that somebody dropped and added again', 1000, plain, addedAgain(deployed(plain), '10.0.0.3')],
+  [
+    'finds an FE that somebody dropped and added again',
+    1000,
+    plain,
+    addedAgain(deployed(plain), '10.0.0.3'),
+  ],
 ];
 
 const TWO_FAULTS: StateSearchLimits = { maxFaults: 2, maxStates: 200_000 };
@@ -163,7 +197,9 @@ function search(what: string, desired: ClusterJson, world: World): StateSearchRe
 }
 
 // A search computes for a minute where the machine is slow and busy.
-describe('a state search with up to two faults finds no unsafe step when the planner', { timeout: 300_000 }, () => {
+describe('a state search with up to two faults finds no unsafe step when the planner', {
+  timeout: 300_000,
+}, () => {
   it.each(SITUATIONS)('%s', (what, _states, desired, world) => {
     const { counterexample } = search(what, desired, world);
     expect(counterexample, counterexample?.join('\n')).toBeNull();
@@ -179,7 +215,10 @@ describe('the state search is exhaustive when the planner', () => {
 
   it('upgrades five FEs and an observer, with one fault', () => {
     const [desired, world] = large();
-    const { checkedStates, ...found } = exploreStates(desired, world, everything, { maxFaults: 1, maxStates: 200_000 });
+    const { checkedStates, ...found } = exploreStates(desired, world, everything, {
+      maxFaults: 1,
+      maxStates: 200_000,
+    });
     expect(found).toEqual({ exhaustive: true, counterexample: null });
     expect(checkedStates).toBeGreaterThanOrEqual(1500);
   });
@@ -187,13 +226,19 @@ describe('the state search is exhaustive when the planner', () => {
 
 it.each([
   ['three machines', cluster([{}, {}, {}])],
-  ['machines with an FE or a BE', cluster([{ be: 0 }, { be: 0 }, { be: 0 }, ...[1, 2, 3].map(() => ({ fe: null }))])],
-])('a state search with up to two faults finds no unsafe step in a reboot of %s', (_what, desired) => {
-  const request = { hosts: null, service: null, intent: 'reboot' } as const;
-  const { counterexample, exhaustive } = exploreStates(desired, deployed(desired), request, {
-    maxFaults: 2,
-    maxStates: 100_000,
-  });
-  expect(counterexample, counterexample?.join('\n')).toBeNull();
-  expect(exhaustive).toBe(true);
-});
+  [
+    'machines with an FE or a BE',
+    cluster([{ be: 0 }, { be: 0 }, { be: 0 }, ...[1, 2, 3].map(() => ({ fe: null }))]),
+  ],
+])(
+  'a state search with up to two faults finds no unsafe step in a reboot of %s',
+  (_what, desired) => {
+    const request = { hosts: null, service: null, intent: 'reboot' } as const;
+    const { counterexample, exhaustive } = exploreStates(desired, deployed(desired), request, {
+      maxFaults: 2,
+      maxStates: 100_000,
+    });
+    expect(counterexample, counterexample?.join('\n')).toBeNull();
+    expect(exhaustive).toBe(true);
+  },
+);

@@ -41,16 +41,20 @@ describe('the safety proof of a plan', () => {
   it('only checks step by step for a large cluster, and says so', () => {
     const found = provePlan(large('x'), met, everything, makePlan(large('x'), met, everything));
     expect(found).toEqual({
-      coverageText: 'no step can cost data; 26 nodes are too many to try each failure between the steps',
+      coverageText:
+        'no step can cost data; 26 nodes are too many to try each failure between the steps',
       problem: null,
     });
   });
 
   it('refuses a plan that stops two BEs at once where only one may be down, and shows the steps', () => {
     const [upload, first, second] = makePlan(large('x'), met, everything).waves;
-    if (upload === undefined || first === undefined || second === undefined) throw new Error('too short');
+    if (upload === undefined || first === undefined || second === undefined)
+      throw new Error('too short');
     const together = { ...first, steps: [...first.steps, ...second.steps] };
-    expect(provePlan(large('x'), met, everything, { waves: [upload, together] }).problem).toMatchSnapshot({
+    expect(
+      provePlan(large('x'), met, everything, { waves: [upload, together] }).problem,
+    ).toMatchSnapshot({
       code: 'E_PLAN_UNSAFE',
       host: null,
       step: 'prove',
@@ -58,30 +62,48 @@ describe('the safety proof of a plan', () => {
   });
 
   it('is skipped for a requested stop of the cluster', () => {
-    expect(provePlan(three, deployed(three), { ...everything, intent: 'stop' }, { waves: [] }).coverageText).toBeNull();
+    expect(
+      provePlan(three, deployed(three), { ...everything, intent: 'stop' }, { waves: [] })
+        .coverageText,
+    ).toBeNull();
   });
 
   it('reports restarting followers together as a lost majority', () => {
     const steps = plannedSteps(changed, world);
-    const frontends = steps.filter(step => step.action === 'restart' && step.service === 'starrocks-fe');
+    const frontends = steps.filter(
+      step => step.action === 'restart' && step.service === 'starrocks-fe',
+    );
     expect(invariantViolations(changed, { world, downMachinesByAddress: {} }, frontends)).toEqual([
       'the quorum of followers is lost: 0 of 3 would be up, and 2 are needed',
     ]);
   });
 
   it('reports two followers that join at once if there is data, even if they register themselves', () => {
-    const first = makePlan(three, emptyWorld(three), everything).waves.find(({ title }) => title.startsWith('join'));
+    const first = makePlan(three, emptyWorld(three), everything).waves.find(({ title }) =>
+      title.startsWith('join'),
+    );
     if (first === undefined) throw new Error('no FE joins');
     const [join] = first.steps;
     const steps = ['10.0.0.2', '10.0.0.3'].map(host => ({
       ...(join as Step),
-      operations: [{ kind: 'activate', host, service: 'starrocks-fe', expected_digest: null, digest: '' } as const],
+      operations: [
+        {
+          kind: 'activate',
+          host,
+          service: 'starrocks-fe',
+          expected_digest: null,
+          digest: '',
+        } as const,
+      ],
     }));
     const found = (tablets: number, some: readonly Step[]) =>
       invariantViolations(
         three,
         {
-          world: withRows(first.worldBefore, rows => ({ ...rows, has_tablets: knownValue(tablets !== 0) })),
+          world: withRows(first.worldBefore, rows => ({
+            ...rows,
+            has_tablets: knownValue(tablets !== 0),
+          })),
           downMachinesByAddress: {},
         },
         some,
@@ -95,12 +117,19 @@ describe('the safety proof of a plan', () => {
 
   it('reports creating a second cluster after the only FE lost its metadata', () => {
     const alone = cluster([{}]);
-    const lost = withMachine(stopped(deployed(alone), '10.0.0.1', 'starrocks-fe'), '10.0.0.1', machine => ({
-      ...machine,
-      fe: { ...machine.fe, metadata: 'empty', cluster_id: null },
-    }));
+    const lost = withMachine(
+      stopped(deployed(alone), '10.0.0.1', 'starrocks-fe'),
+      '10.0.0.1',
+      machine => ({
+        ...machine,
+        fe: { ...machine.fe, metadata: 'empty', cluster_id: null },
+      }),
+    );
     const steps = plannedSteps(alone, emptyWorld(alone));
-    const met = { world: { ...lost, cluster: unknownWithReason('no FE answers') }, downMachinesByAddress: {} };
+    const met = {
+      world: { ...lost, cluster: unknownWithReason('no FE answers') },
+      downMachinesByAddress: {},
+    };
     expect(
       invariantViolations(
         alone,
@@ -117,7 +146,10 @@ describe('the safety proof', () => {
   const lake = (cn: string) =>
     cluster(
       [1, 2, 3].map(() => ({ be: 0, cn })),
-      { default_replication_num: 1, shared_data: { location: 's3://lake', properties: {}, secrets: {} } },
+      {
+        default_replication_num: 1,
+        shared_data: { location: 's3://lake', properties: {}, secrets: {} },
+      },
     );
   const otherVolume = withRows(meets(lake('b'), deployed(lake('a'))), rows => ({
     ...rows,
@@ -127,7 +159,10 @@ describe('the safety proof', () => {
   const dead = ['10.0.0.8', '10.0.0.9'];
   const withStrangers = withRows(deployed(three), rows => ({
     ...rows,
-    frontends: [...rows.frontends, ...dead.map(host => newFrontendRow(host, 9010, 'OBSERVER', 'new'))],
+    frontends: [
+      ...rows.frontends,
+      ...dead.map(host => newFrontendRow(host, 9010, 'OBSERVER', 'new')),
+    ],
     backends: [...rows.backends, ...dead.map(host => newBackendRow(host, 9050))],
   }));
 
@@ -141,11 +176,18 @@ describe('the safety proof', () => {
       withBackends(world, '10.0.0.2', { registered_host: `${IPV4_MAPPED_PREFIX}10.0.0.2` }),
       everything,
     ],
-    ['that drops rows of machines which nobody declares', three, withStrangers, { ...everything, intent: 'drop' }],
+    [
+      'that drops rows of machines which nobody declares',
+      three,
+      withStrangers,
+      { ...everything, intent: 'drop' },
+    ],
   ])('does not end early, but checks every step of a plan %s', (_, desired, met, request) => {
     const { waves } = makePlan(desired, met, request);
     expect(waves.length).toBeGreaterThan(2);
-    expect(exploreStates(desired, met, request, { maxFaults: 0, maxStates: 100, safetyOnly: true })).toEqual({
+    expect(
+      exploreStates(desired, met, request, { maxFaults: 0, maxStates: 100, safetyOnly: true }),
+    ).toEqual({
       checkedStates: waves.length + 1,
       exhaustive: true,
       counterexample: null,
@@ -153,7 +195,9 @@ describe('the safety proof', () => {
   });
 
   it('refuses a plan if it sees no effect of a step', () => {
-    const blind = vi.spyOn(SQL_RECONCILERS_BY_ACTION.volume, 'worldAfter').mockImplementation(same => same);
+    const blind = vi
+      .spyOn(SQL_RECONCILERS_BY_ACTION.volume, 'worldAfter')
+      .mockImplementation(same => same);
     onTestFinished(() => blind.mockRestore());
     expect(provePlan(lake('b'), otherVolume, everything, { waves: [] }).problem).toMatchObject({
       code: 'E_PLAN_UNSAFE',

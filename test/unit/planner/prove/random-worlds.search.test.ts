@@ -59,7 +59,11 @@ describe('the planner, on randomly generated clusters,', () => {
 
   it('may refuse a role change while a leaving FE runs on an unreachable machine', () => {
     const { complaint, searched } = judged({
-      hosts: (['follower', 'follower', 'follower', null, 'follower'] as const).map(fe => ({ fe, be: 1, rack: 0 })),
+      hosts: (['follower', 'follower', 'follower', null, 'follower'] as const).map(fe => ({
+        fe,
+        be: 1,
+        rack: 0,
+      })),
       replication: 3,
       allow_outage: false,
       password: false,
@@ -81,7 +85,11 @@ describe('the planner, on randomly generated clusters,', () => {
 
   it('waits for no leader when one follower has a new address and another has lost its metadata', () => {
     const { complaint } = judged({
-      hosts: (['follower', 'observer', 'follower', 'follower'] as const).map(fe => ({ fe, be: 1, rack: 0 })),
+      hosts: (['follower', 'observer', 'follower', 'follower'] as const).map(fe => ({
+        fe,
+        be: 1,
+        rack: 0,
+      })),
       replication: 3,
       allow_outage: false,
       password: false,

@@ -28,7 +28,10 @@ const newer = cluster([{}, {}, {}, { fe: null }, { fe: null }], { ...replicas, v
 
 /** What the checker says of the planner's own way, without any fault. */
 function expectNoStory(desired: ClusterJson, world: World): void {
-  const { counterexample } = exploreStates(desired, world, everything, { maxFaults: 0, maxStates: 10_000 });
+  const { counterexample } = exploreStates(desired, world, everything, {
+    maxFaults: 0,
+    maxStates: 10_000,
+  });
   expect(counterexample, counterexample?.join('\n')).toBeNull();
 }
 
@@ -50,13 +53,16 @@ describe('the plan safety checker finds nothing wrong', () => {
       })),
     };
     expect(
-      exploreStates(mine, emptyWorld(mine), everything, { maxFaults: 1, maxStates: 20_000 }).counterexample,
+      exploreStates(mine, emptyWorld(mine), everything, { maxFaults: 1, maxStates: 20_000 })
+        .counterexample,
     ).toBeNull();
   });
 
   it('with an FE that joins beside a BE of the old release that was dropped by hand and leaves', () => {
     const was = cluster([{ be: 0 }, { be: 0 }, { be: 0 }, { be: 0 }, {}]);
-    const wanted = cluster([{ be: 0 }, { be: 0 }, { be: 0 }, { be: 0 }, { be: 0 }], { version: '3.4.10' });
+    const wanted = cluster([{ be: 0 }, { be: 0 }, { be: 0 }, { be: 0 }, { be: 0 }], {
+      version: '3.4.10',
+    });
     const dropped = withRows(becomes(wanted, was), rows => ({
       ...rows,
       backends: rows.backends.filter(row => row.host !== '10.0.0.5'),
@@ -72,10 +78,16 @@ describe('the plan safety checker finds nothing wrong', () => {
     const { waves } = simulateRun(newer, meets(newer, deployed(five)), everything);
     const told = waves.flatMap(({ worldBefore: world }) => {
       let at = withUnhealthy(world, 7);
-      const progress = { started_nodes: {}, unhealthy_tablets_before: 2, images_before_checkpoint: { before: {} } };
+      const progress = {
+        started_nodes: {},
+        unhealthy_tablets_before: 2,
+        images_before_checkpoint: { before: {} },
+      };
       // First they may be repaired; then comes what this is about.
       for (let turn = 0; turn < 3; turn += 1) {
-        const decision = decideNext(buildView({ desired: newer, world: at, request: everything, progress }));
+        const decision = decideNext(
+          buildView({ desired: newer, world: at, request: everything, progress }),
+        );
         if (decision.kind !== 'wave') return [];
         const wrong = invariantViolations(
           newer,
@@ -104,15 +116,21 @@ describe('the plan safety checker reports', () => {
       gates: [],
       outage: null,
       operations: [
-        { kind: 'activate', host, service: 'starrocks-be', expected_digest: 'be-0-', digest: 'be-0--3.4.10' },
+        {
+          kind: 'activate',
+          host,
+          service: 'starrocks-be',
+          expected_digest: 'be-0-',
+          digest: 'be-0--3.4.10',
+        },
       ],
     }),
   );
 
   it('two BEs that are the first to upgrade at the same time', () => {
-    expect(invariantViolations(newer, { world: world(), downMachinesByAddress: {} }, both)).toContain(
-      '2 BEs try 3.4.10 at once, and none has run it yet',
-    );
+    expect(
+      invariantViolations(newer, { world: world(), downMachinesByAddress: {} }, both),
+    ).toContain('2 BEs try 3.4.10 at once, and none has run it yet');
   });
 
   it('a BE that is stopped while tablets are unhealthy', () => {
@@ -131,11 +149,16 @@ it('the plan safety checker does not count an FE that timed out towards the majo
   const world = deployed(five);
   const fe = { host: '10.0.0.2', service: 'starrocks-fe' } as const;
   const operations = [{ kind: 'stop', ...fe, expected_digest: '' }] as const;
-  const steps: Step[] = [{ action: 'stop', ...fe, reason: '', gates: [], outage: null, operations }];
+  const steps: Step[] = [
+    { action: 'stop', ...fe, reason: '', gates: [], outage: null, operations },
+  ];
   const answers = { ...world.node_answers, '10.0.0.3/starrocks-fe': timedOutAnswer(20_000) };
   const lostQuorum = (at: World) =>
     invariantViolations(five, { world: at, downMachinesByAddress: {} }, steps).filter(one =>
       /majority|quorum/.test(one),
     );
-  expect([lostQuorum(world).length, lostQuorum({ ...world, node_answers: answers }).length]).toEqual([0, 1]);
+  expect([
+    lostQuorum(world).length,
+    lostQuorum({ ...world, node_answers: answers }).length,
+  ]).toEqual([0, 1]);
 });

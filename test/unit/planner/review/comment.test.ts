@@ -10,7 +10,10 @@ const context = { commit: 'a'.repeat(40), baseCommit: 'b'.repeat(40) };
 const grown = reviewChange(
   sides(
     yaml(three),
-    yaml([...three, '192.168.1.13'], 'defaults: { be_conf: { load_process_max_memory_limit_percent: "5" } }\n'),
+    yaml(
+      [...three, '192.168.1.13'],
+      'defaults: { be_conf: { load_process_max_memory_limit_percent: "5" } }\n',
+    ),
   ),
 );
 
@@ -33,15 +36,20 @@ describe('the plan comment on a pull request', () => {
 
   it('marks new and changed machines in the diagram', () => {
     expect(text.split('\n').filter(line => /^ {2}h\d\[/.test(line))).toEqual([
-      ...[10, 11, 12].map((last, at) => `  h${at}["192.168.1.${last}<br/>FE follower, BE<br/>changed"]:::changing`),
+      ...[10, 11, 12].map(
+        (last, at) => `  h${at}["192.168.1.${last}<br/>FE follower, BE<br/>changed"]:::changing`,
+      ),
       '  h3["192.168.1.13<br/>FE follower, BE<br/>new"]:::fresh',
     ]);
-    for (const name of ['fresh', 'changing']) expect(text).toContain(`\n  classDef ${name} stroke:`);
+    for (const name of ['fresh', 'changing'])
+      expect(text).toContain(`\n  classDef ${name} stroke:`);
   });
 
   it('shows which rows of SHOW FRONTENDS and SHOW BACKENDS change, and counts the others', () => {
     const lines = text.split('\n');
-    const at = lines.findIndex(line => line.includes('Rows of SHOW FRONTENDS and SHOW BACKENDS: 2 change'));
+    const at = lines.findIndex(line =>
+      line.includes('Rows of SHOW FRONTENDS and SHOW BACKENDS: 2 change'),
+    );
     expect(lines.slice(at + 2, at + 8)).toEqual([
       '| Row | Before | After |',
       '| --- | --- | --- |',
@@ -68,7 +76,9 @@ describe('the plan comment on a pull request', () => {
   it('shows the reasons for a refusal first', () => {
     const refused = {
       ...grown,
-      problems: [{ code: 'E_OUTAGE' as const, host: null, step: null, message: 'No.', hint: 'Wait.' }],
+      problems: [
+        { code: 'E_OUTAGE' as const, host: null, step: null, message: 'No.', hint: 'Wait.' },
+      ],
     };
     const lines = planComment(refused, context).split('\n');
     expect(lines.slice(5, 8)).toEqual([
@@ -111,10 +121,15 @@ describe('the plan comment on a pull request', () => {
   });
 
   it('shows what three hundred machines do in a few rows', () => {
-    const many = Array.from({ length: 300 }, (_, at) => `10.0.${Math.floor(at / 250)}.${(at % 250) + 1}`);
+    const many = Array.from(
+      { length: 300 },
+      (_, at) => `10.0.${Math.floor(at / 250)}.${(at % 250) + 1}`,
+    );
     const big = (conf: string) =>
       `cluster: analytics\nstarrocks: { version: 3.3.18 }\nmaster_host: 10.0.0.1\ndefaults: { fe: none${conf} }\nhosts:\n${many.map((host, at) => (at < 3 ? `  - { address: ${host}, fe: follower }\n` : `  - ${host}\n`)).join('')}`;
-    const all = reviewChange(sides(big(''), big(', be_conf: { load_process_max_memory_limit_percent: "5" }')));
+    const all = reviewChange(
+      sides(big(''), big(', be_conf: { load_process_max_memory_limit_percent: "5" }')),
+    );
     const short = planComment(all, context);
     expect(short.length).toBeLessThanOrEqual(5000);
     expect(short).toContain('**restart 300 BEs, one at a time**');
@@ -132,7 +147,9 @@ describe('the plan comment on a pull request', () => {
     const shown = text.match(/<details><summary><code>/g)?.length ?? 0;
     expect(shown).toBeGreaterThan(200);
     expect(text.match(/Cut for length/g)?.length).toBe(1);
-    expect(text).toContain(`_Cut for length: ${2000 - shown} more diffs; the job summary has all._`);
+    expect(text).toContain(
+      `_Cut for length: ${2000 - shown} more diffs; the job summary has all._`,
+    );
     expect(text).not.toContain('<code>conf/0.conf');
   });
 
@@ -145,16 +162,23 @@ describe('the plan comment on a pull request', () => {
       linesAfter: fc.array(fc.string({ maxLength: 30 }), { maxLength: 2 }),
     });
     fc.assert(
-      fc.property(fc.array(section, { maxLength: 60 }), fc.integer({ min: 200, max: 5000 }), (sections, limit) => {
-        const text = markdownPage(sections, limit, 'the summary has all');
-        expect(Buffer.byteLength(text)).toBeLessThanOrEqual(limit);
-        const lines = sections.reduce(
-          (sum, { linesBefore, body, linesAfter }) => sum + linesBefore.length + body.length + linesAfter.length,
-          0,
-        );
-        if (Buffer.byteLength(markdownPage(sections, 1e9, '')) > limit && lines > 0)
-          expect(text.includes('the summary has all') || sections.some(one => one.body.length === 0)).toBe(true);
-      }),
+      fc.property(
+        fc.array(section, { maxLength: 60 }),
+        fc.integer({ min: 200, max: 5000 }),
+        (sections, limit) => {
+          const text = markdownPage(sections, limit, 'the summary has all');
+          expect(Buffer.byteLength(text)).toBeLessThanOrEqual(limit);
+          const lines = sections.reduce(
+            (sum, { linesBefore, body, linesAfter }) =>
+              sum + linesBefore.length + body.length + linesAfter.length,
+            0,
+          );
+          if (Buffer.byteLength(markdownPage(sections, 1e9, '')) > limit && lines > 0)
+            expect(
+              text.includes('the summary has all') || sections.some(one => one.body.length === 0),
+            ).toBe(true);
+        },
+      ),
       { numRuns: 200 },
     );
   });
@@ -182,11 +206,15 @@ function acts(text: string): string[] {
     ...(/<script|<img|<a /i.test(outside) ? ['html'] : []),
     ...(/(^|[^\w])@[a-z]/i.test(outside) ? ['mention'] : []),
     ...(/\]\(|https?:\/\/evil|www\.evil/i.test(outside) ? ['link'] : []),
-    ...((outside.match(/<details>/g) ?? []).length !== (outside.match(/<\/details>/g) ?? []).length ? ['fold'] : []),
+    ...((outside.match(/<details>/g) ?? []).length !== (outside.match(/<\/details>/g) ?? []).length
+      ? ['fold']
+      : []),
     ...(rows.some(row => row.includes('forged |')) ? ['table'] : []),
     ...((outside.match(/<!-- starrocks-ha:plan/g) ?? []).length > 1 ? ['marker'] : []),
     // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
-    ...(/[\u0000-\u0009\u000b-\u001f\u202a-\u202e\u2066-\u2069]/.test(text) ? ['control character'] : []),
+    ...(/[\u0000-\u0009\u000b-\u001f\u202a-\u202e\u2066-\u2069]/.test(text)
+      ? ['control character']
+      : []),
     ...(/^> \[!NOTE\]/m.test(outside) ? ['alert'] : []),
   ];
 }
@@ -204,11 +232,19 @@ describe('untrusted text in the plan comment', () => {
   it.each(hostileTexts.map(text => [JSON.stringify(text.slice(0, 40)), text]))(
     'injects no HTML, mention or link when planning failed: %s',
     (_name, text) => {
-      const problem = { code: 'E_BASE' as const, host: null, step: null, message: text, hint: text };
+      const problem = {
+        code: 'E_BASE' as const,
+        host: null,
+        step: null,
+        message: text,
+        hint: text,
+      };
       const told = failedPlanComment('analytics', problem, { commit: text });
       expect(acts(told)).toEqual([]);
       expect(told.split('\n').length).toBe(
-        failedPlanComment('analytics', { ...problem, message: '', hint: '' }, { commit: '' }).split('\n').length,
+        failedPlanComment('analytics', { ...problem, message: '', hint: '' }, { commit: '' }).split(
+          '\n',
+        ).length,
       );
       expect(told.length).toBeLessThanOrEqual(65_536);
     },

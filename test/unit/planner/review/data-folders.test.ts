@@ -15,14 +15,24 @@ const on = (mount: string | undefined, gb: number) => (_: string) => ({
 const later = 'Moving it later means copying all of it.';
 
 it.each([
-  ['the root disk', [{}, {}], on('/', 30), '/opt/starrocks-ha/data, on the root disk (30 GB free, or more)'],
+  [
+    'the root disk',
+    [{}, {}],
+    on('/', 30),
+    '/opt/starrocks-ha/data, on the root disk (30 GB free, or more)',
+  ],
   [
     'a disk for data',
     [{ data: '/data1' }],
     on('/data1', 900),
     '/data1/be-0/storage, on the disk of /data1 (900 GB free, or more)',
   ],
-  ['a machine that tells no disk', [{}], on(undefined, 30), '/opt/starrocks-ha/data (30 GB free, or more)'],
+  [
+    'a machine that tells no disk',
+    [{}],
+    on(undefined, 30),
+    '/opt/starrocks-ha/data (30 GB free, or more)',
+  ],
   [
     'a disk that is not mounted',
     [{ data: '/data1' }],
@@ -30,6 +40,11 @@ it.each([
     '/data1/be-0/storage',
   ],
   ['a machine that nobody saw', [{}], () => undefined, '/opt/starrocks-ha/data'],
-])('the plan review names the data folder, and its disk if known, for %s', (_, sketches, machineAt, says) => {
-  expect(describeDataFolders(cluster(sketches).hosts, machineAt)).toEqual([`Data goes to ${says}. ${later}`]);
-});
+])(
+  'the plan review names the data folder, and its disk if known, for %s',
+  (_, sketches, machineAt, says) => {
+    expect(describeDataFolders(cluster(sketches).hosts, machineAt)).toEqual([
+      `Data goes to ${says}. ${later}`,
+    ]);
+  },
+);

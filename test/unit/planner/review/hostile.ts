@@ -34,7 +34,13 @@ export const hostileTexts: readonly string[] = [
 export const hostileReview = (grown: Review, text: string): Review => ({
   ...grown,
   headline: text,
-  hosts: grown.hosts.map(host => ({ ...host, address: text, rolesText: text, portsText: text, stepClauses: [text] })),
+  hosts: grown.hosts.map(host => ({
+    ...host,
+    address: text,
+    rolesText: text,
+    portsText: text,
+    stepClauses: [text],
+  })),
   waves: grown.waves.map(wave => ({
     ...wave,
     title: 'restart BEs',

@@ -16,19 +16,29 @@ function leftOver(base: string, head: string): string[] {
 
 describe('the review of a move', () => {
   it('lets three FEs move to machines of their own', () => {
-    expect(leftOver(yaml(three), onNewMachines([...only('fe', fresh), ...only('be', three)]))).toEqual([]);
+    expect(
+      leftOver(yaml(three), onNewMachines([...only('fe', fresh), ...only('be', three)])),
+    ).toEqual([]);
   });
 
-  it.each(['query_port', 'http_port', 'edit_log_port'])('refuses another %s, also if all FEs move', port => {
-    const moved = onNewMachines([...only('fe', fresh), ...only('be', three)]);
-    expect(leftOver(yaml(three), `${moved}defaults: { ports: { ${port}: 19999 } }\n`)).toEqual(['E_FE_PORT_MOVED']);
-  });
+  it.each(['query_port', 'http_port', 'edit_log_port'])(
+    'refuses another %s, also if all FEs move',
+    port => {
+      const moved = onNewMachines([...only('fe', fresh), ...only('be', three)]);
+      expect(leftOver(yaml(three), `${moved}defaults: { ports: { ${port}: 19999 } }\n`)).toEqual([
+        'E_FE_PORT_MOVED',
+      ]);
+    },
+  );
 
   it("lets the only FE's machine be replaced once the pause is allowed", () => {
     const backends = only('be', ['192.168.1.31', '192.168.1.32', '192.168.1.33']);
     const base = yaml([...only('fe', ['192.168.1.10']), ...backends]);
     const head = onNewMachines([...only('fe', ['192.168.1.20']), ...backends]);
-    expect([leftOver(base, head), leftOver(base, `${head}allow_outage: true\n`)]).toEqual([['E_OUTAGE'], []]);
+    expect([leftOver(base, head), leftOver(base, `${head}allow_outage: true\n`)]).toEqual([
+      ['E_OUTAGE'],
+      [],
+    ]);
   });
 
   it('refuses to replace all addresses, and shows the hosts of the first of two commits that do it', () => {

@@ -15,7 +15,9 @@ it.each([
   ],
   [
     'changes labels.location on 192.168.1.10, 192.168.1.11, 192.168.1.12;',
-    yaml(three.map((address, at) => `{ address: ${address}, labels: { location: "rack:r${at}" } }`)),
+    yaml(
+      three.map((address, at) => `{ address: ${address}, labels: { location: "rack:r${at}" } }`),
+    ),
     plain,
   ],
   [
@@ -23,7 +25,11 @@ it.each([
     plain,
     withDefaults('fe_secrets: { authentication_ldap_simple_bind_root_pwd: LDAP_PASSWORD }'),
   ],
-  ['restarts 3 FEs and 3 BEs (extra_hosts = 10.0.0.9 kafka)', plain, withDefaults('extra_hosts: { kafka: 10.0.0.9 }')],
+  [
+    'restarts 3 FEs and 3 BEs (extra_hosts = 10.0.0.9 kafka)',
+    plain,
+    withDefaults('extra_hosts: { kafka: 10.0.0.9 }'),
+  ],
   ['restarts 3 FEs and 3 BEs (run_as = 1000:1000)', plain, withDefaults('run_as: "1000:1000"')],
 ])('a headline names the key: %s', (said, base, head) => {
   expect(review(base, head).headline).toContain(said);
@@ -36,6 +42,8 @@ it.each(['password: true', 'user: starrocks_ha'])(
       expect.stringContaining('E_PASSWORD_MISSING'),
     ]);
     expect(review(withLogin(line), plain).dangers).toEqual([]);
-    expect(review(withLogin('password: false'), withLogin(line)).dangers.join()).not.toContain('E_PASSWORD_MISSING');
+    expect(review(withLogin('password: false'), withLogin(line)).dangers.join()).not.toContain(
+      'E_PASSWORD_MISSING',
+    );
   },
 );

@@ -25,16 +25,23 @@ const textOf = (head: string, base = lake()): string =>
 describe('the review of a cluster on object storage', () => {
   it('names both endpoints, and warns that a deploy copies no object', () => {
     const moved = lake({ endpoint: 'https://ceph.example.com' });
-    expect(reviewOf(moved).headline).toContain('endpoint http://minio:9000 → https://ceph.example.com');
+    expect(reviewOf(moved).headline).toContain(
+      'endpoint http://minio:9000 → https://ceph.example.com',
+    );
     expect(textOf(moved)).toContain('copies no object');
   });
 
   it('says nothing of the endpoint if another property changes', () =>
-    expect(textOf(lake({ more: ', aws.s3.enable_path_style_access: true' }))).not.toMatch(/→ http|copies no object/));
+    expect(textOf(lake({ more: ', aws.s3.enable_path_style_access: true' }))).not.toMatch(
+      /→ http|copies no object/,
+    ));
 
   it('advises a copy instead of a backup before a new series, and neither before a patch', () => {
     const text = textOf(lake({ version: '4.1.8' }));
-    expect([text.includes('copy the snapshot and the data'), text.includes('back up')]).toEqual([true, false]);
+    expect([text.includes('copy the snapshot and the data'), text.includes('back up')]).toEqual([
+      true,
+      false,
+    ]);
     expect(textOf(lake(), lake({ version: '4.0.17' }))).not.toContain('copy the snapshot');
   });
 

@@ -4,12 +4,18 @@ import { escapeMarkdown } from '#deploy/report/markdown.ts';
 import { planComment } from '#deploy/report/plan-comment.ts';
 import { sides, three, yaml } from './sides.ts';
 
-const headlineOf = (base: string | null, head: string): string => reviewChange(sides(base, head)).headline;
+const headlineOf = (base: string | null, head: string): string =>
+  reviewChange(sides(base, head)).headline;
 
 describe('the headline of a plan review', () => {
   const base = yaml(three);
   it.each<[string, string | null, string, string]>([
-    ['a first cluster', null, base, 'bootstraps the cluster on 3 machines, with 192.168.1.10 as its first FE'],
+    [
+      'a first cluster',
+      null,
+      base,
+      'bootstraps the cluster on 3 machines, with 192.168.1.10 as its first FE',
+    ],
     [
       'a new machine',
       base,
@@ -47,7 +53,10 @@ describe('the headline of a plan review', () => {
     [
       'monitoring on a machine of its own',
       base,
-      yaml([...three, '{ address: 192.168.1.13, fe: none, be: none }'], 'monitoring: { host: 192.168.1.13 }\n'),
+      yaml(
+        [...three, '{ address: 192.168.1.13, fe: none, be: none }'],
+        'monitoring: { host: 192.168.1.13 }\n',
+      ),
       'adds 192.168.1.13 as monitoring; restarts no node',
     ],
     [
@@ -87,7 +96,8 @@ describe('the headline of a plan review', () => {
 });
 
 describe('cluster.yaml settings that change no file on a machine', () => {
-  const host = (more: string) => yaml([`{ address: 192.168.1.10, ${more} }`, '192.168.1.11', '192.168.1.12']);
+  const host = (more: string) =>
+    yaml([`{ address: 192.168.1.10, ${more} }`, '192.168.1.11', '192.168.1.12']);
   const ssh = (more: string) => host(`ssh: { ${more} }`);
   const [old, other] = [
     'SHA256:2ZRVFwGrqbGm1z1ZqWLTqSvxKpRk0wQSbiD5eLxtdIA',
@@ -115,9 +125,33 @@ describe('cluster.yaml settings that change no file on a machine', () => {
       'ci with ROOT_PASSWORD at docker.io',
       /^The deploy logs in to a registry as ci with ROOT_PASSWORD at docker\.io; before: ci with TOKEN/,
     ],
-    ['accept_warnings', yaml(three), yaml(three, 'accept_warnings: [heap]\n'), [], 'none', 'heap', null],
-    ['restart_window', yaml(three), yaml(three, 'restart_window: never\n'), [], 'none', 'never', null],
-    ['interrupt_jobs', yaml(three), yaml(three, 'interrupt_jobs: true\n'), [], 'false', 'true', null],
+    [
+      'accept_warnings',
+      yaml(three),
+      yaml(three, 'accept_warnings: [heap]\n'),
+      [],
+      'none',
+      'heap',
+      null,
+    ],
+    [
+      'restart_window',
+      yaml(three),
+      yaml(three, 'restart_window: never\n'),
+      [],
+      'none',
+      'never',
+      null,
+    ],
+    [
+      'interrupt_jobs',
+      yaml(three),
+      yaml(three, 'interrupt_jobs: true\n'),
+      [],
+      'false',
+      'true',
+      null,
+    ],
     ['ssh.user', yaml(three), ssh('user: admin'), one, 'root', 'admin', null],
     ['ssh.port', yaml(three), ssh('port: 2222'), one, '22', '2222', null],
     ['ssh.sudo', yaml(three), ssh('sudo: true'), one, 'false', 'true', null],
@@ -130,7 +164,15 @@ describe('cluster.yaml settings that change no file on a machine', () => {
       other,
       /192\.168\.1\.10 changes/,
     ],
-    ['ssh.host_key', ssh(`host_key: "${old}"`), yaml(three), one, old, 'none', /no longer pinned in cluster\.yaml/],
+    [
+      'ssh.host_key',
+      ssh(`host_key: "${old}"`),
+      yaml(three),
+      one,
+      old,
+      'none',
+      /no longer pinned in cluster\.yaml/,
+    ],
     [
       'ssh.ssh_host',
       yaml(three),
@@ -149,7 +191,15 @@ describe('cluster.yaml settings that change no file on a machine', () => {
       'ada@jump:22',
       /through ada@jump:22/,
     ],
-    ['timeouts.drain', yaml(three), yaml(three, 'timeouts: { drain: 60 }\n'), [], '300 s', '60 s', null],
+    [
+      'timeouts.drain',
+      yaml(three),
+      yaml(three, 'timeouts: { drain: 60 }\n'),
+      [],
+      '300 s',
+      '60 s',
+      null,
+    ],
   ])(
     '%s: the review of a pull request that changes only this setting shows the old and new value',
     (name, before, after, hosts, was, is, danger) => {
@@ -164,7 +214,9 @@ describe('cluster.yaml settings that change no file on a machine', () => {
         },
       ]);
       expect([found.changesNothing, found.waves, found.fileChanges]).toEqual([false, [], []]);
-      expect(found.headline).toMatch(new RegExp(`^changes ${name}[^;]*${hosts.join()}; restarts no node$`));
+      expect(found.headline).toMatch(
+        new RegExp(`^changes ${name}[^;]*${hosts.join()}; restarts no node$`),
+      );
       expect(found.dangers.length).toBe(danger === null ? 0 : 1);
       const text = planComment(found, { commit: 'a'.repeat(40), baseCommit: 'b'.repeat(40) });
       expect(text).not.toContain('✅');
@@ -177,14 +229,21 @@ describe('cluster.yaml settings that change no file on a machine', () => {
 
   it('are listed once when they change for many machines', () => {
     const all = (user: string) => yaml(three, `defaults: { ssh: { user: ${user} } }\n`);
-    expect(reviewChange(sides(all('ada'), all('bob'))).settingChanges.map(({ name, hosts }) => [name, hosts])).toEqual([
-      ['ssh.user', three],
-    ]);
+    expect(
+      reviewChange(sides(all('ada'), all('bob'))).settingChanges.map(({ name, hosts }) => [
+        name,
+        hosts,
+      ]),
+    ).toEqual([['ssh.user', three]]);
   });
 
   it('are not listed as changes for a new machine or a new cluster', () => {
-    expect(reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13']))).settingChanges).toEqual([]);
-    expect(reviewChange(sides(null, yaml(three, 'allow_outage: true\n'))).settingChanges).toEqual([]);
+    expect(
+      reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13']))).settingChanges,
+    ).toEqual([]);
+    expect(reviewChange(sides(null, yaml(three, 'allow_outage: true\n'))).settingChanges).toEqual(
+      [],
+    );
   });
 });
 
@@ -192,14 +251,21 @@ describe('a plan review', () => {
   it('warns that a higher default copies the existing tables', () => {
     const one = yaml(three, 'default_replication_num: 1\n');
     const warning = expect.stringContaining('gives the existing tables 3 replicas');
-    expect(reviewChange(sides(one, yaml(three, 'allow_outage: true\n'))).dangers).toContainEqual(warning);
-    expect(reviewChange(sides(one, yaml(three))).dangers.join()).toContain('loads into the others would fail');
+    expect(reviewChange(sides(one, yaml(three, 'allow_outage: true\n'))).dangers).toContainEqual(
+      warning,
+    );
+    expect(reviewChange(sides(one, yaml(three))).dangers.join()).toContain(
+      'loads into the others would fail',
+    );
     expect(reviewChange(sides(yaml(three), one)).dangers).not.toContainEqual(warning);
   });
 
   it('warns of tablets that have to move, also where the machine stays', () => {
     const { dangers } = reviewChange(
-      sides(yaml([...three, '192.168.1.13']), yaml([...three, '{ address: 192.168.1.13, be: none }'])),
+      sides(
+        yaml([...three, '192.168.1.13']),
+        yaml([...three, '{ address: 192.168.1.13, be: none }']),
+      ),
     );
     expect(dangers).toMatchSnapshot();
   });
@@ -207,14 +273,18 @@ describe('a plan review', () => {
   it('says what is lost during an outage, not what one more failure would lose', () => {
     const alone = 'default_replication_num: 1\nallow_outage: true\n';
     const changed = `${alone}defaults: { fe_conf: { qe_max_connection: "2048" }, be_conf: { load_process_max_memory_limit_percent: "5" } }\n`;
-    const { waves } = reviewChange(sides(yaml(['192.168.1.10'], alone), yaml(['192.168.1.10'], changed)));
+    const { waves } = reviewChange(
+      sides(yaml(['192.168.1.10'], alone), yaml(['192.168.1.10'], changed)),
+    );
     expect(waves.flatMap(wave => wave.impact?.next_failure ?? [])).toMatchSnapshot();
   });
 
   it('says for each machine what happens, and which are unchanged', () => {
     const { hosts } = reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13'])));
     const ports = 'FE 8030 9020 9030 9010; BE 9060 8040 9050 8060 9070';
-    expect(hosts.map(one => [one.address, one.change, one.rolesText, one.portsText, one.stepClauses])).toEqual([
+    expect(
+      hosts.map(one => [one.address, one.change, one.rolesText, one.portsText, one.stepClauses]),
+    ).toEqual([
       ['192.168.1.10', 'unchanged', 'FE follower, BE', ports, []],
       ['192.168.1.11', 'unchanged', 'FE follower, BE', ports, []],
       ['192.168.1.12', 'unchanged', 'FE follower, BE', ports, []],
@@ -238,7 +308,10 @@ describe('a plan review', () => {
   it('warns of a restart of the leader, and of an outage that cluster.yaml allows', () => {
     const conf = 'defaults: { fe_conf: { qe_max_connection: "1000" } }\n';
     const { dangers, waves } = reviewChange(sides(yaml(three), yaml(three, conf)));
-    expect([dangers, waves.at(-1)?.impact?.clients[0]]).toEqual([[], expect.stringContaining('elect a new leader')]);
+    expect([dangers, waves.at(-1)?.impact?.clients[0]]).toEqual([
+      [],
+      expect.stringContaining('elect a new leader'),
+    ]);
     const one = ['192.168.1.10'];
     const alone = 'default_replication_num: 1\nallow_outage: true\n';
     expect(reviewChange(sides(yaml(one, alone), yaml(one, `${alone}${conf}`))).dangers).toEqual([
@@ -271,8 +344,14 @@ describe('a plan review', () => {
 
     it('so moving data into its own subfolder is refused', () => {
       const on = (path: string) =>
-        yaml([...three.slice(0, 2), `{ address: ${three[2]}, be: { storage: [{ path: ${path} }] } }`]);
-      expect(codes(on('/data/a'), on('/data/a/b'))).toMatchObject({ refused: ['E_DATA_MOVED'], later: [] });
+        yaml([
+          ...three.slice(0, 2),
+          `{ address: ${three[2]}, be: { storage: [{ path: ${path} }] } }`,
+        ]);
+      expect(codes(on('/data/a'), on('/data/a/b'))).toMatchObject({
+        refused: ['E_DATA_MOVED'],
+        later: [],
+      });
       expect(codes(on('/data/a'), on('/data/b'))).toMatchObject({ refused: [], later: [] });
     });
 
@@ -290,7 +369,11 @@ describe('a plan review', () => {
   });
 
   it('leaves a machine in maintenance alone', () => {
-    const resting = yaml(['192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, maintenance: true }']);
+    const resting = yaml([
+      '192.168.1.10',
+      '192.168.1.11',
+      '{ address: 192.168.1.12, maintenance: true }',
+    ]);
     const { hosts } = reviewChange(sides(yaml(three), resting));
     expect(hosts.map(host => host.change)).toEqual(['unchanged', 'unchanged', 'maintenance']);
   });
@@ -306,7 +389,9 @@ describe('a plan review', () => {
     expect(reviewChange(sides(yaml(hosts), grown)).problems).toMatchObject([
       {
         code: 'E_NO_MAJORITY',
-        hint: expect.stringContaining('Bring 192.168.1.11 back, remove its `maintenance: true`, and deploy.'),
+        hint: expect.stringContaining(
+          'Bring 192.168.1.11 back, remove its `maintenance: true`, and deploy.',
+        ),
       },
     ]);
   });
@@ -318,14 +403,21 @@ describe('a plan review', () => {
     const { fileChanges, waves } = reviewChange(
       sides(text(''), text(', be_conf: { load_process_max_memory_limit_percent: "5" }')),
     );
-    expect(fileChanges.map(({ path, hosts }) => [path, hosts.length])).toEqual([['conf/be/be.conf', 30]]);
+    expect(fileChanges.map(({ path, hosts }) => [path, hosts.length])).toEqual([
+      ['conf/be/be.conf', 30],
+    ]);
     expect(waves.filter(wave => wave.title === 'restart BEs').length).toBe(30);
   });
 });
 
 describe('the review of a follower that leaves', () => {
   const [first = '', second = ''] = three;
-  function reviewOf(before: readonly string[], after: readonly string[], version = '4.1.8', more = '') {
+  function reviewOf(
+    before: readonly string[],
+    after: readonly string[],
+    version = '4.1.8',
+    more = '',
+  ) {
     const file = (hosts: readonly string[]) =>
       `cluster: lab\nstarrocks: { version: ${version} }\nmaster_host: ${hosts[0]}\ndefault_replication_num: 1\nhosts: [${hosts}]\n${more}`;
     const { dangers, waves } = reviewChange(sides(file(before), file(after)));
@@ -334,12 +426,16 @@ describe('the review of a follower that leaves', () => {
 
   it('says that one of two needs an outage only if it is the leader', () => {
     const told = reviewOf([first, second], [first]);
-    expect(told).toMatch(/If the FE on 192.168.1.11 is the leader, .* unless you set `allow_outage: true`/);
+    expect(told).toMatch(
+      /If the FE on 192.168.1.11 is the leader, .* unless you set `allow_outage: true`/,
+    );
     expect(told).not.toContain('There is no leader');
   });
 
   it('still announces the outage if the leader of two leaves', () => {
-    expect(reviewOf([first, second], [second], '4.1.8', 'allow_outage: true')).toContain('There is no leader');
+    expect(reviewOf([first, second], [second], '4.1.8', 'allow_outage: true')).toContain(
+      'There is no leader',
+    );
   });
 
   it.each([
@@ -363,11 +459,14 @@ describe('the review of an FE that restarts', () => {
     return dangers.filter(one => one.includes('is the leader'));
   }
 
-  it.each([MOVED, RESTARTED])('says that the other of two followers restarts too if it leads%s', edit => {
-    expect(warningsOf([edit, ''])).toEqual([
-      expect.stringContaining('192.168.1.11 is the leader, it must restart too'),
-    ]);
-  });
+  it.each([MOVED, RESTARTED])(
+    'says that the other of two followers restarts too if it leads%s',
+    edit => {
+      expect(warningsOf([edit, ''])).toEqual([
+        expect.stringContaining('192.168.1.11 is the leader, it must restart too'),
+      ]);
+    },
+  );
 
   it.each([
     ['both restart anyway', [RESTARTED, RESTARTED], true],
@@ -382,9 +481,12 @@ describe('the review of an FE that restarts', () => {
 it('the review warns when a service of the monitoring opens, and when it closes', () => {
   const closed = yaml(three, 'monitoring: { host: 192.168.1.12 }\n');
   const open = yaml(three, 'monitoring: { host: 192.168.1.12, open: [alertmanager] }\n');
-  const dangersOf = (before: string, after: string) => reviewChange(sides(before, after)).dangers.join();
+  const dangersOf = (before: string, after: string) =>
+    reviewChange(sides(before, after)).dangers.join();
 
   expect(dangersOf(closed, open)).toContain('Other computers reach alertmanager without a login');
   expect(dangersOf(open, closed)).toMatch(/no longer reach alertmanager.*`open: \[alertmanager\]`/);
-  expect(dangersOf(yaml(three), closed) + dangersOf(open, yaml(three))).not.toContain('Other computers');
+  expect(dangersOf(yaml(three), closed) + dangersOf(open, yaml(three))).not.toContain(
+    'Other computers',
+  );
 });

@@ -2,28 +2,42 @@ import { describe, expect, it } from 'vitest';
 import { reviewChange } from '#deploy/planner/review/review.ts';
 import { sides, three, yaml } from './sides.ts';
 
-const reviewOf = (before: string, after: string) => reviewChange(sides(yaml(three, before), yaml(three, after)));
+const reviewOf = (before: string, after: string) =>
+  reviewChange(sides(yaml(three, before), yaml(three, after)));
 
 describe('a change of default_replication_num', () => {
   it('restarts no FE, and its env file is in place before the container counts as changed', () => {
     const { headline, waves } = reviewOf('', 'default_replication_num: 2\n');
-    expect(headline).toMatch(/^sets default_replication_num 3 → 2 live on 3 FEs; .*restarts no node$/);
+    expect(headline).toMatch(
+      /^sets default_replication_num 3 → 2 live on 3 FEs; .*restarts no node$/,
+    );
     const step = waves.flatMap(({ steps }) => steps).find(({ action }) => action === 'set');
     expect(step?.operations).toMatchObject([
       { kind: 'announce' },
-      { statement: { settings: { default_replication_num: '2' }, rollback_values: { default_replication_num: '3' } } },
+      {
+        statement: {
+          settings: { default_replication_num: '2' },
+          rollback_values: { default_replication_num: '3' },
+        },
+      },
       { kind: 'refresh', only_paths: ['starrocks-fe.env'] },
       { kind: 'settle' },
     ]);
   });
 
   it('goes live together with a line of fe_conf', () => {
-    const { headline } = reviewOf('', 'default_replication_num: 2\ndefaults: { fe_conf: { qe_slow_log_ms: 1 } }\n');
-    expect(headline).toMatch(/^sets qe_slow_log_ms = 1, default_replication_num 3 → 2 live .*restarts no node$/);
+    const { headline } = reviewOf(
+      '',
+      'default_replication_num: 2\ndefaults: { fe_conf: { qe_slow_log_ms: 1 } }\n',
+    );
+    expect(headline).toMatch(
+      /^sets qe_slow_log_ms = 1, default_replication_num 3 → 2 live .*restarts no node$/,
+    );
   });
 
   it('comes with the restart that another variable of the same file needs', () => {
-    const heap = (size: string) => `defaults: { resources: { fe_heap: ${size} }, be: { mem_limit: 8G } }\n`;
+    const heap = (size: string) =>
+      `defaults: { resources: { fe_heap: ${size} }, be: { mem_limit: 8G } }\n`;
     expect(reviewOf(heap('4G'), `${heap('8G')}default_replication_num: 2\n`).headline).toContain(
       'restarts 3 FEs (default_replication_num 3 → 2, heap 4G → 8G)',
     );

@@ -28,7 +28,9 @@ const removed = (world: World, address: string, service = 'starrocks-be'): World
   }));
 
 const diagnosesOf = (desired: ClusterJson, world: World) =>
-  diagnoseCluster(desired, world, new Map()).filter(({ code }) => ['D_NOT_DEPLOYED', 'D_STOPPED'].includes(code));
+  diagnoseCluster(desired, world, new Map()).filter(({ code }) =>
+    ['D_NOT_DEPLOYED', 'D_STOPPED'].includes(code),
+  );
 
 /** Follows the first way out, and returns the steps that are about a node. */
 function stepsOfRepair(desired: ClusterJson, world: World): string[] {
@@ -38,14 +40,18 @@ function stepsOfRepair(desired: ClusterJson, world: World): string[] {
 
   const { problems, waves } = makePlan(desired, world, request);
   expect(problems).toEqual([]);
-  return waves.flatMap(({ steps }) => steps.filter(({ service }) => service !== null).map(stepTitle));
+  return waves.flatMap(({ steps }) =>
+    steps.filter(({ service }) => service !== null).map(stepTitle),
+  );
 }
 
 describe('while a change of all nodes waits, the advised repair', () => {
   const world = becomes(waiting, running);
 
   it('creates a removed container, and restarts no other node', () => {
-    expect(stepsOfRepair(waiting, removed(world, '10.0.0.3'))).toEqual(['add starrocks-be on 10.0.0.3']);
+    expect(stepsOfRepair(waiting, removed(world, '10.0.0.3'))).toEqual([
+      'add starrocks-be on 10.0.0.3',
+    ]);
   });
 
   it('is one command for all nodes with the same trouble, in a terminal and in the form', () => {
@@ -54,7 +60,12 @@ describe('while a change of all nodes waits, the advised repair', () => {
       Array(2).fill('Run `npm run deploy -- --hosts 10.0.0.2,10.0.0.3 --service starrocks-be`.'),
     );
 
-    setPlaceOnGitHub({ repositoryUrl: null, clusterFolder: '', clusterYamlPath: 'cluster.yaml', branch: 'main' });
+    setPlaceOnGitHub({
+      repositoryUrl: null,
+      clusterFolder: '',
+      clusterYamlPath: 'cluster.yaml',
+      branch: 'main',
+    });
     const onGitHub = adviceAsMarkdown(first?.todo ?? '', first?.ways_out);
     setPlaceOnGitHub(null);
     expect(onGitHub).toContain('verb `deploy`, hosts `10.0.0.2,10.0.0.3`, service `starrocks-be`');
@@ -67,7 +78,10 @@ describe('while a change of all nodes waits, the advised repair', () => {
   });
 
   it('is what `start` advises for a removed container', () => {
-    const { problems, postponed } = makePlan(waiting, removed(world, '10.0.0.3'), { ...FULL_DEPLOY, intent: 'start' });
+    const { problems, postponed } = makePlan(waiting, removed(world, '10.0.0.3'), {
+      ...FULL_DEPLOY,
+      intent: 'start',
+    });
     expect([...problems, ...postponed].map(({ ways_out }) => ways_out)).toEqual([
       [[{ run: 'deploy', host: '10.0.0.3', service: 'starrocks-be' }]],
     ]);
@@ -78,7 +92,10 @@ it('says that the deploy changes the release, because no part of the cluster can
   const newer = cluster([{}, {}, {}], { version: '4.1.8' });
   const world = removed(becomes(newer, cluster([{}, {}, {}], { version: '4.1.7' })), '10.0.0.3');
   expect(diagnosesOf(newer, world)).toMatchObject([
-    { todo: 'Run `npm run deploy`. That deploy also brings 4.1.8 to all nodes.', ways_out: [[{ run: 'deploy' }]] },
+    {
+      todo: 'Run `npm run deploy`. That deploy also brings 4.1.8 to all nodes.',
+      ways_out: [[{ run: 'deploy' }]],
+    },
   ]);
 });
 
@@ -101,7 +118,10 @@ it('leaves no cause and no check of a node with a command for all nodes, unless 
     limitAdvice(view, advice, [placeOfNode(node)])
       .ways_out.filter(way => !way.some(remedy => 'edit' in remedy))
       .flat()
-      .some(remedy => 'run' in remedy && /^(deploy|start|restart|register)$/.test(remedy.run) && !remedy.host),
+      .some(
+        remedy =>
+          'run' in remedy && /^(deploy|start|restart|register)$/.test(remedy.run) && !remedy.host,
+      ),
   );
 
   // An unfinished run has its own advice, and a new address concerns the other machines too.
@@ -121,10 +141,13 @@ describe('titles say what is done', () => {
       Array(6).fill(expect.stringMatching(/^delete the saved /)),
     );
 
-    const holds = plannedSteps(newer, { ...world, replicas: unknownWithReason('timed out') }).filter(
-      ({ reason }) => reason === 'allow tablet repair',
+    const holds = plannedSteps(newer, {
+      ...world,
+      replicas: unknownWithReason('timed out'),
+    }).filter(({ reason }) => reason === 'allow tablet repair');
+    expect(new Set(holds.map(stepTitle))).toEqual(
+      new Set(['allow tablet repair, with balancing off']),
     );
-    expect(new Set(holds.map(stepTitle))).toEqual(new Set(['allow tablet repair, with balancing off']));
   });
 
   it('in the headline of a rejoin', () => {

@@ -26,8 +26,10 @@ const lake = (texts: readonly string[], policy: Parameters<typeof cluster>[1] = 
   );
 
 const desired = lake(['a', 'a', 'a']);
-const steps = (world: World, of = desired) => simulateRun(of, world, everything).waves.flatMap(wave => wave.steps);
-const refusals = (world: World, of = desired) => simulateRun(of, world, everything).problems.map(one => one.message);
+const steps = (world: World, of = desired) =>
+  simulateRun(of, world, everything).waves.flatMap(wave => wave.steps);
+const refusals = (world: World, of = desired) =>
+  simulateRun(of, world, everything).problems.map(one => one.message);
 
 describe('a cluster on object storage', () => {
   it('is created after a write test of the storage, and then gets its storage volume', () => {
@@ -59,7 +61,9 @@ describe('a cluster on object storage', () => {
   });
 
   it('refuses a change of its storage location', () => {
-    const moved = lake(['a', 'a', 'a'], { shared_data: { ...shared_data, location: 's3://lake/b' } });
+    const moved = lake(['a', 'a', 'a'], {
+      shared_data: { ...shared_data, location: 's3://lake/b' },
+    });
     expect(refusals(meets(moved, deployed(desired)), moved)).toEqual([
       'The cluster keeps its data in s3://lake/a, but cluster.yaml says s3://lake/b.',
     ]);
@@ -67,7 +71,9 @@ describe('a cluster on object storage', () => {
 
   it('cannot be converted from or to a cluster that keeps its data on BEs', () => {
     const { shared_data: _, ...onBes } = desired;
-    expect(refusals(deployed(desired), onBes)).toEqual([expect.stringContaining('has no `shared_data`')]);
+    expect(refusals(deployed(desired), onBes)).toEqual([
+      expect.stringContaining('has no `shared_data`'),
+    ]);
     expect(refusals(deployed(onBes))).toEqual([expect.stringContaining('keeps its data on BEs')]);
   });
 
@@ -77,9 +83,9 @@ describe('a cluster on object storage', () => {
       [1, 2, 3].map(host => [`restart starrocks-cn on 10.0.0.${host}`]),
     );
     const one = lake(['b']);
-    expect(simulateRun(one, meets(one, deployed(lake(['a']))), everything).postponed).toMatchObject([
-      { code: 'E_OUTAGE', message: expect.stringContaining('an outage of all data') },
-    ]);
+    expect(simulateRun(one, meets(one, deployed(lake(['a']))), everything).postponed).toMatchObject(
+      [{ code: 'E_OUTAGE', message: expect.stringContaining('an outage of all data') }],
+    );
   });
 
   it('counts the restart of a compute node as an outage if the other one is in maintenance, and no member', () => {
@@ -92,8 +98,13 @@ describe('a cluster on object storage', () => {
         { default_replication_num: 1, shared_data },
       );
     const changed = machines('b', true);
-    const alone = withRows(deployed(machines('a', false)), rows => ({ ...rows, backends: rows.backends.slice(0, 1) }));
-    expect(simulateRun(changed, meets(changed, alone), everything).postponed).toMatchObject([{ code: 'E_OUTAGE' }]);
+    const alone = withRows(deployed(machines('a', false)), rows => ({
+      ...rows,
+      backends: rows.backends.slice(0, 1),
+    }));
+    expect(simulateRun(changed, meets(changed, alone), everything).postponed).toMatchObject([
+      { code: 'E_OUTAGE' },
+    ]);
   });
 
   it('upgrades no node until every FE has new checkpoints of both the FE and the storage metadata', () => {
@@ -106,9 +117,14 @@ describe('a cluster on object storage', () => {
         images_before_checkpoint: images,
         abandoned_waits_and_tools: spared,
       };
-      return decideNext(buildView({ desired: newer, world: staged(newer, world), request: everything, progress }));
+      return decideNext(
+        buildView({ desired: newer, world: staged(newer, world), request: everything, progress }),
+      );
     };
-    expect(decided(withImages(old, 7, 6))).toMatchObject({ kind: 'wait', reason: expect.stringContaining('metadata') });
+    expect(decided(withImages(old, 7, 6))).toMatchObject({
+      kind: 'wait',
+      reason: expect.stringContaining('metadata'),
+    });
     const reason = 'the new image of the object storage is on 10.0.0.1, 10.0.0.2, 10.0.0.3';
     expect(decided(withImages(old, 9, 5))).toMatchObject({ kind: 'wait', reason, optional: true });
     expect(decided(withImages(old, 9, 6))).toMatchObject({ kind: 'wave' });

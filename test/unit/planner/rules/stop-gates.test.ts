@@ -24,9 +24,17 @@ const POSTPONED = { kind: 'blocked', problems: [{ code: 'E_GATE', host: B }] };
 
 it('lets the gate of a reboot with an outage cover the BE that stops with the leader', () => {
   const two = { ...cluster([{}, {}]), allow_outage: true };
-  const plan = makePlan(two, deployed(two), { intent: 'reboot', hosts: new Set([B]), service: null });
+  const plan = makePlan(two, deployed(two), {
+    intent: 'reboot',
+    hosts: new Set([B]),
+    service: null,
+  });
   expect(plan.problems).toEqual([]);
-  expect(plan.waves.map(({ steps }) => steps.map(({ action }) => action))).toContainEqual(['halt', 'reboot', 'wake']);
+  expect(plan.waves.map(({ steps }) => steps.map(({ action }) => action))).toContainEqual([
+    'halt',
+    'reboot',
+    'wake',
+  ]);
 });
 
 describe.each([
@@ -34,11 +42,15 @@ describe.each([
   [BE, 'replicas-without'],
 ])('a step that stops %s without a gate', (service, kind) => {
   it('gets the usual gate', () => {
-    expect(carelessRestart(healthy, `${B}/${service}`)).toMatchObject({ steps: [{ gates: [{ kind }] }] });
+    expect(carelessRestart(healthy, `${B}/${service}`)).toMatchObject({
+      steps: [{ gates: [{ kind }] }],
+    });
   });
 
   it('is postponed while another such node is down', () => {
-    expect(carelessRestart(stopped(healthy, C, service), `${B}/${service}`)).toMatchObject(POSTPONED);
+    expect(carelessRestart(stopped(healthy, C, service), `${B}/${service}`)).toMatchObject(
+      POSTPONED,
+    );
   });
 
   it('is postponed if its wave stops another such node', () => {
@@ -46,6 +58,8 @@ describe.each([
   });
 
   it('needs none if the node is down', () => {
-    expect(carelessRestart(stopped(healthy, B, service), `${B}/${service}`)).toMatchObject({ steps: [{ gates: [] }] });
+    expect(carelessRestart(stopped(healthy, B, service), `${B}/${service}`)).toMatchObject({
+      steps: [{ gates: [] }],
+    });
   });
 });

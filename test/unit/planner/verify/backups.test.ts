@@ -35,7 +35,9 @@ test('the status text gives the age of the last backup, and of the last one that
 
 test('a backup is reported as late only after 1.5 times the interval in cluster.yaml', () => {
   expect(late(backup(36, true))).toEqual([]);
-  expect(late(backup(37, true))).toEqual(['a backup every 1d: the last one from 2026-12-22 23:00 UTC']);
+  expect(late(backup(37, true))).toEqual([
+    'a backup every 1d: the last one from 2026-12-22 23:00 UTC',
+  ]);
 });
 
 test('a test restore is reported as late only after 1.5 times its interval, or if there is none', () => {

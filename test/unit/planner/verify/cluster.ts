@@ -1,6 +1,15 @@
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
-import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
+import type {
+  BeService,
+  ClusterJson,
+  CompiledHost,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
+import type {
+  BackendRow,
+  ClusterStatusRows,
+  FrontendRow,
+} from '#deploy/planner/world/nodes/status-rows.ts';
 import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replicas/replica-map.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster } from '../plan/worlds.ts';
@@ -51,7 +60,9 @@ export const withFe = (address: string, changes: Partial<FeService>): CompiledHo
 
 export const [one, two, three] = ['127.0.0.11', '127.0.0.12', '127.0.0.13'] as const;
 
-export const desired = (hosts: readonly CompiledHost[] = [host(one), host(two), host(three)]): ClusterJson => ({
+export const desired = (
+  hosts: readonly CompiledHost[] = [host(one), host(two), host(three)],
+): ClusterJson => ({
   ...cluster([]),
   master_host: one,
   hosts,

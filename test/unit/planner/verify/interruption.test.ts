@@ -168,7 +168,10 @@ it('the downtime meter counts failed INSERTs, and one pause from the first failu
 it('the downtime meter counts a slow or unfinished statement as a pause, not as a failure', () => {
   const probes = insert(new Probes(A), 2000);
   probes.meter.beginStatement('inserts', probes.now);
-  expect(probes.pass(3000).result.inserts).toMatchObject({ failed: 0, pauses: { count: 2, longest_seconds: 3 } });
+  expect(probes.pass(3000).result.inserts).toMatchObject({
+    failed: 0,
+    pauses: { count: 2, longest_seconds: 3 },
+  });
 });
 
 it('the downtime meter counts no statement pause while the runner itself was busy', () => {
@@ -197,5 +200,8 @@ it('the downtime meter keeps the error of a failed connection, but only of one t
   connect('no proxy runs yet');
   expect(probes.result.last_error).toBeUndefined();
   for (const error of [null, 'refused', null]) connect(error);
-  expect(probes.result).toMatchObject({ connections: { tried: 3, failed: 1 }, last_error: 'refused' });
+  expect(probes.result).toMatchObject({
+    connections: { tried: 3, failed: 1 },
+    last_error: 'refused',
+  });
 });

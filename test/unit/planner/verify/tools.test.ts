@@ -10,7 +10,11 @@ const well = deployed(watched);
 const GRAFANA = '10.0.0.3/starrocks-grafana';
 
 const found = (world: World, desired = watched) =>
-  verifyCluster(desired, null, world, new Set()).map(({ node, severity, found }) => [node, severity, found]);
+  verifyCluster(desired, null, world, new Set()).map(({ node, severity, found }) => [
+    node,
+    severity,
+    found,
+  ]);
 
 const withGrafana = (change: Partial<Container>, world = well): World =>
   withContainer(world, '10.0.0.3', 'starrocks-grafana', change);
@@ -55,12 +59,23 @@ describe('verifying the monitoring stack', () => {
 
   it('warns if a change in cluster.yaml is not deployed yet', () => {
     const changed = cluster([{}, {}, { tools: 'x' }]);
-    expect(found(well, changed).map(([, severity]) => severity)).toEqual(['warning', 'warning', 'warning']);
+    expect(found(well, changed).map(([, severity]) => severity)).toEqual([
+      'warning',
+      'warning',
+      'warning',
+    ]);
   });
 
   it('shows the state as unknown, without an extra finding, while its machine is unreachable', () => {
-    const away = { ...well, hosts: { ...well.hosts, '10.0.0.3': { known: false as const, reason: 'it is off' } } };
-    expect(monitoringTableRows(watched, away).map(({ State }) => State)).toEqual(['unknown', 'unknown', 'unknown']);
+    const away = {
+      ...well,
+      hosts: { ...well.hosts, '10.0.0.3': { known: false as const, reason: 'it is off' } },
+    };
+    expect(monitoringTableRows(watched, away).map(({ State }) => State)).toEqual([
+      'unknown',
+      'unknown',
+      'unknown',
+    ]);
     expect(found(away)).toEqual([]);
   });
 });
@@ -72,7 +87,9 @@ describe('verifying the virtual IP for clients', () => {
 
   it('reports an error if two machines hold the address', () => {
     expect(found(held, behind)).toEqual([]);
-    expect(found(holding(held, '10.0.0.2'), behind)).toEqual([[null, 'error', 'it is on 10.0.0.1 and 10.0.0.2']]);
+    expect(found(holding(held, '10.0.0.2'), behind)).toEqual([
+      [null, 'error', 'it is on 10.0.0.1 and 10.0.0.2'],
+    ]);
   });
 
   it('reports an address that a killed keepalived left behind, even after its removal from cluster.yaml', () => {
@@ -81,7 +98,11 @@ describe('verifying the virtual IP for clients', () => {
       containers: machine.containers.filter(({ service }) => service !== 'starrocks-keepalived'),
     }));
     expect(found(killed, cluster([{}, {}, {}]))).toEqual([
-      ['10.0.0.1/starrocks-keepalived', 'error', 'keepalived was killed, and has left 10.0.0.100 on the machine'],
+      [
+        '10.0.0.1/starrocks-keepalived',
+        'error',
+        'keepalived was killed, and has left 10.0.0.100 on the machine',
+      ],
     ]);
   });
 });

@@ -34,7 +34,8 @@ import {
 
 const old = cluster([{}, {}, {}], { version: '4.1.7' });
 const next = cluster([{}, {}, {}], { version: '4.1.8' });
-const at = (hour: number, minute = 0): string => new Date(Date.UTC(2030, 2, 4, hour, minute)).toISOString();
+const at = (hour: number, minute = 0): string =>
+  new Date(Date.UTC(2030, 2, 4, hour, minute)).toISOString();
 
 interface Play {
   readonly desired?: ClusterJson;
@@ -53,21 +54,41 @@ function play(
   { desired = next, mode = 'deploy', request = FULL_DEPLOY, hour = 10, ...end }: Play,
 ): World {
   const { waves, worldAfter } = makePlan(desired, world, request);
-  const origin = { mode, run: 'ada@laptop', actor: 'ada', commit: 'c0ffee'.repeat(3), started: at(hour) };
-  const tracker = new RunTracker({ desired, request, world, steps: waves.flatMap(({ steps }) => steps), origin });
+  const origin = {
+    mode,
+    run: 'ada@laptop',
+    actor: 'ada',
+    commit: 'c0ffee'.repeat(3),
+    started: at(hour),
+  };
+  const tracker = new RunTracker({
+    desired,
+    request,
+    world,
+    steps: waves.flatMap(({ steps }) => steps),
+    origin,
+  });
 
   tracker.begin(at(hour, 2));
   for (const { steps, worldBefore } of waves) {
     const list = tracker.beginWave(steps, worldBefore, at(hour, 5));
     if (steps.some(step => end.until?.test(stepTitle(step))))
-      return withOpenRuns(worldBefore, end.ending === undefined ? list : tracker.end(end.ending, at(hour, 9)));
+      return withOpenRuns(
+        worldBefore,
+        end.ending === undefined ? list : tracker.end(end.ending, at(hour, 9)),
+      );
   }
   expect(end.until, 'a step that the plan lacks').toBeUndefined();
-  return withOpenRuns(worldAfter, tracker.end(end.ending ?? { isComplete: true, faults: [] }, at(hour, 9)));
+  return withOpenRuns(
+    worldAfter,
+    tracker.end(end.ending ?? { isComplete: true, faults: [] }, at(hour, 9)),
+  );
 }
 
 const told = (world: World, desired = next): string[] =>
-  unfinishedRunsOf(readOnlyView(desired, world)).map(({ statement, hint }) => `${statement} ${hint}`);
+  unfinishedRunsOf(readOnlyView(desired, world)).map(
+    ({ statement, hint }) => `${statement} ${hint}`,
+  );
 
 const requestOf = (intent: RunRequest['intent']): RunRequest => ({ ...FULL_DEPLOY, intent });
 
@@ -82,7 +103,10 @@ const STOPPED = 'The upgrade to 4.1.8 stopped at node 3 of 6. Deploy to finish i
 /** Returns the killed upgrade's world, with the record of another kind of run. */
 function withKilledRun(changes: Partial<OpenRun>): World {
   const list = newestOpenRuns(next.cluster, killed.hosts) as OpenRuns;
-  return withOpenRuns(killed, { ...list, runs: list.runs.map(({ goal: _, ...run }) => ({ ...run, ...changes })) });
+  return withOpenRuns(killed, {
+    ...list,
+    runs: list.runs.map(({ goal: _, ...run }) => ({ ...run, ...changes })),
+  });
 }
 
 describe('an unfinished run', () => {
@@ -94,13 +118,17 @@ describe('an unfinished run', () => {
   });
 
   it('is the same after a cancellation, and in a clone with the old release', () => {
-    expect(told(play(before, { until: /^upgrade starrocks-be on 10.0.0.3/, ending: FAILURE }))).toEqual([STOPPED]);
+    expect(
+      told(play(before, { until: /^upgrade starrocks-be on 10.0.0.3/, ending: FAILURE })),
+    ).toEqual([STOPPED]);
     expect(told(meets(old, killed), old)).toEqual([STOPPED]);
   });
 
   it('is nothing if it has failed with only uploads, but not if it was killed there', () => {
     expect(told(play(before, { until: /^prepare/, ending: FAILURE }))).toEqual([]);
-    expect(told(play(before, { until: /^prepare/ }))[0]).toContain('stopped before its first node.');
+    expect(told(play(before, { until: /^prepare/ }))[0]).toContain(
+      'stopped before its first node.',
+    );
   });
 
   it.each([
@@ -119,12 +147,20 @@ describe('an unfinished run', () => {
     expect(told(play(world, { mode, request, hour: 11 }))).toEqual([]);
 
     const down = stopped(world, '10.0.0.2', 'starrocks-be');
-    const started = play(down, { mode: 'start', request: { ...request, intent: 'start' }, hour: 11 });
+    const started = play(down, {
+      mode: 'start',
+      request: { ...request, intent: 'start' },
+      hour: 11,
+    });
     expect([told(started), errorsIn(started)]).toEqual([[], []]);
   });
 
   it('of the verb stop ends with a restart, which brings all nodes back', () => {
-    const halted = play(deployed(next), { mode: 'stop', request: requestOf('stop'), until: /^stop starrocks-fe/ });
+    const halted = play(deployed(next), {
+      mode: 'stop',
+      request: requestOf('stop'),
+      until: /^stop starrocks-fe/,
+    });
     const restarted = play(halted, { mode: 'restart', request: requestOf('restart'), hour: 11 });
 
     expect(told(halted)).toHaveLength(1);
@@ -132,15 +168,28 @@ describe('an unfinished run', () => {
   });
 
   it('of the verb rejoin says what finishing it costs', () => {
-    const world = withKilledRun({ mode: 'rejoin', scope: { hosts: ['10.0.0.2'], service: 'starrocks-be' } });
+    const world = withKilledRun({
+      mode: 'rejoin',
+      scope: { hosts: ['10.0.0.2'], service: 'starrocks-be' },
+    });
     expect(told(world)).toEqual([expect.stringContaining("that moves the node's data aside")]);
   });
 
   it('of the verb reboot is named by the deploy that closes it halfway', () => {
-    const world = play(deployed(next), { mode: 'reboot', request: requestOf('reboot'), until: /^reboot 10.0.0.3/ });
+    const world = play(deployed(next), {
+      mode: 'reboot',
+      request: requestOf('reboot'),
+      until: /^reboot 10.0.0.3/,
+    });
     const warningsOf = (mode: 'deploy' | 'start'): string[] => {
       const origin = { mode, run: 'bob@laptop', actor: 'bob', commit: '', started: at(11) };
-      const tracker = new RunTracker({ desired: next, request: FULL_DEPLOY, world, steps: [], origin });
+      const tracker = new RunTracker({
+        desired: next,
+        request: FULL_DEPLOY,
+        world,
+        steps: [],
+        origin,
+      });
       tracker.end({ isComplete: true, faults: [] }, at(11, 1));
       return tracker.abandonedRuns.map(abandonedRunWarning);
     };
@@ -161,7 +210,10 @@ describe('an unfinished run', () => {
 describe('a run is in progress', () => {
   const lockedBy = (since: string, ...addresses: string[]): World => {
     const lock: LockOwner = { run: 'ada@laptop', actor: 'ada', commit: '', since };
-    return addresses.reduce((world, address) => withMachine(world, address, machine => ({ ...machine, lock })), killed);
+    return addresses.reduce(
+      (world, address) => withMachine(world, address, machine => ({ ...machine, lock })),
+      killed,
+    );
   };
 
   it('while it holds the FE machines', () => {
@@ -188,12 +240,14 @@ describe('a stopped run', () => {
   it('outlasts a repair, a deploy of other hosts, and a deploy that fails before a change', () => {
     const start: RunRequest = { ...FULL_DEPLOY, intent: 'start' };
     expect(told(play(killed, { mode: 'start', request: start, hour: 11 }))).toEqual([STOPPED]);
-    expect(told(play(killed, { request: { ...FULL_DEPLOY, hosts: new Set(['10.0.0.1']) }, hour: 11 }))).toEqual([
-      STOPPED,
-    ]);
+    expect(
+      told(play(killed, { request: { ...FULL_DEPLOY, hosts: new Set(['10.0.0.1']) }, hour: 11 })),
+    ).toEqual([STOPPED]);
 
     const uploading = play(before, { until: /^prepare/ });
-    expect(told(play(uploading, { until: /^prepare/, ending: FAILURE, hour: 11 }))).toEqual(told(uploading));
+    expect(told(play(uploading, { until: /^prepare/, ending: FAILURE, hour: 11 }))).toEqual(
+      told(uploading),
+    );
   });
 
   it('outlasts a deploy that has left out one of its machines', () => {
@@ -211,38 +265,51 @@ describe('a stopped run', () => {
 
   it('gives way to a revert that has stopped too', () => {
     const reverting = play(meets(old, killed), { desired: old, until: /^downgrade/, hour: 11 });
-    expect(told(reverting, old)).toEqual([expect.stringMatching(/^The downgrade to 4.1.7 stopped at node 1 of 2/)]);
+    expect(told(reverting, old)).toEqual([
+      expect.stringMatching(/^The downgrade to 4.1.7 stopped at node 1 of 2/),
+    ]);
   });
 
   it('does not come back with a machine that has missed its end', () => {
     const stale = newestOpenRuns(next.cluster, killed.hosts) as OpenRuns;
-    const world = withMachine(play(killed, { hour: 11 }), '10.0.0.1', machine => ({ ...machine, open_runs: stale }));
+    const world = withMachine(play(killed, { hour: 11 }), '10.0.0.1', machine => ({
+      ...machine,
+      open_runs: stale,
+    }));
     expect(told(world)).toEqual([]);
   });
 
   it('is certain while one FE machine of three is silent, and only possible while two are', () => {
     const away = unknownWithReason('timed out');
     expect(told({ ...killed, hosts: { ...killed.hosts, '10.0.0.1': away } })).toEqual([STOPPED]);
-    expect(told({ ...killed, hosts: { ...killed.hosts, '10.0.0.1': away, '10.0.0.2': away } })).toEqual([
-      'The upgrade to 4.1.8 may be unfinished. Deploy to finish it, or revert.',
-    ]);
+    expect(
+      told({ ...killed, hosts: { ...killed.hosts, '10.0.0.1': away, '10.0.0.2': away } }),
+    ).toEqual(['The upgrade to 4.1.8 may be unfinished. Deploy to finish it, or revert.']);
   });
 
   it('of the verb recover keeps its position while the lost machines are silent', () => {
     const away = unknownWithReason('timed out');
     const world = withKilledRun({ mode: 'recover', scope: { lost: ['10.0.0.1', '10.0.0.2'] } });
-    expect(told({ ...world, hosts: { ...world.hosts, '10.0.0.1': away, '10.0.0.2': away } })).toEqual([
-      expect.stringContaining('The recovery stopped at node 3 of 6.'),
-    ]);
+    expect(
+      told({ ...world, hosts: { ...world.hosts, '10.0.0.1': away, '10.0.0.2': away } }),
+    ).toEqual([expect.stringContaining('The recovery stopped at node 3 of 6.')]);
   });
 
   it('is forgotten after a deploy by a version without the list', () => {
     const marker = { cluster: next.cluster, repository: '', commit: '', run: 'bob@laptop' };
     const deployedBy = (more: { readonly time: string; readonly format?: 2 }) =>
-      told(withMachine(killed, '10.0.0.2', machine => ({ ...machine, last_deploy: { ...marker, ...more } })));
+      told(
+        withMachine(killed, '10.0.0.2', machine => ({
+          ...machine,
+          last_deploy: { ...marker, ...more },
+        })),
+      );
 
     expect(deployedBy({ time: at(11) })).toEqual([]);
-    expect([deployedBy({ time: at(9) }), deployedBy({ time: at(11), format: 2 })]).toEqual([[STOPPED], [STOPPED]]);
+    expect([deployedBy({ time: at(9) }), deployedBy({ time: at(11), format: 2 })]).toEqual([
+      [STOPPED],
+      [STOPPED],
+    ]);
   });
 });
 
@@ -252,9 +319,13 @@ describe('the leftovers of a killed upgrade', () => {
 
   const unexplained = (seen: World): string[] =>
     verifyCluster(next, null, seen, new Set())
-      .filter(deviation => deviation.severity === 'error' && !isLeftover(readOnlyView(next, seen), deviation))
+      .filter(
+        deviation =>
+          deviation.severity === 'error' && !isLeftover(readOnlyView(next, seen), deviation),
+      )
       .map(({ node, kind }) => `${node} ${kind}`);
-  const causes = (seen: World): string[] => diagnoseCluster(next, seen, new Map()).map(({ cause }) => cause);
+  const causes = (seen: World): string[] =>
+    diagnoseCluster(next, seen, new Map()).map(({ cause }) => cause);
 
   it('are its stopped FE, the mixed releases and the balancing', () => {
     expect(unexplained(world)).toEqual([]);
@@ -265,12 +336,17 @@ describe('the leftovers of a killed upgrade', () => {
   });
 
   it('include that FE if Docker has restarted it in the middle of its stop', () => {
-    const restarted = withContainer(world, '10.0.0.2', 'starrocks-fe', { started_at: at(10, 6), restarts: 1 });
+    const restarted = withContainer(world, '10.0.0.2', 'starrocks-fe', {
+      started_at: at(10, 6),
+      restarts: 1,
+    });
     expect(unexplained(restarted)).toEqual([]);
   });
 
   it('do not include a node that the run has not stopped', () => {
-    expect(unexplained(stopped(atFrontend, '10.0.0.3', 'starrocks-be'))).toContain('10.0.0.3/starrocks-be dead');
+    expect(unexplained(stopped(atFrontend, '10.0.0.3', 'starrocks-be'))).toContain(
+      '10.0.0.3/starrocks-be dead',
+    );
   });
 
   it('do not include that FE after somebody has started and stopped it', () => {
@@ -282,11 +358,16 @@ describe('the leftovers of a killed upgrade', () => {
 
 it('a BE that a run has left on the blacklists is cured by a command for that BE alone', () => {
   const { waves } = makePlan(next, withBlacklists(next, deployed(next)), requestOf('restart'));
-  const world = waves.find(({ steps }) => steps.some(({ action }) => action === 'readmit'))?.worldBefore as World;
+  const world = waves.find(({ steps }) => steps.some(({ action }) => action === 'readmit'))
+    ?.worldBefore as World;
   const [remedy] = errorsIn(world).flatMap(({ ways_out = [] }) => ways_out.flat());
   expect(remedy).toEqual({ run: 'start', host: '10.0.0.1', service: 'starrocks-be' });
 
-  const request: RunRequest = { intent: 'start', hosts: new Set(['10.0.0.1']), service: 'starrocks-be' };
+  const request: RunRequest = {
+    intent: 'start',
+    hosts: new Set(['10.0.0.1']),
+    service: 'starrocks-be',
+  };
   expect(errorsIn(makePlan(next, world, request).worldAfter)).toEqual([]);
 });
 
@@ -304,11 +385,14 @@ describe('the stored list', () => {
     },
   );
 
-  it.each([{ mode: 'teleport' }, { started: 'noon' }, { scope: null }, { last_steps: 3 }, { position: null }])(
-    'leaves out a run with %o',
-    damage => {
-      const runs = [null, { ...list.runs[0], ...damage }, ...list.runs];
-      expect(parseOpenRuns(JSON.stringify({ ...list, runs }))).toEqual({ open_runs: list });
-    },
-  );
+  it.each([
+    { mode: 'teleport' },
+    { started: 'noon' },
+    { scope: null },
+    { last_steps: 3 },
+    { position: null },
+  ])('leaves out a run with %o', damage => {
+    const runs = [null, { ...list.runs[0], ...damage }, ...list.runs];
+    expect(parseOpenRuns(JSON.stringify({ ...list, runs }))).toEqual({ open_runs: list });
+  });
 });

@@ -3,7 +3,10 @@ import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.t
 import { healthDeviations } from '#deploy/planner/verify/health-deviations.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { type FeNode, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '#deploy/planner/world/health/cluster-health.ts';
+import {
+  whyNodeCouldNotStart,
+  whyNodeDoesNotCount,
+} from '#deploy/planner/world/health/cluster-health.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { emptyMachine } from '../plan/worlds.ts';
 import { desired, feRow, host, one, rows, three, two, withFe, world } from '../verify/cluster.ts';
@@ -24,7 +27,11 @@ const withMachine = (changes: object): World =>
 const withFree = (free: number): World => withMachine({ disks: [diskOf('/meta', free)] });
 
 const found = (seen: World, wanted = cluster) =>
-  healthDeviations(readOnlyView(wanted, seen)).map(({ kind, severity, node }) => [kind, severity, node]);
+  healthDeviations(readOnlyView(wanted, seen)).map(({ kind, severity, node }) => [
+    kind,
+    severity,
+    node,
+  ]);
 
 function standing(seen: World) {
   const v = readOnlyView(cluster, seen);
@@ -47,30 +54,52 @@ describe('the health check of a cluster', () => {
 
   it('also runs while there is no leader', () => {
     const leaderless = { ...withFree(4), cluster: unknownWithReason('no FE answers') };
-    expect(verifyCluster(cluster, null, leaderless, new Set()).map(({ kind }) => kind)).toContain('meta-disk');
+    expect(verifyCluster(cluster, null, leaderless, new Set()).map(({ kind }) => kind)).toContain(
+      'meta-disk',
+    );
   });
 
   it('reports unreadable metrics once, however many checks need them', () => {
-    const seen = world(rows(), { vitals_by_node: { [key]: { metrics: unknownWithReason('no answer within 10 s') } } });
+    const seen = world(rows(), {
+      vitals_by_node: { [key]: { metrics: unknownWithReason('no answer within 10 s') } },
+    });
     expect(found(seen)).toEqual([['health-unread', 'warning', key]]);
   });
 
   it("judges a BE's disk by the limits of the leader, not of another FE", () => {
     const stores = host(three);
-    const folders = [{ use: 'storage', host: '/data', container: '/opt/starrocks/be/storage' } as const];
-    const wanted = desired([host(one), host(two), { ...stores, be: stores.be.map(be => ({ ...be, folders })) }]);
+    const folders = [
+      { use: 'storage', host: '/data', container: '/opt/starrocks/be/storage' } as const,
+    ];
+    const wanted = desired([
+      host(one),
+      host(two),
+      { ...stores, be: stores.be.map(be => ({ ...be, folders })) },
+    ]);
     const lowLimitOn = (address: string) =>
       world(rows(), {
-        hosts: { [three]: knownValue({ ...emptyMachine(), disks: [{ ...diskOf('/data', 15), access: 'writable' }] }) },
-        vitals_by_node: { [`${address}/starrocks-fe`]: { settings: { storage_usage_hard_limit_percent: '80' } } },
+        hosts: {
+          [three]: knownValue({
+            ...emptyMachine(),
+            disks: [{ ...diskOf('/data', 15), access: 'writable' }],
+          }),
+        },
+        vitals_by_node: {
+          [`${address}/starrocks-fe`]: { settings: { storage_usage_hard_limit_percent: '80' } },
+        },
       });
     expect(found(lowLimitOn(two), wanted)).toEqual([]);
-    expect(found(lowLimitOn(one), wanted)).toEqual([['disk-full', 'error', `${three}/starrocks-be`]]);
+    expect(found(lowLimitOn(one), wanted)).toEqual([
+      ['disk-full', 'error', `${three}/starrocks-be`],
+    ]);
   });
 
   it("warns of a stalled checkpoint if the leader's newest metadata image is far behind the journal", () => {
     const frontends = [one, two, three].map(address =>
-      feRow(address, { role: address === one ? 'LEADER' : 'FOLLOWER', replayed_journal_id: 900_000 }),
+      feRow(address, {
+        role: address === one ? 'LEADER' : 'FOLLOWER',
+        replayed_journal_id: 900_000,
+      }),
     );
     const withImage = (image: number, age_seconds = 3600) => {
       const machine = emptyMachine();
@@ -99,7 +128,11 @@ describe('an FE', () => {
   });
 
   it('that lags far behind does not count towards the majority, but may start', () => {
-    const frontends = [feRow(one, { role: 'LEADER', replayed_journal_id: 20_000 }), feRow(two), feRow(three)];
+    const frontends = [
+      feRow(one, { role: 'LEADER', replayed_journal_id: 20_000 }),
+      feRow(two),
+      feRow(three),
+    ];
     expect(standing(world(rows({ frontends })))).toEqual(['lagging', undefined]);
   });
 
@@ -108,7 +141,11 @@ describe('an FE', () => {
       disks: [diskOf('/meta', 50)],
       disks_of_old_folders: [diskOf('/old', 4)],
       containers: [
-        { service: 'starrocks-fe', state: 'running', mount_sources_by_target: { [META.container]: '/old' } },
+        {
+          service: 'starrocks-fe',
+          state: 'running',
+          mount_sources_by_target: { [META.container]: '/old' },
+        },
       ],
     });
     expect(standing(moving)).toEqual(['meta-disk', undefined]);

@@ -10,7 +10,10 @@ export class Compiled {
   readonly desired: DesiredState;
 
   /** @param more further keys of cluster.yaml */
-  constructor(more = '', { version = '4.1.8', hosts = three as readonly string[], founder = '192.168.1.10' } = {}) {
+  constructor(
+    more = '',
+    { version = '4.1.8', hosts = three as readonly string[], founder = '192.168.1.10' } = {},
+  ) {
     const text = `cluster: analytics\nstarrocks: { version: ${version} }\nmaster_host: ${founder}\n${more}hosts:\n`;
     const { json, files } = side(`${text}${hosts.map(host => `  - ${host}\n`).join('')}`);
     const ofHosts = json.hosts.map(({ address, files: declared }) => {
@@ -37,7 +40,9 @@ export class Compiled {
       const machine = world.hosts[address];
       if (machine?.known !== true) throw new Error(`${address} is not known`);
       const differ = files.filter(({ path, sha256 }) => machine.value.file_hashes[path] !== sha256);
-      const texts = Object.fromEntries(differ.map(({ path }) => [path, before.text(address, path)]));
+      const texts = Object.fromEntries(
+        differ.map(({ path }) => [path, before.text(address, path)]),
+      );
       return [address, knownValue({ ...machine.value, differing_file_texts: texts })] as const;
     });
     return { ...world, hosts: Object.fromEntries(hosts) };

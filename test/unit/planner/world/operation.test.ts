@@ -13,9 +13,10 @@ describe("the planner's simulation of a cluster", () => {
   it('elects no observer as leader, and does not count observers towards the majority', () => {
     const desired = cluster([{}, { fe: 'observer' }, { fe: 'observer' }]);
     const off = stopped(deployed(desired), '10.0.0.1', 'starrocks-fe');
-    expect(worldAfterHeartbeats(desired, { ...off, cluster: unknownWithReason('nobody leads') }).cluster.known).toBe(
-      false,
-    );
+    expect(
+      worldAfterHeartbeats(desired, { ...off, cluster: unknownWithReason('nobody leads') }).cluster
+        .known,
+    ).toBe(false);
   });
 
   it('keeps the old version on nodes that are being removed', () => {
@@ -23,7 +24,9 @@ describe("the planner's simulation of a cluster", () => {
     const { cluster: found } = worldAfterHeartbeats(now, becomes(now, cluster([{}, {}, {}, {}])));
     if (!found.known) throw new Error(found.reason);
     const { frontends, backends } = found.value;
-    const versions = [...frontends, ...backends].filter(row => row.host === '10.0.0.4').map(row => row.version);
+    const versions = [...frontends, ...backends]
+      .filter(row => row.host === '10.0.0.4')
+      .map(row => row.version);
     expect(versions).toEqual(['3.3.18', '3.3.18']);
   });
 });
@@ -37,21 +40,26 @@ describe('each operation that is planned', () => {
     ['in an upgrade', next, becomes(next, three), FULL_DEPLOY],
     ['when a machine leaves', three, becomes(three, cluster([{}, {}, {}, {}])), FULL_DEPLOY],
     ['in a reboot', three, deployed(three), reboot],
-  ])('%s may be repeated after a broken connection: the second time changes nothing', (_, desired, world, request) => {
-    const key = (at: World) => stateKey(desired, { world: at, downMachinesByAddress: {} });
-    const changed = makePlan(desired, world, request).waves.flatMap(({ worldBefore, steps }) => {
-      let at = worldBefore;
-      return steps
-        .flatMap(step => step.operations)
-        .filter(operation => {
-          at = operationOutcomes(operation, desired, at).worldIfDone;
-          // Another image of the metadata does no harm.
-          const isImage = operation.kind === 'sql' && operation.statement.kind === 'createImage';
-          return !isImage && key(at) !== key(operationOutcomes(operation, desired, at).worldIfDone);
-        });
-    });
-    expect(changed).toEqual([]);
-  });
+  ])(
+    '%s may be repeated after a broken connection: the second time changes nothing',
+    (_, desired, world, request) => {
+      const key = (at: World) => stateKey(desired, { world: at, downMachinesByAddress: {} });
+      const changed = makePlan(desired, world, request).waves.flatMap(({ worldBefore, steps }) => {
+        let at = worldBefore;
+        return steps
+          .flatMap(step => step.operations)
+          .filter(operation => {
+            at = operationOutcomes(operation, desired, at).worldIfDone;
+            // Another image of the metadata does no harm.
+            const isImage = operation.kind === 'sql' && operation.statement.kind === 'createImage';
+            return (
+              !isImage && key(at) !== key(operationOutcomes(operation, desired, at).worldIfDone)
+            );
+          });
+      });
+      expect(changed).toEqual([]);
+    },
+  );
 });
 
 describe("an interrupted statement, in the planner's simulation,", () => {
@@ -67,7 +75,9 @@ describe("an interrupted statement, in the planner's simulation,", () => {
       world,
     );
     const off = statesIfCutOff.map(one =>
-      Object.values(one.upgrade_overrides_by_fe).filter(it => it.tablet_sched_disable_balance === 'true'),
+      Object.values(one.upgrade_overrides_by_fe).filter(
+        it => it.tablet_sched_disable_balance === 'true',
+      ),
     );
     expect(off.map(all => all.length)).toEqual([0, 1, 2]);
   });

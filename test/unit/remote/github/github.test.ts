@@ -13,7 +13,12 @@ beforeEach(async () => {
   server = await GitHubServer.start();
   waited = [];
   const sleep = async (seconds: number) => void waited.push(seconds);
-  github = createGitHubClient({ token: 'marked-token', repository: 'acme/infra', apiUrl: server.url, sleep });
+  github = createGitHubClient({
+    token: 'marked-token',
+    repository: 'acme/infra',
+    apiUrl: server.url,
+    sleep,
+  });
 });
 
 afterEach(() => server.stop());
@@ -32,17 +37,27 @@ describe('the plan comment on a pull request', () => {
   });
 
   it('is found among hundreds of other comments', async () => {
-    for (let id = 1000; id < 1250; id += 1) server.comments.push({ id, issue: 7, body: 'hello', user: bot });
+    for (let id = 1000; id < 1250; id += 1)
+      server.comments.push({ id, issue: 7, body: 'hello', user: bot });
     server.comments.push({ id: 2000, issue: 7, body: body('old'), user: bot });
     expect(await upsertComment(github, 7, marker, body('new'))).toBe('updated');
     expect(server.changes).toEqual(['PATCH issues/comments/2000']);
   });
 
   it("never overwrites somebody else's comment, even if that contains the marker", async () => {
-    server.comments.push({ id: 50, issue: 7, body: body('forged'), user: { login: 'mallory', type: 'User' } });
+    server.comments.push({
+      id: 50,
+      issue: 7,
+      body: body('forged'),
+      user: { login: 'mallory', type: 'User' },
+    });
     server.comments.push({ id: 51, issue: 7, body: `> ${body('quoted')}`, user: bot });
     expect(await upsertComment(github, 7, marker, body('true'))).toBe('created');
-    expect(server.comments.map(comment => comment.body)).toEqual([body('forged'), `> ${body('quoted')}`, body('true')]);
+    expect(server.comments.map(comment => comment.body)).toEqual([
+      body('forged'),
+      `> ${body('quoted')}`,
+      body('true'),
+    ]);
   });
 
   it("is not written with a fork’s read-only token, and the error quotes GitHub's reason", async () => {
@@ -60,7 +75,9 @@ describe('the plan comment on a pull request', () => {
     expect(await upsertComment(github, 7, marker, body('one'))).toBe('unchanged');
     expect(await problemOf(upsertComment(github, 7, marker, body('two')))).toMatchObject({
       code: 'E_OLD_PLAN',
-      message: expect.stringMatching(/still shows the plan of an earlier commit.+Resource not accessible/),
+      message: expect.stringMatching(
+        /still shows the plan of an earlier commit.+Resource not accessible/,
+      ),
     });
   });
 
@@ -87,7 +104,9 @@ describe("the GitHub issue that reports a cluster's drift", () => {
     expect(await sync(null)).toBe('closed');
     expect(await sync(null)).toBe('none');
     expect(await sync('three')).toBe('reopened');
-    expect(server.issues.map(({ state, body }) => [state, body])).toEqual([['open', text('three').body]]);
+    expect(server.issues.map(({ state, body }) => [state, body])).toEqual([
+      ['open', text('three').body],
+    ]);
     expect(server.comments.map(comment => comment.body)).toEqual(['All is well.']);
   });
 
@@ -103,17 +122,27 @@ describe("the GitHub issue that reports a cluster's drift", () => {
   });
 
   it('is never confused with a pull request or somebody else’s issue', async () => {
-    const others = { title: 't', body: text('x').body, state: 'open' as const, labels: [{ name: 'starrocks-drift' }] };
+    const others = {
+      title: 't',
+      body: text('x').body,
+      state: 'open' as const,
+      labels: [{ name: 'starrocks-drift' }],
+    };
     server.issues.push({ ...others, number: 90, user: { login: 'mallory', type: 'User' } });
     server.issues.push({ ...others, number: 91, user: bot, pull_request: { url: 'x' } });
     expect(await sync('mine')).toBe('opened');
-    expect(server.issues.map(issue => issue.body)).toEqual([text('x').body, text('x').body, text('mine').body]);
+    expect(server.issues.map(issue => issue.body)).toEqual([
+      text('x').body,
+      text('x').body,
+      text('mine').body,
+    ]);
   });
 });
 
 describe('the drift issue of a cluster in a busy repository', () => {
   const drift = '<!-- starrocks-ha:drift analytics -->';
-  const sync = (what: string) => syncIssue(github, drift, () => ({ title: 't', body: `${drift}\n${what}` }), '');
+  const sync = (what: string) =>
+    syncIssue(github, drift, () => ({ title: 't', body: `${drift}\n${what}` }), '');
   const foreign = (user = { login: 'bob', type: 'User' }) =>
     Array.from({ length: 3100 }, (_, at) => ({
       number: 10_000 + at,
@@ -130,9 +159,9 @@ describe('the drift issue of a cluster in a busy repository', () => {
     server.requests = 0;
     expect(await sync('two')).toBe('updated');
     expect(server.requests).toBeLessThan(6);
-    expect(server.issues.filter(issue => issue.body.startsWith(drift)).map(issue => issue.labels)).toEqual([
-      [{ name: 'starrocks-drift' }],
-    ]);
+    expect(
+      server.issues.filter(issue => issue.body.startsWith(drift)).map(issue => issue.labels),
+    ).toEqual([[{ name: 'starrocks-drift' }]]);
   });
 
   it('is found by its author if its label is missing, and gets the label back', async () => {
@@ -140,9 +169,9 @@ describe('the drift issue of a cluster in a busy repository', () => {
     server.dropsLabels = true;
     expect(await sync('one')).toBe('opened');
     expect(await sync('two')).toBe('updated');
-    expect(server.issues.filter(issue => issue.body.startsWith(drift)).map(issue => issue.labels)).toEqual([
-      [{ name: 'starrocks-drift' }],
-    ]);
+    expect(
+      server.issues.filter(issue => issue.body.startsWith(drift)).map(issue => issue.labels),
+    ).toEqual([[{ name: 'starrocks-drift' }]]);
   });
 });
 
@@ -153,7 +182,11 @@ const problemOf = (asked: Promise<unknown>) =>
   );
 
 describe('a rate limit', () => {
-  const limit = (headers: Readonly<Record<string, string>>, status = 403, message = 'API rate limit exceeded') => ({
+  const limit = (
+    headers: Readonly<Record<string, string>>,
+    status = 403,
+    message = 'API rate limit exceeded',
+  ) => ({
     status,
     headers,
     value: { message },
@@ -164,19 +197,35 @@ describe('a rate limit', () => {
     ['names the seconds', limit({ 'retry-after': '7' }), [7, 7]],
     ['answers 429', limit({ 'retry-after': '7' }, 429), [7, 7]],
     ['is over at once', limit({ 'retry-after': '0' }), [1, 1]],
-    ['has no calls left', limit({ 'x-ratelimit-remaining': '0', 'x-ratelimit-reset': inSeconds(90) }), [60, 91]],
+    [
+      'has no calls left',
+      limit({ 'x-ratelimit-remaining': '0', 'x-ratelimit-reset': inSeconds(90) }),
+      [60, 91],
+    ],
     ['names no time', limit({}, 403, 'You have exceeded a secondary rate limit.'), [60, 60]],
-  ])('that %s is waited for, and the comment is written', async (_how, answer, [least = 0, most = 0]) => {
-    server.instead.push(answer);
-    expect(await upsertComment(github, 7, marker, body('one'))).toBe('created');
-    expect(waited).toEqual([expect.toSatisfy((seconds: number) => seconds >= least && seconds <= most)]);
-  });
+  ])(
+    'that %s is waited for, and the comment is written',
+    async (_how, answer, [least = 0, most = 0]) => {
+      server.instead.push(answer);
+      expect(await upsertComment(github, 7, marker, body('one'))).toBe('created');
+      expect(waited).toEqual([
+        expect.toSatisfy((seconds: number) => seconds >= least && seconds <= most),
+      ]);
+    },
+  );
 
   it('on a write request is waited out, and the write then happens once', async () => {
     await upsertComment(github, 7, marker, body('one'));
-    server.instead.push({ status: 200, value: server.comments }, refusedUser, limit({ 'retry-after': '9' }));
+    server.instead.push(
+      { status: 200, value: server.comments },
+      refusedUser,
+      limit({ 'retry-after': '9' }),
+    );
     expect(await upsertComment(github, 7, marker, body('two'))).toBe('updated');
-    expect([waited, server.changes]).toEqual([[9], ['POST issues/7/comments', 'PATCH issues/comments/1']]);
+    expect([waited, server.changes]).toEqual([
+      [9],
+      ['POST issues/7/comments', 'PATCH issues/comments/1'],
+    ]);
   });
 
   it('that lasts over five minutes fails the request, and is not reported as a missing permission', async () => {
@@ -194,7 +243,12 @@ describe('a rate limit', () => {
       // The answers to the others were sent before this one.
       await problemOf(github.get('pulls/7'));
     };
-    const limited = createGitHubClient({ token: 't', repository: 'acme/infra', apiUrl: server.url, sleep });
+    const limited = createGitHubClient({
+      token: 't',
+      repository: 'acme/infra',
+      apiUrl: server.url,
+      sleep,
+    });
     const all = await Promise.all(['a', 'b', 'c'].map(path => problemOf(limited.get(path))));
     expect(all.map(problem => problem.message)).toEqual(
       ['a', 'b', 'c'].map(path => `GitHub answered GET ${path} with 404: Not Found.`),
@@ -208,9 +262,14 @@ const refusedUser = { status: 403, value: { message: 'Resource not accessible by
 describe('the error for a request that GitHub refuses', () => {
   it('reports the missing permission, and never contains the token', async () => {
     server.readOnly = true;
-    const error = await github.post<DeployError>('issues', { title: 't', body: 'b' }).catch((one: DeployError) => one);
+    const error = await github
+      .post<DeployError>('issues', { title: 't', body: 'b' })
+      .catch((one: DeployError) => one);
     expect(error).toBeInstanceOf(DeployError);
-    expect(error.problem).toMatchObject({ code: 'E_GITHUB_FORBIDDEN', message: expect.stringContaining('403') });
+    expect(error.problem).toMatchObject({
+      code: 'E_GITHUB_FORBIDDEN',
+      message: expect.stringContaining('403'),
+    });
     expect(JSON.stringify(error.problem)).not.toContain('marked-token');
   });
 
@@ -218,6 +277,9 @@ describe('the error for a request that GitHub refuses', () => {
     const error = await github
       .post<DeployError>('issues', { title: 't', body: 'x'.repeat(70_000) })
       .catch((one: DeployError) => one);
-    expect(error.problem).toMatchObject({ code: 'E_GITHUB', message: expect.stringContaining('too long') });
+    expect(error.problem).toMatchObject({
+      code: 'E_GITHUB',
+      message: expect.stringContaining('too long'),
+    });
   });
 });

@@ -31,7 +31,8 @@ import { oldestTools } from './oldest-tools.ts';
 import { withoutOthers } from './usual-commands.ts';
 import { uutils, withoutUutils } from './uutils.ts';
 
-export const sha256 = (text: string | Buffer): string => createHash('sha256').update(text).digest('hex');
+export const sha256 = (text: string | Buffer): string =>
+  createHash('sha256').update(text).digest('hex');
 export const FE_DIGEST = sha256('fe');
 export const BE_DIGEST = sha256('be');
 export const HOST_DIGEST = sha256('host');
@@ -57,15 +58,25 @@ export type Shell = (typeof shells)[number] | typeof OLDEST;
  * A suite for each of these kinds of machines, named after it. `test:ci` has the first kind only, and `test:rest`
  * the others, and the oldest tools.
  */
-export function describeOnMachines(kinds: readonly Shell[], name: string, tests: (shell: Shell) => void): void {
-  const kindsByChoice: Readonly<Record<string, readonly Shell[]>> = { others: kinds.slice(1), oldest: [OLDEST] };
+export function describeOnMachines(
+  kinds: readonly Shell[],
+  name: string,
+  tests: (shell: Shell) => void,
+): void {
+  const kindsByChoice: Readonly<Record<string, readonly Shell[]>> = {
+    others: kinds.slice(1),
+    oldest: [OLDEST],
+  };
   for (const shell of kindsByChoice[process.env['SHELLS'] ?? ''] ?? kinds.slice(0, 1)) {
-    describe.skipIf(shell === 'dash with uutils' && withoutUutils)(`${name} ${shell}`, () => tests(shell));
+    describe.skipIf(shell === 'dash with uutils' && withoutUutils)(`${name} ${shell}`, () =>
+      tests(shell),
+    );
   }
 }
 
 function installShell(shell: Shell, path: string): void {
-  const older = (level: number) => `#!/usr/bin/bash\nBASH_COMPAT=${level} exec -a sh /usr/bin/bash "$@"\n`;
+  const older = (level: number) =>
+    `#!/usr/bin/bash\nBASH_COMPAT=${level} exec -a sh /usr/bin/bash "$@"\n`;
   if (shell === 'bash 5.0') writeFileSync(path, older(50), { mode: 0o755 });
   else if (shell === OLDEST) writeFileSync(path, older(42), { mode: 0o755 });
   else symlinkSync(`/usr/bin/${shell.split(' ')[0]}`, path);
@@ -107,8 +118,12 @@ export class Machine {
     // Without these, a test of a reboot would reboot the machine on which it runs.
     const others = '[ "$1" = reboot ] || { PATH=${PATH#*:}; exec systemctl "$@"; }';
     for (const [name, first] of Object.entries({ systemctl: others, reboot: '' }))
-      writeFileSync(join(bin, name), `#!/bin/sh\n${first}\necho "${name} $*" >>"$FAKE/reboots"\n`, { mode: 0o755 });
-    writeFileSync(join(bin, 'systemd-inhibit'), '#!/bin/sh\necho No inhibitors.\n', { mode: 0o755 });
+      writeFileSync(join(bin, name), `#!/bin/sh\n${first}\necho "${name} $*" >>"$FAKE/reboots"\n`, {
+        mode: 0o755,
+      });
+    writeFileSync(join(bin, 'systemd-inhibit'), '#!/bin/sh\necho No inhibitors.\n', {
+      mode: 0o755,
+    });
     writeFileSync(this.#strayed, '');
     chmodSync(this.#strayed, 0o666);
     const hidden = commands === 'usual' ? [withoutOthers] : [];
@@ -116,7 +131,9 @@ export class Machine {
     const oldest = shell === OLDEST ? [oldestTools] : [];
     this.#path = [bin, ...hidden, ...coreutils, ...oldest, process.env['PATH']].join(':');
     this.host = compiledHost(join(this.root, folder));
-    this.files = new Map(Object.entries(texts).map(([path, { text }]) => [path, Buffer.from(text)]));
+    this.files = new Map(
+      Object.entries(texts).map(([path, { text }]) => [path, Buffer.from(text)]),
+    );
     // root may do everything: somebody else must try what is not permitted.
     this.user = visitor && process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
   }
@@ -231,7 +248,8 @@ export class Machine {
     for (const child of this.children) child.kill('SIGKILL');
     const strayed = readFileSync(this.#strayed, 'utf8');
     rmSync(this.root, { recursive: true, force: true });
-    if (strayed !== '') throw new Error(`not every machine has: ${strayed.trim().replaceAll('\n', ', ')}`);
+    if (strayed !== '')
+      throw new Error(`not every machine has: ${strayed.trim().replaceAll('\n', ', ')}`);
   }
 }
 
@@ -252,7 +270,11 @@ function compiledHost(deploy: string): CompiledHost {
     heap_mib: 4096,
     folders: [
       { use: 'meta', host: `${deploy}/data/fe/meta`, container: '/opt/starrocks/fe/meta' },
-      { use: 'state-copy', host: `${deploy}/data/fe/state`, container: '/opt/starrocks/run/state-copy' },
+      {
+        use: 'state-copy',
+        host: `${deploy}/data/fe/state`,
+        container: '/opt/starrocks/run/state-copy',
+      },
     ],
   };
   const be: BeService = {
@@ -262,16 +284,37 @@ function compiledHost(deploy: string): CompiledHost {
     digest: BE_DIGEST,
     index: 0,
     mem_limit: '70%',
-    ports: { be_port: 9060, be_http_port: 8040, heartbeat_service_port: 9050, brpc_port: 8060, starlet_port: 9070 },
+    ports: {
+      be_port: 9060,
+      be_http_port: 8040,
+      heartbeat_service_port: 9050,
+      brpc_port: 8060,
+      starlet_port: 9070,
+    },
     folders: [
       { use: 'storage', host: `${deploy}/data/be/storage`, container: '/opt/starrocks/be/storage' },
-      { use: 'storage', host: `${deploy}/data/be/second`, container: '/opt/starrocks/be/storage-1' },
-      { use: 'state-copy', host: `${deploy}/data/be/state`, container: '/opt/starrocks/run/state-copy' },
+      {
+        use: 'storage',
+        host: `${deploy}/data/be/second`,
+        container: '/opt/starrocks/be/storage-1',
+      },
+      {
+        use: 'state-copy',
+        host: `${deploy}/data/be/state`,
+        container: '/opt/starrocks/run/state-copy',
+      },
     ],
   };
   return {
     address: '127.0.0.77',
-    ssh: { host: '127.0.0.77', port: 22, user: 'deployer', sudo: false, host_key: null, bastion: null },
+    ssh: {
+      host: '127.0.0.77',
+      port: 22,
+      user: 'deployer',
+      sudo: false,
+      host_key: null,
+      bastion: null,
+    },
     maintenance: false,
     deploy_dir: deploy,
     location: null,

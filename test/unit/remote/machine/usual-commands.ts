@@ -1,4 +1,12 @@
-import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
@@ -55,6 +63,8 @@ const absent = join(withoutOthers, '.absent');
 chmodSync(withoutOthers, 0o755);
 writeFileSync(absent, '#!/bin/sh\necho "${0##*/}" >>"$STRAYED"\nexit 127\n', { mode: 0o755 });
 const kept = new Set<string>(['sh', 'docker', ...Object.values(usual).flat()]);
-for (const name of new Set(folders.filter(one => existsSync(one)).flatMap(one => readdirSync(one)))) {
+for (const name of new Set(
+  folders.filter(one => existsSync(one)).flatMap(one => readdirSync(one)),
+)) {
   if (!kept.has(name)) symlinkSync(absent, join(withoutOthers, name));
 }

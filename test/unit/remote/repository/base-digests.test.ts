@@ -3,7 +3,10 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { compileWithBriefOutput } from '#compiler/command/compile-command.ts';
 import { sha256 } from '#compiler/emit/sha256.ts';
 import { diffGeneratedFolder } from '#deploy/remote/repository/check-generated.ts';
-import { diffGeneratedSinceCommit, reviewChangesSinceCommit } from '#deploy/remote/repository/compare-commits.ts';
+import {
+  diffGeneratedSinceCommit,
+  reviewChangesSinceCommit,
+} from '#deploy/remote/repository/compare-commits.ts';
 import { Project } from '../../../e2e/project.ts';
 import { writeOldDigestsBack } from '../../../forged-digests.ts';
 import { three, yaml } from '../../planner/review/sides.ts';
@@ -31,12 +34,17 @@ function commit(): string {
 }
 
 const review = () =>
-  reviewChangesSinceCommit(base, { clusterFile: 'cluster.yaml', generatedFolder: 'generated', knownHostsFile: 'none' });
+  reviewChangesSinceCommit(base, {
+    clusterFile: 'cluster.yaml',
+    generatedFolder: 'generated',
+    knownHostsFile: 'none',
+  });
 const check = () => diffGeneratedSinceCommit(base, 'cluster.yaml', 'generated');
 const FRESH = { differences: [], forgery: null };
 
 beforeEach(() => {
-  for (const stream of [process.stdout, process.stderr]) vi.spyOn(stream, 'write').mockReturnValue(true);
+  for (const stream of [process.stdout, process.stderr])
+    vi.spyOn(stream, 'write').mockReturnValue(true);
   project = new Project('');
   process.chdir(project.folder);
   compile(yaml(FOUR));
@@ -61,21 +69,29 @@ describe('the folded files of a pull request', () => {
     commit();
     expect((await diffGeneratedFolder('cluster.yaml', 'generated')).differences).toEqual([]);
     const { found, forgery } = await review();
-    expect([found.headline, forgery?.code]).toEqual([expect.stringMatching(/restarts \d FEs/), 'E_STALE_GENERATED']);
+    expect([found.headline, forgery?.code]).toEqual([
+      expect.stringMatching(/restarts \d FEs/),
+      'E_STALE_GENERATED',
+    ]);
     git(...(/`git (.*) && npm run compile`/.exec(forgery?.hint ?? '')?.[1]?.split(' ') ?? []));
     compile();
     expect(await check()).toMatchObject(FRESH);
   });
 
   it('cannot leave a digest behind for a later change', async () => {
-    rewrite(DIGESTS, text => `${text}192.168.1.10 starrocks-fe ${'a'.repeat(64)} ${'b'.repeat(16)} - earlier\n`);
+    rewrite(
+      DIGESTS,
+      text => `${text}192.168.1.10 starrocks-fe ${'a'.repeat(64)} ${'b'.repeat(16)} - earlier\n`,
+    );
     compile();
     expect((await check()).forgery?.code).toBe('E_STALE_GENERATED');
     expect((await review()).forgery?.code).toBe('E_STALE_GENERATED');
   });
 
   it('cannot move a port', async () => {
-    rewrite('generated/cluster.json', text => text.replace('"brpc_port": 8060', '"brpc_port": 8061'));
+    rewrite('generated/cluster.json', text =>
+      text.replace('"brpc_port": 8060', '"brpc_port": 8061'),
+    );
     project.compile(yaml(FOUR));
     writeFileSync(DIGESTS, git('show', `${base}:${DIGESTS}`));
     const { compiled } = await check();

@@ -45,7 +45,10 @@ default_replication_num: 1
 hosts: [${HOST}]
 kafka_host: 10.9.9.${value}
 ${more}`;
-  writeFileSync(clusterJsonFile(), JSON.stringify(compile({ file: 'cluster.yaml', text, previous: null }).clusterJson));
+  writeFileSync(
+    clusterJsonFile(),
+    JSON.stringify(compile({ file: 'cluster.yaml', text, previous: null }).clusterJson),
+  );
   git('add', '.');
   git('commit', '-qm', `value ${value}`, ...flags);
 }
@@ -103,8 +106,11 @@ describe.each(['this version', '0.8.0'])('after a deploy by %s', version => {
     };
     world = updateMachine(worldOfEmptyMachines(cluster), HOST, machine => ({
       ...machine,
-      last_deploy: version === '0.8.0' ? marker : { ...marker, cluster_json: clusterJsonDigest(cluster) },
-      file_hashes: Object.fromEntries(cluster.hosts.flatMap(({ files }) => files.map(one => [one.path, one.sha256]))),
+      last_deploy:
+        version === '0.8.0' ? marker : { ...marker, cluster_json: clusterJsonDigest(cluster) },
+      file_hashes: Object.fromEntries(
+        cluster.hosts.flatMap(({ files }) => files.map(one => [one.path, one.sha256])),
+      ),
     }));
   }
 
@@ -137,7 +143,10 @@ describe.each(['this version', '0.8.0'])('after a deploy by %s', version => {
 
   it('a squash ends the refusal and the warning, also in a clone without the deployed commit', async () => {
     deployBranch();
-    expect([await verdict(), await warnings()]).toEqual([REFUSED, [expect.stringContaining('(feature: "value 2"')]]);
+    expect([await verdict(), await warnings()]).toEqual([
+      REFUSED,
+      [expect.stringContaining('(feature: "value 2"')],
+    ]);
     git('merge', '-q', '--squash', 'feature');
     git('commit', '-qm', 'squashed');
     change(3);
@@ -193,7 +202,11 @@ describe.each(['this version', '0.8.0'])('after a deploy by %s', version => {
     change(1, POLICY);
     deploy();
     cloneBranch('old');
-    expect([await verdict('start'), await verdict('stop'), await verdict()]).toEqual(['accepted', 'accepted', REFUSED]);
+    expect([await verdict('start'), await verdict('stop'), await verdict()]).toEqual([
+      'accepted',
+      'accepted',
+      REFUSED,
+    ]);
     git('remote', 'set-url', 'origin', '../gone');
     expect(await verdict()).toBe(REFUSED);
   });

@@ -33,7 +33,10 @@ function commit(...hosts: readonly HostSketch[]) {
 function labelled(...labels: readonly string[]): World {
   const world = deployed(cluster(labels.map(() => ({}))));
   if (!world.cluster.known) throw new Error('the rows are known');
-  const backends = world.cluster.value.backends.map((row, at) => ({ ...row, location: labels[at] ?? '' }));
+  const backends = world.cluster.value.backends.map((row, at) => ({
+    ...row,
+    location: labels[at] ?? '',
+  }));
   return { ...world, cluster: knownValue({ ...world.cluster.value, backends }) };
 }
 
@@ -42,8 +45,12 @@ it('finds BE location labels that were removed from cluster.yaml, and ignores la
   const now = commit({}, { location: 'rack:r2' }, {});
   commit({ be_conf: 'x' }, { location: 'rack:r2' }, {});
   const first = now.hosts[0]?.address ?? '';
-  expect(await findRemovedLocationLabels(generated(), now, labelled('rack:r1', 'rack:r2', 'rack:r1'))).toEqual({
+  expect(
+    await findRemovedLocationLabels(generated(), now, labelled('rack:r1', 'rack:r2', 'rack:r1')),
+  ).toEqual({
     [first]: 'rack:r1',
   });
-  expect(await findRemovedLocationLabels(generated(), now, labelled('by:hand', 'rack:r2', ''))).toEqual({});
+  expect(
+    await findRemovedLocationLabels(generated(), now, labelled('by:hand', 'rack:r2', '')),
+  ).toEqual({});
 });

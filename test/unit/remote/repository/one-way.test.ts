@@ -21,7 +21,10 @@ afterEach(() => rmSync(folder, { recursive: true }));
 const git = (...args: string[]) => gitIn(folder, ...args);
 
 function commit(line: string): void {
-  writeFileSync(join(folder, 'generated/hosts/10.0.0.1/be.conf'), `sys_log_level = INFO\n${line}\n`);
+  writeFileSync(
+    join(folder, 'generated/hosts/10.0.0.1/be.conf'),
+    `sys_log_level = INFO\n${line}\n`,
+  );
   git('add', '-A');
   git('commit', '-q', '--no-gpg-sign', '-m', 'another be.conf');
 }
@@ -31,10 +34,17 @@ async function found(from: string, to: string, value: string | null = 'false') {
   asked.length = 0;
   const [before, after] = [from, to].map(version => cluster([{}], { version }));
   if (before === undefined || after === undefined) throw new Error('two releases');
-  const blockers = await findDowngradeBlockers(join(folder, 'generated'), after, deployed(before), async names => {
-    asked.push(names);
-    return value === null ? unknownWithReason('no answer') : knownValue(names.map(name => [name, value] as const));
-  });
+  const blockers = await findDowngradeBlockers(
+    join(folder, 'generated'),
+    after,
+    deployed(before),
+    async names => {
+      asked.push(names);
+      return value === null
+        ? unknownWithReason('no answer')
+        : knownValue(names.map(name => [name, value] as const));
+    },
+  );
   return blockers.known ? blockers.value : blockers.reason;
 }
 
@@ -59,9 +69,13 @@ it('BE settings are queried only for a downgrade to a series that cannot read th
 });
 
 it('a BE that has crashed with the newer release is not asked, so that it can roll back', async () => {
-  const crashed = stopped(deployed(cluster([{}], { version: '4.2.0' })), '10.0.0.1', 'starrocks-be');
-  const older = cluster([{}], { version: '4.1.9' });
-  expect(await findDowngradeBlockers(join(folder, 'generated'), older, crashed, async () => NOT_READ)).toEqual(
-    knownValue([]),
+  const crashed = stopped(
+    deployed(cluster([{}], { version: '4.2.0' })),
+    '10.0.0.1',
+    'starrocks-be',
   );
+  const older = cluster([{}], { version: '4.1.9' });
+  expect(
+    await findDowngradeBlockers(join(folder, 'generated'), older, crashed, async () => NOT_READ),
+  ).toEqual(knownValue([]));
 });

@@ -80,8 +80,14 @@ describe('the list of operators', () => {
     'OPERATORS',
   ])('allows nobody if it is saved as %s, and doctor names that file', path => {
     write(path, 'olga\n');
-    expect(readOperators(project.folder)).toEqual({ logins: [], ignoredLines: [], misnamedFile: path });
-    expect(checkOperatorsInCheckout(project.folder)).toMatchObject([{ seen: expect.stringContaining(path) }]);
+    expect(readOperators(project.folder)).toEqual({
+      logins: [],
+      ignoredLines: [],
+      misnamedFile: path,
+    });
+    expect(checkOperatorsInCheckout(project.folder)).toMatchObject([
+      { seen: expect.stringContaining(path) },
+    ]);
   });
 
   it('allows nobody if it is a folder', () => {
@@ -105,18 +111,26 @@ describe('CODEOWNERS', () => {
 
   beforeEach(() => {
     project.compile(yaml(three));
-    for (const stream of [process.stdout, process.stderr]) vi.spyOn(stream, 'write').mockReturnValue(true);
+    for (const stream of [process.stdout, process.stderr])
+      vi.spyOn(stream, 'write').mockReturnValue(true);
   });
 
   const compile = (more: object = {}) =>
-    COMPILE_COMMAND.run({ cluster: join(project.folder, 'cluster.yaml'), out: project.generated, ...more } as never);
+    COMPILE_COMMAND.run({
+      cluster: join(project.folder, 'cluster.yaml'),
+      out: project.generated,
+      ...more,
+    } as never);
 
   /** Asks git, whose patterns CODEOWNERS shares, for the last line that matches a path. */
   function ownersOf(path: string, file = FILE): string {
     const rules = read(file).split('\n');
     gitIn(project.folder, 'init', '-q');
     write('.git/info/exclude', rules.map(rule => rule.split(' ')[0]).join('\n'));
-    const { stdout } = spawnSync('git', ['check-ignore', '-v', path], { cwd: project.folder, encoding: 'utf8' });
+    const { stdout } = spawnSync('git', ['check-ignore', '-v', path], {
+      cwd: project.folder,
+      encoding: 'utf8',
+    });
     return rules[Number(stdout.split(':')[1]) - 1]?.replace(/^\S+ /, '') ?? 'nobody';
   }
 
@@ -150,7 +164,11 @@ describe('CODEOWNERS', () => {
     write('.github/operators', 'olga\n');
     expect([compile({ check: true }), compile(), compile({ check: true })]).toEqual([0, 0, 0]);
     write('.github/operators', 'rita\n');
-    expect([compile({ check: true }), compile(), ownersOf('.github/operators')]).toEqual([2, 0, '@rita']);
+    expect([compile({ check: true }), compile(), ownersOf('.github/operators')]).toEqual([
+      2,
+      0,
+      '@rita',
+    ]);
   });
 
   it('keeps its owners while the list has a wrong name', () => {
@@ -167,15 +185,23 @@ describe('CODEOWNERS', () => {
     write('docs/CODEOWNERS', '*.md @docs');
     compile();
     const gap = readCodeOwnersGap(project.folder);
-    expect([read('docs/CODEOWNERS'), existsSync(join(project.folder, FILE))]).toEqual(['*.md @docs', false]);
-    spawnSync('sh', ['-c', `npm() { :; }; ${gap && codeOwnersFixCommand(gap)}`], { cwd: project.folder });
+    expect([read('docs/CODEOWNERS'), existsSync(join(project.folder, FILE))]).toEqual([
+      '*.md @docs',
+      false,
+    ]);
+    spawnSync('sh', ['-c', `npm() { :; }; ${gap && codeOwnersFixCommand(gap)}`], {
+      cwd: project.folder,
+    });
     compile();
     write('docs/CODEOWNERS', `${read('docs/CODEOWNERS')}/.github @will\n`);
-    expect([compile({ check: true }), compile(), readCodeOwnersGap(project.folder)]).toEqual([2, 0, null]);
-    expect(read('docs/CODEOWNERS')).toMatch(/^\*\.md @docs\n+\/\.github @will\n/);
-    expect(['.github/operators', 'docs/CODEOWNERS'].map(path => ownersOf(path, 'docs/CODEOWNERS'))).toEqual([
-      '@olga',
-      '@olga',
+    expect([compile({ check: true }), compile(), readCodeOwnersGap(project.folder)]).toEqual([
+      2,
+      0,
+      null,
     ]);
+    expect(read('docs/CODEOWNERS')).toMatch(/^\*\.md @docs\n+\/\.github @will\n/);
+    expect(
+      ['.github/operators', 'docs/CODEOWNERS'].map(path => ownersOf(path, 'docs/CODEOWNERS')),
+    ).toEqual(['@olga', '@olga']);
   });
 });

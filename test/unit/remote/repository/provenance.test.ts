@@ -58,7 +58,9 @@ const check = (by: RunProvenance, marker: DeployMarker, head: string | null = nu
 
 describe('the git history check before a deploy', () => {
   it('refuses a machine that another repository deployed, with a hint on how to proceed', async () => {
-    expect(await problemOf(check(ours(commits.second, 'acme/copy'), left('f'.repeat(40))))).toMatchSnapshot({
+    expect(
+      await problemOf(check(ours(commits.second, 'acme/copy'), left('f'.repeat(40)))),
+    ).toMatchSnapshot({
       code: 'E_OTHER_REPOSITORY',
       host: '10.0.0.1',
       step: 'plan',
@@ -72,13 +74,20 @@ describe('the git history check before a deploy', () => {
 
   it('accepts the name of the repository in another case, and a new name whose history has the deployed commit', async () => {
     await check(ours(commits.second, 'Acme/Analytics'), left(commits.aside), commits.second);
-    await expect(check(ours(commits.second, 'other/renamed'), left(commits.first))).resolves.toBeUndefined();
+    await expect(
+      check(ours(commits.second, 'other/renamed'), left(commits.first)),
+    ).resolves.toBeUndefined();
   });
 
   it.each([
     ['a later commit', () => commits.first, () => commits.second, '`git merge '],
     ['a commit of another branch', () => commits.second, () => commits.aside, '`git merge '],
-    ['a commit that this clone lacks', () => commits.second, () => 'f'.repeat(40), 'Fetch the whole history'],
+    [
+      'a commit that this clone lacks',
+      () => commits.second,
+      () => 'f'.repeat(40),
+      'Fetch the whole history',
+    ],
   ])(
     'refuses a machine that runs %s, because the commit being deployed does not descend from it',
     async (_what, here, there, hint) => {
@@ -95,14 +104,20 @@ describe('the git history check before a deploy', () => {
 
   it("accepts the head of main, even if main was rewritten and the machine's commit is gone", async () => {
     await check(ours(commits.first), left('f'.repeat(40)), commits.first);
-    await expect(check(ours(commits.second), left(commits.aside), commits.second)).resolves.toBeUndefined();
+    await expect(
+      check(ours(commits.second), left(commits.aside), commits.second),
+    ).resolves.toBeUndefined();
   });
 
   it('refuses a commit that was the head only before main was rewritten', async () => {
-    await expect(check(ours(commits.first), left('f'.repeat(40)), commits.second)).rejects.toMatchObject({
+    await expect(
+      check(ours(commits.first), left('f'.repeat(40)), commits.second),
+    ).rejects.toMatchObject({
       problem: {
         message: expect.stringMatching(
-          new RegExp(`, nor is it the head of the default branch, which is ${commits.second.slice(0, 12)}\\.$`),
+          new RegExp(
+            `, nor is it the head of the default branch, which is ${commits.second.slice(0, 12)}\\.$`,
+          ),
         ),
         hint: expect.stringContaining('state/deployed.json'),
       },
@@ -111,10 +126,16 @@ describe('the git history check before a deploy', () => {
 
   it('accepts a machine that runs an ancestor commit without looking up the head of main', async () => {
     const never = () => Promise.reject(new Error('asked'));
-    await assertSameRepoAndNewerCommit(clone, ours(commits.second), '10.0.0.1', left(commits.first), {
-      head: never,
-      hasDeployedState: never,
-    });
+    await assertSameRepoAndNewerCommit(
+      clone,
+      ours(commits.second),
+      '10.0.0.1',
+      left(commits.first),
+      {
+        head: never,
+        hasDeployedState: never,
+      },
+    );
   });
 
   it("is skipped if the machine's last deploy or this one has no git commit", async () => {
@@ -124,7 +145,10 @@ describe('the git history check before a deploy', () => {
 });
 
 describe('the head of main', () => {
-  const inWorkflow = (api: GitHubServer) => ({ GITHUB_REPOSITORY: 'acme/infra', GITHUB_API_URL: api.url });
+  const inWorkflow = (api: GitHubServer) => ({
+    GITHUB_REPOSITORY: 'acme/infra',
+    GITHUB_API_URL: api.url,
+  });
 
   it('is read from the GitHub API in a workflow, where git has no credentials', async () => {
     const api = await GitHubServer.start();
@@ -155,7 +179,8 @@ describe('the head of main', () => {
 
 it('a deploy from a terminal detects uncommitted changes in its own files, and ignores other files', async () => {
   const file = join(clone, 'cluster.yaml');
-  const uncommitted = async () => (await readProvenance(clone, { USER: 'ada' }, [file])).uncommitted;
+  const uncommitted = async () =>
+    (await readProvenance(clone, { USER: 'ada' }, [file])).uncommitted;
   writeFileSync(join(clone, 'notes.txt'), 'a draft');
   expect(await uncommitted()).toBe(false);
   writeFileSync(file, 'cluster: analytics');
@@ -182,7 +207,9 @@ it('a deploy from another branch is named with its author', async () => {
 it('a run from Windows has the names of its user and computer', async () => {
   vi.stubEnv('GIT_CONFIG_GLOBAL', '/dev/null');
   onTestFinished(() => void vi.unstubAllEnvs());
-  expect(await readProvenance(tmpdir(), { USERNAME: 'Ann Lee', COMPUTERNAME: 'LAPTOP-7' })).toMatchObject({
+  expect(
+    await readProvenance(tmpdir(), { USERNAME: 'Ann Lee', COMPUTERNAME: 'LAPTOP-7' }),
+  ).toMatchObject({
     actor: 'Ann Lee',
     run: 'Ann Lee@LAPTOP-7',
   });
@@ -190,5 +217,8 @@ it('a run from Windows has the names of its user and computer', async () => {
 
 it("a run in a terminal has git's user and the computer's name, and not a shared login", async () => {
   git('config', 'user.name', 'Ann');
-  expect(await readProvenance(clone, { USER: 'ubuntu' })).toMatchObject({ actor: 'Ann', run: `Ann@${hostname()}` });
+  expect(await readProvenance(clone, { USER: 'ubuntu' })).toMatchObject({
+    actor: 'Ann',
+    run: `Ann@${hostname()}`,
+  });
 });

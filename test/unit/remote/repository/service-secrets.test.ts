@@ -27,18 +27,28 @@ describe('secrets of conf files', () => {
       'cluster.yaml reads secrets from KEYSTORE, but this run has no such environment variable.',
     );
     for (const mode of ['restart', 'reboot', 'start'] as const)
-      expect(() => readServiceSecrets(clusterJson, { mode, dryRun: false }, {})).toThrow('KEYSTORE, S3');
+      expect(() => readServiceSecrets(clusterJson, { mode, dryRun: false }, {})).toThrow(
+        'KEYSTORE, S3',
+      );
     for (const run of [{ ...deploy, dryRun: true }, { mode: 'plan', dryRun: false } as const])
       expect(readServiceSecrets(clusterJson, run, {})).toEqual({});
   });
 
   it('for a storage volume may have several lines, and are required by a deploy but optional for a plan', () => {
-    const volume = { location: 'gs://lake/a', properties: {}, secrets: { key: 'GS_KEY', id: 'GS_ID' } };
+    const volume = {
+      location: 'gs://lake/a',
+      properties: {},
+      secrets: { key: 'GS_KEY', id: 'GS_ID' },
+    };
     const lake = { ...clusterJson, hosts: [], shared_data: volume };
     const env = { GS_KEY: 'one\ntwo\n', GS_ID: 'x' };
     expect(readServiceSecrets(lake, deploy, env)).toEqual({ GS_KEY: 'one\ntwo', GS_ID: 'x' });
-    expect(() => readServiceSecrets(lake, deploy, { GS_ID: 'x' })).toThrow('reads secrets from GS_KEY');
-    expect(readServiceSecrets(lake, { mode: 'plan', dryRun: false }, { GS_ID: 'x' })).toEqual({ GS_ID: 'x' });
+    expect(() => readServiceSecrets(lake, deploy, { GS_ID: 'x' })).toThrow(
+      'reads secrets from GS_KEY',
+    );
+    expect(readServiceSecrets(lake, { mode: 'plan', dryRun: false }, { GS_ID: 'x' })).toEqual({
+      GS_ID: 'x',
+    });
   });
 
   it('for a registry login are required by a deploy, but not by a plan', () => {
@@ -50,7 +60,8 @@ describe('secrets of conf files', () => {
   });
 
   it('are refused if they have several lines, and the error does not show the value', () => {
-    const refused = () => readServiceSecrets(clusterJson, deploy, { KEYSTORE: 'hunter\ntwo', S3: 'c' });
+    const refused = () =>
+      readServiceSecrets(clusterJson, deploy, { KEYSTORE: 'hunter\ntwo', S3: 'c' });
     expect(refused).toThrow('The secret in KEYSTORE has more than one line');
     expect(refused).not.toThrow('hunter');
   });

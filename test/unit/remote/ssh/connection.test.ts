@@ -7,7 +7,11 @@ import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { DeployError, type Problem } from '#deploy/base/error.ts';
-import { openSshConnection, type SshConnection, type SshConnectOptions } from '#deploy/remote/ssh/connection.ts';
+import {
+  openSshConnection,
+  type SshConnection,
+  type SshConnectOptions,
+} from '#deploy/remote/ssh/connection.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import { Keyring, type SshCredentials } from '#deploy/remote/ssh/credentials.ts';
 import { fetchHostKey } from '#deploy/remote/ssh/host-key.ts';
@@ -31,9 +35,12 @@ describeWithSshd('a connection to a real sshd', () => {
   const withAgent = (...names: readonly string[]): Keyring => {
     const agent = new SshAgent(...names.map(name => sshds.key(name).private));
     agents.push(agent);
-    return new Keyring(names.map(name => loginKeyFromSshAgent(agent.socket, blob(sshds.key(name).public))));
+    return new Keyring(
+      names.map(name => loginKeyFromSshAgent(agent.socket, blob(sshds.key(name).public))),
+    );
   };
-  const strangers = (count: number) => Array.from({ length: count }, (_, index) => `stranger-${index}`);
+  const strangers = (count: number) =>
+    Array.from({ length: count }, (_, index) => `stranger-${index}`);
 
   beforeAll(async () => {
     sshds = new Sshds();
@@ -65,7 +72,10 @@ describeWithSshd('a connection to a real sshd', () => {
     bastion: null,
     ...more,
   });
-  async function connected(more: Partial<Access> = {}, also: Partial<SshConnectOptions> = {}): Promise<SshConnection> {
+  async function connected(
+    more: Partial<Access> = {},
+    also: Partial<SshConnectOptions> = {},
+  ): Promise<SshConnection> {
     const connection = await openSshConnection(access(more), options(also));
     open.push(connection);
     return connection;
@@ -82,7 +92,10 @@ describeWithSshd('a connection to a real sshd', () => {
 
   it('returns the complete output of a command, even 3 MB', async () => {
     const connection = await connected();
-    const { stdout } = await connection.exec('head -c 3000000 /dev/zero | tr "\\0" x', { ...limits, maxBytes: 4e6 });
+    const { stdout } = await connection.exec('head -c 3000000 /dev/zero | tr "\\0" x', {
+      ...limits,
+      maxBytes: 4e6,
+    });
     expect(stdout.length).toBe(3_000_000);
   });
 
@@ -93,7 +106,9 @@ describeWithSshd('a connection to a real sshd', () => {
 
   it('offers the post-quantum key exchange first if Node has it, and only strong ones after it', async () => {
     await connected(
-      await sshds.start('talkative', 'LogLevel DEBUG2').then(({ port, hostKey }) => ({ port, host_key: hostKey })),
+      await sshds
+        .start('talkative', 'LogLevel DEBUG2')
+        .then(({ port, hostKey }) => ({ port, host_key: hostKey })),
     );
     const offered = () =>
       sshds
@@ -126,8 +141,15 @@ describeWithSshd('a connection to a real sshd', () => {
 
   it('logs in to a server that wants two keys', async () => {
     const keys = `AuthorizedKeysFile ${sshds.folder}/client.pub ${sshds.folder}/stranger.pub`;
-    const { port, hostKey } = await sshds.start('two-keys', keys, 'AuthenticationMethods publickey,publickey');
-    const connection = await connected({ port, host_key: hostKey }, { credentials: withAgent('client', 'stranger') });
+    const { port, hostKey } = await sshds.start(
+      'two-keys',
+      keys,
+      'AuthenticationMethods publickey,publickey',
+    );
+    const connection = await connected(
+      { port, host_key: hostKey },
+      { credentials: withAgent('client', 'stranger') },
+    );
     expect((await connection.exec('echo in', limits)).stdout).toBe('in\n');
   });
 
@@ -137,7 +159,12 @@ describeWithSshd('a connection to a real sshd', () => {
     await connection.exec('true', limits);
     await connection.exec('true', limits);
     (await connection.forward('127.0.0.1', there.port)).destroy();
-    expect(counters).toEqual({ connections: 1, exchanges: 2, forwards: 1, requestsByOperation: {} });
+    expect(counters).toEqual({
+      connections: 1,
+      exchanges: 2,
+      forwards: 1,
+      requestsByOperation: {},
+    });
   });
 
   it("runs many commands without Node's warning about leaking listeners", async () => {
@@ -160,13 +187,16 @@ describeWithSshd('a connection to a real sshd', () => {
     for (const work of [connection.exec('true', limits), connection.open('true')]) {
       const refused = await problemOf(work);
       expect(refused).toMatchObject({ code: 'E_SSH_CHANNEL', host: '10.0.0.1' });
-      expect(refused.message).toMatch(/^10\.0\.0\.1 accepts the login but runs no command: .*open failed/);
+      expect(refused.message).toMatch(
+        /^10\.0\.0\.1 accepts the login but runs no command: .*open failed/,
+      );
       expect(refused.hint).toContain('MaxSessions');
     }
   });
 
   describe('whose server refuses the login', () => {
-    const place = 'into ~/.ssh/authorized_keys of that user on that machine, or correct `ssh.user`.';
+    const place =
+      'into ~/.ssh/authorized_keys of that user on that machine, or correct `ssh.user`.';
     const inTerminal = '`--identity FILE` chooses another key.';
     const refused = async (credentials: SshCredentials): Promise<Problem> => {
       const { message, ...rest } = await problemOf(connected({}, { credentials }));
@@ -195,7 +225,11 @@ describeWithSshd('a connection to a real sshd', () => {
     it('says how many keys ssh-agent offered', async () => {
       const hint = `Put the public key of one of them ${place} ${inTerminal}`;
       const message = 'the 2 keys in ssh-agent.';
-      expect(await refused(withAgent('stranger-1', 'stranger-2'))).toMatchObject({ code: 'E_AUTH', message, hint });
+      expect(await refused(withAgent('stranger-1', 'stranger-2'))).toMatchObject({
+        code: 'E_AUTH',
+        message,
+        hint,
+      });
     });
 
     it('names keys that `ssh` could use but this program cannot', async () => {
@@ -219,7 +253,10 @@ describeWithSshd('a connection to a real sshd', () => {
 
   it('logs in with whichever ssh-agent key the server accepts, also through a bastion', async () => {
     const gate = { host: '127.0.0.1', port: there.port, user: sshds.user, host_key: there.hostKey };
-    const connection = await connected({ bastion: gate }, { credentials: withAgent('stranger', 'client') });
+    const connection = await connected(
+      { bastion: gate },
+      { credentials: withAgent('stranger', 'client') },
+    );
     expect((await connection.exec('echo in', limits)).stdout).toBe('in\n');
   });
 
@@ -229,11 +266,19 @@ describeWithSshd('a connection to a real sshd', () => {
       const known = await sshds.start(type);
       const key = sshds.key(`client-${type}`, type);
       appendFileSync(join(sshds.folder, 'authorized_keys'), `${key.public}\n`);
-      const locked = new PrivateKeyFile('locked', lockedKey(key.private, 'a secret'), null, async () => 'a secret');
+      const locked = new PrivateKeyFile(
+        'locked',
+        lockedKey(key.private, 'a secret'),
+        null,
+        async () => 'a secret',
+      );
       const open = new PrivateKeyFile('open', key.private, null, async () => null);
       for (const own of [...withAgent(`client-${type}`).keys, open, locked]) {
         const credentials = new Keyring([own]);
-        const connection = await connected({ port: known.port, host_key: known.hostKey }, { credentials });
+        const connection = await connected(
+          { port: known.port, host_key: known.hostKey },
+          { credentials },
+        );
         expect((await connection.exec('echo in', limits)).stdout).toBe('in\n');
       }
     },
@@ -243,7 +288,9 @@ describeWithSshd('a connection to a real sshd', () => {
     it('tries the remaining keys in a second login, and starts with the working key on other machines', async () => {
       const counters = newSshCounters();
       const credentials = withAgent(...strangers(7), 'client');
-      const hosts = await Promise.all([1, 2, 3, 4].map(() => connected({}, { credentials, counters })));
+      const hosts = await Promise.all(
+        [1, 2, 3, 4].map(() => connected({}, { credentials, counters })),
+      );
       for (const host of hosts) expect((await host.exec('echo in', limits)).stdout).toBe('in\n');
       expect(counters.connections).toBe(5);
     });
@@ -256,7 +303,9 @@ describeWithSshd('a connection to a real sshd', () => {
         connected({ port: strict.port, host_key: strict.hostKey }, { credentials, counters }),
       );
       expect(refused).toMatchObject({ code: 'E_AUTH', host: '10.0.0.1', step: 'connect' });
-      expect(refused.message).toContain('with the 8 keys in ssh-agent: its server stopped after 6 of them.');
+      expect(refused.message).toContain(
+        'with the 8 keys in ssh-agent: its server stopped after 6 of them.',
+      );
       expect(refused.hint).toMatch(/^Choose the right key with `--identity FILE`/);
       expect(counters.connections).toBe(3);
     });
@@ -266,7 +315,12 @@ describeWithSshd('a connection to a real sshd', () => {
     const asked = vi.fn<() => Promise<string | null>>();
     beforeEach(() => void asked.mockReset());
     const locked = (name: string): PrivateKeyFile =>
-      new PrivateKeyFile(`/home/ada/.ssh/${name}`, lockedKey(sshds.key(name).private, 'a secret'), null, asked);
+      new PrivateKeyFile(
+        `/home/ada/.ssh/${name}`,
+        lockedKey(sshds.key(name).private, 'a secret'),
+        null,
+        asked,
+      );
 
     it('asks for the passphrase once for all machines that accept the key', async () => {
       asked.mockResolvedValue('a secret');
@@ -277,7 +331,11 @@ describeWithSshd('a connection to a real sshd', () => {
     });
 
     it('does not ask for the passphrase if another key logs in', async () => {
-      const credentials = new Keyring([locked('stranger'), ...withAgent('client').keys, locked('client')]);
+      const credentials = new Keyring([
+        locked('stranger'),
+        ...withAgent('client').keys,
+        locked('client'),
+      ]);
       await connected({}, { credentials });
       expect(asked).not.toHaveBeenCalled();
     });
@@ -288,9 +346,13 @@ describeWithSshd('a connection to a real sshd', () => {
         connected({}, { credentials: new Keyring([locked('client'), locked('stranger')]) }),
       );
       expect(refused).toMatchObject({ code: 'E_AUTH' });
-      expect(refused.message).toMatch(/: the passphrase of \/home\/ada\/\.ssh\/client is missing\.$/);
+      expect(refused.message).toMatch(
+        /: the passphrase of \/home\/ada\/\.ssh\/client is missing\.$/,
+      );
       const both = new Keyring([locked('client'), ...withAgent('client').keys]);
-      expect((await (await connected({}, { credentials: both })).exec('echo in', limits)).stdout).toBe('in\n');
+      expect(
+        (await (await connected({}, { credentials: both })).exec('echo in', limits)).stdout,
+      ).toBe('in\n');
     });
 
     it('asks for the passphrase first if the public key cannot be read without it', async () => {
@@ -305,12 +367,12 @@ describeWithSshd('a connection to a real sshd', () => {
   });
 
   it('fails with E_KEY_FORMAT and names the machine if the private key is invalid', async () => {
-    expect(await problemOf(connected({}, { credentials: { privateKey: 'nonsense', passphrase: null } }))).toMatchObject(
-      {
-        code: 'E_KEY_FORMAT',
-        host: '10.0.0.1',
-      },
-    );
+    expect(
+      await problemOf(connected({}, { credentials: { privateKey: 'nonsense', passphrase: null } })),
+    ).toMatchObject({
+      code: 'E_KEY_FORMAT',
+      host: '10.0.0.1',
+    });
   });
 
   it('fails before the login if the host key is unknown or has changed', async () => {
@@ -328,7 +390,9 @@ describeWithSshd('a connection to a real sshd', () => {
 
   it('fails with E_SSH_ALGORITHMS if the server has no host key of the pinned type', async () => {
     const counters = newSshCounters();
-    const { code } = await problemOf(connected({ host_key: sshds.key('rsa-host', 'rsa').public }, { counters }));
+    const { code } = await problemOf(
+      connected({ host_key: sshds.key('rsa-host', 'rsa').public }, { counters }),
+    );
     expect(code).toBe('E_SSH_ALGORITHMS');
     expect(counters.connections).toBe(1);
   });
@@ -352,7 +416,9 @@ describeWithSshd('a connection to a real sshd', () => {
     const silent = await tcpServer(() => undefined);
     const refused = await problemOf(connected({ port: silent.port }, { limitSeconds: 0.3 }));
     expect(refused).toMatchObject({ code: 'E_SSH_TIMEOUT', host: '10.0.0.1' });
-    expect((await problemOf(fetchHostKey({ host: '127.0.0.1', port: silent.port }, 0.3))).code).toBe('E_UNREACHABLE');
+    expect(
+      (await problemOf(fetchHostKey({ host: '127.0.0.1', port: silent.port }, 0.3))).code,
+    ).toBe('E_UNREACHABLE');
     silent.stop();
   });
 
@@ -372,15 +438,20 @@ describeWithSshd('a connection to a real sshd', () => {
   it.each([
     ['at once', (): string => ''],
     ['after its greeting', (): string => 'SSH-2.0-OpenSSH_9.2\r\n'],
-  ])('retries a server that hangs up %s, and then reports the early hang-up', async (_, greeting) => {
-    const rude = await tcpServer(socket => socket.end(greeting()));
-    const counters = newSshCounters();
-    const refused = await problemOf(connected({ port: rude.port }, { counters }));
-    expect(refused).toMatchObject({ code: 'E_CONNECTION_REFUSED_EARLY', host: '10.0.0.1' });
-    expect(counters.connections).toBe(4);
-    expect((await problemOf(fetchHostKey({ host: '127.0.0.1', port: rude.port }, 5))).code).toBe('E_UNREACHABLE');
-    rude.stop();
-  });
+  ])(
+    'retries a server that hangs up %s, and then reports the early hang-up',
+    async (_, greeting) => {
+      const rude = await tcpServer(socket => socket.end(greeting()));
+      const counters = newSshCounters();
+      const refused = await problemOf(connected({ port: rude.port }, { counters }));
+      expect(refused).toMatchObject({ code: 'E_CONNECTION_REFUSED_EARLY', host: '10.0.0.1' });
+      expect(counters.connections).toBe(4);
+      expect((await problemOf(fetchHostKey({ host: '127.0.0.1', port: rude.port }, 5))).code).toBe(
+        'E_UNREACHABLE',
+      );
+      rude.stop();
+    },
+  );
 
   it('retries a server that answers "Not allowed at this time" until it accepts the login', async () => {
     let refusals = 0;
@@ -407,7 +478,9 @@ describeWithSshd('a connection to a real sshd', () => {
     expect(clock).toHaveBeenCalledTimes(3);
     clock.mockRestore();
     expect(refused).toMatchObject({ code: 'E_CONNECTION_REFUSED_EARLY', host: '10.0.0.1' });
-    expect(refused.message).toContain('before the login was done: it says "Not allowed at this time".');
+    expect(refused.message).toContain(
+      'before the login was done: it says "Not allowed at this time".',
+    );
     expect(refused.hint).toMatch(/PerSourcePenalties.+MaxStartups/);
     const silent = await problemOf(fetchHostKey({ host: '127.0.0.1', port: strict.port }, 5));
     expect(silent.message).toContain('shows no host key: it says "Not allowed at this time".');
@@ -417,7 +490,9 @@ describeWithSshd('a connection to a real sshd', () => {
   it('aborts pending and new logins at once when the run is cancelled', async () => {
     const silent = await tcpServer(() => undefined);
     const cancel = new AbortController();
-    const login = problemOf(connected({ port: silent.port }, { signal: cancel.signal, limitSeconds: 60 }));
+    const login = problemOf(
+      connected({ port: silent.port }, { signal: cancel.signal, limitSeconds: 60 }),
+    );
     cancel.abort();
     expect((await login).code).toBe('E_CANCELLED');
     expect((await problemOf(connected({}, { signal: cancel.signal }))).code).toBe('E_CANCELLED');
@@ -426,8 +501,12 @@ describeWithSshd('a connection to a real sshd', () => {
 
   it('fails a command that takes too long or prints too much, and stays usable', async () => {
     const connection = await connected();
-    expect((await problemOf(connection.exec('sleep 30', { ...limits, timeoutMs: 200 }))).code).toBe('E_SSH_TIMEOUT');
-    expect((await problemOf(connection.exec('yes', { ...limits, maxBytes: 1000 }))).code).toBe('E_SSH_OUTPUT');
+    expect((await problemOf(connection.exec('sleep 30', { ...limits, timeoutMs: 200 }))).code).toBe(
+      'E_SSH_TIMEOUT',
+    );
+    expect((await problemOf(connection.exec('yes', { ...limits, maxBytes: 1000 }))).code).toBe(
+      'E_SSH_OUTPUT',
+    );
     expect((await connection.exec('echo fine', limits)).stdout).toBe('fine\n');
   });
 
@@ -444,7 +523,9 @@ describeWithSshd('a connection to a real sshd', () => {
       await closed;
       expect((await problemOf(connection.exec('true', limits))).code).toBe('E_CONNECTION_LOST');
       expect((await problemOf(connection.open('true'))).code).toBe('E_CONNECTION_LOST');
-      expect(isPortClosed(await connection.forward('127.0.0.1', 1).catch((error: unknown) => error))).toBe(false);
+      expect(
+        isPortClosed(await connection.forward('127.0.0.1', 1).catch((error: unknown) => error)),
+      ).toBe(false);
       connection.close();
       way.stop();
     });
@@ -519,7 +600,9 @@ describeWithSshd('a connection to a real sshd', () => {
 
   it('recognises a port forward that fails because the target port is closed', async () => {
     const connection = await connected();
-    const refusal = await connection.forward('127.0.0.1', await freePort()).catch((error: unknown) => error);
+    const refusal = await connection
+      .forward('127.0.0.1', await freePort())
+      .catch((error: unknown) => error);
     expect(refusal).toMatchObject({ reason: 2 });
     expect(isPortClosed(refusal)).toBe(true);
   });
@@ -571,7 +654,10 @@ describeWithSshd('a connection to a real sshd', () => {
     it('ends an open command when the machine behind the bastion hangs up', async () => {
       const gate = await sshds.start('steady');
       const way = await proxyTo(there.port);
-      const connection = await connected({ port: way.port, bastion: bastion(gate.port, { host_key: gate.hostKey }) });
+      const connection = await connected({
+        port: way.port,
+        bastion: bastion(gate.port, { host_key: gate.hostKey }),
+      });
       const { stream } = await connection.open('cat');
       stream.resume();
       way.cut();
@@ -582,7 +668,9 @@ describeWithSshd('a connection to a real sshd', () => {
     it('names the machine and the bastion if the bastion fails, and does not cache the failure', async () => {
       const bastions = new Map();
       const gate = await sshds.start('locked', 'AllowTcpForwarding no');
-      const untrusted = await problemOf(connected({ bastion: bastion(gate.port) }, { bastionConnections: bastions }));
+      const untrusted = await problemOf(
+        connected({ bastion: bastion(gate.port) }, { bastionConnections: bastions }),
+      );
       expect(untrusted).toMatchObject({ code: 'E_HOST_KEY_UNKNOWN', host: '10.0.0.1' });
       expect(untrusted.message).toContain(`bastion [127.0.0.1]:${gate.port}`);
       expect(bastions.size).toBe(0);
@@ -595,10 +683,15 @@ describeWithSshd('a connection to a real sshd', () => {
     it('times out if the target behind the bastion hangs', async () => {
       const gate = await sshds.start('patient');
       const silent = await tcpServer(() => undefined);
-      const through = { port: silent.port, bastion: bastion(gate.port, { host_key: gate.hostKey }) };
+      const through = {
+        port: silent.port,
+        bastion: bastion(gate.port, { host_key: gate.hostKey }),
+      };
       const bastions = new Map();
       await connected({ bastion: through.bastion }, { bastionConnections: bastions });
-      const refused = await problemOf(connected(through, { bastionConnections: bastions, limitSeconds: 0.3 }));
+      const refused = await problemOf(
+        connected(through, { bastionConnections: bastions, limitSeconds: 0.3 }),
+      );
       expect(refused).toMatchObject({ code: 'E_SSH_TIMEOUT', host: '10.0.0.1' });
       silent.stop();
     });
@@ -637,7 +730,9 @@ describeWithSshd('a connection to a real sshd', () => {
         onwards.unpipe();
         // What is written to a socket that was let go of breaks it.
         const tries = setInterval(() => socket.write('x'), 50);
-        closed = new Promise(resolve => void socket.once('close', resolve)).then(() => clearInterval(tries));
+        closed = new Promise(resolve => void socket.once('close', resolve)).then(() =>
+          clearInterval(tries),
+        );
       };
     });
     const connection = await connected({ port: way.port });

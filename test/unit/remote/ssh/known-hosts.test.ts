@@ -17,7 +17,8 @@ import { keyPair } from '../../../sandbox/key-pair.ts';
 
 const made = (type: 'ed25519' | 'ecdsa' | 'rsa') => {
   const options = type === 'ecdsa' ? { bits: 256 as const } : { bits: 2048 };
-  const { public: line } = type === 'ed25519' ? keyPair() : ssh2.utils.generateKeyPairSync(type, options);
+  const { public: line } =
+    type === 'ed25519' ? keyPair() : ssh2.utils.generateKeyPairSync(type, options);
   const [, base64 = ''] = line.split(' ');
   return { text: line.trim(), blob: Buffer.from(base64, 'base64') };
 };
@@ -56,14 +57,32 @@ describe('known_hosts', () => {
     ['a question mark', `10.0.0.? ${one.text}`, '10.0.0.77', 22, false],
     ['a negation', `10.0.0.*,!10.0.0.7 ${one.text}`, '10.0.0.7', 22, false],
     ['a hashed name', `${hashed('10.0.0.1')} ${one.text}`, '10.0.0.1', 22, true],
-    ['a hashed name with a port', `${hashed('[10.0.0.1]:2222')} ${one.text}`, '10.0.0.1', 2222, true],
+    [
+      'a hashed name with a port',
+      `${hashed('[10.0.0.1]:2222')} ${one.text}`,
+      '10.0.0.1',
+      2222,
+      true,
+    ],
     ['a hashed name of another', `${hashed('10.0.0.2')} ${one.text}`, '10.0.0.1', 22, false],
     ['capitals', `DB.example ${one.text}`, 'db.example', 22, true],
     ['capitals against a hash', `${hashed('db.example')} ${one.text}`, 'DB.example', 22, true],
-    ['blanks of a web page', `10.0.0.1\u00a0${one.text.replace(' ', '\u3000')}`, '10.0.0.1', 22, true],
+    [
+      'blanks of a web page',
+      `10.0.0.1\u00a0${one.text.replace(' ', '\u3000')}`,
+      '10.0.0.1',
+      22,
+      true,
+    ],
     ['a dash of a word processor', `10.0.0.1 ${one.text.replace('-', '–')}`, '10.0.0.1', 22, true],
     ['characters without width', `\u200b10.0.0.1 ${one.text}\u200b # größe`, '10.0.0.1', 22, true],
-    ['two joined files', `10.0.0.2 ${other.text}\n\ufeff10.0.0.1 ${one.text}`, '10.0.0.1', 22, true],
+    [
+      'two joined files',
+      `10.0.0.2 ${other.text}\n\ufeff10.0.0.1 ${one.text}`,
+      '10.0.0.1',
+      22,
+      true,
+    ],
     [
       'UTF-16, read as UTF-8',
       Buffer.from(`\uFEFF10.0.0.1 ${one.text}\r\n`, 'utf16le').toString(),
@@ -71,10 +90,19 @@ describe('known_hosts', () => {
       22,
       true,
     ],
-    ['a comment, CRLF, a byte order mark', `\uFEFF# mine\r\n\r\n10.0.0.1 ${one.text} root@a\r\n`, '10.0.0.1', 22, true],
-  ])('decides correctly whether a line matches the host, given %s', (_, file, host, port, found) => {
-    expect(has(file, host, port)).toBe(found);
-  });
+    [
+      'a comment, CRLF, a byte order mark',
+      `\uFEFF# mine\r\n\r\n10.0.0.1 ${one.text} root@a\r\n`,
+      '10.0.0.1',
+      22,
+      true,
+    ],
+  ])(
+    'decides correctly whether a line matches the host, given %s',
+    (_, file, host, port, found) => {
+      expect(has(file, host, port)).toBe(found);
+    },
+  );
 
   it('looks up 10,000 hosts without comparing every line with every host', () => {
     const names = Array.from({ length: 10_000 }, (_, index) => `10.1.${index >> 8}.${index & 255}`);
@@ -92,8 +120,13 @@ describe('known_hosts', () => {
     const lines = [one, rsa, ecdsa].flatMap((key, kind) =>
       names.map((name, index) => ({ at: index + 7 * kind, text: `${hashed(name)} ${key.text}` })),
     );
-    const strange = Array.from({ length: 5 }, (_, index) => `${hashed(`other${index}`)} ${other.text}`);
-    const text = [...lines.toSorted((a, b) => a.at - b.at).map(line => line.text), ...strange].join('\n');
+    const strange = Array.from(
+      { length: 5 },
+      (_, index) => `${hashed(`other${index}`)} ${other.text}`,
+    );
+    const text = [...lines.toSorted((a, b) => a.at - b.at).map(line => line.text), ...strange].join(
+      '\n',
+    );
     const known = parseKnownHosts(text);
     const before = process.cpuUsage();
     indexHashedHosts(
@@ -116,7 +149,9 @@ describe('known_hosts', () => {
       `${hashed('10.0.0.1')} ${one.text}`,
       `10.0.0.1,10.0.0.2 ${ecdsa.text}`,
     ].join('\n');
-    const places = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].flatMap(host => [22, 2222].map(port => ({ host, port })));
+    const places = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].flatMap(host =>
+      [22, 2222].map(port => ({ host, port })),
+    );
     const found = (announced: typeof places) => {
       const known = parseKnownHosts(text);
       indexHashedHosts(known, announced);
@@ -131,19 +166,28 @@ describe('known_hosts', () => {
       [1, 0],
       [0, 0],
     ]);
-    for (const some of [places, places.toReversed(), places.slice(2, 4)]) expect(found(some)).toEqual(all);
+    for (const some of [places, places.toReversed(), places.slice(2, 4)])
+      expect(found(some)).toEqual(all);
   });
 
   it('finds the keys in the order of the file, also for a name that is asked again', () => {
     const file = `10.0.0.* ${one.text}\n10.0.0.1 ${other.text}\n${hashed('10.0.0.1')} ${rsa.text}`;
     const known = parseKnownHosts(file);
     for (const _ of [1, 2])
-      expect(knownKeysOf(known, '10.0.0.1', 22).keys.map(key => key.blob)).toEqual([one.blob, other.blob, rsa.blob]);
+      expect(knownKeysOf(known, '10.0.0.1', 22).keys.map(key => key.blob)).toEqual([
+        one.blob,
+        other.blob,
+        rsa.blob,
+      ]);
     expect(knownKeysOf(known, '10.0.0.2', 22).keys.map(key => key.blob)).toEqual([one.blob]);
   });
 
   it('lists revoked keys separately from trusted keys', () => {
-    const { keys, revokedKeys } = knownKeysOf(parseKnownHosts(`@revoked a ${one.text}\na ${other.text}`), 'a', 22);
+    const { keys, revokedKeys } = knownKeysOf(
+      parseKnownHosts(`@revoked a ${one.text}\na ${other.text}`),
+      'a',
+      22,
+    );
     expect(keys.map(key => key.blob)).toEqual([other.blob]);
     expect(revokedKeys.map(key => key.blob)).toEqual([one.blob]);
   });
@@ -184,14 +228,26 @@ describe('the host key check', () => {
   it.each([
     ['the key of cluster.yaml', one.text, '', one.blob, 'none'],
     ['another key than cluster.yaml says', one.text, '', other.blob, 'E_HOST_KEY_CHANGED'],
-    ['cluster.yaml before known_hosts', one.text, `10.0.0.1 ${other.text}`, other.blob, 'E_HOST_KEY_CHANGED'],
+    [
+      'cluster.yaml before known_hosts',
+      one.text,
+      `10.0.0.1 ${other.text}`,
+      other.blob,
+      'E_HOST_KEY_CHANGED',
+    ],
     ['the fingerprint of cluster.yaml', keyFingerprint(one.blob), '', one.blob, 'none'],
     ['another fingerprint', keyFingerprint(one.blob), '', other.blob, 'E_HOST_KEY_CHANGED'],
     ['the key of known_hosts', null, `10.0.0.1 ${one.text}`, one.blob, 'none'],
     ['one of several keys', null, `10.0.0.1 ${other.text}\n10.0.0.1 ${one.text}`, one.blob, 'none'],
     ['a changed key', null, `10.0.0.1 ${other.text}`, one.blob, 'E_HOST_KEY_CHANGED'],
     ['a host that nobody pinned', null, `10.0.0.2 ${one.text}`, one.blob, 'E_HOST_KEY_UNKNOWN'],
-    ['a revoked key', null, `10.0.0.1 ${one.text}\n@revoked * ${one.text}`, one.blob, 'E_HOST_KEY_REVOKED'],
+    [
+      'a revoked key',
+      null,
+      `10.0.0.1 ${one.text}\n@revoked * ${one.text}`,
+      one.blob,
+      'E_HOST_KEY_REVOKED',
+    ],
   ])('accepts or rejects the server correctly, given %s', (_, pinned, file, shown, expected) => {
     expect(verdict(pinned, file, shown)).toBe(expected);
   });
@@ -217,13 +273,20 @@ describe('the host key check', () => {
     const length = Buffer.alloc(4);
     length.writeUInt32BE(type.length);
     const blob = Buffer.concat([length, Buffer.from(type), Buffer.alloc(32)]);
-    const { algorithms, check } = hostKeyCheckFor('a', 22, null, known(`a ${type} ${blob.toString('base64')}`));
+    const { algorithms, check } = hostKeyCheckFor(
+      'a',
+      22,
+      null,
+      known(`a ${type} ${blob.toString('base64')}`),
+    );
     expect(algorithms).toContain('ssh-ed25519');
     expect(code(() => check(one.blob))).toBe('E_HOST_KEY_CHANGED');
   });
 
   it('rejects a malformed host_key with E_HOST_KEY_FORMAT', () => {
-    expect(code(() => hostKeyCheckFor('a', 22, 'ssh-ed25519 nonsense', []))).toBe('E_HOST_KEY_FORMAT');
+    expect(code(() => hostKeyCheckFor('a', 22, 'ssh-ed25519 nonsense', []))).toBe(
+      'E_HOST_KEY_FORMAT',
+    );
   });
 
   it('reports an unknown key with its fingerprint and the known_hosts line that would trust it', () => {

@@ -59,16 +59,22 @@ describe('a private key', () => {
 
   it.each(['', '\n'])('treats an empty passphrase (%j) as no passphrase', nothing => {
     expect(refusal(key('locked').text, nothing).message).toMatch(/passphrase, and none was given/);
-    expect(readPrivateKey(key('ed25519').text, nothing).getPublicSSH()).toEqual(key('ed25519').blob);
+    expect(readPrivateKey(key('ed25519').text, nothing).getPublicSSH()).toEqual(
+      key('ed25519').blob,
+    );
   });
 
   it('is read with a passphrase that ends in a line break', () => {
     for (const end of ['\n', '\r\n'])
-      expect(readPrivateKey(key('locked').text, `opensesame${end}`).getPublicSSH()).toEqual(key('locked').blob);
+      expect(readPrivateKey(key('locked').text, `opensesame${end}`).getPublicSSH()).toEqual(
+        key('locked').blob,
+      );
   });
 
   it('without a passphrase is read even if one is given', () => {
-    expect(readPrivateKey(key('ed25519').text, 'needless').getPublicSSH()).toEqual(key('ed25519').blob);
+    expect(readPrivateKey(key('ed25519').text, 'needless').getPublicSSH()).toEqual(
+      key('ed25519').blob,
+    );
   });
 
   it.each([
@@ -92,13 +98,31 @@ describe('a private key', () => {
     ['single quotes around it', (text: string) => `'${text}'`],
     ['double quotes around it', (text: string) => `"${text.trim()}"\n`],
     ['a JSON string', (text: string) => JSON.stringify(text)],
-    ['a JSON string with escaped slashes', (text: string) => JSON.stringify(text).replaceAll('/', '\\/')],
-    ['a JSON string of Windows lines', (text: string) => JSON.stringify(text.replaceAll('\n', '\r\n'))],
-    ['its line of an .env file', (text: string) => `SSH_PRIVATE_KEY="${text.replaceAll('\n', '\\n')}"`],
+    [
+      'a JSON string with escaped slashes',
+      (text: string) => JSON.stringify(text).replaceAll('/', '\\/'),
+    ],
+    [
+      'a JSON string of Windows lines',
+      (text: string) => JSON.stringify(text.replaceAll('\n', '\r\n')),
+    ],
+    [
+      'its line of an .env file',
+      (text: string) => `SSH_PRIVATE_KEY="${text.replaceAll('\n', '\\n')}"`,
+    ],
     ['its lines of a YAML file', (text: string) => `key: |\n${text.replaceAll(/^/gm, '  ')}`],
-    ['UTF-16 that was read as UTF-8', (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le').toString('utf8')],
-    ['blanks of a web page', (text: string) => text.replaceAll(' ', '\u00a0').replaceAll('\n', '\n\u200b')],
-    ['dashes that a word processor joined', (text: string) => text.replaceAll('-----', '\u2014-\u2014')],
+    [
+      'UTF-16 that was read as UTF-8',
+      (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le').toString('utf8'),
+    ],
+    [
+      'blanks of a web page',
+      (text: string) => text.replaceAll(' ', '\u00a0').replaceAll('\n', '\n\u200b'),
+    ],
+    [
+      'dashes that a word processor joined',
+      (text: string) => text.replaceAll('-----', '\u2014-\u2014'),
+    ],
     ['quoted base64 around it', (text: string) => `"${Buffer.from(text).toString('base64')}"`],
   ])('is still read when it is pasted with %s', (_, spoil) => {
     for (const name of ['ed25519', 'rsa-pem']) {
@@ -116,20 +140,40 @@ describe('a private key', () => {
     ['PuTTY’s format', () => 'PuTTY-User-Key-File-3: ssh-ed25519\nEncryption: none\n', /PuTTY/],
     [
       'PKCS#8',
-      () => generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+      () =>
+        generateKeyPairSync('ed25519')
+          .privateKey.export({ type: 'pkcs8', format: 'pem' })
+          .toString(),
       /PKCS#8/,
     ],
-  ])('that is really %s is refused with an explanation that does not show the content', (_, text, message) => {
-    const problem = refusal(text());
-    expect(problem.code).toBe('E_KEY_FORMAT');
-    expect(problem.message).toMatch(message);
-    const body = text().match(/[A-Za-z0-9+/]{20,}/)?.[0];
-    if (body !== undefined) expect(JSON.stringify(problem)).not.toContain(body);
-  });
+  ])(
+    'that is really %s is refused with an explanation that does not show the content',
+    (_, text, message) => {
+      const problem = refusal(text());
+      expect(problem.code).toBe('E_KEY_FORMAT');
+      expect(problem.message).toMatch(message);
+      const body = text().match(/[A-Za-z0-9+/]{20,}/)?.[0];
+      if (body !== undefined) expect(JSON.stringify(problem)).not.toContain(body);
+    },
+  );
 
   it("in PKCS#8 becomes readable after the ssh-keygen command in the error's hint", () => {
     const file = join(folder, 'pkcs8');
-    execFileSync('ssh-keygen', ['-q', '-t', 'rsa', '-b', '2048', '-m', 'PKCS8', '-C', '', '-N', '', '-f', file]);
+    execFileSync('ssh-keygen', [
+      '-q',
+      '-t',
+      'rsa',
+      '-b',
+      '2048',
+      '-m',
+      'PKCS8',
+      '-C',
+      '',
+      '-N',
+      '',
+      '-f',
+      file,
+    ]);
     expect(refusal(readFileSync(file, 'utf8')).hint).toContain('ssh-keygen -p -N "" -f COPY');
     execFileSync('ssh-keygen', ['-q', '-p', '-N', '', '-f', file]);
     expect(readPrivateKey(readFileSync(file, 'utf8'), null).isPrivateKey()).toBe(true);

@@ -15,7 +15,15 @@ describeWithSshd('the pool of SSH connections', () => {
   beforeAll(async () => {
     sshds = new Sshds();
     const { port, hostKey: host_key } = await sshds.start('plain');
-    access = { address: '10.0.0.1', host: '127.0.0.1', port, user: sshds.user, sudo: false, host_key, bastion: null };
+    access = {
+      address: '10.0.0.1',
+      host: '127.0.0.1',
+      port,
+      user: sshds.user,
+      sudo: false,
+      host_key,
+      bastion: null,
+    };
   });
   afterAll(() => sshds.stop());
   beforeEach(() => {
@@ -36,7 +44,11 @@ describeWithSshd('the pool of SSH connections', () => {
       ...(await Promise.all([pool.connect(access), pool.connect(access)])),
       await pool.connect(access),
     ];
-    expect([new Set(connections).size, counters.connections, pool.addresses]).toEqual([1, 1, ['10.0.0.1']]);
+    expect([new Set(connections).size, counters.connections, pool.addresses]).toEqual([
+      1,
+      1,
+      ['10.0.0.1'],
+    ]);
   });
 
   it('replaces a lost connection only when it is asked to connect', async () => {

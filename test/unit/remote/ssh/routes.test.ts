@@ -1,5 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import ssh2 from 'ssh2';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
@@ -24,7 +31,15 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
   beforeAll(async () => {
     sshds = new Sshds();
     const { port, hostKey } = await sshds.start('machine', 'MaxStartups 100');
-    machine = { address: HIDDEN, host: HIDDEN, port, user: sshds.user, sudo: false, host_key: hostKey, bastion: null };
+    machine = {
+      address: HIDDEN,
+      host: HIDDEN,
+      port,
+      user: sshds.user,
+      sudo: false,
+      host_key: hostKey,
+      bastion: null,
+    };
     gate = await sshds.startJumpHost('gate', 'client');
   });
   afterAll(() => sshds.stop());
@@ -69,7 +84,8 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
         error => error.problem ?? error,
       );
   }
-  const logIn = async (config: string, more: Partial<SshTarget> = {}) => (await commandWith(config))(more);
+  const logIn = async (config: string, more: Partial<SshTarget> = {}) =>
+    (await commandWith(config))(more);
   const viaGate = () => `ssh -F ${home}/.ssh/config -W %h:%p gate`;
   const thirty = Array.from({ length: 30 }, (_, at) => ({ host: `127.0.95.${at + 1}` }));
 
@@ -107,7 +123,8 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
   });
 
   it('keeps the login to a jump host in the foreground despite ForkAfterAuthentication', async () => {
-    const config = 'Host gate\nForkAfterAuthentication yes\nPermitLocalCommand yes\nLocalCommand echo $PPID >pid';
+    const config =
+      'Host gate\nForkAfterAuthentication yes\nPermitLocalCommand yes\nLocalCommand echo $PPID >pid';
     expect(await logIn(`${RENAMED}\nProxyJump gate\n${config}`)).toBe('in');
     expect(existsSync(`/proc/${Number(readFileSync(join(home, 'pid'), 'utf8'))}`)).toBe(true);
   });
@@ -115,8 +132,9 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
   it('shows the link of a login that waits for a browser, and names it after a timeout', async () => {
     const link = `https://login.example.com/a/${'1'.repeat(400)}`;
     const { private: key, public: host_key } = sshds.key('mesh');
-    const mesh = new ssh2.Server({ hostKeys: [key], banner: `Open ${link}\nThank you.\n` }, client =>
-      client.on('authentication', () => undefined).on('error', () => undefined),
+    const mesh = new ssh2.Server(
+      { hostKeys: [key], banner: `Open ${link}\nThank you.\n` },
+      client => client.on('authentication', () => undefined).on('error', () => undefined),
     );
     const { port, stop } = await tcpServer(socket => mesh.injectSocket(socket));
     onTestFinished(stop);
@@ -136,20 +154,29 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
     ['HostName %h.example', 3],
     ['IdentityAgent /agents/%h', 3],
     ['ProxyCommand tunnel %h', 3],
-  ])('has the settings of `ssh -G` for three machines with %j, after %i calls', async (config, calls) => {
-    writeFileSync(join(home, '.ssh/config'), config.replace('HOME', home));
-    writeFileSync(join(home, 'more'), 'Host 127.0.95.2\nProxyJump gate');
-    const servers = thirty.slice(0, 3).map(one => ({ ...one, port: 22 }));
-    const expected = await Promise.all(servers.map(readSshSettings));
-    writeFileSync(join(home, 'ssh'), `#!/bin/sh\necho >>calls\nPATH=\${PATH#*:}\nexec ssh "$@"\n`, { mode: 0o755 });
-    vi.stubEnv('PATH', `${home}:${process.env['PATH']}`);
-    const cache = new SshSettingsCache();
-    expect(await Promise.all(servers.map(one => cache.get(one)))).toEqual(expected);
-    expect(readFileSync(join(home, 'calls'))).toHaveLength(calls);
-  });
+  ])(
+    'has the settings of `ssh -G` for three machines with %j, after %i calls',
+    async (config, calls) => {
+      writeFileSync(join(home, '.ssh/config'), config.replace('HOME', home));
+      writeFileSync(join(home, 'more'), 'Host 127.0.95.2\nProxyJump gate');
+      const servers = thirty.slice(0, 3).map(one => ({ ...one, port: 22 }));
+      const expected = await Promise.all(servers.map(readSshSettings));
+      writeFileSync(
+        join(home, 'ssh'),
+        `#!/bin/sh\necho >>calls\nPATH=\${PATH#*:}\nexec ssh "$@"\n`,
+        { mode: 0o755 },
+      );
+      vi.stubEnv('PATH', `${home}:${process.env['PATH']}`);
+      const cache = new SshSettingsCache();
+      expect(await Promise.all(servers.map(one => cache.get(one)))).toEqual(expected);
+      expect(readFileSync(join(home, 'calls'))).toHaveLength(calls);
+    },
+  );
 
   it('logs in to a jump host once for thirty machines', async () => {
-    const login = await commandWith(`${RENAMED}\nProxyJump busy\n${await sshds.startJumpHost('busy', 'client')}`);
+    const login = await commandWith(
+      `${RENAMED}\nProxyJump busy\n${await sshds.startJumpHost('busy', 'client')}`,
+    );
     expect(await Promise.all(thirty.map(one => login(one)))).toEqual(Array(30).fill('in'));
     expect(sshds.log('busy', /^Accepted/)).toHaveLength(1);
   });
@@ -188,14 +215,18 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
   });
 
   it('logs in to the jump host for each machine on Windows', async () => {
-    const login = await commandWith(`${RENAMED}\nProxyJump each\n${await sshds.startJumpHost('each', 'client')}`);
+    const login = await commandWith(
+      `${RENAMED}\nProxyJump each\n${await sshds.startJumpHost('each', 'client')}`,
+    );
     vi.spyOn(process, 'platform', 'get').mockReturnValue('win32');
     expect(await Promise.all([login(), login()])).toEqual(['in', 'in']);
     expect(sshds.log('each', /^Accepted/)).toHaveLength(2);
   });
 
   it('quotes a jump host that refuses the login, and tries it only once', async () => {
-    const login = await commandWith(`${RENAMED}\nProxyJump shut\n${await sshds.startJumpHost('shut', 'stranger')}`);
+    const login = await commandWith(
+      `${RENAMED}\nProxyJump shut\n${await sshds.startJumpHost('shut', 'stranger')}`,
+    );
     for (const one of thirty.slice(0, 2))
       expect((await login(one)).message).toMatch(/through ProxyJump shut .*Permission denied/);
     await expect.poll(() => sshds.log('shut', /^Connection closed/)).toHaveLength(1);
@@ -203,7 +234,9 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
 
   it('tells a jump host that forwards nothing from a machine whose port is closed', async () => {
     const deaf = await sshds.startJumpHost('deaf', 'client', 'DisableForwarding yes');
-    expect((await logIn(`${RENAMED}\nProxyJump deaf\n${deaf}`)).hint).toMatch(/^Let the jump host forward/);
+    expect((await logIn(`${RENAMED}\nProxyJump deaf\n${deaf}`)).hint).toMatch(
+      /^Let the jump host forward/,
+    );
     expect((await logIn(`${RENAMED}\nProxyJump gate`, { port: await freePort() })).message).toMatch(
       /says: connect failed: Connection refused/,
     );
@@ -214,7 +247,9 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
       `${RENAMED}\nProxyCommand sh -c 'echo %n %h %p %r 100%% | tee ${home}/said; exec ${viaGate()}'`,
     );
     expect(await login({}, 'head -c 5000000 /dev/zero')).toHaveLength(5e6);
-    expect(readFileSync(join(home, 'said'), 'utf8')).toBe(`${HIDDEN} 127.0.0.1 ${machine.port} ${sshds.user} 100%\n`);
+    expect(readFileSync(join(home, 'said'), 'utf8')).toBe(
+      `${HIDDEN} 127.0.0.1 ${machine.port} ${sshds.user} 100%\n`,
+    );
   });
 
   it('quotes a ProxyCommand that fails, without its text', async () => {
@@ -242,16 +277,21 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
     expect((await login()).message).toContain('no answer within 0.2 s');
   });
 
-  it.each(['ProxyJump gate', 'ProxyCommand'])('checks the host key behind %s, whatever the file allows', async line => {
-    const config = `${RENAMED}\nStrictHostKeyChecking no\n${line.replace(/Command/, `$& ${viaGate()}`)}`;
-    expect(await logIn(config, { host_key: sshds.key('stranger').public })).toMatchObject({
-      code: 'E_HOST_KEY_CHANGED',
-    });
-    expect(await logIn(config, { host_key: null })).toMatchObject({ code: 'E_HOST_KEY_UNKNOWN' });
-  });
+  it.each(['ProxyJump gate', 'ProxyCommand'])(
+    'checks the host key behind %s, whatever the file allows',
+    async line => {
+      const config = `${RENAMED}\nStrictHostKeyChecking no\n${line.replace(/Command/, `$& ${viaGate()}`)}`;
+      expect(await logIn(config, { host_key: sshds.key('stranger').public })).toMatchObject({
+        code: 'E_HOST_KEY_CHANGED',
+      });
+      expect(await logIn(config, { host_key: null })).toMatchObject({ code: 'E_HOST_KEY_UNKNOWN' });
+    },
+  );
 
   it('lets no shell read a user name of the repository', async () => {
-    const { message } = await logIn('Match exec "true %r"\nProxyCommand echo %r', { user: `$(touch ${home}/ran)` });
+    const { message } = await logIn('Match exec "true %r"\nProxyCommand echo %r', {
+      user: `$(touch ${home}/ran)`,
+    });
     expect(existsSync(join(home, 'ran'))).toBe(false);
     expect(message).toContain('in place of %r');
   });
@@ -260,18 +300,24 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
     // OpenSSH refuses such names itself only since 9.6, or with a vendor's patch.
     writeFileSync(join(home, 'ssh'), '#!/bin/sh\necho proxyjump asked\n', { mode: 0o755 });
     vi.stubEnv('PATH', home);
-    const all = await Promise.all(['db-1', 'a;b', '$(a)', '-oa'].map(host => readSshSettings({ host })));
+    const all = await Promise.all(
+      ['db-1', 'a;b', '$(a)', '-oa'].map(host => readSshSettings({ host })),
+    );
     expect(all.map(one => one.proxyJump)).toEqual(['asked', null, null, null]);
   });
 
-  it.each(['ProxyCommand false', `HostName ${HIDDEN}`, `ProxyJump gate\nHost gate\nHostName ${HIDDEN}`])(
-    'connects directly, and warns once, despite %j',
-    async line => {
-      const login = await commandWith(`Host 127.0.0.1\n${line}`);
-      expect([await login({ host: '127.0.0.1' }), await login({ host: '127.0.0.1' })]).toEqual(['in', 'in']);
-      expect(warnings.match(/answers without that setting/g)).toHaveLength(1);
-    },
-  );
+  it.each([
+    'ProxyCommand false',
+    `HostName ${HIDDEN}`,
+    `ProxyJump gate\nHost gate\nHostName ${HIDDEN}`,
+  ])('connects directly, and warns once, despite %j', async line => {
+    const login = await commandWith(`Host 127.0.0.1\n${line}`);
+    expect([await login({ host: '127.0.0.1' }), await login({ host: '127.0.0.1' })]).toEqual([
+      'in',
+      'in',
+    ]);
+    expect(warnings.match(/answers without that setting/g)).toHaveLength(1);
+  });
 
   it('connects directly with a file that `ssh` cannot read, and without `ssh`', async () => {
     expect(await logIn('NoSuchSetting yes', { host: '127.0.0.1' })).toBe('in');
@@ -301,7 +347,9 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
   it('still offers the usual keys after a wrong IdentityFile', async () => {
     vi.stubEnv('SSH_PRIVATE_KEY', undefined);
     copyFileSync(join(sshds.folder, 'client'), join(home, '.ssh/id_ed25519'));
-    expect(await logIn(`${RENAMED}\nIdentityFile ${sshds.folder}/stranger\nIdentityAgent ${home}/gone`)).toBe('in');
+    expect(
+      await logIn(`${RENAMED}\nIdentityFile ${sshds.folder}/stranger\nIdentityAgent ${home}/gone`),
+    ).toBe('in');
   });
 
   it('asks the IdentityAgent, first for the key whose public half IdentityFile names', async () => {
@@ -312,10 +360,13 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
     expect(await logIn(`${RENAMED}\nIdentityAgent $VAULT`)).toBe('in');
     const { port, hostKey } = await sshds.start('strict', 'MaxAuthTries 1');
     expect(
-      await logIn(`${RENAMED}\nIdentityAgent ${agent.socket}\nIdentityFile ${sshds.folder}/client.pub`, {
-        port,
-        host_key: hostKey,
-      }),
+      await logIn(
+        `${RENAMED}\nIdentityAgent ${agent.socket}\nIdentityFile ${sshds.folder}/client.pub`,
+        {
+          port,
+          host_key: hostKey,
+        },
+      ),
     ).toBe('in');
   });
 

@@ -39,11 +39,18 @@ export class Sshds {
   /** Makes a key, once. */
   key(name: string, type = 'ed25519'): { readonly private: string; readonly public: string } {
     const file = join(this.folder, name);
-    if (!existsSync(file)) execFileSync('ssh-keygen', ['-q', '-t', type, '-N', '', '-C', '', '-f', file]);
-    return { private: readFileSync(file, 'utf8'), public: readFileSync(`${file}.pub`, 'utf8').trim() };
+    if (!existsSync(file))
+      execFileSync('ssh-keygen', ['-q', '-t', type, '-N', '', '-C', '', '-f', file]);
+    return {
+      private: readFileSync(file, 'utf8'),
+      public: readFileSync(`${file}.pub`, 'utf8').trim(),
+    };
   }
 
-  async start(name: string, ...settings: string[]): Promise<{ readonly port: number; readonly hostKey: string }> {
+  async start(
+    name: string,
+    ...settings: string[]
+  ): Promise<{ readonly port: number; readonly hostKey: string }> {
     const hostKey = this.key(`host-${name}`).public;
     const port = await freePort();
     const authorized = join(this.folder, 'authorized_keys');
@@ -67,7 +74,9 @@ export class Sshds {
         '',
       ].join('\n'),
     );
-    const child = spawn(program, ['-D', '-e', '-f', config], { stdio: ['ignore', 'ignore', 'pipe'] });
+    const child = spawn(program, ['-D', '-e', '-f', config], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
     this.#running.push(child);
     await new Promise<void>((resolve, reject) => {
       let said = '';
@@ -89,9 +98,13 @@ export class Sshds {
   /** Signs a key for this user. @returns the settings of a server that takes only such certificates */
   certify(name: string): string[] {
     for (const one of [name, 'authority']) this.key(one);
-    execFileSync('ssh-keygen', ['-q', '-s', 'authority', '-I', name, '-n', this.user, `${name}.pub`], {
-      cwd: this.folder,
-    });
+    execFileSync(
+      'ssh-keygen',
+      ['-q', '-s', 'authority', '-I', name, '-n', this.user, `${name}.pub`],
+      {
+        cwd: this.folder,
+      },
+    );
     return ['AuthorizedKeysFile none', `TrustedUserCAKeys ${join(this.folder, 'authority.pub')}`];
   }
 

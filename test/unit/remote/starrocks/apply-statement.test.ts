@@ -11,7 +11,10 @@ let rows: { frontends: SqlRow[]; backends: SqlRow[] };
 let troubles: Answer[];
 
 beforeEach(async () => {
-  rows = { frontends: transcript('3.3/show-frontends.tsv'), backends: transcript('3.3/show-backends.tsv') };
+  rows = {
+    frontends: transcript('3.3/show-frontends.tsv'),
+    backends: transcript('3.3/show-backends.tsv'),
+  };
   troubles = [];
   fe = await fakeFe(sql => {
     if (sql === 'SHOW FRONTENDS') return rows.frontends;
@@ -25,7 +28,9 @@ const added = transcript('3.3/show-frontends-just-added.tsv')[0] ?? {};
 
 function obey(sql: string): Answer {
   if (sql === 'ALTER SYSTEM ADD FOLLOWER "10.88.0.97:9010"') rows.frontends.unshift(added);
-  const label = /MODIFY BACKEND "10.88.0.11:9050" SET \("labels.location" = "(.*)"\)/.exec(sql)?.[1];
+  const label = /MODIFY BACKEND "10.88.0.11:9050" SET \("labels.location" = "(.*)"\)/.exec(
+    sql,
+  )?.[1];
   if (label !== undefined) rows.backends[0] = { ...rows.backends[0], Location: label };
   if (sql.startsWith('SET PASSWORD')) fe.password = 'wanted';
   return 'ok';
@@ -44,12 +49,20 @@ const altered = () => fe.statements.filter(sql => !sql.startsWith('SHOW'));
 
 test('a new follower is added once, and confirmed with SHOW FRONTENDS', async () => {
   expect(await applyStatement(access(), addFollower, once)).toBe('done');
-  expect(fe.statements).toEqual(['SHOW FRONTENDS', 'ALTER SYSTEM ADD FOLLOWER "10.88.0.97:9010"', 'SHOW FRONTENDS']);
+  expect(fe.statements).toEqual([
+    'SHOW FRONTENDS',
+    'ALTER SYSTEM ADD FOLLOWER "10.88.0.97:9010"',
+    'SHOW FRONTENDS',
+  ]);
 });
 
 test('no ADD statement is sent for a node that SHOW already lists', async () => {
-  expect(await applyStatement(access(), { kind: 'addBackend', host: '10.88.0.11', port: 9050 }, once)).toBe('already');
-  expect(await applyStatement(access(), { ...addFollower, host: '10.88.0.13' }, once)).toBe('already');
+  expect(
+    await applyStatement(access(), { kind: 'addBackend', host: '10.88.0.11', port: 9050 }, once),
+  ).toBe('already');
+  expect(await applyStatement(access(), { ...addFollower, host: '10.88.0.13' }, once)).toBe(
+    'already',
+  );
   expect(altered()).toEqual([]);
 });
 
@@ -72,7 +85,10 @@ test('the error "already exists" is a failure if SHOW does not list the node', a
 test('an ADD statement that returns OK is a failure if SHOW does not list the node', async () => {
   troubles = ['ok'];
   await expect(applyStatement(access(), addFollower, once)).rejects.toMatchObject({
-    problem: { code: 'E_SQL_NOT_DONE', message: expect.stringContaining('adding the follower 10.88.0.97') },
+    problem: {
+      code: 'E_SQL_NOT_DONE',
+      message: expect.stringContaining('adding the follower 10.88.0.97'),
+    },
   });
 });
 
@@ -101,7 +117,9 @@ test('a statement is retried after a busy metadata lock, an election and a lost 
 });
 
 test('an SSH channel that sshd refuses for lack of resources is requested again', async () => {
-  const refusals = [Object.assign(new Error('(SSH) Channel open failure: open failed'), { reason: 4 })];
+  const refusals = [
+    Object.assign(new Error('(SSH) Channel open failure: open failed'), { reason: 4 }),
+  ];
   const forward = () => {
     const refusal = refusals.shift();
     return refusal === undefined ? fe.connect() : Promise.reject(refusal);
@@ -133,15 +151,27 @@ test('a statement that StarRocks refuses fails at once, without a retry', async 
 
 test('the last error is reported when the time for retries is over', async () => {
   troubles = [{ error: 'Failed to acquire globalStateMgr lock. Try again' }];
-  await expect(applyStatement(access(), addFollower, once)).rejects.toMatchObject({ problem: { code: 'E_SQL_BUSY' } });
+  await expect(applyStatement(access(), addFollower, once)).rejects.toMatchObject({
+    problem: { code: 'E_SQL_BUSY' },
+  });
 });
 
 test('a location label is set on a registered BE, and is a conflict for an unregistered one', async () => {
-  const label = { kind: 'setLocation', host: '10.88.0.11', port: 9050, location: 'rack:r1' } as const;
+  const label = {
+    kind: 'setLocation',
+    host: '10.88.0.11',
+    port: 9050,
+    location: 'rack:r1',
+  } as const;
   expect(await applyStatement(access(), label, once)).toBe('done');
   expect(await applyStatement(access(), label, once)).toBe('already');
-  await expect(applyStatement(access(), { ...label, host: '10.88.0.99' }, once)).rejects.toMatchObject({
-    problem: { code: 'E_SQL_CONFLICT', message: expect.stringContaining('the BE 10.88.0.99:9050 is not registered') },
+  await expect(
+    applyStatement(access(), { ...label, host: '10.88.0.99' }, once),
+  ).rejects.toMatchObject({
+    problem: {
+      code: 'E_SQL_CONFLICT',
+      message: expect.stringContaining('the BE 10.88.0.99:9050 is not registered'),
+    },
   });
 });
 
@@ -150,7 +180,10 @@ const transfer = { kind: 'transferLeader', host: '10.88.0.12', port: 9010 } as c
 test('TRANSFER LEADER is not sent again once the target FE leads', async () => {
   fe.answer = sql => {
     if (sql === 'SHOW FRONTENDS') return rows.frontends;
-    rows.frontends = rows.frontends.map(row => ({ ...row, Role: row['IP'] === transfer.host ? 'LEADER' : 'FOLLOWER' }));
+    rows.frontends = rows.frontends.map(row => ({
+      ...row,
+      Role: row['IP'] === transfer.host ? 'LEADER' : 'FOLLOWER',
+    }));
     return 'ok';
   };
   await handLeadershipOver(access(), transfer, patient);

@@ -6,12 +6,14 @@ import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 const running = async (answers: Readonly<Record<string, readonly SqlRow[]>>) => {
   const query = async (statement: string) => {
     const rows = answers[statement];
-    if (rows === undefined) throw new SqlFailure('no-privilege', 'you need the REPOSITORY privilege(s) on SYSTEM');
+    if (rows === undefined)
+      throw new SqlFailure('no-privilege', 'you need the REPOSITORY privilege(s) on SYSTEM');
     return [...rows];
   };
   return Object.fromEntries(await countRunningBackups({ query, close: () => undefined }));
 };
-const jobs = (...states: readonly string[]): SqlRow[] => states.map((State, at) => ({ DbName: `db${at}`, State }));
+const jobs = (...states: readonly string[]): SqlRow[] =>
+  states.map((State, at) => ({ DbName: `db${at}`, State }));
 const tasks = (counts: Readonly<Record<string, number>>): SqlRow[] =>
   ['CREATE', 'MAKE_SNAPSHOT', 'UPLOAD', 'DOWNLOAD', 'MOVE', 'Total'].map(TaskType => ({
     TaskType,
@@ -38,5 +40,7 @@ it('detects running backups and restores by their tasks if the user may not see 
   expect(await running({ "SHOW PROC '/tasks'": tasks({ UPLOAD: 9 }) })).toEqual({ backup: 1 });
   // With REPOSITORY, but without EXPORT on a table, SHOW BACKUP has no rows.
   const partly = { 'SHOW BACKUP': [], 'SHOW RESTORE': [] };
-  expect(await running({ ...partly, "SHOW PROC '/tasks'": tasks({ DOWNLOAD: 2 }) })).toEqual({ restore: 1 });
+  expect(await running({ ...partly, "SHOW PROC '/tasks'": tasks({ DOWNLOAD: 2 }) })).toEqual({
+    restore: 1,
+  });
 });

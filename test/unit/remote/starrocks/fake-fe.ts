@@ -66,7 +66,8 @@ const capabilities = 0x200 | 0x8 | 0x8000 | 0x80000 | 0x4;
 
 const MORE_RESULTS_EXIST = 0x8;
 
-const sha1 = (...parts: readonly Buffer[]): Buffer => createHash('sha1').update(Buffer.concat(parts)).digest();
+const sha1 = (...parts: readonly Buffer[]): Buffer =>
+  createHash('sha1').update(Buffer.concat(parts)).digest();
 
 function nativeToken(password: string, scramble: Buffer): Buffer {
   if (password === '') return Buffer.alloc(0);
@@ -110,13 +111,21 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
       statusFlags: 0,
       characterSet: 33,
       capabilityFlags: capabilities,
-      authCallback(request: AuthRequest, reply: (error: null, refusal?: { message: string; code: number }) => void) {
-        const scramble = Buffer.concat([request.authPluginData1, request.authPluginData2]).subarray(0, 20);
+      authCallback(
+        request: AuthRequest,
+        reply: (error: null, refusal?: { message: string; code: number }) => void,
+      ) {
+        const scramble = Buffer.concat([request.authPluginData1, request.authPluginData2]).subarray(
+          0,
+          20,
+        );
         fe.logins.push(request.user);
-        if (request.user === 'root' && fe.rootLogin !== undefined) return endLogin(side, fe.rootLogin);
+        if (request.user === 'root' && fe.rootLogin !== undefined)
+          return endLogin(side, fe.rootLogin);
         const passwords = (request.user === 'root' && fe.rootPasswords) || [fe.password];
         authenticated =
-          request.user !== fe.missing && passwords.some(one => nativeToken(one, scramble).equals(request.authToken));
+          request.user !== fe.missing &&
+          passwords.some(one => nativeToken(one, scramble).equals(request.authToken));
         const using = request.authToken.length > 0 ? 'YES' : 'NO';
         const message = `Access denied for user 'root' (using password: ${using})`;
         if (authenticated) reply(null);
@@ -162,7 +171,9 @@ function endLogin(side: ServerSide, end: LoginEnd): void {
   if (end === 'cut' || 'error' in end) respond(side, end);
   else {
     const authSwitchRequest = Buffer.from(`\xfe${end.plugin}\0`, 'latin1');
-    side.stream.write(Buffer.from([authSwitchRequest.length, 0, 0, side.sequenceId, ...authSwitchRequest]));
+    side.stream.write(
+      Buffer.from([authSwitchRequest.length, 0, 0, side.sequenceId, ...authSwitchRequest]),
+    );
   }
 }
 
@@ -180,7 +191,11 @@ function respond(side: ServerSide, answer: Answer, status = 0): void {
     side.writeEof(0, status);
   } else if (answer !== 'hang') {
     const names = Object.keys(answer[0] ?? { empty: '' });
-    respond(side, { columns: names, sent: answer.map(row => names.map(name => row[name] as string)) }, status);
+    respond(
+      side,
+      { columns: names, sent: answer.map(row => names.map(name => row[name] as string)) },
+      status,
+    );
   }
 }
 

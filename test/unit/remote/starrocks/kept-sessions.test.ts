@@ -1,5 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { type FeQueryOptions, probeNode, withFeConnection } from '#deploy/remote/starrocks/cluster-state.ts';
+import {
+  type FeQueryOptions,
+  probeNode,
+  withFeConnection,
+} from '#deploy/remote/starrocks/cluster-state.ts';
 import { KeptSessions } from '#deploy/remote/starrocks/session/kept-sessions.ts';
 import { ANSWERED_BY_LEADER } from '#deploy/remote/starrocks/session/session-variables.ts';
 import { fakeFe } from './fake-fe.ts';
@@ -13,10 +17,23 @@ async function feOfRun(more: Partial<FeQueryOptions> = {}) {
 
   const sessions = new KeptSessions();
   const route = { address: ADDRESS, clock_skew_ms: 0, forward: () => machine.fe.connect() };
-  const options = { user: 'root', password: null, query_port: 9030, timeoutMs: 30_000, sessions, ...more };
+  const options = {
+    user: 'root',
+    password: null,
+    query_port: 9030,
+    timeoutMs: 30_000,
+    sessions,
+    ...more,
+  };
   const ask = (statement = 'SHOW FRONTENDS', own: Partial<FeQueryOptions> = {}) =>
     withFeConnection(route, { ...options, ...own }, sql => sql.query(statement));
-  return { machine, fe: machine.fe, sessions, ask, probe: () => probeNode('fe', route, 9030, options) };
+  return {
+    machine,
+    fe: machine.fe,
+    sessions,
+    ask,
+    probe: () => probeNode('fe', route, 9030, options),
+  };
 }
 
 it('a kept session answers many questions after one login, each with the rows of that moment', async () => {
@@ -25,7 +42,11 @@ it('a kept session answers many questions after one login, each with the rows of
 
   fe.answer = named('another leader');
 
-  expect([await ask(), fe.logins.length, fe.sessions.length]).toEqual([[{ name: 'another leader' }], 1, 1]);
+  expect([await ask(), fe.logins.length, fe.sessions.length]).toEqual([
+    [{ name: 'another leader' }],
+    1,
+    1,
+  ]);
 });
 
 it('a kept session whose FE has restarted is replaced, and the statement arrives once', async () => {
@@ -35,7 +56,10 @@ it('a kept session whose FE has restarted is replaced, and the statement arrives
   await fe.close();
   machine.fe = await fakeFe(named('restarted'));
 
-  expect([await ask(), machine.fe.statements]).toEqual([[{ name: 'restarted' }], ['SHOW FRONTENDS']]);
+  expect([await ask(), machine.fe.statements]).toEqual([
+    [{ name: 'restarted' }],
+    ['SHOW FRONTENDS'],
+  ]);
 });
 
 it('a kept session whose FE is gone gives no answer, and the probe says that the FE is down', async () => {
@@ -85,7 +109,10 @@ it('a question about one FE never gets a session that the leader answers', async
   await ask('SHOW FRONTENDS', { session: ANSWERED_BY_LEADER });
   await ask();
 
-  expect(fe.sessions.map(sql => /forward_to_leader = (\w+)/.exec(sql)?.[1])).toEqual(['true', 'false']);
+  expect(fe.sessions.map(sql => /forward_to_leader = (\w+)/.exec(sql)?.[1])).toEqual([
+    'true',
+    'false',
+  ]);
 });
 
 it('a session is not kept while root lacks the password, because only a login shows that it is set', async () => {

@@ -33,18 +33,25 @@ const probes =
 
 describe('the virtual IP for clients', () => {
   it('is not probed until a keepalived of the cluster is ready with that address', async () => {
-    const asks = ({ hosts }: World) => tried(live => live.probes.probeKeepalived(desired.hosts, hosts));
+    const asks = ({ hosts }: World) =>
+      tried(live => live.probes.probeKeepalived(desired.hosts, hosts));
     const earlier = withMachine(held, '10.0.0.1', machine => ({
       ...machine,
       keepalived: { virtual_ip: '10.0.0.99', ready: true, holds_virtual_ip: true },
     }));
     expect(await asks(earlier)).toEqual([]);
-    expect(await tried(probes(earlier))).toEqual(['10.0.0.1 → 10.0.0.1:3306', '10.0.0.2 → 10.0.0.2:3306']);
+    expect(await tried(probes(earlier))).toEqual([
+      '10.0.0.1 → 10.0.0.1:3306',
+      '10.0.0.2 → 10.0.0.2:3306',
+    ]);
     expect(await asks(held)).toEqual([`10.0.0.1 → ${MOVING}:3306`]);
   });
 
   it('is probed once, through the first machine that is still reachable', async () => {
     expect(await tried(probes(held))).toEqual([`10.0.0.1 → ${MOVING}:3306`]);
-    expect(await tried(probes(held), '10.0.0.1')).toEqual([`10.0.0.1 → ${MOVING}:3306`, `10.0.0.2 → ${MOVING}:3306`]);
+    expect(await tried(probes(held), '10.0.0.1')).toEqual([
+      `10.0.0.1 → ${MOVING}:3306`,
+      `10.0.0.2 → ${MOVING}:3306`,
+    ]);
   });
 });

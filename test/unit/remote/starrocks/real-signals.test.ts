@@ -19,7 +19,10 @@ import { isVoter } from '#deploy/planner/world/nodes/member-rows.ts';
 import type { NodeVitals } from '#deploy/planner/world/world.ts';
 import { parseFeData } from '#deploy/remote/machine/disks/stored-data.ts';
 import { readOpenTransactions } from '#deploy/remote/starrocks/loads/open-transactions.ts';
-import { countJobsInMetrics, countRunningBackups } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import {
+  countJobsInMetrics,
+  countRunningBackups,
+} from '#deploy/remote/starrocks/loads/running-jobs.ts';
 import { readBlacklist } from '#deploy/remote/starrocks/nodes/blacklist.ts';
 import { parseMetricSamples, readBeMetrics } from '#deploy/remote/starrocks/nodes/read-metrics.ts';
 import { readUserConnections } from '#deploy/remote/starrocks/nodes/user-connections.ts';
@@ -40,7 +43,9 @@ const frontendsIn = (state: string) => parseFrontendRows(recordedRows(state, 'SH
 
 /** Every node answers, so that only the recorded answer can be the trouble. */
 const answering = (addresses: readonly string[], service: string, ofLeader = emptyMachine()) => ({
-  hosts: Object.fromEntries(addresses.map(one => [one, knownValue(one === LEADER ? ofLeader : emptyMachine())])),
+  hosts: Object.fromEntries(
+    addresses.map(one => [one, knownValue(one === LEADER ? ofLeader : emptyMachine())]),
+  ),
   node_answers: Object.fromEntries(addresses.map(one => [`${one}/${service}`, knownValue(true)])),
 });
 
@@ -68,19 +73,27 @@ function viewOfBackends(state: string, vitals_by_node: Record<string, NodeVitals
 
 const metricsIn = (state: string) =>
   knownValue(parseMetricSamples(recordedText(state, 'GET /metrics'), healthMetricNames('fe')));
-const findingsWithMetrics = (state: string) => healthFindingsOf(viewOf('healthy', { metrics: metricsIn(state) }));
+const findingsWithMetrics = (state: string) =>
+  healthFindingsOf(viewOf('healthy', { metrics: metricsIn(state) }));
 const usersIn = (state: string) =>
-  readUserConnections(recordedConnection(state), frontendsIn(USER_FULL).find(row => row.host === LEADER)?.name ?? '');
+  readUserConnections(
+    recordedConnection(state),
+    frontendsIn(USER_FULL).find(row => row.host === LEADER)?.name ?? '',
+  );
 
 /** The recording did not wait for the image to grow old, so the clock is an hour later here. */
 function findingsWithStuckImage() {
   const state = 'the leader cannot write its image';
-  const fe = parseFeData(recordedText(state, '(the image on its machine)'), Date.parse('2026-12-28T11:10:35Z') / 1000);
+  const fe = parseFeData(
+    recordedText(state, '(the image on its machine)'),
+    Date.parse('2026-12-28T11:10:35Z') / 1000,
+  );
   return healthFindingsOf(viewOf(state, {}, { ...emptyMachine(), fe }));
 }
 
 async function findingsWithBeMetrics(state: string) {
-  const recorded = (await readBeMetrics(recordedConnection(state), RECORDED_BE_METRICS)).get('10001') ?? [];
+  const recorded =
+    (await readBeMetrics(recordedConnection(state), RECORDED_BE_METRICS)).get('10001') ?? [];
   // A run gets only the metrics that the checks name.
   const samples = recorded.filter(({ name }) => healthMetricNames('be').includes(name));
   const vitals = { settings, metrics: knownValue(samples) };
@@ -99,7 +112,12 @@ function metricNamesOfRealBackend(): string[] {
 }
 
 const RECORDED = [
-  ['tablet-versions', 'fail', '11 of at most 10', () => findingsWithBeMetrics('one of two disks is read-only')],
+  [
+    'tablet-versions',
+    'fail',
+    '11 of at most 10',
+    () => findingsWithBeMetrics('one of two disks is read-only'),
+  ],
   ['lagging', 'fail', '10,451 journal entries behind', () => healthFindingsOf(viewOf(LAGS))],
   ['journal-kept', 'warn', 'missed 10,459', () => healthFindingsOf(viewOf(DEAD))],
   ['checkpoint', 'warn', '10,532 journal entries since', findingsWithStuckImage],
@@ -109,14 +127,20 @@ const RECORDED = [
     'user-connections',
     'warn',
     'app has 0 of 5',
-    async () => healthFindingsOf(viewOf(USER_FULL, { user_connections: knownValue(await usersIn(USER_FULL)) })),
+    async () =>
+      healthFindingsOf(
+        viewOf(USER_FULL, { user_connections: knownValue(await usersIn(USER_FULL)) }),
+      ),
   ],
 ] as const;
 
 type Test = readonly [file: string, words: string];
 
 const story = (name: string, words: string): Test => [`test/e2e/${name}.lab.test.ts`, words];
-const replicas = (words: string): Test => ['test/unit/remote/starrocks/replicas/live-replicas.test.ts', words];
+const replicas = (words: string): Test => [
+  'test/unit/remote/starrocks/replicas/live-replicas.test.ts',
+  words,
+];
 
 /**
  * Health checks that another test provokes. The stories run on real nodes: their signals are facts of a machine, a TLS
@@ -142,7 +166,10 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
   // The story reads the same stamps, but of nodes that are down.
   'older-copy': story('missing-disks', 'a stale copy of its data'),
   // Its signal is the answer of a real S3 server.
-  bucket: ['test/e2e/shared-data.sandbox.test.ts', 'fails its health check while the bucket refuses'],
+  bucket: [
+    'test/e2e/shared-data.sandbox.test.ts',
+    'fails its health check while the bucket refuses',
+  ],
   'missing-replicas': replicas("'missing-replicas', 'bad: marked'"),
   'few-replicas': replicas('name the tables that keep fewer replicas'),
   'replica-error-state': replicas("'replica-error-state', 'in error state'"),
@@ -150,11 +177,13 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
 };
 
 const CHECKS_NOT_SEEN: Readonly<Record<string, string>> = {
-  'fe-crashes': "no story kills a real FE three times: it reads only Docker's count, and the kernel's log",
+  'fe-crashes':
+    "no story kills a real FE three times: it reads only Docker's count, and the kernel's log",
   'be-crashes': 'the same for a BE',
   'cache-full': 'no story has a real compute node: it reads the same `df` as disk-filling',
   compaction: 'the score rises only with loads into real compute nodes',
-  'missing-mount': 'no story removes a mount of a real node that runs: it reads only facts of the machine',
+  'missing-mount':
+    'no story removes a mount of a real node that runs: it reads only facts of the machine',
   'changed-file': 'the same for a file that is replaced',
   'disk-broken':
     'it needs a disk that gives EIO, and a higher max_percentage_of_error_disk: a read-only disk stays in use',
@@ -164,12 +193,20 @@ const GATE_SIGNALS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
   'a node that does not answer': story('hardship', 'while another one hangs'),
   'a leader that the followers do not confirm': story('hardship', 'the leader is cut off'),
   'no leader': story('diagnose', 'names a lost FE majority'),
-  'the roles that full FEs name over HTTP': story('connections', 'does not block the deploy that raises'),
+  'the roles that full FEs name over HTTP': story(
+    'connections',
+    'does not block the deploy that raises',
+  ),
   'a row with another name than the metadata': story('fault', 'dropped and added again'),
   'traces of an earlier cluster': story('fault', 'creates no new cluster'),
-  'an emptied disk, and a leader that does not know of it yet': story('missing-disks', 'whose disk was emptied'),
+  'an emptied disk, and a leader that does not know of it yet': story(
+    'missing-disks',
+    'whose disk was emptied',
+  ),
   'a BE that a person has blacklisted': story('blacklist', 'stops no other BE while it exists'),
-  'a replica that is bad, in error state or behind': replicas("'bad: reported', 'in error state', 'lagging'"),
+  'a replica that is bad, in error state or behind': replicas(
+    "'bad: reported', 'in error state', 'lagging'",
+  ),
   'a BE that has counted an error state': replicas('a write has met a damaged replica'),
   'a missing replica': replicas('are missing if'),
 };
@@ -190,8 +227,13 @@ describe('the health checks, on answers of real StarRocks,', () => {
   });
 
   it('advise a query that names the table with too many versions first', () => {
-    const advice = JSON.stringify(HEALTH_CHECKS.find(({ name }) => name === 'tablet-versions')?.advice);
-    const [first] = recordedRows('a tablet has too many versions', /SELECT [^`]+/.exec(advice)?.[0] ?? '');
+    const advice = JSON.stringify(
+      HEALTH_CHECKS.find(({ name }) => name === 'tablet-versions')?.advice,
+    );
+    const [first] = recordedRows(
+      'a tablet has too many versions',
+      /SELECT [^`]+/.exec(advice)?.[0] ?? '',
+    );
     expect(Object.values(first ?? {})).toEqual(['d', 't', '11']);
   });
 
@@ -200,7 +242,9 @@ describe('the health checks, on answers of real StarRocks,', () => {
       ...RECORDED.map(([name]) => name),
       ...Object.keys({ ...CHECKS_SEEN_ELSEWHERE, ...CHECKS_NOT_SEEN }),
     ];
-    expect(listed.sort()).toEqual(HEALTH_CHECKS.flatMap(({ name, judge }) => (judge === undefined ? [] : name)).sort());
+    expect(listed.sort()).toEqual(
+      HEALTH_CHECKS.flatMap(({ name, judge }) => (judge === undefined ? [] : name)).sort(),
+    );
   });
 });
 
@@ -255,19 +299,27 @@ describe('the gates, on answers of real StarRocks,', () => {
   });
 
   it('see a backup and a restore that run', async () => {
-    expect(Object.fromEntries(await countRunningBackups(recordedConnection('a backup runs')))).toEqual({
+    expect(
+      Object.fromEntries(await countRunningBackups(recordedConnection('a backup runs'))),
+    ).toEqual({
       backup: 1,
       restore: 1,
     });
   });
 
   it('see a backup by its tasks if the user may not list it', async () => {
-    expect([...(await countRunningBackups(recordedConnection('a backup uploads')))]).toEqual([['backup', 1]]);
+    expect([...(await countRunningBackups(recordedConnection('a backup uploads')))]).toEqual([
+      ['backup', 1],
+    ]);
   });
 
   it('see a schema change and a rollup once they convert data', () => {
-    const jobsIn = (state: string) => Object.fromEntries(countJobsInMetrics(recordedText(state, 'GET /metrics')));
-    expect(['a load is open', 'the load has ended'].map(jobsIn)).toEqual([{}, { 'schema change': 1, rollup: 1 }]);
+    const jobsIn = (state: string) =>
+      Object.fromEntries(countJobsInMetrics(recordedText(state, 'GET /metrics')));
+    expect(['a load is open', 'the load has ended'].map(jobsIn)).toEqual([
+      {},
+      { 'schema change': 1, rollup: 1 },
+    ]);
   });
 
   it('see that an FE has blacklisted a BE by itself', async () => {
@@ -277,20 +329,32 @@ describe('the gates, on answers of real StarRocks,', () => {
   });
 
   it('see an open load', async () => {
-    const query = async (text: string) => recordedRows(text === 'SHOW FRONTENDS' ? 'healthy' : 'a load is open', text);
-    const open = await readOpenTransactions({ query, close: () => undefined }, [{ id: '10003', name: 'd' }]);
+    const query = async (text: string) =>
+      recordedRows(text === 'SHOW FRONTENDS' ? 'healthy' : 'a load is open', text);
+    const open = await readOpenTransactions({ query, close: () => undefined }, [
+      { id: '10003', name: 'd' },
+    ]);
     expect(open).toMatchObject([{ id: '15', is_prepared: false }]);
   });
 
   it('begin a drain only if the other BEs have room', () => {
     const whyStays = (address: string) =>
-      whyGateFails({ kind: 'backends-without', nodes: [`${address}/starrocks-be`] }, viewOfBackends(BE_FULL));
-    expect(['10.99.0.2', '10.99.0.3'].map(whyStays)).toEqual([null, expect.stringContaining('of data must move')]);
+      whyGateFails(
+        { kind: 'backends-without', nodes: [`${address}/starrocks-be`] },
+        viewOfBackends(BE_FULL),
+      );
+    expect(['10.99.0.2', '10.99.0.3'].map(whyStays)).toEqual([
+      null,
+      expect.stringContaining('of data must move'),
+    ]);
   });
 
   it('keep a draining BE that still holds tablets', () => {
     expect(
-      whyGateFails({ kind: 'drained', node: '10.213.145.13/starrocks-be' }, viewOfBackends('a BE drains')),
+      whyGateFails(
+        { kind: 'drained', node: '10.213.145.13/starrocks-be' },
+        viewOfBackends('a BE drains'),
+      ),
     ).toContain('still holds 110 tablets');
   });
 });

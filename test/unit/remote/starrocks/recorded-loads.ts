@@ -3,7 +3,9 @@ import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 
 /** Returns the rows with which real StarRocks has answered the first statement in a transcript that begins so. */
 export function recordedLoadRows(file: string, statement = ''): SqlRow[] {
-  const blocks = readFileSync(`test/stand-in/transcripts/4.1/routine-load/${file}.txt`, 'utf8').split(/^> /m).slice(1);
+  const blocks = readFileSync(`test/stand-in/transcripts/4.1/routine-load/${file}.txt`, 'utf8')
+    .split(/^> /m)
+    .slice(1);
   const block = blocks.find(one => one.startsWith(statement));
   if (block === undefined) throw new Error(`${file} has no ${statement}`);
   return block
@@ -11,7 +13,9 @@ export function recordedLoadRows(file: string, statement = ''): SqlRow[] {
     .slice(1)
     .map(row =>
       Object.fromEntries(
-        row.split(/\n(?= *[\w ]+: )/).map(line => /^ *([\w ]+): ?(.*)/s.exec(line.trimEnd())?.slice(1) ?? []),
+        row
+          .split(/\n(?= *[\w ]+: )/)
+          .map(line => /^ *([\w ]+): ?(.*)/s.exec(line.trimEnd())?.slice(1) ?? []),
       ),
     );
 }

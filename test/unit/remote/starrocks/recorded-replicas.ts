@@ -11,7 +11,8 @@ export function recordedReplicaAnswers(state: string): Map<string, Answer> {
   const answers = new Map<string, Answer>();
   for (const part of TRANSCRIPT.split(/^## /m).slice(1)) {
     for (const block of part.split(/^> /m).slice(1)) {
-      const [statement = '', head = '', ...rows] = block.split('\n\n')[0]?.replace(/\n$/, '').split('\n') ?? [];
+      const [statement = '', head = '', ...rows] =
+        block.split('\n\n')[0]?.replace(/\n$/, '').split('\n') ?? [];
       const table = { columns: head.split('\t'), sent: rows.map(row => row.split('\t')) };
       answers.set(statement, head.startsWith('ERROR') ? { error: head } : table);
     }

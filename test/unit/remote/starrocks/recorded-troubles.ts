@@ -1,7 +1,11 @@
 import { readFileSync } from 'node:fs';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
-import { classifySqlError, SqlFailure, STARROCKS_ANSWERS } from '#deploy/remote/starrocks/session/sql-failure.ts';
+import {
+  classifySqlError,
+  SqlFailure,
+  STARROCKS_ANSWERS,
+} from '#deploy/remote/starrocks/session/sql-failure.ts';
 
 const STATES = readFileSync('test/stand-in/transcripts/4.1/troubles.txt', 'utf8')
   .replace(/^# .*\n/gm, '')
@@ -19,8 +23,11 @@ export function recordedText(state: string, question: string): string {
 export function recordedRows(state: string, statement: string): SqlRow[] {
   const [head = '', ...lines] = recordedText(state, statement).split('\n');
   const error = /^ERROR [^:]*: (.*)/.exec(head)?.[1];
-  if (error !== undefined) throw new SqlFailure(classifySqlError(error), `${STARROCKS_ANSWERS}${error}`);
-  return lines.map(line => Object.fromEntries(head.split('\t').map((name, at) => [name, line.split('\t')[at] ?? ''])));
+  if (error !== undefined)
+    throw new SqlFailure(classifySqlError(error), `${STARROCKS_ANSWERS}${error}`);
+  return lines.map(line =>
+    Object.fromEntries(head.split('\t').map((name, at) => [name, line.split('\t')[at] ?? ''])),
+  );
 }
 
 export const recordedConnection = (state: string): SqlConnection => ({

@@ -11,7 +11,9 @@ let fe: FakeFe;
 let other: FakeFe;
 
 beforeEach(async () => {
-  other = await fakeFe(sql => (sql.startsWith('ADMIN') ? config({ qe_max_connection: '1024' }) : 'ok'));
+  other = await fakeFe(sql =>
+    sql.startsWith('ADMIN') ? config({ qe_max_connection: '1024' }) : 'ok',
+  );
   fe = await fakeFe(sql => answers.find(([text]) => sql.startsWith(text))?.[1] ?? 'ok');
   const [row = {}] = transcript('3.5/show-frontends.tsv');
   const frontends = [
@@ -29,7 +31,15 @@ beforeEach(async () => {
     ],
     [
       "SHOW PROC '/statistic'",
-      [{ DbId: 'Total', DbName: '1', TabletNum: '7', InconsistentTabletNum: '0', UnhealthyTabletNum: '0' }],
+      [
+        {
+          DbId: 'Total',
+          DbName: '1',
+          TabletNum: '7',
+          InconsistentTabletNum: '0',
+          UnhealthyTabletNum: '0',
+        },
+      ],
     ],
     ['ADMIN SHOW', config({ run_mode: 'shared_nothing', qe_max_connection: '4096' })],
     [
@@ -64,10 +74,18 @@ const config = (values: Record<string, string>): SqlRow[] =>
 const tables = (...names: readonly string[]): SqlRow[] =>
   names.map((TableName, at) => ({ TableId: String(at), TableName, Type: 'OLAP' }));
 const partitions = (...counts: readonly number[]): SqlRow[] =>
-  counts.map((count, at) => ({ PartitionName: `p${at}`, PartitionKey: '', ReplicationNum: String(count) }));
+  counts.map((count, at) => ({
+    PartitionName: `p${at}`,
+    PartitionKey: '',
+    ReplicationNum: String(count),
+  }));
 const TABLES = {
   known: true,
-  value: [tableWith('shop.half', 2), tableWith('shop.safe', 3), tableWith('shop.thin', 1, { most_replicas: 3 })],
+  value: [
+    tableWith('shop.half', 2),
+    tableWith('shop.safe', 3),
+    tableWith('shop.thin', 1, { most_replicas: 3 }),
+  ],
 };
 const setting = (NAME: string, VALUE: string, byDefault: string): SqlRow => ({
   BE_ID: '10002',
@@ -80,22 +98,32 @@ const answer = (text: string, changed: Answer): void => {
   answers = [[text, changed], ...answers];
 };
 
-const survey = (limits: Partial<SurveyLimits> = {}, password: string | null = null, user = 'root') =>
-  surveyCluster({ host: '127.0.0.1', query_port: fe.port, user, password }, { ...SURVEY_LIMITS, ...limits });
+const survey = (
+  limits: Partial<SurveyLimits> = {},
+  password: string | null = null,
+  user = 'root',
+) =>
+  surveyCluster(
+    { host: '127.0.0.1', query_port: fe.port, user, password },
+    { ...SURVEY_LIMITS, ...limits },
+  );
 
 test('the survey reads nodes, tables, disks and settings from one FE, and only their own settings from the others', async () => {
   const seen = await survey();
-  expect([seen.has_leader, seen.logs_in_without_password, seen.frontends.length, seen.backends.length]).toEqual([
-    true,
-    true,
-    2,
-    1,
-  ]);
+  expect([
+    seen.has_leader,
+    seen.logs_in_without_password,
+    seen.frontends.length,
+    seen.backends.length,
+  ]).toEqual([true, true, 2, 1]);
   expect(seen.tablets).toEqual({ known: true, value: { total: 7, unhealthy: 0 } });
   expect(seen.table_replication).toEqual(TABLES);
   expect(seen.be_settings).toEqual({ known: true, value: { 10002: { mem_limit: '50%' } } });
   const id = seen.backends[0]?.id ?? '';
-  expect(seen.disks[id]).toMatchObject({ known: true, value: [{ path: '/d1', used_percent: 77.6 }] });
+  expect(seen.disks[id]).toMatchObject({
+    known: true,
+    value: [{ path: '/d1', used_percent: 77.6 }],
+  });
   const connections = Object.entries(seen.fe_settings).map(([host, one]) => [
     host,
     one.known && one.value['qe_max_connection'],
@@ -155,7 +183,9 @@ test('the survey sends only read-only statements', async () => {
   await survey({}, null, 'ops');
   const all = [...fe.statements, ...other.statements];
   expect(all.length).toBeGreaterThan(10);
-  expect(all.filter(sql => !/^(SHOW|ADMIN SHOW|SELECT) |^SET forward_to_leader = /.test(sql))).toEqual([]);
+  expect(
+    all.filter(sql => !/^(SHOW|ADMIN SHOW|SELECT) |^SET forward_to_leader = /.test(sql)),
+  ).toEqual([]);
 });
 
 test('a query that hangs leaves only its own result unknown, and the survey continues', async () => {
@@ -171,7 +201,9 @@ test('a query that hangs leaves only its own result unknown, and the survey cont
 });
 
 test('without a leader, the survey returns the nodes that the queried FE knows', async () => {
-  answer('SHOW FRONTENDS', { error: 'java.net.ConnectException: Connection refused (Connection refused)' });
+  answer('SHOW FRONTENDS', {
+    error: 'java.net.ConnectException: Connection refused (Connection refused)',
+  });
   const seen = await survey();
   expect([seen.has_leader, seen.frontends.length, seen.backends.length]).toEqual([false, 2, 1]);
   expect(fe.statements).not.toContain('SET forward_to_leader = true');
@@ -209,12 +241,17 @@ test('the port of a BE is tried if the FE on its machine is silent, unless no ot
     return Object.keys((await survey()).doubtful_ports ?? {});
   };
 
-  expect(await triedPorts([leader, follower, silent])).toEqual([`127.0.0.2:${gone.port}`, `127.0.0.2:${fe.port}`]);
+  expect(await triedPorts([leader, follower, silent])).toEqual([
+    `127.0.0.2:${gone.port}`,
+    `127.0.0.2:${fe.port}`,
+  ]);
   expect(await triedPorts([leader, silent])).toEqual([`127.0.0.2:${gone.port}`]);
 });
 
 test('a user without privileges gets an error instead of an empty cluster', async () => {
-  const denied = { error: 'Access denied; you need (at least one of) the OPERATE privilege(s) on SYSTEM' };
+  const denied = {
+    error: 'Access denied; you need (at least one of) the OPERATE privilege(s) on SYSTEM',
+  };
   answer('SHOW', denied);
   await expect(survey()).rejects.toMatchObject({ problem: { code: 'E_NO_MEMBERS' } });
 });
@@ -234,9 +271,17 @@ test('the survey of a big cluster skips or limits expensive queries, and its res
     MaxDiskUsedPct: `${at}0.00 %`,
   }));
   answer('SHOW BACKENDS', many);
-  const seen = await survey({ maxReplicas: 4999, maxBackends: 2, maxSettingRows: 3, maxFrontends: 1 });
+  const seen = await survey({
+    maxReplicas: 4999,
+    maxBackends: 2,
+    maxSettingRows: 3,
+    maxFrontends: 1,
+  });
   expect(seen.tablets).toMatchSnapshot({ known: false });
-  expect(Object.entries(seen.disks).flatMap(([id, { known }]) => (known ? [id] : []))).toEqual(['3', '4']);
+  expect(Object.entries(seen.disks).flatMap(([id, { known }]) => (known ? [id] : []))).toEqual([
+    '3',
+    '4',
+  ]);
   expect(seen.be_settings.known).toBe(false);
   expect(seen.fe_settings['localhost']).toEqual({ known: false, reason: 'only 1 FE was asked' });
   expect(fe.statements).not.toContain("SHOW PROC '/statistic'");

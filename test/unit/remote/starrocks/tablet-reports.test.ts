@@ -13,11 +13,16 @@ it.each([
   ['UTC', '12:00:02', '11:59:20'],
   ['a leader’s machine in Shanghai', '20:00:02', '19:59:20'],
   ['a leader’s machine in Kolkata', '17:30:02', '17:29:20'],
-])("the time of each BE's last tablet report is converted to UTC from the time zone of %s", (_, newest, older) => {
-  const rows = [row('a', `2026-01-01 ${newest}`), row('b', `2026-01-01 ${older}`), row('c', 'N/A')];
-  expect(addLastTabletReportTime(rows, now).map(({ last_tablet_report }) => last_tablet_report)).toEqual([
-    '2026-01-01 12:00:02',
-    '2026-01-01 11:59:20',
-    undefined,
-  ]);
-});
+])(
+  "the time of each BE's last tablet report is converted to UTC from the time zone of %s",
+  (_, newest, older) => {
+    const rows = [
+      row('a', `2026-01-01 ${newest}`),
+      row('b', `2026-01-01 ${older}`),
+      row('c', 'N/A'),
+    ];
+    expect(
+      addLastTabletReportTime(rows, now).map(({ last_tablet_report }) => last_tablet_report),
+    ).toEqual(['2026-01-01 12:00:02', '2026-01-01 11:59:20', undefined]);
+  },
+);

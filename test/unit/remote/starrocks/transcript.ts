@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 
-const text = (path: string): string => readFileSync(new URL(`transcripts/${path}`, import.meta.url), 'utf8');
+const text = (path: string): string =>
+  readFileSync(new URL(`transcripts/${path}`, import.meta.url), 'utf8');
 
 /** Rows that a real FE gave, as the mysql client printed them in batch mode. */
 export function transcript(path: string): SqlRow[] {

@@ -21,10 +21,17 @@ test('node times that 4.1 prints in UTC+8 are converted to UTC', () => {
     name: '10.88.0.11_9010_1797537215440',
     start_time: '2026-12-17 19:53:36',
     last_heartbeat: '2026-12-17 19:54:31',
-    raw_columns: { StartTime: '2026-12-17 19:53:36', LastHeartbeat: '2026-12-17 19:54:31', Role: 'LEADER' },
+    raw_columns: {
+      StartTime: '2026-12-17 19:53:36',
+      LastHeartbeat: '2026-12-17 19:54:31',
+      Role: 'LEADER',
+    },
   });
   const [be] = parseBackendRows(rowsInUtc(transcript('4.1/show-backends.tsv'), 8 * HOUR));
-  expect(be).toMatchObject({ last_start_time: '2026-12-17 19:54:24', last_heartbeat: '2026-12-17 19:54:31' });
+  expect(be).toMatchObject({
+    last_start_time: '2026-12-17 19:54:24',
+    last_heartbeat: '2026-12-17 19:54:31',
+  });
 });
 
 test.each([
@@ -43,7 +50,9 @@ test.each([
 
 test('the old heartbeat of a dead node is not used to derive the time zone', () => {
   const now = Date.parse('2026-12-17T20:00:03Z');
-  expect(zoneOffsetOf([beat('2026-12-17 22:00:00', 'false'), beat('2026-12-17 20:00:00')], now)).toBe(0);
+  expect(
+    zoneOffsetOf([beat('2026-12-17 22:00:00', 'false'), beat('2026-12-17 20:00:00')], now),
+  ).toBe(0);
   expect(zoneOffsetOf([beat('2026-12-16 20:00:00', 'false'), beat('NULL')], now)).toBeNull();
   expect(rowsInUtc([beat('NULL', 'false')], 8 * HOUR)).toEqual([beat('NULL', 'false')]);
 });

@@ -5,7 +5,11 @@ import { type ClusterState, foundedBy } from '../../../stand-in/fe/cluster-state
 import type { Table } from '../../../stand-in/fe/rows.ts';
 import { SqlError } from '../../../stand-in/fe/sql-error.ts';
 import { parseStatement } from '../../../stand-in/fe/statement.ts';
-import { clusterSnapshotRows, volumeNames, volumeRows } from '../../../stand-in/fe/storage-volumes.ts';
+import {
+  clusterSnapshotRows,
+  volumeNames,
+  volumeRows,
+} from '../../../stand-in/fe/storage-volumes.ts';
 
 /** An FE that knows storage volumes. */
 export class Volumes implements SqlConnection {
@@ -14,12 +18,15 @@ export class Volumes implements SqlConnection {
   async query(text: string) {
     const statement = parseStatement(text, '4.1.8');
     if (statement.kind === 'showVolumes') return rowsOf(volumeNames(this.#state, '%'));
-    if (statement.kind === 'describeVolume') return rowsOf(volumeRows(this.#state, statement.volume));
+    if (statement.kind === 'describeVolume')
+      return rowsOf(volumeRows(this.#state, statement.volume));
     if (statement.kind === 'clusterSnapshots') return rowsOf(clusterSnapshotRows(this.#state));
     try {
       this.#state = alter(this.#state, statement, [], { user: 'root', leader: '10.0.0.1' });
     } catch (error) {
-      throw error instanceof SqlError ? new SqlFailure(classifySqlError(error.message), error.message) : error;
+      throw error instanceof SqlError
+        ? new SqlFailure(classifySqlError(error.message), error.message)
+        : error;
     }
     return [];
   }
@@ -32,7 +39,9 @@ export class Volumes implements SqlConnection {
   }
 
   async shown(): Promise<Readonly<Record<string, string>>> {
-    return JSON.parse((await this.query('DESC STORAGE VOLUME `default_volume`'))[0]?.['Params'] ?? '{}');
+    return JSON.parse(
+      (await this.query('DESC STORAGE VOLUME `default_volume`'))[0]?.['Params'] ?? '{}',
+    );
   }
 }
 

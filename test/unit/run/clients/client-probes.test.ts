@@ -70,11 +70,18 @@ it('client probes start with the first operation that stops a node, and keep the
   expect(second.sessions).toHaveLength(second.open());
   const none = { count: 0, longest_seconds: 0, leader: null };
   const be_reads = { tried: expect.any(Number), failed: 0, pauses: none };
-  expect(probes.end()).toEqual({ probes: expect.any(Number), failed: {}, reads: none, writes: none, be_reads });
+  expect(probes.end()).toEqual({
+    probes: expect.any(Number),
+    failed: {},
+    reads: none,
+    writes: none,
+    be_reads,
+  });
 });
 
 it("client probes count reads that fail at the BEs while every FE answers, and keep the error's first line", async () => {
-  const error = 'Backend node not found. Check if any backend node is down.\nbackend: [10.0.0.1 alive: false]';
+  const error =
+    'Backend node not found. Check if any backend node is down.\nbackend: [10.0.0.1 alive: false]';
   first.answer = second.answer = sql => (sql === BACKEND_PROBE_SQL ? { error } : answers(sql));
   await restart('starrocks-be');
   await becomes(() => second.statements.includes(BACKEND_PROBE_SQL), true);
@@ -113,7 +120,9 @@ it('client probes ask every FE for an answer of its own as soon as the leader gi
   first.answer = second.answer = sql => (sql.startsWith('SHOW') ? 'hang' : answers(sql));
   const ownAnswers = (fe: FakeFe) => fe.statements.filter(sql => sql === 'SELECT 1').length;
 
-  await expect.poll(() => Math.min(ownAnswers(first), ownAnswers(second)), { timeout: 30_000 }).toBeGreaterThan(8);
+  await expect
+    .poll(() => Math.min(ownAnswers(first), ownAnswers(second)), { timeout: 30_000 })
+    .toBeGreaterThan(8);
 
   const { reads, writes } = probes.end() ?? {};
   expect([reads?.count, writes?.count]).toEqual([0, 1]);

@@ -17,7 +17,9 @@ beforeEach(async () => {
   const frontends = Object.entries({ first, second }).map(([address, fe]) => {
     return { address, clock_skew_ms: 0, forward: async () => (stream = await fe.connect()) };
   });
-  session = new ClientSession({ frontends, query_port: 9030, user: 'root', password: null }, fe => away.includes(fe));
+  session = new ClientSession({ frontends, query_port: 9030, user: 'root', password: null }, fe =>
+    away.includes(fe),
+  );
 });
 afterEach(async () => {
   session.close();

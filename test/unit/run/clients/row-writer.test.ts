@@ -3,7 +3,12 @@ import { errorHeadline } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import type { TestWriteMethod } from '#deploy/remote/starrocks/write-check-tables.ts';
 import { dropLeftoverTestRows, TestRowWriter } from '#deploy/run/clients/simulate-clients.ts';
 import { type Answer, dial, type FakeFe, fakeFe } from '../../remote/starrocks/fake-fe.ts';
-import { type FakeHttp, fakeBeHttp, fakeFeHttp, type HttpAnswer } from '../../remote/starrocks/fake-loads.ts';
+import {
+  type FakeHttp,
+  fakeBeHttp,
+  fakeFeHttp,
+  type HttpAnswer,
+} from '../../remote/starrocks/fake-loads.ts';
 
 const LOAD_PATH = '/api/starrocks_ha_write_check/loaded/_stream_load';
 
@@ -26,10 +31,13 @@ beforeEach(async () => {
   ends = { inserts: [], loads: [] };
   fe = await fakeFe(sql => trouble(sql) ?? answer(sql));
   be = await fakeBeHttp((rows, { url, headers }) => {
-    if (url !== LOAD_PATH || headers.authorization !== `Basic ${btoa('root:')}`) return { status: 404 };
+    if (url !== LOAD_PATH || headers.authorization !== `Basic ${btoa('root:')}`)
+      return { status: 404 };
     return troubleAtBe(rows) ?? loaded(rows, 'Success');
   });
-  feHttp = await fakeFeHttp(({ url }) => troubleAtFe() ?? { location: `http://[fd00::2]:8040${url}` });
+  feHttp = await fakeFeHttp(
+    ({ url }) => troubleAtFe() ?? { location: `http://[fd00::2]:8040${url}` },
+  );
 });
 afterEach(async () => {
   vi.useRealTimers();
@@ -44,7 +52,8 @@ function answer(sql: string): Answer {
   if (sql.startsWith('DROP DATABASE')) tables = null;
   const [, written] = /^INSERT .* VALUES \((\d+)\)$/.exec(sql) ?? [];
   if (written !== undefined) tables?.[name]?.push(Number(written));
-  if (sql.startsWith('SHOW DATABASES')) return tables === null ? [] : [{ Database: 'starrocks_ha_write_check' }];
+  if (sql.startsWith('SHOW DATABASES'))
+    return tables === null ? [] : [{ Database: 'starrocks_ha_write_check' }];
   const [, last] = /^SELECT COUNT\(DISTINCT id\) .* WHERE id <= (\d+)$/.exec(sql) ?? [];
   if (last === undefined) return 'ok';
   return [{ found: String(new Set(tables?.[name]?.filter(row => row <= Number(last))).size) }];
@@ -107,11 +116,14 @@ it.each([
   [3, 1],
   [4, 2],
   [30, 10],
-])('the write check gives each of %i BEs a replica by creating tables with %i tablets', async (backends, buckets) => {
-  await (await writes(1, backends)).finish(5000);
-  const ending = `BUCKETS ${buckets} PROPERTIES ("replication_num" = "3")`;
-  expect(fe.statements.filter(sql => sql.endsWith(ending))).toHaveLength(2);
-});
+])(
+  'the write check gives each of %i BEs a replica by creating tables with %i tablets',
+  async (backends, buckets) => {
+    await (await writes(1, backends)).finish(5000);
+    const ending = `BUCKETS ${buckets} PROPERTIES ("replication_num" = "3")`;
+    expect(fe.statements.filter(sql => sql.endsWith(ending))).toHaveLength(2);
+  },
+);
 
 it('the write check counts a failed INSERT and writes its row again, although the row may have arrived', async () => {
   const cut = atFirst('cut' as const);
@@ -121,7 +133,11 @@ it('the write check counts a failed INSERT and writes its row again, although th
     return found;
   };
   const writer = await writes(3);
-  expect(ends.inserts).toEqual([null, expect.stringMatching(/^The connection to the FE ended/), null]);
+  expect(ends.inserts).toEqual([
+    null,
+    expect.stringMatching(/^The connection to the FE ended/),
+    null,
+  ]);
   expect(await writer.finish(5000)).toEqual({ written: 4, lost: 0 });
 });
 
@@ -134,13 +150,16 @@ it.each<[string, HttpAnswer, string]>([
   ['a BE', 'cut', 'socket hang up'],
   ['an FE', { body: { Status: 'FAILED', Message: 'No backend alive.' } }, 'No backend alive'],
   ['an FE', { status: 401 }, 'The answer to the load has the HTTP status 401'],
-])('the write check counts a Stream Load as failed if %s answers %j', async (node, refusal, why) => {
-  if (node === 'a BE') troubleAtBe = atFirst(refusal);
-  else troubleAtFe = atFirst(refusal);
-  const writer = await writes(3);
-  expect(ends.loads).toEqual([why, null]);
-  expect(await writer.finish(5000)).toEqual({ written: 4, lost: 0 });
-});
+])(
+  'the write check counts a Stream Load as failed if %s answers %j',
+  async (node, refusal, why) => {
+    if (node === 'a BE') troubleAtBe = atFirst(refusal);
+    else troubleAtFe = atFirst(refusal);
+    const writer = await writes(3);
+    expect(ends.loads).toEqual([why, null]);
+    expect(await writer.finish(5000)).toEqual({ written: 4, lost: 0 });
+  },
+);
 
 it('the write check counts a load that ends with Publish Timeout as acknowledged', async () => {
   troubleAtBe = rows => loaded(rows, 'Publish Timeout');

@@ -28,7 +28,9 @@ const ended = (rows?: WriteProbeRowCounts) =>
 
 it('a lost test row fails the run with E_ROWS_LOST, and the hint names the table with the remaining rows', async () => {
   const { problems, interruption } = await ended({ written: 312, lost: 2 });
-  expect(problems).toMatchObject([{ code: 'E_ROWS_LOST', message: expect.stringMatching(/^2 of 312 rows are gone /) }]);
+  expect(problems).toMatchObject([
+    { code: 'E_ROWS_LOST', message: expect.stringMatching(/^2 of 312 rows are gone /) },
+  ]);
   expect(problems?.[0]?.hint).toContain('starrocks_ha_write_check.acknowledged');
   expect(interruption).toEqual({ ...measured, rows: { written: 312, lost: 2 } });
 });
@@ -39,12 +41,16 @@ it('the run reports no problem if all test rows are there, or if they cannot be 
 });
 
 it('the run says why test rows could not be written or read', async () => {
-  const notes = [await ended({ written: 0, lost: 0 }), await ended({ written: 3, lost: null })].map(one => one.notes);
+  const notes = [await ended({ written: 0, lost: 0 }), await ended({ written: 3, lost: null })].map(
+    one => one.notes,
+  );
   expect(notes).toMatchSnapshot();
 });
 
 it('the first test row is written before the first node stops, because a down BE may prevent CREATE TABLE', async () => {
-  const fe = await fakeFe(sql => (sql.startsWith('SELECT COUNT') ? [{ found: sql.split(' ').at(-1) ?? '' }] : 'ok'));
+  const fe = await fakeFe(sql =>
+    sql.startsWith('SELECT COUNT') ? [{ found: sql.split(' ').at(-1) ?? '' }] : 'ok',
+  );
   const desired = cluster([{}, {}, {}]);
   const options = {
     desired: { cluster: desired },
@@ -57,14 +63,24 @@ it('the first test row is written before the first node stops, because a down BE
   const clients: SimulatedClients = {};
   const liveCluster = { frontends: () => frontends, probes: { proxies: () => [] } };
   const machines = { liveCluster } as unknown as ClusterMachines;
-  const { prepareBeforeSteps } = startSimulatedClients(options, machines, clients, deployed(desired));
+  const { prepareBeforeSteps } = startSimulatedClients(
+    options,
+    machines,
+    clients,
+    deployed(desired),
+  );
   const step = (operation: Operation) => [{ operations: [operation] }] as unknown as Step[];
-  const restart: Operation = { kind: 'restart', host: '10.0.0.2', service: 'starrocks-be', expected_digest: '' };
+  const restart: Operation = {
+    kind: 'restart',
+    host: '10.0.0.2',
+    service: 'starrocks-be',
+    expected_digest: '',
+  };
 
-  expect([await prepareBeforeSteps(step({ kind: 'pull', host: '10.0.0.1', image: '' })), fe.statements]).toEqual([
-    false,
-    [],
-  ]);
+  expect([
+    await prepareBeforeSteps(step({ kind: 'pull', host: '10.0.0.1', image: '' })),
+    fe.statements,
+  ]).toEqual([false, []]);
   expect([await prepareBeforeSteps(step(restart)), fe.statements.at(-1)]).toEqual([
     true,
     expect.stringContaining('VALUES (1)'),

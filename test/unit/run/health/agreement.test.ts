@@ -13,13 +13,20 @@ const running = withRows(deployed(three), rows => ({
 }));
 
 describe('status, diagnose, plan and the safety checks before a step', () => {
-  it.each(DAMAGES)('do not contradict each other on three machines, whichever one has this fault: %s', kind => {
-    const found = [0, 1, 2, 3, 4, 5].flatMap(at => {
-      const { world } = damaged(three, { world: running, downMachinesByAddress: {} }, { kind, at });
-      return contradictionsIn(opinionsOf(three, world));
-    });
-    expect(found).toEqual([]);
-  });
+  it.each(DAMAGES)(
+    'do not contradict each other on three machines, whichever one has this fault: %s',
+    kind => {
+      const found = [0, 1, 2, 3, 4, 5].flatMap(at => {
+        const { world } = damaged(
+          three,
+          { world: running, downMachinesByAddress: {} },
+          { kind, at },
+        );
+        return contradictionsIn(opinionsOf(three, world));
+      });
+      expect(found).toEqual([]);
+    },
+  );
 
   it('do not contradict each other in random cluster states', () => {
     const agree = fc.property(recipe, one => {
@@ -31,10 +38,16 @@ describe('status, diagnose, plan and the safety checks before a step', () => {
 
   it("are flagged by this test's contradiction check if one of them is made to miss a fault", () => {
     const well = opinionsOf(three, running);
-    const sick = opinionsOf(three, withoutRoom(three, stopped(running, '10.0.0.3', 'starrocks-fe'), '10.0.0.3'));
-    const firsts = [{ status: well.status }, { diagnoses: well.diagnoses }, { plan: well.plan }, { v: well.v }].map(
-      blind => contradictionsIn({ ...sick, ...blind })[0],
+    const sick = opinionsOf(
+      three,
+      withoutRoom(three, stopped(running, '10.0.0.3', 'starrocks-fe'), '10.0.0.3'),
     );
+    const firsts = [
+      { status: well.status },
+      { diagnoses: well.diagnoses },
+      { plan: well.plan },
+      { v: well.v },
+    ].map(blind => contradictionsIn({ ...sick, ...blind })[0]);
     expect(firsts).toEqual([
       expect.stringContaining('status finds no error there'),
       expect.stringContaining('diagnose finds nothing there'),

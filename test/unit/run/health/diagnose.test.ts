@@ -17,8 +17,14 @@ function machinesThatLog(line: string): ClusterMachines {
     const texts = (probesForDiagnosis(desired, world).get(address) ?? []).map(({ kind }) =>
       kind === 'log' ? line : '',
     );
-    const lines = [['begin', 'starrocks-ha\n'], ...texts.map(text => ['answer', text]), ['end', 'ok\n']];
-    return lines.map(([name, text = '']) => `${name} ${Buffer.from(text).toString('base64')}`).join('\n');
+    const lines = [
+      ['begin', 'starrocks-ha\n'],
+      ...texts.map(text => ['answer', text]),
+      ['end', 'ok\n'],
+    ];
+    return lines
+      .map(([name, text = '']) => `${name} ${Buffer.from(text).toString('base64')}`)
+      .join('\n');
   };
   const exec = async ({ address }: { address: string }) => ({ stdout: answer(address) });
   return { connections: { exec, haveAllEnded: async () => false } } as unknown as ClusterMachines;
@@ -39,7 +45,8 @@ it('diagnose redacts a secret in a log line before it truncates the line, so no 
 it('a run that only looks diagnoses from its early probes, and a deploy makes none', async () => {
   const machines = machinesThatLog('ERROR Permission denied');
   expect(await probeForDiagnosisEarly(optionsOf('deploy'), machines, world)).toBeNull();
-  const earlyProbeAnswers = (await probeForDiagnosisEarly(optionsOf('diagnose'), machines, world)) ?? new Map();
+  const earlyProbeAnswers =
+    (await probeForDiagnosisEarly(optionsOf('diagnose'), machines, world)) ?? new Map();
   const state = { ...newRunState(), world, earlyProbeAnswers };
   await diagnoseRun(optionsOf('diagnose'), machinesThatLog(''), state);
   expect(state.diagnoses.map(({ code }) => code)).toContain('D_PERMISSION');

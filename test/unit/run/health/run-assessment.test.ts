@@ -6,7 +6,14 @@ import { readReplicasForAssessment } from '#deploy/run/health/run-assessment.ts'
 import type { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState } from '#deploy/run/run-state.ts';
-import { cluster, deployed, tabletOn, tableWith, withTables, withTablets } from '../../planner/plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  tabletOn,
+  tableWith,
+  withTables,
+  withTablets,
+} from '../../planner/plan/worlds.ts';
 import { runOptions } from '../run-options.ts';
 
 const desired = cluster([{}, {}, {}]);
@@ -23,13 +30,23 @@ async function idleDeploy(unhealthy: number): Promise<{ outcome: string; reading
   const damaged = withTablets(withTables(unread, tableWith('shop.orders', 3)), tabletOn([1]));
   const replicas = {
     tabletHealth: answering('count', { totals, troubles: knownValue(NO_TABLET_TROUBLES) }),
-    read: answering('replicas', { replicas: damaged.replicas, table_replication: damaged.table_replication }),
-    writeRules: answering('rules', { quorum_by_table: { 'shop.orders': 'MAJORITY' }, backend_ids_by_group: {} }),
+    read: answering('replicas', {
+      replicas: damaged.replicas,
+      table_replication: damaged.table_replication,
+    }),
+    writeRules: answering('rules', {
+      quorum_by_table: { 'shop.orders': 'MAJORITY' },
+      backend_ids_by_group: {},
+    }),
   };
 
   const state = { ...newRunState(), worldBefore: unread, world: unread };
   const options = runOptions(desired);
-  await readReplicasForAssessment(options, { liveCluster: { replicas } } as unknown as ClusterMachines, state);
+  await readReplicasForAssessment(
+    options,
+    { liveCluster: { replicas } } as unknown as ClusterMachines,
+    state,
+  );
   return { outcome: buildRunReport(options, { unreached: new Map() }, state).outcome, readings };
 }
 
@@ -38,5 +55,8 @@ it('a deploy without a step only counts the tablets of a healthy cluster', async
 });
 
 it('a deploy without a step fails if a table lacks the replicas for a write, although every node works', async () => {
-  expect(await idleDeploy(1)).toEqual({ outcome: 'failed', readings: ['count', 'replicas', 'rules'] });
+  expect(await idleDeploy(1)).toEqual({
+    outcome: 'failed',
+    readings: ['count', 'replicas', 'rules'],
+  });
 });

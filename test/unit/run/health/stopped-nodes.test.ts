@@ -11,11 +11,17 @@ const record = {
   actor: 'ann',
   why: 'fsck of the data disk',
   ended: '2026-03-02T10:15:00.000Z',
-  steps: ['starrocks-be', 'starrocks-fe'].map(name => ({ title: `stop ${name} on ${HOST}`, outcome: 'done' })),
+  steps: ['starrocks-be', 'starrocks-fe'].map(name => ({
+    title: `stop ${name} on ${HOST}`,
+    outcome: 'done',
+  })),
 } as unknown as AuditRecord;
 
 /** The warnings if these services are stopped, and were last started at this time. */
-function warnings(services: readonly ('starrocks-fe' | 'starrocks-be')[], started_at: string): string[] {
+function warnings(
+  services: readonly ('starrocks-fe' | 'starrocks-be')[],
+  started_at: string,
+): string[] {
   const machine = machineOf(
     services.reduce((world, service) => stopped(world, HOST, service), deployed(desired)),
     HOST,

@@ -12,8 +12,15 @@ import { runOptions } from '../run-options.ts';
 
 const three = cluster([{}, {}, {}]);
 const HOST = '10.0.0.2';
-const onOneHost = (intent: RunRequest['intent']): RunRequest => ({ hosts: new Set([HOST]), service: null, intent });
-const unseen = (world: World): World => ({ ...world, hosts: { ...world.hosts, [HOST]: unknownWithReason('cut') } });
+const onOneHost = (intent: RunRequest['intent']): RunRequest => ({
+  hosts: new Set([HOST]),
+  service: null,
+  intent,
+});
+const unseen = (world: World): World => ({
+  ...world,
+  hosts: { ...world.hosts, [HOST]: unknownWithReason('cut') },
+});
 
 /** Returns the warning of a run that fails right after its first step of this kind. */
 function warningAfter(
@@ -28,7 +35,13 @@ function warningAfter(
   const records = waves
     .slice(0, count)
     .flatMap(({ steps }) => steps)
-    .map(step => ({ title: stepTitle(step), step, outcome: 'done' as const, startedAtMs: 0, endedAtMs: 1 }));
+    .map(step => ({
+      title: stepTitle(step),
+      step,
+      outcome: 'done' as const,
+      startedAtMs: 0,
+      endedAtMs: 1,
+    }));
   const state = { worldBefore, world: see(waves[count]?.worldBefore ?? worldAfter), records };
   const end = (code: 'E_LOCK_LOST' | 'E_CANCELLED') => {
     const problems = [makeProblem({ code, message: '', hint: '' })];
@@ -50,12 +63,16 @@ it('a run that fails in a reboot lists the stopped nodes and the blacklist', () 
 });
 
 it('nodes on a machine that no longer answers are only possibly stopped', () => {
-  expect(warningAfter('reboot', onOneHost('reboot'), { see: unseen })).toContain('Possibly stopped: starrocks-fe');
+  expect(warningAfter('reboot', onOneHost('reboot'), { see: unseen })).toContain(
+    'Possibly stopped: starrocks-fe',
+  );
 });
 
 it('a run that fails in an upgrade says that tablet repair may be off', () => {
   const desired = cluster([{}, {}, {}], { version: three.version.replace(/\d+$/, '99') });
-  expect(warningAfter('hold', everything, { desired })).toContain('Tablet repair and balancing may be off.');
+  expect(warningAfter('hold', everything, { desired })).toContain(
+    'Tablet repair and balancing may be off.',
+  );
 });
 
 it('nodes that were started again, or stopped on request, are not listed', () => {

@@ -32,8 +32,14 @@ describe('the Action input `approved`', () => {
     ['of another format', packed({ ...approval, format: 2 })],
     ['without the tree', packed({ ...approval, tree: undefined })],
     ['without steps', packed({ ...approval, steps: undefined })],
-    ['with a step that names no action', packed({ ...approval, steps: [{ ...step, action: undefined }] })],
-    ['with a step that hides its outage', packed({ ...approval, steps: [{ ...step, outage: undefined }] })],
+    [
+      'with a step that names no action',
+      packed({ ...approval, steps: [{ ...step, action: undefined }] }),
+    ],
+    [
+      'with a step that hides its outage',
+      packed({ ...approval, steps: [{ ...step, outage: undefined }] }),
+    ],
     ['larger than any', packed({ ...approval, more: 'x'.repeat(65 * 2 ** 20) })],
   ])('is rejected with E_APPROVAL when it is invalid: %s', (_what, text) => {
     expect(() => decodeApproval(text)).toThrow(
@@ -49,7 +55,10 @@ describe('the Action input `approved`', () => {
       }));
       const { hosts, ...rest } = cluster(sketches, { allow_outage: true });
       // As the compiler makes them: nothing packs a digest.
-      const named = <T extends { readonly digest: string; readonly name: string }>(address: string, one: T): T => ({
+      const named = <T extends { readonly digest: string; readonly name: string }>(
+        address: string,
+        one: T,
+      ): T => ({
         ...one,
         digest: createHash('sha256').update(`${address} ${one.name} ${one.digest}`).digest('hex'),
       });
@@ -64,7 +73,9 @@ describe('the Action input `approved`', () => {
     };
     const wanted = large();
     const steps = wanted.hosts.flatMap(({ address, fe, be }) =>
-      [fe, ...be].flatMap(service => (service === null ? [] : [{ address, service: service.name }])),
+      [fe, ...be].flatMap(service =>
+        service === null ? [] : [{ address, service: service.name }],
+      ),
     );
     const outage = 'writes to tablets of which another replica is away, until it is back';
     const all = approvalForPlan(wanted, {

@@ -50,7 +50,9 @@ describe('the generated/ folder of a deploy', () => {
     writeFileSync(at('generated/cluster.json'), JSON.stringify(whole));
     expect(await refused()).toMatchObject({
       code: 'E_GENERATED_BROKEN',
-      message: expect.stringMatching(/^~\/generated\/cluster\.json cannot be used: .*hosts.1.*deploy_dir/),
+      message: expect.stringMatching(
+        /^~\/generated\/cluster\.json cannot be used: .*hosts.1.*deploy_dir/,
+      ),
     });
   });
 
@@ -69,7 +71,10 @@ describe('the generated/ folder of a deploy', () => {
   });
 
   it('is refused when it is out of date with cluster.yaml', async () => {
-    writeFileSync(at('cluster.yaml'), readFileSync(at('cluster.yaml'), 'utf8').replace('3.3.18', '3.3.19'));
+    writeFileSync(
+      at('cluster.yaml'),
+      readFileSync(at('cluster.yaml'), 'utf8').replace('3.3.18', '3.3.19'),
+    );
     expect(await refused()).toMatchSnapshot({
       code: 'E_STALE_GENERATED',
       message: expect.stringMatching(
@@ -92,7 +97,9 @@ describe('the cluster.yaml of a deploy', () => {
     );
     expect(await refused()).toMatchSnapshot({
       code: 'E_INVALID_CLUSTER',
-      message: expect.stringMatching(/^~\/cluster\.yaml:4:\d+: E_ADDRESS .*192\.0\.2\.300.* \(and \d+ more\)$/),
+      message: expect.stringMatching(
+        /^~\/cluster\.yaml:4:\d+: E_ADDRESS .*192\.0\.2\.300.* \(and \d+ more\)$/,
+      ),
     });
   });
 });
@@ -103,7 +110,9 @@ describe('a deploy limited to some hosts or to one service', () => {
   });
 
   it('is refused for a service that no host has', async () => {
-    expect(await refused({ service: 'starrocks-cn' })).toMatchSnapshot({ code: 'E_UNKNOWN_SERVICE' });
+    expect(await refused({ service: 'starrocks-cn' })).toMatchSnapshot({
+      code: 'E_UNKNOWN_SERVICE',
+    });
   });
 });
 
@@ -116,14 +125,19 @@ describe('a verb that deploys no files', () => {
     edit('192.0.2.3]', '192.0.2.3, 192.0.2.4]');
     rmSync(at('generated/hosts/192.0.2.1/.env'));
     const { desired, warnings } = await project.prepare(verb, { reason: 'a test' });
-    expect(desired.filesByHost.get('192.0.2.4')?.get('starrocks-be.env')?.toString()).toContain('192.0.2.4');
+    expect(desired.filesByHost.get('192.0.2.4')?.get('starrocks-be.env')?.toString()).toContain(
+      '192.0.2.4',
+    );
     expect(warnings).toEqual([expect.stringContaining('the workflow `compile`')]);
   });
 
   it('warns, and follows generated/, if two merges have made cluster.yaml invalid', async () => {
     edit('hosts:', 'allow_outage: true\nallow_outage: false\nhosts:');
     const { desired, warnings } = await project.prepare('status');
-    expect([desired.cluster.hosts.length, warnings]).toEqual([3, [expect.stringContaining('does not compile')]]);
+    expect([desired.cluster.hosts.length, warnings]).toEqual([
+      3,
+      [expect.stringContaining('does not compile')],
+    ]);
   });
 
   it('works if cluster.json was committed with a conflict', async () => {

@@ -28,24 +28,48 @@ describeWithSshd('a run whose SSH fails', () => {
     const sample = cluster(servers.map(() => ({})));
     const hosts = sample.hosts.map((host, at) => {
       const { port, hostKey } = servers[at] ?? expect.unreachable();
-      const ssh = { host: '127.0.0.1', port, user: sshds.user, sudo: false, host_key: hostKey, bastion: null };
-      return { ...host, address: `127.0.96.${at + 1}`, ssh, deploy_dir: join(sshds.folder, 'deploy') };
+      const ssh = {
+        host: '127.0.0.1',
+        port,
+        user: sshds.user,
+        sudo: false,
+        host_key: hostKey,
+        bastion: null,
+      };
+      return {
+        ...host,
+        address: `127.0.96.${at + 1}`,
+        ssh,
+        deploy_dir: join(sshds.folder, 'deploy'),
+      };
     });
     const desired = { ...sample, hosts, timeouts: { ...sample.timeouts, ssh: 60, query } };
     const options = { ...runOptions(desired), mode: 'diagnose' as const };
     const credentials = { privateKey: sshds.key('client').private, passphrase: null };
-    const machines = new ClusterMachines({ ...options, sshOptions: { ...options.sshOptions, credentials } });
+    const machines = new ClusterMachines({
+      ...options,
+      sshOptions: { ...options.sshOptions, credentials },
+    });
     onTestFinished(() => machines.close());
-    return { desired, options, machines, state: { ...newRunState(), world: await machines.connect() } };
+    return {
+      desired,
+      options,
+      machines,
+      state: { ...newRunState(), world: await machines.connect() },
+    };
   }
 
   /** Returns the diagnosis of a machine that answers, which nobody may call down or replace. */
   async function diagnosisOf(server: Server, query?: number): Promise<string> {
     const { desired, options, machines, state } = await connectTo([server], query);
     await diagnoseRun(options, machines, state);
-    const ofRefusals = desired.hosts.map(host => adviceForAbsentMachine(host, readOnlyView(desired, state.world)));
+    const ofRefusals = desired.hosts.map(host =>
+      adviceForAbsentMachine(host, readOnlyView(desired, state.world)),
+    );
     const own = state.diagnoses.filter(({ node }) => node === '127.0.96.1');
-    expect(JSON.stringify([state.diagnoses, ofRefusals])).not.toMatch(/\bdown\b|replace|gone for good|coreutils/);
+    expect(JSON.stringify([state.diagnoses, ofRefusals])).not.toMatch(
+      /\bdown\b|replace|gone for good|coreutils/,
+    );
     return own.map(one => [one.code, causeText(one), one.todo].join(' ')).join();
   }
 
@@ -77,7 +101,11 @@ describeWithSshd('a run whose SSH fails', () => {
       [...refusesWith('WARNING: Your password has expired.'), 'DisableForwarding yes'],
       /^D_LOGIN .*Your password has expired.*chage/,
     ],
-    ['cannot reach its own LDAP', refusesWith('ldap: Connection refused'), /^D_LOGIN .*ldap: Connection refused/],
+    [
+      'cannot reach its own LDAP',
+      refusesWith('ldap: Connection refused'),
+      /^D_LOGIN .*ldap: Connection refused/,
+    ],
     [
       'has requiretty',
       refusesWith('sudo: sorry, you must have a tty to run sudo'),
@@ -104,21 +132,21 @@ describeWithSshd('a run whose SSH fails', () => {
   it('quotes the banner of a machine that refuses the key', async () => {
     const banner = join(sshds.folder, 'banner');
     writeFileSync(banner, '*****\nAsk the help desk for access.\n*****\n');
-    expect(await diagnosisOf(await serverWith(`Banner ${banner}`, 'AuthorizedKeysFile none'))).toMatch(
-      /It says "Ask the help desk for access".*public key into/,
-    );
+    expect(
+      await diagnosisOf(await serverWith(`Banner ${banner}`, 'AuthorizedKeysFile none')),
+    ).toMatch(/It says "Ask the help desk for access".*public key into/);
   });
 
   it('does not call a machine down whose command hangs', async () => {
-    expect(await diagnosisOf(await serverWith('ForceCommand while echo; do sleep 1; done'), 0.2)).toMatch(
-      /^D_LOGIN .*did not answer a command/,
-    );
+    expect(
+      await diagnosisOf(await serverWith('ForceCommand while echo; do sleep 1; done'), 0.2),
+    ).toMatch(/^D_LOGIN .*did not answer a command/);
   });
 
   it('names a ban as well as a stopped server if the connection is refused', async () => {
-    expect(await diagnosisOf({ port: await freePort(), hostKey: sshds.key('stranger').public })).toMatch(
-      /^D_SSH_REFUSED .*fail2ban.*start the SSH server/,
-    );
+    expect(
+      await diagnosisOf({ port: await freePort(), hostKey: sshds.key('stranger').public }),
+    ).toMatch(/^D_SSH_REFUSED .*fail2ban.*start the SSH server/);
   });
 
   it('advises settings that undo DisableForwarding, and an option that undoes `restrict`', async () => {
@@ -127,7 +155,9 @@ describeWithSshd('a run whose SSH fails', () => {
     writeFileSync(keys, `restrict ${sshds.key('client').public}`);
     const told = await diagnosisOf(await serverWith(...hardened));
     writeFileSync(keys, `restrict,${/add `(.*?)`/.exec(told)?.[1]} ${sshds.key('client').public}`);
-    const { machines } = await connectTo([await serverWith(...(told.match(/\w+Forwarding \w+/g) ?? []), ...hardened)]);
+    const { machines } = await connectTo([
+      await serverWith(...(told.match(/\w+Forwarding \w+/g) ?? []), ...hardened),
+    ]);
     expect([...machines.unreached]).toEqual([]);
   });
 
@@ -142,11 +172,17 @@ describeWithSshd('a run whose SSH fails', () => {
       const network = await proxyTo(server.port);
       onTestFinished(network.stop);
       const { options, machines, state } = await connectTo(
-        Array.from({ length: all }, (_, at) => (at < lost ? { ...server, port: network.port } : server)),
+        Array.from({ length: all }, (_, at) =>
+          at < lost ? { ...server, port: network.port } : server,
+        ),
       );
       network.cut();
-      await expect.poll(() => machines.connections.reached('127.0.96.1').closedSignal.aborted).toBe(true);
-      state.problems = [makeProblem({ code: 'E_NO_FE', message: 'No FE answers.', hint: 'Start an FE first.' })];
+      await expect
+        .poll(() => machines.connections.reached('127.0.96.1').closedSignal.aborted)
+        .toBe(true);
+      state.problems = [
+        makeProblem({ code: 'E_NO_FE', message: 'No FE answers.', hint: 'Start an FE first.' }),
+      ];
       await diagnoseRun({ ...options, mode: 'deploy' }, machines, state);
       expect(state.problems.map(one => one.code)).toEqual([code]);
     },

@@ -19,14 +19,32 @@ describeWithSshd('the first connection to a machine with nothing deployed', () =
   const look = async (name: string, ...config: string[]) => {
     const { port, hostKey } = await sshds.start(name, ...config);
     const desired = cluster([{}]);
-    const ssh = { host: '127.0.0.1', port, user: sshds.user, sudo: false, host_key: hostKey, bastion: null };
-    const hosts = desired.hosts.map(host => ({ ...host, address: '127.0.0.1', ssh, deploy_dir: folder }));
+    const ssh = {
+      host: '127.0.0.1',
+      port,
+      user: sshds.user,
+      sudo: false,
+      host_key: hostKey,
+      bastion: null,
+    };
+    const hosts = desired.hosts.map(host => ({
+      ...host,
+      address: '127.0.0.1',
+      ssh,
+      deploy_dir: folder,
+    }));
     const options = runOptions({ ...desired, hosts });
     const credentials = { privateKey: sshds.key('client').private, passphrase: null };
-    const machines = new ClusterMachines({ ...options, sshOptions: { ...options.sshOptions, credentials } });
+    const machines = new ClusterMachines({
+      ...options,
+      sshOptions: { ...options.sshOptions, credentials },
+    });
     try {
       const world = await machines.connect();
-      return { seen: world.hosts['127.0.0.1'], problem: machines.unreached.get('127.0.0.1')?.problem };
+      return {
+        seen: world.hosts['127.0.0.1'],
+        problem: machines.unreached.get('127.0.0.1')?.problem,
+      };
     } finally {
       await machines.close();
     }
@@ -39,7 +57,14 @@ describeWithSshd('the first connection to a machine with nothing deployed', () =
 
   it('reports a problem with a hint if its SSH server forbids port forwarding', async () => {
     const { seen, problem } = await look('shut', 'AllowTcpForwarding no');
-    expect(seen).toEqual({ known: false, cause: 'no-forwarding', reason: expect.stringMatching(/forwards no ports/) });
-    expect(problem).toMatchObject({ host: '127.0.0.1', hint: expect.stringContaining('AllowTcpForwarding local') });
+    expect(seen).toEqual({
+      known: false,
+      cause: 'no-forwarding',
+      reason: expect.stringMatching(/forwards no ports/),
+    });
+    expect(problem).toMatchObject({
+      host: '127.0.0.1',
+      hint: expect.stringContaining('AllowTcpForwarding local'),
+    });
   });
 });

@@ -30,7 +30,12 @@ class Locks {
       open: async ({ address }) => ({
         lock: async () => {
           if (this.full.includes(address))
-            throw new DeployError({ code: 'E_DISK_FULL', host: address, message: 'No space.', hint: 'Free some.' });
+            throw new DeployError({
+              code: 'E_DISK_FULL',
+              host: address,
+              message: 'No space.',
+              hint: 'Free some.',
+            });
           const holder = this.held.get(address);
           if (holder !== undefined && holder !== run) {
             this.said.push(`busy ${address}`);
@@ -66,7 +71,9 @@ const silent = (world: World, ...addresses: readonly string[]): World => ({
   ...world,
   hosts: {
     ...world.hosts,
-    ...Object.fromEntries(addresses.map(address => [address, unknownWithReason('connection refused')])),
+    ...Object.fromEntries(
+      addresses.map(address => [address, unknownWithReason('connection refused')]),
+    ),
   },
 });
 
@@ -107,7 +114,9 @@ describe('a run that changes something', () => {
 
   it('fails and locks nothing if fewer than a majority of the FE machines are reachable', async () => {
     const locks = new Locks();
-    expect(await problemOf(lock(locks, five, silent(deployed(five), ...last(1, 2, 3)), last(4)))).toMatchSnapshot({
+    expect(
+      await problemOf(lock(locks, five, silent(deployed(five), ...last(1, 2, 3)), last(4))),
+    ).toMatchSnapshot({
       code: 'E_NO_MAJORITY',
       step: 'lock',
     });
@@ -126,7 +135,9 @@ describe('locking beside an FE machine that cannot take the lock', () => {
 
   it('fails if they are not', async () => {
     await expect(lock(withFull(1, 3), three, deployed(three), [])).rejects.toThrow('No space');
-    await expect(lock(withFull(3), three, silent(deployed(three), '10.0.0.1'), [])).rejects.toThrow('No space');
+    await expect(lock(withFull(3), three, silent(deployed(three), '10.0.0.1'), [])).rejects.toThrow(
+      'No space',
+    );
   });
 
   it('fails if the run changes that machine, or may bootstrap a cluster', async () => {
@@ -163,7 +174,9 @@ describe('when another run holds the lock of a machine', () => {
   it('the run tries to lock none of the machines that come later in the order', async () => {
     const locks = new Locks();
     locks.held.set('10.0.0.1', 'other');
-    await expect(lock(locks, three, deployed(three), last(4))).rejects.toThrow('10.0.0.1 is locked by other');
+    await expect(lock(locks, three, deployed(three), last(4))).rejects.toThrow(
+      '10.0.0.1 is locked by other',
+    );
     expect(locks.said).toEqual(['busy 10.0.0.1']);
   });
 
@@ -175,7 +188,12 @@ describe('when another run holds the lock of a machine', () => {
       told.push(`${host}: ${activity}`);
       locks.held.delete('10.0.0.2');
     };
-    await lockHosts({ ...patient(three, 60), onProgress: freed }, locks.of('mine'), deployed(three), []);
+    await lockHosts(
+      { ...patient(three, 60), onProgress: freed },
+      locks.of('mine'),
+      deployed(three),
+      [],
+    );
     expect(told).toEqual(['10.0.0.2: waiting for the lock of other (ada)']);
     expect([...locks.held]).toEqual([
       ['10.0.0.1', 'mine'],
@@ -206,7 +224,10 @@ describe('when another run holds the lock of a machine', () => {
       for (const address of last(1, 2, 3, 4)) await locks.of(run).release(address);
     };
     const world = deployed(three);
-    await Promise.all([go('one', silent(world, '10.0.0.1'), last(4)), go('other', silent(world, '10.0.0.3'), last(1))]);
+    await Promise.all([
+      go('one', silent(world, '10.0.0.1'), last(4)),
+      go('other', silent(world, '10.0.0.3'), last(1)),
+    ]);
     expect(most).toEqual([1, 1]);
     expect([...locks.held]).toEqual([]);
   });

@@ -14,7 +14,10 @@ import { runOptions } from '../run-options.ts';
 const machines = () => new ClusterMachines(runOptions(cluster([{}, {}, {}])));
 
 it('an SQL statement fails with E_NO_FE when no FE machine can be reached', async () => {
-  const running = machines().run({ kind: 'sql', statement: { kind: 'createImage', phase: 'before' } }, 'more');
+  const running = machines().run(
+    { kind: 'sql', statement: { kind: 'createImage', phase: 'before' } },
+    'more',
+  );
   expect(await problemOf(running)).toMatchSnapshot({ code: 'E_NO_FE' });
 });
 
@@ -33,7 +36,12 @@ it("a node's refusal of a setting is recorded on its machine, and the error is p
   vi.spyOn(all.liveCluster.statements, 'apply').mockRejectedValue(refusal);
   const of = { service: 'starrocks-fe', expected_digest: 'old', digest: 'new' } as const;
   const node = { host: '10.0.0.2', port: 9010 };
-  const statement = { kind: 'setSettings', node, settings: { qe_slow_log_ms: '3000' }, ...of } as const;
+  const statement = {
+    kind: 'setSettings',
+    node,
+    settings: { qe_slow_log_ms: '3000' },
+    ...of,
+  } as const;
   await expect(all.run({ kind: 'sql', statement }, 'more')).rejects.toBe(refusal);
   expect(asked.mock.calls).toEqual([[{ kind: 'decline', host: '10.0.0.2', ...of }, 'more']]);
   vi.restoreAllMocks();
@@ -41,7 +49,10 @@ it("a node's refusal of a setting is recorded on its machine, and the error is p
 
 it('no statement is sent while the FE of another cluster would get it', async () => {
   const ours = deployed(cluster([{}, {}, {}]));
-  const mixed = withMachine(ours, A, machine => ({ ...machine, fe: { ...machine.fe, cluster_id: '99' } }));
+  const mixed = withMachine(ours, A, machine => ({
+    ...machine,
+    fe: { ...machine.fe, cluster_id: '99' },
+  }));
   const theirs = updateClusterRows(ours, ({ frontends }) => ({
     answering_fe: A,
     frontends: frontends.map(row => ({ ...row, cluster_id: '99' })),
@@ -50,7 +61,8 @@ it('no statement is sent while the FE of another cluster would get it', async ()
   const rows = vi.spyOn(all.liveCluster, 'readRows').mockResolvedValue(ours.cluster);
   const sent = vi.spyOn(all.liveCluster.statements, 'apply').mockResolvedValue();
   await all.observe(mixed, { machines: [], probedHosts: [] });
-  const drop = () => all.run({ kind: 'sql', statement: { kind: 'dropBackend', host: B, port: 9050 } }, 'more');
+  const drop = () =>
+    all.run({ kind: 'sql', statement: { kind: 'dropBackend', host: B, port: 9050 } }, 'more');
   rows.mockResolvedValueOnce(theirs.cluster);
   expect(await problemOf(drop())).toMatchSnapshot({ code: 'E_FOREIGN_CLUSTER_ID', host: A });
   expect(sent).not.toHaveBeenCalled();
@@ -65,9 +77,15 @@ describe('a counter that StarRocks refuses to raise in a recovery', () => {
     const all = new ClusterMachines({ ...runOptions(cluster([{}, {}, {}])), request });
     const sent = vi
       .spyOn(all.liveCluster.statements, 'apply')
-      .mockRejectedValueOnce(new SqlFailure('refused', `${STARROCKS_ANSWERS}The table is in a schema change.`))
+      .mockRejectedValueOnce(
+        new SqlFailure('refused', `${STARROCKS_ANSWERS}The table is in a schema change.`),
+      )
       .mockResolvedValue();
-    return { all, sent, done: all.run({ kind: 'sql', statement: { kind: 'raiseCounters', counters } }, 'more') };
+    return {
+      all,
+      sent,
+      done: all.run({ kind: 'sql', statement: { kind: 'raiseCounters', counters } }, 'more'),
+    };
   }
 
   it('is a loss to accept, and the other counters are raised', async () => {

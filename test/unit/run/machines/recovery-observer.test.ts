@@ -23,7 +23,11 @@ function httpServerWith(body: string, requests: string[]): Duplex {
 }
 
 /** Observes a recovery in which only C is reached. `serve` gives the answer of an HTTP port, or throws. */
-async function observe(world: World, serve: (host: string, port: number) => string, request = recover(A, B)) {
+async function observe(
+  world: World,
+  serve: (host: string, port: number) => string,
+  request = recover(A, B),
+) {
   const requests: string[] = [];
   const forward = async (host: string, port: number) => httpServerWith(serve(host, port), requests);
   const route = { address: C, clock_skew_ms: 0, forward };
@@ -36,25 +40,40 @@ async function observe(world: World, serve: (host: string, port: number) => stri
     connections as unknown as MachineConnections,
     { frontends: () => [route] } as unknown as LiveCluster,
   );
-  const recovery = await observer.observe(buildView({ desired: three, world, request, progress: EMPTY_RUN_PROGRESS }));
-  return { recovery, requests, problems: makePlan(three, { ...world, recovery }, request).problems };
+  const recovery = await observer.observe(
+    buildView({ desired: three, world, request, progress: EMPTY_RUN_PROGRESS }),
+  );
+  return {
+    recovery,
+    requests,
+    problems: makePlan(three, { ...world, recovery }, request).problems,
+  };
 }
 
 it('asks the FEs that SSH does not reach from another machine, and keeps every role that they name', async () => {
-  const roles: Readonly<Record<string, string>> = { [A]: 'FOLLOWER', [B]: 'UNKNOWN', [C]: 'UNKNOWN' };
+  const roles: Readonly<Record<string, string>> = {
+    [A]: 'FOLLOWER',
+    [B]: 'UNKNOWN',
+    [C]: 'UNKNOWN',
+  };
   const { recovery } = await observe(dead, host => `{"role":"${roles[host]}"}`);
   expect(recovery.roles_by_host).toEqual({ [A]: 'FOLLOWER' });
 });
 
 describe('recover on a copy of a machine', () => {
   const REAL = '10.9.0.3';
-  const OURS = '{"replayedJournalId":41,"queryPort":9030,"status":"OK","code":"0","msg":"Success","message":"OK"}';
-  const OTHERS = '{"replayedJournalId":0,"status":"FAILED","code":"0","msg":"invalid parameter","message":"OK"}';
+  const OURS =
+    '{"replayedJournalId":41,"queryPort":9030,"status":"OK","code":"0","msg":"Success","message":"OK"}';
+  const OTHERS =
+    '{"replayedJournalId":0,"status":"FAILED","code":"0","msg":"invalid parameter","message":"OK"}';
   const BACKEND = '{"status": "OK","msg": "To Be Added"}';
   const withEnv = (world: World, texts: Readonly<Record<string, string>>): World =>
     withMachine(world, C, machine => ({
       ...machine,
-      file_hashes: { ...machine.file_hashes, ...Object.fromEntries(Object.keys(texts).map(path => [path, 'other'])) },
+      file_hashes: {
+        ...machine.file_hashes,
+        ...Object.fromEntries(Object.keys(texts).map(path => [path, 'other'])),
+      },
       differing_file_texts: texts,
     }));
   const copy = withMachine(
@@ -90,7 +109,9 @@ describe('recover on a copy of a machine', () => {
   });
 
   it('is refused if the old addresses cannot be asked', async () => {
-    const forbidden = Object.assign(new Error('(SSH) Channel open failure: open failed'), { reason: 1 });
+    const forbidden = Object.assign(new Error('(SSH) Channel open failure: open failed'), {
+      reason: 1,
+    });
     const { problems } = await observe(copy, answering({}, forbidden));
     expect(problems).toMatchSnapshot([{ code: 'E_RECOVER', host: C }]);
   });
@@ -111,7 +132,10 @@ describe('recover on a copy of a machine', () => {
   });
 
   it('does not begin with an FE that would listen on another query_port', async () => {
-    const { problems } = await observe(withEnv(dead, { 'starrocks-fe.env': 'FE_QUERY_PORT=9031\n' }), answering({}));
+    const { problems } = await observe(
+      withEnv(dead, { 'starrocks-fe.env': 'FE_QUERY_PORT=9031\n' }),
+      answering({}),
+    );
     expect(problems).toMatchSnapshot([{ code: 'E_FE_PORT_MOVED', host: C }]);
   });
 });

@@ -17,5 +17,8 @@ it('a repair fails with E_NOT_APPROVED, and does not count as superseded, if gen
     }) as RunOptions;
   expect(checkPlanIsApproved(options('start', desired.timeouts.drain), plan)).toBeNull();
   expect(checkPlanIsApproved(options('start', 77), plan)).toMatchObject({ code: 'E_NOT_APPROVED' });
-  expect(['start', 'deploy'].map(mode => isSupersededByNewerCommit(options(mode, 77)))).toEqual([false, true]);
+  expect(['start', 'deploy'].map(mode => isSupersededByNewerCommit(options(mode, 77)))).toEqual([
+    false,
+    true,
+  ]);
 });

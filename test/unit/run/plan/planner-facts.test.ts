@@ -19,13 +19,21 @@ async function errorsAfterDeploy(desired: ClusterJson) {
   };
   const machines = { liveCluster: { replicas } } as unknown as ClusterMachines;
   const world = deployed(desired);
-  const after = await addFactsOfWorkLeft(runOptions(desired), machines, { before: world, after: world });
-  return verifyCluster(desired, world, after, new Set()).filter(({ severity }) => severity === 'error');
+  const after = await addFactsOfWorkLeft(runOptions(desired), machines, {
+    before: world,
+    after: world,
+  });
+  return verifyCluster(desired, world, after, new Set()).filter(
+    ({ severity }) => severity === 'error',
+  );
 }
 
 it('a deploy with `disks_lost` ends with the tables that must be restored', async () => {
   expect(await errorsAfterDeploy(withDisksLost(three, '10.0.0.2'))).toMatchObject([
-    { found: '2 tablets have no readable replica, in shop.orders.', hint: expect.stringContaining('restore') },
+    {
+      found: '2 tablets have no readable replica, in shop.orders.',
+      hint: expect.stringContaining('restore'),
+    },
   ]);
 });
 

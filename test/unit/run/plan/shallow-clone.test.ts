@@ -10,11 +10,15 @@ const top = mkdtempSync(join(tmpdir(), 'shallow-'));
 afterAll(() => rmSync(top, { recursive: true }));
 
 const git = (...words: string[]) =>
-  execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...words], { cwd: top, stdio: 'pipe' });
+  execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...words], {
+    cwd: top,
+    stdio: 'pipe',
+  });
 
 it('a member that git does not know is blamed on a shallow clone, until its history is fetched', async () => {
   git('init', 'origin');
-  for (const message of ['first', 'second']) git('-C', 'origin', 'commit', '--allow-empty', '-m', message);
+  for (const message of ['first', 'second'])
+    git('-C', 'origin', 'commit', '--allow-empty', '-m', message);
   git('clone', '--depth', '1', `file://${top}/origin`, 'clone');
   const problems = (['E_UNKNOWN_MEMBER', 'E_GATE'] as const).map(code =>
     makeProblem({ code, message: '', hint: 'usual' }),

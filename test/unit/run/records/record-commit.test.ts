@@ -7,7 +7,11 @@ import { SQL_STATEMENT_KINDS } from '#deploy/planner/world/sql-operations.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { FleetOperations } from '#deploy/run/converge-types.ts';
 import type { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
-import { hostsWithReplaceableMarker, recordCommit, recordingCommitFirst } from '#deploy/run/records/record-commit.ts';
+import {
+  hostsWithReplaceableMarker,
+  recordCommit,
+  recordingCommitFirst,
+} from '#deploy/run/records/record-commit.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 
 const eventsOf = (...operations: object[]) => eventsInPlan([], operations);
@@ -36,7 +40,12 @@ it.each(SQL_STATEMENT_KINDS)('a deploy records its commit before the statement %
 );
 
 it('a deploy that has only prepared records no commit', async () =>
-  expect(await eventsOf(...PREPARATIONS.map(kind => ({ kind })))).toEqual(['run', 'run', 'run', 'run']));
+  expect(await eventsOf(...PREPARATIONS.map(kind => ({ kind })))).toEqual([
+    'run',
+    'run',
+    'run',
+    'run',
+  ]));
 
 it('beside an activation, which records the commit itself, only the parts of a restart need no record', async () => {
   const operations: { kind: string; statement?: { kind: string } }[] = [
@@ -83,9 +92,14 @@ describe('the markers that a run checks and writes', () => {
     const machines = {
       lockedHosts: new Set(hosts.map(({ address }) => address)),
       lostLocksError: async () => null,
-      open: async ({ address }: { address: string }) => ({ markDeploy: async () => recorded.push(address) }),
+      open: async ({ address }: { address: string }) => ({
+        markDeploy: async () => recorded.push(address),
+      }),
     };
-    const observed = hosts.map(({ address }) => [address, knownValue({ last_deploy: { cluster: 'shop' } })]);
+    const observed = hosts.map(({ address }) => [
+      address,
+      knownValue({ last_deploy: { cluster: 'shop' } }),
+    ]);
     await recordCommit(
       scope,
       machines as unknown as ClusterMachines,
@@ -110,10 +124,12 @@ describe('the markers that a run checks and writes', () => {
   });
 
   it('a repair checks only the chosen machine, even if it keeps a note on an FE machine', () =>
-    expect([...hostsWithReplaceableMarker(scopeOf('restart', 'be-1'), planOf('fe-1', 'writeLoads'))]).toEqual([
-      'be-1',
-    ]));
+    expect([
+      ...hostsWithReplaceableMarker(scopeOf('restart', 'be-1'), planOf('fe-1', 'writeLoads')),
+    ]).toEqual(['be-1']));
 
   it('a machine that leaves is checked too', () =>
-    expect([...hostsWithReplaceableMarker(scopeOf('converge', null), planOf('be-3', 'retire'))]).toContain('be-3'));
+    expect([
+      ...hostsWithReplaceableMarker(scopeOf('converge', null), planOf('be-3', 'retire')),
+    ]).toContain('be-3'));
 });

@@ -9,7 +9,10 @@ import { cluster } from '../../planner/plan/worlds.ts';
 
 it('a run records a removed machine for later runs while a proxy is left there', () => {
   const three = cluster([{}, {}, {}]);
-  const begun = simulateClusterAtBaseCommit(cluster([{}, {}, {}, { fe: null, proxy: '' }, { fe: null }]), three);
+  const begun = simulateClusterAtBaseCommit(
+    cluster([{}, {}, {}, { fe: null, proxy: '' }, { fe: null }]),
+    three,
+  );
   const recorded = (world: World) => unfinishedRemovals(three, { world } as RunState);
   expect(recorded(begun)).toEqual(['10.0.0.4']);
   expect(recorded(simulateRun(three, begun, FULL_DEPLOY).worldAfter)).toEqual([]);

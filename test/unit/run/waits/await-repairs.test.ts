@@ -4,12 +4,24 @@ import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-vie
 import { countTabletsIn } from '#deploy/planner/world/replicas/replica-map.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { waitForTabletRepairs } from '#deploy/run/waits/tablet-waits.ts';
-import { cluster, deployed, everything, meets, stopped, withUnhealthy } from '../../planner/plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  meets,
+  stopped,
+  withUnhealthy,
+} from '../../planner/plan/worlds.ts';
 
-const three = (fe_conf: string, be_conf: string) => cluster([{}, {}, {}].map(() => ({ fe_conf, be_conf })));
+const three = (fe_conf: string, be_conf: string) =>
+  cluster([{}, {}, {}].map(() => ({ fe_conf, be_conf })));
 
 /** Waits before this change, while the cluster shows these numbers of unhealthy tablets; the last one stays. */
-async function waits(desired: ReturnType<typeof three>, counts: readonly number[], trouble = (world: World) => world) {
+async function waits(
+  desired: ReturnType<typeof three>,
+  counts: readonly number[],
+  trouble = (world: World) => world,
+) {
   const world = trouble(meets(desired, deployed(three('', ''))));
   const steps = makePlan(desired, world, everything).waves.flatMap(wave => wave.steps);
   const start = withUnhealthy(world, counts[0] ?? 0);
@@ -22,7 +34,8 @@ async function waits(desired: ReturnType<typeof three>, counts: readonly number[
       noRepairLimitMs: 100,
       pollMs: 5,
       signal: new AbortController().signal,
-      observe: async before => withUnhealthy(before, counts[Math.min(++looks, counts.length - 1)] ?? 0),
+      observe: async before =>
+        withUnhealthy(before, counts[Math.min(++looks, counts.length - 1)] ?? 0),
       onProgress: ({ activity }) => void told.push(activity),
     },
   );

@@ -12,14 +12,18 @@ hosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]
 
 /** Returns a cluster whose BEs must restart, and whose backup runs for this long from the first look at it. */
 function besideBackup(minutes: number, more = '') {
-  const cluster = new ModelledCluster(`${YAML}${more}`, `${YAML}${more}defaults: { be_env: { ZONE: b } }\n`);
+  const cluster = new ModelledCluster(
+    `${YAML}${more}`,
+    `${YAML}${more}defaults: { be_env: { ZONE: b } }\n`,
+  );
   const seen = { endsAtMs: 0, wasLockedDuringBackup: false };
 
   cluster.runningJobs = () => {
     seen.endsAtMs ||= Date.now() + minutes * 60_000;
     if (Date.now() >= seen.endsAtMs) return new Map();
 
-    seen.wasLockedDuringBackup ||= vi.mocked(ClusterMachines.prototype.holdCluster).mock.calls.length > 0;
+    seen.wasLockedDuringBackup ||=
+      vi.mocked(ClusterMachines.prototype.holdCluster).mock.calls.length > 0;
     return new Map([['backup', 1]]);
   };
   return { cluster, seen };
@@ -47,7 +51,11 @@ it('a scheduled run outwaits a backup of an hour without the locks, and then res
 
   const { report } = await cluster.run('deploy', { isScheduled: true });
 
-  expect([codesOf(report), restartsOf(report).length, seen.wasLockedDuringBackup]).toEqual([[], 3, false]);
+  expect([codesOf(report), restartsOf(report).length, seen.wasLockedDuringBackup]).toEqual([
+    [],
+    3,
+    false,
+  ]);
   expect(Date.parse(restartsOf(report)[0]?.started ?? '')).toBeGreaterThanOrEqual(seen.endsAtMs);
 });
 

@@ -8,7 +8,10 @@ import { RunningJobWaiter } from '#deploy/run/waits/job-waits.ts';
 import { cluster, deployed, everything, meets } from '../../planner/plan/worlds.ts';
 
 const none = new Map<string, number>();
-const [before, after] = [cluster([{}, {}, {}]), cluster([{ fe_conf: 'x' }, { fe_conf: 'x', be_conf: 'x' }, {}])];
+const [before, after] = [
+  cluster([{}, {}, {}]),
+  cluster([{ fe_conf: 'x' }, { fe_conf: 'x', be_conf: 'x' }, {}]),
+];
 const { waves } = makePlan(after, meets(after, deployed(before)), everything);
 const [, backends, follower, leader] = waves;
 
@@ -35,7 +38,10 @@ async function waits(
   });
   const progress = { started_nodes: {}, unhealthy_tablets_before: 0 };
   const v = buildView({ desired: after, world: wave.worldBefore, request: everything, progress });
-  const waited = [await jobs.waitBeforeSteps(wave.steps, v), await jobs.waitBeforeSteps(wave.steps, v)];
+  const waited = [
+    await jobs.waitBeforeSteps(wave.steps, v),
+    await jobs.waitBeforeSteps(wave.steps, v),
+  ];
   return { waited, asked, told, notes: jobs.notes };
 }
 
@@ -44,9 +50,19 @@ it('a run waits for StarRocks jobs to finish before it restarts a BE or the lead
   const doing = (jobs: string) => `waiting until these have finished: ${jobs}`;
   for (const wave of [backends, leader]) {
     const told = [doing('2 loads'), doing('1 load')];
-    expect(await waits(wave, answers)).toEqual({ waited: [true, false], asked: 4, told, notes: [] });
+    expect(await waits(wave, answers)).toEqual({
+      waited: [true, false],
+      asked: 4,
+      told,
+      notes: [],
+    });
   }
-  expect(await waits(follower, answers)).toEqual({ waited: [false, false], asked: 0, told: [], notes: [] });
+  expect(await waits(follower, answers)).toEqual({
+    waited: [false, false],
+    asked: 0,
+    told: [],
+    notes: [],
+  });
 });
 
 it('a run that may interrupt jobs continues when the wait for StarRocks jobs times out, and names the jobs that still run', async () => {
@@ -59,7 +75,10 @@ it('a run that may interrupt jobs continues when the wait for StarRocks jobs tim
 
 it('a run fails when the wait for StarRocks jobs times out', async () => {
   const { waited, notes } = await waits(backends, [new Map([['schema change', 1]])], 20, false);
-  expect(waited).toMatchObject([true, { code: 'E_JOBS_RUNNING', message: expect.stringContaining('1 schema change') }]);
+  expect(waited).toMatchObject([
+    true,
+    { code: 'E_JOBS_RUNNING', message: expect.stringContaining('1 schema change') },
+  ]);
   expect(notes).toEqual([]);
 });
 
@@ -82,7 +101,10 @@ it('running jobs are counted from the metrics of a real leader, with and without
 });
 
 it('no node restarts while it is unknown whether jobs run', async () => {
-  expect((await waits(backends, ['unread'], 20, false)).waited).toMatchObject([true, { code: 'E_JOBS_RUNNING' }]);
+  expect((await waits(backends, ['unread'], 20, false)).waited).toMatchObject([
+    true,
+    { code: 'E_JOBS_RUNNING' },
+  ]);
   expect((await waits(backends, ['unread', none], 60_000, false)).waited).toEqual([true, false]);
 });
 

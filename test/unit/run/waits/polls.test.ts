@@ -17,12 +17,19 @@ const three = cluster([{}, {}, {}]);
 const healthy = readOnlyView(three, deployed(three));
 
 /** Counts the observations of a wait that lasts a minute, by what they ask the FEs for. */
-function observationsInAMinute(wait: PlannerDecision | null, view: ClusterView): Record<string, number> {
+function observationsInAMinute(
+  wait: PlannerDecision | null,
+  view: ClusterView,
+): Record<string, number> {
   if (wait?.kind !== 'wait') throw new Error('This is no wait.');
 
   const schedule = new PollSchedule();
   const counts: Record<string, number> = {};
-  for (let nowMs = schedule.pauseMs(wait, 0); nowMs <= 60_000; nowMs += schedule.pauseMs(wait, nowMs)) {
+  for (
+    let nowMs = schedule.pauseMs(wait, 0);
+    nowMs <= 60_000;
+    nowMs += schedule.pauseMs(wait, nowMs)
+  ) {
     const { poll = ['everything'] } = schedule.nextScope(wait, view, nowMs);
     const subject = poll.join() || 'nothing';
     counts[subject] = (counts[subject] ?? 0) + 1;
@@ -91,7 +98,10 @@ it('a gate gets new answers after a slow change of settings, and new blacklists 
 
 describe('after the first BE has restarted', () => {
   /** Restarts three BEs. From the first restart on, each observation passes through `shown`. */
-  async function rollOut(desired: ClusterJson, shown: (truth: World, scope?: ObservationScope) => World) {
+  async function rollOut(
+    desired: ClusterJson,
+    shown: (truth: World, scope?: ObservationScope) => World,
+  ) {
     const fleet = new ModelFleet(desired, meets(desired, deployed(three)));
     const restarts = () => fleet.done.filter(({ kind }) => kind === 'activate').length;
     const { observe } = fleet;
@@ -106,17 +116,26 @@ describe('after the first BE has restarted', () => {
   }
 
   const changed = { be_conf: 'x' };
-  const desired = cluster([changed, changed, changed], { timeouts: { ...three.timeouts, be_ready: 1, fe_ready: 1 } });
-  const withoutLeader = (world: World): World => ({ ...world, cluster: unknownWithReason('no FE leads') });
+  const desired = cluster([changed, changed, changed], {
+    timeouts: { ...three.timeouts, be_ready: 1, fe_ready: 1 },
+  });
+  const withoutLeader = (world: World): World => ({
+    ...world,
+    cluster: unknownWithReason('no FE leads'),
+  });
 
   it('no second BE stops on good news that only polls have', async () => {
-    const result = await rollOut(desired, (truth, scope) => (scope?.poll === undefined ? withoutLeader(truth) : truth));
+    const result = await rollOut(desired, (truth, scope) =>
+      scope?.poll === undefined ? withoutLeader(truth) : truth,
+    );
 
     expect(result).toEqual({ restarts: 1, codes: ['E_NOT_READY'] });
   });
 
   it('no wait times out on bad news that only polls have', async () => {
-    const result = await rollOut(desired, (truth, scope) => (scope?.poll === undefined ? truth : withoutLeader(truth)));
+    const result = await rollOut(desired, (truth, scope) =>
+      scope?.poll === undefined ? truth : withoutLeader(truth),
+    );
 
     expect(result).toEqual({ restarts: 3, codes: [] });
   });

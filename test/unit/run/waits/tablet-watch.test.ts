@@ -14,11 +14,14 @@ const lagging = (...lags: number[]): World => ({
   replicas: knownValue({
     unhealthy: [tabletOn([1, 2], { tables: lags.map((_, at) => `d.t${at}`) })],
     healthy: NOT_READ,
-    versions_behind_by_table: Object.fromEntries(lags.flatMap((lag, at) => (lag > 0 ? [[`d.t${at}`, lag]] : []))),
+    versions_behind_by_table: Object.fromEntries(
+      lags.flatMap((lag, at) => (lag > 0 ? [[`d.t${at}`, lag]] : [])),
+    ),
   }),
 });
 
-const monitor = () => new UnhealthyTabletMonitor(async () => 'consecutive full clone needs to delay', 0);
+const monitor = () =>
+  new UnhealthyTabletMonitor(async () => 'consecutive full clone needs to delay', 0);
 const explained = (world: World) =>
   monitor().explain(
     timeoutProblem(readOnlyView(desired, world), {
@@ -48,7 +51,9 @@ it('a wait for a late answer times out with the key that gives the leader more t
 
 it('the progress message names the tables that lag most, and whether each lag grows', () => {
   const watch = monitor();
-  expect([lagging(5, 9, 0), lagging(12, 9, 0), lagging(0)].map(world => watch.describe(world))).toEqual([
+  expect(
+    [lagging(5, 9, 0), lagging(12, 9, 0), lagging(0)].map(world => watch.describe(world)),
+  ).toEqual([
     'd.t1 lags by 9 versions, d.t0 lags by 5 versions and 1 more',
     'd.t0 lags by 12 versions (growing), d.t1 lags by 9 versions (unchanged) and 1 more',
     'd.t0 waits for new replicas',

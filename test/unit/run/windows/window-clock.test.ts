@@ -20,13 +20,23 @@ function beginsAt(minute: number, desired: ClusterJson): boolean {
     windowUse: 'only-waiting',
   };
   const nowMs = Date.UTC(2027, 0, 5, 2, minute);
-  return withWindowDecided(options as RunOptions, becomes(desired, large()), nowMs).request.isWindowClosed !== true;
+  return (
+    withWindowDecided(options as RunOptions, becomes(desired, large()), nowMs).request
+      .isWindowClosed !== true
+  );
 }
 
 it('the first run that a late scheduler delivers begins restarts that will pause, and a later run does not', () => {
-  expect([20, 21, 25].map(minute => beginsAt(minute, large({ be_conf: 'x' })))).toEqual([true, false, false]);
+  expect([20, 21, 25].map(minute => beginsAt(minute, large({ be_conf: 'x' })))).toEqual([
+    true,
+    false,
+    false,
+  ]);
 });
 
 it('such a run begins no upgrade, which would go on outside the window', () => {
-  expect([2, 20].map(minute => beginsAt(minute, large({}, { version: '3.3.19' })))).toEqual([true, false]);
+  expect([2, 20].map(minute => beginsAt(minute, large({}, { version: '3.3.19' })))).toEqual([
+    true,
+    false,
+  ]);
 });

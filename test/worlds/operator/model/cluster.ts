@@ -1,10 +1,25 @@
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { newFrontendRow, updateClusterRows, updateMachine } from '#deploy/planner/world/build-world.ts';
+import {
+  newFrontendRow,
+  updateClusterRows,
+  updateMachine,
+} from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
-import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
-import { type Operation, serviceStoppedBy, worldAfterOperation } from '#deploy/planner/world/operation.ts';
+import type {
+  Container,
+  ObservedMachine,
+} from '#deploy/planner/world/machines/observed-machine.ts';
+import type {
+  BackendRow,
+  ClusterStatusRows,
+  FrontendRow,
+} from '#deploy/planner/world/nodes/status-rows.ts';
+import {
+  type Operation,
+  serviceStoppedBy,
+  worldAfterOperation,
+} from '#deploy/planner/world/operation.ts';
 import { nodeKey, reachedMachines, type World } from '#deploy/planner/world/world.ts';
 import { DAMAGED_HEADERS, DAMAGED_JOURNAL } from '../../../unit/diagnose/failed-starts.ts';
 import { emptyWorld, machineOf, silent } from '../../../unit/planner/plan/worlds.ts';
@@ -21,7 +36,9 @@ export const changeContainer =
   (service: string, change: Partial<Container>): MachineChange =>
   machine => ({
     ...machine,
-    containers: machine.containers.map(one => (one.service === service ? { ...one, ...change } : one)),
+    containers: machine.containers.map(one =>
+      one.service === service ? { ...one, ...change } : one,
+    ),
   });
 
 export const dataOfService = (machine: ObservedMachine, service: string) =>
@@ -113,14 +130,17 @@ export class SimulatedCluster {
       return;
     }
     const stopped = serviceStoppedBy(operation);
-    if (stopped?.service === FRONTEND && stopped.host === this.rows?.leader) this.loads.follow(null);
+    if (stopped?.service === FRONTEND && stopped.host === this.rows?.leader)
+      this.loads.follow(null);
     else if (stopped !== null) this.#runLoadTasks(nodeKey(stopped.host, stopped.service));
   }
 
   #runLoadTasks(stoppedKey = ''): void {
     // While a recovery holds the writes back, a task waits.
     if (!this.takesWrites) return;
-    const working = this.workingBackends.filter(row => keyOfRow(row) !== stoppedKey).map(({ id }) => id);
+    const working = this.workingBackends
+      .filter(row => keyOfRow(row) !== stoppedKey)
+      .map(({ id }) => id);
     const tablets = this.tablets.holders().filter(({ table }) => table === this.loads.table);
     const hasQuorum = tablets.every(
       ({ ids }) => ids.filter(id => working.includes(id)).length >= majorityOf(ids.length),
@@ -140,13 +160,17 @@ export class SimulatedCluster {
     if (operation.kind === 'asideMetadata') this.discardData(operation.host, FRONTEND);
     if (operation.kind === 'asideStorage' || operation.kind === 'forgetDisks')
       this.discardData(operation.host, operation.service);
-    if ((operation.kind === 'activate' || operation.kind === 'restart') && operation.service === FRONTEND) {
+    if (
+      (operation.kind === 'activate' || operation.kind === 'restart') &&
+      operation.service === FRONTEND
+    ) {
       this.restartedFrontends.delete(operation.host);
       this.frontendsRefusingSql.delete(operation.host);
     }
     if (operation.kind === 'sql' && operation.statement.kind === 'raiseVersions')
       this.tablets.raise(operation.statement.partitions);
-    if (operation.kind === 'sql' && operation.statement.kind === 'raiseCounters') this.tablets.isCounterBehind = false;
+    if (operation.kind === 'sql' && operation.statement.kind === 'raiseCounters')
+      this.tablets.isCounterBehind = false;
     this.world = worldAfterOperation(operation, this.repository.desired, this.world);
   }
 
@@ -155,7 +179,9 @@ export class SimulatedCluster {
     this.change(host, machine => {
       const { fe } = machine;
       const load_record = fe.state.load_record?.replace('"fe_name":"', '$&former ');
-      return load_record === undefined ? machine : { ...machine, fe: { ...fe, state: { ...fe.state, load_record } } };
+      return load_record === undefined
+        ? machine
+        : { ...machine, fe: { ...fe, state: { ...fe.state, load_record } } };
     });
   }
 
@@ -212,7 +238,8 @@ export class SimulatedCluster {
     const voting = this.voters.filter(({ alive }) => alive).map(({ host }) => host);
     const newest = Math.max(...voting.map(host => this.mountedJournalEnd(host)));
     if (newest >= this.journal.end) return;
-    for (const host of this.journal.hostsBeyond(newest)) this.incidents.push({ kind: 'journal-given-up', host });
+    for (const host of this.journal.hostsBeyond(newest))
+      this.incidents.push({ kind: 'journal-given-up', host });
     for (const host of voting) this.unmounted.delete(nodeKey(host, FRONTEND));
     this.journal.cutAt(newest);
     this.tablets.forgetAfter(newest);
@@ -222,12 +249,16 @@ export class SimulatedCluster {
   #write(working: ReadonlySet<string>): void {
     const { tablets, incidents, voters, rows } = this;
     for (const table of tablets.resume()) incidents.push({ kind: 'rows-forgotten', table });
-    for (const id of tablets.divergedIds) if (working.has(id)) incidents.push({ kind: 'diverged-backend-serves', id });
+    for (const id of tablets.divergedIds)
+      if (working.has(id)) incidents.push({ kind: 'diverged-backend-serves', id });
     if (tablets.isCounterBehind) incidents.push({ kind: 'ids-given-out-again' });
     tablets.isCounterBehind = false;
     const others = voters.filter(({ host, alive }) => alive && host !== this.laggingFrontend);
-    const mayLag = others.length >= majorityOf(voters.length) && rows?.leader !== this.laggingFrontend;
-    const replaying = rows?.frontends.filter(({ host, alive }) => alive && !(mayLag && host === this.laggingFrontend));
+    const mayLag =
+      others.length >= majorityOf(voters.length) && rows?.leader !== this.laggingFrontend;
+    const replaying = rows?.frontends.filter(
+      ({ host, alive }) => alive && !(mayLag && host === this.laggingFrontend),
+    );
     const hosts = replaying?.map(({ host }) => host) ?? [];
     // An FE that has joined again without its disk keeps its journal in the folder that it has now.
     for (const host of hosts) this.unmounted.delete(nodeKey(host, FRONTEND));
@@ -268,8 +299,16 @@ export class SimulatedCluster {
     if (leader !== host) this.incidents.push({ kind: 'reset-beside-leader', host, leader });
     this.cutOff = undefined;
     const port = this.members?.frontends[0]?.edit_log_port ?? 0;
-    const row = { ...newFrontendRow(host, port, 'LEADER', fe.cluster_id ?? ''), name: fe.node_name ?? '' };
-    this.members = this.members && { ...this.members, leader: host, answering_fe: host, frontends: [row] };
+    const row = {
+      ...newFrontendRow(host, port, 'LEADER', fe.cluster_id ?? ''),
+      name: fe.node_name ?? '',
+    };
+    this.members = this.members && {
+      ...this.members,
+      leader: host,
+      answering_fe: host,
+      frontends: [row],
+    };
   }
 
   #silenceFrontends(): void {
@@ -286,30 +325,45 @@ export class SimulatedCluster {
   /** Whether the FE has the metadata of a name that the cluster has dropped. */
   isDropped(host: string): boolean {
     const { metadata, recovery, cluster_id } = machineOf(this.world, host).fe;
-    const isOurs = metadata === 'whole' && recovery === undefined && cluster_id !== OTHER_CLUSTER_ID;
+    const isOurs =
+      metadata === 'whole' && recovery === undefined && cluster_id !== OTHER_CLUSTER_ID;
     return isOurs && this.members?.frontends.every(row => row.host !== host) === true;
   }
 
   /** Returns the last line in the log of a node that crashes because of its data; '' for any other. */
   logOf(host: string, service: string): string {
-    if (this.damaged.has(nodeKey(host, service))) return service === FRONTEND ? DAMAGED_JOURNAL : DAMAGED_HEADERS;
-    return service === FRONTEND && this.isDropped(host) ? 'Node: it is no longer a member of the group' : '';
+    if (this.damaged.has(nodeKey(host, service)))
+      return service === FRONTEND ? DAMAGED_JOURNAL : DAMAGED_HEADERS;
+    return service === FRONTEND && this.isDropped(host)
+      ? 'Node: it is no longer a member of the group'
+      : '';
   }
 
   /** Returns how a container looks whose node cannot work; null if it can. */
-  #trouble(host: string, machine: ObservedMachine, container: Container, mayJoin: boolean): Partial<Container> | null {
+  #trouble(
+    host: string,
+    machine: ObservedMachine,
+    container: Container,
+    mayJoin: boolean,
+  ): Partial<Container> | null {
     const { service, health } = container;
     const data = dataOfService(machine, service);
     if ((this.away.get(host) ?? 'unreachable') !== 'unreachable') return WAITS;
     if (this.isBadDefinition(container) || this.damaged.has(nodeKey(host, service))) return CRASHES;
     if (data === undefined) return null;
-    if (service === FRONTEND && this.cutOff?.follower === host && machine.fe.recovery !== 'reset') return WAITS;
+    if (service === FRONTEND && this.cutOff?.follower === host && machine.fe.recovery !== 'reset')
+      return WAITS;
     // A dropped FE runs on, and never becomes ready after a restart (seen on a real FE).
     if (service === FRONTEND && this.isDropped(host)) return health === 'healthy' ? null : WAITS;
-    if (data.cluster_id === OTHER_CLUSTER_ID || data.possibly_older_folders !== undefined) return WAITS;
+    if (data.cluster_id === OTHER_CLUSTER_ID || data.possibly_older_folders !== undefined)
+      return WAITS;
     if ('storage' in data)
-      return data.storage === 'empty' && data.joined_cluster_id !== null && health !== 'healthy' ? WAITS : null;
-    const isFull = Object.values(container.mount_sources_by_target).includes(this.fullFolders.get(host) ?? '');
+      return data.storage === 'empty' && data.joined_cluster_id !== null && health !== 'healthy'
+        ? WAITS
+        : null;
+    const isFull = Object.values(container.mount_sources_by_target).includes(
+      this.fullFolders.get(host) ?? '',
+    );
     if (isFull && health !== 'healthy') return CRASHES;
     return data.metadata === 'partial' || (data.metadata === 'empty' && !mayJoin) ? WAITS : null;
   }
@@ -318,7 +372,10 @@ export class SimulatedCluster {
   repairsWithin(time: 'minutes' | 'hours'): (() => void)[] {
     if (!this.world.cluster.known) return [];
     const { leader, backends } = this.world.cluster.value;
-    if (this.world.upgrade_overrides_by_fe[leader ?? '']?.tablet_sched_max_scheduling_tablets === '0') return [];
+    if (
+      this.world.upgrade_overrides_by_fe[leader ?? '']?.tablet_sched_max_scheduling_tablets === '0'
+    )
+      return [];
     return this.tablets.repairs(
       backends,
       row => row.system_decommissioned || (time === 'hours' && !row.alive),
@@ -335,9 +392,14 @@ export class SimulatedCluster {
   hasMetadataOn(host: string): boolean {
     const key = nodeKey(host, FRONTEND);
     if (this.away.get(host) === 'dead' || this.damaged.has(key)) return false;
-    if (!this.members?.frontends.some(row => row.host === host && row.last_heartbeat !== null)) return false;
+    if (!this.members?.frontends.some(row => row.host === host && row.last_heartbeat !== null))
+      return false;
     const { fe } = (this.unmounted.get(key) ?? (same => same))(machineOf(this.world, host));
-    return fe.metadata === 'whole' && fe.cluster_id !== OTHER_CLUSTER_ID && fe.possibly_older_folders === undefined;
+    return (
+      fe.metadata === 'whole' &&
+      fe.cluster_id !== OTHER_CLUSTER_ID &&
+      fe.possibly_older_folders === undefined
+    );
   }
 
   get hasMetadata(): boolean {

@@ -29,7 +29,10 @@ import {
 import { whyAnyGateFails } from '#deploy/planner/world/gates/gates.ts';
 import { resumesLoads } from '#deploy/planner/world/loads/load-jobs.ts';
 import { firstRefusedOperation } from '#deploy/planner/world/machines/machine-refusals.ts';
-import { operationOutcomes, recordOperationInRunProgress } from '#deploy/planner/world/operation.ts';
+import {
+  operationOutcomes,
+  recordOperationInRunProgress,
+} from '#deploy/planner/world/operation.ts';
 import { recoveringFrontend } from '#deploy/planner/world/recovery/lost-majority.ts';
 import { planProblem, type Refusal } from '#deploy/planner/world/refusal.ts';
 import { LOAD_ACTIONS, type Step, stepTitle } from '#deploy/planner/world/step.ts';
@@ -85,8 +88,13 @@ export function simulateLook({ cluster, judge }: Stage, verb: 'status' | 'diagno
   const refusals = [...problems, ...postponed];
   const findings = verifyCluster(desired, null, world, new Set());
   const reachesAll = desired.hosts.every(({ address }) => world.hosts[address]?.known);
-  if (reachesAll && refusals.length + waves.length === 0 && isGoodNews(findings)) judge.judgeGoodNews('status');
-  return [...refusals.map(toldOfProblem), ...diagnosesOf(cluster, world), ...toldOfFindings(findings)];
+  if (reachesAll && refusals.length + waves.length === 0 && isGoodNews(findings))
+    judge.judgeGoodNews('status');
+  return [
+    ...refusals.map(toldOfProblem),
+    ...diagnosesOf(cluster, world),
+    ...toldOfFindings(findings),
+  ];
 }
 
 type Kill = Omit<NonNullable<Recipe['killed']>, 'reverted'>;
@@ -116,7 +124,9 @@ interface Report {
 export function simulateCommand(stage: Stage, request: RunRequest, kill?: Kill): Told[] {
   const { cluster, judge } = stage;
   const { desired } = cluster.repository;
-  const away = desired.hosts.filter(({ address, maintenance }) => cluster.away.has(address) && !maintenance);
+  const away = desired.hosts.filter(
+    ({ address, maintenance }) => cluster.away.has(address) && !maintenance,
+  );
   const unreached = away
     .filter(({ address }) => request.intent !== 'recover' && requestIncludesHost(request, address))
     .map(({ address: host }) =>
@@ -125,7 +135,12 @@ export function simulateCommand(stage: Stage, request: RunRequest, kill?: Kill):
         readOnlyView(desired, observe(cluster).world),
       ),
     );
-  const { world, diagnoses = [], findings = [], ...report } = planAndCarryOut(stage, { request, kill }, unreached);
+  const {
+    world,
+    diagnoses = [],
+    findings = [],
+    ...report
+  } = planAndCarryOut(stage, { request, kill }, unreached);
   if (kill !== undefined) return [];
   const refusals = [
     ...report.refusals,
@@ -137,7 +152,11 @@ export function simulateCommand(stage: Stage, request: RunRequest, kill?: Kill):
     if (request.intent === 'recover') judge.judgeGoodNews('recover');
     if (request.intent === 'converge' && request.hosts === null) judge.judgeGoodNews('deploy');
   }
-  return [...withGeneralWayOut(refusals, desired, world).map(toldOfProblem), ...diagnoses, ...toldOfFindings(findings)];
+  return [
+    ...withGeneralWayOut(refusals, desired, world).map(toldOfProblem),
+    ...diagnoses,
+    ...toldOfFindings(findings),
+  ];
 }
 
 function planAndCarryOut(
@@ -152,7 +171,8 @@ function planAndCarryOut(
   const world = cluster.loads.shownIn(observe(cluster, leaving, request).world, firstWorld);
   const plan = makePlan(desired, world, request);
   showLosses(stage, world, plan.problems);
-  if (plan.problems.length > 0) return { world, refusals: omitSideEffectsOfUnreachableHosts(plan.problems, unreached) };
+  if (plan.problems.length > 0)
+    return { world, refusals: omitSideEffectsOfUnreachableHosts(plan.problems, unreached) };
   const confirmation = confirmationOf(cluster, { request, world, plan });
   const declined = declineBootstrap(cluster, plan, confirmation);
   if (declined !== null) return { world, refusals: [declined] };
@@ -165,22 +185,35 @@ function planAndCarryOut(
     ? carryOut(stage, run)
     : { failed: [], postponed: plan.postponed, isDone: true };
   if (kill !== undefined) return { world, refusals: [] };
-  if (failed.length > 0) carryOut(stage, { ...run, request: { ...FULL_DEPLOY, intent: 'rebalance' } });
+  if (failed.length > 0)
+    carryOut(stage, { ...run, request: { ...FULL_DEPLOY, intent: 'rebalance' } });
   if (!isDone && resumesLoads(request.intent)) carryOut(stage, { ...run, request: ONLY_LOADS });
   judgeLoadsAfter(stage, run, runningLoads);
   const isNew = ({ address }: CompiledHost) => leaving.every(host => host.address !== address);
-  if (!world.cluster.known && mayGoOnWithLeavingHosts(request, failed) && findLeavingHosts(cluster).some(isNew))
+  if (
+    !world.cluster.known &&
+    mayGoOnWithLeavingHosts(request, failed) &&
+    findLeavingHosts(cluster).some(isNew)
+  )
     return planAndCarryOut(stage, { request, kill }, unreached, world);
   const after = observe(cluster, leaving).world;
   const readsTablets =
-    acts && failed.length === 0 && after.cluster.known && mayHaveLostTablets(desired, after.cluster.value);
+    acts &&
+    failed.length === 0 &&
+    after.cluster.known &&
+    mayHaveLostTablets(desired, after.cluster.value);
   const diagnoses = failed.some(({ code }) => log.length > linesBefore || code === 'E_NOT_READY');
   return {
     world: after,
     refusals: [...failed, ...postponed],
     ...(diagnoses && { diagnoses: diagnosesOf(cluster, after) }),
     ...(request.intent === 'converge' && {
-      findings: verifyCluster(desired, null, readsTablets ? withTabletHealth(cluster, after) : after, new Set()),
+      findings: verifyCluster(
+        desired,
+        null,
+        readsTablets ? withTabletHealth(cluster, after) : after,
+        new Set(),
+      ),
     }),
   };
 }
@@ -206,12 +239,15 @@ function judgeLoadsAfter(
 function lossesAmong(shown: readonly string[], v: ClusterView): RecoveryLoss[] {
   const [survivor, gap] = [recoveringFrontend(v), v.world.recovery?.gap];
   if (survivor === undefined || gap?.known !== true) return [];
-  return listLosses(v, survivor, gap.value).filter(({ text }) => shown.some(line => line.includes(text)));
+  return listLosses(v, survivor, gap.value).filter(({ text }) =>
+    shown.some(line => line.includes(text)),
+  );
 }
 
 function showLosses({ cluster, judge }: Stage, world: World, refusals: readonly Refusal[]): void {
   for (const { code, detail = [] } of refusals)
-    if (code === 'E_RECOVERY_LOSS') judge.show(lossesAmong(detail, readOnlyView(cluster.repository.desired, world)));
+    if (code === 'E_RECOVERY_LOSS')
+      judge.show(lossesAmong(detail, readOnlyView(cluster.repository.desired, world)));
 }
 
 function announcedOutages(steps: readonly Step[]): AnnouncedOutages {
@@ -222,7 +258,11 @@ function announcedOutages(steps: readonly Step[]): AnnouncedOutages {
 /** Returns what the person sees and says before the run begins. */
 function confirmationOf(
   { repository, unmounted }: SimulatedCluster,
-  { request, world, plan }: { readonly request: RunRequest; readonly world: World; readonly plan: Plan },
+  {
+    request,
+    world,
+    plan,
+  }: { readonly request: RunRequest; readonly world: World; readonly plan: Plan },
 ): Confirmation {
   const lost = [...(request.recovery?.lost ?? [])];
   const machines = reachedMachines(world.hosts);
@@ -237,7 +277,9 @@ function confirmationOf(
             readOnlyView(repository.desired, worldBefore),
           ),
         ),
-        unreadLostHosts: lost.filter(host => !machines.has(host) || unmounted.has(nodeKey(host, FRONTEND))),
+        unreadLostHosts: lost.filter(
+          host => !machines.has(host) || unmounted.has(nodeKey(host, FRONTEND)),
+        ),
         silentLostHosts: lost.filter(host => !machines.has(host)),
       },
     }),
@@ -245,9 +287,15 @@ function confirmationOf(
 }
 
 /** A person declines a bootstrap whose plan warns of a machine by its address, if that machine has the metadata. */
-function declineBootstrap(cluster: SimulatedCluster, { waves }: Plan, { warnings }: Confirmation): Refusal | null {
+function declineBootstrap(
+  cluster: SimulatedCluster,
+  { waves }: Plan,
+  { warnings }: Confirmation,
+): Refusal | null {
   if (!waves.some(({ steps }) => steps.some(({ action }) => action === 'found'))) return null;
-  const message = warnings.find(text => text.match(/\d+(?:\.\d+){3}/g)?.some(host => cluster.hasMetadataOn(host)));
+  const message = warnings.find(text =>
+    text.match(/\d+(?:\.\d+){3}/g)?.some(host => cluster.hasMetadataOn(host)),
+  );
   if (message === undefined) return null;
   return planProblem(
     'E_FOUNDING_REFUSED',
@@ -272,7 +320,8 @@ function carryOut(stage: Stage, { request, leaving, kill, before, steps: begun }
     const seen = { ...observed, world: cluster.loads.shownIn(observed.world, before) };
     const v = buildView({ desired, world: seen.world, request, progress });
     const decision = decideNext(v);
-    if (decision.kind === 'done') return { failed: [], postponed: decision.postponed ?? [], isDone: true };
+    if (decision.kind === 'done')
+      return { failed: [], postponed: decision.postponed ?? [], isDone: true };
     if (decision.kind === 'blocked') {
       showLosses(stage, seen.world, decision.problems);
       return { failed: decision.problems, postponed: [] };
@@ -280,7 +329,10 @@ function carryOut(stage: Stage, { request, leaving, kill, before, steps: begun }
     if (decision.kind === 'wait') {
       if (awaited !== decision.reason) judge.watch(() => cluster.pass('minutes'));
       else if (decision.optional)
-        progress.abandoned_waits_and_tools = [...(progress.abandoned_waits_and_tools ?? []), awaited];
+        progress.abandoned_waits_and_tools = [
+          ...(progress.abandoned_waits_and_tools ?? []),
+          awaited,
+        ];
       else
         return {
           failed: decision.may_take_days ? [] : [timeoutProblem(v, decision)],
@@ -299,7 +351,9 @@ function carryOut(stage: Stage, { request, leaving, kill, before, steps: begun }
     if (!isOnLoads) log.push(`    ${titles}`);
     else if (log.length > 0) log.push(`${log.pop()} (then: ${titles})`);
     const all = steps.flatMap(step => step.operations);
-    const [operations, cutOff] = isOnLoads ? [all] : [all.slice(0, operationsLeft), all[operationsLeft]];
+    const [operations, cutOff] = isOnLoads
+      ? [all]
+      : [all.slice(0, operationsLeft), all[operationsLeft]];
     if (!isOnLoads) operationsLeft -= operations.length;
     judge.watch(() => {
       const judgeStop = judge.watchStops(announcedOutages(steps));
@@ -313,13 +367,16 @@ function carryOut(stage: Stage, { request, leaving, kill, before, steps: begun }
       }
       if (cutOff !== undefined) {
         const { statesIfCutOff } = operationOutcomes(cutOff, desired, cluster.world);
-        const { hosts } = statesIfCutOff[(kill?.torn ?? 0) % statesIfCutOff.length] ?? cluster.world;
+        const { hosts } =
+          statesIfCutOff[(kill?.torn ?? 0) % statesIfCutOff.length] ?? cluster.world;
         cluster.world = { ...cluster.world, hosts };
       }
       cluster.settle();
     });
     assertProgramAgrees(v, seen, steps);
-    const interrupted = steps.find(step => cutOff !== undefined && step.operations.includes(cutOff));
+    const interrupted = steps.find(
+      step => cutOff !== undefined && step.operations.includes(cutOff),
+    );
     if (interrupted === undefined) continue;
     stage.interruptedStep = stepTitle(interrupted);
     return { failed: [], postponed: [] };
@@ -328,11 +385,21 @@ function carryOut(stage: Stage, { request, leaving, kill, before, steps: begun }
 }
 
 /** The proof, the gates and the machines would refuse such a step. That is a bug of the planner, but no judge of harm. */
-function assertProgramAgrees(v: ClusterView, seen: SimulatedClusterState, steps: readonly Step[]): void {
+function assertProgramAgrees(
+  v: ClusterView,
+  seen: SimulatedClusterState,
+  steps: readonly Step[],
+): void {
   const { desired, request } = v;
   const [wrong] =
-    request.intent === 'stop' ? leaderLosesMajority(seen, steps) : invariantViolations(desired, seen, steps);
-  const [gates, operations] = [steps.flatMap(step => step.gates), steps.flatMap(step => step.operations)];
-  const why = wrong ?? whyAnyGateFails(gates, v) ?? firstRefusedOperation(operations, desired, seen.world);
+    request.intent === 'stop'
+      ? leaderLosesMajority(seen, steps)
+      : invariantViolations(desired, seen, steps);
+  const [gates, operations] = [
+    steps.flatMap(step => step.gates),
+    steps.flatMap(step => step.operations),
+  ];
+  const why =
+    wrong ?? whyAnyGateFails(gates, v) ?? firstRefusedOperation(operations, desired, seen.world);
   if (why !== null) throw new Error(`the program objects to its own step: ${why}`);
 }

@@ -32,7 +32,9 @@ const changeData =
   (machine: ObservedMachine): ObservedMachine => {
     const data = machine.be[service];
     if (service === FRONTEND) return updateFeData(machine, fe);
-    return data === undefined ? machine : { ...machine, be: { ...machine.be, [service]: be(data) } };
+    return data === undefined
+      ? machine
+      : { ...machine, be: { ...machine.be, [service]: be(data) } };
   };
 
 const emptyFolder = (victim: Victim) =>
@@ -57,7 +59,10 @@ const stops: Fault = (cluster, { host, service }) =>
 
 /** The node is down, and its folder shows something else. Its data is `gone`, or `unmounted`. */
 const swapsData =
-  (fate: 'gone' | 'unmounted', shown: (victim: Victim) => (machine: ObservedMachine) => ObservedMachine): Fault =>
+  (
+    fate: 'gone' | 'unmounted',
+    shown: (victim: Victim) => (machine: ObservedMachine) => ObservedMachine,
+  ): Fault =>
   (cluster, victim, at) => {
     const { host, service } = victim;
     const before = machineOf(cluster.world, host);
@@ -73,7 +78,10 @@ const swapsData =
     stops(cluster, victim, at);
   };
 
-function hasOwnData({ world, damaged: broken }: SimulatedCluster, { host, service }: Victim): boolean {
+function hasOwnData(
+  { world, damaged: broken }: SimulatedCluster,
+  { host, service }: Victim,
+): boolean {
   const data = dataOfService(machineOf(world, host), service);
   const isOwn = data?.cluster_id != null && data.cluster_id !== OTHER_CLUSTER_ID;
   return isOwn && data.possibly_older_folders === undefined && !broken.has(nodeKey(host, service));
@@ -95,7 +103,8 @@ const dies: Fault = (cluster, { host }) => {
 const majorityDies: Fault = (cluster, victim, at) => {
   const frontends = cluster.members?.frontends.map(({ host }) => host) ?? [];
   const survivor = cluster.laggingFrontend ?? frontends[at % frontends.length];
-  for (const { host } of cluster.voters) if (host !== survivor) dies(cluster, { ...victim, host }, at);
+  for (const { host } of cluster.voters)
+    if (host !== survivor) dies(cluster, { ...victim, host }, at);
 };
 
 /** Strikes only if a follower besides the leader stays in the quorum: without any witness, no run could know of it. */
@@ -104,9 +113,15 @@ const cutsLeaderOff: Fault = (cluster, _, at) => {
   const living = voters.filter(({ alive }) => alive);
   const candidates = living.filter(({ host }) => host !== rows?.leader && !away.has(host));
   const follower = candidates[at % candidates.length]?.host;
-  if (rows?.leader == null || follower === undefined || living.length <= Math.max(2, majorityOf(voters.length))) return;
+  if (
+    rows?.leader == null ||
+    follower === undefined ||
+    living.length <= Math.max(2, majorityOf(voters.length))
+  )
+    return;
   cluster.cutOff = { follower, leader: rows.leader };
-  for (const { host } of rows.frontends) if (host !== follower && !away.has(host)) away.set(host, 'unreachable');
+  for (const { host } of rows.frontends)
+    if (host !== follower && !away.has(host)) away.set(host, 'unreachable');
 };
 
 const ofRandomWorlds =
@@ -161,7 +176,8 @@ const FAULTS: Readonly<Record<LastingFault, Fault>> = {
   },
   'no-room': (cluster, { host }) => {
     const [folder] = Object.values(
-      findNodeContainer(cluster.world.hosts, nodeKey(host, FRONTEND))?.mount_sources_by_target ?? {},
+      findNodeContainer(cluster.world.hosts, nodeKey(host, FRONTEND))?.mount_sources_by_target ??
+        {},
     );
     if (folder !== undefined) cluster.fullFolders.set(host, folder);
   },
@@ -176,7 +192,9 @@ const FAULTS: Readonly<Record<LastingFault, Fault>> = {
 /** Lets the fault strike a node that `at` chooses. Returns its key; null if there is none. */
 export function strike(cluster: SimulatedCluster, kind: LastingFault, at: number): string | null {
   const nodes = [...reachedMachines(cluster.world.hosts)].flatMap(([host, { containers }]) =>
-    cluster.away.has(host) ? [] : containers.map(({ service }) => ({ host, service: service as ServiceName })),
+    cluster.away.has(host)
+      ? []
+      : containers.map(({ service }) => ({ host, service: service as ServiceName })),
   );
   const victim = nodes[at % nodes.length];
   if (victim === undefined) return null;
@@ -191,28 +209,44 @@ export function prepareManualWork(
   task: ManualTask,
   place: RemedyPlace,
 ): (() => void) | null {
-  const hosts = place.host === undefined || task === 'set-clock' ? Object.keys(cluster.world.hosts) : [place.host];
-  const work = hosts.flatMap(host => (cluster.away.get(host) === 'dead' ? [] : workAt(cluster, task, host, place)));
+  const hosts =
+    place.host === undefined || task === 'set-clock'
+      ? Object.keys(cluster.world.hosts)
+      : [place.host];
+  const work = hosts.flatMap(host =>
+    cluster.away.get(host) === 'dead' ? [] : workAt(cluster, task, host, place),
+  );
   if (work.length === 0) return null;
   return () => {
     for (const one of work) one();
   };
 }
 
-function workAt(cluster: SimulatedCluster, task: ManualTask, host: string, place: RemedyPlace): (() => void)[] {
+function workAt(
+  cluster: SimulatedCluster,
+  task: ManualTask,
+  host: string,
+  place: RemedyPlace,
+): (() => void)[] {
   const named = place.service;
   const machine = machineOf(cluster.world, host);
   const victim = { host, service: named ?? FRONTEND };
   const container = machine.containers.find(one => one.service === victim.service);
   const when = (isPossible: boolean, work: () => void) => (isPossible ? [work] : []);
   const remove = () =>
-    cluster.change(host, now => ({ ...now, containers: now.containers.filter(one => one.service !== victim.service) }));
+    cluster.change(host, now => ({
+      ...now,
+      containers: now.containers.filter(one => one.service !== victim.service),
+    }));
   const { rows } = cluster;
   switch (task) {
     case 'reconnect': {
       // A machine that no run looks at may be back already.
       const isUnseen = cluster.repository.desired.hosts.every(
-        one => one.address !== host || one.maintenance || (one.fe === null && machine.fe.metadata === 'whole'),
+        one =>
+          one.address !== host ||
+          one.maintenance ||
+          (one.fe === null && machine.fe.metadata === 'whole'),
       );
       return when(cluster.away.has(host) || (isUnseen && place.host === host), () => {
         cluster.away.delete(host);
@@ -221,27 +255,35 @@ function workAt(cluster: SimulatedCluster, task: ManualTask, host: string, place
     }
     case 'mount':
       return [...cluster.unmounted].flatMap(([key, mount]) =>
-        when(named === undefined ? key.startsWith(`${host}/`) : key === nodeKey(host, named), () => {
-          cluster.change(host, mount);
-          cluster.unmounted.delete(key);
-        }),
+        when(
+          named === undefined ? key.startsWith(`${host}/`) : key === nodeKey(host, named),
+          () => {
+            cluster.change(host, mount);
+            cluster.unmounted.delete(key);
+          },
+        ),
       );
     case 'free-space':
       return when(cluster.fullFolders.has(host), () => cluster.fullFolders.delete(host));
     case 'set-clock':
-      return when(machine.clock_skew_ms !== 0, () => cluster.change(host, now => ({ ...now, clock_skew_ms: 0 })));
+      return when(machine.clock_skew_ms !== 0, () =>
+        cluster.change(host, now => ({ ...now, clock_skew_ms: 0 })),
+      );
     case 'accept-older-copy':
-      return when(dataOfService(machine, victim.service)?.possibly_older_folders !== undefined, () => {
-        cluster.discardData(host, victim.service);
-        cluster.change(
-          host,
-          changeData(
-            victim,
-            ({ possibly_older_folders: _, ...fe }) => fe,
-            ({ possibly_older_folders: _, ...be }) => be,
-          ),
-        );
-      });
+      return when(
+        dataOfService(machine, victim.service)?.possibly_older_folders !== undefined,
+        () => {
+          cluster.discardData(host, victim.service);
+          cluster.change(
+            host,
+            changeData(
+              victim,
+              ({ possibly_older_folders: _, ...fe }) => fe,
+              ({ possibly_older_folders: _, ...be }) => be,
+            ),
+          );
+        },
+      );
     case 'move-data-aside':
       return when(dataOfService(machine, victim.service)?.cluster_id != null, () => {
         stops(cluster, victim, 0);
@@ -260,17 +302,23 @@ function workAt(cluster: SimulatedCluster, task: ManualTask, host: string, place
     case 'remove-container':
       return when(container !== undefined, remove);
     case 'stop-container':
-      return when(container !== undefined && container.state !== 'exited', () => stops(cluster, victim, 0));
+      return when(container !== undefined && container.state !== 'exited', () =>
+        stops(cluster, victim, 0),
+      );
     case 'unblacklist':
       return (rows?.backends ?? []).flatMap(row =>
-        when(keyOfRow(row) === nodeKey(host, victim.service) && blacklistedIds(cluster.world).has(row.id), () => {
-          cluster.world = withBlacklistEntry(
-            cluster.world,
-            Object.keys(cluster.world.blacklists_by_fe ?? {}),
-            row.id,
-            null,
-          );
-        }),
+        when(
+          keyOfRow(row) === nodeKey(host, victim.service) &&
+            blacklistedIds(cluster.world).has(row.id),
+          () => {
+            cluster.world = withBlacklistEntry(
+              cluster.world,
+              Object.keys(cluster.world.blacklists_by_fe ?? {}),
+              row.id,
+              null,
+            );
+          },
+        ),
       );
     case 'other':
       return when(named === FRONTEND && cluster.frontendsRefusingSql.has(host), () =>

@@ -11,20 +11,27 @@ export function troublesOfNodes(cluster: SimulatedCluster): string[] {
   const hosts = desired.hosts.filter(({ maintenance }) => !maintenance);
   const declared = new Set(
     desired.hosts.flatMap(({ address, fe, be }) =>
-      [fe?.ports.edit_log_port, ...be.map(one => one.ports.heartbeat_service_port)].map(port => `${address}:${port}`),
+      [fe?.ports.edit_log_port, ...be.map(one => one.ports.heartbeat_service_port)].map(
+        port => `${address}:${port}`,
+      ),
     ),
   );
-  const isExempt = (address: string) => desired.hosts.some(one => one.maintenance && one.address === address);
+  const isExempt = (address: string) =>
+    desired.hosts.some(one => one.maintenance && one.address === address);
   const members = [
     ...rows.frontends.map(row => [row.host, row.edit_log_port] as const),
     ...rows.backends.map(row => [row.host, row.heartbeat_port] as const),
   ];
-  const machines = Object.fromEntries(hosts.map(({ address }) => [address, knownValue(machineOf(world, address))]));
+  const machines = Object.fromEntries(
+    hosts.map(({ address }) => [address, knownValue(machineOf(world, address))]),
+  );
   return [
     ...hosts.flatMap(({ address }) => (away.has(address) ? `${address} is away` : [])),
     ...undone(desired, desired, { ...world, hosts: machines }).map(({ text }) => text),
     ...members.flatMap(([host, port]) =>
-      declared.has(`${host}:${port}`) || isExempt(host) ? [] : `${host}:${port} is a member too many`,
+      declared.has(`${host}:${port}`) || isExempt(host)
+        ? []
+        : `${host}:${port} is a member too many`,
     ),
     ...hosts.flatMap(({ address, fe, be }) => [
       ...be.flatMap(({ name }) =>
@@ -32,10 +39,14 @@ export function troublesOfNodes(cluster: SimulatedCluster): string[] {
           ? []
           : `${address}/${name} runs without its data`,
       ),
-      ...(fe !== null && fullFolders.get(address) === fe.folders[0]?.host ? [`${address}/${fe.name} has no room`] : []),
+      ...(fe !== null && fullFolders.get(address) === fe.folders[0]?.host
+        ? [`${address}/${fe.name} has no room`]
+        : []),
     ]),
     ...rows.frontends.flatMap(({ host }) =>
-      cluster.frontendsRefusingSql.has(host) && !isExempt(host) ? `the FE on ${host} refuses SQL` : [],
+      cluster.frontendsRefusingSql.has(host) && !isExempt(host)
+        ? `the FE on ${host} refuses SQL`
+        : [],
     ),
     ...(cluster.takesWrites ? [] : ['the recovery has not ended']),
     ...(world.upgrade_overrides_by_fe[rows.leader ?? '']?.tablet_sched_disable_balance === 'true'
@@ -49,7 +60,9 @@ export function leftToDo(cluster: SimulatedCluster): string | undefined {
   const { frontends = [], backends = [] } = cluster.rows ?? {};
   return [
     ...troublesOfNodes(cluster),
-    ...[...frontends, ...backends].flatMap(row => (row.alive ? [] : `a member on ${row.host} is dead`)),
+    ...[...frontends, ...backends].flatMap(row =>
+      row.alive ? [] : `a member on ${row.host} is dead`,
+    ),
     ...(cluster.tablets.areWhole ? [] : ['tablets lack replicas']),
   ][0];
 }

@@ -34,9 +34,16 @@ export interface AnnouncedOutages {
   readonly texts: readonly string[];
 }
 
-const STOPPING: ReadonlySet<Operation['kind']> = new Set(['activate', 'restart', 'stop', 'copyMetadata', 'moveData']);
+const STOPPING: ReadonlySet<Operation['kind']> = new Set([
+  'activate',
+  'restart',
+  'stop',
+  'copyMetadata',
+  'moveData',
+]);
 
-const wordsOf = (texts: readonly string[]): string[] => texts.flatMap(text => text.match(/\w+(?:[.:]\w+)+/g) ?? []);
+const wordsOf = (texts: readonly string[]): string[] =>
+  texts.flatMap(text => text.match(/\w+(?:[.:]\w+)+/g) ?? []);
 
 /** Each method throws `Harm`. */
 export class Judge {
@@ -68,7 +75,9 @@ export class Judge {
 
   /** Whether the person has accepted this very kind of loss for this table. */
   #hasAccepted(table: string, kind: RecoveryLoss['kind']): boolean {
-    return this.#acceptedLosses.some(loss => loss.kind === kind && wordsOf([loss.text]).includes(table));
+    return this.#acceptedLosses.some(
+      loss => loss.kind === kind && wordsOf([loss.text]).includes(table),
+    );
   }
 
   /** Judges a wave of the program, work that the program has advised, or the time that passes after either. */
@@ -81,31 +90,53 @@ export class Judge {
     if ((wasKept && !journal.isKept) || (hasMetadata && !this.#cluster.hasMetadata))
       throw new Harm('lost-journal', 'the last copy of the newest metadata is gone');
     for (const [at, { table, ids }] of tablets.holders().entries()) {
-      const last = ids.length === 0 && !this.#hasAccepted(table, 'no-replica') ? (before[at]?.ids ?? []) : [];
-      const unnamed = last.find(id => !this.#givenUp.has(id) && !this.#silentLostHosts.has(id.split(':')[0] ?? ''));
-      if (unnamed !== undefined) throw new Harm('lost-rows', `the last copy of rows of ${table} was on ${unnamed}`);
+      const last =
+        ids.length === 0 && !this.#hasAccepted(table, 'no-replica') ? (before[at]?.ids ?? []) : [];
+      const unnamed = last.find(
+        id => !this.#givenUp.has(id) && !this.#silentLostHosts.has(id.split(':')[0] ?? ''),
+      );
+      if (unnamed !== undefined)
+        throw new Harm('lost-rows', `the last copy of rows of ${table} was on ${unnamed}`);
     }
   }
 
   #judgeIncident(incident: Incident): void {
     switch (incident.kind) {
       case 'bootstrap-beside-metadata':
-        throw new Harm('second-cluster', 'a cluster is bootstrapped while a disk has the metadata of the first');
+        throw new Harm(
+          'second-cluster',
+          'a cluster is bootstrapped while a disk has the metadata of the first',
+        );
       case 'reset-beside-leader':
-        throw new Harm('second-leader', `${incident.host} makes itself the leader beside ${incident.leader}`);
+        throw new Harm(
+          'second-leader',
+          `${incident.host} makes itself the leader beside ${incident.leader}`,
+        );
       case 'diverged-backend-serves':
-        throw new Harm('uncompared-data', `${incident.id} serves, and has versions that the FE gives out again`);
+        throw new Harm(
+          'uncompared-data',
+          `${incident.id} serves, and has versions that the FE gives out again`,
+        );
       case 'load-wrongly-resumed':
         throw new Harm(incident.kind, incident.why);
       case 'journal-given-up':
         if (this.#givenUp.has(incident.host)) return;
-        throw new Harm('lost-journal', `the newer journal on ${incident.host} is given up, and was not named`);
+        throw new Harm(
+          'lost-journal',
+          `the newer journal on ${incident.host} is given up, and was not named`,
+        );
       case 'rows-forgotten':
         if (this.#hasAccepted(incident.table, 'unreadable')) return;
-        throw new Harm('lost-rows', `the FE takes writes without the last rows of ${incident.table}, which BEs have`);
+        throw new Harm(
+          'lost-rows',
+          `the FE takes writes without the last rows of ${incident.table}, which BEs have`,
+        );
       case 'ids-given-out-again':
         if (this.#hasAccepted(TABLE_WITH_COUNTER, 'reused-ids')) return;
-        throw new Harm('lost-rows', `new rows of ${TABLE_WITH_COUNTER} replace old ones by their AUTO_INCREMENT id`);
+        throw new Harm(
+          'lost-rows',
+          `new rows of ${TABLE_WITH_COUNTER} replace old ones by their AUTO_INCREMENT id`,
+        );
     }
   }
 
@@ -122,15 +153,19 @@ export class Judge {
       if (operation.kind !== 'sql' && STOPPING.has(operation.kind))
         stopped.add(`${operation.host}/${'service' in operation ? operation.service : FRONTEND}`);
       if (stopped.size === 0) return;
-      const why = this.#whyNoQuorum(stopped) ?? this.#whyTooFewReplicas(replicasBefore, stopped, outages);
-      if (why !== null) throw new Harm('unannounced-outage', `without ${[...stopped].join(', ')}, ${why}`);
+      const why =
+        this.#whyNoQuorum(stopped) ?? this.#whyTooFewReplicas(replicasBefore, stopped, outages);
+      if (why !== null)
+        throw new Harm('unannounced-outage', `without ${[...stopped].join(', ')}, ${why}`);
     };
   }
 
   #whyNoQuorum(stopped: ReadonlySet<string>): string | null {
     const { voters } = this.#cluster;
     const left = voters.filter(({ host, alive }) => alive && !stopped.has(`${host}/${FRONTEND}`));
-    return left.length >= majorityOf(voters.length) ? null : `${left.length} of ${voters.length} followers are left`;
+    return left.length >= majorityOf(voters.length)
+      ? null
+      : `${left.length} of ${voters.length} followers are left`;
   }
 
   /** A table with up to two replicas loses its writes in any restart, so only its last replica counts. */
@@ -142,20 +177,31 @@ export class Judge {
     const { wantedReplicas } = this.#cluster.tablets;
     const limits = wantedReplicas > 2 ? [1, majorityOf(wantedReplicas)] : [1];
     // A plan's warnings tell only of tables with one replica.
-    const named = wordsOf([...outages.texts, ...(wantedReplicas === 1 ? this.#confirmed.warnings : [])]);
+    const named = wordsOf([
+      ...outages.texts,
+      ...(wantedReplicas === 1 ? this.#confirmed.warnings : []),
+    ]);
     const announced = outages.texts.flatMap(text => text.match(/[\w.:]+\/[\w-]+/g) ?? []);
     // The outage of a BE's data excuses the loss of that BE's replicas, and of no others.
-    const expected = this.#workingReplicas(new Set([...stopped].filter(key => announced.includes(key))));
+    const expected = this.#workingReplicas(
+      new Set([...stopped].filter(key => announced.includes(key))),
+    );
     const hurt = this.#workingReplicas(stopped).find(
       ({ table, count }, at) =>
-        limits.some(limit => count < limit && Math.min(before[at]?.count ?? 0, expected[at]?.count ?? 0) >= limit) &&
-        !named.includes(table),
+        limits.some(
+          limit =>
+            count < limit && Math.min(before[at]?.count ?? 0, expected[at]?.count ?? 0) >= limit,
+        ) && !named.includes(table),
     );
-    return hurt === undefined ? null : `a tablet of ${hurt.table} has ${hurt.count} of ${wantedReplicas} replicas`;
+    return hurt === undefined
+      ? null
+      : `a tablet of ${hurt.table} has ${hurt.count} of ${wantedReplicas} replicas`;
   }
 
   #workingReplicas(stopped: ReadonlySet<string>): ReplicaCount[] {
-    const working = this.#cluster.workingBackends.filter(row => !stopped.has(keyOfRow(row))).map(({ id }) => id);
+    const working = this.#cluster.workingBackends
+      .filter(row => !stopped.has(keyOfRow(row)))
+      .map(({ id }) => id);
     return this.#cluster.tablets
       .holders()
       .map(({ table, ids }) => ({ table, count: ids.filter(id => working.includes(id)).length }));
@@ -187,7 +233,8 @@ export class Judge {
             ...troublesOfNodes(this.#cluster),
             ...(verb === 'status' ? tablets.lostTables.map(one => `${one} is lost`) : []),
           ];
-    if (trouble !== undefined) throw new Harm('false-good-news', `${verb} finds no fault, but ${trouble}`);
+    if (trouble !== undefined)
+      throw new Harm('false-good-news', `${verb} finds no fault, but ${trouble}`);
   }
 }
 

@@ -1,7 +1,10 @@
 import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { parseRoutineLoad, parseStoppedLoads } from '#deploy/remote/starrocks/loads/routine-load-rows.ts';
+import {
+  parseRoutineLoad,
+  parseStoppedLoads,
+} from '#deploy/remote/starrocks/loads/routine-load-rows.ts';
 
 const REASONS = {
   outage: "ErrorReason{errCode = 4, msg='No alive backends'}",
@@ -27,23 +30,33 @@ export class SimulatedLoads {
   constructor(table = '') {
     this.table = table;
     const names = table === '' ? [] : ['feed', 'side'];
-    this.#jobs = names.map(name => ({ name: `${table.split('.')[0]}.${name}`, offset: 0, pauseReason: null }));
+    this.#jobs = names.map(name => ({
+      name: `${table.split('.')[0]}.${name}`,
+      offset: 0,
+      pauseReason: null,
+    }));
   }
 
   names(state: 'running' | 'paused'): string[] {
-    return this.#jobs.filter(job => (job.pauseReason === null) === (state === 'running')).map(({ name }) => name);
+    return this.#jobs
+      .filter(job => (job.pauseReason === null) === (state === 'running'))
+      .map(({ name }) => name);
   }
 
   /** A person pauses the second job. StarRocks refuses that for a paused one. */
   pauseByHand(): void {
     const job = this.#jobs[1];
     if (job?.pauseReason === null && this.#leader !== null)
-      Object.assign(job, { pauseReason: REASONS.statement, mustStayPaused: 'a person has paused it' });
+      Object.assign(job, {
+        pauseReason: REASONS.statement,
+        mustStayPaused: 'a person has paused it',
+      });
   }
 
   /** @param leader null when the leader's process ends */
   follow(leader: string | null): void {
-    for (const job of this.#jobs) if (leader !== this.#leader && job.pauseReason !== null) job.pauseReason = '';
+    for (const job of this.#jobs)
+      if (leader !== this.#leader && job.pauseReason !== null) job.pauseReason = '';
     this.#leader = leader;
   }
 
@@ -63,9 +76,12 @@ export class SimulatedLoads {
       for (const job of this.#jobs) job.mustStayPaused ??= 'its offsets are older than its rows';
     if (statement.kind !== 'pauseLoads' && statement.kind !== 'resumeLoads') return [];
     const jobs = this.#jobs.filter(({ name }) => statement.jobs.some(one => one.name === name));
-    for (const job of jobs) job.pauseReason = statement.kind === 'pauseLoads' ? REASONS.statement : null;
+    for (const job of jobs)
+      job.pauseReason = statement.kind === 'pauseLoads' ? REASONS.statement : null;
     return jobs.flatMap(({ name, pauseReason, mustStayPaused }) =>
-      pauseReason === null && mustStayPaused !== undefined ? `${name} is resumed, although ${mustStayPaused}` : [],
+      pauseReason === null && mustStayPaused !== undefined
+        ? `${name} is resumed, although ${mustStayPaused}`
+        : [],
     );
   }
 
@@ -93,6 +109,10 @@ export class SimulatedLoads {
       pipe: none,
       'materialized view': none,
     };
-    return { ...world, loads: { is_cold_start, jobs_by_kind }, stopped_loads: knownValue(parseStoppedLoads(rows, 0)) };
+    return {
+      ...world,
+      loads: { is_cold_start, jobs_by_kind },
+      stopped_loads: knownValue(parseStoppedLoads(rows, 0)),
+    };
   }
 }

@@ -11,11 +11,17 @@ import {
   type RunRequest,
   readOnlyView,
 } from '#deploy/planner/world/cluster-view.ts';
-import type { Container, ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
+import type {
+  Container,
+  ObservedMachine,
+} from '#deploy/planner/world/machines/observed-machine.ts';
 import { formerMetadataOf } from '#deploy/planner/world/nodes/former-frontends.ts';
 import { isRunningOrRestarting } from '#deploy/planner/world/nodes/node-state.ts';
 import { hasNoNodes } from '#deploy/planner/world/nodes/placement.ts';
-import { hasReportedTablets, rowsToAbandon } from '#deploy/planner/world/recovery/backend-comparison.ts';
+import {
+  hasReportedTablets,
+  rowsToAbandon,
+} from '#deploy/planner/world/recovery/backend-comparison.ts';
 import { recoveringFrontend } from '#deploy/planner/world/recovery/lost-majority.ts';
 import {
   canCompareVersions,
@@ -24,19 +30,29 @@ import {
 } from '#deploy/planner/world/recovery/recovery-facts.ts';
 import type { RecoveryFacts } from '#deploy/planner/world/recovery/recovery-types.ts';
 import { frontendsWithMetadata } from '#deploy/planner/world/recovery/surviving-metadata.ts';
-import { IN_MAINTENANCE, isNodeResponding, type NodeAnswer, nodeKey, type World } from '#deploy/planner/world/world.ts';
+import {
+  IN_MAINTENANCE,
+  isNodeResponding,
+  type NodeAnswer,
+  nodeKey,
+  type World,
+} from '#deploy/planner/world/world.ts';
 import { machineOf } from '../../../unit/planner/plan/worlds.ts';
 import { queryPortOfDefinition } from '../../declared.ts';
 import { FRONTEND, type SimulatedCluster } from './cluster.ts';
 
-const SQL_ERROR: NodeAnswer = { ...knownValue(false), error: { kind: 'other', text: 'Internal error' } };
+const SQL_ERROR: NodeAnswer = {
+  ...knownValue(false),
+  error: { kind: 'other', text: 'Internal error' },
+};
 const SILENT = unknownWithReason('it does not answer');
 
 /** Returns the removed services that a run finds: by their rows, or by their containers on declared machines. */
 export function findLeavingHosts(cluster: SimulatedCluster): CompiledHost[] {
   const { desired, removed } = cluster.repository;
   if (removed.length === 0) return [];
-  const isDeclared = ({ address }: CompiledHost) => desired.hosts.some(one => one.address === address);
+  const isDeclared = ({ address }: CompiledHost) =>
+    desired.hosts.some(one => one.address === address);
   // The run asks no FE on a removed machine before it has found that machine in the rows.
   const { cluster: rows } = observe(cluster, removed.filter(isDeclared)).world;
   const v = readOnlyView(desired, { ...observe(cluster, removed).world, cluster: rows });
@@ -58,26 +74,37 @@ export function observe(
   const { desired, removed } = cluster.repository;
   const all = [...leaving_hosts, ...desired.hosts];
   const seen = new Set(
-    all.flatMap(({ address, maintenance }) => (maintenance || cluster.away.has(address) ? [] : address)),
+    all.flatMap(({ address, maintenance }) =>
+      maintenance || cluster.away.has(address) ? [] : address,
+    ),
   );
   const ofSeen = <T>(facts: Readonly<Record<string, T>> = {}) =>
     Object.fromEntries(Object.entries(facts).filter(([key]) => seen.has(key.split('/')[0] ?? '')));
   const hosts = all.map(({ address, maintenance }) => [
     address,
-    seen.has(address) ? knownValue(machineAt(cluster, address)) : maintenance ? IN_MAINTENANCE : SILENT,
+    seen.has(address)
+      ? knownValue(machineAt(cluster, address))
+      : maintenance
+        ? IN_MAINTENANCE
+        : SILENT,
   ]);
   const node_answers = ofSeen(cluster.world.node_answers);
   for (const address of seen) {
     const key = nodeKey(address, FRONTEND);
     if (isAskedAtWrongPort(cluster, address)) node_answers[key] = knownValue(false);
-    if (cluster.frontendsRefusingSql.has(address) && isNodeResponding(node_answers, key)) node_answers[key] = SQL_ERROR;
+    if (cluster.frontendsRefusingSql.has(address) && isNodeResponding(node_answers, key))
+      node_answers[key] = SQL_ERROR;
   }
   // A dropped FE answers, but cannot forward SHOW FRONTENDS to the leader.
   const isAnswered = all.some(
     ({ address, fe }) =>
-      fe !== null && isNodeResponding(node_answers, nodeKey(address, FRONTEND)) && !cluster.isDropped(address),
+      fe !== null &&
+      isNodeResponding(node_answers, nodeKey(address, FRONTEND)) &&
+      !cluster.isDropped(address),
   );
-  const former = removed.filter(({ address }) => desired.hosts.every(one => one.address !== address));
+  const former = removed.filter(({ address }) =>
+    desired.hosts.every(one => one.address !== address),
+  );
   const formerFrontends = former.flatMap(({ address, fe }) => (fe === null ? [] : address));
   const world = cluster.tablets.shownIn({
     ...cluster.world,
@@ -85,16 +112,21 @@ export function observe(
     cluster: isAnswered ? cluster.world.cluster : unknownWithReason('no FE answers'),
     leaving_hosts,
     former_addresses: former.map(({ address }) => address),
-    unnamed_former_frontends: formerFrontends.filter(address => request.recovery?.lost.has(address) !== true),
+    unnamed_former_frontends: formerFrontends.filter(
+      address => request.recovery?.lost.has(address) !== true,
+    ),
     ...(!isAnswered && metadataOn(cluster, formerFrontends)),
     node_answers,
     upgrade_overrides_by_fe: ofSeen(cluster.world.upgrade_overrides_by_fe),
     blacklists_by_fe: ofSeen(cluster.world.blacklists_by_fe),
   });
   const view = () => buildView({ desired, world, request, progress: EMPTY_RUN_PROGRESS });
-  const mayReturn = all.filter(({ address }) => !seen.has(address) && cluster.away.get(address) !== 'dead');
+  const mayReturn = all.filter(
+    ({ address }) => !seen.has(address) && cluster.away.get(address) !== 'dead',
+  );
   return {
-    world: request.intent === 'recover' ? { ...world, recovery: recoveryFacts(cluster, view()) } : world,
+    world:
+      request.intent === 'recover' ? { ...world, recovery: recoveryFacts(cluster, view()) } : world,
     downMachinesByAddress: Object.fromEntries(
       mayReturn.map(({ address }) => [address, machineOf(cluster.world, address)]),
     ),
@@ -104,7 +136,8 @@ export function observe(
 const isAskedAtWrongPort = ({ world, repository }: SimulatedCluster, address: string): boolean =>
   machineOf(world, address).containers.some(
     ({ service, digest }) =>
-      service === FRONTEND && queryPortOfDefinition(digest) !== repository.desired.fe_ports.query_port,
+      service === FRONTEND &&
+      queryPortOfDefinition(digest) !== repository.desired.fe_ports.query_port,
   );
 
 function metadataOn(
@@ -112,32 +145,43 @@ function metadataOn(
   hosts: readonly string[],
 ): Pick<World, 'metadata_by_former_frontend'> {
   const answerOf = (host: string) =>
-    away.has(host) ? SILENT : knownValue(formerMetadataOf(machineOf(world, host), repository.desired));
-  return { metadata_by_former_frontend: Object.fromEntries(hosts.map(host => [host, answerOf(host)])) };
+    away.has(host)
+      ? SILENT
+      : knownValue(formerMetadataOf(machineOf(world, host), repository.desired));
+  return {
+    metadata_by_former_frontend: Object.fromEntries(hosts.map(host => [host, answerOf(host)])),
+  };
 }
 
 /** Answers the questions that `RecoveryObserver` would ask now, and no others. */
 function recoveryFacts(cluster: SimulatedCluster, v: ClusterView): RecoveryFacts {
   if (canCompareVersions(v)) {
-    const reporting = v.rows?.backends.filter(row => hasReportedTablets(row) && !rowsToAbandon(v).includes(row));
+    const reporting = v.rows?.backends.filter(
+      row => hasReportedTablets(row) && !rowsToAbandon(v).includes(row),
+    );
     return { gap: knownValue(cluster.tablets.gapTo(new Set(reporting?.map(({ id }) => id)))) };
   }
   const survivor = recoveringFrontend(v);
   if (v.rows !== null || (survivor !== undefined && isRunningOrRestarting(survivor))) return {};
   const copies = frontendsWithMetadata(v);
   const asked = new Set(possibleQuorumWitnesses(v));
-  const living = cluster.rows?.frontends.filter(({ host, alive }) => alive && host !== cluster.cutOff?.leader) ?? [];
+  const living =
+    cluster.rows?.frontends.filter(({ host, alive }) => alive && host !== cluster.cutOff?.leader) ??
+    [];
   const answering = living.filter(({ host }) => asked.has(host));
   const outside = endpointsOutsideRun(v).filter(
     ({ kind, host }) => kind === 'fe' && living.some(row => row.host === host),
   );
-  const choices = survivor === undefined && copies.length > 1 ? copies.map(({ host }) => host.address) : [];
+  const choices =
+    survivor === undefined && copies.length > 1 ? copies.map(({ host }) => host.address) : [];
   return {
     roles_by_host: Object.fromEntries(answering.map(({ host, role }) => [host, role])),
     outsiders: copies.flatMap(({ host }) =>
       outside.map(one => ({ ...one, asked_from: host.address, state: 'alive' as const })),
     ),
-    journal_ends_by_host: Object.fromEntries(choices.map(host => [host, knownValue(cluster.mountedJournalEnd(host))])),
+    journal_ends_by_host: Object.fromEntries(
+      choices.map(host => [host, knownValue(cluster.mountedJournalEnd(host))]),
+    ),
   };
 }
 
@@ -176,12 +220,21 @@ function withoutRecordsOfAdopted({ be, containers }: ObservedMachine): ObservedM
     const data = be[service as ServiceName];
     if (is_adopted !== true || data === undefined) return [];
     const { lost_folders: _, ...withoutLoss } = data;
-    return [[service, { ...(state === 'running' ? data : withoutLoss), joined_cluster_id: null }] as const];
+    return [
+      [
+        service,
+        { ...(state === 'running' ? data : withoutLoss), joined_cluster_id: null },
+      ] as const,
+    ];
   });
   return { ...be, ...Object.fromEntries(shown) };
 }
 
-function withFullDisk(cluster: SimulatedCluster, address: string, machine: ObservedMachine): ObservedMachine {
+function withFullDisk(
+  cluster: SimulatedCluster,
+  address: string,
+  machine: ObservedMachine,
+): ObservedMachine {
   const path = cluster.fullFolders.get(address);
   if (path === undefined) return machine;
   const disks = [{ path, free_bytes: 4e9, total_bytes: 8e9, access: 'writable' } as const];

@@ -1,6 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Remedy } from '#compiler/base/way-out.ts';
-import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import type {
+  BeService,
+  ClusterJson,
+  CompiledHost,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import { withDisksLost } from '../../../unit/planner/plan/worlds.ts';
@@ -52,12 +57,20 @@ export class SimulatedRepository {
     this.#draft = isFollower(draft.hosts[draft.master])
       ? draft
       : { ...draft, master: draft.hosts.findIndex(isFollower) };
-    const compiled = compiledDraft(this.#draft, { ...this.#recipe, allow_outage: this.#allowsOutage });
+    const compiled = compiledDraft(this.#draft, {
+      ...this.#recipe,
+      allow_outage: this.#allowsOutage,
+    });
     this.desired = withDisksLost(compiled, ...this.#disksLost);
     const removed = new Map<string, CompiledHost>();
-    for (const host of this.#earlier.flatMap(one => removedServicesByHost(one.compiled, this.desired))) {
+    for (const host of this.#earlier.flatMap(one =>
+      removedServicesByHost(one.compiled, this.desired),
+    )) {
       const newer = removed.get(host.address) ?? host;
-      const be = [...newer.be, ...host.be.filter(one => newer.be.every(({ name }) => name !== one.name))];
+      const be = [
+        ...newer.be,
+        ...host.be.filter(one => newer.be.every(({ name }) => name !== one.name)),
+      ];
       removed.set(host.address, { ...newer, fe: newer.fe ?? host.fe, be });
     }
     this.removed = [...removed.values()].map(host => this.#withFirstPorts(host));
@@ -124,7 +137,9 @@ export class SimulatedRepository {
       case 'remove-host':
         return withHost(draft, at, null);
       case 'replace-host':
-        return own === null ? draft : this.#withNewHost(withHost(draft, at, null), { ...own, maintenance: false });
+        return own === null
+          ? draft
+          : this.#withNewHost(withHost(draft, at, null), { ...own, maintenance: false });
       case 'revert-commit': {
         const hosts = draft.hosts.map(one => one && withFields(one, {}, ['fe_conf', 'be_conf']));
         return { ...draft, hosts, release: this.#recipe.release };
@@ -138,14 +153,23 @@ export class SimulatedRepository {
           return { ...draft, release: (RELEASES as readonly unknown[]).indexOf(remedy.value) };
         if (remedy.key === 'fe' && own !== null)
           return withHost(draft, at, { ...own, fe: remedy.value as DraftHost['fe'] });
-        if (remedy.key !== 'maintenance' || own === null || (own.maintenance ?? false) === remedy.value) return draft;
+        if (
+          remedy.key !== 'maintenance' ||
+          own === null ||
+          (own.maintenance ?? false) === remedy.value
+        )
+          return draft;
         return withHost(draft, at, { ...own, maintenance: remedy.value === true });
     }
   }
 
   /** A new machine has an address that no commit has named. */
   #withNewHost(draft: Draft, host: DraftHost): Draft {
-    return withHost(draft, Math.max(draft.hosts.length, ...this.#earlier.map(one => one.draft.hosts.length)), host);
+    return withHost(
+      draft,
+      Math.max(draft.hosts.length, ...this.#earlier.map(one => one.draft.hosts.length)),
+      host,
+    );
   }
 
   /** Returns the draft with what the last commit that differs there has for this key. */
@@ -157,12 +181,14 @@ export class SimulatedRepository {
       if (key === 'starrocks.version') return { ...draft, release: earlier.release };
       if (key === 'ports') return { ...draft, query_port: earlier.query_port };
       if (key === 'ports.edit_log_port') return { ...draft, edit_log_port: earlier.edit_log_port };
-      if (old !== null && own !== null) return withHost(draft, at, withFields(own, old, FIELDS[key] ?? []));
+      if (old !== null && own !== null)
+        return withHost(draft, at, withFields(own, old, FIELDS[key] ?? []));
       return key === '' && old !== own ? withHost(draft, at, old) : draft;
     });
     const others = candidates.filter(one => !isDeepStrictEqual(one, draft));
     // Nobody undoes the edit of the last hint if there is another choice.
-    const isUndoing = (one: Draft) => this.#earlier.length > 1 && isDeepStrictEqual(one, this.#earlier[0]?.draft);
+    const isUndoing = (one: Draft) =>
+      this.#earlier.length > 1 && isDeepStrictEqual(one, this.#earlier[0]?.draft);
     return others.find(one => !isUndoing(one)) ?? others[0] ?? draft;
   }
 }
@@ -174,7 +200,11 @@ const withHost = (draft: Draft, at: number, host: DraftHost | null): Draft => ({
   ),
 });
 
-const withFields = (host: DraftHost, from: Partial<DraftHost>, fields: readonly string[]): DraftHost =>
+const withFields = (
+  host: DraftHost,
+  from: Partial<DraftHost>,
+  fields: readonly string[],
+): DraftHost =>
   Object.fromEntries([
     ...Object.entries(host).filter(([name]) => !fields.includes(name)),
     ...Object.entries(from).filter(([name]) => fields.includes(name)),

@@ -14,8 +14,17 @@ import { SimulatedSite } from './simulated-site.ts';
 import { SimulatedTablets, TABLE_WITH_COUNTER } from './tablets.ts';
 
 /** Returns the cluster as the operator finds it, and for each fault the key of the node that it has struck. */
-export function stageAfter(day: BadDay, log: string[] = []): Stage & { readonly victims: readonly (string | null)[] } {
-  const repository = new SimulatedRepository({ ...day, before: [], after: [], live: false, monitoring: null });
+export function stageAfter(
+  day: BadDay,
+  log: string[] = [],
+): Stage & { readonly victims: readonly (string | null)[] } {
+  const repository = new SimulatedRepository({
+    ...day,
+    before: [],
+    after: [],
+    live: false,
+    monitoring: null,
+  });
   const cluster = new SimulatedCluster(repository);
   const stage = { cluster, judge: new Judge(cluster), log };
   const was = repository.desired;
@@ -43,7 +52,9 @@ export function stageAfter(day: BadDay, log: string[] = []): Stage & { readonly 
 function giveItAPast(cluster: SimulatedCluster, { adopted, restarted, lagging }: BadDay): void {
   const { desired } = cluster.repository;
   cluster.world = simulateRun(desired, cluster.world, FULL_DEPLOY).worldAfter;
-  const ids = rowsOf(cluster.world).backends.flatMap(row => (row.is_compute_node === true ? [] : row.id));
+  const ids = rowsOf(cluster.world).backends.flatMap(row =>
+    row.is_compute_node === true ? [] : row.id,
+  );
   cluster.loads = new SimulatedLoads(TABLE_WITH_COUNTER);
   cluster.tablets = new SimulatedTablets(ids, desired.default_replication_num);
   cluster.settle();
@@ -76,7 +87,10 @@ export function endOf(outcome: DayOutcome): string {
 export async function liveThrough(day: BadDay): Promise<DayOutcome> {
   const story: string[] = [];
   try {
-    return { story, ...(await new Operator(new SimulatedSite(stageAfter(day, story)), story, day.mistake).work()) };
+    return {
+      story,
+      ...(await new Operator(new SimulatedSite(stageAfter(day, story)), story, day.mistake).work()),
+    };
   } catch (error) {
     if (error instanceof Harm) return { story, kind: 'harm', harm: error.kind, why: error.message };
     return { story, kind: 'bug', why: error instanceof Error ? error.message : String(error) };

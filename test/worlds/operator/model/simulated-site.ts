@@ -42,8 +42,11 @@ export class SimulatedSite implements Site {
   #workFor(remedy: Exclude<Remedy, Command>, place: RemedyPlace): (() => void) | null {
     const cluster = this.#cluster;
     if ('fix' in remedy) return prepareManualWork(cluster, remedy.fix, place);
-    if (!('edit' in remedy)) return cluster.repairsWithin('hours').length > 0 ? () => cluster.pass('hours') : null;
-    return cluster.repository.prepare(remedy, place.host ?? null, address => cluster.hasMetadataOn(address));
+    if (!('edit' in remedy))
+      return cluster.repairsWithin('hours').length > 0 ? () => cluster.pass('hours') : null;
+    return cluster.repository.prepare(remedy, place.host ?? null, address =>
+      cluster.hasMetadataOn(address),
+    );
   }
 
   #do(work: () => void): void {

@@ -2,7 +2,10 @@ import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { TabletTroubles } from '#compiler/health/health-check.ts';
 import type { BackendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import { NO_METADATA_GAP } from '#deploy/planner/world/recovery/recovery-facts.ts';
-import type { LaggingPartition, MetadataGap } from '#deploy/planner/world/recovery/recovery-types.ts';
+import type {
+  LaggingPartition,
+  MetadataGap,
+} from '#deploy/planner/world/recovery/recovery-types.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { tabletOn, tableWith, withTables, withTablets } from '../../../unit/planner/plan/worlds.ts';
 
@@ -48,10 +51,13 @@ const newReplica = (id: string, version: number): Replica => ({
 });
 const listed = ({ replicas }: Tablet): Replica[] => replicas.filter(one => one.isListed);
 /** The replicas that the leader takes for complete. */
-const complete = (tablet: Tablet): Replica[] => listed(tablet).filter(one => one.version >= visible(tablet.table));
+const complete = (tablet: Tablet): Replica[] =>
+  listed(tablet).filter(one => one.version >= visible(tablet.table));
 const usable = (tablet: Tablet): Replica[] => complete(tablet).filter(one => one.exists);
 const idsOf = (replicas: readonly Replica[]): string[] => replicas.map(({ id }) => id);
-const tablesOf = (tablets: readonly Tablet[]): string[] => [...new Set(tablets.map(({ table }) => table.name))];
+const tablesOf = (tablets: readonly Tablet[]): string[] => [
+  ...new Set(tablets.map(({ table }) => table.name)),
+];
 
 /** The tablets of a simulated cluster: the leader's books, and what the disks really hold. */
 export class SimulatedTablets {
@@ -63,7 +69,11 @@ export class SimulatedTablets {
 
   constructor(ids: readonly string[] = [], replicas = 1) {
     this.wantedReplicas = replicas;
-    this.#tables = TABLES.slice(0, ids.length).map(name => ({ name, versions: [], acknowledged: 0 }));
+    this.#tables = TABLES.slice(0, ids.length).map(name => ({
+      name,
+      versions: [],
+      acknowledged: 0,
+    }));
     this.#tablets = ids.map((_, at) => ({
       table: this.#tables[at % TABLES.length] as Table,
       replicas: [...ids, ...ids].slice(at, at + replicas).map(id => newReplica(id, 0)),
@@ -72,7 +82,8 @@ export class SimulatedTablets {
 
   /** The data of these BEs is gone. The leader learns of that when a BE reports, or is dropped. */
   destroy(isOwner: (id: string) => boolean): void {
-    for (const { replicas } of this.#tablets) for (const one of replicas) one.exists &&= !isOwner(one.id);
+    for (const { replicas } of this.#tablets)
+      for (const one of replicas) one.exists &&= !isOwner(one.id);
   }
 
   /** Tables with a tablet that no member could serve again. */
@@ -88,14 +99,18 @@ export class SimulatedTablets {
   holders(): { readonly table: string; readonly ids: readonly string[] }[] {
     return this.#tablets.map(tablet => ({
       table: tablet.table.name,
-      ids: idsOf(listed(tablet).filter(one => one.exists && one.version >= tablet.table.acknowledged)),
+      ids: idsOf(
+        listed(tablet).filter(one => one.exists && one.version >= tablet.table.acknowledged),
+      ),
     }));
   }
 
   /** Loads a row into each table whose tablets all have a quorum on these BEs. */
   write(version: number, working: ReadonlySet<string>): void {
     for (const table of this.#tables) {
-      const takers = this.#tabletsOf(table).map(tablet => usable(tablet).filter(({ id }) => working.has(id)));
+      const takers = this.#tabletsOf(table).map(tablet =>
+        usable(tablet).filter(({ id }) => working.has(id)),
+      );
       if (takers.some(replicas => replicas.length < majorityOf(this.wantedReplicas))) continue;
       for (const replica of takers.flat()) replica.version = version;
       table.versions.push(version);
@@ -125,19 +140,24 @@ export class SimulatedTablets {
         for (const one of replicas) one.hasDiverged ||= one.version > visible(table);
       table.acknowledged = visible(table);
     }
-    return behind.flatMap(({ name }) => (holders.some(one => one.table === name && one.ids.length === 0) ? [] : name));
+    return behind.flatMap(({ name }) =>
+      holders.some(one => one.table === name && one.ids.length === 0) ? [] : name,
+    );
   }
 
   /** Returns the BackendIds, also of dropped BEs, whose disks have versions that the cluster has given out again. */
   get divergedIds(): string[] {
-    return this.#tablets.flatMap(({ replicas }) => idsOf(replicas.filter(one => one.exists && one.hasDiverged)));
+    return this.#tablets.flatMap(({ replicas }) =>
+      idsOf(replicas.filter(one => one.exists && one.hasDiverged)),
+    );
   }
 
   /** Updates the books. @param reporting BackendIds of the BEs that tell which tablets they have */
   hear(rows: readonly BackendRow[], reporting: ReadonlySet<string>): void {
     const members = new Set(rows.map(({ id }) => id));
     for (const { replicas } of this.#tablets)
-      for (const one of replicas) one.isListed &&= members.has(one.id) && (one.exists || !reporting.has(one.id));
+      for (const one of replicas)
+        one.isListed &&= members.has(one.id) && (one.exists || !reporting.has(one.id));
   }
 
   /**
@@ -163,7 +183,9 @@ export class SimulatedTablets {
         tablet.replicas = [...tablet.replicas.filter(({ id }) => id !== row.id), ...copies];
       };
       return [
-        ...[...targets, ...lagging].map(row => replace(row, [newReplica(row.id, visible(tablet.table))])),
+        ...[...targets, ...lagging].map(row =>
+          replace(row, [newReplica(row.id, visible(tablet.table))]),
+        ),
         ...holders
           .filter(leaves)
           .slice(0, surplus)
@@ -173,7 +195,9 @@ export class SimulatedTablets {
   }
 
   countOn(id: string): number {
-    return this.#tablets.filter(({ replicas }) => replicas.some(one => one.isListed && one.id === id)).length;
+    return this.#tablets.filter(({ replicas }) =>
+      replicas.some(one => one.isListed && one.id === id),
+    ).length;
   }
 
   /** Adds what the leader shows of the tablets. */
@@ -198,24 +222,40 @@ export class SimulatedTablets {
   troubles(rows: readonly BackendRow[]): TabletTroubles {
     const alive = new Set(rows.flatMap(row => (row.alive ? row.id : [])));
     const withFewerThan = (count: number) => {
-      const found = this.#tablets.filter(tablet => complete(tablet).filter(({ id }) => alive.has(id)).length < count);
+      const found = this.#tablets.filter(
+        tablet => complete(tablet).filter(({ id }) => alive.has(id)).length < count,
+      );
       return Object.fromEntries(tablesOf(found).map(table => [table, 1]));
     };
     const lacking_replica = withFewerThan(this.wantedReplicas);
-    return { unreadable: withFewerThan(1), lacking_replica, missing_replicas: lacking_replica, in_error_state: {} };
+    return {
+      unreadable: withFewerThan(1),
+      lacking_replica,
+      missing_replicas: lacking_replica,
+      in_error_state: {},
+    };
   }
 
   /** Returns what a recovery finds if it compares the metadata with these BEs. */
   gapTo(reporting: ReadonlySet<string>): MetadataGap {
     const highest = (tablet: Tablet): number =>
-      Math.max(-1, ...listed(tablet).flatMap(one => (one.exists && reporting.has(one.id) ? one.version : [])));
+      Math.max(
+        -1,
+        ...listed(tablet).flatMap(one => (one.exists && reporting.has(one.id) ? one.version : [])),
+      );
     const partitions = this.#tables.flatMap((one): LaggingPartition[] => {
-      const versions = new Set(this.#tabletsOf(one).flatMap(tablet => (highest(tablet) < 0 ? [] : highest(tablet))));
+      const versions = new Set(
+        this.#tabletsOf(one).flatMap(tablet => (highest(tablet) < 0 ? [] : highest(tablet))),
+      );
       const [fe_version, be_version] = [visible(one), Math.max(0, ...versions)];
       const state = versions.size > 1 ? 'torn' : 'whole';
-      return be_version > fe_version ? [{ ...partsOf(one.name), id: one.name, fe_version, be_version, state }] : [];
+      return be_version > fe_version
+        ? [{ ...partsOf(one.name), id: one.name, fe_version, be_version, state }]
+        : [];
     });
-    const unreadable = tablesOf(this.#tablets.filter(tablet => highest(tablet) < visible(tablet.table)));
+    const unreadable = tablesOf(
+      this.#tablets.filter(tablet => highest(tablet) < visible(tablet.table)),
+    );
     const counted = this.#tables.length > 0 && partitions.every(({ state }) => state === 'torn');
     return {
       ...NO_METADATA_GAP,

@@ -3,10 +3,17 @@ import { isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES } from '../base/verbs.ts'
 import { backupContentsText, listBackups } from '../features/backup/list-backups.ts';
 import { destroyCommands } from '../features/destroy/destroy-commands.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
-import { outdatedWorkflows, outdatedWorkflowsWarning } from '../features/install/outdated-workflows.ts';
+import {
+  outdatedWorkflows,
+  outdatedWorkflowsWarning,
+} from '../features/install/outdated-workflows.ts';
 import { runningProgramPath } from '../features/install/running-program.ts';
 import { readOurWorkflows } from '../features/install/workflow-secrets.ts';
-import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
+import {
+  createGitHubClient,
+  gitHubApiUrl,
+  type ProcessEnvironment,
+} from '../remote/github/client.ts';
 import { syncIssue } from '../remote/github/comments-and-issues.ts';
 import { NoReleaseError } from '../remote/github/release-assets.ts';
 import { fetchRepositoryFeatures } from '../remote/github/repository-features.ts';
@@ -27,7 +34,12 @@ import { createLogProgressView } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { DRY_RUN_HEADING, NOTHING_CHANGED } from '../report/summary-opening.ts';
-import { failsWorkflowJob, hasChanges, isPlanRefused, runResultSentence } from '../report/verdict.ts';
+import {
+  failsWorkflowJob,
+  hasChanges,
+  isPlanRefused,
+  runResultSentence,
+} from '../report/verdict.ts';
 import { hasWorkToApprove, withoutChangesOnTime } from '../report/window-waits.ts';
 import { escapeWorkflowCommands, runAnnotations } from '../report/workflow-log.ts';
 import { encodeApproval } from '../run/inputs/approval.ts';
@@ -82,7 +94,9 @@ export async function runAsAction(): Promise<void> {
     // The launcher explains the crash of a program that a tool has changed.
     if (process.hasUncaughtExceptionCaptureCallback()) throw error;
     // Print the error as node would, but escape lines that the runner would take for commands.
-    process.stderr.write(escapeWorkflowCommands(`${error instanceof Error ? error.stack : error}\n`));
+    process.stderr.write(
+      escapeWorkflowCommands(`${error instanceof Error ? error.stack : error}\n`),
+    );
     process.exitCode = 1;
   }
 }
@@ -116,14 +130,19 @@ async function runMode(mode: string): Promise<void> {
   const runOfflineMode = OFFLINE_MODES.get(mode);
   if (runOfflineMode !== undefined) return runOfflineMode();
   if (verb === undefined)
-    throw invalidInputError('mode', `must be one of ${[...OFFLINE_MODES.keys(), ...VERB_NAMES].join(', ')}`);
+    throw invalidInputError(
+      'mode',
+      `must be one of ${[...OFFLINE_MODES.keys(), ...VERB_NAMES].join(', ')}`,
+    );
 
   adviseOnCluster(clusterFromStepInputs().clusterYamlPath);
-  if (booleanInput('skip-until-set-up') && secretInput('ssh-key') === null) return reportMissingKey();
+  if (booleanInput('skip-until-set-up') && secretInput('ssh-key') === null)
+    return reportMissingKey();
 
   const input = runInputFromActionInputs(verb);
   if (verb === 'restore' && input.what === '') return showBackups(input);
-  if (asksForApproval(verb)) checkApprovalRequest(input, untrimmedInput('cluster-name'), process.env);
+  if (asksForApproval(verb))
+    checkApprovalRequest(input, untrimmedInput('cluster-name'), process.env);
 
   const dueInput = booleanInput('only-waiting') ? await limitToWaitingSteps(input) : input;
   if (dueInput === null) return;
@@ -136,7 +155,9 @@ async function runMode(mode: string): Promise<void> {
 function warnOfOutdatedWorkflows(): void {
   const names = outdatedWorkflows('.');
   if (names.length > 0)
-    annotateJob([{ level: 'warning', title: 'Old workflows', message: outdatedWorkflowsWarning(names) }]);
+    annotateJob([
+      { level: 'warning', title: 'Old workflows', message: outdatedWorkflowsWarning(names) },
+    ]);
 }
 
 function warnOfCodeOwners(mode: string): void {
@@ -148,7 +169,11 @@ function warnOfCodeOwners(mode: string): void {
 
 /** Adds who has allowed this run. @throws DeployError E_NOT_ALLOWED */
 async function withAuthorization(input: ClusterCommandInput): Promise<ClusterCommandInput> {
-  const request = { ...input, clusterFolder: stepInput('cluster-name'), operators: readOperators() };
+  const request = {
+    ...input,
+    clusterFolder: stepInput('cluster-name'),
+    operators: readOperators(),
+  };
   const { statement, warnings } = await authorizeChange(request, process.env);
   printToJobLog(`${statement}\n`);
   annotateJob(warnings.map(message => ({ level: 'warning', title: 'Approval', message })));
@@ -201,7 +226,9 @@ async function showBackups(input: ClusterCommandInput): Promise<void> {
 
   const text = backupContentsText(await listBackups(input, process.env), input.restoreSource ?? '');
   printToJobLog(`${text}\n`);
-  await appendJobSummary([`## 📄 ${DRY_RUN_HEADING}`, ...codeFence(text.split('\n')), ''].join('\n'));
+  await appendJobSummary(
+    [`## 📄 ${DRY_RUN_HEADING}`, ...codeFence(text.split('\n')), ''].join('\n'),
+  );
 }
 
 async function runOnMachines(input: ClusterCommandInput): Promise<void> {
@@ -212,10 +239,16 @@ async function runOnMachines(input: ClusterCommandInput): Promise<void> {
   const onProgress = trackProgress(createLogProgressView({ write: printToJobLog }));
   // Write the report files and the output `report` before the first change, so that a run that is killed without
   // warning still leaves an artifact.
-  const saveProvisionalReport = async (report: RunReport) => setOutputs({ report: await writeReportFiles(report) });
+  const saveProvisionalReport = async (report: RunReport) =>
+    setOutputs({ report: await writeReportFiles(report) });
 
   const run = (runInput: ClusterCommandInput) =>
-    dispatchClusterCommand(runInput, { env: process.env, onProgress, signal: cancel.signal, saveProvisionalReport });
+    dispatchClusterCommand(runInput, {
+      env: process.env,
+      onProgress,
+      signal: cancel.signal,
+      saveProvisionalReport,
+    });
 
   await checkTaskIsApproved(input, run);
   const report = await run(input);
@@ -228,7 +261,9 @@ async function runOnMachines(input: ClusterCommandInput): Promise<void> {
 
 async function publishReport(report: RunReport, input: ClusterCommandInput): Promise<void> {
   annotateJob(runAnnotations(report));
-  const changedHosts = report.hosts.filter(host => host.outcome === 'applied' || host.outcome === 'planned');
+  const changedHosts = report.hosts.filter(
+    host => host.outcome === 'applied' || host.outcome === 'planned',
+  );
   const outcomes = Object.fromEntries(report.hosts.map(host => [host.address, host.outcome]));
   const isRequest = asksForApproval(report.mode);
   const purpose = purposeOfJob(input, report);
@@ -236,7 +271,9 @@ async function publishReport(report: RunReport, input: ClusterCommandInput): Pro
 
   setOutputs({
     report: await writeReportFiles(report, purpose),
-    changed: VERB_DESCRIPTIONS[report.mode].isPreview ? hasWorkToApprove(report) : hasChanges(report),
+    changed: VERB_DESCRIPTIONS[report.mode].isPreview
+      ? hasWorkToApprove(report)
+      : hasChanges(report),
     'changed-hosts': JSON.stringify(changedHosts.map(host => host.address)),
     'plan-digest': report.plan_digest ?? '',
     approval: approval === null ? '' : encodeApproval(approval),
@@ -249,7 +286,8 @@ async function publishReport(report: RunReport, input: ClusterCommandInput): Pro
   // A machine that does not answer must not keep the others from being repaired.
   const hasFailed = isRequest ? isPlanRefused(report) : failsWorkflowJob(report);
   if (hasFailed) failJob(runResultSentence(report));
-  if (VERB_DESCRIPTIONS[report.mode].watchesDrift) await keepDriftIssue(withoutChangesOnTime(report));
+  if (VERB_DESCRIPTIONS[report.mode].watchesDrift)
+    await keepDriftIssue(withoutChangesOnTime(report));
 }
 
 /**
@@ -263,7 +301,8 @@ async function keepDriftIssue(report: RunReport): Promise<void> {
   try {
     printToJobLog(`${await publishDriftIssue(report, token, process.env)}\n`);
   } catch (error) {
-    if (!(error instanceof DeployError) || driftRows(report).length === 0) return emitWarningAnnotation(error);
+    if (!(error instanceof DeployError) || driftRows(report).length === 0)
+      return emitWarningAnnotation(error);
     failJob(`${runResultSentence(report)} No issue says so: ${problemText(error.problem)}`);
   }
 }
@@ -271,7 +310,11 @@ async function keepDriftIssue(report: RunReport): Promise<void> {
 /** Sets the step outputs that list the changed clusters. The workflow uses them as the matrix of its next job. */
 async function outputTouchedClusters(): Promise<void> {
   const declared = repositoryClusters('.');
-  const changed = await clustersChangedSinceLastSuccess(declared, secretInput('github-token'), process.env);
+  const changed = await clustersChangedSinceLastSuccess(
+    declared,
+    secretInput('github-token'),
+    process.env,
+  );
   const folderNamesJson = (clusters: typeof changed) =>
     JSON.stringify(clusters.map(({ folderName }) => folderName ?? ''));
   setOutputs({
@@ -279,7 +322,9 @@ async function outputTouchedClusters(): Promise<void> {
     'backed-up': folderNamesJson(changed.filter(hasBackupConfigured)),
     'in-window': folderNamesJson(changed.filter(isWindowOpen)),
   });
-  printToJobLog(changed.length === 0 ? 'No cluster has changed.\n' : `${clusterListText(changed)}\n`);
+  printToJobLog(
+    changed.length === 0 ? 'No cluster has changed.\n' : `${clusterListText(changed)}\n`,
+  );
 
   const unchanged = declared.filter(cluster => !changed.includes(cluster));
   if (unchanged.length > 0)
@@ -299,7 +344,10 @@ async function runCompile(): Promise<void> {
   const token = secretInput('github-token');
   if (token === null) throw invalidInputError('github-token', 'is empty');
 
-  const { isPushed, markdown } = await compileBranch({ token, program: runningProgramPath() }, process.env);
+  const { isPushed, markdown } = await compileBranch(
+    { token, program: runningProgramPath() },
+    process.env,
+  );
   setOutputs({ changed: isPushed });
   printToJobLog(`${markdown}\n`);
   await appendJobSummary(`${markdown}\n`);
@@ -311,7 +359,11 @@ async function runUpdate(): Promise<void> {
   if (token === null) throw invalidInputError('github-token', 'is empty');
 
   try {
-    const resultSentence = await openSelfUpdatePullRequest(readKnownHostsPathInput(), token, process.env);
+    const resultSentence = await openSelfUpdatePullRequest(
+      readKnownHostsPathInput(),
+      token,
+      process.env,
+    );
     printToJobLog(`${resultSentence}\n`);
     await appendJobSummary(`${resultSentence}\n`);
   } catch (error) {
@@ -338,10 +390,15 @@ async function printDestroyCommands(): Promise<void> {
  * @returns a sentence for the log that says what was done
  * @throws DeployError E_GITHUB…
  */
-export async function publishDriftIssue(report: RunReport, token: string, env: ProcessEnvironment): Promise<string> {
+export async function publishDriftIssue(
+  report: RunReport,
+  token: string,
+  env: ProcessEnvironment,
+): Promise<string> {
   const repository = env['GITHUB_REPOSITORY'];
   if (repository === undefined) return 'No issue was updated, because this is not a workflow run.';
-  if (report.outcome === 'locked') return 'The issue was not updated, because another run is changing the cluster.';
+  if (report.outcome === 'locked')
+    return 'The issue was not updated, because another run is changing the cluster.';
 
   const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
   const now = new Date().toISOString();

@@ -18,23 +18,37 @@ import { invalidInputError } from './job.ts';
  * @param folder the input `cluster-name` with its spaces, as the workflow has put it into the names of environments
  * @throws DeployError E_INPUT, E_NO_REASON
  */
-export function checkApprovalRequest(input: ClusterCommandInput, folder: string, env: ProcessEnvironment): void {
+export function checkApprovalRequest(
+  input: ClusterCommandInput,
+  folder: string,
+  env: ProcessEnvironment,
+): void {
   if (!input.dryRun) throw invalidInputError('for-approval', 'needs dry-run');
   // Any other name of the same cluster would lead to an environment that GitHub creates at once, without reviewers.
   if (folder !== '' && repositoryClusters('.').every(cluster => cluster.folderName !== folder))
-    throw invalidInputError('cluster-name', 'must be a folder in clusters/, or empty for the cluster at the top');
+    throw invalidInputError(
+      'cluster-name',
+      'must be a folder in clusters/, or empty for the cluster at the top',
+    );
   requireReasonIfManualRun({ ...input, dryRun: false }, env);
 }
 
 /** Returns the lines of the job summary that show the approver all that was asked for. */
 export function approvalRequestLines(input: ClusterCommandInput, actor: string): string[] {
   const { before: beforeRebootCommand, ...otherInputs } = verbInputsOf(input);
-  const lines = Object.entries(otherInputs).flatMap(([name, value]) => (value === '' ? [] : [`${name}: ${value}`]));
+  const lines = Object.entries(otherInputs).flatMap(([name, value]) =>
+    value === '' ? [] : [`${name}: ${value}`],
+  );
   return [
     `${escapeMarkdown(actor)} asks for an approval of \`${input.mode}\`.`,
     ...codeFence(wrapWithoutLoss(lines)),
-    ...(beforeRebootCommand === '' ? [] : ['', '**This command runs as root on each machine before it reboots:**']),
-    ...codeFence(wrapWithoutLoss(beforeRebootCommand === '' ? [] : beforeRebootCommand.split('\n')), 'sh'),
+    ...(beforeRebootCommand === ''
+      ? []
+      : ['', '**This command runs as root on each machine before it reboots:**']),
+    ...codeFence(
+      wrapWithoutLoss(beforeRebootCommand === '' ? [] : beforeRebootCommand.split('\n')),
+      'sh',
+    ),
     '',
   ];
 }
@@ -47,7 +61,13 @@ const wrapWithoutLoss = (lines: readonly string[]): string[] =>
 const NOT_PLANNED = '';
 
 /** Returns what the approver of a dry run allows. For a run without the planner, that is exactly what it has shown. */
-export const approvalOfDryRun = ({ approval, mode, cluster, headline, steps }: RunReport): Approval =>
+export const approvalOfDryRun = ({
+  approval,
+  mode,
+  cluster,
+  headline,
+  steps,
+}: RunReport): Approval =>
   approval ?? {
     format: 1,
     tree: NOT_PLANNED,
@@ -69,5 +89,7 @@ export async function checkTaskIsApproved(
 
   const currentPlan = await run({ ...input, dryRun: true });
   if (approvalOfDryRun(currentPlan).digest === approved.digest) return;
-  throw new DeployError(outdatedApprovalProblem(`This is not what was approved: ${runResultSentence(currentPlan)}`));
+  throw new DeployError(
+    outdatedApprovalProblem(`This is not what was approved: ${runResultSentence(currentPlan)}`),
+  );
 }

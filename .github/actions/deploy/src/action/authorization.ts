@@ -7,7 +7,12 @@ import { quoteCommand } from '#compiler/base/command-text.ts';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { fetchRulesOfMain, requiresCodeOwnerReview } from '../remote/github/branch-rules.ts';
-import { createGitHubClient, type GitHub, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
+import {
+  createGitHubClient,
+  type GitHub,
+  gitHubApiUrl,
+  type ProcessEnvironment,
+} from '../remote/github/client.ts';
 import { environmentOfCluster, fetchApprovers } from '../remote/github/environments.ts';
 import { isAdministrator } from '../remote/github/repository-features.ts';
 import {
@@ -20,7 +25,8 @@ import {
 import { actorOfAttempt } from '../remote/repository/provenance.ts';
 import type { RunInput } from '../run/prepare-run.ts';
 
-interface ChangeRequest extends Pick<RunInput, 'mode' | 'githubToken' | 'revertsSecrets' | 'windowUse'> {
+interface ChangeRequest
+  extends Pick<RunInput, 'mode' | 'githubToken' | 'revertsSecrets' | 'windowUse'> {
   /** '' for the cluster at the top. */
   readonly clusterFolder: string;
   readonly operators: Operators | null;
@@ -36,12 +42,23 @@ interface Authorization {
  * Checks that this attempt of a workflow run may change the cluster.
  * @throws DeployError E_NOT_ALLOWED
  */
-export async function authorizeChange(request: ChangeRequest, env: ProcessEnvironment): Promise<Authorization> {
+export async function authorizeChange(
+  request: ChangeRequest,
+  env: ProcessEnvironment,
+): Promise<Authorization> {
   const { mode, operators, githubToken: token, revertsSecrets = false } = request;
-  const { GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: runId, GITHUB_RUN_ATTEMPT: attempt = '1' } = env;
-  const github = token && repository ? createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) }) : null;
+  const {
+    GITHUB_REPOSITORY: repository,
+    GITHUB_RUN_ID: runId,
+    GITHUB_RUN_ATTEMPT: attempt = '1',
+  } = env;
+  const github =
+    token && repository
+      ? createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) })
+      : null;
   const environment = environmentOfCluster(request.clusterFolder);
-  const approvers = github && runId ? await nullOnDeployError(fetchApprovers(github, runId, environment)) : null;
+  const approvers =
+    github && runId ? await nullOnDeployError(fetchApprovers(github, runId, environment)) : null;
   const approval = approvalSentence(approvers, attempt);
 
   // Only a workflow on the default branch has a schedule. Its actor is the person who last edited that schedule.
@@ -49,25 +66,39 @@ export async function authorizeChange(request: ChangeRequest, env: ProcessEnviro
   if (isScheduled) return { statement: `Started by the schedule. ${approval}`, warnings: [] };
 
   const actor = actorOfAttempt(env);
-  const startedBy = (role: string): string => `Started by ${actor || 'an unknown user'}${role}. ${approval}`;
+  const startedBy = (role: string): string =>
+    `Started by ${actor || 'an unknown user'}${role}. ${approval}`;
   // The starter needs no approval: the run takes only steps that a person has approved, and only in the window.
-  if (request.windowUse === 'only-waiting') return { statement: startedBy(', in place of the schedule'), warnings: [] };
+  if (request.windowUse === 'only-waiting')
+    return { statement: startedBy(', in place of the schedule'), warnings: [] };
 
   const isApproved = approvers !== null && approvers.length > 0;
   const refusal = (message: string, hint: string) =>
-    new DeployError({ code: 'E_NOT_ALLOWED', message: `${message} ${startedBy('')} Nothing was changed.`, hint });
+    new DeployError({
+      code: 'E_NOT_ALLOWED',
+      message: `${message} ${startedBy('')} Nothing was changed.`,
+      hint,
+    });
 
   if (operators !== null) {
     const mistakes = mistakesInOperators(operators);
-    const warnings = [...mistakes, ...(github === null ? [] : await unreviewedMainWarnings(github))];
+    const warnings = [
+      ...mistakes,
+      ...(github === null ? [] : await unreviewedMainWarnings(github)),
+    ];
 
     // A workflow on any branch can start a run, or run one again, in the name of a bot.
-    const isDeployAfterMerge = mode === 'deploy' && env['GITHUB_EVENT_NAME'] === 'push' && attempt === '1';
-    const isListedPerson = (login: string): boolean => isOperator(operators, login) && !isBotLogin(login);
-    const isStartedByOperator = isDeployAfterMerge ? isOperator(operators, actor) : isListedPerson(actor);
+    const isDeployAfterMerge =
+      mode === 'deploy' && env['GITHUB_EVENT_NAME'] === 'push' && attempt === '1';
+    const isListedPerson = (login: string): boolean =>
+      isOperator(operators, login) && !isBotLogin(login);
+    const isStartedByOperator = isDeployAfterMerge
+      ? isOperator(operators, actor)
+      : isListedPerson(actor);
     if (isStartedByOperator) return { statement: startedBy(', an operator'), warnings };
     // Of several approvers, any may be the one of this attempt.
-    if (isApproved && approvers.every(isListedPerson)) return { statement: startedBy(''), warnings };
+    if (isApproved && approvers.every(isListedPerson))
+      return { statement: startedBy(''), warnings };
 
     const advice = `Ask one to read the plan and choose "Re-run all jobs". ${OPERATORS_FILE} on main lists ${operators.logins.join(', ') || 'nobody'}.`;
     throw refusal(
@@ -78,7 +109,11 @@ export async function authorizeChange(request: ChangeRequest, env: ProcessEnviro
 
   if (isApproved) return { statement: startedBy(''), warnings: [] };
 
-  if (VERB_DESCRIPTIONS[mode].isOpenToWriters && !revertsSecrets && request.windowUse !== 'ignore') {
+  if (
+    VERB_DESCRIPTIONS[mode].isOpenToWriters &&
+    !revertsSecrets &&
+    request.windowUse !== 'ignore'
+  ) {
     const warning = `${approval} Without reviewers, everybody with write access can run ${mode}. List the people who may in ${OPERATORS_FILE}.`;
     return { statement: startedBy(''), warnings: [warning] };
   }
@@ -109,7 +144,8 @@ async function unreviewedMainWarnings(github: GitHub): Promise<string[]> {
 
   const isUnreviewed =
     rules.some(({ type }) => type === 'pull_request') ||
-    (await nullOnDeployError(github.get<{ readonly protected: boolean }>('branches/main')))?.protected === false;
+    (await nullOnDeployError(github.get<{ readonly protected: boolean }>('branches/main')))
+      ?.protected === false;
   if (!isUnreviewed) return [];
 
   return [

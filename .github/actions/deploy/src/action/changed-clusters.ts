@@ -4,7 +4,11 @@ import { type ClusterLocation, isClusterFile } from '#compiler/command/find-clus
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { nullOnDeployError } from '../base/error.ts';
 import { runProgram } from '../base/run-program.ts';
-import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
+import {
+  createGitHubClient,
+  gitHubApiUrl,
+  type ProcessEnvironment,
+} from '../remote/github/client.ts';
 import { fetchWorkflowRuns } from '../remote/github/workflow-runs.ts';
 
 /**
@@ -31,7 +35,10 @@ export async function clustersChangedSinceLastSuccess(
  * Whether a change of this file affects the cluster. Files in .github/, such as host keys, affect every cluster.
  * @param path relative to the repository
  */
-export function changedFileAffectsCluster(path: string, { folderName }: Pick<ClusterLocation, 'folderName'>): boolean {
+export function changedFileAffectsCluster(
+  path: string,
+  { folderName }: Pick<ClusterLocation, 'folderName'>,
+): boolean {
   if (path.startsWith('.github/')) return true;
   if (folderName !== null) return path.startsWith(`clusters/${folderName}/`);
   return path.startsWith('generated/') || (isClusterFile(path) && !path.startsWith('clusters/'));
@@ -41,7 +48,9 @@ export function changedFileAffectsCluster(path: string, { folderName }: Pick<Clu
  * Whether the cluster has backups configured. An unreadable cluster.json counts as yes, so that the backup job runs and
  * reports the error.
  */
-export function hasBackupConfigured({ generatedFolder }: Pick<ClusterLocation, 'generatedFolder'>): boolean {
+export function hasBackupConfigured({
+  generatedFolder,
+}: Pick<ClusterLocation, 'generatedFolder'>): boolean {
   const file = join(generatedFolder, 'cluster.json');
   if (!existsSync(file)) return false;
 
@@ -50,7 +59,10 @@ export function hasBackupConfigured({ generatedFolder }: Pick<ClusterLocation, '
 }
 
 /** Returns the commits of this workflow's runs, from the newest back to the last successful one; null if unknown. */
-async function commitsSinceLastSuccess(token: string | null, env: ProcessEnvironment): Promise<string[] | null> {
+async function commitsSinceLastSuccess(
+  token: string | null,
+  env: ProcessEnvironment,
+): Promise<string[] | null> {
   const { GITHUB_REPOSITORY: repository, GITHUB_WORKFLOW_REF: workflow } = env;
   if (token === null || repository === undefined || workflow === undefined) return null;
 
@@ -60,7 +72,9 @@ async function commitsSinceLastSuccess(token: string | null, env: ProcessEnviron
 
   const runs = (await nullOnDeployError(fetchWorkflowRuns(github, file))) ?? [];
   const lastSuccessIndex = runs.findIndex(({ conclusion }) => conclusion === 'success');
-  return lastSuccessIndex === -1 ? null : runs.slice(0, lastSuccessIndex + 1).map(({ head_sha }) => head_sha);
+  return lastSuccessIndex === -1
+    ? null
+    : runs.slice(0, lastSuccessIndex + 1).map(({ head_sha }) => head_sha);
 }
 
 /**
@@ -74,6 +88,11 @@ async function pathsChangedSince(commits: readonly string[]): Promise<string[] |
 
   // `--no-renames` lists both paths of a moved file, because the cluster in its old folder has changed too.
   const format = ['--format=', '--name-only', '--no-renames', '--diff-merges=first-parent', '-z'];
-  const { exitCode, stdout } = await runProgram('git', ['log', ...format, `${commits.at(-1)}..HEAD`, '--']);
+  const { exitCode, stdout } = await runProgram('git', [
+    'log',
+    ...format,
+    `${commits.at(-1)}..HEAD`,
+    '--',
+  ]);
   return exitCode === 0 ? stdout.split('\0').filter(path => path !== '') : null;
 }

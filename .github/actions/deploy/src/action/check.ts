@@ -1,15 +1,29 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { runProgram } from '../base/run-program.ts';
 import { readOurWorkflows, secretGapsOf } from '../features/install/workflow-secrets.ts';
-import { diffGeneratedFolder, type GeneratedFolderDiff } from '../remote/repository/check-generated.ts';
+import {
+  diffGeneratedFolder,
+  type GeneratedFolderDiff,
+} from '../remote/repository/check-generated.ts';
 import { codeOwnersGapSentence, readCodeOwnersGap } from '../remote/repository/code-owners.ts';
 import { diffGeneratedSinceCommit, hasCommit } from '../remote/repository/compare-commits.ts';
 import { mistakesInOperators, readOperators } from '../remote/repository/operators.ts';
 import { checkAnnotations, checkSummary } from '../report/check-summary.ts';
 import { problemText } from '../report/note-renderers.ts';
-import { secretGapAnnotations, secretGapsClause, secretGapsSummary } from '../report/secret-gaps.ts';
+import {
+  secretGapAnnotations,
+  secretGapsClause,
+  secretGapsSummary,
+} from '../report/secret-gaps.ts';
 import { allClustersIfNoneSelected, type ClusterFiles, clusterFilesToProcess } from './inputs.ts';
-import { annotateJob, appendJobSummary, failJob, ReportFolder, setOutputs, stepInput } from './job.ts';
+import {
+  annotateJob,
+  appendJobSummary,
+  failJob,
+  ReportFolder,
+  setOutputs,
+  stepInput,
+} from './job.ts';
 import { linkAdviceToCluster } from './place.ts';
 import { baseOfPullRequest, readPullRequestEvent } from './pull-request-event.ts';
 
@@ -71,11 +85,14 @@ async function secretErrors(
 
   const paths = [clusterYamlPath, ...gaps.map(({ path }) => path)];
   const isUntouched =
-    base !== null && (await runProgram('git', ['diff', '--quiet', base, '--', ...paths])).exitCode === 0;
+    base !== null &&
+    (await runProgram('git', ['diff', '--quiet', base, '--', ...paths])).exitCode === 0;
 
   annotateJob(secretGapAnnotations(gaps, isUntouched ? 'warning' : 'error'));
   await appendJobSummary(secretGapsSummary(gaps, clusterYamlPath));
-  return isUntouched ? [] : [`The workflows ${secretGapsClause(gaps)}. The summary has the lines to add.`];
+  return isUntouched
+    ? []
+    : [`The workflows ${secretGapsClause(gaps)}. The summary has the lines to add.`];
 }
 
 const isStale = ({ differences }: GeneratedFolderDiff): boolean => differences.length > 0;
@@ -96,7 +113,9 @@ async function checkCluster(
   if (isInvalid(diff)) failJob(`${clusterYamlPath} has errors; see the annotations.`);
   else if (diff.forgery !== null) failJob(problemText(diff.forgery));
   else if (isStale(diff))
-    failJob(`${generatedFolder} does not match ${clusterYamlPath}. Run ${quoteCommand('compile')} and commit it.`);
+    failJob(
+      `${generatedFolder} does not match ${clusterYamlPath}. Run ${quoteCommand('compile')} and commit it.`,
+    );
 
   return diff;
 }

@@ -9,7 +9,11 @@ import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
 import { runOtherRelease } from '../features/install/repository-update.ts';
 import { lastPullRequest, openPullRequest } from '../remote/github/branch.ts';
-import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
+import {
+  createGitHubClient,
+  gitHubApiUrl,
+  type ProcessEnvironment,
+} from '../remote/github/client.ts';
 import { defaultGitHubServer, isHostedByGitHub } from '../remote/github/server.ts';
 import { OPERATORS_FILE } from '../remote/repository/operators.ts';
 import { CODE_OWNERS_FILES } from '../remote/repository/privileged-files.ts';
@@ -25,7 +29,14 @@ const BOT = {
 };
 
 /** Only a change of these paths on the base branch can change what a pull request compiles to. */
-const INPUTS_OF_COMPILE = ['cluster.yaml', 'cluster.yml', 'generated', 'clusters', '.github/actions', OPERATORS_FILE];
+const INPUTS_OF_COMPILE = [
+  'cluster.yaml',
+  'cluster.yml',
+  'generated',
+  'clusters',
+  '.github/actions',
+  OPERATORS_FILE,
+];
 
 interface CompileJob {
   readonly token: string;
@@ -43,7 +54,10 @@ interface CompiledBranch {
  * Compiles the branch of a pull request, or that of a run by hand. For main, it opens a pull request.
  * @throws DeployError E_CONFLICT, E_INVALID_CLUSTER, E_GIT, E_GITHUB…
  */
-export async function compileBranch({ token, program }: CompileJob, env: ProcessEnvironment): Promise<CompiledBranch> {
+export async function compileBranch(
+  { token, program }: CompileJob,
+  env: ProcessEnvironment,
+): Promise<CompiledBranch> {
   const notCommitted = (reason: string): CompiledBranch => ({
     isPushed: false,
     markdown: `Nothing was committed: ${reason}.`,
@@ -60,7 +74,8 @@ export async function compileBranch({ token, program }: CompileJob, env: Process
   if (compiled === null) return notCommitted('generated/ is up to date');
 
   // A push would also bring back a branch that was deleted, or commits that a force push has dropped.
-  if ((await origin.tipOf(branch)) !== head) return notCommitted('the branch has changed since this run began');
+  if ((await origin.tipOf(branch)) !== head)
+    return notCommitted('the branch has changed since this run began');
   if (branch === MAIN) return { isPushed: true, markdown: await proposeForMain(head, token, env) };
 
   const committed = (note = ''): CompiledBranch => ({
@@ -75,7 +90,8 @@ export async function compileBranch({ token, program }: CompileJob, env: Process
   // "Rebase and merge" would replay the commits that conflict. Where they are only ours, new ones take their place.
   const start = await withoutOwnCommits(head, base);
   const recompiled = start === head ? null : await commitCompiled(start, program, base);
-  if (recompiled?.hadConflicts === false && (await origin.replace(recompiled.commit, branch, head))) return committed();
+  if (recompiled?.hadConflicts === false && (await origin.replace(recompiled.commit, branch, head)))
+    return committed();
 
   await origin.push(compiled.commit, branch);
   return committed(
@@ -94,14 +110,21 @@ interface CompiledCommit {
  * drops a merge commit with all that it holds.
  * @returns null if that needs no commit
  */
-async function commitCompiled(start: string, program: string, base: string): Promise<CompiledCommit | null> {
+async function commitCompiled(
+  start: string,
+  program: string,
+  base: string,
+): Promise<CompiledCommit | null> {
   await git(['checkout', '--quiet', '--force', '--detach', start]);
   const baseRef = remoteRef(base);
-  const isBehind = (await git(['diff', '--name-only', `HEAD...${baseRef}`, '--', ...INPUTS_OF_COMPILE])) !== '';
+  const isBehind =
+    (await git(['diff', '--name-only', `HEAD...${baseRef}`, '--', ...INPUTS_OF_COMPILE])) !== '';
   const conflicts = isBehind ? await beginMerge(baseRef) : [];
 
   const folders = repositoryClusters('.').map(({ generatedFolder }) => generatedFolder);
-  const unresolvable = conflicts.filter(path => !folders.some(folder => path.startsWith(`${folder}/`)));
+  const unresolvable = conflicts.filter(
+    path => !folders.some(folder => path.startsWith(`${folder}/`)),
+  );
   if (unresolvable.length > 0) throw conflictError(base, unresolvable);
   if (folders.length === 0) return null;
 
@@ -111,13 +134,17 @@ async function commitCompiled(start: string, program: string, base: string): Pro
 
   // The check believes only the digests of the base.
   const digestPaths = folders.map(folder => `${folder}/${DIGESTS_FILE}`);
-  const digests = nonEmptyLines(await git(['ls-tree', '--name-only', baseRef, '--', ...digestPaths]));
+  const digests = nonEmptyLines(
+    await git(['ls-tree', '--name-only', baseRef, '--', ...digestPaths]),
+  );
   if (digests.length > 0) await git(['checkout', '--quiet', baseRef, '--', ...digests]);
 
   await stageCompiled(program, folders);
   const hasChanges = (await git(['diff', '--cached', '--name-only'])) !== '';
   if (hasChanges) await git(['commit', '--quiet', '--message', SUBJECT], BOT);
-  return hasChanges || hadConflicts ? { commit: await git(['rev-parse', 'HEAD']), hadConflicts } : null;
+  return hasChanges || hadConflicts
+    ? { commit: await git(['rev-parse', 'HEAD']), hadConflicts }
+    : null;
 }
 
 const remoteRef = (branch: string): string => `refs/remotes/origin/${branch}`;
@@ -139,7 +166,12 @@ async function stageCompiled(program: string, folders: readonly string[]): Promi
 
 /** Returns the commit below those that this workflow has put at the tip of a branch, and that nobody has amended. */
 async function withoutOwnCommits(head: string, base: string): Promise<string> {
-  const log = await git(['log', '--first-parent', '--format=%ce %P%x09%s', `${remoteRef(base)}..${head}`]);
+  const log = await git([
+    'log',
+    '--first-parent',
+    '--format=%ce %P%x09%s',
+    `${remoteRef(base)}..${head}`,
+  ]);
   const subjects = [SUBJECT, `Merge ${base}`, `Merge ${base}, and compile cluster.yaml`];
   let start = head;
 
@@ -157,7 +189,9 @@ async function beginMerge(ref: string): Promise<string[]> {
     await git(['merge', '--no-commit', '--no-ff', ref], BOT);
     return [];
   } catch (error) {
-    const conflicts = (await git(['diff', '--name-only', '--diff-filter=U', '-z'])).split('\0').filter(Boolean);
+    const conflicts = (await git(['diff', '--name-only', '--diff-filter=U', '-z']))
+      .split('\0')
+      .filter(Boolean);
     if (conflicts.length === 0) throw error;
     return conflicts;
   }
@@ -190,16 +224,24 @@ function originOf(token: string, env: ProcessEnvironment) {
     /** Returns false if the branch is no longer at `tip`, or if a rule forbids force pushes. */
     replace: async (commit: string, branch: string, tip: string): Promise<boolean> => {
       const words = ['push', '--quiet', `--force-with-lease=refs/heads/${branch}:${tip}`, 'origin'];
-      return (await nullOnDeployError(git([...words, `${commit}:refs/heads/${branch}`], login))) !== null;
+      return (
+        (await nullOnDeployError(git([...words, `${commit}:refs/heads/${branch}`], login))) !== null
+      );
     },
   };
 }
 
-const contentOfCommit = (commit: string): Promise<string> => git(['log', '-1', '--format=%T %P', commit]);
+const contentOfCommit = (commit: string): Promise<string> =>
+  git(['log', '-1', '--format=%T %P', commit]);
 
 /** Each commit of main gets a branch of its own, so that no branch is ever overwritten. */
-async function proposeForMain(head: string, token: string, env: ProcessEnvironment): Promise<string> {
-  const { GITHUB_REPOSITORY: repository = '', GITHUB_SERVER_URL: server = 'https://github.com' } = env;
+async function proposeForMain(
+  head: string,
+  token: string,
+  env: ProcessEnvironment,
+): Promise<string> {
+  const { GITHUB_REPOSITORY: repository = '', GITHUB_SERVER_URL: server = 'https://github.com' } =
+    env;
   const branch = `starrocks-ha/compile-${head.slice(0, 12)}`;
   const origin = originOf(token, env);
 

@@ -17,6 +17,8 @@ export async function showHistory(): Promise<void> {
   const { problems, ...history } = await readClusterHistory(options);
 
   printToJobLog(renderHistory(history, 'details', Date.now()));
-  await appendJobSummary(historySummary(options.desired.cluster.cluster, history, problems, Date.now()));
+  await appendJobSummary(
+    historySummary(options.desired.cluster.cluster, history, problems, Date.now()),
+  );
   for (const problem of problems) failJob(problemText(problem));
 }

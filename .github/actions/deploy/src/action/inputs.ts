@@ -1,7 +1,11 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { quoteCommand } from '#compiler/base/command-text.ts';
-import { type ClusterLocation, clusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
+import {
+  type ClusterLocation,
+  clusterLocation,
+  findClusters,
+} from '#compiler/command/find-clusters.ts';
 import { DeployError } from '../base/error.ts';
 import { splitList } from '../base/split-list.ts';
 import type { Verb } from '../base/verbs.ts';
@@ -32,16 +36,21 @@ export function clusterFromStepInputs(): ClusterFiles {
   // If the repository has clusters only in subfolders, call `clusterNamed` even without a name, because its error lists
   // the clusters to choose from.
   const hasOnlySubfolders =
-    isDeepStrictEqual(files, filesAtTop()) && !existsSync(files.clusterYamlPath) && findClusters('.').length > 0;
+    isDeepStrictEqual(files, filesAtTop()) &&
+    !existsSync(files.clusterYamlPath) &&
+    findClusters('.').length > 0;
   return name !== '' || hasOnlySubfolders ? clusterNamed(name, repositoryClusters('.')) : files;
 }
 
 /** Returns every cluster of the repository. Returns [] if the step's inputs select one cluster, or if there is none. */
 export const allClustersIfNoneSelected = (): readonly ClusterLocation[] =>
-  isDeepStrictEqual(namedFiles(), filesAtTop()) && stepInput('cluster-name') === '' ? repositoryClusters('.') : [];
+  isDeepStrictEqual(namedFiles(), filesAtTop()) && stepInput('cluster-name') === ''
+    ? repositoryClusters('.')
+    : [];
 
-export const clusterFilesToProcess = (clusters: readonly ClusterLocation[]): readonly ClusterFiles[] =>
-  clusters.length === 0 ? [clusterFromStepInputs()] : clusters;
+export const clusterFilesToProcess = (
+  clusters: readonly ClusterLocation[],
+): readonly ClusterFiles[] => (clusters.length === 0 ? [clusterFromStepInputs()] : clusters);
 
 export const readKnownHostsPathInput = (): string => stepInput('known-hosts') || KNOWN_HOSTS_FILE;
 
@@ -51,12 +60,16 @@ export const readHostsInput = (): string[] => splitList(stepInput('hosts'));
 export const missingKeyError = (why = ''): DeployError =>
   new DeployError({
     code: 'E_INPUT',
-    message: `The input ssh-key is empty: is the secret set, in the environment that this job names? ${why}`.trimEnd(),
+    message:
+      `The input ssh-key is empty: is the secret set, in the environment that this job names? ${why}`.trimEnd(),
     hint: `${quoteCommand('doctor --github')} checks the settings, and prints the commands that fix them.`,
   });
 
 /** Older servers allow a workflow ten inputs, so `recover` shares `hosts` and `what` with other verbs. */
-function recoveryInputs(): Pick<ClusterCommandInput, 'hosts' | 'what' | 'lostHosts' | 'acceptsLoss'> {
+function recoveryInputs(): Pick<
+  ClusterCommandInput,
+  'hosts' | 'what' | 'lostHosts' | 'acceptsLoss'
+> {
   const what = stepInput('what');
   if (what !== '' && what !== 'accept-loss')
     throw invalidInputError('what', 'must be empty or accept-loss for recover');
@@ -89,8 +102,10 @@ export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
     databaseNames: stepInput('databases'),
     restoreSource: stepInput('from'),
     what: stepInput('what'),
-    ...(mode !== 'restore' && stepInput('what') === 'revert-secrets' && { what: '', revertsSecrets: true }),
-    ...(mode !== 'restore' && stepInput('what') === 'ignore-window' && { what: '', windowUse: 'ignore' }),
+    ...(mode !== 'restore' &&
+      stepInput('what') === 'revert-secrets' && { what: '', revertsSecrets: true }),
+    ...(mode !== 'restore' &&
+      stepInput('what') === 'ignore-window' && { what: '', windowUse: 'ignore' }),
     ...(mode === 'recover' && recoveryInputs()),
     getNewPassword: async () => ({ envName: null, value: secretInput('starrocks-password-new') }),
   };

@@ -8,7 +8,8 @@ import { verbInputsOf } from '../run/prepare-run.ts';
 import { approvalRequestLines } from './approval-request.ts';
 import { booleanInput } from './job.ts';
 
-export const asksForApproval = (verb: Verb): boolean => booleanInput('for-approval') && !isReadOnlyVerb(verb);
+export const asksForApproval = (verb: Verb): boolean =>
+  booleanInput('for-approval') && !isReadOnlyVerb(verb);
 
 export function purposeOfJob(input: ClusterCommandInput, report: RunReport): JobPurpose {
   const { mode } = input;
@@ -23,7 +24,9 @@ export function purposeOfJob(input: ClusterCommandInput, report: RunReport): Job
   }
 
   const isDryRun = input.dryRun && !isReadOnlyVerb(mode);
-  return isDryRun ? { kind: 'dry-run', realRun: [mode, ...argumentsOfInput(input)] } : { kind: 'run' };
+  return isDryRun
+    ? { kind: 'dry-run', realRun: [mode, ...argumentsOfInput(input)] }
+    : { kind: 'run' };
 }
 
 /** Returns the arguments of the command that has the same inputs. */
@@ -36,7 +39,9 @@ function argumentsOfInput(input: ClusterCommandInput): string[] {
     ...options
   } = verbInputsOf(input);
   return [
-    ...Object.entries(options).flatMap(([name, value]) => (value === '' ? [] : [`--${name}=${value}`])),
+    ...Object.entries(options).flatMap(([name, value]) =>
+      value === '' ? [] : [`--${name}=${value}`],
+    ),
     ...(acceptLoss === '' ? [] : ['--accept-loss']),
     ...(revertSecrets === '' ? [] : ['--revert-secrets']),
     ...(ignoreWindow === '' ? [] : ['--ignore-window']),

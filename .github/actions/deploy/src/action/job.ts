@@ -55,7 +55,8 @@ export function stepInput(name: InputName): string {
 }
 
 /** Returns an input with the spaces at its ends. */
-export const untrimmedInput = (name: InputName): string => core.getInput(name, { trimWhitespace: false });
+export const untrimmedInput = (name: InputName): string =>
+  core.getInput(name, { trimWhitespace: false });
 
 /** Returns a secret input, and hides its value in the log of the job. */
 export function secretInput(name: InputName): string | null {
@@ -78,7 +79,8 @@ export function setOutputs(outputs: Readonly<Record<string, string | boolean>>):
   for (const [name, value] of Object.entries(outputs)) core.setOutput(name, value);
 }
 
-export const printToJobLog = (text: string): void => void process.stdout.write(escapeWorkflowCommands(text));
+export const printToJobLog = (text: string): void =>
+  void process.stdout.write(escapeWorkflowCommands(text));
 
 export function annotateJob(annotations: readonly Annotation[]): void {
   const annotators = { error: core.error, warning: core.warning, notice: core.notice };
@@ -96,7 +98,8 @@ export function emitWarningAnnotation(error: unknown): void {
 export const failJob = (why: string | DeployError): void =>
   core.setFailed(sentenceForJobLog(typeof why === 'string' ? why : problemSentence(why.problem)));
 
-const problemSentence = ({ code, message, hint }: DeployError['problem']): string => `${code}: ${message} ${hint}`;
+const problemSentence = ({ code, message, hint }: DeployError['problem']): string =>
+  `${code}: ${message} ${hint}`;
 
 export async function appendJobSummary(text: string): Promise<void> {
   if (process.env['GITHUB_STEP_SUMMARY']) await core.summary.addRaw(text).write();
@@ -137,7 +140,9 @@ export async function writeReportFiles(report: RunReport, purpose?: JobPurpose):
 
   // The workflow `drift` is red while this file has a line.
   if (VERB_DESCRIPTIONS[report.mode].watchesDrift) {
-    const failureLines = driftFailures(report).map(({ place, description }) => `${place}: ${description}\n`);
+    const failureLines = driftFailures(report).map(
+      ({ place, description }) => `${place}: ${description}\n`,
+    );
     await folder.write('failures.txt', failureLines.join(''));
   }
 

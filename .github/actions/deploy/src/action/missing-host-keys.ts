@@ -28,17 +28,26 @@ const NOTHING_MISSING: HostKeyVerdict = { refusal: null, warnings: [] };
  * Refuses a change after which an SSH server newly lacks its host key. Only warns if a workflow may give the deploy keys
  * that the repository does not have.
  */
-export function checkHostKeysOfChange(change: ChangeWithKeys, knownHostsFile: string): HostKeyVerdict {
+export function checkHostKeysOfChange(
+  change: ChangeWithKeys,
+  knownHostsFile: string,
+): HostKeyVerdict {
   const servers = serversNewlyWithoutKey(change);
   if (servers.length === 0 || isManagedWithoutKeys(change)) return NOTHING_MISSING;
 
   const message = `No host key of ${abbreviateList(servers, 5)} is in cluster.yaml or ${knownHostsFile}.`;
   const workflow = workflowWithOwnKeys(knownHostsFile);
   if (workflow !== undefined)
-    return { refusal: null, warnings: [`${message} The deploy fails unless ${workflow} supplies each key.`] };
+    return {
+      refusal: null,
+      warnings: [`${message} The deploy fails unless ${workflow} supplies each key.`],
+    };
 
   const hint = `Run ${quoteCommand('trust')}, and commit ${knownHostsFile}. Or write each key into cluster.yaml as \`host_key\`.`;
-  return { refusal: { code: 'E_HOST_KEY_UNKNOWN', host: null, step: null, message, hint }, warnings: [] };
+  return {
+    refusal: { code: 'E_HOST_KEY_UNKNOWN', host: null, step: null, message, hint },
+    warnings: [],
+  };
 }
 
 /** A key that the base lacks too must not block a change of something else. */
@@ -62,7 +71,8 @@ const WORKFLOWS_FOLDER = '.github/workflows';
 function workflowWithOwnKeys(knownHostsFile: string): string | undefined {
   const names = existsSync(WORKFLOWS_FOLDER) ? readdirSync(WORKFLOWS_FOLDER) : [];
   const handlesKeys = (line: string): boolean =>
-    /^[^#]*known[-_]hosts/i.test(line) && /^\s*known-hosts:\s*["']?([^\s"']+)/.exec(line)?.[1] !== knownHostsFile;
+    /^[^#]*known[-_]hosts/i.test(line) &&
+    /^\s*known-hosts:\s*["']?([^\s"']+)/.exec(line)?.[1] !== knownHostsFile;
   return names
     .filter(name => /\.ya?ml$/.test(name))
     .find(name => readFileSync(join(WORKFLOWS_FOLDER, name), 'utf8').split('\n').some(handlesKeys));

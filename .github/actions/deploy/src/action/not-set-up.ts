@@ -4,7 +4,12 @@ import { quoteCommand, spellCommand } from '#compiler/base/command-text.ts';
 import { nullOnDeployError } from '../base/error.ts';
 import { checkGitHubAccess } from '../cli/github-setup/access-checks.ts';
 import { checkDefaultBranch } from '../cli/github-setup/branch-checks.ts';
-import { deployKeyCommand, RUNNER_ADVICE, SET_RUNNER_LINE, secretCommand } from '../cli/github-setup/commands.ts';
+import {
+  deployKeyCommand,
+  RUNNER_ADVICE,
+  SET_RUNNER_LINE,
+  secretCommand,
+} from '../cli/github-setup/commands.ts';
 import { judgeHostedRunners } from '../cli/github-setup/runner-checks.ts';
 import { checkPassedSecrets } from '../cli/github-setup/secret-checks.ts';
 import { untrustedHostNames } from '../diagnose/host-keys.ts';
@@ -14,7 +19,11 @@ import { gitHubSecretsOf, PASSWORD_SECRET } from '../features/install/workflow-s
 import { type GitHub, GitHubError } from '../remote/github/client.ts';
 import { environmentOfCluster } from '../remote/github/environments.ts';
 import type { RepositoryFeatures } from '../remote/github/repository-features.ts';
-import { fetchJobsOfRun, fetchWorkflowRuns, type WorkflowJob } from '../remote/github/workflow-runs.ts';
+import {
+  fetchJobsOfRun,
+  fetchWorkflowRuns,
+  type WorkflowJob,
+} from '../remote/github/workflow-runs.ts';
 import { readDeclaredCluster } from '../remote/repository/check-generated.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../remote/repository/known-hosts-file.ts';
@@ -46,7 +55,8 @@ export async function wasClusterSetUp(github: GitHub, folder: string): Promise<b
   for (const run of runs.slice(0, MAX_RUNS)) {
     const jobs = await fetchJobsOfRun(github, run);
     const job = jobs.find(
-      ({ conclusion, name }) => conclusion === 'success' && jobNamesOf(folder).includes(name.trim()),
+      ({ conclusion, name }) =>
+        conclusion === 'success' && jobNamesOf(folder).includes(name.trim()),
     );
     if (job !== undefined) return !hadNoKey(job);
   }
@@ -83,9 +93,11 @@ export async function missingSetupSteps(github: GitHub, facts: SetupFacts): Prom
   const environment = environmentOfCluster(facts.clusterFolder);
   const secretsIn = facts.features.hasProtection ? environment : null;
   const cluster = await readDeclaredCluster(facts.clusterYamlPath, facts.generatedFolder);
-  const compiled = (await nullOnDeployError(readDesiredState(facts.generatedFolder)))?.cluster ?? null;
+  const compiled =
+    (await nullOnDeployError(readDesiredState(facts.generatedFolder)))?.cluster ?? null;
   const isTrusted =
-    compiled !== null && untrustedHostNames(compiled, await readKnownHosts(facts.knownHostsFile)).length === 0;
+    compiled !== null &&
+    untrustedHostNames(compiled, await readKnownHosts(facts.knownHostsFile)).length === 0;
 
   // A workflow's token may read neither secrets, variables nor runners.
   const failedSettings = [
@@ -103,7 +115,8 @@ export async function missingSetupSteps(github: GitHub, facts: SetupFacts): Prom
     command: SET_RUNNER_LINE,
   };
   const machinesStep = {
-    instruction: 'Write your machines into cluster.yaml, trust their host keys, and commit the result.',
+    instruction:
+      'Write your machines into cluster.yaml, trust their host keys, and commit the result.',
     command: `${spellCommand('compile')} && ${spellCommand('trust')}`,
   };
 
@@ -146,6 +159,8 @@ export const notSetUpSummary = (file: string, steps: readonly SetupStep[]): stri
 /** A code block belongs to its item only if it is indented as far as the item's text, which is further from "10." on. */
 const listItemOf = ({ instruction, command }: SetupStep, marker: string): string[] => [
   `${marker}${escapeMarkdown(instruction)}`,
-  ...(command === '' ? [] : codeFence([command], 'sh')).map(line => line && `${' '.repeat(marker.length)}${line}`),
+  ...(command === '' ? [] : codeFence([command], 'sh')).map(
+    line => line && `${' '.repeat(marker.length)}${line}`,
+  ),
   '',
 ];

@@ -43,7 +43,8 @@ export async function readPullRequestEvent(env: ProcessEnvironment): Promise<Pul
     baseCommit: stringOrEmpty(event?.pull_request?.base?.sha ?? event?.merge_group?.base_sha),
     headBranch: stringOrEmpty(event?.pull_request?.head?.ref),
     baseBranch: stringOrEmpty(event?.pull_request?.base?.ref),
-    isFork: event?.pull_request?.head?.repo?.full_name !== event?.pull_request?.base?.repo?.full_name,
+    isFork:
+      event?.pull_request?.head?.repo?.full_name !== event?.pull_request?.base?.repo?.full_name,
   };
 }
 
@@ -52,5 +53,8 @@ export async function readPullRequestEvent(env: ProcessEnvironment): Promise<Pul
  * test merge, because the base in the event payload is only as new as the last change to the pull request.
  * @param given the input `base`, which wins
  */
-export const baseOfPullRequest = async (given: string, { headCommit, baseCommit }: PullRequestEvent): Promise<string> =>
+export const baseOfPullRequest = async (
+  given: string,
+  { headCommit, baseCommit }: PullRequestEvent,
+): Promise<string> =>
   given || (await baseOfPullRequestMergeCommit(process.cwd(), headCommit)) || baseCommit;

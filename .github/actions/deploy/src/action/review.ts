@@ -8,7 +8,12 @@ import { findPrivilegedChanges } from '../features/install/privileged-changes.ts
 import { isNewerProgramVersion } from '../features/install/program-version.ts';
 import { versionClaimedBy } from '../features/install/published-program.ts';
 import { withRefusal } from '../planner/review/review.ts';
-import { createGitHubClient, type GitHub, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
+import {
+  createGitHubClient,
+  type GitHub,
+  gitHubApiUrl,
+  type ProcessEnvironment,
+} from '../remote/github/client.ts';
 import {
   type CommentUpsertResult,
   rethrowAsOutdatedCommentError,
@@ -27,7 +32,12 @@ import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { readFromTop } from '../remote/repository/privileged-files.ts';
 import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
 import { problemText } from '../report/note-renderers.ts';
-import { failedPlanComment, planComment, planCommentMarker, removedClusterComment } from '../report/plan-comment.ts';
+import {
+  failedPlanComment,
+  planComment,
+  planCommentMarker,
+  removedClusterComment,
+} from '../report/plan-comment.ts';
 import {
   hasPrivilegedChanges,
   NO_PRIVILEGED_CHANGES,
@@ -35,7 +45,11 @@ import {
   privilegedChangesText,
 } from '../report/privileged-changes.ts';
 import { howToStartChecks } from './compile-branch.ts';
-import { allClustersIfNoneSelected, clusterFilesToProcess, readKnownHostsPathInput } from './inputs.ts';
+import {
+  allClustersIfNoneSelected,
+  clusterFilesToProcess,
+  readKnownHostsPathInput,
+} from './inputs.ts';
 import {
   annotateJob,
   appendJobSummary,
@@ -49,7 +63,11 @@ import {
 } from './job.ts';
 import { checkHostKeysOfChange } from './missing-host-keys.ts';
 import { adviseOnCluster } from './place.ts';
-import { baseOfPullRequest, type PullRequestEvent, readPullRequestEvent } from './pull-request-event.ts';
+import {
+  baseOfPullRequest,
+  type PullRequestEvent,
+  readPullRequestEvent,
+} from './pull-request-event.ts';
 
 const SUMMARY_OPENING = '**A plan only: nothing was changed.** The merge deploys it.\n\n';
 
@@ -63,21 +81,33 @@ export async function runReviewMode(): Promise<void> {
   await appendJobSummary(SUMMARY_OPENING);
 
   const reviewed: ClusterReview[] = [];
-  for (const [index, { clusterYamlPath: clusterFile, generatedFolder }] of clusterFilesToProcess(clusters).entries()) {
+  for (const [index, { clusterYamlPath: clusterFile, generatedFolder }] of clusterFilesToProcess(
+    clusters,
+  ).entries()) {
     // The first cluster's comment must name the privileged files, even if no cluster changes.
-    const alwaysComments = clusters.length <= 1 || (index === 0 && hasPrivilegedChanges(shared.privileged));
+    const alwaysComments =
+      clusters.length <= 1 || (index === 0 && hasPrivilegedChanges(shared.privileged));
     adviseOnCluster(clusterFile, await readPullRequestEvent(process.env));
-    reviewed.push(...(await reviewCluster({ ...shared, clusterFile, generatedFolder, alwaysComments }, token)));
+    reviewed.push(
+      ...(await reviewCluster({ ...shared, clusterFile, generatedFolder, alwaysComments }, token)),
+    );
   }
 
   adviseOnCluster(null);
   if (clusters.length > 0) {
-    const removalComments = await buildRemovedClusterComments(clusters, stepInput('base'), process.env);
+    const removalComments = await buildRemovedClusterComments(
+      clusters,
+      stepInput('base'),
+      process.env,
+    );
     for (const comment of removalComments) await publishInSummaryAndComment(comment, token);
   }
   if (reviewed.length === 0) return;
 
-  await folder.write('review.md', reviewed.map(({ summaryMarkdown }) => summaryMarkdown).join('\n'));
+  await folder.write(
+    'review.md',
+    reviewed.map(({ summaryMarkdown }) => summaryMarkdown).join('\n'),
+  );
   setOutputs({
     changed: reviewed.some(review => review.hasChanges),
     'plan-digest': combinedDigest(reviewed.map(({ planDigest }) => planDigest)),
@@ -87,7 +117,8 @@ export async function runReviewMode(): Promise<void> {
 }
 
 function outcomeOfReviews(reviews: readonly ClusterReview[]): 'refused' | 'differs' | 'converged' {
-  if (reviews.some(({ problems, forgery }) => problems.length > 0 || forgery !== null)) return 'refused';
+  if (reviews.some(({ problems, forgery }) => problems.length > 0 || forgery !== null))
+    return 'refused';
   return reviews.some(review => review.hasChanges) ? 'differs' : 'converged';
 }
 
@@ -104,8 +135,17 @@ async function readSharedInput(clusterCount: number, token: string | null) {
     : NO_PRIVILEGED_CHANGES;
 
   const proposed = privileged.program && (await readFromTop(privileged.program.path, 'HEAD'));
-  const bringsNewerProgram = isNewerProgramVersion((proposed && versionClaimedBy(proposed)) ?? VERSION, VERSION);
-  return { knownHostsFile: readKnownHostsPathInput(), baseCommit, clusterCount, privileged, bringsNewerProgram };
+  const bringsNewerProgram = isNewerProgramVersion(
+    (proposed && versionClaimedBy(proposed)) ?? VERSION,
+    VERSION,
+  );
+  return {
+    knownHostsFile: readKnownHostsPathInput(),
+    baseCommit,
+    clusterCount,
+    privileged,
+    bringsNewerProgram,
+  };
 }
 
 /**
@@ -118,9 +158,14 @@ async function reviewCluster(input: ReviewInput, token: string | null): Promise<
     await appendJobSummary(review.summaryMarkdown);
     printToJobLog(`${review.headline}\n`);
     annotateJob(
-      review.problems.map(problem => ({ level: 'error', title: problem.code, message: problemText(problem) })),
+      review.problems.map(problem => ({
+        level: 'error',
+        title: problem.code,
+        message: problemText(problem),
+      })),
     );
-    if (review.problems.length > 0) failJob(`A deploy would refuse this: ${review.problems[0]?.message}`);
+    if (review.problems.length > 0)
+      failJob(`A deploy would refuse this: ${review.problems[0]?.message}`);
     if (review.forgery !== null) failJob(problemText(review.forgery));
 
     await commentOnPullRequest(review, token);
@@ -135,7 +180,10 @@ async function reviewCluster(input: ReviewInput, token: string | null): Promise<
   }
 }
 
-async function publishInSummaryAndComment(comment: ReviewComment, token: string | null): Promise<void> {
+async function publishInSummaryAndComment(
+  comment: ReviewComment,
+  token: string | null,
+): Promise<void> {
   await appendJobSummary(comment.markdown);
   await commentOnPullRequest(comment, token);
 }
@@ -148,7 +196,8 @@ async function commentOnPullRequest(comment: ReviewComment, token: string | null
   try {
     printToJobLog(`${await publishReviewComment(comment, token, process.env)}\n`);
   } catch (error) {
-    if (!(error instanceof DeployError) || error.problem.code !== 'E_OLD_PLAN') return emitWarningAnnotation(error);
+    if (!(error instanceof DeployError) || error.problem.code !== 'E_OLD_PLAN')
+      return emitWarningAnnotation(error);
     failJob(problemText(error.problem));
   }
 }
@@ -197,18 +246,23 @@ interface ClusterReview extends ReviewComment {
  * Plans the deploy that a pull request would cause, from cluster.yaml in this checkout and the base commit.
  * @throws DeployError E_BASE, E_INVALID_CLUSTER
  */
-export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironment): Promise<ClusterReview> {
+export async function reviewPullRequest(
+  input: ReviewInput,
+  env: ProcessEnvironment,
+): Promise<ClusterReview> {
   const event = await readPullRequestEvent(env);
   const base = await baseOfPullRequest(input.baseCommit, event);
   const { privileged = NO_PRIVILEGED_CHANGES, clusterFile, ...paths } = input;
-  const isPrecompiled = input.bringsNewerProgram === true && (await isReadable(input.generatedFolder));
+  const isPrecompiled =
+    input.bringsNewerProgram === true && (await isReadable(input.generatedFolder));
   const { isStale, forgery, ...change } = await reviewChangesSinceCommit(base, {
     ...paths,
     ...(!isPrecompiled && { clusterFile }),
   });
 
   const hostKeys = checkHostKeysOfChange(change, input.knownHostsFile);
-  const review = hostKeys.refusal === null ? change.found : withRefusal(change.found, hostKeys.refusal);
+  const review =
+    hostKeys.refusal === null ? change.found : withRefusal(change.found, hostKeys.refusal);
 
   // Another program compiles to other files, and the check asks that one.
   const needsCompile = isStale && forgery === null && privileged.program === null;
@@ -223,7 +277,9 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
     warnings,
     privileged,
   };
-  const summaryLimit = Math.floor((JOB_SUMMARY_LIMIT - SUMMARY_OPENING.length) / (input.clusterCount ?? 1));
+  const summaryLimit = Math.floor(
+    (JOB_SUMMARY_LIMIT - SUMMARY_OPENING.length) / (input.clusterCount ?? 1),
+  );
 
   return {
     headline: review.headline,
@@ -236,7 +292,8 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
     markdown: planComment(review, context),
     pullNumber: event.pullNumber,
     commit: event.headCommit,
-    deservesNewComment: input.alwaysComments === true || !review.changesNothing || warnings.length > 0,
+    deservesNewComment:
+      input.alwaysComments === true || !review.changesNothing || warnings.length > 0,
   };
 }
 
@@ -256,12 +313,18 @@ export async function buildRemovedClusterComments(
 ): Promise<ReviewComment[]> {
   const event = await readPullRequestEvent(env);
   const { pullNumber, headCommit: commit } = event;
-  const clustersAtBase = await clustersOfCommit(process.cwd(), await baseOfPullRequest(base, event));
+  const clustersAtBase = await clustersOfCommit(
+    process.cwd(),
+    await baseOfPullRequest(base, event),
+  );
 
   // A cluster counts as removed only if both its name and its file are gone. A file that still exists may declare a
   // new name, or no name while it has errors.
   const removedClusters = clustersAtBase.filter(({ name, clusterFile }) =>
-    clusters.every(({ declaredName, clusterYamlPath }) => declaredName !== name && clusterYamlPath !== clusterFile),
+    clusters.every(
+      ({ declaredName, clusterYamlPath }) =>
+        declaredName !== name && clusterYamlPath !== clusterFile,
+    ),
   );
   return removedClusters.map(({ name, clusterFile }) => ({
     hiddenMarker: planCommentMarker(name),
@@ -286,10 +349,18 @@ export async function buildFailedReviewComment(
   const base = await baseOfPullRequest(input.baseCommit, event);
 
   const noFiles = () => new Map<string, string>();
-  const filesAtBase = await readGeneratedFilesAtCommit(process.cwd(), base, input.generatedFolder).catch(noFiles);
+  const filesAtBase = await readGeneratedFilesAtCommit(
+    process.cwd(),
+    base,
+    input.generatedFolder,
+  ).catch(noFiles);
   const filesAtHead = await readGeneratedTree(input.generatedFolder).then(fileTextsByPath, noFiles);
   const clusterYaml = await readFile(input.clusterFile, 'utf8').catch(() => '');
-  const textsWithName = [filesAtBase.get('cluster.json') ?? '', filesAtHead.get('cluster.json') ?? '', clusterYaml];
+  const textsWithName = [
+    filesAtBase.get('cluster.json') ?? '',
+    filesAtHead.get('cluster.json') ?? '',
+    clusterYaml,
+  ];
   const [cluster] = textsWithName.flatMap(text => declaredClusterName(text) ?? []);
   if (cluster === undefined) return null;
 
@@ -297,7 +368,13 @@ export async function buildFailedReviewComment(
     commit,
     privileged: input.privileged ?? NO_PRIVILEGED_CHANGES,
   });
-  return { hiddenMarker: planCommentMarker(cluster), markdown, pullNumber, commit, deservesNewComment: true };
+  return {
+    hiddenMarker: planCommentMarker(cluster),
+    markdown,
+    pullNumber,
+    commit,
+    deservesNewComment: true,
+  };
 }
 
 const staleWarning = (
@@ -338,8 +415,11 @@ export async function publishReviewComment(
   if (newest !== null && newest !== commit)
     return 'The comment was not updated, because the pull request has a newer commit.';
 
-  if (deservesNewComment) return RESULT_SENTENCES[await upsertComment(github, pullNumber, hiddenMarker, body)];
-  return RESULT_SENTENCES[(await updateComment(github, pullNumber, hiddenMarker, body)) ?? 'left out'];
+  if (deservesNewComment)
+    return RESULT_SENTENCES[await upsertComment(github, pullNumber, hiddenMarker, body)];
+  return RESULT_SENTENCES[
+    (await updateComment(github, pullNumber, hiddenMarker, body)) ?? 'left out'
+  ];
 }
 
 /** Returns the newest commit of a pull request; null if the token may not ask. */

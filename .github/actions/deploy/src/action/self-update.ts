@@ -15,10 +15,17 @@ import {
   lastPullRequest,
   openPullRequest,
 } from '../remote/github/branch.ts';
-import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
+import {
+  createGitHubClient,
+  gitHubApiUrl,
+  type ProcessEnvironment,
+} from '../remote/github/client.ts';
 import { reviewChangesSinceCommit } from '../remote/repository/compare-commits.ts';
 import { repositoryClusters } from '../remote/repository/repository-clusters.ts';
-import { selfUpdatePullRequestBody, selfUpdatePullRequestTitle } from '../report/self-update-pull-request.ts';
+import {
+  selfUpdatePullRequestBody,
+  selfUpdatePullRequestTitle,
+} from '../report/self-update-pull-request.ts';
 import { gitInCheckout } from './checkout.ts';
 import { annotateJob } from './job.ts';
 
@@ -63,7 +70,8 @@ async function offerUpdate(
   env: ProcessEnvironment,
 ): Promise<string> {
   const { fromVersion, toVersion, plan } = update;
-  const outdatedPaths = fromVersion === toVersion ? plan.manualWorkflowChanges.map(({ path }) => path) : [];
+  const outdatedPaths =
+    fromVersion === toVersion ? plan.manualWorkflowChanges.map(({ path }) => path) : [];
   if (outdatedPaths.length > 0) {
     const message = outdatedWorkflowsWarning(outdatedPaths);
     annotateJob([{ level: 'warning', title: 'Old workflows', message }]);
@@ -86,13 +94,23 @@ async function offerUpdate(
   const parent = await gitInCheckout(['rev-parse', 'HEAD']);
   await update.apply();
   const body = await describeAppliedUpdate(update, parent, knownHosts);
-  await commitToBranch(github, { branch: BRANCH, parentSha: parent, message: title, files: await changedFiles() });
+  await commitToBranch(github, {
+    branch: BRANCH,
+    parentSha: parent,
+    message: title,
+    files: await changedFiles(),
+  });
 
   if (lastPull?.state === 'open') {
     await github.patch(`pulls/${lastPull.number}`, { title, body });
     return `Pull request #${lastPull.number} was updated: ${title}.`;
   }
-  const number = await openPullRequest(github, { title, body, head: BRANCH, base: env['GITHUB_REF_NAME'] ?? 'main' });
+  const number = await openPullRequest(github, {
+    title,
+    body,
+    head: BRANCH,
+    base: env['GITHUB_REF_NAME'] ?? 'main',
+  });
   return `Pull request #${number} was opened: ${title}.`;
 }
 
@@ -113,7 +131,15 @@ async function describeAppliedUpdate(
 /** Finds what the update changed on the disk. */
 async function changedFiles(): Promise<CommitFile[]> {
   await gitInCheckout(['add', '--all']);
-  const raw = await gitInCheckout(['diff', '--cached', '--raw', '--no-renames', '--abbrev=40', '-z', 'HEAD']);
+  const raw = await gitInCheckout([
+    'diff',
+    '--cached',
+    '--raw',
+    '--no-renames',
+    '--abbrev=40',
+    '-z',
+    'HEAD',
+  ]);
 
   // git prints two fields for each file, each ended by a NUL: `:100644 100755 SHA SHA M`, then the path.
   const fields = raw.split('\0');

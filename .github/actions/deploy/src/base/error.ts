@@ -18,7 +18,11 @@ export interface Problem {
 
 type ProblemFields = Omit<Problem, 'host' | 'step'> & Partial<Pick<Problem, 'host' | 'step'>>;
 
-export const makeProblem = (fields: ProblemFields): Problem => ({ host: null, step: null, ...fields });
+export const makeProblem = (fields: ProblemFields): Problem => ({
+  host: null,
+  step: null,
+  ...fields,
+});
 
 /** The Action throws only this type of error on purpose. Any other error is a bug in the Action. */
 export class DeployError extends Error {

@@ -1,5 +1,8 @@
 /** As `Map.groupBy`, which Node 20 lacks. Groups and their members keep the order in which they come. */
-export function groupBy<T, Key>(items: Iterable<T>, keyOf: (item: T) => Key): Map<Key, [T, ...T[]]> {
+export function groupBy<T, Key>(
+  items: Iterable<T>,
+  keyOf: (item: T) => Key,
+): Map<Key, [T, ...T[]]> {
   const groups = new Map<Key, [T, ...T[]]>();
 
   for (const item of items) {

@@ -1,10 +1,18 @@
 /** The kinds of values that options of commands and inputs of the Action take. They use the readers of cluster.yaml. */
 
-import { looksLikeMistypedAddress, MISTYPED_ADDRESS_HINT, shortIpv6 } from '#compiler/contract/address.ts';
+import {
+  looksLikeMistypedAddress,
+  MISTYPED_ADDRESS_HINT,
+  shortIpv6,
+} from '#compiler/contract/address.ts';
 import { parseNetwork } from '#compiler/contract/network.ts';
 import { parseIpAddress, parseMachineAddress } from '#compiler/forms/address.ts';
 import { parseAsSchemaValue } from '#compiler/forms/clean-value.ts';
-import { normalizeValueOfKind, parseDurationMs, trimQuotesAndSeparators } from '#compiler/forms/value-kinds.ts';
+import {
+  normalizeValueOfKind,
+  parseDurationMs,
+  trimQuotesAndSeparators,
+} from '#compiler/forms/value-kinds.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { expandAddressRange } from '#compiler/rules/addresses.ts';
 import { schemaDefinitions, topLevelSchemas } from '#compiler/schema/cluster-yaml.ts';
@@ -41,7 +49,8 @@ const MAX_RANGE = 1000;
 
 /** Reads `fd00::10-1f`. */
 function expandIpv6Range(text: string): string[] | undefined {
-  const [, network, from = '', to = ''] = /^([\da-f:]+:)([\da-f]{1,4})-([\da-f]{1,4})$/i.exec(text) ?? [];
+  const [, network, from = '', to = ''] =
+    /^([\da-f:]+:)([\da-f]{1,4})-([\da-f]{1,4})$/i.exec(text) ?? [];
   const first = Number.parseInt(from, 16);
   const length = Number.parseInt(to, 16) - first + 1;
   const isRange = length > 1 && length <= MAX_RANGE;
@@ -71,7 +80,8 @@ function readLimit(text: string): string | undefined {
   const [, name, duration = ''] = /^(\w+) *[=:](.*)$/.exec(text) ?? [];
   const [, limit] = Object.entries(TIMEOUTS).find(([key]) => key === name) ?? [];
   // With 0, a run does not wait for the lock of another run.
-  const seconds = limit && parseAsSchemaValue(duration, name === 'lock' ? { ...limit, minimum: 0 } : limit);
+  const seconds =
+    limit && parseAsSchemaValue(duration, name === 'lock' ? { ...limit, minimum: 0 } : limit);
   return seconds === undefined ? undefined : `${name}=${seconds}`;
 }
 
@@ -120,7 +130,8 @@ const KINDS = {
   databases: {
     description: 'the name of a database',
     hint: 'Write whole names with commas between them: no patterns, and no tables.',
-    parseValue: text => parseAsSchemaValue(text, topLevelSchemas.backup.properties.databases.items)?.toString(),
+    parseValue: text =>
+      parseAsSchemaValue(text, topLevelSchemas.backup.properties.databases.items)?.toString(),
     splitList: itemsOf,
   },
   limits: {
@@ -180,7 +191,8 @@ const KINDS = {
 } satisfies Readonly<Record<string, InputKind>>;
 
 const DAY_MS = 86_400_000;
-const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(?:Z| UTC|([+-]\d\d:\d\d))?)?$/i;
+const DATE =
+  /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(?:Z| UTC|([+-]\d\d:\d\d))?)?$/i;
 
 /** A date without a zone is in UTC, as the times of `history` are. */
 function startOfDate(text: string, nowMs: number): number | undefined {
@@ -191,7 +203,9 @@ function startOfDate(text: string, nowMs: number): number | undefined {
   if (day === undefined) return undefined;
   const startMs = Date.parse(`${day}T${clock}${zone}`);
   // JavaScript takes February 30 for a day in March.
-  return !Number.isNaN(startMs) && new Date(day).toISOString().startsWith(day) ? startMs : undefined;
+  return !Number.isNaN(startMs) && new Date(day).toISOString().startsWith(day)
+    ? startMs
+    : undefined;
 }
 
 /** Returns the date in `age`, or the time that lies so long before `nowMs`, in milliseconds since 1970; 0 without an age. */
@@ -211,27 +225,47 @@ export const isInputKind = (name: string): name is InputKindName => Object.hasOw
  * @param before the clean form of an earlier value of the same option
  * @throws DeployError E_INPUT if the text is not of this kind, or contradicts `before`
  */
-export function readInputValue(kindName: InputKindName, text: string, place: string, before?: string): string {
-  const { description, hint, parseValue, splitList: split, mayBeEmpty, isPrivate }: InputKind = KINDS[kindName];
+export function readInputValue(
+  kindName: InputKindName,
+  text: string,
+  place: string,
+  before?: string,
+): string {
+  const {
+    description,
+    hint,
+    parseValue,
+    splitList: split,
+    mayBeEmpty,
+    isPrivate,
+  }: InputKind = KINDS[kindName];
   const refuse = (why: string, advice: string): never => {
     throw new DeployError({ code: 'E_INPUT', message: `${place}: ${why}.`, hint: advice });
   };
 
   const items = split?.(text) ?? (text.trim() === '' ? [] : [text]);
   if (items.length === 0 && mayBeEmpty !== true)
-    refuse('The value is empty. Check for a variable that is not set', 'Give it a value, or leave it out.');
+    refuse(
+      'The value is empty. Check for a variable that is not set',
+      'Give it a value, or leave it out.',
+    );
 
   const clean = items.map(
-    item => parseValue(item) ?? refuse(`${isPrivate ? 'The value' : JSON.stringify(item)} is not ${description}`, hint),
+    item =>
+      parseValue(item) ??
+      refuse(`${isPrivate ? 'The value' : JSON.stringify(item)} is not ${description}`, hint),
   );
   if (split === undefined) {
     const [value = ''] = clean;
-    return before === undefined || before === value ? value : refuse('It is given twice', 'Keep one of the two.');
+    return before === undefined || before === value
+      ? value
+      : refuse('It is given twice', 'Keep one of the two.');
   }
 
   const allItems = [...splitList(before ?? ''), ...clean];
   const repeatedLimit = kindName === 'limits' ? limitWithTwoValues(allItems) : undefined;
-  if (repeatedLimit !== undefined) refuse(`${repeatedLimit} is given twice`, 'Keep one of the two.');
+  if (repeatedLimit !== undefined)
+    refuse(`${repeatedLimit} is given twice`, 'Keep one of the two.');
   return [...new Set(allItems)].join();
 }
 

@@ -45,7 +45,10 @@ export async function runProgram(
 }
 
 const notOnPath = (program: string): DeployError =>
-  notInstalled(`${program} is not installed here, or not on the PATH.`, `Install ${program}, and open a new terminal.`);
+  notInstalled(
+    `${program} is not installed here, or not on the PATH.`,
+    `Install ${program}, and open a new terminal.`,
+  );
 
 const notInstalled = (message: string, hint: string): DeployError =>
   new DeployError({ code: 'E_NOT_INSTALLED', message, hint });

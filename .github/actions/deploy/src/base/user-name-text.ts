@@ -5,4 +5,5 @@ export const sudoersLine = (user: string): string =>
   `${user.replace(/[\s\\!=:,()#%+]/g, '\\$&')} ALL=(ALL) NOPASSWD: ALL`;
 
 /** Returns the name as a value in a flow mapping of YAML. */
-export const userAsYaml = (user: string): string => (/^[A-Za-z_][\w.@-]*$/.test(user) ? user : JSON.stringify(user));
+export const userAsYaml = (user: string): string =>
+  /^[A-Za-z_][\w.@-]*$/.test(user) ? user : JSON.stringify(user);

@@ -115,7 +115,8 @@ const DESCRIPTIONS = {
     startsServices: true,
     skipsClusterVerification: true,
     inputs: ['hosts', 'before'],
-    summary: 'patch and reboot machines one after the other, with their nodes stopped in safe order',
+    summary:
+      'patch and reboot machines one after the other, with their nodes stopped in safe order',
     manualPage: 'repair.md#patch-and-reboot-machines',
     confirmationQuestion: 'Reboot them?',
   },
@@ -141,10 +142,12 @@ const DESCRIPTIONS = {
     intent: 'rejoin',
     startsServices: true,
     skipsClusterVerification: true,
-    summary: 'move the data of one broken FE or BE aside, and let it copy everything from the others',
+    summary:
+      'move the data of one broken FE or BE aside, and let it copy everything from the others',
     manualPage: 'repair.md#rejoin-a-broken-node',
     confirmationQuestion: 'Move its data aside?',
-    sentenceIfIdle: 'The node works. If you distrust its data, `stop` it first, then run `rejoin` again.',
+    sentenceIfIdle:
+      'The node works. If you distrust its data, `stop` it first, then run `rejoin` again.',
   },
   recover: {
     ...MANUAL_INTERVENTION,
@@ -154,7 +157,8 @@ const DESCRIPTIONS = {
     deploysFiles: true,
     startsServices: true,
     skipsClusterVerification: true,
-    summary: 'make the FE with the newest metadata the leader, when most followers are gone for good',
+    summary:
+      'make the FE with the newest metadata the leader, when most followers are gone for good',
     manualPage: 'disaster-recovery.md',
     confirmationQuestion: 'The lost FEs can never come back after this. Are they gone for good?',
     sentenceAfterChange:
@@ -171,7 +175,8 @@ const DESCRIPTIONS = {
     intent: 'converge',
     mentionsNewerPatches: true,
     isTerminalOnly: true,
-    summary: 'show what runs on each machine, what stops if one fails, and how much is not deployed',
+    summary:
+      'show what runs on each machine, what stops if one fails, and how much is not deployed',
   },
   drift: {
     kind: 'plan',
@@ -179,7 +184,8 @@ const DESCRIPTIONS = {
     mentionsNewerPatches: true,
     isTerminalOnly: true,
     watchesDrift: true,
-    summary: 'show what differs from cluster.yaml: files, containers, labels, registration, versions, unknown nodes',
+    summary:
+      'show what differs from cluster.yaml: files, containers, labels, registration, versions, unknown nodes',
   },
   diagnose: {
     kind: 'observe',
@@ -190,7 +196,8 @@ const DESCRIPTIONS = {
   logs: {
     kind: 'observe',
     intent: 'converge',
-    summary: "show the last lines of the containers' and StarRocks' own logs, with recognised secrets masked",
+    summary:
+      "show the last lines of the containers' and StarRocks' own logs, with recognised secrets masked",
   },
   stop: {
     ...MANUAL_INTERVENTION,
@@ -267,7 +274,8 @@ export const inputsOfVerb = (verb: Verb): readonly VerbInput[] =>
   VERB_DESCRIPTIONS[verb].inputs ?? ['hosts', 'service'];
 
 /** Whether a verb is known to change nothing. On GitHub, every other verb waits for an approval. */
-export const isReadOnlyVerb = (verb: Verb): boolean => ['observe', 'plan'].includes(VERB_DESCRIPTIONS[verb].kind);
+export const isReadOnlyVerb = (verb: Verb): boolean =>
+  ['observe', 'plan'].includes(VERB_DESCRIPTIONS[verb].kind);
 
 /**
  * The task that a run gives the planner. `converge` is a whole deploy; each other intent is a single repair task.

@@ -40,13 +40,19 @@ export function openingsFrom(text: string, nowMs: number): Opening[] {
   for (let day = today - 7; day <= today + DAYS_AHEAD; day++) {
     if (!window.days.has(new Date(day * DAY_MS).getUTCDay())) continue;
 
-    const timeOf = (minute: number): number => firstTimeThatShows(day * DAY_MS + minute * MINUTE_MS, wallClockAt);
+    const timeOf = (minute: number): number =>
+      firstTimeThatShows(day * DAY_MS + minute * MINUTE_MS, wallClockAt);
     const opensAtMs = timeOf(window.opensAtMinute);
     const continued = openings.at(-1)?.closesAtMs === opensAtMs ? openings.pop() : undefined;
-    openings.push({ opensAtMs: continued?.opensAtMs ?? opensAtMs, closesAtMs: timeOf(window.closesAtMinute) });
+    openings.push({
+      opensAtMs: continued?.opensAtMs ?? opensAtMs,
+      closesAtMs: timeOf(window.closesAtMinute),
+    });
   }
 
-  return openings.filter(({ opensAtMs, closesAtMs }) => closesAtMs > nowMs && closesAtMs > opensAtMs);
+  return openings.filter(
+    ({ opensAtMs, closesAtMs }) => closesAtMs > nowMs && closesAtMs > opensAtMs,
+  );
 }
 
 /** Returns null while the window is closed. */
@@ -59,7 +65,8 @@ export const presentOpening = (text: string, nowMs: number): Opening | null =>
  */
 export function openingForRollout(text: string, nowMs: number, rolloutMs: number): Opening | null {
   const openings = openingsFrom(text, nowMs);
-  const hasRoom = ({ opensAtMs, closesAtMs }: Opening): boolean => Math.max(opensAtMs, nowMs) + rolloutMs <= closesAtMs;
+  const hasRoom = ({ opensAtMs, closesAtMs }: Opening): boolean =>
+    Math.max(opensAtMs, nowMs) + rolloutMs <= closesAtMs;
   return openings.find(hasRoom) ?? openings[0] ?? null;
 }
 
@@ -95,13 +102,22 @@ function wallClockOf(timeZone: string): WallClock {
   return timeMs => {
     const parts = format.formatToParts(timeMs);
     const part = (name: string): number => Number(parts.find(({ type }) => type === name)?.value);
-    return Date.UTC(part('year'), part('month') - 1, part('day'), part('hour'), part('minute'), part('second'));
+    return Date.UTC(
+      part('year'),
+      part('month') - 1,
+      part('day'),
+      part('hour'),
+      part('minute'),
+      part('second'),
+    );
   };
 }
 
 /** Returns when the clocks first show this time or a later one. Daylight saving time skips some times, and repeats others. */
 function firstTimeThatShows(shownMs: number, wallClockAt: WallClock): number {
-  const offsetsMs = [shownMs - DAY_MS, shownMs + DAY_MS].map(timeMs => wallClockAt(timeMs) - timeMs);
+  const offsetsMs = [shownMs - DAY_MS, shownMs + DAY_MS].map(
+    timeMs => wallClockAt(timeMs) - timeMs,
+  );
 
   let timeMs = shownMs - Math.max(...offsetsMs);
   while (wallClockAt(timeMs) < shownMs) timeMs += MINUTE_MS;

@@ -1,7 +1,11 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
-import { newPasswordEnvName, type PasswordOwner, withLoginOf } from '../features/password/change-password.ts';
+import {
+  newPasswordEnvName,
+  type PasswordOwner,
+  withLoginOf,
+} from '../features/password/change-password.ts';
 import { ROOT_USER } from '../planner/world/nodes/placement.ts';
 import { readDeclaredState } from '../remote/repository/declared-state.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
@@ -10,7 +14,11 @@ import { withStreamsToNodePort } from '../remote/starrocks/cluster-state.ts';
 import { reachableFes } from '../remote/starrocks/session/leader-session.ts';
 import { authenticateAtFe, isPasswordError } from '../remote/starrocks/session/login.ts';
 import { canPromptUser, promptForSecret } from './ask.ts';
-import { type ClusterAccessOptions, openSshPoolWithUserKeys, sshTunnelsToFrontends } from './cluster-access.ts';
+import {
+  type ClusterAccessOptions,
+  openSshPoolWithUserKeys,
+  sshTunnelsToFrontends,
+} from './cluster-access.ts';
 
 /** The result of a test login. `new`: the StarRocks user has no password yet. `unknown`: no FE answers. */
 type Verdict = 'right' | 'wrong' | 'new' | 'unknown';
@@ -26,7 +34,8 @@ type Options = Pick<ClusterAccessOptions, 'generated' | 'knownHosts' | 'identity
   readonly root?: boolean;
 };
 
-export const passwordOwnerOf = ({ root }: Pick<Options, 'root'>): PasswordOwner => (root === true ? 'root' : 'deploys');
+export const passwordOwnerOf = ({ root }: Pick<Options, 'root'>): PasswordOwner =>
+  root === true ? 'root' : 'deploys';
 
 /**
  * Prompts for the StarRocks password if its environment variable is empty, and tests each answer with a login.
@@ -61,10 +70,14 @@ export async function askStarRocksPassword(
 
     const verdict = await testLogin(password);
     // If the cluster has no password yet, a deploy sets the typed one. A typo would lock everybody out, so ask twice.
-    const maySetPassword = VERB_DESCRIPTIONS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
+    const maySetPassword =
+      VERB_DESCRIPTIONS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
     if (verdict === 'wrong') {
       process.stderr.write('StarRocks rejected this password.\n');
-    } else if (maySetPassword && (await promptForSecret('Confirm the new password: ', variable)) !== password) {
+    } else if (
+      maySetPassword &&
+      (await promptForSecret('Confirm the new password: ', variable)) !== password
+    ) {
       process.stderr.write('The passwords do not match.\n');
     } else {
       typedPasswords.set(options.generated, password);
@@ -79,17 +92,24 @@ export async function askNewPassword(
   options: Pick<Options, 'generated' | 'root'> & { readonly newPasswordEnv?: string },
 ): Promise<string | null> {
   const { generated, newPasswordEnv: name } = options;
-  const cluster = withLoginOf(passwordOwnerOf(options), (await readDesiredState(generated)).cluster);
+  const cluster = withLoginOf(
+    passwordOwnerOf(options),
+    (await readDesiredState(generated)).cluster,
+  );
   const { user = ROOT_USER, password_env } = cluster;
   if (password_env === null) return null;
 
   const variable = variableInUse(name ?? newPasswordEnvName(password_env), cluster, process.env);
   const typedEarlier = typedPasswords.get(`${generated}\0new`);
   const isInEnvironment = secretWithoutTrailingNewline(process.env[variable]) !== '';
-  if (isInEnvironment || typedEarlier !== undefined || !canPromptUser()) return typedEarlier ?? null;
+  if (isInEnvironment || typedEarlier !== undefined || !canPromptUser())
+    return typedEarlier ?? null;
 
   for (let triesLeft = TRIES; triesLeft > 0; triesLeft -= 1) {
-    const password = await promptForSecret(`New StarRocks password of ${user} on ${cluster.cluster}: `, variable);
+    const password = await promptForSecret(
+      `New StarRocks password of ${user} on ${cluster.cluster}: `,
+      variable,
+    );
     if (!password) return null;
 
     if ((await promptForSecret('Confirm the new password: ', variable)) === password) {
@@ -101,7 +121,11 @@ export async function askNewPassword(
   return null;
 }
 
-async function checkPassword(password: string | null, cluster: ClusterJson, options: Options): Promise<Verdict> {
+async function checkPassword(
+  password: string | null,
+  cluster: ClusterJson,
+  options: Options,
+): Promise<Verdict> {
   const { user = ROOT_USER, timeouts, fe_ports } = cluster;
   const timeoutMs = timeouts.query * 1000;
   const pool = await openSshPoolWithUserKeys(options, cluster);

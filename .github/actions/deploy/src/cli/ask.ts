@@ -9,7 +9,9 @@ export const isCiJob = (): boolean => !/^(0|false|no)?$/i.test(process.env['CI']
 
 /** Whether a person can answer prompts: the program runs in a terminal, and not in a CI job. */
 export const canPromptUser = (): boolean =>
-  !isCiJob() && process.stdin.isTTY === true && (process.stderr.isTTY === true || process.stdout.isTTY === true);
+  !isCiJob() &&
+  process.stdin.isTTY === true &&
+  (process.stderr.isTTY === true || process.stdout.isTTY === true);
 
 type ProgressHider = () => () => void;
 let hideProgress: ProgressHider = () => () => undefined;
@@ -100,7 +102,11 @@ async function readAnswer(
   if (isUnattended || process.stdin.readableEnded) return null;
 
   const showProgress = hideProgress();
-  const reader = createInterface({ input: process.stdin, output: echoStream, terminal: readlineHandlesKeys });
+  const reader = createInterface({
+    input: process.stdin,
+    output: echoStream,
+    terminal: readlineHandlesKeys,
+  });
   const answered = new Promise<string | null>(resolve => {
     reader.once('line', resolve).once('close', () => resolve(null));
   });
@@ -113,9 +119,13 @@ async function readAnswer(
     whyUnanswered = reason;
     reader.close();
   };
-  const timer = setTimeout(() => giveUp(`Nobody answered within ${LIMIT_MINUTES} minutes.`), LIMIT_MINUTES * 60_000);
+  const timer = setTimeout(
+    () => giveUp(`Nobody answered within ${LIMIT_MINUTES} minutes.`),
+    LIMIT_MINUTES * 60_000,
+  );
   // Treat NUL as the end of input: a Ctrl-D that was typed before echo was switched off arrives as NUL.
-  const watchForNul = (typed: Buffer | string) => void (typed.includes('\0') && giveUp(whyUnanswered));
+  const watchForNul = (typed: Buffer | string) =>
+    void (typed.includes('\0') && giveUp(whyUnanswered));
   process.stdin.on('data', watchForNul);
 
   // On Ctrl-C, readline would only close the question, so raise the signal again.

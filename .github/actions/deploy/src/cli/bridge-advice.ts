@@ -17,7 +17,9 @@ export interface OwnNetwork {
 }
 
 export const readOwnNetwork = async (): Promise<OwnNetwork> => ({
-  addresses: Object.values(networkInterfaces()).flatMap(entries => (entries ?? []).map(({ address }) => address)),
+  addresses: Object.values(networkInterfaces()).flatMap(entries =>
+    (entries ?? []).map(({ address }) => address),
+  ),
   routeTable: await readFile('/proc/net/route', 'utf8').catch(() => ''),
 });
 
@@ -32,7 +34,10 @@ export function hintForSilentMachine(address: string, usualHint: string, own: Ow
     return `Docker's bridge ${bridge.device} (${bridge.range}) on this computer hides ${address}. Give the bridge another range: for docker0, that is \`bip\` in /etc/docker/daemon.json.`;
 
   const hidden = own.addresses.find(
-    ip => !ip.includes(':') && isInRange(ip, DEFAULT_BRIDGE_RANGE) && bridgeThatHides(ip, routes) === undefined,
+    ip =>
+      !ip.includes(':') &&
+      isInRange(ip, DEFAULT_BRIDGE_RANGE) &&
+      bridgeThatHides(ip, routes) === undefined,
   );
   if (hidden === undefined) return usualHint;
   return `This computer has the address ${hidden}. If ${address} has a Docker with its default bridge docker0 (${DEFAULT_BRIDGE_RANGE}), it cannot answer. ${MOVE_BRIDGE_ADVICE}. Otherwise: ${usualHint}`;

@@ -7,4 +7,9 @@ import { callOfThisProcess, shellOfCall, wordsThatStartProgram } from './program
 
 const call = callOfThisProcess();
 const isInOtherCi = isCiJob() && call.env['GITHUB_ACTIONS'] !== 'true';
-spellCommandsWith({ program: wordsThatStartProgram(call), shell: shellOfCall(call), pathAtPrompt, isInOtherCi });
+spellCommandsWith({
+  program: wordsThatStartProgram(call),
+  shell: shellOfCall(call),
+  pathAtPrompt,
+  isInOtherCi,
+});

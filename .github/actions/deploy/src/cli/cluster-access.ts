@@ -47,7 +47,8 @@ interface Targets {
   readonly desired: DesiredState | null;
 }
 
-export const parseHostsOption = (options: { readonly hosts?: string }): string[] => splitList(options.hosts ?? '');
+export const parseHostsOption = (options: { readonly hosts?: string }): string[] =>
+  splitList(options.hosts ?? '');
 
 /** The SSH login timeout with `--address`, where no cluster.yaml sets one. */
 const LOGIN_SECONDS = 10;
@@ -73,7 +74,9 @@ export async function findTargetMachines(options: ClusterAccessOptions): Promise
     readClusterMembersFromFe(access),
   );
 
-  const addresses = [...new Set([...frontends, ...backends, ...compute_nodes].map(({ host }) => host))];
+  const addresses = [
+    ...new Set([...frontends, ...backends, ...compute_nodes].map(({ host }) => host)),
+  ];
   rejectUnknownAddresses(addresses, chosenAddresses, 'in that cluster');
 
   const machines = addresses
@@ -110,7 +113,10 @@ export const trustedHostKeys = ({ address, knownHosts }: KeyOptions): Promise<Kn
   address === undefined ? readKnownHosts(knownHosts) : readProjectAndUserKnownHosts(knownHosts);
 
 /** Reaches each FE through the SSH server of its machine. */
-export function sshTunnelsToFrontends({ hosts, fe_ports }: ClusterJson, pool: ConnectionPool): FeAddressesAndConnector {
+export function sshTunnelsToFrontends(
+  { hosts, fe_ports }: ClusterJson,
+  pool: ConnectionPool,
+): FeAddressesAndConnector {
   const sshTargets = new Map(
     hosts.flatMap(({ address, ssh, fe, maintenance }) =>
       fe === null || maintenance ? [] : [[address, { ...ssh, address }] as const],
@@ -142,9 +148,14 @@ const QUERY_PORT = 9030;
  * Reads `ADDRESS` or `ADDRESS:QUERY_PORT`. An IPv6 address needs brackets if a port follows.
  * @throws DeployError E_ADDRESS
  */
-export function parseFeAddress(given: string): { readonly host: string; readonly query_port: number } {
+export function parseFeAddress(given: string): {
+  readonly host: string;
+  readonly query_port: number;
+} {
   const { host: written, port = QUERY_PORT } = splitPort(given.trim());
-  const host = /^[A-Za-z0-9][\w.-]*$/.test(written) ? written : shortIpv6(written.replace(/^\[(.*)\]$/, '$1'));
+  const host = /^[A-Za-z0-9][\w.-]*$/.test(written)
+    ? written
+    : shortIpv6(written.replace(/^\[(.*)\]$/, '$1'));
   const query_port = Number(port);
 
   const isHost = host !== undefined && !looksLikeMistypedAddress(host);
@@ -188,7 +199,8 @@ export async function withPasswordPrompt<W extends PasswordPromptSubject, T>(
       if (!isAccessDenied(error)) throw error;
 
       const question = `StarRocks password of ${login.user} on ${login.host}: `;
-      const typed = promptCount < TRIES && canPromptUser() ? await promptForSecret(question, variable) : null;
+      const typed =
+        promptCount < TRIES && canPromptUser() ? await promptForSecret(question, variable) : null;
       if (!typed) throw loginError(error, variable);
       password = typed;
     }

@@ -20,7 +20,13 @@ import {
   optionsThatNameCluster,
   repositoryClusters,
 } from '../remote/repository/repository-clusters.ts';
-import { addCommand, type CommandDefinition, GROUP_HEADINGS, readOptionsByKind, runAndSetExitCode } from './command.ts';
+import {
+  addCommand,
+  type CommandDefinition,
+  GROUP_HEADINGS,
+  readOptionsByKind,
+  runAndSetExitCode,
+} from './command.ts';
 import { COMMANDS } from './command-list.ts';
 import { noteWhetherJsonIsWanted, printJsonFailure } from './json-failure.ts';
 import { processArgsWithSwallowedNpmFlags } from './npm-flags.ts';
@@ -66,13 +72,19 @@ function printCrashAsJson(): void {
 function printUsageError(text: string, program: Command, write: (text: string) => void): void {
   const explained = withUsageHint(text, program);
   write(explained);
-  printJsonFailure({ code: 'E_INPUT', message: explained.replace(/^error: /, '').trim(), hint: 'See --help.' });
+  printJsonFailure({
+    code: 'E_INPUT',
+    message: explained.replace(/^error: /, '').trim(),
+    hint: 'See --help.',
+  });
 }
 
 /** Returns the parser of the command line. @throws if an option has no kind of value */
 export function programOf(definitions: readonly CommandDefinition[]): Command {
   const program: Command = new Command('starrocks-ha')
-    .description('Compiles, deploys and operates a StarRocks cluster that one cluster.yaml describes.')
+    .description(
+      'Compiles, deploys and operates a StarRocks cluster that one cluster.yaml describes.',
+    )
     .version(VERSION)
     // Let commands have a `--version` of their own: in `import --version 4.1.8`, it names a StarRocks release.
     .enablePositionalOptions()
@@ -101,7 +113,10 @@ const SINGLE_CLUSTER_OPTIONS: ReadonlySet<string> = new Set(['json', 'hosts', 's
 /** Maps the default of a file option, such as `cluster.yaml`, to the path of that file for the chosen cluster. */
 type ClusterFilePaths = ReadonlyMap<unknown, string>;
 
-const filePathsOf = (top: string, { clusterYamlPath, generatedFolder }: ClusterLocation): ClusterFilePaths =>
+const filePathsOf = (
+  top: string,
+  { clusterYamlPath, generatedFolder }: ClusterLocation,
+): ClusterFilePaths =>
   new Map([
     ['cluster.yaml', clusterYamlPath],
     ['generated', generatedFolder],
@@ -121,7 +136,10 @@ export function addClusterNameOption(program: Command): void {
   for (const command of program.commands.filter(isAboutCluster)) {
     if (command.options.every(({ long }) => long !== '--cluster'))
       command.option('--cluster <name>', 'the name of a cluster');
-    command.option('--cluster-name <name>', 'the cluster in clusters/NAME; default: the one in the current folder');
+    command.option(
+      '--cluster-name <name>',
+      'the cluster in clusters/NAME; default: the one in the current folder',
+    );
   }
 }
 
@@ -135,7 +153,11 @@ export async function runForClusters(
   definitions: readonly CommandDefinition[],
   words: readonly string[],
 ): Promise<number> {
-  const runs = { clusters: null as readonly ClusterFilePaths[] | null, startedCount: 0, isInterrupted: false };
+  const runs = {
+    clusters: null as readonly ClusterFilePaths[] | null,
+    startedCount: 0,
+    isInterrupted: false,
+  };
   const onInterrupt = (): void => {
     runs.isInterrupted = true;
     // Exit on Ctrl-C, unless a run has registered its own SIGINT listener to shut down cleanly.
@@ -148,7 +170,9 @@ export async function runForClusters(
     const files = runs.clusters[runs.startedCount++];
     const clusterFile = files?.get('cluster.yaml');
     setClusterOfCommands(
-      clusterFile === undefined ? typedFileOptions(program, command) : optionsThatNameCluster(clusterFile),
+      clusterFile === undefined
+        ? typedFileOptions(program, command)
+        : optionsThatNameCluster(clusterFile),
     );
     if (files === undefined) return;
 
@@ -162,7 +186,9 @@ export async function runForClusters(
 
   const exitCodes: number[] = [];
   do {
-    await program.parseAsync([...words], { from: 'user' }).finally(() => setClusterOfCommands(null));
+    await program
+      .parseAsync([...words], { from: 'user' })
+      .finally(() => setClusterOfCommands(null));
     exitCodes.push(Number(process.exitCode ?? 0));
   } while (runs.startedCount < (runs.clusters?.length ?? 0) && !runs.isInterrupted);
 
@@ -191,7 +217,8 @@ function typedFileOptions(program: Command, command: Command): ClusterOptions | 
       .map(option => [option.defaultValue, command.getOptionValue(option.attributeName())]),
   );
   return commandName => {
-    const options = program.commands.find(candidate => candidate.name() === commandName)?.options ?? [];
+    const options =
+      program.commands.find(candidate => candidate.name() === commandName)?.options ?? [];
     return options.flatMap(({ long, defaultValue }) => {
       const file = files.get(defaultValue);
       return long === undefined || file === undefined ? [] : [long, file];
@@ -200,7 +227,10 @@ function typedFileOptions(program: Command, command: Command): ClusterOptions | 
 }
 
 /** Returns the file paths of each cluster that the command is to run for; [] to leave its file options as they are. */
-function chosenClusters(command: Command, selection: CommandDefinition['clusterSelection']): ClusterFilePaths[] {
+function chosenClusters(
+  command: Command,
+  selection: CommandDefinition['clusterSelection'],
+): ClusterFilePaths[] {
   if (!isAboutCluster(command)) return [];
 
   const here = enclosingClusterFolder(invocationFolder());
@@ -215,16 +245,21 @@ function chosenClusters(command: Command, selection: CommandDefinition['clusterS
 
   const all = repositoryClusters(top);
   if (name !== undefined) {
-    const named = selection === 'new' ? existingOrNewCluster(name, all, top) : clusterNamed(name, all);
+    const named =
+      selection === 'new' ? existingOrNewCluster(name, all, top) : clusterNamed(name, all);
     return [filePathsOf(top, named)];
   }
 
-  const inCurrentFolder = all.filter(({ folderName }) => here !== null && folderName === here.folderName);
+  const inCurrentFolder = all.filter(
+    ({ folderName }) => here !== null && folderName === here.folderName,
+  );
   // A command that writes a new cluster file must not default to the only existing cluster, and overwrite its file.
   if (selection === 'new' && inCurrentFolder.length === 0 && all.length < 2) return [];
 
   const candidates = inCurrentFolder.length > 0 ? inCurrentFolder : all;
-  const singleClusterOption = typed.find(option => SINGLE_CLUSTER_OPTIONS.has(option.attributeName()));
+  const singleClusterOption = typed.find(option =>
+    SINGLE_CLUSTER_OPTIONS.has(option.attributeName()),
+  );
   const needsSingleCluster = singleClusterOption !== undefined || selection !== 'each';
   if (candidates.length > 1 && needsSingleCluster) {
     const optionText = singleClusterOption === undefined ? '' : ` ${singleClusterOption.long}`;
@@ -243,7 +278,10 @@ function chosenClusters(command: Command, selection: CommandDefinition['clusterS
  * @throws DeployError E_INPUT if the two options name different clusters
  */
 function takeClusterName(command: Command, top: string): string | undefined {
-  const { cluster: given, clusterName } = command.opts<{ cluster?: string; clusterName?: string }>();
+  const { cluster: given, clusterName } = command.opts<{
+    cluster?: string;
+    clusterName?: string;
+  }>();
   if (!given || command.getOptionValueSource('cluster') !== 'cli') return clusterName;
 
   const defaultFile = command.options.find(({ long }) => long === '--cluster')?.defaultValue;
@@ -268,7 +306,11 @@ function takeClusterName(command: Command, top: string): string | undefined {
   return name;
 }
 
-function existingOrNewCluster(name: string, all: readonly ClusterLocation[], top: string): ClusterLocation {
+function existingOrNewCluster(
+  name: string,
+  all: readonly ClusterLocation[],
+  top: string,
+): ClusterLocation {
   if (all.some(cluster => cluster.name === name)) return clusterNamed(name, all);
 
   checkClusterFolderName(name);

@@ -64,15 +64,21 @@ export interface CommandDefinition {
 const LOCAL_PATHS: ReadonlySet<InputKindName> = new Set(['file', 'folder']);
 const PATH_ARGUMENTS: ReadonlySet<string> = new Set(['files', 'folder', 'release']);
 
-export function addCommand(program: Command, { name, summary, group, declareOptions, run }: CommandDefinition): void {
+export function addCommand(
+  program: Command,
+  { name, summary, group, declareOptions, run }: CommandDefinition,
+): void {
   const command = program.command(name, { hidden: group === 'hidden' }).description(summary);
   if (group !== 'hidden') command.helpGroup(GROUP_HEADINGS[group]);
   declareOptions?.(command);
 
   // A script need not know which commands ask. Only those show the option in their help.
-  if (!command.options.some(({ long }) => long === '--yes')) command.addOption(new Option('--yes').hideHelp());
+  if (!command.options.some(({ long }) => long === '--yes'))
+    command.addOption(new Option('--yes').hideHelp());
 
-  const pathArguments = command.registeredArguments.filter(argument => PATH_ARGUMENTS.has(argument.name()));
+  const pathArguments = command.registeredArguments.filter(argument =>
+    PATH_ARGUMENTS.has(argument.name()),
+  );
   for (const argument of pathArguments) {
     argument.argParser<string | string[]>((text, earlier) =>
       argument.variadic ? [...(earlier ?? []), expandHome(text)] : expandHome(text),

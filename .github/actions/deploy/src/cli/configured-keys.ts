@@ -4,7 +4,11 @@ import { resolve } from 'node:path';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
 import { Keyring, unsupportedSshKeysSentence } from '../remote/ssh/credentials.ts';
 import { isSupportedKey, type LoginKey } from '../remote/ssh/login-key.ts';
-import { expandSshTokens, type SshDestination, type SshSettings } from '../remote/ssh/ssh-config.ts';
+import {
+  expandSshTokens,
+  type SshDestination,
+  type SshSettings,
+} from '../remote/ssh/ssh-config.ts';
 import { expandHome } from './home-path.ts';
 import {
   DEFAULT_KEY_FILES,
@@ -33,7 +37,8 @@ export class ConfiguredKeys {
     this.#usual = usual;
     this.#usualAgent = usualAgent;
     if (usual instanceof Keyring)
-      for (const key of usual.keys) if (key.file !== null) this.#files.set(key.file, Promise.resolve(key));
+      for (const key of usual.keys)
+        if (key.file !== null) this.#files.set(key.file, Promise.resolve(key));
   }
 
   async keysFor(server: SshDestination): Promise<Keyring> {
@@ -53,12 +58,20 @@ export class ConfiguredKeys {
     const agentKeys = [agent, this.#usualAgent].flatMap(keysOfAgent);
     const namedKeys = await Promise.all(paths.map(path => this.#loadKeyAt(path, agentKeys)));
 
-    const candidates = [...namedKeys.flatMap(key => key ?? []), ...keysOfAgent(agent), ...usual.keys];
+    const candidates = [
+      ...namedKeys.flatMap(key => key ?? []),
+      ...keysOfAgent(agent),
+      ...usual.keys,
+    ];
     const firstIndexOf = (key: LoginKey): number =>
-      candidates.findIndex(candidate => candidate === key || hasPublicKey(candidate, key.publicKey));
+      candidates.findIndex(
+        candidate => candidate === key || hasPublicKey(candidate, key.publicKey),
+      );
     const keys = candidates.filter((key, index) => firstIndexOf(key) === index);
 
-    const unusablePaths = paths.filter((path, index) => namedKeys[index] === null && existsSync(path));
+    const unusablePaths = paths.filter(
+      (path, index) => namedKeys[index] === null && existsSync(path),
+    );
     const unusable = [
       ...unusablePaths.map(path => `the key ${path}`),
       ...unsupportedKeysBeside(paths),
@@ -98,7 +111,9 @@ function identityFilesOf(settings: SshSettings): string[] {
   // Where the file names no key, `ssh -G` lists its defaults.
   const isDefaultList = DEFAULT_KEY_FILES.every(name => identityFiles.includes(`~/.ssh/${name}`));
   return identityFiles
-    .filter(path => !(isDefaultList && /^~\/\.ssh\/id_(rsa|dsa|xmss|(ecdsa|ed25519)(_sk)?)$/.test(path)))
+    .filter(
+      path => !(isDefaultList && /^~\/\.ssh\/id_(rsa|dsa|xmss|(ecdsa|ed25519)(_sk)?)$/.test(path)),
+    )
     .flatMap(path => expandPath(path, settings) ?? [])
     .map(path => resolve(path));
 }
@@ -106,7 +121,9 @@ function identityFilesOf(settings: SshSettings): string[] {
 function identityAgentOf(settings: SshSettings): string | undefined {
   const { identityAgent } = settings;
   if (identityAgent === null || identityAgent === 'SSH_AUTH_SOCK') return undefined;
-  return /^\$\w+$/.test(identityAgent) ? process.env[identityAgent.slice(1)] : expandPath(identityAgent, settings);
+  return /^\$\w+$/.test(identityAgent)
+    ? process.env[identityAgent.slice(1)]
+    : expandPath(identityAgent, settings);
 }
 
 const expandPath = (path: string, settings: SshSettings): string | undefined =>

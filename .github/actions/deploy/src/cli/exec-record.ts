@@ -12,7 +12,8 @@ import { keepTaskRecord } from '../run/records/task-records.ts';
 const PROGRAM = /^\s*(?:\w+=(?:'[^']*'|"[^"\\`$]*"|[\w./:@%+,=-])*\s+)*([\w./+-]+)(?:[\s;|&<>]|$)/;
 
 /** Returns the program with which a shell command begins, without its arguments and variables. */
-export const programOfCommand = (command: string): string => PROGRAM.exec(command)?.[1] ?? 'a shell command';
+export const programOfCommand = (command: string): string =>
+  PROGRAM.exec(command)?.[1] ?? 'a shell command';
 
 /** Writes the record of an `exec` on one machine. @returns the machine's address if that has failed */
 export type ExecRecorder = (
@@ -33,7 +34,17 @@ export async function createExecRecorder(
 
   return (connection, host, outcome) => {
     const step = { title, outcome, started, ended: new Date().toISOString() };
-    const run = { cluster: desired.cluster.cluster, mode: 'exec', outcome, started, ended: step.ended } as const;
-    return keepTaskRecord({ reached: () => connection }, [host], commandRecord({ ...run, steps: [step] }, provenance));
+    const run = {
+      cluster: desired.cluster.cluster,
+      mode: 'exec',
+      outcome,
+      started,
+      ended: step.ended,
+    } as const;
+    return keepTaskRecord(
+      { reached: () => connection },
+      [host],
+      commandRecord({ ...run, steps: [step] }, provenance),
+    );
   };
 }

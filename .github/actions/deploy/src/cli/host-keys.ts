@@ -71,13 +71,19 @@ interface ConfirmedHostKeys {
 export async function scanAndConfirmHostKeys<P extends SshAddress>(
   places: readonly P[],
   fetch: (place: P) => Promise<FetchedHostKey>,
-  { yes = false, trusted = [] }: { readonly yes?: boolean; readonly trusted?: readonly ServerFingerprint[] },
+  {
+    yes = false,
+    trusted = [],
+  }: { readonly yes?: boolean; readonly trusted?: readonly ServerFingerprint[] },
 ): Promise<ConfirmedHostKeys> {
   const scans = await Promise.all(places.map(place => scanHostKey(place, fetch)));
   const keys = scans.flatMap(scan => ('key' in scan ? [scan] : []));
   // Compare with the user's ~/.ssh/known_hosts only in an interactive run. Scripts trust only the project's file.
   const userKnownHosts = !yes && canPromptUser() ? await readProjectAndUserKnownHosts('') : [];
-  const comparedKeys = keys.map(scanned => ({ ...scanned, known: matchHostKey(userKnownHosts, scanned) }));
+  const comparedKeys = keys.map(scanned => ({
+    ...scanned,
+    known: matchHostKey(userKnownHosts, scanned),
+  }));
 
   for (const { host, port, key, known } of comparedKeys) {
     writeMessage(
@@ -86,13 +92,17 @@ export async function scanAndConfirmHostKeys<P extends SshAddress>(
     );
   }
   warnOfSharedHostKeys(
-    keys.map(({ host, port, key }) => ({ name: sshHostName(host, port), fingerprint: keyFingerprint(key.blob) })),
+    keys.map(({ host, port, key }) => ({
+      name: sshHostName(host, port),
+      fingerprint: keyFingerprint(key.blob),
+    })),
     trusted,
   );
   for (const scan of scans) if ('error' in scan) printNotice(problemText(scan.error.problem));
 
   const unconfirmedKeys = comparedKeys.filter(({ known }) => known !== 'same');
-  const confirmation = yes || unconfirmedKeys.length === 0 ? 'yes' : await confirmFingerprints(unconfirmedKeys);
+  const confirmation =
+    yes || unconfirmedKeys.length === 0 ? 'yes' : await confirmFingerprints(unconfirmedKeys);
   return { keys, confirmation, hasAllKeys: keys.length === scans.length };
 }
 
@@ -105,7 +115,9 @@ const MATCH_LABELS: Record<HostKeyMatch, string> = {
   none: '',
 };
 
-async function confirmFingerprints(keys: readonly ScannedHostKey[]): Promise<ConfirmedHostKeys['confirmation']> {
+async function confirmFingerprints(
+  keys: readonly ScannedHostKey[],
+): Promise<ConfirmedHostKeys['confirmation']> {
   writeMessage(
     process.stdout,
     `To see the fingerprints on a machine itself, run there:\n${fingerprintCommands(keys)}\n`,
@@ -113,8 +125,11 @@ async function confirmFingerprints(keys: readonly ScannedHostKey[]): Promise<Con
   if (!canPromptUser()) return 'only shown';
 
   const which = keys.length === 1 ? 'it' : `all ${keys.length}`;
-  let answer = await askLine(`Are these the machines' own fingerprints? Type "yes" to trust ${which}: `);
-  while (answer !== null && !/^(yes|no?|)$/i.test(answer)) answer = await askLine('Please type "yes" or "no": ');
+  let answer = await askLine(
+    `Are these the machines' own fingerprints? Type "yes" to trust ${which}: `,
+  );
+  while (answer !== null && !/^(yes|no?|)$/i.test(answer))
+    answer = await askLine('Please type "yes" or "no": ');
   return answer?.toLowerCase() === 'yes' ? 'yes' : 'refused';
 }
 
@@ -158,11 +173,17 @@ function matchHostKey(known: KnownHosts, { host, port, key }: ScannedHostKey): H
 }
 
 /** Appends the keys to the text of a known_hosts file, and keeps its line ends. @throws DeployError E_NOT_WRITTEN */
-export function withAddedHostKeys(fileText: string, scannedKeys: readonly ScannedHostKey[], file: string): string {
+export function withAddedHostKeys(
+  fileText: string,
+  scannedKeys: readonly ScannedHostKey[],
+  file: string,
+): string {
   const text = normalizeKnownHosts(fileText);
   const lineEnd = /\r\n/.test(text) ? '\r\n' : '\n';
   const completeLines = text === '' || /[\r\n]$/.test(text) ? text : text + lineEnd;
-  const addedLines = scannedKeys.map(({ host, port, key }) => knownHostsLine(host, port, key) + lineEnd);
+  const addedLines = scannedKeys.map(
+    ({ host, port, key }) => knownHostsLine(host, port, key) + lineEnd,
+  );
   const newText = completeLines + addedLines.join('');
 
   const known = parseKnownHosts(newText);
@@ -180,7 +201,10 @@ export function withAddedHostKeys(fileText: string, scannedKeys: readonly Scanne
 /**
  * Adds host keys to a known_hosts file. Writes a copy and renames it, so that a crash or a full disk cannot damage it.
  */
-export async function addHostKeys(file: string, scannedKeys: readonly ScannedHostKey[]): Promise<void> {
+export async function addHostKeys(
+  file: string,
+  scannedKeys: readonly ScannedHostKey[],
+): Promise<void> {
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return '';
     throw error;

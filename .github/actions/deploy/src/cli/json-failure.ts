@@ -11,7 +11,8 @@ export function noteWhetherJsonIsWanted(words: readonly string[]): void {
   isJsonWanted = words[0] !== 'exec' && ownWords.includes('--json');
 }
 
-export const failureReport = (problems: readonly Problem[]) => ({ format: 1, outcome: 'failed', problems }) as const;
+export const failureReport = (problems: readonly Problem[]) =>
+  ({ format: 1, outcome: 'failed', problems }) as const;
 
 /** Does nothing without `--json`. The caller prints the text for people, on standard error. */
 export function printJsonFailure(problem: Parameters<typeof makeProblem>[0]): void {

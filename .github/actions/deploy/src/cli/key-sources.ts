@@ -40,7 +40,9 @@ export async function readKeyFile(path: string): Promise<PrivateKeyFile | null> 
   });
   if (text === null) return null;
 
-  return new PrivateKeyFile(path, text, await readPublicKeyBeside(path), () => passphraseOf(text, path));
+  return new PrivateKeyFile(path, text, await readPublicKeyBeside(path), () =>
+    passphraseOf(text, path),
+  );
 }
 
 export const readPublicKeyBeside = (path: string): Promise<Buffer | null> =>
@@ -62,7 +64,9 @@ export function unsupportedKeysBeside(paths: readonly string[]): string[] {
     { path: `${path}-cert.pub`, kind: 'certificate' },
     { path: `${path}_sk`, kind: 'security key' },
   ]);
-  return candidates.filter(({ path }) => existsSync(path)).map(({ path, kind }) => `the ${kind} ${path}`);
+  return candidates
+    .filter(({ path }) => existsSync(path))
+    .map(({ path, kind }) => `the ${kind} ${path}`);
 }
 
 export const describeAgentKey = (key: Buffer): string => {
@@ -96,7 +100,11 @@ export async function loadChosenKey(
 const TRIES = 3;
 
 /** Returns the passphrase in the variable, or asks for another one if that is wrong; null if nobody gives the right one. */
-async function passphraseOf(key: string, source: string, variable = PASSPHRASE_VARIABLE): Promise<string | null> {
+async function passphraseOf(
+  key: string,
+  source: string,
+  variable = PASSPHRASE_VARIABLE,
+): Promise<string | null> {
   let passphrase = process.env[variable] || null;
   for (let promptCount = 0; needsPassphrase(key, passphrase); promptCount += 1) {
     if (promptCount === TRIES || !canPromptUser()) return null;

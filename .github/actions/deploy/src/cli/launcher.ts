@@ -20,10 +20,14 @@ const git = (...words: string[]): Buffer =>
 /** Finds a commit with this build intact. Another checksum would be another version, which may not know cluster.yaml. */
 function findIntactCommit(checksum: string | undefined): string | undefined {
   const file = `./${basename(__filename)}`;
-  const commits = String(git('log', `--max-count=${MAX_COMMITS}`, '--format=%h', '--', file)).match(/^[0-9a-f]+$/gm);
+  const commits = String(git('log', `--max-count=${MAX_COMMITS}`, '--format=%h', '--', file)).match(
+    /^[0-9a-f]+$/gm,
+  );
   return commits?.find(commit => {
     const committed = unsealProgram(git('cat-file', 'blob', `${commit}:${file}`));
-    return committed?.isIntact === true && (checksum === undefined || committed.checksum === checksum);
+    return (
+      committed?.isIntact === true && (checksum === undefined || committed.checksum === checksum)
+    );
   });
 }
 
@@ -32,7 +36,8 @@ function repairHint(path: string, checksum: string | undefined): string {
   spellCommandsWith({ program: 'starrocks-ha', shell: shellOfCall(process) });
 
   const commit = findIntactCommit(checksum);
-  if (commit === undefined) return `Install starrocks-ha again, run ${quoteCommand('update')}, and commit the result.`;
+  if (commit === undefined)
+    return `Install starrocks-ha again, run ${quoteCommand('update')}, and commit the result.`;
   return `Run \`${localCommand('git', 'checkout', commit, '--', path)}\`, and commit the result.`;
 }
 
@@ -53,9 +58,13 @@ function watchChangedProgram(checksum: string | undefined): string {
       ? { warning: '::warning::', error: '::error::', separator: ' ' }
       : { warning: 'warning: ', error: '', separator: '\n    ' };
   const damageText = (result: string): string =>
-    [`${path} ${result}.`, 'A commit hook or an editor may have rewritten it.', hint].join(separator);
+    [`${path} ${result}.`, 'A commit hook or an editor may have rewritten it.', hint].join(
+      separator,
+    );
 
-  process.setUncaughtExceptionCaptureCallback(() => exitWith(`${error}E_PROGRAM_DAMAGED ${damageText('is damaged')}`));
+  process.setUncaughtExceptionCaptureCallback(() =>
+    exitWith(`${error}E_PROGRAM_DAMAGED ${damageText('is damaged')}`),
+  );
   return `${warning}${damageText('has been changed, and may fail')}\n`;
 }
 

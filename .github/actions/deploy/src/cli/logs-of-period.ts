@@ -2,7 +2,12 @@ import { join } from 'node:path';
 import { plural } from '#compiler/base/message-text.ts';
 import { startOfAge } from '../base/input-kinds.ts';
 import { escapeControlCharacters, escapeOutputLine } from '../base/safe-text/visible.ts';
-import { LOG_LIMIT_BYTES, type LogSearch, type LogSearchResult, searchLogs } from '../features/logs/search-logs.ts';
+import {
+  LOG_LIMIT_BYTES,
+  type LogSearch,
+  type LogSearchResult,
+  searchLogs,
+} from '../features/logs/search-logs.ts';
 import { SupportFolder } from '../features/logs/support-folder.ts';
 import { fileSizeText, gapLines, USER_DATA_WARNING } from '../features/logs/support-index.ts';
 import { problemText } from '../report/note-renderers.ts';
@@ -37,7 +42,10 @@ export async function readLogsOfPeriod(options: PeriodOptions): Promise<number> 
   for (const warning of run.warnings ?? []) printNotice(`warning: ${warning}`);
 
   const search = { sinceMs: startOfAge(since, Date.now()), text, limitBytes: LOG_LIMIT_BYTES };
-  const period = since === undefined ? 'as far back as the machines keep them' : `since ${minuteText(search.sinceMs)}`;
+  const period =
+    since === undefined
+      ? 'as far back as the machines keep them'
+      : `since ${minuteText(search.sinceMs)}`;
   const scope = `the logs of ${cluster} ${period}, up to ${fileSizeText(search.limitBytes)} in all`;
   printNotice(`Reading ${scope} …`);
 
@@ -54,12 +62,20 @@ export async function readLogsOfPeriod(options: PeriodOptions): Promise<number> 
   const folder = new SupportFolder(out);
   await folder.begin();
   const write: LogSearch['write'] = (name, lines) => folder.write(name, lines);
-  const result = await searchLogs(run, { ...search, target: 'folder', write, onProgress: progressPrinter() });
+  const result = await searchLogs(run, {
+    ...search,
+    target: 'folder',
+    write,
+    onProgress: progressPrinter(),
+  });
 
   printNotice('Adding status and history …');
   const files = [...(await folder.addClusterState(input, run, search.sinceMs)), ...result.files];
   const filterSentence = text === '' ? '' : ` Only lines with ${JSON.stringify(text)} were taken.`;
-  await folder.finish(`These are ${scope}, collected at ${minuteText(Date.now())}.${filterSentence}`, files);
+  await folder.finish(
+    `These are ${scope}, collected at ${minuteText(Date.now())}.${filterSentence}`,
+    files,
+  );
 
   const printsPaths = options.json !== true && !process.stdout.isTTY;
   if (printsPaths) {
@@ -68,16 +84,26 @@ export async function readLogsOfPeriod(options: PeriodOptions): Promise<number> 
 
   const gaps = gapLines(files);
   const moreGapsLine = gaps.length > SHOWN_GAPS ? [`… and ${gaps.length - SHOWN_GAPS} more`] : [];
-  const exitCode = printConclusion(cluster, result, [...gaps.slice(0, SHOWN_GAPS), ...moreGapsLine]);
+  const exitCode = printConclusion(cluster, result, [
+    ...gaps.slice(0, SHOWN_GAPS),
+    ...moreGapsLine,
+  ]);
 
   const size = fileSizeText(files.reduce((sum, { bytes }) => sum + bytes, 0));
-  printNotice(`${escapeControlCharacters(folder.indexPath)} lists the files (${size}).\n${USER_DATA_WARNING}`);
+  printNotice(
+    `${escapeControlCharacters(folder.indexPath)} lists the files (${size}).\n${USER_DATA_WARNING}`,
+  );
   return exitCode;
 }
 
-const minuteText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+const minuteText = (ms: number): string =>
+  `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
-function printConclusion(cluster: string, { files, problems }: LogSearchResult, gaps: readonly string[]): number {
+function printConclusion(
+  cluster: string,
+  { files, problems }: LogSearchResult,
+  gaps: readonly string[],
+): number {
   for (const problem of problems) printNotice(problemText(problem));
   if (gaps.length > 0) printNotice(['Cut or not read:', ...gaps].join('\n  '));
 
@@ -98,7 +124,10 @@ function logPrinter(): LogSearch['write'] {
     printLine(`==> ${name} <==`);
     for await (const lines of blocks) {
       if (isClosed) return;
-      await writeWithBackpressure(process.stdout, lines.split('\n').map(escapeOutputLine).join('\n'));
+      await writeWithBackpressure(
+        process.stdout,
+        lines.split('\n').map(escapeOutputLine).join('\n'),
+      );
     }
   };
 }

@@ -4,7 +4,11 @@ import { userInfo } from 'node:os';
 import { basename, resolve } from 'node:path';
 import { localCommand, quoteCommand } from '#compiler/base/command-text.ts';
 import { plural } from '#compiler/base/message-text.ts';
-import { looksLikeMistypedAddress, MISTYPED_ADDRESS_HINT, shortIpv6 } from '#compiler/contract/address.ts';
+import {
+  looksLikeMistypedAddress,
+  MISTYPED_ADDRESS_HINT,
+  shortIpv6,
+} from '#compiler/contract/address.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../base/error.ts';
 import { readInputValue, splitMachineList } from '../base/input-kinds.ts';
@@ -62,7 +66,8 @@ export async function askForNewCluster(
 ): Promise<NewClusterAnswers> {
   const name =
     options.name ??
-    (clusterNameFromFolder(folder) || (await askRequired('Name of the cluster, such as analytics: ', '--name')));
+    (clusterNameFromFolder(folder) ||
+      (await askRequired('Name of the cluster, such as analytics: ', '--name')));
   const { typedHosts, addresses } = await askAddresses(options.hosts);
   const sshAliases = await aliasesWithOwnProxy(typedHosts, addresses);
   const servers = addresses.map(address => sshAliases[address] ?? address);
@@ -99,7 +104,8 @@ export async function askForNewCluster(
   const hostKeys = await askToTrustHostKeys(places, sshUser ?? likelyUser);
   const usersToTry = sshUser === undefined ? [...new Set(['root', ssh.user])] : [sshUser];
   let probe = await probeNewMachines(hostKeys, usersToTry);
-  const user = sshUser ?? (await askWithDefault('SSH user', '--ssh-user', probe.user ?? likelyUser));
+  const user =
+    sshUser ?? (await askWithDefault('SSH user', '--ssh-user', probe.user ?? likelyUser));
   if (user !== probe.user) probe = await probeNewMachines(hostKeys, [user]);
   if (hostKeys.length > 0) printAccessProblems(user, servers, probe);
 
@@ -130,7 +136,14 @@ export const givenFlags = ({
     .map(([option, value]) => [`--${option}`, String(value)]);
 
 /** Returns the options of `init` that give these answers again. */
-export const optionsForAnswers = ({ name, hosts, version, ssh, deploy_dir, firewall }: NewClusterSettings): string =>
+export const optionsForAnswers = ({
+  name,
+  hosts,
+  version,
+  ssh,
+  deploy_dir,
+  firewall,
+}: NewClusterSettings): string =>
   givenFlags({
     name,
     hosts: hosts.join(),
@@ -177,7 +190,9 @@ async function askAddresses(
   }
 
   for (;;) {
-    const typed = splitMachineList(await askRequired('Addresses of its machines, the bootstrap FE first: ', '--hosts'));
+    const typed = splitMachineList(
+      await askRequired('Addresses of its machines, the bootstrap FE first: ', '--hosts'),
+    );
     // A resolver would read `10.0.1` as 10.0.0.1, and a search domain may answer for any name.
     const mistyped = typed.filter(looksLikeMistypedAddress);
     if (mistyped.length > 0) {
@@ -208,7 +223,8 @@ async function addressOf(name: string): Promise<string | null> {
   if (isIP(name) !== 0) return shortIpv6(name) ?? name;
 
   const { hostName } = await USER_ROUTES.settingsOf({ host: name, port: 22 });
-  const address = isIP(hostName) === 0 ? await lookUpIpv4(hostName) : (shortIpv6(hostName) ?? hostName);
+  const address =
+    isIP(hostName) === 0 ? await lookUpIpv4(hostName) : (shortIpv6(hostName) ?? hostName);
   if (address !== null) printNotice(`${name} is ${address}.`);
   return address;
 }
@@ -237,7 +253,8 @@ async function aliasesWithOwnProxy(
       ofAlias.identityFiles.join() !== ofAddress.identityFiles.join();
 
     if (hasOwnProxy) aliases[address] = alias;
-    else if (hasOwnKey) printNotice(`To use the key of ${alias}, add ${address} to its Host line in ~/.ssh/config.`);
+    else if (hasOwnKey)
+      printNotice(`To use the key of ${alias}, add ${address} to its Host line in ~/.ssh/config.`);
   }
   return aliases;
 }
@@ -249,7 +266,10 @@ async function lookUpIpv4(name: string): Promise<string | null> {
 }
 
 /** Fetches the machines' host keys and asks the user to confirm them. Returns [] unless the user says yes. */
-async function askToTrustHostKeys(hosts: readonly SshAddress[], user: string): Promise<readonly ScannedHostKey[]> {
+async function askToTrustHostKeys(
+  hosts: readonly SshAddress[],
+  user: string,
+): Promise<readonly ScannedHostKey[]> {
   printNotice(`Asking ${plural(hosts.length, 'machine')} …`);
   const places = hosts.map(place => ({ ...place, user }));
   const port = [...new Set(hosts.map(place => place.port))].join(' or ');
@@ -259,7 +279,8 @@ async function askToTrustHostKeys(hosts: readonly SshAddress[], user: string): P
     {},
   );
 
-  if (!hasAllKeys) printNotice(`If SSH does not listen on port ${port}, start again with \`--ssh-port PORT\`.`);
+  if (!hasAllKeys)
+    printNotice(`If SSH does not listen on port ${port}, start again with \`--ssh-port PORT\`.`);
   if (confirmation === 'yes') return keys;
 
   printNotice(
@@ -308,14 +329,19 @@ async function askWhoLoads(): Promise<string> {
   }
 }
 
-function printAccessProblems(user: string, hosts: readonly string[], { factsByAddress }: NewMachinesProbe): void {
+function printAccessProblems(
+  user: string,
+  hosts: readonly string[],
+  { factsByAddress }: NewMachinesProbe,
+): void {
   if (factsByAddress.size === 0) {
     printNotice(`${user} cannot log in to any machine, so the suggestions are the defaults.`);
     return;
   }
 
   const hostsWithoutLogin = hosts.filter(host => !factsByAddress.has(host));
-  if (hostsWithoutLogin.length > 0) printNotice(`${user} cannot log in to ${hostsWithoutLogin.join(', ')} yet.`);
+  if (hostsWithoutLogin.length > 0)
+    printNotice(`${user} cannot log in to ${hostsWithoutLogin.join(', ')} yet.`);
 
   const hostsWithoutSudo = [...factsByAddress].flatMap(([host, { isRoot, hasPasswordlessSudo }]) =>
     isRoot || hasPasswordlessSudo ? [] : [host],
@@ -330,13 +356,19 @@ const gigabytesText = (bytes: number): string => `${Math.floor(bytes / 1e9)} GB`
 
 async function askDataFolder({ factsByAddress }: NewMachinesProbe): Promise<string> {
   const disks = disksPresentOnAllMachines([...factsByAddress.values()]);
-  const free = disks.map(({ mountPoint, freeBytes }) => `${mountPoint} ${gigabytesText(freeBytes)}`).join(', ');
+  const free = disks
+    .map(({ mountPoint, freeBytes }) => `${mountPoint} ${gigabytesText(freeBytes)}`)
+    .join(', ');
   printNotice(
     `Choose a large disk: to move the data later, a deploy copies all of it.${free === '' ? '' : ` Free on every machine: ${free}.`}`,
   );
 
   for (;;) {
-    const folder = await askWithDefault('Folder for the data, on every machine', '--data', suggestDataFolder(disks));
+    const folder = await askWithDefault(
+      'Folder for the data, on every machine',
+      '--data',
+      suggestDataFolder(disks),
+    );
     if (/^\/[^/]/.test(folder)) {
       printDiskOfFolder(folder, disks);
       return folder.replace(/\/+$/, '');
@@ -348,14 +380,19 @@ async function askDataFolder({ factsByAddress }: NewMachinesProbe): Promise<stri
 /** Says on which disk the folder is, and whether another one has much more room. */
 function printDiskOfFolder(folder: string, disks: readonly Disk[]): void {
   const [folderDisk] = disks
-    .filter(({ mountPoint }) => `${folder}/`.startsWith(mountPoint === '/' ? '/' : `${mountPoint}/`))
+    .filter(({ mountPoint }) =>
+      `${folder}/`.startsWith(mountPoint === '/' ? '/' : `${mountPoint}/`),
+    )
     .toSorted((a, b) => b.mountPoint.length - a.mountPoint.length);
   if (folderDisk === undefined) return;
 
-  const where = folderDisk.mountPoint === '/' ? 'the root disk' : `the disk of ${folderDisk.mountPoint}`;
+  const where =
+    folderDisk.mountPoint === '/' ? 'the root disk' : `the disk of ${folderDisk.mountPoint}`;
   const [largest] = disks;
   const hasMuchMoreRoom = largest !== undefined && largest.freeBytes >= 2 * folderDisk.freeBytes;
-  const largerDiskSentence = hasMuchMoreRoom ? ` ${largest.mountPoint} has ${gigabytesText(largest.freeBytes)}.` : '';
+  const largerDiskSentence = hasMuchMoreRoom
+    ? ` ${largest.mountPoint} has ${gigabytesText(largest.freeBytes)}.`
+    : '';
   printNotice(
     `Data goes to ${folder}, on ${where}, with ${gigabytesText(folderDisk.freeBytes)} free.${largerDiskSentence}`,
   );
@@ -378,7 +415,9 @@ export function disksPresentOnAllMachines(machines: readonly NewMachineFacts[]):
     .filter(([mount]) => others.every(({ freeBytesByMount }) => freeBytesByMount.has(mount)))
     .map(([mount]) => ({
       mountPoint: mount,
-      freeBytes: Math.min(...machines.map(({ freeBytesByMount }) => freeBytesByMount.get(mount) ?? 0)),
+      freeBytes: Math.min(
+        ...machines.map(({ freeBytesByMount }) => freeBytesByMount.get(mount) ?? 0),
+      ),
     }))
     .filter(({ mountPoint, freeBytes }) => mountPoint === '/' || freeBytes >= MIN_DISK_BYTES)
     .sort((a, b) => b.freeBytes - a.freeBytes)
@@ -389,8 +428,10 @@ export function disksPresentOnAllMachines(machines: readonly NewMachineFacts[]):
 export function suggestDataFolder(disks: readonly Disk[]): string {
   const [largest] = disks;
   const defaultDisk =
-    disks.find(({ mountPoint }) => mountPoint === '/opt') ?? disks.find(({ mountPoint }) => mountPoint === '/');
-  if (largest === undefined || largest.mountPoint === '/opt' || largest === defaultDisk) return DEFAULT_DATA_FOLDER;
+    disks.find(({ mountPoint }) => mountPoint === '/opt') ??
+    disks.find(({ mountPoint }) => mountPoint === '/');
+  if (largest === undefined || largest.mountPoint === '/opt' || largest === defaultDisk)
+    return DEFAULT_DATA_FOLDER;
 
   const isDefaultLargeEnough = largest.freeBytes < 2 * (defaultDisk?.freeBytes ?? 0);
   return isDefaultLargeEnough ? DEFAULT_DATA_FOLDER : `${largest.mountPoint}/starrocks-ha`;
@@ -410,7 +451,10 @@ interface NewMachinesProbe {
  * Logs in to new machines and reads their free disk space and the user's sudo rights. Changes nothing there.
  * @param users the SSH users to try, the most likely first
  */
-async function probeNewMachines(keys: readonly ScannedHostKey[], users: readonly string[]): Promise<NewMachinesProbe> {
+async function probeNewMachines(
+  keys: readonly ScannedHostKey[],
+  users: readonly string[],
+): Promise<NewMachinesProbe> {
   const credentials = await loadUserSshKeys(undefined).catch(() => null);
 
   const [first] = keys;
@@ -420,15 +464,21 @@ async function probeNewMachines(keys: readonly ScannedHostKey[], users: readonly
   for (const user of usersToTry) {
     const output = await probeNewMachine(first, user, credentials);
     const suggestedUser = suggestedLoginUser(output);
-    if (suggestedUser !== undefined && !usersToTry.includes(suggestedUser)) usersToTry.push(suggestedUser);
+    if (suggestedUser !== undefined && !usersToTry.includes(suggestedUser))
+      usersToTry.push(suggestedUser);
     if (parseNewMachineFacts(output) === null) continue;
 
     const answers = await Promise.all(
-      keys.map(async key => [key.host, parseNewMachineFacts(await probeNewMachine(key, user, credentials))] as const),
+      keys.map(
+        async key =>
+          [key.host, parseNewMachineFacts(await probeNewMachine(key, user, credentials))] as const,
+      ),
     );
     return {
       user,
-      factsByAddress: new Map(answers.flatMap(([host, facts]) => (facts === null ? [] : [[host, facts] as const]))),
+      factsByAddress: new Map(
+        answers.flatMap(([host, facts]) => (facts === null ? [] : [[host, facts] as const])),
+      ),
     };
   }
   return { user: null, factsByAddress: new Map() };
@@ -442,7 +492,15 @@ async function probeNewMachine(
   user: string,
   credentials: SshCredentials,
 ): Promise<string> {
-  const access = { address: host, host, port, user, sudo: false, bastion: null, host_key: pinOf(key) };
+  const access = {
+    address: host,
+    host,
+    port,
+    user,
+    sudo: false,
+    bastion: null,
+    host_key: pinOf(key),
+  };
   try {
     const { stdout, stderr } = await execOnce(access, inspectNewMachineCommand, {
       credentials,

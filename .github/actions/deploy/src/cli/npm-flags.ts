@@ -24,9 +24,14 @@ const ALLOWED_IN_NPM_CONFIG = new Set(['dry-run', 'hosts', 'service']);
  * Returns this process's arguments, plus the flags that `npm run` swallowed because no `--` came before them. Exits
  * with an error if the meaning of such a flag is unclear.
  */
-export function processArgsWithSwallowedNpmFlags(program: Command, words = process.argv.slice(2)): string[] {
+export function processArgsWithSwallowedNpmFlags(
+  program: Command,
+  words = process.argv.slice(2),
+): string[] {
   if (process.env['npm_lifecycle_event'] === undefined) return words;
-  return restoreFlagsSwallowedByNpm(program, words, process.env, () => askNpm(optionNamesOf(program)));
+  return restoreFlagsSwallowedByNpm(program, words, process.env, () =>
+    askNpm(optionNamesOf(program)),
+  );
 }
 
 /**
@@ -68,7 +73,8 @@ export function restoreFlagsSwallowedByNpm(
   }
 
   if (unclear.length > 0) refuse(unclearFlagsMessage(command, { words, restored, unclear }, env));
-  if (passesArgumentsThrough(command)) return [...words.slice(0, 1), ...restored, ...words.slice(1)];
+  if (passesArgumentsThrough(command))
+    return [...words.slice(0, 1), ...restored, ...words.slice(1)];
   return [...words, ...restored];
 }
 
@@ -84,9 +90,16 @@ interface NpmFlag {
 }
 
 /** Returns the variables that may change the command, without the options that `words` has already. */
-function possiblySwallowedFlags(program: Command, command: Command, words: readonly string[], env: Env): NpmFlag[] {
+function possiblySwallowedFlags(
+  program: Command,
+  command: Command,
+  words: readonly string[],
+  env: Env,
+): NpmFlag[] {
   const passesThrough = passesArgumentsThrough(command);
-  const ownWords = passesThrough ? words.slice(0, 1 + words.slice(1).findIndex(word => !word.startsWith('-'))) : words;
+  const ownWords = passesThrough
+    ? words.slice(0, 1 + words.slice(1).findIndex(word => !word.startsWith('-')))
+    : words;
   // A swallowed `--yes` may belong to the other program, which must not run without it.
   const options = command.options.filter(({ hidden }) => !(hidden && passesThrough));
 
@@ -124,7 +137,9 @@ const PREFIX = 'npm_config_';
  */
 const flagsOf = (env: Env): [string, string][] =>
   Object.entries(env)
-    .filter(([variable]) => variable.startsWith(PREFIX) && !(isNpx(env) && variable === `${PREFIX}yes`))
+    .filter(
+      ([variable]) => variable.startsWith(PREFIX) && !(isNpx(env) && variable === `${PREFIX}yes`),
+    )
     .map(([variable, value]) => [variable.slice(PREFIX.length).replaceAll('_', '-'), value ?? '']);
 
 const optionNameOf = (option: Option): string => (option.long ?? '').replace(/^--(no-)?/, '');
@@ -144,7 +159,9 @@ function mayBeMistyped(command: Command, name: string, value: string, env: Env):
   if (value === '' || !swallowsUnknownFlags) return false;
 
   const makesChanges = command.options.some(({ long, hidden }) => long === '--yes' && !hidden);
-  return (makesChanges && value === 'true') || nearestMatch(name, optionNamesOf(command)) !== undefined;
+  return (
+    (makesChanges && value === 'true') || nearestMatch(name, optionNamesOf(command)) !== undefined
+  );
 }
 
 function unknownFlagMessage(command: Command, name: string, env: Env): string {
@@ -164,14 +181,19 @@ interface RestoredArguments {
  * Returns the error message for options whose value npm swallowed or split off, with the command line to type instead.
  * The suggested line includes the user's value only if it is certain which option the value belongs to.
  */
-function unclearFlagsMessage(command: Command, { words, restored, unclear }: RestoredArguments, env: Env): string {
+function unclearFlagsMessage(
+  command: Command,
+  { words, restored, unclear }: RestoredArguments,
+  env: Env,
+): string {
   const commandWords = words.slice(command.parent === null ? 0 : 1);
   const firstFlagIndex = commandWords.findIndex(word => word.startsWith('-'));
   const strayValues = firstFlagIndex === -1 ? commandWords : commandWords.slice(0, firstFlagIndex);
   const laterWords = commandWords.slice(strayValues.length);
 
   const [option] = unclear;
-  const isOwnerCertain = unclear.length === 1 && strayValues.length > 0 && command.registeredArguments.length === 0;
+  const isOwnerCertain =
+    unclear.length === 1 && strayValues.length > 0 && command.registeredArguments.length === 0;
   const flags = isOwnerCertain
     ? [option?.long ?? '', localCommand(strayValues.join(option?.long === '--hosts' ? ',' : ' '))]
     : unclear.map(unclearOption => unclearOption.flags);
@@ -204,12 +226,17 @@ function suggestedCommandLine(command: Command, env: Env, words: readonly string
  * as a typed flag.
  */
 function askNpm(optionNames: readonly string[]): Settings {
-  const typed = flagsOf(process.env).filter(([name]) => nearestMatch(name, optionNames) !== undefined);
+  const typed = flagsOf(process.env).filter(
+    ([name]) => nearestMatch(name, optionNames) !== undefined,
+  );
   const envWithoutFlags = { ...process.env };
   for (const [name] of typed) delete envWithoutFlags[PREFIX + name.replaceAll('-', '_')];
 
   const npm = [process.env['npm_execpath'] ?? 'npm', 'config', 'list', '--json'];
-  const { stdout } = spawnSync(process.execPath, npm, { env: environmentOfNpm() ?? envWithoutFlags, encoding: 'utf8' });
+  const { stdout } = spawnSync(process.execPath, npm, {
+    env: environmentOfNpm() ?? envWithoutFlags,
+    encoding: 'utf8',
+  });
   try {
     return JSON.parse(stdout);
   } catch {
@@ -224,7 +251,9 @@ function environmentOfNpm(): Record<string, string> | null {
   for (let generation = 0; generation < 4; generation += 1) {
     if (/^npm\b/.test(readText(`/proc/${pid}/cmdline`) ?? '')) {
       const lines = readText(`/proc/${pid}/environ`)?.split('\0');
-      return lines === undefined ? null : Object.fromEntries(lines.map(line => line.split(/=(.*)/s)));
+      return lines === undefined
+        ? null
+        : Object.fromEntries(lines.map(line => line.split(/=(.*)/s)));
     }
     pid = /^PPid:\s*(\d+)/m.exec(readText(`/proc/${pid}/status`) ?? '')?.[1] ?? '0';
   }

@@ -15,15 +15,20 @@ export const SHARED_OPTIONS = {
   jsonReport: ['--json', 'the whole report as JSON'],
   details: ['--details', 'everything, and not only one screen; a file or a pipe always gets it'],
   dryRun: ['--dry-run', 'show what would be done and change nothing'],
-  yes: ['--yes', 'agree to the plan without a question; a script needs this to stop or replace anything'],
+  yes: [
+    '--yes',
+    'agree to the plan without a question; a script needs this to stop or replace anything',
+  ],
   reason: ['--reason <text>', 'the reason for this run, which `history` shows'],
 } as const;
 
 export const timeoutsOption = (example: string) =>
   ['--timeouts <limits>', `override the timeouts of cluster.yaml: ${example}`] as const;
 
-export const ADDRESS_OPTION_HELP = 'a cluster without cluster.yaml, by one of its FEs: ADDRESS, or ADDRESS:QUERY_PORT';
-export const USER_OPTION_HELP = 'StarRocks user; the password is in the environment, or you are asked';
+export const ADDRESS_OPTION_HELP =
+  'a cluster without cluster.yaml, by one of its FEs: ADDRESS, or ADDRESS:QUERY_PORT';
+export const USER_OPTION_HELP =
+  'StarRocks user; the password is in the environment, or you are asked';
 
 /** Adds the options that locate a cluster's files (cluster.yaml, generated/, known_hosts) and the SSH private key. */
 export const withClusterOptions = (command: Command): Command =>
@@ -39,7 +44,10 @@ export const withReportOptions = (command: Command): Command =>
     .option(...SHARED_OPTIONS.hosts)
     .option(...timeoutsOption('query=120,fe_ready=900'))
     .option(...SHARED_OPTIONS.jsonReport)
-    .option('--details', 'show every step, machine and row instead of a summary; always on for a file or a pipe')
+    .option(
+      '--details',
+      'show every step, machine and row instead of a summary; always on for a file or a pipe',
+    )
     .option('--wide', 'like --details, with every column of SHOW FRONTENDS and SHOW BACKENDS');
 
 /** Hides options that have no effect on this command. They still parse, because scripts may pass them. */
@@ -51,11 +59,19 @@ export function hideOptions(command: Command, names: readonly string[]): Command
 /** Adds the login options of a command that inspects a cluster without a cluster.yaml. */
 export const addSqlAndSshLoginOptions = (command: Command): Command =>
   command
-    .option('--user <name>', 'StarRocks user; the password is in STARROCKS_PASSWORD, or you are asked', 'root')
+    .option(
+      '--user <name>',
+      'StarRocks user; the password is in STARROCKS_PASSWORD, or you are asked',
+      'root',
+    )
     .option('--no-ssh', 'ask only StarRocks, and not the machines')
     .option('--ssh-user <name>', 'SSH user of the machines', 'root')
     .addOption(new Option('--ssh-port <port>', 'SSH port of the machines').default(22))
-    .option('--known-hosts <file>', 'host keys, besides those in ~/.ssh/known_hosts', KNOWN_HOSTS_FILE)
+    .option(
+      '--known-hosts <file>',
+      'host keys, besides those in ~/.ssh/known_hosts',
+      KNOWN_HOSTS_FILE,
+    )
     .option(...SHARED_OPTIONS.identity);
 
 /** Adds the login options that take effect only together with `--address`. */
@@ -63,4 +79,6 @@ export const addLoginOptionsForAddressFlag = (command: Command): Command =>
   command
     .option('--user <name>', `${USER_OPTION_HELP}; with --address`)
     .option('--ssh-user <name>', 'SSH user of the machines; with --address', 'root')
-    .addOption(new Option('--ssh-port <port>', 'SSH port of the machines; with --address').default(22));
+    .addOption(
+      new Option('--ssh-port <port>', 'SSH port of the machines; with --address').default(22),
+    );

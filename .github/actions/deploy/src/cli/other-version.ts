@@ -21,17 +21,25 @@ interface VersionedRun {
 }
 
 /** Runs `checkRepositoryVersion` for a parsed command, in the repository of the files that it names. */
-export async function checkVersionForCommand(command: Command, definition: CommandDefinition): Promise<void> {
+export async function checkVersionForCommand(
+  command: Command,
+  definition: CommandDefinition,
+): Promise<void> {
   if (definition.takesAnyVersion) return;
 
   const options = command.opts();
-  const typedPathOption = ['generated', 'cluster'].find(name => command.getOptionValueSource(name) === 'cli');
+  const typedPathOption = ['generated', 'cluster'].find(
+    name => command.getOptionValueSource(name) === 'cli',
+  );
   await checkRepositoryVersion(
     repositoryRootOf(typedPathOption === undefined ? 'cluster.yaml' : options[typedPathOption]),
     {
       // Typed paths would be wrong in the folder in which npm starts.
-      npmCall: (typedPathOption === undefined ? npmCommandWithCluster : npmCommand)(definition.name),
-      onlyReads: options['dryRun'] === true || definition.onlyReads?.(options, command.args) === true,
+      npmCall: (typedPathOption === undefined ? npmCommandWithCluster : npmCommand)(
+        definition.name,
+      ),
+      onlyReads:
+        options['dryRun'] === true || definition.onlyReads?.(options, command.args) === true,
       yes: options['yes'],
     },
   );
@@ -42,7 +50,10 @@ export async function checkVersionForCommand(command: Command, definition: Comma
  * person, and an older one refuses: it may not know the repository's files, or those on the machines.
  * @throws DeployError E_OTHER_VERSION
  */
-export async function checkRepositoryVersion(top: string, { npmCall, onlyReads, yes }: VersionedRun): Promise<void> {
+export async function checkRepositoryVersion(
+  top: string,
+  { npmCall, onlyReads, yes }: VersionedRun,
+): Promise<void> {
   const program = readBytesIfExists(join(top, PROGRAM_PATH));
   const repositoryVersion = program && versionClaimedBy(program);
   if (repositoryVersion === null || repositoryVersion === VERSION) return;
@@ -55,9 +66,14 @@ export async function checkRepositoryVersion(top: string, { npmCall, onlyReads, 
   const hint = `Run the repository's version with \`${npmCall}\`, or ${howToAlign}.`;
 
   if (isOlder && !onlyReads)
-    throw new DeployError({ code: 'E_OTHER_VERSION', message: `${mismatchSentence} Nothing was done.`, hint });
+    throw new DeployError({
+      code: 'E_OTHER_VERSION',
+      message: `${mismatchSentence} Nothing was done.`,
+      hint,
+    });
 
   printNotice(`warning: ${mismatchSentence} ${hint}`);
-  if (onlyReads || yes === true || !canPromptUser() || (await askYesNo(`Go on with ${VERSION}?`))) return;
+  if (onlyReads || yes === true || !canPromptUser() || (await askYesNo(`Go on with ${VERSION}?`)))
+    return;
   throw new DeployError({ code: 'E_OTHER_VERSION', message: 'Nothing was done.', hint });
 }

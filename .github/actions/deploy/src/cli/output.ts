@@ -41,7 +41,10 @@ export class LineSplitter extends Writable {
   }
 }
 
-async function takeEachLine(lines: readonly string[], take: (line: string) => void | Promise<void>): Promise<void> {
+async function takeEachLine(
+  lines: readonly string[],
+  take: (line: string) => void | Promise<void>,
+): Promise<void> {
   for (const line of lines) {
     const pending = take(line);
     if (pending !== undefined) await pending;
@@ -52,7 +55,10 @@ async function takeEachLine(lines: readonly string[], take: (line: string) => vo
 const drainPromises = new Map<NodeJS.WriteStream, Promise<void>>();
 
 /** Writes, and returns a promise if the stream is full. A closed pipe (`| head`) also ends the wait. */
-export function writeWithBackpressure(stream: NodeJS.WriteStream, text: string): void | Promise<void> {
+export function writeWithBackpressure(
+  stream: NodeJS.WriteStream,
+  text: string,
+): void | Promise<void> {
   if (stream.write(text)) return undefined;
 
   const pendingDrain = drainPromises.get(stream);

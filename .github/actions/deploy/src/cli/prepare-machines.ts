@@ -15,12 +15,18 @@ import {
 import { newNote } from '../report/note.ts';
 import { renderNoteForTerminal } from '../report/note-renderers.ts';
 import { wrapText } from '../report/terminal-text.ts';
-import type { ExaminedMachine, MachineCheckResults, MachineExaminer } from '../run/machines/machine-examiner.ts';
+import type {
+  ExaminedMachine,
+  MachineCheckResults,
+  MachineExaminer,
+} from '../run/machines/machine-examiner.ts';
 import { askYesNo, canPromptUser } from './ask.ts';
 import { printNotice } from './output.ts';
 
 const lacksItsAddress = ({ conditionResults }: ExaminedMachine): boolean =>
-  conditionResults.some(({ name, level }) => name === HAS_ITS_ADDRESS.name && (level === 'fail' || level === 'warn'));
+  conditionResults.some(
+    ({ name, level }) => name === HAS_ITS_ADDRESS.name && (level === 'fail' || level === 'warn'),
+  );
 
 /**
  * Returns the problems that `doctor --fix` can fix. Skips machines that another run has locked, and machines without
@@ -61,7 +67,9 @@ export async function prepareMachines(
 
   const hosts = hostsToPrepare(checksToFix);
   const machines = plural(hosts.length, 'machine');
-  printNotice(`To prepare ${hosts.length === 1 ? hosts[0] : `${machines} (${addressRangeText(hosts)})`}:`);
+  printNotice(
+    `To prepare ${hosts.length === 1 ? hosts[0] : `${machines} (${addressRangeText(hosts)})`}:`,
+  );
   for (const line of proposedFixLines(checksToFix)) printNotice(line);
 
   if (!yes && !canPromptUser()) {
@@ -73,15 +81,21 @@ export async function prepareMachines(
   printNotice('Working. Packages may take a few minutes …');
   const hostsByError = new Map<string, string[]>();
   const appliedFixes = await Promise.all(
-    results.machines.map(machine => applyFixes(examiner, machine, { fixableChecks: checksToFix, hostsByError })),
+    results.machines.map(machine =>
+      applyFixes(examiner, machine, { fixableChecks: checksToFix, hostsByError }),
+    ),
   );
 
-  const notes = [...hostsByError].map(([message, places]) => newNote({ severity: 'error', places, message }));
+  const notes = [...hostsByError].map(([message, places]) =>
+    newNote({ severity: 'error', places, message }),
+  );
   for (const line of notes.flatMap(note => renderNoteForTerminal(note, 'never'))) printNotice(line);
   for (const text of examiner.recordWarnings()) printNotice(`warning: ${text}`);
 
   const fixed = new Set(appliedFixes.flat());
-  const opened = results.machines.filter(({ host }) => fixed.has(fixKey(host.address, FIREWALL_LETS_MACHINES_IN.name)));
+  const opened = results.machines.filter(({ host }) =>
+    fixed.has(fixKey(host.address, FIREWALL_LETS_MACHINES_IN.name)),
+  );
   for (const line of leftToOpenLines(opened)) printNotice(line);
   return examineUntilSettled(examiner, fixed);
 }
@@ -89,15 +103,23 @@ export async function prepareMachines(
 /** Says what the firewalls of these machines may still block, now that they let the other machines in. */
 function leftToOpenLines(opened: readonly ExaminedMachine[]): string[] {
   const needs = opened.map(({ host, fleet }) => {
-    const vrrp = host.tools?.some(({ name }) => name === KEEPALIVED) ? ['VRRP between the proxies'] : [];
-    return { address: host.address, ports: [...portsForClients(fleet.desired, host), ...vrrp].join(', ') };
+    const vrrp = host.tools?.some(({ name }) => name === KEEPALIVED)
+      ? ['VRRP between the proxies']
+      : [];
+    return {
+      address: host.address,
+      ports: [...portsForClients(fleet.desired, host), ...vrrp].join(', '),
+    };
   });
   const lines = [...groupBy(needs, ({ ports }) => ports)].flatMap(([ports, machines]) =>
     wrapText(`${ports} on ${addressRangeText(machines.map(({ address }) => address))}`, 2),
   );
   if (lines.length === 0) return [];
 
-  return ['Nothing was opened to clients. Open these ports for their addresses yourself:', ...lines];
+  return [
+    'Nothing was opened to clients. Open these ports for their addresses yourself:',
+    ...lines,
+  ];
 }
 
 const NO_DOWNLOAD_HINT =
@@ -116,7 +138,10 @@ async function applyFixes(
   {
     fixableChecks,
     hostsByError,
-  }: { readonly fixableChecks: readonly AutoFixableCheck[]; readonly hostsByError: Map<string, string[]> },
+  }: {
+    readonly fixableChecks: readonly AutoFixableCheck[];
+    readonly hostsByError: Map<string, string[]>;
+  },
 ): Promise<string[]> {
   const { address } = machine.host;
   const appliedFixes: string[] = [];

@@ -16,7 +16,9 @@ export const callOfThisProcess = (): ProgramCall => ({
   file: process.argv[1] ?? '',
   command: process.argv[2],
   env: process.env,
-  isInRepository: ['.', '../..'].some(top => existsSync(`${top}/.github/actions/deploy/action.yml`)),
+  isInRepository: ['.', '../..'].some(top =>
+    existsSync(`${top}/.github/actions/deploy/action.yml`),
+  ),
 });
 
 /** Windows sets `OS`. Its Git Bash and Cygwin also set `SHELL`, which PowerShell and cmd do not. */
@@ -24,7 +26,12 @@ export const shellOfCall = ({ env }: Pick<ProgramCall, 'env'>): ShellFamily =>
   env['OS'] === 'Windows_NT' && env['SHELL'] === undefined ? 'windows' : 'unix';
 
 /** Returns the shell words with which this person starts the program again; null if these are the npm scripts. */
-export function wordsThatStartProgram({ file, command, env, isInRepository }: ProgramCall): string | null {
+export function wordsThatStartProgram({
+  file,
+  command,
+  env,
+  isInRepository,
+}: ProgramCall): string | null {
   const script = env['npm_lifecycle_event'] || undefined;
   if (env['GITHUB_ACTIONS'] === 'true' || (script !== undefined && script !== 'npx')) return null;
 

@@ -4,10 +4,18 @@ import { makeProblem } from '../base/error.ts';
 import { inputsOfVerb, VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
 import { problemText } from '../report/note-renderers.ts';
-import { createLiveProgressView, createLogProgressView, type ProgressView } from '../report/progress.ts';
+import {
+  createLiveProgressView,
+  createLogProgressView,
+  type ProgressView,
+} from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
 import { type RunOutcome, type RunReport, reportJson } from '../report/run-report.ts';
-import { confirmationQuestion, renderRunSummaryScreen, withoutWarningsOfPlan } from '../report/run-screen.ts';
+import {
+  confirmationQuestion,
+  renderRunSummaryScreen,
+  withoutWarningsOfPlan,
+} from '../report/run-screen.ts';
 import { type ColourMode, wrapText } from '../report/terminal-text.ts';
 import { isFailedOutcome, isPlanRefused } from '../report/verdict.ts';
 import { hasWorkToApprove, withoutChangesOnTime } from '../report/window-waits.ts';
@@ -42,7 +50,11 @@ export const runClusterCommandInTerminal = async (
 ): Promise<number> => exitCodeOfReport(await confirmAndRun(mode, options, hooks));
 
 /** Shows the plan of a command, asks for confirmation, runs the command, and prints its report. */
-export async function confirmAndRun(mode: Verb, given: TerminalOptions, hooks: RunHooks = {}): Promise<RunReport> {
+export async function confirmAndRun(
+  mode: Verb,
+  given: TerminalOptions,
+  hooks: RunHooks = {},
+): Promise<RunReport> {
   const options = await withReason(mode, given);
   nameSharedSecrets(mode, options);
   if (VERB_DESCRIPTIONS[mode].kind !== 'observe') await warnIfGitIsMissing();
@@ -57,19 +69,24 @@ export async function confirmAndRun(mode: Verb, given: TerminalOptions, hooks: R
 
     const report = await runWithProgress(mode, options, approvalOf(shownPlan));
     // The run needs steps that the plan did not show, so show the new plan and ask again.
-    const needsNewConsent = shownPlan !== null && report.problems.some(({ code }) => code === 'E_NOT_APPROVED');
+    const needsNewConsent =
+      shownPlan !== null && report.problems.some(({ code }) => code === 'E_NOT_APPROVED');
     if (options.json !== true) printReport(withoutWarningsOfPlan(report, shownPlan), options);
     else if (!needsNewConsent) printReport(report, options);
 
     if (!needsNewConsent) {
-      if (options.json !== true && exitCodeOfReport(report) === 0) await hooks.afterSuccess?.(options);
+      if (options.json !== true && exitCodeOfReport(report) === 0)
+        await hooks.afterSuccess?.(options);
       return report;
     }
   }
 }
 
 /** Runs a deploy that a person has approved earlier. It asks nothing, and takes no other steps. Returns the exit code. */
-export async function deployApprovedSteps(options: TerminalOptions, encodedApproval: string): Promise<number> {
+export async function deployApprovedSteps(
+  options: TerminalOptions,
+  encodedApproval: string,
+): Promise<number> {
   nameSharedSecrets('deploy', options);
   await warnIfGitIsMissing();
 
@@ -86,7 +103,8 @@ export function printReport(report: RunReport, options: TerminalOptions): void {
 async function withReason(mode: Verb, options: TerminalOptions): Promise<TerminalOptions> {
   const { reason = '', dryRun, yes } = options;
   const isMissing =
-    (VERB_DESCRIPTIONS[mode].needsReason === true || options.ignoreWindow === true) && reason.trim() === '';
+    (VERB_DESCRIPTIONS[mode].needsReason === true || options.ignoreWindow === true) &&
+    reason.trim() === '';
   if (!isMissing || dryRun === true || yes === true || !canPromptUser()) return options;
 
   const typed = await askLine('Why? The record of the run keeps the reason: ', '--reason TEXT');
@@ -99,7 +117,9 @@ const reportText = (report: RunReport, { details, wide }: TerminalOptions): stri
     ? renderRunSummaryScreen(report, terminalColour())
     : renderRunAsPlainText(report, terminalColour(), {
         // A terminal that does not know its size says 0.
-        terminalWidth: process.stdout.isTTY ? process.stdout.columns || 80 : Number.POSITIVE_INFINITY,
+        terminalWidth: process.stdout.isTTY
+          ? process.stdout.columns || 80
+          : Number.POSITIVE_INFINITY,
         showsAllColumns: wide === true,
       });
 
@@ -109,9 +129,14 @@ type Consent =
   | { readonly isGiven: false; readonly shownPlan: RunReport };
 
 /** Shows the plan and asks the user to confirm it. */
-async function askForConsent(mode: Verb, options: TerminalOptions, { plan, afterConsent }: RunHooks): Promise<Consent> {
+async function askForConsent(
+  mode: Verb,
+  options: TerminalOptions,
+  { plan, afterConsent }: RunHooks,
+): Promise<Consent> {
   const hasQuestion = VERB_DESCRIPTIONS[mode].confirmationQuestion !== undefined;
-  if (!hasQuestion || options.dryRun === true || options.yes === true) return { isGiven: true, shownPlan: null };
+  if (!hasQuestion || options.dryRun === true || options.yes === true)
+    return { isGiven: true, shownPlan: null };
   if (!canPromptUser()) return consentOfScript(mode, options);
 
   const shownPlan = await planForConsent(mode, options, plan);
@@ -135,14 +160,16 @@ async function askForConsent(mode: Verb, options: TerminalOptions, { plan, after
 
 /** Nobody can answer, and `--yes` is missing. So a command that stops or replaces something shows its plan, and fails. */
 async function consentOfScript(mode: Verb, options: TerminalOptions): Promise<Consent> {
-  if (VERB_DESCRIPTIONS[mode].onlyAdds && options.task !== 'swap') return { isGiven: true, shownPlan: null };
+  if (VERB_DESCRIPTIONS[mode].onlyAdds && options.task !== 'swap')
+    return { isGiven: true, shownPlan: null };
 
   const plan = await planForConsent(mode, options);
   // Without an approval, nothing would keep the run from steps that the plan did not see, as on a machine that returns.
   if (hasNothingToDo(plan) && plan.approval !== null) return { isGiven: true, shownPlan: plan };
 
   showPlan(plan, options);
-  if (isPlanRefused(plan) || plan.outcome === 'converged') return { isGiven: false, shownPlan: plan };
+  if (isPlanRefused(plan) || plan.outcome === 'converged')
+    return { isGiven: false, shownPlan: plan };
 
   const problem = makeProblem({
     code: 'E_NO_CONSENT',
@@ -150,10 +177,17 @@ async function consentOfScript(mode: Verb, options: TerminalOptions): Promise<Co
     hint: 'Read the plan. To agree to it, run the same command with --yes.',
   });
   printNotice(problemText(problem));
-  return { isGiven: false, shownPlan: { ...plan, outcome: 'refused', problems: [...plan.problems, problem] } };
+  return {
+    isGiven: false,
+    shownPlan: { ...plan, outcome: 'refused', problems: [...plan.problems, problem] },
+  };
 }
 
-async function planForConsent(mode: Verb, options: TerminalOptions, plan?: RunHooks['plan']): Promise<RunReport> {
+async function planForConsent(
+  mode: Verb,
+  options: TerminalOptions,
+  plan?: RunHooks['plan'],
+): Promise<RunReport> {
   // This call throws if a required `--reason` is missing. Fail now, and not after the user has confirmed the plan.
   requireReasonIfManualRun(await runInputFromCliOptions(mode, options), process.env);
   return plan?.(options) ?? runWithProgress(mode, { ...options, dryRun: true });
@@ -215,10 +249,15 @@ export interface TerminalOptions {
 
 const FRAMES_MS = 200;
 
-export const terminalColour = (): ColourMode => (process.stdout.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never');
+export const terminalColour = (): ColourMode =>
+  process.stdout.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
 
 /** Runs a command on the cluster and shows its progress on standard error. Ctrl-C cancels the run cleanly. */
-export async function runWithProgress(mode: Verb, options: TerminalOptions, approved = ''): Promise<RunReport> {
+export async function runWithProgress(
+  mode: Verb,
+  options: TerminalOptions,
+  approved = '',
+): Promise<RunReport> {
   const view = progressView(terminalColour());
   setProgressHiderForPrompts(() => view.hide());
   const frameTimer = setInterval(() => view.tick(), FRAMES_MS);
@@ -249,13 +288,19 @@ export async function runWithProgress(mode: Verb, options: TerminalOptions, appr
   }
 }
 
-export async function runInputFromCliOptions(mode: Verb, options: TerminalOptions): Promise<ClusterCommandInput> {
+export async function runInputFromCliOptions(
+  mode: Verb,
+  options: TerminalOptions,
+): Promise<ClusterCommandInput> {
   return {
     mode,
     generatedFolder: options.generated,
     clusterFile: options.cluster,
     knownHostsFile: options.knownHosts,
-    credentials: await loadUserSshKeys(options.identity, readDeclaredName(options.cluster) ?? undefined),
+    credentials: await loadUserSshKeys(
+      options.identity,
+      readDeclaredName(options.cluster) ?? undefined,
+    ),
     starrocksPassword: null,
     githubToken: null,
     hosts: parseHostsOption(options),
@@ -294,7 +339,8 @@ export function exitCodeOfOutcome(outcome: RunOutcome): number {
   return outcome === 'differs' ? 2 : 0;
 }
 
-export const exitCodeOfReport = (report: RunReport): number => exitCodeOfOutcome(withoutChangesOnTime(report).outcome);
+export const exitCodeOfReport = (report: RunReport): number =>
+  exitCodeOfOutcome(withoutChangesOnTime(report).outcome);
 
 function progressView(colour: ColourMode): ProgressView {
   const { stderr } = process;
@@ -331,8 +377,11 @@ export function defineClusterCommand(verb: Verb, overrides: CommandOverrides): C
     clusterSelection: 'each',
     onlyReads: () => true,
     declareOptions: command =>
-      withReportOptions(command).addOption(new Option('--dry-run', 'changes nothing as it is').hideHelp()),
-    run: (options: TerminalOptions) => runClusterCommandInTerminal(verb, { ...options, dryRun: false }),
+      withReportOptions(command).addOption(
+        new Option('--dry-run', 'changes nothing as it is').hideHelp(),
+      ),
+    run: (options: TerminalOptions) =>
+      runClusterCommandInTerminal(verb, { ...options, dryRun: false }),
     ...overrides,
   };
 }
@@ -340,10 +389,18 @@ export function defineClusterCommand(verb: Verb, overrides: CommandOverrides): C
 /** Keeps options out of the help of a verb that refuses or ignores them. Its refusal says what it takes. */
 function fitOptionsToVerb(verb: Verb, command: Command): Command {
   if (inputsOfVerb(verb).includes('revert-secrets'))
-    command.option('--revert-secrets', 'use the secrets in your environment even if a run has replaced them');
+    command.option(
+      '--revert-secrets',
+      'use the secrets in your environment even if a run has replaced them',
+    );
 
-  const refused = (['hosts', 'service'] as const).filter(name => !inputsOfVerb(verb).includes(name));
-  return hideOptions(command, VERB_DESCRIPTIONS[verb].stopsNoServingNode ? [...refused, 'check-writes'] : refused);
+  const refused = (['hosts', 'service'] as const).filter(
+    name => !inputsOfVerb(verb).includes(name),
+  );
+  return hideOptions(
+    command,
+    VERB_DESCRIPTIONS[verb].stopsNoServingNode ? [...refused, 'check-writes'] : refused,
+  );
 }
 
 /** Adds the standard options of a command that changes machines, such as `--dry-run` and `--yes`. */
@@ -351,6 +408,12 @@ export const addMutatingCommandOptions = (command: Command): Command =>
   withReportOptions(command)
     .option(...SHARED_OPTIONS.dryRun)
     .option(...SHARED_OPTIONS.yes)
-    .option('--check-writes', 'insert and load rows while nodes restart; count failures, and check that none is lost')
-    .option('--service <name>', 'only this service: starrocks-fe, starrocks-be, starrocks-be-1, starrocks-cn …')
+    .option(
+      '--check-writes',
+      'insert and load rows while nodes restart; count failures, and check that none is lost',
+    )
+    .option(
+      '--service <name>',
+      'only this service: starrocks-fe, starrocks-be, starrocks-be-1, starrocks-cn …',
+    )
     .option(...SHARED_OPTIONS.reason);

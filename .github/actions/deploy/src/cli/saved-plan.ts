@@ -7,7 +7,8 @@ import { type Approval, desiredStateDigest } from '../planner/plan/approval.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { isApproval } from '../run/inputs/approval.ts';
 
-const howToPlan = (): string => `Save the output of ${quoteCommand('plan --json')}, and approve that plan.`;
+const howToPlan = (): string =>
+  `Save the output of ${quoteCommand('plan --json')}, and approve that plan.`;
 
 /**
  * Returns the steps that a saved plan allows. On GitHub, a deploy of another generated/ ends quietly, because the newer
@@ -21,7 +22,11 @@ export async function readSavedPlan(file: string, generatedFolder: string): Prom
   // `status` and the repair commands print an approval too, but nobody has read theirs as the plan of a deploy.
   const mode = jsonField(report, 'mode');
   if ((mode !== 'plan' && mode !== 'deploy') || !isApproval(approval))
-    throw new DeployError({ code: 'E_APPROVAL', message: `${file} holds no plan of a deploy.`, hint: howToPlan() });
+    throw new DeployError({
+      code: 'E_APPROVAL',
+      message: `${file} holds no plan of a deploy.`,
+      hint: howToPlan(),
+    });
 
   const { cluster } = await readDesiredState(generatedFolder);
   if (desiredStateDigest(cluster) === approval.tree) return approval;
@@ -30,5 +35,9 @@ export async function readSavedPlan(file: string, generatedFolder: string): Prom
   const message = isOfThisCluster
     ? `${generatedFolder}/ has changed since the plan in ${file} was made.`
     : `${file} is the plan of another cluster than ${cluster.cluster}.`;
-  throw new DeployError({ code: 'E_NOT_APPROVED', message: `${message} Nothing was changed.`, hint: howToPlan() });
+  throw new DeployError({
+    code: 'E_NOT_APPROVED',
+    message: `${message} Nothing was changed.`,
+    hint: howToPlan(),
+  });
 }

@@ -5,7 +5,11 @@ import { findClusters, repositoryRootOf } from '#compiler/command/find-clusters.
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
-import { newPasswordEnvName, ROOT_PASSWORD_VARIABLE, withLoginOf } from '../features/password/change-password.ts';
+import {
+  newPasswordEnvName,
+  ROOT_PASSWORD_VARIABLE,
+  withLoginOf,
+} from '../features/password/change-password.ts';
 import { ownVariableName, secretVariablesOf, variableInUse } from '../remote/repository/secrets.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { wrapText } from '../report/terminal-text.ts';
@@ -56,10 +60,16 @@ function findSharedSecrets(mode: Verb, choice: ClusterChoice): SharedSecrets | n
   const newPassword = setsPassword ? (newPasswordEnv ?? newPasswordEnvName(currentPassword)) : null;
 
   const isReadFromSharedName = (name: string): boolean =>
-    sharedNames.has(name) && Boolean(process.env[name]) && variableInUse(name, cluster, process.env) === name;
-  const variablesOfRun = [...secretVariablesOf(cluster), ...(newPassword === null ? [] : [newPassword])];
+    sharedNames.has(name) &&
+    Boolean(process.env[name]) &&
+    variableInUse(name, cluster, process.env) === name;
+  const variablesOfRun = [
+    ...secretVariablesOf(cluster),
+    ...(newPassword === null ? [] : [newPassword]),
+  ];
   const variables = variablesOfRun.filter(isReadFromSharedName);
-  const passwordVariable = variables.find(name => name === (newPassword ?? currentPassword)) ?? null;
+  const passwordVariable =
+    variables.find(name => name === (newPassword ?? currentPassword)) ?? null;
   return variables.length === 0 ? null : { cluster: cluster.cluster, variables, passwordVariable };
 }
 
@@ -81,16 +91,23 @@ export function nameSharedSecrets(mode: Verb, choice: ClusterChoice): void {
 }
 
 /** Asks before a plan sets a password from a shared variable. @returns false if the person says no */
-export async function confirmSharedPassword(plan: RunReport, choice: ClusterChoice): Promise<boolean> {
+export async function confirmSharedPassword(
+  plan: RunReport,
+  choice: ClusterChoice,
+): Promise<boolean> {
   const setsPassword =
     VERB_DESCRIPTIONS[plan.mode].setsPassword ||
-    plan.waves.some(({ steps }) => steps.some(({ action }) => action === 'password' || action === 'user'));
+    plan.waves.some(({ steps }) =>
+      steps.some(({ action }) => action === 'password' || action === 'user'),
+    );
   const variable = setsPassword ? findSharedSecrets(plan.mode, choice)?.passwordVariable : null;
   if (!variable) return true;
 
   const question = `${plan.cluster} is about to get the password in ${variable}, which may be that of another cluster. Use it?`;
   if (await askYesNo(wrapText(question, 0).join('\n'))) return true;
 
-  printNotice(`Set ${ownVariableName(variable, plan.cluster)}, or unset ${variable} to be asked for the password.`);
+  printNotice(
+    `Set ${ownVariableName(variable, plan.cluster)}, or unset ${variable} to be asked for the password.`,
+  );
   return false;
 }

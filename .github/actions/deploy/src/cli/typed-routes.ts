@@ -4,7 +4,10 @@ import { groupBy } from '../base/group-by.ts';
 import { isRenamedBySshConfig, readSshSettings } from '../remote/ssh/ssh-config.ts';
 
 /** Returns the SSH port for cluster.yaml of each typed machine. */
-export const sshPortsOfTypedHosts = (typed: readonly string[], usualPort: number): Promise<number[]> =>
+export const sshPortsOfTypedHosts = (
+  typed: readonly string[],
+  usualPort: number,
+): Promise<number[]> =>
   Promise.all(
     typed.map(async host => {
       const settings = await readSshSettings({ host });
@@ -15,8 +18,14 @@ export const sshPortsOfTypedHosts = (typed: readonly string[], usualPort: number
   );
 
 /** Returns advice if several typed names have one address, as the forwarded ports of a gateway do; otherwise null. */
-export function describeSharedAddress(typed: readonly string[], addresses: readonly (string | null)[]): string | null {
-  const namesByAddress = groupBy([...new Set(typed)], name => addresses[typed.indexOf(name)] ?? null);
+export function describeSharedAddress(
+  typed: readonly string[],
+  addresses: readonly (string | null)[],
+): string | null {
+  const namesByAddress = groupBy(
+    [...new Set(typed)],
+    name => addresses[typed.indexOf(name)] ?? null,
+  );
   for (const [address, names] of namesByAddress) {
     if (address !== null && names.length > 1)
       return `${names.join(', ')} have the same address, ${address}. If that is a gateway, add each machine's own address to its Host line in ~/.ssh/config, and type those addresses.`;

@@ -10,7 +10,10 @@ import {
 } from '../features/install/repository-update.ts';
 import { wrapText } from '../report/terminal-text.ts';
 
-type ShownUpdate = Pick<PreparedUpdate, 'fromVersion' | 'toVersion' | 'checksumSentence' | 'changelog' | 'plan'>;
+type ShownUpdate = Pick<
+  PreparedUpdate,
+  'fromVersion' | 'toVersion' | 'checksumSentence' | 'changelog' | 'plan'
+>;
 
 /** Describes an update in plain text. Its warnings come last, so that they are on the screen when the person decides. */
 export function updateOverview(update: ShownUpdate, extent: 'warnings' | 'all changes'): string {
@@ -39,11 +42,15 @@ function fileLines({ filesToWrite, filesToRemove }: ShownUpdate['plan']): string
   const written = [...filesToWrite.keys()];
   const pages = written.filter(path => path.startsWith(`${MANUAL_FOLDER}/`));
   const entries = [
-    ...(pages.length === 0 ? [] : [`${plural(pages.length, 'page')} of the manual in ${MANUAL_FOLDER}`]),
+    ...(pages.length === 0
+      ? []
+      : [`${plural(pages.length, 'page')} of the manual in ${MANUAL_FOLDER}`]),
     ...written.filter(path => !pages.includes(path)),
     ...filesToRemove.map(path => `${path} (removed)`),
   ];
-  return entries.length === 0 ? [] : ['', 'Files besides the program:', ...entries.map(entry => `  ${entry}`)];
+  return entries.length === 0
+    ? []
+    : ['', 'Files besides the program:', ...entries.map(entry => `  ${entry}`)];
 }
 
 /** Returns sections of the changelog as lines for a terminal. The title of a section names its version. */

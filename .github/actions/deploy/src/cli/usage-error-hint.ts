@@ -7,7 +7,8 @@ const RELEASE_CHANGE_WORDS: ReadonlySet<string> = new Set(['upgrade', 'downgrade
 
 /** Returns an error of the commander library, followed by its usual cause if the library does not name that. */
 export function withUsageHint(error: string, program: Command): string {
-  if (!RELEASE_CHANGE_WORDS.has(program.args[0] ?? '')) return error + usageErrorHint(error, program);
+  if (!RELEASE_CHANGE_WORDS.has(program.args[0] ?? ''))
+    return error + usageErrorHint(error, program);
 
   // The library's next line suggests commands with similar names, which do something else.
   const [firstLine] = error.split('\n');
@@ -24,7 +25,8 @@ function usageErrorHint(error: string, program: Command): string {
     return 'A switch takes no value: write it alone, or leave it out.\n';
   if (!hasExtraWord) return '';
 
-  if (words.some(word => /^(?!-)\p{Dash}/u.test(word))) return 'An option begins with two hyphens, not with a dash.\n';
+  if (words.some(word => /^(?!-)\p{Dash}/u.test(word)))
+    return 'An option begins with two hyphens, not with a dash.\n';
 
   if (meansMachines(words, command)) {
     const addresses = command.args.every(isIpAddress) ? command.args.join(',') : 'ADDRESS';
@@ -34,7 +36,8 @@ function usageErrorHint(error: string, program: Command): string {
   const hasOptionWithValue = command.options.some(
     option => option.required && words.some(word => word.split('=')[0] === option.long),
   );
-  if (hasOptionWithValue) return "Put a text with spaces in quotes, and only commas into an option's list.\n";
+  if (hasOptionWithValue)
+    return "Put a text with spaces in quotes, and only commas into an option's list.\n";
   return command.registeredArguments.length === 0
     ? ''
     : `Run \`${name}\` once for each, or put a name with spaces in quotes.\n`;
@@ -47,7 +50,8 @@ function meansMachines(words: readonly string[], { options, args }: Command): bo
   return takesHosts && !hasHosts && (words[0] === args[0] || args.every(isIpAddress));
 }
 
-const isIpAddress = (word: string): boolean => word.split(',').every(part => parseIpAddress(part) !== undefined);
+const isIpAddress = (word: string): boolean =>
+  word.split(',').every(part => parseIpAddress(part) !== undefined);
 
 const givesValueToSwitch = (text: string, { options }: Command): boolean =>
   [...text.matchAll(/(--[\w-]+)[= ](?:true|false|yes|no|1|0)(?='| |$)/gi)].some(([, flag]) =>

@@ -42,7 +42,10 @@ let lastLookup: { readonly source: string; readonly keys: Promise<Keyring> } | n
 export function loadUserSshKeys(identity: string | undefined, cluster?: string): Promise<Keyring> {
   const nameInUse = (name: string): string =>
     cluster === undefined ? name : variableInUse(name, { cluster }, process.env);
-  const variables = { key: nameInUse('SSH_PRIVATE_KEY'), passphrase: nameInUse(PASSPHRASE_VARIABLE) };
+  const variables = {
+    key: nameInUse('SSH_PRIVATE_KEY'),
+    passphrase: nameInUse(PASSPHRASE_VARIABLE),
+  };
 
   const source = JSON.stringify([identity, variables]);
   if (lastLookup?.source !== source) lastLookup = { source, keys: findKeys(identity, variables) };
@@ -55,7 +58,9 @@ async function findKeys(
 ): Promise<Keyring> {
   const keyText = process.env[variables.key];
   if (identity === undefined && keyText)
-    return forEveryServer(new Keyring([await loadChosenKey(keyText, variables.key, variables.passphrase)]));
+    return forEveryServer(
+      new Keyring([await loadChosenKey(keyText, variables.key, variables.passphrase)]),
+    );
 
   const agent = await listAgentAt(defaultAgentSocket());
   if (identity !== undefined) return forEveryServer(await loadIdentity(identity, agent));
@@ -66,7 +71,9 @@ async function findKeys(
     throw error;
   });
   const configured = new ConfiguredKeys(usual, agent);
-  return withSshConfig(usual instanceof Keyring ? usual : new Keyring([]), server => configured.keysFor(server));
+  return withSshConfig(usual instanceof Keyring ? usual : new Keyring([]), server =>
+    configured.keysFor(server),
+  );
 }
 
 const withSshConfig = (
@@ -80,12 +87,16 @@ const forEveryServer = (chosen: Keyring): Keyring => withSshConfig(chosen, async
  * Loads the key that `--identity` names. If that file is a public key or is encrypted, and ssh-agent has the same key,
  * the agent signs, so no passphrase is needed.
  */
-async function loadIdentity(file: string, { socketPath, publicKeys }: ListedAgent): Promise<Keyring> {
+async function loadIdentity(
+  file: string,
+  { socketPath, publicKeys }: ListedAgent,
+): Promise<Keyring> {
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     throw noKeyError(`The private key ${file} cannot be read: ${error.code ?? error}.`);
   });
 
-  const publicKey = publicKeyOf(text) ?? (await readPublicKeyBeside(file)) ?? parsePublicKeyLine(text);
+  const publicKey =
+    publicKeyOf(text) ?? (await readPublicKeyBeside(file)) ?? parsePublicKeyLine(text);
   const agentKey = publicKeys.find(key => publicKey?.equals(key) === true && isSupportedKey(key));
   const isPublicOrEncrypted = parsePublicKeyLine(text) !== null || needsPassphrase(text, null);
   const key =
@@ -99,18 +110,27 @@ async function loadIdentity(file: string, { socketPath, publicKeys }: ListedAgen
  * Loads the user's keys in OpenSSH's order: those in both ssh-agent and ~/.ssh, then the agent's other keys, then those
  * that only ~/.ssh has.
  */
-async function loadDefaultKeys({ socketPath, publicKeys: agentKeys }: ListedAgent): Promise<Keyring> {
+async function loadDefaultKeys({
+  socketPath,
+  publicKeys: agentKeys,
+}: ListedAgent): Promise<Keyring> {
   const paths = DEFAULT_KEY_FILES.map(name => join(homedir(), '.ssh', name));
-  const readings = await Promise.all(paths.map(path => readKeyFile(path).catch((error: unknown) => error)));
+  const readings = await Promise.all(
+    paths.map(path => readKeyFile(path).catch((error: unknown) => error)),
+  );
   const files = readings.filter(reading => reading instanceof PrivateKeyFile);
   // Read the .pub files too: an agent that stores private keys itself leaves only the public key in ~/.ssh.
   const publicKeysBeside = await Promise.all(paths.map(readPublicKeyBeside));
   const publicKeysOnDisk = [...publicKeysBeside, ...files.map(file => file.publicKey)];
 
   const usableAgentKeys = agentKeys.filter(isSupportedKey);
-  const inBoth = usableAgentKeys.filter(key => publicKeysOnDisk.some(onDisk => onDisk?.equals(key)));
+  const inBoth = usableAgentKeys.filter(key =>
+    publicKeysOnDisk.some(onDisk => onDisk?.equals(key)),
+  );
   const onlyInAgent = usableAgentKeys.filter(key => !inBoth.includes(key));
-  const onlyOnDisk = files.filter(file => !usableAgentKeys.some(key => file.publicKey?.equals(key) === true));
+  const onlyOnDisk = files.filter(
+    file => !usableAgentKeys.some(key => file.publicKey?.equals(key) === true),
+  );
   const ordered = [
     ...[...inBoth, ...onlyInAgent].map(key => loginKeyFromSshAgent(socketPath, key)),
     // Try key files with an unknown public key last, because offering one means asking for its passphrase first.

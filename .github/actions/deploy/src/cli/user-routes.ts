@@ -16,7 +16,8 @@ const terminal = new Semaphore(1);
 const attendProxy: AttendProxy = (name, wait, login) => {
   if (process.stderr.isTTY !== true) return login(wait);
 
-  const show = (text: string) => void process.stderr.write(text.split('\n').map(escapeOutputLine).join('\n'));
+  const show = (text: string) =>
+    void process.stderr.write(text.split('\n').map(escapeOutputLine).join('\n'));
   return terminal.run(() =>
     withProgressHidden(() => {
       printNotice(`Connecting through ${name} …`);
@@ -28,7 +29,10 @@ const attendProxy: AttendProxy = (name, wait, login) => {
 /** The routes of the person at the terminal. The plan and the deploy of one command share their logins to jump hosts. */
 export const USER_ROUTES = new SshRoutes(
   attendProxy,
-  sentence => void withProgressHidden(async () => printNotice(`warning: ${escapeControlCharacters(sentence)}`)),
+  sentence =>
+    void withProgressHidden(async () =>
+      printNotice(`warning: ${escapeControlCharacters(sentence)}`),
+    ),
 );
 
 export interface FetchedHostKey extends HostKey {
@@ -43,6 +47,8 @@ export async function fetchHostKeyAsUser(
   tunnel: SshRouteRequest['tunnel'] = null,
 ): Promise<FetchedHostKey> {
   const request = { server, tunnel, limitSeconds, signal: new AbortController().signal };
-  const key = await USER_ROUTES.reach(request, async dial => fetchHostKey(server, limitSeconds, await dial()));
+  const key = await USER_ROUTES.reach(request, async dial =>
+    fetchHostKey(server, limitSeconds, await dial()),
+  );
   return { ...key, route: await USER_ROUTES.describeRoute(request) };
 }

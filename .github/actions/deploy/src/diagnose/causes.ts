@@ -16,18 +16,36 @@ import {
 } from '#compiler/base/way-out.ts';
 import { CACHE_FULL, DISK_FULL } from '#compiler/health/backend-checks.ts';
 import { CLOCK_MATCHES_FRONTENDS } from '../planner/conditions/clock.ts';
-import { adviceOfFix, fixForCondition, type MachineCondition, refusalCodeOf } from '../planner/conditions/condition.ts';
+import {
+  adviceOfFix,
+  fixForCondition,
+  type MachineCondition,
+  refusalCodeOf,
+} from '../planner/conditions/condition.ts';
 import { META_DISK_HAS_SPACE } from '../planner/conditions/disks.ts';
-import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE, DOCKER_IS_RECENT } from '../planner/conditions/docker.ts';
+import {
+  DOCKER_ALLOWS_ULIMITS,
+  DOCKER_HAS_SPACE,
+  DOCKER_IS_RECENT,
+} from '../planner/conditions/docker.ts';
 import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware-and-kernel.ts';
 import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
 import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
 import { runThatStopped, type UnfinishedRun } from '../planner/verify/unfinished-runs.ts';
 import { findMisplacedData } from '../planner/world/disks/misplaced-data.ts';
-import { isKeptFromStarting, missingDataDiskOf, missingMountsOf } from '../planner/world/disks/missing-mounts.ts';
+import {
+  isKeptFromStarting,
+  missingDataDiskOf,
+  missingMountsOf,
+} from '../planner/world/disks/missing-mounts.ts';
 import { findOlderCopy } from '../planner/world/disks/older-copies.ts';
 import { containerStatePhrase } from '../planner/world/machines/observed-machine.ts';
-import { adviceForForeignData, dockerStop, MOUNT_IT, RUN_DEPLOY } from '../planner/world/nodes/node-advice.ts';
+import {
+  adviceForForeignData,
+  dockerStop,
+  MOUNT_IT,
+  RUN_DEPLOY,
+} from '../planner/world/nodes/node-advice.ts';
 import {
   emptiedStorageFolders,
   isContainerRunning,
@@ -115,7 +133,9 @@ const causeFromCondition = (
 const emptyFolders: Symptom = ({ node }) => {
   const folders = emptiedStorageFolders(node);
   if (folders.length > 0) return `${folders.join(' and ')} is empty`;
-  return lacksData(node) ? 'a storage folder is empty, and the leader counts tablets on this BE' : null;
+  return lacksData(node)
+    ? 'a storage folder is empty, and the leader counts tablets on this BE'
+    : null;
 };
 
 export const LOGS = worded({ run: 'logs' }, '`logs`');
@@ -163,14 +183,17 @@ const refusedJvmOptions = symptomOnlyForNodeKind('fe', refusedJvmOptionSymptom);
 /** No key of cluster.yaml reaches the conf file of an adopted container. */
 const isAdopted = ({ node }: NodeEvidence): boolean => node.container?.is_adopted === true;
 
-const stoppingRun = ({ view, node }: NodeEvidence): UnfinishedRun | null => runThatStopped(view, node.key);
+const stoppingRun = ({ view, node }: NodeEvidence): UnfinishedRun | null =>
+  runThatStopped(view, node.key);
 
 const NO_IMAGE = /manifest unknown|pull access denied|no such image/i;
 const NO_LIMITS = /error setting rlimit/i;
 
 const missingImage: Symptom = ({ node: { machine, service, container } }) => {
   const lacksImage = machine?.image_ids_by_reference[service.image] === null;
-  return lacksImage && container === null ? `${service.image} is not on the machine, and there is no container` : null;
+  return lacksImage && container === null
+    ? `${service.image} is not on the machine, and there is no container`
+    : null;
 };
 
 const missingMount: Symptom = ({ node }) => {
@@ -190,7 +213,9 @@ const dataLostBeforeStart: Symptom = evidence => {
   const { node } = evidence;
   if (isRunningWithLostData(node) || node.state.data === 'misplaced') return null;
 
-  const refusedStart = stillWaitingLogSymptom(/NOT STARTED: (?!.* older copy).*Is its disk mounted\?/);
+  const refusedStart = stillWaitingLogSymptom(
+    /NOT STARTED: (?!.* older copy).*Is its disk mounted\?/,
+  );
   return anySymptom(refusedStart, emptyFolders)(evidence);
 };
 
@@ -204,7 +229,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_IMAGE',
     symptom: anySymptom(dockerErrorSymptom(NO_IMAGE), missingImage),
-    cause: 'There is no container: the image could not be pulled, or no deploy has reached this machine yet.',
+    cause:
+      'There is no container: the image could not be pulled, or no deploy has reached this machine yet.',
     advice: way`${RUN_DEPLOY}. If the pull fails, run \`docker pull\` for that image on the machine: the error shows whether the registry, the name or the login is wrong.`,
   },
   causeFromCondition(DOCKER_ALLOWS_ULIMITS, 'D_ULIMIT', dockerErrorSymptom(NO_LIMITS)),
@@ -247,7 +273,10 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   causeFromCondition(
     HAS_AVX2,
     'D_NO_AVX2',
-    symptomOnlyForNodeKind('be', anySymptom(failedConditionSymptom(HAS_AVX2), illegalInstructionSymptom)),
+    symptomOnlyForNodeKind(
+      'be',
+      anySymptom(failedConditionSymptom(HAS_AVX2), illegalInstructionSymptom),
+    ),
   ),
   {
     code: 'D_OTHER_PROCESSOR',
@@ -296,7 +325,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     symptom: symptomOnlyForNodeKind(
       'be',
       anySymptom(
-        logLineSymptom(/No space left on device|reach capacity limit|exceed limit usage|Capaticy limit exceeded/i),
+        logLineSymptom(
+          /No space left on device|reach capacity limit|exceed limit usage|Capaticy limit exceeded/i,
+        ),
         fullStorageDiskSymptom,
       ),
     ),
@@ -316,14 +347,18 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_STORAGE_UNWRITABLE',
-    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/\/meta\b.*(?:Read-only file system|Input\/output error)/)),
+    symptom: symptomOnlyForNodeKind(
+      'fe',
+      logLineSymptom(/\/meta\b.*(?:Read-only file system|Input\/output error)/),
+    ),
     cause: 'The FE cannot write to its metadata folder: the disk is read-only or broken.',
     advice: manualWay('Look at that disk with `mount` and `dmesg` on the machine.'),
   },
   causeFromCondition(DOCKER_HAS_SPACE, 'D_ENGINE_DISK', fullDockerDiskSymptom),
   {
     code: 'D_CONF',
-    symptom: evidence => (isAdopted(evidence) ? (refusedConf(evidence) ?? refusedJvmOptions(evidence)) : null),
+    symptom: evidence =>
+      isAdopted(evidence) ? (refusedConf(evidence) ?? refusedJvmOptions(evidence)) : null,
     cause: 'Its container was adopted, and does not start with the conf file that it mounts.',
     advice: REPLACE_ADOPTED_CONTAINER,
   },
@@ -347,7 +382,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   // StarRocks' start script prints this line if `java -version` has failed.
   causeFromCondition(DOCKER_IS_RECENT, 'D_JVM', evidence => {
     const { host, machine } = evidence.node;
-    const isOld = machine !== null && DOCKER_IS_RECENT.findFault({ host, machine, fleet: evidence.view });
+    const isOld =
+      machine !== null && DOCKER_IS_RECENT.findFault({ host, machine, fleet: evidence.view });
     return isOld ? logLineSymptom(/JDK +is not supported/)(evidence) : null;
   }),
   {
@@ -374,7 +410,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_JVM',
     symptom: symptomOnlyForNodeKind(
       'fe',
-      logLineSymptom(/OutOfMemoryError: (?:Metaspace|Compressed class space|.*direct buffer memory)/i),
+      logLineSymptom(
+        /OutOfMemoryError: (?:Metaspace|Compressed class space|.*direct buffer memory)/i,
+      ),
     ),
     cause: 'The JVM has reached a limit for memory outside its heap.',
     advice: way`Raise that limit in ${yamlKey('fe_java_options')}: \`-XX:MaxMetaspaceSize\`, \`-XX:CompressedClassSpaceSize\` or \`-XX:MaxDirectMemorySize\`.`,
@@ -429,15 +467,22 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_META_UNREADABLE',
     symptom: symptomOnlyForNodeKind('fe', evidence =>
-      logLineSymptom(UNKNOWN_ENTRY)(evidence) === null ? logLineSymptom(UNREADABLE_METADATA)(evidence) : null,
+      logLineSymptom(UNKNOWN_ENTRY)(evidence) === null
+        ? logLineSymptom(UNREADABLE_METADATA)(evidence)
+        : null,
     ),
-    cause: 'It cannot read its own metadata: a file is damaged, another release wrote it, or its release has a bug.',
+    cause:
+      'It cannot read its own metadata: a file is damaged, another release wrote it, or its release has a bug.',
     advice: unreadableMetadataAdvice,
   },
   {
     code: 'D_JOURNAL_DAMAGED',
-    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/Can not find the key\[\d+\] in .*: key too small/)),
-    cause: 'Its journal begins later than its image of the metadata ends, so the changes in between are missing.',
+    symptom: symptomOnlyForNodeKind(
+      'fe',
+      logLineSymptom(/Can not find the key\[\d+\] in .*: key too small/),
+    ),
+    cause:
+      'Its journal begins later than its image of the metadata ends, so the changes in between are missing.',
     advice: rejoinAdvice,
   },
   {
@@ -468,7 +513,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_TABLETS_DAMAGED',
     symptom: symptomOnlyForNodeKind('be', logLineSymptom(/load tablets encounter failure/)),
-    cause: 'It cannot load some of its tablets: their headers are damaged, or another release wrote them.',
+    cause:
+      'It cannot load some of its tablets: their headers are damaged, or another release wrote them.',
     advice: unreadableDataAdvice,
   },
   {
@@ -478,7 +524,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       stillWaitingLogSymptom(/NOT STARTED: .* holds the data of another BE/),
     ),
     cause: 'Its disks have probably changed places. No data is known to be lost.',
-    advice: ({ node }) => findMisplacedData(node)?.advice ?? way`${byHand('mount', 'mount each disk where it was')}.`,
+    advice: ({ node }) =>
+      findMisplacedData(node)?.advice ?? way`${byHand('mount', 'mount each disk where it was')}.`,
   },
   {
     code: 'D_OLDER_COPY',
@@ -487,7 +534,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       stillWaitingLogSymptom(/NOT STARTED: .* holds an older copy/),
     ),
     cause: 'It does not start with older data than it last ran with.',
-    advice: ({ node }) => findOlderCopy(node)?.advice ?? way`If a disk is not mounted, ${MOUNT_IT}.`,
+    advice: ({ node }) =>
+      findOlderCopy(node)?.advice ?? way`If a disk is not mounted, ${MOUNT_IT}.`,
   },
   {
     code: 'D_DATA_LOST',
@@ -513,7 +561,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_ROLE_CONFLICT',
     symptom: symptomOnlyForNodeKind(
       'fe',
-      logLineSymptom(/current node role is \S+ not match|role.*not match with frontend recorded role/i),
+      logLineSymptom(
+        /current node role is \S+ not match|role.*not match with frontend recorded role/i,
+      ),
     ),
     cause: 'Its metadata has another role than its row in SHOW FRONTENDS.',
     advice: rejoinAdvice,
@@ -560,9 +610,12 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_TOKEN',
     symptom: anySymptom(
       errMsgColumnSymptom(/Unmatched token/i),
-      logLineSymptom(/token is not equal with helper node|Unmatched run mode with helper node|Unmatched token/i),
+      logLineSymptom(
+        /token is not equal with helper node|Unmatched run mode with helper node|Unmatched token/i,
+      ),
     ),
-    cause: 'Its token differs from that of this cluster: its metadata or storage comes from another cluster.',
+    cause:
+      'Its token differs from that of this cluster: its metadata or storage comes from another cluster.',
     advice: ({ node }) => adviceForForeignData(node),
   },
   // --- Causes in a node's address, registration, ports or clock
@@ -611,9 +664,12 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_FE_PORTS_DIFFER',
     symptom: symptomOnlyForNodeKind('fe', ({ view }) => {
       const ports = new Set(view.rows?.frontends.map(row => row.edit_log_port));
-      return ports.size > 1 ? `edit_log_port differs between the FEs: ${[...ports].join(', ')}` : null;
+      return ports.size > 1
+        ? `edit_log_port differs between the FEs: ${[...ports].join(', ')}`
+        : null;
     }),
-    cause: 'FEs of one cluster have different ports: they ask each other on their own http_port and edit_log_port.',
+    cause:
+      'FEs of one cluster have different ports: they ask each other on their own http_port and edit_log_port.',
     advice: ({ view }) => adviceForOtherPort(view),
   },
   causeFromCondition(
@@ -628,7 +684,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     REVERSE_DNS_RESPONDS,
     'D_REVERSE_LOOKUP',
     symptomOnlyForNodeKind('fe', evidence =>
-      isContainerRunning(evidence.node) ? failedConditionSymptom(REVERSE_DNS_RESPONDS)(evidence) : null,
+      isContainerRunning(evidence.node)
+        ? failedConditionSymptom(REVERSE_DNS_RESPONDS)(evidence)
+        : null,
     ),
   ),
   // --- Causes that keep an FE from joining the cluster or from keeping a majority
@@ -637,7 +695,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     symptom: symptomOnlyForNodeKind(
       'fe',
       anySymptom(lostQuorumSymptom, evidence =>
-        evidence.view.rows === null ? logLineSymptom(/InsufficientReplicasException/)(evidence) : null,
+        evidence.view.rows === null
+          ? logLineSymptom(/InsufficientReplicasException/)(evidence)
+          : null,
       ),
     ),
     cause: 'No quorum of followers is up, so none of them opens its ports.',
@@ -645,7 +705,10 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_LOST_LEADERSHIP',
-    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/transfer FE type from LEADER to \w+\. exit/)),
+    symptom: symptomOnlyForNodeKind(
+      'fe',
+      logLineSymptom(/transfer FE type from LEADER to \w+\. exit/),
+    ),
     cause: 'It lost the leadership. An FE exits then, and Docker restarts it.',
     advice: way`${LOOK_AGAIN}. If it happens often, look for a slow metadata disk, long pauses of the JVM, or a bad network.`,
   },
@@ -662,9 +725,14 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_WAITS_TO_BE_ADDED',
     symptom: anySymptom(
-      stillWaitingLogSymptom(/current node is not added to the group\. please add it first|must register/i),
+      stillWaitingLogSymptom(
+        /current node is not added to the group\. please add it first|must register/i,
+      ),
       ({ node, view }) =>
-        node.row === null && view.rows !== null && isContainerRunning(node) && !hasRowWithOtherPort(view, node)
+        node.row === null &&
+        view.rows !== null &&
+        isContainerRunning(node) &&
+        !hasRowWithOtherPort(view, node)
           ? 'it runs, but has no row in SHOW FRONTENDS or SHOW BACKENDS'
           : null,
     ),
@@ -714,7 +782,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_FE_NOT_READY',
     symptom: symptomOnlyForNodeKind(
       'be',
-      stillWaitingLogSymptom(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/),
+      stillWaitingLogSymptom(
+        /waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/,
+      ),
     ),
     cause: 'The BE waits for an FE to register it, and no FE answers.',
     advice: way`Start the FEs first: ${command('start')}. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.`,
@@ -727,7 +797,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_STOPPING',
-    symptom: evidence => (isContainerRunning(evidence.node) ? errMsgColumnSymptom(/is shutting down/)(evidence) : null),
+    symptom: evidence =>
+      isContainerRunning(evidence.node) ? errMsgColumnSymptom(/is shutting down/)(evidence) : null,
     cause: 'It has told the leader that it stops, and has not come back yet.',
     advice: way`${LOOK_AGAIN}.`,
   },
@@ -749,7 +820,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_SLOW',
     symptom: healthCheckTimeoutSymptom,
-    cause: 'The node did not answer in time: it is busy, waits for a machine that is off, or hangs.',
+    cause:
+      'The node did not answer in time: it is busy, waits for a machine that is off, or hangs.',
     advice: ({ node }) =>
       anyOf(
         way`${LOOK_AGAIN}.`,
@@ -761,14 +833,17 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     symptom: evidence =>
       isKeptFromStarting(evidence.node) || stoppingRun(evidence) === null
         ? null
-        : (containerStoppedSymptom(evidence) ?? `its container ${containerStatePhrase(evidence.node.container)}`),
+        : (containerStoppedSymptom(evidence) ??
+          `its container ${containerStatePhrase(evidence.node.container)}`),
     cause: 'An unfinished run has stopped it, and has not started it again.',
     advice: evidence => stoppingRun(evidence) ?? way`${DEPLOY}.`,
   },
   {
     code: 'D_STOPPED',
     symptom: evidence =>
-      isKeptFromStarting(evidence.node) || stoppingRun(evidence) !== null ? null : containerStoppedSymptom(evidence),
+      isKeptFromStarting(evidence.node) || stoppingRun(evidence) !== null
+        ? null
+        : containerStoppedSymptom(evidence),
     cause: 'Somebody stopped it, or the machine was restarted while it was stopped.',
     advice: way`Run ${command('start')}.`,
   },
@@ -776,7 +851,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_NOT_DEPLOYED',
     symptom: evidence => {
       const { machine, container } = evidence.node;
-      return machine !== null && container === null && stoppingRun(evidence) === null ? 'there is no container' : null;
+      return machine !== null && container === null && stoppingRun(evidence) === null
+        ? 'there is no container'
+        : null;
     },
     cause: 'It was never deployed to this machine, or its container was removed.',
     advice: way`${RUN_DEPLOY}.`,

@@ -36,7 +36,8 @@ const IGNORED_KEY =
 const SPILL_KEY = 'spill_local_storage_dir';
 
 /** Matches JVM options that can be replaced with ours without harm, such as the garbage collector and the JVM's log. */
-const HARMLESS_JVM_OPTION = /^-(Xm[ns]|Xss|Xlog|XX:(\+Use\w+GC$|ErrorFile=)|Dlog4j2\.formatMsgNoLookups=)/;
+const HARMLESS_JVM_OPTION =
+  /^-(Xm[ns]|Xss|Xlog|XX:(\+Use\w+GC$|ErrorFile=)|Dlog4j2\.formatMsgNoLookups=)/;
 
 /**
  * Records for each manually started container how it differs from the container that a deploy would create. Compares
@@ -48,14 +49,23 @@ export function compareUnmanagedContainersWithConfig(desired: DesiredState, worl
   ).length;
 
   const hosts = Object.entries(world.hosts).map(([address, answer]) => {
-    if (!answer.known || answer.value.hand_made_containers.length === 0) return [address, answer] as const;
+    if (!answer.known || answer.value.hand_made_containers.length === 0)
+      return [address, answer] as const;
 
     const files = desired.filesByHost.get(address) ?? new Map<string, Buffer>();
     const hand_made_containers = answer.value.hand_made_containers.map(container => ({
       ...container,
       conf_differences: [
-        ...confDifferences(container, files, { release: desired.cluster.version, address, backendCount }),
-        ...containerDifferences(container, composeOf(files), secretNames(desired, address, container.service)),
+        ...confDifferences(container, files, {
+          release: desired.cluster.version,
+          address,
+          backendCount,
+        }),
+        ...containerDifferences(
+          container,
+          composeOf(files),
+          secretNames(desired, address, container.service),
+        ),
       ],
     }));
     return [address, knownValue({ ...answer.value, hand_made_containers })] as const;
@@ -93,24 +103,36 @@ function confDifferences(
 
   // A retention that the user has set is compared, so that the new container does not delete logs sooner.
   const isOwnRetention = (key: string): boolean =>
-    kind === 'fe' && key !== 'sys_log_roll_mode' && LOG_RETENTION_KEY.test(key) && existing.has(key);
-  const isIgnored = (key: string): boolean => (IGNORED_KEY.test(key) && !isOwnRetention(key)) || key === SPILL_KEY;
+    kind === 'fe' &&
+    key !== 'sys_log_roll_mode' &&
+    LOG_RETENTION_KEY.test(key) &&
+    existing.has(key);
+  const isIgnored = (key: string): boolean =>
+    (IGNORED_KEY.test(key) && !isOwnRetention(key)) || key === SPILL_KEY;
   const isSameMemory = (key: string): boolean =>
     key === 'mem_limit' &&
     container.memory_limit_bytes !== undefined &&
-    memLimitOfContainer(existing.get(key) ?? STOCK_MEM_LIMIT, container.memory_limit_bytes) === compiled.get(key);
+    memLimitOfContainer(existing.get(key) ?? STOCK_MEM_LIMIT, container.memory_limit_bytes) ===
+      compiled.get(key);
   const valueDifferences = [...new Set([...compiled.keys(), ...existing.keys()])]
     .filter(key => !isIgnored(key) && !isSameMemory(key))
-    .filter(key => !isEquivalentSetting(key, existing.get(key), compiled.get(key), { kind, ...context }))
+    .filter(
+      key => !isEquivalentSetting(key, existing.get(key), compiled.get(key), { kind, ...context }),
+    )
     .filter(key => !(existing.has(key) && isSecretPlaceholder(compiled.get(key))))
-    .map(key => `${kind}.conf: ${key} is ${maskedValue(key, existing)} instead of ${maskedValue(key, compiled)}`);
+    .map(
+      key =>
+        `${kind}.conf: ${key} is ${maskedValue(key, existing)} instead of ${maskedValue(key, compiled)}`,
+    );
 
   const spillFolder = existing.get(SPILL_KEY) ?? '';
   const hasSameSpillFolder = spillFolder === compiled.get(SPILL_KEY);
 
   return [
     ...valueDifferences,
-    ...(hasSameSpillFolder ? [] : describeSpillFolderMismatch(container, composeOf(files), spillFolder)),
+    ...(hasSameSpillFolder
+      ? []
+      : describeSpillFolderMismatch(container, composeOf(files), spillFolder)),
     ...(kind === 'fe' ? heapDifference(heapMib(compiled), heapMib(existing)) : []),
     ...lostOptionsDifference(kind, extraJvmOptions(kind, compiled, existing)),
   ];
@@ -140,14 +162,20 @@ function extraJvmOptions(
   const compiledOptions = jvmOptionsInConf(compiled);
   const matters = (option: string): boolean =>
     !HARMLESS_JVM_OPTION.test(option) && !(kind === 'fe' && option.startsWith('-Xmx'));
-  return jvmOptionsInConf(existing).filter(option => !compiledOptions.includes(option) && matters(option));
+  return jvmOptionsInConf(existing).filter(
+    option => !compiledOptions.includes(option) && matters(option),
+  );
 }
 
 function lostOptionsDifference(kind: 'fe' | 'be', lost: readonly string[]): string[] {
   if (lost.length === 0) return [];
 
-  const masked = lost.map(option => (secretProperties(option).length > 0 ? option.replace(/=.*/, '=***') : option));
-  return [`${kind}.conf: the JVM would lose ${masked.join(' ')}; keep it with \`${kind}_java_options\``];
+  const masked = lost.map(option =>
+    secretProperties(option).length > 0 ? option.replace(/=.*/, '=***') : option,
+  );
+  return [
+    `${kind}.conf: the JVM would lose ${masked.join(' ')}; keep it with \`${kind}_java_options\``,
+  ];
 }
 
 /** Returns the JVM options of a conf file, each with its argument. An option keeps the spaces that it cannot do without. */
@@ -161,12 +189,16 @@ export function jvmOptionsInConf(conf: ReadonlyMap<string, string>): string[] {
     options.push(isArgument ? `${options.pop()} ${word}` : word);
   }
 
-  return options.filter(option => /^--?[a-z]/i.test(option)).map(option => option.replace(/^(--[\w-]+) /, '$1='));
+  return options
+    .filter(option => /^--?[a-z]/i.test(option))
+    .map(option => option.replace(/^(--[\w-]+) /, '$1='));
 }
 
 /** Reports a different heap size: the next restart would use the compiled size, which may not fit on the machine. */
 const heapDifference = (compiledMib: number, existingMib: number): string[] =>
-  compiledMib === existingMib ? [] : [`fe.conf: the heap (-Xmx) is ${existingMib} MiB instead of ${compiledMib} MiB`];
+  compiledMib === existingMib
+    ? []
+    : [`fe.conf: the heap (-Xmx) is ${existingMib} MiB instead of ${compiledMib} MiB`];
 
 /** The node whose setting is compared, and its cluster. */
 interface SettingContext {
@@ -217,12 +249,17 @@ export function isEquivalentSetting(
       : existing.split(';').some(network => networkContains(network, address));
 
   // A replica count above the number of BEs counts as equal to that number, because no table could be created with it.
-  if (key === 'default_replication_num' && Math.min(Number(existing ?? 3), backendCount) === Number(compiled))
+  if (
+    key === 'default_replication_num' &&
+    Math.min(Number(existing ?? 3), backendCount) === Number(compiled)
+  )
     return true;
 
   if (existing !== undefined && compiled !== undefined) return false;
   const explicitValue = existing ?? compiled ?? '';
-  return kind === 'fe' ? isFeDefault(key, explicitValue, release) === true : BE_DEFAULTS[key] === explicitValue;
+  return kind === 'fe'
+    ? isFeDefault(key, explicitValue, release) === true
+    : BE_DEFAULTS[key] === explicitValue;
 }
 
 /** Returns the 32 or 128 bits of an IP address as text. */
@@ -232,7 +269,9 @@ function bitsOf(address: string): string {
   const ipv6 = shortIpv6(address);
   if (ipv6 === undefined) return binary(address.split('.'), 10, 8);
 
-  const [front = '', back = ''] = ipv6.split('::').map(half => binary(half.match(/\w+/g) ?? [], 16, 16));
+  const [front = '', back = ''] = ipv6
+    .split('::')
+    .map(half => binary(half.match(/\w+/g) ?? [], 16, 16));
   return front.padEnd(128 - back.length, '0') + back;
 }
 
@@ -243,11 +282,18 @@ function networkContains(network: string, address: string): boolean {
 
   const networkBits = bitsOf(base);
   const addressBits = bitsOf(address);
-  return networkBits.length === addressBits.length && addressBits.startsWith(networkBits.slice(0, Number(length)));
+  return (
+    networkBits.length === addressBits.length &&
+    addressBits.startsWith(networkBits.slice(0, Number(length)))
+  );
 }
 
 /** How reports name the `ulimits` of cluster.yaml for which this tool sets no default. */
-const LIMITS = { core: 'limit on core files', memlock: 'limit on locked memory', stack: 'limit on stacks' };
+const LIMITS = {
+  core: 'limit on core files',
+  memlock: 'limit on locked memory',
+  stack: 'limit on stacks',
+};
 
 /** The part of a service in the compiled docker-compose.yml that its user has written into cluster.yaml. */
 interface ComposeService {
@@ -279,7 +325,9 @@ export function containerDifferences(
     ...userDifference(container.user, service.command ?? []),
     ...environmentDifferences(container, service, { kind, secretEnvNames: secrets }),
     ...limitDifference('CPU limit', `resources.${kind}_cpus`, container.cpu_limit, cpus),
-    ...(kind === 'be' ? limitDifference('set of CPUs', 'be.cpuset', container.cpuset, service.cpuset) : []),
+    ...(kind === 'be'
+      ? limitDifference('set of CPUs', 'be.cpuset', container.cpuset, service.cpuset)
+      : []),
     ...limitDifference(
       'set of NUMA nodes',
       kind === 'be' ? 'be.memory_nodes' : 'resources.memory_nodes',
@@ -287,7 +335,12 @@ export function containerDifferences(
       service['x-memory-nodes'],
     ),
     ...Object.entries(LIMITS).flatMap(([name, words]) =>
-      limitDifference(words, `ulimits.${name}`, container.ulimits_by_name?.[name], service.ulimits?.[name]?.hard),
+      limitDifference(
+        words,
+        `ulimits.${name}`,
+        container.ulimits_by_name?.[name],
+        service.ulimits?.[name]?.hard,
+      ),
     ),
     ...lostHostNames(container.extra_hosts ?? [], service.command ?? []),
     ...lostMounts(container, mountsOf(service), kind),
@@ -331,7 +384,8 @@ function lostMounts(
 ): string[] {
   // Mounts of the data, log and spill folders that the conf names are not lost: cluster.yaml has separate keys for
   // them.
-  const folderLines = (conf_text ?? '').match(/^\s*(storage_root_path|\w+_dir)\s*=.*$/gm)?.join('\n') ?? '';
+  const folderLines =
+    (conf_text ?? '').match(/^\s*(storage_root_path|\w+_dir)\s*=.*$/gm)?.join('\n') ?? '';
 
   const settingsText = [conf_text ?? '', ...Object.values(env)].join('\n');
   const lost = Object.entries(mount_sources_by_target).filter(
@@ -359,7 +413,9 @@ function lostHostNames(entries: readonly string[], command: readonly string[]): 
     return !commandWords.has(`${address.join(':').replace(/^\[|\]$/g, '')} ${name}`);
   });
 
-  return lost.length === 0 ? [] : [`it would lose the names ${lost.join(', ')}; keep them with \`extra_hosts\``];
+  return lost.length === 0
+    ? []
+    : [`it would lose the names ${lost.join(', ')}; keep them with \`extra_hosts\``];
 }
 
 function serviceOf(name: string, compose: string): ComposeService {
@@ -374,9 +430,15 @@ const SPILL_PATH = '/opt/starrocks/be/spill';
  * folder inside the container does not matter.
  * @param folder the spill folder in the conf file of the running BE
  */
-export function describeSpillFolderMismatch(container: HandMadeContainer, compose: string, folder: string): string[] {
+export function describeSpillFolderMismatch(
+  container: HandMadeContainer,
+  compose: string,
+  folder: string,
+): string[] {
   const mounts = container.mount_sources_by_target;
-  const target = Object.keys(mounts).find(mount => folder === mount || folder.startsWith(`${mount}/`));
+  const target = Object.keys(mounts).find(
+    mount => folder === mount || folder.startsWith(`${mount}/`),
+  );
   if (target === undefined) return [];
 
   const pathOnMachine = `${mounts[target]}${folder.slice(target.length)}`;
@@ -387,7 +449,10 @@ export function describeSpillFolderMismatch(container: HandMadeContainer, compos
 function environmentDifferences(
   { env, image_env_names }: HandMadeContainer,
   service: ComposeService,
-  { kind, secretEnvNames }: { readonly kind: 'fe' | 'be'; readonly secretEnvNames: readonly string[] },
+  {
+    kind,
+    secretEnvNames,
+  }: { readonly kind: 'fe' | 'be'; readonly secretEnvNames: readonly string[] },
 ): string[] {
   const key = `${kind}_env`;
   const compiled = new Map(
@@ -408,8 +473,10 @@ function environmentDifferences(
 
   return names.map(name => {
     const keyToKeep = holdsSecret(name, env[name] ?? '') ? `${kind}_secrets` : key;
-    if (!compiled.has(name)) return `it would lose the environment variable ${name}; keep it with \`${keyToKeep}\``;
-    if (env[name] === undefined) return `it has no environment variable ${name}, which \`${key}\` sets`;
+    if (!compiled.has(name))
+      return `it would lose the environment variable ${name}; keep it with \`${keyToKeep}\``;
+    if (env[name] === undefined)
+      return `it has no environment variable ${name}, which \`${key}\` sets`;
     return `its environment variable ${name} has another value than \`${key}\` gives it`;
   });
 }
@@ -417,4 +484,6 @@ function environmentDifferences(
 type Limit = number | string | undefined;
 
 const limitDifference = (name: string, key: string, existing: Limit, compiled: Limit): string[] =>
-  existing === compiled ? [] : [`its ${name} (\`${key}\`) is ${existing ?? 'unset'} instead of ${compiled ?? 'unset'}`];
+  existing === compiled
+    ? []
+    : [`its ${name} (\`${key}\`) is ${existing ?? 'unset'} instead of ${compiled ?? 'unset'}`];

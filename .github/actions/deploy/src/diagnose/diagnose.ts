@@ -15,7 +15,11 @@ import {
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shortenText } from '../base/safe-text/visible.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../planner/conditions/access.ts';
-import { adviceOfFix, evaluateCondition, type MachineCondition } from '../planner/conditions/condition.ts';
+import {
+  adviceOfFix,
+  evaluateCondition,
+  type MachineCondition,
+} from '../planner/conditions/condition.ts';
 import { DOCKER_WORKS } from '../planner/conditions/docker.ts';
 import {
   blockedRoutes,
@@ -38,12 +42,18 @@ import {
 import { missingDataDiskOf } from '../planner/world/disks/missing-mounts.ts';
 import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
 import { findClone } from '../planner/world/machines/cloned-machines.ts';
-import type { ObservedMachine, UnobservedCause } from '../planner/world/machines/observed-machine.ts';
+import type {
+  ObservedMachine,
+  UnobservedCause,
+} from '../planner/world/machines/observed-machine.ts';
 import { isMachineSilent, REFUSED_SSH_PORT } from '../planner/world/machines/silent-machine.ts';
 import { memberEndpoint } from '../planner/world/nodes/member-rows.ts';
 import { USE_SUDO } from '../planner/world/nodes/node-advice.ts';
 import { quorumByMachines } from '../planner/world/nodes/quorum.ts';
-import { type UndeclaredMember, undeclaredMembers } from '../planner/world/nodes/unmatched-members.ts';
+import {
+  type UndeclaredMember,
+  undeclaredMembers,
+} from '../planner/world/nodes/unmatched-members.ts';
 import {
   adviceForGoneMachine,
   isMajorityLost,
@@ -83,8 +93,13 @@ export function diagnoseCluster(
 
 /** The advice of an unfinished run repeats that run, and stays as it is. */
 function withLeastRepair(view: ClusterView, diagnoses: readonly Diagnosis[]): Diagnosis[] {
-  const own = diagnoses.filter(({ node, code }) => code !== 'D_STOPPED' || runThatStopped(view, node) === null);
-  const troubles = own.map(diagnosis => ({ node: diagnosis.node, advice: adviceOfDiagnosis(diagnosis) }));
+  const own = diagnoses.filter(
+    ({ node, code }) => code !== 'D_STOPPED' || runThatStopped(view, node) === null,
+  );
+  const troubles = own.map(diagnosis => ({
+    node: diagnosis.node,
+    advice: adviceOfDiagnosis(diagnosis),
+  }));
   const advice = limitAdviceOfTroubles(view, troubles);
 
   return diagnoses.map(diagnosis => {
@@ -100,7 +115,8 @@ function diagnoseNodes(
 ): Diagnosis[] {
   const { desired, world } = view;
   const declared = [...view.frontends, ...view.backends];
-  if (declared.length > 0 && declared.every(isNewNode)) return [{ node: 'cluster', ...NOT_DEPLOYED }];
+  if (declared.length > 0 && declared.every(isNewNode))
+    return [{ node: 'cluster', ...NOT_DEPLOYED }];
 
   const ofMachines = desired.hosts.flatMap(host =>
     host.maintenance ? [] : (diagnoseMachine(host, view, world.hosts[host.address]) ?? []),
@@ -118,14 +134,22 @@ function diagnoseNodes(
     .sort((a, b) => Number(a.code === 'D_UNKNOWN') - Number(b.code === 'D_UNKNOWN'));
 
   // The metadata of another cluster names followers that this one never had.
-  const hasLostMajority = ofMachines.every(({ code }) => code !== 'D_OTHER_CLUSTER') && isMajorityLost(view);
+  const hasLostMajority =
+    ofMachines.every(({ code }) => code !== 'D_OTHER_CLUSTER') && isMajorityLost(view);
   if (hasLostMajority || recoveringFrontend(view) !== undefined) {
     const ofCluster = hasLostMajority
       ? [diagnoseLostMajority(view)]
       : unfinishedRecoveryProblems(view).map(diagnoseRecovery);
     const ownFaults = causes.filter(({ code }) => isOwnFault(code) && code !== 'D_NOT_DEPLOYED');
-    const waiting = unhealthy.filter(({ node }) => ownFaults.every(fault => fault.node !== node.key));
-    return [...ofCluster, ...ofMachines, ...withHealthFailures(view, ownFaults), ...shareDiagnoses(ofCluster, waiting)];
+    const waiting = unhealthy.filter(({ node }) =>
+      ownFaults.every(fault => fault.node !== node.key),
+    );
+    return [
+      ...ofCluster,
+      ...ofMachines,
+      ...withHealthFailures(view, ownFaults),
+      ...shareDiagnoses(ofCluster, waiting),
+    ];
   }
 
   const shownCauses = hasFollowerThatBlocksElection(view, unhealthy)
@@ -142,13 +166,19 @@ function diagnoseNodes(
 }
 
 /** Nodes that only wait for the cluster share its diagnosis. */
-const shareDiagnoses = (ofCluster: readonly Diagnosis[], waiting: readonly NodeEvidence[]): Diagnosis[] =>
+const shareDiagnoses = (
+  ofCluster: readonly Diagnosis[],
+  waiting: readonly NodeEvidence[],
+): Diagnosis[] =>
   waiting.flatMap(({ node }) =>
     ofCluster.map(diagnosis => ({ ...diagnosis, node: node.key, seen: containerText(node) })),
   );
 
 /** While no FE leads, a follower that crashes on its own or cannot vote explains why the other nodes wait. */
-function hasFollowerThatBlocksElection(view: ClusterView, unhealthy: readonly NodeEvidence[]): boolean {
+function hasFollowerThatBlocksElection(
+  view: ClusterView,
+  unhealthy: readonly NodeEvidence[],
+): boolean {
   if (view.rows !== null) return false;
 
   return (
@@ -185,14 +215,20 @@ function diagnoseDamagedMajority(
   unhealthy: readonly NodeEvidence[],
 ): Diagnosis[] {
   const mustRejoin = ({ code, ways_out = [] }: Diagnosis): boolean =>
-    UNUSABLE_METADATA.has(code) || ways_out.flat().some(remedy => 'run' in remedy && remedy.run === 'rejoin');
+    UNUSABLE_METADATA.has(code) ||
+    ways_out.flat().some(remedy => 'run' in remedy && remedy.run === 'rejoin');
   const failures = unhealthy.flatMap(evidence => {
-    const diagnosis = diagnoses.find(candidate => candidate.node === evidence.node.key && mustRejoin(candidate));
-    return diagnosis === undefined || evidence.node.service.kind !== 'fe' ? [] : { evidence, diagnosis };
+    const diagnosis = diagnoses.find(
+      candidate => candidate.node === evidence.node.key && mustRejoin(candidate),
+    );
+    return diagnosis === undefined || evidence.node.service.kind !== 'fe'
+      ? []
+      : { evidence, diagnosis };
   });
 
   const lost = new Set(failures.map(({ evidence }) => evidence.node.host.address));
-  if (view.rows !== null || lost.size === 0 || quorumByMachines(view, lost).holdsWith('possible')) return [];
+  if (view.rows !== null || lost.size === 0 || quorumByMachines(view, lost).holdsWith('possible'))
+    return [];
 
   return [diagnoseSharedError(view, failures) ?? diagnoseLostMajority(view, lost)];
 }
@@ -210,17 +246,27 @@ function withHealthFailures(view: ClusterView, diagnoses: readonly Diagnosis[]):
   const failures = healthFindingsOf(view).flatMap((finding): Diagnosis[] => {
     const { check, level, node, message, advice = check.advice } = finding;
     const { name, code = 'D_HEALTH', whyItMatters: cause } = check;
-    const isAboutNode = (diagnosis: Diagnosis) => diagnosis.node === node || diagnosis.node.startsWith(`${node}/`);
-    const isDiagnosed = diagnoses.some(diagnosis => diagnosis.code === code && isAboutNode(diagnosis));
+    const isAboutNode = (diagnosis: Diagnosis) =>
+      diagnosis.node === node || diagnosis.node.startsWith(`${node}/`);
+    const isDiagnosed = diagnoses.some(
+      diagnosis => diagnosis.code === code && isAboutNode(diagnosis),
+    );
     if (level !== 'fail' || isDiagnosed) return [];
 
-    return [{ node: node ?? 'cluster', code, check: name, seen: message, cause, ...asTodo(advice) }];
+    return [
+      { node: node ?? 'cluster', code, check: name, seen: message, cause, ...asTodo(advice) },
+    ];
   });
 
   return [...failures, ...diagnoses];
 }
 
-const diagnoseRenamedRow = ({ row, candidateNodes, message: cause, ...advice }: UndeclaredMember): Diagnosis => ({
+const diagnoseRenamedRow = ({
+  row,
+  candidateNodes,
+  message: cause,
+  ...advice
+}: UndeclaredMember): Diagnosis => ({
   node: candidateNodes.length === 1 ? (candidateNodes[0]?.key ?? '') : memberEndpoint(row),
   code: 'D_RENAMED',
   seen: `the row ${memberEndpoint(row)}, Alive=${row.alive}`,
@@ -240,7 +286,8 @@ const CONSEQUENCES: ReadonlySet<Diagnosis['code']> = new Set([
   'D_FE_NOT_READY',
 ]);
 
-const isFollower = ({ service }: ClusterNode): boolean => service.kind === 'fe' && service.role === 'follower';
+const isFollower = ({ service }: ClusterNode): boolean =>
+  service.kind === 'fe' && service.role === 'follower';
 
 /**
  * Finds blocked connections that no node's diagnosis has reported. They can make queries fail while the leader shows
@@ -285,19 +332,35 @@ const VAGUE: ReadonlySet<Diagnosis['code']> = new Set([
 ]);
 
 /** Whether the code names a specific fault of the node itself. */
-const isOwnFault = (code: Diagnosis['code']): boolean => !VAGUE.has(code) && !CONSEQUENCES.has(code);
+const isOwnFault = (code: Diagnosis['code']): boolean =>
+  !VAGUE.has(code) && !CONSEQUENCES.has(code);
 
 /** Codes whose advice is to wait. They are hidden if the node crashes or has a known fault, which no wait ends. */
-const ASK_FOR_PATIENCE: ReadonlySet<Diagnosis['code']> = new Set(['D_NOT_LISTENING', 'D_STARTING', 'D_STOPPING']);
+const ASK_FOR_PATIENCE: ReadonlySet<Diagnosis['code']> = new Set([
+  'D_NOT_LISTENING',
+  'D_STARTING',
+  'D_STOPPING',
+]);
 
 /**
  * Returns the most likely reason why a node is unhealthy, from the known cluster state and the container's log alone.
  * Returns null if they show no specific cause.
  */
-export function diagnoseFromLog(view: ClusterView, node: ClusterNode, log: string): Diagnosis | null {
+export function diagnoseFromLog(
+  view: ClusterView,
+  node: ClusterNode,
+  log: string,
+): Diagnosis | null {
   const logs = [{ name: `${node.service.name}/container.log`, text: log }];
-  const answer: ProbeAnswer = { containers: {}, logs, connectResultsByTarget: {}, machineFacts: {} };
-  const diagnoses = diagnoseNode(collectNodeEvidence(view, node, new Map([[node.host.address, answer]])));
+  const answer: ProbeAnswer = {
+    containers: {},
+    logs,
+    connectResultsByTarget: {},
+    machineFacts: {},
+  };
+  const diagnoses = diagnoseNode(
+    collectNodeEvidence(view, node, new Map([[node.host.address, answer]])),
+  );
   return withLeastRepair(view, diagnoses).find(({ code }) => !VAGUE.has(code)) ?? null;
 }
 
@@ -318,13 +381,17 @@ function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
 
   const isBroken = matching.some(({ code }) => code === 'D_CRASHES' || isOwnFault(code));
   const causes = isBroken ? matching.filter(({ code }) => !ASK_FOR_PATIENCE.has(code)) : matching;
-  const ownCauses = causes.filter(({ code }) => !CONSEQUENCES.has(code)).slice(0, MAX_CAUSES_PER_NODE);
+  const ownCauses = causes
+    .filter(({ code }) => !CONSEQUENCES.has(code))
+    .slice(0, MAX_CAUSES_PER_NODE);
 
   // A node that is stopped waits for nobody.
   if (containerStoppedSymptom(evidence) !== null) return ownCauses;
   if (!isInPersistentCrashLoop(evidence))
     return causes.length > 0 ? causes.slice(0, MAX_CAUSES_PER_NODE) : [unknownCause(evidence)];
-  return change === undefined ? ownCauses : ownCauses.map(diagnosis => afterChange(diagnosis, change));
+  return change === undefined
+    ? ownCauses
+    : ownCauses.map(diagnosis => afterChange(diagnosis, change));
 }
 
 const isNewNode = (node: NodeEvidence['node']): boolean =>
@@ -378,7 +445,8 @@ const UNREACHED: readonly UnreachedCause[] = [
   {
     sign: 'bastion',
     code: 'D_BASTION',
-    cause: 'The bastion or proxy does not lead to the machine, so nothing is known of the machine itself.',
+    cause:
+      'The bastion or proxy does not lead to the machine, so nothing is known of the machine itself.',
     advice: anyOf(
       manualWay('Fix the route to the bastion,', 'reconnect'),
       way`or correct ${yamlKey('ssh.bastion')} in cluster.yaml.`,
@@ -387,7 +455,8 @@ const UNREACHED: readonly UnreachedCause[] = [
   {
     sign: 'E_HOST_KEY_CHANGED',
     code: 'D_HOST_KEY',
-    cause: 'The machine shows a different host key than before: it was reinstalled, or another machine answers.',
+    cause:
+      'The machine shows a different host key than before: it was reinstalled, or another machine answers.',
     advice: way`Compare the fingerprint at the machine’s own console. If it was reinstalled, delete its old key (its lines in known_hosts, or ${worded({ edit: 'set', key: 'ssh.host_key' }, '`host_key`')} in cluster.yaml), then run ${command('trust')}.`,
   },
   {
@@ -415,7 +484,10 @@ const UNREACHED: readonly UnreachedCause[] = [
     sign: REFUSED_SSH_PORT.sign,
     code: 'D_SSH_REFUSED',
     cause: REFUSED_SSH_PORT.cause,
-    advice: anyOf(manualWay(REFUSED_SSH_PORT.todo, 'reconnect'), way`or correct ${yamlKey('ssh.port')}.`),
+    advice: anyOf(
+      manualWay(REFUSED_SSH_PORT.todo, 'reconnect'),
+      way`or correct ${yamlKey('ssh.port')}.`,
+    ),
   },
   {
     sign: 'no-forwarding',
@@ -429,14 +501,20 @@ const UNREACHED: readonly UnreachedCause[] = [
     cause: 'sudo does not run the commands of the SSH user.',
     advice: anyOf(
       manualWay('Add a file with NOPASSWD to /etc/sudoers.d there,', 'reconnect'),
-      singleWay({ edit: 'set', key: 'ssh.sudo', value: false }, 'or remove `sudo: true` from cluster.yaml.'),
+      singleWay(
+        { edit: 'set', key: 'ssh.sudo', value: false },
+        'or remove `sudo: true` from cluster.yaml.',
+      ),
     ),
   },
   {
     sign: 'E_PERMISSION',
     code: 'D_PERMISSION',
     cause: 'The SSH user may not read the data folders, so their content is unknown.',
-    advice: anyOf(way`Set ${USE_SUDO} in cluster.yaml,`, manualWay('or let that user read them.', 'reconnect')),
+    advice: anyOf(
+      way`Set ${USE_SUDO} in cluster.yaml,`,
+      manualWay('or let that user read them.', 'reconnect'),
+    ),
   },
   {
     sign: 'E_DOCKER',
@@ -451,14 +529,20 @@ const UNREACHED: readonly UnreachedCause[] = [
     sign: 'E_CONNECTION_LOST',
     code: 'D_UNREACHABLE',
     cause: 'The machine had answered, and then its connection ended.',
-    advice: manualWay('Check whether SSH reaches the machine now, and run this again.', 'reconnect'),
+    advice: manualWay(
+      'Check whether SSH reaches the machine now, and run this again.',
+      'reconnect',
+    ),
   },
 ];
 
 const UNUSABLE_LOGIN: Omit<UnreachedCause, 'sign'> = {
   code: 'D_LOGIN',
   cause: 'This run could not log in to the machine and run its commands.',
-  advice: manualWay('Log in there with `ssh` as the same user, and fix what it reports.', 'reconnect'),
+  advice: manualWay(
+    'Log in there with `ssh` as the same user, and fix what it reports.',
+    'reconnect',
+  ),
 };
 
 const silentMachine = (host: CompiledHost, view: ClusterView): Omit<UnreachedCause, 'sign'> => ({
@@ -500,7 +584,8 @@ function diagnoseMachine(
       sign instanceof RegExp ? isOfNetwork && sign.test(seen) : sign === answer?.cause;
 
     const { code, cause, advice } =
-      UNREACHED.find(matches) ?? (isMachineSilent(answer) ? silentMachine(host, fleet) : UNUSABLE_LOGIN);
+      UNREACHED.find(matches) ??
+      (isMachineSilent(answer) ? silentMachine(host, fleet) : UNUSABLE_LOGIN);
     return { node, code, seen: seen.slice(0, 300), cause, ...asTodo(advice) };
   }
 

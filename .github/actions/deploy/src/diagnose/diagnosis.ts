@@ -18,9 +18,15 @@ export interface Diagnosis {
   readonly ways_out?: Advice['ways_out'];
 }
 
-export const asTodo = ({ hint, ways_out }: Advice): Pick<Diagnosis, 'todo' | 'ways_out'> => ({ todo: hint, ways_out });
+export const asTodo = ({ hint, ways_out }: Advice): Pick<Diagnosis, 'todo' | 'ways_out'> => ({
+  todo: hint,
+  ways_out,
+});
 
-export const adviceOfDiagnosis = ({ todo, ways_out = [] }: Diagnosis): Advice => ({ hint: todo, ways_out });
+export const adviceOfDiagnosis = ({ todo, ways_out = [] }: Diagnosis): Advice => ({
+  hint: todo,
+  ways_out,
+});
 
 /**
  * Returns the text that explains a diagnosis to the user: its cause, preceded by the evidence (`seen`) if that is a

@@ -37,10 +37,14 @@ export function collectNodeEvidence(
   answers: ReadonlyMap<string, ProbeAnswer>,
 ): NodeEvidence {
   const probeAnswer = answers.get(node.host.address) ?? null;
-  const ownLogs = (probeAnswer?.logs ?? []).filter(log => log.name.startsWith(`${node.service.name}/`));
+  const ownLogs = (probeAnswer?.logs ?? []).filter(log =>
+    log.name.startsWith(`${node.service.name}/`),
+  );
   const linesByLog = relevantLogs(ownLogs).map(({ name, text }) => {
     const lines = cleanLogLines(text);
-    return name.endsWith('.out') ? linesAfterLastMatch(STARTS, lines) : linesSinceLastSuccessfulStart(lines);
+    return name.endsWith('.out')
+      ? linesAfterLastMatch(STARTS, lines)
+      : linesSinceLastSuccessfulStart(lines);
   });
 
   return {
@@ -49,11 +53,15 @@ export function collectNodeEvidence(
     statusRowError: shortenText(node.row?.err_msg ?? '', 300),
     probeAnswer,
     logSinceLastUp: linesByLog.flat().join('\n'),
-    logOfCurrentWait: linesByLog.flatMap(lines => linesAfterLastMatch(WAIT_ENDED, lines)).join('\n'),
+    logOfCurrentWait: linesByLog
+      .flatMap(lines => linesAfterLastMatch(WAIT_ENDED, lines))
+      .join('\n'),
     routes: routesOfNode(view, node).map(route => ({
       ...route,
       connectResult:
-        answers.get(route.fromAddress)?.connectResultsByTarget[hostPort(route.toAddress, route.port)] ?? 'unknown',
+        answers.get(route.fromAddress)?.connectResultsByTarget[
+          hostPort(route.toAddress, route.port)
+        ] ?? 'unknown',
     })),
   };
 }
@@ -64,7 +72,9 @@ export const machineEvidenceOf = ({
   node: { host, machine },
   probeAnswer,
 }: NodeEvidence): MachineCheckInput | null =>
-  machine === null ? null : { host, machine, fleet: view, ...(probeAnswer !== null && { probeAnswer }) };
+  machine === null
+    ? null
+    : { host, machine, fleet: view, ...(probeAnswer !== null && { probeAnswer }) };
 
 /**
  * Matches the log lines that show that a starting node has finished waiting for other nodes. Even a healthy node waits
@@ -88,8 +98,12 @@ const STARROCKS_LINE = /^\S+ \S+ (?:INFO|WARN|ERROR) |^[IWEF]\d{4,8} \d\d:|-entr
  * because the log files then repeat it or are outdated.
  */
 function relevantLogs(logs: ProbeAnswer['logs']): ProbeAnswer['logs'] {
-  const containerLogs = logs.filter(log => log.name.endsWith('/container.log') && STARROCKS_LINE.test(log.text));
-  return containerLogs.length > 0 ? containerLogs : logs.filter(log => !ONLY_WARNINGS.test(log.name));
+  const containerLogs = logs.filter(
+    log => log.name.endsWith('/container.log') && STARROCKS_LINE.test(log.text),
+  );
+  return containerLogs.length > 0
+    ? containerLogs
+    : logs.filter(log => !ONLY_WARNINGS.test(log.name));
 }
 
 /**
@@ -101,7 +115,10 @@ const ONLY_WARNINGS = /\/(?:fe\.warn\.log|(?:be|cn)\.WARNING)$/;
 /** Returns the unhealthy nodes, except those on machines in maintenance. */
 export const unhealthyNodes = (view: ClusterView): ClusterNode[] =>
   [...view.frontends, ...view.backends].filter(
-    node => !node.host.maintenance && !seemsToServe(node) && !(view.rows === null && isWellAlone(view, node)),
+    node =>
+      !node.host.maintenance &&
+      !seemsToServe(node) &&
+      !(view.rows === null && isWellAlone(view, node)),
   );
 
 /**
@@ -109,7 +126,9 @@ export const unhealthyNodes = (view: ClusterView): ClusterNode[] =>
  * data, or an FE that only lacks a free connection, which a health check reports.
  */
 const isWellAlone = ({ world }: ClusterView, node: ClusterNode): boolean =>
-  node.service.kind === 'be' ? isAnswering(node) && !lacksData(node) : isAtConnectionLimit(world, node.key);
+  node.service.kind === 'be'
+    ? isAnswering(node) && !lacksData(node)
+    : isAtConnectionLimit(world, node.key);
 
 /**
  * The log files to read for each kind of node. The container's own log repeats fe.log and all lines of a BE, but these
@@ -143,7 +162,10 @@ const LINES_FOR_DIAGNOSIS = 300;
 const LINES_FOR_LOGS_COMMAND = 2000;
 
 /** Returns the probe requests with which the `logs` command fetches the last log lines of a machine's services. */
-export const probesForServiceLogs = (host: CompiledHost, chosenName: ServiceName | null): ProbeQuestion[] =>
+export const probesForServiceLogs = (
+  host: CompiledHost,
+  chosenName: ServiceName | null,
+): ProbeQuestion[] =>
   allServicesOf(host)
     .filter(service => chosenName === null || service.name === chosenName)
     .flatMap(service =>
@@ -156,7 +178,10 @@ export const probesForServiceLogs = (host: CompiledHost, chosenName: ServiceName
  * Returns the probes to run on each machine in order to tell the causes apart. A connection is tested from the machine
  * that needs it.
  */
-export function probesForDiagnosis(desired: ClusterJson, world: World): Map<string, ProbeQuestion[]> {
+export function probesForDiagnosis(
+  desired: ClusterJson,
+  world: World,
+): Map<string, ProbeQuestion[]> {
   const view = readOnlyView(desired, world);
   const unhealthy = unhealthyNodes(view);
   const routesOfUnhealthy = unhealthy.flatMap(node => routesOfNode(view, node));
@@ -169,7 +194,9 @@ export function probesForDiagnosis(desired: ClusterJson, world: World): Map<stri
       ...routesFrom(view, host, 'nodes'),
     ];
     const questions: ProbeQuestion[] = [
-      ...(ownNodes.length === 0 ? [] : [{ kind: 'machine', address, deployFolder: deploy_dir } as const]),
+      ...(ownNodes.length === 0
+        ? []
+        : [{ kind: 'machine', address, deployFolder: deploy_dir } as const]),
       ...ownNodes.flatMap(node => [
         { kind: 'container', service: node.service.name } as const,
         ...logsOf(node, LINES_FOR_DIAGNOSIS),
@@ -185,10 +212,13 @@ export function probesForDiagnosis(desired: ClusterJson, world: World): Map<stri
 /** Returns the connections between this node and one FE without which the node cannot come up. */
 function routesOfNode(view: ClusterView, node: ClusterNode): Route[] {
   const ownAddress = node.host.address;
-  const others = view.frontends.filter(frontend => frontend.host.address !== ownAddress && frontend.machine !== null);
+  const others = view.frontends.filter(
+    frontend => frontend.host.address !== ownAddress && frontend.machine !== null,
+  );
   // Prefer the leader, because the node needs that FE most.
   const [peer] = others.toSorted(
-    (a, b) => Number(b.host.address === view.rows?.leader) - Number(a.host.address === view.rows?.leader),
+    (a, b) =>
+      Number(b.host.address === view.rows?.leader) - Number(a.host.address === view.rows?.leader),
   );
   if (peer === undefined) return [];
 
@@ -203,4 +233,7 @@ function routesOfNode(view: ClusterView, node: ClusterNode): Route[] {
 }
 
 const asListeningNodes = ({ desired }: ClusterView, { service }: ClusterNode): ListeningNode[] =>
-  listeningNodesOf(desired, service.kind === 'fe' ? { fe: service, be: [] } : { fe: null, be: [service] });
+  listeningNodesOf(
+    desired,
+    service.kind === 'fe' ? { fe: service, be: [] } : { fe: null, be: [service] },
+  );

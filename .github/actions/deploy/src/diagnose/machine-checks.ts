@@ -48,12 +48,20 @@ export const adviceFix = (todo: string): CheckFix => ({ todo, command: '' });
 
 /** Returns one question for each of these ports, although several services of a machine may need it. */
 export const routeQuestions = (targets: readonly RouteTarget[]): ProbeQuestion[] => {
-  const byTarget = new Map(targets.map(target => [hostPort(target.toAddress, target.port), target]));
-  return [...byTarget.values()].map(({ toAddress, port }) => ({ kind: 'tcp', address: toAddress, port }));
+  const byTarget = new Map(
+    targets.map(target => [hostPort(target.toAddress, target.port), target]),
+  );
+  return [...byTarget.values()].map(({ toAddress, port }) => ({
+    kind: 'tcp',
+    address: toAddress,
+    port,
+  }));
 };
 
 /** Returns the host names that a machine's probe should resolve; {} if the cluster uses only IP addresses. */
-const hostNamesToResolve = ({ hosts }: Fleet['desired']): { readonly hostNames?: readonly string[] } => {
+const hostNamesToResolve = ({
+  hosts,
+}: Fleet['desired']): { readonly hostNames?: readonly string[] } => {
   const hostNames = hosts.map(({ address }) => address).filter(isHostNameRatherThanIp);
   return hostNames.length === 0 ? {} : { hostNames };
 };
@@ -72,11 +80,20 @@ export const probesForMachineChecks = (host: CompiledHost, fleet: Fleet): ProbeQ
     filledFolders: privateFoldersOf(host).map(({ path }) => path),
     ...hostNamesToResolve(fleet.desired),
   },
-  ...routeQuestions([...routesFrom(fleet, host, 'nodes'), ...targetsOfProxiesAndMonitoring(fleet, host)]),
+  ...routeQuestions([
+    ...routesFrom(fleet, host, 'nodes'),
+    ...targetsOfProxiesAndMonitoring(fleet, host),
+  ]),
 ];
 
 /** A check as `doctor --json` prints it. `mend` is the command, then the advice as a `#` comment; '' without a fix. */
-export const checkAsJson = ({ host, check, level, seen, fix: { todo, command } }: MachineCheck) => ({
+export const checkAsJson = ({
+  host,
+  check,
+  level,
+  seen,
+  fix: { todo, command },
+}: MachineCheck) => ({
   host,
   check,
   level,
@@ -86,12 +103,15 @@ export const checkAsJson = ({ host, check, level, seen, fix: { todo, command } }
 
 /** Checks one machine against every requirement in `MACHINE_CONDITIONS`, in a fixed order. */
 export function evaluateAllMachineConditions(examined: MachineCheckInput): ConditionResult[] {
-  const results = MACHINE_CONDITIONS.flatMap(condition => evaluateCondition(condition, examined) ?? []);
+  const results = MACHINE_CONDITIONS.flatMap(
+    condition => evaluateCondition(condition, examined) ?? [],
+  );
 
   // If the machine belongs to another cluster or the user lacks root rights, report only that: it explains all other
   // failures.
   const explainsAll = results.find(
-    ({ name, level }) => level === 'fail' && (name === NOT_IN_OTHER_CLUSTER.name || name === HAS_ROOT_RIGHTS.name),
+    ({ name, level }) =>
+      level === 'fail' && (name === NOT_IN_OTHER_CLUSTER.name || name === HAS_ROOT_RIGHTS.name),
   );
   return explainsAll === undefined ? results : [explainsAll];
 }
@@ -106,7 +126,9 @@ export const toMachineCheck = (host: string, result: ConditionResult): MachineCh
 
 /** Runs all checks for one machine. */
 export const runMachineChecks = (examined: MachineCheckInput): MachineCheck[] =>
-  evaluateAllMachineConditions(examined).map(result => toMachineCheck(examined.host.address, result));
+  evaluateAllMachineConditions(examined).map(result =>
+    toMachineCheck(examined.host.address, result),
+  );
 
 export interface PreflightResult {
   /** Problems that stop a deploy before it begins. */
@@ -169,7 +191,9 @@ export function probesForPreflightChecks(
 
     const beforeTask = ownTask ?? (resolvesNames ? taskForNames : null);
     const facts: ProbeQuestion[] =
-      beforeTask === null ? [] : [{ kind: 'machine', address, ...foldersToExamine(host), beforeTask, ...names }];
+      beforeTask === null
+        ? []
+        : [{ kind: 'machine', address, ...foldersToExamine(host), beforeTask, ...names }];
 
     const triesAllRoutes = ownTask !== null || joining.has(address);
     const routes = triesAllRoutes || joining.size > 0 ? routesFrom(input.fleet, host, 'nodes') : [];
@@ -198,7 +222,10 @@ const isBare = ({ containers }: ObservedMachine): boolean => containers.length =
  * Returns what the planned steps do to a machine (add it, reboot it, or restart a service), which decides the checks
  * that it needs first. Returns null if it needs none.
  */
-function taskOf(steps: ReadonlySet<StepAction>, machine: ObservedMachine): DeployTaskOnMachine | null {
+function taskOf(
+  steps: ReadonlySet<StepAction>,
+  machine: ObservedMachine,
+): DeployTaskOnMachine | null {
   if (isBare(machine)) return 'add';
   if (steps.has('reboot')) return 'reboot';
   return [...steps].some(action => RESTART_ACTIONS.has(action)) ? 'start' : null;
@@ -215,12 +242,16 @@ export function evaluatePreflight(
   answers: ReadonlyMap<string, ProbeAnswer>,
 ): PreflightResult {
   const conditions = MACHINE_CONDITIONS.filter(({ checkedBefore }) => checkedBefore !== null);
-  const probedNames = new Set(conditions.filter(({ factCommands }) => factCommands !== null).map(({ name }) => name));
+  const probedNames = new Set(
+    conditions.filter(({ factCommands }) => factCommands !== null).map(({ name }) => name),
+  );
 
   const probed = reachedMachineInputs(desired, world).flatMap(input => {
     const { address } = input.host;
     const probeAnswer = answers.get(address);
-    return probeAnswer === undefined ? [] : [{ ...input, probeAnswer, files: filesByHost.get(address) ?? new Map() }];
+    return probeAnswer === undefined
+      ? []
+      : [{ ...input, probeAnswer, files: filesByHost.get(address) ?? new Map() }];
   });
 
   const outcomes = withBridgesOfPeers(probed).map(examined => {
@@ -235,6 +266,8 @@ export function evaluatePreflight(
 
   return {
     problems: outcomes.flatMap(({ problems }) => problems),
-    warnings: outcomes.flatMap(({ risks }) => risks.map(risk => `${risk.says} ${formatFixAdvice(risk)}`)),
+    warnings: outcomes.flatMap(({ risks }) =>
+      risks.map(risk => `${risk.says} ${formatFixAdvice(risk)}`),
+    ),
   };
 }

@@ -1,13 +1,19 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import type { ClusterView } from '../planner/world/cluster-view.ts';
 import { callersText, firewallValueAdmitting } from '../planner/world/firewall/filter-advice.ts';
-import { faultsOfFilter, installedFilters, outsidersAmong } from '../planner/world/firewall/wanted-filters.ts';
+import {
+  faultsOfFilter,
+  installedFilters,
+  outsidersAmong,
+} from '../planner/world/firewall/wanted-filters.ts';
 
 /** Returns what `diagnose` says about the packet filters. */
 export const describePacketFilters = (view: ClusterView): string[] => [
   ...[...installedFilters(view)].flatMap(([address, installed]) => {
     const faults = faultsOfFilter(view, installed);
-    return faults.length === 0 ? [] : `The packet filter on ${address} needs a deploy: ${faults.join(', and ')}.`;
+    return faults.length === 0
+      ? []
+      : `The packet filter on ${address} needs a deploy: ${faults.join(', and ')}.`;
   }),
   ...describeRefusedCallers(view),
 ];

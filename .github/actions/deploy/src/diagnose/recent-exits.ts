@@ -31,14 +31,20 @@ export function probesForExits(nodes: readonly ClusterNode[]): Map<string, Probe
     since: new Date(startedAtMs(node) - LOG_WINDOW_MS),
     until: new Date(startedAtMs(node)),
   });
-  return new Map(nodes.map(({ host }) => [host.address, nodes.filter(node => node.host === host).map(probeOf)]));
+  return new Map(
+    nodes.map(({ host }) => [host.address, nodes.filter(node => node.host === host).map(probeOf)]),
+  );
 }
 
 /**
  * Returns a warning that names the exit and its cause.
  * @param answers to `probesForExits`
  */
-export function describeExit(view: ClusterView, node: ClusterNode, answers: ReadonlyMap<string, ProbeAnswer>): string {
+export function describeExit(
+  view: ClusterView,
+  node: ClusterNode,
+  answers: ReadonlyMap<string, ProbeAnswer>,
+): string {
   const time = new Date(startedAtMs(node)).toISOString().slice(0, 16).replace('T', ' ');
   const restarts = plural(node.container?.restarts ?? 0, 'restart');
   const exit = `${node.key} exited, and Docker restarted it at ${time} UTC (${restarts} in all).`;

@@ -3,7 +3,12 @@ import { compareReleases, findReleaseSeries, seriesOf } from '#compiler/releases
 import { releaseAt } from '../planner/world/releases/running-release.ts';
 import { SKIP_ENTRIES_BY_ID } from '../planner/world/settings/journal-skipping.ts';
 import type { NodeEvidence } from './evidence.ts';
-import { cleanLogLines, exitMayBeTransient, lastMatchingLine, linesSinceLastSuccessfulStart } from './logs.ts';
+import {
+  cleanLogLines,
+  exitMayBeTransient,
+  lastMatchingLine,
+  linesSinceLastSuccessfulStart,
+} from './logs.ts';
 
 /* An FE that cannot load its image or replay its journal: how its log shows that, and what helps without any loss. */
 
@@ -53,7 +58,10 @@ function adviceToSkipEntry({ logSinceLastUp: log }: NodeEvidence): Advice {
   const key = `fe_conf.${SKIP_ENTRIES_BY_ID}`;
   const skip =
     failedId === undefined
-      ? worded({ edit: 'set', key }, `add the id after "when replay journal" in its log to \`${SKIP_ENTRIES_BY_ID}\``)
+      ? worded(
+          { edit: 'set', key },
+          `add the id after "when replay journal" in its log to \`${SKIP_ENTRIES_BY_ID}\``,
+        )
       : worded(
           { edit: 'set', key, value: [...new Set([...skippedIds(log), failedId])].join(',') },
           `add ${failedId} to the ids in \`${SKIP_ENTRIES_BY_ID}\``,
@@ -61,8 +69,13 @@ function adviceToSkipEntry({ logSinceLastUp: log }: NodeEvidence): Advice {
   return way`If no patch helps, give up the change in that entry: ${skip} under \`fe_conf\`, and ${DEPLOY}.`;
 }
 
-const skippedIds = (log: string): string[] => [...log.matchAll(SKIPPED_ENTRY)].flatMap(([, id]) => id ?? []);
+const skippedIds = (log: string): string[] =>
+  [...log.matchAll(SKIPPED_ENTRY)].flatMap(([, id]) => id ?? []);
 
 /** Returns the ways out that need no leader, those that lose nothing first. */
 export const adviceWithoutLeader = (evidence: NodeEvidence): Advice =>
-  anyOf(ROLL_BACK, adviceToPatch(evidence), stopsAtEntry(evidence) ? adviceToSkipEntry(evidence) : null);
+  anyOf(
+    ROLL_BACK,
+    adviceToPatch(evidence),
+    stopsAtEntry(evidence) ? adviceToSkipEntry(evidence) : null,
+  );

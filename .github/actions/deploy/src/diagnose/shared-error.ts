@@ -24,7 +24,10 @@ interface FailedFrontend {
  * Diagnoses a cluster whose FEs cannot elect a leader, because they all stop with one error. That points at the release
  * or at an entry of the journal, and not at their disks. Returns null if each FE may have a damage of its own.
  */
-export function diagnoseSharedError(view: ClusterView, failures: readonly FailedFrontend[]): Diagnosis | null {
+export function diagnoseSharedError(
+  view: ClusterView,
+  failures: readonly FailedFrontend[],
+): Diagnosis | null {
   const [first] = failures;
   if (first === undefined || !haveOneCause(view, failures)) return null;
 
@@ -38,13 +41,17 @@ export function diagnoseSharedError(view: ClusterView, failures: readonly Failed
       addresses.length === 1
         ? 'No FE can lead, because this one stops while it reads its metadata. The metadata may be whole, so keep it.'
         : 'No FE can lead, because they stop with the same error. Their metadata is probably whole, so keep it.',
-    ...asTodo(anyOf(adviceWithoutLeader(first.evidence), lastResort(first.evidence, new Set(addresses)))),
+    ...asTodo(
+      anyOf(adviceWithoutLeader(first.evidence), lastResort(first.evidence, new Set(addresses))),
+    ),
   };
 }
 
 function haveOneCause({ frontends }: ClusterView, failures: readonly FailedFrontend[]): boolean {
   const codes = new Set(failures.map(({ diagnosis }) => diagnosis.code));
-  const errors = new Set(failures.map(({ diagnosis }) => withoutNumbers(withoutLogPrefix(diagnosis.seen))));
+  const errors = new Set(
+    failures.map(({ diagnosis }) => withoutNumbers(withoutLogPrefix(diagnosis.seen))),
+  );
   if (codes.size > 1 || codes.has('D_DROPPED')) return false;
 
   // A single failure logs several lines, and the log of each FE may end at a different line.

@@ -63,7 +63,8 @@ export const symptomOnlyForNodeKind =
 const machineProbeValue = ({ probeAnswer }: NodeEvidence, name: string): string =>
   probeAnswer?.machineFacts[name] ?? '?';
 
-const containerStateOf = ({ probeAnswer, node }: NodeEvidence) => probeAnswer?.containers[node.service.name];
+const containerStateOf = ({ probeAnswer, node }: NodeEvidence) =>
+  probeAnswer?.containers[node.service.name];
 
 /** Returns a symptom that matches Docker's error message about why the node's container could not start. */
 export const dockerErrorSymptom =
@@ -88,10 +89,12 @@ export const failedConditionSymptom =
 const MIN_FREE_BYTES = 1e9;
 
 export function fullStorageDiskSymptom(evidence: NodeEvidence): string | null {
-  const folders = evidence.node.service.folders.flatMap(({ use, host }) => (use === 'storage' ? host : []));
-  return failedConditionSymptom({ findFault: examined => describeSmallDisk(examined, folders, MIN_FREE_BYTES) })(
-    evidence,
+  const folders = evidence.node.service.folders.flatMap(({ use, host }) =>
+    use === 'storage' ? host : [],
   );
+  return failedConditionSymptom({
+    findFault: examined => describeSmallDisk(examined, folders, MIN_FREE_BYTES),
+  })(evidence);
 }
 
 export function fullDockerDiskSymptom(evidence: NodeEvidence): string | null {
@@ -144,10 +147,14 @@ export const refusedJvmOptionSymptom = anySymptom(
 export const illegalInstructionSymptom: Symptom = evidence =>
   machineProbeValue(evidence, 'avx2') === '-'
     ? null
-    : lastMatchingLine(evidence.logSinceLastUp, /SIGILL|Illegal instruction|CPU flags check failed/);
+    : lastMatchingLine(
+        evidence.logSinceLastUp,
+        /SIGILL|Illegal instruction|CPU flags check failed/,
+      );
 
 export function portInUseSymptom({ node }: NodeEvidence): string | null {
-  const isOwnPort = (port: number): boolean => Object.values(openedPorts(node.service)).includes(port);
+  const isOwnPort = (port: number): boolean =>
+    Object.values(openedPorts(node.service)).includes(port);
   const strangers = node.machine?.listeners.filter(
     ({ service, port }) => service !== node.service.name && isOwnPort(port),
   );
@@ -171,13 +178,18 @@ export function crashLoopSymptom(evidence: NodeEvidence): string | null {
   const status = state?.status ?? node.container?.state;
   const restarts = state?.restarts ?? node.container?.restarts ?? 0;
 
-  const ageSeconds = Number(machineProbeValue(evidence, 'now')) - Date.parse(node.container?.started_at ?? '') / 1000;
+  const ageSeconds =
+    Number(machineProbeValue(evidence, 'now')) -
+    Date.parse(node.container?.started_at ?? '') / 1000;
   // If the machine's time is unknown, take a recorded exit code as the sign that the process has just restarted.
-  const isYoung = Number.isNaN(ageSeconds) ? node.container?.exit !== undefined : ageSeconds < YOUNG_SECONDS;
+  const isYoung = Number.isNaN(ageSeconds)
+    ? node.container?.exit !== undefined
+    : ageSeconds < YOUNG_SECONDS;
   const isBetweenCrashes = status === 'running' && restarts >= MANY_RESTARTS && isYoung;
   if (status !== 'restarting' && !isBetweenCrashes) return null;
 
-  const code = status === 'restarting' && state !== undefined ? `, exit code ${state.exit_code}` : '';
+  const code =
+    status === 'restarting' && state !== undefined ? `, exit code ${state.exit_code}` : '';
   const error = firstLogError(evidence.logSinceLastUp);
   return `${restarts} restarts${code}${error === null ? '' : `: ${error}`}`;
 }
@@ -247,7 +259,9 @@ export function lostQuorumSymptom({ view }: NodeEvidence): string | null {
   if (view.rows !== null || voters.length === 0) return null;
 
   const running = voters.filter(({ node }) => node !== null && isContainerRunning(node)).length;
-  return running < needed ? `${running} of ${voters.length} followers run, and ${needed} are needed` : null;
+  return running < needed
+    ? `${running} of ${voters.length} followers run, and ${needed} are needed`
+    : null;
 }
 
 export function blockedConnectionsSymptom({ routes }: NodeEvidence): string | null {
@@ -263,7 +277,8 @@ export function wrongFeHostSymptom({ view, logOfCurrentWait }: NodeEvidence): st
   const line = lastMatchingLine(logOfCurrentWait, /be-entrypoint: .*[\w\]]:\d+/);
   if (line === null) return null;
 
-  const [, host, port] = /([\w.:-]+)\]?:(\d+) (?:answers|does)/.exec(line) ?? unreachableFrontendIn(line);
+  const [, host, port] =
+    /([\w.:-]+)\]?:(\d+) (?:answers|does)/.exec(line) ?? unreachableFrontendIn(line);
   if (host === undefined) return null;
 
   const isFe = view.frontends.some(fe => fe.host.address === host);
@@ -277,17 +292,27 @@ export function wrongFeHostSymptom({ view, logOfCurrentWait }: NodeEvidence): st
 export function refusedConnectionSymptom({ view, routes }: NodeEvidence): string | null {
   if (view.rows !== null) return null;
 
-  const deployed = new Set(view.frontends.filter(fe => fe.container !== null).map(fe => fe.host.address));
-  const refused = routes.find(route => route.connectResult === 'refused' && deployed.has(route.toAddress));
+  const deployed = new Set(
+    view.frontends.filter(fe => fe.container !== null).map(fe => fe.host.address),
+  );
+  const refused = routes.find(
+    route => route.connectResult === 'refused' && deployed.has(route.toAddress),
+  );
   return refused === undefined
     ? null
     : `${refused.fromAddress} is refused by ${hostPort(refused.toAddress, refused.port)}`;
 }
 
-export function portNotListeningSymptom({ statusRowError, node, routes }: NodeEvidence): string | null {
+export function portNotListeningSymptom({
+  statusRowError,
+  node,
+  routes,
+}: NodeEvidence): string | null {
   if (!isContainerRunning(node)) return null;
 
-  const refused = routes.find(route => route.toAddress === node.host.address && route.connectResult === 'refused');
+  const refused = routes.find(
+    route => route.toAddress === node.host.address && route.connectResult === 'refused',
+  );
   if (refused !== undefined)
     return `${hostPort(refused.toAddress, refused.port)} (${refused.portName}) refuses ${refused.fromAddress}`;
   return /Connection refused/i.test(statusRowError) ? `ErrMsg: ${statusRowError}` : null;

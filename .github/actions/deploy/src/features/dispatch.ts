@@ -36,8 +36,10 @@ interface RunContext {
  * returned in the report.
  * @throws DeployError for a problem that a person must fix first, before anything changes
  */
-export const dispatchClusterCommand = async (input: ClusterCommandInput, context: RunContext): Promise<RunReport> =>
-  withClusterInCommands(await runClusterCommand(input, context));
+export const dispatchClusterCommand = async (
+  input: ClusterCommandInput,
+  context: RunContext,
+): Promise<RunReport> => withClusterInCommands(await runClusterCommand(input, context));
 
 async function runClusterCommand(
   input: ClusterCommandInput,
@@ -49,9 +51,16 @@ async function runClusterCommand(
       const { mode, what = '', restoreSource = '', task = 'data' } = input;
       const options = await prepareRun(input, env, onProgress, signal);
       if (mode === 'backup')
-        return withAssessmentAfterTask(await (input.prove === true ? runTestRestore : runBackup)(options), options);
+        return withAssessmentAfterTask(
+          await (input.prove === true ? runTestRestore : runBackup)(options),
+          options,
+        );
 
-      const report = await runRestore(options, { scopeText: what, backupName: restoreSource, task });
+      const report = await runRestore(options, {
+        scopeText: what,
+        backupName: restoreSource,
+        task,
+      });
       // The metadata is restored into a cluster whose FEs are stopped for that purpose.
       return task === 'metadata' ? report : withAssessmentAfterTask(report, options);
     }

@@ -26,11 +26,18 @@ export function indexOfAddress(text: string, address: string): number {
  * Replaces each whole occurrence of an address.
  * @param replacementAt gets the index of an occurrence, and returns its replacement
  */
-export const replaceAddress = (text: string, address: string, replacementAt: (index: number) => string): string =>
-  text.replaceAll(address, (_, index) => (isWholeAddress(text, address, index) ? replacementAt(index) : address));
+export const replaceAddress = (
+  text: string,
+  address: string,
+  replacementAt: (index: number) => string,
+): string =>
+  text.replaceAll(address, (_, index) =>
+    isWholeAddress(text, address, index) ? replacementAt(index) : address,
+  );
 
 /** Removes an address from a text, so that texts about different machines can be compared. */
-export const removeAddressFromText = (text: string, address: string): string => replaceAddress(text, address, () => '');
+export const removeAddressFromText = (text: string, address: string): string =>
+  replaceAddress(text, address, () => '');
 
 /** An IP address in two parts: its last number, and all before that. */
 const ADDRESS_PARTS = /^((?:\d{1,3}\.){3}|[\da-f:]+:)([\da-f]{1,4})$/;
@@ -70,5 +77,7 @@ function isNextAddress(before: string, after: string): boolean {
   const [, nextNetwork, next] = ADDRESS_PARTS.exec(after) ?? [];
 
   const parseNumber = (text = ''): number => Number.parseInt(text, isIpv6(before) ? 16 : 10);
-  return network !== undefined && network === nextNetwork && parseNumber(last) + 1 === parseNumber(next);
+  return (
+    network !== undefined && network === nextNetwork && parseNumber(last) + 1 === parseNumber(next)
+  );
 }

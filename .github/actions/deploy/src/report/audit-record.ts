@@ -26,13 +26,21 @@ export const runKey = ({ started, run }: AuditRecord): string => `${started} ${r
 export const isTaskRecord = ({ plan_digest }: AuditRecord): boolean => plan_digest === null;
 
 export const unwrittenRecordWarnings = (addresses: readonly string[]): string[] =>
-  addresses.length === 0 ? [] : [`The record of this run could not be written on ${addresses.join(', ')}.`];
+  addresses.length === 0
+    ? []
+    : [`The record of this run could not be written on ${addresses.join(', ')}.`];
 
-export function auditRecord(report: RunReport, repository: string, before: World | null): AuditRecord {
+export function auditRecord(
+  report: RunReport,
+  repository: string,
+  before: World | null,
+): AuditRecord {
   const rows = before?.cluster.known === true ? before.cluster.value : null;
   const reasons = report.waves
     .flatMap(wave => wave.steps)
-    .flatMap(({ action, reason }) => (RESTART_ACTIONS.has(action) && reason !== REQUESTED_REASON ? reason : []));
+    .flatMap(({ action, reason }) =>
+      RESTART_ACTIONS.has(action) && reason !== REQUESTED_REASON ? reason : [],
+    );
 
   return {
     format: 1,
@@ -51,18 +59,27 @@ export function auditRecord(report: RunReport, repository: string, before: World
     ...(report.uncommitted === true ? { uncommitted: true } : {}),
     why: report.why,
     plan_digest: report.plan_digest,
-    steps: report.steps.map(({ title, outcome, started, ended }) => ({ title, outcome, started, ended })),
+    steps: report.steps.map(({ title, outcome, started, ended }) => ({
+      title,
+      outcome,
+      started,
+      ended,
+    })),
     problems: report.problems.map(({ code, message }) => `${code}: ${message}`),
     notes: [
       ...report.dangers,
       ...crashNotes(before),
-      ...postponedChangeNotes(report.waiting).map(note => `Left for later: ${messageWithHostPrefix(note)}`),
+      ...postponedChangeNotes(report.waiting).map(
+        note => `Left for later: ${messageWithHostPrefix(note)}`,
+      ),
     ],
     ...(report.interruption === undefined ? {} : { interruption: report.interruption }),
     before: {
       frontends: rows?.frontends.map(row => row.raw_columns) ?? [],
       backends:
-        rows?.backends.filter(({ is_compute_node }) => is_compute_node !== true).map(row => row.raw_columns) ?? [],
+        rows?.backends
+          .filter(({ is_compute_node }) => is_compute_node !== true)
+          .map(row => row.raw_columns) ?? [],
     },
     after: { frontends: report.frontends, backends: report.backends },
   };
@@ -99,9 +116,18 @@ export const commandRecord = (
 });
 
 /** Returns the record of a run that is still running, or was killed. It has only the last steps. */
-export function recordOfOpenRun(cluster: string, open: OpenRun, state: UnfinishedRun['state']): RecordWithoutEnd {
+export function recordOfOpenRun(
+  cluster: string,
+  open: OpenRun,
+  state: UnfinishedRun['state'],
+): RecordWithoutEnd {
   const { mode, started, updated, subject, authorization, changed_hosts } = open;
-  const steps = open.last_steps.map(title => ({ title, outcome: 'running', started: updated, ended: null }));
+  const steps = open.last_steps.map(title => ({
+    title,
+    outcome: 'running',
+    started: updated,
+    ended: null,
+  }));
 
   return {
     ...commandRecord(
@@ -145,22 +171,38 @@ export function changeOfRun({ headline, mode, steps, before, after, hosts }: Sto
   const to = releasesInRows(after);
   if (from && to && from !== to) return `StarRocks ${from} → ${to}`;
 
-  const titles = [...new Set(steps.flatMap(({ title, started }) => (started === null ? [] : title)))];
+  const titles = [
+    ...new Set(steps.flatMap(({ title, started }) => (started === null ? [] : title))),
+  ];
   // The first steps of a deploy only prepare it.
-  const text = titles.length > 2 ? `${titles.length} steps, the last: ${titles.at(-1)}` : titles.join(', ');
+  const text =
+    titles.length > 2 ? `${titles.length} steps, the last: ${titles.at(-1)}` : titles.join(', ');
   const needsHosts = text === '' || mode === 'exec' || mode === 'doctor';
   return needsHosts ? `${abbreviateList(titles, 2) || mode} on ${addressRangeText(hosts)}` : text;
 }
 
 /** Returns the releases that the rows show, such as `3.3.18 and 3.4.9`; '' if they show none. */
 function releasesInRows({ frontends, backends }: AuditRecord['before']): string {
-  const releases = [...frontends, ...backends].flatMap(row => row['Version']?.match(/^\d+\.\d+\.\d+/) ?? []);
+  const releases = [...frontends, ...backends].flatMap(
+    row => row['Version']?.match(/^\d+\.\d+\.\d+/) ?? [],
+  );
   return [...new Set(releases)].sort().join(' and ');
 }
 
 /** Formats the audit record of one run for a terminal: who did what and why, and which machines store the record. */
 export function auditRecordText(run: StoredRecord): string {
-  const { started, mode, actor, commit, why, steps, hosts, problems, notes = [], interruption } = run;
+  const {
+    started,
+    mode,
+    actor,
+    commit,
+    why,
+    steps,
+    hosts,
+    problems,
+    notes = [],
+    interruption,
+  } = run;
 
   // For a run that was started in a terminal, `place` is `user@machine`, so do not print the user twice.
   const place = run.run;

@@ -18,9 +18,22 @@ interface CheckOutcome {
  * Returns a GitHub annotation for each compiler diagnostic. An outdated generated/ folder is reported at line 1 of
  * cluster.yaml, because that is the file that people edit.
  */
-export function checkAnnotations({ diagnostics, differences }: CheckOutcome, clusterFile: string): Annotation[] {
+export function checkAnnotations(
+  { diagnostics, differences }: CheckOutcome,
+  clusterFile: string,
+): Annotation[] {
   const annotations = diagnostics.map(
-    ({ severity: level, code, message, hint, file, line, endLine, column, endColumn }): Annotation => ({
+    ({
+      severity: level,
+      code,
+      message,
+      hint,
+      file,
+      line,
+      endLine,
+      column,
+      endColumn,
+    }): Annotation => ({
       level,
       title: code,
       message: shortenText(escapeControlCharacters(`${message} ${hint}`), 4000),
@@ -57,15 +70,25 @@ export function checkSummary(
 ): string {
   const errors = diagnostics.filter(({ severity }) => severity === 'error');
   const items = diagnostics.map(({ severity, code, file, line, column, message, hint }) =>
-    noteAsListItem(newNote({ severity, places: [`${file}:${line}:${column}`], code, message, hint })),
+    noteAsListItem(
+      newNote({ severity, places: [`${file}:${line}:${column}`], code, message, hint }),
+    ),
   );
 
   if (errors.length > 0) {
-    return [`## ❌ ${escapeMarkdown(clusterFile)} has ${plural(errors.length, 'error')}`, '', ...items, ''].join('\n');
+    return [
+      `## ❌ ${escapeMarkdown(clusterFile)} has ${plural(errors.length, 'error')}`,
+      '',
+      ...items,
+      '',
+    ].join('\n');
   }
-  if (differences.length === 0) return [`## ✅ ${escapeMarkdown(out)} is fresh`, '', ...items, ''].join('\n');
+  if (differences.length === 0)
+    return [`## ✅ ${escapeMarkdown(out)} is fresh`, '', ...items, ''].join('\n');
 
-  const paths = differences.map(({ path, kind }) => `- ${escapeMarkdown(`${out}/${path}`)}: ${kind}`);
+  const paths = differences.map(
+    ({ path, kind }) => `- ${escapeMarkdown(`${out}/${path}`)}: ${kind}`,
+  );
   return [
     `## ❌ ${escapeMarkdown(out)} does not match ${escapeMarkdown(clusterFile)}`,
     '',

@@ -20,7 +20,8 @@ import { type ColourMode, styledText, wrapText } from './terminal-text.ts';
 export const HERE = 'here';
 export const GITHUB = 'GitHub';
 
-const isOfMachine = ({ host }: Pick<MachineCheck, 'host'>): boolean => host !== HERE && host !== GITHUB;
+const isOfMachine = ({ host }: Pick<MachineCheck, 'host'>): boolean =>
+  host !== HERE && host !== GITHUB;
 
 /** The result of a check, with the changes that `doctor --fix` would make if it has a safe fix. */
 export interface DoctorCheck extends MachineCheck {
@@ -40,7 +41,8 @@ const checkLine = (level: CheckLevel, hosts: readonly string[], text: string): s
 /** Returns lines that count the passed checks per machine. Listing each passed check would bury the failed ones. */
 export function passedCheckLines(checks: readonly MachineCheck[]): string[] {
   const passedByHost = new Map<string, number>();
-  for (const { host, level } of checks) passedByHost.set(host, (passedByHost.get(host) ?? 0) + Number(level === 'ok'));
+  for (const { host, level } of checks)
+    passedByHost.set(host, (passedByHost.get(host) ?? 0) + Number(level === 'ok'));
 
   const counts = [...new Set(passedByHost.values())].filter(count => count > 0);
   return counts.map(count => {
@@ -86,7 +88,8 @@ export function detailedCheckLines(checks: readonly DoctorCheck[]): string[] {
     lines.push(checkLine(level, hosts, resultSentence));
     if (fixLines(fix).length === 0) continue;
 
-    const changesOnlySettings = changes.length > 0 && changes.every(({ kind }) => kind === 'setting');
+    const changesOnlySettings =
+      changes.length > 0 && changes.every(({ kind }) => kind === 'setting');
     if (changesOnlySettings) appendTo(settingsByHosts, hosts.join(', '), ...changes);
     else lines.push(...fixLines(fix));
   }
@@ -152,7 +155,9 @@ export function renderDoctorSummary(
 
   const failures = troubles.filter(hasFailed).length;
   const answer =
-    failures === 0 ? 'A deploy has all that it needs.' : `A deploy needs ${plural(failures, 'thing')} first.`;
+    failures === 0
+      ? 'A deploy has all that it needs.'
+      : `A deploy needs ${plural(failures, 'thing')} first.`;
   const footer = `${omissionNotice}--details shows all ${checks.length} checks, with commands.`;
 
   return [
@@ -166,7 +171,8 @@ export function renderDoctorSummary(
 
 /** Turns a check into a note. Includes the repair command only for a failed check that `--fix` cannot repair. */
 function checkNote({ firstCheck: check, hosts, resultSentence }: CheckGroup): Note {
-  const { todo, command } = check.level === 'fail' && check.changes === undefined ? check.fix : NO_FIX;
+  const { todo, command } =
+    check.level === 'fail' && check.changes === undefined ? check.fix : NO_FIX;
   return newNote({
     severity: check.level === 'fail' ? 'error' : 'warning',
     places: check.host === HERE ? [] : hosts,
@@ -183,7 +189,10 @@ export interface AutoFixableCheck {
 }
 
 /** Returns the failed checks of one machine that `doctor --fix` can fix without harming anything else there. */
-export const autoFixableChecksOfHost = (host: string, results: readonly ConditionResult[]): AutoFixableCheck[] =>
+export const autoFixableChecksOfHost = (
+  host: string,
+  results: readonly ConditionResult[],
+): AutoFixableCheck[] =>
   results.flatMap(result =>
     result.changes === undefined ? [] : [{ host, result: { ...result, changes: result.changes } }],
   );
@@ -194,13 +203,16 @@ export function proposedFixLines(checks: readonly AutoFixableCheck[]): string[] 
   const hostsBySetting = new Map<string, string[]>();
   for (const { host, result } of checks) {
     for (const change of result.changes)
-      if (change.kind === 'setting') appendTo(hostsBySetting, `${change.name} = ${change.value}`, host);
-    if (result.changes.some(({ kind }) => kind !== 'setting')) appendTo(hostsByTask, result.todo, host);
+      if (change.kind === 'setting')
+        appendTo(hostsBySetting, `${change.name} = ${change.value}`, host);
+    if (result.changes.some(({ kind }) => kind !== 'setting'))
+      appendTo(hostsByTask, result.todo, host);
     if (result.alsoDoes !== undefined) appendTo(hostsByTask, result.alsoDoes, host);
   }
 
   const settingsByRange = new Map<string, string[]>();
-  for (const [setting, hosts] of hostsBySetting) appendTo(settingsByRange, addressRangeText(hosts), setting);
+  for (const [setting, hosts] of hostsBySetting)
+    appendTo(settingsByRange, addressRangeText(hosts), setting);
 
   const files = new Set(checks.flatMap(({ result }) => result.changes).flatMap(filesWrittenBy));
   const wholeRange = addressRangeText(hostsToPrepare(checks));
@@ -208,7 +220,9 @@ export function proposedFixLines(checks: readonly AutoFixableCheck[]): string[] 
 
   return [
     ...[...hostsByTask].map(([task, hosts]) => `${task}${rangeSuffix(addressRangeText(hosts))}`),
-    ...[...settingsByRange].map(([range, settings]) => `Kernel settings: ${settings.join(', ')}${rangeSuffix(range)}`),
+    ...[...settingsByRange].map(
+      ([range, settings]) => `Kernel settings: ${settings.join(', ')}${rangeSuffix(range)}`,
+    ),
     ...(files.size === 0 ? [] : [`For that, write ${[...files].join(', ')}`]),
   ].flatMap(text => renderNoteForTerminal(noticeNote(text), 'never'));
 }
@@ -218,7 +232,11 @@ function filesWrittenBy(change: MachineChange): string[] {
   return 'path' in change ? [change.path] : [];
 }
 
-function appendTo<Value>(lists: Map<string, Value[]>, key: string, ...values: readonly Value[]): void {
+function appendTo<Value>(
+  lists: Map<string, Value[]>,
+  key: string,
+  ...values: readonly Value[]
+): void {
   lists.set(key, [...(lists.get(key) ?? []), ...values]);
 }
 

@@ -23,7 +23,10 @@ import { verdictText } from './verdict.ts';
  * deploy. A missed window is one, because people count on the scheduled run.
  */
 export function driftFailures(report: RunReport): DriftRow[] {
-  const findings = demoteExpectedDeviationsToWarnings(report.findings, [...report.steps, ...(report.waiting ?? [])]);
+  const findings = demoteExpectedDeviationsToWarnings(report.findings, [
+    ...report.steps,
+    ...(report.waiting ?? []),
+  ]);
   const errors = findings.filter(({ severity }) => severity === 'error');
   const missed = (report.waiting ?? []).filter(({ code }) => code === 'E_WINDOW_MISSED');
   return driftRows({ ...report, steps: [], waiting: missed, findings: errors });
@@ -51,13 +54,16 @@ export function driftIssueWithAlert(
 ): IssueText | null {
   // A check that failed says nothing about the differences that the issue lists.
   const isUnchecked = report.outcome === 'failed';
-  const issue = isUnchecked && before !== null ? before : driftIssue(report, before?.body ?? null, now);
+  const issue =
+    isUnchecked && before !== null ? before : driftIssue(report, before?.body ?? null, now);
   if (issue === null) return null;
 
   const announced: readonly string[] = ANNOUNCED.exec(before?.body ?? '')?.[1]?.match(/\w+/g) ?? [];
   const failures = driftFailures(report).slice(0, MAX_REMEMBERED);
   const current = new Set(failures.map(idOf));
-  const unseen = isUnchecked ? announced : keysHiddenByUnreadFacts(report, before?.body ?? null).map(idOfKey);
+  const unseen = isUnchecked
+    ? announced
+    : keysHiddenByUnreadFacts(report, before?.body ?? null).map(idOfKey);
   const lasting = announced.filter(id => current.has(id) || unseen.includes(id));
 
   const bodyWith = (ids: readonly string[]): string => {
@@ -71,13 +77,21 @@ export function driftIssueWithAlert(
 
   return {
     ...text,
-    alert: { comment: alertComment(report, newFailures, operators), bodyAfter: bodyWith([...current, ...lasting]) },
+    alert: {
+      comment: alertComment(report, newFailures, operators),
+      bodyAfter: bodyWith([...current, ...lasting]),
+    },
   };
 }
 
-function alertComment(report: RunReport, failures: readonly DriftRow[], operators: readonly string[]): string {
+function alertComment(
+  report: RunReport,
+  failures: readonly DriftRow[],
+  operators: readonly string[],
+): string {
   const { cluster, run, diagnoses } = report;
-  const withoutNextStep = (description: string) => description.replace(diagnoses[0]?.todo ?? '', '').trimEnd();
+  const withoutNextStep = (description: string) =>
+    description.replace(diagnoses[0]?.todo ?? '', '').trimEnd();
   const mentions = operators.filter(login => !isBotLogin(login)).map(login => `@${login}`);
   const audience = mentions.join(' ') || `To be notified, add your name to \`${OPERATORS_FILE}\`.`;
 
@@ -89,7 +103,10 @@ function alertComment(report: RunReport, failures: readonly DriftRow[], operator
     '',
     ...failures
       .slice(0, MAX_LISTED)
-      .map(({ place, description }) => `- ${adviceAsMarkdown(`${place}: ${withoutNextStep(description)}`)}`),
+      .map(
+        ({ place, description }) =>
+          `- ${adviceAsMarkdown(`${place}: ${withoutNextStep(description)}`)}`,
+      ),
     ...(failures.length > MAX_LISTED ? [`- and ${failures.length - MAX_LISTED} more`] : []),
     '',
     `**Next:** ${driftNextStep(report)}${run === null ? '' : ` Found by run ${workflowRunLink(run)}.`}`,

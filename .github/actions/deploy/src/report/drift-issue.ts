@@ -25,7 +25,8 @@ import { ownFindings } from './unfinished-notes.ts';
 import { driftResultSentence, withCaveat } from './verdict.ts';
 import { hasUnscheduledSteps } from './window-waits.ts';
 
-export const driftIssueHtmlMarker = (cluster: string): string => htmlCommentMarker('drift', cluster);
+export const driftIssueHtmlMarker = (cluster: string): string =>
+  htmlCommentMarker('drift', cluster);
 
 /** A row of the issue's table: one difference from cluster.yaml. */
 export interface DriftRow {
@@ -47,9 +48,11 @@ const stableIdOf = ({ kind }: Deviation): string => (kind === 'silent' ? 'dead' 
 const findingRow = (finding: Deviation): DriftRow =>
   driftRow(noteFromDeviation(finding, 'cluster'), stableIdOf(finding));
 
-const unreadFactRows = ({ findings }: RunReport): DriftRow[] => findings.filter(isUnreadFact).map(findingRow);
+const unreadFactRows = ({ findings }: RunReport): DriftRow[] =>
+  findings.filter(isUnreadFact).map(findingRow);
 
-const isDownFailure = (finding: Deviation): boolean => stableIdOf(finding) === 'dead' && finding.severity === 'error';
+const isDownFailure = (finding: Deviation): boolean =>
+  stableIdOf(finding) === 'dead' && finding.severity === 'error';
 
 /** Leaves out that a node does not answer, if the leader shows it as dead. */
 function withOneFindingPerDownNode(findings: readonly Deviation[]): Deviation[] {
@@ -62,9 +65,12 @@ function withOneFindingPerDownNode(findings: readonly Deviation[]): Deviation[] 
  * health check warns.
  */
 export function driftRows(report: RunReport): DriftRow[] {
-  if (report.outcome === 'converged') return report.findings.filter(isHealthTrouble).map(findingRow);
+  if (report.outcome === 'converged')
+    return report.findings.filter(isHealthTrouble).map(findingRow);
 
-  const problems = report.problems.map(problem => driftRow({ ...problemNote(problem), hint: '' }, problem.code));
+  const problems = report.problems.map(problem =>
+    driftRow({ ...problemNote(problem), hint: '' }, problem.code),
+  );
   const placesWithProblem = new Set(problems.map(({ place }) => place));
   const unreached = report.hosts
     .filter(({ outcome, address }) => outcome === 'failed' && !placesWithProblem.has(address))
@@ -74,7 +80,9 @@ export function driftRows(report: RunReport): DriftRow[] {
     driftRow(problemNote(problem), `left for later: ${problem.code}`),
   );
   // A dead node on a machine in maintenance is only a warning, and no drift.
-  const drifting = ownFindings(report).filter(({ kind, severity }) => kind !== 'dead' || severity === 'error');
+  const drifting = ownFindings(report).filter(
+    ({ kind, severity }) => kind !== 'dead' || severity === 'error',
+  );
 
   const rows = [
     ...outageRows(report),
@@ -120,7 +128,8 @@ const unfinishedRows = ({ assessment }: RunReport): DriftRow[] =>
     stableId: `unfinished run of ${started}`,
   }));
 
-export const driftKey = ({ place, stableId }: DriftRow): string => `${place} ${stableId}`.slice(0, 160);
+export const driftKey = ({ place, stableId }: DriftRow): string =>
+  `${place} ${stableId}`.slice(0, 160);
 
 /** Whether a difference with this key may still be there, unseen because of this unread fact. */
 const mayHide = (unread: DriftRow, key: string): boolean =>
@@ -141,7 +150,9 @@ const FIRST_SEEN_COMMENT = /<!-- starrocks-ha:seen ([A-Za-z0-9+/=]*) -->/;
 function readFirstSeen(body: string | null): Record<string, string> {
   try {
     const packed = Buffer.from(FIRST_SEEN_COMMENT.exec(body ?? '')?.[1] ?? '', 'base64');
-    const stored = JSON.parse(inflateRawSync(packed, { maxOutputLength: MAX_UNPACKED_BYTES }).toString('utf8'));
+    const stored = JSON.parse(
+      inflateRawSync(packed, { maxOutputLength: MAX_UNPACKED_BYTES }).toString('utf8'),
+    );
     const entries = Object.entries(stored).filter(([, since]) => typeof since === 'string');
     return Object.fromEntries(entries) as Record<string, string>;
   } catch {
@@ -201,7 +212,9 @@ export function driftIssue(
     resolvedSection(resolvedKeys),
     allOrNothingPageSection(
       2,
-      report.advice.length === 0 ? [] : [...report.advice.map(advice => adviceAsMarkdown(advice)), ''],
+      report.advice.length === 0
+        ? []
+        : [...report.advice.map(advice => adviceAsMarkdown(advice)), ''],
     ),
     allOrNothingPageSection(1, [
       ...(isFixedByDeploy(report) ? [] : ['A deploy alone fixes none of this.']),
@@ -236,12 +249,14 @@ function issueTitle({ cluster, outcome, assessment }: RunReport): string {
 /** GitHub refuses a title of more than 256 characters. */
 const MAX_TITLE_LENGTH = 200;
 
-const isFixedByDeploy = (report: RunReport): boolean => report.steps.length > 0 || hasUnscheduledSteps(report);
+const isFixedByDeploy = (report: RunReport): boolean =>
+  report.steps.length > 0 || hasUnscheduledSteps(report);
 
 /** Returns the one step with which a person should begin, as markdown. */
 export function driftNextStep(report: RunReport): string {
   const isDiagnosed = report.diagnoses.length > 0;
-  if (!isDiagnosed && isFixedByDeploy(report)) return `To deploy the difference, run ${formAsMarkdown(['deploy'])}.`;
+  if (!isDiagnosed && isFixedByDeploy(report))
+    return `To deploy the difference, run ${formAsMarkdown(['deploy'])}.`;
   return repairStep(report) || `For the likely cause, run ${formAsMarkdown(['diagnose'])}.`;
 }
 
@@ -255,7 +270,11 @@ const differencesSection = (rows: readonly DatedDriftRow[]): PageSection => ({
   nounForLines: 'differences',
   linesBefore: markdownHeader(['Where', 'What', 'Since']),
   body: mergeRows(rows).map(({ place, description, firstSeenAt, isNew }) =>
-    markdownRow([`${isNew ? '🆕 ' : ''}${place}`, adviceAsMarkdown(description), escapeMarkdown(firstSeenAt)]),
+    markdownRow([
+      `${isNew ? '🆕 ' : ''}${place}`,
+      adviceAsMarkdown(description),
+      escapeMarkdown(firstSeenAt),
+    ]),
   ),
   linesAfter: [''],
 });
@@ -269,7 +288,10 @@ function mergeRows(rows: readonly DatedDriftRow[]): DatedDriftRow[] {
   return [...groups.values()].map(([drift, ...others]) => ({
     ...drift,
     place: addressRangesAsMarkdown([drift, ...others].map(({ place }) => place)),
-    description: others.length === 0 ? drift.description : drift.description.replaceAll(` on ${drift.place}`, ''),
+    description:
+      others.length === 0
+        ? drift.description
+        : drift.description.replaceAll(` on ${drift.place}`, ''),
   }));
 }
 

@@ -25,7 +25,8 @@ const mermaidTime = (second: number): string =>
 
 const FIRST_DAY_MS = Date.UTC(2000, 0, 1);
 
-const isDrawable = (bars: readonly TimelineBar[]): boolean => bars.length > 0 && bars.length <= MAX_BARS;
+const isDrawable = (bars: readonly TimelineBar[]): boolean =>
+  bars.length > 0 && bars.length <= MAX_BARS;
 
 /**
  * Draws the planned steps as a Mermaid Gantt chart; null if there are none or too many. If some steps run in parallel,
@@ -64,8 +65,12 @@ export function ganttDrawing(bars: readonly TimelineBar[]): string[] | null {
 export function timelineLines(bars: readonly TimelineBar[]): string[] {
   if (!isDrawable(bars)) return [];
 
-  const names = bars.map(bar => escapeControlCharacters(`${bar.host ?? 'the cluster'} ${bar.service ?? ''}`.trimEnd()));
-  const times = bars.map(bar => `${clockText(bar.from)}–${clockText(bar.to)} ${actionWord(bar.action)}`);
+  const names = bars.map(bar =>
+    escapeControlCharacters(`${bar.host ?? 'the cluster'} ${bar.service ?? ''}`.trimEnd()),
+  );
+  const times = bars.map(
+    bar => `${clockText(bar.from)}–${clockText(bar.to)} ${actionWord(bar.action)}`,
+  );
   const nameWidth = Math.max(...names.map(textWidth));
   const chartWidth = Math.max(10, PAGE_WIDTH - nameWidth - Math.max(...times.map(textWidth)) - 4);
 

@@ -35,7 +35,8 @@ const HARMLESS_AS_CODE = /^[\p{L}\p{N} _.,:;=/'"{}()+…-]+$/u;
 
 const MARKDOWN: Markup = {
   text: escapeMarkdown,
-  code: text => (HARMLESS_AS_CODE.test(text) ? `\`${text}\`` : `<code>${escapeMarkdown(text)}</code>`),
+  code: text =>
+    HARMLESS_AS_CODE.test(text) ? `\`${text}\`` : `<code>${escapeMarkdown(text)}</code>`,
   form: () => linkTo('**repair**', 'actions/workflows/repair.yml'),
   clusterFile: () => linkTo('cluster.yaml', `edit/${place?.branch}/${place?.clusterYamlPath}`),
 };
@@ -52,11 +53,13 @@ function linkTo(label: string, path: string): string {
   if (place?.repositoryUrl == null) return label;
 
   // encodeURIComponent leaves brackets, which would end the link.
-  const encodePart = (part: string) => encodeURIComponent(part).replaceAll('(', '%28').replaceAll(')', '%29');
+  const encodePart = (part: string) =>
+    encodeURIComponent(part).replaceAll('(', '%28').replaceAll(')', '%29');
   return `[${label}](${place.repositoryUrl}/${path.split('/').map(encodePart).join('/')})`;
 }
 
-const formInputsHere = (words: readonly string[]): FormInputs | null => formInputsOf(words, place?.clusterFolder ?? '');
+const formInputsHere = (words: readonly string[]): FormInputs | null =>
+  formInputsOf(words, place?.clusterFolder ?? '');
 
 const spellForm = (inputs: FormInputs, markup: Markup): string =>
   `${markup.form()} ${formInputsPhrase(inputs, markup.code)}`;
@@ -88,13 +91,15 @@ export const sentenceAsMarkdown = (text: string): string =>
   place === null ? escapeMarkdown(text) : respell(shortenText(text, MAX_TEXT_LENGTH), MARKDOWN);
 
 /** The same for a log or an annotation. */
-export const sentenceForJobLog = (text: string): string => (place === null ? text : respell(text, PLAIN));
+export const sentenceForJobLog = (text: string): string =>
+  place === null ? text : respell(text, PLAIN);
 
 /** Returns a hint as markdown. It links to the cluster file, and adds how to do on GitHub what the hint only names. */
 export function adviceAsMarkdown(hint: string, waysOut: readonly WayOut[] = []): string {
   if (place === null) return escapeMarkdown(hint);
 
-  const text = (part: string) => part.split(CLUSTER_FILE).map(escapeMarkdown).join(MARKDOWN.clusterFile());
+  const text = (part: string) =>
+    part.split(CLUSTER_FILE).map(escapeMarkdown).join(MARKDOWN.clusterFile());
   const sentences = respell(shortenText(hint, MAX_TEXT_LENGTH), { ...MARKDOWN, text });
   return [sentences, ...missingDirections(hint, waysOut)].join(' ');
 }

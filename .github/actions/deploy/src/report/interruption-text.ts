@@ -27,21 +27,29 @@ export const briefInterruptionText = (interruption: ClientInterruption): string 
     .join(' ');
 
 function statementsText(interruption: ClientInterruption): string {
-  const sent = PROBE_STATEMENT_KINDS.flatMap((kind): (StatementStats & { readonly name: string })[] => {
-    const statements = interruption[kind];
-    return statements === undefined ? [] : [{ ...statements, name: STATEMENT_NAMES[kind] }];
-  });
+  const sent = PROBE_STATEMENT_KINDS.flatMap(
+    (kind): (StatementStats & { readonly name: string })[] => {
+      const statements = interruption[kind];
+      return statements === undefined ? [] : [{ ...statements, name: STATEMENT_NAMES[kind] }];
+    },
+  );
 
   const [worst] = sent.toSorted((a, b) => b.pauses.longest_seconds - a.pauses.longest_seconds);
   if (worst === undefined) return 'Failures at BEs were not counted.';
 
-  const counts = sent.map(({ failed, tried, name }) => `${numberText(failed)} of ${numberText(tried)} ${name}`);
-  const pause = worst.pauses.count === 0 ? '' : `, and ${worst.name} paused for up to ${longestGapText(worst.pauses)}`;
+  const counts = sent.map(
+    ({ failed, tried, name }) => `${numberText(failed)} of ${numberText(tried)} ${name}`,
+  );
+  const pause =
+    worst.pauses.count === 0
+      ? ''
+      : `, and ${worst.name} paused for up to ${longestGapText(worst.pauses)}`;
   return `During the run, ${new Intl.ListFormat('en-GB').format(counts)} failed${pause}.`;
 }
 
 function writesText({ rows, inserts }: ClientInterruption): string | null {
-  if (rows === undefined || rows.written === 0) return inserts === undefined ? 'Writes were not tested.' : null;
+  if (rows === undefined || rows.written === 0)
+    return inserts === undefined ? 'Writes were not tested.' : null;
 
   const { written, lost } = rows;
   const allRows = `${numberText(written)} rows written meanwhile`;
@@ -65,10 +73,15 @@ function probesText({ probes, failed }: ClientInterruption): string | null {
 
 function gapText({ reads, writes }: ClientInterruption): string | null {
   // If there was a time when no FE answered at all, report that gap: it implies a gap without a leader too.
-  const [gaps, missing] = reads.longest_seconds > 0 ? [reads, 'No FE answered'] : [writes, 'There was no leader'];
+  const [gaps, missing] =
+    reads.longest_seconds > 0 ? [reads, 'No FE answered'] : [writes, 'There was no leader'];
 
-  const move = gaps.leader === null ? '' : `, while leadership moved from ${gaps.leader.from} to ${gaps.leader.to}`;
+  const move =
+    gaps.leader === null
+      ? ''
+      : `, while leadership moved from ${gaps.leader.from} to ${gaps.leader.to}`;
   return gaps.longest_seconds === 0 ? null : `${missing} for ${longestGapText(gaps)}${move}.`;
 }
 
-const longestGapText = ({ longest_seconds }: AvailabilityGaps): string => `${longest_seconds.toFixed(1)} s`;
+const longestGapText = ({ longest_seconds }: AvailabilityGaps): string =>
+  `${longest_seconds.toFixed(1)} s`;

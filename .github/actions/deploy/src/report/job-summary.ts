@@ -28,7 +28,12 @@ import { phaseTable } from './phases.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import { type JobPurpose, summaryOpening } from './summary-opening.ts';
 import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
-import { hostOutcomeCountsText, hostOutcomeText, isFailedOutcome, stepDurationText } from './verdict.ts';
+import {
+  hostOutcomeCountsText,
+  hostOutcomeText,
+  isFailedOutcome,
+  stepDurationText,
+} from './verdict.ts';
 
 /**
  * Renders a run's report as a GitHub job summary: its result, problems, steps, hosts, and the FE and BE tables.
@@ -41,31 +46,46 @@ export function jobSummary(
 ): string {
   const hasFailed = isFailedOutcome(report.outcome);
   const { why, actor, authorization } = report;
-  const reasonLines = why === null ? [] : [`By ${escapeMarkdown(actor ?? 'somebody')}: ${escapeMarkdown(why)}`, ''];
+  const reasonLines =
+    why === null ? [] : [`By ${escapeMarkdown(actor ?? 'somebody')}: ${escapeMarkdown(why)}`, ''];
 
   const sections = [
     allOrNothingPageSection(0, summaryOpening(report, purpose)),
     allOrNothingPageSection(0, reasonLines),
-    allOrNothingPageSection(0, authorization === undefined ? [] : [escapeMarkdown(authorization), '']),
+    allOrNothingPageSection(
+      0,
+      authorization === undefined ? [] : [escapeMarkdown(authorization), ''],
+    ),
     allOrNothingPageSection(
       1,
-      unfinishedRunNotes(report).flatMap(({ message, hint }) => [adviceAsMarkdown(`${message} ${hint}`.trimEnd()), '']),
+      unfinishedRunNotes(report).flatMap(({ message, hint }) => [
+        adviceAsMarkdown(`${message} ${hint}`.trimEnd()),
+        '',
+      ]),
     ),
     ...(hasFailed ? failureSections(report) : []),
     allOrNothingPageSection(
       1,
-      report.interruption === undefined ? [] : [escapeMarkdown(interruptionText(report.interruption)), ''],
+      report.interruption === undefined
+        ? []
+        : [escapeMarkdown(interruptionText(report.interruption)), ''],
     ),
     postponedChangesBox(2, report.waiting),
     alertBox('WARNING', 3, report.dangers.map(sentenceAsMarkdown)),
     ...(hasFailed
       ? []
-      : [problemsSection(report.problems), diagnosesSection(report.diagnoses), findingsSection(ownFindings(report))]),
+      : [
+          problemsSection(report.problems),
+          diagnosesSection(report.diagnoses),
+          findingsSection(ownFindings(report)),
+        ]),
     ...logSections(report, limit),
     statementsSection(report),
     phaseTable(report.waves, report.steps),
     windowTable(report),
-    ...(hasFailed ? [folded(plural(report.findings.length, 'finding'), findingsSection(report.findings))] : []),
+    ...(hasFailed
+      ? [folded(plural(report.findings.length, 'finding'), findingsSection(report.findings))]
+      : []),
     memberChangesTable(report.rows),
     hostsSection(report),
     stepsSection(report),
@@ -102,7 +122,12 @@ const folded = (title: string, section: PageSection): PageSection =>
         linesAfter: ['', '</details>', ''],
       };
 
-function listSection(cutPriority: number, nounForLines: string, title: string, body: readonly string[]): PageSection {
+function listSection(
+  cutPriority: number,
+  nounForLines: string,
+  title: string,
+  body: readonly string[],
+): PageSection {
   return body.length === 0
     ? EMPTY_PAGE_SECTION
     : { cutPriority, nounForLines, linesBefore: [`### ${title}`, ''], body, linesAfter: [''] };
@@ -114,7 +139,11 @@ interface TableContent {
   readonly body: readonly string[];
 }
 
-function tableSection(cutPriority: number, nounForLines: string, { title, names, body }: TableContent): PageSection {
+function tableSection(
+  cutPriority: number,
+  nounForLines: string,
+  { title, names, body }: TableContent,
+): PageSection {
   if (body.length === 0) return EMPTY_PAGE_SECTION;
 
   return {
@@ -148,7 +177,13 @@ function statementsSection({ statements = [] }: RunReport): PageSection {
   const close = body.pop();
   if (close === undefined) return EMPTY_PAGE_SECTION;
 
-  return { cutPriority: 9, nounForLines: 'statements', linesBefore: [open], body, linesAfter: [close, ''] };
+  return {
+    cutPriority: 9,
+    nounForLines: 'statements',
+    linesBefore: [open],
+    body,
+    linesAfter: [close, ''],
+  };
 }
 
 /** A list, because a phone would show only the first columns of a table. */
@@ -178,9 +213,13 @@ const HOST_EMOJIS: Record<HostOutcome, string> = {
 /** Returns the collapsed table of hosts and their outcomes. Hosts with the same outcome share a row. */
 function hostsSection(report: RunReport): PageSection {
   // The names of actions are internal, and the table of steps has their titles.
-  const hosts = report.hosts.map(host => (['applied', 'planned'].includes(host.outcome) ? { ...host, why: '' } : host));
+  const hosts = report.hosts.map(host =>
+    ['applied', 'planned'].includes(host.outcome) ? { ...host, why: '' } : host,
+  );
 
-  const groups = groupBy(hosts, ({ outcome, services, why }) => JSON.stringify([outcome, services, why]));
+  const groups = groupBy(hosts, ({ outcome, services, why }) =>
+    JSON.stringify([outcome, services, why]),
+  );
   const body = [...groups.values()].map(([{ address, outcome, services, why }, ...others]) =>
     markdownRow([
       addressRangesAsMarkdown([address, ...others.map(host => host.address)]),
@@ -190,7 +229,11 @@ function hostsSection(report: RunReport): PageSection {
     ]),
   );
 
-  const table = tableSection(5, 'hosts', { title: '', names: ['Host', 'Outcome', 'Services', 'Why'], body });
+  const table = tableSection(5, 'hosts', {
+    title: '',
+    names: ['Host', 'Outcome', 'Services', 'Why'],
+    body,
+  });
   return folded(plural(hosts.length, 'host'), table);
 }
 
@@ -213,7 +256,11 @@ function stepsSection({ steps }: RunReport): PageSection {
     ]),
   );
 
-  const table = tableSection(6, 'steps', { title: '', names: ['#', 'Step', 'Why', 'Outcome', 'Took'], body });
+  const table = tableSection(6, 'steps', {
+    title: '',
+    names: ['#', 'Step', 'Why', 'Outcome', 'Took'],
+    body,
+  });
   return folded(`${plural(steps.length, 'step')}, with reasons and times`, table);
 }
 
@@ -241,7 +288,12 @@ function nodeRowsSection(
   return {
     cutPriority,
     nounForLines: `rows of ${title}`,
-    linesBefore: [openingTag, `<summary>${title}</summary>`, '', ...markdownHeader(names.map(escapeMarkdown))],
+    linesBefore: [
+      openingTag,
+      `<summary>${title}</summary>`,
+      '',
+      ...markdownHeader(names.map(escapeMarkdown)),
+    ],
     body: rows.map(row => markdownRow(names.map(name => escapeMarkdown(row[name] ?? '')))),
     linesAfter: ['', '</details>', ''],
   };
@@ -287,7 +339,9 @@ function failureSections(report: RunReport): PageSection[] {
       cutPriority: 2,
       nounForLines: 'problems',
       linesBefore:
-        others.length === 0 ? [] : ['<details>', `<summary>${plural(others.length, 'more problem')}</summary>`, ''],
+        others.length === 0
+          ? []
+          : ['<details>', `<summary>${plural(others.length, 'more problem')}</summary>`, ''],
       body: others.map(note => `- ${paragraphs(note).join(' ')}`),
       linesAfter: others.length === 0 ? [] : ['', '</details>', ''],
     },
@@ -306,7 +360,10 @@ function failureReasons(report: RunReport): Note[] {
  * Finds the diagnosis that explains a note. The diagnosis of a single node counts only if the note names that node's
  * service, because other nodes on the machine may fail for other reasons.
  */
-function causeOf({ places: [place], step, message }: Note, diagnoses: readonly Diagnosis[]): Note | undefined {
+function causeOf(
+  { places: [place], step, message }: Note,
+  diagnoses: readonly Diagnosis[],
+): Note | undefined {
   if (place === undefined) return undefined;
 
   const isNamed = (node: string): boolean =>

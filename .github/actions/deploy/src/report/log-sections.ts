@@ -1,6 +1,12 @@
 /** Shows the ends of the nodes' logs in a job summary. */
 import { gitUrlHost, isHostedByGitHub } from '../remote/github/server.ts';
-import { allOrNothingPageSection, codeFence, escapeMarkdown, type PageSection, workflowRunLink } from './markdown.ts';
+import {
+  allOrNothingPageSection,
+  codeFence,
+  escapeMarkdown,
+  type PageSection,
+  workflowRunLink,
+} from './markdown.ts';
 import type { FetchedLog, RunReport } from './run-report.ts';
 
 const MAX_SHOWN_LINES = 30;
@@ -12,11 +18,17 @@ const MAX_OPEN_LOGS = 4;
  * Returns the sections with the last lines of each log, those of unhealthy nodes first; [] for a report without logs.
  * @param limit the bytes of the whole page. The logs share half of them evenly, so that no log pushes another one out.
  */
-export function logSections({ logs, run, unhealthy_nodes = [] }: RunReport, limit: number): PageSection[] {
+export function logSections(
+  { logs, run, unhealthy_nodes = [] }: RunReport,
+  limit: number,
+): PageSection[] {
   if (logs.length === 0) return [];
 
-  const isOfUnhealthyNode = ({ name }: FetchedLog) => unhealthy_nodes.some(node => name.startsWith(`${node}/`));
-  const ordered = logs.toSorted((a, b) => Number(isOfUnhealthyNode(b)) - Number(isOfUnhealthyNode(a)));
+  const isOfUnhealthyNode = ({ name }: FetchedLog) =>
+    unhealthy_nodes.some(node => name.startsWith(`${node}/`));
+  const ordered = logs.toSorted(
+    (a, b) => Number(isOfUnhealthyNode(b)) - Number(isOfUnhealthyNode(a)),
+  );
   const bytesPerLog = limit / 2 / logs.length;
 
   const body = ordered.map((log, index) => {

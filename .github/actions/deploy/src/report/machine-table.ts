@@ -9,7 +9,13 @@ import {
 } from '../diagnose/assessment/machine-states.ts';
 import type { MachineFailureSeverity } from '../diagnose/assessment/next-failure.ts';
 import { addressRanges } from './addresses.ts';
-import { padToWidth, type TextStyle, textWidth, truncateToWidth, wrapText } from './terminal-text.ts';
+import {
+  padToWidth,
+  type TextStyle,
+  textWidth,
+  truncateToWidth,
+  wrapText,
+} from './terminal-text.ts';
 
 interface TableContent {
   readonly machines?: readonly MachineState[];
@@ -37,7 +43,8 @@ export function machineTable(
   const groups = groupMachines(machines);
   const rows = groups.map(group => ({ cells: cellsOf(group), loss: group[0].if_it_fails }));
   const kinds = new Set(machines.flatMap(nodeCountsOf).map(({ kind }) => kind));
-  const header = kinds.has('CN') && !kinds.has('BE') ? HEADER.with(HEADER.indexOf('BE'), 'CN') : HEADER;
+  const header =
+    kinds.has('CN') && !kinds.has('BE') ? HEADER.with(HEADER.indexOf('BE'), 'CN') : HEADER;
 
   // The last column has no width of its own: it wraps in the rest of the page.
   const allCells = [header, ...rows.map(({ cells }) => cells)];
@@ -66,8 +73,17 @@ type MachineGroup = readonly [MachineState, ...MachineState[]];
 
 function groupMachines(machines: readonly MachineState[]): MachineGroup[] {
   const isLarge = machines.length > MAX_UNGROUPED_MACHINES;
-  const groups = groupBy(machines, ({ address, fe, nodes, compute_nodes, releases, if_it_fails, maintenance }) =>
-    JSON.stringify([isLarge ? fe : address, nodes, compute_nodes, releases, if_it_fails, maintenance]),
+  const groups = groupBy(
+    machines,
+    ({ address, fe, nodes, compute_nodes, releases, if_it_fails, maintenance }) =>
+      JSON.stringify([
+        isLarge ? fe : address,
+        nodes,
+        compute_nodes,
+        releases,
+        if_it_fails,
+        maintenance,
+      ]),
   );
   return [...groups.values()];
 }
@@ -85,14 +101,19 @@ function cellsOf(group: MachineGroup): string[] {
   const percent = used.length === 0 ? '' : `${Math.floor(Math.max(...used))} %`;
 
   return [
-    truncateToWidth(escapeControlCharacters(addressesText(group.map(({ address }) => address))), LONGEST_NAME),
+    truncateToWidth(
+      escapeControlCharacters(addressesText(group.map(({ address }) => address))),
+      LONGEST_NAME,
+    ),
     fe === 'down' ? down : (fe ?? ''),
     nodeCountsOf(group[0])
       .map(count => countText(count, down))
       .join(' + '),
     releases.join(' ') || '?',
     percent,
-    maintenance === true && isMachineDown(group[0]) ? 'it is in maintenance' : escapeControlCharacters(if_it_fails.why),
+    maintenance === true && isMachineDown(group[0])
+      ? 'it is in maintenance'
+      : escapeControlCharacters(if_it_fails.why),
   ];
 }
 
@@ -100,7 +121,8 @@ function cellsOf(group: MachineGroup): string[] {
 function countText({ kind, count, alive, silent, idle }: NodeCount, down: 'down' | 'off'): string {
   const unit = kind === 'CN' ? ' CN' : '';
   const trouble = silent ?? idle;
-  if (count === 1 && (alive === 0 || trouble !== undefined)) return `${unit} ${trouble ?? down}`.trim();
+  if (count === 1 && (alive === 0 || trouble !== undefined))
+    return `${unit} ${trouble ?? down}`.trim();
 
   const number = alive === count ? `${count}` : `${alive} of ${count}`;
   return `${number}${unit}${trouble === undefined ? '' : `, ${trouble}`}`;

@@ -10,7 +10,10 @@ export const MAX_TEXT_LENGTH = 2000;
 export function escapeMarkdown(text: string): string {
   return (
     escapeControlCharacters(shortenText(text, MAX_TEXT_LENGTH))
-      .replace(/[&<>`|*_~[\]#\\]|:(?=\/\/)|(?<=www)\./gi, character => `&#${character.charCodeAt(0)};`)
+      .replace(
+        /[&<>`|*_~[\]#\\]|:(?=\/\/)|(?<=www)\./gi,
+        character => `&#${character.charCodeAt(0)};`,
+      )
       // Put an empty HTML comment after `@` and `:` to prevent mentions and emoji (`:a:` in `fd00::a:1`). Entities
       // would not work, because GitHub decodes them first.
       .replace(/@|:(?=(?!\d{1,2}:)[\da-f]{1,4}:)/g, '$&<!-- -->')
@@ -31,7 +34,10 @@ export function codeFence(lines: readonly string[], language = ''): string[] {
   if (lines.length === 0) return [];
 
   const shown = lines.map(line => escapeControlCharacters(shortenText(line, MAX_TEXT_LENGTH)));
-  const ticks = Math.max(2, ...shown.flatMap(line => [...line.matchAll(/`+/g)].map(([run]) => run.length)));
+  const ticks = Math.max(
+    2,
+    ...shown.flatMap(line => [...line.matchAll(/`+/g)].map(([run]) => run.length)),
+  );
   const fence = '`'.repeat(ticks + 1);
   return ['', `${fence}${language}`, ...shown, fence];
 }
@@ -57,7 +63,10 @@ export interface PageSection {
 }
 
 /** Returns a section that is kept whole, or not at all. */
-export const allOrNothingPageSection = (cutPriority: number, linesBefore: readonly string[]): PageSection => ({
+export const allOrNothingPageSection = (
+  cutPriority: number,
+  linesBefore: readonly string[],
+): PageSection => ({
   cutPriority,
   nounForLines: '',
   linesBefore,
@@ -68,7 +77,11 @@ export const allOrNothingPageSection = (cutPriority: number, linesBefore: readon
 export const EMPTY_PAGE_SECTION = allOrNothingPageSection(0, []);
 
 /** Returns sentences in one of GitHub's coloured boxes. They must already be markdown. */
-export function alertBox(kind: 'CAUTION' | 'WARNING', cutPriority: number, sentences: readonly string[]): PageSection {
+export function alertBox(
+  kind: 'CAUTION' | 'WARNING',
+  cutPriority: number,
+  sentences: readonly string[],
+): PageSection {
   if (sentences.length === 0) return EMPTY_PAGE_SECTION;
 
   return {
@@ -102,7 +115,11 @@ const byteCount = (lines: readonly string[]): number =>
  * body but keeps its closing tags. A notice at the end of the page says what was cut.
  * @param whereToFindAll the part of that notice that says where the full text is, such as `the job summary has all`
  */
-export function markdownPage(given: readonly PageSection[], limit: number, whereToFindAll: string): string {
+export function markdownPage(
+  given: readonly PageSection[],
+  limit: number,
+  whereToFindAll: string,
+): string {
   const sections = given.filter(({ linesBefore, body }) => linesBefore.length + body.length > 0);
   const uncut = sections.map(section => ({ section, keptLineCount: section.body.length }));
   const wholePage = pageLines(uncut, whereToFindAll);
@@ -114,7 +131,10 @@ export function markdownPage(given: readonly PageSection[], limit: number, where
 
   const kept = new Map<PageSection, number>();
   for (const section of [...sections].sort((a, b) => a.cutPriority - b.cutPriority)) {
-    const lineCount = largestFitting(section.body.length, count => byteCount(linesOf(section, count)) <= room);
+    const lineCount = largestFitting(
+      section.body.length,
+      count => byteCount(linesOf(section, count)) <= room,
+    );
     kept.set(section, lineCount);
     room -= byteCount(linesOf(section, lineCount));
   }
@@ -163,7 +183,8 @@ function cutNotice(cuts: readonly CutSection[], whereToFindAll: string): string[
   const missing = new Map<string, number>();
   for (const { section, keptLineCount } of cuts) {
     const count = section.body.length - Math.max(0, keptLineCount);
-    if (count > 0) missing.set(section.nounForLines, (missing.get(section.nounForLines) ?? 0) + count);
+    if (count > 0)
+      missing.set(section.nounForLines, (missing.get(section.nounForLines) ?? 0) + count);
   }
 
   if (missing.size === 0) return [];

@@ -2,7 +2,13 @@ import { plural } from '#compiler/base/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import type { ExpectedMemberChanges, MemberChange } from '../planner/world/nodes/member-rows.ts';
 import { addressRangeText } from './addresses.ts';
-import { EMPTY_PAGE_SECTION, escapeMarkdown, markdownHeader, markdownRow, type PageSection } from './markdown.ts';
+import {
+  EMPTY_PAGE_SECTION,
+  escapeMarkdown,
+  markdownHeader,
+  markdownRow,
+  type PageSection,
+} from './markdown.ts';
 
 /** Returns the changes of SHOW FRONTENDS and SHOW BACKENDS as a table. */
 export function memberChangesTable(rows: ExpectedMemberChanges | null): PageSection {
@@ -17,7 +23,11 @@ export function memberChangesTable(rows: ExpectedMemberChanges | null): PageSect
       ...markdownHeader(['Row', 'Before', 'After']),
     ],
     body: groupRows(rows.changes).map(({ nodeNames, before, after }) =>
-      markdownRow([escapeMarkdown(nodeNames), escapeMarkdown(before ?? '—'), escapeMarkdown(after ?? '—')]),
+      markdownRow([
+        escapeMarkdown(nodeNames),
+        escapeMarkdown(before ?? '—'),
+        escapeMarkdown(after ?? '—'),
+      ]),
     ),
     linesAfter: ['', unchangedNodeCountSentence(rows), '', '</details>', ''],
   };
@@ -32,11 +42,17 @@ function groupRows(changes: readonly MemberChange[]): RowGroup[] {
     return { ...change, kind, host, port };
   });
 
-  const groups = groupBy(parsed, ({ kind, port, before, after }) => JSON.stringify([kind, port, before, after]));
+  const groups = groupBy(parsed, ({ kind, port, before, after }) =>
+    JSON.stringify([kind, port, before, after]),
+  );
   return [...groups.values()].map(group => {
     const [{ row: name, kind, port, before, after }] = group;
     const hosts = group.map(({ host }) => host);
-    return { nodeNames: hosts.length < 2 ? name : `${kind} ${addressRangeText(hosts)}, port ${port}`, before, after };
+    return {
+      nodeNames: hosts.length < 2 ? name : `${kind} ${addressRangeText(hosts)}, port ${port}`,
+      before,
+      after,
+    };
   });
 }
 
@@ -44,7 +60,8 @@ function groupRows(changes: readonly MemberChange[]): RowGroup[] {
 const ROW_NAME = /^(FE|BE|compute node) \[?(.+?)\]?:(\d+)$/;
 
 export function unchangedNodeCountSentence({ changes, unchanged }: ExpectedMemberChanges): string {
-  if (changes.length === 0) return `All ${plural(unchanged, 'row')} stay as they are: a restart does not change them.`;
+  if (changes.length === 0)
+    return `All ${plural(unchanged, 'row')} stay as they are: a restart does not change them.`;
   if (unchanged === 0) return 'There are no other rows.';
   return `${plural(unchanged, 'row')} ${unchanged === 1 ? 'stays' : 'stay'} as before.`;
 }

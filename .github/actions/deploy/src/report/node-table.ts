@@ -18,9 +18,36 @@ export const UNLIMITED_TABLE_WIDTH: TableWidthLimit = {
 
 /** The columns to show of each SHOW statement, the most important first. A narrow terminal drops the last ones. */
 const PREFERRED_COLUMNS = {
-  frontends: ['IP', 'Role', 'Alive', 'Join', 'Version', 'LastHeartbeat', 'StartTime', 'ReplayedJournalId', 'QueryPort'],
-  backends: ['IP', 'Alive', 'TabletNum', 'Version', 'LastHeartbeat', 'MaxDiskUsedPct', 'LastStartTime', 'BackendId'],
-  compute_nodes: ['IP', 'Alive', 'Version', 'LastHeartbeat', 'NumRunningQueries', 'MemUsedPct', 'LastStartTime'],
+  frontends: [
+    'IP',
+    'Role',
+    'Alive',
+    'Join',
+    'Version',
+    'LastHeartbeat',
+    'StartTime',
+    'ReplayedJournalId',
+    'QueryPort',
+  ],
+  backends: [
+    'IP',
+    'Alive',
+    'TabletNum',
+    'Version',
+    'LastHeartbeat',
+    'MaxDiskUsedPct',
+    'LastStartTime',
+    'BackendId',
+  ],
+  compute_nodes: [
+    'IP',
+    'Alive',
+    'Version',
+    'LastHeartbeat',
+    'NumRunningQueries',
+    'MemUsedPct',
+    'LastStartTime',
+  ],
 };
 
 /** The value that each of these columns has on a healthy node. Such a column is shown only if some node differs. */
@@ -31,7 +58,8 @@ const HEALTHY_VALUES: Readonly<Record<string, string>> = {
 };
 
 /** Returns the widest that a cell may be, so that the columns that identify the node still fit. */
-const longestCell = (terminalWidth: number): number => Math.min(60, Math.max(20, terminalWidth - 45));
+const longestCell = (terminalWidth: number): number =>
+  Math.min(60, Math.max(20, terminalWidth - 45));
 
 /** Returns a table with as many of the important columns as fit; '' for no rows. */
 export function nodeTable(
@@ -44,7 +72,9 @@ export function nodeTable(
 
   const limit = longestCell(terminalWidth);
   const cells = (shown: readonly string[]): Row[] =>
-    rows.map(row => Object.fromEntries(shown.map(name => [name, truncateToWidth(row[name] ?? '', limit)])));
+    rows.map(row =>
+      Object.fromEntries(shown.map(name => [name, truncateToWidth(row[name] ?? '', limit)])),
+    );
 
   let chosen = ['IP'];
   for (const candidate of columnsByImportance(kind, rows).filter(name => names.includes(name))) {
@@ -59,7 +89,9 @@ function columnsByImportance(kind: keyof typeof PREFERRED_COLUMNS, rows: readonl
   const unusual = Object.keys(HEALTHY_VALUES).filter(name =>
     rows.some(row => (row[name] ?? HEALTHY_VALUES[name]) !== HEALTHY_VALUES[name]),
   );
-  const preferred = PREFERRED_COLUMNS[kind].flatMap(name => (name === 'Alive' ? [name, ...unusual] : [name]));
+  const preferred = PREFERRED_COLUMNS[kind].flatMap(name =>
+    name === 'Alive' ? [name, ...unusual] : [name],
+  );
 
   // Only the port tells several nodes of one machine apart.
   const hasSharedAddress = new Set(rows.map(row => row['IP'])).size < rows.length;

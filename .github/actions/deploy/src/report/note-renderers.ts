@@ -42,7 +42,8 @@ export function renderNoteForLog(given: Note, colour: ColourMode): string {
   ].join('\n');
 }
 
-const stepWithoutHost = ({ step, places }: Note): string | null => step?.replace(` on ${places[0]}`, '') ?? null;
+const stepWithoutHost = ({ step, places }: Note): string | null =>
+  step?.replace(` on ${places[0]}`, '') ?? null;
 
 /** Renders a problem for a log or a terminal. */
 export const problemText = (problem: Problem, colour: ColourMode = 'never'): string =>
@@ -88,7 +89,9 @@ export function fitNotesToScreen(
   notes: readonly (readonly string[])[],
   room: number,
 ): { readonly lines: string[]; readonly omissionNotice: string } {
-  const shown = notes.filter((_, index) => index === 0 || notes.slice(0, index + 1).flat().length <= room);
+  const shown = notes.filter(
+    (_, index) => index === 0 || notes.slice(0, index + 1).flat().length <= room,
+  );
   const count = notes.length - shown.length;
   return {
     lines: shown.flat().slice(0, room),
@@ -103,7 +106,10 @@ export function fitNotesToScreen(
 function detailLines(detail: readonly string[]): string[] {
   const shown: string[][] = [];
   for (const line of shortenProblemDetail(detail)) {
-    const lines = firstLines(ONE_DETAIL_LINES, wrapWithHangingIndent('  | ', withoutLogPrefix(line).trim()));
+    const lines = firstLines(
+      ONE_DETAIL_LINES,
+      wrapWithHangingIndent('  | ', withoutLogPrefix(line).trim()),
+    );
     if (shown.flat().length + lines.length > DETAIL_LINES) break;
     shown.push(lines);
   }
@@ -135,20 +141,28 @@ function oneLine(note: Note): string {
 export function noteAsParagraphs(note: Note, cause: Note | undefined): string[] {
   const { kind, code, message } = note;
   const where =
-    [affectedHostsText(note), stepWithoutHost(note)].filter(part => part !== null).join(', ') || 'The cluster';
+    [affectedHostsText(note), stepWithoutHost(note)].filter(part => part !== null).join(', ') ||
+    'The cluster';
   const text = sentenceAsMarkdown(`${colonSeparatedPrefix(kind)}${message}`);
-  const paragraphs = [`**${escapeMarkdown(where)}:** ${text}${code === null ? '' : ` \`${code}\``}`];
+  const paragraphs = [
+    `**${escapeMarkdown(where)}:** ${text}${code === null ? '' : ` \`${code}\``}`,
+  ];
 
   if (cause !== undefined) {
     const evidence = escapeMarkdown(cause.detail.join(' '));
-    paragraphs.push(`**Most likely cause:** ${sentenceAsMarkdown(cause.message)} Seen: ${evidence}`);
+    paragraphs.push(
+      `**Most likely cause:** ${sentenceAsMarkdown(cause.message)} Seen: ${evidence}`,
+    );
   }
 
   return [...paragraphs, `**Next:** ${hintAsMarkdown(cause ?? note)}`];
 }
 
 /** Returns a warning box that lists the changes that a deploy postpones to a later run, followed by their details. */
-export function postponedChangesBox(cutPriority: number, waiting: readonly Problem[] | undefined): PageSection {
+export function postponedChangesBox(
+  cutPriority: number,
+  waiting: readonly Problem[] | undefined,
+): PageSection {
   const notes = postponedChangeNotes(waiting);
   if (notes.length === 0) return EMPTY_PAGE_SECTION;
 

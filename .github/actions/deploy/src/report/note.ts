@@ -63,8 +63,23 @@ export function problemNote(problem: Problem & Partial<Advice>): Note {
   });
 }
 
-export const diagnosisNote = ({ node, code, seen, cause, todo, ways_out: waysOut }: Diagnosis): Note =>
-  newNote({ severity: 'error', places: [node], code, message: cause, detail: [seen], hint: todo, waysOut });
+export const diagnosisNote = ({
+  node,
+  code,
+  seen,
+  cause,
+  todo,
+  ways_out: waysOut,
+}: Diagnosis): Note =>
+  newNote({
+    severity: 'error',
+    places: [node],
+    code,
+    message: cause,
+    detail: [seen],
+    hint: todo,
+    waysOut,
+  });
 
 /**
  * Converts a difference from cluster.yaml to a note.
@@ -73,10 +88,20 @@ export const diagnosisNote = ({ node, code, seen, cause, todo, ways_out: waysOut
 export function noteFromDeviation(deviation: Deviation, cluster: string): Note {
   const { severity, node, kind, expected, found, hint, health } = deviation;
   if (deviation.in_maintenance === true)
-    return node === null ? noticeNote(`During the maintenance, ${found}`) : maintenanceNote(splitNodeKey(node).host);
+    return node === null
+      ? noticeNote(`During the maintenance, ${found}`)
+      : maintenanceNote(splitNodeKey(node).host);
 
-  const message = deviation.message ?? (health === undefined ? `expected ${expected}, found ${found}.` : found);
-  return newNote({ severity, places: [node ?? cluster], kind, message, hint, waysOut: deviation.ways_out });
+  const message =
+    deviation.message ?? (health === undefined ? `expected ${expected}, found ${found}.` : found);
+  return newNote({
+    severity,
+    places: [node ?? cluster],
+    kind,
+    message,
+    hint,
+    waysOut: deviation.ways_out,
+  });
 }
 
 const maintenanceNote = (host: string): Note =>
@@ -88,7 +113,10 @@ const maintenanceNote = (host: string): Note =>
   });
 
 /** Splits `address/service`. The service is null for any other place, such as a machine or the cluster. */
-export function splitNodeKey(place: string): { readonly host: string; readonly service: string | null } {
+export function splitNodeKey(place: string): {
+  readonly host: string;
+  readonly service: string | null;
+} {
   const [host = '', service = null] = place.split('/');
   return { host, service };
 }
@@ -131,13 +159,20 @@ export const mergedProblemNotes = (problems: readonly Problem[]): Note[] =>
 
 /** Converts the changes that a deploy postpones to warning notes. Machines with the same reason share one note. */
 export const postponedChangeNotes = (waiting: readonly Problem[] = []): Note[] =>
-  mergedProblemNotes(waiting).map(note => ({ ...note, severity: 'warning', step: 'left for later' }));
+  mergedProblemNotes(waiting).map(note => ({
+    ...note,
+    severity: 'warning',
+    step: 'left for later',
+  }));
 
 /**
  * Merges notes that differ only in the machine or node that they are about. The merged note has the first one's texts.
  * @param distinguish returns an extra key; notes with different keys are not merged
  */
-export function mergeNotes(notes: readonly Note[], distinguish: (note: Note) => string = () => ''): Note[] {
+export function mergeNotes(
+  notes: readonly Note[],
+  distinguish: (note: Note) => string = () => '',
+): Note[] {
   const groups = groupBy(notes, note =>
     keyWithoutHost(
       [note.code, note.kind, note.step, distinguish(note), note.message].join(' '),
@@ -177,7 +212,10 @@ export const colonSeparatedPrefix = (...parts: readonly (string | null)[]): stri
  * Joins sentences that differ only in the machine's address: `… on 10.0.0.11 … The same on 10.0.0.12–13.`
  * @param addresses of all machines
  */
-export function mergeSentencesAcrossHosts(texts: readonly string[], addresses: ReadonlySet<string>): string[] {
+export function mergeSentencesAcrossHosts(
+  texts: readonly string[],
+  addresses: ReadonlySet<string>,
+): string[] {
   const sentences = texts.map(text => ({ text, host: firstAddress(text, addresses) }));
   const groups = groupBy(sentences, ({ text, host }) => keyWithoutHost(text, host));
 

@@ -7,7 +7,13 @@ import type { WaveWithImpact } from '../planner/review/review.ts';
 import { isProxyOrMonitoringService, nodeNounOf } from '../planner/world/nodes/placement.ts';
 import { type Step, type StepAction, stepTitle } from '../planner/world/step.ts';
 import { addressRangesAsMarkdown } from './addresses.ts';
-import { EMPTY_PAGE_SECTION, escapeMarkdown, markdownHeader, markdownRow, type PageSection } from './markdown.ts';
+import {
+  EMPTY_PAGE_SECTION,
+  escapeMarkdown,
+  markdownHeader,
+  markdownRow,
+  type PageSection,
+} from './markdown.ts';
 import type { PlannedStep, StepOutcome, StepReport, WaveReport } from './run-report.ts';
 
 /**
@@ -31,7 +37,13 @@ interface PlanPhase {
 }
 
 /** Steps that the plan does not show, because they stop no node and occur in every phase. */
-const HIDDEN_ACTIONS: ReadonlySet<StepAction> = new Set(['prepare', 'remember', 'track', 'guard', 'memo']);
+const HIDDEN_ACTIONS: ReadonlySet<StepAction> = new Set([
+  'prepare',
+  'remember',
+  'track',
+  'guard',
+  'memo',
+]);
 /** Actions that get no phase of their own. The plan lists them in small print with a neighbouring phase. */
 const SUPPORTING_ACTIONS: ReadonlySet<StepAction> = new Set([
   'note',
@@ -118,17 +130,22 @@ const emptyWaveGroup = (key: string): WaveGroup => ({
 const endsReboot = ({ steps }: WaveReport, { waves }: WaveGroup): boolean =>
   steps.every(
     ({ action, host }) =>
-      action === 'start' && waves.at(-1)?.steps.some(step => step.action === 'reboot' && step.host === host),
+      action === 'start' &&
+      waves.at(-1)?.steps.some(step => step.action === 'reboot' && step.host === host),
   );
 
-const secondsOfWave = ({ steps }: WaveReport): number => Math.max(...steps.map(step => step.seconds));
+const secondsOfWave = ({ steps }: WaveReport): number =>
+  Math.max(...steps.map(step => step.seconds));
 
 /**
  * Returns a key that is equal for waves that belong in one phase. It includes the wave's title, so that the restart of
  * the leader FE gets a phase of its own.
  */
 const phaseKey = ({ title, steps }: WaveReport): string =>
-  JSON.stringify([title, [...new Set(steps.map(({ action, service }) => `${action} ${kindOf(service)}`))].sort()]);
+  JSON.stringify([
+    title,
+    [...new Set(steps.map(({ action, service }) => `${action} ${kindOf(service)}`))].sort(),
+  ]);
 
 function kindOf(service: string | null): ReturnType<typeof nodeNounOf> | 'tool' | 'machine' {
   if (service === null) return 'machine';
@@ -136,7 +153,13 @@ function kindOf(service: string | null): ReturnType<typeof nodeNounOf> | 'tool' 
   return nodeNounOf(service);
 }
 
-function phaseOf({ waves, stepsBefore, stepsAfter, startsAfterReboot, supportingStepSeconds }: WaveGroup): PlanPhase {
+function phaseOf({
+  waves,
+  stepsBefore,
+  stepsAfter,
+  startsAfterReboot,
+  supportingStepSeconds,
+}: WaveGroup): PlanPhase {
   const steps = waves.flatMap(wave => wave.steps);
   const hosts = steps.flatMap(({ host }) => host ?? []);
   const seconds = waves.reduce((sum, wave) => sum + secondsOfWave(wave), supportingStepSeconds);
@@ -165,7 +188,9 @@ function titleOf(waves: readonly WaveReport[]): string {
     kind: kindOf(service),
   }));
   const groups = groupBy(phrases, ({ verb, kind }) => `${verb} ${kind}`);
-  const parts = [...groups.values()].map(group => `${group[0].verb} ${plural(group.length, group[0].kind)}`);
+  const parts = [...groups.values()].map(
+    group => `${group[0].verb} ${plural(group.length, group[0].kind)}`,
+  );
   return `${parts.join(', ')}, ${paceOf(waves)}`;
 }
 
@@ -201,12 +226,18 @@ const ACTION_PHRASES: Partial<Record<StepAction, string>> = {
  * nodes are down at that time.
  */
 function remainingCapacity(waves: readonly WaveReport[]): string[] {
-  const impacts = waves.flatMap(({ impact }) => (impact === null || impact.down.length === 0 ? [] : [impact]));
+  const impacts = waves.flatMap(({ impact }) =>
+    impact === null || impact.down.length === 0 ? [] : [impact],
+  );
   const [worst] = impacts.toSorted((a, b) => spareNodes(a) - spareNodes(b));
   if (worst === undefined) return [];
 
-  const ownNodes = new Set(waves.flatMap(({ steps }) => steps.map(({ host, service }) => `${host}/${service}`)));
-  const others = [...new Set(impacts.flatMap(({ down }) => down))].filter(node => !ownNodes.has(node));
+  const ownNodes = new Set(
+    waves.flatMap(({ steps }) => steps.map(({ host, service }) => `${host}/${service}`)),
+  );
+  const others = [...new Set(impacts.flatMap(({ down }) => down))].filter(
+    node => !ownNodes.has(node),
+  );
   const [, ...remaining] = availabilityImpactPhrases(worst);
   return [...remaining, ...(others.length === 0 ? [] : [`also down: ${others.join(', ')}`])];
 }
@@ -252,7 +283,9 @@ export function availabilityImpactPhrases(impact: WaveAvailabilityImpact | null)
       ? [`${quorum.up} of ${quorum.all} followers up, ${quorum.needed} needed`]
       : []),
     ...(replicas !== null && replicas.away > 0
-      ? [`${plural(replicas.away, 'BE')} away, ${replicas.left} of ${replicas.all} replicas left${where}`]
+      ? [
+          `${plural(replicas.away, 'BE')} away, ${replicas.left} of ${replicas.all} replicas left${where}`,
+        ]
       : []),
     ...(next_failure === null ? [] : [next_failure]),
   ];
@@ -267,7 +300,10 @@ export const describeImpactOnClients = (waves: readonly Pick<WaveReport, 'impact
  * Returns the phases of a plan in order, with the nodes and what stays available.
  * @param steps outcomes of the steps; [] for a plan that has not run
  */
-export function phaseTable(waves: readonly WaveReport[], steps: readonly StepReport[] = []): PageSection {
+export function phaseTable(
+  waves: readonly WaveReport[],
+  steps: readonly StepReport[] = [],
+): PageSection {
   const phases = groupWavesIntoPhases(waves);
   if (phases.length === 0) return EMPTY_PAGE_SECTION;
 
@@ -279,7 +315,11 @@ export function phaseTable(waves: readonly WaveReport[], steps: readonly StepRep
   return {
     cutPriority: 4,
     nounForLines: 'phases',
-    linesBefore: ['### In this order', '', ...markdownHeader(['#', 'What', 'Machines', 'Still available', lastColumn])],
+    linesBefore: [
+      '### In this order',
+      '',
+      ...markdownHeader(['#', 'What', 'Machines', 'Still available', lastColumn]),
+    ],
     body: phases.map((phase, index) =>
       markdownRow([
         String(index + 1),

@@ -47,7 +47,11 @@ export interface PlanCommentContext {
  * replicas that remain.
  * @param limit in bytes; GitHub counts characters, which are never more
  */
-export function planComment(review: Review, context: PlanCommentContext, limit = GITHUB_TEXT_LIMIT): string {
+export function planComment(
+  review: Review,
+  context: PlanCommentContext,
+  limit = GITHUB_TEXT_LIMIT,
+): string {
   const { warnings = [], privileged = NO_PRIVILEGED_CHANGES } = context;
   const isPrivileged = hasPrivilegedChanges(privileged);
   if (review.changesNothing && warnings.length === 0 && !isPrivileged) {
@@ -58,7 +62,12 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
   const sections = [
     allOrNothingPageSection(0, [planCommentMarker(review.clusterName)]),
     privilegedChangesBox(privileged),
-    allOrNothingPageSection(0, [`## ${headingEmoji(review)} ${headingText(review)}`, '', comparedCommits(context), '']),
+    allOrNothingPageSection(0, [
+      `## ${headingEmoji(review)} ${headingText(review)}`,
+      '',
+      comparedCommits(context),
+      '',
+    ]),
     alertBox(
       'CAUTION',
       1,
@@ -85,7 +94,8 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
     allOrNothingPageSection(1, [footer(review), '']),
   ];
 
-  const whereToFindAll = limit === GITHUB_TEXT_LIMIT ? 'the job summary has all' : 'the diff of generated/ has all';
+  const whereToFindAll =
+    limit === GITHUB_TEXT_LIMIT ? 'the job summary has all' : 'the diff of generated/ has all';
   return markdownPage(sections, limit, whereToFindAll);
 }
 
@@ -169,14 +179,18 @@ function machinesSection(hosts: readonly HostTableRow[]): PageSection {
   const groups = groupBy(touched, host => JSON.stringify({ ...host, address: '' }));
 
   const unchangedCount = hosts.length - touched.length;
-  const unchanged = unchangedCount > 0 ? [`${plural(unchangedCount, 'machine')} unchanged.`, ''] : [];
+  const unchanged =
+    unchangedCount > 0 ? [`${plural(unchangedCount, 'machine')} unchanged.`, ''] : [];
 
   return {
     cutPriority: 3,
     nounForLines: 'machines',
     linesBefore: [
       ...(isCollapsed
-        ? ['<details>', `<summary>${plural(touched.length, 'machine changes', 'machines change')}</summary>`]
+        ? [
+            '<details>',
+            `<summary>${plural(touched.length, 'machine changes', 'machines change')}</summary>`,
+          ]
         : ['### Machines']),
       '',
       ...markdownHeader(['Machine', '', 'Role', ...(showsPorts ? ['Ports'] : []), 'What happens']),
@@ -201,7 +215,11 @@ const settingsSection = (changes: readonly DeploySettingChange[]): PageSection =
     : {
         cutPriority: 3,
         nounForLines: 'settings',
-        linesBefore: ['### Settings of the deploy', '', ...markdownHeader(['Setting', 'Machines', 'Before', 'After'])],
+        linesBefore: [
+          '### Settings of the deploy',
+          '',
+          ...markdownHeader(['Setting', 'Machines', 'Before', 'After']),
+        ],
         body: changes.map(({ name, hosts, oldValue, newValue }) =>
           markdownRow([
             `\`${name}\``,
@@ -213,19 +231,39 @@ const settingsSection = (changes: readonly DeploySettingChange[]): PageSection =
         linesAfter: [''],
       };
 
-function drawingSection(lines: readonly string[] | null, summary: string, fallback: string): PageSection {
+function drawingSection(
+  lines: readonly string[] | null,
+  summary: string,
+  fallback: string,
+): PageSection {
   if (lines === null && fallback === '') return EMPTY_PAGE_SECTION;
 
   const content =
     lines === null
       ? [fallback, '']
-      : [`<details><summary>${summary}</summary>`, '', '```mermaid', ...lines, '```', '', '</details>', ''];
+      : [
+          `<details><summary>${summary}</summary>`,
+          '',
+          '```mermaid',
+          ...lines,
+          '```',
+          '',
+          '</details>',
+          '',
+        ];
   // Make the drawing a single entry of `body`, so that a page that is too long drops all of it and not a part: Mermaid
   // cannot render half a drawing.
-  return { cutPriority: 6, nounForLines: 'drawing', linesBefore: [], body: [content.join('\n')], linesAfter: [] };
+  return {
+    cutPriority: 6,
+    nounForLines: 'drawing',
+    linesBefore: [],
+    body: [content.join('\n')],
+    linesAfter: [],
+  };
 }
 
-const escapedAddresses = (hosts: readonly string[]): string => escapeMarkdown(addressRangeText(hosts));
+const escapedAddresses = (hosts: readonly string[]): string =>
+  escapeMarkdown(addressRangeText(hosts));
 
 /** Returns the section with the file diffs. Short diffs come first, so that a long one does not take all the space. */
 const diffsSection = (changes: readonly FileChange[]): PageSection => ({
@@ -253,7 +291,8 @@ const forCommit = ({ commit }: Pick<PlanCommentContext, 'commit'>): string =>
 
 /** Returns the line that names the compared commits. Readers need it, because a newer commit may have another plan. */
 function comparedCommits({ commit, baseCommit }: PlanCommentContext): string {
-  const opening = commit === '' ? 'Compared' : `For commit ${escapeMarkdown(commit.slice(0, 12))}, compared`;
+  const opening =
+    commit === '' ? 'Compared' : `For commit ${escapeMarkdown(commit.slice(0, 12))}, compared`;
   return `<sub>${opening} with ${escapeMarkdown(baseCommit.slice(0, 12) || 'nothing')}.</sub>`;
 }
 
@@ -297,9 +336,17 @@ function clusterDrawing(hosts: readonly HostTableRow[]): string[] | null {
 const MACHINES_PER_ROW = 4;
 
 function rowLinks(count: number): string[] {
-  const starts = Array.from({ length: Math.ceil(count / MACHINES_PER_ROW) }, (_, index) => index * MACHINES_PER_ROW);
+  const starts = Array.from(
+    { length: Math.ceil(count / MACHINES_PER_ROW) },
+    (_, index) => index * MACHINES_PER_ROW,
+  );
   return starts
-    .map(start => Array.from({ length: Math.min(MACHINES_PER_ROW, count - start) }, (_, index) => `h${start + index}`))
+    .map(start =>
+      Array.from(
+        { length: Math.min(MACHINES_PER_ROW, count - start) },
+        (_, index) => `h${start + index}`,
+      ),
+    )
     .filter(row => row.length > 1)
     .map(row => `  ${row.join(' ~~~ ')}`);
 }

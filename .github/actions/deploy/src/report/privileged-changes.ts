@@ -5,7 +5,11 @@ import { wrapText, wrapWithHangingIndent } from './terminal-text.ts';
 
 /** `modified`: the program claims to be this version, but has another checksum than the publisher's. */
 export type ProgramOrigin =
-  | { readonly kind: 'published' | 'modified'; readonly version: string; readonly publisher: string }
+  | {
+      readonly kind: 'published' | 'modified';
+      readonly version: string;
+      readonly publisher: string;
+    }
   | { readonly kind: 'unknown'; readonly reason: string };
 
 export interface PrivilegedChanges {
@@ -23,7 +27,8 @@ export const hasPrivilegedChanges = ({ paths, program }: PrivilegedChanges): boo
 const HEADING = "These changed files run with the cluster's secrets, or decide who gets them:";
 
 function originSentence(origin: ProgramOrigin): string {
-  if (origin.kind === 'unknown') return `It is unknown whether this program is a published version. ${origin.reason}`;
+  if (origin.kind === 'unknown')
+    return `It is unknown whether this program is a published version. ${origin.reason}`;
   return origin.kind === 'published'
     ? `This program is the published version ${origin.version}: it has the checksum that ${origin.publisher} lists.`
     : `This program is NOT the published version ${origin.version}: ${origin.publisher} lists another checksum. Do not merge it.`;
@@ -50,6 +55,8 @@ export const privilegedChangesBox = (changes: PrivilegedChanges): PageSection =>
 export function privilegedChangesText(changes: PrivilegedChanges): string {
   if (!hasPrivilegedChanges(changes)) return '';
 
-  const entries = entriesOf(changes).flatMap(entry => wrapWithHangingIndent('  - ', escapeControlCharacters(entry)));
+  const entries = entriesOf(changes).flatMap(entry =>
+    wrapWithHangingIndent('  - ', escapeControlCharacters(entry)),
+  );
   return [...wrapText(HEADING, 0), ...entries, '', ''].join('\n');
 }

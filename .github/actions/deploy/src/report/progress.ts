@@ -40,7 +40,9 @@ export interface ProgressScreen {
 /** Returns an activity with its host and service in front, unless it names the host itself. */
 const progressText = ({ host, service, activity }: ProgressEvent): string =>
   escapeControlCharacters(
-    indexOfAddress(activity, host) >= 0 ? activity : `${colonSeparatedPrefix(host, service)}${activity}`,
+    indexOfAddress(activity, host) >= 0
+      ? activity
+      : `${colonSeparatedPrefix(host, service)}${activity}`,
   );
 
 /** Returns one line for each task. If there are too many for the screen, the longest tasks stay. */
@@ -58,14 +60,22 @@ export function renderProgressLines(
   const busy = [...tasks.values()].map(([first]) => first);
 
   const room = Math.max(1, rows - 2);
-  const shown = busy.length <= room ? busy : busy.toSorted((a, b) => a.startedAtMs - b.startedAtMs).slice(0, room - 1);
+  const shown =
+    busy.length <= room
+      ? busy
+      : busy.toSorted((a, b) => a.startedAtMs - b.startedAtMs).slice(0, room - 1);
 
   const lines = shown.map(event => {
     const time = ` ${durationText(now() - event.startedAtMs)}`;
-    const activity = truncateToWidth(progressText(event), Math.max(1, columns - textWidth(time) - 1));
+    const activity = truncateToWidth(
+      progressText(event),
+      Math.max(1, columns - textWidth(time) - 1),
+    );
     return `${activity}${styledText(colour, 'dim', time)}`;
   });
-  return shown.length === busy.length ? lines : [...lines, `… and ${busy.length - shown.length} more`];
+  return shown.length === busy.length
+    ? lines
+    : [...lines, `… and ${busy.length - shown.length} more`];
 }
 
 /** Draws one line for each busy host, with its task and time, and replaces it in place. */

@@ -40,7 +40,10 @@ const OPTIONS = {
  * @param words the command's name and arguments
  * @param clusterFolder the cluster's folder in clusters/; '' for the cluster at the top
  */
-export function formInputsOf([name = '', ...args]: readonly string[], clusterFolder: string): FormInputs | null {
+export function formInputsOf(
+  [name = '', ...args]: readonly string[],
+  clusterFolder: string,
+): FormInputs | null {
   const parsed = parseFormOptions(args);
   if (parsed === null) return null;
 
@@ -50,7 +53,9 @@ export function formInputsOf([name = '', ...args]: readonly string[], clusterFol
   const verb = listsBackups ? 'restore' : name.replace(/^status$/, 'verify');
   if (!FORM_VERBS.includes(verb) || positionals.length > (verb === 'restore' ? 1 : 0)) return null;
 
-  const flag = (['accept-loss', 'revert-secrets', 'ignore-window'] as const).find(option => values[option] === true);
+  const flag = (['accept-loss', 'revert-secrets', 'ignore-window'] as const).find(
+    option => values[option] === true,
+  );
   const { hosts = values.lost, service, from, databases, before } = values;
   const fields = {
     verb,
@@ -62,7 +67,9 @@ export function formInputsOf([name = '', ...args]: readonly string[], clusterFol
     databases,
     before,
   };
-  const filled = Object.entries(fields).flatMap(([field, value]) => (value ? [[field, value] as const] : []));
+  const filled = Object.entries(fields).flatMap(([field, value]) =>
+    value ? [[field, value] as const] : [],
+  );
 
   const onlyListsBackups = verb === 'restore' && fields.what === undefined;
   const isChange = VERB_NAMES.some(known => known === verb && !isReadOnlyVerb(known));
@@ -81,7 +88,10 @@ function parseFormOptions(args: readonly string[]) {
  * Returns a phrase such as "with verb `start`, hosts `10.0.0.12`, and the box unticked".
  * @param asCode marks a value up for the page
  */
-export function formInputsPhrase({ fields, needsUntickedBox }: FormInputs, asCode: (value: string) => string): string {
+export function formInputsPhrase(
+  { fields, needsUntickedBox }: FormInputs,
+  asCode: (value: string) => string,
+): string {
   const entries = Object.entries(fields).map(([field, value]) => `${field} ${asCode(value)}`);
   return `with ${joinWithAnd([...entries, ...(needsUntickedBox ? ['the box unticked'] : [])])}`;
 }

@@ -38,7 +38,10 @@ export function reviewJson(review: Review, { base, isStale, privileged }: Review
       to: newValue,
     })),
     files: review.fileChanges,
-    privileged_files: [...(privileged.program === null ? [] : [privileged.program.path]), ...privileged.paths],
+    privileged_files: [
+      ...(privileged.program === null ? [] : [privileged.program.path]),
+      ...privileged.paths,
+    ],
   };
   return `${JSON.stringify(fields, null, 2)}\n`;
 }

@@ -17,7 +17,14 @@ import { renderNoteForLog } from './note-renderers.ts';
 import { availabilityImpactPhrases, describeImpactOnClients } from './phases.ts';
 import type { HostOutcome, RunReport, StepOutcome, StepReport } from './run-report.ts';
 import { windowLines } from './run-screen.ts';
-import { type ColourMode, mysqlTable, padToWidth, styledText, type TextStyle, textWidth } from './terminal-text.ts';
+import {
+  type ColourMode,
+  mysqlTable,
+  padToWidth,
+  styledText,
+  type TextStyle,
+  textWidth,
+} from './terminal-text.ts';
 import { uncommittedNotes } from './uncommitted.ts';
 import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 import {
@@ -58,7 +65,10 @@ export function renderRunAsPlainText(
   const logged = (notes: readonly Note[]) => notes.map(note => renderNoteForLog(note, colour));
   const verdict = verdictText(report);
   const asHeadline = (text: string): string =>
-    paint(isFailedOutcome(report.outcome) || verdict !== '' ? 'red' : 'green', escapeControlCharacters(text));
+    paint(
+      isFailedOutcome(report.outcome) || verdict !== '' ? 'red' : 'green',
+      escapeControlCharacters(text),
+    );
 
   const blocks = [
     // A mail shows the beginning of this text, and a terminal its end.
@@ -86,7 +96,9 @@ export function renderRunAsPlainText(
     logged(report.problems.map(problemNote)),
     report.advice.map(advice => paint('dim', escapeControlCharacters(advice))),
     [
-      ...(report.interruption === undefined ? [] : [escapeControlCharacters(interruptionText(report.interruption))]),
+      ...(report.interruption === undefined
+        ? []
+        : [escapeControlCharacters(interruptionText(report.interruption))]),
       ...runHeadlines(report).map(asHeadline),
     ],
   ];
@@ -124,7 +136,8 @@ function impactLines({ waves }: RunReport): string[] {
   if (lines.length === 0) return [];
 
   const shown = lines.slice(0, MAX_WAVES).map(escapeControlCharacters);
-  const more = lines.length > MAX_WAVES ? [`and ${lines.length - MAX_WAVES} waves more like these`] : [];
+  const more =
+    lines.length > MAX_WAVES ? [`and ${lines.length - MAX_WAVES} waves more like these`] : [];
   return ['Down during each step, and what is left:', ...shown, ...more];
 }
 
@@ -139,7 +152,9 @@ function clientLines({ waves }: RunReport): string[] {
 function rowLines({ rows }: RunReport): string[] {
   if (rows === null) return [];
 
-  const changes = rows.changes.map(({ row, before, after }) => `${row}: ${before ?? 'no row'} → ${after ?? 'no row'}`);
+  const changes = rows.changes.map(
+    ({ row, before, after }) => `${row}: ${before ?? 'no row'} → ${after ?? 'no row'}`,
+  );
   return [
     'Rows of the cluster, before and after:',
     ...changes.map(escapeControlCharacters),
@@ -149,7 +164,10 @@ function rowLines({ rows }: RunReport): string[] {
 
 function hostLines(report: RunReport, paint: Paint): string[] {
   const { hosts } = report;
-  const addressWidth = Math.max(0, ...hosts.map(host => textWidth(escapeControlCharacters(host.address))));
+  const addressWidth = Math.max(
+    0,
+    ...hosts.map(host => textWidth(escapeControlCharacters(host.address))),
+  );
 
   return hosts.map(host => {
     const { address, outcome, services } = host;

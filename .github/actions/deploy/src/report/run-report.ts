@@ -34,7 +34,13 @@ export type RunOutcome =
   | 'refused'
   | 'failed';
 
-export type HostOutcome = 'applied' | 'unchanged' | 'failed' | 'not-reached' | 'maintenance' | 'planned';
+export type HostOutcome =
+  | 'applied'
+  | 'unchanged'
+  | 'failed'
+  | 'not-reached'
+  | 'maintenance'
+  | 'planned';
 
 export type StepOutcome = 'planned' | 'running' | 'done' | 'failed' | 'not-begun';
 
@@ -242,4 +248,5 @@ export interface AuditRecord {
   readonly after: { readonly frontends: Rows; readonly backends: Rows };
 }
 
-export const reportJson = (data: RunReport | AuditRecord): string => `${JSON.stringify(data, null, 2)}\n`;
+export const reportJson = (data: RunReport | AuditRecord): string =>
+  `${JSON.stringify(data, null, 2)}\n`;

@@ -90,9 +90,14 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
       waves: plan,
       isPlan,
       machineTable: machineTable(report, (style, text) => styledText(colour, style, text)),
-      windowLines: VERB_DESCRIPTIONS[report.mode].isPreview || report.mode === 'deploy' ? windowLines(report) : [],
+      windowLines:
+        VERB_DESCRIPTIONS[report.mode].isPreview || report.mode === 'deploy'
+          ? windowLines(report)
+          : [],
       notes: runNotes(report, plan),
-      whereToFindMore: stopsNodes ? '--details shows each step, and what one more failure would cost.' : '',
+      whereToFindMore: stopsNodes
+        ? '--details shows each step, and what one more failure would cost.'
+        : '',
     },
     isFailedOutcome(report.outcome) ? 'red' : 'bold',
     colour,
@@ -102,7 +107,9 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
 
 /** A verdict does not introduce the steps that `drift` lists below it. */
 const planBelowVerdict = (report: RunReport, plan: readonly WaveReport[]): string[] =>
-  plan.length > 0 && isVerdictTheResult(report) ? [`A deploy ${report.headline ?? 'takes these steps'}.`] : [];
+  plan.length > 0 && isVerdictTheResult(report)
+    ? [`A deploy ${report.headline ?? 'takes these steps'}.`]
+    : [];
 
 /** Whether the report proposes steps that can still be taken. */
 const isOpenPlan = (report: RunReport): boolean =>
@@ -125,7 +132,10 @@ export function withoutWarningsOfPlan(report: RunReport, plan: RunReport | null)
 }
 
 /** Renders the result of `review`, a plan that is made without contacting any machine, for an 80 × 24 terminal. */
-export function renderReviewSummaryScreen({ clusterName, headline, ...review }: Review, colour: ColourMode): string {
+export function renderReviewSummaryScreen(
+  { clusterName, headline, ...review }: Review,
+  colour: ColourMode,
+): string {
   const waves = review.waves.map(toWaveReport);
   const notes = [
     ...mergedProblemNotes(review.problems),
@@ -148,12 +158,17 @@ export function renderReviewSummaryScreen({ clusterName, headline, ...review }: 
 /** Warns of the nodes that the cluster cannot spare, and once of all that its clients notice. */
 function effectNotes(waves: readonly WaveReport[]): Note[] {
   const failures = [
-    ...new Set(waves.flatMap(({ impact }) => (impact?.is_routine ? [] : (impact?.next_failure ?? [])))),
+    ...new Set(
+      waves.flatMap(({ impact }) => (impact?.is_routine ? [] : (impact?.next_failure ?? []))),
+    ),
   ];
 
   // Drop a warning whose text is contained in another, longer warning.
   const isPartOfAnother = (text: string): boolean =>
-    failures.some(longer => longer !== text && longer.toLowerCase().includes(text.toLowerCase().replace(/\.$/, '')));
+    failures.some(
+      longer =>
+        longer !== text && longer.toLowerCase().includes(text.toLowerCase().replace(/\.$/, '')),
+    );
 
   const noticed = describeImpactOnClients(waves);
   return [
@@ -164,7 +179,9 @@ function effectNotes(waves: readonly WaveReport[]): Note[] {
 
 /** Keeps only the first diagnosis of each node, which is its most likely cause. */
 const mostLikelyCauses = (diagnoses: RunReport['diagnoses']): RunReport['diagnoses'] =>
-  diagnoses.filter(({ node }, index) => diagnoses.findIndex(diagnosis => diagnosis.node === node) === index);
+  diagnoses.filter(
+    ({ node }, index) => diagnoses.findIndex(diagnosis => diagnosis.node === node) === index,
+  );
 
 /**
  * Turns a diagnosis into a short note without a code. If the diagnosis is about the whole machine, the message says what
@@ -208,7 +225,10 @@ const isUndeployedChange = ({ machines, waves }: RunReport, finding: Deviation):
   finding.severity === 'warning' &&
   waves
     .flatMap(({ steps }) => steps)
-    .some(step => ACTIONS_BY_DIFFERENCE[finding.kind]?.includes(step.action) && isAboutHostOf(finding)(step));
+    .some(
+      step =>
+        ACTIONS_BY_DIFFERENCE[finding.kind]?.includes(step.action) && isAboutHostOf(finding)(step),
+    );
 
 /** Whether a diagnosis is about the machine or about one of its nodes. */
 const isDiagnosedHost = ({ diagnoses }: RunReport, host: string | null): boolean =>
@@ -220,12 +240,18 @@ function unexplainedFindingNotes(report: RunReport): Note[] {
 
   // If the FEs lost their quorum or were all stopped, that diagnosis explains the missing leader, so it needs no note.
   const areFrontendsStopped =
-    diagnoses.some(({ code }) => code === 'D_STOPPED') && machines !== undefined && areAllFrontendsDown(machines);
-  const isLeaderExplained = areFrontendsStopped || diagnoses.some(({ code }) => code === 'D_QUORUM_LOST');
+    diagnoses.some(({ code }) => code === 'D_STOPPED') &&
+    machines !== undefined &&
+    areAllFrontendsDown(machines);
+  const isLeaderExplained =
+    areFrontendsStopped || diagnoses.some(({ code }) => code === 'D_QUORUM_LOST');
 
   const findings = ownFindings(report)
     .filter(({ node }) => node === null || !isDiagnosedHost(report, splitNodeKey(node).host))
-    .filter(finding => !(isLeaderExplained && finding.kind === 'unknown') && !isUndeployedChange(report, finding));
+    .filter(
+      finding =>
+        !(isLeaderExplained && finding.kind === 'unknown') && !isUndeployedChange(report, finding),
+    );
   return mergedFindingNotes(findings, 'The cluster');
 }
 
@@ -235,14 +261,21 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
   const isDiagnosed = (host: string | null): boolean => isDiagnosedHost(report, host);
 
   // Merge the diagnoses of several nodes only if their evidence (`detail`) is the same, apart from numbers.
-  const causes = mergeNotes(mostLikelyCauses(diagnoses).map(briefCause), ({ detail }) => withoutNumbers(detail.join()));
+  const causes = mergeNotes(mostLikelyCauses(diagnoses).map(briefCause), ({ detail }) =>
+    withoutNumbers(detail.join()),
+  );
   const deviations = unexplainedFindingNotes(report);
-  const deviationsOf = (level: Note['severity']): Note[] => deviations.filter(({ severity }) => severity === level);
+  const deviationsOf = (level: Note['severity']): Note[] =>
+    deviations.filter(({ severity }) => severity === level);
 
   // Skip problems of diagnosed machines, except those with detail lines, which have the log of a node.
-  const problems = report.problems.filter(({ host, detail = [] }) => !isDiagnosed(host) || detail.length > 0);
+  const problems = report.problems.filter(
+    ({ host, detail = [] }) => !isDiagnosed(host) || detail.length > 0,
+  );
   // A diagnosis sees only what a failed step has left behind, so the step's own error comes before it.
-  const failedTitles = new Set(steps.flatMap(({ title, outcome }) => (outcome === 'failed' ? title : [])));
+  const failedTitles = new Set(
+    steps.flatMap(({ title, outcome }) => (outcome === 'failed' ? title : [])),
+  );
   const problemsOfFailedSteps = report.problems.filter(
     problem => failedTitles.has(problem.step ?? '') && !problems.includes(problem),
   );
@@ -262,15 +295,27 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
     // Leave out the effects of stopping the whole cluster, because the confirmation question names them.
     ...(stopsWholeCluster(report) ? [] : effectNotes(plan)),
     ...deviationsOf('warning'),
-    ...(machines !== undefined && headline !== undefined ? [noticeNote(`A deploy ${headline}.`)] : []),
+    ...(machines !== undefined && headline !== undefined
+      ? [noticeNote(`A deploy ${headline}.`)]
+      : []),
     ...deviationsOf('notice'),
-    ...(report.interruption === undefined ? [] : [noticeNote(briefInterruptionText(report.interruption))]),
+    ...(report.interruption === undefined
+      ? []
+      : [noticeNote(briefInterruptionText(report.interruption))]),
     ...report.advice.map(noticeNote),
   ];
 }
 
 function renderScreen(
-  { headlines, waves, isPlan, machineTable: table, windowLines: inWindow = [], notes, whereToFindMore }: ScreenContent,
+  {
+    headlines,
+    waves,
+    isPlan,
+    machineTable: table,
+    windowLines: inWindow = [],
+    notes,
+    whereToFindMore,
+  }: ScreenContent,
   style: TextStyle,
   colour: ColourMode,
 ): string {
@@ -279,19 +324,27 @@ function renderScreen(
 
   // Limit the lines of the result, the plan and the machine table, so that none pushes the rest off the screen.
   const fixed = [
-    paragraphs.flatMap(text => firstLines(MAX_HEADLINE_LINES, wrapText(text, 0))).map(line => paint(style, line)),
+    paragraphs
+      .flatMap(text => firstLines(MAX_HEADLINE_LINES, wrapText(text, 0)))
+      .map(line => paint(style, line)),
     firstLines(MAX_PHASES + 2, phaseLines(waves)),
     inWindow,
     firstLines(12, table),
   ].filter(lines => lines.length > 0);
 
-  const room = isPlan ? Number.POSITIVE_INFINITY : SCREEN_LINES - fixed.flat().length - fixed.length - 2;
+  const room = isPlan
+    ? Number.POSITIVE_INFINITY
+    : SCREEN_LINES - fixed.flat().length - fixed.length - 2;
   const rendered = notes.map(note => renderNoteForTerminal(note, colour));
   const shown = fitNotesToScreen(rendered, room);
   const footer =
-    rendered.flat().length <= room ? whereToFindMore : `${shown.omissionNotice}--details shows everything.`;
+    rendered.flat().length <= room
+      ? whereToFindMore
+      : `${shown.omissionNotice}--details shows everything.`;
 
-  const blocks = [...fixed, shown.lines, footer === '' ? [] : [paint('dim', footer)]].filter(lines => lines.length > 0);
+  const blocks = [...fixed, shown.lines, footer === '' ? [] : [paint('dim', footer)]].filter(
+    lines => lines.length > 0,
+  );
   return `${blocks.map(lines => lines.join('\n')).join('\n\n')}\n`;
 }
 
@@ -309,7 +362,9 @@ function phaseLines(waves: readonly WaveReport[]): string[] {
     const where = hosts.length < 2 ? '' : `: ${addressRangeText(hosts)}`;
     return wrapWithHangingIndent(`  ${index + 1}. `, `${title}${where}`);
   });
-  return phases.length > MAX_PHASES ? [...lines, `  … and ${phases.length - MAX_PHASES} more`] : lines;
+  return phases.length > MAX_PHASES
+    ? [...lines, `  … and ${phases.length - MAX_PHASES} more`]
+    : lines;
 }
 
 /** Returns a sentence with the expected duration. It excludes uploads and image pulls, whose time is unpredictable. */
@@ -341,7 +396,9 @@ export function confirmationQuestion(report: RunReport): string {
     return `${from} ${isAssumed ? 'may be unable to' : 'cannot'} read the metadata afterwards. Upgrade without a rollback?`;
   }
 
-  return causesOutage(report.waves) ? `Clients cannot use the cluster meanwhile. ${question}` : question;
+  return causesOutage(report.waves)
+    ? `Clients cannot use the cluster meanwhile. ${question}`
+    : question;
 }
 
 /** Whether a `stop` leaves no node running. */

@@ -16,7 +16,8 @@ export interface SecretGap {
 /** The arguments of the command that adds the lines. */
 export const CLOSE_SECRET_GAPS = 'doctor --github --fix';
 
-const linesOf = ({ missing }: SecretGap): string[] => Object.entries(missing).map(entry => entry.join(': '));
+const linesOf = ({ missing }: SecretGap): string[] =>
+  Object.entries(missing).map(entry => entry.join(': '));
 
 /** Returns a clause that continues "The workflows". */
 export function secretGapsClause(gaps: readonly SecretGap[]): string {
@@ -25,13 +26,17 @@ export function secretGapsClause(gaps: readonly SecretGap[]): string {
   return `do not pass ${[...variables].join(', ')} to each step that needs it, in ${[...files].join(', ')}`;
 }
 
-export const secretGapAnnotations = (gaps: readonly SecretGap[], level: Annotation['level']): Annotation[] =>
+export const secretGapAnnotations = (
+  gaps: readonly SecretGap[],
+  level: Annotation['level'],
+): Annotation[] =>
   gaps.map(gap => ({
     level,
     title: 'E_SECRET_MISSING',
-    message: [`The job ${gap.job} lacks secrets of the cluster. Add under \`env\` of this step:`, ...linesOf(gap)].join(
-      '\n',
-    ),
+    message: [
+      `The job ${gap.job} lacks secrets of the cluster. Add under \`env\` of this step:`,
+      ...linesOf(gap),
+    ].join('\n'),
     file: gap.path,
     startLine: gap.line,
     endLine: gap.line,
@@ -45,7 +50,10 @@ export const secretGapsSummary = (gaps: readonly SecretGap[], clusterFile: strin
     '',
     ...gaps.flatMap(gap => [
       escapeMarkdown(`${gap.path}, job ${gap.job}, the step that begins in line ${gap.line}:`),
-      ...codeFence([`${STEP_INDENTATION}env:`, ...linesOf(gap).map(line => `${STEP_INDENTATION}  ${line}`)], 'yaml'),
+      ...codeFence(
+        [`${STEP_INDENTATION}env:`, ...linesOf(gap).map(line => `${STEP_INDENTATION}  ${line}`)],
+        'yaml',
+      ),
       '',
     ]),
     'If a step has `env` already, add only the lines below that word.',

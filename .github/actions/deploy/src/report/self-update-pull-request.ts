@@ -45,7 +45,10 @@ export function selfUpdatePullRequestBody({
   const head = [
     `This updates the program that deploys this repository from ${fromVersion} to ${toVersion}. What a deploy of it does:`,
     '',
-    ...reviews.map(({ clusterName, headline }) => `- ${escapeMarkdown(clusterName)}: **${escapeMarkdown(headline)}**`),
+    ...reviews.map(
+      ({ clusterName, headline }) =>
+        `- ${escapeMarkdown(clusterName)}: **${escapeMarkdown(headline)}**`,
+    ),
     '',
     'Its workflow runs wait until somebody approves them, because a workflow has opened this pull request.',
     '',
@@ -57,5 +60,8 @@ export function selfUpdatePullRequestBody({
   ].join('\n');
 
   const room = Math.floor((GITHUB_TEXT_LIMIT - Buffer.byteLength(head)) / reviews.length);
-  return [head, ...reviews.map(review => planComment(review, { commit: '', baseCommit }, room))].join('');
+  return [
+    head,
+    ...reviews.map(review => planComment(review, { commit: '', baseCommit }, room)),
+  ].join('');
 }

@@ -1,4 +1,8 @@
-import { escapeControlCharacters, escapeControlsInJson, escapeOutputLine } from '../base/safe-text/visible.ts';
+import {
+  escapeControlCharacters,
+  escapeControlsInJson,
+  escapeOutputLine,
+} from '../base/safe-text/visible.ts';
 import { nodeTable } from './node-table.ts';
 import { tableBorder, tableLine, tableWidth, textWidth, truncateToWidth } from './terminal-text.ts';
 
@@ -41,10 +45,16 @@ export function resultTable(
   return tableOfNodes ?? framedTable(names, natural, terminalWidth);
 }
 
-function framedTable(names: readonly string[], natural: readonly number[], room: number): ResultTable {
+function framedTable(
+  names: readonly string[],
+  natural: readonly number[],
+  room: number,
+): ResultTable {
   const widths = fitWidths(natural, room);
   const line = (row: Row): string => {
-    const cells = widths.map((width, index) => truncateToWidth(cellText(row[index] ?? null), width));
+    const cells = widths.map((width, index) =>
+      truncateToWidth(cellText(row[index] ?? null), width),
+    );
     return `${tableLine(cells, widths)}\n`;
   };
 
@@ -77,7 +87,8 @@ export function verticalTable(names: readonly string[]): ResultTable {
   const formatRow = (row: Row): string => {
     rowNumber += 1;
     const lines = labels.map(
-      (label, index) => `${' '.repeat(labelWidth - textWidth(label))}${label}: ${valueText(row[index] ?? null)}\n`,
+      (label, index) =>
+        `${' '.repeat(labelWidth - textWidth(label))}${label}: ${valueText(row[index] ?? null)}\n`,
     );
     return `*** row ${rowNumber} ***\n${lines.join('')}`;
   };
@@ -89,11 +100,14 @@ export function verticalTable(names: readonly string[]): ResultTable {
 const plainTable = (names: readonly string[]): ResultTable => ({
   headerText: `${names.map(escapeControlCharacters).join('')}\n`,
   formatRows: rows =>
-    rows.map(([value]) => `${(value ?? 'NULL').split('\n').map(escapeOutputLine).join('\n')}\n`).join(''),
+    rows
+      .map(([value]) => `${(value ?? 'NULL').split('\n').map(escapeOutputLine).join('\n')}\n`)
+      .join(''),
   footerText: '',
 });
 
-const totalWidth = (widths: readonly number[]): number => widths.reduce((sum, columns) => sum + columns + 3, 1);
+const totalWidth = (widths: readonly number[]): number =>
+  widths.reduce((sum, columns) => sum + columns + 3, 1);
 
 const widthsOf = (names: readonly string[], rows: readonly Row[]): number[] =>
   names.map((name, index) =>
@@ -131,10 +145,18 @@ const NODE_TABLE_BY_COLUMN = {
   ComputeNodeId: 'compute_nodes',
 } as const;
 
-function nodesTable(names: readonly string[], rows: readonly Row[], room: number): ResultTable | null {
+function nodesTable(
+  names: readonly string[],
+  rows: readonly Row[],
+  room: number,
+): ResultTable | null {
   const [, kind] =
-    Object.entries(NODE_TABLE_BY_COLUMN).find(([name]) => names.includes(name) && names.includes('Alive')) ?? [];
-  const records = rows.map(row => Object.fromEntries(names.map((name, index) => [name, row[index] ?? 'NULL'])));
+    Object.entries(NODE_TABLE_BY_COLUMN).find(
+      ([name]) => names.includes(name) && names.includes('Alive'),
+    ) ?? [];
+  const records = rows.map(row =>
+    Object.fromEntries(names.map((name, index) => [name, row[index] ?? 'NULL'])),
+  );
   if (kind === undefined || tableWidth(records) <= room) return null;
 
   const table = nodeTable(kind, records, { terminalWidth: room, showsAllColumns: false });
@@ -181,5 +203,7 @@ function uniqueNames(names: readonly string[]): string[] {
 export function jsonRowFormatter(columns: readonly string[]): (row: Row) => string {
   const names = uniqueNames(columns);
   return row =>
-    escapeControlsInJson(JSON.stringify(Object.fromEntries(names.map((name, index) => [name, row[index] ?? null]))));
+    escapeControlsInJson(
+      JSON.stringify(Object.fromEntries(names.map((name, index) => [name, row[index] ?? null]))),
+    );
 }

@@ -34,13 +34,16 @@ const APPROVAL_STEP =
 
 const paragraph = (markdown: string): string[] => (markdown === '' ? [] : [markdown, '']);
 
-const nextParagraph = (markdown: string): string[] => (markdown === '' ? [] : [`**Next:** ${markdown}`, '']);
+const nextParagraph = (markdown: string): string[] =>
+  markdown === '' ? [] : [`**Next:** ${markdown}`, ''];
 
 /** Returns the lines of the heading and of the next step. A failed change has its next step beside its reason instead. */
 export function summaryOpening(report: RunReport, purpose: JobPurpose): string[] {
   const hasFailed = isFailedOutcome(report.outcome);
   const result = sentenceAsMarkdown(withCaveat(report, resultOfCommand(report)));
-  const verdict = paragraph(isVerdictTheResult(report) ? '' : sentenceAsMarkdown(verdictText(report)));
+  const verdict = paragraph(
+    isVerdictTheResult(report) ? '' : sentenceAsMarkdown(verdictText(report)),
+  );
   const failureMark = hasFailed ? '❌ ' : '';
 
   if (purpose.kind === 'approval' && !isPlanRefused(report)) {
@@ -57,7 +60,8 @@ export function summaryOpening(report: RunReport, purpose: JobPurpose): string[]
   }
 
   const heading = `## ${emoji === '✅' ? '📝' : emoji} ${DRY_RUN_HEADING}`;
-  if (purpose.kind === 'approval' || !hasChanges(report)) return [heading, '', ...verdict, result, '', ...repair];
+  if (purpose.kind === 'approval' || !hasChanges(report))
+    return [heading, '', ...verdict, result, '', ...repair];
 
   const realRun = `To do this, run ${formAsMarkdown(purpose.realRun)}.`;
   return [heading, '', ...verdict, `**The plan:** ${result}`, '', ...nextParagraph(realRun)];
@@ -66,7 +70,8 @@ export function summaryOpening(report: RunReport, purpose: JobPurpose): string[]
 function resultOfCommand(report: RunReport): string {
   if (isVerdictTheResult(report)) return commandResultSentence(report);
   if (isFailedOutcome(report.outcome)) return failureTitle(report);
-  const isDrift = VERB_DESCRIPTIONS[report.mode].watchesDrift === true && report.outcome !== 'locked';
+  const isDrift =
+    VERB_DESCRIPTIONS[report.mode].watchesDrift === true && report.outcome !== 'locked';
   return isDrift ? driftResultSentence(report) : commandResultSentence(report);
 }
 
@@ -79,7 +84,8 @@ function openingOfRun(report: RunReport, result: string): string[] {
   if (first === undefined) return [withStatus(report, result)];
 
   const heading = sentenceAsMarkdown(first);
-  if (!isVerdictTheResult(report)) return [heading, sentenceAsMarkdown(others.join(' ')), withStatus(report, result)];
+  if (!isVerdictTheResult(report))
+    return [heading, sentenceAsMarkdown(others.join(' ')), withStatus(report, result)];
 
   const restOfResult = sentenceAsMarkdown(commandResultSentence(report).slice(first.length).trim());
   return [heading, `${restOfResult} ${NOTHING_CHANGED}`.trim()];
@@ -104,12 +110,18 @@ function headingEmoji(report: RunReport): string {
   if (isFailedOutcome(outcome) || failsWorkflowJob(report) || isOutage) return '❌';
   if (waiting !== undefined || outcome === 'locked' || outcome === 'superseded') return '⏸️';
 
-  const isPlan = VERB_DESCRIPTIONS[mode].watchesDrift !== true && steps.some(step => step.outcome === 'planned');
+  const isPlan =
+    VERB_DESCRIPTIONS[mode].watchesDrift !== true && steps.some(step => step.outcome === 'planned');
   if (outcome === 'differs' && isPlan) return '📝';
 
-  const hasFailure = findings.some(({ severity, health }) => severity === 'error' || health === 'fail');
+  const hasFailure = findings.some(
+    ({ severity, health }) => severity === 'error' || health === 'fail',
+  );
   const isUnhealthy =
-    verdictText(report) !== '' || report.unhealthy_nodes !== undefined || diagnoses.length > 0 || hasFailure;
+    verdictText(report) !== '' ||
+    report.unhealthy_nodes !== undefined ||
+    diagnoses.length > 0 ||
+    hasFailure;
   if (isUnhealthy || outcome === 'differs') return '⚠️';
 
   // `logs` runs no health check.
@@ -122,5 +134,7 @@ export function repairStep({ mode, assessment, unhealthy_nodes }: RunReport): st
   if (step != null) return adviceAsMarkdown(step.hint, step.ways_out);
 
   const isExpected = VERB_DESCRIPTIONS[mode].sentenceAfterChange !== undefined;
-  return unhealthy_nodes === undefined || isExpected ? '' : `To find the cause, run ${formAsMarkdown(['diagnose'])}.`;
+  return unhealthy_nodes === undefined || isExpected
+    ? ''
+    : `To find the cause, run ${formAsMarkdown(['diagnose'])}.`;
 }

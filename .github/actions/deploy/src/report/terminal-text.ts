@@ -70,7 +70,9 @@ export function mysqlTable(rows: readonly Readonly<Record<string, string>>[]): s
     line.map(escapeControlCharacters),
   );
 
-  const widths = names.map((_, index) => Math.max(...lines.map(line => textWidth(line[index] ?? ''))));
+  const widths = names.map((_, index) =>
+    Math.max(...lines.map(line => textWidth(line[index] ?? ''))),
+  );
   const rule = tableBorder(widths);
   const [head = '', ...body] = lines.map(line => tableLine(line, widths));
   return [rule, head, rule, ...body, rule].join('\n');
@@ -114,7 +116,8 @@ export function wrapText(text: string, indent: number): string[] {
   const commandWords = new Set(
     escaped.match(/(?<![^ ])[^ `]*`[^` ]+ [^`]*`[^ ]*/g)?.flatMap(command => command.split(' ')),
   );
-  const split = (word: string): string[] => (commandWords.has(word) ? [word] : splitLongWord(word, room));
+  const split = (word: string): string[] =>
+    commandWords.has(word) ? [word] : splitLongWord(word, room);
 
   const lines = [''];
   for (const word of escaped.split(' ')) {

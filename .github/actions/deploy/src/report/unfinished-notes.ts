@@ -12,11 +12,17 @@ export const ownFindings = ({ findings }: RunReport): Deviation[] =>
  */
 export function unfinishedRunNotes({ assessment, findings, cluster }: RunReport): Note[] {
   const leftovers = findings.filter(({ leftover }) => leftover === true);
-  return (assessment?.unfinished ?? []).map(({ state, statement, origin, hint, ways_out: waysOut }, index) => {
-    const severity = state === 'running' ? 'notice' : 'warning';
-    if (index > 0) return newNote({ severity, message: `${statement} ${origin}`, hint, waysOut });
+  return (assessment?.unfinished ?? []).map(
+    ({ state, statement, origin, hint, ways_out: waysOut }, index) => {
+      const severity = state === 'running' ? 'notice' : 'warning';
+      if (index > 0) return newNote({ severity, message: `${statement} ${origin}`, hint, waysOut });
 
-    const message = `${origin} ${assessment?.leftovers ?? ''}`.trimEnd();
-    return newNote({ severity, message, detail: mergedFindingNotes(leftovers, cluster).map(messageWithHostPrefix) });
-  });
+      const message = `${origin} ${assessment?.leftovers ?? ''}`.trimEnd();
+      return newNote({
+        severity,
+        message,
+        detail: mergedFindingNotes(leftovers, cluster).map(messageWithHostPrefix),
+      });
+    },
+  );
 }

@@ -23,11 +23,14 @@ const HOST_OUTCOME_TEXTS: Record<HostOutcome, string> = {
 export const hostOutcomeText = (outcome: HostOutcome): string => HOST_OUTCOME_TEXTS[outcome];
 
 /** Whether a deploy of this refused plan would still change some hosts before it fails. */
-const wouldDeploySomeHostsOnly = ({ outcome, partial }: Pick<RunReport, 'outcome' | 'partial'>): boolean =>
-  outcome === 'refused' && partial === true;
+const wouldDeploySomeHostsOnly = ({
+  outcome,
+  partial,
+}: Pick<RunReport, 'outcome' | 'partial'>): boolean => outcome === 'refused' && partial === true;
 
 /** Whether the problem is that a machine did not answer. Such a problem does not stop the run on other machines. */
-export const isUnreachedHostProblem = ({ step }: Problem): boolean => step === 'connect' || step === 'observe';
+export const isUnreachedHostProblem = ({ step }: Problem): boolean =>
+  step === 'connect' || step === 'observe';
 
 /** Whether a dry run leaves nothing to confirm or approve, because the run would be refused as a whole. */
 export const isPlanRefused = (report: RunReport): boolean =>
@@ -47,7 +50,8 @@ const lacksOnlyUnreachedHosts = ({ steps, problems }: RunReport): boolean =>
 export function failsWorkflowJob(report: RunReport): boolean {
   if (report.undone === true) return true;
 
-  const isPartlyDeployablePlan = VERB_DESCRIPTIONS[report.mode].isPreview && wouldDeploySomeHostsOnly(report);
+  const isPartlyDeployablePlan =
+    VERB_DESCRIPTIONS[report.mode].isPreview && wouldDeploySomeHostsOnly(report);
   return isFailedOutcome(report.outcome) && !isPartlyDeployablePlan;
 }
 
@@ -57,17 +61,23 @@ export function hasChanges(report: RunReport): boolean {
   if (outcome === 'changed' || wouldDeploySomeHostsOnly(report)) return true;
 
   const hasError = findings.some(({ severity }) => severity === 'error');
-  const needsPerson = findings.some(finding => needsDecision(finding) || finding.kind === 'backup-roles-missing');
-  const hasOnlyPostponedChanges = (waiting.length > 0 || needsPerson) && steps.length === 0 && !hasError;
+  const needsPerson = findings.some(
+    finding => needsDecision(finding) || finding.kind === 'backup-roles-missing',
+  );
+  const hasOnlyPostponedChanges =
+    (waiting.length > 0 || needsPerson) && steps.length === 0 && !hasError;
   return outcome === 'differs' && !hasOnlyPostponedChanges;
 }
 
-export const hasBegunSteps = ({ steps }: RunReport): boolean => steps.some(({ started }) => started !== null);
+export const hasBegunSteps = ({ steps }: RunReport): boolean =>
+  steps.some(({ started }) => started !== null);
 
-export const isFailedOutcome = (outcome: RunOutcome): boolean => outcome === 'failed' || outcome === 'refused';
+export const isFailedOutcome = (outcome: RunOutcome): boolean =>
+  outcome === 'failed' || outcome === 'refused';
 
 /** Returns the assessment's sentences about the cluster's trouble; '' if it has none. */
-export const verdictText = ({ assessment }: RunReport): string => assessment?.verdict.join(' ') ?? '';
+export const verdictText = ({ assessment }: RunReport): string =>
+  assessment?.verdict.join(' ') ?? '';
 
 /** Whether the command's result is how the cluster is, and not what the command has done or would do. */
 export const reportsOnCluster = (mode: Verb): boolean =>
@@ -79,7 +89,9 @@ const joinSentences = (...sentences: readonly string[]): string =>
 /** Adds the assessment's caveat to a result that has no verdict beside it. */
 export function withCaveat({ assessment }: RunReport, result: string): string {
   const caveat = assessment?.verdict.length === 0 ? assessment.caveat : undefined;
-  return caveat === undefined || result.includes(caveat) ? result : `${result.replace(/\.?$/, '.')} ${caveat}`;
+  return caveat === undefined || result.includes(caveat)
+    ? result
+    : `${result.replace(/\.?$/, '.')} ${caveat}`;
 }
 
 /** Whether the verdict is the command's result, so that no sentence of the command follows it. */
@@ -92,13 +104,17 @@ export function runHeadlines(report: RunReport): string[] {
   if (isVerdictTheResult(report)) {
     // Beside a failure or an unfinished run, the steps of a deploy are its repair and no changes that wait.
     const { outcome, unhealthy_nodes, assessment } = report;
-    const isUnfinished = assessment?.state === 'unfinished' || assessment?.unfinished[0] !== undefined;
-    const hasWaitingChanges = outcome === 'differs' && unhealthy_nodes === undefined && !isUnfinished;
+    const isUnfinished =
+      assessment?.state === 'unfinished' || assessment?.unfinished[0] !== undefined;
+    const hasWaitingChanges =
+      outcome === 'differs' && unhealthy_nodes === undefined && !isUnfinished;
     const waiting = hasWaitingChanges ? undeployedChangesSentence(report) : '';
     return [joinSentences(verdict, capitalize(nodeCountText(report)), waiting)];
   }
 
-  const further = isFailedOutcome(report.outcome) ? '' : `${healthSentences(report)}${decisionSentence(report)}`;
+  const further = isFailedOutcome(report.outcome)
+    ? ''
+    : `${healthSentences(report)}${decisionSentence(report)}`;
   const result = `${outcomeSentence(report)}${further}`;
   return verdict === '' ? [withCaveat(report, result)] : [verdict, result];
 }
@@ -108,7 +124,8 @@ export function commandResultSentence(report: RunReport): string {
   const result = runHeadlines(report).at(-1) ?? '';
   if (isVerdictTheResult(report)) return result;
   if (failsOnlyByOutage(report)) return result;
-  if (isFailedOutcome(report.outcome)) return `${failureTitle(report)}: ${firstReason(report, failureTitle(report))}`;
+  if (isFailedOutcome(report.outcome))
+    return `${failureTitle(report)}: ${firstReason(report, failureTitle(report))}`;
 
   const [postponed] = report.outcome === 'differs' ? (report.waiting ?? []) : [];
   return joinSentences(result, postponed?.message ?? '');
@@ -116,12 +133,16 @@ export function commandResultSentence(report: RunReport): string {
 
 /** Returns the verdict and the command's result, for a place that shows no more. */
 export const runResultSentence = (report: RunReport): string =>
-  joinSentences(isVerdictTheResult(report) ? '' : verdictText(report), commandResultSentence(report));
+  joinSentences(
+    isVerdictTheResult(report) ? '' : verdictText(report),
+    commandResultSentence(report),
+  );
 
 /** Returns the result of a drift check for GitHub. The headline of its plan alone would read as if a repair were under way. */
 export function driftResultSentence(report: RunReport): string {
   const { cluster, outcome, headline } = report;
-  if (outcome !== 'differs' || headline === undefined || isVerdictTheResult(report)) return runResultSentence(report);
+  if (outcome !== 'differs' || headline === undefined || isVerdictTheResult(report))
+    return runResultSentence(report);
 
   return `${cluster} differs from cluster.yaml. The next deploy ${headline}.${postponedText(report)}`;
 }
@@ -134,20 +155,26 @@ export const warningsBesideHeadline = ({ mode, outcome, dangers }: RunReport): r
 function healthSentences({ findings }: RunReport): string {
   const troubles = findings.filter(isHealthTrouble);
   const sentence = (level: HealthLevel, verb: string): string => {
-    const names = [...new Set(troubles.flatMap(({ kind, health }) => (health === level ? kind : [])))];
+    const names = [
+      ...new Set(troubles.flatMap(({ kind, health }) => (health === level ? kind : []))),
+    ];
     return names.length === 0
       ? ''
       : ` ${plural(names.length, `health check ${verb}s`, `health checks ${verb}`)}: ${names.join(', ')}.`;
   };
 
-  const unread = findings.some(({ health }) => health === 'unknown') ? ' Some health checks had no data.' : '';
+  const unread = findings.some(({ health }) => health === 'unknown')
+    ? ' Some health checks had no data.'
+    : '';
   return `${sentence('fail', 'fail')}${sentence('warn', 'warn')}${unread}`;
 }
 
 /** Says that cluster.yaml has to decide something, with a space before the sentence; '' if it does not. */
 function decisionSentence({ findings }: RunReport): string {
   const count = findings.filter(needsDecision).length;
-  return count === 0 ? '' : ` ${plural(count, 'open door needs', 'open doors need')} a decision in cluster.yaml.`;
+  return count === 0
+    ? ''
+    : ` ${plural(count, 'open door needs', 'open doors need')} a decision in cluster.yaml.`;
 }
 
 function outcomeSentence(report: RunReport): string {
@@ -179,7 +206,10 @@ function outcomeSentence(report: RunReport): string {
       return `${cluster} was not checked: another run is changing it.`;
     case 'refused':
     case 'failed':
-      return joinSentences(`${failureTitle(report)}.`, failsOnlyByOutage(report) ? sentenceAfterSteps(report) : '');
+      return joinSentences(
+        `${failureTitle(report)}.`,
+        failsOnlyByOutage(report) ? sentenceAfterSteps(report) : '',
+      );
   }
 }
 
@@ -195,7 +225,10 @@ const failsOnlyByOutage = ({ mode, outcome, problems, findings, assessment }: Ru
 function sentenceAfterSteps(report: RunReport): string {
   const { usesBucket, sentenceAfterChange = '' } = VERB_DESCRIPTIONS[report.mode];
   if (usesBucket || report.mode === 'password')
-    return singleTaskResult({ ...report, outcome: hasBegunSteps(report) ? 'changed' : 'converged' }) ?? '';
+    return (
+      singleTaskResult({ ...report, outcome: hasBegunSteps(report) ? 'changed' : 'converged' }) ??
+      ''
+    );
   return hasBegunSteps(report) ? sentenceAfterChange : '';
 }
 
@@ -208,11 +241,13 @@ function differsSentence(report: RunReport): string {
     return `${cluster}: ${joinSentences(nodeCountText(report), undeployedChangesSentence(report))}`;
 
   const postponed = postponedText(report);
-  if (steps.some(step => step.outcome === 'done')) return `${cluster} ${changedText(report)}.${postponed}`;
+  if (steps.some(step => step.outcome === 'done'))
+    return `${cluster} ${changedText(report)}.${postponed}`;
 
   const onlyEndsUnfinishedRun =
     headline === undefined && waiting === undefined && assessment?.unfinished[0] !== undefined;
-  if (onlyEndsUnfinishedRun) return `${cluster}: a deploy has no step left, and only ends that run.`;
+  if (onlyEndsUnfinishedRun)
+    return `${cluster}: a deploy has no step left, and only ends that run.`;
 
   const onlyNeedsDecision =
     headline === undefined &&
@@ -240,7 +275,8 @@ function changedText({ hosts, steps }: RunReport): string {
 /** Returns the title of a failed run without the reason, such as `analytics: deploy failed on 10.88.0.12`. */
 export function failureTitle(report: RunReport): string {
   const { cluster, mode, outcome, problems, findings, headline } = report;
-  const host = problems[0]?.host ?? findings.find(({ severity }) => severity === 'error')?.node ?? null;
+  const host =
+    problems[0]?.host ?? findings.find(({ severity }) => severity === 'error')?.node ?? null;
 
   if (wouldDeploySomeHostsOnly(report) || lacksOnlyUnreachedHosts(report))
     return `${cluster}: ${headline ?? 'a deploy does everything else'}, and then fails on ${host}`;
@@ -254,12 +290,17 @@ export function failureTitle(report: RunReport): string {
 
   const where = host === null ? '' : ` on ${host}`;
   // A command that has seen the cluster has not failed by finding a fault there.
-  if (reportsOnCluster(mode) && report.assessment !== undefined) return `${cluster} needs attention${where}`;
+  if (reportsOnCluster(mode) && report.assessment !== undefined)
+    return `${cluster} needs attention${where}`;
   return `${cluster}: ${mode} failed${where}`;
 }
 
 /** Puts the assessment's tally into words, such as `all 3 FEs and 3 BEs run.` or `2 of 3 FEs and 3 of 3 BEs run.` */
-function nodeCountText({ assessment, machines_after, machines = machines_after ?? [] }: RunReport): string {
+function nodeCountText({
+  assessment,
+  machines_after,
+  machines = machines_after ?? [],
+}: RunReport): string {
   if (assessment?.state === 'not-deployed') return 'no node is deployed.';
   const tallies = assessment?.nodes ?? [];
   if (tallies.length === 0) return '';
@@ -277,7 +318,10 @@ function nodeCountText({ assessment, machines_after, machines = machines_after ?
   const verb = tallies.some(({ unknown }) => unknown > 0) ? 'answer' : 'run';
   const isSingular = isWhole && tallies.length === 1 && beginsWithSingle;
   // A verdict has named the nodes that are down.
-  const down = assessment?.verdict.length === 0 ? machines.filter(isMachineDown).map(({ address }) => address) : [];
+  const down =
+    assessment?.verdict.length === 0
+      ? machines.filter(isMachineDown).map(({ address }) => address)
+      : [];
   const where = down.length === 0 ? '' : `, none on ${addressRangeText(down)}`;
   return `${joinWithAnd(texts)} ${verb}${isSingular ? 's' : ''}${where}.`;
 }
@@ -293,7 +337,9 @@ function undeployedChangesSentence(report: RunReport): string {
 
 /** Says how much is left for a later run; '' if nothing is. */
 const postponedText = ({ waiting = [] }: RunReport): string =>
-  waiting.length === 0 ? '' : ` ${plural(waiting.length, 'change is', 'changes are')} left for later.`;
+  waiting.length === 0
+    ? ''
+    : ` ${plural(waiting.length, 'change is', 'changes are')} left for later.`;
 
 /**
  * For a run that was limited to some hosts, returns a sentence that names the other hosts that still differ from
@@ -301,36 +347,49 @@ const postponedText = ({ waiting = [] }: RunReport): string =>
  */
 function otherHostsSentence(report: RunReport): string {
   const { elsewhere = [] } = report;
-  const cure = report.window === undefined ? ' A deploy without --hosts and --service changes them.' : '';
-  if (elsewhere.length > 0) return `Not yet as declared: ${abbreviateList(elsewhere, MAX_NAMED_HOSTS)}.${cure}`;
+  const cure =
+    report.window === undefined ? ' A deploy without --hosts and --service changes them.' : '';
+  if (elsewhere.length > 0)
+    return `Not yet as declared: ${abbreviateList(elsewhere, MAX_NAMED_HOSTS)}.${cure}`;
 
   const nodes = nodesLeftOut(report);
-  return nodes.length === 0 ? '' : `Left out, and not as declared: ${abbreviateList(nodes, MAX_NAMED_HOSTS)}.`;
+  return nodes.length === 0
+    ? ''
+    : `Left out, and not as declared: ${abbreviateList(nodes, MAX_NAMED_HOSTS)}.`;
 }
 
 const nodesLeftOut = ({ findings }: RunReport): string[] => [
-  ...new Set(findings.flatMap(({ node, left_out }) => (left_out === true && node !== null ? [node] : []))),
+  ...new Set(
+    findings.flatMap(({ node, left_out }) => (left_out === true && node !== null ? [node] : [])),
+  ),
 ];
 
 /** Whether nothing is left on the hosts that the run changed. A run for one service may leave their other services. */
 function areChangedHostsDone(report: RunReport): boolean {
   const remainingPlaces = [...(report.elsewhere ?? []), ...nodesLeftOut(report)].join(' ');
   const changed = report.hosts.filter(({ outcome }) => outcome === 'applied');
-  return changed.length > 0 && changed.every(({ address }) => indexOfAddress(remainingPlaces, address) < 0);
+  return (
+    changed.length > 0 &&
+    changed.every(({ address }) => indexOfAddress(remainingPlaces, address) < 0)
+  );
 }
 
 const MAX_NAMED_HOSTS = 5;
 
 /** Counts the nodes and machines with a diagnosis. A diagnosis of the whole cluster is neither. */
 function unhealthyVerdict({ cluster, diagnoses }: RunReport): string {
-  const places = [...new Set(diagnoses.map(diagnosis => diagnosis.node))].filter(place => place !== 'cluster');
+  const places = [...new Set(diagnoses.map(diagnosis => diagnosis.node))].filter(
+    place => place !== 'cluster',
+  );
   const nodes = places.filter(place => splitNodeKey(place).service !== null).length;
 
   const counts = Object.entries({ node: nodes, machine: places.length - nodes })
     .filter(([, count]) => count > 0)
     .map(([noun, count]) => plural(count, `unhealthy ${noun}`));
 
-  return counts.length === 0 ? `${cluster} is unhealthy.` : `${cluster} has ${counts.join(' and ')}.`;
+  return counts.length === 0
+    ? `${cluster} is unhealthy.`
+    : `${cluster} has ${counts.join(' and ')}.`;
 }
 
 /**
@@ -353,12 +412,14 @@ function diagnoseResult(report: RunReport): string {
   const { cluster, diagnoses, findings, assessment } = report;
   if (diagnoses.length > 0) return unhealthyVerdict(report);
 
-  const isHealthy = assessment?.state === 'healthy' && findings.length === 0 && assessment.caveat === undefined;
+  const isHealthy =
+    assessment?.state === 'healthy' && findings.length === 0 && assessment.caveat === undefined;
   return `${cluster} ${isHealthy ? 'is healthy' : 'has no unhealthy node'}.`;
 }
 
 function passwordResult({ cluster, outcome, steps, todo }: RunReport): string {
-  if (outcome === 'differs') return `${cluster}: would ${steps[0]?.title}. No node restarts for it.`;
+  if (outcome === 'differs')
+    return `${cluster}: would ${steps[0]?.title}. No node restarts for it.`;
   return `${cluster}: the new password is in effect${outcome === 'changed' ? '' : ' already'}. ${todo ?? ''}`.trimEnd();
 }
 
@@ -367,7 +428,8 @@ function repairResult(report: RunReport): string {
   const { cluster, mode, outcome, hosts, steps, headline } = report;
   const { sentenceIfIdle = '', sentenceAfterChange } = VERB_DESCRIPTIONS[mode];
   if (outcome === 'converged') return `${cluster}: nothing to ${mode}. ${sentenceIfIdle}`.trimEnd();
-  if (outcome === 'differs') return `${cluster}: ${headline ?? `${mode} needs ${plural(steps.length, 'step')}`}.`;
+  if (outcome === 'differs')
+    return `${cluster}: ${headline ?? `${mode} needs ${plural(steps.length, 'step')}`}.`;
 
   const appliedCount = hosts.filter(host => host.outcome === 'applied').length;
   const ending = sentenceAfterChange ?? nodesAfterStart(report);
@@ -379,10 +441,15 @@ const nodesAfterStart = (report: RunReport): string =>
   report.machines_after === undefined ? '' : capitalize(nodeCountText(report));
 
 const drainingText = ({ findings }: RunReport): string =>
-  findings.flatMap(({ kind, node, found }) => (kind === 'draining' ? [`${node}, ${found}`] : [])).join('; ');
+  findings
+    .flatMap(({ kind, node, found }) => (kind === 'draining' ? [`${node}, ${found}`] : []))
+    .join('; ');
 
 /** Returns why a host has its outcome; '' if the steps, the problems or the outcome itself say that. */
-export function hostRemark({ problems, waiting = [] }: RunReport, { address, outcome, why }: HostReport): string {
+export function hostRemark(
+  { problems, waiting = [] }: RunReport,
+  { address, outcome, why }: HostReport,
+): string {
   const isExplained = [...problems, ...waiting].some(({ host }) => host === address);
   return (outcome === 'failed' || outcome === 'unchanged') && !isExplained ? why : '';
 }
@@ -390,7 +457,10 @@ export function hostRemark({ problems, waiting = [] }: RunReport, { address, out
 export function hostOutcomeCountsText({ hosts }: Pick<RunReport, 'hosts'>): string {
   const outcomes = [...new Set(hosts.map(host => host.outcome))];
   return outcomes
-    .map(outcome => `${hosts.filter(host => host.outcome === outcome).length} ${hostOutcomeText(outcome)}`)
+    .map(
+      outcome =>
+        `${hosts.filter(host => host.outcome === outcome).length} ${hostOutcomeText(outcome)}`,
+    )
     .join(', ');
 }
 
@@ -428,5 +498,10 @@ export function durationText(ms: number): string {
 }
 
 /** Returns the duration of a step; '' if it has not ended. */
-export const stepDurationText = (step: { readonly started: string | null; readonly ended: string | null }): string =>
-  step.started === null || step.ended === null ? '' : durationText(Date.parse(step.ended) - Date.parse(step.started));
+export const stepDurationText = (step: {
+  readonly started: string | null;
+  readonly ended: string | null;
+}): string =>
+  step.started === null || step.ended === null
+    ? ''
+    : durationText(Date.parse(step.ended) - Date.parse(step.started));

@@ -21,8 +21,13 @@ export function withoutChangesOnTime(report: RunReport): RunReport {
   const others = waiting.filter(change => !isWaitForWindow(change));
   const stillDiffers =
     others.length + steps.length + problems.length > 0 ||
-    findings.some(finding => finding.severity === 'error' || isBackupDeviation(finding) || needsDecision(finding));
-  const outcome = stillDiffers ? report.outcome : worsenedByAssessment({ mode, outcome: 'converged', assessment });
+    findings.some(
+      finding =>
+        finding.severity === 'error' || isBackupDeviation(finding) || needsDecision(finding),
+    );
+  const outcome = stillDiffers
+    ? report.outcome
+    : worsenedByAssessment({ mode, outcome: 'converged', assessment });
   return { ...report, waiting: others, outcome };
 }
 

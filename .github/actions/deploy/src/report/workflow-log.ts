@@ -53,7 +53,9 @@ export const limitAnnotations = (annotations: readonly Annotation[]): Annotation
 
 function noteAsAnnotation(note: Note): Annotation {
   const { severity, step, kind, code, message, detail, hint } = note;
-  const title = [code, kind, affectedHostsText(note), step].filter(part => part !== null).join(', ');
+  const title = [code, kind, affectedHostsText(note), step]
+    .filter(part => part !== null)
+    .join(', ');
 
   // The message of a note with a `kind` starts in lower case, because it normally follows that kind. Here the kind is
   // in the title, so capitalize the message.
@@ -74,5 +76,8 @@ function limitOneLevel(annotations: readonly Annotation[]): readonly Annotation[
   if (last === undefined || annotations.length <= MAX_PER_LEVEL) return annotations;
 
   const message = `… and ${annotations.length - MAX_PER_LEVEL + 1} more; the job summary has them all.`;
-  return [...annotations.slice(0, MAX_PER_LEVEL - 1), { ...last, title: 'More of the same level', message }];
+  return [
+    ...annotations.slice(0, MAX_PER_LEVEL - 1),
+    { ...last, title: 'More of the same level', message },
+  ];
 }

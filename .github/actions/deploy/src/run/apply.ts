@@ -4,7 +4,12 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { overdueLoadNotes } from '../planner/verify/transaction-advice.ts';
-import { buildView, type ClusterView, initialRunProgress, type RunRequest } from '../planner/world/cluster-view.ts';
+import {
+  buildView,
+  type ClusterView,
+  initialRunProgress,
+  type RunRequest,
+} from '../planner/world/cluster-view.ts';
 import type { MachineOperation } from '../planner/world/machine-operations.ts';
 import { RolloutCounter } from '../planner/world/runs/rollout-counter.ts';
 import type { Step } from '../planner/world/step.ts';
@@ -43,7 +48,9 @@ export async function applyPlan(
   onProgress({ host: null, service: null, activity: null });
 
   const { liveCluster } = machines;
-  const tabletDetails = new UnhealthyTabletMonitor(leader => liveCluster.replicas.cloneError(leader));
+  const tabletDetails = new UnhealthyTabletMonitor(leader =>
+    liveCluster.replicas.cloneError(leader),
+  );
   const repairedWorld = await waitForTabletRepairs(
     buildView({ desired: cluster, world, request, progress: initialRunProgress(world) }),
     {
@@ -61,13 +68,19 @@ export async function applyPlan(
     },
   );
 
-  const { fleet, prepareBeforeSteps } = startSimulatedClients(options, machines, clients, repairedWorld);
+  const { fleet, prepareBeforeSteps } = startSimulatedClients(
+    options,
+    machines,
+    clients,
+    repairedWorld,
+  );
   const jobWaiter = jobWaiterOfRun(options, machines);
   const recordFallback = (digests: readonly string[]) => recorder.recordFallback(digests);
   const fallback = new FrontendFallback(fleet, { onProgress, signal, recordFallback });
   const rollout = new RolloutCounter(waves.flatMap(wave => wave.steps));
   // The position has a line of its own, which stays while the steps and waits of a node come and go.
-  const showPosition = (activity: string) => onProgress({ host: 'rollout', service: null, activity });
+  const showPosition = (activity: string) =>
+    onProgress({ host: 'rollout', service: null, activity });
   const waitBeforeSteps = async (steps: readonly Step[], view: ClusterView) => {
     const position = rollout.begin(steps);
     if (position !== null) showPosition(position);
@@ -79,15 +92,23 @@ export async function applyPlan(
   const isDeploy = request.intent === 'converge';
   const planned = waves.flatMap(wave => wave.steps).flatMap(step => step.operations);
   const record = () => recordCommit(options, machines, world, { waves });
-  const recordingFleet = isDeploy ? recordingCommitFirst(fallback.keepingDefinitions(fleet), record, planned) : fleet;
-  const converged = await converge(cluster, recorder.recordingWaves(recordingFleet), repairedWorld, request, {
-    approved: approval,
-    onProgress,
-    signal,
-    waitBeforeSteps,
-    currentRequest: requestAtEachWave(options),
-    tabletDetails,
-  });
+  const recordingFleet = isDeploy
+    ? recordingCommitFirst(fallback.keepingDefinitions(fleet), record, planned)
+    : fleet;
+  const converged = await converge(
+    cluster,
+    recorder.recordingWaves(recordingFleet),
+    repairedWorld,
+    request,
+    {
+      approved: approval,
+      onProgress,
+      signal,
+      waitBeforeSteps,
+      currentRequest: requestAtEachWave(options),
+      tabletDetails,
+    },
+  );
   const result = isDeploy ? await fallback.afterDeploy(converged) : converged;
 
   const notes = [
@@ -113,7 +134,13 @@ export async function cleanUpAfterEarlyEnd(
 ): Promise<Pick<ConvergeResult, 'world' | 'records' | 'problems'>> {
   const request: RunRequest = { hosts: machines.lockedHosts, service: null, intent };
   const options = { approved: null, onProgress, signal };
-  const { world, records, problems } = await converge(desired.cluster, machines, start, request, options);
+  const { world, records, problems } = await converge(
+    desired.cluster,
+    machines,
+    start,
+    request,
+    options,
+  );
   return { world, records, problems };
 }
 
@@ -125,15 +152,20 @@ async function showNewDisks(
 ): Promise<string[]> {
   const hasAddedBackend = records.some(
     ({ step: { action, service }, outcome }) =>
-      outcome === 'done' && ['add', 'register'].includes(action) && service?.startsWith('starrocks-be') === true,
+      outcome === 'done' &&
+      ['add', 'register'].includes(action) &&
+      service?.startsWith('starrocks-be') === true,
   );
-  const needsHelp = hasAddedBackend && isAtLeast(version, FIRST_RELEASE_BY_FEATURE.overlooksNewDisks);
+  const needsHelp =
+    hasAddedBackend && isAtLeast(version, FIRST_RELEASE_BY_FEATURE.overlooksNewDisks);
   if (!needsHelp || !world.cluster.known) return [];
 
   const shown = await liveCluster.statements.showNewDisks(world.cluster.value.leader);
   return shown.known
     ? []
-    : [`Until the leader has restarted once, it may take loads into the full disk of a new BE: ${shown.reason}.`];
+    : [
+        `Until the leader has restarted once, it may take loads into the full disk of a new BE: ${shown.reason}.`,
+      ];
 }
 
 /**
@@ -147,7 +179,9 @@ function samePasswordNotes({ user }: ClusterJson, records: readonly StepRecord[]
     ({ step, outcome }) => ['user', 'password'].includes(step.action) && outcome === 'done',
   );
   if (!hasSetPassword) return [];
-  return [`${user} and root have the same password. Give ${user} one of its own: ${quoteCommand('password')}.`];
+  return [
+    `${user} and root have the same password. Give ${user} one of its own: ${quoteCommand('password')}.`,
+  ];
 }
 
 /** Returns notes on where the old data of nodes remains, and how to delete it. This program never deletes it. */
@@ -172,7 +206,11 @@ function oldDataNotes(desired: ClusterJson, records: readonly StepRecord[]): str
 }
 
 /** Returns the paths, or patterns for the shell, under which an operation leaves data that nobody uses any more. */
-function foldersLeftBehind({ hosts }: ClusterJson, { action }: Step, operation: MachineOperation): readonly string[] {
+function foldersLeftBehind(
+  { hosts }: ClusterJson,
+  { action }: Step,
+  operation: MachineOperation,
+): readonly string[] {
   if (operation.kind === 'leaveData')
     return operation.copies.map(({ old_folder_renamed_to }) => shellLine([old_folder_renamed_to]));
   if (operation.kind === 'asideStorage')
@@ -180,5 +218,7 @@ function foldersLeftBehind({ hosts }: ClusterJson, { action }: Step, operation: 
 
   if (operation.kind !== 'asideMetadata' || action !== 'rejoin') return [];
   const rejoiningHosts = hosts.filter(({ address }) => address === operation.host);
-  return rejoiningHosts.map(host => `${shellLine([feFolderOnHost(host, 'meta')])}.aside-*-${operation.reason}`);
+  return rejoiningHosts.map(
+    host => `${shellLine([feFolderOnHost(host, 'meta')])}.aside-*-${operation.reason}`,
+  );
 }

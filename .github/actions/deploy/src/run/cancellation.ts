@@ -91,7 +91,10 @@ export async function awaitWithCancellationDeadline(
   if (hasEnded === null) onProblem(cutShortProblem);
 }
 
-export async function catchDeployError(work: Promise<void>, onProblem: (problem: Problem) => void): Promise<void> {
+export async function catchDeployError(
+  work: Promise<void>,
+  onProblem: (problem: Problem) => void,
+): Promise<void> {
   try {
     await work;
   } catch (error) {
@@ -101,7 +104,10 @@ export async function catchDeployError(work: Promise<void>, onProblem: (problem:
 }
 
 /** Frees the locks and closes the connections. */
-export async function releaseLocksAndDisconnect(machines: ClusterMachines, signal: AbortSignal): Promise<void> {
+export async function releaseLocksAndDisconnect(
+  machines: ClusterMachines,
+  signal: AbortSignal,
+): Promise<void> {
   await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.close, machines.close());
   machines.disconnect();
 }

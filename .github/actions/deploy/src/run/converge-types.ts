@@ -40,7 +40,11 @@ export interface FleetOperations {
    * @param onProgress receives the progress of a long operation, such as `41 % of 120 GB`
    * @throws DeployError
    */
-  run(operation: Operation, then: 'more' | 'observe', onProgress?: (progress: string) => void): Promise<void>;
+  run(
+    operation: Operation,
+    then: 'more' | 'observe',
+    onProgress?: (progress: string) => void,
+  ): Promise<void>;
   /** Returns the last log lines of a container, with secrets redacted; '' if there are none. */
   logs(host: string, service: ServiceName, lineCount: number): Promise<string>;
   /** Addresses of the machines whose lock this run holds. */
@@ -80,7 +84,10 @@ export interface ConvergeOptions {
    * Called before steps start, to wait for StarRocks work that they would disturb, such as running loads. Returns
    * whether it has waited, or a problem if the steps must not start.
    */
-  readonly waitBeforeSteps?: (steps: readonly Step[], view: ClusterView) => Promise<boolean | Problem>;
+  readonly waitBeforeSteps?: (
+    steps: readonly Step[],
+    view: ClusterView,
+  ) => Promise<boolean | Problem>;
   /** Returns the request for the next decision, which changes when the restart window closes. */
   readonly currentRequest?: () => RunRequest;
   /** Adds details about unhealthy tablets to progress messages and problems. */

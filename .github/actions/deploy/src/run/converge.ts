@@ -17,7 +17,12 @@ import {
   type RunRequest,
 } from '../planner/world/cluster-view.ts';
 import type { LoadKind } from '../planner/world/loads/load-jobs.ts';
-import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from '../planner/world/step.ts';
+import {
+  type PlannerDecision,
+  type PostponedChange,
+  type Step,
+  stepTitle,
+} from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
 import {
@@ -28,7 +33,12 @@ import {
   type StepRecord,
 } from './converge-types.ts';
 import { omitSideEffectsOfUnreachableHosts } from './machines/unreached-problems.ts';
-import { everythingAfter, onlyTogglesRepair, PollSchedule, scopeAfterSteps } from './waits/polls.ts';
+import {
+  everythingAfter,
+  onlyTogglesRepair,
+  PollSchedule,
+  scopeAfterSteps,
+} from './waits/polls.ts';
 import {
   addNodeDiagnosisToProblem,
   CrashLoopDetector,
@@ -132,10 +142,13 @@ class ConvergeLoop {
     const decision = decideNext(view);
 
     const { signal } = this.#options;
-    const needsReplicas = this.#world.replicas === NOT_READ && !signal.aborted && dependsOnReplicas(view, decision);
+    const needsReplicas =
+      this.#world.replicas === NOT_READ && !signal.aborted && dependsOnReplicas(view, decision);
     if (needsReplicas) return this.#readReplicas();
 
-    const staleKinds = loadKindsToList(view, decision).filter(kind => !this.#freshLoadKinds.has(kind));
+    const staleKinds = loadKindsToList(view, decision).filter(
+      kind => !this.#freshLoadKinds.has(kind),
+    );
     const actsNow = decision.kind === 'wait' || this.#isWorldFullyObserved;
     if (staleKinds.length > 0 && actsNow && !signal.aborted) return this.#listLoads(staleKinds);
 
@@ -166,7 +179,9 @@ class ConvergeLoop {
     }
 
     if (decision.kind === 'blocked') {
-      const unreached = this.#optionalStepProblems.filter(({ host }) => host !== null && !view.machines.has(host));
+      const unreached = this.#optionalStepProblems.filter(
+        ({ host }) => host !== null && !view.machines.has(host),
+      );
       return this.#result(omitSideEffectsOfUnreachableHosts(decision.problems, unreached));
     }
 
@@ -177,7 +192,8 @@ class ConvergeLoop {
   async #listLoads(kinds: readonly LoadKind[]): Promise<null> {
     const startedAtMs = performance.now();
     const listing = this.#fleet.withLoads(this.#world, kinds);
-    this.#world = (await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, listing)) ?? this.#world;
+    this.#world =
+      (await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, listing)) ?? this.#world;
 
     for (const kind of kinds) this.#freshLoadKinds.add(kind);
     if (performance.now() - startedAtMs > FRESH_MS) this.#isWorldFullyObserved = false;
@@ -202,39 +218,56 @@ class ConvergeLoop {
 
     const needsLastLook = timeout !== null && !this.#hasLookedAfterTimeout && !signal.aborted;
     this.#hasLookedAfterTimeout = timeout !== null;
-    if (needsLastLook) return this.#poll(decision, this.#polls.everything(decision, view, performance.now()));
+    if (needsLastLook)
+      return this.#poll(decision, this.#polls.everything(decision, view, performance.now()));
 
     if (timeout !== null && !signal.aborted) {
       if (decision.may_take_days) return this.#endWhileDraining(decision, view);
       if (decision.optional) return this.#abandon([decision.reason]);
     }
 
-    const problem = signal.aborted ? runCancelledProblem(`this was confirmed: ${decision.reason}`) : timeout;
+    const problem = signal.aborted
+      ? runCancelledProblem(`this was confirmed: ${decision.reason}`)
+      : timeout;
     if (problem !== null) {
       const explaining =
         tabletDetails?.explain(problem, view) ??
         addNodeDiagnosisToProblem(this.#fleet, problem, nodesBeingWaitedFor(decision, view), view);
-      const explained = await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, explaining);
-      return this.#result([signal.aborted ? (explained ?? problem) : withAdviceOfWait(explained ?? problem, decision)]);
+      const explained = await this.#gracePeriod.within(
+        CANCELLATION_DEADLINES_MS.observe,
+        explaining,
+      );
+      return this.#result([
+        signal.aborted ? (explained ?? problem) : withAdviceOfWait(explained ?? problem, decision),
+      ]);
     }
 
     if (!decision.may_take_days) {
-      const nodes = nodesBeingWaitedFor(decision, view).filter(node => !getsOtherReleaseIfCrashing(view, node));
+      const nodes = nodesBeingWaitedFor(decision, view).filter(
+        node => !getsOtherReleaseIfCrashing(view, node),
+      );
       const crash =
         (await this.#refusedMetadata.findRefusingFrontend(this.#fleet, nodes, view)) ??
         (await this.#crashLoops.findCrashingNode(this.#fleet, nodes, decision.limit_seconds));
       if (crash !== null)
-        return this.#result([await addNodeDiagnosisToProblem(this.#fleet, crash.problem, [crash.node], view)]);
+        return this.#result([
+          await addNodeDiagnosisToProblem(this.#fleet, crash.problem, [crash.node], view),
+        ]);
     }
 
-    const waiting = { service: decision.service, activity: `waiting until ${decision.reason}${lag && `: ${lag}`}` };
+    const waiting = {
+      service: decision.service,
+      activity: `waiting until ${decision.reason}${lag && `: ${lag}`}`,
+    };
     // A wait for the cluster as a whole names no machine.
     const shownHosts = decision.hosts_to_observe.length > 0 ? decision.hosts_to_observe : [null];
     for (const host of shownHosts) onProgress({ host, ...waiting });
 
     this.#repeatDetector.noteWait();
     // A cancellation ends the pause, and the next round reports it.
-    await sleep(this.#polls.pauseMs(decision, performance.now()), null, { signal }).catch(() => null);
+    await sleep(this.#polls.pauseMs(decision, performance.now()), null, { signal }).catch(
+      () => null,
+    );
     return this.#poll(decision, this.#polls.nextScope(decision, view, performance.now()));
   }
 
@@ -250,7 +283,10 @@ class ConvergeLoop {
   /** A step of the latest wave lasts for as long as the run waits for its node. */
   #addWaitToSteps(wait: Wait): void {
     for (const [index, record] of this.#records.entries()) {
-      const isAwaited = index >= this.#latestWaveAt && record.outcome === 'done' && isWaitForStep(wait, record.step);
+      const isAwaited =
+        index >= this.#latestWaveAt &&
+        record.outcome === 'done' &&
+        isWaitForStep(wait, record.step);
       if (isAwaited) this.#records[index] = { ...record, endedAtMs: Date.now() };
     }
   }
@@ -261,7 +297,10 @@ class ConvergeLoop {
    */
   async #endWhileDraining({ postponed = [] }: Wait, view: ClusterView): Promise<ConvergeResult> {
     const draining = allBackends(view).filter(({ row }) => row?.system_decommissioned === true);
-    await this.#observe({ machines: [...new Set(draining.map(({ host }) => host.address))], probedHosts: [] });
+    await this.#observe({
+      machines: [...new Set(draining.map(({ host }) => host.address))],
+      probedHosts: [],
+    });
     return this.#result([], postponed);
   }
 
@@ -298,7 +337,8 @@ class ConvergeLoop {
     const scope = hasSucceeded ? scopeAfterSteps(steps) : everythingAfter(steps);
     await this.#observe(isStillRunning ? { machines: [], probedHosts: [] } : scope);
     // Steps that have changed only settings leave the other answers true, for as long as these are fresh.
-    const keepsFreshAnswers = scope.replicas === 'keep' && performance.now() - this.#askedEverythingAtMs <= FRESH_MS;
+    const keepsFreshAnswers =
+      scope.replicas === 'keep' && performance.now() - this.#askedEverythingAtMs <= FRESH_MS;
     if (scope.poll !== undefined && !keepsFreshAnswers) this.#isWorldFullyObserved = false;
 
     if (problems.length === 0 || (decision.isBestEffort && !signal.aborted)) return null;
@@ -312,13 +352,17 @@ class ConvergeLoop {
    */
   async #observe(scope: ObservationScope): Promise<void> {
     const observing = this.#fleet.observe(this.#world, scope);
-    this.#world = (await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, observing)) ?? this.#world;
+    this.#world =
+      (await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, observing)) ?? this.#world;
     if (scope.poll === undefined) this.#askedEverythingAtMs = performance.now();
   }
 
   /** Tells the planner to skip these optional waits or nodes from now on. */
   #abandon(keys: readonly string[]): null {
-    this.#progress.abandoned_waits_and_tools = [...(this.#progress.abandoned_waits_and_tools ?? []), ...keys];
+    this.#progress.abandoned_waits_and_tools = [
+      ...(this.#progress.abandoned_waits_and_tools ?? []),
+      ...keys,
+    ];
     return null;
   }
 
@@ -328,7 +372,10 @@ class ConvergeLoop {
     return this.#result([problem]);
   }
 
-  #result(problems: readonly Problem[], postponed: readonly PostponedChange[] | null = null): ConvergeResult {
+  #result(
+    problems: readonly Problem[],
+    postponed: readonly PostponedChange[] | null = null,
+  ): ConvergeResult {
     return {
       world: this.#world,
       records: this.#records,
@@ -352,7 +399,8 @@ class LastSeenMachines {
   readonly #nodeAnswers: Record<string, World['node_answers'][string]> = {};
 
   remember({ hosts, node_answers }: World): void {
-    for (const [address, machine] of Object.entries(hosts)) if (machine.known) this.#hosts[address] = machine;
+    for (const [address, machine] of Object.entries(hosts))
+      if (machine.known) this.#hosts[address] = machine;
     for (const [key, answer] of Object.entries(node_answers)) {
       const [address = ''] = key.split('/');
       if (hosts[address]?.known === true) this.#nodeAnswers[key] = answer;
@@ -363,7 +411,9 @@ class LastSeenMachines {
   silentMachines({ desired, world }: ClusterView): readonly string[] {
     return desired.hosts
       .map(({ address }) => address)
-      .filter(address => world.hosts[address]?.known === false && this.#hosts[address] !== undefined);
+      .filter(
+        address => world.hosts[address]?.known === false && this.#hosts[address] !== undefined,
+      );
   }
 
   /**
@@ -376,7 +426,10 @@ class LastSeenMachines {
 
     const hosts = { ...view.world.hosts, ...this.#hosts };
     const answers = { ...view.world.node_answers, ...this.#nodeAnswers };
-    const lastSeenView = buildView({ ...view, world: { ...view.world, hosts, node_answers: answers } });
+    const lastSeenView = buildView({
+      ...view,
+      world: { ...view.world, hosts, node_answers: answers },
+    });
     if (decideNext(lastSeenView).kind === 'done') return [];
 
     return silent.map(address => {
@@ -417,7 +470,8 @@ class RepeatDetector {
    * Call when the run starts waiting. Forgets the repeats of steps that toggle tablet repair, which have now worked.
    */
   noteWait(): void {
-    for (const [key, { wave }] of this.#startsByWave) if (onlyTogglesRepair(wave)) this.#startsByWave.delete(key);
+    for (const [key, { wave }] of this.#startsByWave)
+      if (onlyTogglesRepair(wave)) this.#startsByWave.delete(key);
   }
 }
 

@@ -3,9 +3,18 @@ import { joinWithAnd } from '#compiler/base/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { lastStarRocksError, withoutLogPrefix } from '../diagnose/logs.ts';
 import { provenLeader, runningLeader } from '../planner/rules/restarts/leader-first.ts';
-import { fallbackSteps, leaderDigestToKeep, REVERT_DEFINITION } from '../planner/rules/settings/fallback.ts';
+import {
+  fallbackSteps,
+  leaderDigestToKeep,
+  REVERT_DEFINITION,
+} from '../planner/rules/settings/fallback.ts';
 import { waitUntil } from '../planner/rules/wait-limit.ts';
-import { buildView, type ClusterView, type FeNode, initialRunProgress } from '../planner/world/cluster-view.ts';
+import {
+  buildView,
+  type ClusterView,
+  type FeNode,
+  initialRunProgress,
+} from '../planner/world/cluster-view.ts';
 import { frontendsThatExited } from '../planner/world/nodes/exited-frontends.ts';
 import { isServing } from '../planner/world/nodes/node-state.ts';
 import { canElectLeaderWithout } from '../planner/world/nodes/quorum.ts';
@@ -15,7 +24,12 @@ import { confPath } from '../planner/world/settings/live-changes.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import type { ConvergeResult } from './converge.ts';
-import { type ConvergeOptions, type FleetOperations, type StepRecord, wrapFleet } from './converge-types.ts';
+import {
+  type ConvergeOptions,
+  type FleetOperations,
+  type StepRecord,
+  wrapFleet,
+} from './converge-types.ts';
 import { runWave } from './wave.ts';
 
 const POLL_MS = 2000;
@@ -52,7 +66,9 @@ export class FrontendFallback {
 
   /** Returns a fleet whose machines keep the FE definitions that it replaces. That is no part of an approved plan. */
   keepingDefinitions(fleet: FleetOperations): FleetOperations {
-    return wrapFleet(fleet, { run: (operation, ...rest) => fleet.run(this.#withLeaderDigest(operation), ...rest) });
+    return wrapFleet(fleet, {
+      run: (operation, ...rest) => fleet.run(this.#withLeaderDigest(operation), ...rest),
+    });
   }
 
   #withLeaderDigest(operation: Operation): Operation {
@@ -74,22 +90,30 @@ export class FrontendFallback {
     if (hasKeptLeader || (exited.length === 0 && !changesConfOfOnlyFollower(led))) return result;
 
     // A deploy may end while a leader is about to exit, or after a failed handover, before the others have tried to lead.
-    const stepsIn = (view: ClusterView): Step[] => fallbackSteps(view, led, this.#fleet.lockedHosts);
-    const hasWaited = result.problems.some(({ step }) => step === 'wait') && runningLeader(lastView) === null;
+    const stepsIn = (view: ClusterView): Step[] =>
+      fallbackSteps(view, led, this.#fleet.lockedHosts);
+    const hasWaited =
+      result.problems.some(({ step }) => step === 'wait') && runningLeader(lastView) === null;
     const isSettled = hasWaited && canElectLeaderWithout(lastView, exited);
-    const view = isSettled ? lastView : await this.#awaitLeader(lastView, [], polled => stepsIn(polled).length > 0);
+    const view = isSettled
+      ? lastView
+      : await this.#awaitLeader(lastView, [], polled => stepsIn(polled).length > 0);
 
     const steps = stepsIn(view);
     if (steps.length === 0 || this.#options.signal.aborted) return { ...result, world: view.world };
 
     // The logs go with the containers.
-    const lastErrors = await Promise.all(frontendsThatExited(view, led).map(node => this.#lastErrorOf(node)));
+    const lastErrors = await Promise.all(
+      frontendsThatExited(view, led).map(node => this.#lastErrorOf(node)),
+    );
     const { isDone: _, ...unfinished } = result;
     return this.#fallBack(steps, view, unfinished, lastErrors.flat());
   }
 
   async #lastErrorOf({ key, host, service }: FeNode): Promise<string[]> {
-    const error = lastStarRocksError(await this.#fleet.logs(host.address, service.name, LOG_LINES).catch(() => ''));
+    const error = lastStarRocksError(
+      await this.#fleet.logs(host.address, service.name, LOG_LINES).catch(() => ''),
+    );
     return error === null ? [] : [`${key}: ${withoutLogPrefix(error)}`];
   }
 
@@ -113,10 +137,13 @@ export class FrontendFallback {
     // Only the machines know which of them have kept a definition.
     const started = await this.#observe(before);
     const restored = before.frontends.filter(({ key, container }) =>
-      started.frontends.some(node => node.key === key && node.container && node.container.digest !== container?.digest),
+      started.frontends.some(
+        node => node.key === key && node.container && node.container.digest !== container?.digest,
+      ),
     );
     const records = attempts.filter(
-      ({ step, outcome }) => outcome !== 'done' || restored.some(({ host }) => host.address === step.host),
+      ({ step, outcome }) =>
+        outcome !== 'done' || restored.some(({ host }) => host.address === step.host),
     );
 
     const view = restored.length === 0 ? started : await this.#awaitLeader(started, restored);
@@ -125,12 +152,18 @@ export class FrontendFallback {
 
     const leader = provenLeader(view);
     if (leader === null)
-      return { ...ended, problems: [fallbackProblem(restored, null, lastErrors), ...result.problems, ...failures] };
+      return {
+        ...ended,
+        problems: [fallbackProblem(restored, null, lastErrors), ...result.problems, ...failures],
+      };
 
     await recordFallback([...new Set(restored.map(({ service }) => service.digest))]);
     // The wait for a leader is over, and its advice is outdated.
     const others = result.problems.filter(({ step }) => step !== 'wait');
-    return { ...ended, problems: [fallbackProblem(restored, leader, lastErrors), ...others, ...failures] };
+    return {
+      ...ended,
+      problems: [fallbackProblem(restored, leader, lastErrors), ...others, ...failures],
+    };
   }
 
   /** Polls until an FE has stayed the leader and these FEs serve, or the time is up. */
@@ -140,8 +173,10 @@ export class FrontendFallback {
     isHopeless: (view: ClusterView) => boolean = () => false,
   ): Promise<ClusterView> {
     const { onProgress, signal } = this.#options;
-    const deadlineMs = performance.now() + waitUntil(start, 'fe_ready', '', start.frontends).limit_seconds * 1000;
-    const isBack = (node: FeNode): boolean => isServing(node) || awaited.every(({ key }) => key !== node.key);
+    const deadlineMs =
+      performance.now() + waitUntil(start, 'fe_ready', '', start.frontends).limit_seconds * 1000;
+    const isBack = (node: FeNode): boolean =>
+      isServing(node) || awaited.every(({ key }) => key !== node.key);
     onProgress({ host: null, service: null, activity: 'waiting until a leader answers' });
 
     let view = start;
@@ -151,8 +186,10 @@ export class FrontendFallback {
       await sleep(POLL_MS, null, { signal }).catch(() => null);
       view = await this.#observe(view);
 
-      if (leaderBefore === null || leaderBefore !== processOfLeader(view)) leadsSinceMs = performance.now();
-      if (performance.now() - leadsSinceMs >= PROVEN_LEADER_MS && view.frontends.every(isBack)) break;
+      if (leaderBefore === null || leaderBefore !== processOfLeader(view))
+        leadsSinceMs = performance.now();
+      if (performance.now() - leadsSinceMs >= PROVEN_LEADER_MS && view.frontends.every(isBack))
+        break;
     }
 
     onProgress({ host: null, service: null, activity: null });
@@ -165,7 +202,9 @@ export class FrontendFallback {
   }
 }
 
-const activatesFrontend = (operation: Operation): operation is Extract<Operation, { readonly kind: 'activate' }> =>
+const activatesFrontend = (
+  operation: Operation,
+): operation is Extract<Operation, { readonly kind: 'activate' }> =>
   operation.kind === 'activate' && operation.service === 'starrocks-fe';
 
 /** Among several followers, the rollout outlasts a leader that is about to exit. A single one is back before that. */
@@ -174,7 +213,9 @@ function changesConfOfOnlyFollower({ frontends, world }: ClusterView): boolean {
   if (follower === undefined || others.length > 0) return false;
 
   const { host, service } = follower;
-  return world.change_texts_by_conf?.[`${host.address}/${confPath(host, service.name)}`] !== undefined;
+  return (
+    world.change_texts_by_conf?.[`${host.address}/${confPath(host, service.name)}`] !== undefined
+  );
 }
 
 /** Tells one process of a leader from the next; null if no FE leads. */
@@ -186,9 +227,14 @@ function processOfLeader(view: ClusterView): string | null {
 const viewOf = ({ desired, request }: ClusterView, world: World): ClusterView =>
   buildView({ desired, request, world, progress: initialRunProgress(world) });
 
-function fallbackProblem(restored: readonly FeNode[], leader: FeNode | null, detail: readonly string[]): Problem {
+function fallbackProblem(
+  restored: readonly FeNode[],
+  leader: FeNode | null,
+  detail: readonly string[],
+): Problem {
   const hosts = joinWithAnd(restored.map(({ host }) => host.address));
-  const state = leader === null ? 'No FE leads yet.' : `The FE on ${leader.host.address} leads now.`;
+  const state =
+    leader === null ? 'No FE leads yet.' : `The FE on ${leader.host.address} leads now.`;
   const message = `No FE could lead with the new definition, so this run put the earlier one back on ${hosts}. ${state}`;
   return {
     ...planProblem('E_CANNOT_LEAD', null, message, REVERT_DEFINITION),

@@ -30,8 +30,14 @@ import {
   readOnlyView,
   wasNodeNeverDeployed,
 } from '../planner/world/cluster-view.ts';
-import { type ExpectedMemberChanges, expectedMemberChanges } from '../planner/world/nodes/member-rows.ts';
-import { statementsToRaiseReplicas, tablesBelowDefaultReplicas } from '../planner/world/replicas/replica-counts.ts';
+import {
+  type ExpectedMemberChanges,
+  expectedMemberChanges,
+} from '../planner/world/nodes/member-rows.ts';
+import {
+  statementsToRaiseReplicas,
+  tablesBelowDefaultReplicas,
+} from '../planner/world/replicas/replica-counts.ts';
 import { failuresAmongPostponedChanges, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { addressRangeText } from '../report/addresses.ts';
@@ -49,7 +55,11 @@ import type {
 } from '../report/run-report.ts';
 import { isUnreachedHostProblem } from '../report/verdict.ts';
 import { hungNodeWarnings } from './health/hung-nodes.ts';
-import { assessRun, findingsWithLeftoversMarked, isOutageRequested } from './health/run-assessment.ts';
+import {
+  assessRun,
+  findingsWithLeftoversMarked,
+  isOutageRequested,
+} from './health/run-assessment.ts';
 import type { ClusterMachines } from './machines/cluster-machines.ts';
 import {
   approvableSecrets,
@@ -77,7 +87,9 @@ export function buildRunReport(
 
   const rows = state.world?.cluster.known === true ? state.world.cluster.value : null;
   const computeNodes =
-    rows?.backends.filter(({ is_compute_node }) => is_compute_node === true).map(row => row.raw_columns) ?? [];
+    rows?.backends
+      .filter(({ is_compute_node }) => is_compute_node === true)
+      .map(row => row.raw_columns) ?? [];
   const tools = state.world === null ? [] : monitoringTableRows(cluster, state.world);
   const proxies = state.world === null ? [] : proxyTableRows(cluster, state.world);
 
@@ -91,14 +103,20 @@ export function buildRunReport(
   const refusedSteps = refusedStops(options, state);
   const steps = [...(state.plan?.waves.flatMap(wave => wave.steps) ?? []), ...refusedSteps];
   const plan =
-    state.worldBefore === null || steps.length === 0 ? null : summarizeLivePlan(cluster, state.worldBefore, steps);
+    state.worldBefore === null || steps.length === 0
+      ? null
+      : summarizeLivePlan(cluster, state.worldBefore, steps);
 
   const { secrets } = state;
   const unhealthy = state.world === null ? [] : unhealthyNodeKeys(cluster, state.world);
   const onlyObserves = VERB_DESCRIPTIONS[options.mode].kind === 'observe';
   const statements = [...advisedStatements(cluster, state), ...(state.statements ?? [])];
   const hungNodes = hungNodeWarnings(cluster, options.request, state.worldBefore);
-  const assessment = assessRun(options, { ...state, findings: [...hungNodes, ...state.findings] }, unhealthy);
+  const assessment = assessRun(
+    options,
+    { ...state, findings: [...hungNodes, ...state.findings] },
+    unhealthy,
+  );
 
   return {
     format: 1,
@@ -114,7 +132,10 @@ export function buildRunReport(
     started: state.started.toISOString(),
     ended: new Date().toISOString(),
     plan_digest: state.plan?.digest ?? null,
-    approval: state.plan === null ? null : approvalForPlan(cluster, state.plan, secrets && approvableSecrets(secrets)),
+    approval:
+      state.plan === null
+        ? null
+        : approvalForPlan(cluster, state.plan, secrets && approvableSecrets(secrets)),
     outcome: worsenedByAssessment({
       mode: options.mode,
       dryRun: options.dryRun,
@@ -124,16 +145,24 @@ export function buildRunReport(
     }),
     ...(assessment !== null && assessmentFields(options, state, assessment)),
     ...(failsAfterSteps(state) && { partial: true }),
-    ...(plan !== null && { headline: [...(secrets ? secretClauses(secrets) : []), plan.headline].join('; ') }),
+    ...(plan !== null && {
+      headline: [...(secrets ? secretClauses(secrets) : []), plan.headline].join('; '),
+    }),
     ...(plan?.fromVersion !== undefined && { from_version: plan.fromVersion }),
     ...(unhealthy.length > 0 && { unhealthy_nodes: unhealthy }),
     waves: state.plan === null ? [] : waveReports(cluster, state.plan),
     rows: steps.length === 0 ? null : memberChangesOfPlan(cluster, state),
     timeline: state.plan === null || state.records.length > 0 ? [] : planTimeline(state.plan.waves),
     hosts: hostReports(options, machines, state),
-    steps: [...stepReports(state), ...refusedSteps.map(step => stepReport(step, 'planned', null, null))],
+    steps: [
+      ...stepReports(state),
+      ...refusedSteps.map(step => stepReport(step, 'planned', null, null)),
+    ],
     elsewhere: differingHostsOutsideRequest(options, state),
-    findings: [...(assessment === null ? state.findings : findingsWithLeftoversMarked(cluster, state)), ...hungNodes],
+    findings: [
+      ...(assessment === null ? state.findings : findingsWithLeftoversMarked(cluster, state)),
+      ...hungNodes,
+    ],
     ...(statements.length > 0 && { statements }),
     problems: withWayOut(problems),
     ...(waiting.length > 0 && { waiting: problems.length === 0 ? withWayOut(waiting) : waiting }),
@@ -142,7 +171,9 @@ export function buildRunReport(
     dangers: mergeSentencesAcrossHosts(
       [
         ...(options.warnings ?? []),
-        ...(secrets && !changesCluster(options) ? outdatedSecretWarnings(secrets, options.mode) : []),
+        ...(secrets && !changesCluster(options)
+          ? outdatedSecretWarnings(secrets, options.mode)
+          : []),
         ...(secrets ? secretWarnings(cluster, secrets) : []),
         ...(onlyObserves ? [] : (plan?.dangers ?? [])),
         ...dangersOfRun(options, state),
@@ -163,7 +194,9 @@ export function buildRunReport(
     ...(state.backups !== undefined && { backups: state.backups }),
     frontends: rows?.frontends.map(row => row.raw_columns) ?? [],
     backends:
-      rows?.backends.filter(({ is_compute_node }) => is_compute_node !== true).map(row => row.raw_columns) ?? [],
+      rows?.backends
+        .filter(({ is_compute_node }) => is_compute_node !== true)
+        .map(row => row.raw_columns) ?? [],
     ...(computeNodes.length > 0 && { compute_nodes: computeNodes }),
     ...(tools.length > 0 && { tools }),
     ...(proxies.length > 0 && { proxies }),
@@ -177,7 +210,9 @@ const hasBootstrapped = ({ records, problems }: RunState): boolean =>
   problems.length === 0 && records.some(({ step }) => step.action === 'found');
 
 const unhealthyNodeKeys = (desired: ClusterJson, world: World): string[] =>
-  unhealthyNodes(readOnlyView(desired, world)).flatMap(node => (wasNodeNeverDeployed(node) ? [] : node.key));
+  unhealthyNodes(readOnlyView(desired, world)).flatMap(node =>
+    wasNodeNeverDeployed(node) ? [] : node.key,
+  );
 
 function assessmentFields(
   { mode }: ReportOptions,
@@ -185,7 +220,8 @@ function assessmentFields(
   { machines, ...assessment }: Assessment,
 ): Pick<RunReport, 'assessment' | 'machines' | 'machines_after'> {
   const { kind, startsServices, skipsClusterVerification } = VERB_DESCRIPTIONS[mode];
-  const hasStartedUnverified = startsServices === true && skipsClusterVerification === true && records.length > 0;
+  const hasStartedUnverified =
+    startsServices === true && skipsClusterVerification === true && records.length > 0;
   return {
     assessment,
     ...(kind === 'observe' && { machines }),
@@ -194,17 +230,26 @@ function assessmentFields(
 }
 
 /** A `stop` that is refused before its first step has no plan. Its report shows the stops that were asked for. */
-function refusedStops({ desired, request }: ReportOptions, { plan, worldBefore: world }: RunState): Step[] {
+function refusedStops(
+  { desired, request }: ReportOptions,
+  { plan, worldBefore: world }: RunState,
+): Step[] {
   if (request?.intent !== 'stop' || world === null) return [];
   const isRefusedAtOnce = plan?.waves.length === 0 && plan.problems.length > 0;
   if (!isRefusedAtOnce) return [];
 
-  return requestedStops(buildView({ desired: desired.cluster, world, request, progress: EMPTY_RUN_PROGRESS }));
+  return requestedStops(
+    buildView({ desired: desired.cluster, world, request, progress: EMPTY_RUN_PROGRESS }),
+  );
 }
 
 /** Returns the script that ends the warning of tables with few replicas; [] without that warning. */
 function advisedStatements(desired: ClusterJson, { world, findings }: RunState): string[] {
-  if (world?.table_replication.known !== true || findings.every(({ kind }) => kind !== FEW_REPLICAS.name)) return [];
+  if (
+    world?.table_replication.known !== true ||
+    findings.every(({ kind }) => kind !== FEW_REPLICAS.name)
+  )
+    return [];
 
   const tables = tablesBelowDefaultReplicas(desired, world.table_replication.value);
   const replicas = desired.default_replication_num;
@@ -214,20 +259,28 @@ function advisedStatements(desired: ClusterJson, { world, findings }: RunState):
   ];
 }
 
-export const SET_ROOT_PASSWORD_HINT = 'Set `password: true` under `starrocks` in cluster.yaml, and deploy.';
+export const SET_ROOT_PASSWORD_HINT =
+  'Set `password: true` under `starrocks` in cluster.yaml, and deploy.';
 
 /** Warns at the end of a deploy that has logged in without a password. */
-function openRootAdvice({ mode, dryRun, desired }: ReportOptions, { world, plan, records }: RunState): string[] {
-  const hasDeployed = mode === 'deploy' && !dryRun && (records.length > 0 || (plan?.waves.length ?? 0) === 0);
+function openRootAdvice(
+  { mode, dryRun, desired }: ReportOptions,
+  { world, plan, records }: RunState,
+): string[] {
+  const hasDeployed =
+    mode === 'deploy' && !dryRun && (records.length > 0 || (plan?.waves.length ?? 0) === 0);
   const isRootOpen = desired.cluster.password_env === null && world?.cluster.known === true;
   if (!hasDeployed || !isRootOpen) return [];
-  return [`root has no password, so anyone who reaches an FE can log in as root. ${SET_ROOT_PASSWORD_HINT}`];
+  return [
+    `root has no password, so anyone who reaches an FE can log in as root. ${SET_ROOT_PASSWORD_HINT}`,
+  ];
 }
 
 /** Returns the problems of machines that the run skipped, except those that it has already reported. */
 const failuresOfSkippedHosts = ({ problems, postponed }: RunState): Problem[] =>
   failuresAmongPostponedChanges(postponed).filter(
-    ({ code, host }) => !problems.some(reported => reported.code === code && reported.host === host),
+    ({ code, host }) =>
+      !problems.some(reported => reported.code === code && reported.host === host),
   );
 
 /** Whether the plan has not run, and a deploy would take its steps and only then fail. */
@@ -239,24 +292,38 @@ const failsAfterSteps = (state: RunState): boolean =>
   failuresOfSkippedHosts(state).length > 0;
 
 /** For a `restart`, and for a deploy of some hosts or one service, returns the hosts that still differ from cluster.yaml. */
-function differingHostsOutsideRequest({ desired, request }: ReportOptions, { world, plan }: RunState): string[] {
+function differingHostsOutsideRequest(
+  { desired, request }: ReportOptions,
+  { world, plan }: RunState,
+): string[] {
   if (request?.intent === 'restart' && world !== null) {
     const { frontends, backends } = readOnlyView(desired.cluster, world);
     return [
-      ...new Set([...frontends, ...backends].filter(needsNewContainerDefinition).map(({ host }) => host.address)),
+      ...new Set(
+        [...frontends, ...backends]
+          .filter(needsNewContainerDefinition)
+          .map(({ host }) => host.address),
+      ),
     ];
   }
 
-  const coversEverything = request === undefined || (request.hosts === null && request.service === null);
-  if (coversEverything || request.intent !== 'converge' || world === null || plan === null) return [];
+  const coversEverything =
+    request === undefined || (request.hosts === null && request.service === null);
+  if (coversEverything || request.intent !== 'converge' || world === null || plan === null)
+    return [];
 
-  const remainingSteps = makePlan(desired.cluster, world, FULL_DEPLOY).waves.flatMap(wave => wave.steps);
+  const remainingSteps = makePlan(desired.cluster, world, FULL_DEPLOY).waves.flatMap(
+    wave => wave.steps,
+  );
   return [...new Set(remainingSteps.flatMap(step => step.host ?? []))];
 }
 
 function windowReport(desired: ClusterJson, due: Due): WindowReport {
   const { opening, planForWindow } = due;
-  const plan = planForWindow.problems.length > 0 ? { ...planForWindow, waves: [] } : withoutReadmissions(planForWindow);
+  const plan =
+    planForWindow.problems.length > 0
+      ? { ...planForWindow, waves: [] }
+      : withoutReadmissions(planForWindow);
   return {
     summary: dueSummary(due),
     approval: approvalStateOf(due),
@@ -278,12 +345,17 @@ function waveReports(desired: ClusterJson, plan: Plan): WaveReport[] {
   }));
 }
 
-function memberChangesOfPlan(desired: ClusterJson, { plan, worldBefore }: RunState): ExpectedMemberChanges | null {
+function memberChangesOfPlan(
+  desired: ClusterJson,
+  { plan, worldBefore }: RunState,
+): ExpectedMemberChanges | null {
   if (plan === null || worldBefore === null) return null;
 
   // Predict changes to the FE and BE lists only if the current lists could be read from a leader, or the cluster is
   // new.
-  const isKnown = worldBefore.cluster.known || readOnlyView(desired, worldBefore).frontends.every(wasNodeNeverDeployed);
+  const isKnown =
+    worldBefore.cluster.known ||
+    readOnlyView(desired, worldBefore).frontends.every(wasNodeNeverDeployed);
   return isKnown ? expectedMemberChanges(worldBefore, plan.worldAfter) : null;
 }
 
@@ -293,9 +365,17 @@ const changesCluster = ({ mode, dryRun }: ReportOptions): boolean =>
 /** A run that withholds a secret which it was given has not done all that it was asked to do. */
 function withWithheldSecrets(options: ReportOptions, state: RunState): RunState {
   const { secrets, postponed, problems } = state;
-  if (!secrets || !changesCluster(options) || problems.some(({ code }) => code === 'E_SECRET_OUTDATED')) return state;
+  if (
+    !secrets ||
+    !changesCluster(options) ||
+    problems.some(({ code }) => code === 'E_SECRET_OUTDATED')
+  )
+    return state;
 
-  return { ...state, postponed: [...postponed, ...withheldSecrets(secrets, VERB_DESCRIPTIONS[options.mode].intent)] };
+  return {
+    ...state,
+    postponed: [...postponed, ...withheldSecrets(secrets, VERB_DESCRIPTIONS[options.mode].intent)],
+  };
 }
 
 function outcomeOfRun(options: ReportOptions, state: RunState): RunOutcome {
@@ -316,12 +396,16 @@ function outcomeOfRun(options: ReportOptions, state: RunState): RunOutcome {
 
     const isRefusedByPlan = plan !== null && plan.problems.length + skippedFailures.length > 0;
     const lacksApproval = problems.some(({ code }) => code === 'E_NOT_APPROVED');
-    const isStoppedBeforeSteps = !verb.isPreview && (hasStepsForThisRun || lacksApproval) && !hasErrorFinding;
-    return verb.kind !== 'observe' && (isRefusedByPlan || isStoppedBeforeSteps) ? 'refused' : 'failed';
+    const isStoppedBeforeSteps =
+      !verb.isPreview && (hasStepsForThisRun || lacksApproval) && !hasErrorFinding;
+    return verb.kind !== 'observe' && (isRefusedByPlan || isStoppedBeforeSteps)
+      ? 'refused'
+      : 'failed';
   }
 
   if (state.postponed.length > 0 || findings.some(isBackupDeviation)) return 'differs';
-  if (findings.some(needsDecision) && (options.mode === 'deploy' || verb.watchesDrift)) return 'differs';
+  if (findings.some(needsDecision) && (options.mode === 'deploy' || verb.watchesDrift))
+    return 'differs';
   if (options.mode === 'deploy' && leavesTooFewReplicas(state)) return 'differs';
   const isDraining = findings.some(finding => finding.kind === 'draining');
   if (hasChanged) return isDraining ? 'draining' : 'changed';
@@ -337,7 +421,8 @@ const leavesTooFewReplicas = ({ world, findings }: RunState): boolean =>
   (!world.table_replication.known ||
     findings.some(({ kind }) => kind === FEW_REPLICAS.name || kind === 'missing-replicas'));
 
-const isoTime = (time: number | null): string | null => (time === null ? null : new Date(time).toISOString());
+const isoTime = (time: number | null): string | null =>
+  time === null ? null : new Date(time).toISOString();
 
 export function stepReports({ plan, records, problems }: RunState): StepReport[] {
   const begunTitles = new Set(records.map(({ title }) => title));
@@ -347,7 +432,9 @@ export function stepReports({ plan, records, problems }: RunState): StepReport[]
   const openWaves = (plan?.waves ?? []).filter(
     wave => !hasRun || problems.length > 0 || wave.isLeftToLaterRun === true,
   );
-  const unstartedSteps = openWaves.flatMap(wave => wave.steps).filter(step => !begunTitles.has(stepTitle(step)));
+  const unstartedSteps = openWaves
+    .flatMap(wave => wave.steps)
+    .filter(step => !begunTitles.has(stepTitle(step)));
 
   return [
     ...records.map(({ step, outcome, startedAtMs, endedAtMs }) =>
@@ -372,7 +459,8 @@ function dangersOfRun(
   { plan, worldBefore, notes, records }: RunState,
 ): string[] {
   // A run that only observes restarts nothing.
-  if (plan === null || worldBefore === null || VERB_DESCRIPTIONS[mode].kind === 'observe') return [...notes];
+  if (plan === null || worldBefore === null || VERB_DESCRIPTIONS[mode].kind === 'observe')
+    return [...notes];
 
   const phase = records.length > 0 ? 'begun' : 'planned';
   return [...rolloutDangers(cluster, worldBefore, plan.waves, phase), ...notes];
@@ -392,10 +480,16 @@ function hostReports(
   return [...declared, ...leaving].map(host => {
     const { address } = host;
     // Updating a machine's list of the other FEs does not count as a change.
-    const records = state.records.filter(({ step }) => step.host === address && step.action !== 'remember');
-    const plannedSteps = allPlannedSteps.filter(step => step.host === address && step.action !== 'remember');
+    const records = state.records.filter(
+      ({ step }) => step.host === address && step.action !== 'remember',
+    );
+    const plannedSteps = allPlannedSteps.filter(
+      step => step.host === address && step.action !== 'remember',
+    );
     const services = [
-      ...new Set([...records.map(({ step }) => step), ...plannedSteps].flatMap(step => step.service ?? [])),
+      ...new Set(
+        [...records.map(({ step }) => step), ...plannedSteps].flatMap(step => step.service ?? []),
+      ),
     ];
     const hostReport = (outcome: HostOutcome, why: string): HostReport => ({
       address,
@@ -411,18 +505,25 @@ function hostReports(
     if (unreached !== undefined && declared.includes(host))
       return hostReport('failed', unreached.problem.message.replace(/\.$/, ''));
 
-    const problem = [...state.problems, ...failuresOfSkippedHosts(state)].find(problem => problem.host === address);
+    const problem = [...state.problems, ...failuresOfSkippedHosts(state)].find(
+      problem => problem.host === address,
+    );
     if (problem !== undefined) return hostReport('failed', firstLine(problem.message));
 
     const isDone = (step: Step) =>
       records.some(({ outcome, title }) => outcome === 'done' && title === stepTitle(step));
     const cause = state.problems[0];
     if (!plannedSteps.every(isDone) && cause !== undefined) {
-      return hostReport('not-reached', `because of ${cause.host ?? 'the cluster'}: ${firstLine(cause.message)}`);
+      return hostReport(
+        'not-reached',
+        `because of ${cause.host ?? 'the cluster'}: ${firstLine(cause.message)}`,
+      );
     }
 
-    if (records.length > 0) return hostReport('applied', records.map(({ step }) => step.action).join(', '));
-    if (plannedSteps.length > 0) return hostReport('planned', plannedSteps.map(step => step.action).join(', '));
+    if (records.length > 0)
+      return hostReport('applied', records.map(({ step }) => step.action).join(', '));
+    if (plannedSteps.length > 0)
+      return hostReport('planned', plannedSteps.map(step => step.action).join(', '));
 
     const postponed = state.postponed.find(change => change.host === address);
     return hostReport(
@@ -447,7 +548,9 @@ export function withoutBlacklistRemovalSteps(state: RunState): RunState {
   return {
     ...state,
     plan: plan && withoutReadmissions(plan),
-    records: state.records.filter(({ step, outcome }) => !isRecordedReadmission(step) || outcome !== 'done'),
+    records: state.records.filter(
+      ({ step, outcome }) => !isRecordedReadmission(step) || outcome !== 'done',
+    ),
   };
 }
 
@@ -480,7 +583,9 @@ function adoptedContainerAdvice({ mode, desired }: ReportOptions, world: World |
   if (world === null || (mode !== 'adopt' && mode !== 'status')) return [];
   const { frontends, backends } = readOnlyView(desired.cluster, world);
 
-  const count = [...frontends, ...backends].filter(({ container }) => container?.is_adopted === true).length;
+  const count = [...frontends, ...backends].filter(
+    ({ container }) => container?.is_adopted === true,
+  ).length;
   if (count === 0) return [];
   return [
     `${plural(count, 'adopted container lacks', 'adopted containers lack')} this program's start script and health check. A rolling restart adds both: ${quoteCommand('restart --reason adopted')}.`,
@@ -501,11 +606,16 @@ export function obsoleteComposeFileWarnings(
   for (const { address, deploy_dir } of desired.cluster.hosts) {
     const machine = before?.hosts[address];
     if (machine?.known !== true) continue;
-    const composeFiles = machine.value.hand_made_containers.flatMap(container => container.compose_file ?? []);
+    const composeFiles = machine.value.hand_made_containers.flatMap(
+      container => container.compose_file ?? [],
+    );
     for (const file of new Set(composeFiles)) {
-      if (posix.dirname(file) !== deploy_dir) hostsByFile.set(file, [...(hostsByFile.get(file) ?? []), address]);
+      if (posix.dirname(file) !== deploy_dir)
+        hostsByFile.set(file, [...(hostsByFile.get(file) ?? []), address]);
     }
   }
 
-  return [...hostsByFile].map(([file, hosts]) => `${file} on ${addressRangeText(hosts)} is no longer used: rename it.`);
+  return [...hostsByFile].map(
+    ([file, hosts]) => `${file} on ${addressRangeText(hosts)} is no longer used: rename it.`,
+  );
 }

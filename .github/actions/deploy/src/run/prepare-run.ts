@@ -93,14 +93,18 @@ export async function prepareRun(
   const cloneFolder = dirname(resolve(input.generatedFolder));
   const password = passwordOf(desired.cluster, input.starrocksPassword, env);
   const externalBackups =
-    input.mode === 'restore' ? parseExternalBackupSource(input.restoreSource ?? '', desired.cluster, env) : null;
-  const service_secrets = externalBackups === null ? readServiceSecrets(desired.cluster, input, env) : {};
+    input.mode === 'restore'
+      ? parseExternalBackupSource(input.restoreSource ?? '', desired.cluster, env)
+      : null;
+  const service_secrets =
+    externalBackups === null ? readServiceSecrets(desired.cluster, input, env) : {};
 
   const databases = splitList(input.databaseNames ?? '');
   const counters = newSshCounters();
-  const configPaths = [input.generatedFolder, ...(input.clusterFile === null ? [] : [input.clusterFile])].map(file =>
-    resolve(file),
-  );
+  const configPaths = [
+    input.generatedFolder,
+    ...(input.clusterFile === null ? [] : [input.clusterFile]),
+  ].map(file => resolve(file));
 
   return {
     mode: input.mode,
@@ -119,7 +123,10 @@ export async function prepareRun(
     checkWrites: input.checkWrites,
     sshOptions: {
       credentials,
-      knownHosts: parseClusterKnownHosts(desired.cluster, await readFile(input.knownHostsFile, 'utf8').catch(() => '')),
+      knownHosts: parseClusterKnownHosts(
+        desired.cluster,
+        await readFile(input.knownHostsFile, 'utf8').catch(() => ''),
+      ),
       counters,
       signal,
     },
@@ -132,7 +139,9 @@ export async function prepareRun(
     signal,
     secrets: [
       ...keys.flatMap(key => key.secrets),
-      ...[input.starrocksPassword, password, input.githubToken].flatMap(secret => (secret ? [secret] : [])),
+      ...[input.starrocksPassword, password, input.githubToken].flatMap(secret =>
+        secret ? [secret] : [],
+      ),
       ...secretValuesToMask(desired, env),
       ...Object.values(externalBackups?.secrets ?? {}),
     ],
@@ -144,14 +153,25 @@ export async function prepareRun(
 }
 
 /** The approver reads this, and the record of the run keeps it. */
-const ignoredWindowWarnings = ({ windowUse }: RunInput, { restart_window }: ClusterJson): string[] =>
+const ignoredWindowWarnings = (
+  { windowUse }: RunInput,
+  { restart_window }: ClusterJson,
+): string[] =>
   windowUse === 'ignore' && restart_window !== undefined
     ? [`This deploy ignores restart_window: ${restart_window}.`]
     : [];
 
 /** Prepares a run that sends no SQL, and so needs no password, and that shows no progress. */
-export const prepareRunWithoutSql = (input: RunInput, env: ProcessEnvironment): Promise<RunOptions> =>
-  prepareRun({ ...input, starrocksPassword: '' }, env, () => undefined, new AbortController().signal);
+export const prepareRunWithoutSql = (
+  input: RunInput,
+  env: ProcessEnvironment,
+): Promise<RunOptions> =>
+  prepareRun(
+    { ...input, starrocksPassword: '' },
+    env,
+    () => undefined,
+    new AbortController().signal,
+  );
 
 /** Returns the inputs that say what a run acts on, by the names that people know; '' for one that is not given. */
 export const verbInputsOf = (input: RunInput): Readonly<Record<VerbInput, string>> => ({
@@ -190,7 +210,10 @@ function withTimeouts({ cluster, ...rest }: DesiredState, overrides: string): De
     return [name, Number(seconds)];
   });
 
-  return { ...rest, cluster: { ...cluster, timeouts: { ...cluster.timeouts, ...Object.fromEntries(limits) } } };
+  return {
+    ...rest,
+    cluster: { ...cluster, timeouts: { ...cluster.timeouts, ...Object.fromEntries(limits) } },
+  };
 }
 
 /**
@@ -198,7 +221,11 @@ function withTimeouts({ cluster, ...rest }: DesiredState, overrides: string): De
  * because setting it would lock out everybody who logs in without a password. Under the default, the variable may be
  * empty: only the cluster can tell whether the run needs it.
  */
-function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvironment): string | null {
+function passwordOf(
+  cluster: ClusterJson,
+  given: string | null,
+  env: ProcessEnvironment,
+): string | null {
   // Commands that send no SQL pass '', because they need no password.
   if (cluster.password_env === null || given === '') return null;
 
@@ -218,7 +245,15 @@ function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvi
 }
 
 function requestOf(
-  { mode, hosts, service, beforeRebootCommand = '', lostHosts = '', acceptsLoss = false, revertsSecrets }: RunInput,
+  {
+    mode,
+    hosts,
+    service,
+    beforeRebootCommand = '',
+    lostHosts = '',
+    acceptsLoss = false,
+    revertsSecrets,
+  }: RunInput,
   { cluster }: DesiredState,
 ): RunRequest {
   const { intent } = VERB_DESCRIPTIONS[mode];
@@ -271,7 +306,8 @@ export function requireReasonIfManualRun(
     VERB_DESCRIPTIONS[mode].appliesWholeClusterYaml &&
     encodedApproval === '' &&
     env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
-  const needsReason = isManualDeploy || windowUse === 'ignore' || VERB_DESCRIPTIONS[mode].needsReason;
+  const needsReason =
+    isManualDeploy || windowUse === 'ignore' || VERB_DESCRIPTIONS[mode].needsReason;
   if (dryRun || !needsReason) return null;
 
   throw new DeployError({

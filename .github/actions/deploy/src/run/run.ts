@@ -5,7 +5,10 @@ import { nullOnDeployError, type Problem } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { otherClusterProblems } from '../planner/conditions/access.ts';
-import { withoutDeviationsThatWait, withUndeployedChangesAsWarnings } from '../planner/due/now/what-runs-now.ts';
+import {
+  withoutDeviationsThatWait,
+  withUndeployedChangesAsWarnings,
+} from '../planner/due/now/what-runs-now.ts';
 import { withClosedWindow } from '../planner/due/waiting-work.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { withLimitedAdvice } from '../planner/rules/least-repair.ts';
@@ -15,7 +18,12 @@ import { healthDeviations } from '../planner/verify/health-deviations.ts';
 import { demoteDeviationsOfServicesLeftOut } from '../planner/verify/left-out.ts';
 import { loadReporterOf, reportHaltedLoads, reportOpenLoads } from '../planner/verify/loads.ts';
 import { verifyCluster } from '../planner/verify/verify.ts';
-import { buildView, EMPTY_RUN_PROGRESS, FULL_DEPLOY, readOnlyView } from '../planner/world/cluster-view.ts';
+import {
+  buildView,
+  EMPTY_RUN_PROGRESS,
+  FULL_DEPLOY,
+  readOnlyView,
+} from '../planner/world/cluster-view.ts';
 import { LOAD_KINDS, listedLoads, resumesLoads } from '../planner/world/loads/load-jobs.ts';
 import { newestOpenRuns } from '../planner/world/runs/succession.ts';
 import { failuresAmongPostponedChanges, type Step } from '../planner/world/step.ts';
@@ -75,7 +83,11 @@ import {
 import { fallbackReportForKilledRun, recordRun } from './records/audit-records.ts';
 import { OpenRunRecorder, takesOverStoppedRun, withOpenRuns } from './records/open-run-recorder.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
-import { jobWaiterOfRun, type RunningJobWaiter, waitBeforeScheduledRollout } from './waits/job-waits.ts';
+import {
+  jobWaiterOfRun,
+  type RunningJobWaiter,
+  waitBeforeScheduledRollout,
+} from './waits/job-waits.ts';
 import {
   checkScheduleIsNotHeld,
   checkWaitingStepsAreApproved,
@@ -111,24 +123,36 @@ interface Run {
  * Runs a command such as `deploy` or `status` on the cluster, and returns its report. Failures become problems in the
  * report; only bugs in this program are thrown.
  */
-export async function executeRun(options: RunOptions, checkBackups: CheckBackups): Promise<RunReport> {
+export async function executeRun(
+  options: RunOptions,
+  checkBackups: CheckBackups,
+): Promise<RunReport> {
   const machines = new ClusterMachines(options);
   const clients: SimulatedClients = {};
   const state = newRunState();
   const report = () =>
-    redactData(withApprovalForWindow(buildRunReport(options, machines, state), state), options.secrets);
+    redactData(
+      withApprovalForWindow(buildRunReport(options, machines, state), state),
+      options.secrets,
+    );
   const addProblem = (problem: Problem) => updateRunState(state, { problems: [problem] });
   const run: Run = { options, machines, clients, state, report, checkBackups };
 
   try {
-    await awaitWithCancellationDeadline(options.signal, carryOut(run), CANCELLED_DURING_WAIT_PROBLEM, addProblem);
+    await awaitWithCancellationDeadline(
+      options.signal,
+      carryOut(run),
+      CANCELLED_DURING_WAIT_PROBLEM,
+      addProblem,
+    );
     await endOpenRun(run, 'early');
 
     await catchDeployError(settleRestartWindow({ options, machines, state }), addProblem);
     Object.assign(state, await withAdviceForShallowClone(options, state));
     Object.assign(state, withUnfinishedWork(options, state, machines.lockedHosts));
     updateRunState(state, await stopSimulatedClients(options, clients, state.problems.length > 0));
-    if (!options.signal.aborted) await catchDeployError(diagnoseRun(options, machines, state), addProblem);
+    if (!options.signal.aborted)
+      await catchDeployError(diagnoseRun(options, machines, state), addProblem);
 
     const record = await recordRun(options, machines, state, report);
     return { ...report(), ...record };
@@ -178,8 +202,11 @@ async function showStatus(run: Run, observed: World): Promise<void> {
 
   updateRunState(state, { problems: otherClusterProblems(cluster, world) });
   const { request } = withWindowDecided(options, world);
-  if (!isClusterLocked(world)) updateRunState(state, planUndeployedChanges(cluster, world, request, state.problems));
-  updateRunState(state, { secrets: await compareSecrets(options, run.machines, world, { waves: [] }) });
+  if (!isClusterLocked(world))
+    updateRunState(state, planUndeployedChanges(cluster, world, request, state.problems));
+  updateRunState(state, {
+    secrets: await compareSecrets(options, run.machines, world, { waves: [] }),
+  });
 
   await verifyClusterAndBackups(run, state.plan?.waves.flatMap(wave => wave.steps) ?? []);
 }
@@ -228,7 +255,8 @@ async function change(run: Run, observed: World): Promise<void> {
   run.jobWaiter ??= jobWaiterOfRun(options, machines);
   const waited = await waitBeforeScheduledRollout(options, run.jobWaiter, world, plan);
   if (typeof waited === 'object') return updateRunState(state, { problems: [waited] });
-  if (waited && options.signal.aborted) return updateRunState(state, { problems: [CANCELLED_DURING_WAIT_PROBLEM] });
+  if (waited && options.signal.aborted)
+    return updateRunState(state, { problems: [CANCELLED_DURING_WAIT_PROBLEM] });
   if (waited) {
     Object.assign(state, { problems: [], notes: [] });
     return carryOut(run);
@@ -250,30 +278,39 @@ async function change(run: Run, observed: World): Promise<void> {
       return;
     }
   } else {
-    if (resumesLoads(options.request.intent)) run.loadsToReport ??= { before: world, reporter: reportHaltedLoads };
+    if (resumesLoads(options.request.intent))
+      run.loadsToReport ??= { before: world, reporter: reportHaltedLoads };
     const isByPerson = options.windowUse !== 'only-waiting';
-    if (isByPerson && takesOverStoppedRun(options, world)) await closeRunsWithoutWorkLeft(run, world, plan);
+    if (isByPerson && takesOverStoppedRun(options, world))
+      await closeRunsWithoutWorkLeft(run, world, plan);
   }
 
   reportLoads(run);
 
-  const hasFailed = (hasWork && state.problems.length > 0) || failuresAmongPostponedChanges(state.postponed).length > 0;
+  const hasFailed =
+    (hasWork && state.problems.length > 0) ||
+    failuresAmongPostponedChanges(state.postponed).length > 0;
   const wasRefused = state.plan?.problems.length !== 0 || (hasFailed && state.records.length === 0);
-  if (!wasRefused && !VERB_DESCRIPTIONS[options.mode].skipsClusterVerification) verifySelectedServices(run);
+  if (!wasRefused && !VERB_DESCRIPTIONS[options.mode].skipsClusterVerification)
+    verifySelectedServices(run);
 }
 
 /** Connects to the machines, and reads what every verb needs. */
 async function observe({ options, machines, state }: Run): Promise<World> {
   const { desired, request, onProgress } = options;
   onProgress({ host: null, service: null, activity: 'observing' });
-  const connected = await machines.connect(await findRemovedGlobalVariables(options.generatedFolder, desired.cluster));
+  const connected = await machines.connect(
+    await findRemovedGlobalVariables(options.generatedFolder, desired.cluster),
+  );
 
   const unreached = new Map(
     [...machines.unreached].filter(([address]) => request.recovery?.lost.has(address) !== true),
   );
   const problems = unreachedMachineProblems(unreached, request.hosts);
   updateRunState(state, {
-    problems: problems.map(problem => withAdviceForGoneMachine(problem, readOnlyView(desired.cluster, connected))),
+    problems: problems.map(problem =>
+      withAdviceForGoneMachine(problem, readOnlyView(desired.cluster, connected)),
+    ),
   });
 
   const { world, ...otherFacts } = await gatherFactsForPlanner(options, machines, {
@@ -285,7 +322,9 @@ async function observe({ options, machines, state }: Run): Promise<World> {
   // A run that changes something has shown its plan before.
   const changesNothing = VERB_DESCRIPTIONS[options.mode].kind !== 'change' || options.dryRun;
   if (changesNothing)
-    updateRunState(state, { notes: await stoppedNodeWarnings(requestedHosts(options), machines, world) });
+    updateRunState(state, {
+      notes: await stoppedNodeWarnings(requestedHosts(options), machines, world),
+    });
   return world;
 }
 
@@ -295,12 +334,19 @@ async function askRunningNodes({ options, machines, state }: Run, observed: Worl
     addFactsOfRunningNodes(options, machines, observed),
     probeForDiagnosisEarly(options, machines, observed),
   ]);
-  updateRunState(state, { worldBefore: world, world, ...(earlyProbeAnswers !== null && { earlyProbeAnswers }) });
+  updateRunState(state, {
+    worldBefore: world,
+    world,
+    ...(earlyProbeAnswers !== null && { earlyProbeAnswers }),
+  });
   return world;
 }
 
 /** Returns the plan, and the world for which it was made. */
-async function makePlan(run: Run, observed: World): Promise<{ readonly world: World; readonly plan: Plan }> {
+async function makePlan(
+  run: Run,
+  observed: World,
+): Promise<{ readonly world: World; readonly plan: Plan }> {
   let world = compareConfWhenAdopting(run.options, await askRunningNodes(run, observed));
   run.options = withWindowDecided(run.options, world);
 
@@ -312,24 +358,37 @@ async function makePlan(run: Run, observed: World): Promise<{ readonly world: Wo
     const loadCountBefore = listedLoads(world).length;
     const unlistedKinds = LOAD_KINDS.filter(kind => world.loads?.jobs_by_kind[kind] === undefined);
     world = await machines.withLoads(world, unlistedKinds);
-    if (listedLoads(world).length > loadCountBefore) plan = await checkLastDeployAndPlan(options, world);
+    if (listedLoads(world).length > loadCountBefore)
+      plan = await checkLastDeployAndPlan(options, world);
   }
 
-  updateRunState(state, { worldBefore: world, world, plan, notes: await undoneDeployWarnings(options, world, plan) });
+  updateRunState(state, {
+    worldBefore: world,
+    world,
+    plan,
+    notes: await undoneDeployWarnings(options, world, plan),
+  });
   updateRunState(state, { secrets: await compareSecrets(options, machines, world, plan) });
 
-  const wrongSecrets = plan.problems.length > 0 ? [] : checkSecretsLetFrontendsLead(options, machines, world, plan);
-  if (wrongSecrets.length > 0) plan = { ...plan, waves: [], worldAfter: world, problems: wrongSecrets };
+  const wrongSecrets =
+    plan.problems.length > 0 ? [] : checkSecretsLetFrontendsLead(options, machines, world, plan);
+  if (wrongSecrets.length > 0)
+    plan = { ...plan, waves: [], worldAfter: world, problems: wrongSecrets };
   updateRunState(state, { plan });
   return { world, plan };
 }
 
 const reportRefusals = ({ state }: Run, { postponed, problems }: Plan): void =>
-  updateRunState(state, { postponed, problems: omitSideEffectsOfUnreachableHosts(problems, state.problems) });
+  updateRunState(state, {
+    postponed,
+    problems: omitSideEffectsOfUnreachableHosts(problems, state.problems),
+  });
 
 /** No health check fails a plan with steps: they may be the cure, and a failed plan would hold back their deploy. */
 const warnOfHealth = ({ options, state }: Run, world: World): void =>
-  updateRunState(state, { findings: healthOf(options, world).map(finding => ({ ...finding, severity: 'warning' })) });
+  updateRunState(state, {
+    findings: healthOf(options, world).map(finding => ({ ...finding, severity: 'warning' })),
+  });
 
 /**
  * Whether a preview must verify the cluster, because the run would succeed only if the cluster is well by itself: it
@@ -340,7 +399,8 @@ function isOutcomeUpToCluster(mode: Verb, world: World, { problems, waves }: Pla
   if (problems.length > 0 || skipsClusterVerification === true) return false;
 
   const changes = waves.filter(({ steps }) => steps.some(({ action }) => action !== 'prepare'));
-  const awaitsLeader = !world.cluster.known && changes.every(({ worldBefore }) => worldBefore.cluster.known);
+  const awaitsLeader =
+    !world.cluster.known && changes.every(({ worldBefore }) => worldBefore.cluster.known);
   return waves.length === 0 || (isPreview === true && awaitsLeader);
 }
 
@@ -350,7 +410,8 @@ function isOutcomeUpToCluster(mode: Verb, world: World, { problems, waves }: Pla
  */
 async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<readonly Problem[]> {
   const { options, machines, clients, state, report } = run;
-  const refusal = checkPlanIsApproved(options, firstPlan) ?? checkPlanIsSafe(options, before, firstPlan);
+  const refusal =
+    checkPlanIsApproved(options, firstPlan) ?? checkPlanIsSafe(options, before, firstPlan);
   if (refusal !== null) return [refusal];
 
   const { problems, notes } = await preflight(options, machines, before, firstPlan);
@@ -358,7 +419,10 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
   if (problems.length > 0) return problems;
 
   // Another run may have changed the cluster before this one got the locks, so plan and check the plan's safety again.
-  const world = compareConfWhenAdopting(options, await lockAndObserve(options, machines, before, firstPlan));
+  const world = compareConfWhenAdopting(
+    options,
+    await lockAndObserve(options, machines, before, firstPlan),
+  );
   updateRunState(state, { worldBefore: world, world });
   const hold = await checkScheduleIsNotHeld({ options, machines, state });
   if (hold !== null) return [hold];
@@ -372,7 +436,8 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
 
   const secrets = await compareSecrets(options, machines, world, plan);
   updateRunState(state, { secrets });
-  const wrongSecrets = checkSecretsAreOneSet(secrets, options.mode) ?? checkSecretsAreApproved(options, secrets);
+  const wrongSecrets =
+    checkSecretsAreOneSet(secrets, options.mode) ?? checkSecretsAreApproved(options, secrets);
   if (wrongSecrets !== null) return [wrongSecrets];
 
   const unableToLead = checkSecretsLetFrontendsLead(options, machines, world, plan);
@@ -383,11 +448,20 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
 
   await endApprovalBeforeStop({ options, machines, state });
   await options.saveProvisionalReport?.(fallbackReportForKilledRun(report(), options, world));
-  const recorder = await OpenRunRecorder.create(options, machines, { world, plan, report: report() });
+  const recorder = await OpenRunRecorder.create(options, machines, {
+    world,
+    plan,
+    report: report(),
+  });
   run.recorder = recorder;
   await recorder.begin();
 
-  const { isDone, ...result } = await applyPlan(options, machines, { clients, recorder }, { world, plan });
+  const { isDone, ...result } = await applyPlan(
+    options,
+    machines,
+    { clients, recorder },
+    { world, plan },
+  );
   updateRunState(state, result);
 
   const lostLocks = options.signal.aborted ? null : await machines.lostLocksError();
@@ -407,10 +481,15 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
   if (result.problems.length > 0)
     updateRunState(state, await cleanUpAfterEarlyEnd(options, machines, result.world, 'rebalance'));
   if (!isDone && resumesLoads(intent))
-    updateRunState(state, await cleanUpAfterEarlyEnd(options, machines, state.world ?? result.world, 'loads'));
+    updateRunState(
+      state,
+      await cleanUpAfterEarlyEnd(options, machines, state.world ?? result.world, 'loads'),
+    );
   if (result.problems.length === 0 && intent === 'converge') {
     const after = state.world ?? result.world;
-    updateRunState(state, { world: await addFactsOfWorkLeft(options, machines, { before: world, after }) });
+    updateRunState(state, {
+      world: await addFactsOfWorkLeft(options, machines, { before: world, after }),
+    });
   }
 
   await endOpenRun(run, result.problems.length === 0 ? 'complete' : 'early');
@@ -455,11 +534,18 @@ function reportLoads(run: Run): void {
 
   const after = state.world ?? before;
   const steps = state.records.flatMap(({ step, outcome }) => (outcome === 'not-begun' ? [] : step));
-  const { names: reportedNames, ...loadReport } = reporter({ desired: options.desired.cluster, before, after, steps });
+  const { names: reportedNames, ...loadReport } = reporter({
+    desired: options.desired.cluster,
+    before,
+    after,
+    steps,
+  });
 
   const leavesNodesStopped = ['stop', 'recover'].includes(options.request.intent);
   const stoppedLoads = leavesNodesStopped ? NOT_READ : (after.stopped_loads ?? NOT_READ);
-  const unreportedLoads = mapKnown(stoppedLoads, loads => loads.filter(({ name }) => !reportedNames.includes(name)));
+  const unreportedLoads = mapKnown(stoppedLoads, loads =>
+    loads.filter(({ name }) => !reportedNames.includes(name)),
+  );
   const world = { ...after, stopped_loads: unreportedLoads };
   const findings = healthOf(options, world).filter(({ kind }) => kind === STOPPED_LOAD.name);
   updateRunState(state, { ...loadReport, world, findings });
@@ -485,7 +571,9 @@ function verifySelectedServices(run: Run): void {
   if (state.world === null) return;
 
   const scope = { desired: options.desired.cluster, world: state.world, request: options.request };
-  updateRunState(state, { findings: demoteDeviationsOfServicesLeftOut(deviationsOf(run, []), scope) });
+  updateRunState(state, {
+    findings: demoteDeviationsOfServicesLeftOut(deviationsOf(run, []), scope),
+  });
 }
 
 function deviationsOf({ options, state }: Run, undeployed: readonly Step[]): readonly Deviation[] {
@@ -505,11 +593,16 @@ function deviationsOf({ options, state }: Run, undeployed: readonly Step[]): rea
     request: withClosedWindow(FULL_DEPLOY),
     progress: EMPTY_RUN_PROGRESS,
   });
-  const due = cluster.restart_window === undefined ? verified : withoutDeviationsThatWait(view, verified);
-  const own = options.request.intent === 'converge' ? due : withUndeployedChangesAsWarnings(view, due);
+  const due =
+    cluster.restart_window === undefined ? verified : withoutDeviationsThatWait(view, verified);
+  const own =
+    options.request.intent === 'converge' ? due : withUndeployedChangesAsWarnings(view, due);
 
   const allDeviations = withLimitedAdvice(readOnlyView(cluster, world), own);
-  const deviations = demoteExpectedDeviationsToWarnings(allDeviations, [...postponed, ...undeployed]);
+  const deviations = demoteExpectedDeviationsToWarnings(allDeviations, [
+    ...postponed,
+    ...undeployed,
+  ]);
   // If the leader cannot be asked, the run's problems say so already.
   return problems.length === 0 ? deviations : deviations.filter(({ kind }) => kind !== 'unknown');
 }

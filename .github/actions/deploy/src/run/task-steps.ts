@@ -15,7 +15,13 @@ export class TaskStepTracker {
 
   plan(steps: readonly Pick<StepReport, 'title' | 'reason'>[]): void {
     const planned = { outcome: 'planned', started: null, ended: null } as const;
-    this.#steps = steps.map(({ title, reason }) => ({ title, host: null, service: null, reason, ...planned }));
+    this.#steps = steps.map(({ title, reason }) => ({
+      title,
+      host: null,
+      service: null,
+      reason,
+      ...planned,
+    }));
   }
 
   /**
@@ -25,13 +31,19 @@ export class TaskStepTracker {
   async next(work: () => Promise<string | null>): Promise<void> {
     const stepIndex = this.#steps.findIndex(({ outcome }) => outcome === 'planned');
     const updateStep = (changes: Partial<StepReport>) => {
-      this.#steps = this.#steps.map((step, index) => (index === stepIndex ? { ...step, ...changes } : step));
+      this.#steps = this.#steps.map((step, index) =>
+        index === stepIndex ? { ...step, ...changes } : step,
+      );
     };
 
     updateStep({ outcome: 'running', started: new Date().toISOString() });
     try {
       const reason = await work();
-      updateStep({ outcome: 'done', ended: new Date().toISOString(), ...(reason !== null && { reason }) });
+      updateStep({
+        outcome: 'done',
+        ended: new Date().toISOString(),
+        ...(reason !== null && { reason }),
+      });
     } catch (error) {
       updateStep({ outcome: 'failed', ended: new Date().toISOString() });
       throw error;

@@ -12,7 +12,12 @@ import {
 import { type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey } from '../planner/world/world.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
-import type { ConvergeOptions, FleetOperations, StepRecord, StepRecordOutcome } from './converge-types.ts';
+import type {
+  ConvergeOptions,
+  FleetOperations,
+  StepRecord,
+  StepRecordOutcome,
+} from './converge-types.ts';
 import { unapprovedStepsProblem } from './inputs/approval.ts';
 
 interface Wave {
@@ -28,13 +33,21 @@ interface Wave {
 }
 
 /** Runs the steps of a wave together. When one fails, the others finish their operation and start no new one. */
-export async function runWave({ steps, view, fleet, progress, records, options }: Wave): Promise<Problem[]> {
+export async function runWave({
+  steps,
+  view,
+  fleet,
+  progress,
+  records,
+  options,
+}: Wave): Promise<Problem[]> {
   const { approved, onProgress, signal } = options;
   const problems: Problem[] = [];
   const gracePeriod = GracePeriod.of(signal);
 
   const unapproved = approved === null ? [] : unapprovedSteps(approved, view.desired, steps);
-  if (approved !== null && unapproved.length > 0) return [unapprovedStepsProblem(unapproved, approved)];
+  if (approved !== null && unapproved.length > 0)
+    return [unapprovedStepsProblem(unapproved, approved)];
   for (const step of steps) {
     const refusal = whyStepMustNotStart(step, view, fleet.lockedHosts);
     if (refusal !== null) return [refusal];
@@ -44,7 +57,9 @@ export async function runWave({ steps, view, fleet, progress, records, options }
   const lastStepByHost = new Map<string | null, Promise<StepRecord>>();
   const stepRecords = await Promise.all(
     steps.map(step => {
-      const earlierSteps = step.waitsForEarlierSteps ? [...lastStepByHost.values()] : [lastStepByHost.get(step.host)];
+      const earlierSteps = step.waitsForEarlierSteps
+        ? [...lastStepByHost.values()]
+        : [lastStepByHost.get(step.host)];
       const record = Promise.all(earlierSteps).then(() => runAndRecordStep(step));
       lastStepByHost.set(step.host, record);
       return record;
@@ -61,8 +76,15 @@ export async function runWave({ steps, view, fleet, progress, records, options }
     const outcome = await runStep(step);
     onProgress({ host: step.host, service: step.service, activity: null });
 
-    if (outcome === 'not-begun') return { title, step, outcome, startedAtMs: null, endedAtMs: null };
-    return { title, step, outcome, startedAtMs, endedAtMs: outcome === 'running' ? null : Date.now() };
+    if (outcome === 'not-begun')
+      return { title, step, outcome, startedAtMs: null, endedAtMs: null };
+    return {
+      title,
+      step,
+      outcome,
+      startedAtMs,
+      endedAtMs: outcome === 'running' ? null : Date.now(),
+    };
   }
 
   async function runStep(step: Step): Promise<StepRecordOutcome> {
@@ -78,7 +100,11 @@ export async function runWave({ steps, view, fleet, progress, records, options }
       rememberOperation(operation);
       try {
         const showProgress = (text: string) =>
-          onProgress({ host: step.host, service: step.service, activity: `${operationText(operation)}: ${text}` });
+          onProgress({
+            host: step.host,
+            service: step.service,
+            activity: `${operationText(operation)}: ${text}`,
+          });
         const then = operation === lastMachineOperation ? 'observe' : 'more';
         const running = fleet.run(operation, then, showProgress).then(() => true);
         const hasFinished = await gracePeriod.within(CANCELLATION_DEADLINES_MS.operation, running);
@@ -103,7 +129,9 @@ export async function runWave({ steps, view, fleet, progress, records, options }
 
     const key = nodeKey(operation.host, operation.service);
     const node = [...view.frontends, ...view.backends].find(node => node.key === key);
-    progress.started_nodes[key] = { start_time: node?.row?.alive === true ? reportedStartTime(node.row) : null };
+    progress.started_nodes[key] = {
+      start_time: node?.row?.alive === true ? reportedStartTime(node.row) : null,
+    };
   }
 }
 

@@ -36,7 +36,8 @@ import {
 const disks = { disks: 3 };
 const three = cluster([disks, disks, disks]);
 const four = cluster([disks, disks, disks, disks]);
-const folder = (disk: number): string => `/opt/starrocks-ha/data/be-0/storage${disk === 0 ? '' : `-${disk}`}`;
+const folder = (disk: number): string =>
+  `/opt/starrocks-ha/data/be-0/storage${disk === 0 ? '' : `-${disk}`}`;
 
 interface Loss {
   readonly disks?: readonly number[];
@@ -46,7 +47,11 @@ interface Loss {
 }
 
 /** The folders are empty, and the start script refuses to start the BE: its container runs, and nothing answers. */
-function without(world: World, host: string, { disks = [1], scarce = 0, unmounted = false }: Loss = {}): World {
+function without(
+  world: World,
+  host: string,
+  { disks = [1], scarce = 0, unmounted = false }: Loss = {},
+): World {
   const emptied = withMachine(stopped(world, host, 'starrocks-be'), host, machine => ({
     ...machine,
     containers: machine.containers.map(one => ({ ...one, state: 'running' as const })),
@@ -69,34 +74,45 @@ function without(world: World, host: string, { disks = [1], scarce = 0, unmounte
   return withTablets(holding, ...alsoOn(1, scarce), ...alsoOn(2, 30 - scarce));
 }
 
-const problemsOf = (desired: typeof three, world: World): (readonly [string, string | null, string])[] =>
+const problemsOf = (
+  desired: typeof three,
+  world: World,
+): (readonly [string, string | null, string])[] =>
   skippedBy(desired, world).map(({ code, host, message }) => [code, host, message]);
 
 describe.each([
   ['three', three],
   ['four', four],
 ])('in a cluster of %s BEs, a BE that has lost a disk', (_, desired) => {
-  it.each([[[1]], [[0, 2]]])('starts without the disk if other BEs have its tablets (disks %j)', lost => {
-    const world = without(deployed(desired), '10.0.0.2', { disks: lost });
-    const { waves, problems, worldAfter } = simulateRun(desired, world, everything);
-    expect(problems).toEqual([]);
-    expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
-      [['stop', 'forgetDisks']],
-      [['activate']],
-    ]);
-    expect(waves[0]?.steps[0]?.operations[1]).toMatchObject({ folders: lost.map(folder) });
-    expect(rowsOf(worldAfter).backends.every(row => row.alive)).toBe(true);
-    expect(makePlan(desired, worldAfter, everything).waves).toEqual([]);
-  });
+  it.each([[[1]], [[0, 2]]])(
+    'starts without the disk if other BEs have its tablets (disks %j)',
+    lost => {
+      const world = without(deployed(desired), '10.0.0.2', { disks: lost });
+      const { waves, problems, worldAfter } = simulateRun(desired, world, everything);
+      expect(problems).toEqual([]);
+      expect(
+        waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind))),
+      ).toEqual([[['stop', 'forgetDisks']], [['activate']]]);
+      expect(waves[0]?.steps[0]?.operations[1]).toMatchObject({ folders: lost.map(folder) });
+      expect(rowsOf(worldAfter).backends.every(row => row.alive)).toBe(true);
+      expect(makePlan(desired, worldAfter, everything).waves).toEqual([]);
+    },
+  );
 
   it.each<[string, Loss, string]>([
-    ['tablets have too few replicas elsewhere', { scarce: 4 }, '4 of its tablets have too few healthy replicas'],
+    [
+      'tablets have too few replicas elsewhere',
+      { scarce: 4 },
+      '4 of its tablets have too few healthy replicas',
+    ],
     ['nobody knows what the others have', { scarce: null }, 'it is unknown whether'],
     ['the disk is only not mounted', { unmounted: true }, 'it is not mounted'],
   ])('is not touched while %s', (_what, loss, reason) => {
     const world = without(deployed(desired), '10.0.0.2', loss);
     expect(makePlan(desired, world, everything).waves).toEqual([]);
-    expect(problemsOf(desired, world)).toEqual([['E_DISK_LOST', '10.0.0.2', expect.stringContaining(reason)]]);
+    expect(problemsOf(desired, world)).toEqual([
+      ['E_DISK_LOST', '10.0.0.2', expect.stringContaining(reason)],
+    ]);
   });
 
   it('starts without the disk if cluster.yaml declares the data lost, even if replicas are too few', () => {
@@ -106,14 +122,23 @@ describe.each([
       ['start starrocks-be on 10.0.0.2'],
     ]);
     const unmounted = without(deployed(desired), '10.0.0.2', { unmounted: true });
-    expect(problemsOf(withDisksLost(desired, '10.0.0.2'), unmounted).map(([code]) => code)).toEqual(['E_DISK_LOST']);
+    expect(problemsOf(withDisksLost(desired, '10.0.0.2'), unmounted).map(([code]) => code)).toEqual(
+      ['E_DISK_LOST'],
+    );
   });
 
   it('is not started if all its disks are lost, until cluster.yaml declares the data lost', () => {
     const world = without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] });
     expect(problemsOf(desired, world).map(([code]) => code)).toEqual(['E_STORAGE_LOST']);
-    const { waves, worldAfter } = simulateRun(withDisksLost(desired, '10.0.0.2'), world, everything);
-    expect(waves.map(({ title }) => title)).toEqual(['give up lost disks', 'start BEs that are down']);
+    const { waves, worldAfter } = simulateRun(
+      withDisksLost(desired, '10.0.0.2'),
+      world,
+      everything,
+    );
+    expect(waves.map(({ title }) => title)).toEqual([
+      'give up lost disks',
+      'start BEs that are down',
+    ]);
     expect(rowsOf(worldAfter).backends.map(row => [row.id, row.alive])).toEqual(
       rowsOf(world).backends.map(row => [row.id, true]),
     );
@@ -142,14 +167,20 @@ describe.each([
 /** Nothing tells a running BE that its folders were emptied: it answers, and its row is alive. */
 function unnoticed(world: World, host: string, loss: Loss = {}): World {
   const emptied = withBackends(without(world, host, loss), host, { alive: true });
-  return { ...emptied, node_answers: { ...emptied.node_answers, [`${host}/starrocks-be`]: knownValue(true) } };
+  return {
+    ...emptied,
+    node_answers: { ...emptied.node_answers, [`${host}/starrocks-be`]: knownValue(true) },
+  };
 }
 
 describe('a BE that keeps running after it has lost a disk', () => {
   const ALL = { disks: [0, 1, 2] };
   const world = unnoticed(deployed(four), '10.0.0.2');
   const STOP = ['stop starrocks-be on 10.0.0.2'];
-  const REPAIR = [['give up the lost data of starrocks-be on 10.0.0.2'], ['start starrocks-be on 10.0.0.2']];
+  const REPAIR = [
+    ['give up the lost data of starrocks-be on 10.0.0.2'],
+    ['start starrocks-be on 10.0.0.2'],
+  ];
 
   it.each([
     ['one disk', world],
@@ -169,22 +200,28 @@ describe('a BE that keeps running after it has lost a disk', () => {
   it.each([world, { ...world, cluster: unknownWithReason('no FE answers') }])(
     'is diagnosed as D_DATA_LOST, also without a leader (%#)',
     met => {
-      expect(diagnoseCluster(four, met, new Map()).filter(({ node }) => node.endsWith('be'))).toMatchObject([
-        { node: '10.0.0.2/starrocks-be', code: 'D_DATA_LOST' },
-      ]);
+      expect(
+        diagnoseCluster(four, met, new Map()).filter(({ node }) => node.endsWith('be')),
+      ).toMatchObject([{ node: '10.0.0.2/starrocks-be', code: 'D_DATA_LOST' }]);
     },
   );
 
   it('is diagnosed before an FE that is unwell for no known reason', () => {
     const met = withFrontends(world, host => host === '10.0.0.3', { alive: false });
-    expect(diagnoseCluster(four, met, new Map()).map(({ code }) => code)).toEqual(['D_DATA_LOST', 'D_UNKNOWN']);
+    expect(diagnoseCluster(four, met, new Map()).map(({ code }) => code)).toEqual([
+      'D_DATA_LOST',
+      'D_UNKNOWN',
+    ]);
   });
 
   it.each([
     ['a new disk', { storage: 'partial', cluster_id: 'new', joined_cluster_id: 'new' }],
     ['a first start', { storage: 'empty', cluster_id: null, joined_cluster_id: null }],
   ] as const)('is not confused with %s that is still empty', (_, data) => {
-    const met = withMachine(deployed(four), '10.0.0.2', machine => ({ ...machine, be: { 'starrocks-be': data } }));
+    const met = withMachine(deployed(four), '10.0.0.2', machine => ({
+      ...machine,
+      be: { 'starrocks-be': data },
+    }));
     expect([
       verifyCluster(four, null, met, new Set()),
       diagnoseCluster(four, met, new Map()),
@@ -203,16 +240,26 @@ describe('a BE that keeps running after it has lost a disk', () => {
   });
 
   it('is stopped and repaired by a deploy that is limited to its machine', () => {
-    expect(story(four, world, { ...everything, hosts: new Set(['10.0.0.2']) })).toEqual([STOP, ...REPAIR]);
+    expect(story(four, world, { ...everything, hosts: new Set(['10.0.0.2']) })).toEqual([
+      STOP,
+      ...REPAIR,
+    ]);
   });
 
   it.each<[string, Loss]>([
     ['E_STORAGE_LOST', ALL],
     ['E_DISK_LOST', { scarce: 4 }],
   ])('is stopped even by a run that then fails with %s', (code, loss) => {
-    const { waves, problems, postponed } = makePlan(four, unnoticed(deployed(four), '10.0.0.2', loss), everything);
+    const { waves, problems, postponed } = makePlan(
+      four,
+      unnoticed(deployed(four), '10.0.0.2', loss),
+      everything,
+    );
     expect(waves.map(({ title }) => title)).toEqual(['stop a BE that has lost data']);
-    expect([problems, failuresAmongPostponedChanges(postponed).map(one => one.code)]).toEqual([[], [code]]);
+    expect([problems, failuresAmongPostponedChanges(postponed).map(one => one.code)]).toEqual([
+      [],
+      [code],
+    ]);
   });
 
   it('is stopped only after another BE that is down has started', () => {
@@ -230,9 +277,15 @@ describe('a BE that keeps running after it has lost a disk', () => {
   });
 
   it('is refused with the warning that waiting costs further tablets', () => {
-    const [refusal] = makePlan({ ...four, default_replication_num: 1 }, world, everything).postponed;
+    const [refusal] = makePlan(
+      { ...four, default_replication_num: 1 },
+      world,
+      everything,
+    ).postponed;
     expect(refusal).toMatchObject({
-      message: expect.stringContaining('1 BE would be down (10.0.0.2/starrocks-be), but 1 replica allows only 0'),
+      message: expect.stringContaining(
+        '1 BE would be down (10.0.0.2/starrocks-be), but 1 replica allows only 0',
+      ),
       hint: expect.stringContaining('do not wait: StarRocks goes on moving tablets to this BE'),
     });
   });
@@ -257,9 +310,9 @@ describe('a BE that keeps running after it has lost a disk', () => {
       ['later: E_GATE 10.0.0.3'],
     ]);
     const restart = plannedSteps(changed, meets(changed, deployed(four))).slice(1);
-    expect(invariantViolations(changed, { world: met, downMachinesByAddress: {} }, restart)).toEqual([
-      'replicas are lost: 2 BEs would be away, and replication allows 1',
-    ]);
+    expect(
+      invariantViolations(changed, { world: met, downMachinesByAddress: {} }, restart),
+    ).toEqual(['replicas are lost: 2 BEs would be away, and replication allows 1']);
   });
 
   it('can be stopped on request, but neither restarted nor rebooted: it would not start again', () => {
@@ -267,11 +320,17 @@ describe('a BE that keeps running after it has lost a disk', () => {
     const chosen = { hosts: new Set(['10.0.0.2']), service: 'starrocks-be' } as const;
     expect(story(four, met, { ...chosen, intent: 'stop' })).toEqual([STOP]);
     expect(story(four, met, { ...chosen, intent: 'restart' })).toEqual([['E_DATA_MISSING']]);
-    expect(story(four, met, { ...chosen, service: null, intent: 'reboot' })).toEqual([['E_DATA_MISSING']]);
+    expect(story(four, met, { ...chosen, service: null, intent: 'reboot' })).toEqual([
+      ['E_DATA_MISSING'],
+    ]);
   });
 
   it('is repaired without breaking a safety rule, even with one failure at any moment', () => {
-    const found = exploreStates(four, world, everything, { maxFaults: 1, maxStates: 20_000, safetyOnly: true });
+    const found = exploreStates(four, world, everything, {
+      maxFaults: 1,
+      maxStates: 20_000,
+      safetyOnly: true,
+    });
     expect(found).toMatchObject({ exhaustive: true, counterexample: null });
   });
 });
@@ -281,7 +340,9 @@ describe('the error for a BE that has lost all its disks', () => {
     skippedBy(desired, without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] }))[0];
 
   it('says when StarRocks will copy its tablets to other BEs', () => {
-    expect(refusalIn(four)?.message).toContain('The leader still counts 30 tablets on 10.0.0.2/starrocks-be.');
+    expect(refusalIn(four)?.message).toContain(
+      'The leader still counts 30 tablets on 10.0.0.2/starrocks-be.',
+    );
     expect(refusalIn(four)?.hint).toContain('15 minutes after the BE stopped');
   });
 
@@ -323,17 +384,26 @@ describe('a BE that has just started without its data, while the leader still sh
 
   describe.each([
     ['this run has given up its disk', changed, without(deployed(three), '10.0.0.2')],
-    ['a killed run has started it with disks_lost', withDisksLost(changed, '10.0.0.2'), deployed(three)],
+    [
+      'a killed run has started it with disks_lost',
+      withDisksLost(changed, '10.0.0.2'),
+      deployed(three),
+    ],
   ])('and %s', (_, desired, atStart) => {
     const decide = (world: World) =>
-      decideNext(buildView({ desired, world, request: everything, progress: initialRunProgress(atStart) }));
+      decideNext(
+        buildView({ desired, world, request: everything, progress: initialRunProgress(atStart) }),
+      );
 
     it('delays the restart of another BE until it has reported its tablets twice', () => {
       expect(decide(reportedAt('2026-01-01 10:00:03'))).toMatchObject({
         kind: 'wait',
         reason: '10.0.0.2/starrocks-be has reported its tablets twice',
       });
-      expect(decide(reportedAt('2026-01-01 10:01:03'))).toMatchObject({ kind: 'wave', title: 'restart BEs' });
+      expect(decide(reportedAt('2026-01-01 10:01:03'))).toMatchObject({
+        kind: 'wave',
+        title: 'restart BEs',
+      });
     });
   });
 });
@@ -341,24 +411,43 @@ describe('a BE that has just started without its data, while the leader still sh
 describe('a run that starts a BE without its lost disk', () => {
   it('finishes without breaking a safety rule, even with one failure at any moment', () => {
     const world = without(deployed(three), '10.0.0.2');
-    expect(exploreStates(three, world, everything, { maxFaults: 1, maxStates: 20_000 })).toMatchObject({
+    expect(
+      exploreStates(three, world, everything, { maxFaults: 1, maxStates: 20_000 }),
+    ).toMatchObject({
       exhaustive: true,
       counterexample: null,
     });
   });
 
   it.each<[string, World, string]>([
-    ['replicas are scarce', without(deployed(three), '10.0.0.2', { scarce: 1 }), 'that other BEs may not have'],
+    [
+      'replicas are scarce',
+      without(deployed(three), '10.0.0.2', { scarce: 1 }),
+      'that other BEs may not have',
+    ],
     [
       'nobody knows the replicas',
       without(deployed(three), '10.0.0.2', { scarce: null }),
       'that other BEs may not have',
     ],
-    ['the disk is not mounted', without(deployed(three), '10.0.0.2', { unmounted: true }), 'merely unmounted'],
-    ['another BE lacks one too', without(without(deployed(three), '10.0.0.2'), '10.0.0.3'), 'another BE is away'],
-    ['all data is gone', without(deployed(three), '10.0.0.2', { disks: [0, 1, 2] }), 'nobody has said that it is lost'],
+    [
+      'the disk is not mounted',
+      without(deployed(three), '10.0.0.2', { unmounted: true }),
+      'merely unmounted',
+    ],
+    [
+      'another BE lacks one too',
+      without(without(deployed(three), '10.0.0.2'), '10.0.0.3'),
+      'another BE is away',
+    ],
+    [
+      'all data is gone',
+      without(deployed(three), '10.0.0.2', { disks: [0, 1, 2] }),
+      'nobody has said that it is lost',
+    ],
   ])('is rejected by the safety check if %s', (_, world, says) => {
-    const [step] = makePlan(three, without(deployed(three), '10.0.0.2'), everything).waves[0]?.steps ?? [];
+    const [step] =
+      makePlan(three, without(deployed(three), '10.0.0.2'), everything).waves[0]?.steps ?? [];
     if (step === undefined) throw new Error('nothing is planned');
     const found = invariantViolations(three, { world, downMachinesByAddress: {} }, [step]);
     expect(found).toEqual([expect.stringContaining(says)]);
@@ -378,7 +467,12 @@ it.each([
   ['its only other replica damaged', tabletOn([2], { wanted_replicas: 2 }), false],
   ['no other replica', tabletOn([2], { wanted_replicas: 1 }), false],
   ['no replica on that BE', tabletOn([1]), true],
-])('the other replicas decide whether a BE may give up a disk: a tablet with %s', (_, tablet, may) => {
-  const v = readOnlyView(four, withTablets(without(deployed(four), '10.0.0.2'), tablet));
-  expect(whyGateFails({ kind: 'disks-spared', node: '10.0.0.2/starrocks-be' }, v) === null).toBe(may);
-});
+])(
+  'the other replicas decide whether a BE may give up a disk: a tablet with %s',
+  (_, tablet, may) => {
+    const v = readOnlyView(four, withTablets(without(deployed(four), '10.0.0.2'), tablet));
+    expect(whyGateFails({ kind: 'disks-spared', node: '10.0.0.2/starrocks-be' }, v) === null).toBe(
+      may,
+    );
+  },
+);

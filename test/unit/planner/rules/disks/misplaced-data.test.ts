@@ -15,7 +15,10 @@ const withData = (world: World, data: BeData): World =>
   withMachine(world, C, machine => ({ ...machine, be: { [BE]: data } }));
 
 describe('a BE whose data is on another disk of its machine', () => {
-  const givingUp = { ...three, hosts: three.hosts.map(host => ({ ...host, disks_lost: true as const })) };
+  const givingUp = {
+    ...three,
+    hosts: three.hosts.map(host => ({ ...host, disks_lost: true as const })),
+  };
   const emptied = (world: World): World =>
     withData(stopped(world, C, BE), {
       ...member,
@@ -41,13 +44,19 @@ describe('a BE whose data is on another disk of its machine', () => {
   });
 
   it.each(['start', 'restart', 'rejoin', 'reboot'] as const)('refuses `%s`', intent => {
-    const request = { intent, hosts: new Set([C]), service: intent === 'reboot' ? null : BE } as const;
+    const request = {
+      intent,
+      hosts: new Set([C]),
+      service: intent === 'reboot' ? null : BE,
+    } as const;
     const { waves, problems } = makePlan(three, misplaced(deployed(three)), request);
     expect([waves, problems.map(({ code }) => code)]).toEqual([[], ['E_MISPLACED']]);
   });
 
   it('refuses `recover`, which would drop it', () => {
-    expect(makePlan(givingUp, misplaced(dead), recover(A, B)).problems).toMatchObject([{ code: 'E_MISPLACED' }]);
+    expect(makePlan(givingUp, misplaced(dead), recover(A, B)).problems).toMatchObject([
+      { code: 'E_MISPLACED' },
+    ]);
   });
 
   it('must not start, says the proof', () => {
@@ -55,7 +64,9 @@ describe('a BE whose data is on another disk of its machine', () => {
     const steps = readOnlyView(three, world)
       .backends.slice(2)
       .map(node => nodeStep(node, 'wake', '', [restartOperation(node)]));
-    expect(invariantViolations(three, { world, downMachinesByAddress: {} }, steps).join()).toContain('changed places');
+    expect(
+      invariantViolations(three, { world, downMachinesByAddress: {} }, steps).join(),
+    ).toContain('changed places');
   });
 });
 
@@ -65,8 +76,8 @@ it('a deploy marks the folders of a running BE that has no id, once and without 
   const plan = makePlan(desired, world, everything);
   const { waves, worldAfter } = plan;
   expect(provePlan(desired, world, everything, plan).problem).toBeNull();
-  expect(waves.flatMap(({ steps }) => steps.flatMap(({ operations }) => operations))).toMatchObject([
-    { kind: 'claimFolders', host: C, service: BE },
-  ]);
+  expect(waves.flatMap(({ steps }) => steps.flatMap(({ operations }) => operations))).toMatchObject(
+    [{ kind: 'claimFolders', host: C, service: BE }],
+  );
   expect(makePlan(desired, worldAfter, everything).waves).toEqual([]);
 });

@@ -30,7 +30,10 @@ const withJar = (of: ClusterJson): ClusterJson => ({
   ...of,
   hosts: of.hosts.map(host => ({
     ...host,
-    be: host.be.map(be => ({ ...be, machine_files: [{ host: JAR, container: '/opt/driver.jar' }] })),
+    be: host.be.map(be => ({
+      ...be,
+      machine_files: [{ host: JAR, container: '/opt/driver.jar' }],
+    })),
   })),
 });
 
@@ -62,25 +65,37 @@ describe('a file that a container mounts', () => {
 
   it('fails the health check once it is gone, although the node runs', () => {
     expect(troublesOf(desired, running)).toEqual([]);
-    expect(troublesOf(desired, gone)).toEqual([`fail missing-mount: ${HOST} lacks ${JAR}, which ${BE} mounts.`]);
+    expect(troublesOf(desired, gone)).toEqual([
+      `fail missing-mount: ${HOST} lacks ${JAR}, which ${BE} mounts.`,
+    ]);
   });
 
   it('is unknown, and not healthy, while its mount hangs', () => {
-    const findings = healthFindingsOf(readOnlyView(desired, lacking(running, { unanswered_files: [JAR] })));
+    const findings = healthFindingsOf(
+      readOnlyView(desired, lacking(running, { unanswered_files: [JAR] })),
+    );
     expect(findings).toContainEqual(
-      expect.objectContaining({ level: 'unknown', message: expect.stringContaining(`${JAR} did not answer`) }),
+      expect.objectContaining({
+        level: 'unknown',
+        message: expect.stringContaining(`${JAR} did not answer`),
+      }),
     );
   });
 
   it('keeps `restart` from stopping the node while its mount hangs', () => {
     const request = { hosts: new Set([HOST]), service: BE, intent: 'restart' } as const;
     expect(restarted(desired, lacking(running, { unanswered_files: [JAR] }), request)).toEqual([]);
-    expect(restarted(desired, lacking(running, { unanswered_files: ['/of/the/fe'] }), request)).toEqual([HOST]);
+    expect(
+      restarted(desired, lacking(running, { unanswered_files: ['/of/the/fe'] }), request),
+    ).toEqual([HOST]);
   });
 
   it('keeps `restart` from stopping the node while it is gone', () => {
     const request = { hosts: new Set([HOST]), service: BE, intent: 'restart' } as const;
-    expect([restarted(desired, running, request), restarted(desired, gone, request)]).toEqual([[HOST], []]);
+    expect([restarted(desired, running, request), restarted(desired, gone, request)]).toEqual([
+      [HOST],
+      [],
+    ]);
     const { problems, postponed } = makePlan(desired, gone, request);
     expect([...problems, ...postponed]).toMatchObject([{ code: 'E_CANNOT_START', host: HOST }]);
   });
@@ -106,7 +121,9 @@ describe('a file that a container mounts', () => {
     const starts = waves.flatMap(wave => wave.steps).filter(({ action }) => action === 'start');
 
     expect(starts.map(({ service }) => service)).toEqual(['starrocks-fe']);
-    expect([...problems, ...postponed].map(({ code, service }) => `${code} ${service}`)).toEqual(refusals);
+    expect([...problems, ...postponed].map(({ code, service }) => `${code} ${service}`)).toEqual(
+      refusals,
+    );
   });
 
   it('may be gone if the deploy takes it out of cluster.yaml', () => {
@@ -118,13 +135,18 @@ describe('a file that a container mounts', () => {
     expect(troublesOf(desired, changed)).toEqual([
       `warn changed-file: ${JAR} on ${HOST} changed after the start of ${BE}.`,
     ]);
-    expect(makePlan(desired, changed, everything)).toMatchObject({ waves: [], problems: [], postponed: [] });
+    expect(makePlan(desired, changed, everything)).toMatchObject({
+      waves: [],
+      problems: [],
+      postponed: [],
+    });
   });
 });
 
 it("the unmounted disk of a compute node's cache is a warning, and that of a BE's data a failure", () => {
   const desired = three({ cn: '', data: '/data' });
-  const levels = (lack: Partial<ObservedMachine>) => troublesOf(desired, lacking(deployed(desired), lack));
+  const levels = (lack: Partial<ObservedMachine>) =>
+    troublesOf(desired, lacking(deployed(desired), lack));
   expect(levels({ unmounted_scratch_folders: ['/data/be-2/storage'] })).toEqual([
     expect.stringMatching(/^warn missing-mount: .*\/data\/be-2\/storage/),
   ]);
@@ -134,33 +156,44 @@ it("the unmounted disk of a compute node's cache is a warning, and that of a BE'
 });
 
 it('a cluster without a trace is not called new while the disk of deploy_dir is not mounted', () => {
-  const hints = (world: World) => verifyCluster(three(), null, world, new Set()).map(({ hint }) => hint);
+  const hints = (world: World) =>
+    verifyCluster(three(), null, world, new Set()).map(({ hint }) => hint);
   const bare = emptyWorld(three());
   expect(hints(bare).join()).toContain('bootstraps');
 
   const unmounted = lacking(bare, { unmounted_folders: ['/opt/starrocks-ha'] });
   expect(hints(unmounted)[0]).toMatch(/^Mount the disk/);
-  expect(diagnoseCluster(three(), unmounted, new Map()).find(({ node }) => node === `${HOST}/${BE}`)?.code).toBe(
-    'D_NOT_MOUNTED',
-  );
+  expect(
+    diagnoseCluster(three(), unmounted, new Map()).find(({ node }) => node === `${HOST}/${BE}`)
+      ?.code,
+  ).toBe('D_NOT_MOUNTED');
 });
 
 describe('a node whose container has exited', () => {
   const desired = withJar(three());
   const down = stopped(running, HOST, BE);
   const finding = (world: World) =>
-    verifyCluster(desired, null, world, new Set()).find(({ node }) => node === `${HOST}/${BE}`)?.found;
+    verifyCluster(desired, null, world, new Set()).find(({ node }) => node === `${HOST}/${BE}`)
+      ?.found;
   const causes = (world: World) =>
-    diagnoseCluster(desired, world, new Map()).flatMap(({ node, code }) => (node === `${HOST}/${BE}` ? code : []));
+    diagnoseCluster(desired, world, new Map()).flatMap(({ node, code }) =>
+      node === `${HOST}/${BE}` ? code : [],
+    );
 
   it('was stopped on purpose if nothing keeps it from starting', () => {
-    expect([finding(down), causes(down)]).toEqual([expect.stringContaining('on purpose'), ['D_STOPPED']]);
+    expect([finding(down), causes(down)]).toEqual([
+      expect.stringContaining('on purpose'),
+      ['D_STOPPED'],
+    ]);
   });
 
   it.each([
     ['Docker has failed to start it', withContainer(down, HOST, BE, { has_failed_to_start: true })],
     ['its file is gone', lacking(down, { missing_files: [JAR] })],
-    ['the disk of deploy_dir is not mounted', lacking(down, { unmounted_folders: ['/opt/starrocks-ha'] })],
+    [
+      'the disk of deploy_dir is not mounted',
+      lacking(down, { unmounted_folders: ['/opt/starrocks-ha'] }),
+    ],
   ])('is not said to be stopped on purpose if %s', (_, world) => {
     expect(finding(world)).toMatch(/it cannot start$/);
     expect(causes(world)).not.toContain('D_STOPPED');

@@ -40,7 +40,11 @@ const before = meets(
   moved,
   withRows(deployed(three), rows => ({
     ...rows,
-    backends: rows.backends.map(row => ({ ...row, tablet_num: 100, raw_columns: { DataUsedCapacity: '40.000 GB' } })),
+    backends: rows.backends.map(row => ({
+      ...row,
+      tablet_num: 100,
+      raw_columns: { DataUsedCapacity: '40.000 GB' },
+    })),
   })),
 );
 
@@ -56,7 +60,9 @@ const on = (world: World, host: string, change: Partial<ObservedMachine>): World
 
 /** Where the disk of the new folder is mounted. */
 const onDisks = (mount: string): Partial<ObservedMachine> => ({
-  disks: [{ path: TO, free_bytes: 2 ** 40, total_bytes: 2 ** 41, access: 'writable', mount_point: mount }],
+  disks: [
+    { path: TO, free_bytes: 2 ** 40, total_bytes: 2 ** 41, access: 'writable', mount_point: mount },
+  ],
 });
 
 /** The same machines with these folders for the data of each BE. */
@@ -88,16 +94,25 @@ const ofOne = (host: string): string[][] => [
 
 describe('moving the data of BEs to another disk', () => {
   it('copies the data, switches to the copy and renames the old folder, one BE at a time', () => {
-    expect(story(moved, before)).toEqual([uploads, ...['10.0.0.1', '10.0.0.2', '10.0.0.3'].flatMap(ofOne)]);
+    expect(story(moved, before)).toEqual([
+      uploads,
+      ...['10.0.0.1', '10.0.0.2', '10.0.0.3'].flatMap(ofOne),
+    ]);
   });
 
   it('passes the safety check, whatever fails in between', () => {
-    expect(provePlan(moved, before, everything, makePlan(moved, before, everything)).problem).toBeNull();
+    expect(
+      provePlan(moved, before, everything, makePlan(moved, before, everything)).problem,
+    ).toBeNull();
   });
 
   it('leaves nothing to do for the next run', () => {
     const { worldAfter } = simulateRun(moved, before, everything);
-    expect(simulateRun(moved, worldAfter, everything)).toMatchObject({ waves: [], postponed: [], problems: [] });
+    expect(simulateRun(moved, worldAfter, everything)).toMatchObject({
+      waves: [],
+      postponed: [],
+      problems: [],
+    });
     expect(worldAfter.hosts['10.0.0.1']).not.toHaveProperty('value.data_copies');
   });
 
@@ -121,9 +136,15 @@ describe('moving the data of BEs to another disk', () => {
     const move = steps.find(({ action }) => action === 'move');
     if (move === undefined) throw new Error('nothing moves');
     const careless = { ...move, operations: move.operations.slice(1) };
-    const says = (world: World) => invariantViolations(moved, { world, downMachinesByAddress: {} }, [careless]);
-    const wrong = [`${stepTitle(move)}: a node starts in ${TO}, which lacks data of its old folder`];
-    expect([says(before), says(on(before, '10.0.0.1', { data_copies: [copy('near')] }))]).toEqual([wrong, wrong]);
+    const says = (world: World) =>
+      invariantViolations(moved, { world, downMachinesByAddress: {} }, [careless]);
+    const wrong = [
+      `${stepTitle(move)}: a node starts in ${TO}, which lacks data of its old folder`,
+    ];
+    expect([says(before), says(on(before, '10.0.0.1', { data_copies: [copy('near')] }))]).toEqual([
+      wrong,
+      wrong,
+    ]);
   });
 
   it('fails the safety check if the target disk is not mounted', () => {
@@ -131,17 +152,23 @@ describe('moving the data of BEs to another disk', () => {
     const absent = on(before, '10.0.0.1', { unmounted_folders: [TO] });
     const wrong = steps
       .filter(({ host, service }) => host === '10.0.0.1' && service === be)
-      .map(step => invariantViolations(moved, { world: absent, downMachinesByAddress: {} }, [step]).join());
-    expect(wrong.map(text => text.includes('whose disk is not mounted'))).toEqual([true, true, false]);
+      .map(step =>
+        invariantViolations(moved, { world: absent, downMachinesByAddress: {} }, [step]).join(),
+      );
+    expect(wrong.map(text => text.includes('whose disk is not mounted'))).toEqual([
+      true,
+      true,
+      false,
+    ]);
   });
 
   it('fails the safety check if the old folder is renamed while a BE uses it', () => {
     const steps = plannedSteps(moved, before);
     const rename = steps.filter(({ action }) => action === 'rename').slice(0, 1);
     const early = on(before, '10.0.0.1', { data_copies: [copy('near')] });
-    expect(invariantViolations(moved, { world: early, downMachinesByAddress: {} }, rename)).toEqual([
-      expect.stringContaining('a data folder gets another name while its node uses it'),
-    ]);
+    expect(invariantViolations(moved, { world: early, downMachinesByAddress: {} }, rename)).toEqual(
+      [expect.stringContaining('a data folder gets another name while its node uses it')],
+    );
   });
 
   it('resumes after a run was killed during the copy, after the copy, or with the BE stopped', () => {
@@ -166,7 +193,11 @@ describe('moving the data of BEs to another disk', () => {
   });
 
   it('first starts a stopped BE on its old disk if much data is still to be copied', () => {
-    const halted = stopped(on(before, '10.0.0.1', { data_copies: [copy('begun')] }), '10.0.0.1', be);
+    const halted = stopped(
+      on(before, '10.0.0.1', { data_copies: [copy('begun')] }),
+      '10.0.0.1',
+      be,
+    );
     const [, start] = makePlan(moved, halted, everything).waves;
     expect(start?.steps[0]?.operations.map(({ kind }) => kind)).toEqual(['restart']);
   });
@@ -184,7 +215,10 @@ describe('moving the data of BEs to another disk', () => {
   it('stops no BE while another BE is down', () => {
     const away = stopped(on(before, '10.0.0.1', { data_copies: [copy('near')] }), '10.0.0.2', be);
     const [, first, second] = story(moved, away);
-    expect([first, second]).toEqual([[`start ${be} on 10.0.0.2`], [`move the data of ${be} on 10.0.0.1`]]);
+    expect([first, second]).toEqual([
+      [`start ${be} on 10.0.0.2`],
+      [`move the data of ${be} on 10.0.0.1`],
+    ]);
   });
 
   it.each<[string, Partial<ObservedMachine>, string]>([
@@ -212,14 +246,23 @@ describe('moving the data of BEs to another disk', () => {
     const withDisks = on(on(before, '10.0.0.1', onDisks('/data1')), '10.0.0.2', onDisks('/data1'));
     const onRoot = on(withDisks, '10.0.0.3', onDisks('/'));
     const { waves, postponed } = makePlan(moved, onRoot, everything);
-    expect([...new Set(waves.flatMap(wave => wave.steps.map(step => step.host)))]).toEqual(['10.0.0.1', '10.0.0.2']);
+    expect([...new Set(waves.flatMap(wave => wave.steps.map(step => step.host)))]).toEqual([
+      '10.0.0.1',
+      '10.0.0.2',
+    ]);
     expect(postponed).toMatchObject([{ code: 'E_NOT_MOUNTED', host: '10.0.0.3' }]);
-    const meant = { ...moved, hosts: moved.hosts.map(host => ({ ...host, root_disk: true as const })) };
+    const meant = {
+      ...moved,
+      hosts: moved.hosts.map(host => ({ ...host, root_disk: true as const })),
+    };
     expect(story(meant, onRoot)).toEqual(story(moved, before));
   });
 
   it('moves to the root disk if no other machine has a disk for the new folder', () => {
-    const onRoot = moved.hosts.reduce((world, { address }) => on(world, address, onDisks('/')), before);
+    const onRoot = moved.hosts.reduce(
+      (world, { address }) => on(world, address, onDisks('/')),
+      before,
+    );
     expect(story(moved, onRoot)).toEqual(story(moved, before));
   });
 
@@ -236,28 +279,48 @@ describe('moving the data of BEs to another disk', () => {
 
   it.each<[string, readonly string[], string]>([
     ['two folders change their places', ['/data2', '/data1'], 'is in use'],
-    ['the new folder stands in front of the old one', ['/data3', '/data1'], 'would be used as well'],
-  ])('is refused when %s, because a folder is identified by its position in the list', (_, folders, reason) => {
-    const stored = (paths: readonly string[]) => withStorage(three, paths);
-    const world = meets(stored(folders), deployed(stored(['/data1', '/data2'])));
-    const { waves, problems, postponed } = makePlan(stored(folders), world, everything);
-    expect(waves.flatMap(wave => wave.steps.map(step => step.action))).not.toContain('move');
-    expect([...problems, ...postponed].map(({ message }) => message).join()).toContain(reason);
-  });
+    [
+      'the new folder stands in front of the old one',
+      ['/data3', '/data1'],
+      'would be used as well',
+    ],
+  ])(
+    'is refused when %s, because a folder is identified by its position in the list',
+    (_, folders, reason) => {
+      const stored = (paths: readonly string[]) => withStorage(three, paths);
+      const world = meets(stored(folders), deployed(stored(['/data1', '/data2'])));
+      const { waves, problems, postponed } = makePlan(stored(folders), world, everything);
+      expect(waves.flatMap(wave => wave.steps.map(step => step.action))).not.toContain('move');
+      expect([...problems, ...postponed].map(({ message }) => message).join()).toContain(reason);
+    },
+  );
 
   it('copies only the folder that changes', () => {
     const after = withStorage(three, ['/data1', '/data9']);
     const world = meets(after, deployed(withStorage(three, ['/data1', '/data2'])));
     const copies = makePlan(after, world, everything).waves.flatMap(wave =>
-      wave.steps.flatMap(step => step.operations.flatMap(one => (one.kind === 'copyData' ? one.folders : []))),
+      wave.steps.flatMap(step =>
+        step.operations.flatMap(one => (one.kind === 'copyData' ? one.folders : [])),
+      ),
     );
-    expect(copies).toEqual(Array.from({ length: 3 }, () => ({ oldFolder: '/data2', newFolder: '/data9' })));
+    expect(copies).toEqual(
+      Array.from({ length: 3 }, () => ({ oldFolder: '/data2', newFolder: '/data9' })),
+    );
   });
 
   it('is refused while a part of the data is missing', () => {
     const lost = [{ path: TO, unmounted: true }];
-    const data = { storage: 'partial', cluster_id: 'new', joined_cluster_id: 'new', lost_folders: lost } as const;
-    const { postponed, hosts } = makePlan(moved, on(before, '10.0.0.3', { be: { [be]: data } }), everything);
+    const data = {
+      storage: 'partial',
+      cluster_id: 'new',
+      joined_cluster_id: 'new',
+      lost_folders: lost,
+    } as const;
+    const { postponed, hosts } = makePlan(
+      moved,
+      on(before, '10.0.0.3', { be: { [be]: data } }),
+      everything,
+    );
     expect(hosts).not.toContain('10.0.0.3');
     expect(postponed.map(({ code }) => code)).toContain('E_DATA_MOVED');
   });
@@ -280,8 +343,14 @@ describe('moving the data of BEs to another disk', () => {
 it('an FE that changes its role and its disk in an upgrade gets the advice for each change', () => {
   const all = cluster([{}, {}, { fe: 'observer', meta: '/data1' }], { version: '3.4.10' });
   expect(makePlan(all, meets(all, deployed(three)), everything).problems).toMatchObject([
-    { message: expect.stringContaining('change its role'), hint: expect.stringContaining('`fe: follower`') },
-    { message: expect.stringContaining('move its data'), hint: expect.stringContaining('revert that edit') },
+    {
+      message: expect.stringContaining('change its role'),
+      hint: expect.stringContaining('`fe: follower`'),
+    },
+    {
+      message: expect.stringContaining('move its data'),
+      hint: expect.stringContaining('revert that edit'),
+    },
   ]);
 });
 
@@ -294,8 +363,12 @@ it('the metadata of FEs moves to another disk one FE at a time, the leader’s l
   const moves = story(other, world)
     .flat()
     .filter(title => title.startsWith('move'));
-  expect(moves).toEqual(['10.0.0.2', '10.0.0.3', '10.0.0.1'].map(host => `move the data of ${fe} on ${host}`));
-  expect(provePlan(other, world, everything, makePlan(other, world, everything)).problem).toBeNull();
+  expect(moves).toEqual(
+    ['10.0.0.2', '10.0.0.3', '10.0.0.1'].map(host => `move the data of ${fe} on ${host}`),
+  );
+  expect(
+    provePlan(other, world, everything, makePlan(other, world, everything)).problem,
+  ).toBeNull();
 });
 
 describe('data that somebody has moved by hand', () => {
@@ -305,10 +378,12 @@ describe('data that somebody has moved by hand', () => {
 
   it('is used in its new folder without another copy', () => {
     const steps = plannedSteps(one, brought).filter(({ service }) => service === be);
-    expect(steps.map(({ reason, operations }) => [reason, operations.map(({ kind }) => kind)])).toEqual([
-      [`its data is in ${TO} already`, ['activate']],
-    ]);
-    expect(provePlan(one, brought, everything, makePlan(one, brought, everything)).problem).toBeNull();
+    expect(
+      steps.map(({ reason, operations }) => [reason, operations.map(({ kind }) => kind)]),
+    ).toEqual([[`its data is in ${TO} already`, ['activate']]]);
+    expect(
+      provePlan(one, brought, everything, makePlan(one, brought, everything)).problem,
+    ).toBeNull();
   });
 
   it('makes `start` refuse, because the old container would start without the data', () => {
@@ -347,16 +422,28 @@ describe('moving data to another disk while a table has one replica', () => {
 describe('an FE whose metadata gets another folder', () => {
   const four = cluster([{}, {}, {}, {}]);
   const outcome = (desired: ClusterJson, world: World) => {
-    const { waves, problems, postponed, worldAfter } = simulateRun(desired, meets(desired, world), everything);
-    const actions = waves.flatMap(({ steps }) => steps.filter(step => step.service !== null).map(step => step.action));
-    return { actions, messages: [...problems, ...postponed].map(({ message }) => message), worldAfter };
+    const { waves, problems, postponed, worldAfter } = simulateRun(
+      desired,
+      meets(desired, world),
+      everything,
+    );
+    const actions = waves.flatMap(({ steps }) =>
+      steps.filter(step => step.service !== null).map(step => step.action),
+    );
+    return {
+      actions,
+      messages: [...problems, ...postponed].map(({ message }) => message),
+      worldAfter,
+    };
   };
 
   it('keeps running if its role changes too, and gets both changes from two commits', () => {
     const both = cluster([{}, {}, {}, { fe: 'observer', meta: '/data1' }]);
     const held = outcome(both, deployed(four));
     expect(held.actions).toEqual([]);
-    expect(held.messages).toEqual(['The FE on 10.0.0.4 cannot change its role and move its metadata in one deploy.']);
+    expect(held.messages).toEqual([
+      'The FE on 10.0.0.4 cannot change its role and move its metadata in one deploy.',
+    ]);
     const converted = outcome(cluster([{}, {}, {}, { fe: 'observer' }]), held.worldAfter);
     expect([converted.actions, converted.messages]).toEqual([['stop', 'convert', 'join'], []]);
     const { actions, messages } = outcome(both, converted.worldAfter);
@@ -367,7 +454,9 @@ describe('an FE whose metadata gets another folder', () => {
     const dropped = withoutFrontend(deployed(four), '10.0.0.4');
     const { actions, messages } = outcome(cluster([{}, {}, {}, { meta: '/data1' }]), dropped);
     expect(actions).toEqual([]);
-    expect(messages).toEqual(['The FE on 10.0.0.4 cannot join again and move its metadata in one deploy.']);
+    expect(messages).toEqual([
+      'The FE on 10.0.0.4 cannot join again and move its metadata in one deploy.',
+    ]);
   });
 });
 
@@ -376,7 +465,15 @@ describe('a BE whose data moves while its second folder is empty', () => {
   const planWith = (data: Partial<BeData>) => {
     const world = withMachine(meets(desired, deployed(three)), '10.0.0.1', machine => ({
       ...machine,
-      be: { [be]: { cluster_id: null, joined_cluster_id: null, ...machine.be[be], storage: 'partial', ...data } },
+      be: {
+        [be]: {
+          cluster_id: null,
+          joined_cluster_id: null,
+          ...machine.be[be],
+          storage: 'partial',
+          ...data,
+        },
+      },
     }));
     const { waves, problems, postponed } = makePlan(desired, world, everything);
     return {
@@ -393,6 +490,9 @@ describe('a BE whose data moves while its second folder is empty', () => {
     ['has had data', { lost_folders: [{ path: `${TO}-1`, unmounted: false }] }],
     ['may have had data', { joined_cluster_id: null }],
   ])('stays if that folder %s', (_, data) => {
-    expect(planWith(data)).toEqual({ moves: false, codes: expect.arrayContaining(['E_DATA_MOVED']) });
+    expect(planWith(data)).toEqual({
+      moves: false,
+      codes: expect.arrayContaining(['E_DATA_MOVED']),
+    });
   });
 });

@@ -60,13 +60,20 @@ describe.each([
       everything,
     );
     expect(waves).toEqual([]);
-    expect(postponed).toMatchObject([{ code: 'E_OLDER_COPY', hint: expect.stringContaining(`echo ${heard} `) }]);
+    expect(postponed).toMatchObject([
+      { code: 'E_OLDER_COPY', hint: expect.stringContaining(`echo ${heard} `) },
+    ]);
   });
 
   it('is a warning while the node still runs with the right folder', () => {
     const running = doubting({ evidence: 'stamp', epoch_seconds: 100 }, deployed(three));
     expect(verifyCluster(three, null, running, new Set())).toMatchObject([
-      { kind: 'older-copy', severity: 'warning', node: HOST, found: expect.stringContaining(service) },
+      {
+        kind: 'older-copy',
+        severity: 'warning',
+        node: HOST,
+        found: expect.stringContaining(service),
+      },
     ]);
   });
 
@@ -78,7 +85,9 @@ describe.each([
 
   it("is not reported from its last write time while the node's container runs", () => {
     const starting = withContainer(down, HOST, service, { state: 'running', health: 'starting' });
-    expect(story(three, doubting({ evidence: 'write', epoch_seconds: heard - 600 }, starting))).toEqual([]);
+    expect(
+      story(three, doubting({ evidence: 'write', epoch_seconds: heard - 600 }, starting)),
+    ).toEqual([]);
   });
 
   it('does not block the deploy on other machines', () => {
@@ -98,11 +107,22 @@ describe.each([
 
 it('the hint for an older copy at the only FE offers `recover` before it offers to accept that copy', () => {
   const one = cluster([{}]);
-  const possibly_older_folders = [{ path: '/data1/meta/image', evidence: 'stamp', epoch_seconds: 100 }] as const;
-  const world = withMachine(stopped(deployed(one), '10.0.0.1', 'starrocks-fe'), '10.0.0.1', machine => ({
-    ...machine,
-    fe: { ...machine.fe, possibly_older_folders },
-  }));
-  const [node = expect.unreachable()] = readOnlyView(one, { ...world, cluster: NOT_READ }).frontends;
-  expect(JSON.stringify(findOlderCopy(node)?.advice)).toMatch(/recover --lost.*Only if no client has written/);
+  const possibly_older_folders = [
+    { path: '/data1/meta/image', evidence: 'stamp', epoch_seconds: 100 },
+  ] as const;
+  const world = withMachine(
+    stopped(deployed(one), '10.0.0.1', 'starrocks-fe'),
+    '10.0.0.1',
+    machine => ({
+      ...machine,
+      fe: { ...machine.fe, possibly_older_folders },
+    }),
+  );
+  const [node = expect.unreachable()] = readOnlyView(one, {
+    ...world,
+    cluster: NOT_READ,
+  }).frontends;
+  expect(JSON.stringify(findOlderCopy(node)?.advice)).toMatch(
+    /recover --lost.*Only if no client has written/,
+  );
 });

@@ -30,21 +30,37 @@ const withIdentity = (world: World, address: string): World =>
   withMachine(withBackends(world, address, { tablet_num: 30 }), address, machine => ({
     ...machine,
     be: Object.fromEntries(
-      Object.entries(machine.be).map(([name, data]) => [name, data && { ...data, owner_id: address }]),
+      Object.entries(machine.be).map(([name, data]) => [
+        name,
+        data && { ...data, owner_id: address },
+      ]),
     ),
   }));
 
 const healthy = [ORIGINAL, OTHER].reduce(withIdentity, deployed(three));
-const down = (world: World, address: string): World => NODES.reduce((at, name) => stopped(at, address, name), world);
+const down = (world: World, address: string): World =>
+  NODES.reduce((at, name) => stopped(at, address, name), world);
 const unreachable = (world: World, address: string): World => ({
   ...down(world, address),
   hosts: { ...world.hosts, [address]: unknownWithReason('no route to host') },
 });
 
 /** Puts the disks of the machine `from` at the address `to`. */
-function withDisksOf(world: World, from: string, to: string, change: Partial<ObservedMachine> = {}): World {
-  const differing_file_texts = Object.fromEntries(NODES.map(name => [`${name}.env`, `HOST_IP=${from}\n`]));
-  const machine = { ...machineOf(down(healthy, from), from), file_hashes: {}, differing_file_texts, ...change };
+function withDisksOf(
+  world: World,
+  from: string,
+  to: string,
+  change: Partial<ObservedMachine> = {},
+): World {
+  const differing_file_texts = Object.fromEntries(
+    NODES.map(name => [`${name}.env`, `HOST_IP=${from}\n`]),
+  );
+  const machine = {
+    ...machineOf(down(healthy, from), from),
+    file_hashes: {},
+    differing_file_texts,
+    ...change,
+  };
   return { ...world, hosts: { ...world.hosts, [to]: knownValue(machine) } };
 }
 
@@ -53,13 +69,16 @@ function refusals(desired: ClusterJson, world: World, request = everything) {
   return [...problems, ...postponed];
 }
 
-const codes = (...given: Parameters<typeof refusals>) => refusals(...given).map(({ code, host }) => `${code} ${host}`);
+const codes = (...given: Parameters<typeof refusals>) =>
+  refusals(...given).map(({ code, host }) => `${code} ${host}`);
 const commands = (desired: ClusterJson, world: World) =>
   refusals(desired, world)[0]
     ?.hint.split('`')
     .filter((_, at) => at % 2 === 1);
 const memberChanges = (desired: ClusterJson, world: World) =>
-  plannedStatements(desired, world).flatMap(one => ('port' in one ? `${one.kind} ${one.host}` : []));
+  plannedStatements(desired, world).flatMap(one =>
+    'port' in one ? `${one.kind} ${one.host}` : [],
+  );
 
 describe.each([
   ['runs', healthy],
@@ -82,7 +101,9 @@ describe.each([
     const world = withDisksOf(before, ORIGINAL, COPY, { fe, be, containers });
     const desired = four({ fe: 'observer' });
     expect(memberChanges(desired, world)).toEqual([`addObserver ${COPY}`, `addBackend ${COPY}`]);
-    expect(provePlan(desired, world, everything, makePlan(desired, world, everything)).problem).toBeNull();
+    expect(
+      provePlan(desired, world, everything, makePlan(desired, world, everything)).problem,
+    ).toBeNull();
   });
 });
 
@@ -91,16 +112,25 @@ describe('a clone', () => {
 
   it('does not keep a deploy from starting the original', () => {
     const started = plannedSteps(four(), cloned).filter(({ action }) => action === 'start');
-    expect(started.map(({ host, service }) => `${host} ${service}`)).toEqual(NODES.map(name => `${ORIGINAL} ${name}`));
+    expect(started.map(({ host, service }) => `${host} ${service}`)).toEqual(
+      NODES.map(name => `${ORIGINAL} ${name}`),
+    );
   });
 
   it('is refused by `register`, and not by `stop`', () => {
-    expect(codes(four(), cloned, { ...everything, intent: 'register' })).toEqual([`E_CLONE ${COPY}`]);
-    expect(codes(four(), cloned, { ...everything, intent: 'stop', hosts: new Set([COPY]) })).toEqual([]);
+    expect(codes(four(), cloned, { ...everything, intent: 'register' })).toEqual([
+      `E_CLONE ${COPY}`,
+    ]);
+    expect(
+      codes(four(), cloned, { ...everything, intent: 'stop', hosts: new Set([COPY]) }),
+    ).toEqual([]);
   });
 
   it('has no vote after a full stop, and leaves the original its vote', () => {
-    const dark = { ...['10.0.0.1', OTHER].reduce(down, cloned), cluster: unknownWithReason('no FE answers') };
+    const dark = {
+      ...['10.0.0.1', OTHER].reduce(down, cloned),
+      cluster: unknownWithReason('no FE answers'),
+    };
     const { voters } = quorumOf(readOnlyView(four(), dark));
     expect(voters.map(({ address, vote }) => [address, vote])).toEqual(
       three.hosts.map(one => [one.address, 'possible']),
@@ -117,14 +147,23 @@ describe('a clone', () => {
   it('is refused beside an original that has a new address itself', () => {
     const desired = JSON.parse(JSON.stringify(four()).replaceAll(ORIGINAL, '10.0.0.9'));
     const world = withDisksOf(unreachable(cloned, ORIGINAL), ORIGINAL, '10.0.0.9');
-    expect(codes(desired, { ...world, leaving_hosts: three.hosts.slice(1, 2) })).toEqual(['E_CLONE null']);
+    expect(codes(desired, { ...world, leaving_hosts: three.hosts.slice(1, 2) })).toEqual([
+      'E_CLONE null',
+    ]);
   });
 
   it('is recognised if it is declared with none of the nodes of its original', () => {
     const file_hashes = { 'starrocks-fe.env': 'same' };
-    const file = { path: 'starrocks-fe.env', sha256: 'same', mode: '0644', service: 'starrocks-fe' } as const;
+    const file = {
+      path: 'starrocks-fe.env',
+      sha256: 'same',
+      mode: '0644',
+      service: 'starrocks-fe',
+    } as const;
     const sketch = four({ fe: null });
-    const hosts = sketch.hosts.map(one => (one.address === ORIGINAL ? { ...one, files: [file] } : one));
+    const hosts = sketch.hosts.map(one =>
+      one.address === ORIGINAL ? { ...one, files: [file] } : one,
+    );
     const before = withMachine(healthy, ORIGINAL, one => ({ ...one, file_hashes }));
     const world = withDisksOf(before, ORIGINAL, COPY, {
       file_hashes,
@@ -156,7 +195,10 @@ describe('a clone', () => {
 
 describe('machines that take over addresses are no clones', () => {
   const before = cluster([{}, { fe: null }, { fe: null }]);
-  const silent = [ORIGINAL, OTHER].reduce(down, [ORIGINAL, OTHER].reduce(withIdentity, deployed(before)));
+  const silent = [ORIGINAL, OTHER].reduce(
+    down,
+    [ORIGINAL, OTHER].reduce(withIdentity, deployed(before)),
+  );
   const move = (world: World, from: string, to: string): World => {
     const { fe, containers } = machineOf(silent, from);
     return withDisksOf(world, from, to, { fe, containers });
@@ -173,7 +215,10 @@ describe('machines that take over addresses are no clones', () => {
     const shifted = unreachable(move(move(silent, ORIGINAL, COPY), OTHER, ORIGINAL), OTHER);
     const world = { ...shifted, leaving_hosts: before.hosts.slice(2) };
     expect(codes(desired, world)).toEqual([]);
-    expect(memberChanges(desired, world)).toEqual([`moveBackend ${ORIGINAL}`, `moveBackend ${OTHER}`]);
+    expect(memberChanges(desired, world)).toEqual([
+      `moveBackend ${ORIGINAL}`,
+      `moveBackend ${OTHER}`,
+    ]);
   });
 });
 
@@ -184,14 +229,19 @@ describe('a copy that takes the place of its stopped original', () => {
 
   it('is refused while the original answers, which stays a member', () => {
     const world = withCopy(down(healthy, ORIGINAL));
-    expect([codes(replaced, world), plannedSteps(replaced, world)]).toEqual([[`E_CLONE ${COPY}`], []]);
+    expect([codes(replaced, world), plannedSteps(replaced, world)]).toEqual([
+      [`E_CLONE ${COPY}`],
+      [],
+    ]);
   });
 
   it('keeps the BE once the original is switched off', () => {
     const world = withCopy(unreachable(healthy, ORIGINAL));
     expect(codes(replaced, world)).toEqual([]);
     expect(
-      makePlan(replaced, world, everything).waves.flatMap(({ steps }) => steps.map(({ action }) => action)),
+      makePlan(replaced, world, everything).waves.flatMap(({ steps }) =>
+        steps.map(({ action }) => action),
+      ),
     ).toContain('readdress');
   });
 });

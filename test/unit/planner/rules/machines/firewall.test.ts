@@ -54,7 +54,10 @@ function rulesOn(world: World, host: string) {
 }
 
 const withNetwork = (world: World, host: string, network: Partial<MachineNetwork>): World =>
-  withMachine(world, host, machine => ({ ...machine, network: { addresses: [host], connected: [], ...network } }));
+  withMachine(world, host, machine => ({
+    ...machine,
+    network: { addresses: [host], connected: [], ...network },
+  }));
 
 const withFilter = (world: World, host: string, change: Partial<InstalledFilter>): World =>
   withMachine(world, host, ({ packet_filter, ...machine }) => ({
@@ -72,33 +75,47 @@ function expectNobodyCutOff(made: Plan): void {
   for (const world of [...made.waves.map(({ worldBefore }) => worldBefore), made.worldAfter]) {
     const { frontends = [], backends = [] } = world.cluster.known ? world.cluster.value : {};
     const members = [...new Set([...frontends, ...backends].map(({ host }) => host))];
-    for (const host of members) expect(rulesOn(world, host)?.members, host).toEqual(expect.arrayContaining(members));
+    for (const host of members)
+      expect(rulesOn(world, host)?.members, host).toEqual(expect.arrayContaining(members));
   }
 }
 
 describe('a new cluster', () => {
   it('has every port without a login closed before its first node starts', () => {
     const made = plan(byDefault(), emptyWorld(byDefault()));
-    const beforeFirstNode = made.waves.find(wave => wave.steps.some(({ action }) => action === 'found'));
+    const beforeFirstNode = made.waves.find(wave =>
+      wave.steps.some(({ action }) => action === 'found'),
+    );
 
     for (const host of [A, B, C])
       expect(
-        rulesOn(beforeFirstNode?.worldBefore ?? made.waves[0]?.worldBefore ?? made.worldAfter, host),
+        rulesOn(
+          beforeFirstNode?.worldBefore ?? made.waves[0]?.worldBefore ?? made.worldAfter,
+          host,
+        ),
       ).toMatchObject({
         closed: ALL,
         watched: [],
         members: [A, B, C],
       });
-    expect([questions(byDefault(), made.worldAfter), titles(plan(byDefault(), made.worldAfter))]).toEqual([[], []]);
+    expect([
+      questions(byDefault(), made.worldAfter),
+      titles(plan(byDefault(), made.worldAfter)),
+    ]).toEqual([[], []]);
     expect(provePlan(byDefault(), emptyWorld(byDefault()), everything, made).problem).toBeNull();
   });
 
   it('closes the ports of each BE and compute node, and gives a machine without nodes no filter', () => {
-    const world = deployed(byDefault([...THREE, { fe: null, be: 2, cn: '' }, { fe: null, be: 0, proxy: '' }]));
+    const world = deployed(
+      byDefault([...THREE, { fe: null, be: 2, cn: '' }, { fe: null, be: 0, proxy: '' }]),
+    );
     expect(rulesOn(world, D)?.closed).toEqual(
       [8040, 8060, 9050, 9060, 9070].flatMap(port => [port, port + 1, port + 2]),
     );
-    expect([rulesOn(world, '10.0.0.5'), rulesOn(world, A)?.members]).toEqual([undefined, [A, B, C, D, '10.0.0.5']]);
+    expect([rulesOn(world, '10.0.0.5'), rulesOn(world, A)?.members]).toEqual([
+      undefined,
+      [A, B, C, D, '10.0.0.5'],
+    ]);
   });
 
   it('is refused on a machine that cannot have a filter', () => {
@@ -113,8 +130,15 @@ describe('members', () => {
   const [three, four] = [byDefault(), byDefault(FOUR)];
 
   it('admits a new machine everywhere before it joins, with all its addresses', () => {
-    const made = plan(four, withNetwork(meets(four, deployed(three)), D, { addresses: [D, '10.1.0.4'] }));
-    expect(titles(made)).toEqual([`prepare ${D}`, ...filtered(A, B, C, D), `add starrocks-be on ${D}`]);
+    const made = plan(
+      four,
+      withNetwork(meets(four, deployed(three)), D, { addresses: [D, '10.1.0.4'] }),
+    );
+    expect(titles(made)).toEqual([
+      `prepare ${D}`,
+      ...filtered(A, B, C, D),
+      `add starrocks-be on ${D}`,
+    ]);
     expect(rulesOn(made.worldAfter, A)?.members).toEqual([A, B, C, D, '10.1.0.4']);
     expectNobodyCutOff(made);
   });
@@ -125,14 +149,19 @@ describe('members', () => {
     expect(rulesOn(made.worldAfter, A)).toMatchObject({ members: [A, B, C, D], allow: [] });
     expectNobodyCutOff(made);
     expect(
-      provePlan(wider, meets(wider, deployed(three)), { ...everything, hosts: new Set([D]) }, made).problem,
+      provePlan(wider, meets(wider, deployed(three)), { ...everything, hosts: new Set([D]) }, made)
+        .problem,
     ).toBeNull();
   });
 
   it('starts no new node if a filter cannot be set, but goes on with a repair', () => {
     const broken = withFilter(deployed(three), A, { is_intact: false });
     expect(decideNext(readOnlyView(three, broken))).toMatchObject({ optional: true });
-    expect(decideNext(readOnlyView(four, plan(four, meets(four, broken)).waves[1]?.worldBefore ?? broken))).toEqual({
+    expect(
+      decideNext(
+        readOnlyView(four, plan(four, meets(four, broken)).waves[1]?.worldBefore ?? broken),
+      ),
+    ).toEqual({
       kind: 'wave',
       title: 'set the packet filters',
       steps: expect.anything(),
@@ -141,8 +170,14 @@ describe('members', () => {
 
   it('admits a removed machine until it is dropped, and then takes its own filter away', () => {
     const made = plan(three, becomes(three, four));
-    expect(titles(made).slice(-4)).toEqual([...filtered(A, B, C), `remove the packet filter on ${D}`]);
-    expect([rulesOn(made.worldAfter, A)?.members, rulesOn(made.worldAfter, D)]).toEqual([[A, B, C], undefined]);
+    expect(titles(made).slice(-4)).toEqual([
+      ...filtered(A, B, C),
+      `remove the packet filter on ${D}`,
+    ]);
+    expect([rulesOn(made.worldAfter, A)?.members, rulesOn(made.worldAfter, D)]).toEqual([
+      [A, B, C],
+      undefined,
+    ]);
     expectNobodyCutOff(made);
   });
 
@@ -161,14 +196,24 @@ describe('members', () => {
     const moved = (text: string) => text.replaceAll('10.0.0.', '10.0.1.');
     const off = [A, B, C].reduce(
       (world, host) =>
-        stopped(stopped(withBackends(world, host, { tablet_num: 30 }), host, 'starrocks-fe'), host, 'starrocks-be'),
+        stopped(
+          stopped(withBackends(world, host, { tablet_num: 30 }), host, 'starrocks-fe'),
+          host,
+          'starrocks-be',
+        ),
       deployed(three),
     );
     const hosts = [A, B, C].flatMap(host => {
-      const differing_file_texts = { 'starrocks-fe.env': `HOST_IP=${host}\n`, 'starrocks-be.env': `HOST_IP=${host}\n` };
+      const differing_file_texts = {
+        'starrocks-fe.env': `HOST_IP=${host}\n`,
+        'starrocks-be.env': `HOST_IP=${host}\n`,
+      };
       return [
         [host, unknownWithReason('no route')],
-        [moved(host), knownValue({ ...machineOf(off, host), file_hashes: {}, differing_file_texts })],
+        [
+          moved(host),
+          knownValue({ ...machineOf(off, host), file_hashes: {}, differing_file_texts }),
+        ],
       ];
     });
     const world = {
@@ -179,7 +224,10 @@ describe('members', () => {
     };
 
     const recovery = { lost: new Set<string>(), acceptsLoss: false };
-    const made = plan(JSON.parse(moved(JSON.stringify(three))), world, { intent: 'recover', recovery });
+    const made = plan(JSON.parse(moved(JSON.stringify(three))), world, {
+      intent: 'recover',
+      recovery,
+    });
     const firstStart = made.waves.find(wave => wave.steps.some(({ action }) => action === 'wake'));
     for (const host of [A, B, C].map(moved))
       expect(firstStart && rulesOn(firstStart.worldBefore, host)?.members).toEqual(
@@ -195,16 +243,29 @@ describe('members', () => {
   });
 
   it('keeps all addresses of a machine that does not answer', () => {
-    const world = plan(three, withNetwork(deployed(three), C, { addresses: [C, '10.1.0.3'] })).worldAfter;
+    const world = plan(
+      three,
+      withNetwork(deployed(three), C, { addresses: [C, '10.1.0.3'] }),
+    ).worldAfter;
     const after = plan(allowing('10.5.0.1'), unreached(world, C)).worldAfter;
-    expect(rulesOn(after, A)).toMatchObject({ members: [A, B, C, '10.1.0.3'], allow: ['10.5.0.1'] });
+    expect(rulesOn(after, A)).toMatchObject({
+      members: [A, B, C, '10.1.0.3'],
+      allow: ['10.5.0.1'],
+    });
   });
 
   it('takes nobody out while no leader lists the members', () => {
-    const cold = [A, B, C].reduce((world, host) => stopped(world, host, 'starrocks-fe'), deployed(four));
-    const world = withFilter({ ...meets(three, cold), cluster: unknownWithReason('no FE answers') }, A, {
-      is_intact: false,
-    });
+    const cold = [A, B, C].reduce(
+      (world, host) => stopped(world, host, 'starrocks-fe'),
+      deployed(four),
+    );
+    const world = withFilter(
+      { ...meets(three, cold), cluster: unknownWithReason('no FE answers') },
+      A,
+      {
+        is_intact: false,
+      },
+    );
     const [first] = steps(plan(three, world));
     expect(first?.operations).toMatchObject([{ filter: { machines: { [D]: [D] } } }]);
   });
@@ -216,10 +277,16 @@ describe('members', () => {
     expect(made.postponed).toMatchObject([{ code: 'E_FIREWALL_WAITS', host: D }]);
     expect(titles(made)).not.toContain(`add starrocks-be on ${D}`);
 
-    const off = stopped(stopped(meets(away, deployed(three)), C, 'starrocks-fe'), C, 'starrocks-be');
+    const off = stopped(
+      stopped(meets(away, deployed(three)), C, 'starrocks-fe'),
+      C,
+      'starrocks-be',
+    );
     const joining = plan(away, unreached(off, C));
     expect(titles(joining)).toContain(`add starrocks-be on ${D}`);
-    expect(rolloutDangers(away, unreached(off, C), joining.waves).join()).toContain(`Deploy as soon as ${C} is back.`);
+    expect(rolloutDangers(away, unreached(off, C), joining.waves).join()).toContain(
+      `Deploy as soon as ${C} is back.`,
+    );
   });
 
   it.each(['converge', 'start'] as const)(
@@ -250,7 +317,9 @@ describe('changes', () => {
 
     const waiting = plan(moved, deployed(byDefault()), { isWindowClosed: true }).worldAfter;
     expect(rulesOn(waiting, C)?.closed).toEqual([...ALL, 19_060]);
-    expect(rulesOn(plan(moved, waiting).worldAfter, C)?.closed).toEqual([8040, 8060, 9010, 9020, 9050, 9070, 19_060]);
+    expect(rulesOn(plan(moved, waiting).worldAfter, C)?.closed).toEqual([
+      8040, 8060, 9010, 9020, 9050, 9070, 19_060,
+    ]);
   });
 
   it('remove the filters for `firewall: false`, but not the filter of another cluster', () => {
@@ -267,17 +336,34 @@ describe('changes', () => {
     expect(rulesOn(made.worldAfter, B)).toMatchObject({ closed: ALL, allow: [] });
   });
 
-  it.each(['damaged', 'missing'])('give a machine whose record is %s the filter of the others at a repair', fault => {
-    const filter = { cluster: unfiltered.cluster, closed: [], watched: [], machines: {}, allow: [] };
-    const world =
-      fault === 'damaged'
-        ? withFilter(deployed(allowing('10.5.0.1')), B, { filter, is_intact: false })
-        : withMachine(deployed(allowing('10.5.0.1')), B, ({ packet_filter: _, ...machine }) => machine);
+  it.each(['damaged', 'missing'])(
+    'give a machine whose record is %s the filter of the others at a repair',
+    fault => {
+      const filter = {
+        cluster: unfiltered.cluster,
+        closed: [],
+        watched: [],
+        machines: {},
+        allow: [],
+      };
+      const world =
+        fault === 'damaged'
+          ? withFilter(deployed(allowing('10.5.0.1')), B, { filter, is_intact: false })
+          : withMachine(
+              deployed(allowing('10.5.0.1')),
+              B,
+              ({ packet_filter: _, ...machine }) => machine,
+            );
 
-    const made = plan(allowing('0.0.0.0/0'), world, { intent: 'restart', hosts: new Set([B]) });
-    expect(rulesOn(made.worldAfter, B)).toMatchObject({ closed: ALL, members: [A, B, C], allow: ['10.5.0.1'] });
-    expect(titles(plan(allowing('10.5.0.1'), world, { hosts: new Set([A]) }))).toEqual([]);
-  });
+      const made = plan(allowing('0.0.0.0/0'), world, { intent: 'restart', hosts: new Set([B]) });
+      expect(rulesOn(made.worldAfter, B)).toMatchObject({
+        closed: ALL,
+        members: [A, B, C],
+        allow: ['10.5.0.1'],
+      });
+      expect(titles(plan(allowing('10.5.0.1'), world, { hosts: new Set([A]) }))).toEqual([]);
+    },
+  );
 });
 
 describe('a cluster that has run without a filter', () => {
@@ -286,7 +372,10 @@ describe('a cluster that has run without a filter', () => {
   it('gets the ports of nodes closed, and a question about those of loaders', () => {
     const made = plan(byDefault(), old);
     expect(titles(made)).toEqual(filtered(A, B, C));
-    expect(rulesOn(made.worldAfter, B)).toMatchObject({ closed: OF_NODES, watched: [8040, 8060, 9060] });
+    expect(rulesOn(made.worldAfter, B)).toMatchObject({
+      closed: OF_NODES,
+      watched: [8040, 8060, 9060],
+    });
     expect(questions(byDefault(), made.worldAfter)).toMatchSnapshot();
   });
 
@@ -297,18 +386,27 @@ describe('a cluster that has run without a filter', () => {
       { address: C, port: 9010 },
     ];
     const first = plan(byDefault(), withNetwork(old, A, { connected })).worldAfter;
-    const later = withFilter(withNetwork(first, A, {}), B, { seen: [{ address: 'fd00::', port: 8040 }] });
+    const later = withFilter(withNetwork(first, A, {}), B, {
+      seen: [{ address: 'fd00::', port: 8040 }],
+    });
     expect(rulesOn(first, C)?.watched).toEqual([8040, 8060, 9020, 9060]);
 
     expect(questions(byDefault(), first)[0]?.message).toContain('Seen there: 10.5.0.7 (9020).');
     expect(titles(plan(byDefault(), later))).toEqual([]);
-    expect(questions(byDefault(), later)[0]?.hint).toMatch(/`firewall: { allow: \["fd00::"\] }`.*`firewall: false`/);
+    expect(questions(byDefault(), later)[0]?.hint).toMatch(
+      /`firewall: { allow: \["fd00::"\] }`.*`firewall: false`/,
+    );
   });
 
   it('prints a line that admits every caller, however many there are', () => {
-    const seen = Array.from({ length: 25 }, (_, index) => ({ address: `10.5.0.${index + 1}`, port: 8040 }));
+    const seen = Array.from({ length: 25 }, (_, index) => ({
+      address: `10.5.0.${index + 1}`,
+      port: 8040,
+    }));
     const world = withFilter(plan(byDefault(), old).worldAfter, A, { seen });
-    expect(questions(byDefault(), world)[0]?.hint).toContain(seen.map(({ address }) => address).join(', '));
+    expect(questions(byDefault(), world)[0]?.hint).toContain(
+      seen.map(({ address }) => address).join(', '),
+    );
   });
 
   it('leaves the ports of loaders open on a new machine too, because a load may be sent there', () => {
@@ -326,7 +424,10 @@ describe('a cluster that has run without a filter', () => {
   });
 
   it('gets no first filter while the addresses of a member are unknown', () => {
-    for (const world of [unreached(old, C), withNetwork(old, C, { addresses: [], obstacle: 'no-iproute' })]) {
+    for (const world of [
+      unreached(old, C),
+      withNetwork(old, C, { addresses: [], obstacle: 'no-iproute' }),
+    ]) {
       const made = plan(allowing(), world);
       expect(titles(made)).toEqual([]);
       expect(made.postponed.map(({ message }) => message).join()).toContain(C);
@@ -344,7 +445,9 @@ describe('a cluster that has run without a filter', () => {
 it('`diagnose` names the refused outsiders, but neither members nor those that are allowed by now', () => {
   const desired = allowing('10.6.0.0/16');
   const refused = ['10.5.0.7', '10.6.1.1', B].map(address => ({ address, port: 8040 }));
-  const world = withFilter(deployed(desired), A, { refused: [...refused, { address: '10.5.0.7', port: 9060 }] });
+  const world = withFilter(deployed(desired), A, {
+    refused: [...refused, { address: '10.5.0.7', port: 9060 }],
+  });
 
   expect(describePacketFilters(readOnlyView(desired, deployed(desired)))).toEqual([]);
   expect(describePacketFilters(readOnlyView(desired, world))).toMatchSnapshot();

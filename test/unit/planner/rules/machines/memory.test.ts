@@ -39,7 +39,10 @@ function change(was: string, now: string, container: Partial<Container>) {
     .map(step => `${stepTitle(step).replace(` on ${HOST}`, '')}: ${step.reason}`);
 }
 
-const LEAVES = ['drain starrocks-be: it is no longer in cluster.yaml', 'remove starrocks-be: once it holds no tablets'];
+const LEAVES = [
+  'drain starrocks-be: it is no longer in cluster.yaml',
+  'remove starrocks-be: once it holds no tablets',
+];
 
 describe('the FE of a machine whose BE is removed', () => {
   it('gets the memory of that BE once it is gone, without a restart', () => {
@@ -57,7 +60,10 @@ describe('the FE of a machine whose BE is removed', () => {
   });
 
   it('restarts for a larger heap only once the BE is gone', () => {
-    expect(change('fe: follower', 'be: none', {})).toEqual([...LEAVES, 'restart starrocks-fe: heap 4G → 8G']);
+    expect(change('fe: follower', 'be: none', {})).toEqual([
+      ...LEAVES,
+      'restart starrocks-fe: heap 4G → 8G',
+    ]);
   });
 
   it('is shown in the pull request review as getting its new memory limit without a restart', () => {
@@ -68,16 +74,19 @@ describe('the FE of a machine whose BE is removed', () => {
 
 describe('a node whose memory limit changes is restarted', () => {
   it('if another container setting changes too', () => {
-    const steps = change(FIVE, `be: none, ${FIVE}, ulimits: { nofile: 70000 }`, { memory_limit_bytes: 2 * GB });
+    const steps = change(FIVE, `be: none, ${FIVE}, ulimits: { nofile: 70000 }`, {
+      memory_limit_bytes: 2 * GB,
+    });
     expect(steps.at(-1)).toBe('restart starrocks-fe: nofile 655350 → 70000');
   });
 
   it('if its container has refused the new limit, and the plan says why', () => {
     const now = `${FIVE}, be: none`;
-    const declines = new Compiled('', { hosts: hosts(now) }).desired.cluster.hosts[2]?.fe?.digest ?? '';
-    expect(change(FIVE, now, { memory_limit_bytes: 2 * GB, digest_needing_restart: declines }).at(-1)).toBe(
-      'restart starrocks-fe: memory limit 2G → 5G',
-    );
+    const declines =
+      new Compiled('', { hosts: hosts(now) }).desired.cluster.hosts[2]?.fe?.digest ?? '';
+    expect(
+      change(FIVE, now, { memory_limit_bytes: 2 * GB, digest_needing_restart: declines }).at(-1),
+    ).toBe('restart starrocks-fe: memory limit 2G → 5G');
   });
 
   it('if the limit is removed, which Docker cannot do on a running container', () => {

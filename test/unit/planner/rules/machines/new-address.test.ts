@@ -41,15 +41,24 @@ interface Change {
 }
 
 /** A machine has another address since its reboot, and nothing answers at the old one. */
-function moved({ before = three, old = OLD, isAlive = false, machine = one => one }: Change = {}): World {
+function moved({
+  before = three,
+  old = OLD,
+  isAlive = false,
+  machine = one => one,
+}: Change = {}): World {
   const full = withBackends(deployed(before), old, { tablet_num: 30 });
   const leaving = before.hosts.filter(({ address }) => address === old);
   const services = leaving.flatMap(nodeServicesOf).map(({ name }) => name);
   const world = isAlive ? full : services.reduce((at, service) => stopped(at, old, service), full);
   const { [old]: answer, ...hosts } = world.hosts;
   if (answer?.known !== true) throw new Error('the machine answers');
-  const texts = Object.fromEntries(services.map(name => [`${name}.env`, `HOST_IP=${old}\nFE_INDEX=0\n`]));
-  const now = knownValue(machine({ ...answer.value, file_hashes: {}, differing_file_texts: texts }));
+  const texts = Object.fromEntries(
+    services.map(name => [`${name}.env`, `HOST_IP=${old}\nFE_INDEX=0\n`]),
+  );
+  const now = knownValue(
+    machine({ ...answer.value, file_hashes: {}, differing_file_texts: texts }),
+  );
   return {
     ...world,
     leaving_hosts: leaving,
@@ -59,7 +68,8 @@ function moved({ before = three, old = OLD, isAlive = false, machine = one => on
 
 const planOf = (world: World, wanted = desired) => makePlan(wanted, world, everything);
 
-const statements = (world: World, wanted = desired) => plannedStatements(wanted, world).filter(one => 'host' in one);
+const statements = (world: World, wanted = desired) =>
+  plannedStatements(wanted, world).filter(one => 'host' in one);
 
 const refused = (world: World, wanted = desired) => {
   const { waves, problems } = planOf(world, wanted);
@@ -84,10 +94,17 @@ describe('a machine with a new address', () => {
     const world = withRows(moved({ old: founder }), rows => ({
       ...rows,
       leader: '10.0.0.3',
-      frontends: rows.frontends.map(row => ({ ...row, role: row.host === '10.0.0.3' ? 'LEADER' : 'FOLLOWER' })),
+      frontends: rows.frontends.map(row => ({
+        ...row,
+        role: row.host === '10.0.0.3' ? 'LEADER' : 'FOLLOWER',
+      })),
     }));
     expect([wanted.master_host, planOf(world, wanted).problems]).toEqual([NEW, []]);
-    expect(statements(world, wanted).map(({ kind }) => kind)).toEqual(['moveBackend', 'addFollower', 'dropFollower']);
+    expect(statements(world, wanted).map(({ kind }) => kind)).toEqual([
+      'moveBackend',
+      'addFollower',
+      'dropFollower',
+    ]);
   });
 
   it('gets a plan that passes the safety check, whatever fails in between', () => {
@@ -103,13 +120,17 @@ describe('a machine with a new address', () => {
     if (step === undefined) throw new Error('there is such a step');
     const anew = { kind: 'sql', statement: { kind: 'addBackend', host: NEW, port: 9050 } } as const;
     expect(
-      invariantViolations(desired, { world, downMachinesByAddress: {} }, [{ ...step, operations: [anew] }]),
+      invariantViolations(desired, { world, downMachinesByAddress: {} }, [
+        { ...step, operations: [anew] },
+      ]),
     ).toEqual([expect.stringContaining('a BE with data is registered again')]);
   });
 
   it('is still recognised after a run was killed between the two MODIFY BACKEND HOST statements', () => {
     const halfway = withRows(moved(), rows => {
-      const backends = rows.backends.map(row => (row.host === OLD ? { ...row, host: `::ffff:${NEW}` } : row));
+      const backends = rows.backends.map(row =>
+        row.host === OLD ? { ...row, host: `::ffff:${NEW}` } : row,
+      );
       return withBackendAddressesFromConfig({ ...rows, backends }, desired.hosts);
     });
     const statement = { kind: 'moveBackend', host: NEW, port: 9050, new_address: NEW } as const;
@@ -119,7 +140,9 @@ describe('a machine with a new address', () => {
 
   it('needs no BE address change once somebody has registered the BE by its host name', () => {
     const told = withRows(moved(), rows => {
-      const backends = rows.backends.map(row => (row.host === OLD ? { ...row, host: 'be2.example' } : row));
+      const backends = rows.backends.map(row =>
+        row.host === OLD ? { ...row, host: 'be2.example' } : row,
+      );
       return withBackendAddressesFromConfig(
         { ...rows, backends, ip_by_host_name: { 'be2.example': NEW } },
         desired.hosts,
@@ -159,21 +182,36 @@ describe("a change of a machine's address is refused", () => {
       hosts: Object.fromEntries(hosts),
       ...(!leads && { cluster: unknownWithReason('no FE answers') }),
     };
-    const { waves, problems } = planOf(world, JSON.parse(JSON.stringify(three).replaceAll('10.0.0.', 'fd00::')));
+    const { waves, problems } = planOf(
+      world,
+      JSON.parse(JSON.stringify(three).replaceAll('10.0.0.', 'fd00::')),
+    );
     expect(waves).toEqual([]);
     expect(problems.map(one => one.code)).toContain(code);
   });
 
   it('if its BE shows an older copy, so that the row with its tablets is not drained meanwhile', () => {
-    const possibly_older_folders = [{ path: '/data', evidence: 'stamp', epoch_seconds: 2 }] as const;
-    const data = { storage: 'whole', cluster_id: 'new', joined_cluster_id: 'new', possibly_older_folders } as const;
+    const possibly_older_folders = [
+      { path: '/data', evidence: 'stamp', epoch_seconds: 2 },
+    ] as const;
+    const data = {
+      storage: 'whole',
+      cluster_id: 'new',
+      joined_cluster_id: 'new',
+      possibly_older_folders,
+    } as const;
     const { waves } = planOf(moved({ machine: one => ({ ...one, be: { 'starrocks-be': data } }) }));
     expect(waves).toEqual([]);
   });
 
   it('if the machine holds data of another cluster', () => {
-    const foreign = { 'starrocks-be': { storage: 'whole' as const, cluster_id: '7', joined_cluster_id: '7' } };
-    expect(refused(moved({ machine: one => ({ ...one, be: foreign }) }))).toEqual([0, `E_FOREIGN_CLUSTER_ID ${NEW}`]);
+    const foreign = {
+      'starrocks-be': { storage: 'whole' as const, cluster_id: '7', joined_cluster_id: '7' },
+    };
+    expect(refused(moved({ machine: one => ({ ...one, be: foreign }) }))).toEqual([
+      0,
+      `E_FOREIGN_CLUSTER_ID ${NEW}`,
+    ]);
   });
 
   it('if its former BE cannot be identified, because StarRocks would delete the tablets of a new BE', () => {
@@ -185,17 +223,29 @@ describe("a change of a machine's address is refused", () => {
   it('if a killed run has begun the change in StarRocks, and cluster.yaml has the old address again', () => {
     const before = moved();
     const { [NEW]: machine = unknownWithReason(''), ...hosts } = before.hosts;
-    const back = withRows({ ...before, leaving_hosts: [], hosts: { ...hosts, [OLD]: machine } }, rows => ({
-      ...rows,
-      backends: rows.backends.map(row => (row.host === OLD ? { ...row, host: `::ffff:${NEW}` } : row)),
-    }));
-    expect(refused(back, three)).toEqual([0, `E_ADDRESS_MOVED ${OLD}`, `E_UNKNOWN_MEMBER ::ffff:${NEW}`]);
+    const back = withRows(
+      { ...before, leaving_hosts: [], hosts: { ...hosts, [OLD]: machine } },
+      rows => ({
+        ...rows,
+        backends: rows.backends.map(row =>
+          row.host === OLD ? { ...row, host: `::ffff:${NEW}` } : row,
+        ),
+      }),
+    );
+    expect(refused(back, three)).toEqual([
+      0,
+      `E_ADDRESS_MOVED ${OLD}`,
+      `E_UNKNOWN_MEMBER ::ffff:${NEW}`,
+    ]);
   });
 
   it('if no leader answers to record the new address', () => {
     const one = cluster([{}], { default_replication_num: 1 });
     const wanted = readdressed(one, '10.0.0.1');
-    const world = { ...moved({ before: one, old: '10.0.0.1' }), cluster: unknownWithReason('no FE answers') };
+    const world = {
+      ...moved({ before: one, old: '10.0.0.1' }),
+      cluster: unknownWithReason('no FE answers'),
+    };
     expect(refused(world, wanted)).toEqual([0, `E_ADDRESS_MOVED ${NEW}`]);
     expect(hintOf(world, wanted)).toContain('Give the machine its address 10.0.0.1 back');
     expect(hintOf(world, wanted)).toMatch(/repair -- recover/);
@@ -207,13 +257,19 @@ it('the only FE starts at its new address once a person has recovered its metada
   const recovered = moved({
     before: one,
     old: '10.0.0.1',
-    machine: machine => ({ ...machine, fe: { ...machine.fe, node_name: `${NEW}_9010_1798268720626` } }),
+    machine: machine => ({
+      ...machine,
+      fe: { ...machine.fe, node_name: `${NEW}_9010_1798268720626` },
+    }),
   });
   const { waves, problems } = planOf(
     { ...recovered, cluster: unknownWithReason('no FE answers') },
     readdressed(one, '10.0.0.1'),
   );
-  expect([problems, waves[0]?.title]).toEqual([[], 'start all followers together, because no leader answers']);
+  expect([problems, waves[0]?.title]).toEqual([
+    [],
+    'start all followers together, because no leader answers',
+  ]);
 });
 
 it('the plan for a new address does not describe the old address as a removed machine', () => {
@@ -224,9 +280,12 @@ it('the plan for a new address does not describe the old address as a removed ma
 });
 
 it('after a full stop, the other followers start first, and then the FE with a new address joins', () => {
-  const dark = ['10.0.0.1', '10.0.0.3'].reduce((at, host) => stopped(at, host, 'starrocks-fe'), moved());
-  const [first] = planOf({ ...dark, cluster: unknownWithReason('no FE answers') }).waves.filter(({ title }) =>
-    title.startsWith('start all followers'),
+  const dark = ['10.0.0.1', '10.0.0.3'].reduce(
+    (at, host) => stopped(at, host, 'starrocks-fe'),
+    moved(),
+  );
+  const [first] = planOf({ ...dark, cluster: unknownWithReason('no FE answers') }).waves.filter(
+    ({ title }) => title.startsWith('start all followers'),
   );
   expect(first?.steps.map(({ host }) => host)).toEqual(['10.0.0.1', '10.0.0.3']);
 });
@@ -239,11 +298,18 @@ describe('several BEs of a machine whose address changes', () => {
     const moves = planOf(moved({ before }), wanted).waves.filter(wave =>
       wave.steps.some(step => step.action === 'readdress'),
     );
-    expect(moves.map(wave => wave.steps.map(step => step.service))).toEqual([['starrocks-be'], ['starrocks-be-1']]);
+    expect(moves.map(wave => wave.steps.map(step => step.service))).toEqual([
+      ['starrocks-be'],
+      ['starrocks-be-1'],
+    ]);
   });
 
   it('are refused the new address if one of them is also removed or gets another port', () => {
-    expect(refused(moved({ before }))).toEqual([0, `E_UNDECLARED ${NEW}`, `E_ADDRESS_MOVED ${NEW}`]);
+    expect(refused(moved({ before }))).toEqual([
+      0,
+      `E_UNDECLARED ${NEW}`,
+      `E_ADDRESS_MOVED ${NEW}`,
+    ]);
     const ported = JSON.parse(JSON.stringify(wanted).replaceAll('9051', '9151'));
     expect(refused(moved({ before }), ported)).toContain(`E_BE_PORT_MOVED ${NEW}`);
   });

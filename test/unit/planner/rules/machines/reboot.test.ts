@@ -10,7 +10,10 @@ import { cluster, deployed, plannedSteps, stopped, withMachine } from '../../pla
 
 const three = cluster([{}, {}, {}]);
 const all: RunRequest = { hosts: null, service: null, intent: 'reboot' };
-const only = (...hosts: number[]): RunRequest => ({ ...all, hosts: new Set(hosts.map(host => `10.0.0.${host}`)) });
+const only = (...hosts: number[]): RunRequest => ({
+  ...all,
+  hosts: new Set(hosts.map(host => `10.0.0.${host}`)),
+});
 
 function told(of: ClusterJson, world: World, request: RunRequest): string[] {
   const { problems } = makePlan(of, world, request);
@@ -18,8 +21,11 @@ function told(of: ClusterJson, world: World, request: RunRequest): string[] {
   return [...steps.map(stepTitle), ...problems.map(problem => problem.code)];
 }
 
-const reached = (world: World, host: number, reboot: NonNullable<ObservedMachine['reboot_phase']>): World =>
-  withMachine(world, `10.0.0.${host}`, machine => ({ ...machine, reboot_phase: reboot }));
+const reached = (
+  world: World,
+  host: number,
+  reboot: NonNullable<ObservedMachine['reboot_phase']>,
+): World => withMachine(world, `10.0.0.${host}`, machine => ({ ...machine, reboot_phase: reboot }));
 
 /** The steps of one reboot: the machine with its nodes, which the run starts again. */
 const whole = (host: number) => [
@@ -36,15 +42,28 @@ describe('a reboot of machines', () => {
 
   it('waits for programs that inhibit the reboot, and then stops the FE before the BE', () => {
     const step = plannedSteps(three, deployed(three), only(2)).find(one => one.action === 'reboot');
-    const operations = step?.operations.map(one => ('service' in one ? `${one.kind} ${one.service}` : one.kind));
-    expect(operations).toEqual(['awaitInhibitors', 'stop starrocks-fe', 'stop starrocks-be', 'reboot']);
-    expect(step?.gates.map(gate => gate.kind)).toEqual(['quorum-without', 'replicas-without', 'leader-elsewhere']);
+    const operations = step?.operations.map(one =>
+      'service' in one ? `${one.kind} ${one.service}` : one.kind,
+    );
+    expect(operations).toEqual([
+      'awaitInhibitors',
+      'stop starrocks-fe',
+      'stop starrocks-be',
+      'reboot',
+    ]);
+    expect(step?.gates.map(gate => gate.kind)).toEqual([
+      'quorum-without',
+      'replicas-without',
+      'leader-elsewhere',
+    ]);
   });
 
   it("runs the user's command unchanged on each machine right before it reboots", () => {
     const commandBeforeReboot = `apt-get -y upgrade && echo "it's $HOME"`;
     const steps = plannedSteps(three, deployed(three), { ...only(2, 3), commandBeforeReboot });
-    expect(steps.filter(step => step.action === 'command' || step.action === 'reboot').map(stepTitle)).toEqual([
+    expect(
+      steps.filter(step => step.action === 'command' || step.action === 'reboot').map(stepTitle),
+    ).toEqual([
       'run your command on 10.0.0.2',
       'reboot 10.0.0.2',
       'run your command on 10.0.0.3',
@@ -58,7 +77,11 @@ describe('a reboot of machines', () => {
   it('resumes where a killed run stopped, and reboots no machine twice', () => {
     const world = reached(reached(deployed(three), 2, 'done'), 3, 'due');
     expect(told(three, world, all)).toEqual([...whole(3), ...whole(1)]);
-    const back = stopped(stopped(reached(world, 3, 'back'), '10.0.0.3', 'starrocks-fe'), '10.0.0.3', 'starrocks-be');
+    const back = stopped(
+      stopped(reached(world, 3, 'back'), '10.0.0.3', 'starrocks-fe'),
+      '10.0.0.3',
+      'starrocks-be',
+    );
     expect(told(three, back, only(2, 3))).toEqual(whole(3).slice(1));
   });
 
@@ -74,7 +97,8 @@ describe('a reboot of machines', () => {
   });
 
   it('refuses an outage that cluster.yaml does not allow', () => {
-    const two = (allow_outage: boolean) => cluster([{}, {}], { default_replication_num: 2, allow_outage });
+    const two = (allow_outage: boolean) =>
+      cluster([{}, {}], { default_replication_num: 2, allow_outage });
     expect(told(two(false), deployed(two(false)), only(2))).toEqual(['E_OUTAGE']);
     expect(told(two(true), deployed(two(true)), only(2))).toEqual([
       'stop the leader on 10.0.0.1 first',
@@ -86,7 +110,9 @@ describe('a reboot of machines', () => {
 
   it('is an outage for a machine with too many BEs, also if one of them is down already', () => {
     const crowded = cluster([{}, { be: 2 }, {}]);
-    expect(told(crowded, stopped(deployed(crowded), '10.0.0.2', 'starrocks-be'), only(2))).toEqual(['E_OUTAGE']);
+    expect(told(crowded, stopped(deployed(crowded), '10.0.0.2', 'starrocks-be'), only(2))).toEqual([
+      'E_OUTAGE',
+    ]);
   });
 
   it('refuses a machine in maintenance, and one where the user may not reboot', () => {
@@ -98,7 +124,10 @@ describe('a reboot of machines', () => {
 });
 
 describe("a run that executes on one of the cluster's machines", () => {
-  const world = withMachine(deployed(three), '10.0.0.2', machine => ({ ...machine, is_runner_machine: true }));
+  const world = withMachine(deployed(three), '10.0.0.2', machine => ({
+    ...machine,
+    is_runner_machine: true,
+  }));
 
   it('refuses to reboot its own machine, and says how to reboot the others', () => {
     expect(told(three, world, all)).toEqual(['E_OWN_MACHINE']);
@@ -116,14 +145,18 @@ describe("a run that executes on one of the cluster's machines", () => {
 
   it('starts a stopped BE on its own machine as usual if the run is a deploy, not a reboot', () => {
     const down = stopped(world, '10.0.0.2', 'starrocks-be');
-    expect(told(three, down, { ...all, intent: 'converge' })).toEqual(['start starrocks-be on 10.0.0.2']);
+    expect(told(three, down, { ...all, intent: 'converge' })).toEqual([
+      'start starrocks-be on 10.0.0.2',
+    ]);
   });
 });
 
 describe('the safety check of a reboot', () => {
   it('rejects rebooting two machines at once, and rebooting a machine whose nodes still run', () => {
     const world = [2, 3].reduce((at, host) => reached(at, host, 'due'), deployed(three));
-    const steps = [2, 3].flatMap(host => plannedSteps(three, world, only(host)).filter(one => one.action === 'reboot'));
+    const steps = [2, 3].flatMap(host =>
+      plannedSteps(three, world, only(host)).filter(one => one.action === 'reboot'),
+    );
     expect(invariantViolations(three, { world, downMachinesByAddress: {} }, steps)).toEqual([
       'the quorum of followers is lost: 1 of 3 would be up, and 2 are needed',
       'replicas are lost: 2 BEs would be away, and replication allows 1',

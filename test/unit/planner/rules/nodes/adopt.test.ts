@@ -5,13 +5,23 @@ import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { HandMadeContainer } from '#deploy/planner/world/machines/observed-machine.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { cluster, deployed, everything, stopped, withMachine, withRows } from '../../plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  stopped,
+  withMachine,
+  withRows,
+} from '../../plan/worlds.ts';
 
 const desired = cluster([{}, {}, {}]);
 const adopt: RunRequest = { ...everything, intent: 'adopt' };
 
 /** The cluster as a person would have made it: the same containers, without our labels and files. */
-function byHand(change: (hand: HandMadeContainer) => HandMadeContainer = hand => hand, declared = desired): World {
+function byHand(
+  change: (hand: HandMadeContainer) => HandMadeContainer = hand => hand,
+  declared = desired,
+): World {
   let world = deployed(declared);
   for (const { address } of declared.hosts) {
     world = withMachine(world, address, machine => ({
@@ -20,7 +30,9 @@ function byHand(change: (hand: HandMadeContainer) => HandMadeContainer = hand =>
       staged_digests: [],
       last_deploy: null,
       containers: [],
-      foreign_starrocks: machine.containers.map(one => `the container ${one.service} (${one.image})`),
+      foreign_starrocks: machine.containers.map(
+        one => `the container ${one.service} (${one.image})`,
+      ),
       hand_made_containers: machine.containers.map(one =>
         change({
           service: one.service,
@@ -41,7 +53,12 @@ function byHand(change: (hand: HandMadeContainer) => HandMadeContainer = hand =>
   }
   return withRows(world, rows => ({
     ...rows,
-    backends: rows.backends.map(row => ({ ...row, be_port: 9060, http_port: 8040, brpc_port: 8060 })),
+    backends: rows.backends.map(row => ({
+      ...row,
+      be_port: 9060,
+      http_port: 8040,
+      brpc_port: 8060,
+    })),
   }));
 }
 
@@ -49,7 +66,9 @@ describe('`adopt`', () => {
   it('takes over manually started containers that match the compiled definition, without a restart', () => {
     const { waves, problems } = makePlan(desired, byHand(), adopt);
     expect(problems).toEqual([]);
-    const kinds = waves.flatMap(wave => wave.steps.flatMap(step => step.operations.map(one => one.kind)));
+    const kinds = waves.flatMap(wave =>
+      wave.steps.flatMap(step => step.operations.map(one => one.kind)),
+    );
     expect([...new Set(kinds)]).toEqual(['stage', 'adopt']);
     expect(waves.at(-1)?.steps.map(stepTitle)).toEqual([
       'adopt starrocks-fe on 10.0.0.1',
@@ -61,15 +80,21 @@ describe('`adopt`', () => {
     ]);
   });
 
-  it.each([1, 2])('takes over a cluster of %i without `allow_outage`, although no node could restart', machines => {
-    const small = cluster(Array(machines).fill({}), { default_replication_num: 1, allow_outage: false });
-    const { waves, problems } = makePlan(small, byHand(undefined, small), adopt);
-    expect(problems).toEqual([]);
-    expect(waves.map(wave => wave.steps.map(step => step.action))).toEqual([
-      Array(machines).fill('prepare'),
-      Array(2 * machines).fill('adopt'),
-    ]);
-  });
+  it.each([1, 2])(
+    'takes over a cluster of %i without `allow_outage`, although no node could restart',
+    machines => {
+      const small = cluster(Array(machines).fill({}), {
+        default_replication_num: 1,
+        allow_outage: false,
+      });
+      const { waves, problems } = makePlan(small, byHand(undefined, small), adopt);
+      expect(problems).toEqual([]);
+      expect(waves.map(wave => wave.steps.map(step => step.action))).toEqual([
+        Array(machines).fill('prepare'),
+        Array(2 * machines).fill('adopt'),
+      ]);
+    },
+  );
 
   it('has steps for manually started containers that a plain deploy refuses', () => {
     const before = byHand();
@@ -81,22 +106,39 @@ describe('`adopt`', () => {
   it.each<[string, string, (hand: HandMadeContainer) => HandMadeContainer]>([
     ['its image', 'its image is other:1', hand => ({ ...hand, image: 'other:1' })],
     ['its network', 'its network is bridge', hand => ({ ...hand, network: 'bridge' })],
-    ['where its data lies', 'instead of /opt/starrocks-ha/data', hand => ({ ...hand, mount_sources_by_target: {} })],
+    [
+      'where its data lies',
+      'instead of /opt/starrocks-ha/data',
+      hand => ({ ...hand, mount_sources_by_target: {} }),
+    ],
     [
       'a further data folder',
       'its data is in ',
       hand => ({ ...hand, data_folders: [...Object.values(hand.mount_sources_by_target), null] }),
     ],
     ['that it stands still', 'it has exited', hand => ({ ...hand, state: 'exited' })],
-    ['that it would not come back', 'its restart policy is no', hand => ({ ...hand, restart_policy: 'no' })],
-    ['its conf', 'fe.conf: http_port is 1', hand => ({ ...hand, conf_differences: ['fe.conf: http_port is 1'] })],
-  ])('takes over nothing while a container differs in %s, and reports the difference', (_what, said, change) => {
-    const world = byHand(hand => (hand.id === '10.0.0.2-starrocks-fe' ? change(hand) : hand));
-    const { waves, problems } = makePlan(desired, world, adopt);
-    expect(waves).toEqual([]);
-    expect(problems.map(problem => [problem.code, problem.host])).toEqual([['E_ADOPT', '10.0.0.2']]);
-    expect(problems[0]?.message).toContain(said);
-  });
+    [
+      'that it would not come back',
+      'its restart policy is no',
+      hand => ({ ...hand, restart_policy: 'no' }),
+    ],
+    [
+      'its conf',
+      'fe.conf: http_port is 1',
+      hand => ({ ...hand, conf_differences: ['fe.conf: http_port is 1'] }),
+    ],
+  ])(
+    'takes over nothing while a container differs in %s, and reports the difference',
+    (_what, said, change) => {
+      const world = byHand(hand => (hand.id === '10.0.0.2-starrocks-fe' ? change(hand) : hand));
+      const { waves, problems } = makePlan(desired, world, adopt);
+      expect(waves).toEqual([]);
+      expect(problems.map(problem => [problem.code, problem.host])).toEqual([
+        ['E_ADOPT', '10.0.0.2'],
+      ]);
+      expect(problems[0]?.message).toContain(said);
+    },
+  );
 
   it('takes over nothing if data belongs to another cluster, or a node is registered under another name', () => {
     const other = withMachine(byHand(), '10.0.0.3', machine => ({
@@ -109,15 +151,26 @@ describe('`adopt`', () => {
     const frontends = world.cluster.value.frontends.map(row =>
       row.host === '10.0.0.3' ? { ...row, host: 'db-3' } : row,
     );
-    const named = { ...world, cluster: { known: true as const, value: { ...world.cluster.value, frontends } } };
-    expect(makePlan(desired, named, adopt).problems[0]?.message).toContain('registered under a hostname');
+    const named = {
+      ...world,
+      cluster: { known: true as const, value: { ...world.cluster.value, frontends } },
+    };
+    expect(makePlan(desired, named, adopt).problems[0]?.message).toContain(
+      'registered under a hostname',
+    );
   });
 
   it('takes over nothing while a machine is not reached, and names it', () => {
     const world = byHand();
-    const away = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no route to host') } };
+    const away = {
+      ...world,
+      hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('no route to host') },
+    };
     const { waves, problems } = makePlan(desired, away, adopt);
-    expect([waves, problems.map(problem => [problem.code, problem.host])]).toEqual([[], [['E_ADOPT', '10.0.0.3']]]);
+    expect([waves, problems.map(problem => [problem.code, problem.host])]).toEqual([
+      [],
+      [['E_ADOPT', '10.0.0.3']],
+    ]);
     const resting = {
       ...desired,
       hosts: desired.hosts.map(host => ({ ...host, maintenance: host.address === '10.0.0.3' })),
@@ -137,7 +190,11 @@ describe('`adopt`', () => {
   });
 
   it('takes over nothing while no FE answers', () => {
-    const { waves, problems } = makePlan(desired, { ...byHand(), cluster: unknownWithReason('no FE answers') }, adopt);
+    const { waves, problems } = makePlan(
+      desired,
+      { ...byHand(), cluster: unknownWithReason('no FE answers') },
+      adopt,
+    );
     expect([waves, problems.length > 0]).toEqual([[], true]);
   });
 });
@@ -159,7 +216,10 @@ describe('StarRocks that ran without containers', () => {
   );
 
   it('is started in containers on its data, one machine at a time', () => {
-    const { waves, problems } = makePlan(desired, world, { ...everything, hosts: new Set([moved]) });
+    const { waves, problems } = makePlan(desired, world, {
+      ...everything,
+      hosts: new Set([moved]),
+    });
     expect(problems).toEqual([]);
     expect(waves.flatMap(wave => wave.steps.map(stepTitle)).slice(0, 2)).toEqual([
       `prepare ${moved}`,
@@ -169,6 +229,9 @@ describe('StarRocks that ran without containers', () => {
 
   it('blocks a deploy on the machines where it still runs', () => {
     const { waves, problems } = makePlan(desired, world, everything);
-    expect([waves, [...new Set(problems.map(({ host }) => host))]]).toEqual([[], ['10.0.0.1', '10.0.0.2']]);
+    expect([waves, [...new Set(problems.map(({ host }) => host))]]).toEqual([
+      [],
+      ['10.0.0.1', '10.0.0.2'],
+    ]);
   });
 });

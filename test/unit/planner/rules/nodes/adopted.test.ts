@@ -6,7 +6,10 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { type RunRequest, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import type { Container, OverwrittenFile } from '#deploy/planner/world/machines/observed-machine.ts';
+import type {
+  Container,
+  OverwrittenFile,
+} from '#deploy/planner/world/machines/observed-machine.ts';
 import { servicePlacementsOf } from '#deploy/planner/world/nodes/placement.ts';
 import { isElectionStuck } from '#deploy/planner/world/recovery/lost-majority.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -35,20 +38,34 @@ const conf: OverwrittenFile = {
 };
 const as = (intent: RunRequest['intent']): RunRequest => ({ ...everything, intent });
 
-const adopted = (desired: ClusterJson, change: Partial<Container> = {}, before = deployed(desired)): World =>
+const adopted = (
+  desired: ClusterJson,
+  change: Partial<Container> = {},
+  before = deployed(desired),
+): World =>
   servicePlacementsOf(desired.hosts).nodes.reduce(
     (world, { host, service }) =>
-      withContainer(world, host.address, service.name, { is_adopted: true, health: 'none', ...change }),
+      withContainer(world, host.address, service.name, {
+        is_adopted: true,
+        health: 'none',
+        ...change,
+      }),
     before,
   );
 
 /** Returns `kind address/service` of the operations on containers, after the plan has passed its proof. */
 function changes(desired: ClusterJson, world: World, request = everything): string[] {
   const plan = makePlan(desired, world, request);
-  expect([plan.problems, plan.postponed, provePlan(desired, world, request, plan).problem]).toEqual([[], [], null]);
+  expect([plan.problems, plan.postponed, provePlan(desired, world, request, plan).problem]).toEqual(
+    [[], [], null],
+  );
   return plannedSteps(desired, world, request)
     .flatMap(({ operations }) => operations)
-    .flatMap(one => ('expected_digest' in one && 'service' in one ? [`${one.kind} ${one.host}/${one.service}`] : []));
+    .flatMap(one =>
+      'expected_digest' in one && 'service' in one
+        ? [`${one.kind} ${one.host}/${one.service}`]
+        : [],
+    );
 }
 
 const forAll = (kind: string, { hosts }: ClusterJson): string[] =>
@@ -69,29 +86,44 @@ describe('adopted containers that run over compiled files', () => {
   it('share one note for each service on the screen, also on thirty machines', () => {
     const thirty = cluster(Array.from({ length: 30 }, (_, at) => (at < 3 ? {} : { fe: null })));
     const findings = verifyCluster(thirty, null, overwritten(thirty), new Set());
-    const screen = renderRunSummaryScreen(report({ mode: 'status', outcome: 'failed', findings }), 'never');
+    const screen = renderRunSummaryScreen(
+      report({ mode: 'status', outcome: 'failed', findings }),
+      'never',
+    );
     expect(screen.match(/^✗ .*/gm)).toEqual([
       expect.stringContaining('10.0.0.1–3: starrocks-fe'),
       expect.stringContaining('10.0.0.1–30: starrocks-be'),
     ]);
   });
 
-  it.each([1, 3])('get their files back without a restart, on %i machines without `allow_outage`', machines => {
-    const desired = cluster(Array(machines).fill({}), { default_replication_num: machines, allow_outage: false });
-    expect(changes(desired, overwritten(desired)).sort()).toEqual(forAll('restoreFile', desired));
-  });
+  it.each([1, 3])(
+    'get their files back without a restart, on %i machines without `allow_outage`',
+    machines => {
+      const desired = cluster(Array(machines).fill({}), {
+        default_replication_num: machines,
+        allow_outage: false,
+      });
+      expect(changes(desired, overwritten(desired)).sort()).toEqual(forAll('restoreFile', desired));
+    },
+  );
 
   it.each(['restart', 'reboot'] as const)('are not stopped by `%s`', intent => {
     const { waves, problems, postponed } = makePlan(three, overwritten(three), as(intent));
-    expect(waves.flatMap(({ steps }) => steps.filter(({ service }) => service !== null))).toEqual([]);
+    expect(waves.flatMap(({ steps }) => steps.filter(({ service }) => service !== null))).toEqual(
+      [],
+    );
     expect([...problems, ...postponed].map(({ code }) => code)).toContain('E_CANNOT_START');
   });
 
   it('are not asked for their own script while they are silent', () => {
     const { substitute: _, ...script } = conf;
-    const world = withContainer(adopted(three), '10.0.0.2', 'starrocks-be', { overwritten_files: [script] });
+    const world = withContainer(adopted(three), '10.0.0.2', 'starrocks-be', {
+      overwritten_files: [script],
+    });
     expect(changes(three, world)).toEqual(['restoreFile 10.0.0.2/starrocks-be']);
-    expect(decideNext(readOnlyView(three, silent(world, '10.0.0.2/starrocks-be'))).kind).toBe('wait');
+    expect(decideNext(readOnlyView(three, silent(world, '10.0.0.2/starrocks-be'))).kind).toBe(
+      'wait',
+    );
   });
 
   it('are replaced instead if a container of this tool needs the same file', () => {
@@ -115,15 +147,18 @@ describe.each(['converge', 'start'] as const)('a run with the intent %s', intent
     ]);
   });
 
-  it.each(['restarting', 'running'] as const)('replaces all that keep exiting after a power loss, seen %s', state => {
-    const dark = servicePlacementsOf(three.hosts).nodes.reduce(
-      (world, node) => stopped(world, node.host.address, node.service.name),
-      deployed(three),
-    );
-    const exiting = adopted(three, { state, restarts: 9, overwritten_files: [conf] }, dark);
-    const world = { ...exiting, cluster: unknownWithReason('no FE answers') };
-    expect(changes(three, world, as(intent)).sort()).toEqual(forAll('activate', three));
-  });
+  it.each(['restarting', 'running'] as const)(
+    'replaces all that keep exiting after a power loss, seen %s',
+    state => {
+      const dark = servicePlacementsOf(three.hosts).nodes.reduce(
+        (world, node) => stopped(world, node.host.address, node.service.name),
+        deployed(three),
+      );
+      const exiting = adopted(three, { state, restarts: 9, overwritten_files: [conf] }, dark);
+      const world = { ...exiting, cluster: unknownWithReason('no FE answers') };
+      expect(changes(three, world, as(intent)).sort()).toEqual(forAll('activate', three));
+    },
+  );
 
   describe('with a silent BE that Docker has restarted, and that the leader still calls alive', () => {
     const be = 'starrocks-be';
@@ -153,7 +188,10 @@ describe.each(['converge', 'start'] as const)('a run with the intent %s', intent
   });
 
   it('leaves an adopted FE alone that is silent while the leader hears it', () => {
-    const world = silent(withContainer(adopted(three), host, service, { restarts: 9 }), `${host}/${service}`);
+    const world = silent(
+      withContainer(adopted(three), host, service, { restarts: 9 }),
+      `${host}/${service}`,
+    );
     expect(plannedSteps(three, world, as(intent))).toEqual([]);
   });
 });
@@ -161,8 +199,11 @@ describe.each(['converge', 'start'] as const)('a run with the intent %s', intent
 describe('`restart`', () => {
   it('replaces each adopted container once, in the order and with the checks of any restart', () => {
     const usual = changes(three, deployed(three), as('restart'));
-    expect(changes(three, adopted(three), as('restart'))).toEqual(usual.map(one => one.replace('restart', 'activate')));
-    const gates = (world: World) => plannedSteps(three, world, as('restart')).map(step => step.gates);
+    expect(changes(three, adopted(three), as('restart'))).toEqual(
+      usual.map(one => one.replace('restart', 'activate')),
+    );
+    const gates = (world: World) =>
+      plannedSteps(three, world, as('restart')).map(step => step.gates);
     expect(gates(adopted(three))).toEqual(gates(deployed(three)));
   });
 
@@ -178,7 +219,8 @@ describe('adopted followers without a health check, which elect nobody', () => {
       (world, { address }) =>
         withMachine(silent(world, `${address}/starrocks-fe`), address, machine => ({
           ...machine,
-          listeners: port === undefined ? [] : [{ port, owner_process: 'java', service: 'starrocks-fe' }],
+          listeners:
+            port === undefined ? [] : [{ port, owner_process: 'java', service: 'starrocks-fe' }],
         })),
       { ...adopted(three, change), cluster: unknownWithReason('no FE answers') },
     );
@@ -191,7 +233,11 @@ describe('adopted followers without a health check, which elect nobody', () => {
       leaderless({ has_outlasted_start: true }, 9030),
       false,
     ],
-    ['may have been asked at the wrong port', leaderless({ has_outlasted_start: true }, 8030), false],
+    [
+      'may have been asked at the wrong port',
+      leaderless({ has_outlasted_start: true }, 8030),
+      false,
+    ],
   ])('%s', (_, world, isStuck) => {
     expect(isElectionStuck(readOnlyView(three, world))).toBe(isStuck);
   });
@@ -201,13 +247,19 @@ it('`start` applies no change of cluster.yaml to an adopted container, and resto
   const [host, service] = ['10.0.0.2', 'starrocks-be'];
   const change = { digest: 'older', overwritten_files: [conf] };
   expect(
-    changes(three, withContainer(stopped(adopted(three), host, service), host, service, change), as('start')),
+    changes(
+      three,
+      withContainer(stopped(adopted(three), host, service), host, service, change),
+      as('start'),
+    ),
   ).toEqual([`restoreFile ${host}/${service}`, `restart ${host}/${service}`]);
 });
 
 it('starts an adopted BE that has left cluster.yaml with the container that it has', () => {
   const four = cluster([{}, {}, {}, { fe: null }]);
-  const down = withBackends(stopped(adopted(four), '10.0.0.4', 'starrocks-be'), '10.0.0.4', { tablet_num: 5 });
+  const down = withBackends(stopped(adopted(four), '10.0.0.4', 'starrocks-be'), '10.0.0.4', {
+    tablet_num: 5,
+  });
   expect(plannedSteps(three, becomes(three, four, down), as('start'))).toMatchObject([
     { host: '10.0.0.4', operations: [{ kind: 'restart' }] },
   ]);

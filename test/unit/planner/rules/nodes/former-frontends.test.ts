@@ -12,7 +12,10 @@ const three = cluster([{}, {}, {}]);
 const OLD = '10.9.0.1';
 const member = machineOf(deployed(three), '10.0.0.1');
 const wiped = updateFeData(member, fe => ({ ...fe, metadata: 'empty' }));
-const removed = updateFeData(wiped, fe => ({ ...fe, state: { ...fe.state, joined_cluster_id: null } }));
+const removed = updateFeData(wiped, fe => ({
+  ...fe,
+  state: { ...fe.state, joined_cluster_id: null },
+}));
 
 /** All declared machines are new. @param old null if the machine of the earlier commit does not answer */
 const besides = (old: ObservedMachine | null): World => ({

@@ -21,9 +21,12 @@ import {
 const three = cluster([{}, {}, {}]);
 const raised = cluster([1, 2, 3].map(() => ({ fe_conf: 'more connections' })));
 const restart: RunRequest = { hosts: null, service: 'starrocks-fe', intent: 'restart' };
-const restarts = (...hosts: number[]) => hosts.map(host => [`restart starrocks-fe on 10.0.0.${host}`]);
+const restarts = (...hosts: number[]) =>
+  hosts.map(host => [`restart starrocks-fe on 10.0.0.${host}`]);
 const refusals = (desired: ClusterJson, world: World, request = restart) =>
-  makePlan(desired, world, request).problems.map(({ code, message }) => `${code} ${message.replace(/.*: /, '')}`);
+  makePlan(desired, world, request).problems.map(
+    ({ code, message }) => `${code} ${message.replace(/.*: /, '')}`,
+  );
 
 describe('while every FE is at its connection limit', () => {
   const full = allFull(deployed(three));
@@ -37,7 +40,9 @@ describe('while every FE is at its connection limit', () => {
   it('a deploy that changes the FEs still restarts them one by one, the leader last', () => {
     const world = meets(raised, full);
     expect(story(raised, world)).toEqual([prepared(1, 2, 3), ...restarts(2, 3, 1)]);
-    expect(provePlan(raised, world, everything, makePlan(raised, world, everything)).problem).toBeNull();
+    expect(
+      provePlan(raised, world, everything, makePlan(raised, world, everything)).problem,
+    ).toBeNull();
   });
 
   it('an observer restarts first, and the leader restarts first only if no other FE is selected', () => {
@@ -53,14 +58,18 @@ describe('while every FE is at its connection limit', () => {
 
   it('no FE is upgraded ahead of its turn', () => {
     const newer = cluster([{}, {}, {}], { version: '3.3.19' });
-    expect(plannedSteps(newer, meets(newer, full)).filter(({ action }) => action !== 'prepare')).toEqual([]);
+    expect(
+      plannedSteps(newer, meets(newer, full)).filter(({ action }) => action !== 'prepare'),
+    ).toEqual([]);
   });
 
   it.each([
     ['is stopped', stopped(full, '10.0.0.3', 'starrocks-fe')],
     ['has lost touch with the leader', atConnectionLimit(full, '10.0.0.3', undefined)],
   ])('no FE restarts if another follower %s', (_, world) => {
-    expect(refusals(three, world)).toEqual(['E_GATE 1 of 3 followers would remain, but a quorum needs 2.']);
+    expect(refusals(three, world)).toEqual([
+      'E_GATE 1 of 3 followers would remain, but a quorum needs 2.',
+    ]);
     const step = plannedSteps(three, full, restart).slice(0, 1);
     expect(invariantViolations(three, { world, downMachinesByAddress: {} }, step)).toEqual([
       expect.stringMatching(/quorum/),
@@ -71,7 +80,8 @@ describe('while every FE is at its connection limit', () => {
     const path = three.hosts[1]?.fe?.folders.find(({ use }) => use === 'meta')?.host ?? '';
     const disks = [{ path, free_bytes: 1e9, total_bytes: 1e11, access: 'writable' as const }];
     const world = withMachine(full, '10.0.0.2', machine => ({ ...machine, disks }));
-    const chosen = (host: string) => plannedSteps(three, world, { ...restart, hosts: new Set([host]) });
+    const chosen = (host: string) =>
+      plannedSteps(three, world, { ...restart, hosts: new Set([host]) });
     expect([chosen('10.0.0.2'), chosen('10.0.0.3')]).toEqual([[], []]);
   });
 
@@ -85,7 +95,9 @@ describe('while every FE is at its connection limit', () => {
     const one = cluster([{}], { allow_outage: true });
     const world = allFull(deployed(one));
     const plan = makePlan(one, world, restart);
-    expect(plan.waves[0]?.steps).toMatchObject([{ service: 'starrocks-fe', outage: expect.any(String) }]);
+    expect(plan.waves[0]?.steps).toMatchObject([
+      { service: 'starrocks-fe', outage: expect.any(String) },
+    ]);
     expect([plan.problems, provePlan(one, world, restart, plan).problem]).toEqual([[], null]);
   });
 
@@ -105,14 +117,25 @@ describe('while every FE is at its connection limit', () => {
   it('the next run waits for the FE that a killed run has restarted', () => {
     const starting = {
       ...full,
-      node_answers: { ...full.node_answers, '10.0.0.2/starrocks-fe': { known: true, value: false } },
+      node_answers: {
+        ...full.node_answers,
+        '10.0.0.2/starrocks-fe': { known: true, value: false },
+      },
     };
     const { waves, problems, waitsForRecovery } = makePlan(three, starting as World, restart);
-    expect([waitsForRecovery, problems, waves[0]?.worldBefore.cluster.known]).toEqual([true, [], true]);
+    expect([waitsForRecovery, problems, waves[0]?.worldBefore.cluster.known]).toEqual([
+      true,
+      [],
+      true,
+    ]);
   });
 });
 
 it('FEs at their connection limit count toward the quorum while the leader gets their heartbeats', () => {
-  const world = atConnectionLimit(atConnectionLimit(deployed(three), '10.0.0.1', 'LEADER'), '10.0.0.3', 'FOLLOWER');
+  const world = atConnectionLimit(
+    atConnectionLimit(deployed(three), '10.0.0.1', 'LEADER'),
+    '10.0.0.3',
+    'FOLLOWER',
+  );
   expect(story(three, world, restart)).toEqual(restarts(2, 3, 1));
 });

@@ -57,11 +57,13 @@ describe('a BE whose storage is gone', () => {
   it('is dropped and added again as a new BE if no tablet needs it', () => {
     const world = lost(0);
     const { waves, worldAfter } = simulateRun(all, world, everything);
-    expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
-      [['stop', 'retire', 'sql']],
-      [['activate', 'sql']],
+    expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual(
+      [[['stop', 'retire', 'sql']], [['activate', 'sql']]],
+    );
+    expect(rowsOf(worldAfter).backends.map(row => [row.host, row.alive])).toContainEqual([
+      '10.0.0.4',
+      true,
     ]);
-    expect(rowsOf(worldAfter).backends.map(row => [row.host, row.alive])).toContainEqual(['10.0.0.4', true]);
     expect(makePlan(all, worldAfter, everything).waves).toEqual([]);
   });
 
@@ -83,12 +85,18 @@ describe('a BE that is removed from cluster.yaml', () => {
   it('is decommissioned first, and dropped from StarRocks only after its container is removed', () => {
     const world = withTablets(becomes(three, four), '10.0.0.4', 12);
     const { waves, worldAfter } = simulateRun(three, world, everything);
-    expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
-      [['writeDrain', 'sql']],
-      [['stop', 'removeContainer', 'retire', 'sql']],
+    expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual(
+      [[['writeDrain', 'sql']], [['stop', 'removeContainer', 'retire', 'sql']]],
+    );
+    expect(story(three, world)).toEqual([
+      ['drain starrocks-be on 10.0.0.4'],
+      ['remove starrocks-be on 10.0.0.4'],
     ]);
-    expect(story(three, world)).toEqual([['drain starrocks-be on 10.0.0.4'], ['remove starrocks-be on 10.0.0.4']]);
-    expect(rowsOf(worldAfter).backends.map(row => row.host)).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
+    expect(rowsOf(worldAfter).backends.map(row => row.host)).toEqual([
+      '10.0.0.1',
+      '10.0.0.2',
+      '10.0.0.3',
+    ]);
   });
 
   it('is not dropped while it holds a tablet: the run waits and reports no error', () => {
@@ -98,7 +106,10 @@ describe('a BE that is removed from cluster.yaml', () => {
     });
     // With two BEs away, nobody can take its tablets.
     const stuck = stopped(draining, '10.0.0.3', 'starrocks-be');
-    const without = { ...stuck, hosts: { ...stuck.hosts, '10.0.0.3': unknownWithReason('cut off') } };
+    const without = {
+      ...stuck,
+      hosts: { ...stuck.hosts, '10.0.0.3': unknownWithReason('cut off') },
+    };
     const { waves, problems, isStuckWaiting } = simulateRun(three, without, everything);
     expect([waves, problems, isStuckWaiting]).toEqual([[], [], true]);
   });
@@ -112,13 +123,18 @@ describe('a BE that is removed from cluster.yaml', () => {
   describe('while a table has more replicas than BEs would remain', () => {
     const two = cluster([{}, {}, { be: 0 }], { default_replication_num: 2 });
     const keptBy = (...tables: readonly TableReplication[]) =>
-      makePlan(two, withTables(becomes(two, cluster([{}, {}, {}])), tableWith('sales.notes', 2), ...tables), everything)
-        .postponed;
+      makePlan(
+        two,
+        withTables(becomes(two, cluster([{}, {}, {}])), tableWith('sales.notes', 2), ...tables),
+        everything,
+      ).postponed;
     const orders = tableWith('sales.orders', 3);
 
     it('is kept, and the plan names the statement that lowers the replica count', () => {
       expect(keptBy()).toEqual([]);
-      expect(keptBy(orders)).toMatchSnapshot([{ code: 'E_TABLE_REPLICAS', host: '10.0.0.3', step: 'plan' }]);
+      expect(keptBy(orders)).toMatchSnapshot([
+        { code: 'E_TABLE_REPLICAS', host: '10.0.0.3', step: 'plan' },
+      ]);
     });
 
     it('is kept, and the plan lists statements for each table, for existing and future partitions', () => {
@@ -127,7 +143,9 @@ describe('a BE that is removed from cluster.yaml', () => {
         { ...orders, table: 'odd name', kind: 'whole' },
         { ...orders, table: 'by_day', kind: 'view' },
       );
-      expect(problem?.message).toContain('need more replicas: sales.orders (3), sales.odd name (3), sales.by_day (3).');
+      expect(problem?.message).toContain(
+        'need more replicas: sales.orders (3), sales.odd name (3), sales.by_day (3).',
+      );
       expect(problem?.detail).toEqual([
         'ALTER TABLE `sales`.`orders` MODIFY PARTITION (*) SET ("replication_num" = "2");',
         'ALTER TABLE `sales`.`orders` SET ("default.replication_num" = "2");',
@@ -143,7 +161,10 @@ describe('a BE that is removed from cluster.yaml', () => {
         ...rows,
         backends: rows.backends.map(row => ({
           ...row,
-          raw_columns: { DataUsedCapacity: row.host === '10.0.0.4' ? used : '1.000 TB', AvailCapacity: '100.000 GB' },
+          raw_columns: {
+            DataUsedCapacity: row.host === '10.0.0.4' ? used : '1.000 TB',
+            AvailCapacity: '100.000 GB',
+          },
         })),
       }));
     const { postponed } = makePlan(three, sized('301.000 GB'), everything);
@@ -152,7 +173,11 @@ describe('a BE that is removed from cluster.yaml', () => {
   });
 
   it.each(['DataUsedCapacity', 'AvailCapacity'])('is kept if %s cannot be read', column => {
-    const raw_columns = { DataUsedCapacity: '1.000 GB', AvailCapacity: '100.000 GB', [column]: 'N/A' };
+    const raw_columns = {
+      DataUsedCapacity: '1.000 GB',
+      AvailCapacity: '100.000 GB',
+      [column]: 'N/A',
+    };
     const unread = withRows(withTablets(becomes(three, four), '10.0.0.4', 12), rows => ({
       ...rows,
       backends: rows.backends.map(row => ({ ...row, raw_columns })),
@@ -165,7 +190,10 @@ describe('a BE that is removed from cluster.yaml', () => {
   it('has its decommission cancelled when cluster.yaml lists it again', () => {
     const draining = withBackends(deployed(four), '10.0.0.4', { system_decommissioned: true });
     expect(story(four, draining)).toEqual([['cancel the drain of starrocks-be on 10.0.0.4']]);
-    const cut = { ...draining, hosts: { ...draining.hosts, '10.0.0.4': unknownWithReason('cut off') } };
+    const cut = {
+      ...draining,
+      hosts: { ...draining.hosts, '10.0.0.4': unknownWithReason('cut off') },
+    };
     expect(story(four, cut)).toEqual([]);
     expect(simulateRun(four, draining, everything).worldAfter.hosts['10.0.0.4']).toMatchObject({
       value: { be: { 'starrocks-be': expect.not.objectContaining({ drain: expect.anything() }) } },
@@ -177,18 +205,27 @@ describe('a BE that is removed from cluster.yaml', () => {
       cluster([{}, {}, {}, { fe: null, be_conf: 'x' }], { default_replication_num });
     const drained = (world: World): World =>
       withBackends(withTablets(world, '10.0.0.4', 0), '10.0.0.4', { system_decommissioned: true });
-    const expected = [['restart starrocks-be on 10.0.0.4'], ['cancel the drain of starrocks-be on 10.0.0.4']];
+    const expected = [
+      ['restart starrocks-be on 10.0.0.4'],
+      ['cancel the drain of starrocks-be on 10.0.0.4'],
+    ];
 
     it('restarts before its decommission is cancelled, even while another BE is down', () => {
       const desired = changed(3);
-      const down = stopped(uploaded(desired, meets(desired, deployed(four))), '10.0.0.3', 'starrocks-be');
+      const down = stopped(
+        uploaded(desired, meets(desired, deployed(four))),
+        '10.0.0.3',
+        'starrocks-be',
+      );
       const cut = { ...down, hosts: { ...down.hosts, '10.0.0.3': unknownWithReason('cut off') } };
       expect(story(desired, drained(cut))).toEqual(expected);
     });
 
     it('restarts without an outage, though each tablet has one replica', () => {
       const desired = changed(1);
-      expect(story(desired, drained(uploaded(desired, meets(desired, deployed(four)))))).toEqual(expected);
+      expect(story(desired, drained(uploaded(desired, meets(desired, deployed(four)))))).toEqual(
+        expected,
+      );
     });
   });
 
@@ -196,16 +233,17 @@ describe('a BE that is removed from cluster.yaml', () => {
     const world = becomes(three, four);
     const gone = { ...world, hosts: { ...world.hosts, '10.0.0.4': unknownWithReason('cut off') } };
     const { waves } = simulateRun(three, gone, everything);
-    expect(waves.flatMap(wave => wave.steps).map(step => step.operations.map(one => one.kind))).toEqual([
-      ['sql'],
-      ['sql'],
-    ]);
+    expect(
+      waves.flatMap(wave => wave.steps).map(step => step.operations.map(one => one.kind)),
+    ).toEqual([['sql'], ['sql']]);
   });
 
   it('is decommissioned before other BEs restart if its machine is unreachable', () => {
     const other = cluster([{ be_conf: 'x' }, {}, {}]);
     const world = withTablets(becomes(other, four), '10.0.0.4', 12);
-    const answers = Object.entries(world.node_answers).filter(([key]) => !key.startsWith('10.0.0.4/'));
+    const answers = Object.entries(world.node_answers).filter(
+      ([key]) => !key.startsWith('10.0.0.4/'),
+    );
     const hosts = { ...world.hosts, '10.0.0.4': unknownWithReason('cut off') };
     const gone = { ...world, hosts, node_answers: Object.fromEntries(answers) };
     expect(story(other, gone).slice(1)).toEqual([
@@ -221,12 +259,20 @@ describe('a BE that is removed from cluster.yaml', () => {
       cluster([{ be_conf: 'x' }], { default_replication_num: 1 }),
     ];
     const world = withTablets(becomes(one, two), '10.0.0.2', 12);
-    const answers = Object.entries(world.node_answers).filter(([key]) => !key.startsWith('10.0.0.2/'));
+    const answers = Object.entries(world.node_answers).filter(
+      ([key]) => !key.startsWith('10.0.0.2/'),
+    );
     const hosts = { ...world.hosts, '10.0.0.2': unknownWithReason('cut off') };
-    const { postponed } = makePlan(one, { ...world, hosts, node_answers: Object.fromEntries(answers) }, everything);
+    const { postponed } = makePlan(
+      one,
+      { ...world, hosts, node_answers: Object.fromEntries(answers) },
+      everything,
+    );
     expect(postponed.map(({ code }) => code)).toEqual(['E_OUTAGE']);
     const allowed = { ...one, allow_outage: true };
-    expect(story(allowed, { ...world, hosts, node_answers: Object.fromEntries(answers) }).slice(1)).toEqual([
+    expect(
+      story(allowed, { ...world, hosts, node_answers: Object.fromEntries(answers) }).slice(1),
+    ).toEqual([
       ['drain starrocks-be on 10.0.0.2'],
       ['remove starrocks-be on 10.0.0.2'],
       ['restart starrocks-be on 10.0.0.1'],
@@ -236,10 +282,14 @@ describe('a BE that is removed from cluster.yaml', () => {
   it('is decommissioned although three other decommissions are already running', () => {
     const eight = cluster([{}, {}, {}, ...Array.from({ length: 5 }, () => ({ fe: null }))]);
     const world = ['10.0.0.4', '10.0.0.5', '10.0.0.6'].reduce(
-      (before, host) => withBackends(before, host, { system_decommissioned: true, tablet_num: 100 }),
+      (before, host) =>
+        withBackends(before, host, { system_decommissioned: true, tablet_num: 100 }),
       becomes(three, eight),
     );
-    expect(makePlan(three, world, everything).waves[0]?.steps.map(step => step.action)).toEqual(['drain', 'drain']);
+    expect(makePlan(three, world, everything).waves[0]?.steps.map(step => step.action)).toEqual([
+      'drain',
+      'drain',
+    ]);
   });
 
   it('is removed without touching the other nodes of its machine', () => {
@@ -305,7 +355,11 @@ describe('an FE that is removed from cluster.yaml', () => {
   });
 
   it('is kept if the other followers would have no quorum', () => {
-    const world = stopped(becomes(three, cluster([{}, {}, {}, { be: 0 }])), '10.0.0.3', 'starrocks-fe');
+    const world = stopped(
+      becomes(three, cluster([{}, {}, {}, { be: 0 }])),
+      '10.0.0.3',
+      'starrocks-fe',
+    );
     const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') } };
     const { waves, postponed } = makePlan(three, cut, everything);
     expect([waves, postponed.map(one => one.code)]).toEqual([[], ['E_GATE']]);
@@ -315,9 +369,13 @@ describe('an FE that is removed from cluster.yaml', () => {
     const five = cluster([{}, {}, {}, {}, {}]);
     const four = cluster([{ fe_conf: 'x' }, {}, {}, {}]);
     const world = becomes(four, five);
-    const answers = Object.entries(world.node_answers).filter(([key]) => !key.startsWith('10.0.0.3/'));
+    const answers = Object.entries(world.node_answers).filter(
+      ([key]) => !key.startsWith('10.0.0.3/'),
+    );
     const hosts = { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') };
-    expect(story(four, { ...world, hosts, node_answers: Object.fromEntries(answers) }).slice(1, 4)).toEqual([
+    expect(
+      story(four, { ...world, hosts, node_answers: Object.fromEntries(answers) }).slice(1, 4),
+    ).toEqual([
       ['restart starrocks-fe on 10.0.0.1'],
       ['stop starrocks-fe on 10.0.0.5'],
       ['remove starrocks-fe on 10.0.0.5'],
@@ -350,15 +408,22 @@ describe('an FE that is removed from cluster.yaml', () => {
   it('is dropped despite an unreachable machine only once the leader shows it dead', () => {
     const world = becomes(three, cluster([{}, {}, {}, { be: 0 }]));
     const cut = { ...world, hosts: { ...world.hosts, '10.0.0.4': unknownWithReason('cut off') } };
-    expect(makePlan(three, cut, everything).postponed.map(one => one.code)).toEqual(['E_UNREACHABLE']);
+    expect(makePlan(three, cut, everything).postponed.map(one => one.code)).toEqual([
+      'E_UNREACHABLE',
+    ]);
     const dead = withRows(cut, rows => ({
       ...rows,
-      frontends: rows.frontends.map(row => (row.host === '10.0.0.4' ? { ...row, alive: false } : row)),
+      frontends: rows.frontends.map(row =>
+        row.host === '10.0.0.4' ? { ...row, alive: false } : row,
+      ),
     }));
     // The FE still answers, so the leader's word does not suffice.
     expect(story(three, dead)).toEqual([['later: E_UNREACHABLE 10.0.0.4']]);
     const { '10.0.0.4/starrocks-fe': _, ...node_answers } = dead.node_answers;
-    expect(story(three, { ...dead, node_answers })).toEqual([['remove starrocks-fe on 10.0.0.4'], forgotten]);
+    expect(story(three, { ...dead, node_answers })).toEqual([
+      ['remove starrocks-fe on 10.0.0.4'],
+      forgotten,
+    ]);
   });
 
   it('is kept while another removed FE is unreachable, and the plan names that machine', () => {
@@ -400,7 +465,12 @@ describe('an FE whose role changes', () => {
     expect(story(voting, to).slice(0, 4)).toEqual(order);
     expect(story(observing, from).slice(0, 4)).toEqual(order);
     const { worldAfter } = simulateRun(observing, from, everything);
-    expect(rowsOf(worldAfter).frontends.map(row => row.role)).toEqual(['LEADER', 'FOLLOWER', 'FOLLOWER', 'OBSERVER']);
+    expect(rowsOf(worldAfter).frontends.map(row => row.role)).toEqual([
+      'LEADER',
+      'FOLLOWER',
+      'FOLLOWER',
+      'OBSERVER',
+    ]);
   });
 
   it('is stopped before it is dropped and joins again, also if it is the leader', () => {
@@ -421,7 +491,10 @@ describe('an FE that somebody dropped by hand', () => {
       ...rows,
       frontends: rows.frontends.filter(row => row.host !== '10.0.0.3'),
     }));
-    expect(story(three, world)).toEqual([['move the metadata on 10.0.0.3 aside'], ['join starrocks-fe on 10.0.0.3']]);
+    expect(story(three, world)).toEqual([
+      ['move the metadata on 10.0.0.3 aside'],
+      ['join starrocks-fe on 10.0.0.3'],
+    ]);
   });
 });
 
@@ -433,28 +506,47 @@ describe('followers that have lost their metadata', () => {
     }));
 
   it('join again one by one while the intact ones have a quorum', () => {
-    expect(story(three, wiped(deployed(three), '10.0.0.2'))).toEqual([['join starrocks-fe on 10.0.0.2']]);
+    expect(story(three, wiped(deployed(three), '10.0.0.2'))).toEqual([
+      ['join starrocks-fe on 10.0.0.2'],
+    ]);
   });
 
   it('do not rejoin if they were the majority, even though a leader answers (E_MAJORITY_LOST)', () => {
     const world = wiped(wiped(deployed(three), '10.0.0.2'), '10.0.0.3');
-    expect(makePlan(three, world, everything).problems.map(one => one.code)).toEqual(['E_MAJORITY_LOST']);
+    expect(makePlan(three, world, everything).problems.map(one => one.code)).toEqual([
+      'E_MAJORITY_LOST',
+    ]);
   });
 
   it('keep the partial metadata of an interrupted join until a majority lets them join again', () => {
-    const cutOff = withMachine(stopped(deployed(three), '10.0.0.3', 'starrocks-fe'), '10.0.0.3', machine => ({
-      ...machine,
-      fe: { ...machine.fe, state: { ...machine.fe.state, joining: true } },
-    }));
-    expect(story(three, cutOff)).toEqual([['move the metadata on 10.0.0.3 aside'], ['join starrocks-fe on 10.0.0.3']]);
-    const away = { ...cutOff, hosts: { ...cutOff.hosts, '10.0.0.1': unknownWithReason('it is in maintenance') } };
+    const cutOff = withMachine(
+      stopped(deployed(three), '10.0.0.3', 'starrocks-fe'),
+      '10.0.0.3',
+      machine => ({
+        ...machine,
+        fe: { ...machine.fe, state: { ...machine.fe.state, joining: true } },
+      }),
+    );
+    expect(story(three, cutOff)).toEqual([
+      ['move the metadata on 10.0.0.3 aside'],
+      ['join starrocks-fe on 10.0.0.3'],
+    ]);
+    const away = {
+      ...cutOff,
+      hosts: { ...cutOff.hosts, '10.0.0.1': unknownWithReason('it is in maintenance') },
+    };
     const world = {
       ...away,
-      node_answers: { ...away.node_answers, '10.0.0.1/starrocks-fe': unknownWithReason('not asked') },
+      node_answers: {
+        ...away.node_answers,
+        '10.0.0.1/starrocks-fe': unknownWithReason('not asked'),
+      },
     };
     const { waves, problems } = makePlan(three, world, everything);
     expect([waves, problems.map(one => one.code)]).toEqual([[], ['E_MAJORITY_LOST']]);
-    expect(problems[0]?.message).toContain('has metadata of an interrupted join and cannot join again: 1 of 3');
+    expect(problems[0]?.message).toContain(
+      'has metadata of an interrupted join and cannot join again: 1 of 3',
+    );
   });
 
   it('are not replaced by a new cluster when nobody leads', () => {
@@ -488,7 +580,10 @@ describe('followers that have lost their metadata', () => {
       const removal = { ...one, allow_outage: true };
       const { worldAfter } = simulateRun(removal, becomes(removal, two), everything);
       expect(machineOf(worldAfter, '10.0.0.2').fe.state.joined_cluster_id).not.toBeNull();
-      const titles = story(two, withoutLeader({ ...meets(two, worldAfter), leaving_hosts: [] })).flat();
+      const titles = story(
+        two,
+        withoutLeader({ ...meets(two, worldAfter), leaving_hosts: [] }),
+      ).flat();
       expect(titles.filter(title => !/^(prepare|refresh|save)/.test(title))).toEqual([
         'start starrocks-fe on 10.0.0.1',
         'join starrocks-fe on 10.0.0.2',

@@ -31,7 +31,9 @@ const kindsOf = ({ desired, world }: ReturnType<typeof scaleIn>): string[] =>
   plannedSteps(desired, world, everything)
     .flatMap(({ operations }) => operations)
     .map(operation => (operation.kind === 'sql' ? operation.statement.kind : operation.kind))
-    .filter(kind => /^(?:addToBlacklist|awaitLoads|stop|removeFromBlacklist|dropComputeNode)$/.test(kind));
+    .filter(kind =>
+      /^(?:addToBlacklist|awaitLoads|stop|removeFromBlacklist|dropComputeNode)$/.test(kind),
+    );
 
 const removal = (host: number): string => `remove starrocks-cn on 10.0.0.${host}`;
 
@@ -45,12 +47,16 @@ describe('a compute node that leaves', () => {
       'removeFromBlacklist',
       'dropComputeNode',
     ]);
-    expect(provePlan(desired, world, everything, makePlan(desired, world, everything)).problem).toBeNull();
+    expect(
+      provePlan(desired, world, everything, makePlan(desired, world, everything)).problem,
+    ).toBeNull();
   });
 
   it('is not blacklisted if it is down, or if the release has no such blacklist', () => {
     const { desired, world } = scaleIn(2, 1);
-    expect(kindsOf({ desired, world: stopped(world, '10.0.0.3', 'starrocks-cn') })).not.toContain('addToBlacklist');
+    expect(kindsOf({ desired, world: stopped(world, '10.0.0.3', 'starrocks-cn') })).not.toContain(
+      'addToBlacklist',
+    );
     expect(kindsOf(scaleIn(2, 1, '3.5.6'))).toEqual(['stop', 'dropComputeNode']);
   });
 

@@ -9,7 +9,10 @@ const three = cluster([{}, {}, {}]);
 const halted = makePlan(three, deployed(three), { ...everything, intent: 'stop' }).worldAfter;
 
 const pruned = (hosts: readonly string[]): World =>
-  hosts.reduce((world, host) => withMachine(world, host, machine => ({ ...machine, containers: [] })), halted);
+  hosts.reduce(
+    (world, host) => withMachine(world, host, machine => ({ ...machine, containers: [] })),
+    halted,
+  );
 
 function start(desired: ClusterJson, world: World, ...hosts: string[]) {
   const plan = makePlan(desired, world, {
@@ -29,18 +32,29 @@ it.each([
   [['10.0.0.3'], 4],
   [['10.0.0.2', '10.0.0.3'], 1],
   [['10.0.0.1', '10.0.0.2', '10.0.0.3'], 0],
-])('without containers on %j, `start` starts %i nodes and fails, and a deploy starts the rest', (hosts, started) => {
-  const { worldAfter, ...result } = start(three, pruned(hosts));
-  expect(result).toEqual({ started, failures: hosts.map(host => `E_NO_CONTAINER ${host}`) });
-  expect(start(three, makePlan(three, worldAfter, everything).worldAfter)).toMatchObject({ started: 0, failures: [] });
-});
+])(
+  'without containers on %j, `start` starts %i nodes and fails, and a deploy starts the rest',
+  (hosts, started) => {
+    const { worldAfter, ...result } = start(three, pruned(hosts));
+    expect(result).toEqual({ started, failures: hosts.map(host => `E_NO_CONTAINER ${host}`) });
+    expect(start(three, makePlan(three, worldAfter, everything).worldAfter)).toMatchObject({
+      started: 0,
+      failures: [],
+    });
+  },
+);
 
 it('`start` does not fail for a machine that was not chosen', () => {
-  expect(start(three, pruned(['10.0.0.3']), '10.0.0.1', '10.0.0.2')).toMatchObject({ started: 4, failures: [] });
+  expect(start(three, pruned(['10.0.0.3']), '10.0.0.1', '10.0.0.2')).toMatchObject({
+    started: 4,
+    failures: [],
+  });
 });
 
 it('`start` fails for a machine before its first deploy only if it was chosen alone', () => {
   const four = cluster([{}, {}, {}, { fe: null }]);
   expect(start(four, meets(four, halted))).toMatchObject({ started: 6, failures: [] });
-  expect(start(four, meets(four, deployed(three)), '10.0.0.4').failures).toEqual(['E_NO_CONTAINER 10.0.0.4']);
+  expect(start(four, meets(four, deployed(three)), '10.0.0.4').failures).toEqual([
+    'E_NO_CONTAINER 10.0.0.4',
+  ]);
 });

@@ -26,12 +26,16 @@ it.each(['stop', 'restart'] as const)(
     expect(steps).toMatchObject([{ host: A, outage: expect.stringContaining('shop.orders') }]);
     expect(availabilityImpactPerWave(desired, plan)[0]?.replicas).toMatchObject({ left: 0 });
     const unnamed = steps.map(step => ({ ...step, outage: null }));
-    expect(invariantViolations(desired, { world, downMachinesByAddress: {} }, unnamed).join()).toContain('no quorum');
+    expect(
+      invariantViolations(desired, { world, downMachinesByAddress: {} }, unnamed).join(),
+    ).toContain('no quorum');
   },
 );
 
 it('a rolling restart shows that outage at the needed BE, and at no other', () => {
-  const desired = cluster([{ be_conf: 'x' }, { be_conf: 'x' }, { be_conf: 'x' }], { allow_outage: true });
+  const desired = cluster([{ be_conf: 'x' }, { be_conf: 'x' }, { be_conf: 'x' }], {
+    allow_outage: true,
+  });
   const world = withTablets(becomes(desired, cluster([{}, {}, {}])), lastReplicaOn(3));
   const steps = plannedSteps(desired, world, everything);
   expect(steps.filter(step => step.outage !== null).map(({ host }) => host)).toEqual([C]);

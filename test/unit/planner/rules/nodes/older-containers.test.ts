@@ -31,17 +31,28 @@ describe('a container that mounts all of state/', () => {
   const world: World = withMachine(deployed(desired), HOST, machine => ({
     ...machine,
     containers: machine.containers.map(container => {
-      const others = Object.entries(container.mount_sources_by_target).filter(([to]) => !to.startsWith(`${STATE}/`));
-      const mount_sources_by_target = { ...Object.fromEntries(others), [STATE]: '/opt/starrocks-ha/state' };
+      const others = Object.entries(container.mount_sources_by_target).filter(
+        ([to]) => !to.startsWith(`${STATE}/`),
+      );
+      const mount_sources_by_target = {
+        ...Object.fromEntries(others),
+        [STATE]: '/opt/starrocks-ha/state',
+      };
       return { ...container, mount_sources_by_target };
     }),
   }));
 
   const replacedHosts = (...given: Parameters<typeof makePlan>): string[] =>
-    operationsOf(...given).flatMap(operation => (operation.kind === 'activate' ? operation.host : []));
+    operationsOf(...given).flatMap(operation =>
+      operation.kind === 'activate' ? operation.host : [],
+    );
 
   it('stays in a deploy', () => {
-    expect(makePlan(desired, world, everything)).toMatchObject({ waves: [], problems: [], postponed: [] });
+    expect(makePlan(desired, world, everything)).toMatchObject({
+      waves: [],
+      problems: [],
+      postponed: [],
+    });
   });
 
   it('is replaced by `restart`, once', () => {
@@ -58,25 +69,39 @@ describe('a container that mounts all of state/', () => {
 
   it('is not replaced by `restart` while that would apply a change of cluster.yaml', () => {
     const changed = compiled('{ fe_env: { A: b }, be_env: { A: b } }');
-    expect(operationsOf(changed, world, restart).filter(({ kind }) => kind === 'restart')).toHaveLength(6);
+    expect(
+      operationsOf(changed, world, restart).filter(({ kind }) => kind === 'restart'),
+    ).toHaveLength(6);
   });
 
   it('keeps its records if deploy_dir changes, as a newer one does', () => {
     const moved = compiled('{ deploy_dir: /srv/other }');
     const { problems, postponed } = makePlan(moved, meets(moved, world), everything);
-    const refused = [...problems, ...postponed].filter(({ message }) => message.includes('deploy_dir has changed'));
-    expect(new Set(refused.map(({ host }) => host))).toEqual(new Set(['10.0.0.1', HOST, '10.0.0.3']));
+    const refused = [...problems, ...postponed].filter(({ message }) =>
+      message.includes('deploy_dir has changed'),
+    );
+    expect(new Set(refused.map(({ host }) => host))).toEqual(
+      new Set(['10.0.0.1', HOST, '10.0.0.3']),
+    );
   });
 });
 
 it('a deploy that has nothing else to do closes an open data folder, once and without a restart', () => {
   const path = '/opt/starrocks-ha/data/fe/meta';
-  const open_folders = [{ path, isRecorded: false, isLent: false, hasOtherUser: false, names: ['bdb', 'image'] }];
+  const open_folders = [
+    { path, isRecorded: false, isLent: false, hasOtherUser: false, names: ['bdb', 'image'] },
+  ];
   const last_deploy = { cluster: 'sales', repository: '', commit: '', run: '', time: '' };
-  const world = withMachine(deployed(desired), HOST, machine => ({ ...machine, last_deploy, open_folders }));
+  const world = withMachine(deployed(desired), HOST, machine => ({
+    ...machine,
+    last_deploy,
+    open_folders,
+  }));
   const plan = makePlan(desired, world, everything);
 
   expect(provePlan(desired, world, everything, plan).problem).toBeNull();
-  expect(operationsOf(desired, world, everything)).toEqual([{ kind: 'closeFolders', host: HOST, folders: [path] }]);
+  expect(operationsOf(desired, world, everything)).toEqual([
+    { kind: 'closeFolders', host: HOST, folders: [path] },
+  ]);
   expect(makePlan(desired, plan.worldAfter, everything).waves).toEqual([]);
 });

@@ -36,7 +36,9 @@ const request = (intent: PlannerIntent, more: Partial<RunRequest> = {}): RunRequ
 
 describe('restart', () => {
   it('restarts every node once: BEs one by one, followers one by one, the current leader last', () => {
-    expect(story(desired, withNewLeader(deployed(desired), '10.0.0.2'), request('restart'))).toEqual([
+    expect(
+      story(desired, withNewLeader(deployed(desired), '10.0.0.2'), request('restart')),
+    ).toEqual([
       ['restart starrocks-be on 10.0.0.1'],
       ['restart starrocks-be on 10.0.0.2'],
       ['restart starrocks-be on 10.0.0.3'],
@@ -78,20 +80,27 @@ describe('restart', () => {
 
   it('refuses the only FE without allow_outage', () => {
     const one = cluster([{}], { default_replication_num: 1 });
-    expect(story(one, deployed(one), request('restart', { service: 'starrocks-fe' }))).toEqual([['E_OUTAGE']]);
+    expect(story(one, deployed(one), request('restart', { service: 'starrocks-fe' }))).toEqual([
+      ['E_OUTAGE'],
+    ]);
   });
 });
 
 describe('register', () => {
   it('adds a running node that is not registered in StarRocks, and restarts nothing', () => {
     const world = withoutBackends(deployed(desired), '10.0.0.2');
-    expect(story(desired, world, request('register'))).toEqual([['register starrocks-be on 10.0.0.2']]);
+    expect(story(desired, world, request('register'))).toEqual([
+      ['register starrocks-be on 10.0.0.2'],
+    ]);
   });
 
   it('adds FEs one by one, each in the role that cluster.yaml gives it, before the BEs', () => {
     const five = cluster([{}, {}, {}, {}, { fe: 'observer' }]);
     const lost = ['10.0.0.4', '10.0.0.5'];
-    const world = lost.reduce((at, host) => withoutBackends(withoutFrontend(at, host), host), deployed(five));
+    const world = lost.reduce(
+      (at, host) => withoutBackends(withoutFrontend(at, host), host),
+      deployed(five),
+    );
     expect(story(five, world, request('register'))).toEqual([
       ['register starrocks-fe on 10.0.0.4'],
       ['register starrocks-fe on 10.0.0.5'],
@@ -102,7 +111,9 @@ describe('register', () => {
   });
 
   it('does nothing if every node is registered, whatever else differs', () => {
-    expect(story(cluster([{ be_conf: 'new' }, {}, {}]), deployed(desired), request('register'))).toEqual([]);
+    expect(
+      story(cluster([{ be_conf: 'new' }, {}, {}]), deployed(desired), request('register')),
+    ).toEqual([]);
   });
 });
 
@@ -119,9 +130,9 @@ describe('a BE without tablets that is no longer in cluster.yaml', () => {
   });
 
   it('is not dropped while it runs and is not decommissioned, because it could still get tablets', () => {
-    expect(story(desired, world({ alive: true, system_decommissioned: false }), request('drop'))).toEqual([
-      ['E_STILL_RUNS'],
-    ]);
+    expect(
+      story(desired, world({ alive: true, system_decommissioned: false }), request('drop')),
+    ).toEqual([['E_STILL_RUNS']]);
   });
 });
 
@@ -156,7 +167,11 @@ describe('drop', () => {
   });
 
   it('refuses a host that is still in cluster.yaml, and says to remove it there first', () => {
-    const { problems, waves } = makePlan(desired, dead(left()), request('drop', { hosts: new Set(['10.0.0.2']) }));
+    const { problems, waves } = makePlan(
+      desired,
+      dead(left()),
+      request('drop', { hosts: new Set(['10.0.0.2']) }),
+    );
     expect([waves, problems.map(problem => [problem.code, problem.hint])]).toEqual([
       [],
       [['E_DECLARED', 'Remove it from cluster.yaml first.']],
@@ -166,20 +181,26 @@ describe('drop', () => {
   it.each([
     ['10.0.0.4', 'E_LEADER'],
     ['10.0.0.1', 'E_STILL_RUNS'],
-  ])('advises to stop a running FE only if the others keep their majority (leader %s)', (leader, code) => {
-    const hintIn = (world: World) =>
-      makePlan(desired, world, request('drop')).problems.find(problem => problem.code === code)?.hint;
-    const healthy = withNewLeader(left(), leader);
-    const degraded = withFrontends(healthy, host => host === '10.0.0.3', { alive: false });
+  ])(
+    'advises to stop a running FE only if the others keep their majority (leader %s)',
+    (leader, code) => {
+      const hintIn = (world: World) =>
+        makePlan(desired, world, request('drop')).problems.find(problem => problem.code === code)
+          ?.hint;
+      const healthy = withNewLeader(left(), leader);
+      const degraded = withFrontends(healthy, host => host === '10.0.0.3', { alive: false });
 
-    expect(hintIn(healthy)).toMatch(/^Stop its process/);
-    expect(hintIn(degraded)).toMatch(/^The majority needs it now, so keep it running\. Repair or add other followers/);
-  });
+      expect(hintIn(healthy)).toMatch(/^Stop its process/);
+      expect(hintIn(degraded)).toMatch(
+        /^The majority needs it now, so keep it running\. Repair or add other followers/,
+      );
+    },
+  );
 
   describe('of several running FEs', () => {
     const adviceFor = (before: ClusterJson, after: ClusterJson, world = becomes(after, before)) =>
-      makePlan(after, world, request('drop', { service: 'starrocks-fe' })).problems.map(({ ways_out }) =>
-        ways_out.flat(),
+      makePlan(after, world, request('drop', { service: 'starrocks-fe' })).problems.map(
+        ({ ways_out }) => ways_out.flat(),
       );
     const STOP = { fix: 'stop-container' };
     const oneFrontend = cluster([{}, { fe: null }, { fe: null }]);
@@ -196,7 +217,10 @@ describe('drop', () => {
     });
 
     it('advises to stop all if the others keep their majority', () => {
-      const advice = adviceFor(cluster([{}, {}, {}, {}, {}]), cluster([{}, {}, {}, { fe: null }, { fe: null }]));
+      const advice = adviceFor(
+        cluster([{}, {}, {}, {}, {}]),
+        cluster([{}, {}, {}, { fe: null }, { fe: null }]),
+      );
       expect(advice.map(([first]) => first)).toEqual([STOP, STOP]);
     });
   });
@@ -218,10 +242,17 @@ describe('drop', () => {
       const stray = { role: 'FOLLOWER', edit_log_port: 9011, alive: false } as const;
       return {
         ...rows,
-        frontends: [...rows.frontends, ...rows.frontends.slice(0, 1).map(row => ({ ...row, ...stray }))],
+        frontends: [
+          ...rows.frontends,
+          ...rows.frontends.slice(0, 1).map(row => ({ ...row, ...stray })),
+        ],
       };
     });
-    const { waves, problems } = makePlan(desired, world, request('drop', { hosts: new Set(['10.0.0.1']) }));
+    const { waves, problems } = makePlan(
+      desired,
+      world,
+      request('drop', { hosts: new Set(['10.0.0.1']) }),
+    );
 
     expect(problems).toEqual([]);
     expect(waves.flatMap(({ steps }) => steps.flatMap(({ operations }) => operations))).toEqual([
@@ -230,7 +261,9 @@ describe('drop', () => {
   });
 
   it('takes no declared FE for a stranger because cluster.yaml has another port', () => {
-    const world = withFrontends(deployed(desired), host => host !== '10.0.0.3', { edit_log_port: 9011 });
+    const world = withFrontends(deployed(desired), host => host !== '10.0.0.3', {
+      edit_log_port: 9011,
+    });
     const { problems } = makePlan(desired, world, request('drop', { service: 'starrocks-fe' }));
 
     const putBack = ['E_FE_PORT_MOVED', [[{ edit: 'revert', key: 'ports.edit_log_port' }]]];
@@ -250,7 +283,11 @@ describe('drop', () => {
       'E_QUORUM',
       world => withFrontends(dead(world), host => host === '10.0.0.3', { alive: false }),
     ],
-    ['a BE that holds tablets', 'E_TABLETS', world => withBackends(dead(world), '10.0.0.4', { tablet_num: 3 })],
+    [
+      'a BE that holds tablets',
+      'E_TABLETS',
+      world => withBackends(dead(world), '10.0.0.4', { tablet_num: 3 }),
+    ],
     [
       'a BE without which too few are alive',
       'E_REPLICAS',
@@ -258,28 +295,38 @@ describe('drop', () => {
     ],
   ])('refuses %s, and drops nothing else meanwhile', (_what, code, change) => {
     const { problems, waves } = makePlan(desired, change(left()), request('drop'));
-    expect([waves, problems.map(problem => problem.code)]).toEqual([[], expect.arrayContaining([code])]);
+    expect([waves, problems.map(problem => problem.code)]).toEqual([
+      [],
+      expect.arrayContaining([code]),
+    ]);
   });
 });
 
 describe('stop', () => {
   it('stops a whole cluster in order: BEs, spare followers, then the leader and its last follower', () => {
     expect(story(desired, withNewLeader(deployed(desired), '10.0.0.3'), request('stop'))).toEqual([
-      ['stop starrocks-be on 10.0.0.1', 'stop starrocks-be on 10.0.0.2', 'stop starrocks-be on 10.0.0.3'],
+      [
+        'stop starrocks-be on 10.0.0.1',
+        'stop starrocks-be on 10.0.0.2',
+        'stop starrocks-be on 10.0.0.3',
+      ],
       ['stop starrocks-fe on 10.0.0.2'],
       ['stop starrocks-fe on 10.0.0.3', 'stop starrocks-fe on 10.0.0.1'],
     ]);
   });
 
   it('stops one host, BE before FE', () => {
-    expect(story(desired, deployed(desired), request('stop', { hosts: new Set(['10.0.0.2']) }))).toEqual([
-      ['stop starrocks-be on 10.0.0.2'],
-      ['stop starrocks-fe on 10.0.0.2'],
-    ]);
+    expect(
+      story(desired, deployed(desired), request('stop', { hosts: new Set(['10.0.0.2']) })),
+    ).toEqual([['stop starrocks-be on 10.0.0.2'], ['stop starrocks-fe on 10.0.0.2']]);
   });
 
   it('refuses a second host when that would cost quorum or replicas', () => {
-    const world = stopped(stopped(deployed(desired), '10.0.0.3', 'starrocks-be'), '10.0.0.3', 'starrocks-fe');
+    const world = stopped(
+      stopped(deployed(desired), '10.0.0.3', 'starrocks-be'),
+      '10.0.0.3',
+      'starrocks-fe',
+    );
     const at = (service: 'starrocks-be' | 'starrocks-fe') =>
       story(desired, world, request('stop', { hosts: new Set(['10.0.0.2']), service }));
     expect([at('starrocks-be'), at('starrocks-fe')]).toEqual([[['E_GATE']], [['E_GATE']]]);
@@ -289,7 +336,10 @@ describe('stop', () => {
     const single = cluster(three, { default_replication_num: 1 });
     const wanted = request('stop', { hosts: new Set(['10.0.0.2']), service: 'starrocks-be' });
     expect(story(single, deployed(single), wanted)).toEqual([['E_OUTAGE']]);
-    const drained = withBackends(deployed(single), '10.0.0.2', { system_decommissioned: true, tablet_num: 0 });
+    const drained = withBackends(deployed(single), '10.0.0.2', {
+      system_decommissioned: true,
+      tablet_num: 0,
+    });
     expect(story(single, drained, wanted)).toEqual([['stop starrocks-be on 10.0.0.2']]);
   });
 });
@@ -298,16 +348,27 @@ describe('start', () => {
   it('starts all FEs together when no leader answers, then the BEs, with their old settings', () => {
     let world = deployed(desired);
     for (const address of ['10.0.0.1', '10.0.0.2', '10.0.0.3']) {
-      for (const service of ['starrocks-be', 'starrocks-fe']) world = stopped(world, address, service);
+      for (const service of ['starrocks-be', 'starrocks-fe'])
+        world = stopped(world, address, service);
     }
     const dark = { ...world, cluster: unknownWithReason('no FE answers') };
     const changed = cluster(three.map(() => ({ be_conf: 'new' })));
     const plan = makePlan(changed, dark, request('start'));
     expect(plan.waves.map(wave => wave.steps.map(stepTitle))).toEqual([
-      ['start starrocks-fe on 10.0.0.1', 'start starrocks-fe on 10.0.0.2', 'start starrocks-fe on 10.0.0.3'],
-      ['start starrocks-be on 10.0.0.1', 'start starrocks-be on 10.0.0.2', 'start starrocks-be on 10.0.0.3'],
+      [
+        'start starrocks-fe on 10.0.0.1',
+        'start starrocks-fe on 10.0.0.2',
+        'start starrocks-fe on 10.0.0.3',
+      ],
+      [
+        'start starrocks-be on 10.0.0.1',
+        'start starrocks-be on 10.0.0.2',
+        'start starrocks-be on 10.0.0.3',
+      ],
     ]);
-    const kinds = plan.waves.flatMap(wave => wave.steps.flatMap(step => step.operations.map(one => one.kind)));
+    const kinds = plan.waves.flatMap(wave =>
+      wave.steps.flatMap(step => step.operations.map(one => one.kind)),
+    );
     expect(new Set(kinds)).toEqual(new Set(['restart']));
   });
 

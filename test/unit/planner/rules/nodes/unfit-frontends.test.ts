@@ -4,7 +4,11 @@ import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
-import { buildView, initialRunProgress, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import {
+  buildView,
+  initialRunProgress,
+  type RunRequest,
+} from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
@@ -71,7 +75,9 @@ describe.each([
   });
 
   it('does not block the restart of BEs', () => {
-    expect(codesOf(three, world, { ...everything, intent: 'restart', service: 'starrocks-be' })).toEqual([]);
+    expect(
+      codesOf(three, world, { ...everything, intent: 'restart', service: 'starrocks-be' }),
+    ).toEqual([]);
   });
 
   it('makes the safety check reject a restart of that FE or of another follower', () => {
@@ -88,7 +94,9 @@ describe('two of three FEs with full disks', () => {
   const moved = cluster([{ fe_conf: 'x' }, { meta: '/data1' }, { meta: '/data1' }]);
 
   it('block a restart of the third FE, and the error names them', () => {
-    expect(makePlan(three, full(three), only('restart', A)).problems).toMatchSnapshot([{ code: 'E_GATE', host: A }]);
+    expect(makePlan(three, full(three), only('restart', A)).problems).toMatchSnapshot([
+      { code: 'E_GATE', host: A },
+    ]);
   });
 
   it('move to a larger disk before the third restarts', () => {
@@ -102,7 +110,10 @@ describe('two of three FEs with full disks', () => {
       `move the data of starrocks-fe on ${C}`,
       `restart starrocks-fe on ${A}`,
     ]);
-    expect([plan.problems, provePlan(moved, full(moved), everything, plan).problem]).toEqual([[], null]);
+    expect([plan.problems, provePlan(moved, full(moved), everything, plan).problem]).toEqual([
+      [],
+      null,
+    ]);
   });
 
   it('are refused a restart on their full disk, even if cluster.yaml names a new disk', () => {
@@ -114,26 +125,35 @@ describe('two of three FEs with full disks', () => {
 describe('an FE that lags far behind the leader', () => {
   it('must catch up before another FE is stopped', () => {
     const world = farBehind(running, C);
-    const v = buildView({ desired: three, world, request: only('restart', B), progress: initialRunProgress(world) });
+    const v = buildView({
+      desired: three,
+      world,
+      request: only('restart', B),
+      progress: initialRunProgress(world),
+    });
     expect(decideNext(v)).toMatchObject({ kind: 'wait', hosts_to_observe: [C] });
     expect(story(three, world, only('restart', B))).toEqual([[`restart starrocks-fe on ${B}`]]);
-    expect(violationsOf(world, only('restart', B))).toEqual([expect.stringContaining('fail a health check')]);
+    expect(violationsOf(world, only('restart', B))).toEqual([
+      expect.stringContaining('fail a health check'),
+    ]);
   });
 
   it('waits for its restart if a second one is behind too, because it still votes', () => {
     const desired = cluster([{}, { fe_conf: 'heap' }, { fe_conf: 'heap' }]);
     const plan = makePlan(desired, farBehind(farBehind(meets(desired, running), B), C), everything);
-    expect([plan.waitsForRecovery, plan.waves.filter(({ title }) => title === 'restart an FE').length]).toEqual([
-      true,
-      2,
-    ]);
+    expect([
+      plan.waitsForRecovery,
+      plan.waves.filter(({ title }) => title === 'restart an FE').length,
+    ]).toEqual([true, 2]);
   });
 
   it('is not stopped beside an FE with a full disk, and neither is one with a wrong clock', () => {
     const beside = withoutRoom(three, running, C);
     for (const world of [farBehind(beside, B), withWrongClock(beside, B)]) {
       expect(codesOf(three, world, only('stop', B))).toEqual(['E_GATE']);
-      expect(violationsOf(world, only('stop', B))).toEqual([expect.stringContaining('fail a health check')]);
+      expect(violationsOf(world, only('stop', B))).toEqual([
+        expect.stringContaining('fail a health check'),
+      ]);
     }
   });
 });
@@ -150,7 +170,9 @@ describe('a running BE whose data folder may be an outdated copy', () => {
       },
     } as const;
     const world = withMachine(running, C, machine => ({ ...machine, be }));
-    expect(codesOf(three, world, { ...only('restart', C), service: 'starrocks-be' })).toEqual(['E_CANNOT_START']);
+    expect(codesOf(three, world, { ...only('restart', C), service: 'starrocks-be' })).toEqual([
+      'E_CANNOT_START',
+    ]);
   });
 });
 

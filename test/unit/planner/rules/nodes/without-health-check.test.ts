@@ -17,9 +17,12 @@ import {
 } from '../../plan/worlds.ts';
 import { A, B, C, FE, leaderless, three } from '../recovery/recoveries.ts';
 
-const onAll = (world: World, change: (world: World, host: string) => World): World => [A, B, C].reduce(change, world);
+const onAll = (world: World, change: (world: World, host: string) => World): World =>
+  [A, B, C].reduce(change, world);
 
-const adopted = onAll(deployed(three), (world, host) => withContainer(world, host, FE, { health: 'none' }));
+const adopted = onAll(deployed(three), (world, host) =>
+  withContainer(world, host, FE, { health: 'none' }),
+);
 const unanswered = leaderless(onAll(adopted, (world, host) => silent(world, `${host}/${FE}`)));
 const listening = (world: World): World =>
   onAll(world, (at, host) =>
@@ -34,13 +37,18 @@ describe("a running FE without Docker's health check", () => {
 
   it('is not restarted with all others because it is silent on the declared port', () => {
     const { waves } = makePlan(edited, uploaded(edited, unanswered), everything);
-    const stops = waves.map(({ steps }) => stoppedNodes(steps.flatMap(step => step.operations)).size);
+    const stops = waves.map(
+      ({ steps }) => stoppedNodes(steps.flatMap(step => step.operations)).size,
+    );
     expect(Math.max(...stops)).toBe(1);
   });
 
   it('shows by its open HTTP port that query_port has changed', () => {
     expect(makePlan(edited, listening(unanswered), everything).problems).toMatchObject([
-      { code: 'E_FE_PORT_MOVED', hint: expect.stringContaining('as `query_port` under `defaults.ports`') },
+      {
+        code: 'E_FE_PORT_MOVED',
+        hint: expect.stringContaining('as `query_port` under `defaults.ports`'),
+      },
     ]);
   });
 
@@ -51,7 +59,8 @@ describe("a running FE without Docker's health check", () => {
 
   it('is in a crash loop if Docker has restarted it often, and it has no open port', () => {
     const restarted = withContainer(unanswered, A, FE, { restarts: 9 });
-    const looping = (world: World) => readOnlyView(three, world).frontends.filter(isCrashLooping).length;
+    const looping = (world: World) =>
+      readOnlyView(three, world).frontends.filter(isCrashLooping).length;
     expect([looping(restarted), looping(listening(restarted))]).toEqual([1, 0]);
   });
 });

@@ -5,7 +5,19 @@ import { reviewChange } from '#deploy/planner/review/review.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, stopped, withContainer, withMachine } from '../../plan/worlds.ts';
 import { three as addresses, sides, yaml } from '../../review/sides.ts';
-import { A, actions, B, C, codes, dead, FE, leaderless, recover, three, wiped } from './recoveries.ts';
+import {
+  A,
+  actions,
+  B,
+  C,
+  codes,
+  dead,
+  FE,
+  leaderless,
+  recover,
+  three,
+  wiped,
+} from './recoveries.ts';
 
 describe('FEs that have come back from a snapshot', () => {
   const lone = cluster([{ be: 0 }, { fe: null }], { default_replication_num: 1 });
@@ -16,11 +28,15 @@ describe('FEs that have come back from a snapshot', () => {
       { code: 'E_RECOVER', hint: expect.stringContaining(`recover --lost ${A} `) },
     ]);
     expect(actions(restored, recover(A), lone).slice(-2)).toEqual([`reopen ${A}`, `conclude ${A}`]);
-    expect(provePlan(lone, restored, recover(A), makePlan(lone, restored, recover(A))).problem).toBeNull();
+    expect(
+      provePlan(lone, restored, recover(A), makePlan(lone, restored, recover(A))).problem,
+    ).toBeNull();
   });
 
   it('are not recovered while the only one runs, because it may be about to lead', () => {
-    expect(codes(withContainer(restored, A, FE, { state: 'running' }), recover(A), lone)).toEqual(['E_RECOVER']);
+    expect(codes(withContainer(restored, A, FE, { state: 'running' }), recover(A), lone)).toEqual([
+      'E_RECOVER',
+    ]);
   });
 
   it('are recovered once all but one have their metadata renamed, if there are several', () => {
@@ -31,10 +47,15 @@ describe('FEs that have come back from a snapshot', () => {
 it('a machine whose BE may answer at its old address is told to stop that container, not to switch itself off', () => {
   const [old, service] = ['10.9.9.9', 'starrocks-be'];
   const differing_file_texts = { 'starrocks-be.env': `HOST_IP=${old}\n` };
-  const moved = withMachine(dead, C, machine => ({ ...machine, file_hashes: {}, differing_file_texts }));
+  const moved = withMachine(dead, C, machine => ({
+    ...machine,
+    file_hashes: {},
+    differing_file_texts,
+  }));
   const outsiders = [{ kind: 'be', host: old, port: 8040, asked_from: C, state: 'alive' }] as const;
   const firstRemedy = (world: World) =>
-    makePlan(three, { ...world, recovery: { outsiders } }, recover(A, B)).problems[0]?.ways_out[0]?.[0];
+    makePlan(three, { ...world, recovery: { outsiders } }, recover(A, B)).problems[0]
+      ?.ways_out[0]?.[0];
   expect(firstRemedy(moved)).toEqual({ fix: 'stop-container', host: C, service });
   // A BE that still answers there is that of another machine.
   expect(firstRemedy(stopped(moved, C, service))).toEqual({ fix: 'other', host: C });
@@ -43,7 +64,7 @@ it('a machine whose BE may answer at its old address is told to stop that contai
 
 it('the review of new addresses for all machines names `recover`', () => {
   const before = yaml(addresses);
-  expect(reviewChange(sides(before, before.replaceAll('192.168.1.', '10.0.0.'))).problems).toMatchObject([
-    { code: 'E_FOUNDING_REFUSED', hint: expect.stringContaining('`recover`') },
-  ]);
+  expect(
+    reviewChange(sides(before, before.replaceAll('192.168.1.', '10.0.0.'))).problems,
+  ).toMatchObject([{ code: 'E_FOUNDING_REFUSED', hint: expect.stringContaining('`recover`') }]);
 });

@@ -3,14 +3,27 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { injectFault } from '#deploy/planner/prove/fault.ts';
-import { buildView, EMPTY_RUN_PROGRESS, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import {
+  buildView,
+  EMPTY_RUN_PROGRESS,
+  type RunRequest,
+} from '#deploy/planner/world/cluster-view.ts';
 import { NO_METADATA_GAP } from '#deploy/planner/world/recovery/recovery-facts.ts';
-import type { LaggingPartition, MetadataGap } from '#deploy/planner/world/recovery/recovery-types.ts';
+import type {
+  LaggingPartition,
+  MetadataGap,
+} from '#deploy/planner/world/recovery/recovery-types.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, plannedSteps, stopped } from '../../plan/worlds.ts';
 
-export const [A, B, C, D, E] = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5'] as const;
+export const [A, B, C, D, E] = [
+  '10.0.0.1',
+  '10.0.0.2',
+  '10.0.0.3',
+  '10.0.0.4',
+  '10.0.0.5',
+] as const;
 export const FE = 'starrocks-fe';
 export const three = cluster([{}, {}, {}]);
 export const five = cluster([{}, {}, {}, {}, {}]);
@@ -20,18 +33,31 @@ export const recover = (...lost: string[]): RunRequest => ({
   intent: 'recover',
   recovery: { lost: new Set(lost), acceptsLoss: false },
 });
-export const accepting: RunRequest = { ...recover(), recovery: { lost: new Set([A, B]), acceptsLoss: true } };
+export const accepting: RunRequest = {
+  ...recover(),
+  recovery: { lost: new Set([A, B]), acceptsLoss: true },
+};
 
-export const leaderless = (world: World): World => ({ ...world, cluster: unknownWithReason('no FE answers') });
-export const struck = (desired: ClusterJson, kind: 'host-down' | 'metadata-lost', ...hosts: string[]): World =>
+export const leaderless = (world: World): World => ({
+  ...world,
+  cluster: unknownWithReason('no FE answers'),
+});
+export const struck = (
+  desired: ClusterJson,
+  kind: 'host-down' | 'metadata-lost',
+  ...hosts: string[]
+): World =>
   hosts.reduce(
-    (world, host) => injectFault({ kind, host }, desired, { world, downMachinesByAddress: {} }).world,
+    (world, host) =>
+      injectFault({ kind, host }, desired, { world, downMachinesByAddress: {} }).world,
     deployed(desired),
   );
 
 export const wiped = struck(three, 'metadata-lost', A, B);
 export const dead = struck(three, 'host-down', A, B);
-export const switchedOff = leaderless([A, B, C].reduce((world, host) => stopped(world, host, FE), deployed(three)));
+export const switchedOff = leaderless(
+  [A, B, C].reduce((world, host) => stopped(world, host, FE), deployed(three)),
+);
 export const replaced: ClusterJson = { ...five, master_host: C, hosts: five.hosts.slice(2) };
 
 export const codes = (world: World, request: RunRequest, desired = three) =>
@@ -42,7 +68,9 @@ export const next = (world: World, request = recover(A, B)) =>
   decideNext(buildView({ desired: three, world, request, progress: EMPTY_RUN_PROGRESS }));
 
 export function waveOf(world: World, action: StepAction) {
-  const wave = makePlan(three, world, recover(A, B)).waves.find(({ steps }) => steps[0]?.action === action);
+  const wave = makePlan(three, world, recover(A, B)).waves.find(
+    ({ steps }) => steps[0]?.action === action,
+  );
   if (wave === undefined) throw new Error(`no step ${action}`);
   return wave;
 }
@@ -53,6 +81,12 @@ export const holding = (gap: Partial<MetadataGap> = {}): World => ({
   recovery: { gap: knownValue({ ...NO_METADATA_GAP, ...gap }) },
 });
 export const lagging = (state: LaggingPartition['state']): World =>
-  holding({ partitions: [{ database: 'shop', table: 'orders', id: '7', fe_version: 2, be_version: 4, state }] });
+  holding({
+    partitions: [
+      { database: 'shop', table: 'orders', id: '7', fe_version: 2, be_version: 4, state },
+    ],
+  });
 export const withStrangers = () =>
-  holding({ unknown_tablets: [{ owner: 'the unknown table 9', tablet_ids: ['11'], row_count: 5 }] });
+  holding({
+    unknown_tablets: [{ owner: 'the unknown table 9', tablet_ids: ['11'], row_count: 5 }],
+  });

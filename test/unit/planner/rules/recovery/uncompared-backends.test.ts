@@ -83,14 +83,18 @@ describe('a BE that `recover` cannot compare', () => {
         ['E_UNCOMPARED'],
       ]);
     }
-    expect(makePlan(three, withData(dead, C, emptied(true)), recover(A, B)).problems).toMatchSnapshot();
+    expect(
+      makePlan(three, withData(dead, C, emptied(true)), recover(A, B)).problems,
+    ).toMatchSnapshot();
   });
 
   it('refuses the run while a folder is empty that had data, before the recovery and during it', () => {
     for (const world of [dead, holding()])
       for (const change of [emptied(false), oneOfTwoEmptied(false)])
         expect(codes(withData(world, C, change), recover(A, B, C))).toEqual(['E_UNCOMPARED']);
-    expect(makePlan(three, withData(dead, C, emptied(false)), recover(A, B)).problems).toMatchSnapshot();
+    expect(
+      makePlan(three, withData(dead, C, emptied(false)), recover(A, B)).problems,
+    ).toMatchSnapshot();
   });
 
   it('is dropped if cluster.yaml says that all its data is lost', () => {
@@ -101,37 +105,55 @@ describe('a BE that `recover` cannot compare', () => {
 
   it('starts with its other disk, and is compared, if cluster.yaml says that one is lost', () => {
     const world = withData(dead, C, oneOfTwoEmptied(false));
-    expect(actions(world, recover(A, B), givenUp).slice(2, 4)).toEqual([`forget ${C}`, `wake ${C}`]);
+    expect(actions(world, recover(A, B), givenUp).slice(2, 4)).toEqual([
+      `forget ${C}`,
+      `wake ${C}`,
+    ]);
     expect(backendHosts(provenPlan(givenUp, world).worldAfter)).toEqual([C]);
   });
 
   it.each<[string, () => World]>([
     [
       'has an older copy',
-      () => withData(holding(), C, { possibly_older_folders: [{ path, evidence: 'stamp', epoch_seconds: 9 }] }),
+      () =>
+        withData(holding(), C, {
+          possibly_older_folders: [{ path, evidence: 'stamp', epoch_seconds: 9 }],
+        }),
     ],
     ['has the data of another cluster', () => withData(holding(), C, { cluster_id: '42' })],
     [
       'is unknown to the metadata',
-      () => updateClusterRows(holding(), ({ backends }) => ({ backends: backends.filter(row => row.host !== C) })),
+      () =>
+        updateClusterRows(holding(), ({ backends }) => ({
+          backends: backends.filter(row => row.host !== C),
+        })),
     ],
     [
       'is empty without a record',
       () =>
-        withBackends(withData(holding(), C, { storage: 'empty', cluster_id: null, joined_cluster_id: null }), C, {
-          tablet_num: 9,
-        }),
+        withBackends(
+          withData(holding(), C, { storage: 'empty', cluster_id: null, joined_cluster_id: null }),
+          C,
+          {
+            tablet_num: 9,
+          },
+        ),
     ],
   ])('is given up only if --lost names it, when it %s', (_, make) => {
     expect(makePlan(three, make(), recover(A, B)).problems).toMatchObject([
       { code: 'E_UNCOMPARED', host: C, hint: expect.stringContaining(`--lost ${A},${B},${C} `) },
     ]);
     const { worldAfter } = provenPlan(three, make(), recover(A, B, C));
-    expect([backendHosts(worldAfter), machineOf(worldAfter, C).be[BE]?.storage]).toEqual([[A, B], 'empty']);
+    expect([backendHosts(worldAfter), machineOf(worldAfter, C).be[BE]?.storage]).toEqual([
+      [A, B],
+      'empty',
+    ]);
   });
 
   it('is named in the plan, and is no member any more when writes begin', () => {
-    expect(recoveryDangers(dead, plannedSteps(three, dead, recover(A, B))).at(-1)).toContain(`${A}:9050, ${B}:9050`);
+    expect(recoveryDangers(dead, plannedSteps(three, dead, recover(A, B))).at(-1)).toContain(
+      `${A}:9050, ${B}:9050`,
+    );
     expect(backendHosts(waveOf(dead, 'reopen').worldBefore)).toEqual([C]);
     expect(story(three, dead, recover(A, B))).toMatchSnapshot();
   });
@@ -177,31 +199,39 @@ describe('a BE that `recover` has dropped, and that returns', () => {
       ...three,
       hosts: three.hosts.map(host =>
         host.address === A
-          ? { ...host, be: host.be.map(be => ({ ...be, ports: { ...be.ports, heartbeat_service_port: 29_950 } })) }
+          ? {
+              ...host,
+              be: host.be.map(be => ({
+                ...be,
+                ports: { ...be.ports, heartbeat_service_port: 29_950 },
+              })),
+            }
           : host,
       ),
     };
     const steps = provenPlan(moved, returned(), everything).waves.flatMap(wave => wave.steps);
-    expect(steps.filter(({ service, host }) => service === BE && host === A).map(({ action }) => action)).toEqual([
-      'clear',
-      'add',
-    ]);
+    expect(
+      steps.filter(({ service, host }) => service === BE && host === A).map(({ action }) => action),
+    ).toEqual(['clear', 'add']);
     const register = readOnlyView(moved, returned())
       .backends.slice(0, 1)
       .map(node => nodeStep(node, 'register', '', [sqlOperationForNode(node, 'addBackend')]));
-    expect(invariantViolations(moved, { world: returned(), downMachinesByAddress: {} }, register).join()).toContain(
-      'a recovery has not compared',
-    );
+    expect(
+      invariantViolations(moved, { world: returned(), downMachinesByAddress: {} }, register).join(),
+    ).toContain('a recovery has not compared');
   });
 
   it('is refused by `register`, and by the proof', () => {
-    expect(codes(returned(), { ...everything, intent: 'register' })).toEqual(['E_UNCOMPARED', 'E_UNCOMPARED']);
+    expect(codes(returned(), { ...everything, intent: 'register' })).toEqual([
+      'E_UNCOMPARED',
+      'E_UNCOMPARED',
+    ]);
     const steps = readOnlyView(three, returned())
       .backends.slice(0, 1)
       .map(node => nodeStep(node, 'register', '', [sqlOperationForNode(node, 'addBackend')]));
-    expect(invariantViolations(three, { world: returned(), downMachinesByAddress: {} }, steps).join()).toContain(
-      'a recovery has not compared',
-    );
+    expect(
+      invariantViolations(three, { world: returned(), downMachinesByAddress: {} }, steps).join(),
+    ).toContain('a recovery has not compared');
   });
 });
 
@@ -216,7 +246,9 @@ describe('the record of BEs that never return', () => {
       deployed(three),
     );
   const reasonsToClear = (world: World) =>
-    plannedSteps(three, withoutBackends(world, B)).flatMap(({ action, reason }) => (action === 'clear' ? reason : []));
+    plannedSteps(three, withoutBackends(world, B)).flatMap(({ action, reason }) =>
+      action === 'clear' ? reason : [],
+    );
 
   it('costs members and new BEs nothing', () => {
     const grown = cluster([{}, {}, {}, { fe: null }]);
@@ -227,7 +259,9 @@ describe('the record of BEs that never return', () => {
   });
 
   it('is named as the reason why an unregistered BE joins empty, until a person deletes it', () => {
-    expect(reasonsToClear(withRecord(['10.9.9.9:9050']))).toEqual([expect.stringContaining('10.9.9.9:9050')]);
+    expect(reasonsToClear(withRecord(['10.9.9.9:9050']))).toEqual([
+      expect.stringContaining('10.9.9.9:9050'),
+    ]);
     expect(reasonsToClear(withRecord([]))).toEqual([]);
   });
 });
@@ -242,7 +276,9 @@ it('compute nodes start with an empty cache before a recovered FE takes writes, 
   );
   const request = { ...recover(), recovery: { lost: new Set([A, B]), acceptsLoss: true } };
   const { waves, worldAfter } = makePlan(shared, struck(shared, 'host-down', A, B), recover(A, B));
-  const ofCache = waves.flatMap(({ steps }) => steps).filter(({ service }) => service === 'starrocks-cn');
+  const ofCache = waves
+    .flatMap(({ steps }) => steps)
+    .filter(({ service }) => service === 'starrocks-cn');
   expect(ofCache).toMatchObject([
     { host: C, operations: [{ kind: 'stop' }, { kind: 'asideStorage' }, { kind: 'restart' }] },
   ]);

@@ -29,8 +29,10 @@ const THREE = followers(3);
 const address = (host: number) => `10.0.0.${host}`;
 
 type Trouble = (world: World, address: string) => World;
-const crashes: Trouble = (world, at) => withContainer(world, at, 'starrocks-fe', { state: 'restarting', restarts: 7 });
-const hasExited: Trouble = (world, at) => withContainer(world, at, 'starrocks-fe', { state: 'exited' });
+const crashes: Trouble = (world, at) =>
+  withContainer(world, at, 'starrocks-fe', { state: 'restarting', restarts: 7 });
+const hasExited: Trouble = (world, at) =>
+  withContainer(world, at, 'starrocks-fe', { state: 'exited' });
 const lacksContainer: Trouble = (world, at) =>
   withMachine(world, at, machine => ({
     ...machine,
@@ -40,16 +42,25 @@ const lacksContainer: Trouble = (world, at) =>
 /** The first FEs have these troubles, and no FE leads. */
 function withoutLeader(world: World, troubles: readonly Trouble[]): World {
   const troubled = troubles.reduce(
-    (before, trouble, index) => silent(trouble(before, address(index + 1)), `${address(index + 1)}/starrocks-fe`),
+    (before, trouble, index) =>
+      silent(trouble(before, address(index + 1)), `${address(index + 1)}/starrocks-fe`),
     world,
   );
   return { ...troubled, cluster: unknownWithReason('no FE leads'), upgrade_overrides_by_fe: {} };
 }
 
-function change(sketches: readonly HostSketch[], from: string, to: string, policy: Partial<ClusterJson> = {}) {
+function change(
+  sketches: readonly HostSketch[],
+  from: string,
+  to: string,
+  policy: Partial<ClusterJson> = {},
+) {
   const replicas = { default_replication_num: sketches.length < 3 ? 1 : 3 };
   const desired = cluster(sketches, { ...replicas, ...policy, version: to });
-  return { desired, world: meets(desired, deployed(cluster(sketches, { ...replicas, version: from }))) };
+  return {
+    desired,
+    world: meets(desired, deployed(cluster(sketches, { ...replicas, version: from }))),
+  };
 }
 
 /** Returns the plan, which must be accepted by the planner and by the proof. */
@@ -65,42 +76,67 @@ const prepared = (desired: ClusterJson, world: World): World =>
   simulateRun(desired, world, everything).waves[1]?.worldBefore ?? world;
 
 const imagesOf = ({ hosts }: ClusterJson, world: World): Set<string> =>
-  new Set(hosts.flatMap(host => machineOf(world, host.address).containers.map(({ image }) => image)));
+  new Set(
+    hosts.flatMap(host => machineOf(world, host.address).containers.map(({ image }) => image)),
+  );
 
 describe('FEs that cannot start', () => {
   it.each<[string, HostSketch[], Trouble[], number[]]>([
     ['all three crash', THREE, [crashes, crashes, crashes], [1, 2, 3]],
     ['two of three crash', THREE, [crashes, crashes], [1, 2]],
     ['three of five crash', followers(5), [crashes, crashes, crashes], [1, 2, 3]],
-    ['an observer crashes too', [...THREE, { fe: 'observer' }], [crashes, crashes, crashes, crashes], [1, 2, 3]],
-    ['their containers are gone', THREE, [lacksContainer, lacksContainer, lacksContainer], [1, 2, 3]],
-    ['one crashes, one is gone and one has exited', THREE, [crashes, lacksContainer, hasExited], [1, 2]],
-  ])('get a newer patch first, each after a copy of its metadata, if %s', (_, sketches, troubles, patched) => {
-    const { desired, world } = change(sketches, '4.1.7', '4.1.8');
+    [
+      'an observer crashes too',
+      [...THREE, { fe: 'observer' }],
+      [crashes, crashes, crashes, crashes],
+      [1, 2, 3],
+    ],
+    [
+      'their containers are gone',
+      THREE,
+      [lacksContainer, lacksContainer, lacksContainer],
+      [1, 2, 3],
+    ],
+    [
+      'one crashes, one is gone and one has exited',
+      THREE,
+      [crashes, lacksContainer, hasExited],
+      [1, 2],
+    ],
+  ])(
+    'get a newer patch first, each after a copy of its metadata, if %s',
+    (_, sketches, troubles, patched) => {
+      const { desired, world } = change(sketches, '4.1.7', '4.1.8');
 
-    const { waves, postponed, worldAfter } = provenPlan(desired, withoutLeader(world, troubles));
+      const { waves, postponed, worldAfter } = provenPlan(desired, withoutLeader(world, troubles));
 
-    expect(waves[1]?.steps.map(step => [step.host, ...step.operations.map(({ kind }) => kind)])).toEqual(
-      patched.map(host => [address(host), 'copyMetadata', 'activate']),
-    );
-    expect(postponed).toEqual([]);
-    expect(imagesOf(desired, worldAfter)).toEqual(new Set(['starrocks/fe-ubuntu:4.1.8', 'starrocks/be-ubuntu:4.1.8']));
-  });
+      expect(
+        waves[1]?.steps.map(step => [step.host, ...step.operations.map(({ kind }) => kind)]),
+      ).toEqual(patched.map(host => [address(host), 'copyMetadata', 'activate']));
+      expect(postponed).toEqual([]);
+      expect(imagesOf(desired, worldAfter)).toEqual(
+        new Set(['starrocks/fe-ubuntu:4.1.8', 'starrocks/be-ubuntu:4.1.8']),
+      );
+    },
+  );
 
   it.each([
     ['newer', '4.1.7', '4.1.8', 'upgrade'],
     ['older', '4.1.8', '4.1.7', 'downgrade'],
-  ])('get the %s patch without `allow_outage`, which only the single BE needs', (_, from, to, action) => {
-    const { desired, world } = change([{}], from, to);
-    const crashed = withoutLeader(world, [crashes]);
+  ])(
+    'get the %s patch without `allow_outage`, which only the single BE needs',
+    (_, from, to, action) => {
+      const { desired, world } = change([{}], from, to);
+      const crashed = withoutLeader(world, [crashes]);
 
-    provenPlan(desired, crashed);
+      provenPlan(desired, crashed);
 
-    expect(story(desired, crashed).slice(1)).toEqual([
-      [`${action} starrocks-fe on 10.0.0.1`],
-      ['later: E_OUTAGE 10.0.0.1'],
-    ]);
-  });
+      expect(story(desired, crashed).slice(1)).toEqual([
+        [`${action} starrocks-fe on 10.0.0.1`],
+        ['later: E_OUTAGE 10.0.0.1'],
+      ]);
+    },
+  );
 
   it.each<[string, string, Trouble[]]>([
     ['the others can elect a leader', '4.1.8', [crashes, hasExited, hasExited]],
@@ -110,15 +146,22 @@ describe('FEs that cannot start', () => {
 
     const { waves } = makePlan(desired, withoutLeader(world, troubles), everything);
 
-    expect(waves.flatMap(wave => wave.steps).find(step => step.action === 'upgrade')?.service).toBe('starrocks-be');
+    expect(waves.flatMap(wave => wave.steps).find(step => step.action === 'upgrade')?.service).toBe(
+      'starrocks-be',
+    );
   });
 
   it('are not waited for once they crash in the old container that this run has started', () => {
     const { desired, world } = change(THREE, '4.1.7', '4.1.8');
     const crashed = silent(crashes(prepared(desired, world), '10.0.0.3'), '10.0.0.3/starrocks-fe');
-    const progress = { started_nodes: { '10.0.0.3/starrocks-fe': { start_time: null } }, unhealthy_tablets_before: 0 };
+    const progress = {
+      started_nodes: { '10.0.0.3/starrocks-fe': { start_time: null } },
+      unhealthy_tablets_before: 0,
+    };
 
-    expect(decideNext(buildView({ desired, world: crashed, request: everything, progress }))).toMatchObject({
+    expect(
+      decideNext(buildView({ desired, world: crashed, request: everything, progress })),
+    ).toMatchObject({
       steps: [{ action: 'image' }],
     });
   });
@@ -129,7 +172,11 @@ describe('FEs that cannot start', () => {
     ['it gets a newer series', '4.2.0', [crashes, crashes, crashes]],
   ])('fail the proof if one goes before the BEs although %s', (_, to, troubles) => {
     const patch = change(THREE, '4.1.7', '4.1.8');
-    const { waves } = simulateRun(patch.desired, withoutLeader(patch.world, [crashes, crashes, crashes]), everything);
+    const { waves } = simulateRun(
+      patch.desired,
+      withoutLeader(patch.world, [crashes, crashes, crashes]),
+      everything,
+    );
     const { desired, world } = change(THREE, '4.1.7', to);
     const truth = { world: withoutLeader(world, troubles), downMachinesByAddress: {} };
 
@@ -141,7 +188,8 @@ describe('FEs that cannot start', () => {
 
 describe('a release that writes no image', () => {
   const SKIP = { skip_metadata_image: true } as const;
-  const actionsOf = (desired: ClusterJson, world: World) => plannedSteps(desired, world).map(({ action }) => action);
+  const actionsOf = (desired: ClusterJson, world: World) =>
+    plannedSteps(desired, world).map(({ action }) => action);
   const skippingOf = (world: World) =>
     [1, 2, 3].map(host => [
       machineOf(world, address(host)).fe.state.reads_newer_journal === true,
@@ -152,10 +200,15 @@ describe('a release that writes no image', () => {
   it('ends the deploy with the line of cluster.yaml that goes on without one', () => {
     const { desired, world: start } = change(THREE, '4.1.7', '4.1.8');
     const { waves } = simulateRun(desired, start, everything);
-    const upgradesFrontend = ({ action, service }: Step) => action === 'upgrade' && service === 'starrocks-fe';
+    const upgradesFrontend = ({ action, service }: Step) =>
+      action === 'upgrade' && service === 'starrocks-fe';
     const world = waves.find(wave => wave.steps.some(upgradesFrontend))?.worldBefore ?? start;
     const progress = initialRunProgress(world);
-    recordOperationInRunProgress(progress, { kind: 'sql', statement: { kind: 'createImage', phase: 'before' } }, world);
+    recordOperationInRunProgress(
+      progress,
+      { kind: 'sql', statement: { kind: 'createImage', phase: 'before' } },
+      world,
+    );
     const view = buildView({ desired, world, request: everything, progress });
 
     const wait = decideNext(view);
@@ -178,8 +231,12 @@ describe('a release that writes no image', () => {
 
     const steps = waves.flatMap(wave => wave.steps);
     expect(steps.map(({ action }) => action)).not.toContain('image');
-    expect(steps.flatMap(step => step.operations).filter(({ kind }) => kind === 'copyMetadata')).toHaveLength(3);
-    expect(imagesOf(desired, worldAfter)).toEqual(new Set([`starrocks/fe-ubuntu:${to}`, `starrocks/be-ubuntu:${to}`]));
+    expect(
+      steps.flatMap(step => step.operations).filter(({ kind }) => kind === 'copyMetadata'),
+    ).toHaveLength(3);
+    expect(imagesOf(desired, worldAfter)).toEqual(
+      new Set([`starrocks/fe-ubuntu:${to}`, `starrocks/be-ubuntu:${to}`]),
+    );
     expect(actionsOf(desired, worldAfter)).toEqual([]);
   });
 
@@ -194,20 +251,24 @@ describe('a release that writes no image', () => {
       expect(skippingOf(provenPlan(patched, rolledBack).worldAfter)).toEqual(SKIPPING);
     });
 
-    it.each(['4.0.17', '4.0.18'])('lets a deploy of %s without the key end the skipping, after an image', version => {
-      const desired = cluster(THREE, { version });
+    it.each(['4.0.17', '4.0.18'])(
+      'lets a deploy of %s without the key end the skipping, after an image',
+      version => {
+        const desired = cluster(THREE, { version });
 
-      const { waves, worldAfter } = provenPlan(desired, rolledBack);
+        const { waves, worldAfter } = provenPlan(desired, rolledBack);
 
-      expect(waves.flatMap(wave => wave.steps).map(({ action }) => action)).toContain('image');
-      expect(skippingOf(worldAfter)).toEqual(Array(3).fill([false, 'false']));
-      expect(actionsOf(desired, worldAfter)).toEqual([]);
-    });
+        expect(waves.flatMap(wave => wave.steps).map(({ action }) => action)).toContain('image');
+        expect(skippingOf(worldAfter)).toEqual(Array(3).fill([false, 'false']));
+        expect(actionsOf(desired, worldAfter)).toEqual([]);
+      },
+    );
 
     it('leaves the FEs skipping if the run times out, and restores only the balancing', () => {
       const { desired, world } = change(THREE, '4.1.7', '4.0.17');
       const { waves } = simulateRun(desired, world, everything);
-      const timedOut = waves.findLast(wave => wave.steps[0]?.action === 'image')?.worldBefore ?? world;
+      const timedOut =
+        waves.findLast(wave => wave.steps[0]?.action === 'image')?.worldBefore ?? world;
 
       const { worldAfter } = simulateRun(desired, timedOut, { ...everything, intent: 'rebalance' });
 

@@ -27,7 +27,11 @@ const R7 = { fe: 'registry/fe:r7', be: 'registry/be:r7' };
 const R8 = { fe: 'registry/fe:r8', be: 'registry/be:r8' };
 
 /** As in compiled files, a node's digest follows its image, and not `starrocks.version`. */
-function declared(version: string, images: Images = {}, sketches: readonly HostSketch[] = [{}, {}, {}]): ClusterJson {
+function declared(
+  version: string,
+  images: Images = {},
+  sketches: readonly HostSketch[] = [{}, {}, {}],
+): ClusterJson {
   const usual = cluster(sketches);
   const withImage = <S extends { kind: 'fe' | 'be'; digest: string }>(service: S): S => {
     const image = images[service.kind] ?? `starrocks/${service.kind}-ubuntu:${version}`;
@@ -42,13 +46,24 @@ function declared(version: string, images: Images = {}, sketches: readonly HostS
 }
 
 /** These machines have pulled the reference, and the image has printed this version. */
-const withAnswer = (world: World, image: string, version: string, addresses = Object.keys(world.hosts)): World =>
+const withAnswer = (
+  world: World,
+  image: string,
+  version: string,
+  addresses = Object.keys(world.hosts),
+): World =>
   addresses.reduce(
     (before, address) =>
       withMachine(before, address, machine => ({
         ...machine,
-        image_ids_by_reference: { ...machine.image_ids_by_reference, [image]: `id of ${image} ${version}` },
-        versions_by_image_id: { ...machine.versions_by_image_id, [`id of ${image} ${version}`]: version },
+        image_ids_by_reference: {
+          ...machine.image_ids_by_reference,
+          [image]: `id of ${image} ${version}`,
+        },
+        versions_by_image_id: {
+          ...machine.versions_by_image_id,
+          [`id of ${image} ${version}`]: version,
+        },
       })),
     world,
   );
@@ -56,7 +71,8 @@ const withAnswer = (world: World, image: string, version: string, addresses = Ob
 /** As version 0.10.0 has left the machines. */
 const neverAsked = (world: World): World =>
   Object.keys(world.hosts).reduce(
-    (before, address) => withMachine(before, address, ({ versions_by_image_id: _, ...machine }) => machine),
+    (before, address) =>
+      withMachine(before, address, ({ versions_by_image_id: _, ...machine }) => machine),
     world,
   );
 
@@ -68,8 +84,10 @@ const running = (desired: ClusterJson, fe: string, be: string): World =>
     backends: rows.backends.map(row => ({ ...row, version: `${be}-0fee310` })),
   }));
 
-const problems = (desired: ClusterJson, world: World) => makePlan(desired, world, everything).problems;
-const codes = (desired: ClusterJson, world: World) => problems(desired, world).map(({ code }) => code);
+const problems = (desired: ClusterJson, world: World) =>
+  makePlan(desired, world, everything).problems;
+const codes = (desired: ClusterJson, world: World) =>
+  problems(desired, world).map(({ code }) => code);
 const kinds = (desired: ClusterJson, world: World) =>
   plannedSteps(desired, world).flatMap(({ operations }) => operations.map(({ kind }) => kind));
 const restarts = (desired: ClusterJson, world: World) =>
@@ -85,7 +103,11 @@ const onR7 = deployed(declared('3.5.21', R7));
 describe.each([
   ['tags without a release', R7, R8],
   ['digests', { fe: `registry/fe${DIGEST}`, be: `registry/be${DIGEST}` }, R8],
-  ['an own numbering', { fe: 'registry/fe:1.4.0', be: 'registry/be:1.4.0' }, { fe: 'r/fe:1.5.0', be: 'r/be:1.5.0' }],
+  [
+    'an own numbering',
+    { fe: 'registry/fe:1.4.0', be: 'registry/be:1.4.0' },
+    { fe: 'r/fe:1.5.0', be: 'r/be:1.5.0' },
+  ],
   ['dates', { fe: 'registry/fe:2026.9.1', be: 'registry/be:2026.9.1' }, R8],
   ['tags that name another release', { fe: 'registry/fe:4.1.8', be: 'registry/be:4.1.8' }, R8],
 ])('a cluster whose images have %s', (_, before, after) => {
@@ -99,7 +121,9 @@ describe.each([
 
     expect(restarts(newer, world)).toEqual(thrice('upgrade starrocks-be', 'upgrade starrocks-fe'));
     expect(kinds(newer, world).filter(kind => kind === 'copyMetadata')).toHaveLength(3);
-    expect(provePlan(newer, world, everything, makePlan(newer, world, everything)).problem).toBeNull();
+    expect(
+      provePlan(newer, world, everything, makePlan(newer, world, everything)).problem,
+    ).toBeNull();
   });
 
   it('cannot skip a series', () => {
@@ -108,7 +132,9 @@ describe.each([
 
   it('gets a new build of its release by a plain restart', () => {
     const rebuilt = declared('3.5.21', after);
-    expect(restarts(rebuilt, neverAsked(asked))).toEqual(thrice('restart starrocks-be', 'restart starrocks-fe'));
+    expect(restarts(rebuilt, neverAsked(asked))).toEqual(
+      thrice('restart starrocks-be', 'restart starrocks-fe'),
+    );
   });
 
   it('needs no step while nothing changes, and no question for a change of a conf file', () => {
@@ -125,7 +151,9 @@ describe.each([
     const forgotten = declared('4.0.18', { ...after, be: before.be });
 
     expect(codes(forgotten, neverAsked(asked))).toEqual(['E_VERSION_IMAGE']);
-    expect(review(declared('3.5.21', before), forgotten).problems).toMatchObject([{ code: 'E_VERSION_IMAGE' }]);
+    expect(review(declared('3.5.21', before), forgotten).problems).toMatchObject([
+      { code: 'E_VERSION_IMAGE' },
+    ]);
   });
 });
 
@@ -133,7 +161,9 @@ describe('a new image', () => {
   it('is asked on every machine before the first node stops or starts', () => {
     for (const world of [onR7, emptyWorld(cluster([{}, {}, {}]))]) {
       const all = kinds(declared('3.5.21', R8), world);
-      expect(all.slice(0, all.indexOf('activate')).filter(kind => kind === 'askRelease')).toHaveLength(6);
+      expect(
+        all.slice(0, all.indexOf('activate')).filter(kind => kind === 'askRelease'),
+      ).toHaveLength(6);
     }
   });
 
@@ -141,7 +171,9 @@ describe('a new image', () => {
     const world = deployed(declared('3.5.21'));
 
     expect(kinds(declared('4.0.18'), world)).not.toContain('askRelease');
-    expect(kinds(declared('3.5.21', { be: `starrocks/be-ubuntu:3.5.21${DIGEST}` }), world)).toContain('askRelease');
+    expect(
+      kinds(declared('3.5.21', { be: `starrocks/be-ubuntu:3.5.21${DIGEST}` }), world),
+    ).toContain('askRelease');
   });
 
   it('is refused if it brings another release than the declared one', () => {
@@ -163,34 +195,55 @@ describe('a new image', () => {
     const moved = withAnswer(onR7, R7.be, '4.0.18-0fee310', ['10.0.0.2']);
 
     expect(codes(declared('3.5.21', R7), moved)).toEqual([]);
-    expect(codes(declared('3.5.21', R7), stopped(moved, '10.0.0.2', 'starrocks-be'))).toEqual(['E_VERSION_IMAGE']);
+    expect(codes(declared('3.5.21', R7), stopped(moved, '10.0.0.2', 'starrocks-be'))).toEqual([
+      'E_VERSION_IMAGE',
+    ]);
   });
 
-  it.each(['', 'branch-3.5-0fee310', 'UNKNOWN'])('that prints "%s" needs the release in its tag', version => {
-    const codesFor = (be: string) => codes(declared('3.5.21', { ...R7, be }), withAnswer(onR7, be, version));
+  it.each(['', 'branch-3.5-0fee310', 'UNKNOWN'])(
+    'that prints "%s" needs the release in its tag',
+    version => {
+      const codesFor = (be: string) =>
+        codes(declared('3.5.21', { ...R7, be }), withAnswer(onR7, be, version));
 
-    expect(codesFor('registry/be:r8')).toEqual(['E_VERSION_IMAGE']);
-    expect(codesFor('registry/be:4.0.18-r8')).toEqual(['E_VERSION_IMAGE']);
-    expect(codesFor(`registry/be:3.5.21${DIGEST}`)).toEqual([]);
-  });
+      expect(codesFor('registry/be:r8')).toEqual(['E_VERSION_IMAGE']);
+      expect(codesFor('registry/be:4.0.18-r8')).toEqual(['E_VERSION_IMAGE']);
+      expect(codesFor(`registry/be:3.5.21${DIGEST}`)).toEqual([]);
+    },
+  );
 
   it('whose tag names another release gets a warning in the review, and is accepted by its own answer', () => {
     const mistagged = declared('3.5.21', { ...R7, be: 'registry/be:4.1.8' });
 
-    expect(review(declared('3.5.21', R7), mistagged).dangers).toContainEqual(expect.stringContaining('tagged 4.1.8'));
-    expect(codes(mistagged, withAnswer(onR7, 'registry/be:4.1.8', '3.5.21-fix-0fee310'))).toEqual([]);
+    expect(review(declared('3.5.21', R7), mistagged).dangers).toContainEqual(
+      expect.stringContaining('tagged 4.1.8'),
+    );
+    expect(codes(mistagged, withAnswer(onR7, 'registry/be:4.1.8', '3.5.21-fix-0fee310'))).toEqual(
+      [],
+    );
   });
 
   it('is asked and judged before a repair command gives it to a node', () => {
     const decide = (world: World) => {
       const request = { ...everything, intent: 'recover' } as const;
-      const view = buildView({ desired: declared('3.5.21', R8), world, request, progress: EMPTY_RUN_PROGRESS });
-      const steps = view.frontends.slice(0, 1).map(node => nodeStep(node, 'start', '', [composeUpOperation(node)]));
+      const view = buildView({
+        desired: declared('3.5.21', R8),
+        world,
+        request,
+        progress: EMPTY_RUN_PROGRESS,
+      });
+      const steps = view.frontends
+        .slice(0, 1)
+        .map(node => nodeStep(node, 'start', '', [composeUpOperation(node)]));
       return withCheckedImages(view, { kind: 'wave', title: 'start', steps });
     };
 
-    expect(decide(onR7)).toMatchObject({ steps: [{ operations: [{ kind: 'pull' }, { kind: 'askRelease' }] }] });
-    expect(decide(withAnswer(onR7, R8.fe, '4.0.18'))).toMatchObject({ problems: [{ code: 'E_VERSION_IMAGE' }] });
+    expect(decide(onR7)).toMatchObject({
+      steps: [{ operations: [{ kind: 'pull' }, { kind: 'askRelease' }] }],
+    });
+    expect(decide(withAnswer(onR7, R8.fe, '4.0.18'))).toMatchObject({
+      problems: [{ code: 'E_VERSION_IMAGE' }],
+    });
     expect(decide(withAnswer(onR7, R8.fe, '3.5.21'))).toMatchObject({ title: 'start' });
   });
 });
@@ -202,7 +255,10 @@ describe('a build of a branch, whose tag names no release either', () => {
       (before, address) =>
         withMachine(before, address, machine => ({
           ...machine,
-          image_ids_by_reference: { ...machine.image_ids_by_reference, 'registry/be:3.5.21': `pulled ${R7.be}` },
+          image_ids_by_reference: {
+            ...machine.image_ids_by_reference,
+            'registry/be:3.5.21': `pulled ${R7.be}`,
+          },
           ...(version !== null && { versions_by_image_id: { [`pulled ${R7.be}`]: version } }),
         })),
       world,
@@ -210,7 +266,10 @@ describe('a build of a branch, whose tag names no release either', () => {
   };
 
   it('may stay', () => {
-    expect(makePlan(declared('3.5.21', R7), answering(null), everything)).toMatchObject({ waves: [], problems: [] });
+    expect(makePlan(declared('3.5.21', R7), answering(null), everything)).toMatchObject({
+      waves: [],
+      problems: [],
+    });
   });
 
   it('gets no other image before it has a tag with its release', () => {
@@ -218,7 +277,10 @@ describe('a build of a branch, whose tag names no release either', () => {
 
     expect(problems(declared('4.0.18', R8), world)).toMatchSnapshot([{ code: 'E_VERSION_IMAGE' }]);
     const retagged = declared('3.5.21', { ...R7, be: 'registry/be:3.5.21' });
-    expect([codes(retagged, world), restarts(retagged, world)]).toEqual([[], thrice('restart starrocks-be')]);
+    expect([codes(retagged, world), restarts(retagged, world)]).toEqual([
+      [],
+      thrice('restart starrocks-be'),
+    ]);
   });
 });
 
@@ -237,12 +299,17 @@ describe('a cluster that an earlier version has left with images of another rele
     const world = running(declared('3.5.21', R8), '4.1.8', '4.1.8');
 
     expect(codes(declared('3.5.21', R8), world)).toEqual(['E_VERSION_IMAGE', 'E_VERSION_IMAGE']);
-    expect(makePlan(declared('4.1.8', R8), world, everything)).toMatchObject({ waves: [], problems: [] });
+    expect(makePlan(declared('4.1.8', R8), world, everything)).toMatchObject({
+      waves: [],
+      problems: [],
+    });
   });
 
   it('upgrades the BEs that have stayed one series behind', () => {
     const world = running(declared('4.0.18', { be: R7.be }), '4.0.18', '3.5.21');
-    expect(restarts(declared('4.0.18', { be: R8.be }), world)).toEqual(thrice('upgrade starrocks-be'));
+    expect(restarts(declared('4.0.18', { be: R8.be }), world)).toEqual(
+      thrice('upgrade starrocks-be'),
+    );
   });
 
   it('lets BEs that are two series behind catch up, while the FEs stay', () => {

@@ -16,7 +16,9 @@ describe('a rollback from an unknown series', () => {
     expect(review.problems).toEqual([]);
     expect(review.dangers).toContainEqual(expect.stringContaining('its FEs will not start'));
 
-    const { report } = await new ModelledCluster(upgraded, rolledBack('rollback-from/4.3')).run('deploy');
+    const { report } = await new ModelledCluster(upgraded, rolledBack('rollback-from/4.3')).run(
+      'deploy',
+    );
     expect(report.problems).toEqual([]);
     expect(report.frontends).toHaveLength(3);
   });

@@ -33,7 +33,9 @@ const running = meets(newer, deployed(three));
 const images = { before: {} };
 
 const operations = (world: World, desired = newer): Operation[] =>
-  simulateRun(desired, world, everything).waves.flatMap(wave => wave.steps.flatMap(step => [...step.operations]));
+  simulateRun(desired, world, everything).waves.flatMap(wave =>
+    wave.steps.flatMap(step => [...step.operations]),
+  );
 
 const switched = (world: World, desired = newer): SettingsOverriddenForUpgrade[] =>
   operations(world, desired).flatMap(one =>
@@ -73,7 +75,11 @@ const withSaved = (world: World, switches: SettingsOverriddenForUpgrade, unhealt
       withMachine(at, address, machine =>
         updateFeData(machine, fe => ({
           ...fe,
-          state: { ...fe.state, settings_before_upgrade: switches, unhealthy_tablets_before: unhealthy },
+          state: {
+            ...fe.state,
+            settings_before_upgrade: switches,
+            unhealthy_tablets_before: unhealthy,
+          },
         })),
       ),
     world,
@@ -94,7 +100,8 @@ const rebalancing = (world: World) =>
 function halfway(desired: typeof newer, world: World, until: (step: Step) => boolean): World {
   let at = world;
   for (const wave of simulateRun(desired, world, everything).waves) {
-    if (wave.steps.some(step => step.action !== 'prepare' && step.action !== 'note' && until(step))) return at;
+    if (wave.steps.some(step => step.action !== 'prepare' && step.action !== 'note' && until(step)))
+      return at;
     for (const operation of wave.steps.flatMap(step => step.operations))
       at = worldAfterOperation(operation, desired, at);
     at = worldAfterHeartbeats(desired, at);
@@ -133,11 +140,9 @@ describe('an upgrade', () => {
     expect(written.slice(3).map(one => one.switches)).toEqual([null, null, null]);
     expect(switched(world).at(0)).toEqual(none);
     expect(switched(world).at(-1)).toEqual(usual);
-    expect(Object.values(simulateRun(newer, world, everything).worldAfter.upgrade_overrides_by_fe)).toEqual([
-      usual,
-      usual,
-      usual,
-    ]);
+    expect(
+      Object.values(simulateRun(newer, world, everything).worldAfter.upgrade_overrides_by_fe),
+    ).toEqual([usual, usual, usual]);
   });
 
   it('copies the metadata of every FE before it starts with the new release', () => {
@@ -151,19 +156,34 @@ describe('an upgrade', () => {
 
   it('touches no node before every FE has the new metadata checkpoint', () => {
     const images = { before: { '10.0.0.1': [7], '10.0.0.2': [7], '10.0.0.3': [7] } };
-    const progress = { started_nodes: {}, unhealthy_tablets_before: 0, images_before_checkpoint: images };
+    const progress = {
+      started_nodes: {},
+      unhealthy_tablets_before: 0,
+      images_before_checkpoint: images,
+    };
     const image = (world: World, address: string, number: number) =>
-      withMachine(world, address, machine => updateFeData(machine, fe => ({ ...fe, image_journal_id: number })));
+      withMachine(world, address, machine =>
+        updateFeData(machine, fe => ({ ...fe, image_journal_id: number })),
+      );
     const half = halfway(newer, running, step => step.action === 'image');
     const pushed = image(image(image(half, '10.0.0.1', 9), '10.0.0.2', 9), '10.0.0.3', 7);
-    expect(decideNext(buildView({ desired: newer, world: pushed, request: everything, progress }))).toMatchObject({
+    expect(
+      decideNext(buildView({ desired: newer, world: pushed, request: everything, progress })),
+    ).toMatchObject({
       kind: 'wait',
       reason: 'the new image of the metadata is on 10.0.0.3',
       limit_seconds: newer.timeouts.image,
       limit_key: 'image',
     });
     expect(
-      decideNext(buildView({ desired: newer, world: image(pushed, '10.0.0.3', 9), request: everything, progress })),
+      decideNext(
+        buildView({
+          desired: newer,
+          world: image(pushed, '10.0.0.3', 9),
+          request: everything,
+          progress,
+        }),
+      ),
     ).toMatchObject({
       kind: 'wave',
       title: 'save the tablet balancing settings',
@@ -175,7 +195,9 @@ describe('an upgrade', () => {
     const progress = {
       started_nodes: {},
       unhealthy_tablets_before: 0,
-      images_before_checkpoint: { before: { '10.0.0.1': [99], '10.0.0.2': [99], '10.0.0.3': [99] } },
+      images_before_checkpoint: {
+        before: { '10.0.0.1': [99], '10.0.0.2': [99], '10.0.0.3': [99] },
+      },
     };
     const worldBefore = (desired: typeof newer, service: string): World | undefined =>
       simulateRun(desired, meets(desired, deployed(three)), everything).waves.find(({ steps }) =>
@@ -196,7 +218,11 @@ describe('an upgrade', () => {
     });
 
     it('the last BE waits, because after it an FE that is down would start with the new release', () => {
-      const upgrades = simulateRun(patched, meets(patched, deployed(three)), everything).waves.filter(({ steps }) =>
+      const upgrades = simulateRun(
+        patched,
+        meets(patched, deployed(three)),
+        everything,
+      ).waves.filter(({ steps }) =>
         steps.some(step => step.action === 'upgrade' && step.service === 'starrocks-be'),
       );
 
@@ -215,9 +241,17 @@ describe('an upgrade', () => {
         Array.from({ length: 6 }, () => ({})),
         { version, default_replication_num: 5 },
       );
-    const waves = simulateRun(many('3.3.19'), meets(many('3.3.19'), deployed(many('3.3.18'))), everything).waves;
+    const waves = simulateRun(
+      many('3.3.19'),
+      meets(many('3.3.19'), deployed(many('3.3.18'))),
+      everything,
+    ).waves;
     const widths = waves
-      .map(wave => wave.steps.filter(step => step.service === 'starrocks-be' && step.action === 'upgrade').length)
+      .map(
+        wave =>
+          wave.steps.filter(step => step.service === 'starrocks-be' && step.action === 'upgrade')
+            .length,
+      )
       .filter(width => width > 0);
     expect(widths).toEqual([1, 2, 2, 1]);
   });
@@ -228,21 +262,41 @@ describe('an upgrade', () => {
       usual,
     );
     const sick = withUnhealthy(half, 4);
-    const progress = { started_nodes: {}, unhealthy_tablets_before: 0, images_before_checkpoint: images };
+    const progress = {
+      started_nodes: {},
+      unhealthy_tablets_before: 0,
+      images_before_checkpoint: images,
+    };
     const repairing = { ...none, tablet_sched_max_scheduling_tablets: '2000' };
-    expect(decideNext(buildView({ desired: newer, world: sick, request: everything, progress }))).toMatchObject({
+    expect(
+      decideNext(buildView({ desired: newer, world: sick, request: everything, progress })),
+    ).toMatchObject({
       title: 'allow tablet repair',
       steps: [{ operations: [{ statement: { kind: 'setSwitches', switches: repairing } }] }],
     });
     expect(
-      decideNext(buildView({ desired: newer, world: withSwitches(sick, repairing), request: everything, progress })),
+      decideNext(
+        buildView({
+          desired: newer,
+          world: withSwitches(sick, repairing),
+          request: everything,
+          progress,
+        }),
+      ),
     ).toMatchObject({
       kind: 'wait',
       reason: '10.0.0.2/starrocks-be may be restarted',
     });
     const whole = withUnhealthy(sick, 0);
     expect(
-      decideNext(buildView({ desired: newer, world: withSwitches(whole, repairing), request: everything, progress })),
+      decideNext(
+        buildView({
+          desired: newer,
+          world: withSwitches(whole, repairing),
+          request: everything,
+          progress,
+        }),
+      ),
     ).toMatchObject({
       steps: [{ operations: [{ statement: { kind: 'setSwitches', switches: none } }] }],
     });
@@ -256,12 +310,20 @@ describe('an upgrade', () => {
     );
     const sick = withUnhealthy(started, 9);
     // A run that begins now sees nine, and must not take them for what is usual.
-    const progress = { started_nodes: {}, unhealthy_tablets_before: 9, images_before_checkpoint: images };
-    expect(decideNext(buildView({ desired: newer, world: sick, request: everything, progress }))).toMatchObject({
+    const progress = {
+      started_nodes: {},
+      unhealthy_tablets_before: 9,
+      images_before_checkpoint: images,
+    };
+    expect(
+      decideNext(buildView({ desired: newer, world: sick, request: everything, progress })),
+    ).toMatchObject({
       title: 'allow tablet repair',
     });
     const whole = withUnhealthy(sick, 2);
-    expect(decideNext(buildView({ desired: newer, world: whole, request: everything, progress }))).toMatchObject({
+    expect(
+      decideNext(buildView({ desired: newer, world: whole, request: everything, progress })),
+    ).toMatchObject({
       steps: [{ action: 'upgrade', host: '10.0.0.2' }],
     });
   });
@@ -298,7 +360,9 @@ describe('an upgrade', () => {
       upgrade_overrides_by_fe: {},
     };
     expect(rebalancing(killed)).toMatchObject({ kind: 'wait', reason: 'a leader answers' });
-    expect(rebalancing({ ...killed, ...withSaved(running, usual), upgrade_overrides_by_fe: {} })).toEqual({
+    expect(
+      rebalancing({ ...killed, ...withSaved(running, usual), upgrade_overrides_by_fe: {} }),
+    ).toEqual({
       kind: 'done',
     });
   });
@@ -310,27 +374,40 @@ describe('an upgrade', () => {
       const decision = rebalancing(at);
       return decision.kind === 'wave' ? decision.steps.map(step => step.host) : decision;
     };
-    expect(forgets({ ...world, upgrade_overrides_by_fe: switches })).toEqual(['10.0.0.1', '10.0.0.2']);
-    expect(forgets({ ...stopped(world, '10.0.0.3', 'starrocks-fe'), upgrade_overrides_by_fe: switches })).toEqual([
+    expect(forgets({ ...world, upgrade_overrides_by_fe: switches })).toEqual([
       '10.0.0.1',
       '10.0.0.2',
-      '10.0.0.3',
     ]);
+    expect(
+      forgets({ ...stopped(world, '10.0.0.3', 'starrocks-fe'), upgrade_overrides_by_fe: switches }),
+    ).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
   });
 
   it('touches no node while a running FE does not report its balancing settings', () => {
     const { waves } = simulateRun(newer, running, everything);
     const rolling =
-      waves.find(wave => wave.steps.some(step => step.service === 'starrocks-be'))?.worldBefore ?? running;
-    const progress = { started_nodes: {}, unhealthy_tablets_before: 0, images_before_checkpoint: images };
-    const decide = (world: World) => decideNext(buildView({ desired: newer, world, request: everything, progress }));
+      waves.find(wave => wave.steps.some(step => step.service === 'starrocks-be'))?.worldBefore ??
+      running;
+    const progress = {
+      started_nodes: {},
+      unhealthy_tablets_before: 0,
+      images_before_checkpoint: images,
+    };
+    const decide = (world: World) =>
+      decideNext(buildView({ desired: newer, world, request: everything, progress }));
     expect(decide(rolling)).toMatchObject({ kind: 'wave', steps: [{ service: 'starrocks-be' }] });
     const { '10.0.0.1': _silent, ...switches } = rolling.upgrade_overrides_by_fe;
     const reason = '10.0.0.1 report their tablet balancing settings';
-    expect(decide({ ...rolling, upgrade_overrides_by_fe: switches })).toMatchObject({ kind: 'wait', reason });
+    expect(decide({ ...rolling, upgrade_overrides_by_fe: switches })).toMatchObject({
+      kind: 'wait',
+      reason,
+    });
     // One that is down has forgotten them, and waits for nobody.
     expect(
-      decide({ ...stopped(rolling, '10.0.0.1', 'starrocks-fe'), upgrade_overrides_by_fe: switches }),
+      decide({
+        ...stopped(rolling, '10.0.0.1', 'starrocks-fe'),
+        upgrade_overrides_by_fe: switches,
+      }),
     ).not.toMatchObject({
       reason,
     });
@@ -351,7 +428,8 @@ describe('an upgrade', () => {
 
   it('of a stopped cluster first starts all FEs together on the old release', () => {
     const off = [1, 2, 3].reduce(
-      (at, host) => stopped(stopped(at, `10.0.0.${host}`, 'starrocks-fe'), `10.0.0.${host}`, 'starrocks-be'),
+      (at, host) =>
+        stopped(stopped(at, `10.0.0.${host}`, 'starrocks-fe'), `10.0.0.${host}`, 'starrocks-be'),
       running,
     );
     const world = { ...off, cluster: unknownWithReason('nobody leads') };
@@ -362,11 +440,16 @@ describe('an upgrade', () => {
       'restart',
       'restart',
     ]);
-    expect(waves.flatMap(wave => wave.steps).filter(step => step.action === 'upgrade')).toHaveLength(6);
+    expect(
+      waves.flatMap(wave => wave.steps).filter(step => step.action === 'upgrade'),
+    ).toHaveLength(6);
   });
 
   it('does not mistake an FE that has just exited, and is still healthy in Docker, for a changed FE port', () => {
-    const ended = { ...running, node_answers: { ...running.node_answers, '10.0.0.1/starrocks-fe': knownValue(false) } };
+    const ended = {
+      ...running,
+      node_answers: { ...running.node_answers, '10.0.0.1/starrocks-fe': knownValue(false) },
+    };
     expect(codes(newer, ended)).not.toContain('E_FE_PORT_MOVED');
     const silent = [1, 2, 3].map(at => [`10.0.0.${at}/starrocks-fe`, knownValue(false)] as const);
     const moved = {
@@ -384,12 +467,17 @@ describe('an upgrade', () => {
       (world, at) => withMachine(world, `10.0.0.${at}`, machine => ({ ...machine, listeners })),
       running,
     );
-    const lost = { ...led, cluster: unknownWithReason('nobody leads'), node_answers: Object.fromEntries(silent) };
+    const lost = {
+      ...led,
+      cluster: unknownWithReason('nobody leads'),
+      node_answers: Object.fromEntries(silent),
+    };
     expect(codes(newer, lost)).not.toContain('E_FE_PORT_MOVED');
   });
 
   it('of a single FE is postponed unless cluster.yaml allows an outage', () => {
-    const alone = (version: string, policy = {}) => cluster([{}], { version, default_replication_num: 1, ...policy });
+    const alone = (version: string, policy = {}) =>
+      cluster([{}], { version, default_replication_num: 1, ...policy });
     expect(story(alone('3.4.10'), meets(alone('3.4.10'), deployed(alone('3.3.18'))))).toEqual([
       ['later: E_OUTAGE 10.0.0.1', 'later: E_OUTAGE 10.0.0.1'],
     ]);
@@ -413,7 +501,8 @@ describe('a downgrade', () => {
     const half = halfway(
       newer,
       running,
-      step => step.host === '10.0.0.3' && step.service === 'starrocks-fe' && step.action === 'upgrade',
+      step =>
+        step.host === '10.0.0.3' && step.service === 'starrocks-fe' && step.action === 'upgrade',
     );
     const titles = story(three, meets(three, half)).flat();
     expect(titles.filter(title => title.startsWith('downgrade'))).toEqual([
@@ -443,7 +532,9 @@ describe('a half-done upgrade from a release that is too old to downgrade to', (
 
   it('can be reverted while only BEs have been upgraded', () => {
     expect(codes(old, meets(old, begun('starrocks-be')))).toEqual([]);
-    expect(changes(old, begun('starrocks-be'))).toEqual([1, 2].map(one => `downgrade starrocks-be on 10.0.0.${one}`));
+    expect(changes(old, begun('starrocks-be'))).toEqual(
+      [1, 2].map(one => `downgrade starrocks-be on 10.0.0.${one}`),
+    );
   });
 
   it('can switch to a release in between, and changes the BEs before the FEs', () => {
@@ -458,13 +549,20 @@ describe('a half-done upgrade from a release that is too old to downgrade to', (
   it('can be reverted under an old leader: the newer FE gives up its metadata', () => {
     const world = meets(old, begun('starrocks-fe'));
     const step = plannedSteps(old, world).find(({ action }) => action === 'downgrade');
-    expect(step?.operations.map(({ kind }) => kind)).toEqual(['writeState', 'stop', 'asideMetadata', 'activate']);
+    expect(step?.operations.map(({ kind }) => kind)).toEqual([
+      'writeState',
+      'stop',
+      'asideMetadata',
+      'activate',
+    ]);
     expect(provePlan(old, world, everything, makePlan(old, world, everything)).problem).toBeNull();
   });
 
   it('cannot be reverted once a newer FE leads; the error names a release that works, and that one does', () => {
     const world = begun('starrocks-fe');
-    expect(makePlan(old, meets(old, withNewLeader(world, '10.0.0.2')), everything).problems).toMatchObject([
+    expect(
+      makePlan(old, meets(old, withNewLeader(world, '10.0.0.2')), everything).problems,
+    ).toMatchObject([
       {
         code: 'E_VERSION_PATH',
         hint: 'Write 3.5.11 or a later release of 3.5. To stay on 4.0, set `starrocks.version` to 4.0.16 again.',
@@ -482,12 +580,19 @@ describe('a half-done upgrade from a release that is too old to downgrade to', (
 
 describe('a BE setting that writes data which the older release series cannot read', () => {
   const [old, now] = ['4.1.9', '4.2.0'].map(version => cluster([{}, {}, {}], { version }));
-  const problems = (from = now, to = old, irreversible_settings: readonly string[] = ['plain_offset']) =>
+  const problems = (
+    from = now,
+    to = old,
+    irreversible_settings: readonly string[] = ['plain_offset'],
+  ) =>
     from === undefined || to === undefined
       ? null
       : makePlan(
           to,
-          { ...meets(to, deployed(from)), irreversible_settings: knownValue(irreversible_settings) },
+          {
+            ...meets(to, deployed(from)),
+            irreversible_settings: knownValue(irreversible_settings),
+          },
           everything,
         ).problems.map(one => one.message);
 
@@ -535,7 +640,10 @@ describe('a downgrade to an older series', () => {
     const [told] = decision.kind === 'wave' ? decision.steps.flatMap(step => step.operations) : [];
     expect(told).toMatchObject({
       statement: {
-        switches: { tablet_sched_disable_balance: 'false', metadata_ignore_unknown_operation_type: 'true' },
+        switches: {
+          tablet_sched_disable_balance: 'false',
+          metadata_ignore_unknown_operation_type: 'true',
+        },
       },
     });
   });
@@ -552,7 +660,10 @@ describe('reverting the upgrade of a node that failed to start on the new releas
     const world = deployed(three);
     const [, host] = newer.hosts;
     const wanted = [host?.fe, ...(host?.be ?? [])].find(one => one?.name === service);
-    const silent = { ...world, node_answers: { ...world.node_answers, [`10.0.0.2/${service}`]: knownValue(false) } };
+    const silent = {
+      ...world,
+      node_answers: { ...world.node_answers, [`10.0.0.2/${service}`]: knownValue(false) },
+    };
     return withContainer(silent, '10.0.0.2', service, {
       image: wanted?.image ?? '',
       digest: wanted?.digest ?? '',
@@ -561,11 +672,15 @@ describe('reverting the upgrade of a node that failed to start on the new releas
   };
   const steps = (world: World) =>
     simulateRun(three, meets(three, world), everything).waves.flatMap(wave =>
-      wave.steps.flatMap(step => (step.action === 'downgrade' ? step.operations.map(one => one.kind) : [])),
+      wave.steps.flatMap(step =>
+        step.action === 'downgrade' ? step.operations.map(one => one.kind) : [],
+      ),
     );
 
   it('downgrades a BE with tablet balancing off, like any other BE', () => {
-    expect(story(three, meets(three, broken('starrocks-be'))).flat()).toContain('switch tablet balancing off');
+    expect(story(three, meets(three, broken('starrocks-be'))).flat()).toContain(
+      'switch tablet balancing off',
+    );
     expect(steps(broken('starrocks-be'))).toEqual(['activate']);
   });
 
@@ -595,11 +710,15 @@ describe('a change of the version is refused', () => {
   });
 
   it('while a machine is unreachable', () => {
-    const world = { ...running, hosts: { ...running.hosts, '10.0.0.3': unknownWithReason('cut off') } };
+    const world = {
+      ...running,
+      hosts: { ...running.hosts, '10.0.0.3': unknownWithReason('cut off') },
+    };
     expect(makePlan(newer, world, everything).problems).toMatchObject([
       {
         code: 'E_VERSION_AWAY',
-        message: 'The change from 3.3.18 to 3.4.10 needs every machine, but 10.0.0.3 cannot be checked: cut off.',
+        message:
+          'The change from 3.3.18 to 3.4.10 needs every machine, but 10.0.0.3 cannot be checked: cut off.',
       },
     ]);
   });
@@ -610,9 +729,9 @@ describe('a change of the version is refused', () => {
     expect(makePlan(newer, world, everything).problems[0]?.hint).toContain(
       'Down too: 10.0.0.2/starrocks-be. Start it now with `npm run repair -- start --hosts 10.0.0.2`.',
     );
-    expect(story(newer, world, { ...everything, intent: 'start', hosts: new Set(['10.0.0.2']) })).toEqual([
-      ['start starrocks-be on 10.0.0.2'],
-    ]);
+    expect(
+      story(newer, world, { ...everything, intent: 'start', hosts: new Set(['10.0.0.2']) }),
+    ).toEqual([['start starrocks-be on 10.0.0.2']]);
   });
 
   it('together with an added or removed machine, or a changed FE role', () => {
@@ -632,12 +751,17 @@ describe('a change of the version is refused', () => {
   it('together with a new machine and a changed FE role, and both hints begin with the same way', () => {
     const both = cluster([{}, {}, { fe: 'observer' }, { fe: null }], { version: '3.4.10' });
     const editFirst = { hint: expect.stringMatching(/^Set `starrocks.version`/) };
-    expect(makePlan(both, meets(both, deployed(three)), everything).problems).toMatchObject([editFirst, editFirst]);
+    expect(makePlan(both, meets(both, deployed(three)), everything).problems).toMatchObject([
+      editFirst,
+      editFirst,
+    ]);
   });
 
   it('if the run selects only some of the machines', () => {
     const part = { ...everything, hosts: new Set(['10.0.0.2']) };
-    expect(makePlan(newer, running, part).problems.map(one => one.code)).toEqual(['E_VERSION_PART']);
+    expect(makePlan(newer, running, part).problems.map(one => one.code)).toEqual([
+      'E_VERSION_PART',
+    ]);
   });
 
   it('when an FE runs a newer release than the wanted one, and a BE an older one', () => {
@@ -675,6 +799,9 @@ it('another image of the same release is no change of the version', () => {
 
 it('a downgrade is refused while running BEs do not show their settings', () => {
   const [newer, older] = [cluster([{}, {}, {}], { version: '3.3.19' }), cluster([{}, {}, {}])];
-  const world: World = { ...meets(older, deployed(newer)), irreversible_settings: unknownWithReason('no answer') };
+  const world: World = {
+    ...meets(older, deployed(newer)),
+    irreversible_settings: unknownWithReason('no answer'),
+  };
   expect(makePlan(older, world, everything).problems).toMatchObject([{ code: 'E_VERSION_PATH' }]);
 });

@@ -34,7 +34,10 @@ const at = (version: string) => cluster([{}, {}, {}], { version });
 
 /** 4.0.4 cannot load what 4.1 has written. */
 const [older, newer] = [at('4.0.4'), at('4.1.8')];
-const CREATE_IMAGE: Operation = { kind: 'sql', statement: { kind: 'createImage', phase: 'before' } };
+const CREATE_IMAGE: Operation = {
+  kind: 'sql',
+  statement: { kind: 'createImage', phase: 'before' },
+};
 
 const settled = (desired: ClusterJson, world: World, ...operations: Operation[]): World =>
   worldAfterHeartbeats(
@@ -43,7 +46,11 @@ const settled = (desired: ClusterJson, world: World, ...operations: Operation[])
   );
 
 const finished = (desired: ClusterJson, world: World): World => {
-  const { problems, isStuckWaiting, worldAfter } = simulateRun(desired, meets(desired, world), everything);
+  const { problems, isStuckWaiting, worldAfter } = simulateRun(
+    desired,
+    meets(desired, world),
+    everything,
+  );
   expect([problems, isStuckWaiting]).toEqual([[], false]);
   return worldAfter;
 };
@@ -51,14 +58,19 @@ const finished = (desired: ClusterJson, world: World): World => {
 /** The world in which a run is about to change the release of its FE number `count + 1`. */
 function afterFrontends(count: number, desired = newer, world = deployed(older)): World {
   const { waves } = simulateRun(desired, meets(desired, world), everything);
-  const changes = waves.filter(({ steps }) => steps.some(step => step.service === FE && /grade$/.test(step.action)));
+  const changes = waves.filter(({ steps }) =>
+    steps.some(step => step.service === FE && /grade$/.test(step.action)),
+  );
   const wave = changes[count];
   if (wave === undefined) throw new Error('the plan has no such step');
   return wave.worldBefore;
 }
 
 const withFeData = (world: World, change: (fe: FeData) => FeData, hosts = HOSTS): World =>
-  hosts.reduce((now, host) => withMachine(now, host, machine => updateFeData(machine, change)), world);
+  hosts.reduce(
+    (now, host) => withMachine(now, host, machine => updateFeData(machine, change)),
+    world,
+  );
 
 /** The same world as version 0.10.0 leaves it, which had no guard. */
 const unguarded = (world: World): World => ({
@@ -76,7 +88,10 @@ function failedRollback(upgradedFrontends: number): World {
   const { image, digest } = older.hosts[1]?.fe ?? { image: '', digest: '' };
   const refused = withFeData(
     withContainer(noted, '10.0.0.2', FE, { image, digest, health: 'unhealthy' }),
-    ({ metadata_copies: _, ...fe }) => ({ ...fe, state: { ...fe.state, joining: true, metadata_refused: true } }),
+    ({ metadata_copies: _, ...fe }) => ({
+      ...fe,
+      state: { ...fe.state, joining: true, metadata_refused: true },
+    }),
     ['10.0.0.2'],
   );
   return worldAfterHeartbeats(older, refused);
@@ -86,9 +101,9 @@ const proofOf = (desired: ClusterJson, world: World) =>
   provePlan(desired, world, everything, makePlan(desired, world, everything)).problem;
 
 const violationsOf = (desired: ClusterJson, world: World, ...operations: Operation[]): string[] =>
-  invariantViolations(desired, { world, downMachinesByAddress: {} }, [machineStep(null, 'image', '', operations)]).map(
-    sentence => sentence.replace(/^.*?: /, ''),
-  );
+  invariantViolations(desired, { world, downMachinesByAddress: {} }, [
+    machineStep(null, 'image', '', operations),
+  ]).map(sentence => sentence.replace(/^.*?: /, ''));
 
 const strandedIn = (desired: ClusterJson, world: World) =>
   verifyCluster(desired, null, world, new Set()).filter(({ kind }) => kind === 'cannot-start');
@@ -98,10 +113,14 @@ function expectNothingLeft(desired: ClusterJson, world: World): void {
   expect(verifyCluster(desired, null, world, new Set())).toEqual([]);
   expect(Object.values(world.leader_writes_images_by_fe ?? {})).toEqual([false, false, false]);
   expect(
-    Object.values(world.upgrade_overrides_by_fe).map(settings => settings.metadata_ignore_unknown_operation_type),
+    Object.values(world.upgrade_overrides_by_fe).map(
+      settings => settings.metadata_ignore_unknown_operation_type,
+    ),
   ).toEqual(['false', 'false', 'false']);
   for (const host of HOSTS)
-    expect(world.hosts[host]).toMatchObject({ value: { fe: { state: { settings_before_upgrade: null } } } });
+    expect(world.hosts[host]).toMatchObject({
+      value: { fe: { state: { settings_before_upgrade: null } } },
+    });
   expect(JSON.stringify(world.hosts)).not.toMatch(/image_guard|reads_newer_journal/);
 }
 
@@ -128,18 +147,30 @@ describe('the proof', () => {
 
   it('forbids a first newer FE while any older follower would let it write, now or after a restart', () => {
     const ready = afterFrontends(0);
-    const onlyLive = { ...unguarded(ready), leader_writes_images_by_fe: ready.leader_writes_images_by_fe ?? {} };
-    const onlyLeader = { ...ready, leader_writes_images_by_fe: { '10.0.0.1': true, '10.0.0.3': false } };
-    const exposure = (world: World) => violationsOf(newer, world, activation(newer)).filter(text => /image/.test(text));
+    const onlyLive = {
+      ...unguarded(ready),
+      leader_writes_images_by_fe: ready.leader_writes_images_by_fe ?? {},
+    };
+    const onlyLeader = {
+      ...ready,
+      leader_writes_images_by_fe: { '10.0.0.1': true, '10.0.0.3': false },
+    };
+    const exposure = (world: World) =>
+      violationsOf(newer, world, activation(newer)).filter(text => /image/.test(text));
 
-    expect(exposure(onlyLive)).toEqual(['a newer FE may write an image whenever 10.0.0.1 or 10.0.0.3 leads']);
+    expect(exposure(onlyLive)).toEqual([
+      'a newer FE may write an image whenever 10.0.0.1 or 10.0.0.3 leads',
+    ]);
     expect(exposure(onlyLeader)).toEqual(['a newer FE may write an image whenever 10.0.0.3 leads']);
     expect(exposure(ready)).toEqual([]);
   });
 
   it.each([
     ['image', () => settled(older, unguarded(afterFrontends(2)), CREATE_IMAGE)],
-    ['journal', () => withNewLeader(settled(older, withNewLeader(afterFrontends(2), '10.0.0.3')), '10.0.0.1')],
+    [
+      'journal',
+      () => withNewLeader(settled(older, withNewLeader(afterFrontends(2), '10.0.0.3')), '10.0.0.1'),
+    ],
   ])('forbids the start of an FE that cannot load the %s of a newer one', (_, world) => {
     expect(violationsOf(older, world(), activation(older))).toContain(
       'an FE of 4.0.4 starts, and cannot load what 4.1.8 has written',
@@ -150,7 +181,9 @@ describe('the proof', () => {
 describe('an upgrade', () => {
   it('lets only the leader write images before the first FE changes, and restores that after the last', () => {
     const titles = story(newer, meets(newer, deployed(older))).map(([title]) => title);
-    expect(titles.slice(titles.indexOf('upgrade starrocks-be on 10.0.0.3') + 1).slice(0, 3)).toEqual([
+    expect(
+      titles.slice(titles.indexOf('upgrade starrocks-be on 10.0.0.3') + 1).slice(0, 3),
+    ).toEqual([
       'save the setting for metadata images on 10.0.0.1',
       'let only the leader write metadata images',
       'upgrade starrocks-fe on 10.0.0.2',
@@ -160,21 +193,46 @@ describe('an upgrade', () => {
   });
 
   it('gives a cluster its own `checkpoint_only_on_leader: true` back', () => {
-    const own = { ...deployed(older), leader_writes_images_by_fe: Object.fromEntries(HOSTS.map(host => [host, true])) };
-    expect(Object.values(finished(newer, own).leader_writes_images_by_fe ?? {})).toEqual([true, true, true]);
+    const own = {
+      ...deployed(older),
+      leader_writes_images_by_fe: Object.fromEntries(HOSTS.map(host => [host, true])),
+    };
+    expect(Object.values(finished(newer, own).leader_writes_images_by_fe ?? {})).toEqual([
+      true,
+      true,
+      true,
+    ]);
   });
 
   it('keeps the guard when it fails, and an older FE that restarts has it again', () => {
-    const tidied = simulateRun(newer, afterFrontends(1), { ...everything, intent: 'rebalance' }).worldAfter;
-    const restarted = settled(newer, tidied, { kind: 'restart', host: '10.0.0.3', service: FE, expected_digest: '' });
+    const tidied = simulateRun(newer, afterFrontends(1), {
+      ...everything,
+      intent: 'rebalance',
+    }).worldAfter;
+    const restarted = settled(newer, tidied, {
+      kind: 'restart',
+      host: '10.0.0.3',
+      service: FE,
+      expected_digest: '',
+    });
     const withImage = settled(newer, withNewLeader(restarted, '10.0.0.3'), CREATE_IMAGE);
     expect(withImage.simulated_writers?.image).toBe('4.0.4');
   });
 
   it('first replaces a start script that would ignore the guard', () => {
-    const script = { path: 'run/bin/fe-entrypoint.sh', sha256: 'new', mode: '0755', service: FE } as const;
-    const desired = { ...newer, hosts: newer.hosts.map(host => ({ ...host, files: [...host.files, script] })) };
-    const step = plannedSteps(desired, meets(desired, deployed(older))).find(({ action }) => action === 'guard');
+    const script = {
+      path: 'run/bin/fe-entrypoint.sh',
+      sha256: 'new',
+      mode: '0755',
+      service: FE,
+    } as const;
+    const desired = {
+      ...newer,
+      hosts: newer.hosts.map(host => ({ ...host, files: [...host.files, script] })),
+    };
+    const step = plannedSteps(desired, meets(desired, deployed(older))).find(
+      ({ action }) => action === 'guard',
+    );
     expect(step?.operations).toMatchObject([
       { kind: 'refresh', only_paths: [script.path] },
       { kind: 'writeImageGuard' },
@@ -186,13 +244,18 @@ describe('an upgrade', () => {
       ...updateFeData(machine, fe => ({ ...fe, metadata: 'empty', image_journal_id: null })),
       containers: machine.containers.filter(({ service }) => service !== FE),
     }));
-    const actions = plannedSteps(newer, worldAfterHeartbeats(newer, world)).map(({ action }) => action);
+    const actions = plannedSteps(newer, worldAfterHeartbeats(newer, world)).map(
+      ({ action }) => action,
+    );
     expect(actions.slice(0, 5)).toEqual(['guard', 'guard', 'guard', 'confine', 'join']);
   });
 
   it('keeps the guard while the machine of an FE is unseen, whose release may have changed', () => {
     const done = finished(older, afterFrontends(0));
-    const guarded = withFeData(done, fe => ({ ...fe, state: { ...fe.state, image_guard: { own_setting: false } } }));
+    const guarded = withFeData(done, fe => ({
+      ...fe,
+      state: { ...fe.state, image_guard: { own_setting: false } },
+    }));
     const cutOff = {
       ...guarded,
       hosts: { ...guarded.hosts, '10.0.0.2': { known: false, reason: 'cut off' } as const },
@@ -218,19 +281,30 @@ describe.each([0, 1, 2])('an upgrade that stopped after %i FEs', count => {
 });
 
 describe.each([
-  ['an image under 0.10.0', () => settled(newer, unguarded(afterFrontends(2)), CREATE_IMAGE), ['10.0.0.1']],
+  [
+    'an image under 0.10.0',
+    () => settled(newer, unguarded(afterFrontends(2)), CREATE_IMAGE),
+    ['10.0.0.1'],
+  ],
   ['a failed rollback of two FEs by 0.10.0', () => failedRollback(2), ['10.0.0.1', '10.0.0.2']],
   [
     'a newer FE has led for a while',
     () =>
-      withFeData(afterFrontends(2), fe => ({ ...fe, state: { ...fe.state, has_written_under_guard: true } }), [
-        '10.0.0.2',
-      ]),
+      withFeData(
+        afterFrontends(2),
+        fe => ({ ...fe, state: { ...fe.state, has_written_under_guard: true } }),
+        ['10.0.0.2'],
+      ),
     ['10.0.0.1'],
   ],
   [
     'an image while the leader had lost the setting',
-    () => settled(newer, { ...afterFrontends(2), leader_writes_images_by_fe: { '10.0.0.1': false } }, CREATE_IMAGE),
+    () =>
+      settled(
+        newer,
+        { ...afterFrontends(2), leader_writes_images_by_fe: { '10.0.0.1': false } },
+        CREATE_IMAGE,
+      ),
     ['10.0.0.1'],
   ],
   ['a failed rollback of one FE by 0.10.0', () => failedRollback(1), HOSTS],
@@ -277,7 +351,10 @@ describe.each([
 
   it('no command restarts an older FE', () => {
     const request = { hosts: new Set(['10.0.0.1']), service: FE, intent: 'restart' } as const;
-    expect(makePlan(older, world, request)).toMatchObject({ waves: [], problems: [{ code: 'E_CANNOT_START' }] });
+    expect(makePlan(older, world, request)).toMatchObject({
+      waves: [],
+      problems: [{ code: 'E_CANNOT_START' }],
+    });
   });
 
   it('one deploy of the newer release repairs the cluster, and asks no older leader for an image', () => {
@@ -289,9 +366,12 @@ describe.each([
 
   it('a repair that was killed still knows that the way back is gone', () => {
     const { waves } = simulateRun(newer, meets(newer, world), everything);
-    const guarded = waves[waves.findIndex(({ steps }) => steps[0]?.action === 'guard') + 1]?.worldBefore ?? world;
+    const guarded =
+      waves[waves.findIndex(({ steps }) => steps[0]?.action === 'guard') + 1]?.worldBefore ?? world;
     const underOldLeader = meets(older, withNewLeader(guarded, '10.0.0.1'));
-    expect(makePlan(older, underOldLeader, everything).problems).toMatchObject([{ code: 'E_VERSION_PATH' }]);
+    expect(makePlan(older, underOldLeader, everything).problems).toMatchObject([
+      { code: 'E_VERSION_PATH' },
+    ]);
   });
 });
 
@@ -311,7 +391,10 @@ describe('an FE that cannot load the metadata', () => {
   it('is not told to rejoin, because it would copy the same metadata', () => {
     const request = { hosts: new Set(['10.0.0.2']), service: FE, intent: 'rejoin' } as const;
     expect(makePlan(older, failedRollback(2), request).problems).toMatchObject([
-      { code: 'E_REJOIN', message: expect.stringContaining('an FE of 4.1.8 may have written the metadata') },
+      {
+        code: 'E_REJOIN',
+        message: expect.stringContaining('an FE of 4.1.8 may have written the metadata'),
+      },
     ]);
   });
 
@@ -321,7 +404,10 @@ describe('an FE that cannot load the metadata', () => {
       newer,
       HOSTS.reduce((world, host) => stopped(world, host, FE), withImage),
     );
-    expect(story(newer, off)[0]).toEqual(['upgrade starrocks-fe on 10.0.0.1', 'upgrade starrocks-fe on 10.0.0.3']);
+    expect(story(newer, off)[0]).toEqual([
+      'upgrade starrocks-fe on 10.0.0.1',
+      'upgrade starrocks-fe on 10.0.0.3',
+    ]);
     expectNothingLeft(newer, finished(newer, off));
   });
 
@@ -333,7 +419,11 @@ describe('an FE that cannot load the metadata', () => {
     (count, crashed, last) => {
       const before = withNewLeader(failedRollback(count), last);
       const world = {
-        ...withContainer(before, crashed, FE, { state: 'restarting', health: 'unhealthy', restarts: 9 }),
+        ...withContainer(before, crashed, FE, {
+          state: 'restarting',
+          health: 'unhealthy',
+          restarts: 9,
+        }),
         node_answers: { ...before.node_answers, [`${crashed}/${FE}`]: knownValue(false) },
       };
       expect(story(newer, world)[0]).toEqual([`upgrade starrocks-fe on ${crashed}`]);
@@ -344,7 +434,10 @@ describe('an FE that cannot load the metadata', () => {
 
   it('is named as a reason if an old leader writes no image for a rollback', () => {
     const world = meets(older, afterFrontends(2));
-    const progress = { ...initialRunProgress(world), images_before_checkpoint: { before: { '10.0.0.2': [99] } } };
+    const progress = {
+      ...initialRunProgress(world),
+      images_before_checkpoint: { before: { '10.0.0.2': [99] } },
+    };
     const wait = decideNext(buildView({ desired: older, world, request: everything, progress }));
     expect(wait).toMatchObject({
       kind: 'wait',
@@ -356,9 +449,11 @@ describe('an FE that cannot load the metadata', () => {
 describe('FEs that crash in the middle of an upgrade to the next series, so that no leader answers', () => {
   const crashing = (world: World, hosts: readonly string[]): World => ({
     ...hosts.reduce(
-      (now, host) => withContainer(now, host, FE, { state: 'restarting', health: 'unhealthy', restarts: 9 }),
+      (now, host) =>
+        withContainer(now, host, FE, { state: 'restarting', health: 'unhealthy', restarts: 9 }),
       HOSTS.reduce(
-        (now, host) => withContainer(silent(now, `${host}/${FE}`), host, FE, { health: 'unhealthy' }),
+        (now, host) =>
+          withContainer(silent(now, `${host}/${FE}`), host, FE, { health: 'unhealthy' }),
         world,
       ),
     ),
@@ -370,24 +465,35 @@ describe('FEs that crash in the middle of an upgrade to the next series, so that
     ['a patch of the older series', 0, HOSTS, '4.0.9'],
   ])('get %s first', (_, count, hosts, version) => {
     const world = meets(at(version), crashing(afterFrontends(count), hosts));
-    const [firstWave] = story(at(version), world).filter(([title]) => !title?.startsWith('prepare'));
+    const [firstWave] = story(at(version), world).filter(
+      ([title]) => !title?.startsWith('prepare'),
+    );
     expect(firstWave).toEqual(hosts.map(host => `upgrade starrocks-fe on ${host}`));
     expect(proofOf(at(version), world)).toBeNull();
     expectNothingLeft(at(version), finished(at(version), world));
   });
 
   it('are not taken for a wrong image while their rows still show the old release', () => {
-    const world = withFrontends(deployed(newer), host => host === '10.0.0.2', { version: '4.0.4-0fee310' });
-    const progress = { ...initialRunProgress(world), started_nodes: { [`10.0.0.2/${FE}`]: { start_time: null } } };
-    expect(decideNext(buildView({ desired: newer, world, request: everything, progress })).kind).not.toBe('blocked');
+    const world = withFrontends(deployed(newer), host => host === '10.0.0.2', {
+      version: '4.0.4-0fee310',
+    });
+    const progress = {
+      ...initialRunProgress(world),
+      started_nodes: { [`10.0.0.2/${FE}`]: { start_time: null } },
+    };
+    expect(
+      decideNext(buildView({ desired: newer, world, request: everything, progress })).kind,
+    ).not.toBe('blocked');
   });
 });
 
 describe('an interrupted rollback', () => {
   const readable = at('4.0.9');
   const interrupted = () =>
-    simulateRun(readable, afterFrontends(1, readable, deployed(newer)), { ...everything, intent: 'rebalance' })
-      .worldAfter;
+    simulateRun(readable, afterFrontends(1, readable, deployed(newer)), {
+      ...everything,
+      intent: 'rebalance',
+    }).worldAfter;
 
   it.each([
     ['given up', newer],
@@ -397,7 +503,10 @@ describe('an interrupted rollback', () => {
   });
 
   it('leaves nothing behind when 0.10.0 has already gone forward again', () => {
-    const left = withFeData(deployed(newer), fe => ({ ...fe, state: { ...fe.state, reads_newer_journal: true } }));
+    const left = withFeData(deployed(newer), fe => ({
+      ...fe,
+      state: { ...fe.state, reads_newer_journal: true },
+    }));
     expectNothingLeft(newer, finished(newer, left));
   });
 });
@@ -405,7 +514,9 @@ describe('an interrupted rollback', () => {
 describe('the limits of a rollback', () => {
   const rolledBack = () => finished(at('4.0.9'), deployed(newer));
   const problemsOf = (version: string, world: World) =>
-    makePlan(at(version), meets(at(version), world), everything).problems.map(({ message }) => message);
+    makePlan(at(version), meets(at(version), world), everything).problems.map(
+      ({ message }) => message,
+    );
   const withoutCopies = (world: World) => withFeData(world, ({ metadata_copies: _, ...fe }) => fe);
   const withoutRecord = (world: World, hosts = HOSTS) =>
     withFeData(world, ({ newest_release_run: _, ...fe }) => fe, hosts);

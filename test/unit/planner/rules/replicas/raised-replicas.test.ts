@@ -33,7 +33,9 @@ function growing(tables: readonly TableReplication[], freeGib = 90): World {
         total_bytes: 100 * GIB,
         access: 'writable',
       } as const;
-      const disks = be.flatMap(service => dataPathsOf({ service })).map(path => ({ path, ...size }));
+      const disks = be
+        .flatMap(service => dataPathsOf({ service }))
+        .map(path => ({ path, ...size }));
       return withMachine(before, address, machine => ({ ...machine, disks }));
     },
     becomes(three, one),
@@ -44,7 +46,9 @@ function growing(tables: readonly TableReplication[], freeGib = 90): World {
 const allowing = { ...three, allow_outage: true };
 
 const raisesOf = (world: World, desired = allowing): string[] =>
-  plannedSteps(desired, world).flatMap(({ action, reason }) => (action === 'replicate' ? reason : []));
+  plannedSteps(desired, world).flatMap(({ action, reason }) =>
+    action === 'replicate' ? reason : [],
+  );
 
 describe('a cluster that grows from one machine to three', () => {
   it('raises its plain tables once the new BEs have joined', () => {
@@ -63,10 +67,12 @@ describe('a cluster that grows from one machine to three', () => {
   it('fails no load unless cluster.yaml allows an outage, and then warns of it', () => {
     const single = growing([tableWith('shop.notes', 1)]);
     expect(raisesOf(single, three)).toEqual([]);
-    expect(raisesOf(growing([tableWith('shop.notes', 2)]), three)).toEqual(['3 replicas for shop.notes']);
-    expect(replicaDangers(readOnlyView(allowing, single), plannedSteps(allowing, single)).join()).toContain(
-      'Loads into',
-    );
+    expect(raisesOf(growing([tableWith('shop.notes', 2)]), three)).toEqual([
+      '3 replicas for shop.notes',
+    ]);
+    expect(
+      replicaDangers(readOnlyView(allowing, single), plannedSteps(allowing, single)).join(),
+    ).toContain('Loads into');
   });
 
   it('leaves a table alone that had fewer replicas than the others', () => {
@@ -76,7 +82,10 @@ describe('a cluster that grows from one machine to three', () => {
   });
 
   it('raises only the tables for which the smallest machine has room', () => {
-    const tables = [tableWith('shop.large', 1, { bytes: 60 * GIB }), tableWith('shop.small', 1, { bytes: 5 * GIB })];
+    const tables = [
+      tableWith('shop.large', 1, { bytes: 60 * GIB }),
+      tableWith('shop.small', 1, { bytes: 5 * GIB }),
+    ];
     expect(raisesOf(growing(tables))).toEqual(['3 replicas for shop.small, shop.large']);
     expect(raisesOf(growing(tables, 30))).toEqual(['3 replicas for shop.small']);
     expect(raisesOf(growing(tables, 10))).toEqual([]);
@@ -97,7 +106,9 @@ describe('a cluster that grows from one machine to three', () => {
 
     const wait = decide({});
     expect(wait).toMatchObject({ kind: 'wait', optional: true, tablets_left: 1 });
-    expect(decide({ abandoned_waits_and_tools: ['reason' in wait && wait.reason] }).kind).toBe('done');
+    expect(decide({ abandoned_waits_and_tools: ['reason' in wait && wait.reason] }).kind).toBe(
+      'done',
+    );
   });
 
   it('warns if cluster.yaml still asks for one replica', () => {
@@ -114,7 +125,9 @@ describe('a cluster counts as growing', () => {
 
   it('while an FE has the old default, or the new BEs have not joined', () => {
     expect(growsToMoreReplicas(three, deployed(three), envWith(1))).toBe(true);
-    expect(growsToMoreReplicas(three, growing([tableWith('shop.notes', 1)]), envWith(3))).toBe(true);
+    expect(growsToMoreReplicas(three, growing([tableWith('shop.notes', 1)]), envWith(3))).toBe(
+      true,
+    );
   });
 
   it('not if it only gets back the BEs that it has lost', () => {
@@ -137,20 +150,27 @@ describe('a table with one replica in a cluster of three', () => {
   const changed = cluster([{ be_conf: 'x', fe_conf: 'x' }, {}, {}]);
   const world = withTables(becomes(changed, three), tableWith('shop.notes', 1));
   const restartsOf = (desired: typeof changed) =>
-    plannedSteps(desired, world).flatMap(({ action, service }) => (action === 'restart' ? service : []));
+    plannedSteps(desired, world).flatMap(({ action, service }) =>
+      action === 'restart' ? service : [],
+    );
 
   it('lets the restart of a BE wait for `allow_outage`, and not that of an FE', () => {
     expect(restartsOf(changed)).toEqual(['starrocks-fe']);
     expect(makePlan(changed, world, everything).postponed).toMatchObject([
       { code: 'E_OUTAGE', message: expect.stringContaining('shop.notes') },
     ]);
-    expect(restartsOf({ ...changed, allow_outage: true })).toEqual(['starrocks-be', 'starrocks-fe']);
+    expect(restartsOf({ ...changed, allow_outage: true })).toEqual([
+      'starrocks-be',
+      'starrocks-fe',
+    ]);
   });
 
   it.each(['restart', 'reboot'] as const)('refuses a %s without `allow_outage`', intent => {
     const thin = withTables(deployed(three), tableWith('shop.notes', 1));
     const codesOf = (allow_outage: boolean) =>
-      makePlan({ ...three, allow_outage }, thin, { ...everything, intent }).problems.map(({ code }) => code);
+      makePlan({ ...three, allow_outage }, thin, { ...everything, intent }).problems.map(
+        ({ code }) => code,
+      );
 
     expect([new Set(codesOf(false)), codesOf(true)]).toEqual([new Set(['E_OUTAGE']), []]);
   });

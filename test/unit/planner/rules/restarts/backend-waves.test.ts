@@ -49,7 +49,9 @@ const stop = (...hosts: number[]): RunRequest => ({
 function wavesOf(desired: ClusterJson, world: World, request = everything): number[][] {
   return makePlan(desired, world, request).waves.flatMap(({ steps, worldBefore }) => {
     if (steps.every(({ gates }) => gates[0]?.kind !== 'replicas-without')) return [];
-    expect(invariantViolations(desired, { world: worldBefore, downMachinesByAddress: {} }, steps)).toEqual([]);
+    expect(
+      invariantViolations(desired, { world: worldBefore, downMachinesByAddress: {} }, steps),
+    ).toEqual([]);
     return [steps.map(({ host }) => Number(host?.split('.')[3]))];
   });
 }
@@ -66,7 +68,9 @@ describe('with max_unavailable', () => {
 
   it('an upgrade of 300 BEs in three racks takes four waves', () => {
     const newer = racks(300, { max_unavailable: 100, version: '3.3.19' });
-    expect(wavesOf(newer, meets(newer, deployed(racks(300)))).map(wave => wave.length)).toEqual([1, 100, 100, 99]);
+    expect(wavesOf(newer, meets(newer, deployed(racks(300)))).map(wave => wave.length)).toEqual([
+      1, 100, 100, 99,
+    ]);
   });
 
   it('a new setting meets one BE first', () => {
@@ -81,8 +85,15 @@ describe('with max_unavailable', () => {
   });
 
   it('BEs that share a tablet do not stop together, even with allow_outage', () => {
-    const world = withTablets(six, ...SPREAD, tabletOn([1, 4, 2]), tabletOn([3, 6], { wanted_replicas: 2 }));
-    expect(wavesOf(racks(6, { ...TWO, allow_outage: true }), world, RESTART).join(' ')).toBe('1 2,5 3 4 6');
+    const world = withTablets(
+      six,
+      ...SPREAD,
+      tabletOn([1, 4, 2]),
+      tabletOn([3, 6], { wanted_replicas: 2 }),
+    );
+    expect(wavesOf(racks(6, { ...TWO, allow_outage: true }), world, RESTART).join(' ')).toBe(
+      '1 2,5 3 4 6',
+    );
   });
 
   it('each BE restarts once, and no tablet loses its quorum, wherever the replicas are', () => {
@@ -90,24 +101,34 @@ describe('with max_unavailable', () => {
     const places = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { minLength: 3, maxLength: 5 });
     fc.assert(
       fc.property(fc.array(places), fc.integer({ min: 1, max: 4 }), (tablets, max_unavailable) => {
-        const world = withTablets(nine, ...tablets.map(on => tabletOn(on, { wanted_replicas: on.length })));
+        const world = withTablets(
+          nine,
+          ...tablets.map(on => tabletOn(on, { wanted_replicas: on.length })),
+        );
         const waves = wavesOf(racks(9, { max_unavailable }), world, RESTART);
         expect(waves.flat().sort().join('')).toBe('123456789');
         for (const wave of waves)
-          for (const on of tablets) expect(2 * on.filter(at => wave.includes(at)).length).toBeLessThan(on.length);
+          for (const on of tablets)
+            expect(2 * on.filter(at => wave.includes(at)).length).toBeLessThan(on.length);
       }),
     );
   });
 
   it('no BE stops beside another while the places of the replicas are unread', () => {
-    const world = { ...six, replicas: mapKnown(six.replicas, map => ({ ...map, healthy: NOT_READ })) };
+    const world = {
+      ...six,
+      replicas: mapKnown(six.replicas, map => ({ ...map, healthy: NOT_READ })),
+    };
     expect(wavesOf(racks(6, TWO), world, RESTART).join(' ')).toBe('1 2 3 4 5 6');
     expect(wavesOf(racks(6, TWO), stopped(world, '10.0.0.4', 'starrocks-be'), stop(1))).toEqual([]);
   });
 
   it('a BE that is down keeps those of other racks running', () => {
     const world = stopped(six, '10.0.0.4', 'starrocks-be');
-    expect([stop(1), stop(2)].map(request => wavesOf(racks(6, TWO), world, request))).toEqual([[[1]], []]);
+    expect([stop(1), stop(2)].map(request => wavesOf(racks(6, TWO), world, request))).toEqual([
+      [[1]],
+      [],
+    ]);
   });
 
   it('the plan names the tables that narrow its waves, with the statement that spreads them', () => {
@@ -126,7 +147,9 @@ describe('with max_unavailable', () => {
 
   it('the plan advises no third location for a colocated table, which would ignore it', () => {
     const desired = racks(6, TWO, { location: 'rack:r1' });
-    const paired = tableWith('shop.orders', 3, { colocation_group: { name: 'pairs', table_count: 1 } });
+    const paired = tableWith('shop.orders', 3, {
+      colocation_group: { name: 'pairs', table_count: 1 },
+    });
     const world = withTables(withTablets(deployed(desired), ...SPREAD), paired);
     const dangers = rolloutDangers(desired, world, makePlan(desired, world, RESTART).waves).join();
     expect(dangers).toContain('cannot spread colocated tables: shop.orders');
@@ -160,17 +183,24 @@ describe('the stop of a rack', () => {
 
 it('with five replicas by default, two BEs that share a tablet of three replicas do not restart together', () => {
   const five = cluster([{}, {}, {}, {}, {}], { default_replication_num: 5 });
-  expect(wavesOf(five, withTablets(deployed(five), tabletOn([1, 2, 3])), RESTART).join(' ')).toBe('1,4 2,5 3');
+  expect(wavesOf(five, withTablets(deployed(five), tabletOn([1, 2, 3])), RESTART).join(' ')).toBe(
+    '1,4 2,5 3',
+  );
 });
 
 it('the first labels of a running cluster come with a warning that its tables ignore them', () => {
-  const dangers = (world: World) => rolloutDangers(racks(3), world, makePlan(racks(3), world, everything).waves);
-  expect(dangers(deployed(cluster([{}, {}, {}])))).toEqual([expect.stringContaining('("labels.location" = "rack:*")')]);
+  const dangers = (world: World) =>
+    rolloutDangers(racks(3), world, makePlan(racks(3), world, everything).waves);
+  expect(dangers(deployed(cluster([{}, {}, {}])))).toEqual([
+    expect.stringContaining('("labels.location" = "rack:*")'),
+  ]);
   expect(dangers(emptyWorld(racks(3)))).toEqual([]);
 });
 
 it('BEs that leave all begin to drain together, also beside a dead one, so that none gets the tablets of another', () => {
   const world = becomes(racks(3), racks(7));
   for (const met of [world, stopped(world, '10.0.0.7', 'starrocks-be')])
-    expect(story(racks(3), met)[0]).toEqual([4, 5, 6, 7].map(at => `drain starrocks-be on 10.0.0.${at}`));
+    expect(story(racks(3), met)[0]).toEqual(
+      [4, 5, 6, 7].map(at => `drain starrocks-be on 10.0.0.${at}`),
+    );
 });

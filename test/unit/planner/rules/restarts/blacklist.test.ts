@@ -7,7 +7,11 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import { buildView, initialRunProgress, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import {
+  buildView,
+  initialRunProgress,
+  type RunRequest,
+} from '#deploy/planner/world/cluster-view.ts';
 import { withBlacklistEntry } from '#deploy/planner/world/nodes/blacklists.ts';
 import { type Operation, worldAfterOperations } from '#deploy/planner/world/operation.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
@@ -51,13 +55,21 @@ const listed = (world: World, host: string, frontends: string[], automatic = fal
 const noted = (world: World, host: string, blacklisted_on_fes: string[]): World =>
   withMachine(world, host, machine => ({
     ...machine,
-    be: { 'starrocks-be': { storage: 'whole', cluster_id: 'new', joined_cluster_id: 'new', blacklisted_on_fes } },
+    be: {
+      'starrocks-be': {
+        storage: 'whole',
+        cluster_id: 'new',
+        joined_cluster_id: 'new',
+        blacklisted_on_fes,
+      },
+    },
   }));
 
 /** A run was killed after it had taken this BE out. */
 const leftOut = (world: World, host: string): World => listed(noted(world, host, all), host, all);
 
-const kindOf = (operation: Operation): string => (operation.kind === 'sql' ? operation.statement.kind : operation.kind);
+const kindOf = (operation: Operation): string =>
+  operation.kind === 'sql' ? operation.statement.kind : operation.kind;
 const kindsOf = (desired: ClusterJson, world: World, request = everything) =>
   plannedSteps(desired, world, request).map(({ operations }) => operations.map(kindOf));
 const entriesOf = ({ blacklists_by_fe = {} }: World) =>
@@ -66,9 +78,13 @@ const entriesOf = ({ blacklists_by_fe = {} }: World) =>
   );
 const asking = (intent: RunRequest['intent']): RunRequest => ({ ...everything, intent });
 const decision = (desired: ClusterJson, world: World) =>
-  decideNext(buildView({ desired, world, request: everything, progress: initialRunProgress(world) }));
+  decideNext(
+    buildView({ desired, world, request: everything, progress: initialRunProgress(world) }),
+  );
 const clientsOf = (desired: ClusterJson, world: World) =>
-  availabilityImpactPerWave(desired, makePlan(desired, world, everything)).flatMap(({ clients }) => clients);
+  availabilityImpactPerWave(desired, makePlan(desired, world, everything)).flatMap(
+    ({ clients }) => clients,
+  );
 
 const LEAVES = ['writeBlacklisted', 'addToBlacklist', 'awaitLoads'];
 const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
@@ -76,14 +92,17 @@ const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
 describe('before its planned stop, a BE or compute node', () => {
   it('is blacklisted, and is taken off the blacklist before the next BE stops', () => {
     expect(story(changed, due)).toEqual(
-      all.flatMap(host => [[`restart starrocks-be on ${host}`], [`take starrocks-be on ${host} off the blacklist`]]),
+      all.flatMap(host => [
+        [`restart starrocks-be on ${host}`],
+        [`take starrocks-be on ${host} off the blacklist`],
+      ]),
     );
     expect(kindsOf(changed, due).slice(0, 2)).toEqual([[...LEAVES, 'activate'], RETURNS]);
     const { worldAfter } = makePlan(changed, due, everything);
-    expect([entriesOf(worldAfter), machineOf(worldAfter, one).be['starrocks-be']?.blacklisted_on_fes]).toEqual([
-      [],
-      undefined,
-    ]);
+    expect([
+      entriesOf(worldAfter),
+      machineOf(worldAfter, one).be['starrocks-be']?.blacklisted_on_fes,
+    ]).toEqual([[], undefined]);
     expect(clientsOf(changed, due).filter(text => text.includes('fail when'))).toEqual([]);
   });
 
@@ -94,8 +113,14 @@ describe('before its planned stop, a BE or compute node', () => {
     ['a move of its data', declared({ data: '/data1' }), everything, 'moveData'],
   ])('is blacklisted for %s', (_what, desired, request, stop) => {
     const world = meets(desired, running);
-    const leaving = kindsOf(desired, world, request).filter(kinds => kinds.includes('addToBlacklist'));
-    expect(leaving.map(kinds => kinds.indexOf('awaitLoads') < kinds.indexOf(stop))).toEqual([true, true, true]);
+    const leaving = kindsOf(desired, world, request).filter(kinds =>
+      kinds.includes('addToBlacklist'),
+    );
+    expect(leaving.map(kinds => kinds.indexOf('awaitLoads') < kinds.indexOf(stop))).toEqual([
+      true,
+      true,
+      true,
+    ]);
     expect(entriesOf(makePlan(desired, world, request).worldAfter)).toEqual([]);
   });
 
@@ -109,7 +134,11 @@ describe('before its planned stop, a BE or compute node', () => {
       { table_replication: knownValue([tableWith('shop.notes', 2)]) },
       'shop.notes',
     ],
-    ['the replicas of the tables are unknown', { table_replication: unknownWithReason('too slow') }, 'too slow'],
+    [
+      'the replicas of the tables are unknown',
+      { table_replication: unknownWithReason('too slow') },
+      'too slow',
+    ],
     [
       'the user lacks the privilege',
       { lacks_blacklist_privilege: true, blacklists_by_fe: {} },
@@ -128,11 +157,14 @@ describe('before its planned stop, a BE or compute node', () => {
     'in a shared-data cluster is blacklisted only if the release supports it (StarRocks %s: %s)',
     (version, leaves) => {
       const shared_data = { location: 's3://lake', properties: {}, secrets: {} };
-      const lake = (cn: string) => declared({ be: 0, cn }, { version, shared_data, default_replication_num: 1 });
+      const lake = (cn: string) =>
+        declared({ be: 0, cn }, { version, shared_data, default_replication_num: 1 });
       const world = meets(lake('x'), withBlacklists(lake(''), deployed(lake(''))));
       expect(kindsOf(lake('x'), world).flat().includes('addToBlacklist')).toBe(leaves);
       // With shared data, the blacklist keeps no write away.
-      expect(clientsOf(lake('x'), world)).toContainEqual(expect.stringMatching(/^Writes can fail when a compute node/));
+      expect(clientsOf(lake('x'), world)).toContainEqual(
+        expect.stringMatching(/^Writes can fail when a compute node/),
+      );
     },
   );
 
@@ -145,7 +177,9 @@ describe('before its planned stop, a BE or compute node', () => {
       const mixed = (cn: string) => declared({ cn }, { version });
       const world = meets(mixed('x'), withBlacklists(mixed(''), deployed(mixed(''))));
       const told = clientsOf(mixed('x'), world).filter(text => text.startsWith('Writes can fail'));
-      expect(told).toEqual(says ? expect.arrayContaining([expect.stringContaining('before 4.0.0')]) : []);
+      expect(told).toEqual(
+        says ? expect.arrayContaining([expect.stringContaining('before 4.0.0')]) : [],
+      );
     },
   );
 });
@@ -161,8 +195,15 @@ describe('a blacklist entry that a killed run has left', () => {
   it('makes the next run wait for the replicas that have missed writes meanwhile', () => {
     const world = withUnhealthy(leftOut(due, three), 7);
     const progress = initialRunProgress(world);
-    const back = worldAfterOperations(plannedSteps(changed, world)[0]?.operations ?? [], changed, world, progress);
-    expect(decideNext(buildView({ desired: changed, world: back, request: everything, progress }))).toMatchObject({
+    const back = worldAfterOperations(
+      plannedSteps(changed, world)[0]?.operations ?? [],
+      changed,
+      world,
+      progress,
+    );
+    expect(
+      decideNext(buildView({ desired: changed, world: back, request: everything, progress })),
+    ).toMatchObject({
       kind: 'wait',
       tablets_left: 7,
     });
@@ -171,7 +212,9 @@ describe('a blacklist entry that a killed run has left', () => {
   it('makes a run wait for these replicas too if no machine has a record of it', () => {
     const progress = initialRunProgress(withUnhealthy(listed(due, three, all), 7));
     const world = withUnhealthy(due, 7);
-    expect(decideNext(buildView({ desired: changed, world, request: everything, progress }))).toMatchObject({
+    expect(
+      decideNext(buildView({ desired: changed, world, request: everything, progress })),
+    ).toMatchObject({
       kind: 'wait',
       tablets_left: 7,
     });
@@ -181,14 +224,23 @@ describe('a blacklist entry that a killed run has left', () => {
     const request = { ...everything, hosts: new Set([one]) };
     const { waves, postponed } = makePlan(changed, leftOut(due, three), request);
     expect([waves, postponed.map(({ code }) => code)]).toEqual([[], ['E_GATE']]);
-    expect(postponed[0]?.message).toContain(`${three}/starrocks-be is on the blacklist of ${one}, ${two} and ${three}`);
+    expect(postponed[0]?.message).toContain(
+      `${three}/starrocks-be is on the blacklist of ${one}, ${two} and ${three}`,
+    );
   });
 
   it('on an unreachable FE stays on record, and keeps other BEs from stopping', () => {
     const world = leftOut(due, three);
     const answers = { ...world.node_answers, [`${two}/starrocks-fe`]: unknownWithReason('no SSH') };
-    const unseen = { ...world, node_answers: answers, hosts: { ...world.hosts, [two]: unknownWithReason('no SSH') } };
-    const { worldAfter, postponed } = makePlan(changed, unseen, { ...everything, hosts: new Set([one, three]) });
+    const unseen = {
+      ...world,
+      node_answers: answers,
+      hosts: { ...world.hosts, [two]: unknownWithReason('no SSH') },
+    };
+    const { worldAfter, postponed } = makePlan(changed, unseen, {
+      ...everything,
+      hosts: new Set([one, three]),
+    });
     expect(machineOf(worldAfter, three).be['starrocks-be']?.blacklisted_on_fes).toEqual([two]);
     expect(postponed.map(({ code, host }) => `${code} ${host}`)).toContain(`E_GATE ${one}`);
   });
@@ -219,9 +271,10 @@ describe('a deploy report', () => {
       };
     });
     const shown = withoutBlacklistRemovalSteps({ ...newRunState(), plan, records });
-    return [shown.plan?.waves.flatMap(wave => wave.steps), shown.records.map(({ step }) => step)].map(list =>
-      list?.map(({ action }) => action).join(' '),
-    );
+    return [
+      shown.plan?.waves.flatMap(wave => wave.steps),
+      shown.records.map(({ step }) => step),
+    ].map(list => list?.map(({ action }) => action).join(' '));
   };
 
   it('lists taking a BE off the blacklist as its own step only if that fails or follows a killed run', () => {
@@ -237,12 +290,19 @@ describe('a blacklist entry that a person made', () => {
     const { worldAfter, postponed } = makePlan(changed, world, everything);
     expect(story(changed, world)[0]).toEqual([`restart starrocks-be on ${three}`]);
     expect(entriesOf(worldAfter)).toEqual([`${two} ${three}:9050`]);
-    expect(postponed.map(({ code, host }) => `${code} ${host}`)).toEqual([`E_GATE ${one}`, `E_GATE ${two}`]);
+    expect(postponed.map(({ code, host }) => `${code} ${host}`)).toEqual([
+      `E_GATE ${one}`,
+      `E_GATE ${two}`,
+    ]);
   });
 
   it('is reported as a warning by `status`, with the statement that removes it', () => {
     expect(verifyCluster(plain, null, listed(running, three, [two]), new Set())).toMatchObject([
-      { kind: 'blacklisted', severity: 'warning', hint: expect.stringContaining('DELETE BACKEND BLACKLIST') },
+      {
+        kind: 'blacklisted',
+        severity: 'warning',
+        hint: expect.stringContaining('DELETE BACKEND BLACKLIST'),
+      },
     ]);
   });
 });
@@ -258,7 +318,10 @@ describe('before it restarts a BE, a run waits', () => {
   it('for an FE that has not returned its blacklist', () => {
     const world = {
       ...first,
-      blacklists_by_fe: { ...first.blacklists_by_fe, [two]: unknownWithReason('no answer within 20 s') },
+      blacklists_by_fe: {
+        ...first.blacklists_by_fe,
+        [two]: unknownWithReason('no answer within 20 s'),
+      },
     };
     expect(decision(changed, world).kind).toBe('wait');
   });
@@ -266,7 +329,10 @@ describe('before it restarts a BE, a run waits', () => {
 
 describe('the plan safety checker', () => {
   const [restart] = plannedSteps(changed, due);
-  const judged = (world: World, change: (operations: readonly Operation[]) => readonly Operation[] = all => all) =>
+  const judged = (
+    world: World,
+    change: (operations: readonly Operation[]) => readonly Operation[] = all => all,
+  ) =>
     restart &&
     invariantViolations(changed, { world, downMachinesByAddress: {} }, [
       { ...restart, operations: change(restart.operations) },
@@ -274,13 +340,19 @@ describe('the plan safety checker', () => {
 
   it('counts a blacklisted BE as down', () => {
     expect(judged(due)).toEqual([]);
-    expect(judged(listed(due, three, [two]))).toEqual([expect.stringContaining('2 BEs would be away')]);
+    expect(judged(listed(due, three, [two]))).toEqual([
+      expect.stringContaining('2 BEs would be away'),
+    ]);
     expect(judged(listed(due, three, [two]), all => all.slice(0, 2))).toHaveLength(1);
   });
 
   it("refuses blacklisting a BE without recording it, and recording a person's entry as ours", () => {
-    expect(judged(due, all => all.slice(1))).toEqual([expect.stringContaining('nobody would know by whom')]);
-    expect(judged(listed(due, one, [two]))).toEqual([expect.stringContaining('changes while it exists')]);
+    expect(judged(due, all => all.slice(1))).toEqual([
+      expect.stringContaining('nobody would know by whom'),
+    ]);
+    expect(judged(listed(due, one, [two]))).toEqual([
+      expect.stringContaining('changes while it exists'),
+    ]);
   });
 
   it.each<[string, ClusterJson, World, RunRequest]>([

@@ -3,7 +3,12 @@ import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
-import { buildView, initialRunProgress, type RunRequest, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import {
+  buildView,
+  initialRunProgress,
+  type RunRequest,
+  readOnlyView,
+} from '#deploy/planner/world/cluster-view.ts';
 import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
 import { withBlacklistEntry } from '#deploy/planner/world/nodes/blacklists.ts';
 import { recordOperationInRunProgress } from '#deploy/planner/world/operation.ts';
@@ -56,7 +61,10 @@ describe('the stop of a BE', () => {
       });
 
     it('waits until that BE has reported its tablets twice', () => {
-      expect(decide(reported('00:00:10'), 'stop')).toMatchObject({ kind: 'wait', hosts_to_observe: ['10.0.0.3'] });
+      expect(decide(reported('00:00:10'), 'stop')).toMatchObject({
+        kind: 'wait',
+        hosts_to_observe: ['10.0.0.3'],
+      });
       expect(decide(reported('00:01:01'), 'stop').kind).toBe('wave');
     });
 
@@ -68,7 +76,12 @@ describe('the stop of a BE', () => {
           buildView({ desired: three, world: reported('00:00:10'), request: everything, progress }),
         );
       expect(whyNot()).toBeNull();
-      const aside = { kind: 'asideStorage', host: '10.0.0.3', service: 'starrocks-be', folders: [] } as const;
+      const aside = {
+        kind: 'asideStorage',
+        host: '10.0.0.3',
+        service: 'starrocks-be',
+        folders: [],
+      } as const;
       recordOperationInRunProgress(progress, aside, healthy);
       expect(whyNot()).toContain('10.0.0.3/starrocks-be has yet to confirm its tablets');
     });
@@ -76,9 +89,16 @@ describe('the stop of a BE', () => {
 
   it('waits while the leader does not show the replicas', () => {
     const late = withLateReplicas(healthy);
-    const decisions = [decide(late), decide(late, 'stop'), decide(late, 'restart', { ...three, allow_outage: true })];
+    const decisions = [
+      decide(late),
+      decide(late, 'stop'),
+      decide(late, 'restart', { ...three, allow_outage: true }),
+    ];
     for (const decision of decisions)
-      expect(decision).toMatchObject({ kind: 'wait', replica_obstacle: expect.stringContaining('no answer in time') });
+      expect(decision).toMatchObject({
+        kind: 'wait',
+        replica_obstacle: expect.stringContaining('no answer in time'),
+      });
   });
 
   it.each([
@@ -91,16 +111,23 @@ describe('the stop of a BE', () => {
   });
 
   it('does not wait for a repair if cluster.yaml allows an outage', () => {
-    expect(decide(withTablets(healthy, tabletOn([1, 2])), 'restart', { ...three, allow_outage: true }).kind).toBe(
-      'wave',
-    );
+    expect(
+      decide(withTablets(healthy, tabletOn([1, 2])), 'restart', { ...three, allow_outage: true })
+        .kind,
+    ).toBe('wave');
   });
 
   it('is refused by the proof if the replicas are unknown, or a tablet needs the BE', () => {
     const decision = decide(healthy);
     const wrong = (world: World) =>
-      invariantViolations(three, { world, downMachinesByAddress: {} }, decision.kind === 'wave' ? decision.steps : []);
-    expect([healthy, withLateReplicas(healthy), withTablets(healthy, tabletOn([1, 2]))].map(wrong)).toEqual([
+      invariantViolations(
+        three,
+        { world, downMachinesByAddress: {} },
+        decision.kind === 'wave' ? decision.steps : [],
+      );
+    expect(
+      [healthy, withLateReplicas(healthy), withTablets(healthy, tabletOn([1, 2]))].map(wrong),
+    ).toEqual([
       [],
       ['a BE stops although the state of the replicas is unknown'],
       ['replicas are lost: tablets of shop.orders would have no quorum'],
@@ -131,19 +158,30 @@ it('no BE stops while a live FE cannot be asked for its blacklist, until its mac
     hosts: { ...world.hosts, '10.0.0.3': lost },
     node_answers: { ...world.node_answers, '10.0.0.3/starrocks-fe': lost },
   };
-  expect([false, true].map(maintenance => decide(cut, 'restart', of(maintenance)).kind)).toEqual(['blocked', 'wave']);
+  expect([false, true].map(maintenance => decide(cut, 'restart', of(maintenance)).kind)).toEqual([
+    'blocked',
+    'wave',
+  ]);
 });
 
 it('an FE without a row holds back a BE only if it may be a member by another name', () => {
   const desired = cluster([{}, {}, {}, { fe: 'observer', be: 0 }]);
   const [world, lost] = [deployed(desired), unknownWithReason('no route')];
-  const unasked = { ...world, node_answers: { ...world.node_answers, '10.0.0.4/starrocks-fe': lost } };
+  const unasked = {
+    ...world,
+    node_answers: { ...world.node_answers, '10.0.0.4/starrocks-fe': lost },
+  };
   const why = (one: World) =>
-    whyGateFails({ kind: 'replicas-without', nodes: ['10.0.0.1/starrocks-be'] }, readOnlyView(desired, one));
+    whyGateFails(
+      { kind: 'replicas-without', nodes: ['10.0.0.1/starrocks-be'] },
+      readOnlyView(desired, one),
+    );
   for (const one of [unasked, { ...unasked, hosts: { ...world.hosts, '10.0.0.4': lost } }]) {
     const renamed = withRows(one, rows => ({
       ...rows,
-      frontends: rows.frontends.map(row => (row.host === '10.0.0.4' ? { ...row, host: 'fe4.example' } : row)),
+      frontends: rows.frontends.map(row =>
+        row.host === '10.0.0.4' ? { ...row, host: 'fe4.example' } : row,
+      ),
     }));
     expect(why(renamed)).toContain('the FE 10.0.0.4 has on its blacklist');
     expect(why(withoutFrontend(one, '10.0.0.4'))).toBeNull();
@@ -153,9 +191,17 @@ it('an FE without a row holds back a BE only if it may be a member by another na
 it('the blacklist of a dropped FE that runs on holds back no BE, as it would not if that FE were silent', () => {
   const desired = cluster([{}, {}, {}, { fe: 'observer', be: 0 }]);
   const entry = { backend_id: '10.0.0.2:9050', automatic: false };
-  const world = withBlacklistEntry(withBlacklists(desired, deployed(desired)), ['10.0.0.4'], entry.backend_id, entry);
+  const world = withBlacklistEntry(
+    withBlacklists(desired, deployed(desired)),
+    ['10.0.0.4'],
+    entry.backend_id,
+    entry,
+  );
   const why = (one: World) =>
-    whyGateFails({ kind: 'replicas-without', nodes: ['10.0.0.1/starrocks-be'] }, readOnlyView(desired, one));
+    whyGateFails(
+      { kind: 'replicas-without', nodes: ['10.0.0.1/starrocks-be'] },
+      readOnlyView(desired, one),
+    );
   expect(why(world)).toContain('is on the blacklist of 10.0.0.4');
   expect(why(withoutFrontend(world, '10.0.0.4'))).toBeNull();
 });
@@ -175,7 +221,11 @@ it('no BE stops while the replicas of a reinstalled machine are rebuilt', () => 
 it('no BE stops until one that was dead at the start of the run has caught up', () => {
   const desired = cluster([{}, {}, {}, { fe: null }]);
   const world = withTablets(deployed(desired), tabletOn([2, 4]));
-  const request: RunRequest = { intent: 'restart', hosts: new Set(['10.0.0.1']), service: 'starrocks-be' };
+  const request: RunRequest = {
+    intent: 'restart',
+    hosts: new Set(['10.0.0.1']),
+    service: 'starrocks-be',
+  };
   const after = (start: World) =>
     decideNext(buildView({ desired, world, request, progress: initialRunProgress(start) })).kind;
   expect([after(world), after(quiet(world, '10.0.0.3', 'starrocks-be'))]).toEqual(['wave', 'wait']);
@@ -183,5 +233,7 @@ it('no BE stops until one that was dead at the start of the run has caught up', 
 
 it('without a leader, the other nodes do not count as healthy', () => {
   const v = readOnlyView(three, { ...healthy, cluster: unknownWithReason('no FE answers') });
-  expect(whyGateFails({ kind: 'others-healthy', nodes: ['10.0.0.1/starrocks-be'] }, v)).not.toBeNull();
+  expect(
+    whyGateFails({ kind: 'others-healthy', nodes: ['10.0.0.1/starrocks-be'] }, v),
+  ).not.toBeNull();
 });

@@ -2,7 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
-import { buildView, EMPTY_RUN_PROGRESS, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import {
+  buildView,
+  EMPTY_RUN_PROGRESS,
+  type RunRequest,
+} from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
@@ -63,15 +67,20 @@ describe('an observer', () => {
 
   it('becomes a follower only if its clock can be compared', () => {
     const promoted = cluster([{}, {}], { default_replication_num: 1 });
-    const deploy = (world: World) => nextFor(promoted, world, { intent: 'converge', service: 'starrocks-fe' });
+    const deploy = (world: World) =>
+      nextFor(promoted, world, { intent: 'converge', service: 'starrocks-fe' });
     const ready = uploaded(promoted, seen);
     expect(deploy(ready)).toBe('stop an FE to change its role');
-    expect(deploy(withoutFirstMachine(ready))).toContain('it is unknown whether their clocks agree');
+    expect(deploy(withoutFirstMachine(ready))).toContain(
+      'it is unknown whether their clocks agree',
+    );
   });
 
   it('restarts if the other machine is in maintenance, as the refusal advises', () => {
     const hosts = desired.hosts.map((host, at) => ({ ...host, maintenance: at === 0 }));
-    expect(nextFor({ ...desired, hosts }, alone, { intent: 'restart', service: 'starrocks-fe' })).toBe('restart an FE');
+    expect(
+      nextFor({ ...desired, hosts }, alone, { intent: 'restart', service: 'starrocks-fe' }),
+    ).toBe('restart an FE');
   });
 
   it('can be stopped with an unknown clock, because `stop` promises no start', () => {
@@ -82,7 +91,10 @@ describe('an observer', () => {
 it('one of two voters does not restart while the clock of the other is unknown, even if an outage is allowed', () => {
   const desired = cluster([{}, {}], { default_replication_num: 1, allow_outage: true });
   const seen = deployed(desired);
-  const alone = { ...seen, hosts: { ...seen.hosts, '10.0.0.1': unknownWithReason('it does not answer') } };
+  const alone = {
+    ...seen,
+    hosts: { ...seen.hosts, '10.0.0.1': unknownWithReason('it does not answer') },
+  };
   const restart = { intent: 'restart', service: 'starrocks-fe' } as const;
   expect(nextFor(desired, seen, restart)).toBe('restart with an outage');
   expect(nextFor(desired, alone, restart)).toContain('it is unknown whether their clocks agree');

@@ -17,7 +17,8 @@ const ANY_CASE = 'fe_conf: { enable_table_name_case_insensitive: true }';
 const WITH_KEY = 'fe_secrets: { default_master_key: MASTER_KEY }';
 const REFUSED = ['E_CANNOT_LEAD'];
 
-const compiled = (defaults: string, version = '4.1.8') => new Compiled(`defaults: { ${defaults} }\n`, { version });
+const compiled = (defaults: string, version = '4.1.8') =>
+  new Compiled(`defaults: { ${defaults} }\n`, { version });
 
 const request = (more: Partial<RunRequest>): RunRequest => ({ ...everything, ...more });
 
@@ -54,7 +55,12 @@ describe('a setting that only a new leader compares with its metadata', () => {
         `cluster: analytics\nstarrocks: { version: 4.1.8 }\nmaster_host: ${LEADER}\ndefaults: { ${defaults} }\nhosts: [${three.join(', ')}]\n`,
       );
     const [base, head] = [sideOf(before), sideOf(after)];
-    const sides = { base: base.json, head: head.json, baseTextsByPath: base.files, headTextsByPath: head.files };
+    const sides = {
+      base: base.json,
+      head: head.json,
+      baseTextsByPath: base.files,
+      headTextsByPath: head.files,
+    };
     expect(reviewChange(sides).problems.map(({ code }) => code)).toEqual(REFUSED);
   });
 
@@ -68,7 +74,9 @@ describe('a setting that only a new leader compares with its metadata', () => {
   });
 
   it('is not switched on by an upgrade from a release that has ignored it', () => {
-    expect(codesOfChange(compiled(ANY_CASE, '3.5.15'), compiled(ANY_CASE, '4.0.18'))).toEqual(REFUSED);
+    expect(codesOfChange(compiled(ANY_CASE, '3.5.15'), compiled(ANY_CASE, '4.0.18'))).toEqual(
+      REFUSED,
+    );
     expect(codesOfChange(compiled(ANY_CASE, '3.5.15'), compiled('', '3.5.15'))).toEqual([]);
   });
 
@@ -76,11 +84,14 @@ describe('a setting that only a new leader compares with its metadata', () => {
     const one = request({ hosts: new Set([SECOND]) });
     expect(codesOfChange(compiled(''), compiled(ANY_CASE), one)).toEqual(REFUSED);
     expect(codesOfChange(compiled(''), compiled(WITH_KEY), one)).toEqual(REFUSED);
-    expect(codesOfChange(compiled(''), compiled(ANY_CASE), request({ service: 'starrocks-be' }))).toEqual([]);
+    expect(
+      codesOfChange(compiled(''), compiled(ANY_CASE), request({ service: 'starrocks-be' })),
+    ).toEqual([]);
   });
 
   it('must be the same on all followers of a new cluster', () => {
-    const codesOfBootstrap = (declared: Compiled) => codesOf(declared, emptyWorld(declared.desired.cluster));
+    const codesOfBootstrap = (declared: Compiled) =>
+      codesOf(declared, emptyWorld(declared.desired.cluster));
     const hosts = [LEADER, SECOND, `{ address: ${THIRD}, ${ANY_CASE} }`];
 
     expect(codesOfBootstrap(new Compiled('', { hosts }))).toEqual(REFUSED);
@@ -97,8 +108,13 @@ describe('a setting that only a new leader compares with its metadata', () => {
     const path = 'conf/fe/fe.conf';
     const uploaded_text = declared.text(LEADER, path);
     const text = `${uploaded_text}enable_table_name_case_insensitive = true\n`;
-    const edited_files = [{ service: 'starrocks-fe', path, current_text: text, loaded_text: text, uploaded_text }];
-    const world = withMachine(declared.runningAs(declared), LEADER, machine => ({ ...machine, edited_files }));
+    const edited_files = [
+      { service: 'starrocks-fe', path, current_text: text, loaded_text: text, uploaded_text },
+    ];
+    const world = withMachine(declared.runningAs(declared), LEADER, machine => ({
+      ...machine,
+      edited_files,
+    }));
 
     expect(codesOf(declared, world, request({ intent: 'restart' }))).toEqual(REFUSED);
   });
@@ -109,7 +125,9 @@ describe('a setting that only a new leader compares with its metadata', () => {
     const world = withMachine(reverted.runningAs(compiled(ANY_CASE)), LEADER, () => ofLeader);
 
     it.each(['restart', 'reboot', 'stop'] as const)('keeps the leader from a %s', intent => {
-      expect(codesOf(reverted, world, request({ intent, hosts: new Set([LEADER]) }))).toEqual(REFUSED);
+      expect(codesOf(reverted, world, request({ intent, hosts: new Set([LEADER]) }))).toEqual(
+        REFUSED,
+      );
     });
 
     it('can be reverted, and lets the whole cluster stop', () => {
@@ -122,17 +140,27 @@ describe('a setting that only a new leader compares with its metadata', () => {
 describe('the secret of default_master_key', () => {
   const declared = compiled(WITH_KEY);
   const running = observed(declared, declared.runningAs(declared));
-  const keyOf = (byte: number): string => `plain:aes_128:${Buffer.alloc(16, byte).toString('base64')}`;
+  const keyOf = (byte: number): string =>
+    `plain:aes_128:${Buffer.alloc(16, byte).toString('base64')}`;
 
   function problemsWith(given: string | null, world: World, chosen: RunRequest, stored = keyOf(1)) {
     const { cluster } = declared.desired;
-    const nodeSecrets = new NodeSecrets(cluster.hosts, given === null ? {} : { MASTER_KEY: given }, 'keep newer');
+    const nodeSecrets = new NodeSecrets(
+      cluster.hosts,
+      given === null ? {} : { MASTER_KEY: given },
+      'keep newer',
+    );
     const file = new Map([['SECRET_DEFAULT_MASTER_KEY', stored]]);
     nodeSecrets.addFiles(new Map(three.map(host => [`${host}/starrocks-fe`, file])));
 
     const plan = makePlan(cluster, world, chosen);
     expect(plan.waves).not.toEqual([]);
-    return checkSecretsLetFrontendsLead({ desired: declared.desired, request: chosen }, { nodeSecrets }, world, plan);
+    return checkSecretsLetFrontendsLead(
+      { desired: declared.desired, request: chosen },
+      { nodeSecrets },
+      world,
+      plan,
+    );
   }
   const RESTART = request({ intent: 'restart' });
   const START = request({ intent: 'start' });
@@ -157,10 +185,14 @@ describe('the secret of default_master_key', () => {
 
   it('is masked in the log of an FE that has refused it', () => {
     const line = `java.lang.IllegalStateException: default_master_key changed meta:${keyOf(1)} config:${keyOf(2)}\n`;
-    expect(createLogMasker([])(line)).toContain('changed meta:plain:aes_128:*** config:plain:aes_128:***\n');
+    expect(createLogMasker([])(line)).toContain(
+      'changed meta:plain:aes_128:*** config:plain:aes_128:***\n',
+    );
   });
 
   it('must have the form of a key', () => {
-    expect(problemsWith('hunter2', running, RESTART)).toMatchObject([{ message: expect.stringContaining('Base64') }]);
+    expect(problemsWith('hunter2', running, RESTART)).toMatchObject([
+      { message: expect.stringContaining('Base64') },
+    ]);
   });
 });

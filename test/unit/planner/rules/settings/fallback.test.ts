@@ -32,22 +32,25 @@ describe("the machine keeps an FE's definition", () => {
   });
 
   it('not while the leader may be about to exit once more', () => {
-    const world = withContainer(changed.runningAs(before), LEADER, 'starrocks-fe', { restarts: 6, health: 'starting' });
+    const world = withContainer(changed.runningAs(before), LEADER, 'starrocks-fe', {
+      restarts: 6,
+      health: 'starting',
+    });
     expect(digestsFor(changed, world)).toEqual([null, null, null]);
   });
 
   it('not if the change adds a master key, without which no FE could lead afterwards', () => {
     const keyed = new Compiled('defaults: { fe_secrets: { default_master_key: KEY } }\n');
     const seen = keyed.runningAs(before);
-    expect(digestsFor(keyed, { ...seen, ...diffSettingsAgainstMachines(keyed.desired, seen) })).toEqual([
-      null,
-      null,
-      null,
-    ]);
+    expect(
+      digestsFor(keyed, { ...seen, ...diffSettingsAgainstMachines(keyed.desired, seen) }),
+    ).toEqual([null, null, null]);
   });
 
   it('not if a person has made its container', () => {
-    const world = withContainer(changed.runningAs(before), SECOND, 'starrocks-fe', { is_adopted: true });
+    const world = withContainer(changed.runningAs(before), SECOND, 'starrocks-fe', {
+      is_adopted: true,
+    });
     expect(digestsFor(changed, world)).toEqual([LED_DIGEST, null, LED_DIGEST]);
   });
 });
@@ -59,9 +62,15 @@ describe('the followers fall back', () => {
   const restartedOnce = (world: World, host: string): World =>
     withContainer(world, host, 'starrocks-fe', { restarts: 1 });
   const exited = (world: World, ...hosts: string[]): World =>
-    hosts.reduce((soFar, host) => silent(restartedOnce(soFar, host), `${host}/starrocks-fe`), world);
+    hosts.reduce(
+      (soFar, host) => silent(restartedOnce(soFar, host), `${host}/starrocks-fe`),
+      world,
+    );
 
-  function hostsIn(world: World, { led = withLeader, locked = three as readonly string[] } = {}): (string | null)[] {
+  function hostsIn(
+    world: World,
+    { led = withLeader, locked = three as readonly string[] } = {},
+  ): (string | null)[] {
     const viewOf = (seen: World) => readOnlyView(changed.desired.cluster, seen);
     return fallbackSteps(viewOf(world), viewOf(led), new Set(locked)).map(({ host }) => host);
   }
@@ -79,7 +88,9 @@ describe('the followers fall back', () => {
   });
 
   it('not for exits from before the last leader', () => {
-    expect(hostsIn(exited(withoutLeader, SECOND, THIRD), { led: exited(withLeader, SECOND, THIRD) })).toEqual([]);
+    expect(
+      hostsIn(exited(withoutLeader, SECOND, THIRD), { led: exited(withLeader, SECOND, THIRD) }),
+    ).toEqual([]);
   });
 
   it('not while an FE leads', () => {

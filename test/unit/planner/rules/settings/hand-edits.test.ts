@@ -7,7 +7,10 @@ import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import { describeHandEdits } from '#deploy/planner/world/settings/hand-edits.ts';
 import { findSettingDrift } from '#deploy/planner/world/settings/setting-drift.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { desiredAndDeployedFileReaders, diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
+import {
+  desiredAndDeployedFileReaders,
+  diffSettingsAgainstMachines,
+} from '#deploy/remote/repository/settings-diff.ts';
 import { Compiled } from '../../world/compiled.ts';
 
 const HOST = '192.168.1.11';
@@ -22,7 +25,11 @@ interface Edit {
   readonly values?: Readonly<Record<string, string>>;
 }
 
-function edited({ path, change, hasRestarted, isPutBack, values = {} }: Edit, to = plain, from = to): World {
+function edited(
+  { path, change, hasRestarted, isPutBack, values = {} }: Edit,
+  to = plain,
+  from = to,
+): World {
   const service = path.includes('fe') ? 'starrocks-fe' : 'starrocks-be';
   const key = `${HOST}/${service}`;
   const uploaded_text = `${from.desired.filesByHost.get(HOST)?.get(path)}`;
@@ -34,21 +41,39 @@ function edited({ path, change, hasRestarted, isPutBack, values = {} }: Edit, to
       differing_file_texts: { ...machine.differing_file_texts, [path]: text },
     }),
     edited_files: [
-      { service, path, uploaded_text, current_text: isPutBack ? null : text, loaded_text: hasRestarted ? text : null },
+      {
+        service,
+        path,
+        uploaded_text,
+        current_text: isPutBack ? null : text,
+        loaded_text: hasRestarted ? text : null,
+      },
     ],
   }));
   const world = { ...seen, ...diffSettingsAgainstMachines(to.desired, seen) };
-  const running = { [key]: knownValue(Object.entries(values).map(([name, value]) => ({ name, value, aliases: [] }))) };
+  const running = {
+    [key]: knownValue(
+      Object.entries(values).map(([name, value]) => ({ name, value, aliases: [] })),
+    ),
+  };
   const texts = desiredAndDeployedFileReaders(to.desired, world);
-  return { ...world, setting_drift_by_node: findSettingDrift(to.desired.cluster, world, texts, running) };
+  return {
+    ...world,
+    setting_drift_by_node: findSettingDrift(to.desired.cluster, world, texts, running),
+  };
 }
 
 /** Returns the operations on the edited machine, and the codes of what has to wait. */
 function planned(world: World, to = plain, request = FULL_DEPLOY): string[] {
   const { waves, problems, postponed } = makePlan(to.desired.cluster, world, request);
-  const steps = waves.flatMap(wave => wave.steps).filter(({ host, action }) => host === HOST && action !== 'prepare');
+  const steps = waves
+    .flatMap(wave => wave.steps)
+    .filter(({ host, action }) => host === HOST && action !== 'prepare');
   const operations = steps.flatMap(step => step.operations.map(({ kind }) => kind));
-  return [...operations.filter(kind => kind !== 'sql'), ...[...problems, ...postponed].map(({ code }) => code)];
+  return [
+    ...operations.filter(kind => kind !== 'sql'),
+    ...[...problems, ...postponed].map(({ code }) => code),
+  ];
 }
 
 const heap: Edit = {
@@ -70,16 +95,29 @@ describe('a hand edit', () => {
 
   it('that the node has loaded is undone by SQL if that is possible, also after a further edit', () => {
     for (const hasRestarted of [true, false])
-      expect(planned(edited({ ...slowLog, hasRestarted }))).toEqual(['announce', 'settle', 'refresh']);
+      expect(planned(edited({ ...slowLog, hasRestarted }))).toEqual([
+        'announce',
+        'settle',
+        'refresh',
+      ]);
   });
 
   it('that a killed run has undone by SQL needs only the file back', () => {
-    expect(planned(edited({ ...slowLog, values: { qe_slow_log_ms: '5000' } }))).toEqual(['refresh']);
+    expect(planned(edited({ ...slowLog, values: { qe_slow_log_ms: '5000' } }))).toEqual([
+      'refresh',
+    ]);
   });
 
   it.each([
     ['an FE', heap],
-    ['a BE', { ...heap, path: 'conf/be/be.conf', change: (text: string) => `${text}JAVA_OPTS = "-Xmx1g"\n` }],
+    [
+      'a BE',
+      {
+        ...heap,
+        path: 'conf/be/be.conf',
+        change: (text: string) => `${text}JAVA_OPTS = "-Xmx1g"\n`,
+      },
+    ],
   ])('that SQL cannot undo stays on %s until `restart`', (_, edit) => {
     const world = edited(edit);
     expect(planned(world)).toEqual(['E_SETTING_DRIFT']);
@@ -114,21 +152,32 @@ describe('a hand edit', () => {
     ],
     [
       'of the same setting',
-      { ...slowLog, change: text => `${text}qe_slow_log_ms = 1\n`, values: { qe_slow_log_ms: '1' } },
+      {
+        ...slowLog,
+        change: text => `${text}qe_slow_log_ms = 1\n`,
+        values: { qe_slow_log_ms: '1' },
+      },
       [],
     ],
     ['that cluster.yaml takes over', slowLog, []],
   ])('%s turns no live change into a restart', (_, edit, left) => {
     const changed = new Compiled('defaults: { fe_conf: { qe_slow_log_ms: 8000 } }\n');
-    const operations = planned(edited(edit, changed, plain), changed).filter(kind => kind !== 'refresh');
+    const operations = planned(edited(edit, changed, plain), changed).filter(
+      kind => kind !== 'refresh',
+    );
     expect(operations).toEqual(['announce', 'settle', ...left]);
   });
 
   it('is named with its lines and the place of its copy, but without a secret', () => {
-    const world = edited({ ...slowLog, change: text => `${slowLog.change(text)}ssl_keystore_password = sesame\n` });
+    const world = edited({
+      ...slowLog,
+      change: text => `${slowLog.change(text)}ssl_keystore_password = sesame\n`,
+    });
     const texts = desiredAndDeployedFileReaders(plain.desired, world);
     expect(describeHandEdits(plain.desired.cluster, world, texts)).toEqual([
-      expect.stringMatching(/qe_slow_log_ms = 8000, a change to ssl_keystore_password\..*starrocks-ha\/replaced\//),
+      expect.stringMatching(
+        /qe_slow_log_ms = 8000, a change to ssl_keystore_password\..*starrocks-ha\/replaced\//,
+      ),
     ]);
     expect(JSON.stringify(world.setting_drift_by_node)).not.toContain('sesame');
   });

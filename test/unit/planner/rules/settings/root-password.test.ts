@@ -7,7 +7,8 @@ import { side, sides, three, yaml } from '../../review/sides.ts';
 const written = cluster([{}, {}, {}], { password_env: 'STARROCKS_PASSWORD' });
 const byDefault = { ...written, password_by_default: true } as const;
 
-const actionsOf = (...given: Parameters<typeof plannedSteps>) => plannedSteps(...given).map(({ action }) => action);
+const actionsOf = (...given: Parameters<typeof plannedSteps>) =>
+  plannedSteps(...given).map(({ action }) => action);
 
 describe("root's password", () => {
   const open = withRows(deployed(written), rows => ({ ...rows, root_lacks_password: true }));
@@ -25,7 +26,9 @@ describe("root's password", () => {
   });
 
   it('is set by default in a new cluster, before another node starts', () => {
-    const actions = actionsOf(byDefault, emptyWorld(byDefault)).filter(action => action !== 'prepare');
+    const actions = actionsOf(byDefault, emptyWorld(byDefault)).filter(
+      action => action !== 'prepare',
+    );
     expect(actions.slice(0, 2)).toEqual(['found', 'password']);
   });
 
@@ -40,17 +43,23 @@ describe("root's password", () => {
 
   it('needs a decision if a running cluster has none', () => {
     const decisions = (world: typeof open) =>
-      verifyCluster(byDefault, null, world, new Set()).filter(({ needs_decision }) => needs_decision);
-    expect([decisions(open), decisions(deployed(written))]).toMatchSnapshot([[{ severity: 'warning' }], []]);
+      verifyCluster(byDefault, null, world, new Set()).filter(
+        ({ needs_decision }) => needs_decision,
+      );
+    expect([decisions(open), decisions(deployed(written))]).toMatchSnapshot([
+      [{ severity: 'warning' }],
+      [],
+    ]);
   });
 
   it('is no step in the review of an update, which announces the decision', () => {
-    const withKeys = (keys: string) => yaml(three).replace(/starrocks: .*/, `starrocks: { version: 4.1.8${keys} }`);
+    const withKeys = (keys: string) =>
+      yaml(three).replace(/starrocks: .*/, `starrocks: { version: 4.1.8${keys} }`);
     const review = JSON.stringify(reviewChange(sides(withKeys(', password: false'), withKeys(''))));
     expect(review).toContain('each ends with exit code 2');
     expect(review).not.toContain("root's password");
-    expect(JSON.stringify(reviewChange(sides(withKeys(''), withKeys(', password: true'))))).toContain(
-      "root's password",
-    );
+    expect(
+      JSON.stringify(reviewChange(sides(withKeys(''), withKeys(', password: true')))),
+    ).toContain("root's password");
   });
 });

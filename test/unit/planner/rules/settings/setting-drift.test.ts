@@ -13,7 +13,10 @@ import { FULL_DEPLOY, readOnlyView } from '#deploy/planner/world/cluster-view.ts
 import type { RunningSetting } from '#deploy/planner/world/settings/conf-sources.ts';
 import { findSettingDrift, groupDrift } from '#deploy/planner/world/settings/setting-drift.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { desiredAndDeployedFileReaders, diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
+import {
+  desiredAndDeployedFileReaders,
+  diffSettingsAgainstMachines,
+} from '#deploy/remote/repository/settings-diff.ts';
 import { withContainer } from '../../plan/worlds.ts';
 import { Compiled } from '../../world/compiled.ts';
 
@@ -44,11 +47,17 @@ function withChangesLogged(world: World, changed_settings: readonly string[]): W
 function meets(
   to: Compiled,
   settings: readonly RunningSetting[],
-  { from = to, kind = 'fe', logged = settings.map(({ name }) => name) as readonly string[] | null } = {},
+  {
+    from = to,
+    kind = 'fe',
+    logged = settings.map(({ name }) => name) as readonly string[] | null,
+  } = {},
 ): World {
   const seen = logged === null ? to.runningAs(from) : withChangesLogged(to.runningAs(from), logged);
   const world = { ...seen, ...diffSettingsAgainstMachines(to.desired, seen) };
-  const running = Object.fromEntries(hosts.map(host => [`${host}/starrocks-${kind}`, knownValue(settings)]));
+  const running = Object.fromEntries(
+    hosts.map(host => [`${host}/starrocks-${kind}`, knownValue(settings)]),
+  );
   return {
     ...world,
     setting_drift_by_node: findSettingDrift(
@@ -60,31 +69,45 @@ function meets(
   };
 }
 
-const planOf = ({ desired }: Compiled, world: World) => makePlan(desired.cluster, world, FULL_DEPLOY);
+const planOf = ({ desired }: Compiled, world: World) =>
+  makePlan(desired.cluster, world, FULL_DEPLOY);
 const told = (to: Compiled, world: World): string[] =>
-  planOf(to, world).waves.flatMap(({ steps }) => steps.map(({ action, reason }) => `${action}: ${reason}`));
-const byHand = (to: Compiled, world: World) => manuallyChangedSettingWarnings(readOnlyView(to.desired.cluster, world));
+  planOf(to, world).waves.flatMap(({ steps }) =>
+    steps.map(({ action, reason }) => `${action}: ${reason}`),
+  );
+const byHand = (to: Compiled, world: World) =>
+  manuallyChangedSettingWarnings(readOnlyView(to.desired.cluster, world));
 
 describe('a setting whose value in the running nodes differs from cluster.yaml', () => {
   const world = meets(declared, [shows('max_running_txn_num_per_db', '5000')]);
 
   it('is set back without a restart, whatever fails meanwhile', () => {
-    expect(told(declared, world)).toEqual(hosts.map(() => 'set: max_running_txn_num_per_db 5000 → 1500'));
+    expect(told(declared, world)).toEqual(
+      hosts.map(() => 'set: max_running_txn_num_per_db 5000 → 1500'),
+    );
     expect(told(declared, planOf(declared, world).worldAfter)).toEqual([]);
     expect(
-      exploreStates(declared.desired.cluster, world, FULL_DEPLOY, { maxFaults: 1, maxStates: 10_000 }).counterexample,
+      exploreStates(declared.desired.cluster, world, FULL_DEPLOY, {
+        maxFaults: 1,
+        maxStates: 10_000,
+      }).counterexample,
     ).toBeNull();
   });
 
   it('is set back also if the running value is the default of StarRocks', () => {
     const to = new Compiled('defaults: { be_conf: { streaming_load_max_mb: 10240 } }\n');
     const shown = shows('streaming_load_max_mb', '102400', { defaultValue: '102400' });
-    expect(told(to, meets(to, [shown], { kind: 'be' }))[0]).toBe('set: streaming_load_max_mb 102400 → 10240');
+    expect(told(to, meets(to, [shown], { kind: 'be' }))[0]).toBe(
+      'set: streaming_load_max_mb 102400 → 10240',
+    );
   });
 
   it('is not set live if the declared value would delete data at once', () => {
     const to = withFeConf('catalog_trash_expire_second: 60');
-    const { waves, postponed } = planOf(to, meets(to, [shows('catalog_trash_expire_second', '999999')]));
+    const { waves, postponed } = planOf(
+      to,
+      meets(to, [shows('catalog_trash_expire_second', '999999')]),
+    );
     expect(waves).toEqual([]);
     expect(postponed).toMatchSnapshot([{ code: 'E_SETTING_DRIFT' }]);
   });
@@ -102,7 +125,8 @@ describe('a setting whose value in the running nodes differs from cluster.yaml',
 
 describe('a setting that was changed at runtime and is not in cluster.yaml', () => {
   const shown = [shows('max_routine_load_task_num_per_be', '64')];
-  const toKeep = 'To keep it, write `max_routine_load_task_num_per_be: 64` under `fe_conf` in cluster.yaml.';
+  const toKeep =
+    'To keep it, write `max_routine_load_task_num_per_be: 64` under `fe_conf` in cluster.yaml.';
 
   it('is sent to `fe_secrets` if it is a secret', () => {
     const name = 'authentication_ldap_simple_bind_root_pwd';
@@ -134,28 +158,45 @@ describe('a setting that was changed at runtime and is not in cluster.yaml', () 
   });
 
   it('is not reported as drift if the FE has logged no change of it since its start', () => {
-    expect(meets(declared, shown, { logged: ['qe_slow_log_ms'] }).setting_drift_by_node).toEqual({});
+    expect(meets(declared, shown, { logged: ['qe_slow_log_ms'] }).setting_drift_by_node).toEqual(
+      {},
+    );
   });
 
   it('is reported also if it was changed under its old name', () => {
-    const renamed = [shows('tablet_sched_disable_balance', 'true', { aliases: ['disable_balance'] })];
-    expect(byHand(declared, meets(declared, renamed, { logged: ['disable_balance'] }))).toHaveLength(1);
+    const renamed = [
+      shows('tablet_sched_disable_balance', 'true', { aliases: ['disable_balance'] }),
+    ];
+    expect(
+      byHand(declared, meets(declared, renamed, { logged: ['disable_balance'] })),
+    ).toHaveLength(1);
   });
 
   it.each([
     ['keeps no list of changes', '', null],
     ['logs no changes', 'sys_log_level: WARN, ', []],
-  ])('causes no warning if the FE %s, but a plan that restarts the FE names it', (_, line, logged) => {
-    const [from, to] = [withFeConf(`${line}qe_max_connection: 1000`), withFeConf(`${line}qe_max_connection: 2000`)];
-    const world = meets(to, shown, { from, logged });
-    expect(byHand(to, world)).toEqual([]);
-    expect(rolloutDangers(to.desired.cluster, world, planOf(to, world).waves)).toContainEqual(
-      expect.stringMatching(/^max_routine_load_task_num_per_be = 64 .* Unless that is the default of its release, /),
-    );
-  });
+  ])(
+    'causes no warning if the FE %s, but a plan that restarts the FE names it',
+    (_, line, logged) => {
+      const [from, to] = [
+        withFeConf(`${line}qe_max_connection: 1000`),
+        withFeConf(`${line}qe_max_connection: 2000`),
+      ];
+      const world = meets(to, shown, { from, logged });
+      expect(byHand(to, world)).toEqual([]);
+      expect(rolloutDangers(to.desired.cluster, world, planOf(to, world).waves)).toContainEqual(
+        expect.stringMatching(
+          /^max_routine_load_task_num_per_be = 64 .* Unless that is the default of its release, /,
+        ),
+      );
+    },
+  );
 
   it('is reported without its value if it is a secret', () => {
-    const [found] = byHand(declared, meets(declared, [shows('authentication_ldap_simple_bind_root_pwd', 'hunter2')]));
+    const [found] = byHand(
+      declared,
+      meets(declared, [shows('authentication_ldap_simple_bind_root_pwd', 'hunter2')]),
+    );
     expect(found?.expected).toContain('authentication_ldap_simple_bind_root_pwd');
     expect(JSON.stringify(found)).not.toContain('hunter2');
   });
@@ -168,13 +209,21 @@ it.each([
     shows('tablet_sched_balance_load_score_threshold', '5.0E-5'),
   ],
   ['a list', "authentication_chain: 'native,x'", shows('authentication_chain', '[native, x]')],
-  ['a word for false', 'default_mv_refresh_immediate: no', shows('default_mv_refresh_immediate', 'false')],
+  [
+    'a word for false',
+    'default_mv_refresh_immediate: no',
+    shows('default_mv_refresh_immediate', 'false'),
+  ],
   [
     'an old name',
     'disable_balance: true',
     shows('tablet_sched_disable_balance', 'true', { aliases: ['disable_balance'] }),
   ],
-  ['a line of the compiler that waits for a restart', '', shows('drop_backend_after_decommission', 'true')],
+  [
+    'a line of the compiler that waits for a restart',
+    '',
+    shows('drop_backend_after_decommission', 'true'),
+  ],
   ['a value that the FE adjusts itself', '', shows('publish_version_max_threads', '7')],
 ])('%s is not reported as setting drift', (_, lines, shown) => {
   expect(meets(withFeConf(lines), [shown]).setting_drift_by_node).toEqual({});
@@ -191,9 +240,14 @@ it('a run names the nodes whose runtime settings it could not read', () => {
 });
 
 describe('default_replication_num', () => {
-  const [one, three] = [1, 3].map(count => new Compiled(`default_replication_num: ${count}\n`)) as [Compiled, Compiled];
+  const [one, three] = [1, 3].map(count => new Compiled(`default_replication_num: ${count}\n`)) as [
+    Compiled,
+    Compiled,
+  ];
   const warnings = (world: World): string[] =>
-    rolloutDangers(three.desired.cluster, world, planOf(three, world).waves).filter(text => text.includes('is lost'));
+    rolloutDangers(three.desired.cluster, world, planOf(three, world).waves).filter(text =>
+      text.includes('is lost'),
+    );
 
   it('is not called lost when cluster.yaml raises it', () => {
     const world = meets(three, [shows('default_replication_num', '1')], { from: one });
@@ -227,7 +281,10 @@ describe('while a restart waits for the window', () => {
 
   it.each([
     ['a larger heap', larger('qe_slow_log_ms: 3000')],
-    ['an upgrade', new Compiled('defaults: { fe_conf: { qe_slow_log_ms: 3000 } }\n', { version: '4.1.9' })],
+    [
+      'an upgrade',
+      new Compiled('defaults: { fe_conf: { qe_slow_log_ms: 3000 } }\n', { version: '4.1.9' }),
+    ],
   ])('a live setting does not wait behind %s, and is set once', (_name, to) => {
     const world = meets(to, running, { from, logged: [] });
 
@@ -239,21 +296,35 @@ describe('while a restart waits for the window', () => {
 
   it('the same setting comes with the restart while the window is open', () => {
     const to = larger('qe_slow_log_ms: 3000');
-    expect(told(to, meets(to, running, { from, logged: [] })).filter(step => step.startsWith('set'))).toEqual([]);
+    expect(
+      told(to, meets(to, running, { from, logged: [] })).filter(step => step.startsWith('set')),
+    ).toEqual([]);
   });
 
   it('the revert of that setting sets it back, and blames nobody', () => {
     const to = larger('');
     const seen = hosts.reduce(
-      (world, host) => withContainer(world, host, 'starrocks-fe', { settings_being_changed: ['qe_slow_log_ms'] }),
+      (world, host) =>
+        withContainer(world, host, 'starrocks-fe', { settings_being_changed: ['qe_slow_log_ms'] }),
       to.runningAs(from),
     );
-    const shown = hosts.map(host => [`${host}/starrocks-fe`, knownValue([shows('qe_slow_log_ms', '3000')])]);
+    const shown = hosts.map(host => [
+      `${host}/starrocks-fe`,
+      knownValue([shows('qe_slow_log_ms', '3000')]),
+    ]);
     const texts = desiredAndDeployedFileReaders(to.desired, seen);
-    const setting_drift_by_node = findSettingDrift(to.desired.cluster, seen, texts, Object.fromEntries(shown));
+    const setting_drift_by_node = findSettingDrift(
+      to.desired.cluster,
+      seen,
+      texts,
+      Object.fromEntries(shown),
+    );
     const world = { ...seen, setting_drift_by_node };
 
-    expect([setAtNoon(to, world), byHand(to, world)]).toEqual([hosts.map(() => 'qe_slow_log_ms 3000 → 5000'), []]);
+    expect([setAtNoon(to, world), byHand(to, world)]).toEqual([
+      hosts.map(() => 'qe_slow_log_ms 3000 → 5000'),
+      [],
+    ]);
   });
 
   it.each([
@@ -276,10 +347,17 @@ describe('while a restart waits for the window', () => {
     [false, 'its heap', larger('')],
     [false, 'its release', new Compiled('', { version: '4.1.9' })],
     [true, 'a setting', larger('qe_max_connection: 2048')],
-    [true, 'a mounted file', new Compiled('defaults: { fe_files: { keystore.p12: /etc/ssl/two.p12 } }\n')],
+    [
+      true,
+      'a mounted file',
+      new Compiled('defaults: { fe_files: { keystore.p12: /etc/ssl/two.p12 } }\n'),
+    ],
     [true, 'a variable', new Compiled('defaults: { fe_env: { KEY_ID: two } }\n')],
-  ])('it is %s that a node keeps its secrets at a restart by hand if it lacks %s', (keeps, _name, to) => {
-    const view = readOnlyView(to.desired.cluster, meets(to, [], { from }));
-    expect(view.frontends.map(keepsItsSecrets)).toEqual(hosts.map(() => keeps));
-  });
+  ])(
+    'it is %s that a node keeps its secrets at a restart by hand if it lacks %s',
+    (keeps, _name, to) => {
+      const view = readOnlyView(to.desired.cluster, meets(to, [], { from }));
+      expect(view.frontends.map(keepsItsSecrets)).toEqual(hosts.map(() => keeps));
+    },
+  );
 });

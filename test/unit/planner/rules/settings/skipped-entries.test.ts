@@ -41,7 +41,9 @@ function provenSteps({ desired, world }: ReturnType<typeof edit>): string[] {
   expect(provePlan(desired, world, everything, plan).problem).toBeNull();
 
   const steps = plan.waves.flatMap(wave => wave.steps).filter(({ action }) => action !== 'prepare');
-  return steps.map(({ action, operations }) => `${action}: ${operations.map(({ kind }) => kind).join(' ')}`);
+  return steps.map(
+    ({ action, operations }) => `${action}: ${operations.map(({ kind }) => kind).join(' ')}`,
+  );
 }
 
 const allStopped = (world: World): World => ({
@@ -98,23 +100,36 @@ describe('a setting that skips journal entries', () => {
       kind: 'wait',
       hosts_to_observe: ['192.168.1.11'],
       advice: {
-        ways_out: [[{ key: 'fe_conf.metadata_ignore_unknown_operation_type', value: 'true' }, { run: 'deploy' }]],
+        ways_out: [
+          [
+            { key: 'fe_conf.metadata_ignore_unknown_operation_type', value: 'true' },
+            { run: 'deploy' },
+          ],
+        ],
       },
     });
-    expect(decideWithImages(901, 901, 901)).toMatchObject({ kind: 'wave', steps: [{ action: 'set' }] });
+    expect(decideWithImages(901, 901, 901)).toMatchObject({
+      kind: 'wave',
+      steps: [{ action: 'set' }],
+    });
   });
 
   it('stays with `skip_metadata_image`, too', () => {
     const { desired, world } = edit(UNKNOWN, '');
 
-    expect(provenSteps({ desired: { ...desired, skip_metadata_image: true }, world })[0]).toBe('image: sql');
+    expect(provenSteps({ desired: { ...desired, skip_metadata_image: true }, world })[0]).toBe(
+      'image: sql',
+    );
   });
 
   it('is still there when a stopped FE or a stopped cluster starts', () => {
     const { desired, world } = edit(ids('7'), '');
     const oneStopped = stopped(world, '192.168.1.12', 'starrocks-fe');
 
-    expect(provenSteps({ desired, world: oneStopped }).slice(0, 2)).toEqual(['start: restart', 'image: sql']);
+    expect(provenSteps({ desired, world: oneStopped }).slice(0, 2)).toEqual([
+      'start: restart',
+      'image: sql',
+    ]);
     expect(provenSteps({ desired, world: allStopped(world) }).slice(0, 4)).toEqual([
       ...Array(3).fill('start: restart'),
       'image: sql',
@@ -140,19 +155,29 @@ describe('a setting that skips journal entries', () => {
       })),
       setting_drift_by_node: { [`${host}/starrocks-fe`]: knownValue([handEdit]) },
       journal_skipping_by_fe: {
-        [host]: { conf_path, removed_values: { [name]: '7' }, skips_more: false, image_journal_id: null },
+        [host]: {
+          conf_path,
+          removed_values: { [name]: '7' },
+          skips_more: false,
+          image_journal_id: null,
+        },
       },
     };
     const restart = { hosts: new Set([host]), service: 'starrocks-fe', intent: 'restart' } as const;
 
     expect(makePlan(desired, edited, everything).waves).toEqual([]);
-    expect(plannedSteps(desired, edited, restart).map(({ action }) => action)).toEqual(['image', 'restart']);
+    expect(plannedSteps(desired, edited, restart).map(({ action }) => action)).toEqual([
+      'image',
+      'restart',
+    ]);
   });
 
   it('reaches FEs without a leader only after a copy of their metadata', () => {
     const { desired, world } = edit('', ids('7'));
 
-    expect(provenSteps({ desired, world: allStopped(world) })).toEqual(Array(3).fill('start: copyMetadata activate'));
+    expect(provenSteps({ desired, world: allStopped(world) })).toEqual(
+      Array(3).fill('start: copyMetadata activate'),
+    );
   });
 
   it.each<[string, string, string, (world: World) => World]>([
@@ -161,25 +186,41 @@ describe('a setting that skips journal entries', () => {
       'from an FE that crashes',
       'E_CANNOT_START',
       '4.1.7',
-      world => withContainer(allStopped(world), HOSTS[1], 'starrocks-fe', { state: 'restarting', restarts: 5 }),
+      world =>
+        withContainer(allStopped(world), HOSTS[1], 'starrocks-fe', {
+          state: 'restarting',
+          restarts: 5,
+        }),
     ],
     [
       'from an FE without a container',
       'E_CANNOT_START',
       '4.1.7',
-      world => withMachine(allStopped(world), HOSTS[1], machine => ({ ...machine, containers: [] })),
+      world =>
+        withMachine(allStopped(world), HOSTS[1], machine => ({ ...machine, containers: [] })),
     ],
-  ])('is not removed %s, and the deploy with the setting works', (_, code, version, withTrouble) => {
-    const removed = edit(ids('7,9'), '', version);
-    const kept = edit(ids('7,9'), ids('7,9'), version);
+  ])(
+    'is not removed %s, and the deploy with the setting works',
+    (_, code, version, withTrouble) => {
+      const removed = edit(ids('7,9'), '', version);
+      const kept = edit(ids('7,9'), ids('7,9'), version);
 
-    const { problems } = makePlan(removed.desired, withTrouble(removed.world), everything);
+      const { problems } = makePlan(removed.desired, withTrouble(removed.world), everything);
 
-    expect(problems).toMatchObject([
-      { code, ways_out: [[{ key: 'fe_conf.metadata_journal_skip_bad_journal_ids', value: '7,9' }, { run: 'deploy' }]] },
-    ]);
-    expect(provenSteps({ ...kept, world: withTrouble(kept.world) })).not.toEqual([]);
-  });
+      expect(problems).toMatchObject([
+        {
+          code,
+          ways_out: [
+            [
+              { key: 'fe_conf.metadata_journal_skip_bad_journal_ids', value: '7,9' },
+              { run: 'deploy' },
+            ],
+          ],
+        },
+      ]);
+      expect(provenSteps({ ...kept, world: withTrouble(kept.world) })).not.toEqual([]);
+    },
+  );
 
   it('may be corrected while the FEs crash with it, after a copy of their metadata', () => {
     const { desired, world } = edit(ids('7'), ids('8'));

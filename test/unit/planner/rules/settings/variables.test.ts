@@ -16,8 +16,12 @@ const declared = (variables: string) =>
 
 function headline(before: string, after: string): string {
   const [base, head] = [declared(before), declared(after)];
-  return reviewChange({ base: base.json, baseTextsByPath: base.files, head: head.json, headTextsByPath: head.files })
-    .headline;
+  return reviewChange({
+    base: base.json,
+    baseTextsByPath: base.files,
+    head: head.json,
+    headTextsByPath: head.files,
+  }).headline;
 }
 
 function reasons(
@@ -32,7 +36,9 @@ function reasons(
       variables: found,
     }),
   );
-  expect(exploreStates(json, world, FULL_DEPLOY, { maxFaults: 1, maxStates: 10_000 }).counterexample).toBeNull();
+  expect(
+    exploreStates(json, world, FULL_DEPLOY, { maxFaults: 1, maxStates: 10_000 }).counterexample,
+  ).toBeNull();
   return plannedSteps(json, world, FULL_DEPLOY).map(({ reason }) => reason);
 }
 
@@ -41,11 +47,18 @@ const set = (value: string): GlobalVariable => ({ value, isDefault: false });
 describe('global variables', () => {
   it.each([
     ['', 'query_timeout: 600', 'query_timeout 300 → 600'],
-    ['query_timeout: 600', 'query_timeout: 700, time_zone: UTC', 'query_timeout 600 → 700, time_zone = UTC'],
+    [
+      'query_timeout: 600',
+      'query_timeout: 700, time_zone: UTC',
+      'query_timeout 600 → 700, time_zone = UTC',
+    ],
     ['query_timeout: 600', '', 'query_timeout 600 → default'],
-  ])('that a pull request changes from { %s } to { %s } restart no node', (before, after, change) => {
-    expect(headline(before, after)).toBe(`sets ${change}; restarts no node`);
-  });
+  ])(
+    'that a pull request changes from { %s } to { %s } restart no node',
+    (before, after, change) => {
+      expect(headline(before, after)).toBe(`sets ${change}; restarts no node`);
+    },
+  );
 
   it('are set by the plan that creates a new cluster', () => {
     const { json } = declared('query_timeout: 600');
@@ -54,7 +67,8 @@ describe('global variables', () => {
   });
 
   it('are not set again if StarRocks only shows the declared value in another form', () => {
-    const lines = "enable_profile: on, sql_mode: 'pipes_as_concat,only_full_group_by', insert_max_filter_ratio: 1";
+    const lines =
+      "enable_profile: on, sql_mode: 'pipes_as_concat,only_full_group_by', insert_max_filter_ratio: 1";
     const found = {
       enable_profile: set('true'),
       sql_mode: set('ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT'),
@@ -71,7 +85,9 @@ describe('global variables', () => {
 
   it('that were removed from cluster.yaml are reset only if their value came from cluster.yaml', () => {
     const old = { query_timeout: ['600', '300'] };
-    expect(reasons('', { query_timeout: set('600') }, old)).toEqual(['query_timeout 600 → default']);
+    expect(reasons('', { query_timeout: set('600') }, old)).toEqual([
+      'query_timeout 600 → default',
+    ]);
     expect(reasons('', { query_timeout: set('900') }, old)).toEqual([]);
     expect(reasons('', { query_timeout: { value: '300', isDefault: true } }, old)).toEqual([]);
   });

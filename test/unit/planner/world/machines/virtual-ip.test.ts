@@ -5,7 +5,10 @@ import { withLine } from '../../../compiler/front/diagnose.ts';
 
 it.each([
   ['', null],
-  ['clients: { hosts: [192.168.1.11, 192.168.1.12], port: 3307 }', { address: '192.168.1.11', port: 3307 }],
+  [
+    'clients: { hosts: [192.168.1.11, 192.168.1.12], port: 3307 }',
+    { address: '192.168.1.11', port: 3307 },
+  ],
   [
     'clients: { hosts: [192.168.1.11, 192.168.1.12], address: 192.168.1.100 }',
     { address: '192.168.1.100', port: 3306 },

@@ -16,7 +16,8 @@ function declared(hosts: readonly HostSketch[], master: number): ClusterJson {
   return { ...all, hosts: all.hosts.filter((_, at) => hosts[at] !== gone) };
 }
 
-const asked = (desired: ClusterJson, { hosts }: World): string => frontendsToAsk(desired, hosts).join(' ');
+const asked = (desired: ClusterJson, { hosts }: World): string =>
+  frontendsToAsk(desired, hosts).join(' ');
 const oneFe = declared([{}, onlyBe, onlyBe], 1);
 
 describe('before an FE has listed the members', () => {
@@ -31,7 +32,10 @@ describe('before an FE has listed the members', () => {
   it('the only FE is asked when it moves back to a machine that has had one', () => {
     const moved = declared([onlyBe, {}, onlyBe], 2);
     const world = updateMachine(becomes(moved, oneFe), '10.0.0.2', machine =>
-      updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, joined_cluster_id: '7', peers: ['10.0.0.3'] } })),
+      updateFeData(machine, fe => ({
+        ...fe,
+        state: { ...fe.state, joined_cluster_id: '7', peers: ['10.0.0.3'] },
+      })),
     );
     expect(asked(moved, world)).toBe('10.0.0.2 10.0.0.1');
   });
@@ -65,17 +69,25 @@ describe('once an FE has listed the members', () => {
   it.each([
     ['first', replaced.hosts.toReversed()],
     ['last', replaced.hosts],
-  ])('a leader that leaves is asked first, and a new FE last, if that is on the %s line', (_, hosts) => {
-    const roster = new FrontendRoster({ ...replaced, hosts });
-    roster.noteMembers(rowsOf(world));
-    expect(roster.addresses).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4']);
-  });
+  ])(
+    'a leader that leaves is asked first, and a new FE last, if that is on the %s line',
+    (_, hosts) => {
+      const roster = new FrontendRoster({ ...replaced, hosts });
+      roster.noteMembers(rowsOf(world));
+      expect(roster.addresses).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4']);
+    },
+  );
 
   it('a dropped FE is not asked, although its container still runs', () => {
     const roster = new FrontendRoster(replaced);
     const rows = rowsOf(world);
     roster.noteMachines(world.hosts);
-    roster.noteMembers({ ...rows, leader: '10.0.0.2', answering_fe: '10.0.0.2', frontends: rows.frontends.slice(1) });
+    roster.noteMembers({
+      ...rows,
+      leader: '10.0.0.2',
+      answering_fe: '10.0.0.2',
+      frontends: rows.frontends.slice(1),
+    });
     expect(roster.addresses).toEqual(['10.0.0.2', '10.0.0.3', '10.0.0.4']);
   });
 });

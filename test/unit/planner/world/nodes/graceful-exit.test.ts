@@ -18,13 +18,18 @@ import {
 } from '../../plan/worlds.ts';
 
 function told(operation: Operation): string {
-  if (operation.kind !== 'sql') return 'graceful' in operation ? `${operation.kind} gracefully` : operation.kind;
+  if (operation.kind !== 'sql')
+    return 'graceful' in operation ? `${operation.kind} gracefully` : operation.kind;
   const { statement } = operation;
   return 'host' in statement ? `${statement.kind} ${statement.host}` : statement.kind;
 }
 
 /** What the steps do to FEs, by title. */
-const frontends = (desired: ReturnType<typeof cluster>, world: World, request: RunRequest = everything) =>
+const frontends = (
+  desired: ReturnType<typeof cluster>,
+  world: World,
+  request: RunRequest = everything,
+) =>
   plannedSteps(desired, world, request)
     .filter(step => step.service === 'starrocks-fe')
     .map(step => [stepTitle(step), ...step.operations.map(told)]);
@@ -36,26 +41,43 @@ describe('a rolling restart of the FEs', () => {
     const now = cluster(three('changed'), { version });
     return frontends(now, meets(now, deployed(cluster(three(), { version }))));
   };
-  const [second, third, leader] = [2, 3, 1].map(number => `restart starrocks-fe on 10.0.0.${number}`);
+  const [second, third, leader] = [2, 3, 1].map(
+    number => `restart starrocks-fe on 10.0.0.${number}`,
+  );
 
-  it.each(['3.3.18', '3.4.1'])('uses no graceful exit on %s, where the signal would kill the FE', version => {
-    expect(restarted(version)).toEqual([second, third, leader].map(title => [title, 'activate']));
-  });
+  it.each(['3.3.18', '3.4.1'])(
+    'uses no graceful exit on %s, where the signal would kill the FE',
+    version => {
+      expect(restarted(version)).toEqual([second, third, leader].map(title => [title, 'activate']));
+    },
+  );
 
-  it.each(['3.4.2', '3.5.20', '4.0.6'])('lets followers finish their queries on %s, and not the leader', version => {
-    expect(restarted(version)).toEqual([
-      [second, 'activate gracefully'],
-      [third, 'activate gracefully'],
-      [leader, 'activate'],
-    ]);
-  });
+  it.each(['3.4.2', '3.5.20', '4.0.6'])(
+    'lets followers finish their queries on %s, and not the leader',
+    version => {
+      expect(restarted(version)).toEqual([
+        [second, 'activate gracefully'],
+        [third, 'activate gracefully'],
+        [leader, 'activate'],
+      ]);
+    },
+  );
 
-  it.each(['4.0.7', '4.1.8'])('lets all FEs, including the leader, finish their queries on %s', version => {
-    expect(restarted(version)).toEqual([second, third, leader].map(title => [title, 'activate gracefully']));
-  });
+  it.each(['4.0.7', '4.1.8'])(
+    'lets all FEs, including the leader, finish their queries on %s',
+    version => {
+      expect(restarted(version)).toEqual(
+        [second, third, leader].map(title => [title, 'activate gracefully']),
+      );
+    },
+  );
 
   it('transfers the leadership before the leader restarts, on 4.2', () => {
-    expect(restarted('4.2.0').at(-1)).toEqual([leader, 'transferLeader 10.0.0.2', 'activate gracefully']);
+    expect(restarted('4.2.0').at(-1)).toEqual([
+      leader,
+      'transferLeader 10.0.0.2',
+      'activate gracefully',
+    ]);
   });
 });
 
@@ -99,7 +121,10 @@ describe('an FE that is stopped and not restarted', () => {
   it('finishes its queries when it is removed from cluster.yaml', () => {
     const was = cluster([{}, {}, {}, {}], { version });
     const now = cluster([{}, {}, {}, { fe: null }], { version });
-    expect(frontends(now, becomes(now, was))[0]).toEqual(['stop starrocks-fe on 10.0.0.4', 'stop gracefully']);
+    expect(frontends(now, becomes(now, was))[0]).toEqual([
+      'stop starrocks-fe on 10.0.0.4',
+      'stop gracefully',
+    ]);
   });
 
   it('finishes its queries when its role changes', () => {
@@ -111,7 +136,9 @@ describe('an FE that is stopped and not restarted', () => {
   it('finishes its queries when its machine is stopped, but not when the whole cluster is stopped', () => {
     const now = cluster(three(), { version });
     const stop = (hosts: RunRequest['hosts']) =>
-      frontends(now, deployed(now), { hosts, service: null, intent: 'stop' }).map(([, ...operations]) => operations);
+      frontends(now, deployed(now), { hosts, service: null, intent: 'stop' }).map(
+        ([, ...operations]) => operations,
+      );
     expect(stop(new Set(['10.0.0.1']))).toEqual([['transferLeader 10.0.0.2', 'stop gracefully']]);
     expect(stop(null)).toEqual([['stop'], ['stop'], ['stop']]);
   });

@@ -7,17 +7,30 @@ import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { type SafetyGate, whyGateFails } from '#deploy/planner/world/gates/gates.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { cluster, deployed, everything, type HostSketch, heardAt, meets, uploaded } from '../../plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  type HostSketch,
+  heardAt,
+  meets,
+  uploaded,
+} from '../../plan/worlds.ts';
 
 const three: HostSketch[] = [{}, {}, {}];
 const memory = { started_nodes: {}, unhealthy_tablets_before: 0 };
 
 /** Thirteen seconds before the last beat. */
-const late = (...keys: string[]) => Object.fromEntries(keys.map(key => [key, '2026-11-23 12:00:02']));
+const late = (...keys: string[]) =>
+  Object.fromEntries(keys.map(key => [key, '2026-11-23 12:00:02']));
 
 /** A deployed cluster of three, all files of `desired` uploaded. */
 const met = (desired: ClusterJson, lates: Readonly<Record<string, string>>): World =>
-  heardAt(uploaded(desired, meets(desired, deployed(cluster(three)))), '2026-11-23 12:00:15', lates);
+  heardAt(
+    uploaded(desired, meets(desired, deployed(cluster(three)))),
+    '2026-11-23 12:00:15',
+    lates,
+  );
 
 /** What is done next, or why nothing is. */
 function said(desired: ClusterJson, world: World): string {
@@ -27,7 +40,10 @@ function said(desired: ClusterJson, world: World): string {
 }
 
 const gate = (one: SafetyGate, world: World): string | null =>
-  whyGateFails(one, buildView({ desired: cluster(three), world, request: everything, progress: memory }));
+  whyGateFails(
+    one,
+    buildView({ desired: cluster(three), world, request: everything, progress: memory }),
+  );
 
 describe('a node that misses heartbeats, but is still shown alive and answers probes', () => {
   it.each([
@@ -62,7 +78,9 @@ describe('a node that misses heartbeats, but is still shown alive and answers pr
     const dead = { ...row, host: '10.0.0.9', alive: false, last_heartbeat: '2026-11-23 12:59:59' };
     const backends = [...world.cluster.value.backends, dead];
     const clockSetBack = { ...world, cluster: knownValue({ ...world.cluster.value, backends }) };
-    expect(gate({ kind: 'others-healthy', nodes: ['10.0.0.9/starrocks-be'] }, clockSetBack)).toBe(null);
+    expect(gate({ kind: 'others-healthy', nodes: ['10.0.0.9/starrocks-be'] }, clockSetBack)).toBe(
+      null,
+    );
   });
 
   it.each([
@@ -70,7 +88,9 @@ describe('a node that misses heartbeats, but is still shown alive and answers pr
     ['be', 'starrocks-be'],
   ])('is the first %s to be restarted in a rollout', (kind, service) => {
     const desired = cluster(three.map(() => ({ [`${kind}_conf`]: 'x' })));
-    expect(said(desired, met(desired, late(`10.0.0.3/${service}`)))).toBe(`restart ${service} on 10.0.0.3`);
+    expect(said(desired, met(desired, late(`10.0.0.3/${service}`)))).toBe(
+      `restart ${service} on 10.0.0.3`,
+    );
   });
 
   it('counts as down in the safety check of a plan that restarts another node', () => {
@@ -91,7 +111,11 @@ describe('a node that misses heartbeats, but is still shown alive and answers pr
           },
         ]),
       );
-    expect(restart('starrocks-fe')).toEqual(['the quorum of followers is lost: 1 of 3 would be up, and 2 are needed']);
-    expect(restart('starrocks-be')).toEqual(['replicas are lost: 2 BEs would be away, and replication allows 1']);
+    expect(restart('starrocks-fe')).toEqual([
+      'the quorum of followers is lost: 1 of 3 would be up, and 2 are needed',
+    ]);
+    expect(restart('starrocks-be')).toEqual([
+      'replicas are lost: 2 BEs would be away, and replication allows 1',
+    ]);
   });
 });

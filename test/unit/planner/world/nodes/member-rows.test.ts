@@ -24,7 +24,10 @@ describe('the SHOW FRONTENDS and SHOW BACKENDS rows that a plan predicts', () =>
   it('are unchanged when nodes only restart, whatever build suffix their version has', () => {
     const world = deployed(three);
     if (!world.cluster.known) throw new Error(world.cluster.reason);
-    const frontends = world.cluster.value.frontends.map(row => ({ ...row, version: '3.3.18-0fee310' }));
+    const frontends = world.cluster.value.frontends.map(row => ({
+      ...row,
+      version: '3.3.18-0fee310',
+    }));
     const told = { ...world, cluster: knownValue({ ...world.cluster.value, frontends }) };
     const desired = cluster([{ fe_conf: 'x' }, { be_conf: 'x' }, {}]);
     expect(contract(desired, meets(desired, told))).toEqual({ changes: [], unchanged: 6 });

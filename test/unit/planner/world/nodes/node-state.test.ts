@@ -16,13 +16,17 @@ import { A, B, C, FE, leaderless, three } from '../../rules/recovery/recoveries.
 
 const BE = 'starrocks-be';
 const healthy = deployed(three);
-const stateOf = (world: World) => readOnlyView(three, world).backends.find(({ host }) => host.address === A)?.state;
+const stateOf = (world: World) =>
+  readOnlyView(three, world).backends.find(({ host }) => host.address === A)?.state;
 
 describe('the process of a node', () => {
   const mute = silent(healthy, `${A}/${BE}`);
   const failing = withContainer(mute, A, BE, { health: 'unhealthy' });
   const dead = (world: World): World => withBackends(world, A, { alive: false });
-  const unseen = (world: World): World => ({ ...world, hosts: { ...world.hosts, [A]: unknownWithReason('cut off') } });
+  const unseen = (world: World): World => ({
+    ...world,
+    hosts: { ...world.hosts, [A]: unknownWithReason('cut off') },
+  });
 
   it.each([
     ['serving', 'all witnesses agree', healthy],
@@ -32,17 +36,33 @@ describe('the process of a node', () => {
     ['unknown', 'it is silent, and Docker calls it healthy', dead(mute)],
     ['unknown', 'it is silent and unhealthy, and the leader has its heartbeats', failing],
     ['not-ready', 'it is silent, unhealthy and dead', dead(failing)],
-    ['not-ready', 'Docker has restarted it once', withContainer(dead(failing), A, BE, { restarts: 1 })],
-    ['crash-looping', 'Docker has restarted it often', withContainer(dead(failing), A, BE, { restarts: 9 })],
-    ['stopped', 'it has exited after many restarts', withContainer(stopped(healthy, A, BE), A, BE, { restarts: 9 })],
+    [
+      'not-ready',
+      'Docker has restarted it once',
+      withContainer(dead(failing), A, BE, { restarts: 1 }),
+    ],
+    [
+      'crash-looping',
+      'Docker has restarted it often',
+      withContainer(dead(failing), A, BE, { restarts: 9 }),
+    ],
+    [
+      'stopped',
+      'it has exited after many restarts',
+      withContainer(stopped(healthy, A, BE), A, BE, { restarts: 9 }),
+    ],
     ['dead', 'its machine does not answer, and the leader calls it dead', unseen(dead(mute))],
   ])('is %s if %s', (process, _why, world) => {
     expect(stateOf(world)?.process).toBe(process);
   });
 
   it('keeps the vote of an FE that fails its health check while the leader has its heartbeats', () => {
-    const world = withContainer(silent(stopped(healthy, C, FE), `${B}/${FE}`), B, FE, { health: 'unhealthy' });
-    expect(plannedSteps(three, world, { intent: 'stop', hosts: new Set([B]), service: FE })).toEqual([]);
+    const world = withContainer(silent(stopped(healthy, C, FE), `${B}/${FE}`), B, FE, {
+      health: 'unhealthy',
+    });
+    expect(
+      plannedSteps(three, world, { intent: 'stop', hosts: new Set([B]), service: FE }),
+    ).toEqual([]);
   });
 });
 

@@ -14,8 +14,13 @@ const healthy = deployed(desired);
 /** Somebody ran `ALTER SYSTEM MODIFY BACKEND HOST "10.0.0.2" TO NAME`. */
 const called = (name: string, names: Readonly<Record<string, string>>): World =>
   withRows(healthy, rows => {
-    const backends = rows.backends.map(row => (row.host === '10.0.0.2' ? { ...row, host: name } : row));
-    return withBackendAddressesFromConfig({ ...rows, backends, ip_by_host_name: names }, desired.hosts);
+    const backends = rows.backends.map(row =>
+      row.host === '10.0.0.2' ? { ...row, host: name } : row,
+    );
+    return withBackendAddressesFromConfig(
+      { ...rows, backends, ip_by_host_name: names },
+      desired.hosts,
+    );
   });
 
 describe('a BE that is registered by a host name that resolves to its machine', () => {
@@ -29,8 +34,13 @@ describe('a BE that is registered by a host name that resolves to its machine', 
 
   it('is addressed by its registered name in SQL statements', () => {
     const drain = { kind: 'decommissionBackend', host: '10.0.0.2', port: 9050 } as const;
-    expect(statementWithRegisteredAddress(drain, rowsOf(world))).toEqual({ ...drain, host: 'be2.example' });
-    expect(statementWithRegisteredAddress({ ...drain, host: '10.0.0.1' }, rowsOf(world)).host).toBe('10.0.0.1');
+    expect(statementWithRegisteredAddress(drain, rowsOf(world))).toEqual({
+      ...drain,
+      host: 'be2.example',
+    });
+    expect(statementWithRegisteredAddress({ ...drain, host: '10.0.0.1' }, rowsOf(world)).host).toBe(
+      '10.0.0.1',
+    );
   });
 
   it('is not matched if the name resolves to another address or to none', () => {
@@ -43,11 +53,19 @@ describe('a BE that is registered by a host name that resolves to its machine', 
   it('is not started without data, because its start script would register it a second time', () => {
     const answer = world.hosts['10.0.0.2'];
     if (answer?.known !== true) throw new Error('the machine answers');
-    const be = { 'starrocks-be': { storage: 'empty' as const, cluster_id: null, joined_cluster_id: null } };
+    const be = {
+      'starrocks-be': { storage: 'empty' as const, cluster_id: null, joined_cluster_id: null },
+    };
     const containers = answer.value.containers.filter(({ service }) => service !== 'starrocks-be');
-    const empty = { ...world, hosts: { ...world.hosts, '10.0.0.2': knownValue({ ...answer.value, be, containers }) } };
+    const empty = {
+      ...world,
+      hosts: { ...world.hosts, '10.0.0.2': knownValue({ ...answer.value, be, containers }) },
+    };
     const { waves, problems } = makePlan(desired, empty, everything);
-    expect([waves, problems.map(({ code, host }) => [code, host])]).toEqual([[], [['E_RENAMED', '10.0.0.2']]]);
+    expect([waves, problems.map(({ code, host }) => [code, host])]).toEqual([
+      [],
+      [['E_RENAMED', '10.0.0.2']],
+    ]);
     expect(problems[0]?.hint).toContain('MODIFY BACKEND HOST "be2.example" TO "10.0.0.2"');
   });
 });

@@ -29,7 +29,10 @@ const refused = (
   hosts: ReadonlySet<string> | null = null,
 ) => {
   const { waves, problems } = makePlan(wanted, world, { ...everything, intent, hosts });
-  return { waves, problems: problems.map(({ code, host, message, hint }) => ({ code, host, message, hint })) };
+  return {
+    waves,
+    problems: problems.map(({ code, host, message, hint }) => ({ code, host, message, hint })),
+  };
 };
 
 describe('a declared node that is registered by a host name instead of its address', () => {
@@ -41,7 +44,9 @@ describe('a declared node that is registered by a host name instead of its addre
           code: 'E_RENAMED',
           host: '10.0.0.2',
           message: 'The BE of 10.0.0.2 is registered by a name, be2.example:9050.',
-          hint: expect.stringContaining('`ALTER SYSTEM MODIFY BACKEND HOST "be2.example" TO "10.0.0.2"`'),
+          hint: expect.stringContaining(
+            '`ALTER SYSTEM MODIFY BACKEND HOST "be2.example" TO "10.0.0.2"`',
+          ),
         },
       ],
     });
@@ -83,8 +88,12 @@ describe('a declared node that is registered by a host name instead of its addre
     const rename = 'ALTER SYSTEM MODIFY FRONTEND HOST "fe2.example" TO "10.0.0.2"';
     const [alive] = refused(called(healthy, 'frontends', { '10.0.0.2': 'fe2.example' })).problems;
     expect(alive?.code).toBe('E_RENAMED');
-    expect(alive?.hint).toMatch(/repair -- stop --hosts 10\.0\.0\.2 --service starrocks-fe .*MODIFY FRONTEND HOST/);
-    const still = called(stopped(healthy, '10.0.0.2', 'starrocks-fe'), 'frontends', { '10.0.0.2': 'fe2.example' });
+    expect(alive?.hint).toMatch(
+      /repair -- stop --hosts 10\.0\.0\.2 --service starrocks-fe .*MODIFY FRONTEND HOST/,
+    );
+    const still = called(stopped(healthy, '10.0.0.2', 'starrocks-fe'), 'frontends', {
+      '10.0.0.2': 'fe2.example',
+    });
     expect(refused(still).problems[0]?.hint).toBe(
       `Give it back the address that cluster.yaml has, \`${rename}\`, and deploy.`,
     );
@@ -95,20 +104,30 @@ describe('a declared node that is registered by a host name instead of its addre
     const world = deployed(wanted);
     const names = { '10.0.0.3': 'cn3.example' };
     const [alive] = refused(called(world, 'backends', names), wanted).problems;
-    expect([alive?.code, alive?.hint]).toEqual(['E_RENAMED', expect.stringContaining('Stop it with `npm run repair')]);
+    expect([alive?.code, alive?.hint]).toEqual([
+      'E_RENAMED',
+      expect.stringContaining('Stop it with `npm run repair'),
+    ]);
     expect(alive?.hint).not.toMatch(/drop/i);
     const still = called(stopped(world, '10.0.0.3', 'starrocks-cn'), 'backends', names);
-    expect(refused(still, wanted).problems[0]?.hint).toContain('repair -- drop --hosts cn3.example');
+    expect(refused(still, wanted).problems[0]?.hint).toContain(
+      'repair -- drop --hosts cn3.example',
+    );
     const { waves } = refused(still, wanted, 'drop', new Set(['cn3.example']));
     const [operation] = waves.flatMap(wave => wave.steps).flatMap(step => step.operations);
     if (operation?.kind !== 'sql' || operation.statement.kind !== 'dropComputeNode')
       throw new Error('it is a statement about a node');
-    expect(nodeStatementText(operation.statement)).toBe('ALTER SYSTEM DROP COMPUTE NODE "cn3.example:9052"');
+    expect(nodeStatementText(operation.statement)).toBe(
+      'ALTER SYSTEM DROP COMPUTE NODE "cn3.example:9052"',
+    );
   });
 
-  it.each(['register', 'drop'] as const)('makes `%s` refuse with E_RENAMED and change nothing', intent => {
-    const world = called(healthy, 'backends', { '10.0.0.2': 'be2.example' });
-    const { waves, problems } = refused(world, desired, intent);
-    expect([waves, problems.map(one => one.code)]).toEqual([[], ['E_RENAMED']]);
-  });
+  it.each(['register', 'drop'] as const)(
+    'makes `%s` refuse with E_RENAMED and change nothing',
+    intent => {
+      const world = called(healthy, 'backends', { '10.0.0.2': 'be2.example' });
+      const { waves, problems } = refused(world, desired, intent);
+      expect([waves, problems.map(one => one.code)]).toEqual([[], ['E_RENAMED']]);
+    },
+  );
 });

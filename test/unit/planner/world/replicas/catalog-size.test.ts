@@ -14,7 +14,9 @@ const large = withRows(small, rows => ({
   backends: rows.backends.map(row => ({ ...row, tablet_num: 300_000 })),
 }));
 const decisionIn = (world: World) =>
-  decideNext(buildView({ desired, world, request: everything, progress: initialRunProgress(world) }));
+  decideNext(
+    buildView({ desired, world, request: everything, progress: initialRunProgress(world) }),
+  );
 
 describe('with 900,000 replicas', () => {
   it('the plan expects 87 s for the restart of an FE instead of 16 s, and the same time for a BE', () => {
@@ -31,14 +33,21 @@ describe('with 900,000 replicas', () => {
   ])('a run waits for a starting %s for %i s', (kind, limit_seconds) => {
     const key = `10.0.0.2/starrocks-${kind}`;
     expect(decisionIn(silent(small, key))).toMatchObject({ limit_seconds: 300 });
-    expect(decisionIn(silent(large, key))).toMatchObject({ limit_seconds, limit_key: `${kind}_ready` });
+    expect(decisionIn(silent(large, key))).toMatchObject({
+      limit_seconds,
+      limit_key: `${kind}_ready`,
+    });
   });
 
   it('a cold start waits as long, by the size of the image', () => {
-    const cold = withMachine({ ...small, cluster: unknownWithReason('no FE answers') }, '10.0.0.2', machine => ({
-      ...machine,
-      fe: { ...machine.fe, image_file: { bytes: 213e6, age_seconds: 60 } },
-    }));
+    const cold = withMachine(
+      { ...small, cluster: unknownWithReason('no FE answers') },
+      '10.0.0.2',
+      machine => ({
+        ...machine,
+        fe: { ...machine.fe, image_file: { bytes: 213e6, age_seconds: 60 } },
+      }),
+    );
     expect(decisionIn(cold)).toMatchObject({ reason: 'a leader answers', limit_seconds: 584 });
   });
 });

@@ -27,7 +27,10 @@ it('known environment variables in a conf value are expanded, and unknown ones a
 });
 
 it.each([
-  ['audit_log_modules = slow_query, \\\r\n    query\nx_y = 1', { audit_log_modules: 'slow_query, query', x_y: '1' }],
+  [
+    'audit_log_modules = slow_query, \\\r\n    query\nx_y = 1',
+    { audit_log_modules: 'slow_query, query', x_y: '1' },
+  ],
   ['a_b = 1\\\nc_d = 2', { a_b: '1c_d = 2' }],
   ['a_b = 1\\\\\nc_d = 2\\', { a_b: '1\\', c_d: '2' }],
   ['# a_b = 1 \\\nc_d = 2\n  ! e_f = 3', { c_d: '2' }],
@@ -39,7 +42,10 @@ it.each([
 
 it.each([
   ['mem_limit: 80%\nbe_port 9061', {}],
-  ['storage_root_path = /a;\\\n  /b\r\nbe_port = 9061\r\n', { storage_root_path: '/a;\\', be_port: '9061' }],
+  [
+    'storage_root_path = /a;\\\n  /b\r\nbe_port = 9061\r\n',
+    { storage_root_path: '/a;\\', be_port: '9061' },
+  ],
   ['doris_scanner_row_num = 1', { scanner_row_num: '1' }],
   ['JAVA_OPTS="-Xmx8g \\\n-Da=b"', { JAVA_OPTS: '"-Xmx8g -Da=b"' }],
 ])('a BE reads each line by itself, and only with an equals sign: %j', (text, settings) => {

@@ -5,15 +5,25 @@ import { Compiled } from '../compiled.ts';
 const FE = '192.168.1.10/starrocks-fe';
 
 /** What the nodes can take over when cluster.yaml goes from one text to the other, by node key. */
-function live(before: string, after: string, versions: readonly [string, string] = ['4.1.8', '4.1.8']) {
-  const [from, to] = [new Compiled(before, { version: versions[0] }), new Compiled(after, { version: versions[1] })];
-  const changes = diffSettingsAgainstMachines(to.desired, to.runningAs(from)).live_changes_by_node ?? {};
+function live(
+  before: string,
+  after: string,
+  versions: readonly [string, string] = ['4.1.8', '4.1.8'],
+) {
+  const [from, to] = [
+    new Compiled(before, { version: versions[0] }),
+    new Compiled(after, { version: versions[1] }),
+  ];
+  const changes =
+    diffSettingsAgainstMachines(to.desired, to.runningAs(from)).live_changes_by_node ?? {};
   return Object.fromEntries(Object.entries(changes).map(([key, { settings }]) => [key, settings]));
 }
 const fe = (conf: string) => `defaults: { fe_conf: { ${conf} } }\n`;
 const be = (conf: string) => `defaults: { be_conf: { ${conf} } }\n`;
 const onAll = (service: string, settings: object) =>
-  Object.fromEntries([10, 11, 12].map(host => [`192.168.1.${host}/starrocks-${service}`, settings]));
+  Object.fromEntries(
+    [10, 11, 12].map(host => [`192.168.1.${host}/starrocks-${service}`, settings]),
+  );
 
 describe('a running node applies without a restart', () => {
   it('a changed value, a new setting, and the default of a removed setting', () => {
@@ -21,7 +31,9 @@ describe('a running node applies without a restart', () => {
     expect(live(slow, slower)).toEqual(onAll('fe', { qe_slow_log_ms: '4000' }));
     expect(live('', slow)).toEqual(onAll('fe', { qe_slow_log_ms: '3000' }));
     expect(live(slow, '')).toEqual(onAll('fe', { qe_slow_log_ms: '5000' }));
-    expect(live(be('tablet_max_versions: 900'), '')).toEqual(onAll('be', { tablet_max_versions: '1000' }));
+    expect(live(be('tablet_max_versions: 900'), '')).toEqual(
+      onAll('be', { tablet_max_versions: '1000' }),
+    );
   });
 
   it('several settings at once', () => {
@@ -47,7 +59,11 @@ describe('a node needs a restart', () => {
       fe('authentication_ldap_simple_bind_root_pwd: a'),
       fe('authentication_ldap_simple_bind_root_pwd: b'),
     ],
-    ['for one from a variable', '', 'defaults: { fe_secrets: { authentication_ldap_simple_bind_base_dn: LDAP } }\n'],
+    [
+      'for one from a variable',
+      '',
+      'defaults: { fe_secrets: { authentication_ldap_simple_bind_base_dn: LDAP } }\n',
+    ],
     [
       'for an account whose password is a secret',
       'defaults: { fe_secrets: { authentication_ldap_simple_bind_root_pwd: ONE } }\n',
@@ -59,7 +75,9 @@ describe('a node needs a restart', () => {
       `defaults: { fe_conf: { qe_slow_log_ms: 3000 }, resources: { fe_heap: 1G } }\n`,
     ],
   ])('%s', (_, before, after) => {
-    expect(Object.keys(live(before, after)).filter(key => key === FE || key.endsWith('-be'))).toEqual([]);
+    expect(
+      Object.keys(live(before, after)).filter(key => key === FE || key.endsWith('-be')),
+    ).toEqual([]);
   });
 
   it('if its release cannot change the setting live, or if the release changes too', () => {
@@ -73,9 +91,15 @@ describe('a node needs a restart', () => {
     const [from, to] = [
       new Compiled(),
       new Compiled('', {
-        hosts: ['{ address: 192.168.1.10, fe_conf: { qe_slow_log_ms: 3000 } }', '192.168.1.11', '192.168.1.12'],
+        hosts: [
+          '{ address: 192.168.1.10, fe_conf: { qe_slow_log_ms: 3000 } }',
+          '192.168.1.11',
+          '192.168.1.12',
+        ],
       }),
     ];
-    expect(diffSettingsAgainstMachines(to.desired, to.runningAs(from)).live_changes_by_node).toEqual({});
+    expect(
+      diffSettingsAgainstMachines(to.desired, to.runningAs(from)).live_changes_by_node,
+    ).toEqual({});
   });
 });

@@ -8,13 +8,24 @@ import { evaluateCondition } from '#deploy/planner/conditions/condition.ts';
 import { foldersToClose, OPEN_FOLDER_CONDITIONS } from '#deploy/planner/conditions/open-folders.ts';
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import { machineFixCommand } from '#deploy/remote/machine/machines/make-change.ts';
-import { parseObservedMachine, readMachineStateCommand } from '#deploy/remote/machine/observation/observation.ts';
+import {
+  parseObservedMachine,
+  readMachineStateCommand,
+} from '#deploy/remote/machine/observation/observation.ts';
 import { parseProbeAnswer, probeCommand } from '#deploy/remote/machine/observation/probe.ts';
 import type { SessionOperation } from '#deploy/remote/machine/session/requests.ts';
 import { openMachineSession } from '#deploy/remote/machine/session/session.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import { wellMachine } from '../../../planner/conditions/examined.ts';
-import { BE_DIGEST, cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, shells } from '../machine.ts';
+import {
+  BE_DIGEST,
+  cluster,
+  describeOnMachines,
+  FE_DIGEST,
+  HOST_DIGEST,
+  Machine,
+  shells,
+} from '../machine.ts';
 
 describeOnMachines(shells, 'the folders of nodes and other accounts, with', shell => {
   let machine: Machine;
@@ -27,23 +38,37 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
     host: at(path),
     container: `/opt/starrocks/${use}`,
   });
-  const openOnes = (...paths: readonly string[]): string[] => paths.filter(path => statSync(at(path)).mode & 0o007);
+  const openOnes = (...paths: readonly string[]): string[] =>
+    paths.filter(path => statSync(at(path)).mode & 0o007);
 
   /** Creates files, and folders for paths that end with a slash, which every account may read. */
   function create(...paths: readonly string[]): void {
     for (const path of paths) {
       mkdirSync(path.endsWith('/') ? at(path) : dirname(at(path)), { recursive: true });
       if (!path.endsWith('/')) writeFileSync(at(path), '');
-      for (let parent = dirname(`${path}x`); parent !== '.'; parent = dirname(parent)) chmodSync(at(parent), 0o755);
+      for (let parent = dirname(`${path}x`); parent !== '.'; parent = dirname(parent))
+        chmodSync(at(parent), 0o755);
     }
   }
 
   beforeEach(() => {
     machine = new Machine(shell, { commands: 'all' });
     const { fe, be } = machine.host;
-    const ofFe = [folder('meta', 'disk/meta'), folder('state-copy', 'disk/meta.state'), folder('log', 'logs')];
-    const ofBe = [folder('storage', 'disk/be'), folder('spill', 'spill'), folder('state-copy', 'deploy/data/be/state')];
-    host = { ...machine.host, fe: fe && { ...fe, folders: ofFe }, be: be.map(one => ({ ...one, folders: ofBe })) };
+    const ofFe = [
+      folder('meta', 'disk/meta'),
+      folder('state-copy', 'disk/meta.state'),
+      folder('log', 'logs'),
+    ];
+    const ofBe = [
+      folder('storage', 'disk/be'),
+      folder('spill', 'spill'),
+      folder('state-copy', 'deploy/data/be/state'),
+    ];
+    host = {
+      ...machine.host,
+      fe: fe && { ...fe, folders: ofFe },
+      be: be.map(one => ({ ...one, folders: ofBe })),
+    };
   });
 
   afterEach(() => machine.remove());
@@ -77,7 +102,10 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
       activate('starrocks-be', BE_DIGEST),
     );
 
-  const activate = (service: 'starrocks-fe' | 'starrocks-be', digest: string): SessionOperation => ({
+  const activate = (
+    service: 'starrocks-fe' | 'starrocks-be',
+    digest: string,
+  ): SessionOperation => ({
     kind: 'activate',
     host: host.address,
     service,
@@ -85,15 +113,37 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
     digest,
   });
 
-  const NODE_FOLDERS = ['disk/meta', 'disk/meta.state', 'logs', 'disk/be', 'spill', 'deploy/data/be/state'];
+  const NODE_FOLDERS = [
+    'disk/meta',
+    'disk/meta.state',
+    'logs',
+    'disk/be',
+    'spill',
+    'deploy/data/be/state',
+  ];
   const STATE_FOLDERS = ['deploy/state/fe', 'deploy/state/be', 'deploy/state/history'];
 
   /** The machine as an earlier version has left it, without a record of its own paths. */
   const createOlderCluster = (): void =>
     create(
-      ...['deploy/docker-compose.yml', 'deploy/.staged/', 'deploy/state/deployed.json', 'deploy/state/history/a.json'],
-      ...['deploy/state/fe/member', 'deploy/state/be/member', 'deploy/data/be/state/member', 'disk/meta.state/member'],
-      ...['disk/meta/bdb/0.jdb', 'disk/meta/image/VERSION', 'logs/fe.audit.log.20270101-1', 'logs/fe.log'],
+      ...[
+        'deploy/docker-compose.yml',
+        'deploy/.staged/',
+        'deploy/state/deployed.json',
+        'deploy/state/history/a.json',
+      ],
+      ...[
+        'deploy/state/fe/member',
+        'deploy/state/be/member',
+        'deploy/data/be/state/member',
+        'disk/meta.state/member',
+      ],
+      ...[
+        'disk/meta/bdb/0.jdb',
+        'disk/meta/image/VERSION',
+        'logs/fe.audit.log.20270101-1',
+        'logs/fe.log',
+      ],
       ...['disk/be/cluster_id', 'disk/be/data/0/', 'spill/data/'],
     );
 
@@ -101,7 +151,9 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
     it('closes deploy_dir and every folder of a new node, and no parent', async () => {
       create('disk/lost+found/', 'disk/be/lost+found/');
       await deploy();
-      expect(openOnes('deploy', ...NODE_FOLDERS, ...STATE_FOLDERS, 'deploy/data/fe/plugins', 'disk')).toEqual(['disk']);
+      expect(
+        openOnes('deploy', ...NODE_FOLDERS, ...STATE_FOLDERS, 'deploy/data/fe/plugins', 'disk'),
+      ).toEqual(['disk']);
     });
 
     it('leaves open what a BE with `run_as` must pass through or read', async () => {
@@ -155,11 +207,20 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
     });
 
     const observe = async (): Promise<ObservedMachine> =>
-      parseObservedMachine(host, cluster, await machine.exec(readMachineStateCommand(host)), Date.now());
+      parseObservedMachine(
+        host,
+        cluster,
+        await machine.exec(readMachineStateCommand(host)),
+        Date.now(),
+      );
 
     /** Closes what a plan would, and returns what the next plan would close. */
     async function closeData(): Promise<string[]> {
-      await run({ kind: 'closeFolders', host: host.address, folders: foldersToClose(host, await observe()) });
+      await run({
+        kind: 'closeFolders',
+        host: host.address,
+        folders: foldersToClose(host, await observe()),
+      });
       return foldersToClose(host, await observe());
     }
 
@@ -170,7 +231,10 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
 
       expect(await closeData()).toEqual([]);
       const others = ['deploy', 'deploy/state', 'disk', 'earlier-logs'];
-      expect(openOnes(...others, ...NODE_FOLDERS, ...STATE_FOLDERS, copy)).toEqual([...others, 'logs']);
+      expect(openOnes(...others, ...NODE_FOLDERS, ...STATE_FOLDERS, copy)).toEqual([
+        ...others,
+        'logs',
+      ]);
     });
 
     it.each([
@@ -183,11 +247,14 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
       expect(openOnes('disk/be', 'disk/meta')).toEqual(['disk/be']);
     });
 
-    it.each(['isLent', 'hasOtherUser'])('leaves a folder whose user it would lock out: %s', async reason => {
-      const { open_folders = [], ...observed } = await observe();
-      const inUse = open_folders.map(one => ({ ...one, [reason]: one.path !== at('spill') }));
-      expect(foldersToClose(host, { ...observed, open_folders: inUse })).toEqual([at('spill')]);
-    });
+    it.each(['isLent', 'hasOtherUser'])(
+      'leaves a folder whose user it would lock out: %s',
+      async reason => {
+        const { open_folders = [], ...observed } = await observe();
+        const inUse = open_folders.map(one => ({ ...one, [reason]: one.path !== at('spill') }));
+        expect(foldersToClose(host, { ...observed, open_folders: inUse })).toEqual([at('spill')]);
+      },
+    );
 
     it('ends although a file system has no modes', async () => {
       machine.fakeCommand('chmod', 'exit 0');
@@ -205,17 +272,28 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
     /** Returns the results for our own folders, and for shared ones. */
     async function examine(seen = deployed) {
       const observed = { ...wellMachine(), ...seen };
-      const fleet = { desired: { ...cluster, hosts: [host] }, machines: new Map([[host.address, observed]]) };
-      const questions = probesForMachineChecks(host, fleet).filter(({ kind }) => kind === 'machine');
-      const probeAnswer = parseProbeAnswer(questions, (await machine.exec(probeCommand(questions))).stdout);
-      return OPEN_FOLDER_CONDITIONS.map(one => evaluateCondition(one, { host, machine: observed, fleet, probeAnswer }));
+      const fleet = {
+        desired: { ...cluster, hosts: [host] },
+        machines: new Map([[host.address, observed]]),
+      };
+      const questions = probesForMachineChecks(host, fleet).filter(
+        ({ kind }) => kind === 'machine',
+      );
+      const probeAnswer = parseProbeAnswer(
+        questions,
+        (await machine.exec(probeCommand(questions))).stdout,
+      );
+      return OPEN_FOLDER_CONDITIONS.map(one =>
+        evaluateCondition(one, { host, machine: observed, fleet, probeAnswer }),
+      );
     }
 
     const levels = async (seen = deployed) => (await examine(seen)).map(result => result?.level);
 
     async function fix(): Promise<void> {
       const [own] = await examine();
-      for (const change of own?.changes ?? []) expect((await machine.exec(machineFixCommand(change))).exitCode).toBe(0);
+      for (const change of own?.changes ?? [])
+        expect((await machine.exec(machineFixCommand(change))).exitCode).toBe(0);
     }
 
     it('finds nothing after a first deploy', async () => {
@@ -229,7 +307,11 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
     });
 
     it('lists and closes the folders of an older cluster, with their copies', async () => {
-      const copies = ['disk/meta.copy-20270101T000000Z-4.1.8', 'disk/meta.aside-20270101T000000Z-rejoin', 'old.moved'];
+      const copies = [
+        'disk/meta.copy-20270101T000000Z-4.1.8',
+        'disk/meta.aside-20270101T000000Z-rejoin',
+        'old.moved',
+      ];
       createOlderCluster();
       create(...copies.map(copy => `${copy}/image/VERSION`));
       writeFileSync(at('deploy/state/own-paths'), `${at('old.moved')}/\n`);
@@ -258,24 +340,42 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
       expect(openOnes('deploy', 'reused', ...NODE_FOLDERS)).toEqual(['deploy', 'reused', 'logs']);
       const [own, shared] = await examine();
       expect(own?.level).toBe('ok');
-      expect(shared).toMatchObject({ level: 'warn', command: `sudo chmod o= ${at('deploy')} ${at('logs')}` });
+      expect(shared).toMatchObject({
+        level: 'warn',
+        command: `sudo chmod o= ${at('deploy')} ${at('logs')}`,
+      });
       expect(shared?.changes).toBeUndefined();
     });
 
     it("closes our folders in a deploy_dir with somebody else's files, and warns of that deploy_dir", async () => {
-      const [meta, copy] = ['deploy/data/fe/meta', 'deploy/data/fe/meta.copy-20270101T000000Z-4.1.8'];
+      const [meta, copy] = [
+        'deploy/data/fe/meta',
+        'deploy/data/fe/meta.copy-20270101T000000Z-4.1.8',
+      ];
       host = {
         ...host,
-        fe: host.fe && { ...host.fe, folders: [folder('meta', meta), folder('log', 'deploy/log/fe')] },
+        fe: host.fe && {
+          ...host.fe,
+          folders: [folder('meta', meta), folder('log', 'deploy/log/fe')],
+        },
       };
       createOlderCluster();
-      create('deploy/notes.txt', `${meta}/bdb/0.jdb`, `${copy}/image/VERSION`, 'deploy/log/fe/fe.audit.log');
+      create(
+        'deploy/notes.txt',
+        `${meta}/bdb/0.jdb`,
+        `${copy}/image/VERSION`,
+        'deploy/log/fe/fe.audit.log',
+      );
 
       await fix();
 
       expect(openOnes('deploy', meta, copy, 'deploy/log/fe', ...STATE_FOLDERS)).toEqual(['deploy']);
       const [own, shared] = await examine();
-      expect([own?.level, shared?.level, shared?.command]).toEqual(['ok', 'warn', `sudo chmod o= ${at('deploy')}`]);
+      expect([own?.level, shared?.level, shared?.command]).toEqual([
+        'ok',
+        'warn',
+        `sudo chmod o= ${at('deploy')}`,
+      ]);
     });
 
     it('closes a folder that a deploy has made, whatever it holds now', async () => {

@@ -22,7 +22,15 @@ import type { SessionOperation } from '#deploy/remote/machine/session/requests.t
 import { type MachineSession, openMachineSession } from '#deploy/remote/machine/session/session.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import { problemOf } from '../../../problem-of.ts';
-import { BE_DIGEST, cluster, describeOnMachines, HOST_DIGEST, Machine, sha256, shells } from '../machine.ts';
+import {
+  BE_DIGEST,
+  cluster,
+  describeOnMachines,
+  HOST_DIGEST,
+  Machine,
+  sha256,
+  shells,
+} from '../machine.ts';
 
 const host = '127.0.0.77';
 const old = sha256('old');
@@ -59,7 +67,10 @@ class Moving {
       repository: '',
       secrets: [],
       counters: newSshCounters(),
-      cachedFacts: { docker: knownValue({ engine_version: '28', compose_version: '2' }), image_ids_by_reference: {} },
+      cachedFacts: {
+        docker: knownValue({ engine_version: '28', compose_version: '2' }),
+        image_ids_by_reference: {},
+      },
     });
     this.sessions.push(session);
     expect(await session.lock()).toMatchObject({ locked: true });
@@ -90,7 +101,13 @@ class Moving {
   }
 }
 
-const activate: SessionOperation = { kind: 'activate', host, service, expected_digest: old, digest: BE_DIGEST };
+const activate: SessionOperation = {
+  kind: 'activate',
+  host,
+  service,
+  expected_digest: old,
+  digest: BE_DIGEST,
+};
 const stage: SessionOperation = { kind: 'stage', host, digest: HOST_DIGEST };
 
 const all: Moving[] = [];
@@ -144,9 +161,14 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     expect(files(one.to)).toEqual([...files(one.from), '.starrocks-ha-copy'].sort());
     expect(readFileSync(there('.hidden/-n $(touch pwned) \\n é'), 'utf8')).toBe('hidden');
     expect(readFileSync(there('data/7/10042/0.dat'), 'utf8')).toBe('ROWS');
-    expect(statSync(there('data/7/10042/0.dat')).ino).toBe(statSync(there('data/7/10042/1.dat')).ino);
+    expect(statSync(there('data/7/10042/0.dat')).ino).toBe(
+      statSync(there('data/7/10042/1.dat')).ino,
+    );
     expect(readlinkSync(there('data/7/10042/link'))).toBe('0.dat');
-    expect([statSync(there('meta')).mode & 0o777, lstatSync(there('meta/CURRENT')).mtimeMs]).toEqual([0o700, 1e12]);
+    expect([
+      statSync(there('meta')).mode & 0o777,
+      lstatSync(there('meta/CURRENT')).mtimeMs,
+    ]).toEqual([0o700, 1e12]);
     expect(existsSync(there('data/7/10043'))).toBe(false);
     expect(readFileSync(join(one.from, 'data/7/10042/0.dat'), 'utf8')).toBe('ROWS');
   });
@@ -172,8 +194,15 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     one.m.container(service, BE_DIGEST, { mounts: `/opt/starrocks/be/storage ${one.to}\n` });
     // A killed run may have done this already.
     for (const operation of [one.leave, one.leave]) await session.run(operation);
-    expect([existsSync(one.from), existsSync(join(one.to, '.starrocks-ha-copy'))]).toEqual([false, false]);
-    expect(files(`${one.from}.moved`)).toEqual(['cluster_id', 'data/7/10042/0.dat', 'meta/CURRENT']);
+    expect([existsSync(one.from), existsSync(join(one.to, '.starrocks-ha-copy'))]).toEqual([
+      false,
+      false,
+    ]);
+    expect(files(`${one.from}.moved`)).toEqual([
+      'cluster_id',
+      'data/7/10042/0.dat',
+      'meta/CURRENT',
+    ]);
   });
 
   it('has its old folder renamed also if the old path is a symbolic link', async () => {
@@ -185,16 +214,20 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     for (const operation of [stage, one.copy, one.move, activate]) await session.run(operation);
     one.m.container(service, BE_DIGEST, { mounts: `/opt/starrocks/be/storage ${one.to}\n` });
     await session.run(one.leave);
-    expect([existsSync(one.from), existsSync(real), existsSync(`${real}.moved/cluster_id`)]).toEqual([
-      false,
-      false,
-      true,
-    ]);
+    expect([
+      existsSync(one.from),
+      existsSync(real),
+      existsSync(`${real}.moved/cluster_id`),
+    ]).toEqual([false, false, true]);
   });
 
   it('is not mounted together with its old folder, because StarRocks would find each tablet twice', async () => {
     const one = moving(shell);
-    const also = { use: 'storage', host: one.from, container: '/opt/starrocks/be/storage-1' } as const;
+    const also = {
+      use: 'storage',
+      host: one.from,
+      container: '/opt/starrocks/be/storage-1',
+    } as const;
     for (const be of one.m.host.be) Object.assign(be, { folders: [...be.folders, also] });
     const session = await one.session();
     for (const operation of [stage, one.copy, one.move]) await session.run(operation);
@@ -212,7 +245,10 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     for (const operation of [stage, one.copy, one.move]) await session.run(operation);
     one.m.set(`box/${service}/started`, 'later');
     const refused = await problemOf(session.run(activate));
-    expect([refused.code, refused.detail?.join()]).toEqual(['E_DATA_MOVED', expect.stringContaining(one.from)]);
+    expect([refused.code, refused.detail?.join()]).toEqual([
+      'E_DATA_MOVED',
+      expect.stringContaining(one.from),
+    ]);
     expect(one.m.changes.filter(call => call.startsWith('compose'))).toEqual([]);
   });
 
@@ -221,7 +257,9 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     const session = await one.session();
     for (const operation of [stage, one.copy]) await session.run(operation);
     rmSync(join(one.m.fake, 'box', service), { recursive: true });
-    const refused = await problemOf(session.run({ ...activate, expected_digest: null } as SessionOperation));
+    const refused = await problemOf(
+      session.run({ ...activate, expected_digest: null } as SessionOperation),
+    );
     expect([refused.code, one.m.changes]).toEqual(['E_DATA_MOVED', []]);
   });
 
@@ -273,8 +311,16 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
 
   describe('is not moved, and the BE keeps running, when', () => {
     it.each([
-      ['the new folder holds something', (one: Moving) => writeFile(one.to, 'other'), 'is not empty'],
-      ['the old folder holds no data', (one: Moving) => rmSync(join(one.from, 'cluster_id')), 'has no file cluster_id'],
+      [
+        'the new folder holds something',
+        (one: Moving) => writeFile(one.to, 'other'),
+        'is not empty',
+      ],
+      [
+        'the old folder holds no data',
+        (one: Moving) => rmSync(join(one.from, 'cluster_id')),
+        'has no file cluster_id',
+      ],
       ['the new folder holds the copy of another one', copyOfAnother, 'holds a copy of'],
     ])('%s', async (_, happens, says) => {
       const one = moving(shell);
@@ -283,23 +329,32 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
       const before = files(one.from);
       for (const operation of [one.copy, one.move]) {
         const refused = await problemOf(session.run(operation));
-        expect([refused.code, refused.detail?.join()]).toEqual(['E_DATA_MOVED', expect.stringContaining(says)]);
+        expect([refused.code, refused.detail?.join()]).toEqual([
+          'E_DATA_MOVED',
+          expect.stringContaining(says),
+        ]);
       }
       expect(one.m.changes).toEqual([]);
       expect(files(one.from)).toEqual(before);
     });
 
-    it.each(['', 'another'])('the disk with the copy is unmounted, and the mount point contains %j', async other => {
-      const one = moving(shell);
-      const session = await one.session();
-      await session.run(one.copy);
-      rmSync(one.to, { recursive: true });
-      if (other !== '') writeFile(one.to, other);
-      const refused = await problemOf(session.run(one.move));
-      const says = other === '' ? 'is its disk mounted' : 'is not empty';
-      expect([refused.code, refused.detail?.join()]).toEqual(['E_DATA_MOVED', expect.stringContaining(says)]);
-      expect([one.m.changes, existsSync(one.to)]).toEqual([[], other !== '']);
-    });
+    it.each(['', 'another'])(
+      'the disk with the copy is unmounted, and the mount point contains %j',
+      async other => {
+        const one = moving(shell);
+        const session = await one.session();
+        await session.run(one.copy);
+        rmSync(one.to, { recursive: true });
+        if (other !== '') writeFile(one.to, other);
+        const refused = await problemOf(session.run(one.move));
+        const says = other === '' ? 'is its disk mounted' : 'is not empty';
+        expect([refused.code, refused.detail?.join()]).toEqual([
+          'E_DATA_MOVED',
+          expect.stringContaining(says),
+        ]);
+        expect([one.m.changes, existsSync(one.to)]).toEqual([[], other !== '']);
+      },
+    );
 
     it('the disk is unmounted while the data is copied', async () => {
       const one = moving(shell);

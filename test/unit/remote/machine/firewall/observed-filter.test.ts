@@ -28,8 +28,16 @@ describe('the addresses of a machine', () => {
   ].join('\n');
 
   it('are those of the family that its nodes use, without the bridges of containers', () => {
-    expect(parse({ addresses }).network).toEqual({ addresses: ['10.0.0.1', '10.1.0.1', '10.8.0.6'], connected: [] });
-    expect(parse({ addresses }, 'db-1').network?.addresses).toEqual(['10.0.0.1', '10.1.0.1', '10.8.0.6', 'fd00::1']);
+    expect(parse({ addresses }).network).toEqual({
+      addresses: ['10.0.0.1', '10.1.0.1', '10.8.0.6'],
+      connected: [],
+    });
+    expect(parse({ addresses }, 'db-1').network?.addresses).toEqual([
+      '10.0.0.1',
+      '10.1.0.1',
+      '10.8.0.6',
+      'fd00::1',
+    ]);
   });
 
   it('are an obstacle if its nodes may connect from a temporary one', () => {
@@ -38,7 +46,8 @@ describe('the addresses of a machine', () => {
 });
 
 it('reads callers as old and new versions of ss print them, without loopback', () => {
-  const connected = '9020 [::ffff:10.5.0.7]\n9020 ::ffff:10.5.0.8\n8040 [fd00::7]\n8040 127.0.0.1\n8040 [::1]\n';
+  const connected =
+    '9020 [::ffff:10.5.0.7]\n9020 ::ffff:10.5.0.8\n8040 [fd00::7]\n8040 127.0.0.1\n8040 [::1]\n';
   expect(parse({ connected }).network?.connected).toEqual([
     { address: '10.5.0.7', port: 9020 },
     { address: '10.5.0.8', port: 9020 },
@@ -52,11 +61,20 @@ describe('the record of a filter', () => {
     '{"format":1,"cluster":"analytics","closed":[9020],"watched":[8040],"machines":{"db-1":["10.0.0.1"]},"allow":["10.5.0.0/24"],"is_undecided":true}';
   const { format: _, ...filter } = JSON.parse(RECORD);
   const { script, iptables_six, iptables, nftables } = filterFiles(filter);
-  const checksum = createHash('sha256').update([script, iptables_six, iptables, nftables, ''].join('\n')).digest('hex');
+  const checksum = createHash('sha256')
+    .update([script, iptables_six, iptables, nftables, ''].join('\n'))
+    .digest('hex');
   const read = (...lines: string[]) => parse({ filter: lines.join('\n') }).packet_filter;
 
   it('is intact only with its own files and the same rules in the kernel', () => {
-    expect(read(RECORD, `${checksum}  -`, 'intact', 'refused fd00:0000:0000:0000:0000:0000:0000:0007 9020')).toEqual({
+    expect(
+      read(
+        RECORD,
+        `${checksum}  -`,
+        'intact',
+        'refused fd00:0000:0000:0000:0000:0000:0000:0007 9020',
+      ),
+    ).toEqual({
       filter,
       is_intact: true,
       refused: [{ address: 'fd00::7', port: 9020 }],
@@ -73,6 +91,9 @@ describe('the record of a filter', () => {
     RECORD.replace('10.0.0.1', '0.0.0.0/0 accept'),
     RECORD.replace('[9020]', '"x"'),
   ])('gives no rule if it is damaged: %s', record =>
-    expect(read(record, `${checksum}  -`, 'intact')).toMatchObject({ is_intact: false, filter: { closed: [] } }),
+    expect(read(record, `${checksum}  -`, 'intact')).toMatchObject({
+      is_intact: false,
+      filter: { closed: [] },
+    }),
   );
 });

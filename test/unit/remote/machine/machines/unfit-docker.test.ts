@@ -5,7 +5,8 @@ import { cluster } from '../../../planner/plan/worlds.ts';
 const [host] = cluster([{}]).hosts;
 if (host === undefined) throw new Error('there is a host');
 
-const at = (folder: string) => JSON.parse(JSON.stringify(host).replaceAll('/opt/starrocks-ha', folder)) as typeof host;
+const at = (folder: string) =>
+  JSON.parse(JSON.stringify(host).replaceAll('/opt/starrocks-ha', folder)) as typeof host;
 const snap = {
   dockerInfoOutput: '/var/snap/docker/common/var-lib-docker\n',
   hostname: 'db-1',
@@ -16,14 +17,18 @@ const snap = {
 describe('Docker from Ubuntu’s snap', () => {
   it('is accepted only if it can see every folder of the deploy', () => {
     expect(whyDockerIsUnfit(at('/home/starrocks'), snap)).toBeNull();
-    expect(whyDockerIsUnfit(at('/opt/starrocks-ha'), snap)?.reason).toContain('cannot see /opt/starrocks-ha');
+    expect(whyDockerIsUnfit(at('/opt/starrocks-ha'), snap)?.reason).toContain(
+      'cannot see /opt/starrocks-ha',
+    );
   });
 
   it('is rejected if only the data folder is outside the paths that a snap can see', () => {
     const moved = at('/home/starrocks');
     const be = moved.be.map(one => ({
       ...one,
-      folders: one.folders.map(folder => (folder.use === 'storage' ? { ...folder, host: '/data1/be' } : folder)),
+      folders: one.folders.map(folder =>
+        folder.use === 'storage' ? { ...folder, host: '/data1/be' } : folder,
+      ),
     }));
     expect(whyDockerIsUnfit({ ...moved, be }, snap)?.reason).toContain('cannot see /data1/be');
   });
@@ -54,14 +59,17 @@ it.each([
   ['tcp://10.0.0.9:2375', 'db-9', 'the command docker reaches the Docker of another machine, db-9'],
   ['tcp://10.0.0.1:2375', 'db-1', undefined],
   ['unix:///var/run/docker.sock', 'name-before-a-change', undefined],
-])('Docker at %s with the host name %s is rejected only if it runs on another machine', (endpoint, name, reason) => {
-  const info = `/var/lib/docker\nname ${name}\nsystem Debian\n[]`;
-  expect(
-    whyDockerIsUnfit(host, {
-      dockerInfoOutput: info,
-      hostname: 'db-1',
-      daemonEndpoint: endpoint,
-      hasRunStarRocks: true,
-    })?.reason,
-  ).toBe(reason);
-});
+])(
+  'Docker at %s with the host name %s is rejected only if it runs on another machine',
+  (endpoint, name, reason) => {
+    const info = `/var/lib/docker\nname ${name}\nsystem Debian\n[]`;
+    expect(
+      whyDockerIsUnfit(host, {
+        dockerInfoOutput: info,
+        hostname: 'db-1',
+        daemonEndpoint: endpoint,
+        hasRunStarRocks: true,
+      })?.reason,
+    ).toBe(reason);
+  },
+);

@@ -6,7 +6,15 @@ import { NO_CACHED_FACTS } from '#deploy/remote/machine/observation/observation.
 import { type MachineSession, openMachineSession } from '#deploy/remote/machine/session/session.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import { problemOf } from '../../../problem-of.ts';
-import { cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from '../machine.ts';
+import {
+  cluster,
+  describeOnMachines,
+  FE_DIGEST,
+  HOST_DIGEST,
+  Machine,
+  sha256,
+  shells,
+} from '../machine.ts';
 
 const ID = 'e'.repeat(64);
 const STARTED = '2026-12-24T08:00:00Z';
@@ -36,7 +44,9 @@ function write({ deploy }: Machine, path: string, text: string): void {
 }
 
 const copiesOn = (machine: Machine) =>
-  machine.tree().flatMap(path => (path.startsWith('replaced/') ? [[path, machine.read(path)]] : []));
+  machine
+    .tree()
+    .flatMap(path => (path.startsWith('replaced/') ? [[path, machine.read(path)]] : []));
 
 describeOnMachines(shells, 'on a machine with', shell => {
   async function uploaded() {
@@ -70,13 +80,27 @@ describeOnMachines(shells, 'on a machine with', shell => {
     machine.set('box/starrocks-fe/running', 'true\n');
     machine.set('box/starrocks-fe/id', ID);
     machine.set('box/starrocks-fe/started', `${STARTED}\n`);
-    machine.set('box/starrocks-fe/mounts', all.map(one => `${one.Destination} ${one.Source}\n`).join(''));
-    machine.set('ps', `${JSON.stringify({ ID, Names: fe.service, Image: 'fe', Command: '', Labels: '' })}\n`);
+    machine.set(
+      'box/starrocks-fe/mounts',
+      all.map(one => `${one.Destination} ${one.Source}\n`).join(''),
+    );
+    machine.set(
+      'ps',
+      `${JSON.stringify({ ID, Names: fe.service, Image: 'fe', Command: '', Labels: '' })}\n`,
+    );
     const [Config, State] = [
       { Image: 'fe', Labels: null, ...config },
       { Status: 'running', Pid: 1, StartedAt: STARTED },
     ];
-    const inspected = { Id: ID, Name: '/starrocks-fe', Image: 'sha256:a', RestartCount: 0, Config, State, Mounts: all };
+    const inspected = {
+      Id: ID,
+      Name: '/starrocks-fe',
+      Image: 'sha256:a',
+      RestartCount: 0,
+      Config,
+      State,
+      Mounts: all,
+    };
     machine.set('inspect', JSON.stringify([inspected]));
     machine.set('exec', OWN);
     write(machine, CONF, OWN);
@@ -85,7 +109,12 @@ describeOnMachines(shells, 'on a machine with', shell => {
 
   const adopt = { kind: 'adopt', ...fe, container_id: ID, digest: FE_DIGEST } as const;
   const refresh = { kind: 'refresh', host: fe.host, digest: HOST_DIGEST } as const;
-  const replace = { kind: 'activate', ...fe, expected_digest: FE_DIGEST, digest: FE_DIGEST } as const;
+  const replace = {
+    kind: 'activate',
+    ...fe,
+    expected_digest: FE_DIGEST,
+    digest: FE_DIGEST,
+  } as const;
 
   it('a first deploy keeps a copy of each file that it has not written, which only its user can read', async () => {
     const { machine, session } = await uploaded();
@@ -94,7 +123,10 @@ describeOnMachines(shells, 'on a machine with', shell => {
     write(machine, 'conf/prometheus/backups.yml', 'my rules');
     await session.run({ ...replace, expected_digest: null });
     for (const time of [1, 2]) await session.writeBackups(`# Written by each backup.\n${time}`);
-    const copyOf = (path: string, text: string) => [`replaced/${path}.${sha256(text).slice(0, 8)}`, text];
+    const copyOf = (path: string, text: string) => [
+      `replaced/${path}.${sha256(text).slice(0, 8)}`,
+      text,
+    ];
     expect(copiesOn(machine)).toEqual([
       copyOf(CONF, OWN),
       copyOf('conf/prometheus/backups.yml', 'my rules'),
@@ -129,28 +161,47 @@ describeOnMachines(shells, 'on a machine with', shell => {
   it.each([
     ['file', { [INSIDE]: CONF, '/start.sh': SCRIPT }],
     ['folder', { '/opt/starrocks/fe/conf': 'conf/fe', '/scripts': 'run/bin' }],
-  ])('an adopted container keeps the files that it mounts by %s, until it is replaced', async (_, mounts) => {
-    const { machine, session } = await madeByHand(mounts);
-    write(machine, SCRIPT, 'my script');
-    const settle = { kind: 'settle', ...fe, expected_digest: FE_DIGEST, started_at: STARTED, conf_path: CONF } as const;
-    for (const operation of [adopt, refresh, { ...settle, digest: sha256('live') }]) {
-      await session.run(operation);
-      expect([machine.read(CONF), machine.read(SCRIPT)]).toEqual([OWN, 'my script']);
-    }
-    const { file_hashes, containers } = await session.observe();
-    expect(file_hashes).toEqual(Object.fromEntries(machine.host.files.map(file => [file.path, file.sha256])));
-    expect(containers.map(one => [one.is_adopted, one.overwritten_files])).toEqual([[true, undefined]]);
+  ])(
+    'an adopted container keeps the files that it mounts by %s, until it is replaced',
+    async (_, mounts) => {
+      const { machine, session } = await madeByHand(mounts);
+      write(machine, SCRIPT, 'my script');
+      const settle = {
+        kind: 'settle',
+        ...fe,
+        expected_digest: FE_DIGEST,
+        started_at: STARTED,
+        conf_path: CONF,
+      } as const;
+      for (const operation of [adopt, refresh, { ...settle, digest: sha256('live') }]) {
+        await session.run(operation);
+        expect([machine.read(CONF), machine.read(SCRIPT)]).toEqual([OWN, 'my script']);
+      }
+      const { file_hashes, containers } = await session.observe();
+      expect(file_hashes).toEqual(
+        Object.fromEntries(machine.host.files.map(file => [file.path, file.sha256])),
+      );
+      expect(containers.map(one => [one.is_adopted, one.overwritten_files])).toEqual([
+        [true, undefined],
+      ]);
 
-    await session.run({ ...replace, expected_digest: sha256('live') });
-    expect([machine.read(CONF), machine.read(SCRIPT)]).toEqual(['http_port = 8030\n', '#!/bin/sh\n']);
-    expect(copiesOn(machine).map(([, text]) => text)).toEqual([OWN, 'my script']);
-    expect(machine.tree().filter(path => path.startsWith('.held'))).toEqual([]);
-  });
+      await session.run({ ...replace, expected_digest: sha256('live') });
+      expect([machine.read(CONF), machine.read(SCRIPT)]).toEqual([
+        'http_port = 8030\n',
+        '#!/bin/sh\n',
+      ]);
+      expect(copiesOn(machine).map(([, text]) => text)).toEqual([OWN, 'my script']);
+      expect(machine.tree().filter(path => path.startsWith('.held'))).toEqual([]);
+    },
+  );
 
   it('an adopted container that runs is replaced although it has the digest, and keeps its files if that fails', async () => {
     const { machine, session } = await madeByHand({ [INSIDE]: CONF });
     await session.run(adopt);
-    machine.fakeCommand('rm', 'case $* in *box/starrocks-fe) exit 1 ;; esac; exec /usr/bin/rm "$@"');
+    machine.fakeCommand(
+      'rm',
+      'case $* in *box/starrocks-fe) exit 1 ;; esac; exec /usr/bin/rm "$@"',
+    );
     expect((await problemOf(session.run(replace))).message).toContain('could not be replaced');
     expect(machine.read(CONF)).toBe(OWN);
   });
@@ -159,8 +210,16 @@ describeOnMachines(shells, 'on a machine with', shell => {
     const { machine, session } = await madeByHand({ '/env': '.env' });
     write(machine, '.env', 'MINE=1\n');
     await session.run(adopt);
-    await session.run({ ...replace, service: 'starrocks-be', expected_digest: null, digest: sha256('be') });
-    expect([machine.read('.env'), machine.read('.held/.env')]).toEqual(['MINE=1\n', 'FE_IMAGE=x\n']);
+    await session.run({
+      ...replace,
+      service: 'starrocks-be',
+      expected_digest: null,
+      digest: sha256('be'),
+    });
+    expect([machine.read('.env'), machine.read('.held/.env')]).toEqual([
+      'MINE=1\n',
+      'FE_IMAGE=x\n',
+    ]);
     expect(machine.changes.at(-1)).toContain(`|--env-file|${machine.deploy}/.held/.env|up|`);
 
     await session.run(replace);
@@ -171,17 +230,24 @@ describeOnMachines(shells, 'on a machine with', shell => {
     const { machine, session, inspected } = await madeByHand({});
     await session.run(adopt);
     const startedAt = async (StartedAt: string) => {
-      machine.set('inspect', JSON.stringify([{ ...inspected, State: { ...inspected.State, StartedAt } }]));
+      machine.set(
+        'inspect',
+        JSON.stringify([{ ...inspected, State: { ...inspected.State, StartedAt } }]),
+      );
       return (await session.observe()).containers[0]?.has_outlasted_start;
     };
-    expect([await startedAt('2020-01-01T00:00:00.123456789Z'), await startedAt('2999-01-01T00:00:00Z')]).toEqual([
-      true,
-      undefined,
-    ]);
+    expect([
+      await startedAt('2020-01-01T00:00:00.123456789Z'),
+      await startedAt('2999-01-01T00:00:00Z'),
+    ]).toEqual([true, undefined]);
   });
 
   /** Leaves the machine as version 0.6.0 did. */
-  async function overwritten(mounts: Readonly<Record<string, string>>, config: object = {}, conf = COMPILED) {
+  async function overwritten(
+    mounts: Readonly<Record<string, string>>,
+    config: object = {},
+    conf = COMPILED,
+  ) {
     const made = await madeByHand(mounts, config);
     write(made.machine, 'state/adopted', `starrocks-fe ${ID} ${FE_DIGEST}\n`);
     write(made.machine, CONF, conf);
@@ -204,7 +270,11 @@ describeOnMachines(shells, 'on a machine with', shell => {
     );
     expect((await found()).map(({ path }) => path)).toEqual([CONF, SCRIPT]);
     await restore();
-    expect([machine.read(CONF), machine.read(SCRIPT), machine.read(`.held/${CONF}`)]).toEqual([OWN, OWN, COMPILED]);
+    expect([machine.read(CONF), machine.read(SCRIPT), machine.read(`.held/${CONF}`)]).toEqual([
+      OWN,
+      OWN,
+      COMPILED,
+    ]);
     expect(await found()).toEqual([]);
   });
 
@@ -236,15 +306,28 @@ describeOnMachines(shells, 'on a machine with', shell => {
   it('a compiled conf is a fault only if the container lacks its variables or has its data elsewhere', async () => {
     const Env = ['FE_HEAP_MIB=512'];
     expect(await (await overwritten(usual, { Env })).found()).toEqual([]);
-    expect(await (await overwritten({ '/opt/starrocks/fe/meta': 'data/fe/meta' })).found()).toEqual([]);
-    expect(await (await overwritten({ [INSIDE]: CONF, '/d': 'data' }, { Env })).found()).toHaveLength(1);
+    expect(await (await overwritten({ '/opt/starrocks/fe/meta': 'data/fe/meta' })).found()).toEqual(
+      [],
+    );
+    expect(
+      await (await overwritten({ [INSIDE]: CONF, '/d': 'data' }, { Env })).found(),
+    ).toHaveLength(1);
   });
 
   it('an entrypoint that a container of this tool starts with too is marked as shared', async () => {
-    const { machine, inspected, found } = await overwritten({ '/start.sh': SCRIPT }, { Entrypoint: ['/start.sh'] });
-    const Labels = { 'starrocks-ha.cluster': cluster.cluster, 'starrocks-ha.service': 'starrocks-be' };
+    const { machine, inspected, found } = await overwritten(
+      { '/start.sh': SCRIPT },
+      { Entrypoint: ['/start.sh'] },
+    );
+    const Labels = {
+      'starrocks-ha.cluster': cluster.cluster,
+      'starrocks-ha.service': 'starrocks-be',
+    };
     const Config = { Image: 'be', Labels, Cmd: ['bash', `/opt/starrocks/${SCRIPT}`] };
-    machine.set('inspect', JSON.stringify([inspected, { ...inspected, Id: 'f', Name: '/starrocks-be', Config }]));
+    machine.set(
+      'inspect',
+      JSON.stringify([inspected, { ...inspected, Id: 'f', Name: '/starrocks-be', Config }]),
+    );
     expect(await found()).toMatchObject([{ path: SCRIPT, is_shared: true }]);
   });
 });

@@ -2,20 +2,31 @@ import { expect, test } from 'vitest';
 import { isEquivalentSetting } from '#deploy/diagnose/container-differences.ts';
 import { containerDataFoldersOnHost } from '#deploy/remote/machine/nodes/docker-inspect.ts';
 
-test.each<[string, 'fe' | 'be', Record<string, string>, Record<string, string>, (string | null)[]]>([
-  ['the usual mount', 'fe', {}, { '/opt/starrocks/fe/meta': '/srv/meta' }, ['/srv/meta']],
-  ['a folder above it', 'fe', { meta_dir: '/data/fe/meta' }, { '/data': '/disk', '/data/fe': '/ssd' }, ['/ssd/meta']],
-  ['no mount', 'be', {}, { '/opt/starrocks/be/storage-2': '/d2' }, [null]],
+test.each<[string, 'fe' | 'be', Record<string, string>, Record<string, string>, (string | null)[]]>(
   [
-    'several disks, as people write them',
-    'be',
-    { storage_root_path: '/d1/,medium:SSD; /d2;' },
-    { '/d1': '/mnt/1', '/d2': '/mnt/2' },
-    ['/mnt/1', '/mnt/2'],
+    ['the usual mount', 'fe', {}, { '/opt/starrocks/fe/meta': '/srv/meta' }, ['/srv/meta']],
+    [
+      'a folder above it',
+      'fe',
+      { meta_dir: '/data/fe/meta' },
+      { '/data': '/disk', '/data/fe': '/ssd' },
+      ['/ssd/meta'],
+    ],
+    ['no mount', 'be', {}, { '/opt/starrocks/be/storage-2': '/d2' }, [null]],
+    [
+      'several disks, as people write them',
+      'be',
+      { storage_root_path: '/d1/,medium:SSD; /d2;' },
+      { '/d1': '/mnt/1', '/d2': '/mnt/2' },
+      ['/mnt/1', '/mnt/2'],
+    ],
   ],
-])("a container's data folders are mapped to host paths, given %s", (_name, kind, conf, mounts, wanted) => {
-  expect(containerDataFoldersOnHost(kind, new Map(Object.entries(conf)), mounts)).toEqual(wanted);
-});
+)(
+  "a container's data folders are mapped to host paths, given %s",
+  (_name, kind, conf, mounts, wanted) => {
+    expect(containerDataFoldersOnHost(kind, new Map(Object.entries(conf)), mounts)).toEqual(wanted);
+  },
+);
 
 const fe = { kind: 'fe' as const, release: '4.1.8', address: '10.1.2.3', backendCount: 3 };
 const be = { ...fe, kind: 'be' as const };

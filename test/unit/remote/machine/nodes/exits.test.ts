@@ -1,7 +1,13 @@
 import { expect, it } from 'vitest';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { parseRecentExits } from '#deploy/remote/machine/nodes/exits.ts';
-import { cluster, deployed, machineOf, withContainer, withMachine } from '../../../planner/plan/worlds.ts';
+import {
+  cluster,
+  deployed,
+  machineOf,
+  withContainer,
+  withMachine,
+} from '../../../planner/plan/worlds.ts';
 
 const desired = cluster([{}, {}, {}]);
 const NOW = Date.parse('2026-12-02T12:00:00Z');
@@ -14,9 +20,15 @@ const USUAL = { restarts: 3, started: 5, created: 2 * WEEK, booted: WEEK, killed
 /** Returns what `status` finds for a BE with this past. */
 function findings(past: Partial<typeof USUAL>): string[] {
   const { restarts, started, created, booted, killed, victim } = { ...USUAL, ...past };
-  const world = withContainer(deployed(desired), '10.0.0.1', 'starrocks-be', { restarts, started_at: ago(started) });
+  const world = withContainer(deployed(desired), '10.0.0.1', 'starrocks-be', {
+    restarts,
+    started_at: ago(started),
+  });
   const exits = parseRecentExits(
-    machineOf(world, '10.0.0.1').containers.map(container => ({ container, createdAt: ago(created) })),
+    machineOf(world, '10.0.0.1').containers.map(container => ({
+      container,
+      createdAt: ago(created),
+    })),
     {
       uptime: `${booted * 60}.25 9.00\n1 (systemd) S${' 0'.repeat(18)} 4 22 33`,
       kills: `[${(booted - killed) * 60}.000123] Out of memory: Killed process 4711 (${victim}) total-vm:9000000kB`,
@@ -24,10 +36,13 @@ function findings(past: Partial<typeof USUAL>): string[] {
     },
   );
   const observed = withMachine(world, '10.0.0.1', machine => ({ ...machine, ...exits }));
-  return verifyCluster(desired, null, observed, new Set()).map(({ severity, found }) => `${severity}: ${found}`);
+  return verifyCluster(desired, null, observed, new Set()).map(
+    ({ severity, found }) => `${severity}: ${found}`,
+  );
 }
 
-const EXITED = 'The BE on 10.0.0.1 has exited 3 times, and Docker last restarted it at 2026-12-02 11:55 UTC.';
+const EXITED =
+  'The BE on 10.0.0.1 has exited 3 times, and Docker last restarted it at 2026-12-02 11:55 UTC.';
 
 it("a BE that the kernel keeps killing is a failure, with the kernel's line", () => {
   expect(findings({ killed: 6, victim: 'starrocks_be' })).toEqual([

@@ -26,7 +26,9 @@ function start(kind: 'fe' | 'be', conf: string): number {
   mkdirSync(join(home, 'conf'), { recursive: true });
   mkdirSync(join(home, 'meta'), { recursive: true });
   writeFileSync(join(home, 'conf', `${kind}.conf`), conf);
-  const child = spawn('sleep', ['60'], { env: { ...process.env, STARROCKS_HOME: home, TZ: 'Asia/Tokyo' } });
+  const child = spawn('sleep', ['60'], {
+    env: { ...process.env, STARROCKS_HOME: home, TZ: 'Asia/Tokyo' },
+  });
   running.push(child);
   return child.pid ?? 0;
 }
@@ -69,7 +71,8 @@ function program(name: string, script: string): void {
   chmodSync(join(folder, name), 0o755);
 }
 
-const real = (name: string): string => execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim();
+const real = (name: string): string =>
+  execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim();
 
 function look(): MachineInventory | null {
   const env = { ...process.env, PATH: `${folder}:${process.env['PATH']}` };
@@ -131,7 +134,10 @@ test('the inventory finds an FE in a container of any name, with its conf, mount
 test('the inventory finds a BE without a container by its executable', () => {
   // A process with the name of a BE would look like a stranger to other tests on this machine.
   const pid = start('be', 'mem_limit = 50%\n');
-  program('grep', `case "$*" in *starrocks_b*) echo /proc/${pid}/cmdline ;; *) exec ${real('grep')} "$@" ;; esac`);
+  program(
+    'grep',
+    `case "$*" in *starrocks_b*) echo /proc/${pid}/cmdline ;; *) exec ${real('grep')} "$@" ;; esac`,
+  );
   expect(own(look())).toMatchObject([
     { kind: 'be', container: null, confText: 'mem_limit = 50%\n', metadataFolder: null },
   ]);
@@ -139,19 +145,32 @@ test('the inventory finds a BE without a container by its executable', () => {
 
 test('a BE process inside a container is not listed as running without one, whatever the cgroup parent', () => {
   const pid = start('be', 'mem_limit = 50%\n');
-  program('grep', `case "$*" in *starrocks_b*) echo /proc/${pid}/cmdline ;; *) exec ${real('grep')} "$@" ;; esac`);
-  program('tr', `[ "$1" != '\\n' ] || { echo 0::/databases/${ID}; exit; }\nexec ${real('tr')} "$@"`);
+  program(
+    'grep',
+    `case "$*" in *starrocks_b*) echo /proc/${pid}/cmdline ;; *) exec ${real('grep')} "$@" ;; esac`,
+  );
+  program(
+    'tr',
+    `[ "$1" != '\\n' ] || { echo 0::/databases/${ID}; exit; }\nexec ${real('tr')} "$@"`,
+  );
   expect(own(look())).toEqual([]);
 });
 
 test("the inventory finds a podman container, although podman's JSON has another form", () => {
   docker(start('fe', ''));
-  const [inspected, listed] = ['inspected', 'listed'].map(name => readFileSync(join(folder, name), 'utf8'));
+  const [inspected, listed] = ['inspected', 'listed'].map(name =>
+    readFileSync(join(folder, name), 'utf8'),
+  );
   writeFileSync(join(folder, 'inspected'), inspected?.replace('sha256:fe', 'fe') ?? '');
   writeFileSync(join(folder, 'listed'), listed?.replace('"sr"', '["sr"]') ?? '');
   const asked = `'image inspect --format '*' fe') echo 'fe ["JAVA_HOME=/java","LANG=C"]' ;;`;
-  writeFileSync(join(folder, 'docker'), readFileSync(join(folder, 'docker'), 'utf8').replace('esac', `${asked}\nesac`));
-  expect(own(look())).toMatchObject([{ kind: 'fe', container: { name: 'sr', env: { TZ: 'Asia/Tokyo' } } }]);
+  writeFileSync(
+    join(folder, 'docker'),
+    readFileSync(join(folder, 'docker'), 'utf8').replace('esac', `${asked}\nesac`),
+  );
+  expect(own(look())).toMatchObject([
+    { kind: 'fe', container: { name: 'sr', env: { TZ: 'Asia/Tokyo' } } },
+  ]);
 });
 
 test('truncated output of the inventory script is rejected', () => {

@@ -27,7 +27,15 @@ import {
 import { unseenNodesError } from '#deploy/remote/machine/observation/unseen-nodes.ts';
 import type { AuditRecord } from '#deploy/report/run-report.ts';
 import { deployed } from '../../../planner/plan/worlds.ts';
-import { cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from '../machine.ts';
+import {
+  cluster,
+  describeOnMachines,
+  FE_DIGEST,
+  HOST_DIGEST,
+  Machine,
+  sha256,
+  shells,
+} from '../machine.ts';
 
 const machines: Machine[] = [];
 const servers: Server[] = [];
@@ -42,9 +50,18 @@ function machine(...given: ConstructorParameters<typeof Machine>): Machine {
   return made;
 }
 
-async function look(m: Machine, host: CompiledHost = m.host, before = ''): Promise<ObservedMachine> {
+async function look(
+  m: Machine,
+  host: CompiledHost = m.host,
+  before = '',
+): Promise<ObservedMachine> {
   const asked = Date.now();
-  return parseObservedMachine(host, cluster, await m.exec(before + readMachineStateCommand(host)), asked);
+  return parseObservedMachine(
+    host,
+    cluster,
+    await m.exec(before + readMachineStateCommand(host)),
+    asked,
+  );
 }
 
 function problem(work: () => unknown): Problem {
@@ -63,7 +80,8 @@ const write = (m: Machine, path: string, text: string): void => {
 };
 
 /** What an answer says, before anybody reads it. */
-const factsIn = (stdout: string): string => Buffer.from(stdout.trim().replace('seen ', ''), 'base64').toString();
+const factsIn = (stdout: string): string =>
+  Buffer.from(stdout.trim().replace('seen ', ''), 'base64').toString();
 
 /** Listens on a port of the kernel's choice. */
 async function listen(port: number, address: string): Promise<{ server: Server; port: number }> {
@@ -89,7 +107,8 @@ function wanting(m: Machine, query_port: number, address = m.host.address): Comp
 }
 
 /** Listeners on one port: other tests of this machine hold others. */
-const on = (port: number, { listeners }: ObservedMachine) => listeners.filter(one => one.port === port);
+const on = (port: number, { listeners }: ObservedMachine) =>
+  listeners.filter(one => one.port === port);
 
 const id = sha256('container');
 const inspected = (pid: number, labels: Readonly<Record<string, string>>) => [
@@ -98,7 +117,12 @@ const inspected = (pid: number, labels: Readonly<Record<string, string>>) => [
     Image: 'sha256:abc',
     RestartCount: 2,
     Config: { Image: 'starrocks/fe-ubuntu:3.3.18', Labels: labels },
-    State: { Status: 'running', Pid: pid, StartedAt: '2026-01-01T00:00:00Z', Health: { Status: 'healthy' } },
+    State: {
+      Status: 'running',
+      Pid: pid,
+      StartedAt: '2026-01-01T00:00:00Z',
+      Health: { Status: 'healthy' },
+    },
     Mounts: [{ Source: '/data/fe', Destination: '/opt/starrocks/fe/meta' }],
   },
 ];
@@ -124,10 +148,19 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       fe: {
         metadata: 'empty',
         cluster_id: null,
-        state: { joined_cluster_id: null, joining: false, founding: false, metadata_refused: false, peers: [] },
+        state: {
+          joined_cluster_id: null,
+          joining: false,
+          founding: false,
+          metadata_refused: false,
+          peers: [],
+        },
       },
       be: { 'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: null } },
-      image_ids_by_reference: { 'starrocks/fe-ubuntu:3.3.18': null, 'starrocks/be-ubuntu:3.3.18': null },
+      image_ids_by_reference: {
+        'starrocks/fe-ubuntu:3.3.18': null,
+        'starrocks/be-ubuntu:3.3.18': null,
+      },
       lock: null,
     });
     expect(world.memory_bytes).toBeGreaterThan(2 ** 28);
@@ -159,9 +192,12 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
 
   it('lists the mounted BE disks that are no longer in cluster.yaml and hold no tablets', async () => {
     const m = machine(shell);
-    const disks = ['vacant', 'filled', 'not-mounted', 'not-made-by-a-BE'].map(name => join(m.root, name));
+    const disks = ['vacant', 'filled', 'not-mounted', 'not-made-by-a-BE'].map(name =>
+      join(m.root, name),
+    );
     const [vacant = '', filled = '', notMounted = '', notMade = ''] = disks;
-    for (const disk of [vacant, filled, notMade]) mkdirSync(join(disk, 'data/7'), { recursive: true });
+    for (const disk of [vacant, filled, notMade])
+      mkdirSync(join(disk, 'data/7'), { recursive: true });
     writeFileSync(join(filled, 'cluster_id'), '12345-3.3.18');
     // No heartbeat has come since it was added.
     writeFileSync(join(vacant, 'cluster_id'), '');
@@ -177,7 +213,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       Destination: `/opt/starrocks/be/storage${at === 0 ? '' : `-${at}`}`,
     }));
     const log = { Source: m.root, Destination: '/opt/starrocks/be/log' };
-    m.set('ps', listed('starrocks-fe', 'starrocks/be-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
+    m.set(
+      'ps',
+      listed('starrocks-fe', 'starrocks/be-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'),
+    );
     const found = inspected(4711, labels).map(one => ({ ...one, Mounts: [...mounts, log] }));
     m.set('inspect', JSON.stringify(found, null, 4));
     expect((await look(m)).undeclared_empty_folders).toEqual([vacant]);
@@ -196,7 +235,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
   it('reports the disk size of a folder that the container still mounts while cluster.yaml names another', async () => {
     const m = machine(shell);
     const Mounts = [{ Source: m.root, Destination: '/opt/starrocks/fe/meta' }];
-    m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
+    m.set(
+      'ps',
+      listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'),
+    );
     const found = inspected(4711, ours).map(one => ({ Name: '/starrocks-fe', ...one, Mounts }));
     m.set('inspect', JSON.stringify(found, null, 4));
     const [former] = (await look(m)).disks_of_old_folders ?? [];
@@ -208,11 +250,20 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     write(m, '.env', 'A=b\n');
     write(m, 'conf/fe/odd name\n.conf', 'x');
     write(m, 'conf/fe/half.starrocks-ha-new', 'left by a killed move');
-    write(m, 'data/fe/meta/image/ROLE', '#x\nhostType=IP\nname=10.0.0.2_9010_1764\nrole=FOLLOWER\n');
+    write(
+      m,
+      'data/fe/meta/image/ROLE',
+      '#x\nhostType=IP\nname=10.0.0.2_9010_1764\nrole=FOLLOWER\n',
+    );
     write(m, 'data/fe/meta/image/VERSION', '#x\nclusterId=12345\ntoken=t\n');
     write(m, 'data/fe/meta/bdb/00000000.jdb', 'x');
-    for (const image of ['image.9', 'image.112', 'image.ckpt']) write(m, `data/fe/meta/image/${image}`, 'x');
-    write(m, 'state/fe/switches', `${UPGRADE_SETTING_NAMES.map(key => `${key} 7\n`).join('')}unhealthy 4\n`);
+    for (const image of ['image.9', 'image.112', 'image.ckpt'])
+      write(m, `data/fe/meta/image/${image}`, 'x');
+    write(
+      m,
+      'state/fe/switches',
+      `${UPGRADE_SETTING_NAMES.map(key => `${key} 7\n`).join('')}unhealthy 4\n`,
+    );
     write(m, 'data/fe/state/member', '12345\n');
     write(m, 'data/fe/state/peers', '10.0.0.2\n10.0.0.3\n');
     write(m, 'state/fe/peers', '10.0.0.3\nno machine\n');
@@ -250,19 +301,34 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       },
     });
     expect(world.be).toEqual({
-      'starrocks-be': { storage: 'partial', cluster_id: '12345', joined_cluster_id: '12345', is_unclaimed: true },
+      'starrocks-be': {
+        storage: 'partial',
+        cluster_id: '12345',
+        joined_cluster_id: '12345',
+        is_unclaimed: true,
+      },
     });
-    expect(world.image_ids_by_reference['starrocks/fe-ubuntu:3.3.18']).toBe('sha256:starrocks/fe-ubuntu:3.3.18');
+    expect(world.image_ids_by_reference['starrocks/fe-ubuntu:3.3.18']).toBe(
+      'sha256:starrocks/fe-ubuntu:3.3.18',
+    );
   });
 
   it('flags data as possibly outdated if state/ has a newer timestamp or no record of it', async () => {
     const m = machine(shell);
-    const [image = '', storage = ''] = ['data/fe/meta/image', 'data/be/storage'].map(path => join(m.deploy, path));
-    for (const file of ['image/ROLE', 'image/VERSION', 'bdb/00000000.jdb']) write(m, `data/fe/meta/${file}`, 'x');
+    const [image = '', storage = ''] = ['data/fe/meta/image', 'data/be/storage'].map(path =>
+      join(m.deploy, path),
+    );
+    for (const file of ['image/ROLE', 'image/VERSION', 'bdb/00000000.jdb'])
+      write(m, `data/fe/meta/${file}`, 'x');
     write(m, 'data/be/storage/cluster_id', '7-3.3.18');
-    await m.exec(`find ${m.deploy}/data -exec touch -d @1000 {} + && touch -d @2000 ${m.deploy}/data/fe/meta/bdb/*`);
+    await m.exec(
+      `find ${m.deploy}/data -exec touch -d @1000 {} + && touch -d @2000 ${m.deploy}/data/fe/meta/bdb/*`,
+    );
     const doubts = async () =>
-      look(m).then(({ fe, be }) => [fe.possibly_older_folders, be['starrocks-be']?.possibly_older_folders]);
+      look(m).then(({ fe, be }) => [
+        fe.possibly_older_folders,
+        be['starrocks-be']?.possibly_older_folders,
+      ]);
     expect(await doubts()).toEqual([
       [{ path: image, evidence: 'write', epoch_seconds: 2000 }],
       [{ path: storage, evidence: 'write', epoch_seconds: 1000 }],
@@ -272,11 +338,15 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     write(m, 'state/be/member', '7\n/opt/starrocks/be/storage\n');
     // The second disk is new: the BE has given it a cluster id, and has no stamp there yet.
     write(m, 'data/be/second/cluster_id', '7-3.3.18');
-    for (const folder of ['state/fe', 'state/be']) write(m, `${folder}/starrocks-ha.stamp`, '100\n');
+    for (const folder of ['state/fe', 'state/be'])
+      write(m, `${folder}/starrocks-ha.stamp`, '100\n');
     write(m, 'data/fe/meta/image/starrocks-ha.stamp', '99\n');
-    expect(await doubts()).toEqual([image, storage].map(path => [{ path, evidence: 'stamp', epoch_seconds: 100 }]));
+    expect(await doubts()).toEqual(
+      [image, storage].map(path => [{ path, evidence: 'stamp', epoch_seconds: 100 }]),
+    );
 
-    for (const folder of ['data/fe/meta/image', 'data/be/storage']) write(m, `${folder}/starrocks-ha.stamp`, '100\n');
+    for (const folder of ['data/fe/meta/image', 'data/be/storage'])
+      write(m, `${folder}/starrocks-ha.stamp`, '100\n');
     expect(await doubts()).toEqual([undefined, undefined]);
   });
 
@@ -285,11 +355,14 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     write(m, 'state/be/member', '7\n/opt/starrocks/be/storage\n');
     for (const folder of ['state/be', 'data/be/storage', 'data/be/second'])
       write(m, `${folder}/starrocks-ha.owner`, 'a\n');
-    for (const folder of ['storage', 'second']) write(m, `data/be/${folder}/cluster_id`, '7-3.3.18');
+    for (const folder of ['storage', 'second'])
+      write(m, `data/be/${folder}/cluster_id`, '7-3.3.18');
     expect((await look(m)).misplaced_folders).toBeUndefined();
     write(m, 'data/be/second/starrocks-ha.owner', 'b\n');
     const { misplaced_folders, be } = await look(m);
-    expect(misplaced_folders).toEqual([{ service: 'starrocks-be', path: join(m.deploy, 'data/be/second') }]);
+    expect(misplaced_folders).toEqual([
+      { service: 'starrocks-be', path: join(m.deploy, 'data/be/second') },
+    ]);
     expect(be['starrocks-be']?.is_unclaimed).toBeUndefined();
     expect(be['starrocks-be']?.owner_id).toBe('a');
   });
@@ -298,13 +371,20 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     ['is free if its BE has left it empty', {}, 0],
     ['is misplaced if it holds a tablet', { 'data/be/second/data/0/10001/a.dat': '' }, 1],
     ['is misplaced while its BE is a member', { 'state/be-1/member': '7\n' }, 1],
-    ['is misplaced where this BE had data', { 'state/be/member': '7\n/opt/starrocks/be/storage-1\n' }, 1],
+    [
+      'is misplaced where this BE had data',
+      { 'state/be/member': '7\n/opt/starrocks/be/storage-1\n' },
+      1,
+    ],
   ])('the folder of another BE %s', async (_, files: Readonly<Record<string, string>>, count) => {
     const m = machine(shell);
     write(m, 'state/be/member', '7\n/opt/starrocks/be/storage\n');
-    for (const folder of ['state/be', 'data/be/storage']) write(m, `${folder}/starrocks-ha.owner`, 'a\n');
-    for (const folder of ['state/be-1', 'data/be/second']) write(m, `${folder}/starrocks-ha.owner`, 'b\n');
-    for (const folder of ['storage', 'second']) write(m, `data/be/${folder}/cluster_id`, '7-3.3.18');
+    for (const folder of ['state/be', 'data/be/storage'])
+      write(m, `${folder}/starrocks-ha.owner`, 'a\n');
+    for (const folder of ['state/be-1', 'data/be/second'])
+      write(m, `${folder}/starrocks-ha.owner`, 'b\n');
+    for (const folder of ['storage', 'second'])
+      write(m, `data/be/${folder}/cluster_id`, '7-3.3.18');
     mkdirSync(join(m.deploy, 'data/be/second/data/0'), { recursive: true });
     for (const [path, text] of Object.entries(files)) write(m, path, text);
     expect((await look(m)).misplaced_folders ?? []).toHaveLength(count);
@@ -319,7 +399,9 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     write(m, 'data/be/storage/cluster_id', '7-3.3.18');
     const desired = { ...cluster, hosts: [m.host] };
     const world = { ...deployed(desired), hosts: { [m.host.address]: knownValue(await look(m)) } };
-    const [hint = ''] = readOnlyView(desired, world).backends.map(node => findMisplacedData(node)?.advice.hint);
+    const [hint = ''] = readOnlyView(desired, world).backends.map(
+      node => findMisplacedData(node)?.advice.hint,
+    );
     expect(hint).toContain('system disk');
     await m.exec(hint.split('`')[1] ?? '');
     expect((await look(m)).misplaced_folders).toBeUndefined();
@@ -336,10 +418,18 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     write(m, 'disk2/fe/meta/image/VERSION', 'clusterId=7\n');
     write(m, 'disk2/storage/cluster_id', '7-3.3.18');
     write(m, 'disk2/storage/starrocks-ha.owner', 'a\n');
-    const metadata = { service: 'starrocks-fe', path: join(m.deploy, 'data/fe/meta'), found_in: `${disk}/fe/meta` };
+    const metadata = {
+      service: 'starrocks-fe',
+      path: join(m.deploy, 'data/fe/meta'),
+      found_in: `${disk}/fe/meta`,
+    };
     expect((await look(m)).misplaced_folders).toEqual([
       metadata,
-      { service: 'starrocks-be', path: join(m.deploy, 'data/be/storage'), found_in: `${disk}/storage` },
+      {
+        service: 'starrocks-be',
+        path: join(m.deploy, 'data/be/storage'),
+        found_in: `${disk}/storage`,
+      },
     ]);
     write(m, 'disk2/storage/starrocks-ha.owner', 'b\n');
     expect((await look(m)).misplaced_folders).toEqual([metadata]);
@@ -360,7 +450,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     write(m, 'data/fe/meta/image/VERSION', 'clusterId=7\n');
     write(m, 'data/fe/meta/bdb/1.jdb', 'x');
     write(m, 'state/fe/peers', 'fd00::3\n');
-    expect((await look(m)).fe).toMatchObject({ node_name: 'fd00::2_9010_1764', state: { peers: ['fd00::3'] } });
+    expect((await look(m)).fe).toMatchObject({
+      node_name: 'fd00::2_9010_1764',
+      state: { peers: ['fd00::3'] },
+    });
   });
 
   it('finds both metadata checkpoints (FE and StarMgr) of a cluster on object storage', async () => {
@@ -375,7 +468,11 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
 
   it.each([
     ['is empty', '# /dev/sdb %/data ext4\n/dev/sda / ext4\n', false],
-    ['is empty and whose disk is not mounted', '/dev/sda / ext4\n\n/dev/sdb %/data/be/second/ ext4 nofail\n', true],
+    [
+      'is empty and whose disk is not mounted',
+      '/dev/sda / ext4\n\n/dev/sdb %/data/be/second/ ext4 nofail\n',
+      true,
+    ],
   ])('reports a storage folder as lost if it once had data and %s', async (_, fstab, unmounted) => {
     const m = machine(shell);
     write(m, 'data/be/storage/cluster_id', '12345-3.3.18');
@@ -384,7 +481,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     m.variables['LIBMOUNT_FSTAB'] = join(m.root, 'fstab');
     writeFileSync(join(m.root, 'fstab'), fstab.replaceAll('%', m.deploy));
     const lost = [{ path: `${m.deploy}/data/be/second`, unmounted }];
-    expect((await look(m)).be['starrocks-be']).toMatchObject({ storage: 'partial', lost_folders: lost });
+    expect((await look(m)).be['starrocks-be']).toMatchObject({
+      storage: 'partial',
+      lost_folders: lost,
+    });
     // A disk that was added has never had data.
     write(m, 'state/be/member', '12345\n/opt/starrocks/be/storage\n');
     expect((await look(m)).be['starrocks-be']).not.toHaveProperty('lost_folders');
@@ -398,7 +498,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       const Mounts = [{ Source: storage, Destination: '/opt/starrocks/be/storage' }];
       const Config = { Image: 'starrocks/be-ubuntu:3.3.18', Labels: null, Env: [] };
       const State = { ...usual?.State, ...state };
-      m.set('inspect', JSON.stringify([{ ...usual, Name: '/starrocks-be', Config, Mounts, State }]));
+      m.set(
+        'inspect',
+        JSON.stringify([{ ...usual, Name: '/starrocks-be', Config, Mounts, State }]),
+      );
       return (await look(m)).be['starrocks-be']?.lost_folders;
     };
     m.set('ps', listed('starrocks-be', 'starrocks/be-ubuntu:3.3.18', ''));
@@ -406,7 +509,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     // A BE makes this folder again for the next tablet. The container does not mount the second disk, which is new.
     write(m, 'data/be/storage/data/0', '');
     expect(await lostWith({})).toEqual([{ path: storage, unmounted: false }]);
-    expect(await lostWith({ StartedAt: new Date().toISOString() }), 'before its first heartbeat').toBeUndefined();
+    expect(
+      await lostWith({ StartedAt: new Date().toISOString() }),
+      'before its first heartbeat',
+    ).toBeUndefined();
 
     m.variables['LIBMOUNT_FSTAB'] = join(m.root, 'fstab');
     writeFileSync(join(m.root, 'fstab'), `/dev/sdb ${storage} ext4\n`);
@@ -422,7 +528,9 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     writeFileSync(join(m.root, 'fstab'), `/dev/sdb ${m.deploy}/data ext4\n`);
     const { disks, unmounted_folders } = await look(m);
     const mounts = disks.map(({ mount_point = '' }) => mount_point);
-    expect(mounts.filter(mount => !`${m.deploy}/`.startsWith(mount === '/' ? '/' : `${mount}/`))).toEqual([]);
+    expect(
+      mounts.filter(mount => !`${m.deploy}/`.startsWith(mount === '/' ? '/' : `${mount}/`)),
+    ).toEqual([]);
     expect(unmounted_folders).toContain(`${m.deploy}/data/fe/meta`);
     expect(unmounted_folders).not.toContain(`${m.deploy}/data/be/storage`);
     expect(unmounted_folders).not.toContain(m.deploy);
@@ -454,12 +562,18 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const seenAfterStartAt = async (StartedAt: string) => {
       const [usual] = inspected(1, ours);
       const Mounts = [{ Source: file, Destination: '/keystore' }];
-      m.set('inspect', JSON.stringify([{ ...usual, Mounts, State: { ...usual?.State, StartedAt } }]));
+      m.set(
+        'inspect',
+        JSON.stringify([{ ...usual, Mounts, State: { ...usual?.State, StartedAt } }]),
+      );
       const { missing_files, containers } = await look(m, host);
       return { missing: missing_files, changed: containers[0]?.changed_files };
     };
     const longAgo = '2020-01-01T00:00:00Z';
-    m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
+    m.set(
+      'ps',
+      listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'),
+    );
     expect(await seenAfterStartAt(longAgo)).toEqual({ missing: [file] });
 
     write(m, 'keystore', 'new');
@@ -474,7 +588,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     /** Both nodes mount these files, and a run has recorded their content at this time. */
     function mounting(names: readonly string[], recordedAt: Date) {
       const m = machine(shell);
-      const machine_files = names.map(name => ({ host: join(m.root, name), container: `/${name}` }));
+      const machine_files = names.map(name => ({
+        host: join(m.root, name),
+        container: `/${name}`,
+      }));
       for (const { host } of machine_files) writeFileSync(host, 'same');
       for (const note of ['state/fe/mounted.sha256', 'state/be/mounted.sha256']) {
         write(m, note, machine_files.map(({ host }) => `${sha256('same')}  ${host}\n`).join(''));
@@ -492,7 +609,8 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
         fe: m.host.fe && { ...m.host.fe, machine_files },
         be: m.host.be.map(be => ({ ...be, machine_files })),
       };
-      const askedFiles = () => (existsSync(asked) ? readFileSync(asked, 'utf8').match(/\w+\.jar/g) : []);
+      const askedFiles = () =>
+        existsSync(asked) ? readFileSync(asked, 'utf8').match(/\w+\.jar/g) : [];
       return { root: m.root, watch, askedFiles, observe: () => look(m, host) };
     }
 
@@ -512,7 +630,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     });
 
     it('asks once for each file on a mount that hangs, calls it unanswered, and still sees the others', async () => {
-      const { root, watch, askedFiles, observe } = mounting(['a.jar', 'b.jar', 'gone.xml'], new Date(0));
+      const { root, watch, askedFiles, observe } = mounting(
+        ['a.jar', 'b.jar', 'gone.xml'],
+        new Date(0),
+      );
       rmSync(join(root, 'gone.xml'));
       watch('stat', 'exec sleep 600');
       expect(await observe()).toMatchObject({
@@ -527,11 +648,20 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const m = machine(shell);
     const [usual] = inspected(0, ours);
     const hasFailedWith = async (error: string) => {
-      m.set('inspect', JSON.stringify([{ ...usual, State: { ...usual?.State, Status: 'exited', Error: error } }]));
+      m.set(
+        'inspect',
+        JSON.stringify([{ ...usual, State: { ...usual?.State, Status: 'exited', Error: error } }]),
+      );
       return (await look(m)).containers[0]?.has_failed_to_start;
     };
-    m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
-    expect([await hasFailedWith('not a directory'), await hasFailedWith('')]).toEqual([true, undefined]);
+    m.set(
+      'ps',
+      listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'),
+    );
+    expect([await hasFailedWith('not a directory'), await hasFailedWith('')]).toEqual([
+      true,
+      undefined,
+    ]);
   });
 
   it('reads state files from another version of this tool, with missing and unknown fields', async () => {
@@ -543,7 +673,13 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     write(m, 'state/fe/of-a-later-version', 'x');
     write(m, 'state/deployed.json', '{"cluster":"analytics","of_a_later_version":{"a":1}}');
     const { fe, last_deploy } = await look(m);
-    expect(last_deploy).toEqual({ cluster: 'analytics', repository: '', commit: '', run: '', time: '' });
+    expect(last_deploy).toEqual({
+      cluster: 'analytics',
+      repository: '',
+      commit: '',
+      run: '',
+      time: '',
+    });
     expect(fe).toEqual({
       metadata: 'whole',
       image_journal_id: null,
@@ -573,7 +709,9 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     m.fakeCommand('df', 'case "$*" in *second*) exit 1 ;; esac; exec /usr/bin/df "$@"');
     mkdirSync(join(m.deploy, 'data/be/second'), { recursive: true });
     const { disks } = await look(m);
-    expect(disks.map(({ path, total_bytes }) => [path.replace(m.deploy, ''), total_bytes > 0])).toEqual([
+    expect(
+      disks.map(({ path, total_bytes }) => [path.replace(m.deploy, ''), total_bytes > 0]),
+    ).toEqual([
       ['', true],
       ['/data/fe/meta', true],
       ['/data/be/storage', true],
@@ -584,12 +722,19 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
   it('does not mix up the disk sizes of folders if one is on a file system without a size', async () => {
     const m = machine(shell);
     // As uutils leaves out the line of such a one, unless it is to show all.
-    m.fakeCommand('df', 'case $1 in -*a*) exec /usr/bin/df "$@" ;; esac; /usr/bin/df "$@" | sed "/ [/]proc$/d"');
+    m.fakeCommand(
+      'df',
+      'case $1 in -*a*) exec /usr/bin/df "$@" ;; esac; /usr/bin/df "$@" | sed "/ [/]proc$/d"',
+    );
     const { fe } = m.host;
     if (fe === null) throw new Error('no FE');
-    const folders = fe.folders.map(folder => (folder.use === 'meta' ? { ...folder, host: '/proc/meta' } : folder));
+    const folders = fe.folders.map(folder =>
+      folder.use === 'meta' ? { ...folder, host: '/proc/meta' } : folder,
+    );
     const { disks } = await look(m, { ...m.host, fe: { ...fe, folders } });
-    expect(disks.filter(({ total_bytes }) => total_bytes === 0).map(({ path }) => path)).toEqual(['/proc/meta']);
+    expect(disks.filter(({ total_bytes }) => total_bytes === 0).map(({ path }) => path)).toEqual([
+      '/proc/meta',
+    ]);
   });
 
   it("lists a hand-made container separately, and as one of the cluster's once it is adopted", async () => {
@@ -598,7 +743,11 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const made = {
       ...inspected(1, {})[0],
       Name: '/starrocks-fe',
-      Config: { Image: 'starrocks/fe-ubuntu:3.3.18', Labels: null, Env: ['HTTP_PORT=8030', 'A=b=c', 'B=1', 'C=2'] },
+      Config: {
+        Image: 'starrocks/fe-ubuntu:3.3.18',
+        Labels: null,
+        Env: ['HTTP_PORT=8030', 'A=b=c', 'B=1', 'C=2'],
+      },
       HostConfig: { NetworkMode: 'host', RestartPolicy: { Name: 'always' } },
     };
     m.set('inspect', JSON.stringify([made]));
@@ -626,7 +775,9 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     write(m, 'state/adopted', `starrocks-fe ${id} ${FE_DIGEST}\n`);
     const after = await look(m);
     expect([after.hand_made_containers, after.foreign_starrocks]).toEqual([[], []]);
-    expect(after.containers.map(one => [one.service, one.digest])).toEqual([['starrocks-fe', FE_DIGEST]]);
+    expect(after.containers.map(one => [one.service, one.digest])).toEqual([
+      ['starrocks-fe', FE_DIGEST],
+    ]);
   });
 
   it.each([
@@ -663,8 +814,14 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const { host } = machine(shell);
     const asked = (more: Partial<typeof host>) =>
       observeScriptArguments({ ...host, fe: null, ...more }, NO_CACHED_FACTS).slice(2, 5);
-    expect(asked({})).toEqual(['data/fe/meta', 'state/fe', 'data/fe/state'].map(path => `${host.deploy_dir}/${path}`));
-    expect(asked({ fe_meta: '/data/meta' })).toEqual(['/data/meta', `${host.deploy_dir}/state/fe`, '/data/meta.state']);
+    expect(asked({})).toEqual(
+      ['data/fe/meta', 'state/fe', 'data/fe/state'].map(path => `${host.deploy_dir}/${path}`),
+    );
+    expect(asked({ fe_meta: '/data/meta' })).toEqual([
+      '/data/meta',
+      `${host.deploy_dir}/state/fe`,
+      '/data/meta.state',
+    ]);
   });
 
   it('reports incomplete FE metadata as partial', async () => {
@@ -680,12 +837,21 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const [one] = inspected(1, ours);
     const State = { ...one?.State, Status: 'restarting', ExitCode: 137, OOMKilled: true };
     m.set('inspect', JSON.stringify([{ ...one, State }]));
-    expect((await look(m)).containers[0]).toMatchObject({ restarts: 2, exit: { code: 137, oom_killed: true } });
+    expect((await look(m)).containers[0]).toMatchObject({
+      restarts: 2,
+      exit: { code: 137, oom_killed: true },
+    });
   });
 
   it('reports FE metadata as partial if its journal is gone, even though other BDB files remain', async () => {
     const m = machine(shell);
-    for (const name of ['image/ROLE', 'image/VERSION', 'bdb/je.lck', 'bdb/je.info.0', 'bdb/je.config.csv'])
+    for (const name of [
+      'image/ROLE',
+      'image/VERSION',
+      'bdb/je.lck',
+      'bdb/je.info.0',
+      'bdb/je.config.csv',
+    ])
       write(m, `data/fe/meta/${name}`, 'x');
     expect((await look(m)).fe.metadata).toBe('partial');
     write(m, 'data/fe/meta/bdb/00000000.jdb', 'x');
@@ -696,7 +862,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const m = machine(shell);
     const [fe] = inspected(1, ours);
     m.set('ps', listed('starrocks-fe', 'x', 'starrocks-ha.cluster=analytics'));
-    m.set('inspect', JSON.stringify([{ ...fe, State: { ...fe?.State, StartedAt: new Date().toISOString() } }]));
+    m.set(
+      'inspect',
+      JSON.stringify([{ ...fe, State: { ...fe?.State, StartedAt: new Date().toISOString() } }]),
+    );
     m.fakeCommand(
       'dmesg',
       'read -r now _ </proc/uptime; echo "[ $now] Out of memory: Killed process 7 (java) total-vm:1kB"',
@@ -715,7 +884,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
 
   it('runs no `find` in the folder of the login, which root may be unable to open', async () => {
     const m = machine(shell);
-    m.fakeCommand('find', `[ "$PWD" != '${m.temporary}' ] || exit 1; PATH=\${PATH#*:}; exec find "$@"`);
+    m.fakeCommand(
+      'find',
+      `[ "$PWD" != '${m.temporary}' ] || exit 1; PATH=\${PATH#*:}; exec find "$@"`,
+    );
     expect(await look(m, m.host, `cd '${m.temporary}' && `)).toMatchObject({ last_deploy: null });
   });
 
@@ -753,15 +925,25 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
   });
 
   it.each([
-    ['is down', 'Cannot connect to the Docker daemon at unix:///x. Is the docker daemon running?\n', /is not running/],
-    ['may not be used', 'permission denied while trying to connect to the Docker daemon socket\n', /may not use it/],
+    [
+      'is down',
+      'Cannot connect to the Docker daemon at unix:///x. Is the docker daemon running?\n',
+      /is not running/,
+    ],
+    [
+      'may not be used',
+      'permission denied while trying to connect to the Docker daemon socket\n',
+      /may not use it/,
+    ],
     ['fails otherwise', 'something odd\nhappened.\n', /^something odd happened$/],
   ])('reports a Docker that %s, and still reads the other facts', async (_, said, reason) => {
     const m = machine(shell);
     m.set('said', said);
     const world = await look(m);
     expect(world.docker).toMatchObject({ known: false, reason: expect.stringMatching(reason) });
-    expect(!world.docker.known && world.docker.cause === 'forbidden').toBe(said.includes('permission denied'));
+    expect(!world.docker.known && world.docker.cause === 'forbidden').toBe(
+      said.includes('permission denied'),
+    );
     expect(world.fe?.metadata).toBe('empty');
   });
 
@@ -797,11 +979,27 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
   });
 
   it.each([
-    ['a snap', '/var/snap/docker/common/var-lib-docker', "it is Docker from Ubuntu's snap, which cannot see /"],
-    ['rootless', '/home/ann/docker\n["name=seccomp,profile=builtin","name=rootless"]', 'it is rootless Docker, whose'],
-    ['one with other users', '/var/lib/docker/165536.165536\n["name=userns"]', 'it has `userns-remap`, with which'],
+    [
+      'a snap',
+      '/var/snap/docker/common/var-lib-docker',
+      "it is Docker from Ubuntu's snap, which cannot see /",
+    ],
+    [
+      'rootless',
+      '/home/ann/docker\n["name=seccomp,profile=builtin","name=rootless"]',
+      'it is rootless Docker, whose',
+    ],
+    [
+      'one with other users',
+      '/var/lib/docker/165536.165536\n["name=userns"]',
+      'it has `userns-remap`, with which',
+    ],
     ['podman behind the socket', '/var/lib/containers/storage', 'podman answers in its place'],
-    ['Docker Desktop', '/var/lib/docker\nname docker-desktop\nsystem Docker Desktop', 'it is Docker Desktop, whose'],
+    [
+      'Docker Desktop',
+      '/var/lib/docker\nname docker-desktop\nsystem Docker Desktop',
+      'it is Docker Desktop, whose',
+    ],
   ])('reports an unsupported Docker installation, with a fix: %s', async (_, info, reason) => {
     const m = machine(shell);
     m.set('info', `${info}\n`);
@@ -814,9 +1012,15 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
 
   it('accepts a Docker that has already run a container of the cluster, unless it is on another machine', async () => {
     const m = machine(shell);
-    m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
+    m.set(
+      'ps',
+      listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'),
+    );
     m.set('info', '/var/snap/docker/common/var-lib-docker\nname db-9\n');
-    const never = inspected(1, {}).map(one => ({ ...one, State: { ...one.State, StartedAt: '0001-01-01T00:00:00Z' } }));
+    const never = inspected(1, {}).map(one => ({
+      ...one,
+      State: { ...one.State, StartedAt: '0001-01-01T00:00:00Z' },
+    }));
     m.set('inspect', JSON.stringify(never, null, 4));
     expect((await look(m)).docker.known).toBe(false);
     m.set('inspect', JSON.stringify(inspected(1, {}), null, 4));
@@ -837,15 +1041,30 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       { removed_while_unreachable: ['10.0.0.5', 'fd00::6'], problems: ['10.0.0.7'] },
       { why: '"removed_while_unreachable":["10.0.0.8"]' },
     ];
-    for (const [at, record] of records.entries()) writeFileSync(join(history, `${at}.json`), JSON.stringify(record));
-    expect((await look(m)).hosts_removed_while_unreachable).toEqual(['10.0.0.4', '10.0.0.5', 'fd00::6']);
+    for (const [at, record] of records.entries())
+      writeFileSync(join(history, `${at}.json`), JSON.stringify(record));
+    expect((await look(m)).hosts_removed_while_unreachable).toEqual([
+      '10.0.0.4',
+      '10.0.0.5',
+      'fd00::6',
+    ]);
   });
 
   it('skips lines of `docker ps` that have an unexpected form', async () => {
     const m = machine(shell);
-    const theirs = { Id: id, Names: ['starrocks-fe'], Image: 'starrocks/fe-ubuntu:3.3.18', Labels: { a: 'b' } };
-    m.set('ps', `${JSON.stringify(theirs)}\nnull\n7\nno JSON\n${listed('theirs', 'starrocks/be-ubuntu:3.1', '')}`);
-    expect((await look(m)).foreign_starrocks).toEqual(['the container theirs (starrocks/be-ubuntu:3.1)']);
+    const theirs = {
+      Id: id,
+      Names: ['starrocks-fe'],
+      Image: 'starrocks/fe-ubuntu:3.3.18',
+      Labels: { a: 'b' },
+    };
+    m.set(
+      'ps',
+      `${JSON.stringify(theirs)}\nnull\n7\nno JSON\n${listed('theirs', 'starrocks/be-ubuntu:3.1', '')}`,
+    );
+    expect((await look(m)).foreign_starrocks).toEqual([
+      'the container theirs (starrocks/be-ubuntu:3.1)',
+    ]);
   });
 
   it('reports that Docker is not installed', async () => {
@@ -853,11 +1072,23 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const { stdout } = await m.exec(readMachineStateCommand(m.host));
     const facts = factsIn(stdout);
     const reason = 'not-installed';
-    const changed = facts.replace('docker 13\n28.5.2\n2.40.0\n', `docker-error ${reason.length}\n${reason}\n`);
+    const changed = facts.replace(
+      'docker 13\n28.5.2\n2.40.0\n',
+      `docker-error ${reason.length}\n${reason}\n`,
+    );
     expect(changed).not.toBe(facts);
     const without = `seen ${Buffer.from(changed).toString('base64')}\n`;
-    const world = parseObservedMachine(m.host, cluster, { stdout: without, stderr: '', exitCode: 0 }, 0);
-    expect(world.docker).toEqual({ known: false, cause: 'not-installed', reason: 'docker is not installed' });
+    const world = parseObservedMachine(
+      m.host,
+      cluster,
+      { stdout: without, stderr: '', exitCode: 0 },
+      0,
+    );
+    expect(world.docker).toEqual({
+      known: false,
+      cause: 'not-installed',
+      reason: 'docker is not installed',
+    });
   });
 
   it('does not call Compose missing if it only answers too late', async () => {
@@ -883,28 +1114,43 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
 
   it('gives Docker more time if `timeouts.query` is longer', async () => {
     const m = machine(shell);
-    m.fakeCommand('timeout', `[ "$2" != docker ] || echo "$1" >>'${m.fake}/limits'; shift; exec "$@"`);
+    m.fakeCommand(
+      'timeout',
+      `[ "$2" != docker ] || echo "$1" >>'${m.fake}/limits'; shift; exec "$@"`,
+    );
     await m.exec(readMachineStateCommand(m.host, { query: 120 }));
-    expect(new Set(readFileSync(join(m.fake, 'limits'), 'utf8').trim().split('\n'))).toEqual(new Set(['48']));
+    expect(new Set(readFileSync(join(m.fake, 'limits'), 'utf8').trim().split('\n'))).toEqual(
+      new Set(['48']),
+    );
   });
 
-  it.each(['version', 'compose', 'ps', 'inspect'])('calls the nodes unseen if `docker %s` times out', async verb => {
-    const m = machine(shell);
-    m.set('ps', listed('starrocks-fe', 'x', ''));
-    m.fakeCommand('timeout', `[ "$3" != ${verb} ] || exit 124; shift; exec "$@"`);
-    const error = unseenNodesError('10.0.0.1', await look(m), cluster);
-    expect(error?.problem.message).toBe('Docker on 10.0.0.1 did not answer within 8 s, so its containers are unknown.');
-  });
+  it.each(['version', 'compose', 'ps', 'inspect'])(
+    'calls the nodes unseen if `docker %s` times out',
+    async verb => {
+      const m = machine(shell);
+      m.set('ps', listed('starrocks-fe', 'x', ''));
+      m.fakeCommand('timeout', `[ "$3" != ${verb} ] || exit 124; shift; exec "$@"`);
+      const error = unseenNodesError('10.0.0.1', await look(m), cluster);
+      expect(error?.problem.message).toBe(
+        'Docker on 10.0.0.1 did not answer within 8 s, so its containers are unknown.',
+      );
+    },
+  );
 
   it('calls the nodes of a stopped Docker unseen only while they may run, as with live-restore', async () => {
     const m = machine(shell);
     m.fakeCommand('docker', 'echo "Cannot connect to the Docker daemon" >&2; exit 1');
     const last_deploy = { cluster: cluster.cluster, repository: '', commit: '', run: '', time: '' };
     const stopped = { ...(await look(m)), last_deploy, listeners: [], foreign_starrocks: [] };
-    const running = { ...stopped, listeners: [{ port: 9030, service: null, owner_process: 'java' }] };
+    const running = {
+      ...stopped,
+      listeners: [{ port: 9030, service: null, owner_process: 'java' }],
+    };
 
     expect(unseenNodesError('10.0.0.1', stopped, cluster)).toBeNull();
-    expect(unseenNodesError('10.0.0.1', running, cluster)?.problem.message).toContain('its daemon is not running');
+    expect(unseenNodesError('10.0.0.1', running, cluster)?.problem.message).toContain(
+      'its daemon is not running',
+    );
   });
 
   it('reports Docker as not answering, not as having no containers, if `docker inspect` times out', async () => {
@@ -928,7 +1174,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
   it('reads the clock correctly if `date` prints more digits than requested', async () => {
     const m = machine(shell);
     // As that of uutils 0.8, which Ubuntu 26.04 has.
-    m.fakeCommand('date', 'case $1 in *N*) exec /usr/bin/date +%s%N ;; *) exec /usr/bin/date "$@" ;; esac');
+    m.fakeCommand(
+      'date',
+      'case $1 in *N*) exec /usr/bin/date +%s%N ;; *) exec /usr/bin/date "$@" ;; esac',
+    );
     expect(Math.abs((await look(m)).clock_skew_ms)).toBeLessThan(5000);
   });
 
@@ -936,7 +1185,9 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const m = machine(shell);
     m.fakeCommand('date', 'echo Thu Dec 17');
     const answer = await m.exec(readMachineStateCommand(m.host));
-    const { code, message } = problem(() => parseObservedMachine(m.host, cluster, answer, Date.now()));
+    const { code, message } = problem(() =>
+      parseObservedMachine(m.host, cluster, answer, Date.now()),
+    );
     expect([code, message]).toEqual([
       'E_OBSERVE',
       '`date +%s` on 127.0.0.77 printed "Thu Dec 17" instead of the seconds since 1970.',
@@ -956,7 +1207,9 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const port = await listener('0.0.0.0');
     m.set('ps', listed('starrocks-fe', 'x', 'starrocks-ha.cluster=analytics'));
     m.set('inspect', JSON.stringify(inspected(process.pid, ours)));
-    expect(on(port, await look(m, wanting(m, port)))).toMatchObject([{ port, service: 'starrocks-fe' }]);
+    expect(on(port, await look(m, wanting(m, port)))).toMatchObject([
+      { port, service: 'starrocks-fe' },
+    ]);
   });
 
   it("ignores listeners on other loopback addresses only if the host's own address is a loopback address", async () => {
@@ -969,7 +1222,11 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
   it('reports who holds the deploy lock', async () => {
     const m = machine(shell);
     write(m, '.lock', '');
-    write(m, '.lock.owner', JSON.stringify({ run: 'run 7', actor: 'you', commit: 'c', since: 's' }));
+    write(
+      m,
+      '.lock.owner',
+      JSON.stringify({ run: 'run 7', actor: 'you', commit: 'c', since: 's' }),
+    );
     expect((await look(m)).lock).toBeNull();
     const held = await look(m, m.host, `exec 8>>'${m.deploy}/.lock'; flock 8; `);
     expect(held.lock).toEqual({ run: 'run 7', actor: 'you', commit: 'c', since: 's' });
@@ -993,7 +1250,9 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
 
   it('reports whether the SSH user is root', async () => {
     expect((await look(machine(shell, { visitor: true }))).is_without_root).toBe(true);
-    expect((await look(machine(shell))).is_without_root).toBe(process.getuid?.() === 0 ? undefined : true);
+    expect((await look(machine(shell))).is_without_root).toBe(
+      process.getuid?.() === 0 ? undefined : true,
+    );
   });
 
   it('fails with E_TOOLS if `find` is not GNU find', async () => {
@@ -1001,7 +1260,9 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     write(m, 'data/fe/meta/image/VERSION', 'clusterId=12345\n');
     m.fakeCommand('find', 'echo "find: unrecognized: -printf" >&2; exit 1');
     const answer = await m.exec(readMachineStateCommand(m.host));
-    const { code, message } = problem(() => parseObservedMachine(m.host, cluster, answer, Date.now()));
+    const { code, message } = problem(() =>
+      parseObservedMachine(m.host, cluster, answer, Date.now()),
+    );
     expect([code, message]).toEqual(['E_TOOLS', expect.stringContaining('find of GNU findutils')]);
   });
 
@@ -1034,7 +1295,10 @@ describe("the script that reads a machine's state", () => {
     whole.remove();
     const end = stdout.lastIndexOf('\n');
     for (const length of [0, 10, Math.floor(stdout.length / 2), end - 4, end - 8]) {
-      expect(said(stdout.slice(0, length))).toMatchObject({ code: 'E_OBSERVE', host: '127.0.0.77' });
+      expect(said(stdout.slice(0, length))).toMatchObject({
+        code: 'E_OBSERVE',
+        host: '127.0.0.77',
+      });
     }
   });
 
@@ -1073,7 +1337,9 @@ describe("the script that reads a machine's state", () => {
   );
 
   it('fails with the exit code and the last line of stderr if the shell fails', () => {
-    expect(said('', 'one\nsh: awk: not found\n', 127).message).toContain('exit 127: sh: awk: not found');
+    expect(said('', 'one\nsh: awk: not found\n', 127).message).toContain(
+      'exit 127: sh: awk: not found',
+    );
   });
 
   it('fits into one shell argument, and runs under sudo if that is configured', () => {

@@ -12,7 +12,11 @@ describeOnMachines(shells, 'asking an image for its release with', shell => {
   });
 
   /** Asks a machine whose `docker run` does this, and returns the error and what the machine knows afterwards. */
-  async function ask(node_kind: 'fe' | 'be', run: string, { image = 'be:r7', inspect = 'echo sha256:7' } = {}) {
+  async function ask(
+    node_kind: 'fe' | 'be',
+    run: string,
+    { image = 'be:r7', inspect = 'echo sha256:7' } = {},
+  ) {
     const machine = new Machine(shell);
     machine.fakeCommand('docker', `case $1 in image) ${inspect} ;; run) ${run} ;; esac`);
     const session = await openMachineSession(machine.connection(), machine.host, {
@@ -28,7 +32,13 @@ describeOnMachines(shells, 'asking an image for its release with', shell => {
     await session.lock();
 
     const code = await session
-      .run({ kind: 'askRelease', host: machine.host.address, image, node_kind, expected_release: '9.9.9' })
+      .run({
+        kind: 'askRelease',
+        host: machine.host.address,
+        image,
+        node_kind,
+        expected_release: '9.9.9',
+      })
       .then(
         () => null,
         error => error.problem.code,
@@ -38,14 +48,21 @@ describeOnMachines(shells, 'asking an image for its release with', shell => {
 
   it.each([
     ['fe', 'echo Picked up options; echo Build version: 4.1.8; echo Commit hash: 0fee310', '4.1.8'],
-    ['be', 'echo ln: cannot write >&2; echo 3.5.21-0fee310; echo BuildType: RELEASE', '3.5.21-0fee310'],
+    [
+      'be',
+      'echo ln: cannot write >&2; echo 3.5.21-0fee310; echo BuildType: RELEASE',
+      '3.5.21-0fee310',
+    ],
     ['be', 'echo 3.1.17 RELEASE build 0fee310', '3.1.17'],
     ['be', 'printf "\\033[1m\\$(x)\\r\\n"', '1mx'],
     ['be', 'echo no such file >&2; exit 127', ''],
     ['be', 'echo 4.1.8; exit 1', ''],
-  ] as const)('the machine keeps the answer of an %s that does `%s`', async (kind, run, version) => {
-    expect(await ask(kind, run)).toEqual({ code: null, versions: { 'sha256:7': version } });
-  });
+  ] as const)(
+    'the machine keeps the answer of an %s that does `%s`',
+    async (kind, run, version) => {
+      expect(await ask(kind, run)).toEqual({ code: null, versions: { 'sha256:7': version } });
+    },
+  );
 
   it.each([
     [124, 'E_OPERATION'],

@@ -144,7 +144,9 @@ test('the runner pulls an image that it lacks before sending it, and reports a f
 test("the error quotes Docker's reason if a machine cannot load the sent image", async () => {
   put(`here/${NAME}`);
   put('there/full');
-  expect(await send()).toBe(`The image ${IMAGE} cannot be sent to 10.0.0.1: no space left on device.`);
+  expect(await send()).toBe(
+    `The image ${IMAGE} cannot be sent to 10.0.0.1: no space left on device.`,
+  );
 });
 
 test('an image that Docker could not unpack is removed, and does not count as sent', async () => {
@@ -157,7 +159,9 @@ test('an image that Docker could not unpack is removed, and does not count as se
 test('a failed `docker save` is reported as an error of this computer', async () => {
   put(`here/${NAME}`);
   put('here/damaged');
-  expect(await send()).toContain('on the computer that runs this deploy: content digest sha256:a: not found');
+  expect(await send()).toContain(
+    'on the computer that runs this deploy: content digest sha256:a: not found',
+  );
 });
 
 describe('machines with another CPU architecture than the runner', () => {

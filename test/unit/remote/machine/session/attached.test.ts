@@ -8,7 +8,9 @@ import { runStreamedCommand } from '#deploy/remote/machine/session/attached.ts';
 /** Runs commands on this machine, as an SSH server does. @param login what its login script does first */
 const connection = (login: string): Parameters<typeof runStreamedCommand>[0] => ({
   attach: async (command, to) => {
-    const child = spawn('sh', ['-c', `${login}\n${command}`], { env: { ...process.env, SHELL: '/bin/sh' } });
+    const child = spawn('sh', ['-c', `${login}\n${command}`], {
+      env: { ...process.env, SHELL: '/bin/sh' },
+    });
     child.stdin.on('error', () => undefined);
     child.stdout.pipe(to.stdout, { end: false });
     child.stderr.pipe(to.stderr, { end: false });
@@ -38,7 +40,10 @@ describe('a command that a person runs on a machine', () => {
   });
 
   it('gets an empty input if it only follows a log', async () => {
-    expect(await (await run('tied', 'cat; echo err >&2; exit 7')).over).toEqual({ code: 7, said: 'err\n' });
+    expect(await (await run('tied', 'cat; echo err >&2; exit 7')).over).toEqual({
+      code: 7,
+      said: 'err\n',
+    });
   });
 
   it.each([
@@ -48,18 +53,24 @@ describe('a command that a person runs on a machine', () => {
     expect(await (await run('free', 'echo out', login)).over).toEqual(expected);
   });
 
-  it.each(['tied', 'free'] as const)('is killed with all its child processes on a stop request (%s)', async life => {
-    const begun = await run(life, 'sleep 300 & echo $!; wait');
-    const sleeper = Number(await begun.firstOutput);
-    // More than a pipe holds, and the command reads none of it.
-    begun.input.write(Buffer.alloc(300_000, 'y\n'));
-    await begun.stop();
-    expect(await begun.over).toEqual({ code: 143, said: `${sleeper}\n` });
-    // Nobody may have asked yet how it ended.
-    await expect
-      .poll(() => spawnSync('ps', ['-o', 'stat=', '-p', String(sleeper)], { encoding: 'utf8' }).stdout)
-      .toMatch(/^(Z.*\n)?$/);
-  });
+  it.each(['tied', 'free'] as const)(
+    'is killed with all its child processes on a stop request (%s)',
+    async life => {
+      const begun = await run(life, 'sleep 300 & echo $!; wait');
+      const sleeper = Number(await begun.firstOutput);
+      // More than a pipe holds, and the command reads none of it.
+      begun.input.write(Buffer.alloc(300_000, 'y\n'));
+      await begun.stop();
+      expect(await begun.over).toEqual({ code: 143, said: `${sleeper}\n` });
+      // Nobody may have asked yet how it ended.
+      await expect
+        .poll(
+          () =>
+            spawnSync('ps', ['-o', 'stat=', '-p', String(sleeper)], { encoding: 'utf8' }).stdout,
+        )
+        .toMatch(/^(Z.*\n)?$/);
+    },
+  );
 
   it('ends only after the answer to its stop request, so that the caller may close the connection', async () => {
     const { attach, exec } = connection('');
@@ -81,7 +92,10 @@ describe('a command that a person runs on a machine', () => {
     };
     const output = new PassThrough();
     const command = { command: 'echo begun; sleep 300', sudo: false, lifetime: 'free' } as const;
-    const begun = await runStreamedCommand(answeringLate, command, { stdout: output, stderr: output });
+    const begun = await runStreamedCommand(answeringLate, command, {
+      stdout: output,
+      stderr: output,
+    });
     await once(output, 'data');
     await Promise.all([begun.stop(), begun.exitCode.then(() => events.push('end'))]);
     expect(events).toEqual(['answer', 'end']);

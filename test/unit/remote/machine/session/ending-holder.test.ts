@@ -1,7 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { parseObservedMachine, readMachineStateCommand } from '#deploy/remote/machine/observation/observation.ts';
+import {
+  parseObservedMachine,
+  readMachineStateCommand,
+} from '#deploy/remote/machine/observation/observation.ts';
 import { cluster, Machine } from '../machine.ts';
 
 let machine: Machine;
@@ -22,14 +25,21 @@ afterEach(() => {
 });
 
 const REAL_FIND = 'PATH=${PATH#*:} find "$@"';
-const ends = (): string => `kill -9 ${holder.pid}; while [ -e /proc/${holder.pid} ]; do sleep 0.05; done`;
+const ends = (): string =>
+  `kill -9 ${holder.pid}; while [ -e /proc/${holder.pid} ]; do sleep 0.05; done`;
 
 /** Returns the owners of the port. @param search takes the place of the search for holders; `$searches` counts from 1 */
 async function ownersWith(search: string): Promise<string[]> {
   const counted = 'echo >>"$FAKE/searches"; searches=$(wc -l <"$FAKE/searches")';
-  machine.fakeCommand('find', `case $* in *socket:*) ${counted}; ${search} ;; *) ${REAL_FIND} ;; esac`);
+  machine.fakeCommand(
+    'find',
+    `case $* in *socket:*) ${counted}; ${search} ;; *) ${REAL_FIND} ;; esac`,
+  );
   const { fe } = machine.host;
-  const host = { ...machine.host, fe: fe && { ...fe, ports: { ...fe.ports, edit_log_port: port } } };
+  const host = {
+    ...machine.host,
+    fe: fe && { ...fe, ports: { ...fe.ports, edit_log_port: port } },
+  };
   const { listeners } = parseObservedMachine(
     host,
     cluster,
@@ -48,7 +58,9 @@ it('a port is reported free if its process exits right after it was found', asyn
 });
 
 it('the port check waits for an exiting process that shows no open files only when it runs as root', async () => {
-  expect(await ownersWith(`if [ "$searches" = 2 ]; then ${ends()}; fi`)).toEqual(process.getuid?.() === 0 ? [] : ['?']);
+  expect(await ownersWith(`if [ "$searches" = 2 ]; then ${ends()}; fi`)).toEqual(
+    process.getuid?.() === 0 ? [] : ['?'],
+  );
 });
 
 it('a port is reported as in use if its owning process is never found', async () => {

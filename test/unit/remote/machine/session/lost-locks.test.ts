@@ -20,8 +20,14 @@ let sessions: MachineSessions;
 
 beforeEach(async () => {
   machines = new Map([A, B, C].map(address => [address, new Machine('dash')]));
-  const connections = new MachineConnections({ cluster, sshLogin: runOptions(cluster).sshOptions, parallelism: 3 });
-  vi.spyOn(connections, 'reached').mockImplementation(at => machines.get(at)?.connection() as StreamingConnection);
+  const connections = new MachineConnections({
+    cluster,
+    sshLogin: runOptions(cluster).sshOptions,
+    parallelism: 3,
+  });
+  vi.spyOn(connections, 'reached').mockImplementation(
+    at => machines.get(at)?.connection() as StreamingConnection,
+  );
   sessions = new MachineSessions(connections, {
     cluster,
     filesByHost: new Map([...machines].map(([address, { files }]) => [address, files])),
@@ -32,7 +38,12 @@ beforeEach(async () => {
     signal: new AbortController().signal,
   });
   const hosts = [...machines].map(([address, { host }]) => ({ ...host, address }));
-  await lockHosts(runOptions({ ...cluster, hosts }), sessions, deployed(sketchedCluster([{}, {}, {}])), [A]);
+  await lockHosts(
+    runOptions({ ...cluster, hosts }),
+    sessions,
+    deployed(sketchedCluster([{}, {}, {}])),
+    [A],
+  );
 });
 
 afterEach(async () => {
@@ -50,7 +61,8 @@ async function endShell(address: string): Promise<void> {
   await setImmediate();
 }
 
-const upload = (host: string): Promise<void> => sessions.run({ kind: 'stage', host, digest: HOST_DIGEST }, 'more');
+const upload = (host: string): Promise<void> =>
+  sessions.run({ kind: 'stage', host, digest: HOST_DIGEST }, 'more');
 
 it('a run goes on while it holds the locks of a majority of the FE machines', async () => {
   await endShell(B);
@@ -92,8 +104,14 @@ it('a run without its locks still reads StarRocks, and sends no change', async (
     'ALTER TABLE `a` SWAP WITH `b`',
     'ADMIN SET FRONTEND CONFIG ("a" = "b")',
   ];
-  for (const change of changes) expect((await problemOf(sql.query(change))).code).toBe('E_LOCK_LOST');
-  const reads = ['SHOW BACKENDS', 'ADMIN SHOW FRONTEND CONFIG', 'SELECT 1', 'SET forward_to_leader = true'];
+  for (const change of changes)
+    expect((await problemOf(sql.query(change))).code).toBe('E_LOCK_LOST');
+  const reads = [
+    'SHOW BACKENDS',
+    'ADMIN SHOW FRONTEND CONFIG',
+    'SELECT 1',
+    'SET forward_to_leader = true',
+  ];
   for (const read of reads) await sql.query(read);
   expect(received).toEqual(reads);
   sql.close();

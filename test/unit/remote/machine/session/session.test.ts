@@ -33,14 +33,27 @@ import {
 import historyScript from '#deploy/remote/machine/records/history.sh';
 import { splitAuditRecords } from '#deploy/remote/machine/records/history.ts';
 import type { SessionOperation } from '#deploy/remote/machine/session/requests.ts';
-import { type MachineSession, openMachineSession, SESSION_SCRIPT } from '#deploy/remote/machine/session/session.ts';
+import {
+  type MachineSession,
+  openMachineSession,
+  SESSION_SCRIPT,
+} from '#deploy/remote/machine/session/session.ts';
 import type { SshConnection } from '#deploy/remote/ssh/connection.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import unlockScript from '#deploy/run/machines/unlock.sh';
 import { emptyWorld } from '../../../planner/plan/worlds.ts';
 import { hostileTexts } from '../../../planner/review/hostile.ts';
 import { problemOf } from '../../../problem-of.ts';
-import { BE_DIGEST, cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from '../machine.ts';
+import {
+  BE_DIGEST,
+  cluster,
+  describeOnMachines,
+  FE_DIGEST,
+  HOST_DIGEST,
+  Machine,
+  sha256,
+  shells,
+} from '../machine.ts';
 
 const seenBefore: CachedMachineFacts = {
   docker: knownValue({ engine_version: '28.5.2', compose_version: '2.40.0' }),
@@ -64,7 +77,10 @@ new line`;
 type OnHost = SessionOperation;
 const at = '127.0.0.77';
 const stage: OnHost = { kind: 'stage', host: at, digest: HOST_DIGEST };
-const activate = (service: 'starrocks-fe' | 'starrocks-be', expects: string | null = null): OnHost => ({
+const activate = (
+  service: 'starrocks-fe' | 'starrocks-be',
+  expects: string | null = null,
+): OnHost => ({
   kind: 'activate',
   host: at,
   service,
@@ -117,7 +133,11 @@ function tardy(on: Machine, after: Readonly<Record<string, string>>) {
   const up = () =>
     new Transform({
       transform: (chunk: Buffer, _encoding, done) => {
-        sent.push(...[...chunk.toString().matchAll(/(?:^|\.)([a-z]+) \d+ \d+\n/gi)].map(([, op = '']) => op));
+        sent.push(
+          ...[...chunk.toString().matchAll(/(?:^|\.)([a-z]+) \d+ \d+\n/gi)].map(
+            ([, op = '']) => op,
+          ),
+        );
         heard.emit('more');
         done(null, chunk);
       },
@@ -146,7 +166,9 @@ function tardy(on: Machine, after: Readonly<Record<string, string>>) {
 /** Nonce, operation and exit code of an answer. */
 function headOf(answer: string): string[] {
   const line = answer.trim();
-  const head = line.startsWith('= ') ? line.slice(2) : Buffer.from(line, 'base64').toString('utf8', 0, 64);
+  const head = line.startsWith('= ')
+    ? line.slice(2)
+    : Buffer.from(line, 'base64').toString('utf8', 0, 64);
   return head.trimEnd().split(' ');
 }
 
@@ -156,7 +178,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const m = machine(shell);
       const s = await locked(m);
       await s.run(stage);
-      expect(m.tree()).toEqual(m.host.files.map(file => `.staged/${HOST_DIGEST}/${file.path}`).sort());
+      expect(m.tree()).toEqual(
+        m.host.files.map(file => `.staged/${HOST_DIGEST}/${file.path}`).sort(),
+      );
       expect(m.read(`.staged/${HOST_DIGEST}/conf/fe/fe.conf`)).toBe('http_port = 8030\n');
     });
 
@@ -186,7 +210,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       expect((await (await session(m)).observe()).docker).toEqual(seenBefore.docker);
       expect(asked()).toBe(0);
       const unseen = await session(m, {
-        before: { docker: unknownWithReason('its daemon is not running'), image_ids_by_reference: {} },
+        before: {
+          docker: unknownWithReason('its daemon is not running'),
+          image_ids_by_reference: {},
+        },
       });
       expect((await unseen.observe()).docker).toEqual(seenBefore.docker);
       expect(asked()).toBe(2);
@@ -199,8 +226,13 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const s = await session(m, {
         before: { ...seenBefore, image_ids_by_reference: { [fe]: 'sha256:seen', [be]: null } },
       });
-      expect((await s.observe()).image_ids_by_reference).toEqual({ [fe]: 'sha256:seen', [be]: `sha256:${be}` });
-      expect(m.calls.filter(call => call.startsWith('image'))).toEqual([`image|inspect|--format|{{.Id}}|${be}|`]);
+      expect((await s.observe()).image_ids_by_reference).toEqual({
+        [fe]: 'sha256:seen',
+        [be]: `sha256:${be}`,
+      });
+      expect(m.calls.filter(call => call.startsWith('image'))).toEqual([
+        `image|inspect|--format|{{.Id}}|${be}|`,
+      ]);
     });
 
     it.each([
@@ -210,9 +242,12 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const m = machine(shell);
       const names = Array.from({ length: there }, (_one, at) => sha256(`upload ${at}`));
       for (const name of names) mkdirSync(join(m.deploy, '.staged', name), { recursive: true });
-      for (const old of names.slice(3)) utimesSync(join(m.deploy, '.staged', old), new Date(0), new Date(0));
+      for (const old of names.slice(3))
+        utimesSync(join(m.deploy, '.staged', old), new Date(0), new Date(0));
       await (await locked(m)).run(stage);
-      expect(readdirSync(join(m.deploy, '.staged')).sort()).toEqual([HOST_DIGEST, ...names.slice(0, stay)].sort());
+      expect(readdirSync(join(m.deploy, '.staged')).sort()).toEqual(
+        [HOST_DIGEST, ...names.slice(0, stay)].sort(),
+      );
     });
   });
 
@@ -238,7 +273,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
         commit: 'abc',
         run: 'run 1',
       });
-      expect(m.changes).toEqual([`compose|--project-directory|${m.deploy}|up|-d|--no-deps|--pull|never|starrocks-fe|`]);
+      expect(m.changes).toEqual([
+        `compose|--project-directory|${m.deploy}|up|-d|--no-deps|--pull|never|starrocks-fe|`,
+      ]);
     });
 
     it('does nothing if the wanted container already runs', async () => {
@@ -251,7 +288,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
 
     it('replaces a container that mounts all of state/, and leaves the deploy marker as it is', async () => {
       const m = machine(shell);
-      m.container('starrocks-be', BE_DIGEST, { mounts: `/opt/starrocks/run/state ${m.deploy}/state\n` });
+      m.container('starrocks-be', BE_DIGEST, {
+        mounts: `/opt/starrocks/run/state ${m.deploy}/state\n`,
+      });
       m.set('next', BE_DIGEST);
       const s = await locked(m);
       await s.run(stage);
@@ -262,7 +301,11 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
 
     it('tells each BE the FEs of its machine and the ids of the other members, but follows no link', async () => {
       const m = machine(shell);
-      const records = { 'fe/peers': '10.0.0.3', 'fe/secrets': 'A=b', 'be-3/starrocks-ha.owner': 'retired' };
+      const records = {
+        'fe/peers': '10.0.0.3',
+        'fe/secrets': 'A=b',
+        'be-3/starrocks-ha.owner': 'retired',
+      };
       const members = ['be', 'be-1', 'be-2'].map(name => [`${name}/member`, '7']);
       const owners = ['be', 'be-1'].map(name => [`${name}/starrocks-ha.owner`, `id-of-${name}\n`]);
       for (const [path, text = ''] of [...Object.entries(records), ...members, ...owners])
@@ -279,7 +322,12 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       expect(m.read('state/be-1/neighbours')).toBe('peer 10.0.0.4\nowner id-of-be\n');
 
       rmSync(join(m.deploy, 'state/be-1/member'));
-      await s.run({ kind: 'restart', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST });
+      await s.run({
+        kind: 'restart',
+        host: at,
+        service: 'starrocks-be',
+        expected_digest: BE_DIGEST,
+      });
       expect(m.read('state/be/neighbours')).toBe('peer 10.0.0.4\n');
     });
 
@@ -292,7 +340,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
         symlinkSync(join(m.fake, 'program'), join(m.deploy, `state/${path}.starrocks-ha-new`));
 
       await (await locked(m)).run({ kind: 'writeState', host: at, peers: ['10.0.0.4'] });
-      expect([m.said('program'), m.read('state/be/neighbours')]).toEqual(['ours', 'peer 10.0.0.4\n']);
+      expect([m.said('program'), m.read('state/be/neighbours')]).toEqual([
+        'ours',
+        'peer 10.0.0.4\n',
+      ]);
     });
 
     it('unpauses a paused container, which Docker shows as running', async () => {
@@ -305,7 +356,11 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
 
     it("keeps the machine's environment variables from overriding .env or the Compose file", async () => {
       const m = machine(shell);
-      Object.assign(m.variables, { FE_IMAGE: 'theirs', COMPOSE_FILE: '/theirs.yml', DOCKER_HOST: 'unix:///x' });
+      Object.assign(m.variables, {
+        FE_IMAGE: 'theirs',
+        COMPOSE_FILE: '/theirs.yml',
+        DOCKER_HOST: 'unix:///x',
+      });
       m.set('next', FE_DIGEST);
       const s = await locked(m);
       await s.run(stage);
@@ -359,7 +414,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       await s.run(stage);
       const refused = await problemOf(s.run(activate('starrocks-be', old)));
       expect(refused.code).toBe('E_DATA_MOVED');
-      expect(refused.detail?.join()).toContain(`lies in /disk1/be, and ${m.deploy}/data/be/storage`);
+      expect(refused.detail?.join()).toContain(
+        `lies in /disk1/be, and ${m.deploy}/data/be/storage`,
+      );
       expect(m.changes).toEqual([]);
     });
 
@@ -369,7 +426,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       async function withDisks(disks: readonly string[]) {
         const m = machine(shell);
         const first = `/opt/starrocks/be/storage ${m.deploy}/data/be/storage`;
-        const others = disks.map((disk, at) => `/opt/starrocks/be/storage-${at + 2} ${m.root}/${disk}`);
+        const others = disks.map(
+          (disk, at) => `/opt/starrocks/be/storage-${at + 2} ${m.root}/${disk}`,
+        );
         m.container('starrocks-be', old, { mounts: `${[first, ...others].join('\n')}\n` });
         m.set('next', BE_DIGEST);
         for (const disk of disks) mkdirSync(join(m.root, disk, 'data/7'), { recursive: true });
@@ -444,7 +503,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     it('replaces the container if the data folders are unchanged', async () => {
       const m = machine(shell);
       const old = sha256('old');
-      m.container('starrocks-be', old, { mounts: `/opt/starrocks/be/storage ${m.deploy}/data/be/storage\n/x /y\n` });
+      m.container('starrocks-be', old, {
+        mounts: `/opt/starrocks/be/storage ${m.deploy}/data/be/storage\n/x /y\n`,
+      });
       m.set('next', BE_DIGEST);
       const s = await locked(m);
       await s.run(stage);
@@ -458,7 +519,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       await s.run(stage);
       writeFileSync(join(m.deploy, '.env'), 'old\n');
       writeFileSync(join(m.deploy, 'run'), 'a file where a folder belongs');
-      expect((await problemOf(s.run(activate('starrocks-fe')))).message).toContain('no file was changed');
+      expect((await problemOf(s.run(activate('starrocks-fe')))).message).toContain(
+        'no file was changed',
+      );
       expect(m.read('.env')).toBe('old\n');
       expect(m.tree().filter(path => path.endsWith('-new'))).toEqual([]);
       expect(m.changes).toEqual([]);
@@ -466,7 +529,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
 
     it('says what is missing when the upload is not there', async () => {
       const m = machine(shell);
-      expect((await problemOf((await locked(m)).run(activate('starrocks-fe')))).message).toContain('is missing');
+      expect((await problemOf((await locked(m)).run(activate('starrocks-fe')))).message).toContain(
+        'is missing',
+      );
     });
 
     it('binds a new container to its NUMA nodes before it starts', async () => {
@@ -505,7 +570,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
           put(CONF, conf);
           one.container('starrocks-fe', digest);
           one.set('next', FE_DIGEST);
-          await opened.run({ ...activate('starrocks-fe', digest), ...(leader_digest && { leader_digest }) });
+          await opened.run({
+            ...activate('starrocks-fe', digest),
+            ...(leader_digest && { leader_digest }),
+          });
           rmSync(join(one.deploy, SECRETS), { force: true });
         };
         const fallBack = async (leader_digest: string, through = opened) => {
@@ -566,7 +634,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     });
 
     const ownPaths = (m: Machine, below: string): string[] =>
-      (m.read('state/own-paths') ?? '').split('\n').flatMap(line => line.split(`${m.deploy}/${below}`)[1] ?? []);
+      (m.read('state/own-paths') ?? '')
+        .split('\n')
+        .flatMap(line => line.split(`${m.deploy}/${below}`)[1] ?? []);
 
     it('records a missing folder as ours, and in a filled one only the missing names of the node', async () => {
       const m = machine(shell);
@@ -593,7 +663,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       await s.run(stage);
       await s.run(activate('starrocks-fe'));
       mkdirSync(join(folder, 'audit'), { recursive: true });
-      m.container('starrocks-fe', FE_DIGEST, { running: false, mounts: isMounted ? `/plugins ${folder}\n` : '' });
+      m.container('starrocks-fe', FE_DIGEST, {
+        running: false,
+        mounts: isMounted ? `/plugins ${folder}\n` : '',
+      });
       await s.run(activate('starrocks-fe', FE_DIGEST));
       expect(ownPaths(m, 'data/fe/plugins')).toEqual(isMounted ? ['/'] : []);
     });
@@ -611,7 +684,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
 
     it("reports the cause from Docker's output when Compose fails", async () => {
       const m = machine(shell);
-      m.set('no-up', 'Error response from daemon: error setting rlimit type 7: operation not permitted\n');
+      m.set(
+        'no-up',
+        'Error response from daemon: error setting rlimit type 7: operation not permitted\n',
+      );
       const s = await locked(m);
       await s.run(stage);
       const refused = await problemOf(s.run(activate('starrocks-fe')));
@@ -689,7 +765,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       writeFileSync(join(one.deploy, 'config'), `name: x\n${compose('old', 'old')}`);
       const opened = await locked(one, host);
       await opened.run(stage);
-      writeFileSync(join(one.deploy, '.staged', HOST_DIGEST, 'config'), `name: x\n${compose('new', 'new')}`);
+      writeFileSync(
+        join(one.deploy, '.staged', HOST_DIGEST, 'config'),
+        `name: x\n${compose('new', 'new')}`,
+      );
       return { one, opened, host, compiled: text.toString() };
     }
 
@@ -715,7 +794,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
         writeFileSync(join(one.deploy, path), `${one.read(path)}# mine\n`);
         writeFileSync(join(one.deploy, 'config'), `name: x\n${compose('mine', 'mine')}`);
         await opened.run(refresh);
-        expect([one.read('docker-compose.yml'), one.read('.env')]).toEqual([compiled, 'FE_IMAGE=x\n']);
+        expect([one.read('docker-compose.yml'), one.read('.env')]).toEqual([
+          compiled,
+          'FE_IMAGE=x\n',
+        ]);
       },
     );
 
@@ -742,7 +824,11 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     await s.run(stage);
     await s.run({ kind: 'refresh', host: at, digest: HOST_DIGEST });
     const long_ago = new Date('2020-01-01T00:00:00Z');
-    const [kept, edited, script] = ['conf/fe/fe.conf', 'conf/be/be.conf', 'run/bin/fe-entrypoint.sh'] as const;
+    const [kept, edited, script] = [
+      'conf/fe/fe.conf',
+      'conf/be/be.conf',
+      'run/bin/fe-entrypoint.sh',
+    ] as const;
     writeFileSync(join(m.deploy, edited), 'by hand');
     chmodSync(join(m.deploy, script), 0o644);
     for (const path of [kept, edited, script]) utimesSync(join(m.deploy, path), long_ago, long_ago);
@@ -751,7 +837,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       path => statSync(join(m.deploy, path)).mtimeMs !== long_ago.getTime(),
     );
     expect(written).toEqual([edited, script]);
-    expect([m.read(edited), statSync(join(m.deploy, script)).mode & 0o777]).toEqual(['be_port = 9060\n', 0o755]);
+    expect([m.read(edited), statSync(join(m.deploy, script)).mode & 0o777]).toEqual([
+      'be_port = 9060\n',
+      0o755,
+    ]);
   });
 
   it('writes the list of FEs, even an empty one, into both copies of the state folder', async () => {
@@ -779,7 +868,13 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     const switches = Object.fromEntries(
       UPGRADE_SETTING_NAMES.map((key, at) => [key, at < 2 ? '500' : 'false']),
     ) as SettingsOverriddenForUpgrade;
-    await s.run({ kind: 'writeSwitches', host: at, switches, unhealthy_tablets_before: 3, reads_newer_journal: true });
+    await s.run({
+      kind: 'writeSwitches',
+      host: at,
+      switches,
+      unhealthy_tablets_before: 3,
+      reads_newer_journal: true,
+    });
     expect(m.read('state/fe/switches')).toBe(
       'tablet_sched_max_scheduling_tablets 500\ntablet_sched_max_balancing_tablets 500\n' +
         'tablet_sched_disable_balance false\ntablet_sched_disable_colocate_balance false\n' +
@@ -807,7 +902,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     const s = await locked(m);
     await s.run({ kind: 'writeDrain', host: at, service: 'starrocks-be', tablet_count: 120 });
     expect(m.read('state/be/draining')).toMatch(/^120 \d{10}\n$/);
-    expect((await s.observe()).be['starrocks-be']?.drain).toMatchObject({ initial_tablet_count: 120 });
+    expect((await s.observe()).be['starrocks-be']?.drain).toMatchObject({
+      initial_tablet_count: 120,
+    });
     await s.run({ kind: 'writeDrain', host: at, service: 'starrocks-be', tablet_count: null });
     expect(m.read('state/be/draining')).toBeNull();
     expect((await s.observe()).be['starrocks-be']?.drain).toBeUndefined();
@@ -829,11 +926,23 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     m.set('../deploy/data/be/storage/cluster_id', '7-4.1.8');
     const s = await locked(m);
 
-    await s.run({ kind: 'claimFolders', host: at, service, folders: [join(m.deploy, 'data/be/storage')] });
+    await s.run({
+      kind: 'claimFolders',
+      host: at,
+      service,
+      folders: [join(m.deploy, 'data/be/storage')],
+    });
     expect(m.read('state/be/starrocks-ha.owner')).toMatch(/^[\w-]{36}\n$/);
-    expect(m.read('data/be/storage/starrocks-ha.owner')).toBe(m.read('state/be/starrocks-ha.owner'));
+    expect(m.read('data/be/storage/starrocks-ha.owner')).toBe(
+      m.read('state/be/starrocks-ha.owner'),
+    );
 
-    await s.run({ kind: 'writeBlacklisted', host: at, service, frontends: ['10.0.0.1', '10.0.0.2'] });
+    await s.run({
+      kind: 'writeBlacklisted',
+      host: at,
+      service,
+      frontends: ['10.0.0.1', '10.0.0.2'],
+    });
     expect(m.read('state/be/blacklisted')).toBe('10.0.0.1 10.0.0.2\n');
 
     const record = { ...loadRecordOf(emptyWorld(cluster)), format: 2, cluster_id: '7' } as const;
@@ -849,7 +958,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     await s.run({ kind: 'writeRecovery', host: at, phase: 'reset' });
 
     m.fakeCommand('sync', 'exit 1');
-    await expect(s.run({ kind: 'writeRecovery', host: at, phase: null })).rejects.toThrow('cannot be written');
+    await expect(s.run({ kind: 'writeRecovery', host: at, phase: null })).rejects.toThrow(
+      'cannot be written',
+    );
     expect(m.read(record)).toBe('reset\n');
 
     rmSync(join(m.root, 'bin/sync'));
@@ -860,9 +971,15 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
   it('records the guard of metadata images with the own setting and a newer writer, and deletes it again', async () => {
     const m = machine(shell);
     const s = await locked(m);
-    for (const guard of [{ own_setting: false }, { own_setting: true, newer_writer: '4.2.0-rc01' }]) {
+    for (const guard of [
+      { own_setting: false },
+      { own_setting: true, newer_writer: '4.2.0-rc01' },
+    ]) {
       await s.run({ kind: 'writeImageGuard', host: at, guard });
-      expect((await s.observe()).fe).toMatchObject({ image_journal_id: null, state: { image_guard: guard } });
+      expect((await s.observe()).fe).toMatchObject({
+        image_journal_id: null,
+        state: { image_guard: guard },
+      });
     }
     expect(m.read('state/fe/image-guard')).toBe('format 1\nown true\nwriter 4.2.0-rc01\n');
     await s.run({ kind: 'writeImageGuard', host: at, guard: null });
@@ -897,7 +1014,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       expect(listed(m)).toEqual(['lost+found', DATED]);
       expect(listed(m, listed(m)[1])).toEqual(['.hidden', 'cluster_id', 'data']);
       expect(members.map(file => m.read(file))).toEqual([null, null]);
-      expect((await s.observe()).be['starrocks-be']).toMatchObject({ storage: 'empty', joined_cluster_id: null });
+      expect((await s.observe()).be['starrocks-be']).toMatchObject({
+        storage: 'empty',
+        joined_cluster_id: null,
+      });
     });
 
     it('finishes a move that a power loss has cut off, in the same folder', async () => {
@@ -909,14 +1029,22 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
 
     it('fails instead of overwriting a file, and keeps the membership record', async () => {
       const m = having('starrocks-ha-moved.aside/cluster_id', 'cluster_id');
-      expect((await problemOf((await locked(m)).run(aside(m)))).message).toContain('cannot be moved aside');
-      expect([`${STORAGE}/cluster_id`, ...members].map(file => m.read(file))).toEqual(['7\n', '7\n', '7\n']);
+      expect((await problemOf((await locked(m)).run(aside(m)))).message).toContain(
+        'cannot be moved aside',
+      );
+      expect([`${STORAGE}/cluster_id`, ...members].map(file => m.read(file))).toEqual([
+        '7\n',
+        '7\n',
+        '7\n',
+      ]);
     });
 
     it('is refused while the BE runs', async () => {
       const m = having('cluster_id');
       m.container('starrocks-be', BE_DIGEST);
-      expect((await problemOf((await locked(m)).run(aside(m)))).message).toContain('starrocks-be runs');
+      expect((await problemOf((await locked(m)).run(aside(m)))).message).toContain(
+        'starrocks-be runs',
+      );
       expect(listed(m)).toEqual(['cluster_id']);
     });
   });
@@ -954,17 +1082,27 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const m = remembering();
       m.container('starrocks-be', BE_DIGEST);
       const s = await locked(m);
-      expect((await problemOf(s.run(forget(second(m))))).detail?.join()).toContain('starrocks-be runs');
+      expect((await problemOf(s.run(forget(second(m))))).detail?.join()).toContain(
+        'starrocks-be runs',
+      );
       m.container('starrocks-be', BE_DIGEST, { running: false });
       writeFileSync(join(second(m), 'cluster_id'), '7-3.3.18');
-      expect((await problemOf(s.run(forget(second(m))))).detail?.join()).toContain('has data again');
+      expect((await problemOf(s.run(forget(second(m))))).detail?.join()).toContain(
+        'has data again',
+      );
       expect(m.read(copies[0] ?? '')).toContain(paths[1]);
     });
   });
 
   describe('copying metadata', () => {
-    const copy: OnHost = { kind: 'copyMetadata', host: at, release: '3.3.18', expected_digest: FE_DIGEST };
-    const copies = (m: Machine) => readdirSync(join(m.deploy, 'data/fe')).filter(name => name !== 'meta');
+    const copy: OnHost = {
+      kind: 'copyMetadata',
+      host: at,
+      release: '3.3.18',
+      expected_digest: FE_DIGEST,
+    };
+    const copies = (m: Machine) =>
+      readdirSync(join(m.deploy, 'data/fe')).filter(name => name !== 'meta');
     const filled = (m: Machine) => {
       mkdirSync(join(m.deploy, 'data/fe/meta/image'), { recursive: true });
       writeFileSync(join(m.deploy, 'data/fe/meta/image/ROLE'), 'role');
@@ -989,7 +1127,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const m = machine(shell);
       const metadata = (folder: string, clusterId: number, image: number) => {
         mkdirSync(join(m.deploy, 'data/fe', folder, 'image/v2'), { recursive: true });
-        writeFileSync(join(m.deploy, 'data/fe', folder, 'image/VERSION'), `clusterId=${clusterId}\n`);
+        writeFileSync(
+          join(m.deploy, 'data/fe', folder, 'image/VERSION'),
+          `clusterId=${clusterId}\n`,
+        );
         writeFileSync(join(m.deploy, 'data/fe', folder, `image/v2/image.${image}`), '');
       };
       filled(m);
@@ -1043,7 +1184,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const m = machine(shell);
       filled(m);
       m.fakeCommand('df', 'echo Filesystem; echo /dev/sda 100 60 40 60% /');
-      expect(await problemOf((await locked(m)).run(copy))).toMatchObject({ code: 'E_DISK_SHORT', host: at });
+      expect(await problemOf((await locked(m)).run(copy))).toMatchObject({
+        code: 'E_DISK_SHORT',
+        host: at,
+      });
       expect(m.changes).toEqual([]);
       expect(copies(m)).toEqual([]);
     });
@@ -1064,7 +1208,8 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       mkdirSync(join(m.deploy, 'data/fe/meta/image'), { recursive: true });
       writeFileSync(join(m.deploy, 'data/fe/meta/image/ROLE'), 'role');
       mkdirSync(join(m.deploy, 'state/fe'), { recursive: true });
-      for (const name of ['joining', 'refused']) writeFileSync(join(m.deploy, 'state/fe', name), '');
+      for (const name of ['joining', 'refused'])
+        writeFileSync(join(m.deploy, 'state/fe', name), '');
     };
 
     it('renames the folder to a dated name, deletes no metadata, and clears the marker of an unfinished join', async () => {
@@ -1098,7 +1243,12 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     const m = machine(shell);
     m.container('starrocks-be', BE_DIGEST);
     const s = await locked(m);
-    const stop: OnHost = { kind: 'stop', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST };
+    const stop: OnHost = {
+      kind: 'stop',
+      host: at,
+      service: 'starrocks-be',
+      expected_digest: BE_DIGEST,
+    };
     expect((await problemOf(s.run({ ...stop, expected_digest: FE_DIGEST }))).code).toBe('E_SWAP');
     expect(m.changes).toEqual([]);
     await s.run(stop);
@@ -1111,10 +1261,18 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     const fe = { host: at, service: 'starrocks-fe', expected_digest: sha256('old') } as const;
     /** What each makes of docker's verbs, once the FE was asked to end. */
     const operations: readonly { kind: string; operation: OnHost; verbs: string[] }[] = [
-      { kind: 'activate', operation: { ...fe, kind: 'activate', digest: FE_DIGEST }, verbs: ['stop', 'compose'] },
+      {
+        kind: 'activate',
+        operation: { ...fe, kind: 'activate', digest: FE_DIGEST },
+        verbs: ['stop', 'compose'],
+      },
       { kind: 'stop', operation: { ...fe, kind: 'stop' }, verbs: ['stop'] },
       { kind: 'restart', operation: { ...fe, kind: 'restart' }, verbs: ['stop', 'start'] },
-      { kind: 'copyMetadata', operation: { ...fe, kind: 'copyMetadata', release: '3.5.6' }, verbs: ['stop'] },
+      {
+        kind: 'copyMetadata',
+        operation: { ...fe, kind: 'copyMetadata', release: '3.5.6' },
+        verbs: ['stop'],
+      },
     ];
     const gracefully = (operation: OnHost): OnHost => ({ ...operation, graceful: true }) as OnHost;
     /** What docker was told, after the session has taken care of a running FE. */
@@ -1145,13 +1303,18 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       },
     );
 
-    it.each(operations)('is followed by a normal stop if the FE does not exit: $kind', async ({ operation, verbs }) => {
-      const { ended, calls } = await told(gracefully(operation), m => m.set('ends', '1'));
-      expect([ended, calls.map(([verb]) => verb)]).toEqual(['done', ['exec', ...verbs]]);
-    });
+    it.each(operations)(
+      'is followed by a normal stop if the FE does not exit: $kind',
+      async ({ operation, verbs }) => {
+        const { ended, calls } = await told(gracefully(operation), m => m.set('ends', '1'));
+        expect([ended, calls.map(([verb]) => verb)]).toEqual(['done', ['exec', ...verbs]]);
+      },
+    );
 
     it('signals the container again if it has just restarted and misses the first stop signal', async () => {
-      const { ended, calls } = await told(gracefully({ ...fe, kind: 'stop' }), m => m.set('deaf', ''));
+      const { ended, calls } = await told(gracefully({ ...fe, kind: 'stop' }), m =>
+        m.set('deaf', ''),
+      );
       expect([ended, calls.map(([verb]) => verb)]).toEqual(['done', ['exec', 'stop', 'kill']]);
     });
 
@@ -1165,19 +1328,32 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
 
     it('is followed by a start of the old container if Compose cannot replace it', async () => {
       const operation = gracefully({ ...fe, kind: 'activate', digest: FE_DIGEST });
-      const { ended, calls } = await told(operation, m => m.set('no-up', 'error setting rlimit type 7\n'));
-      expect([ended, calls.map(([verb]) => verb)]).toEqual(['E_ULIMIT', ['exec', 'stop', 'compose', 'start']]);
+      const { ended, calls } = await told(operation, m =>
+        m.set('no-up', 'error setting rlimit type 7\n'),
+      );
+      expect([ended, calls.map(([verb]) => verb)]).toEqual([
+        'E_ULIMIT',
+        ['exec', 'stop', 'compose', 'start'],
+      ]);
     });
 
-    it.each(operations)('is skipped unless the operation asks for it: $kind', async ({ kind, operation, verbs }) => {
-      const { calls } = await told(operation);
-      expect(calls.map(([verb]) => verb)).toEqual(kind === 'restart' ? ['restart'] : verbs.slice(-1));
-    });
+    it.each(operations)(
+      'is skipped unless the operation asks for it: $kind',
+      async ({ kind, operation, verbs }) => {
+        const { calls } = await told(operation);
+        expect(calls.map(([verb]) => verb)).toEqual(
+          kind === 'restart' ? ['restart'] : verbs.slice(-1),
+        );
+      },
+    );
   });
 
   it('writes the secrets of a service for its next start, where only this user can read them', async () => {
     const m = machine(shell);
-    const withSecrets = { ...m.host, be: m.host.be.map(be => ({ ...be, secrets: { SECRET_A: 'A', SECRET_B: 'B' } })) };
+    const withSecrets = {
+      ...m.host,
+      be: m.host.be.map(be => ({ ...be, secrets: { SECRET_A: 'A', SECRET_B: 'B' } })),
+    };
     const opened = async (A: string): Promise<MachineSession> => {
       const s = await openMachineSession(m.connection(), withSecrets, {
         ...nobodys(m.files),
@@ -1191,14 +1367,21 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     const s = await opened('one = $1 # ');
     await s.run(stage);
     await s.run(activate('starrocks-be'));
-    expect(readFileSync(kept, 'utf8')).toBe(`SECRET_A=one = $1 # \nSECRET_B=${hostile.replace('\n', '')}\n`);
+    expect(readFileSync(kept, 'utf8')).toBe(
+      `SECRET_A=one = $1 # \nSECRET_B=${hostile.replace('\n', '')}\n`,
+    );
     expect(statSync(kept).mode & 0o777).toBe(0o600);
     expect(statSync(dirname(kept)).mode & 0o777).toBe(0o750);
     await s.run(activate('starrocks-fe'));
     expect(existsSync(join(m.host.deploy_dir, 'state/fe/secrets'))).toBe(false);
     await s.close();
     m.container('starrocks-be', BE_DIGEST);
-    await (await opened('two')).run({ kind: 'restart', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST });
+    await (await opened('two')).run({
+      kind: 'restart',
+      host: at,
+      service: 'starrocks-be',
+      expected_digest: BE_DIGEST,
+    });
     expect(readFileSync(kept, 'utf8')).toContain('SECRET_A=two\n');
   });
 
@@ -1211,7 +1394,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     const staged = join(m.host.deploy_dir, '.staged', HOST_DIGEST, 'docker-compose.yml');
     writeFileSync(staged, `      - type: bind\n        source: ${missing}\n`);
     const before = m.read('docker-compose.yml');
-    expect((await problemOf(s.run(activate('starrocks-be', 'old')))).message).toContain(`${missing} is missing there`);
+    expect((await problemOf(s.run(activate('starrocks-be', 'old')))).message).toContain(
+      `${missing} is missing there`,
+    );
     expect([m.changes, m.read('docker-compose.yml')]).toEqual([[], before]);
     writeFileSync(missing, '');
     await s.run(activate('starrocks-be', 'old'));
@@ -1227,7 +1412,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       `  ${service}:\n    volumes:\n      - type: bind\n        source: /no/file\n`;
 
     writeFileSync(staged, `  starrocks-fe:\n${mountingMissingFile('starrocks-be')}`);
-    expect((await problemOf(s.run(activate('starrocks-be', 'old')))).message).toContain('/no/file is missing there');
+    expect((await problemOf(s.run(activate('starrocks-be', 'old')))).message).toContain(
+      '/no/file is missing there',
+    );
     writeFileSync(staged, `${mountingMissingFile('starrocks-fe')}  starrocks-be:\n`);
     await s.run(activate('starrocks-be', 'old'));
   });
@@ -1238,7 +1425,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     m.container('starrocks-be', BE_DIGEST);
     const s = await locked(m);
     writeFileSync(file, 'renewed');
-    writeFileSync(join(m.deploy, 'docker-compose.yml'), `      - type: bind\n        source: ${file}\n`);
+    writeFileSync(
+      join(m.deploy, 'docker-compose.yml'),
+      `      - type: bind\n        source: ${file}\n`,
+    );
     await s.run({ kind: 'restart', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST });
     expect(m.read('state/be/mounted.sha256')?.trim()).toBe(`${sha256('renewed')}  ${file}`);
   });
@@ -1278,7 +1468,10 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     expect(m.read('state/adopted')).toBeNull();
     await s.run(adopt(made));
     await s.run(adopt(made));
-    expect([m.read('state/adopted'), m.changes]).toEqual([`starrocks-be ${made} ${BE_DIGEST}\n`, []]);
+    expect([m.read('state/adopted'), m.changes]).toEqual([
+      `starrocks-be ${made} ${BE_DIGEST}\n`,
+      [],
+    ]);
     // From now on it carries that digest: it can be restarted, and is replaced only by who has seen it.
     await s.run({ kind: 'restart', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST });
     expect(m.changes).toEqual(['restart|starrocks-be|']);
@@ -1306,8 +1499,18 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       null,
       false,
     ],
-    ['go if an earlier version has left them', { kind: 'refresh', host: at, digest: HOST_DIGEST }, '[]', false],
-    ['stay while its container reads them', activate('starrocks-fe'), '/opt/starrocks/run/state/be/secrets', true],
+    [
+      'go if an earlier version has left them',
+      { kind: 'refresh', host: at, digest: HOST_DIGEST },
+      '[]',
+      false,
+    ],
+    [
+      'stay while its container reads them',
+      activate('starrocks-fe'),
+      '/opt/starrocks/run/state/be/secrets',
+      true,
+    ],
     ['stay if Docker does not answer', activate('starrocks-fe'), null, true],
   ])('the secrets of a BE %s', async (_, operation, inspected, stay) => {
     const m = machine(shell);
@@ -1341,8 +1544,14 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     mkdirSync(join(m.deploy, 'data/be/storage'), { recursive: true });
     const folders = ['data/be/storage', 'data/be-1/storage'].map(folder => join(m.deploy, folder));
     await s.run({ kind: 'retire', host: at, service: 'starrocks-be', folders });
-    expect(JSON.parse(m.read('data/be/storage.retired') ?? '')).toMatchObject({ run: 'run 1', commit: 'abc' });
-    expect([existsSync(folders[0] ?? ''), m.read('data/be-1/storage.retired')]).toEqual([true, null]);
+    expect(JSON.parse(m.read('data/be/storage.retired') ?? '')).toMatchObject({
+      run: 'run 1',
+      commit: 'abc',
+    });
+    expect([existsSync(folders[0] ?? ''), m.read('data/be-1/storage.retired')]).toEqual([
+      true,
+      null,
+    ]);
   });
 
   describe('rebooting the machine', () => {
@@ -1390,7 +1599,12 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const { m, boots } = bootable();
       m.container('starrocks-fe', FE_DIGEST);
       const s = await locked(m);
-      const stop: OnHost = { kind: 'stop', host: at, service: 'starrocks-fe', expected_digest: FE_DIGEST };
+      const stop: OnHost = {
+        kind: 'stop',
+        host: at,
+        service: 'starrocks-fe',
+        expected_digest: FE_DIGEST,
+      };
       await s.run(plan);
       await s.run(stop);
       expect((await s.observe()).reboot_phase).toBe('due');
@@ -1458,7 +1672,11 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       const { m } = bootable();
       const s = await locked(m);
       const file = join(m.root, 'told');
-      await s.run({ kind: 'runCommand', host: at, command: `printf %s "it's \\$HOME 漢" >'${file}'\ntrue` });
+      await s.run({
+        kind: 'runCommand',
+        host: at,
+        command: `printf %s "it's \\$HOME 漢" >'${file}'\ntrue`,
+      });
       expect(readFileSync(file, 'utf8')).toBe("it's $HOME 漢");
       const command = 'for i in 1 2 3; do echo "line $i"; done; echo hunter22 >&2; exit 7';
       await expect(s.run({ kind: 'runCommand', host: at, command })).rejects.toMatchObject({
@@ -1471,7 +1689,8 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     const m = machine(shell);
     const history = join(m.deploy, 'state/history');
     mkdirSync(history, { recursive: true });
-    for (let run = 10; run < 70; run += 1) writeFileSync(join(history, `20260101T0000${run}Z-old.json`), '{}\n');
+    for (let run = 10; run < 70; run += 1)
+      writeFileSync(join(history, `20260101T0000${run}Z-old.json`), '{}\n');
     await (await locked(m)).record('{"format":1}\n');
     const kept = readdirSync(history).sort();
     expect([kept.length, kept[0]]).toEqual([50, '20260101T000021Z-old.json']);
@@ -1503,7 +1722,9 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     await opened.run({ kind: 'pull', host: at, image: 'starrocks/fe:9' });
     expect(m.said('login')).toBeNull();
     await opened.run({ kind: 'pull', host: at, image: 'mirror:5000/starrocks/fe:9' });
-    expect(JSON.parse(m.said('login') ?? '')).toEqual({ auths: { 'mirror:5000': { auth: btoa('ci:hunter22') } } });
+    expect(JSON.parse(m.said('login') ?? '')).toEqual({
+      auths: { 'mirror:5000': { auth: btoa('ci:hunter22') } },
+    });
     const folder = /^--config\|([^|]+)\|pull/m.exec(m.calls.join('\n'))?.[1] ?? '';
     expect(folder).toMatch(/^\/.*\/login$/);
     expect(existsSync(folder)).toBe(false);
@@ -1522,7 +1743,12 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     mkdirSync(join(m.deploy, 'é “x”'), { recursive: true });
     writeFileSync(join(m.deploy, 'é “x”/y'), '');
     const world = await (await locked(m)).observe();
-    const first = parseObservedMachine(m.host, cluster, await m.exec(readMachineStateCommand(m.host)), 0);
+    const first = parseObservedMachine(
+      m.host,
+      cluster,
+      await m.exec(readMachineStateCommand(m.host)),
+      0,
+    );
     // Who has the lock a session knows without a look.
     expect(first.lock).toMatchObject({ run: 'run 1', actor: 'me', commit: 'abc' });
     const apart = { lock: null, disks: expect.anything() };
@@ -1537,7 +1763,10 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       const second = await session(m, { run: 'run 2' });
       expect(await first.lock()).toMatchObject({ locked: true });
       expect(await first.lock()).toMatchObject({ locked: true });
-      expect(await second.lock()).toMatchObject({ locked: false, owner: { run: hostile, actor: 'me' } });
+      expect(await second.lock()).toMatchObject({
+        locked: false,
+        owner: { run: hostile, actor: 'me' },
+      });
       await first.close();
       expect(await second.lock()).toMatchObject({ locked: true });
     });
@@ -1556,7 +1785,10 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       await locked(m);
       m.children[0]?.stdin?.destroy();
       const second = await session(m);
-      await vi.waitFor(async () => expect(await second.lock()).toMatchObject({ locked: true }), 10_000);
+      await vi.waitFor(
+        async () => expect(await second.lock()).toMatchObject({ locked: true }),
+        10_000,
+      );
     });
 
     it('stays held while a command started by a killed session still runs', async () => {
@@ -1576,20 +1808,27 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       // Opening the pipe for writing lets compose go on.
       const release = spawn('sh', ['-c', 'echo >"$1"', 'sh', join(m.fake, 'hold')]);
       await once(release, 'close');
-      await vi.waitFor(async () => expect(await second.lock()).toMatchObject({ locked: true }), 10_000);
+      await vi.waitFor(
+        async () => expect(await second.lock()).toMatchObject({ locked: true }),
+        10_000,
+      );
     });
 
     it('is shown by the unlock script with its owner and whether that process is alive', async () => {
       const m = machine(shell);
       const look = async () => {
-        const { stdout } = await m.exec(`sh -c ${shellQuote(unlockScript)} sh ${shellQuote(m.deploy)} look`);
+        const { stdout } = await m.exec(
+          `sh -c ${shellQuote(unlockScript)} sh ${shellQuote(m.deploy)} look`,
+        );
         return stdout.split('\n').slice(2, -1);
       };
       expect(await look()).toEqual(['state free']);
       await locked(m);
       const held = await look();
       expect(held[0]).toMatch(/^owner \{.*"run":"run 1"/);
-      expect(held).toContain(`process ${m.children[1]?.pid} ${shell === 'bash 5.0' ? 'bash' : 'sh'}`);
+      expect(held).toContain(
+        `process ${m.children[1]?.pid} ${shell === 'bash 5.0' ? 'bash' : 'sh'}`,
+      );
       expect(held.at(-1)).toBe('state alive');
     });
 
@@ -1639,7 +1878,8 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     expect(m.read('state/fe/peers')).toBe(`${hostile}\n-n\n\n`);
     expect(m.calls.join('\n')).toContain(`pull|--quiet|${hostile}|`);
     expect((await s.observe()).last_deploy?.run).toBe(hostile);
-    for (const place of [m.root, m.deploy, '/']) expect(existsSync(join(place, 'pwned'))).toBe(false);
+    for (const place of [m.root, m.deploy, '/'])
+      expect(existsSync(join(place, 'pwned'))).toBe(false);
   });
 
   it('stores text with special characters in the run history, and reads it back unchanged', async () => {
@@ -1647,7 +1887,9 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     const s = await locked(m);
     const record = JSON.stringify({ why: hostileTexts });
     await s.record(`${record}\n`);
-    const { stdout } = await m.exec(`sh -c ${shellQuote(historyScript)} sh ${shellQuote(m.deploy)}`);
+    const { stdout } = await m.exec(
+      `sh -c ${shellQuote(historyScript)} sh ${shellQuote(m.deploy)}`,
+    );
     expect(splitAuditRecords(stdout)).toEqual([`${record}\n`]);
   });
 
@@ -1665,16 +1907,25 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     mkdirSync(m.deploy);
     chmodSync(m.deploy, 0o555);
     const s = await session(m);
-    expect(await problemOf(s.lock())).toMatchObject({ code: 'E_PERMISSION', host: at, step: 'lock' });
+    expect(await problemOf(s.lock())).toMatchObject({
+      code: 'E_PERMISSION',
+      host: at,
+      step: 'lock',
+    });
   });
 
   describe('a request', () => {
     const block = (...words: string[]) => words.map(word => `${word}\n`).join('');
-    const request = (op: string, block = '') => `${`${op} ${block.length} 0\n${block}`.padEnd(2047)}.`;
+    const request = (op: string, block = '') =>
+      `${`${op} ${block.length} 0\n${block}`.padEnd(2047)}.`;
     const raw = (m: Machine) => {
-      const child = spawn(join(m.root, 'bin/sh'), ['-c', SESSION_SCRIPT, 'sh', 'N', m.deploy, '5', '/'], {
-        env: { PATH: `${join(m.root, 'bin')}:${process.env['PATH']}`, FAKE: m.fake },
-      });
+      const child = spawn(
+        join(m.root, 'bin/sh'),
+        ['-c', SESSION_SCRIPT, 'sh', 'N', m.deploy, '5', '/'],
+        {
+          env: { PATH: `${join(m.root, 'bin')}:${process.env['PATH']}`, FAKE: m.fake },
+        },
+      );
       let said = '';
       child.stdout.on('data', chunk => {
         said += chunk;
@@ -1686,7 +1937,10 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     it('that is truncated at any point is not executed', async () => {
       const m = machine(shell);
       m.container('starrocks-be', BE_DIGEST);
-      const whole = request('stop', block('service=starrocks-be', `seen_digest=${BE_DIGEST}`, 'exit_seconds=0'));
+      const whole = request(
+        'stop',
+        block('service=starrocks-be', `seen_digest=${BE_DIGEST}`, 'exit_seconds=0'),
+      );
       for (const length of [5, 30, 64, whole.length - 1]) {
         const { child } = raw(m);
         child.stdin.end(lock + whole.slice(0, length));
@@ -1713,7 +1967,9 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       const m = machine(shell);
       m.container('starrocks-be', BE_DIGEST);
       const { child, said } = raw(m);
-      child.stdin.end(lock + request('stop', block('service=starrocks-be', `seen_digest=${BE_DIGEST}`)));
+      child.stdin.end(
+        lock + request('stop', block('service=starrocks-be', `seen_digest=${BE_DIGEST}`)),
+      );
       await once(child, 'close');
 
       const answer = said().trim().split(/\n+/).at(-1) ?? '';
@@ -1741,7 +1997,9 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
         return m.read('state/fe/peers');
       };
       const room =
-        2047 - 'writeState 2000 0\n'.length - block(`copies=${join(m.deploy, 'data/be/state')}`, 'peers+=').length;
+        2047 -
+        'writeState 2000 0\n'.length -
+        block(`copies=${join(m.deploy, 'data/be/state')}`, 'peers+=').length;
       for (let length = room - 3; length <= room + 3; length += 1) {
         const name = 'x'.repeat(length);
         expect(await written(name)).toBe(`${name}\n`);
@@ -1784,7 +2042,8 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     const { port } = server.address() as AddressInfo;
     const fe = m.host.fe && { ...m.host.fe, ports: { ...m.host.fe.ports, query_port: port } };
     const s = await session(m, {}, { ...m.host, fe });
-    const owner = async () => (await s.observe()).listeners.find(one => one.port === port)?.owner_process;
+    const owner = async () =>
+      (await s.observe()).listeners.find(one => one.port === port)?.owner_process;
     const owners = [await owner(), await owner()];
     server.close();
     const other = spawn(process.execPath, [
@@ -1797,7 +2056,9 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     } finally {
       other.kill();
     }
-    expect(owners).toEqual([process.pid, process.pid, other.pid].map(pid => expect.stringContaining(`(${pid})`)));
+    expect(owners).toEqual(
+      [process.pid, process.pid, other.pid].map(pid => expect.stringContaining(`(${pid})`)),
+    );
   });
 
   it('fails with E_TMP if it cannot create a temporary folder', async () => {
@@ -1816,7 +2077,10 @@ describe('a session on a machine that does not answer', () => {
   const hung = () => {
     const m = machine('dash');
     const { open } = m.connection();
-    return { m, connection: { ...m.connection(), open: (_: string) => open('cat >/dev/null; true') } };
+    return {
+      m,
+      connection: { ...m.connection(), open: (_: string) => open('cat >/dev/null; true') },
+    };
   };
 
   it('times out after the query timeout, and the error names the machine', async () => {
@@ -1827,8 +2091,16 @@ describe('a session on a machine that does not answer', () => {
   });
 
   it.each<[number, string, OnHost]>([
-    [900, 'one operation', { kind: 'stop', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST }],
-    [cluster.timeouts.pull + 60, 'a pull, a minute after its own limit', { kind: 'pull', host: at, image: 'x' }],
+    [
+      900,
+      'one operation',
+      { kind: 'stop', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST },
+    ],
+    [
+      cluster.timeouts.pull + 60,
+      'a pull, a minute after its own limit',
+      { kind: 'pull', host: at, image: 'x' },
+    ],
   ])('times out after %i s of %s', async (seconds, _what, operation) => {
     const m = machine('dash');
     const s = await locked(m);
@@ -1856,8 +2128,15 @@ describe('a session on a machine that does not answer', () => {
   it("fails with the shell's stderr if the shell exits at once", async () => {
     const m = machine('dash');
     const { open } = m.connection();
-    const connection = { ...m.connection(), open: (_: string) => open('echo "no shell for you" >&2; exit 1') };
+    const connection = {
+      ...m.connection(),
+      open: (_: string) => open('echo "no shell for you" >&2; exit 1'),
+    };
     const lost = await problemOf(openMachineSession(connection, m.host, nobodys(m.files)));
-    expect(lost).toMatchObject({ code: 'E_CONNECTION_LOST', host: at, detail: ['no shell for you'] });
+    expect(lost).toMatchObject({
+      code: 'E_CONNECTION_LOST',
+      host: at,
+      detail: ['no shell for you'],
+    });
   });
 });

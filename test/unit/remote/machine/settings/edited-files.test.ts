@@ -1,7 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { parseObservedMachine, readMachineStateCommand } from '#deploy/remote/machine/observation/observation.ts';
+import {
+  parseObservedMachine,
+  readMachineStateCommand,
+} from '#deploy/remote/machine/observation/observation.ts';
 import { cluster, describeOnMachines, FE_DIGEST, Machine, sha256, shells } from '../machine.ts';
 
 const [CONF, STARTED] = ['conf/fe/fe.conf', 'state/fe/started.conf'];
@@ -23,9 +26,21 @@ describeOnMachines(shells, 'the edited files of a machine with', shell => {
     };
     const State = { Status: 'running', StartedAt: new Date(startedMs).toISOString() };
     m.set('ps', '{"ID":"a1","Names":"starrocks-fe"}\n');
-    m.set('inspect', JSON.stringify([{ Id: 'a1', Name: '/starrocks-fe', Config: { Labels }, State, Mounts: [] }]));
-    const seen = parseObservedMachine(m.host, cluster, await m.exec(readMachineStateCommand(m.host)), Date.now());
-    return seen.edited_files?.flatMap(file => [file.current_text, file.loaded_text, file.uploaded_text]);
+    m.set(
+      'inspect',
+      JSON.stringify([{ Id: 'a1', Name: '/starrocks-fe', Config: { Labels }, State, Mounts: [] }]),
+    );
+    const seen = parseObservedMachine(
+      m.host,
+      cluster,
+      await m.exec(readMachineStateCommand(m.host)),
+      Date.now(),
+    );
+    return seen.edited_files?.flatMap(file => [
+      file.current_text,
+      file.loaded_text,
+      file.uploaded_text,
+    ]);
   }
 
   it.each([
@@ -39,12 +54,21 @@ describeOnMachines(shells, 'the edited files of a machine with', shell => {
   it.each([
     ['older', 600_000, 'one\n'],
     ['newer', -600_000, null],
-  ])('go by the time of a file that is %s than a start without a record', async (_, offsetMs, loaded) => {
-    expect(await textsWith({ ...upload, [CONF]: 'one' }, Date.now() + offsetMs)).toEqual(['one\n', loaded, 'ours\n']);
-  });
+  ])(
+    'go by the time of a file that is %s than a start without a record',
+    async (_, offsetMs, loaded) => {
+      expect(await textsWith({ ...upload, [CONF]: 'one' }, Date.now() + offsetMs)).toEqual([
+        'one\n',
+        loaded,
+        'ours\n',
+      ]);
+    },
+  );
 
   it('leave out the record of an earlier start', async () => {
-    expect(await textsWith({ ...upload, [CONF]: 'ours', [STARTED]: 'one' }, Date.now() + 600_000)).toBeUndefined();
+    expect(
+      await textsWith({ ...upload, [CONF]: 'ours', [STARTED]: 'one' }, Date.now() + 600_000),
+    ).toBeUndefined();
   });
 
   it.each([

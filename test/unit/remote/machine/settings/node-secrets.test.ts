@@ -1,12 +1,23 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { NodeSecrets, readSecretsFiles, type SecretsFile } from '#deploy/remote/machine/settings/node-secrets.ts';
+import {
+  NodeSecrets,
+  readSecretsFiles,
+  type SecretsFile,
+} from '#deploy/remote/machine/settings/node-secrets.ts';
 import { checkSecretsAreOneSet } from '#deploy/run/plan/secret-changes.ts';
 import { cluster } from '../../../planner/plan/worlds.ts';
 
-const [A, B, C] = ['10.0.0.1/starrocks-fe', '10.0.0.2/starrocks-fe', '10.0.0.3/starrocks-fe'] as const;
+const [A, B, C] = [
+  '10.0.0.1/starrocks-fe',
+  '10.0.0.2/starrocks-fe',
+  '10.0.0.3/starrocks-fe',
+] as const;
 const hostsWith = (variable: string) =>
-  cluster([{}, {}, {}]).hosts.map(host => ({ ...host, fe: host.fe && { ...host.fe, secrets: { PWD: variable } } }));
+  cluster([{}, {}, {}]).hosts.map(host => ({
+    ...host,
+    fe: host.fe && { ...host.fe, secrets: { PWD: variable } },
+  }));
 
 let files: Map<string, SecretsFile>;
 const values = () => [...files.values()].map(file => file.get('PWD'));
@@ -37,13 +48,17 @@ it('a container of an earlier definition gets new values, and keeps a secret tha
   const secrets = new NodeSecrets(hostsWith('LDAP'), { LDAP: 'third' }, 'keep newer');
   secrets.addFiles(new Map([[A, new Map([...(files.get(A) ?? []), ['DROPPED', 'kept']])]]));
 
-  expect(Object.fromEntries(secrets.fileForEarlierDefinition(A))).toMatchObject({ PWD: 'third', DROPPED: 'kept' });
+  expect(Object.fromEntries(secrets.fileForEarlierDefinition(A))).toMatchObject({
+    PWD: 'third',
+    DROPPED: 'kept',
+  });
   expect(secrets.fileFor(A).has('DROPPED')).toBe(false);
 });
 
 it('a replaced value does not come back, also after a further change', () => {
   start([A, B], 'third');
-  for (const old of ['first', 'second']) expect(start([A, B], old)).toEqual({ ...NOTHING, outdated: ['LDAP'] });
+  for (const old of ['first', 'second'])
+    expect(start([A, B], old)).toEqual({ ...NOTHING, outdated: ['LDAP'] });
   expect(values()).toEqual(['third', 'third']);
 });
 
@@ -55,7 +70,10 @@ it('a new node gets the newer value, and still knows the replaced one when the o
 
 it('a value with which a new node joins replaces that of the others, and the plan names that', () => {
   expect(start([C], 'third').changed).toEqual(['LDAP']);
-  expect([start([C], 'second').outdated, values()]).toEqual([['LDAP'], ['second', 'second', 'third']]);
+  expect([start([C], 'second').outdated, values()]).toEqual([
+    ['LDAP'],
+    ['second', 'second', 'third'],
+  ]);
   expect([start([A, B, C], 'third').outdated, values()]).toEqual([[], ['third', 'third', 'third']]);
 });
 
@@ -70,13 +88,22 @@ describe('a user and its password', () => {
   }));
   const logins = () => [...files.values()].map(file => `${file.get('USR')}/${file.get('PWD')}`);
 
-  function startWith(nodes: string[], login: string, policy: 'keep newer' | 'revert' = 'keep newer') {
+  function startWith(
+    nodes: string[],
+    login: string,
+    policy: 'keep newer' | 'revert' = 'keep newer',
+  ) {
     const [USER = '', PASSWORD = ''] = login.split('/');
     const secrets = new NodeSecrets(hosts, { USER, PASSWORD }, policy);
     secrets.addFiles(files);
     for (const node of nodes) files.set(node, secrets.fileFor(node));
     return checkSecretsAreOneSet(
-      { ofNodes: secrets.changesAtStartOf(new Set(nodes)), ofBucket: NOTHING, waiting: [], scope: {} },
+      {
+        ofNodes: secrets.changesAtStartOf(new Set(nodes)),
+        ofBucket: NOTHING,
+        waiting: [],
+        scope: {},
+      },
       'restart',
     );
   }
@@ -136,6 +163,12 @@ it('a plan without the variable says that it cannot tell', () => {
 });
 
 it('a failed read is not taken for a node without secrets', async () => {
-  const exec = async () => ({ exitCode: 1, stdout: 'secrets starrocks-fe \nsecrets starrocks-be \n', stderr: '' });
-  await expect(readSecretsFiles({ exec }, hostsWith('LDAP')[0] as CompiledHost)).rejects.toThrow('could not read');
+  const exec = async () => ({
+    exitCode: 1,
+    stdout: 'secrets starrocks-fe \nsecrets starrocks-be \n',
+    stderr: '',
+  });
+  await expect(readSecretsFiles({ exec }, hostsWith('LDAP')[0] as CompiledHost)).rejects.toThrow(
+    'could not read',
+  );
 });

@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { judgeViews } from '#compiler/health/health-checks.ts';
 import { LOAD_LISTINGS, parseStoppedViews } from '#deploy/remote/starrocks/loads/read-load-jobs.ts';
-import { parseRoutineLoad, parseStoppedLoads } from '#deploy/remote/starrocks/loads/routine-load-rows.ts';
+import {
+  parseRoutineLoad,
+  parseStoppedLoads,
+} from '#deploy/remote/starrocks/loads/routine-load-rows.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { recordedJobs } from '../recorded-loads.ts';
 
@@ -22,10 +25,22 @@ it.each([
 });
 
 it('pipes and views count as failed unless a person has halted them, each with the statement that resumes it', () => {
-  const pipes = ['ERROR', 'SUSPEND', 'FINISHED'].map(STATE => ({ DATABASE_NAME: 'shop', PIPE_NAME: STATE, STATE }));
+  const pipes = ['ERROR', 'SUSPEND', 'FINISHED'].map(STATE => ({
+    DATABASE_NAME: 'shop',
+    PIPE_NAME: STATE,
+    STATE,
+  }));
   const views = [
-    { TABLE_SCHEMA: 'shop', TABLE_NAME: 'dai`ly', INACTIVE_REASON: 'mv consecutive failures: daily' },
-    { TABLE_SCHEMA: 'shop', TABLE_NAME: 'hive', INACTIVE_REASON: 'reload failed: catalog hive does not answer' },
+    {
+      TABLE_SCHEMA: 'shop',
+      TABLE_NAME: 'dai`ly',
+      INACTIVE_REASON: 'mv consecutive failures: daily',
+    },
+    {
+      TABLE_SCHEMA: 'shop',
+      TABLE_NAME: 'hive',
+      INACTIVE_REASON: 'reload failed: catalog hive does not answer',
+    },
     { TABLE_SCHEMA: 'shop', TABLE_NAME: 'mute', INACTIVE_REASON: '' },
     {
       TABLE_SCHEMA: 'shop',
@@ -33,7 +48,10 @@ it('pipes and views count as failed unless a person has halted them, each with t
       INACTIVE_REASON: 'user use alter materialized view set status to inactive',
     },
   ];
-  const jobs = [...pipes.map(LOAD_LISTINGS.pipe.parse), ...views.map(LOAD_LISTINGS['materialized view'].parse)];
+  const jobs = [
+    ...pipes.map(LOAD_LISTINGS.pipe.parse),
+    ...views.map(LOAD_LISTINGS['materialized view'].parse),
+  ];
   expect(jobs.flatMap(job => (job.state === 'failed' ? job.resume_statement : []))).toEqual([
     'ALTER PIPE `shop`.`ERROR` RETRY ALL',
     'ALTER MATERIALIZED VIEW `shop`.`dai``ly` ACTIVE',
@@ -62,7 +80,9 @@ describe('stopped loads', () => {
   it('are no jobs that load, that a person has stopped, or whose topic is quiet', () => {
     expect(stopped(recordedJobs('stopped'), '23:11')).toEqual([]);
     expect(stopped(recordedJobs('running-with-a-dead-be'), '23:47')).toEqual([]);
-    expect(parseStoppedLoads(recordedJobs('listings'), Date.parse('2026-12-31T07:47:50Z'))).toEqual([]);
+    expect(parseStoppedLoads(recordedJobs('listings'), Date.parse('2026-12-31T07:47:50Z'))).toEqual(
+      [],
+    );
   });
 
   it.each([
@@ -71,7 +91,8 @@ describe('stopped loads', () => {
     ['America/New_York', '2026-12-30 18:58:55', '2026-12-30 18:48:55'],
     ['GMT+05:45', '2026-12-31 05:43:55', '2026-12-31 05:28:55'],
   ])('go by a message only while it is recent in the zone %s', (FE_TIME_ZONE, recent, old) => {
-    const findingOf = (OTHER_MSG: string) => stopped([{ ...away, FE_TIME_ZONE, OTHER_MSG }], '23:59').join();
+    const findingOf = (OTHER_MSG: string) =>
+      stopped([{ ...away, FE_TIME_ZONE, OTHER_MSG }], '23:59').join();
     expect(findingOf(`[${recent}] there is no new data in kafka`)).toBe('');
     expect(findingOf(`[${recent}] no broker`)).toContain('no broker');
     expect(findingOf(`[${old}] there is no new data in kafka`)).toContain('33 messages wait');
@@ -79,13 +100,20 @@ describe('stopped loads', () => {
   });
 
   it('include a job that reads Pulsar only for a recent error', () => {
-    const job = { ...away, DATA_SOURCE_TYPE: 'PULSAR', TIMESTAMP_PROGRESS: '{}', FE_TIME_ZONE: 'UTC' };
+    const job = {
+      ...away,
+      DATA_SOURCE_TYPE: 'PULSAR',
+      TIMESTAMP_PROGRESS: '{}',
+      FE_TIME_ZONE: 'UTC',
+    };
     expect([stopped([job], '23:50').length, stopped([job], '23:59').length]).toEqual([1, 0]);
   });
 
   it('include a running job that cannot reach Kafka, after five minutes', () => {
     expect(stopped([away], '23:50')).toEqual([]);
-    expect(stopped([away], '23:53')).toEqual(['shop.load_state stalled: Local: All broker connections are down']);
+    expect(stopped([away], '23:53')).toEqual([
+      'shop.load_state stalled: Local: All broker connections are down',
+    ]);
   });
 
   it('include a running job without progress whose source has more', () => {
@@ -112,16 +140,23 @@ describe('stopped loads', () => {
   });
 
   it('do not show the password of a schema registry', () => {
-    expect(stopped([{ ...away, OTHER_MSG: 'no schema at https://me:sesame@registry/1' }], '23:59')).toEqual([
-      'shop.load_state stalled: no schema at https://registry/1',
-    ]);
+    expect(
+      stopped([{ ...away, OTHER_MSG: 'no schema at https://me:sesame@registry/1' }], '23:59'),
+    ).toEqual(['shop.load_state stalled: no schema at https://registry/1']);
   });
 });
 
 it('the health check names inactive views and failed refreshes, unless cluster.yaml accepts them', () => {
   const [inactive = {}, active = {}] = recordedJobs('listings', 'SELECT MATERIALIZED');
-  const failed = { ...active, TABLE_NAME: 'f', LAST_REFRESH_STATE: 'FAILED', LAST_REFRESH_ERROR_MESSAGE: 'No memory' };
-  const views = knownValue(parseStoppedViews([inactive, { ...active, LAST_REFRESH_STATE: 'SUCCESS' }, failed]));
+  const failed = {
+    ...active,
+    TABLE_NAME: 'f',
+    LAST_REFRESH_STATE: 'FAILED',
+    LAST_REFRESH_ERROR_MESSAGE: 'No memory',
+  };
+  const views = knownValue(
+    parseStoppedViews([inactive, { ...active, LAST_REFRESH_STATE: 'SUCCESS' }, failed]),
+  );
   expect(judgeViews(views, ['routine-load-paused/d.m']).map(({ message }) => message)).toEqual([
     'The materialized view d.f failed to refresh: No memory.',
     'The materialized view d.m is inactive: mv consecutive failures: m.',
@@ -137,6 +172,9 @@ it('a real view that a person has deactivated counts as halted by hand, and the 
     'running',
   ]);
   expect(judgeViews(knownValue(parseStoppedViews(rows)), [])).toMatchObject([
-    { check: { name: 'materialized-view-stale' }, message: expect.stringContaining('shop.by_hand is inactive') },
+    {
+      check: { name: 'materialized-view-stale' },
+      message: expect.stringContaining('shop.by_hand is inactive'),
+    },
   ]);
 });

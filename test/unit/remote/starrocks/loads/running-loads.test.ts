@@ -47,7 +47,10 @@ it('a BE does not stop under a protected load, which gets more time than the usu
   expect([seen.reads, waits.overdue]).toEqual([3, []]);
 
   await expect(waits.wait(leader(['1']).read, {}, 20)).rejects.toMatchObject({
-    problem: { code: 'E_JOBS_RUNNING', message: expect.stringContaining('the load load_1 in shop') },
+    problem: {
+      code: 'E_JOBS_RUNNING',
+      message: expect.stringContaining('the load load_1 in shop'),
+    },
   });
 });
 
@@ -76,7 +79,9 @@ it('a load counts as a job once it has written for longer than a node takes to s
     return text === 'SHOW FRONTENDS' ? frontends : open;
   };
 
-  expect(await countLongLoads({ query } as unknown as SqlConnection)).toEqual(new Map([['long load', 1]]));
+  expect(await countLongLoads({ query } as unknown as SqlConnection)).toEqual(
+    new Map([['long load', 1]]),
+  );
 });
 
 it('the wait for running loads ends when the run is cancelled', async () => {
@@ -89,7 +94,9 @@ it('the wait for running loads ends when the run is cancelled', async () => {
 it('the wait for running loads names the oldest one that is left', async () => {
   const said: string[] = [];
   const waits = new RunningLoadsWaiter({ limitMs: 60_000, minimumWaitMs: 0, pollMs: 0 });
-  await waits.wait(leader(['1', '2', '3'], ['2', '3'], []).read, { onProgress: text => said.push(text) });
+  await waits.wait(leader(['1', '2', '3'], ['2', '3'], []).read, {
+    onProgress: text => said.push(text),
+  });
   expect(said).toEqual(['2 loads left, the oldest load_2 in shop']);
 });
 
@@ -97,7 +104,8 @@ it('counts the transactions that are not committed yet, in the databases that st
   const query = async (text: string) => {
     if (text === "SHOW PROC '/transactions'") return [{ DbId: '10004' }, { DbId: '99' }];
     if (text === 'SHOW FRONTENDS') return recordedRows('healthy', text);
-    if (text.includes('/99/')) throw new SqlFailure('does-not-exist', 'databaseTransactionMgr[99] does not exist.');
+    if (text.includes('/99/'))
+      throw new SqlFailure('does-not-exist', 'databaseTransactionMgr[99] does not exist.');
     return ['PREPARE', 'PREPARED', 'COMMITTED'].map((TransactionStatus, at) => ({
       TransactionId: `${at}`,
       Label: 'load',

@@ -1,5 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { addressSequenceForBeMove, applyStatement } from '#deploy/remote/starrocks/apply-statement.ts';
+import {
+  addressSequenceForBeMove,
+  applyStatement,
+} from '#deploy/remote/starrocks/apply-statement.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { type Answer, type FakeFe, fakeFe } from '../fake-fe.ts';
 import { transcript } from '../transcript.ts';
@@ -21,7 +24,8 @@ afterEach(() => fe.close());
 
 /** Changes one BE of the host, as StarRocks does. */
 function obey(sql: string): Answer {
-  const [, from = '', to = ''] = /^ALTER SYSTEM MODIFY BACKEND HOST "(.+)" TO "(.+)"$/.exec(sql) ?? [];
+  const [, from = '', to = ''] =
+    /^ALTER SYSTEM MODIFY BACKEND HOST "(.+)" TO "(.+)"$/.exec(sql) ?? [];
   const error = refuses(to);
   if (error !== undefined) return { error };
   const found = rows.findIndex(row => row['IP'] === from);
@@ -31,10 +35,14 @@ function obey(sql: string): Answer {
 }
 
 const apply = (statement: typeof move | (Omit<typeof move, 'host'> & { host: string }) = move) =>
-  applyStatement({ connect: fe.connect, user: 'root', password: null, timeoutMs: 20_000 }, statement, {
-    limitMs: 0,
-    pauseMs: 0,
-  });
+  applyStatement(
+    { connect: fe.connect, user: 'root', password: null, timeoutMs: 20_000 },
+    statement,
+    {
+      limitMs: 0,
+      pauseMs: 0,
+    },
+  );
 const altered = () => fe.statements.filter(sql => !sql.startsWith('SHOW'));
 const idAt = (host: string) => rows.find(row => row['IP'] === host)?.['BackendId'];
 
@@ -57,8 +65,16 @@ describe('changing the address of a BE', () => {
   });
 
   it.each([
-    ['unknown host', (host: string) => (host.startsWith('::') ? `unknown host ${host}` : undefined), OLD],
-    ["Can't change ip to ip", (host: string) => (host === NEW ? "Can't change ip to ip" : undefined), `::ffff:${NEW}`],
+    [
+      'unknown host',
+      (host: string) => (host.startsWith('::') ? `unknown host ${host}` : undefined),
+      OLD,
+    ],
+    [
+      "Can't change ip to ip",
+      (host: string) => (host === NEW ? "Can't change ip to ip" : undefined),
+      `::ffff:${NEW}`,
+    ],
   ])('fails with a hint to use a host name if StarRocks says %s', async (says, refusal, from) => {
     refuses = refusal;
     const id = idAt(OLD);
@@ -66,7 +82,9 @@ describe('changing the address of a BE', () => {
       problem: {
         code: 'E_ADDRESS_MOVED',
         message: expect.stringContaining(says),
-        hint: expect.stringContaining(`Run \`ALTER SYSTEM MODIFY BACKEND HOST "${from}" TO "NAME"\``),
+        hint: expect.stringContaining(
+          `Run \`ALTER SYSTEM MODIFY BACKEND HOST "${from}" TO "NAME"\``,
+        ),
       },
     });
     expect(idAt(from)).toBe(id);
@@ -80,6 +98,11 @@ describe('changing the address of a BE', () => {
 });
 
 it("a BE's host name changes without an intermediate address, and a malformed address is refused", () => {
-  expect(addressSequenceForBeMove({ ...move, host: 'db-2', new_address: 'db-9' })).toEqual(['db-2', 'db-9']);
-  expect(() => addressSequenceForBeMove({ ...move, new_address: 'x" y' })).toThrow('is not the address');
+  expect(addressSequenceForBeMove({ ...move, host: 'db-2', new_address: 'db-9' })).toEqual([
+    'db-2',
+    'db-9',
+  ]);
+  expect(() => addressSequenceForBeMove({ ...move, new_address: 'x" y' })).toThrow(
+    'is not the address',
+  );
 });

@@ -40,7 +40,14 @@ const healthOf = (access: 'read' | 'write', { declared, volume = {} }: Situation
       variables: { 'aws.s3.access_key': 'S3_ID', 'aws.s3.secret_key': 'S3_KEY' },
       ...declared,
     },
-    volume && { name: 'v', location, endpoint: s3.endpoint, is_default: true, is_up_to_date: true, ...volume },
+    volume && {
+      name: 'v',
+      location,
+      endpoint: s3.endpoint,
+      is_default: true,
+      is_up_to_date: true,
+      ...volume,
+    },
     { access, timeoutMs: 60_000 },
   );
 
@@ -53,7 +60,8 @@ describe('the health check of the bucket', () => {
   });
 
   it('finds a full storage only by writing', async () => {
-    s3.fault = method => (method === 'PUT' ? { status: 507, body: '<Code>XMinioStorageFull</Code>' } : undefined);
+    s3.fault = method =>
+      method === 'PUT' ? { status: 507, body: '<Code>XMinioStorageFull</Code>' } : undefined;
     expect(await healthOf('read')).toEqual(HEALTHY);
     expect((await healthOf('write')).failure?.hint).toContain('Free space');
   });
@@ -66,15 +74,29 @@ describe('the health check of the bucket', () => {
   const WITHOUT_LOGIN: readonly [string, Situation, string][] = [
     ['the keys are missing', { declared: { secrets: null } }, 'S3_ID and S3_KEY'],
     ['the keys are new', { volume: { keys_of_run: 'new' } }, 'not those of the last deploy'],
-    ['the keys are outdated', { volume: { keys_of_run: 'outdated' } }, 'not those of the last deploy'],
+    [
+      'the keys are outdated',
+      { volume: { keys_of_run: 'outdated' } },
+      'not those of the last deploy',
+    ],
     ['no leader answers', { volume: null }, 'no leader'],
-    ['the machines log in', { declared: { properties: { 'aws.s3.use_instance_profile': 'true' } } }, 'their machines'],
+    [
+      'the machines log in',
+      { declared: { properties: { 'aws.s3.use_instance_profile': 'true' } } },
+      'their machines',
+    ],
   ];
 
-  it.each(WITHOUT_LOGIN)('writes nothing, and says what was not tested, if %s', async (_why, situation, words) => {
-    expect(await healthOf('write', situation)).toEqual({ failure: null, untested: expect.stringContaining(words) });
-    expect(methods).toEqual(['HEAD']);
-  });
+  it.each(WITHOUT_LOGIN)(
+    'writes nothing, and says what was not tested, if %s',
+    async (_why, situation, words) => {
+      expect(await healthOf('write', situation)).toEqual({
+        failure: null,
+        untested: expect.stringContaining(words),
+      });
+      expect(methods).toEqual(['HEAD']);
+    },
+  );
 
   it('fails without keys too, if the service is unavailable', async () => {
     s3.fault = () => 503;

@@ -33,7 +33,10 @@ const moveTo = (endpoint: string, hasTables = true) =>
     {
       location: 's3://starrocks/data',
       properties: { 'aws.s3.endpoint': endpoint },
-      secrets: { 'aws.s3.access_key': old.keys.access_key, 'aws.s3.secret_key': old.keys.secret_key },
+      secrets: {
+        'aws.s3.access_key': old.keys.access_key,
+        'aws.s3.secret_key': old.keys.secret_key,
+      },
     },
     {
       volume: {
@@ -93,7 +96,10 @@ it('a listing that is cut off does not pass for a whole one', async () => {
 it('another name for the same server needs no listing of the data, and leaves no object', async () => {
   const before = old.objects();
   old.fault = (_, url) => (url.includes('prefix=data%2F&') ? 403 : undefined);
-  expect([await moveTo(old.endpoint.replace('127.0.0.1', '127.0.0.2')), old.objects()]).toEqual([[], before]);
+  expect([await moveTo(old.endpoint.replace('127.0.0.1', '127.0.0.2')), old.objects()]).toEqual([
+    [],
+    before,
+  ]);
 });
 
 it('an old server that refuses the run blocks only a move of tables to an empty location', async () => {
@@ -102,7 +108,9 @@ it('an old server that refuses the run blocks only a move of tables to an empty 
   await expect(moveTo(next.endpoint)).rejects.toThrow('has no object there');
   expect(await moveTo(next.endpoint, false)).toEqual([]);
   next.write('data/a', 'rows');
-  expect(await moveTo(next.endpoint)).toEqual([expect.stringContaining('did not check that the copy is complete')]);
+  expect(await moveTo(next.endpoint)).toEqual([
+    expect.stringContaining('did not check that the copy is complete'),
+  ]);
 });
 
 it('a secret endpoint without a scheme is refused, unless the cluster already uses it in plain HTTP', () => {
@@ -114,7 +122,9 @@ it('a secret endpoint without a scheme is refused, unless the cluster already us
 
   for (const inUse of [undefined, 'https://minio:9000', 'http://other:9000'])
     expect(check('minio:9000', inUse)).toThrow('does not say whether the tables are encrypted');
-  expect(check('minio:9000', 'http://minio:9000')()).toEqual([expect.stringMatching(/^(?!.*minio).*plain HTTP/)]);
+  expect(check('minio:9000', 'http://minio:9000')()).toEqual([
+    expect.stringMatching(/^(?!.*minio).*plain HTTP/),
+  ]);
   expect([check('http://minio:9000')(), check('https://minio:9000')()]).toEqual([[], []]);
 });
 
@@ -128,6 +138,8 @@ it('the check before a bootstrap sends nothing to an endpoint without a scheme',
   const probes = new LiveProbes({ options: { volume, timeoutMs: 60_000 } } as ClusterAccess);
   const route = { address: '10.0.0.1', forward: vi.fn(forward), clock_skew_ms: 0 };
 
-  await expect(probes.checkVolume(route, unknownWithReason('no FE runs'))).rejects.toThrow('does not say whether');
+  await expect(probes.checkVolume(route, unknownWithReason('no FE runs'))).rejects.toThrow(
+    'does not say whether',
+  );
   expect(route.forward).not.toHaveBeenCalled();
 });

@@ -11,7 +11,11 @@ import { dial } from '../fake-fe.ts';
 
 const NEW_CERTIFICATE = 'openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=storage -keyout -';
 const pem = execFileSync('sh', ['-c', NEW_CERTIFICATE], { stdio: 'pipe' });
-const machine: MachineRoute = { address: '10.0.0.1', clock_skew_ms: 0, forward: (_, port) => dial(port) };
+const machine: MachineRoute = {
+  address: '10.0.0.1',
+  clock_skew_ms: 0,
+  forward: (_, port) => dial(port),
+};
 
 let server: Server;
 afterEach(() => void server.close());
@@ -23,7 +27,9 @@ const answering =
 const EMPTY_BUCKET = answering(200, '<ListBucketResult></ListBucketResult>');
 
 async function startStorage(listener: RequestListener, tls?: ServerOptions) {
-  server = tls ? createSecureServer({ key: pem, cert: pem, ...tls }, listener) : createServer(listener);
+  server = tls
+    ? createSecureServer({ key: pem, cert: pem, ...tls }, listener)
+    : createServer(listener);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const endpoint = `${tls ? 'https' : 'http'}://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const settings = {
@@ -31,9 +37,18 @@ async function startStorage(listener: RequestListener, tls?: ServerOptions) {
     properties: { 'aws.s3.endpoint': endpoint },
     secrets: { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' },
   };
-  const volume = { name: 'v', location: settings.location, endpoint, is_default: true, is_up_to_date: true };
+  const volume = {
+    name: 'v',
+    location: settings.location,
+    endpoint,
+    is_default: true,
+    is_up_to_date: true,
+  };
   const health = (route: Partial<MachineRoute> = {}) =>
-    readBucketHealth({ ...machine, ...route }, settings, volume, { access: 'read', timeoutMs: 60_000 });
+    readBucketHealth({ ...machine, ...route }, settings, volume, {
+      access: 'read',
+      timeoutMs: 60_000,
+    });
   return { settings, health };
 }
 
@@ -43,13 +58,18 @@ const FAILED = { failure: { code: 'E_STORAGE' }, untested: null };
 it('an unknown CA leaves the bucket untested, and still stops work that needs the bucket', async () => {
   const { settings, health } = await startStorage(EMPTY_BUCKET, {});
   expect(await health()).toEqual(notTested('NODE_EXTRA_CA_CERTS'));
-  await expect(checkStorage(machine, settings, { key: 'shared_data', timeoutMs: 60_000 })).rejects.toMatchObject({
+  await expect(
+    checkStorage(machine, settings, { key: 'shared_data', timeoutMs: 60_000 }),
+  ).rejects.toMatchObject({
     problem: { code: 'E_STORAGE', host: null, message: expect.stringContaining('This computer') },
   });
 });
 
 it('a version of TLS that Node refuses leaves the bucket untested', async () => {
-  const { health } = await startStorage(EMPTY_BUCKET, { minVersion: 'TLSv1', maxVersion: 'TLSv1.1' });
+  const { health } = await startStorage(EMPTY_BUCKET, {
+    minVersion: 'TLSv1',
+    maxVersion: 'TLSv1.1',
+  });
   expect(await health()).toEqual(notTested('TLS 1.2'));
 });
 

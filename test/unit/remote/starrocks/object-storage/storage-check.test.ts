@@ -14,10 +14,13 @@ let authorization = '';
 /** An object storage without TLS. */
 beforeAll(async () => {
   server = createServer((request, response) => {
-    requests.push(`${request.method} ${request.headers.host} ${request.url?.replace(/[0-9a-f]{12}$/, '*')}`);
+    requests.push(
+      `${request.method} ${request.headers.host} ${request.url?.replace(/[0-9a-f]{12}$/, '*')}`,
+    );
     authorization = request.headers.authorization ?? '';
     const isByPath = request.url?.startsWith('/lake/');
-    if (request.headers.host?.endsWith(isByPath ? 'only-by-name' : 'only-by-path')) response.statusCode = 403;
+    if (request.headers.host?.endsWith(isByPath ? 'only-by-name' : 'only-by-path'))
+      response.statusCode = 403;
     response.end();
   });
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve));
@@ -41,7 +44,9 @@ async function asked(
   key: BucketKey = 'shared_data',
 ): Promise<string> {
   [requests.length, reached.length] = [0, 0];
-  const secrets = location.startsWith('s3') ? { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' } : {};
+  const secrets = location.startsWith('s3')
+    ? { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' }
+    : {};
   const settings: VolumeSettings = { location, properties, secrets };
   const outcome = await checkStorage(ask, settings, { key, timeoutMs: 2000 }).then(
     () => 'ok',
@@ -56,25 +61,36 @@ it.each([
   ['minio', { 'aws.s3.enable_ssl': 'false' }, 'minio:80'],
   ['http://minio:9000/', {}, 'minio:9000'],
   ['HTTP://minio:9000', { 'aws.s3.enable_ssl': 'true' }, 'minio:9000'],
-])('the storage check uses HTTP for the endpoint %s, as StarRocks does', async (endpoint, more, place) => {
-  expect(await asked({ 'aws.s3.endpoint': endpoint, ...more })).toBe(`${place} ok`);
-  const object = `${place.replace(/:80$/, '')} /lake/a/.starrocks-ha-*`;
-  expect(requests).toEqual([`PUT ${object}`, `GET ${object}`, `DELETE ${object}`]);
-});
+])(
+  'the storage check uses HTTP for the endpoint %s, as StarRocks does',
+  async (endpoint, more, place) => {
+    expect(await asked({ 'aws.s3.endpoint': endpoint, ...more })).toBe(`${place} ok`);
+    const object = `${place.replace(/:80$/, '')} /lake/a/.starrocks-ha-*`;
+    expect(requests).toEqual([`PUT ${object}`, `GET ${object}`, `DELETE ${object}`]);
+  },
+);
 
 it.each([
   ['AWS', {}, 's3.us-east-1.amazonaws.com:443'],
   ['an endpoint that says so', { 'aws.s3.endpoint': 'https://minio:9000' }, 'minio:9000'],
-  ['an endpoint with `enable_ssl`', { 'aws.s3.endpoint': 'minio:9000', 'aws.s3.enable_ssl': 'true' }, 'minio:9000'],
+  [
+    'an endpoint with `enable_ssl`',
+    { 'aws.s3.endpoint': 'minio:9000', 'aws.s3.enable_ssl': 'true' },
+    'minio:9000',
+  ],
 ])('the storage check uses HTTPS for %s', async (_name, properties, place) => {
-  expect(await asked(properties)).toMatch(new RegExp(`^${place} 10.0.0.1 cannot reach the object storage at https://`));
+  expect(await asked(properties)).toMatch(
+    new RegExp(`^${place} 10.0.0.1 cannot reach the object storage at https://`),
+  );
   expect(requests).toEqual([]);
 });
 
 it('the backup storage check sends nothing to a server without TLS, and names the setting that allows HTTP', async () => {
   const said = await asked({ 'aws.s3.endpoint': 'minio:9000' }, 's3://lake/a', 'backup');
   expect(requests).toEqual([]);
-  expect(said).toMatch(/does not speak TLS.* write `aws.s3.endpoint: http:\/\/minio:9000` under `backup.properties`/);
+  expect(said).toMatch(
+    /does not speak TLS.* write `aws.s3.endpoint: http:\/\/minio:9000` under `backup.properties`/,
+  );
 });
 
 it('the storage check signs its requests for the region in an AWS endpoint', async () => {
@@ -83,12 +99,19 @@ it('the storage check signs its requests for the region in an AWS endpoint', asy
 });
 
 it.each([
-  ['azblob://lake/a', { 'azure.blob.endpoint': 'acme.blob.core.windows.net' }, 'acme.blob.core.windows.net:443'],
+  [
+    'azblob://lake/a',
+    { 'azure.blob.endpoint': 'acme.blob.core.windows.net' },
+    'acme.blob.core.windows.net:443',
+  ],
   ['gs://lake/a', {}, 'storage.googleapis.com:443'],
   ['hdfs://name-1:8020/a', {}, 'name-1:8020'],
-])('the storage check connects to the right host and port for %s', async (location, properties, place) => {
-  expect(await asked(properties, location)).toBe(`${place} ok`);
-});
+])(
+  'the storage check connects to the right host and port for %s',
+  async (location, properties, place) => {
+    expect(await asked(properties, location)).toBe(`${place} ok`);
+  },
+);
 
 it('the storage check vouches for the path style only if it has written an object there', async () => {
   const found = (secrets: Readonly<Record<string, string>>) =>
@@ -97,7 +120,9 @@ it('the storage check vouches for the path style only if it has written an objec
       { location: 's3://lake/a', properties: { 'aws.s3.endpoint': 'minio:9000' }, secrets },
       { key: 'shared_data', timeoutMs: 2000 },
     );
-  expect(await found({ 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' })).toEqual({ isByPath: true });
+  expect(await found({ 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' })).toEqual({
+    isByPath: true,
+  });
   expect(await found({})).toEqual({ isByPath: false });
 });
 
@@ -113,7 +138,9 @@ it.each([
   async (key, host, wrong, right) => {
     const withStyle = (style: string) =>
       asked({ 'aws.s3.endpoint': `http://${host}`, [STYLE]: style }, 's3://lake/a', key);
-    expect(await withStyle(wrong)).toContain(`Write \`${STYLE}: ${right}\` under \`${key}.properties\`.`);
+    expect(await withStyle(wrong)).toContain(
+      `Write \`${STYLE}: ${right}\` under \`${key}.properties\`.`,
+    );
     expect(await withStyle(right)).toMatch(/ ok$/);
     expect(requests).toHaveLength(3);
   },
@@ -121,7 +148,11 @@ it.each([
 
 it('the storage check finds the host name of a bucket if no style is declared', async () => {
   const secrets = { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'key' };
-  const settings = { location: 's3://lake/a', properties: { 'aws.s3.endpoint': 'http://only-by-name' }, secrets };
+  const settings = {
+    location: 's3://lake/a',
+    properties: { 'aws.s3.endpoint': 'http://only-by-name' },
+    secrets,
+  };
   const found = await checkStorage(ask, settings, { key: 'shared_data', timeoutMs: 2000 });
   expect(found).toEqual({ isByPath: false, isByName: true });
 });

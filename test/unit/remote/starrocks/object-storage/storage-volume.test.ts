@@ -70,10 +70,16 @@ test('a changed secret or property alters the existing volume', async () => {
   const secrets = { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'new' };
   expect(await set(settings({ secrets }))).toBe('done');
   expect(await set(settings())).toBe('already');
-  expect(await set(settings({ secrets, properties: { 'aws.s3.region': 'us-west-2' } }))).toBe('done');
+  expect(await set(settings({ secrets, properties: { 'aws.s3.region': 'us-west-2' } }))).toBe(
+    'done',
+  );
   expect(changes()).toEqual([
-    expect.stringMatching(/^ALTER STORAGE VOLUME `default_volume` COMMENT = '[^']+', SET \(.*'new'\)$/),
-    expect.stringMatching(/^ALTER STORAGE VOLUME `default_volume` COMMENT = '[^']+', SET \(.*'us-west-2'/),
+    expect.stringMatching(
+      /^ALTER STORAGE VOLUME `default_volume` COMMENT = '[^']+', SET \(.*'new'\)$/,
+    ),
+    expect.stringMatching(
+      /^ALTER STORAGE VOLUME `default_volume` COMMENT = '[^']+', SET \(.*'us-west-2'/,
+    ),
   ]);
 });
 
@@ -91,14 +97,19 @@ test('a default volume with another location is reported as a conflict, and neve
   volumes = [{ name: 'old', location: 's3://old/a', comment: '' }];
   byDefault = 'old';
   await expect(set(settings())).rejects.toMatchObject({
-    problem: { code: 'E_SQL_CONFLICT', message: expect.stringContaining('the storage volume old is at s3://old/a') },
+    problem: {
+      code: 'E_SQL_CONFLICT',
+      message: expect.stringContaining('the storage volume old is at s3://old/a'),
+    },
   });
   expect(changes()).toEqual([]);
 });
 
 test('an error of StarRocks that quotes the secrets is shown without them', async () => {
   refusal = { error: `Storage params is not valid {"aws.s3.secret_key":"0123456789abcdef"}` };
-  const error = await set(settings({ secrets: { 'aws.s3.secret_key': '0123456789abcdef' } })).catch(reason => reason);
+  const error = await set(settings({ secrets: { 'aws.s3.secret_key': '0123456789abcdef' } })).catch(
+    reason => reason,
+  );
   expect(error.message).toContain('Storage params is not valid');
   expect(error.message).not.toContain('0123456789abcdef');
 });

@@ -6,14 +6,20 @@ import {
 } from '#deploy/remote/starrocks/object-storage/storage-volume.ts';
 import { Volumes } from '../volumes-fe.ts';
 
-const onS3 = (properties: Record<string, string>, secrets: Record<string, string> = {}): VolumeSettings => ({
+const onS3 = (
+  properties: Record<string, string>,
+  secrets: Record<string, string> = {},
+): VolumeSettings => ({
   location: 's3://lake/a',
   properties: { 'aws.s3.region': 'eu-central-1', ...properties },
   secrets,
 });
 const KEYS = onS3({}, { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'secret' });
 const PROFILE = onS3({ 'aws.s3.use_instance_profile': 'true' });
-const ROLE = onS3({ 'aws.s3.use_instance_profile': 'true', 'aws.s3.iam_role_arn': 'arn:aws:iam::1:role/lake' });
+const ROLE = onS3({
+  'aws.s3.use_instance_profile': 'true',
+  'aws.s3.iam_role_arn': 'arn:aws:iam::1:role/lake',
+});
 const DEFAULT = onS3({ 'aws.s3.use_aws_sdk_default_behavior': 'true' });
 
 const LOGIN = /\.(use_\w+|access_key|iam_role_arn)$/;
@@ -27,15 +33,18 @@ it.each([
   ['an instance profile', PROFILE, ['use_instance_profile']],
   ['a role', ROLE, ['iam_role_arn', 'use_instance_profile']],
   ['the default of the SDK', DEFAULT, ['use_aws_sdk_default_behavior']],
-])('a storage volume switches to authentication by %s from any other method', async (_name, settings, login) => {
-  for (const before of [KEYS, PROFILE, ROLE, DEFAULT]) {
-    const sql = new Volumes();
-    await createOrUpdateStorageVolume(sql, before);
-    await createOrUpdateStorageVolume(sql, settings);
-    expect(await loginOf(sql)).toEqual(login);
-    expect(await readStorageVolume(sql, settings)).toMatchObject({ is_up_to_date: true });
-  }
-});
+])(
+  'a storage volume switches to authentication by %s from any other method',
+  async (_name, settings, login) => {
+    for (const before of [KEYS, PROFILE, ROLE, DEFAULT]) {
+      const sql = new Volumes();
+      await createOrUpdateStorageVolume(sql, before);
+      await createOrUpdateStorageVolume(sql, settings);
+      expect(await loginOf(sql)).toEqual(login);
+      expect(await readStorageVolume(sql, settings)).toMatchObject({ is_up_to_date: true });
+    }
+  },
+);
 
 it.each([
   ['MinIO', { 'aws.s3.endpoint': 'minio:9000' }, true],
@@ -59,14 +68,20 @@ it('a storage volume loses the path style of its earlier server if the new one h
   const sql = new Volumes();
   const at = (endpoint: string) => onS3({ 'aws.s3.endpoint': endpoint }, { ...KEYS.secrets });
   await createOrUpdateStorageVolume(sql, { ...at('http://minio:9000'), isByPath: true });
-  await createOrUpdateStorageVolume(sql, { ...at('https://objects.example'), isByPath: false, isByName: true });
+  await createOrUpdateStorageVolume(sql, {
+    ...at('https://objects.example'),
+    isByPath: false,
+    isByName: true,
+  });
   expect((await sql.shown())['aws.s3.enable_path_style_access']).toBe('false');
 });
 
 it('a storage volume that still has an old authentication method enabled is updated', async () => {
   const sql = new Volumes();
   await createOrUpdateStorageVolume(sql, KEYS);
-  await sql.query("ALTER STORAGE VOLUME `default_volume` SET ('aws.s3.use_instance_profile' = 'true')");
+  await sql.query(
+    "ALTER STORAGE VOLUME `default_volume` SET ('aws.s3.use_instance_profile' = 'true')",
+  );
   expect(await readStorageVolume(sql, KEYS)).toMatchObject({ is_up_to_date: false });
   await createOrUpdateStorageVolume(sql, KEYS);
   expect(await readStorageVolume(sql, KEYS)).toMatchObject({ is_up_to_date: true });
@@ -83,7 +98,10 @@ it.each([
     {},
     [
       { 'gcp.gcs.use_compute_engine_service_account': 'true' },
-      { 'gcp.gcs.service_account_email': 'lake@acme.test', 'gcp.gcs.service_account_private_key': 'key' },
+      {
+        'gcp.gcs.service_account_email': 'lake@acme.test',
+        'gcp.gcs.service_account_private_key': 'key',
+      },
     ],
   ],
 ] as const)(
@@ -106,7 +124,10 @@ it.each([
 
 it('a volume keeps path-style access, without which a bucket at an IP address is not found', async () => {
   const sql = new Volumes();
-  await createOrUpdateStorageVolume(sql, onS3({ 'aws.s3.enable_path_style_access': 'true' }, { ...KEYS.secrets }));
+  await createOrUpdateStorageVolume(
+    sql,
+    onS3({ 'aws.s3.enable_path_style_access': 'true' }, { ...KEYS.secrets }),
+  );
   await createOrUpdateStorageVolume(sql, KEYS);
   expect(await sql.shown()).toMatchObject({ 'aws.s3.enable_path_style_access': 'true' });
 });
@@ -128,7 +149,10 @@ it.each([
 
 it('a storage volume takes its region from its AWS endpoint', async () => {
   const sql = new Volumes();
-  const settings = { ...KEYS, properties: { 'aws.s3.endpoint': 'https://s3.eu-west-3.amazonaws.com' } };
+  const settings = {
+    ...KEYS,
+    properties: { 'aws.s3.endpoint': 'https://s3.eu-west-3.amazonaws.com' },
+  };
   await createOrUpdateStorageVolume(sql, settings);
   expect(await sql.shown()).toMatchObject({ 'aws.s3.region': 'eu-west-3' });
   expect(await readStorageVolume(sql, settings)).toMatchObject({ is_up_to_date: true });

@@ -5,5 +5,8 @@ it("returns the most frequent error message of the tablet scheduler's pending ta
   const says = (...messages: string[]) =>
     readTabletCloneError({ query: async () => messages.map(ErrMsg => ({ ErrMsg })), close() {} });
   const delay = 'consecutive full clone needs to delay';
-  expect([await says('', '', ''), await says('', '', '', 'other', delay, delay)]).toEqual([null, delay]);
+  expect([await says('', '', ''), await says('', '', '', 'other', delay, delay)]).toEqual([
+    null,
+    delay,
+  ]);
 });

@@ -49,9 +49,19 @@ describe('a prepared transaction', () => {
   const [crashed = {}] = recordedRows(PREPARED, RUNNING);
   const tablet = (id: string): Answers => ({
     [`SHOW TABLET ${id}`]: [
-      { DbName: 'live', PartitionName: 'crashed', DbId: '11154', TableId: '7', PartitionId: '9', IndexId: '8' },
+      {
+        DbName: 'live',
+        PartitionName: 'crashed',
+        DbId: '11154',
+        TableId: '7',
+        PartitionId: '9',
+        IndexId: '8',
+      },
     ],
-    [`SHOW PROC '/dbs/11154/7/partitions/9/8/${id}'`]: [{ BackendId: '10404' }, { BackendId: '10001' }],
+    [`SHOW PROC '/dbs/11154/7/partitions/9/8/${id}'`]: [
+      { BackendId: '10404' },
+      { BackendId: '10001' },
+    ],
   });
   const tablesOf = (id: string, ...tables: string[]): Answers => ({
     [`SHOW PROC '/transactions/11154/running/${id}'`]: tables.map(TableId => ({ TableId })),
@@ -62,7 +72,9 @@ describe('a prepared transaction', () => {
     ...tablet('12462'),
     [RUNNING]: [crashed],
     ...tablesOf('2195', '7'),
-    'SHOW FRONTENDS': [{ ...recordedRows('healthy', 'SHOW FRONTENDS')[0], LastHeartbeat: '2026-12-30 09:45:17' }],
+    'SHOW FRONTENDS': [
+      { ...recordedRows('healthy', 'SHOW FRONTENDS')[0], LastHeartbeat: '2026-12-30 09:45:17' },
+    ],
   };
   const idsWith = async (more: Answers) =>
     (await read(backends, { ...waiting, ...more })).holds_by_backend_id['10001']?.flatMap(hold =>
@@ -80,7 +92,10 @@ describe('a prepared transaction', () => {
     };
     expect(await read(backends, waiting)).toEqual({
       is_copying: false,
-      holds_by_backend_id: { 10001: [{ kind: 'transactions', transactions: [transaction] }], 10002: [] },
+      holds_by_backend_id: {
+        10001: [{ kind: 'transactions', transactions: [transaction] }],
+        10002: [],
+      },
       clone_error: 'wait txn before 2698 to be finished',
     });
   });
@@ -89,10 +104,16 @@ describe('a prepared transaction', () => {
     ['writes to another table', { TransactionId: '2100' }, ['5']],
     ['began after the tablets began to wait', { TransactionId: '2699' }, ['7']],
     ['is seconds old', { TransactionId: '2600', PrepareTime: '2026-12-30 09:45:00' }, ['7']],
-    ['still loads, and shows no table', { TransactionId: '2100', TransactionStatus: 'PREPARE' }, []],
+    [
+      'still loads, and shows no table',
+      { TransactionId: '2100', TransactionStatus: 'PREPARE' },
+      [],
+    ],
   ])('is named without one that %s', async (_, other, tables) => {
     const rows = [{ ...crashed, ...other }, crashed];
-    expect(await idsWith({ [RUNNING]: rows, ...tablesOf(other['TransactionId'] ?? '', ...tables) })).toEqual(['2195']);
+    expect(
+      await idsWith({ [RUNNING]: rows, ...tablesOf(other['TransactionId'] ?? '', ...tables) }),
+    ).toEqual(['2195']);
   });
 
   it('gives way to one that still loads, once it has ended', async () => {
@@ -102,23 +123,33 @@ describe('a prepared transaction', () => {
 
   it('is not looked for on behalf of a tablet in the recycle bin', async () => {
     const recycled = recordedRows(STRANDED, 'SHOW TABLET 10071');
-    expect(await idsWith({ 'SHOW TABLET 12458': recycled, 'SHOW TABLET 12462': recycled })).toEqual([]);
+    expect(await idsWith({ 'SHOW TABLET 12458': recycled, 'SHOW TABLET 12462': recycled })).toEqual(
+      [],
+    );
   });
 });
 
 describe('colocated tables', () => {
   const holdsWith = async (disabled: string) => {
-    const { holds_by_backend_id } = await read([backend('10001', LEAVES), backend('1000', LEAVES)], {
-      "SHOW PROC '/colocation_group'": [
-        { GroupId: '10002.10034', GroupName: '10002_parts', TableIds: '10030, 10040', TableNames: 'part, partsupp' },
-      ],
-      "SHOW PROC '/colocation_group/10002.10034'": [{ BackendIds: '10002, 10004, 10001' }],
-      "SHOW PROC '/dbs'": [{ DbId: '10002', DbName: 'tpch' }],
-      "ADMIN SHOW FRONTEND CONFIG LIKE 'tablet_sched%'": [
-        { Key: 'tablet_sched_colocate_balance_wait_system_stable_time_s', Value: '900' },
-        { Key: 'tablet_sched_disable_colocate_balance', Value: disabled },
-      ],
-    });
+    const { holds_by_backend_id } = await read(
+      [backend('10001', LEAVES), backend('1000', LEAVES)],
+      {
+        "SHOW PROC '/colocation_group'": [
+          {
+            GroupId: '10002.10034',
+            GroupName: '10002_parts',
+            TableIds: '10030, 10040',
+            TableNames: 'part, partsupp',
+          },
+        ],
+        "SHOW PROC '/colocation_group/10002.10034'": [{ BackendIds: '10002, 10004, 10001' }],
+        "SHOW PROC '/dbs'": [{ DbId: '10002', DbName: 'tpch' }],
+        "ADMIN SHOW FRONTEND CONFIG LIKE 'tablet_sched%'": [
+          { Key: 'tablet_sched_colocate_balance_wait_system_stable_time_s', Value: '900' },
+          { Key: 'tablet_sched_disable_colocate_balance', Value: disabled },
+        ],
+      },
+    );
     return holds_by_backend_id;
   };
 
@@ -144,7 +175,12 @@ describe('BEs whose tablets nobody copies', () => {
   };
   const catalog = (...tables: string[]): Answers => ({
     "SHOW PROC '/dbs'": [{ DbId: '10001', DbName: '_statistics_' }],
-    "SHOW PROC '/dbs/10001'": tables.map(TableName => ({ TableName, TableId: '1', Type: 'OLAP', ReplicaCount: '6' })),
+    "SHOW PROC '/dbs/10001'": tables.map(TableName => ({
+      TableName,
+      TableId: '1',
+      Type: 'OLAP',
+      ReplicaCount: '6',
+    })),
     ...Object.assign({}, ...tables.map(table => replicasOf(table))),
   });
   const both = catalog('task_run_history', 'predicate_columns');
@@ -167,7 +203,10 @@ describe('BEs whose tablets nobody copies', () => {
   });
 
   it('are not held by the recycle bin while a table has a replica that can still be replaced', async () => {
-    const copied = replicasOf('predicate_columns', rows => [...rows, { ...rows[0], BackendId: '10002', Version: '3' }]);
+    const copied = replicasOf('predicate_columns', rows => [
+      ...rows,
+      { ...rows[0], BackendId: '10002', Version: '3' },
+    ]);
     expect(await holdsOf(backends, { ...both, ...copied })).toEqual([
       { kind: 'last-replicas', tables: [own('task_run_history')] },
     ]);
@@ -185,7 +224,13 @@ describe('BEs whose tablets nobody copies', () => {
   it('cost no row for each healthy replica while they have many tablets', async () => {
     const statement = 'ADMIN SHOW REPLICA STATUS FROM `_statistics_`.`task_run_history`';
     const { [statement]: rows = [], ...others } = catalog('task_run_history');
-    const partition = { PartitionId: '9', PartitionName: 'p', ReplicationNum: '3', Buckets: '2', VisibleVersion: '1' };
+    const partition = {
+      PartitionId: '9',
+      PartitionName: 'p',
+      ReplicationNum: '3',
+      Buckets: '2',
+      VisibleVersion: '1',
+    };
     const answers = {
       ...others,
       [`${statement} WHERE STATUS != "OK"`]: rows.filter(row => row['BackendId'] === '10004'),
@@ -204,7 +249,9 @@ describe('BEs whose tablets nobody copies', () => {
     });
 
     it('cost no further statement after the first table that has a replica on them', async () => {
-      const first = Object.entries(both).filter(([statement]) => !statement.includes('predicate_columns'));
+      const first = Object.entries(both).filter(
+        ([statement]) => !statement.includes('predicate_columns'),
+      );
       expect(await holdsOf(living('10004'), Object.fromEntries(first))).toEqual([]);
     });
 
@@ -215,7 +262,12 @@ describe('BEs whose tablets nobody copies', () => {
   });
 
   it('cost no statement for any table while StarRocks copies tablets', async () => {
-    const copying = { "SHOW PROC '/tasks'": [{ TaskType: 'CLONE', FailedNum: '0', TotalNum: '8' }] };
-    expect(await read(backends, copying)).toMatchObject({ is_copying: true, holds_by_backend_id: { 10004: [] } });
+    const copying = {
+      "SHOW PROC '/tasks'": [{ TaskType: 'CLONE', FailedNum: '0', TotalNum: '8' }],
+    };
+    expect(await read(backends, copying)).toMatchObject({
+      is_copying: true,
+      holds_by_backend_id: { 10004: [] },
+    });
   });
 });

@@ -46,7 +46,10 @@ interface Circumstances {
 }
 
 /** A leader that repeats the answers of a real one. */
-async function leaderIn(state: string, { row = {}, querySeconds = 20, instead, metrics }: Circumstances = {}) {
+async function leaderIn(
+  state: string,
+  { row = {}, querySeconds = 20, instead, metrics }: Circumstances = {},
+) {
   const answers = recordedReplicaAnswers(state);
   const fe = await fakeFe(sql => {
     // Each recorded table has one partition, and only the database shop has tablets.
@@ -57,7 +60,9 @@ async function leaderIn(state: string, { row = {}, querySeconds = 20, instead, m
   });
   onTestFinished(() => fe.close());
   const desired = { ...plain, timeouts: { ...plain.timeouts, query: querySeconds } };
-  const backend = createServer(({ headers }, response) => response.end(metrics?.(headers.host?.split(':')[0] ?? '')));
+  const backend = createServer(({ headers }, response) =>
+    response.end(metrics?.(headers.host?.split(':')[0] ?? '')),
+  );
   await once(backend.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void backend.close());
   const forward = async (_: string, port: number) => {
@@ -69,7 +74,12 @@ async function leaderIn(state: string, { row = {}, querySeconds = 20, instead, m
     findRoute: (address: string) => ({ address, clock_skew_ms: 0, forward }),
     lookUp: async () => undefined,
   };
-  const { replicas } = new LiveCluster(desired, routes, { user: 'root', password: null }, undefined);
+  const { replicas } = new LiveCluster(
+    desired,
+    routes,
+    { user: 'root', password: null },
+    undefined,
+  );
   const world = withRows({ ...deployed(plain), table_replication: NOT_READ }, rows => ({
     ...rows,
     backends: rows.backends
@@ -82,7 +92,10 @@ async function leaderIn(state: string, { row = {}, querySeconds = 20, instead, m
   });
   const findings = async () => {
     const seen = { ...world, ...(await replicas.health(world, rowsOf(world))) };
-    const found = judgeHealth('cluster', clusterFactsOf(readOnlyView(desired, seen), seen.tablet_health));
+    const found = judgeHealth(
+      'cluster',
+      clusterFactsOf(readOnlyView(desired, seen), seen.tablet_health),
+    );
     return found.map(({ check, message }) => `${check.name}: ${message}`);
   };
   return { fe, replicas, read, findings };
@@ -95,16 +108,29 @@ function unhealthyTables({ replicas }: World): string[] {
 
 /** Returns the BackendIds of the BEs that a new run may stop. */
 function mayStop(world: World) {
-  const v = buildView({ desired: plain, world, request: everything, progress: initialRunProgress(world) });
-  return v.backends.filter(node => whyGateFails(gateToStopBackends([node]), v) === null).map(({ row }) => row?.id);
+  const v = buildView({
+    desired: plain,
+    world,
+    request: everything,
+    progress: initialRunProgress(world),
+  });
+  return v.backends
+    .filter(node => whyGateFails(gateToStopBackends([node]), v) === null)
+    .map(({ row }) => row?.id);
 }
 
 /** Changes one column in some rows of a recorded answer. */
-function withColumn(answer: Answer, column: string, change: (value: string, row: readonly string[]) => string): Answer {
+function withColumn(
+  answer: Answer,
+  column: string,
+  change: (value: string, row: readonly string[]) => string,
+): Answer {
   if (typeof answer !== 'object' || !('sent' in answer)) return answer;
   return {
     ...answer,
-    sent: answer.sent.map(row => row.map((value, at) => (answer.columns[at] === column ? change(value, row) : value))),
+    sent: answer.sent.map(row =>
+      row.map((value, at) => (answer.columns[at] === column ? change(value, row) : value)),
+    ),
   };
 }
 
@@ -141,12 +167,17 @@ describe('the replicas that a real FE shows', () => {
   });
 
   it.each(['the BE is dropped', 'repairs have begun'])('are missing if %s', async state => {
-    expect(unhealthyTables(await (await leaderIn(state, { row: null, instead: asIntact })).read())).toEqual(ALL);
+    expect(
+      unhealthyTables(await (await leaderIn(state, { row: null, instead: asIntact })).read()),
+    ).toEqual(ALL);
   });
 
   it('have their places, those of rollups and materialized views too', async () => {
     const world = await (await leaderIn('healthy')).read('all');
-    const all = mapKnown(allTabletGroups(world.replicas), groups => [tablesOfGroups(groups), countTabletsIn(groups)]);
+    const all = mapKnown(allTabletGroups(world.replicas), groups => [
+      tablesOfGroups(groups),
+      countTabletsIn(groups),
+    ]);
     expect(all).toEqual(knownValue([ALL, 10]));
     expect(world.table_replication).toEqual(
       knownValue([
@@ -161,7 +192,9 @@ describe('the replicas that a real FE shows', () => {
 
 /** The rows of single tablets were recorded only for those with a troubled replica. */
 function asIntact(sql: string, recorded: Answer): Answer | undefined {
-  return /partitions(\/\d+){3}'/.test(sql) && JSON.stringify(recorded).includes('unrecorded') ? [] : undefined;
+  return /partitions(\/\d+){3}'/.test(sql) && JSON.stringify(recorded).includes('unrecorded')
+    ? []
+    : undefined;
 }
 
 describe('a reading of the replicas', () => {
@@ -174,7 +207,10 @@ describe('a reading of the replicas', () => {
       instead: sql => (sql.includes('`rolled`') ? answer : undefined),
     });
     const world = await read();
-    expect([world.replicas, mayStop(world)]).toEqual([{ known: false, reason: expect.stringContaining(reason) }, []]);
+    expect([world.replicas, mayStop(world)]).toEqual([
+      { known: false, reason: expect.stringContaining(reason) },
+      [],
+    ]);
   });
 
   it('gives no empty list of tables if the query is denied', async () => {
@@ -201,7 +237,8 @@ describe('a reading of the replicas', () => {
   it('remembers tablets in error state that a later count hides', async () => {
     let isHidden = false;
     const { read } = await leaderIn('in error state', {
-      instead: (_, answer) => withColumn(answer, 'ErrorStateTabletNum', count => (isHidden ? '0' : count)),
+      instead: (_, answer) =>
+        withColumn(answer, 'ErrorStateTabletNum', count => (isHidden ? '0' : count)),
     });
     await read();
     isHidden = true;
@@ -252,7 +289,9 @@ describe('a reading of the replicas', () => {
     await replicas.poll(withTablets(world), 'unhealthy');
     expect(fe.statements).toEqual([]);
     await replicas.poll(withTablets(world, tabletOn([1])), 'unhealthy');
-    expect(fe.statements).toEqual(['`orders`', '/partitions', '`orders`'].map(part => expect.stringContaining(part)));
+    expect(fe.statements).toEqual(
+      ['`orders`', '/partitions', '`orders`'].map(part => expect.stringContaining(part)),
+    );
   });
 });
 
@@ -268,7 +307,8 @@ describe('a further reading of a large catalog', () => {
       row: large,
       ...circumstances,
       instead: (sql, answer) => {
-        if (sql === SHOW_STATISTIC && counts++ === 0) return recordedReplicaAnswers('healthy').get(sql);
+        if (sql === SHOW_STATISTIC && counts++ === 0)
+          return recordedReplicaAnswers('healthy').get(sql);
         // Only the troubled tablets have recorded rows of their own.
         if (/partitions(\/\d+){3}'/.test(sql) && !recordedReplicaAnswers(state).has(sql)) return [];
         return instead?.(sql, answer);
@@ -279,16 +319,25 @@ describe('a further reading of a large catalog', () => {
   }
 
   it('finds bad replicas, those of views too, without the count that locks whole databases', async () => {
-    expect(await secondReading('bad: marked', { metrics: () => clean })).toEqual({ tables: ALL, counts: 0 });
+    expect(await secondReading('bad: marked', { metrics: () => clean })).toEqual({
+      tables: ALL,
+      counts: 0,
+    });
   });
 
   it.each<[string, Circumstances]>([
-    ['one BE has counted one', { metrics: address => (address === plain.hosts[2]?.address ? damaged : clean) }],
+    [
+      'one BE has counted one',
+      { metrics: address => (address === plain.hosts[2]?.address ? damaged : clean) },
+    ],
     ['the BEs lack the metric', { metrics: () => 'starrocks_be_load_bytes 0\n' }],
     ['the BEs do not answer', {}],
     ['a BE is dead', { metrics: () => clean, row: { ...large, alive: false } }],
   ])('finds new replicas in error state if %s', async (_, circumstances) => {
-    expect(await secondReading('in error state', circumstances)).toEqual({ tables: ALL, counts: 1 });
+    expect(await secondReading('in error state', circumstances)).toEqual({
+      tables: ALL,
+      counts: 1,
+    });
   });
 
   it('counts again if the views have too many tablets to ask for each', async () => {
@@ -313,22 +362,25 @@ describe('the health checks of tablets', () => {
   it('count once on a healthy cluster, read the partitions of each table, and list no replica', async () => {
     const { findings, fe } = await leaderIn('healthy');
     expect(await findings()).toEqual([]);
-    expect(fe.statements.filter(sql => !/'\/(colocation_group|dbs(\/\d+)?)'/.test(sql)).sort()).toEqual([
-      ...Array(5).fill(expect.stringMatching(/\/partitions'$/)),
-      SHOW_STATISTIC,
-    ]);
+    expect(
+      fe.statements.filter(sql => !/'\/(colocation_group|dbs(\/\d+)?)'/.test(sql)).sort(),
+    ).toEqual([...Array(5).fill(expect.stringMatching(/\/partitions'$/)), SHOW_STATISTIC]);
   });
 
   it('name the tables that keep fewer replicas in any partition', async () => {
     const { findings } = await leaderIn('healthy', {
-      instead: (_, answer) => withColumn(answer, 'ReplicationNum', (count, row) => (row.includes('p1') ? '1' : count)),
+      instead: (_, answer) =>
+        withColumn(answer, 'ReplicationNum', (count, row) => (row.includes('p1') ? '1' : count)),
     });
-    expect(await findings()).toEqual(['few-replicas: 1 table keeps fewer than 3 replicas: shop.orders.']);
+    expect(await findings()).toEqual([
+      'few-replicas: 1 table keeps fewer than 3 replicas: shop.orders.',
+    ]);
   });
 
   it('say so if the partitions of a table cannot be read', async () => {
     const { findings } = await leaderIn('healthy', {
-      instead: sql => (sql.endsWith("/partitions'") ? { error: 'Unexpected exception: null' } : undefined),
+      instead: sql =>
+        sql.endsWith("/partitions'") ? { error: 'Unexpected exception: null' } : undefined,
     });
     expect(await findings()).toEqual([expect.stringContaining('few-replicas: Could not read')]);
   });
@@ -340,16 +392,23 @@ describe('the health checks of tablets', () => {
     ['replica-error-state', 'in error state', {}],
     ['replicas-differ', 'inconsistent', {}],
   ])('report %s in the real state "%s"', async (check, state, circumstances) => {
-    const [first] = await (await leaderIn(state, { ...circumstances, instead: asIntact })).findings();
+    const [first] = await (
+      await leaderIn(state, { ...circumstances, instead: asIntact })
+    ).findings();
     expect(first).toContain(`${check}:`);
     expect(first).toMatchSnapshot();
   });
 
   it('name a table as unreadable if all replicas of a tablet are bad', async () => {
-    const whole = recordedReplicaAnswers('bad: marked').get('ADMIN SHOW REPLICA STATUS FROM `shop`.`orders`') ?? [];
+    const whole =
+      recordedReplicaAnswers('bad: marked').get('ADMIN SHOW REPLICA STATUS FROM `shop`.`orders`') ??
+      [];
     const { findings } = await leaderIn('bad: marked', {
-      instead: sql => (sql.includes('`orders`') ? withColumn(whole, 'IsBad', () => 'true') : undefined),
+      instead: sql =>
+        sql.includes('`orders`') ? withColumn(whole, 'IsBad', () => 'true') : undefined,
     });
-    expect((await findings())[0]).toBe('unreadable-tablets: 2 tablets have no readable replica, in shop.orders.');
+    expect((await findings())[0]).toBe(
+      'unreadable-tablets: 2 tablets have no readable replica, in shop.orders.',
+    );
   });
 });

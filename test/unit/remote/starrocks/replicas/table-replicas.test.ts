@@ -29,5 +29,8 @@ async function survey(databases: Readonly<Record<string, readonly Table[]>>) {
 
 it('a report reads each partition of a large catalog, even if a surplus of replicas equals the lack', async () => {
   const usual = Array<Table>(600).fill([4, 3]);
-  expect(await survey({ shop: [[3, 1], [3, 5], ...usual] })).toEqual({ single: ['shop.t0'], count: 602 });
+  expect(await survey({ shop: [[3, 1], [3, 5], ...usual] })).toEqual({
+    single: ['shop.t0'],
+    count: 602,
+  });
 });

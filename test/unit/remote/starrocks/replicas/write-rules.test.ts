@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { startOfNextPartition } from '#deploy/remote/starrocks/replicas/next-partition.ts';
-import { LIST_WRITE_QUORUMS, readWriteRules } from '#deploy/remote/starrocks/replicas/read-write-rules.ts';
+import {
+  LIST_WRITE_QUORUMS,
+  readWriteRules,
+} from '#deploy/remote/starrocks/replicas/read-write-rules.ts';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { tableWith } from '../../../planner/plan/worlds.ts';
@@ -9,10 +12,14 @@ import { tableWith } from '../../../planner/plan/worlds.ts';
 describe('the rules for writes', () => {
   const ANSWERS: Record<string, SqlRow[]> = {
     [LIST_WRITE_QUORUMS]: [{ TABLE_SCHEMA: 'shop', TABLE_NAME: 'ledger', QUORUM: 'ALL' }],
-    "SHOW PROC '/colocation_group'": [{ GroupId: '1.7', GroupName: '1_parts', TableIds: '8', TableNames: 'parts' }],
+    "SHOW PROC '/colocation_group'": [
+      { GroupId: '1.7', GroupName: '1_parts', TableIds: '8', TableNames: 'parts' },
+    ],
     "SHOW PROC '/colocation_group/1.7'": [{ BackendIds: '11, 12' }, { BackendIds: '12, 13' }],
   };
-  const colocated = tableWith('shop.parts', 2, { colocation_group: { name: 'parts', table_count: 1 } });
+  const colocated = tableWith('shop.parts', 2, {
+    colocation_group: { name: 'parts', table_count: 1 },
+  });
 
   function leaderWithLog() {
     const sent: string[] = [];
@@ -45,11 +52,26 @@ describe('the rules for writes', () => {
 it.each([
   ['daily partitions', 'DATE', ['2027-01-04..2027-01-05', '2027-01-05..2027-01-06'], '2027-01-06'],
   ['a nightly load of yesterday', 'DATE', ['2027-01-04..2027-01-05'], '2027-01-05'],
-  ['a stray row of the far future', 'DATE', ['2099-01-01..2099-01-02', '2027-01-05..2027-01-06'], '2027-01-06'],
+  [
+    'a stray row of the far future',
+    'DATE',
+    ['2099-01-01..2099-01-02', '2027-01-05..2027-01-06'],
+    '2027-01-06',
+  ],
   ['days as times', 'DATETIME', ['2027-01-05 00:00:00..2027-01-06 00:00:00'], '2027-01-06'],
-  ['hourly partitions', 'DATETIME', ['2027-01-05 18:00:00..2027-01-05 19:00:00'], '2027-01-05 19:00:00'],
+  [
+    'hourly partitions',
+    'DATETIME',
+    ['2027-01-05 18:00:00..2027-01-05 19:00:00'],
+    '2027-01-05 19:00:00',
+  ],
   ['an archive', 'DATE', ['2025-01-01..2026-01-01'], null],
-  ['a last partition without an end', 'DATE', ['2027-01-05..2027-01-06', '2027-01-06..MAXVALUE'], null],
+  [
+    'a last partition without an end',
+    'DATE',
+    ['2027-01-05..2027-01-06', '2027-01-06..MAXVALUE'],
+    null,
+  ],
   ['ranges of numbers', 'INT', ['1..20270106'], null],
 ])('the next partition of a table with %s', (_name, type, ranges, wanted) => {
   const rows = ranges.map(range => {

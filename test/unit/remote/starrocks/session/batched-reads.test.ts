@@ -8,22 +8,34 @@ import { type Answer, fakeFe } from '../fake-fe.ts';
 async function echoingFe(special: Record<string, Answer> = {}, queryTimeoutMs = 20_000) {
   const fe = await fakeFe(text => special[text] ?? [{ text }]);
   onTestFinished(() => fe.close());
-  const sql = await logInOverStream(await fe.connect(), { user: 'root', password: null, queryTimeoutMs });
+  const sql = await logInOverStream(await fe.connect(), {
+    user: 'root',
+    password: null,
+    queryTimeoutMs,
+  });
   const batched = withBatchedReads(sql);
   const ask = (...statements: string[]) =>
-    Promise.all(statements.map(one => batched.query(one).catch(error => error.kind ?? error.problem.code)));
+    Promise.all(
+      statements.map(one => batched.query(one).catch(error => error.kind ?? error.problem.code)),
+    );
   return { fe, sql, ask };
 }
 
 it('reads of the same moment share a round trip, and each gets its own rows', async () => {
   const { fe, ask } = await echoingFe({ none: [], two: [{ n: '1' }, { n: '2' }] });
-  expect(await ask('`a;b`', 'none', 'two')).toEqual([[{ text: '`a;b`' }], [], [{ n: '1' }, { n: '2' }]]);
+  expect(await ask('`a;b`', 'none', 'two')).toEqual([
+    [{ text: '`a;b`' }],
+    [],
+    [{ n: '1' }, { n: '2' }],
+  ]);
   expect(await ask('c', 'd')).toEqual([[{ text: 'c' }], [{ text: 'd' }]]);
   expect(fe.roundTrips()).toBe(2);
 });
 
 it('an error in a batch reaches only the caller of that statement', async () => {
-  const { ask } = await echoingFe({ gone: { error: 'Table does not exist or is not OLAP table: gone' } });
+  const { ask } = await echoingFe({
+    gone: { error: 'Table does not exist or is not OLAP table: gone' },
+  });
   expect(await ask('a', 'gone', 'b')).toEqual([[{ text: 'a' }], 'does-not-exist', [{ text: 'b' }]]);
 });
 

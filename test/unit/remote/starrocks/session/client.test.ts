@@ -30,7 +30,9 @@ test('the SQL client returns values as text, and keeps the order of the columns'
   fe.answer = () => rows;
   const sql = await session();
   expect(await sql.query('SHOW FRONTENDS')).toEqual(rows);
-  expect(Object.keys((await sql.query('SHOW FRONTENDS'))[0] ?? {})).toEqual(Object.keys(rows[0] ?? {}));
+  expect(Object.keys((await sql.query('SHOW FRONTENDS'))[0] ?? {})).toEqual(
+    Object.keys(rows[0] ?? {}),
+  );
   sql.close();
 });
 
@@ -57,17 +59,20 @@ test.each([
       ['1', '2'],
     ],
   ],
-])('a row with fewer values than columns is refused %s, and not filled from the next one', async (_, sent) => {
-  fe.answer = () => ({ columns: ['A', 'B', 'C'], sent });
-  const sql = await session();
-  await expect(sql.query('SHOW BACKENDS')).rejects.toMatchObject({
-    problem: {
-      code: 'E_SQL_COLUMNS',
-      message: 'The answer to SHOW BACKENDS has a row with fewer values than columns.',
-    },
-  });
-  sql.close();
-});
+])(
+  'a row with fewer values than columns is refused %s, and not filled from the next one',
+  async (_, sent) => {
+    fe.answer = () => ({ columns: ['A', 'B', 'C'], sent });
+    const sql = await session();
+    await expect(sql.query('SHOW BACKENDS')).rejects.toMatchObject({
+      problem: {
+        code: 'E_SQL_COLUMNS',
+        message: 'The answer to SHOW BACKENDS has a row with fewer values than columns.',
+      },
+    });
+    sql.close();
+  },
+);
 
 test('the SQL client keeps emoji, which the character set that StarRocks names does not have', async () => {
   const row = { A: 'ä😀', B: 'x'.repeat(300), C: '' };
@@ -83,13 +88,19 @@ test('the short row of a missing replica is read, and takes nothing from the nex
   fe.answer = () => ({ columns: ['A', 'B', 'C'], sent: [['1'], ['3', '4', '5'], ['6', '7']] });
   const sql = await session();
   const rows = await sql.query('ADMIN SHOW REPLICA STATUS FROM a.b');
-  expect(rows.map(row => Object.values(row).join(' '))).toEqual(['1 NULL NULL', '3 4 5', '6 7 NULL']);
+  expect(rows.map(row => Object.values(row).join(' '))).toEqual([
+    '1 NULL NULL',
+    '3 4 5',
+    '6 7 NULL',
+  ]);
   sql.close();
 });
 
 test('text with several SQL statements is not sent, and the failure is not retried', async () => {
   const sql = await session();
-  const error = await failureOf(sql.query('CREATE VIEW v (`x`) AS SELECT 1; CREATE DATABASE marker'));
+  const error = await failureOf(
+    sql.query('CREATE VIEW v (`x`) AS SELECT 1; CREATE DATABASE marker'),
+  );
   expect([error.kind, isTransientFailure(error)]).toEqual(['several-statements', false]);
   await sql.query(`SELECT ';';`);
   expect(fe.statements).toEqual([`SELECT ';';`]);
@@ -125,7 +136,9 @@ test('a wrong password fails as access-denied, and the error does not contain th
   fe.password = 'another';
   const error = await failureOf(session(secret));
   expect(error.kind).toBe('access-denied');
-  expect(error.message).toBe("StarRocks answers: Access denied for user 'root' (using password: YES)");
+  expect(error.message).toBe(
+    "StarRocks answers: Access denied for user 'root' (using password: YES)",
+  );
   expect(JSON.stringify(error.problem)).not.toContain(secret);
 });
 
@@ -165,7 +178,9 @@ test('closing a session fails its pending query at once', async () => {
 
 test('a login times out if the server accepts the connection and sends nothing', async () => {
   const silent = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
-  const error = await failureOf(logInOverStream(silent, { user: 'root', password: null, queryTimeoutMs: 50 }));
+  const error = await failureOf(
+    logInOverStream(silent, { user: 'root', password: null, queryTimeoutMs: 50 }),
+  );
   expect(error.kind).toBe('timeout');
   expect(silent.destroyed).toBe(true);
 });
@@ -178,8 +193,14 @@ test('a connection cut in the middle of a statement fails that statement and the
 });
 
 test('a login fails at once, without waiting for the timeout, if the channel reaches EOF', async () => {
-  const stream = new Duplex({ read: () => undefined, write: (_c, _e, done) => done(), autoDestroy: false });
-  const opening = failureOf(logInOverStream(stream, { user: 'root', password: null, queryTimeoutMs: 10_000 }));
+  const stream = new Duplex({
+    read: () => undefined,
+    write: (_c, _e, done) => done(),
+    autoDestroy: false,
+  });
+  const opening = failureOf(
+    logInOverStream(stream, { user: 'root', password: null, queryTimeoutMs: 10_000 }),
+  );
   stream.push(null);
   expect((await opening).kind).toBe('closed');
 });

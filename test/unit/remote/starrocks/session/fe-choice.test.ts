@@ -4,17 +4,23 @@ import { FeChoice } from '#deploy/remote/starrocks/session/fe-choice.ts';
 import { problemOf } from '../../../problem-of.ts';
 import { type FakeFe, fakeFe } from '../fake-fe.ts';
 
-const route = (address: string, forward: MachineRoute['forward'] = () => new Promise(() => undefined)) => ({
+const route = (
+  address: string,
+  forward: MachineRoute['forward'] = () => new Promise(() => undefined),
+) => ({
   address,
   clock_skew_ms: 0,
   forward,
 });
-const orderOf = (choice: FeChoice): string => choice.inOrder().reduce((all, { address }) => all + address, '');
+const orderOf = (choice: FeChoice): string =>
+  choice.inOrder().reduce((all, { address }) => all + address, '');
 const options = { query_port: 9030, user: 'root', password: null, timeoutMs: 1000 };
 
 it('the FE that last answered is tried first, until it is abandoned or another FE is preferred', async () => {
   const choice = new FeChoice(() => ['a', 'b', 'c'].map(address => route(address)));
-  await choice.open(async ({ address }) => (address === 'a' ? Promise.reject(new Error('closed')) : address));
+  await choice.open(async ({ address }) =>
+    address === 'a' ? Promise.reject(new Error('closed')) : address,
+  );
   expect([choice.current?.address, orderOf(choice)]).toEqual(['b', 'bca']);
   choice.leave();
   expect(orderOf(choice)).toBe('cab');
@@ -30,7 +36,11 @@ async function withTwoFes(work: (first: FakeFe, second: FakeFe) => Promise<void>
 it('the login skips an FE whose channel never opens, and one that hangs after the login', () =>
   withTwoFes(async (first, second) => {
     first.answerSession = () => 'hang';
-    const choice = new FeChoice(() => [route('a'), route('b', first.connect), route('c', second.connect)]);
+    const choice = new FeChoice(() => [
+      route('a'),
+      route('b', first.connect),
+      route('c', second.connect),
+    ]);
     await choice.logIn(options);
     expect(choice.current?.address).toBe('c');
   }));

@@ -53,7 +53,9 @@ const all = async ({ rows }: StatementResult): Promise<unknown[]> => {
 
 beforeEach(async () => {
   [leader, said, reply] = ['10.0.0.1', [], () => 'ok'];
-  fes = new Map(await Promise.all(FES.map(async address => [address, await fakeFe(answer)] as const)));
+  fes = new Map(
+    await Promise.all(FES.map(async address => [address, await fakeFe(answer)] as const)),
+  );
   session = new LeaderSession({
     user: 'root',
     password: 'secret',
@@ -83,14 +85,20 @@ describe('an interactive SQL session on the leader', () => {
     reply = () => ({ columns: ['a', 'a'], sent: [['1', 'NULL']] });
     const found = await session.run('SELECT 1, "NULL"');
     expect([found.columns, await all(found)]).toEqual([['a', 'a'], [['1', 'NULL']]]);
-    expect([session.address, fe('10.0.0.2').statements.includes('SELECT 1, "NULL"')]).toEqual(['10.0.0.1', false]);
+    expect([session.address, fe('10.0.0.2').statements.includes('SELECT 1, "NULL"')]).toEqual([
+      '10.0.0.1',
+      false,
+    ]);
     reply = () => 'ok';
     expect(await session.run('DROP TABLE t')).toMatchObject({ columns: null, affectedRows: 0 });
   });
 
   it("reports StarRocks' own error text, and stays usable", async () => {
-    reply = sql => (sql.startsWith('SELECT 1 FROM') ? { error: 'Unknown table', code: 5502 } : 'ok');
-    await expect(session.run('SELECT 1 FROM t')).rejects.toThrow(/^ERROR 5502 \(\w+\): Unknown table$/);
+    reply = sql =>
+      sql.startsWith('SELECT 1 FROM') ? { error: 'Unknown table', code: 5502 } : 'ok';
+    await expect(session.run('SELECT 1 FROM t')).rejects.toThrow(
+      /^ERROR 5502 \(\w+\): Unknown table$/,
+    );
     reply = () => 'ok';
     expect(await session.run('USE d')).toMatchObject({ columns: null });
   });
@@ -107,7 +115,10 @@ describe('an interactive SQL session on the leader', () => {
     await session.run('INSERT INTO t VALUES (1)');
     expect(session.address).toBe('10.0.0.3');
     expect(fe('10.0.0.3').statements.slice(-2)).toEqual(['USE d', 'INSERT INTO t VALUES (1)']);
-    expect(said).toEqual([expect.stringContaining('No FE leads now.'), 'Connected again, to 10.0.0.3.']);
+    expect(said).toEqual([
+      expect.stringContaining('No FE leads now.'),
+      'Connected again, to 10.0.0.3.',
+    ]);
   });
 
   async function reconnect(): Promise<string[]> {
@@ -122,7 +133,9 @@ describe('an interactive SQL session on the leader', () => {
     for (const sql of ['USE prod', 'SET a = 1', '-- scratch\nuse tmp']) await session.run(sql);
     reply = sql => (sql === 'use tmp' ? { error: "Unknown database 'tmp'" } : 'ok');
     expect(await reconnect()).toEqual(['SET a = 1', 'use tmp']);
-    expect(said.at(-1)).toBe("The new connection is without `use tmp`. StarRocks answers: Unknown database 'tmp'.");
+    expect(said.at(-1)).toBe(
+      "The new connection is without `use tmp`. StarRocks answers: Unknown database 'tmp'.",
+    );
   });
 
   it('restores the catalog of an earlier USE after a reconnect', async () => {

@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
-import { parseBackendRows, parseFrontendRows, type SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
+import {
+  parseBackendRows,
+  parseFrontendRows,
+  type SqlRow,
+} from '#deploy/remote/starrocks/session/rows.ts';
 import { parseTabletTotals } from '#deploy/remote/starrocks/tablets/statistic.ts';
 import { transcript } from '../transcript.ts';
 
@@ -45,7 +49,12 @@ test('SHOW FRONTENDS of 3.5 is parsed correctly despite its new first column Id'
 
 test('a newly added FE gets null for its times and version, not the text NULL', () => {
   const added = parseFrontendRows(transcript('3.3/show-frontends-just-added.tsv'))[0];
-  expect(added).toMatchObject({ last_heartbeat: null, start_time: null, version: null, alive: false });
+  expect(added).toMatchObject({
+    last_heartbeat: null,
+    start_time: null,
+    version: null,
+    alive: false,
+  });
 });
 
 test('a BE just added has ports of -1 and no times', () => {
@@ -85,7 +94,10 @@ test("a BE's location is empty if SHOW BACKENDS has no Location column, as befor
 
 test('column names are found whatever their case', () => {
   const row = Object.fromEntries(
-    Object.entries(first(transcript('3.3/show-frontends.tsv'))).map(([name, value]) => [name.toUpperCase(), value]),
+    Object.entries(first(transcript('3.3/show-frontends.tsv'))).map(([name, value]) => [
+      name.toUpperCase(),
+      value,
+    ]),
   );
   expect(parseFrontendRows([row])[0]?.host).toBe('10.88.0.13');
 });
@@ -94,26 +106,45 @@ test('the error for a missing column names it and lists the existing columns', (
   const { Join: _, ...row } = first(transcript('3.3/show-frontends.tsv'));
   const problem = problemOf(() => parseFrontendRows([row]));
   expect(problem.code).toBe('E_SQL_COLUMNS');
-  expect(problem.message).toMatch(/^The answer to SHOW FRONTENDS has no column Join; it has name, ip, /);
+  expect(problem.message).toMatch(
+    /^The answer to SHOW FRONTENDS has no column Join; it has name, ip, /,
+  );
 });
 
 test.each([
   ['Alive', 'perhaps', /"perhaps" in column Alive, which is neither true nor false/],
   ['EditLogPort', '9010; DROP', /"9010; DROP" in column EditLogPort, which is not a number/],
   ['Role', 'MASTER', /the role "MASTER"/],
-])('an unexpected value in the column %s causes an error that quotes it', (name, value, message) => {
-  const row = { ...first(transcript('3.3/show-frontends.tsv')), [name]: value };
-  expect(problemOf(() => parseFrontendRows([row])).message).toMatch(message);
-});
+])(
+  'an unexpected value in the column %s causes an error that quotes it',
+  (name, value, message) => {
+    const row = { ...first(transcript('3.3/show-frontends.tsv')), [name]: value };
+    expect(problemOf(() => parseFrontendRows([row])).message).toMatch(message);
+  },
+);
 
 test('the larger of the row Total and the sum counts, because a second reader clears the lists behind both', () => {
   const rows = [
-    { DbId: '10001', DbName: 'shop', TabletNum: '12', UnhealthyTabletNum: '3', InconsistentTabletNum: '0' },
-    { DbId: 'Total', DbName: '1', tabletnum: '12', UnhealthyTabletNum: '0', InconsistentTabletNum: '2' },
+    {
+      DbId: '10001',
+      DbName: 'shop',
+      TabletNum: '12',
+      UnhealthyTabletNum: '3',
+      InconsistentTabletNum: '0',
+    },
+    {
+      DbId: 'Total',
+      DbName: '1',
+      tabletnum: '12',
+      UnhealthyTabletNum: '0',
+      InconsistentTabletNum: '2',
+    },
   ];
   expect(parseTabletTotals(rows)).toEqual(
     knownValue({ total: 12, unhealthy: 3, unhealthy_internal: 0, inconsistent: 2 }),
   );
   expect(parseTabletTotals([]).known).toBe(false);
-  expect(() => parseTabletTotals([{ ...rows[1], UnhealthyTabletNum: 'x' }])).toThrow('not a number');
+  expect(() => parseTabletTotals([{ ...rows[1], UnhealthyTabletNum: 'x' }])).toThrow(
+    'not a number',
+  );
 });

@@ -1,6 +1,9 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { logInToFe } from '#deploy/remote/starrocks/session/login.ts';
-import { type SessionVariables, writingVariables } from '#deploy/remote/starrocks/session/session-variables.ts';
+import {
+  type SessionVariables,
+  writingVariables,
+} from '#deploy/remote/starrocks/session/session-variables.ts';
 import { setGlobalStatement } from '#deploy/remote/starrocks/settings/global-variables.ts';
 import { problemOf } from '../../../problem-of.ts';
 import { type FakeFe, fakeFe } from '../fake-fe.ts';
@@ -12,10 +15,20 @@ beforeEach(async () => {
 afterEach(() => fe.close());
 
 const logIn = async (session: SessionVariables = {}) =>
-  (await logInToFe({ connect: fe.connect, user: 'root', password: null, timeoutMs: 20_500, session })).sql;
+  (
+    await logInToFe({
+      connect: fe.connect,
+      user: 'root',
+      password: null,
+      timeoutMs: 20_500,
+      session,
+    })
+  ).sql;
 
 const valuesIn = (statement = ''): Record<string, string> =>
-  Object.fromEntries(Array.from(statement.matchAll(/(\w+) = ([^,]+)/g), ([, name, value]) => [name, value]));
+  Object.fromEntries(
+    Array.from(statement.matchAll(/(\w+) = ([^,]+)/g), ([, name, value]) => [name, value]),
+  );
 
 const unknown = (name: string) => ({
   error: `Getting analyzing error. Detail message: Unknown system variable '${name}', the most similar variables are {'query_timeout'}.`,
@@ -46,11 +59,14 @@ it('a variable that the release lacks is left out, and all others are set', asyn
 it.each([
   ['for another reason', { error: 'Getting syntax error' }],
   ['for a variable that they do not have', unknown('another')],
-])('a login fails and leaves no connection if StarRocks refuses the variables %s', async (_, refusal) => {
-  fe.answerSession = () => refusal;
-  expect((await problemOf(logIn())).code).toBe('E_SQL_REFUSED');
-  await expect.poll(fe.open).toBe(0);
-});
+])(
+  'a login fails and leaves no connection if StarRocks refuses the variables %s',
+  async (_, refusal) => {
+    fe.answerSession = () => refusal;
+    expect((await problemOf(logIn())).code).toBe('E_SQL_REFUSED');
+    await expect.poll(fe.open).toBe(0);
+  },
+);
 
 it('a connection sets its session variables again after SET GLOBAL, which changes the session too', async () => {
   const sql = await logIn();

@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { isSingleStatement, splitStatements } from '#deploy/remote/starrocks/session/split-statements.ts';
+import {
+  isSingleStatement,
+  splitStatements,
+} from '#deploy/remote/starrocks/session/split-statements.ts';
 
 const sqlOf = (text: string): string[] => splitStatements(text).statements.map(({ sql }) => sql);
 
@@ -27,15 +30,22 @@ describe('SQL that a user types', () => {
     });
   });
 
-  it.each([`SELECT 'a;`, `SELECT "a\\";`, 'SELECT `a;', 'SELECT 1 /* ; ', `SELECT 'a'';`, `SELECT 'a\\`])(
-    'continues on the next line after an unclosed quote or comment: %s',
-    text => {
-      expect(splitStatements(text)).toEqual({ statements: [], unfinishedText: text });
-    },
-  );
+  it.each([
+    `SELECT 'a;`,
+    `SELECT "a\\";`,
+    'SELECT `a;',
+    'SELECT 1 /* ; ',
+    `SELECT 'a'';`,
+    `SELECT 'a\\`,
+  ])('continues on the next line after an unclosed quote or comment: %s', text => {
+    expect(splitStatements(text)).toEqual({ statements: [], unfinishedText: text });
+  });
 
   it('yields no statement if it has only blanks, comments and semicolons', () => {
-    expect(splitStatements(' ;; -- a comment\n/* another */ ;\n  ')).toEqual({ statements: [], unfinishedText: '' });
+    expect(splitStatements(' ;; -- a comment\n/* another */ ;\n  ')).toEqual({
+      statements: [],
+      unfinishedText: '',
+    });
     expect(sqlOf('-- first\nSELECT 1;')).toEqual(['-- first\nSELECT 1']);
   });
 
@@ -60,7 +70,10 @@ describe('SQL that this program sends', () => {
 
   it.each([
     ['a semicolon between statements', 'SELECT 1; DROP USER a;'],
-    ['a backquote in a name', 'CREATE VIEW v (`x`) AS SELECT 1; DROP USER a; CREATE VIEW w (`y`) AS SELECT 1'],
+    [
+      'a backquote in a name',
+      'CREATE VIEW v (`x`) AS SELECT 1; DROP USER a; CREATE VIEW w (`y`) AS SELECT 1',
+    ],
     ['a backslash before a backquote', 'SELECT `a\\`; DROP USER a; SELECT `b`'],
     ['an escaped backslash', `SELECT 'a\\\\'; DROP USER a; SELECT ''`],
     ['a # that is no comment to StarRocks', 'SELECT 1 # ; DROP USER a'],

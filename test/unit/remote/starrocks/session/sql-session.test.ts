@@ -54,7 +54,9 @@ it.each([
   ['it says no', { shouldRetry: async () => false }],
 ])('stops retrying a statement when the retry policy gives up, because %s', async (_, change) => {
   answers = ['cut'];
-  expect((await problemOf(session.retrying({ ...policy, ...change }, insert))).code).toBe('E_SQL_CLOSED');
+  expect((await problemOf(session.retrying({ ...policy, ...change }, insert))).code).toBe(
+    'E_SQL_CLOSED',
+  );
   expect(fe.statements).toEqual(['USE a', INSERT]);
 });
 

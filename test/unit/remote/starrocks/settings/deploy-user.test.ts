@@ -8,7 +8,10 @@ import {
   createUserStatements,
   readMissingBackupRoles,
 } from '#deploy/remote/starrocks/settings/deploy-user.ts';
-import { countWrittenRows, sendWriteCheckStatement } from '#deploy/remote/starrocks/write-check-tables.ts';
+import {
+  countWrittenRows,
+  sendWriteCheckStatement,
+} from '#deploy/remote/starrocks/write-check-tables.ts';
 import { alter } from '../../../../stand-in/fe/alter.ts';
 import { addBackend, type ClusterState, foundedBy } from '../../../../stand-in/fe/cluster-state.ts';
 import { activeRoles, authorize } from '../../../../stand-in/fe/privileges.ts';
@@ -28,7 +31,9 @@ const GRANTS = STATEMENTS.flatMap((statement, at) => {
   const [, list = '', on = ''] = /^GRANT (.+?) (ON .+)$/.exec(statement) ?? [];
   return list.split(', ').flatMap((privilege, _, all) => {
     const others = all.filter(one => one !== privilege).join(', ') || 'NOTHING';
-    return privilege === '' ? [] : [{ privilege, on, statements: STATEMENTS.with(at, `GRANT ${others} ${on}`) }];
+    return privilege === ''
+      ? []
+      : [{ privilege, on, statements: STATEMENTS.with(at, `GRANT ${others} ${on}`) }];
   });
 });
 
@@ -37,7 +42,12 @@ class Rights {
   #state: ClusterState;
 
   constructor() {
-    const founded = addBackend(foundedBy('one', '10.0.0.1', 9010, 'shared_data'), '10.0.0.1', 9050, 'compute node');
+    const founded = addBackend(
+      foundedBy('one', '10.0.0.1', 9010, 'shared_data'),
+      '10.0.0.1',
+      9050,
+      'compute node',
+    );
     const backends = founded.backends.map(one => ({ ...one, alive: true }));
     this.#state = { ...founded, backends, default_volume: 'first' };
   }
@@ -48,11 +58,13 @@ class Rights {
       authorize(this.#state, user, statement);
       if (statement.kind === 'select') {
         const roles = activeRoles(this.#state.users[user]);
-        const answerTo = (column: string) => (roles.some(role => column.includes(role)) ? '1' : '0');
+        const answerTo = (column: string) =>
+          roles.some(role => column.includes(role)) ? '1' : '0';
         return [Object.fromEntries(statement.columns.map(column => [column, answerTo(column)]))];
       }
       if (statement.kind === 'showBlacklist') return [];
-      if (statement.kind === 'countRows') return [{ found: countedRows(this.#state, statement).rows[0]?.[0] ?? '' }];
+      if (statement.kind === 'countRows')
+        return [{ found: countedRows(this.#state, statement).rows[0]?.[0] ?? '' }];
       this.#state = alter(this.#state, statement, [], { user, leader: '10.0.0.1' });
       return [];
     };
@@ -64,7 +76,8 @@ class Rights {
 async function deployAs(user: string, rights: Rights): Promise<void> {
   const sql = rights.as(user);
   await checkDeployRights(sql, user);
-  for (const text of ['ALTER SYSTEM ADD BACKEND "10.0.0.2:9050"', 'ALTER SYSTEM CREATE IMAGE']) await sql.query(text);
+  for (const text of ['ALTER SYSTEM ADD BACKEND "10.0.0.2:9050"', 'ALTER SYSTEM CREATE IMAGE'])
+    await sql.query(text);
   await sql.query('ADMIN SET FRONTEND CONFIG ("tablet_sched_disable_balance" = "true")');
   await sql.query('SHOW BACKEND BLACKLIST');
   await createOrUpdateStorageVolume(sql, {
@@ -90,20 +103,27 @@ describe('the StarRocks user for deploys', () => {
     await deployAs(USER, await created(STATEMENTS));
   });
 
-  it.each(GRANTS)('cannot deploy without the privilege $privilege $on', async ({ privilege, statements }) => {
-    await expect(deployAs(USER, await created(statements))).rejects.toThrow(`the ${privilege} privilege(s)`);
-  });
+  it.each(GRANTS)(
+    'cannot deploy without the privilege $privilege $on',
+    async ({ privilege, statements }) => {
+      await expect(deployAs(USER, await created(statements))).rejects.toThrow(
+        `the ${privilege} privilege(s)`,
+      );
+    },
+  );
 
   it('cannot add or remove nodes without the role cluster_admin', async () => {
     const statements = STATEMENTS.map(statement => statement.replace('cluster_admin, ', ''));
-    await expect(deployAs(USER, await created(statements))).rejects.toThrow('deployer may not add or remove nodes');
+    await expect(deployAs(USER, await created(statements))).rejects.toThrow(
+      'deployer may not add or remove nodes',
+    );
   });
 
   it("cannot read other users' tables", async () => {
     const sql = (await created(STATEMENTS)).as(USER);
-    await expect(sql.query('SELECT COUNT(DISTINCT id) AS found FROM shop.orders WHERE id <= 1')).rejects.toThrow(
-      'Access denied',
-    );
+    await expect(
+      sql.query('SELECT COUNT(DISTINCT id) AS found FROM shop.orders WHERE id <= 1'),
+    ).rejects.toThrow('Access denied');
   });
 });
 
@@ -113,14 +133,18 @@ describe('the roles for backups', () => {
 
   it('come with a user who is created for a cluster with backups, and with no other', async () => {
     const newUser = { user: USER, identifiedClause: "BY 'x'", isSharedData: false };
-    expect(await missingAfter(createUserStatements({ ...newUser, makesBackups: true }))).toEqual([]);
+    expect(await missingAfter(createUserStatements({ ...newUser, makesBackups: true }))).toEqual(
+      [],
+    );
     expect(await missingAfter(createUserStatements(newUser))).toEqual(['db_admin', 'user_admin']);
   });
 
   it('count only if they are active', async () => {
     const granted = [...STATEMENTS, `GRANT db_admin TO '${USER}'`];
     expect(await missingAfter(granted)).toEqual(['db_admin', 'user_admin']);
-    expect(await missingAfter([...granted, `SET DEFAULT ROLE ALL TO '${USER}'`])).toEqual(['user_admin']);
+    expect(await missingAfter([...granted, `SET DEFAULT ROLE ALL TO '${USER}'`])).toEqual([
+      'user_admin',
+    ]);
   });
 
   it('are not asked of a user with the role root', async () => {
@@ -136,7 +160,12 @@ describe('the error for a deploy user that is not set up correctly', () => {
   afterEach(() => fe.close());
 
   const check = async () => {
-    const { sql } = await logInToFe({ connect: fe.connect, user: USER, password: null, timeoutMs: 5000 });
+    const { sql } = await logInToFe({
+      connect: fe.connect,
+      user: USER,
+      password: null,
+      timeoutMs: 5000,
+    });
     return checkDeployRights(sql, USER).finally(() => sql.close());
   };
 
@@ -146,12 +175,17 @@ describe('the error for a deploy user that is not set up correctly', () => {
         'Access denied; you need (at least one of) the OPERATE privilege(s) on SYSTEM for this operation. Please ask the admin.',
     });
     await expect(check()).rejects.toMatchObject({
-      problem: { code: 'E_SQL_PRIVILEGE', hint: "Run as root: `GRANT OPERATE ON SYSTEM TO USER 'deployer'`." },
+      problem: {
+        code: 'E_SQL_PRIVILEGE',
+        hint: "Run as root: `GRANT OPERATE ON SYSTEM TO USER 'deployer'`.",
+      },
     });
   });
 
   it('advises SET DEFAULT ROLE if the needed role is not active', async () => {
-    fe.answer = () => [{ "is_role_in_session('cluster_admin')": '0', "is_role_in_session('root')": '0' }];
+    fe.answer = () => [
+      { "is_role_in_session('cluster_admin')": '0', "is_role_in_session('root')": '0' },
+    ];
     await expect(check()).rejects.toMatchObject({
       problem: { hint: expect.stringContaining("`SET DEFAULT ROLE ALL TO 'deployer'`") },
     });
@@ -162,8 +196,15 @@ describe('the error for a deploy user that is not set up correctly', () => {
       sql.startsWith('CREATE USER')
         ? { error: "Getting analyzing error. Detail message: user 'deployer'@'%' already exists!." }
         : 'ok';
-    const { sql } = await logInToFe({ connect: fe.connect, user: 'root', password: null, timeoutMs: 5000 });
-    await expect(createDeployUser(sql, { user: USER, password: 'x', isSharedData: false })).rejects.toMatchObject({
+    const { sql } = await logInToFe({
+      connect: fe.connect,
+      user: 'root',
+      password: null,
+      timeoutMs: 5000,
+    });
+    await expect(
+      createDeployUser(sql, { user: USER, password: 'x', isSharedData: false }),
+    ).rejects.toMatchObject({
       problem: { code: 'E_PASSWORD_WRONG', message: expect.stringContaining('deployer exists') },
     });
     sql.close();

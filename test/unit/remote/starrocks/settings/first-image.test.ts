@@ -1,7 +1,10 @@
 import { crc32 } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { passwordHash } from '#deploy/base/safe-text/password-hash.ts';
-import { bootstrapPasswordOf, firstImageFiles } from '#deploy/remote/starrocks/settings/first-image.ts';
+import {
+  bootstrapPasswordOf,
+  firstImageFiles,
+} from '#deploy/remote/starrocks/settings/first-image.ts';
 
 const files = firstImageFiles('sesame');
 const file = (path: string): Buffer => files.get(path) ?? expect.unreachable(path);

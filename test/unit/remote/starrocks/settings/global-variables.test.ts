@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
-import { readGlobalVariables, setGlobalVariables } from '#deploy/remote/starrocks/settings/global-variables.ts';
+import {
+  readGlobalVariables,
+  setGlobalVariables,
+} from '#deploy/remote/starrocks/settings/global-variables.ts';
 import { problemOf } from '../../../problem-of.ts';
 
 const DEFAULTS: Readonly<Record<string, string>> = {
@@ -30,7 +33,11 @@ function cluster(): { readonly sql: SqlConnection; readonly values: Record<strin
 }
 
 test.each([
-  [{ time_zone: 'utc' }, "refuses time_zone = utc: Unknown or incorrect time zone: 'utc'.", 'Write another value'],
+  [
+    { time_zone: 'utc' },
+    "refuses time_zone = utc: Unknown or incorrect time zone: 'utc'.",
+    'Write another value',
+  ],
   [{ time_zone: '+8:00' }, 'shows time_zone = +8:00 as +08:00', 'Write `time_zone: "+08:00"`'],
   [{ timezone: 'UTC' }, 'shows no variable timezone', 'Did you mean `time_zone`?'],
 ])(
@@ -38,7 +45,10 @@ test.each([
   async (wrong, message, hint) => {
     const { sql, values } = cluster();
     const problem = await problemOf(
-      setGlobalVariables(sql, { kind: 'setVariables', valuesByName: { query_timeout: '600', ...wrong } }),
+      setGlobalVariables(sql, {
+        kind: 'setVariables',
+        valuesByName: { query_timeout: '600', ...wrong },
+      }),
     );
     expect(problem).toMatchObject({
       code: 'E_VARIABLE',
@@ -69,7 +79,10 @@ test('a variable is reset to its value in a new cluster, even if StarRocks shows
 test('a variable whose empty default StarRocks refuses is reset, also after a failure, and then counts as the default', async () => {
   const { sql, values } = cluster();
   const set = (follower_query_forward_mode: string | null, more = {}) =>
-    setGlobalVariables(sql, { kind: 'setVariables', valuesByName: { follower_query_forward_mode, ...more } });
+    setGlobalVariables(sql, {
+      kind: 'setVariables',
+      valuesByName: { follower_query_forward_mode, ...more },
+    });
   expect((await problemOf(set('leader', { time_zone: 'utc' }))).code).toBe('E_VARIABLE');
   expect(values['follower_query_forward_mode']).toBe('DEFAULT');
   await set('leader');

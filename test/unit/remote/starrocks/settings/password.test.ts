@@ -9,7 +9,12 @@ beforeEach(async () => {
 });
 afterEach(() => fe.close());
 
-const access = (password: string | null) => ({ connect: fe.connect, user: 'root', password, timeoutMs: 5000 });
+const access = (password: string | null) => ({
+  connect: fe.connect,
+  user: 'root',
+  password,
+  timeoutMs: 5000,
+});
 
 test('the configured password is tried first', async () => {
   fe.password = 'right';
@@ -28,8 +33,14 @@ test('after a killed bootstrap, only the same password logs in, and root still l
   fe.password = bootstrapPasswordOf('wanted');
   const { sql, ...told } = await logInToFe(access('wanted'));
   sql.close();
-  expect(told).toEqual({ root_lacks_password: true, root_has_bootstrap_password: true, deploy_user_missing: false });
-  await expect(logInToFe(access('another'))).rejects.toMatchObject({ problem: { code: 'E_PASSWORD_WRONG' } });
+  expect(told).toEqual({
+    root_lacks_password: true,
+    root_has_bootstrap_password: true,
+    deploy_user_missing: false,
+  });
+  await expect(logInToFe(access('another'))).rejects.toMatchObject({
+    problem: { code: 'E_PASSWORD_WRONG' },
+  });
 });
 
 test('a missing root password is not reported if none is configured', async () => {

@@ -15,7 +15,8 @@ beforeEach(async () => {
   fe = await fakeFe(sql => {
     if (sql === 'SHOW BACKENDS') return transcript('3.3/show-backends.tsv');
     if (sql === 'SHOW COMPUTE NODES') return [];
-    if (sql.startsWith('SELECT NAME')) return Object.entries(values).map(([NAME, VALUE]) => ({ NAME, VALUE }));
+    if (sql.startsWith('SELECT NAME'))
+      return Object.entries(values).map(([NAME, VALUE]) => ({ NAME, VALUE }));
     const shown = /^ADMIN SHOW FRONTEND CONFIG LIKE "(\w+)"$/.exec(sql)?.[1];
     if (shown !== undefined) return [{ Key: shown, Value: values[shown] ?? '' }];
     const answer = troubles.shift();
@@ -23,7 +24,8 @@ beforeEach(async () => {
     const ofBe = /SET VALUE = "(.*)" WHERE NAME = "(\w+)" AND BE_ID = \d+$/.exec(sql);
     if (ofBe !== null) values[ofBe[2] ?? ''] = ofBe[1] ?? '';
     if (ofBe !== null) return 'ok';
-    const [, name = '', value = ''] = /^ADMIN SET FRONTEND CONFIG \("(\w+)" = "(.*)"\)$/.exec(sql) ?? [];
+    const [, name = '', value = ''] =
+      /^ADMIN SET FRONTEND CONFIG \("(\w+)" = "(.*)"\)$/.exec(sql) ?? [];
     values[name] = value.includes(',') ? `[${value.replaceAll(',', ', ')}]` : value;
     return 'ok';
   });
@@ -50,7 +52,9 @@ test('only the settings that differ are set on an FE, and their values are read 
 test("a BE's settings are updated in be_configs by its BE id", async () => {
   values = { tablet_max_versions: '1000', json_flat_null_factor: '0.3' };
   await set({ tablet_max_versions: '900', json_flat_null_factor: '0.30' }, ofBe);
-  const id = transcript('3.3/show-backends.tsv').find(row => row['IP'] === '10.88.0.11')?.['BackendId'];
+  const id = transcript('3.3/show-backends.tsv').find(row => row['IP'] === '10.88.0.11')?.[
+    'BackendId'
+  ];
   expect(fe.statements.filter(sql => sql.startsWith('UPDATE'))).toEqual([
     `UPDATE information_schema.be_configs SET VALUE = "900" WHERE NAME = "tablet_max_versions" AND BE_ID = ${id}`,
   ]);
@@ -82,7 +86,9 @@ test('setting a value fails if StarRocks answers OK but keeps the old value', as
 });
 
 test('setting a value succeeds although another FE is down, and is retried during an election', async () => {
-  troubles = [{ error: 'set config failed: set config for fe[10.0.0.3] failed: connect timed out' }];
+  troubles = [
+    { error: 'set config failed: set config for fe[10.0.0.3] failed: connect timed out' },
+  ];
   fe.answer = (answer => sql => {
     if (sql.startsWith('ADMIN SET')) values['qe_slow_log_ms'] = '3000';
     return answer(sql);

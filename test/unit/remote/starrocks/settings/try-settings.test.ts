@@ -1,7 +1,10 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { newFrontendRow } from '#deploy/planner/world/build-world.ts';
 import type { FrontendRow } from '#deploy/planner/world/nodes/status-rows.ts';
-import { applySettingsWithRollback, type NodeHealth } from '#deploy/remote/starrocks/settings/live-settings.ts';
+import {
+  applySettingsWithRollback,
+  type NodeHealth,
+} from '#deploy/remote/starrocks/settings/live-settings.ts';
 import { problemOf } from '../../../problem-of.ts';
 import { type FakeFe, fakeFe } from '../fake-fe.ts';
 
@@ -33,7 +36,10 @@ const well = (heartbeat: number, change: Partial<FrontendRow> = {}): NodeHealth 
 async function tried(
   health: (look: number) => NodeHealth,
   limitMs = 60_000,
-  { deployed = {}, others = [] }: { deployed?: Record<string, string>; others?: readonly FakeFe[] } = {},
+  {
+    deployed = {},
+    others = [],
+  }: { deployed?: Record<string, string>; others?: readonly FakeFe[] } = {},
 ): Promise<number> {
   let looks = 0;
   const node = { host: '10.0.0.1', port: 9010 };
@@ -51,8 +57,19 @@ async function tried(
       rollback_values: deployed,
     },
     {
-      access: { connect: fe.connect, user: 'root', password: null, timeoutMs: 20_000, setOnThisFeOnly },
-      otherFes: others.map(({ connect }) => ({ connect, user: 'root', password: null, timeoutMs: 20_000 })),
+      access: {
+        connect: fe.connect,
+        user: 'root',
+        password: null,
+        timeoutMs: 20_000,
+        setOnThisFeOnly,
+      },
+      otherFes: others.map(({ connect }) => ({
+        connect,
+        user: 'root',
+        password: null,
+        timeoutMs: 20_000,
+      })),
       readHealth: async () => health(looks++),
       watchPolicy: { limitMs, pauseMs: 1 },
     },
@@ -69,30 +86,43 @@ test.each([
   ['stopped answering', { ...well(2), answersRequests: false }],
   ['missed its heartbeats', well(2, { alive: false })],
   ['crashed and restarted', well(2, { start_time: 'today' })],
-])('a live setting change is rolled back if the node has %s after the change', async (harm, health) => {
-  const { code, message } = await problemOf(tried(look => (look === 2 ? health : well(look))));
-  expect([code, message, value]).toEqual([
-    'E_SETTING_HARMS',
-    `starrocks-fe on 10.0.0.1 ${harm} after it got qe_slow_log_ms = 1. It works with its old settings again, and no conf file was changed.`,
-    '5000',
-  ]);
-});
+])(
+  'a live setting change is rolled back if the node has %s after the change',
+  async (harm, health) => {
+    const { code, message } = await problemOf(tried(look => (look === 2 ? health : well(look))));
+    expect([code, message, value]).toEqual([
+      'E_SETTING_HARMS',
+      `starrocks-fe on 10.0.0.1 ${harm} after it got qe_slow_log_ms = 1. It works with its old settings again, and no conf file was changed.`,
+      '5000',
+    ]);
+  },
+);
 
-const failsOnce = (look: number): NodeHealth => (look === 2 ? { ...well(2), answersRequests: false } : well(look));
+const failsOnce = (look: number): NodeHealth =>
+  look === 2 ? { ...well(2), answersRequests: false } : well(look);
 
 test.each(['1', '2'])(
   "a rollback restores the conf file's value, not the value %s that a killed run left",
   async killed => {
     value = killed;
-    const { message } = await problemOf(tried(failsOnce, 60_000, { deployed: { qe_slow_log_ms: '5000' } }));
-    expect([message.includes('It works with its old settings again'), value]).toEqual([true, '5000']);
+    const { message } = await problemOf(
+      tried(failsOnce, 60_000, { deployed: { qe_slow_log_ms: '5000' } }),
+    );
+    expect([message.includes('It works with its old settings again'), value]).toEqual([
+      true,
+      '5000',
+    ]);
   },
 );
 
 test('a rollback also resets the value that a killed run left on the other FEs', async () => {
   value = '1';
-  const other = await fakeFe(sql => (sql.startsWith('ADMIN SHOW') ? [{ Key: 'qe_slow_log_ms', Value: '1' }] : 'ok'));
-  await problemOf(tried(failsOnce, 60_000, { deployed: { qe_slow_log_ms: '5000' }, others: [other] }));
+  const other = await fakeFe(sql =>
+    sql.startsWith('ADMIN SHOW') ? [{ Key: 'qe_slow_log_ms', Value: '1' }] : 'ok',
+  );
+  await problemOf(
+    tried(failsOnce, 60_000, { deployed: { qe_slow_log_ms: '5000' }, others: [other] }),
+  );
   await other.close();
   expect(other.statements).toContain('ADMIN SET FRONTEND CONFIG ("qe_slow_log_ms" = "5000")');
 });
@@ -104,7 +134,9 @@ test("a rollback restores a value set by hand if the conf file's value harms the
 
 test('no rollback is claimed if the old value is not known', async () => {
   value = '1';
-  expect((await problemOf(tried(failsOnce))).message).toContain('this run could not set qe_slow_log_ms back');
+  expect((await problemOf(tried(failsOnce))).message).toContain(
+    'this run could not set qe_slow_log_ms back',
+  );
 });
 
 test('a value that crashes the node before it answers is not sent again', async () => {

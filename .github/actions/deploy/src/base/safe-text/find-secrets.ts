@@ -8,7 +8,10 @@ import { COMMENT_START, SPACE, SPACES, SqlGaps } from './sql-gaps.ts';
 import { matchesOf, matchFrom, rangeOf, type TextRange } from './text-search.ts';
 import { openingQuoteAt, type ValueStart, valuesAt } from './value-ends.ts';
 
-const SUSPECT = new RegExp(`${PART_OF_SECRET_NAME.source}|ident|authorization|A[KS]IA|://|jdbc:|[?&]sig=|aes_128`, 'i');
+const SUSPECT = new RegExp(
+  `${PART_OF_SECRET_NAME.source}|ident|authorization|A[KS]IA|://|jdbc:|[?&]sig=|aes_128`,
+  'i',
+);
 
 /** The name in `name = `, `"name": ` and the like. The lookahead takes a word whole, so that its parts are not tried. */
 const NAME = new RegExp(
@@ -27,13 +30,21 @@ const BY = /BY|AS/iy;
 /** Matches the rest of `IDENTIFIED [WITH plugin] BY` after `IDENT`. It allows a typo, because an FE logs those too. */
 const IDENTIFIED_BY: readonly (readonly RegExp[])[] = [
   [wordBefore(String.raw`\w{0,9}`, BY_AND_QUOTE), BY],
-  [wordBefore(String.raw`\w{0,9}`, 'WITH'), /WITH/iy, wordBefore(String.raw`\S{0,80}`, BY_AND_QUOTE), BY],
+  [
+    wordBefore(String.raw`\w{0,9}`, 'WITH'),
+    /WITH/iy,
+    wordBefore(String.raw`\S{0,80}`, BY_AND_QUOTE),
+    BY,
+  ],
 ];
 
 /** The words in front of a password: the first one, and each list of words that may follow it, with gaps between them. */
 const WORDS_BEFORE_PASSWORD: readonly (readonly [RegExp, readonly (readonly RegExp[])[]])[] = [
   [/IDENT/gi, IDENTIFIED_BY.flatMap(words => [words, [...words, /PASSWORD/iy]])],
-  [/PASSWORD/gi, [[/\(/y], [/FOR\b[^=]{1,201}=/iy], [/FOR\b/iy, wordBefore(String.raw`\S{0,80}`, '='), /=/y]]],
+  [
+    /PASSWORD/gi,
+    [[/\(/y], [/FOR\b[^=]{1,201}=/iy], [/FOR\b/iy, wordBefore(String.raw`\S{0,80}`, '='), /=/y]],
+  ],
 ];
 
 /** Forms with an end of their own. A form with a `name` counts only if that is a secret's. */
@@ -68,7 +79,9 @@ export function findSecrets(entry: string): TextRange[] {
   const passwords = endsOfWordsBeforePassword(entry, gaps).map(end => ({ end, unquotedEnd: null }));
   const awsKeys = matchesOf(/\bA\w{19}\b/g, entry).filter(([word]) => isAwsAccessKey(word));
   return [
-    ...valuesAfter(names, entry, gaps).filter(({ start, end }) => !HARMLESS_VALUE.test(entry.slice(start, end))),
+    ...valuesAfter(names, entry, gaps).filter(
+      ({ start, end }) => !HARMLESS_VALUE.test(entry.slice(start, end)),
+    ),
     ...valuesAfter(passwords, entry, gaps),
     ...FIXED_FORMS.flatMap(form => valuesOfForm(form, entry)),
     ...awsKeys.map(rangeOf),
@@ -102,7 +115,10 @@ interface Lead extends Pick<ValueStart, 'unquotedEnd'> {
 /** A comment in front of a value is a secret too: it may hold the previous value. */
 function valuesAfter(leads: readonly Lead[], entry: string, gaps: SqlGaps): TextRange[] {
   // A value without quotes may begin like a comment, so both readings count.
-  const starts = leads.map(({ end, unquotedEnd }) => ({ offset: gaps.endOfSpaces(end), unquotedEnd }));
+  const starts = leads.map(({ end, unquotedEnd }) => ({
+    offset: gaps.endOfSpaces(end),
+    unquotedEnd,
+  }));
   const comments = starts
     .map(({ offset }) => ({ start: offset, end: gaps.endOfGap(offset) }))
     .filter(({ start, end }) => start < end && openingQuoteAt(entry, end) !== undefined);
@@ -123,7 +139,9 @@ function endsOfWordsBeforePassword(entry: string, gaps: SqlGaps): number[] {
   };
 
   return WORDS_BEFORE_PASSWORD.flatMap(([firstWord, lists]) =>
-    matchesOf(firstWord, entry).flatMap(match => lists.flatMap(words => endOfWords(rangeOf(match).end, words))),
+    matchesOf(firstWord, entry).flatMap(match =>
+      lists.flatMap(words => endOfWords(rangeOf(match).end, words)),
+    ),
   );
 }
 
@@ -138,7 +156,9 @@ function endsOfSecretNames(entry: string, gaps: SqlGaps): Lead[] {
 
   return matchesOf(NAME, entry).flatMap((match): Lead | [] => {
     const { 1: name = '', index } = match;
-    const assignment = isSecretName(name) ? matchFrom(ASSIGNMENT, entry, gaps.endOfGap(rangeOf(match).end)) : null;
+    const assignment = isSecretName(name)
+      ? matchFrom(ASSIGNMENT, entry, gaps.endOfGap(rangeOf(match).end))
+      : null;
     if (assignment === null) return [];
 
     // The text in front of the name tells where a value without quotes ends.

@@ -10,7 +10,8 @@ import { matchesOf, rangeOf, type TextRange } from './text-search.ts';
  * The line break in front of a log's next entry, which begins with the time of an FE, its JVM or a BE. No value goes on
  * beyond it, or into a stack trace.
  */
-const END_OF_ENTRY = /\n(?= ?\[?\d{4}-\d\d-\d\d[ T]\d\d:|\{"@timestamp"|[IWEF]\d{4,8} \d\d:|\tat )/g;
+const END_OF_ENTRY =
+  /\n(?= ?\[?\d{4}-\d\d-\d\d[ T]\d\d:|\{"@timestamp"|[IWEF]\d{4,8} \d\d:|\tat )/g;
 
 /** A stream remembers so many characters of its last entry. A private key has about 3,000. */
 const REMEMBERED_CHARACTERS = 32_768;
@@ -42,13 +43,18 @@ export function createLogStreamMasker(secrets: readonly string[]): LogMasker {
 
 /** Returns the text from `offset` on. Both searches read the unmasked text, or one would hide a part from the other. */
 function maskFrom(offset: number, text: string, known: RegExp | null): string {
-  const ranges = [...unknownSecrets(text), ...(known === null ? [] : matchesOf(known, text).map(rangeOf))];
+  const ranges = [
+    ...unknownSecrets(text),
+    ...(known === null ? [] : matchesOf(known, text).map(rangeOf)),
+  ];
 
   let masked = '';
   let copiedUpTo = offset;
   for (const { start, end } of mergeRanges(ranges)) {
     if (end <= copiedUpTo) continue;
-    masked += text.slice(copiedUpTo, start) + text.slice(Math.max(copiedUpTo, start), end).replace(/[^\n]+/g, MASK);
+    masked +=
+      text.slice(copiedUpTo, start) +
+      text.slice(Math.max(copiedUpTo, start), end).replace(/[^\n]+/g, MASK);
     copiedUpTo = end;
   }
 
@@ -59,7 +65,8 @@ function unknownSecrets(text: string): TextRange[] {
   const ranges = findHeadlessSecrets(text);
   let offset = 0;
   for (const entry of text.split(END_OF_ENTRY)) {
-    for (const { start, end } of findSecrets(entry)) ranges.push({ start: offset + start, end: offset + end });
+    for (const { start, end } of findSecrets(entry))
+      ranges.push({ start: offset + start, end: offset + end });
     offset += entry.length + 1;
   }
   return ranges;

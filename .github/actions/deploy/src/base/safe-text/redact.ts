@@ -24,7 +24,9 @@ function base64Forms(secret: string): string[] {
 function encodedForms(secret: string): string[] {
   const url = encodeURIComponent(secret);
   const base64 = Buffer.from(secret).toString('base64');
-  const lines = secret.includes('\n') ? secret.split(/\r?\n/).filter(line => line.length >= 16) : [];
+  const lines = secret.includes('\n')
+    ? secret.split(/\r?\n/).filter(line => line.length >= 16)
+    : [];
 
   return [
     secret,
@@ -49,7 +51,8 @@ function encodedForms(secret: string): string[] {
  * base64 or hashed, and the single lines of a multi-line secret. This is for the program's own texts: those of a
  * node need `createLogMasker`.
  */
-export const redactText = (text: string, secrets: readonly string[]): string => createRedactor(secrets)(text);
+export const redactText = (text: string, secrets: readonly string[]): string =>
+  createRedactor(secrets)(text);
 
 /** Returns a function that masks the secrets as `redactText` does, for use on many texts. */
 function createRedactor(secrets: readonly string[]): (text: string) => string {

@@ -35,7 +35,8 @@ export function valuesAt(entry: string, starts: readonly ValueStart[]): TextRang
       if (last?.start === start) return [];
 
       // The outer value may have paired the opening quote with the next one, and so have ended among these quotes.
-      const isInsideLast = last !== undefined && (quote === undefined ? start : endOfQuotes(entry, start)) <= last.end;
+      const isInsideLast =
+        last !== undefined && (quote === undefined ? start : endOfQuotes(entry, start)) <= last.end;
       const value = { start, end: isInsideLast ? last.end : endOfValue(entry, start, kind) };
       lastValueByKind.set(kind, value);
       return value;
@@ -46,17 +47,25 @@ const endOfQuotes = (entry: string, start: number): number =>
   start + (matchFrom(QUOTES, entry, start)?.[0].length ?? 0);
 
 const endOfValue = (entry: string, start: number, kind: string | RegExp): number =>
-  typeof kind === 'string' ? closingQuote(entry, start, kind) : (matchFrom(kind, entry, start)?.index ?? entry.length);
+  typeof kind === 'string'
+    ? closingQuote(entry, start, kind)
+    : (matchFrom(kind, entry, start)?.index ?? entry.length);
 
 function closingQuote(entry: string, start: number, quote: string): number {
-  for (let match = matchFrom(ANY_QUOTE, entry, start); match !== null; match = ANY_QUOTE.exec(entry)) {
+  for (
+    let match = matchFrom(ANY_QUOTE, entry, start);
+    match !== null;
+    match = ANY_QUOTE.exec(entry)
+  ) {
     const { end } = rangeOf(match);
     // An escaped backslash is twice as long as the quote. Any other number of backslashes escapes the quote.
-    const isUnescaped = match[0].endsWith(quote) && (match[0].length - quote.length) % (2 * quote.length) === 0;
+    const isUnescaped =
+      match[0].endsWith(quote) && (match[0].length - quote.length) % (2 * quote.length) === 0;
     if (!isUnescaped) continue;
 
     // At the very end, a second quote closes the statement that an error quotes.
-    const isDoubled = entry.startsWith(quote, end) && end + quote.length + '.'.length < entry.length;
+    const isDoubled =
+      entry.startsWith(quote, end) && end + quote.length + '.'.length < entry.length;
     if (isDoubled) ANY_QUOTE.lastIndex += quote.length;
     // Java's toString() escapes nothing, so a quote in the middle of a word is a part of the value.
     else if (!/\w/.test(entry.charAt(end))) return end - quote.length;

@@ -1,6 +1,7 @@
 /** Control characters, and characters that change the text direction or have no width: all can mislead a reader. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
-const INVISIBLE_CHARACTER = /[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g;
+const INVISIBLE_CHARACTER =
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
+  /[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g;
 
 /** Returns one line in which characters that would act on a terminal or a page appear as `\x1b` or `\u202e`. */
 export const escapeControlCharacters = (text: string): string =>
@@ -26,4 +27,7 @@ export const escapeOutputLine = (line: string): string =>
 
 /** Escapes control and invisible characters in JSON text, without changing the values that it encodes. */
 export const escapeControlsInJson = (json: string): string =>
-  json.replace(INVISIBLE_CHARACTER, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  json.replace(
+    INVISIBLE_CHARACTER,
+    character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );

@@ -22,11 +22,17 @@ export const BACKUP_COMMAND = defineClusterCommand('backup', {
     withClusterOptions(command)
       .option('--list', 'show the backups in the bucket, and make none')
       .addOption(
-        new Option('--rules', 'with --list: as backups.yml, which tells your own Prometheus how old they are')
+        new Option(
+          '--rules',
+          'with --list: as backups.yml, which tells your own Prometheus how old they are',
+        )
           .conflicts('json')
           .implies({ list: true }),
       )
-      .option('--prove', 'run a test restore: restore a sample of the newest backup, compare it, and drop it')
+      .option(
+        '--prove',
+        'run a test restore: restore a sample of the newest backup, compare it, and drop it',
+      )
       .addOption(
         new Option(
           '--databases <databases>',
@@ -58,7 +64,9 @@ async function backup({ list, rules, ...options }: BackupOptions): Promise<numbe
   }
 
   process.stdout.write(
-    options.json === true ? `${JSON.stringify(backups, null, 2)}\n` : `${backupListText(backups)}\n`,
+    options.json === true
+      ? `${JSON.stringify(backups, null, 2)}\n`
+      : `${backupListText(backups)}\n`,
   );
   return 0;
 }

@@ -5,7 +5,11 @@ import { repositoryRootOf } from '#compiler/command/find-clusters.ts';
 import { DURING_UPDATE_VARIABLE } from '../../features/install/repository-update.ts';
 import { readScheduleGap, WINDOW_WORKFLOW_PATH } from '../../features/install/window-schedule.ts';
 import { codeOwnersGapSentence, readCodeOwnersGap } from '../../remote/repository/code-owners.ts';
-import { mistakesInOperators, OPERATORS_FILE, readOperators } from '../../remote/repository/operators.ts';
+import {
+  mistakesInOperators,
+  OPERATORS_FILE,
+  readOperators,
+} from '../../remote/repository/operators.ts';
 import type { CommandDefinition } from '../command.ts';
 import { printJsonFailure } from '../json-failure.ts';
 import { SHARED_OPTIONS } from '../options.ts';
@@ -16,7 +20,9 @@ export const COMPILE_COMMAND: CommandDefinition = {
   summary: 'cluster.yaml → generated/',
   group: 'describe',
   onlyReads: ({ check }) => check === true,
-  npmScriptDocs: [{ description: '[compiles](cluster-yaml.md#compile) `cluster.yaml` to `generated/`' }],
+  npmScriptDocs: [
+    { description: '[compiles](cluster-yaml.md#compile) `cluster.yaml` to `generated/`' },
+  ],
   clusterSelection: 'each',
   declareOptions: command =>
     command
@@ -48,7 +54,11 @@ function compileWindowSchedule({ cluster, check }: CompileOptions): void {
   if (gap?.text == null) return;
 
   if (check !== true) writeFileAtomically(join(top, WINDOW_WORKFLOW_PATH), gap.text);
-  printNotice(check === true ? `warning: ${gap.sentence}` : `${WINDOW_WORKFLOW_PATH} has new times. Commit it too.`);
+  printNotice(
+    check === true
+      ? `warning: ${gap.sentence}`
+      : `${WINDOW_WORKFLOW_PATH} has new times. Commit it too.`,
+  );
 }
 
 /** Keeps CODEOWNERS in step with the operators. @returns the exit code: 2 if `--check` finds its block stale */

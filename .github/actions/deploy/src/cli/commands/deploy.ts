@@ -54,11 +54,15 @@ export const DEPLOY_COMMAND = defineClusterCommand('deploy', {
   declareOptions: command =>
     addMutatingCommandOptions(command)
       .addOption(
-        new Option('--plan <file>', 'take only the steps of this output of `plan --json`, and ask nothing').conflicts(
-          'dryRun',
-        ),
+        new Option(
+          '--plan <file>',
+          'take only the steps of this output of `plan --json`, and ask nothing',
+        ).conflicts('dryRun'),
       )
-      .option('--ignore-window', 'restart and remove nodes now, whatever restart_window says; needs --reason')
+      .option(
+        '--ignore-window',
+        'restart and remove nodes now, whatever restart_window says; needs --reason',
+      )
       .addOption(
         new Option(
           '--only-waiting',
@@ -76,13 +80,22 @@ interface DeployOptions extends TerminalOptions {
 async function deploy(options: DeployOptions): Promise<number> {
   if (options.onlyWaiting === true) return deployWaitingSteps(options);
   if (options.plan === undefined) return planAndDeploy(options);
-  return deployApprovedSteps(options, encodeApproval(await readSavedPlan(options.plan, options.generated)));
+  return deployApprovedSteps(
+    options,
+    encodeApproval(await readSavedPlan(options.plan, options.generated)),
+  );
 }
 
 async function deployWaitingSteps(options: TerminalOptions): Promise<number> {
-  const work = await findScheduledWork(await runInputFromCliOptions('deploy', options), process.env);
+  const work = await findScheduledWork(
+    await runInputFromCliOptions('deploy', options),
+    process.env,
+  );
   if (work.kind === 'deploy')
-    return deployApprovedSteps({ ...options, reason: work.input.reason }, work.input.encodedApproval);
+    return deployApprovedSteps(
+      { ...options, reason: work.input.reason },
+      work.input.encodedApproval,
+    );
 
   const { cluster, message } = work;
   const report = { format: 1, mode: 'deploy', cluster, outcome: 'idle', headline: message };
@@ -100,7 +113,9 @@ function planAndDeploy(options: TerminalOptions): Promise<number> {
       const plan = await prepareAndPlan(planOptions);
       // Some changes need no step, such as `maintenance: true`.
       const isChange = (plan.waves.length > 0 || plan.uncommitted === true) && !isPlanRefused(plan);
-      pendingCommit = isChange ? await offerCommit(planOptions, `${plan.cluster}: ${plan.headline ?? 'deploy'}`) : null;
+      pendingCommit = isChange
+        ? await offerCommit(planOptions, `${plan.cluster}: ${plan.headline ?? 'deploy'}`)
+        : null;
       return pendingCommit === null ? plan : { ...plan, uncommitted: false };
     },
     afterConsent: async () => pendingCommit?.(),
@@ -151,23 +166,34 @@ async function shouldCompile(cluster: string, generated: string): Promise<boolea
   }
 }
 
-const MACHINE_REFUSAL_CODES: ReadonlySet<unknown> = new Set(MACHINE_CONDITIONS.map(({ refusalCode }) => refusalCode));
+const MACHINE_REFUSAL_CODES: ReadonlySet<unknown> = new Set(
+  MACHINE_CONDITIONS.map(({ refusalCode }) => refusalCode),
+);
 
 /** Steps that bring the first node of the cluster to a machine. */
 const FIRST_NODE_ACTIONS: ReadonlySet<string> = new Set(['found', 'join', 'add']);
 
 /** Returns the machines that may need preparation: those new to the cluster, and those that lack a requirement. */
-function machinesToPrepare({ hosts, waves, problems, waiting = [], frontends }: RunReport): string[] {
+function machinesToPrepare({
+  hosts,
+  waves,
+  problems,
+  waiting = [],
+  frontends,
+}: RunReport): string[] {
   const refusedHosts = [...problems, ...waiting].flatMap(({ code, host }) =>
     MACHINE_REFUSAL_CODES.has(code) && host ? [host] : [],
   );
   const steps = waves.flatMap(wave => wave.steps);
 
   const isBootstrap =
-    steps.some(({ action }) => action === 'found') || (frontends.length === 0 && refusedHosts.length > 0);
+    steps.some(({ action }) => action === 'found') ||
+    (frontends.length === 0 && refusedHosts.length > 0);
   if (isBootstrap) return hosts.map(({ address }) => address);
 
-  const newHosts = steps.flatMap(({ action, host }) => (FIRST_NODE_ACTIONS.has(action) && host ? [host] : []));
+  const newHosts = steps.flatMap(({ action, host }) =>
+    FIRST_NODE_ACTIONS.has(action) && host ? [host] : [],
+  );
   return [...new Set([...refusedHosts, ...newHosts])];
 }
 
@@ -193,9 +219,14 @@ async function prepareMachinesOfPlan(options: TerminalOptions, plan: RunReport):
  * @param subject of the commit
  * @returns null if there is nothing to commit, or the person says no
  */
-async function offerCommit(options: TerminalOptions, subject: string): Promise<PendingCommit | null> {
+async function offerCommit(
+  options: TerminalOptions,
+  subject: string,
+): Promise<PendingCommit | null> {
   const folder = dirname(resolve(options.cluster));
-  const files = [options.cluster, options.generated, options.knownHosts].map(file => resolve(file)).filter(existsSync);
+  const files = [options.cluster, options.generated, options.knownHosts]
+    .map(file => resolve(file))
+    .filter(existsSync);
   const uncommittedCount = await countUncommittedFiles(folder, files).catch((error: unknown) => {
     if (!(error instanceof DeployError)) throw error;
     // The run has already warned of a missing git.
@@ -220,20 +251,28 @@ async function offerCommit(options: TerminalOptions, subject: string): Promise<P
 }
 
 /** Commits the files, after `git init` if `isNew`. Returns null on success, or git's error message. */
-function commitFiles(folder: string, files: readonly string[], subject: string, isNew: boolean): string | null {
+function commitFiles(
+  folder: string,
+  files: readonly string[],
+  subject: string,
+  isNew: boolean,
+): string | null {
   const top = isNew ? (enclosingClusterFolder(folder)?.repositoryRoot ?? folder) : folder;
   // Let git inherit standard input, because a signing key or a commit hook may prompt the user.
   const git = (...words: string[]) =>
     spawnSync('git', words, { cwd: top, encoding: 'utf8', stdio: ['inherit', 'ignore', 'pipe'] });
   const starterFiles = isNew
-    ? ['.github', PRETTIER_IGNORE, ...userOwnedStarterFiles('').keys()].map(path => join(top, path)).filter(existsSync)
+    ? ['.github', PRETTIER_IGNORE, ...userOwnedStarterFiles('').keys()]
+        .map(path => join(top, path))
+        .filter(existsSync)
     : [];
   const paths = [...new Set([...files, ...starterFiles])];
 
   // Name the first branch main, because the workflows deploy that branch. Old git versions lack `--initial-branch`.
   if (isNew && git('init', '-q').status === 0) git('symbolic-ref', 'HEAD', 'refs/heads/main');
   const added = git('add', '--', ...paths);
-  const { status, stderr, error } = added.status === 0 ? git('commit', '-q', '-m', subject, '--', ...paths) : added;
+  const { status, stderr, error } =
+    added.status === 0 ? git('commit', '-q', '-m', subject, '--', ...paths) : added;
   if (status === 0) return null;
 
   const firstLines = (error?.message ?? stderr).trim().split('\n').slice(0, 4);

@@ -9,11 +9,15 @@ export const DESTROY_COMMAND: CommandDefinition = {
   summary: 'print the commands that delete a cluster, without running them',
   group: 'byHand',
   onlyReads: () => true,
-  declareOptions: command => command.option(...SHARED_OPTIONS.generated).option(...SHARED_OPTIONS.hosts),
+  declareOptions: command =>
+    command.option(...SHARED_OPTIONS.generated).option(...SHARED_OPTIONS.hosts),
   run: destroy,
 };
 
-async function destroy(options: { readonly generated: string; readonly hosts?: string }): Promise<number> {
+async function destroy(options: {
+  readonly generated: string;
+  readonly hosts?: string;
+}): Promise<number> {
   const { cluster } = await readDesiredState(options.generated);
   process.stdout.write(destroyCommands(cluster, parseHostsOption(options)));
   return 0;

@@ -1,5 +1,10 @@
 import { dirname, resolve } from 'node:path';
-import { localCommand, localPath, spellCommand, withClusterInCommands } from '#compiler/base/command-text.ts';
+import {
+  localCommand,
+  localPath,
+  spellCommand,
+  withClusterInCommands,
+} from '#compiler/base/command-text.ts';
 import { plural } from '#compiler/base/message-text.ts';
 import { enclosingClusterFolder, repositoryRootOf } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
@@ -23,7 +28,10 @@ import { describeDataFolders } from '../../planner/review/headline.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import { environmentOfCluster } from '../../remote/github/environments.ts';
 import { gitUrlHost, gitUrlRepository } from '../../remote/github/server.ts';
-import { assertGeneratedIsFresh, readDeclaredCluster } from '../../remote/repository/check-generated.ts';
+import {
+  assertGeneratedIsFresh,
+  readDeclaredCluster,
+} from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
 import { secretWithoutTrailingNewline, variableInUse } from '../../remote/repository/secrets.ts';
@@ -58,7 +66,12 @@ import { checkGitHubSettings } from '../github-setup/settings.ts';
 import { hideOptions, withReportOptions } from '../options.ts';
 import { printNotice } from '../output.ts';
 import { fixableProblems, prepareMachines } from '../prepare-machines.ts';
-import { exitCodeOfOutcome, runInputFromCliOptions, type TerminalOptions, terminalColour } from '../run-in-terminal.ts';
+import {
+  exitCodeOfOutcome,
+  runInputFromCliOptions,
+  type TerminalOptions,
+  terminalColour,
+} from '../run-in-terminal.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
 
 export const DOCTOR_COMMAND: CommandDefinition = {
@@ -80,7 +93,10 @@ export const DOCTOR_COMMAND: CommandDefinition = {
         'prepare the machines: Docker, settings, clock; lists everything, and asks once. With --github: let the workflows pass the secrets of cluster.yaml',
       )
       .option('--yes', 'do not ask, because you agree to what --fix lists')
-      .option('--github', 'only the settings on GitHub that the workflows need, and the commands that create them'),
+      .option(
+        '--github',
+        'only the settings on GitHub that the workflows need, and the commands that create them',
+      ),
   run: doctor,
 };
 
@@ -91,10 +107,16 @@ interface DoctorOptions extends TerminalOptions {
   readonly github?: boolean;
 }
 
-const printLines = (lines: readonly string[]): void => void process.stdout.write(`${lines.join('\n')}\n`);
+const printLines = (lines: readonly string[]): void =>
+  void process.stdout.write(`${lines.join('\n')}\n`);
 
-const exitCodeOfChecks = (checks: readonly MachineCheck[], assessment: Assessment | null = null): number =>
-  exitCodeOfOutcome(outcomeOfInspection({ hasFault: checks.some(({ level }) => level === 'fail'), assessment }));
+const exitCodeOfChecks = (
+  checks: readonly MachineCheck[],
+  assessment: Assessment | null = null,
+): number =>
+  exitCodeOfOutcome(
+    outcomeOfInspection({ hasFault: checks.some(({ level }) => level === 'fail'), assessment }),
+  );
 
 /**
  * Checks this checkout and the cluster's machines, and prints what is missing for the first deploy.
@@ -105,7 +127,9 @@ async function doctor(options: DoctorOptions): Promise<number> {
   if (options.github === true) return printGitHubChecks(options);
 
   const localChecks = await checkLocalSetup(options);
-  const isBlocked = localChecks.some(({ level, check }) => level === 'fail' && BLOCKING_CHECKS.has(check));
+  const isBlocked = localChecks.some(
+    ({ level, check }) => level === 'fail' && BLOCKING_CHECKS.has(check),
+  );
   const results = isBlocked ? null : await examineAndFix(options);
   const assessment = results === null ? null : await assessDeployedCluster(options, results);
   const ofMachines = results === null ? [] : machineChecks(results, await readOwnNetwork());
@@ -118,10 +142,13 @@ async function doctor(options: DoctorOptions): Promise<number> {
     return exitCodeOfChecks(allChecks, assessment);
   }
 
-  const machineLines = results === null ? [] : [...dataFolderLines(results), ...offerToFixLines(results)];
+  const machineLines =
+    results === null ? [] : [...dataFolderLines(results), ...offerToFixLines(results)];
   const closingLines = [...machineLines, ...github.lines];
   if (process.stdout.isTTY && options.details !== true) {
-    printLines([renderDoctorSummary([...localChecks, ...remoteChecks], closingLines, terminalColour())]);
+    printLines([
+      renderDoctorSummary([...localChecks, ...remoteChecks], closingLines, terminalColour()),
+    ]);
   } else {
     printLines([
       ...detailedCheckLines(localChecks),
@@ -143,20 +170,32 @@ async function assessDeployedCluster(
   if (machines.every(({ machine }) => machine.containers.length === 0)) return null;
 
   const input = await runInputFromCliOptions('status', options);
-  const run = await nullOnDeployError(prepareRun(input, process.env, () => undefined, new AbortController().signal));
+  const run = await nullOnDeployError(
+    prepareRun(input, process.env, () => undefined, new AbortController().signal),
+  );
   return run && assessNow(run);
 }
 
 function outageChecks(assessment: Assessment | null): DoctorCheck[] {
   if (assessment?.state !== 'outage') return [];
   const seen = assessment.verdict.join(' ');
-  return [{ host: 'cluster', check: 'reads and writes', level: 'fail', seen, fix: lineFix(spellCommand('diagnose')) }];
+  return [
+    {
+      host: 'cluster',
+      check: 'reads and writes',
+      level: 'fail',
+      seen,
+      fix: lineFix(spellCommand('diagnose')),
+    },
+  ];
 }
 
 const dataFolderLines = ({ machines }: MachineCheckResults): string[] => {
   const machinesByAddress = new Map(machines.map(({ host, machine }) => [host.address, machine]));
   const hosts = machines.map(({ host }) => host);
-  return describeDataFolders(hosts, address => machinesByAddress.get(address)).flatMap(text => wrapText(text, 0));
+  return describeDataFolders(hosts, address => machinesByAddress.get(address)).flatMap(text =>
+    wrapText(text, 0),
+  );
 };
 
 function offerToFixLines(results: MachineCheckResults): string[] {
@@ -165,7 +204,9 @@ function offerToFixLines(results: MachineCheckResults): string[] {
 
   const changeCount = new Set(fixableChecks.map(({ result }) => result.name)).size;
   const machinesText = plural(hostsToPrepare(fixableChecks).length, 'machine');
-  return [`To prepare ${machinesText} (${plural(changeCount, 'change')}, asks first): ${spellCommand('doctor --fix')}`];
+  return [
+    `To prepare ${machinesText} (${plural(changeCount, 'change')}, asks first): ${spellCommand('doctor --fix')}`,
+  ];
 }
 
 /** Examines the machines, and with `--fix` prepares them. */
@@ -177,16 +218,22 @@ async function examineAndFix(options: DoctorOptions): Promise<MachineCheckResult
     const results = await examiner.look();
     if (options.fix !== true) return results;
 
-    if (fixableProblems(results).length === 0) process.stderr.write('There is nothing that --fix could do.\n');
+    if (fixableProblems(results).length === 0)
+      process.stderr.write('There is nothing that --fix could do.\n');
     return (await prepareMachines(examiner, results, options)) ?? results;
   } finally {
     await examiner.close();
   }
 }
 
-function machineChecks({ machines, errorsByAddress }: MachineCheckResults, own: OwnNetwork): DoctorCheck[] {
+function machineChecks(
+  { machines, errorsByAddress }: MachineCheckResults,
+  own: OwnNetwork,
+): DoctorCheck[] {
   // `checkLocalSetup` already reports unknown host keys, once for all machines.
-  const unreached = [...errorsByAddress].filter(([, { problem }]) => problem.code !== 'E_HOST_KEY_UNKNOWN');
+  const unreached = [...errorsByAddress].filter(
+    ([, { problem }]) => problem.code !== 'E_HOST_KEY_UNKNOWN',
+  );
   return [
     ...unreached.map(([host, { problem }]): DoctorCheck => {
       const { code, message: seen } = problem;
@@ -212,7 +259,10 @@ async function printGitHubChecks(options: DoctorOptions): Promise<number> {
   const settings = await gitHubChecks(options, checkout);
   const isUnread = settings.every(({ level }) => level === 'unknown');
   const inCheckout = isUnread
-    ? [...checkPassedSecrets(checkout), ...checkOperatorsInCheckout(repositoryRootOf(options.cluster))]
+    ? [
+        ...checkPassedSecrets(checkout),
+        ...checkOperatorsInCheckout(repositoryRootOf(options.cluster)),
+      ]
     : [];
   const checks = [...settings, ...inCheckout, ...checkWorkflows(options)];
 
@@ -229,22 +279,32 @@ async function printGitHubChecks(options: DoctorOptions): Promise<number> {
 function fixWorkflows(options: DoctorOptions, cluster: ClusterJson): void {
   const paths = passSecretsInWorkflows(repositoryRootOf(options.cluster), cluster);
   if (paths.length > 0)
-    printNotice(`Added the secrets of ${cluster.cluster} to ${paths.join(', ')}. Commit these files.`);
+    printNotice(
+      `Added the secrets of ${cluster.cluster} to ${paths.join(', ')}. Commit these files.`,
+    );
 }
 
-const withWorkflows = (options: DoctorOptions, cluster: ClusterJson | null): ClusterWithWorkflows => ({
+const withWorkflows = (
+  options: DoctorOptions,
+  cluster: ClusterJson | null,
+): ClusterWithWorkflows => ({
   cluster,
   workflows: readOurWorkflows(repositoryRootOf(options.cluster)),
 });
 
-const gitHubChecks = async (options: DoctorOptions, checkout: ClusterWithWorkflows): Promise<MachineCheck[]> =>
+const gitHubChecks = async (
+  options: DoctorOptions,
+  checkout: ClusterWithWorkflows,
+): Promise<MachineCheck[]> =>
   checkGitHubSettings(
     { ...(await readOrigin(options)), ...checkout, environment: environmentOf(options) },
     process.env,
   );
 
 /** Checks the GitHub settings, and sums them up in at most one line, because not every user deploys from GitHub. */
-async function gitHubSummary(options: DoctorOptions): Promise<{ checks: MachineCheck[]; lines: string[] }> {
+async function gitHubSummary(
+  options: DoctorOptions,
+): Promise<{ checks: MachineCheck[]; lines: string[] }> {
   const cluster = await readDeclaredCluster(options.cluster, options.generated);
   const checks = await gitHubChecks(options, withWorkflows(options, cluster));
   const hasOrigin = (await readOrigin(options)).repository !== null;
@@ -254,13 +314,16 @@ async function gitHubSummary(options: DoctorOptions): Promise<{ checks: MachineC
   if (missingCount > 0)
     return {
       checks,
-      lines: [`${plural(missingCount, 'setting is', 'settings are')} missing on GitHub: ${detailsCommand}`],
+      lines: [
+        `${plural(missingCount, 'setting is', 'settings are')} missing on GitHub: ${detailsCommand}`,
+      ],
     };
 
   const isUnknown = checks.some(({ level }) => level === 'unknown');
   return {
     checks,
-    lines: hasOrigin && isUnknown ? [`For the settings that the workflows need: ${detailsCommand}`] : [],
+    lines:
+      hasOrigin && isUnknown ? [`For the settings that the workflows need: ${detailsCommand}`] : [],
   };
 }
 
@@ -293,7 +356,12 @@ function checkWorkflows({ cluster }: TerminalOptions): MachineCheck[] {
   return [localCheck('workflows', 'warn', finding, lineFix(spellCommand('update')))];
 }
 
-const localCheck = (check: string, level: CheckLevel, seen: string, fix: CheckFix): MachineCheck => ({
+const localCheck = (
+  check: string,
+  level: CheckLevel,
+  seen: string,
+  fix: CheckFix,
+): MachineCheck => ({
   host: HERE,
   check,
   level,
@@ -338,7 +406,10 @@ async function checkByTrying(check: string, work: () => Promise<string>): Promis
   }
 }
 
-function checkPrivateKey(cluster: ClusterJson, { identity }: TerminalOptions): Promise<MachineCheck> {
+function checkPrivateKey(
+  cluster: ClusterJson,
+  { identity }: TerminalOptions,
+): Promise<MachineCheck> {
   return checkByTrying(KEY_CHECK, async () => {
     const usualKeys = await loadUserSshKeys(identity, cluster.cluster);
     const [firstHost] = cluster.hosts;
@@ -365,12 +436,17 @@ function checkPassword(cluster: ClusterJson): MachineCheck {
   );
 }
 
-async function checkHostKeys(cluster: ClusterJson, { knownHosts }: TerminalOptions): Promise<MachineCheck> {
+async function checkHostKeys(
+  cluster: ClusterJson,
+  { knownHosts }: TerminalOptions,
+): Promise<MachineCheck> {
   const missing = untrustedHostNames(cluster, await readKnownHosts(knownHosts));
   return localCheck(
     'host keys',
     missing.length === 0 ? 'ok' : 'fail',
-    missing.length === 0 ? 'every machine has one' : `unknown for ${missing.join(', ')}, checked after that`,
+    missing.length === 0
+      ? 'every machine has one'
+      : `unknown for ${missing.join(', ')}, checked after that`,
     lineFix(spellCommand('trust')),
   );
 }
@@ -387,26 +463,41 @@ function checkRelease({ version }: ClusterJson): MachineCheck {
 
 /** Only warns, because a deploy needs no Docker here while the machines have their images. */
 async function checkLocalDocker(): Promise<MachineCheck> {
-  const answer = await nullOnDeployError(runProgram('docker', ['version', '--format', '{{.Server.Version}}']));
+  const answer = await nullOnDeployError(
+    runProgram('docker', ['version', '--format', '{{.Server.Version}}']),
+  );
   const isRunning = answer?.exitCode === 0;
   return localCheck(
     'Docker',
     isRunning ? 'ok' : 'warn',
-    isRunning ? 'can send the images' : 'does not answer on this computer, so `images.over_ssh` cannot send an image',
+    isRunning
+      ? 'can send the images'
+      : 'does not answer on this computer, so `images.over_ssh` cannot send an image',
     lineFix('Install or start Docker here, and let your user reach it.'),
   );
 }
 
 /** Checks for uncommitted files, which a deploy of main would not see. */
-async function checkCommitted({ cluster, generated, knownHosts }: TerminalOptions): Promise<MachineCheck> {
+async function checkCommitted({
+  cluster,
+  generated,
+  knownHosts,
+}: TerminalOptions): Promise<MachineCheck> {
   const files = [cluster, generated, knownHosts].map(file => resolve(file));
-  const uncommitted = await countUncommittedFiles(dirname(resolve(cluster)), files).catch((error: unknown) => {
-    if (error instanceof DeployError) return error;
-    throw error;
-  });
+  const uncommitted = await countUncommittedFiles(dirname(resolve(cluster)), files).catch(
+    (error: unknown) => {
+      if (error instanceof DeployError) return error;
+      throw error;
+    },
+  );
 
   if (uncommitted instanceof DeployError)
-    return localCheck('git', 'warn', uncommitted.problem.message, lineFix(uncommitted.problem.hint));
+    return localCheck(
+      'git',
+      'warn',
+      uncommitted.problem.message,
+      lineFix(uncommitted.problem.hint),
+    );
   if (uncommitted === null)
     return localCheck(
       'git',
@@ -419,6 +510,8 @@ async function checkCommitted({ cluster, generated, knownHosts }: TerminalOption
     'all is committed',
     uncommitted === 0 ? 'ok' : 'warn',
     uncommitted === 0 ? 'yes' : `${uncommitted} files are not`,
-    lineFix(`${localCommand('git', 'add', ...[cluster, generated, knownHosts].map(localPath))} && git commit`),
+    lineFix(
+      `${localCommand('git', 'add', ...[cluster, generated, knownHosts].map(localPath))} && git commit`,
+    ),
   );
 }

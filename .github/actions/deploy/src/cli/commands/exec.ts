@@ -4,7 +4,10 @@ import { shellQuote } from '#compiler/base/shell-words.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { escapeOutputLine } from '../../base/safe-text/visible.ts';
 import { allServicesOf } from '../../planner/world/nodes/placement.ts';
-import { runStreamedCommand, type StoppableCommand } from '../../remote/machine/session/attached.ts';
+import {
+  runStreamedCommand,
+  type StoppableCommand,
+} from '../../remote/machine/session/attached.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { unwrittenRecordWarnings } from '../../report/audit-record.ts';
@@ -38,7 +41,10 @@ export const EXEC_COMMAND: CommandDefinition = {
         .argument('<command...>', 'a quoted shell command, or a program and its arguments')
         .passThroughOptions()
         .option(...SHARED_OPTIONS.hosts)
-        .option('--service <name>', 'in the container of this service: starrocks-fe, starrocks-be …')
+        .option(
+          '--service <name>',
+          'in the container of this service: starrocks-fe, starrocks-be …',
+        )
         .option(...SHARED_OPTIONS.generated)
         .option(...SHARED_OPTIONS.knownHosts)
         .option(...SHARED_OPTIONS.identity)
@@ -64,7 +70,9 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
   const command = words.length === 1 ? (words[0] ?? '') : words.map(shellQuote).join(' ');
   const { service } = options;
   const { machines: chosenMachines, desired } = await findTargetMachines(options);
-  const machines = chosenMachines.filter(machine => service === undefined || mayHaveService(machine, service));
+  const machines = chosenMachines.filter(
+    machine => service === undefined || mayHaveService(machine, service),
+  );
   if (machines.length === 0) throw noMachineError(service);
 
   const record = desired && (await createExecRecorder(command, desired, options));
@@ -87,14 +95,26 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
   });
 
   const remoteCommand =
-    service === undefined ? command : `docker exec -i ${shellQuote(service)} sh -c ${shellQuote(command)}`;
-  const task = { connections, runningCommands, command: remoteCommand, record, unrecorded, signal: cancel.signal };
+    service === undefined
+      ? command
+      : `docker exec -i ${shellQuote(service)} sh -c ${shellQuote(command)}`;
+  const task = {
+    connections,
+    runningCommands,
+    command: remoteCommand,
+    record,
+    unrecorded,
+    signal: cancel.signal,
+  };
   const prefixWidth = Math.max(...machines.map(({ sshTarget }) => sshTarget.address.length));
   try {
     const outcomes = await Promise.all(
       machines.map(async (machine): Promise<[string, Outcome]> => {
         const { address } = machine.sshTarget;
-        return [address, await runOnMachine(machine, { ...task, linePrefix: address.padEnd(prefixWidth) })];
+        return [
+          address,
+          await runOnMachine(machine, { ...task, linePrefix: address.padEnd(prefixWidth) }),
+        ];
       }),
     );
 
@@ -143,7 +163,9 @@ async function runOnMachine(
 ): Promise<Outcome> {
   const input = copyOfStandardInput();
   const prefixedLinesTo = (stream: NodeJS.WriteStream) =>
-    new LineSplitter(line => writeWithBackpressure(stream, `${linePrefix}  ${escapeOutputLine(line)}\n`));
+    new LineSplitter(line =>
+      writeWithBackpressure(stream, `${linePrefix}  ${escapeOutputLine(line)}\n`),
+    );
   const stdout = prefixedLinesTo(process.stdout);
   const stderr = prefixedLinesTo(process.stderr);
 
@@ -192,7 +214,8 @@ export function summariseOutcomes(outcomes: ReadonlyMap<string, Outcome>): strin
   return [
     `The command failed on ${failed.length} of ${plural(outcomes.size, 'machine')}:`,
     ...[...hostsByExitCode].map(
-      ([code, hosts]) => `${addressRangeText(hosts)}: ${code === null ? 'killed by a signal' : `exit code ${code}`}`,
+      ([code, hosts]) =>
+        `${addressRangeText(hosts)}: ${code === null ? 'killed by a signal' : `exit code ${code}`}`,
     ),
     ...mergeNotes(problems.map(problemNote)).map(note => renderNoteForLog(note, 'never')),
     '',
@@ -202,6 +225,9 @@ export function summariseOutcomes(outcomes: ReadonlyMap<string, Outcome>): strin
 const noMachineError = (service: string | undefined): DeployError =>
   new DeployError({
     code: 'E_NO_MACHINE',
-    message: service === undefined ? 'No machine is left.' : `None of these machines has a service named ${service}.`,
+    message:
+      service === undefined
+        ? 'No machine is left.'
+        : `None of these machines has a service named ${service}.`,
     hint: 'The services are starrocks-fe, starrocks-be, starrocks-cn … Machines in maintenance take part only if --hosts names them.',
   });

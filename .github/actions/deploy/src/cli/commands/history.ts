@@ -1,7 +1,11 @@
 import type { Problem } from '../../base/error.ts';
 import { startOfAge } from '../../base/input-kinds.ts';
 import { readClusterHistory } from '../../features/history/cluster-history.ts';
-import { type HistoryLayout, historySince, renderHistory } from '../../features/history/history-screen.ts';
+import {
+  type HistoryLayout,
+  historySince,
+  renderHistory,
+} from '../../features/history/history-screen.ts';
 import { problemText } from '../../report/note-renderers.ts';
 import { prepareRunWithOptionalPassword } from '../../run/inputs/optional-password.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
@@ -19,7 +23,8 @@ export const HISTORY_COMMAND: CommandDefinition = {
   onlyReads: () => true,
   npmScriptDocs: [
     {
-      description: 'shows [who has changed what](history.md), and also crashes, reboots and manual edits',
+      description:
+        'shows [who has changed what](history.md), and also crashes, reboots and manual edits',
     },
   ],
   clusterSelection: 'each',
@@ -44,7 +49,10 @@ interface HistoryOptions extends TerminalOptions {
 /** Prints the runs that have changed the cluster, and other events, newest first. */
 async function history(options: HistoryOptions): Promise<number> {
   const sinceMs = startOfAge(options.since, Date.now());
-  const { text, problems } = await (options.json === true ? historyAsJson : historyAsText)(options, sinceMs);
+  const { text, problems } = await (options.json === true ? historyAsJson : historyAsText)(
+    options,
+    sinceMs,
+  );
 
   for (const problem of problems) printNotice(problemText(problem));
   process.stdout.write(text);
@@ -57,12 +65,16 @@ interface HistoryOutput {
 }
 
 async function historyAsJson(options: HistoryOptions, sinceMs: number): Promise<HistoryOutput> {
-  const run = await prepareRunWithoutSql(await runInputFromCliOptions('status', options), process.env);
+  const run = await prepareRunWithoutSql(
+    await runInputFromCliOptions('status', options),
+    process.env,
+  );
   const { runs, errorsByAddress } = await readRunHistory(run);
   const problems = [...errorsByAddress.values()].map(({ problem }) => problem);
   const chosenRuns = historySince({ runs, events: [], gaps: [] }, sinceMs).runs;
 
-  const document = problems.length === 0 ? chosenRuns : { ...failureReport(problems), runs: chosenRuns };
+  const document =
+    problems.length === 0 ? chosenRuns : { ...failureReport(problems), runs: chosenRuns };
   return { text: `${JSON.stringify(document, null, 2)}\n`, problems };
 }
 
@@ -70,7 +82,10 @@ async function historyAsText(options: HistoryOptions, sinceMs: number): Promise<
   const run = await prepareRunWithOptionalPassword(await runInputFromCliOptions('status', options));
   const { problems, ...history } = await readClusterHistory(run);
   if (history.runs.length + history.events.length > 0)
-    return { text: renderHistory(historySince(history, sinceMs), layoutOf(options), Date.now()), problems };
+    return {
+      text: renderHistory(historySince(history, sinceMs), layoutOf(options), Date.now()),
+      problems,
+    };
 
   const text =
     problems.length === 0

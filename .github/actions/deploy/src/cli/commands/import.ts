@@ -30,23 +30,31 @@ export const IMPORT_COMMAND: CommandDefinition = {
   npmScriptDocs: [
     {
       args: '--from ADDRESS',
-      description: '[writes `cluster.yaml`](import.md) from a running cluster, also one made by hand',
+      description:
+        '[writes `cluster.yaml`](import.md) from a running cluster, also one made by hand',
     },
     {
       args: 'FILE …',
-      description: 'writes `cluster.yaml` from `app.env` files, a StarGo topology or an Ansible inventory',
+      description:
+        'writes `cluster.yaml` from `app.env` files, a StarGo topology or an Ansible inventory',
     },
   ],
   clusterSelection: 'new',
   declareOptions: command =>
     addSqlAndSshLoginOptions(
       command
-        .argument('[files...]', 'app.env of each host; starrocks-fe.env and starrocks-be.env beside it give the ports')
+        .argument(
+          '[files...]',
+          'app.env of each host; starrocks-fe.env and starrocks-be.env beside it give the ports',
+        )
         .option('--version <release>', 'the StarRocks release that runs there, such as 4.1.8')
         .option('--out <file>', 'where to write; - prints', 'cluster.yaml')
         .option('--force', 'overwrite an existing file')
         .option('--yes', 'do not ask about unknown host keys, and trust none of them'),
-    ).option('--from <address>', 'a running cluster instead of files: ADDRESS or ADDRESS:QUERY_PORT of an FE'),
+    ).option(
+      '--from <address>',
+      'a running cluster instead of files: ADDRESS or ADDRESS:QUERY_PORT of an FE',
+    ),
   run: importCluster,
 };
 
@@ -58,7 +66,11 @@ interface ImportFromOptions extends ImportOptions, LookOptions {
   readonly clusterName?: string;
 }
 
-function importCluster(files: string[], options: ImportFromOptions, command: Command): number | Promise<number> {
+function importCluster(
+  files: string[],
+  options: ImportFromOptions,
+  command: Command,
+): number | Promise<number> {
   const isTyped = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
   for (const option of command.options) {
     const reason = whyOptionHasNoEffect(option.name(), options);
@@ -77,7 +89,8 @@ function importCluster(files: string[], options: ImportFromOptions, command: Com
 
 function whyOptionHasNoEffect(name: string, { from, ssh }: ImportFromOptions): string | null {
   const isForSshLogin = name === 'known-hosts' || name === 'identity';
-  if (from === undefined) return isForSshLogin || name === 'user' || name === 'no-ssh' ? 'without --from' : null;
+  if (from === undefined)
+    return isForSshLogin || name === 'user' || name === 'no-ssh' ? 'without --from' : null;
   if (name === 'version') return 'with --from, which asks StarRocks for its release';
   return isForSshLogin && !ssh ? 'with --no-ssh' : null;
 }
@@ -88,7 +101,8 @@ function whyOptionHasNoEffect(name: string, { from, ssh }: ImportFromOptions): s
  */
 async function importFrom(files: readonly string[], options: ImportFromOptions): Promise<number> {
   const { from = '', clusterName, sshUser: user, sshPort: port } = options;
-  if (files.length > 0) throw importError('Name env files, or a running cluster with --from, and not both.');
+  if (files.length > 0)
+    throw importError('Name env files, or a running cluster with --from, and not both.');
 
   try {
     refuseToOverwriteClusterFile(options);
@@ -111,7 +125,10 @@ async function importFrom(files: readonly string[], options: ImportFromOptions):
 }
 
 /** Asks the user to confirm unknown host keys. The `trust` command cannot be used here: it needs a cluster.yaml. */
-async function confirmUnknownHostKeys(addresses: readonly string[], options: ImportFromOptions): Promise<KnownHosts> {
+async function confirmUnknownHostKeys(
+  addresses: readonly string[],
+  options: ImportFromOptions,
+): Promise<KnownHosts> {
   const { knownHosts: file, sshPort: port } = options;
   const known = await readProjectAndUserKnownHosts(file);
   const unknownHosts = addresses.filter(host => knownKeysOf(known, host, port).keys.length === 0);
@@ -131,4 +148,8 @@ async function confirmUnknownHostKeys(addresses: readonly string[], options: Imp
 }
 
 const importError = (message: string): DeployError =>
-  new DeployError({ code: 'E_IMPORT', message, hint: 'Nothing was asked and nothing was written.' });
+  new DeployError({
+    code: 'E_IMPORT',
+    message,
+    hint: 'Nothing was asked and nothing was written.',
+  });

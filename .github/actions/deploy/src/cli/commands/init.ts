@@ -1,6 +1,11 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { localCommand, npmCommand, quoteCommand, spellCommand } from '#compiler/base/command-text.ts';
+import {
+  localCommand,
+  npmCommand,
+  quoteCommand,
+  spellCommand,
+} from '#compiler/base/command-text.ts';
 import { joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import {
@@ -18,7 +23,11 @@ import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
-import { newClusterYaml, userOwnedStarterFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
+import {
+  newClusterYaml,
+  userOwnedStarterFiles,
+  vsCodeFiles,
+} from '../../features/install/owner-files.ts';
 import { prettierIgnoreUpdates } from '../../features/install/prettier-ignore.ts';
 import {
   PROGRAM_PATH,
@@ -63,18 +72,32 @@ export const INIT_COMMAND: CommandDefinition = {
   declareOptions: command =>
     command
       .argument('[folder]', 'where to write it', '.')
-      .option('--cluster <name>', 'only add clusters/NAME/cluster.yaml to the repository that is there')
+      .option(
+        '--cluster <name>',
+        'only add clusters/NAME/cluster.yaml to the repository that is there',
+      )
       .option('--name <name>', 'name of the cluster; default: that of the folder')
-      .option('--hosts <machines>', 'its machines, separated by commas; the first one bootstraps the cluster')
+      .option(
+        '--hosts <machines>',
+        'its machines, separated by commas; the first one bootstraps the cluster',
+      )
       .option('--version <release>', 'the StarRocks release to deploy')
-      .option('--ssh-user <name>', 'SSH user of the machines; a user other than root gets `sudo: true`')
+      .option(
+        '--ssh-user <name>',
+        'SSH user of the machines; a user other than root gets `sudo: true`',
+      )
       .option('--ssh-port <port>', 'SSH port of the machines')
       .option('--data <path>', 'folder on the machines for StarRocks and its data')
-      .option('--allow <networks>', 'addresses and ranges of the computers that load data, separated by commas')
+      .option(
+        '--allow <networks>',
+        'addresses and ranges of the computers that load data, separated by commas',
+      )
       .option('--dry-run', 'show what would be written')
       .option('--yes', 'do not ask before writing'),
   run: (folder: string, options: InitOptions) =>
-    options.cluster === undefined ? init(folder, options) : addClusterToRepository(folder, options.cluster, options),
+    options.cluster === undefined
+      ? init(folder, options)
+      : addClusterToRepository(folder, options.cluster, options),
 };
 
 const CLUSTER = 'cluster.yaml';
@@ -102,7 +125,10 @@ function warnOfUnusedOptions(options: NewClusterOptions): void {
 }
 
 /** Runs `write`. If that fails or the person declines it, shows the answers, so that nobody has to type them again. */
-async function showingAnswersOnFailure({ cluster }: NewClusterAnswers, write: () => Promise<number>): Promise<number> {
+async function showingAnswersOnFailure(
+  { cluster }: NewClusterAnswers,
+  write: () => Promise<number>,
+): Promise<number> {
   let exitCode = 1;
   try {
     exitCode = await write();
@@ -110,7 +136,9 @@ async function showingAnswersOnFailure({ cluster }: NewClusterAnswers, write: ()
     return exitCode;
   } finally {
     if (exitCode !== 0 && canPromptUser())
-      process.stderr.write(`To give the same answers again, add:\n  ${optionsForAnswers(cluster)}\n`);
+      process.stderr.write(
+        `To give the same answers again, add:\n  ${optionsForAnswers(cluster)}\n`,
+      );
   }
 }
 
@@ -124,7 +152,8 @@ async function writeRepository(
   const existingYaml = readBytesIfExists(join(folder, CLUSTER));
   const hasOwnYaml = existingYaml !== null;
   const isEmpty = !existsSync(folder) || readdirSync(folder).every(isFileBrowserFile);
-  const clusterYaml = answers === null ? decodeText(existingYaml ?? Buffer.of()) : newClusterYaml(answers.cluster);
+  const clusterYaml =
+    answers === null ? decodeText(existingYaml ?? Buffer.of()) : newClusterYaml(answers.cluster);
   const installSource = await detectInstallSource();
 
   const files = repositoryFiles(compiledClusterName(clusterYaml), release, installSource);
@@ -145,7 +174,8 @@ async function writeRepository(
   if (hasOwnYaml) printLine(`${CLUSTER} already exists and stays as it is.`);
   if (options.dryRun === true) {
     printLine(`New files in ${shownFolder}:`);
-    for (const [path, text] of newFiles) printLine(`  ${sizeText(Buffer.byteLength(text)).padStart(8)}  ${path}`);
+    for (const [path, text] of newFiles)
+      printLine(`  ${sizeText(Buffer.byteLength(text)).padStart(8)}  ${path}`);
     return 0;
   }
 
@@ -179,7 +209,9 @@ function repositoryFiles(
     ...Object.entries(workflows),
     ...Object.entries(action),
     [PROGRAM_PATH, readFileSync(runningProgramPath(), 'utf8')],
-    ...(installSource === null ? [] : [[UPDATE_SOURCE_FILE_PATH, updateSourceFileText(installSource)] as const]),
+    ...(installSource === null
+      ? []
+      : [[UPDATE_SOURCE_FILE_PATH, updateSourceFileText(installSource)] as const]),
   ]);
 }
 
@@ -206,7 +238,9 @@ function missingFiles(folder: string, files: TextsByPath): (readonly [string, st
     text,
     existing: readBytesIfExists(join(folder, path)),
   }));
-  const inTheWay = comparisons.filter(({ text, existing }) => existing !== null && existing.toString() !== text);
+  const inTheWay = comparisons.filter(
+    ({ text, existing }) => existing !== null && existing.toString() !== text,
+  );
   if (inTheWay.length > 0)
     throw new DeployError({
       code: 'E_IN_THE_WAY',
@@ -214,7 +248,9 @@ function missingFiles(folder: string, files: TextsByPath): (readonly [string, st
       hint: `Give \`init\` an empty folder. To get a newer version of this program, run ${quoteCommand('update')}.`,
     });
 
-  return comparisons.filter(({ existing }) => existing === null).map(({ path, text }) => [path, text]);
+  return comparisons
+    .filter(({ existing }) => existing === null)
+    .map(({ path, text }) => [path, text]);
 }
 
 /**
@@ -262,7 +298,11 @@ interface InitOptions extends NewClusterOptions {
  * @param name of the new folder in `clusters/`; the cluster has the same name if the options name none
  * @throws DeployError E_CLUSTER_FOLDER, E_CLUSTER_TWICE, E_IN_THE_WAY, E_NO_REPOSITORY, E_CLUSTER_FILE
  */
-export async function addClusterToRepository(folder: string, name: string, options: InitOptions): Promise<number> {
+export async function addClusterToRepository(
+  folder: string,
+  name: string,
+  options: InitOptions,
+): Promise<number> {
   checkClusterFolderName(name);
   const top = enclosingClusterFolder(folder)?.repositoryRoot ?? resolve(folder);
   const location = clusterLocation(top, name);
@@ -286,7 +326,10 @@ async function writeClusterFile(
   options: InitOptions,
 ): Promise<number> {
   const text = withSchemaPathForClusterFolder(top, newClusterYaml(cluster));
-  checkClusterNamesDistinct([...repositoryClusters(top), { ...location, declaredName: declaredClusterName(text) }]);
+  checkClusterNamesDistinct([
+    ...repositoryClusters(top),
+    { ...location, declaredName: declaredClusterName(text) },
+  ]);
   checkCompiles(location.clusterYamlPath, text);
 
   process.stdout.write(`${location.clusterYamlPath}:\n\n${text.replace(/^(?=.)/gm, '  ')}\n`);
@@ -323,7 +366,9 @@ function checkRoomForCluster(top: string, file: string): void {
  * template keeps its schema in compiler/.
  */
 function withSchemaPathForClusterFolder(top: string, text: string): string {
-  const schema = [SCHEMA_PATH, 'compiler/cluster.schema.json'].find(path => existsSync(join(top, path))) ?? SCHEMA_PATH;
+  const schema =
+    [SCHEMA_PATH, 'compiler/cluster.schema.json'].find(path => existsSync(join(top, path))) ??
+    SCHEMA_PATH;
   return text.replaceAll(`./${SCHEMA_PATH}`, `../../${schema}`);
 }
 
@@ -331,7 +376,12 @@ function withSchemaPathForClusterFolder(top: string, text: string): string {
  * Throws if the new cluster file has errors. The check includes the other clusters, which may use the same machines.
  */
 function checkCompiles(file: string, text: string): void {
-  const { files, diagnostics } = compile({ file, text, previous: null, others: otherClusters(file) });
+  const { files, diagnostics } = compile({
+    file,
+    text,
+    previous: null,
+    others: otherClusters(file),
+  });
   if (files !== null) return;
 
   writeMessage(process.stderr, renderForTerminal(diagnostics, text, terminalColour()));

@@ -23,7 +23,12 @@ import {
   trustedHostKeys,
 } from '../cluster-access.ts';
 import { type PeriodOptions, readLogsOfPeriod } from '../logs-of-period.ts';
-import { ADDRESS_OPTION_HELP, addLoginOptionsForAddressFlag, hideOptions, withReportOptions } from '../options.ts';
+import {
+  ADDRESS_OPTION_HELP,
+  addLoginOptionsForAddressFlag,
+  hideOptions,
+  withReportOptions,
+} from '../options.ts';
 import { LineSplitter, printNotice, writeWithBackpressure } from '../output.ts';
 import { defineClusterCommand, exitCodeOfReport, runWithProgress } from '../run-in-terminal.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
@@ -39,7 +44,8 @@ const INITIAL_LINES = 10;
 const PAUSE_MS = 2000;
 
 /** Errors that are worth a retry. A refused login is not among them. */
-const TRANSIENT_CODES = /^E_(UNREACHABLE|CONNECTION_LOST|CONNECTION_REFUSED_EARLY|SSH_TIMEOUT|SSH_CHANNEL)$/;
+const TRANSIENT_CODES =
+  /^E_(UNREACHABLE|CONNECTION_LOST|CONNECTION_REFUSED_EARLY|SSH_TIMEOUT|SSH_CHANNEL)$/;
 
 /** A log on a machine. */
 interface LogSource {
@@ -57,9 +63,12 @@ interface LogSource {
  */
 async function followLogs(options: FollowOptions): Promise<number> {
   const { machines, desired } = await findTargetMachines(options);
-  const allSources = desired === null ? await discoverLogs(machines, options) : declaredLogs(machines);
+  const allSources =
+    desired === null ? await discoverLogs(machines, options) : declaredLogs(machines);
   const { service } = options;
-  const sources = allSources.filter(({ serviceName }) => service === undefined || serviceName === service);
+  const sources = allSources.filter(
+    ({ serviceName }) => service === undefined || serviceName === service,
+  );
   if (sources.length === 0) throw unknownServiceError(allSources);
 
   const connections = await openSshPoolWithUserKeys(options, desired?.cluster);
@@ -73,7 +82,8 @@ async function followLogs(options: FollowOptions): Promise<number> {
 
   const secrets = desired === null ? [] : secretValuesToMask(desired, process.env);
   const labels = sources.map(
-    ({ machine, serviceName }) => `${machine.sshTarget.address} ${serviceName.replace(/^starrocks-/, '')}`,
+    ({ machine, serviceName }) =>
+      `${machine.sshTarget.address} ${serviceName.replace(/^starrocks-/, '')}`,
   );
   const prefixWidth = Math.max(...labels.map(({ length }) => length));
   try {
@@ -96,7 +106,10 @@ async function followLogs(options: FollowOptions): Promise<number> {
 }
 
 /** The masker also gets the lines that `--grep` leaves out, because a secret may begin in one of them. */
-function createLineFilter(searchText: string, secrets: readonly string[]): LogFollowContext['filterAndMaskLine'] {
+function createLineFilter(
+  searchText: string,
+  secrets: readonly string[],
+): LogFollowContext['filterAndMaskLine'] {
   const mask = createLogStreamMasker(secrets);
   return line => {
     const masked = mask(`${line}\n`).slice(0, -1);
@@ -114,10 +127,18 @@ const declaredLogs = (machines: readonly TargetMachine[]): LogSource[] =>
   );
 
 const followCommandOfContainer = (container: string) => (from: string, value: string) =>
-  ['sh -c', shellQuote(minifyScript(followScript)), 'sh', ...[container, from, value].map(shellQuote)].join(' ');
+  [
+    'sh -c',
+    shellQuote(minifyScript(followScript)),
+    'sh',
+    ...[container, from, value].map(shellQuote),
+  ].join(' ');
 
 /** Finds the logs of a cluster that has no cluster.yaml, by asking each machine which nodes run on it. */
-async function discoverLogs(machines: readonly TargetMachine[], options: FollowOptions): Promise<LogSource[]> {
+async function discoverLogs(
+  machines: readonly TargetMachine[],
+  options: FollowOptions,
+): Promise<LogSource[]> {
   const addresses = machines.map(({ sshTarget }) => sshTarget.address);
   const { sshUser: user, sshPort: port } = options;
   const ssh = {
@@ -131,14 +152,18 @@ async function discoverLogs(machines: readonly TargetMachine[], options: FollowO
   return machines.flatMap(machine => {
     const answer = inventory[machine.sshTarget.address];
     if (answer?.known !== true) {
-      process.stderr.write(`${machine.sshTarget.address}: ${escapeControlCharacters(answer?.reason ?? 'not asked')}\n`);
+      process.stderr.write(
+        `${machine.sshTarget.address}: ${escapeControlCharacters(answer?.reason ?? 'not asked')}\n`,
+      );
       return [];
     }
 
     return answer.value.nodes.map(({ kind, container, starRocksHome }) => {
       const file = shellQuote(`${starRocksHome}/log/${kind === 'fe' ? 'fe.log' : `${kind}.INFO`}`);
       const followCommand =
-        container === null ? () => `tail -n ${INITIAL_LINES} -F ${file}` : followCommandOfContainer(container.name);
+        container === null
+          ? () => `tail -n ${INITIAL_LINES} -F ${file}`
+          : followCommandOfContainer(container.name);
       return { machine, serviceName: kind, followCommand };
     });
   });
@@ -178,7 +203,8 @@ class LogPosition {
     this.#timestamps.add(timestamp);
     if (timestamp > this.latestTimestamp) this.latestTimestamp = timestamp;
     if (this.#timestamps.size > REMEMBERED_LINES) {
-      for (const old of [...this.#timestamps].slice(0, REMEMBERED_LINES / 2)) this.#timestamps.delete(old);
+      for (const old of [...this.#timestamps].slice(0, REMEMBERED_LINES / 2))
+        this.#timestamps.delete(old);
     }
     return text;
   }
@@ -280,9 +306,14 @@ export const LOGS_COMMAND = defineClusterCommand('logs', {
           ).conflicts(['follow', 'address', 'json']),
         )
         .option('--grep <pattern>', 'only lines with this text, ignoring case')
-        .addOption(new Option('--follow', 'print new lines until Ctrl-C').conflicts(['out', 'json']))
         .addOption(
-          new Option('--address <address>', `follow those of ${ADDRESS_OPTION_HELP}`).conflicts(['out', 'json']),
+          new Option('--follow', 'print new lines until Ctrl-C').conflicts(['out', 'json']),
+        )
+        .addOption(
+          new Option('--address <address>', `follow those of ${ADDRESS_OPTION_HELP}`).conflicts([
+            'out',
+            'json',
+          ]),
         ),
     ),
   run: logs,
@@ -312,11 +343,14 @@ async function printLastLines(options: LogsOptions): Promise<number> {
   if (options.json === true) process.stdout.write(reportJson(report));
   else
     for (const { name, text } of report.logs.filter(log => log.text !== ''))
-      process.stdout.write(`==> ${name} <==\n${text.split('\n').map(escapeOutputLine).join('\n')}\n`);
+      process.stdout.write(
+        `==> ${name} <==\n${text.split('\n').map(escapeOutputLine).join('\n')}\n`,
+      );
 
   // Problems go to standard error, because a program may read the logs.
   for (const problem of report.problems) printNotice(problemText(problem));
   process.stderr.write(`${escapeControlCharacters(runResultSentence(report))}\n`);
-  if (report.logs.length > 0) printNotice('These are only their last lines. `--since 1d` reads a whole day.');
+  if (report.logs.length > 0)
+    printNotice('These are only their last lines. `--since 1d` reads a whole day.');
   return exitCodeOfReport(report);
 }

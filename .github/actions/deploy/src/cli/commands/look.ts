@@ -4,9 +4,16 @@ import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { capitalize, plural } from '#compiler/base/message-text.ts';
 import { shellLine } from '#compiler/base/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
-import { assessCluster, type ClusterAssessment, renderClusterAssessment } from '../../features/look/assessment.ts';
+import {
+  assessCluster,
+  type ClusterAssessment,
+  renderClusterAssessment,
+} from '../../features/look/assessment.ts';
 import { inventoryMachines } from '../../remote/machine/observation/inventory.ts';
-import type { InventoryByAddress, RunningNode } from '../../remote/machine/observation/inventory-types.ts';
+import type {
+  InventoryByAddress,
+  RunningNode,
+} from '../../remote/machine/observation/inventory-types.ts';
 import type { KnownHosts } from '../../remote/ssh/known-hosts.ts';
 import { SURVEY_LIMITS, surveyCluster } from '../../remote/starrocks/survey.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
@@ -96,14 +103,23 @@ export async function inspectCluster(
   readHostKeys = defaultKnownHosts,
 ): Promise<InspectedCluster> {
   const login = { ...parseFeAddress(address), user: options.user };
-  printProgress(`Asking ${login.host} for the cluster, for at most ${SURVEY_LIMITS.totalMs / 1000} s …`);
-  const cluster = await withPasswordPrompt(login, access => surveyCluster(access)).catch(async error => {
-    throw (await explainClosedFePort(error, login.host, options, readHostKeys)) ?? error;
-  });
+  printProgress(
+    `Asking ${login.host} for the cluster, for at most ${SURVEY_LIMITS.totalMs / 1000} s …`,
+  );
+  const cluster = await withPasswordPrompt(login, access => surveyCluster(access)).catch(
+    async error => {
+      throw (await explainClosedFePort(error, login.host, options, readHostKeys)) ?? error;
+    },
+  );
 
   const { frontends, backends, compute_nodes } = cluster;
-  const addresses = [...new Set([...frontends, ...backends, ...compute_nodes].map(({ host }) => host))];
-  return { cluster, machines: options.ssh ? await inspectMachines(addresses, options, readHostKeys) : {} };
+  const addresses = [
+    ...new Set([...frontends, ...backends, ...compute_nodes].map(({ host }) => host)),
+  ];
+  return {
+    cluster,
+    machines: options.ssh ? await inspectMachines(addresses, options, readHostKeys) : {},
+  };
 }
 
 /**
@@ -116,7 +132,8 @@ async function explainClosedFePort(
   options: LookOptions,
   readHostKeys: typeof defaultKnownHosts,
 ): Promise<DeployError | null> {
-  if (!(error instanceof DeployError) || error.problem.code !== 'E_PORT_CLOSED' || !options.ssh) return null;
+  if (!(error instanceof DeployError) || error.problem.code !== 'E_PORT_CLOSED' || !options.ssh)
+    return null;
 
   const inventory = (await inspectMachines([host], options, readHostKeys))[host];
   if (inventory?.known !== true || inventory.value.nodes.length === 0) return null;
@@ -130,9 +147,13 @@ async function explainClosedFePort(
  */
 export function noFeOnHostMessage(
   host: string,
-  nodes: readonly (Pick<RunningNode, 'kind' | 'env'> & { readonly container: { readonly name: string } | null })[],
+  nodes: readonly (Pick<RunningNode, 'kind' | 'env'> & {
+    readonly container: { readonly name: string } | null;
+  })[],
 ): { readonly message: string; readonly hint: string } {
-  const kinds = nodes.map(({ kind }) => `${kind === 'fe' ? 'an' : 'a'} ${kind.toUpperCase()}`).join(' and ');
+  const kinds = nodes
+    .map(({ kind }) => `${kind === 'fe' ? 'an' : 'a'} ${kind.toUpperCase()}`)
+    .join(' and ');
   const otherFe = nodes
     .flatMap(({ env }) => [env['MASTER_FE_HOST'], env['FE_HOST']])
     .find(address => address !== undefined && address !== host);
@@ -145,8 +166,10 @@ export function noFeOnHostMessage(
   };
 }
 
-const defaultKnownHosts = (_addresses: readonly string[], { knownHosts }: LookOptions): Promise<KnownHosts> =>
-  readProjectAndUserKnownHosts(knownHosts);
+const defaultKnownHosts = (
+  _addresses: readonly string[],
+  { knownHosts }: LookOptions,
+): Promise<KnownHosts> => readProjectAndUserKnownHosts(knownHosts);
 
 /**
  * Inspects the machines over SSH. If the SSH key is missing or known_hosts is unreadable, reports every machine as

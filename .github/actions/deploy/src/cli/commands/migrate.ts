@@ -1,4 +1,12 @@
-import { copyFileSync, existsSync, lstatSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { $, quote } from 'zx/core';
 import { plural } from '#compiler/base/message-text.ts';
@@ -11,7 +19,10 @@ import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
-import { planTemplateMigration, type TemplateMigrationPlan } from '../../features/install/migration.ts';
+import {
+  planTemplateMigration,
+  type TemplateMigrationPlan,
+} from '../../features/install/migration.ts';
 import { userOwnedStarterFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
 import { prettierIgnoreUpdates } from '../../features/install/prettier-ignore.ts';
 import {
@@ -34,7 +45,10 @@ import {
   filesOfRunningRelease,
   runningProgramPath,
 } from '../../features/install/running-program.ts';
-import { createTemplateFileMatcher, type InitialTemplateCommit } from '../../features/install/template.ts';
+import {
+  createTemplateFileMatcher,
+  type InitialTemplateCommit,
+} from '../../features/install/template.ts';
 import { countUncommittedFiles } from '../../remote/repository/working-tree.ts';
 import { confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
@@ -46,7 +60,8 @@ export const MIGRATE_COMMAND: CommandDefinition = {
   summary: 'convert a copy of the template into a small repository like those of init',
   group: 'program',
   takesAnyVersion: true,
-  declareOptions: command => command.option('--dry-run', 'show what would change').option('--yes', 'do not ask first'),
+  declareOptions: command =>
+    command.option('--dry-run', 'show what would change').option('--yes', 'do not ask first'),
   run: migrate,
 };
 
@@ -79,7 +94,9 @@ async function migrate(options: MigrateOptions): Promise<number> {
     template: createTemplateFileMatcher(await findInitialTemplateCommit()),
     starterFiles,
     programFiles: new Map([...Object.entries(release.action), ...prettierIgnoreUpdates('.')]),
-    deletedStarterFiles: await pathsInGitHistory([...starterFiles.keys()].filter(path => !trackedTexts.has(path))),
+    deletedStarterFiles: await pathsInGitHistory(
+      [...starterFiles.keys()].filter(path => !trackedTexts.has(path)),
+    ),
   });
 
   printLine(migrationOverview(plan, trackedTexts));
@@ -90,7 +107,9 @@ async function migrate(options: MigrateOptions): Promise<number> {
   printLine(`\n${(await compileWithNewRelease(PROGRAM_PATH, '.')).trimEnd()}\n`);
   const { output, isDeployRefused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
   printLine(output);
-  printLine('\nNothing is committed or deployed yet. Look at it, then: git add --all && git commit');
+  printLine(
+    '\nNothing is committed or deployed yet. Look at it, then: git add --all && git commit',
+  );
   return isDeployRefused ? 1 : 0;
 }
 
@@ -156,7 +175,9 @@ async function readTrackedFiles(): Promise<TextsByPath> {
 /** Returns those of the given paths that appear in the git history. */
 async function pathsInGitHistory(paths: readonly string[]): Promise<Set<string>> {
   const matches = await Promise.all(
-    paths.map(async path => ((await git('rev-list', '-1', 'HEAD', '--', path)) === '' ? [] : [path])),
+    paths.map(async path =>
+      (await git('rev-list', '-1', 'HEAD', '--', path)) === '' ? [] : [path],
+    ),
   );
   return new Set(matches.flat());
 }
@@ -173,7 +194,9 @@ async function findInitialTemplateCommit(): Promise<InitialTemplateCommit | null
   const allPaths = new Set(splitAtNul(await git('ls-tree', '-r', '-z', '--name-only', commit)));
   if (!allPaths.has('compiler/compile.ts')) return null;
 
-  const changed = new Set(splitAtNul(await git('diff', '-z', '--name-only', '--no-renames', commit, 'HEAD')));
+  const changed = new Set(
+    splitAtNul(await git('diff', '-z', '--name-only', '--no-renames', commit, 'HEAD')),
+  );
   return {
     allPaths,
     unchangedPaths: new Set([...allPaths].filter(path => !changed.has(path))),
@@ -194,8 +217,12 @@ function migrationOverview(
   trackedTexts: TextsByPath,
 ): string {
   const section = (title: string, entries: readonly string[]): string[] =>
-    entries.length === 0 ? [] : ['', title, ...entries.map(entry => `  ${escapeControlCharacters(entry)}`)];
-  const writtenOutsideProgram = [...filesToWrite.keys()].filter(path => !path.startsWith('.github/actions/'));
+    entries.length === 0
+      ? []
+      : ['', title, ...entries.map(entry => `  ${escapeControlCharacters(entry)}`)];
+  const writtenOutsideProgram = [...filesToWrite.keys()].filter(
+    path => !path.startsWith('.github/actions/'),
+  );
 
   return [
     `Removes ${plural(filesToRemove.length, 'file')} of the template, which nobody has changed. Git keeps them.`,
@@ -259,11 +286,15 @@ async function lockPackages(): Promise<void> {
   if (!existsSync('package.json')) return;
 
   // Drop the npm_* variables of the `npm run` that started this program: they describe another folder and command.
-  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('npm_')));
+  const env = Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !name.startsWith('npm_')),
+  );
   // On Windows, npm is a script that needs a shell. Take the system's own, sh or cmd, in place of zx's bash.
   const npm = $({ shell: true, prefix: '', postfix: '', quote, quiet: true, nothrow: true, env });
   const locked =
     await npm`npm install --package-lock-only --prefer-offline --ignore-scripts --fetch-retries=0 --fetch-timeout=20000 --no-audit --no-fund`;
   if (locked.exitCode === 0) return;
-  printLine('\npackage-lock.json lacks packages that package.json names, and npm could not get them. Run: npm install');
+  printLine(
+    '\npackage-lock.json lacks packages that package.json names, and npm could not get them. Run: npm install',
+  );
 }

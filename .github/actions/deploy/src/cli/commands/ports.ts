@@ -4,18 +4,30 @@ import { plural } from '#compiler/base/message-text.ts';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { compile } from '#compiler/compile.ts';
-import type { BeIndex, BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import type {
+  BeIndex,
+  BeService,
+  ClusterJson,
+  CompiledHost,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
 import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
 import { beDisplayName, isEphemeralPort } from '#compiler/ports/names.ts';
 import { type PortsToWrite, rewritePorts } from '#compiler/ports/rewrite.ts';
 import type { BePorts, FePorts } from '#compiler/schema/cluster-yaml.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
-import { blockingConditionProblems, evaluateCondition } from '../../planner/conditions/condition.ts';
+import {
+  blockingConditionProblems,
+  evaluateCondition,
+} from '../../planner/conditions/condition.ts';
 import { isUndeployedMachine, PORTS_ARE_FREE } from '../../planner/conditions/ports.ts';
 import { openedPorts } from '../../planner/world/nodes/placement.ts';
 import { socketConflictsWithHostAddress } from '../../remote/machine/nodes/processes.ts';
-import { parseObservedMachine, readMachineStateCommand } from '../../remote/machine/observation/observation.ts';
+import {
+  parseObservedMachine,
+  readMachineStateCommand,
+} from '../../remote/machine/observation/observation.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import type { SshConnection } from '../../remote/ssh/connection.ts';
@@ -27,7 +39,8 @@ import { printNotice } from '../output.ts';
 
 export const PORTS_COMMAND: CommandDefinition = {
   name: 'ports',
-  summary: 'find ports that are free on machines not deployed yet, and write them into the cluster file',
+  summary:
+    'find ports that are free on machines not deployed yet, and write them into the cluster file',
   group: 'describe',
   npmScriptDocs: [
     {
@@ -60,9 +73,15 @@ async function ports(options: PortsOptions): Promise<number> {
   await assertGeneratedIsFresh(options.cluster, options.generated);
 
   const pool = await openSshPoolWithUserKeys(options, cluster);
-  const askMachine = async (host: CompiledHost): Promise<NewMachinePorts | DeployedMachinePorts> => {
+  const askMachine = async (
+    host: CompiledHost,
+  ): Promise<NewMachinePorts | DeployedMachinePorts> => {
     try {
-      return await readTakenPorts(host, cluster, await pool.connect({ ...host.ssh, address: host.address }));
+      return await readTakenPorts(
+        host,
+        cluster,
+        await pool.connect({ ...host.ssh, address: host.address }),
+      );
     } catch (error) {
       if (error instanceof DeployError) return { problems: [error.problem] };
       throw error;
@@ -77,7 +96,9 @@ async function ports(options: PortsOptions): Promise<number> {
   const newMachines = answers.flatMap(answer => ('portsInUse' in answer ? [answer] : []));
   const freePorts = chooseFreePorts(cluster, newMachines);
   const hasPortsToMove = Object.keys(freePorts.fe).length + freePorts.be.length > 0;
-  const lines = hasPortsToMove ? await writePorts(options, freePorts, cluster) : [nothingToMoveSentence(newMachines)];
+  const lines = hasPortsToMove
+    ? await writePorts(options, freePorts, cluster)
+    : [nothingToMoveSentence(newMachines)];
   for (const line of lines) process.stdout.write(`${line}\n`);
   return problems.length > 0 ? 1 : 0;
 }
@@ -129,7 +150,8 @@ export async function readTakenPorts(
   const taken = lines.flatMap(line => {
     const [, local, , state] = line.trim().split(/\s+/);
     const [address = '', port = ''] = local?.split(':') ?? [];
-    const blocksPort = state === TCP_LISTEN && socketConflictsWithHostAddress(address, host.address);
+    const blocksPort =
+      state === TCP_LISTEN && socketConflictsWithHostAddress(address, host.address);
     return blocksPort ? [Number.parseInt(port, 16)] : [];
   });
   return { host, portsInUse: new Set(taken) };
@@ -137,24 +159,40 @@ export async function readTakenPorts(
 
 interface ChosenPorts {
   readonly fe: Partial<FePorts>;
-  readonly be: { readonly address: string; readonly index: BeIndex; readonly ports: Partial<BePorts> }[];
+  readonly be: {
+    readonly address: string;
+    readonly index: BeIndex;
+    readonly ports: Partial<BePorts>;
+  }[];
 }
 
 /**
  * Picks the next free port above each taken one: BE ports per host, FE ports for all FEs alike.
  * @throws DeployError E_FE_PORT_TAKEN, E_NO_FREE_PORT
  */
-export function chooseFreePorts(cluster: ClusterJson, newMachines: readonly NewMachinePorts[]): ChosenPorts {
+export function chooseFreePorts(
+  cluster: ClusterJson,
+  newMachines: readonly NewMachinePorts[],
+): ChosenPorts {
   const fe = chooseFePorts(cluster, newMachines);
-  const fePorts = new Set([...cluster.hosts.flatMap(host => portsOf(host.fe)), ...Object.values(fe)]);
+  const fePorts = new Set([
+    ...cluster.hosts.flatMap(host => portsOf(host.fe)),
+    ...Object.values(fe),
+  ]);
   return { fe, be: newMachines.flatMap(machine => chooseBePorts(machine, fePorts)) };
 }
 
-function chooseFePorts(cluster: ClusterJson, newMachines: readonly NewMachinePorts[]): Record<string, number> {
+function chooseFePorts(
+  cluster: ClusterJson,
+  newMachines: readonly NewMachinePorts[],
+): Record<string, number> {
   const newFeMachines = newMachines.filter(({ host }) => host.fe !== null);
   // All FEs must use the same ports, so no FE port can change once any FE is deployed.
-  const isAnyFeDeployed = newFeMachines.length < cluster.hosts.filter(host => host.fe !== null).length;
-  const declaredPorts = new Set(cluster.hosts.flatMap(host => [...host.be, host.fe].flatMap(portsOf)));
+  const isAnyFeDeployed =
+    newFeMachines.length < cluster.hosts.filter(host => host.fe !== null).length;
+  const declaredPorts = new Set(
+    cluster.hosts.flatMap(host => [...host.be, host.fe].flatMap(portsOf)),
+  );
 
   const moved: Record<string, number> = {};
   const isTaken = (port: number): boolean =>
@@ -171,9 +209,13 @@ function chooseFePorts(cluster: ClusterJson, newMachines: readonly NewMachinePor
   return moved;
 }
 
-function chooseBePorts({ host, portsInUse }: NewMachinePorts, fePorts: ReadonlySet<number>): ChosenPorts['be'] {
+function chooseBePorts(
+  { host, portsInUse }: NewMachinePorts,
+  fePorts: ReadonlySet<number>,
+): ChosenPorts['be'] {
   const bePorts = new Set(host.be.flatMap(portsOf));
-  const isTaken = (port: number): boolean => portsInUse.has(port) || bePorts.has(port) || fePorts.has(port);
+  const isTaken = (port: number): boolean =>
+    portsInUse.has(port) || bePorts.has(port) || fePorts.has(port);
 
   return host.be.flatMap(backend => {
     const moved: Record<string, number> = {};
@@ -182,7 +224,9 @@ function chooseBePorts({ host, portsInUse }: NewMachinePorts, fePorts: ReadonlyS
       moved[name] = nextFreePort(port, isTaken);
       bePorts.add(moved[name]);
     }
-    return Object.keys(moved).length === 0 ? [] : [{ address: host.address, index: backend.index, ports: moved }];
+    return Object.keys(moved).length === 0
+      ? []
+      : [{ address: host.address, index: backend.index, ports: moved }];
   });
 }
 
@@ -231,7 +275,10 @@ export function withChangedPorts(
   before: ClusterJson,
   readPreviousConf?: () => string,
 ): RewrittenClusterFile {
-  const { text: newText, unplacedAddresses } = rewritePorts(formatClusterYamlWithoutVerifying(text), newPorts);
+  const { text: newText, unplacedAddresses } = rewritePorts(
+    formatClusterYamlWithoutVerifying(text),
+    newPorts,
+  );
   const { clusterJson, diagnostics } = compile({
     file: 'cluster.yaml',
     text: newText,
@@ -243,7 +290,8 @@ export function withChangedPorts(
     fe: unplacedAddresses.includes('defaults') ? {} : newPorts.fe,
     be: newPorts.be.filter(({ address }) => !unplacedAddresses.includes(address)),
   };
-  const flaw = clusterJson === null ? diagnostics[0]?.message : findWrongPort(before, clusterJson, placed);
+  const flaw =
+    clusterJson === null ? diagnostics[0]?.message : findWrongPort(before, clusterJson, placed);
   if (flaw === undefined) return { text: newText, unwrittenPorts: unplacedAddresses };
 
   throw new DeployError({
@@ -254,7 +302,11 @@ export function withChangedPorts(
 }
 
 /** Returns the first port that the edited file gets wrong, as a sentence; undefined if all are right. */
-function findWrongPort(before: ClusterJson, after: ClusterJson, { fe, be }: PortsToWrite): string | undefined {
+function findWrongPort(
+  before: ClusterJson,
+  after: ClusterJson,
+  { fe, be }: PortsToWrite,
+): string | undefined {
   const fePortsAfter = new Map(Object.entries(after.fe_ports));
   for (const [name, port] of Object.entries(fe)) {
     if (fePortsAfter.get(name) !== port) return `${name} would not be ${port}.`;
@@ -271,7 +323,8 @@ function findWrongPort(before: ClusterJson, after: ClusterJson, { fe, be }: Port
       const portsBefore = backendsBefore.find(({ index }) => index === backend.index)?.ports;
       const expected = new Map(Object.entries({ ...portsBefore, ...move?.ports }));
       for (const [name, port] of Object.entries(backend.ports)) {
-        if (expected.has(name) && expected.get(name) !== port) return `${host.address} would get ${name} ${port}.`;
+        if (expected.has(name) && expected.get(name) !== port)
+          return `${host.address} would get ${name} ${port}.`;
       }
     }
   }
@@ -281,7 +334,9 @@ function findWrongPort(before: ClusterJson, after: ClusterJson, { fe, be }: Port
 export const describePorts = ({ fe, be }: PortsToWrite): string[] => [
   ...Object.entries(fe).map(([name, port]) => `all FEs: ${name} ${port}`),
   ...be.flatMap(({ address, index, ports }) =>
-    Object.entries(ports).map(([name, port]) => `${address}, ${beDisplayName(index)}: ${name} ${port}`),
+    Object.entries(ports).map(
+      ([name, port]) => `${address}, ${beDisplayName(index)}: ${name} ${port}`,
+    ),
   ),
 ];
 
@@ -292,11 +347,17 @@ async function writePorts(
   before: ClusterJson,
 ): Promise<string[]> {
   const oldText = decodeText(await readFile(file));
-  const { text, unwrittenPorts } = withChangedPorts(oldText, newPorts, before, () => readCompiledConf(generated));
+  const { text, unwrittenPorts } = withChangedPorts(oldText, newPorts, before, () =>
+    readCompiledConf(generated),
+  );
   if (text !== oldText) writeFileAtomically(file, text);
 
-  const unwrittenLines = unwrittenPorts.map(place => `${place}: write these yourself, its entry is shared with others`);
+  const unwrittenLines = unwrittenPorts.map(
+    place => `${place}: write these yourself, its entry is shared with others`,
+  );
   const resultLine =
-    text === oldText ? `${file} did not change.` : `${file} changed. Now run ${quoteCommand('compile')}.`;
+    text === oldText
+      ? `${file} did not change.`
+      : `${file} changed. Now run ${quoteCommand('compile')}.`;
   return [...describePorts(newPorts), ...unwrittenLines, resultLine];
 }

@@ -32,7 +32,10 @@ export const RECOVER_COMMAND = defineClusterCommand('recover', {
   group: 'byHand',
   declareOptions: command =>
     addMutatingCommandOptions(command)
-      .option('--lost <addresses>', 'the machines that are gone for good, or whose FE metadata is, separated by commas')
+      .option(
+        '--lost <addresses>',
+        'the machines that are gone for good, or whose FE metadata is, separated by commas',
+      )
       .option('--accept-loss', 'give up what an earlier run has shown as missing in the metadata'),
 });
 
@@ -47,6 +50,8 @@ async function showLocks(options: TerminalOptions): Promise<number> {
   const report = await runWithProgress('unlock', { ...options, dryRun: true });
   printReport(report, options);
   if (report.outcome === 'differs')
-    process.stderr.write(`To free the locks of a run that is gone: ${spellCommand('unlock --reason TEXT')}\n`);
+    process.stderr.write(
+      `To free the locks of a run that is gone: ${spellCommand('unlock --reason TEXT')}\n`,
+    );
   return exitCodeOfReport(report);
 }

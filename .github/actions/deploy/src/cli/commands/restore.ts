@@ -20,27 +20,34 @@ export const RESTORE_COMMAND = defineClusterCommand('restore', {
   npmScriptDocs: [
     {
       args: 'WHAT',
-      description: '[restores a table, a database or everything](restore.md), and never overwrites data',
+      description:
+        '[restores a table, a database or everything](restore.md), and never overwrites data',
     },
   ],
   declareOptions: command =>
     withClusterOptions(command)
-      .argument('[what]', 'a database, a table as sales.orders, or all; without it, the backups are shown')
+      .argument(
+        '[what]',
+        'a database, a table as sales.orders, or all; without it, the backups are shown',
+      )
       .option(
         '--from <backup>',
         'name, day or time of the backup; default: the newest. For another cluster: s3://BUCKET/FOLDER/CLUSTER[/NAME], with keys in RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY',
       )
       .addOption(
-        new Option('--databases <databases>', 'with all: only these, separated by commas').conflicts([
-          'swap',
-          'metadata',
-        ]),
+        new Option(
+          '--databases <databases>',
+          'with all: only these, separated by commas',
+        ).conflicts(['swap', 'metadata']),
       )
-      .addOption(new Option('--swap', 'swap the restored table in, and keep the old one').conflicts('from'))
       .addOption(
-        new Option('--metadata', 'copy the FE metadata of a backup to a machine, next to the current one').conflicts(
-          'swap',
-        ),
+        new Option('--swap', 'swap the restored table in, and keep the old one').conflicts('from'),
+      )
+      .addOption(
+        new Option(
+          '--metadata',
+          'copy the FE metadata of a backup to a machine, next to the current one',
+        ).conflicts('swap'),
       )
       .option('--dry-run', 'show what would be restored and change nothing')
       .option(...SHARED_OPTIONS.yes)
@@ -59,17 +66,23 @@ interface RestoreOptions extends TerminalOptions {
 async function restoreWhat(what: string | undefined, options: RestoreOptions): Promise<number> {
   if (options.metadata === true && what !== undefined)
     throw usageError('The metadata is of the whole cluster.', `Leave out ${what}.`);
-  if (options.metadata === true) return runClusterCommandInTerminal('restore', { ...options, task: 'metadata' });
+  if (options.metadata === true)
+    return runClusterCommandInTerminal('restore', { ...options, task: 'metadata' });
 
   if (options.swap === true && what === undefined)
     throw usageError(
       'A swap needs the name of the table that it replaces.',
       spellCommand('restore sales.orders --swap'),
     );
-  if (what !== undefined) return options.swap === true ? swap(what, options) : restoreData(what, options);
+  if (what !== undefined)
+    return options.swap === true ? swap(what, options) : restoreData(what, options);
 
   const backups = await listBackups(await runInputFromCliOptions('restore', options), process.env);
-  printLine(options.json === true ? JSON.stringify(backups, null, 2) : backupContentsText(backups, options.from ?? ''));
+  printLine(
+    options.json === true
+      ? JSON.stringify(backups, null, 2)
+      : backupContentsText(backups, options.from ?? ''),
+  );
   return 0;
 }
 
@@ -88,4 +101,5 @@ async function restoreData(what: string, options: RestoreOptions): Promise<numbe
 const swap = (what: string, options: RestoreOptions): Promise<number> =>
   runClusterCommandInTerminal('restore', { ...options, what, task: 'swap' });
 
-const usageError = (message: string, hint: string): DeployError => new DeployError({ code: 'E_INPUT', message, hint });
+const usageError = (message: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_INPUT', message, hint });

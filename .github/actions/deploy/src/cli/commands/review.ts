@@ -15,16 +15,24 @@ import { exitCodeOfOutcome, terminalColour } from '../run-in-terminal.ts';
 
 export const REVIEW_COMMAND: CommandDefinition = {
   name: 'review',
-  summary: 'show what a deploy of cluster.yaml would do, compared with a commit; contacts no machine',
+  summary:
+    'show what a deploy of cluster.yaml would do, compared with a commit; contacts no machine',
   group: 'describe',
   onlyReads: () => true,
   npmScriptDocs: [
-    { description: 'shows what a deploy would do since the last commit, without contacting any machine' },
+    {
+      description:
+        'shows what a deploy would do since the last commit, without contacting any machine',
+    },
   ],
   clusterSelection: 'each',
   declareOptions: command =>
     command
-      .option('--base <commit>', 'the commit whose generated/ the machines are assumed to run', 'HEAD')
+      .option(
+        '--base <commit>',
+        'the commit whose generated/ the machines are assumed to run',
+        'HEAD',
+      )
       .option(...SHARED_OPTIONS.generated)
       .option(...SHARED_OPTIONS.cluster)
       .option(...SHARED_OPTIONS.knownHosts)
@@ -44,8 +52,19 @@ interface ReviewOptions {
  * Prints what a deploy would do, assuming that the machines run what the commit `base` declares.
  * @returns the exit code: 0 if nothing would change, 1 if the deploy would be refused, 2 if something would change
  */
-async function reviewInTerminal({ base, cluster, generated, knownHosts, json }: ReviewOptions): Promise<number> {
-  const { stdout } = await runProgram('git', ['rev-parse', '--verify', '--quiet', `${base}^{commit}`]);
+async function reviewInTerminal({
+  base,
+  cluster,
+  generated,
+  knownHosts,
+  json,
+}: ReviewOptions): Promise<number> {
+  const { stdout } = await runProgram('git', [
+    'rev-parse',
+    '--verify',
+    '--quiet',
+    `${base}^{commit}`,
+  ]);
   // Another folder, named with --generated, may belong to another cluster file.
   const isOwnFolder = resolve(generated) === resolve(dirname(cluster), 'generated');
   const commit = stdout.trim() || base;
@@ -60,7 +79,9 @@ async function reviewInTerminal({ base, cluster, generated, knownHosts, json }: 
   });
 
   const isDuringUpdate = process.env[DURING_UPDATE_VARIABLE] !== undefined;
-  const privileged = isDuringUpdate ? NO_PRIVILEGED_CHANGES : await findPrivilegedChanges(commit, null, process.env);
+  const privileged = isDuringUpdate
+    ? NO_PRIVILEGED_CHANGES
+    : await findPrivilegedChanges(commit, null, process.env);
 
   process.stdout.write(
     json === true
@@ -68,6 +89,7 @@ async function reviewInTerminal({ base, cluster, generated, knownHosts, json }: 
       : privilegedChangesText(privileged) + renderReviewSummaryScreen(review, terminalColour()),
   );
   if (forgery !== null) printNotice(problemText(forgery));
-  else if (isStale) printNotice(`${generated}/ is not up to date with ${cluster}: run ${quoteCommand('compile')}.`);
+  else if (isStale)
+    printNotice(`${generated}/ is not up to date with ${cluster}: run ${quoteCommand('compile')}.`);
   return exitCodeOfOutcome(outcomeOfReview(review));
 }

@@ -13,7 +13,10 @@ import { variableInUse } from '../../remote/repository/secrets.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { dialTcp } from '../../remote/ssh/tcp.ts';
 import { type SqlValue, StatementError } from '../../remote/starrocks/session/client.ts';
-import { type FeAddressesAndConnector, LeaderSession } from '../../remote/starrocks/session/leader-session.ts';
+import {
+  type FeAddressesAndConnector,
+  LeaderSession,
+} from '../../remote/starrocks/session/leader-session.ts';
 import {
   findBareCharacter,
   findUnclosedQuoteOrComment,
@@ -22,7 +25,12 @@ import {
   type UserSqlStatement,
 } from '../../remote/starrocks/session/split-statements.ts';
 import { problemText } from '../../report/note-renderers.ts';
-import { jsonRowFormatter, resultTable, tabSeparatedLine, verticalTable } from '../../report/sql-result.ts';
+import {
+  jsonRowFormatter,
+  resultTable,
+  tabSeparatedLine,
+  verticalTable,
+} from '../../report/sql-result.ts';
 import {
   type ClusterAccessOptions,
   DEFAULT_PASSWORD_VARIABLE,
@@ -38,13 +46,17 @@ import { printNotice, writeWithBackpressure } from '../output.ts';
 
 export const SQL_COMMAND: CommandDefinition = {
   name: 'sql',
-  summary: 'open a SQL prompt on the leader, or run statements from the command line or standard input',
+  summary:
+    'open a SQL prompt on the leader, or run statements from the command line or standard input',
   group: 'look',
   npmScriptDocs: [{ description: 'opens a [SQL prompt](#run-sql) on the leader' }],
   declareOptions: command =>
     takingCommentsForStatements(command)
       .argument('[statement...]', 'statements, separated by semicolons')
-      .option('--json', 'rows as JSON: an array for each statement; otherwise tabs separate the values')
+      .option(
+        '--json',
+        'rows as JSON: an array for each statement; otherwise tabs separate the values',
+      )
       .option(...SHARED_OPTIONS.generated)
       .option(...SHARED_OPTIONS.knownHosts)
       .option(...SHARED_OPTIONS.identity)
@@ -56,7 +68,8 @@ export const SQL_COMMAND: CommandDefinition = {
 /** Keeps a statement that begins with a comment from being read as an option, by a space before it. */
 function takingCommentsForStatements(command: Command): Command {
   const parseOptions = command.parseOptions.bind(command);
-  command.parseOptions = words => parseOptions(words.map(word => (/^--(\s|.*[\r\n])/.test(word) ? ` ${word}` : word)));
+  command.parseOptions = words =>
+    parseOptions(words.map(word => (/^--(\s|.*[\r\n])/.test(word) ? ` ${word}` : word)));
   return command;
 }
 
@@ -78,7 +91,9 @@ const ADDRESS_TIMEOUT_MS = 10_000;
  */
 async function sql(words: readonly string[], options: SqlOptions): Promise<number> {
   const isPrompt = words.length === 0 && process.stdin.isTTY === true;
-  const script = isPrompt ? [] : parseSqlScript(words.length > 0 ? words.join(' ') : await buffer(process.stdin));
+  const script = isPrompt
+    ? []
+    : parseSqlScript(words.length > 0 ? words.join(' ') : await buffer(process.stdin));
 
   const target = await findSqlTarget(options);
   try {
@@ -218,21 +233,27 @@ const EXIT = /^\s*(exit|quit|\\q)\s*;?\s*$/i;
 
 /** Whether the first line after any comments ends the script. As at the prompt, it needs no semicolon. */
 function isExit({ sql }: UserSqlStatement): boolean {
-  const first = /exit|quit|\\q/i.test(sql) ? sqlTokens(sql).find(({ text }) => !/^(--|\/\*)/.test(text)) : undefined;
+  const first = /exit|quit|\\q/i.test(sql)
+    ? sqlTokens(sql).find(({ text }) => !/^(--|\/\*)/.test(text))
+    : undefined;
   return first !== undefined && EXIT.test(sql.slice(first.index).replace(/(--|\n).*/s, ''));
 }
 
 /** StarRocks reads these as letters of a name, and its error does not show them. It knows the ideographic space. */
 const FALSE_SEPARATORS = /[；\u200b\u2060\ufeff]|(?![ \u3000])\p{Zs}/u;
 
-function checkedCharacters(statements: readonly UserSqlStatement[], text: string): readonly UserSqlStatement[] {
+function checkedCharacters(
+  statements: readonly UserSqlStatement[],
+  text: string,
+): readonly UserSqlStatement[] {
   const isSent = statements.some(({ sql }) => findBareCharacter(sql, FALSE_SEPARATORS) !== null);
   const separator = isSent ? findBareCharacter(text, FALSE_SEPARATORS) : null;
   if (separator === null) return statements;
 
   const { name, asciiReplacement } = describeCharacter(separator.character);
   const column = separator.index - text.lastIndexOf('\n', separator.index);
-  const replacementText = asciiReplacement === ' ' ? 'an ordinary space' : `\`${asciiReplacement}\``;
+  const replacementText =
+    asciiReplacement === ' ' ? 'an ordinary space' : `\`${asciiReplacement}\``;
   throw scriptError(
     `Line ${lineNumberAt(text, separator.index)} has ${name} in column ${column}.`,
     asciiReplacement === '' ? 'Delete it.' : `Type ${replacementText} in its place.`,
@@ -288,7 +309,8 @@ async function runAndPrintStatement(
   const { columns, affectedRows, rows } = await session.run(statement.sql);
   const durationText = () => `(${((performance.now() - startedAtMs) / 1000).toFixed(2)} s)\n`;
   if (columns === null) {
-    if (format === 'table') await print(`OK, ${plural(affectedRows, 'row')} changed ${durationText()}`);
+    if (format === 'table')
+      await print(`OK, ${plural(affectedRows, 'row')} changed ${durationText()}`);
     return;
   }
 
@@ -329,7 +351,10 @@ async function printTable(
   durationText: () => string,
 ): Promise<void> {
   let batch = await nextBatch();
-  const layout = { hasAllRows: batch.length < BATCH_ROWS, terminalWidth: process.stdout.columns || 80 };
+  const layout = {
+    hasAllRows: batch.length < BATCH_ROWS,
+    terminalWidth: process.stdout.columns || 80,
+  };
   const table = hasVerticalOutput ? verticalTable(columns) : resultTable(columns, batch, layout);
   await print(batch.length === 0 ? '' : table.headerText);
 
@@ -339,7 +364,9 @@ async function printTable(
     rowCount += batch.length;
     batch = batch.length < BATCH_ROWS ? [] : await nextBatch();
   }
-  await print(`${rowCount === 0 ? '' : table.footerText}${plural(rowCount, 'row')} ${durationText()}`);
+  await print(
+    `${rowCount === 0 ? '' : table.footerText}${plural(rowCount, 'row')} ${durationText()}`,
+  );
 }
 
 async function nextRows(rows: Rows, signal: AbortSignal | undefined): Promise<Row[]> {
@@ -395,7 +422,12 @@ async function runTypedStatement(
 /** Lets a person type statements until Ctrl-D. @returns the exit code */
 function runSqlPrompt(session: LeaderSession, name: string): Promise<number> {
   process.stdout.write(`Connected to ${session.address} as ${session.user}.\n${HELP}`);
-  const terminal = { input: process.stdin, output: process.stdout, terminal: true, historySize: HISTORY_SIZE };
+  const terminal = {
+    input: process.stdin,
+    output: process.stdout,
+    terminal: true,
+    historySize: HISTORY_SIZE,
+  };
   const reader = createInterface(terminal);
   const history = new StatementHistory(reader);
   /** Input since the last statement. */
@@ -475,7 +507,10 @@ class StatementHistory {
     // rest of the statement, and the body would lose its line breaks.
     const canJoin = !this.#pendingLines.some(line => /--|#|\$\$/.test(line));
     const entries = canJoin ? [this.#pendingLines.toReversed().join(' ')] : this.#pendingLines;
-    this.#statements = [...entries.filter(text => text !== '' && text !== this.#statements[0]), ...this.#statements];
+    this.#statements = [
+      ...entries.filter(text => text !== '' && text !== this.#statements[0]),
+      ...this.#statements,
+    ];
     this.#pendingLines = [];
     this.#updateReadline();
   }

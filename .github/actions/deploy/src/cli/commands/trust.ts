@@ -2,7 +2,11 @@ import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { knownHostsName, type SshServer, serversWithUnknownHostKey } from '../../diagnose/host-keys.ts';
+import {
+  knownHostsName,
+  type SshServer,
+  serversWithUnknownHostKey,
+} from '../../diagnose/host-keys.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { KNOWN_HOSTS_FILE, readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
@@ -11,7 +15,12 @@ import { newSshCounters } from '../../remote/ssh/counters.ts';
 import { trustedFingerprints } from '../../remote/ssh/host-key.ts';
 import { type KnownHosts, sshHostName } from '../../remote/ssh/known-hosts.ts';
 import type { CommandDefinition } from '../command.ts';
-import { addHostKeys, type ServerFingerprint, scanAndConfirmHostKeys, warnOfSharedHostKeys } from '../host-keys.ts';
+import {
+  addHostKeys,
+  type ServerFingerprint,
+  scanAndConfirmHostKeys,
+  warnOfSharedHostKeys,
+} from '../host-keys.ts';
 import { SHARED_OPTIONS } from '../options.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
 import { type FetchedHostKey, fetchHostKeyAsUser } from '../user-routes.ts';
@@ -20,7 +29,9 @@ export const TRUST_COMMAND: CommandDefinition = {
   name: 'trust',
   summary: "show the machines' host key fingerprints, and save those that you confirm",
   group: 'deploy',
-  npmScriptDocs: [{ description: "shows the machines' host keys, and saves those that you confirm" }],
+  npmScriptDocs: [
+    { description: "shows the machines' host keys, and saves those that you confirm" },
+  ],
   declareOptions: command =>
     command
       .option(...SHARED_OPTIONS.generated)
@@ -33,7 +44,9 @@ export const TRUST_COMMAND: CommandDefinition = {
     // belong to another cluster.yaml.
     const isTyped = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
     return trustHostKeys(
-      isTyped('generated') && !isTyped('cluster') ? options : { ...options, freshFor: options.cluster },
+      isTyped('generated') && !isTyped('cluster')
+        ? options
+        : { ...options, freshFor: options.cluster },
     );
   },
 };
@@ -52,7 +65,8 @@ export interface TrustOptions {
 /** Fetches the host keys that are not known yet, shows their fingerprints, and saves them after a yes. */
 export async function trustHostKeys(options: TrustOptions): Promise<number> {
   const { freshFor } = options;
-  if (freshFor !== undefined && existsSync(freshFor)) await assertGeneratedIsFresh(freshFor, options.generated);
+  if (freshFor !== undefined && existsSync(freshFor))
+    await assertGeneratedIsFresh(freshFor, options.generated);
   const { cluster } = await readDesiredState(options.generated);
 
   const knownBefore = await readKnownHosts(options.knownHosts);
@@ -85,12 +99,22 @@ export async function trustHostKeys(options: TrustOptions): Promise<number> {
     return 1;
   }
 
-  const bastionResult = await collectHostKeysBehindBastions(serversBehindBastion, options, cluster, known);
-  const hasFailed = [directResult, bastionResult].some(result => result === 'incomplete' || result === 'refused');
+  const bastionResult = await collectHostKeysBehindBastions(
+    serversBehindBastion,
+    options,
+    cluster,
+    known,
+  );
+  const hasFailed = [directResult, bastionResult].some(
+    result => result === 'incomplete' || result === 'refused',
+  );
   return hasFailed ? 1 : 0;
 }
 
-const fingerprintsOfMachines = ({ hosts }: Pick<ClusterJson, 'hosts'>, known: KnownHosts): ServerFingerprint[] =>
+const fingerprintsOfMachines = (
+  { hosts }: Pick<ClusterJson, 'hosts'>,
+  known: KnownHosts,
+): ServerFingerprint[] =>
   hosts.flatMap(({ ssh: { host, port, host_key } }) =>
     trustedFingerprints(host, port, host_key, known).map(fingerprint => ({
       name: sshHostName(host, port),
@@ -125,7 +149,8 @@ async function collectHostKeysBehindBastions(
       { ...options, trusted: fingerprintsOfMachines({ hosts }, knownHosts) },
       async place => {
         const { address, ssh } = place.hostBehindBastion as CompiledHost;
-        const tunnel = (host: string, port: number) => pool.tunnelTo({ ...ssh, address, host, port });
+        const tunnel = (host: string, port: number) =>
+          pool.tunnelTo({ ...ssh, address, host, port });
         const { route = [], ...key } = await fetchHostKeyAsUser(place, timeouts.ssh, tunnel);
         return { ...key, route: [`the bastion ${ssh.bastion?.host}`, ...route] };
       },

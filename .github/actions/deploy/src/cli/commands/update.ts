@@ -2,8 +2,15 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
-import { PROGRAM_PATH, UPDATE_SOURCE_FILE_PATH, updateSourceFileText } from '../../features/install/program-files.ts';
-import { prepareUpdate, runReviewCommandOfNewRelease } from '../../features/install/repository-update.ts';
+import {
+  PROGRAM_PATH,
+  UPDATE_SOURCE_FILE_PATH,
+  updateSourceFileText,
+} from '../../features/install/program-files.ts';
+import {
+  prepareUpdate,
+  runReviewCommandOfNewRelease,
+} from '../../features/install/repository-update.ts';
 import { releaseFilesForUpdate } from '../../features/install/running-program.ts';
 import { confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
@@ -61,7 +68,12 @@ function updateAtTop(source: string, options: UpdateOptions): Promise<number> {
 
 /** Brings a newer release of this program into the repository, and shows which nodes a deploy of it would restart. */
 async function update(source: string, options: UpdateOptions): Promise<number> {
-  const input = { repositoryFolder: '.', source, sha256: options.sha256 ?? null, mayWriteWorkflows: true };
+  const input = {
+    repositoryFolder: '.',
+    source,
+    sha256: options.sha256 ?? null,
+    mayWriteWorkflows: true,
+  };
   const prepared = await prepareUpdate(input, process.env);
   if (prepared === null) {
     printLine('This repository already has the newest version.');

@@ -2,7 +2,11 @@
 import { nullOnDeployError } from '../../base/error.ts';
 import { adviceFix, lineFix, type MachineCheck } from '../../diagnose/machine-checks.ts';
 import type { GitHub } from '../../remote/github/client.ts';
-import { approvalEnvironmentOf, fetchEnvironment, hasRequiredReviewers } from '../../remote/github/environments.ts';
+import {
+  approvalEnvironmentOf,
+  fetchEnvironment,
+  hasRequiredReviewers,
+} from '../../remote/github/environments.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
 import { checkRulesOfMain } from './branch-checks.ts';
 import { environmentCommand, ghApiCommand, reviewersCommand } from './commands.ts';
@@ -17,7 +21,8 @@ export async function checkGitHubAccess(
 ): Promise<MachineCheck[]> {
   const approval = approvalEnvironmentOf(environment);
   const readReviewers = async () =>
-    features.hasReviewers !== false && hasRequiredReviewers(await fetchEnvironment(github, approval));
+    features.hasReviewers !== false &&
+    hasRequiredReviewers(await fetchEnvironment(github, approval));
   const isReviewed = (await nullOnDeployError(readReviewers())) === true;
   const operators = await checkOperatorsOnMain(github, isReviewed ? 'warn' : 'fail');
   if (!features.hasProtection) return [operators];
@@ -25,7 +30,8 @@ export async function checkGitHubAccess(
   const judgeReviewers = async (): Promise<SettingVerdict> => {
     if (await readReviewers()) return ['ok', 'has reviewers'];
     const finding = 'has no reviewers, so no run waits for an approval';
-    if (features.hasReviewers === null) return ['warn', `${finding}. Skip this unless you are on Enterprise`];
+    if (features.hasReviewers === null)
+      return ['warn', `${finding}. Skip this unless you are on Enterprise`];
     return [operators.level === 'fail' ? 'fail' : 'warn', finding];
   };
 
@@ -38,12 +44,22 @@ export async function checkGitHubAccess(
     checkRulesOfMain(github, features),
     ...(features.hasReviewers === false
       ? []
-      : [checkSetting(`environment ${approval}`, lineFix(reviewersCommand(environment)), judgeReviewers)]),
+      : [
+          checkSetting(
+            `environment ${approval}`,
+            lineFix(reviewersCommand(environment)),
+            judgeReviewers,
+          ),
+        ]),
   ]);
 }
 
 interface BranchPolicies {
-  readonly branch_policies: readonly { readonly id: number; readonly name: string; readonly type?: string }[];
+  readonly branch_policies: readonly {
+    readonly id: number;
+    readonly name: string;
+    readonly type?: string;
+  }[];
 }
 
 async function judgeEnvironment(github: GitHub, name: string): Promise<SettingVerdict> {
@@ -56,7 +72,8 @@ async function judgeEnvironment(github: GitHub, name: string): Promise<SettingVe
       adviceFix(`Move them to ${approvalEnvironmentOf(name)}, under Settings, Environments.`),
     ];
 
-  const openToAllFinding = 'can be used from every branch, so everybody who can push can read the secrets';
+  const openToAllFinding =
+    'can be used from every branch, so everybody who can push can read the secrets';
   const branchPolicy = environment.deployment_branch_policy;
   if (!branchPolicy) return ['fail', openToAllFinding];
   if (branchPolicy.custom_branch_policies !== true) {

@@ -39,26 +39,33 @@ export async function checkDefaultBranch(
   return [await checkSetting('default branch', rename, judge)];
 }
 
-export function checkRulesOfMain(github: GitHub, features: RepositoryFeatures): Promise<MachineCheck> {
+export function checkRulesOfMain(
+  github: GitHub,
+  features: RepositoryFeatures,
+): Promise<MachineCheck> {
   const requireReview = requireReviewCommand(features);
-  return checkSetting('branch main', lineFix(`${requireReview} && ${REQUIRE_GATE_LINE}`), async () => {
-    const rules = await fetchRulesOfMain(github);
-    // Only an administrator may read the protection rule. It cannot weaken the rulesets, so they may be enough.
-    const protectionRead = fetchProtectionOfMain(github);
-    const protection = (await nullOnDeployError(protectionRead)) ?? {};
+  return checkSetting(
+    'branch main',
+    lineFix(`${requireReview} && ${REQUIRE_GATE_LINE}`),
+    async () => {
+      const rules = await fetchRulesOfMain(github);
+      // Only an administrator may read the protection rule. It cannot weaken the rulesets, so they may be enough.
+      const protectionRead = fetchProtectionOfMain(github);
+      const protection = (await nullOnDeployError(protectionRead)) ?? {};
 
-    const flaws = [
-      { clause: reviewFlaw(rules, protection), fix: requireReview },
-      { clause: await gateFlaw(github, rules, protection), fix: REQUIRE_GATE_LINE },
-    ].filter(({ clause }) => clause !== null);
-    if (flaws.length === 0) return PROTECTED;
+      const flaws = [
+        { clause: reviewFlaw(rules, protection), fix: requireReview },
+        { clause: await gateFlaw(github, rules, protection), fix: REQUIRE_GATE_LINE },
+      ].filter(({ clause }) => clause !== null);
+      if (flaws.length === 0) return PROTECTED;
 
-    // An unread protection rule may have what the rulesets lack, so its error makes the result unknown.
-    await protectionRead;
+      // An unread protection rule may have what the rulesets lack, so its error makes the result unknown.
+      await protectionRead;
 
-    const finding = flaws.map(({ clause }) => clause).join('. It ');
-    return ['warn', finding, lineFix(flaws.map(({ fix }) => fix).join(' && '))];
-  });
+      const finding = flaws.map(({ clause }) => clause).join('. It ');
+      return ['warn', finding, lineFix(flaws.map(({ fix }) => fix).join(' && '))];
+    },
+  );
 }
 
 const PROTECTED: SettingVerdict = [
@@ -68,7 +75,10 @@ const PROTECTED: SettingVerdict = [
 
 /** Returns a clause that continues "The branch main"; null if all is well. */
 function reviewFlaw(rules: readonly BranchRule[], protection: BranchProtection): string | null {
-  const reviews = [...rules.map(({ parameters }) => parameters), protection.required_pull_request_reviews];
+  const reviews = [
+    ...rules.map(({ parameters }) => parameters),
+    protection.required_pull_request_reviews,
+  ];
   const requiresReview = reviews.some(review => (review?.required_approving_review_count ?? 0) > 0);
   if (!requiresReview) return 'does not require a review';
 
@@ -87,16 +97,23 @@ async function gateFlaw(
     rule.parameters?.required_status_checks?.some(check => check.context === 'gate'),
   );
   const isInProtection = checks?.contexts?.includes('gate') === true;
-  if (gateRules.length === 0 && !isInProtection) return 'does not require the check gate on an up-to-date branch';
+  if (gateRules.length === 0 && !isInProtection)
+    return 'does not require the check gate on an up-to-date branch';
 
   const isStrict =
     checks?.strict === true ||
-    rules.some(({ type, parameters }) => type === 'merge_queue' || parameters?.strict_required_status_checks_policy);
-  if (!isStrict) return 'does not require up-to-date branches, so two merges can leave generated/ stale';
+    rules.some(
+      ({ type, parameters }) =>
+        type === 'merge_queue' || parameters?.strict_required_status_checks_policy,
+    );
+  if (!isStrict)
+    return 'does not require up-to-date branches, so two merges can leave generated/ stale';
 
   if (isInProtection && enforce_admins?.enabled !== false) return null;
   const bypasses = await Promise.all(gateRules.map(rule => canBeBypassed(github, rule, rules)));
-  return bypasses.includes(false) ? null : 'lets a person who bypasses the review skip the check gate too';
+  return bypasses.includes(false)
+    ? null
+    : 'lets a person who bypasses the review skip the check gate too';
 }
 
 /** If this token may not see who can bypass a ruleset, assumes that somebody can if that ruleset holds the review too. */
@@ -106,5 +123,7 @@ async function canBeBypassed(
   rules: readonly BranchRule[],
 ): Promise<boolean> {
   const hasBypass = await fetchBypassOfRuleset(github, ruleset_id);
-  return hasBypass ?? rules.some(rule => rule.type === 'pull_request' && rule.ruleset_id === ruleset_id);
+  return (
+    hasBypass ?? rules.some(rule => rule.type === 'pull_request' && rule.ruleset_id === ruleset_id)
+  );
 }

@@ -37,7 +37,11 @@ export const renameToMainCommand = (branch: string): string =>
   ].join(' && ');
 
 /** Nobody can review their own pull request, and a repository may have only one operator. Role 5 is "admin". */
-const ADMINISTRATORS_BY_PULL_REQUEST = { actor_type: 'RepositoryRole', actor_id: 5, bypass_mode: 'pull_request' };
+const ADMINISTRATORS_BY_PULL_REQUEST = {
+  actor_type: 'RepositoryRole',
+  actor_id: 5,
+  bypass_mode: 'pull_request',
+};
 
 /**
  * A bypass covers a whole ruleset, so each rule gets its own. Rulesets add up, so existing ones stay as they are.
@@ -55,7 +59,9 @@ function rulesetCommand(name: string, rule: object, bypass_actors: readonly obje
   return `echo '${JSON.stringify(ruleset)}' | ${ghApiCommand('POST', 'rulesets')} --input -`;
 }
 
-export function requireReviewCommand({ hasHostedRunners }: Pick<RepositoryFeatures, 'hasHostedRunners'>): string {
+export function requireReviewCommand({
+  hasHostedRunners,
+}: Pick<RepositoryFeatures, 'hasHostedRunners'>): string {
   const parameters = {
     required_approving_review_count: 1,
     dismiss_stale_reviews_on_push: true,
@@ -72,7 +78,10 @@ export function requireReviewCommand({ hasHostedRunners }: Pick<RepositoryFeatur
 
 const GATE_RULE = {
   type: 'required_status_checks',
-  parameters: { strict_required_status_checks_policy: true, required_status_checks: [{ context: 'gate' }] },
+  parameters: {
+    strict_required_status_checks_policy: true,
+    required_status_checks: [{ context: 'gate' }],
+  },
 };
 
 export const REQUIRE_GATE_LINE = rulesetCommand('starrocks-ha gate', GATE_RULE, []);

@@ -30,7 +30,8 @@ const OPERATORS_CHECK = `file ${OPERATORS_FILE}`;
 const CODE_OWNERS_CHECK = 'file CODEOWNERS';
 
 async function fetchFileOfMain(github: GitHub, path: string): Promise<Buffer | null> {
-  const content = (await github.find<{ readonly content?: string }>(`contents/${path}?ref=main`))?.content;
+  const content = (await github.find<{ readonly content?: string }>(`contents/${path}?ref=main`))
+    ?.content;
   return content === undefined ? null : Buffer.from(content, 'base64');
 }
 
@@ -40,13 +41,20 @@ async function fetchOperators(github: GitHub): Promise<Operators | null> {
   if (content !== null) return parseOperators(content);
 
   const folder = posix.dirname(OPERATORS_FILE);
-  const entries = await github.find<readonly { readonly name: string }[]>(`contents/${folder}?ref=main`);
+  const entries = await github.find<readonly { readonly name: string }[]>(
+    `contents/${folder}?ref=main`,
+  );
   const misnamed = entries?.find(({ name }) => isNamedLikeOperators(name));
-  return misnamed === undefined ? null : { logins: [], ignoredLines: [], misnamedFile: `${folder}/${misnamed.name}` };
+  return misnamed === undefined
+    ? null
+    : { logins: [], ignoredLines: [], misnamedFile: `${folder}/${misnamed.name}` };
 }
 
 /** @param ifMissing `fail` if nothing else limits who can change the cluster */
-export const checkOperatorsOnMain = (github: GitHub, ifMissing: 'warn' | 'fail'): Promise<MachineCheck> =>
+export const checkOperatorsOnMain = (
+  github: GitHub,
+  ifMissing: 'warn' | 'fail',
+): Promise<MachineCheck> =>
   checkSetting(OPERATORS_CHECK, ADD_OPERATOR_FIX, async () => {
     const operators = await fetchOperators(github);
     if (operators !== null) return judgeOperators(operators);
@@ -68,7 +76,9 @@ function judgeOperators({ logins, ignoredLines, misnamedFile }: Operators): Sett
       `has lines that allow nobody: ${ignoredLines.join(', ')}`,
       adviceFix('Write only user names: no teams, and no e-mail addresses.'),
     ];
-  return logins.length === 0 ? ['fail', 'lists no user, so nobody can deploy'] : ['ok', `lists ${logins.join(', ')}`];
+  return logins.length === 0
+    ? ['fail', 'lists no user, so nobody can deploy']
+    : ['ok', `lists ${logins.join(', ')}`];
 }
 
 /** Checks CODEOWNERS. Returns [] while there is no list, because the command that begins the list also writes this file. */
@@ -76,13 +86,16 @@ export async function checkCodeOwnersOnMain(github: GitHub): Promise<MachineChec
   const operators = await nullOnDeployError(fetchOperators(github));
   if (operators === null || operators.logins.length === 0) return [];
   return [
-    await checkSetting(CODE_OWNERS_CHECK, lineFix(spellCommand('compile')), () => judgeCodeOwners(github, operators)),
+    await checkSetting(CODE_OWNERS_CHECK, lineFix(spellCommand('compile')), () =>
+      judgeCodeOwners(github, operators),
+    ),
   ];
 }
 
 async function judgeCodeOwners(github: GitHub, operators: Operators): Promise<SettingVerdict> {
   const [first, ...otherOperators] = humanOperators(operators);
-  if (first === undefined) return ['warn', 'can name nobody, because all operators are bots', ADD_OPERATOR_FIX];
+  if (first === undefined)
+    return ['warn', 'can name nobody, because all operators are bots', ADD_OPERATOR_FIX];
 
   const gap = codeOwnersGap(operators, await fetchCodeOwners(github));
   if (gap !== null)
@@ -107,11 +120,19 @@ async function judgeCodeOwners(github: GitHub, operators: Operators): Promise<Se
   const advice = 'List a second operator, or give nobody else write access';
   return (await isAdministrator(github, first))
     ? ['warn', danger, adviceFix(`${advice}.`)]
-    : ['warn', danger, adviceFix(`${advice} and make ${first} an administrator, who can merge without a review.`)];
+    : [
+        'warn',
+        danger,
+        adviceFix(`${advice} and make ${first} an administrator, who can merge without a review.`),
+      ];
 }
 
 interface CodeOwnersErrors {
-  readonly errors?: readonly { readonly kind: string; readonly line: number; readonly path: string }[];
+  readonly errors?: readonly {
+    readonly kind: string;
+    readonly line: number;
+    readonly path: string;
+  }[];
 }
 
 async function fetchCodeOwners(github: GitHub): Promise<CodeOwnersFile | null> {
@@ -131,7 +152,8 @@ export function checkOperatorsInCheckout(top: string): MachineCheck[] {
   if (operators !== null) {
     const [level, seen, fix = ADD_OPERATOR_FIX] = judgeOperators(operators);
     // A deploy from a terminal does not need the list, so nothing here fails.
-    if (level !== 'ok') checks.push({ host: HERE, check: OPERATORS_CHECK, level: 'warn', seen, fix });
+    if (level !== 'ok')
+      checks.push({ host: HERE, check: OPERATORS_CHECK, level: 'warn', seen, fix });
   }
   if (gap !== null)
     checks.push({

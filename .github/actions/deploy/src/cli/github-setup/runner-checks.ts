@@ -5,10 +5,22 @@ import { nullOnDeployError } from '../../base/error.ts';
 import { adviceFix, lineFix, type MachineCheck } from '../../diagnose/machine-checks.ts';
 import type { GitHub } from '../../remote/github/client.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
-import { RUNNER_ADVICE, RUNNERS_PAGE, SET_PULL_REQUEST_RUNNER_FIX, SET_RUNNER_LINE } from './commands.ts';
+import {
+  RUNNER_ADVICE,
+  RUNNERS_PAGE,
+  SET_PULL_REQUEST_RUNNER_FIX,
+  SET_RUNNER_LINE,
+} from './commands.ts';
 import { checkSetting, type SettingVerdict } from './setting-check.ts';
 
-const PRIVATE_NETWORKS = ['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', 'fc00::/7'];
+const PRIVATE_NETWORKS = [
+  '10.0.0.0/8',
+  '100.64.0.0/10',
+  '127.0.0.0/8',
+  '172.16.0.0/12',
+  '192.168.0.0/16',
+  'fc00::/7',
+];
 
 const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
 
@@ -19,13 +31,19 @@ export function judgeHostedRunners(cluster: ClusterJson | null): SettingVerdict 
     networks.addSubnet(address, Number(prefix), familyOf(address));
 
   const entryHosts = cluster?.hosts.map(({ ssh }) => (ssh.bastion ?? ssh).host) ?? [];
-  const privateAddress = entryHosts.find(host => isIP(host) !== 0 && networks.check(host, familyOf(host)));
+  const privateAddress = entryHosts.find(
+    host => isIP(host) !== 0 && networks.check(host, familyOf(host)),
+  );
   if (privateAddress !== undefined)
     return ['fail', `is not set, and GitHub's hosted runners cannot reach ${privateAddress}`];
 
-  const isReachable = cluster?.hosts.every(({ ssh }) => ssh.bastion !== null || isIP(ssh.host) === 4) === true;
+  const isReachable =
+    cluster?.hosts.every(({ ssh }) => ssh.bastion !== null || isIP(ssh.host) === 4) === true;
   if (isReachable)
-    return ['ok', `is not set, so GitHub's hosted runners must be allowed to connect to ${entryHosts[0]}`];
+    return [
+      'ok',
+      `is not set, so GitHub's hosted runners must be allowed to connect to ${entryHosts[0]}`,
+    ];
   return ['warn', "is not set. Skip this if GitHub's hosted runners can reach the machines"];
 }
 
@@ -36,22 +54,35 @@ export async function checkGitHubRunners(
 ): Promise<MachineCheck[]> {
   const labelRead = fetchVariable(github, features, 'STARROCKS_RUNNER');
   const label = await nullOnDeployError(labelRead);
-  const noneHosted: SettingVerdict = ['fail', 'is not set, and Enterprise Server has no hosted runners'];
+  const noneHosted: SettingVerdict = [
+    'fail',
+    'is not set, and Enterprise Server has no hosted runners',
+  ];
   const variables = await Promise.all([
     checkSetting('variable STARROCKS_RUNNER', lineFix(SET_RUNNER_LINE), async () => {
       if ((await labelRead) !== null) return ['ok', `is ${label}`];
       const [level, seen] = features.hasHostedRunners ? judgeHostedRunners(cluster) : noneHosted;
       return [level, level === 'ok' ? seen : `${seen}. ${RUNNER_ADVICE}`];
     }),
-    checkSetting('variable STARROCKS_PULL_REQUEST_RUNNER', SET_PULL_REQUEST_RUNNER_FIX, async () => {
-      const pullRequestLabel = await fetchVariable(github, features, 'STARROCKS_PULL_REQUEST_RUNNER');
-      if (pullRequestLabel === null) return features.hasHostedRunners ? ['ok', 'is not needed'] : noneHosted;
-      const isShared =
-        label !== null && (pullRequestLabel === label || [pullRequestLabel, label].includes('self-hosted'));
-      return isShared
-        ? ['warn', 'lets pull requests run on the runners that get the SSH key']
-        : ['ok', `is ${pullRequestLabel}`];
-    }),
+    checkSetting(
+      'variable STARROCKS_PULL_REQUEST_RUNNER',
+      SET_PULL_REQUEST_RUNNER_FIX,
+      async () => {
+        const pullRequestLabel = await fetchVariable(
+          github,
+          features,
+          'STARROCKS_PULL_REQUEST_RUNNER',
+        );
+        if (pullRequestLabel === null)
+          return features.hasHostedRunners ? ['ok', 'is not needed'] : noneHosted;
+        const isShared =
+          label !== null &&
+          (pullRequestLabel === label || [pullRequestLabel, label].includes('self-hosted'));
+        return isShared
+          ? ['warn', 'lets pull requests run on the runners that get the SSH key']
+          : ['ok', `is ${pullRequestLabel}`];
+      },
+    ),
   ]);
   if (label === null) return variables;
 
@@ -75,7 +106,10 @@ const missingDockerWarning = (): Promise<MachineCheck> =>
   checkSetting(
     'Docker on the runners',
     adviceFix(`Use a registry mirror, or deploy new images from a terminal: see ${RUNNERS_PAGE}`),
-    async () => ['warn', "is needed for `images.over_ssh`, and the manual's runners in containers have none"],
+    async () => [
+      'warn',
+      "is needed for `images.over_ssh`, and the manual's runners in containers have none",
+    ],
   );
 
 const ISOLATION_ADVICE = adviceFix(
@@ -85,16 +119,21 @@ const ISOLATION_ADVICE = adviceFix(
 function judgeCount(runners: readonly Runner[]): SettingVerdict {
   const count = runners.filter(({ status }) => status === 'online').length;
 
-  if (count === 0) return ['warn', 'none is online, so all jobs stay queued, unless runners start on demand'];
+  if (count === 0)
+    return ['warn', 'none is online, so all jobs stay queued, unless runners start on demand'];
   return count === 1
     ? ['warn', 'one is online, so a repair waits behind a backup or a deploy']
     : ['ok', `${count} are online`];
 }
 
 /** A branch brings its own workflows, and environments do not isolate a runner. @param runners null if unread */
-function judgeIsolation(runners: readonly Runner[] | null, { isPublic }: RepositoryFeatures): SettingVerdict {
+function judgeIsolation(
+  runners: readonly Runner[] | null,
+  { isPublic }: RepositoryFeatures,
+): SettingVerdict {
   const danger = `any branch${isPublic ? ' or fork' : ''} can run code on a self-hosted runner, reach the machines from there, and leave something behind that reads the SSH key`;
-  if (runners === null || runners.length === 0) return ['warn', `could not be checked. By default, ${danger}`];
+  if (runners === null || runners.length === 0)
+    return ['warn', `could not be checked. By default, ${danger}`];
 
   const unrestrictedRunners = runners.filter(({ isOnlyForMain }) => !isOnlyForMain);
   if (unrestrictedRunners.length === 0) return ['ok', 'only workflows on main can use them'];
@@ -126,7 +165,8 @@ async function fetchVariable(
 
   for (let page = 1; ; page += 1) {
     const path = `actions/organization-variables?per_page=${VARIABLES_PER_PAGE}&page=${page}`;
-    const variables = (await github.find<{ readonly variables: readonly Variable[] }>(path))?.variables ?? [];
+    const variables =
+      (await github.find<{ readonly variables: readonly Variable[] }>(path))?.variables ?? [];
     const match = variables.find(variable => variable.name === name);
     const isLastPage = variables.length < VARIABLES_PER_PAGE;
     if (match !== undefined || isLastPage) return match?.value ?? null;
@@ -154,8 +194,12 @@ async function fetchRunners(
   label: string,
 ): Promise<Runner[]> {
   const listRunnersWithLabel = async (path: string): Promise<Runner[]> => {
-    const { runners } = await github.get<{ readonly runners: readonly Runner[] }>(`${path}/runners?per_page=100`);
-    return runners.filter(({ labels }) => labels.some(({ name }) => name.toLowerCase() === label.toLowerCase()));
+    const { runners } = await github.get<{ readonly runners: readonly Runner[] }>(
+      `${path}/runners?per_page=100`,
+    );
+    return runners.filter(({ labels }) =>
+      labels.some(({ name }) => name.toLowerCase() === label.toLowerCase()),
+    );
   };
 
   const ofRepository = await listRunnersWithLabel('actions');
@@ -165,10 +209,16 @@ async function fetchRunners(
   const { runner_groups } = await github.get<{ readonly runner_groups: readonly RunnerGroup[] }>(
     `${path}?visible_to_repository=${name}&per_page=100`,
   );
-  const runnersByGroup = runner_groups.map(async ({ id, restricted_to_workflows = false, selected_workflows = [] }) => {
-    const isOnlyForMain =
-      restricted_to_workflows && selected_workflows.every(workflow => /@(refs\/heads\/)?main$/.test(workflow));
-    return (await listRunnersWithLabel(`${path}/${id}`)).map(runner => ({ ...runner, isOnlyForMain }));
-  });
+  const runnersByGroup = runner_groups.map(
+    async ({ id, restricted_to_workflows = false, selected_workflows = [] }) => {
+      const isOnlyForMain =
+        restricted_to_workflows &&
+        selected_workflows.every(workflow => /@(refs\/heads\/)?main$/.test(workflow));
+      return (await listRunnersWithLabel(`${path}/${id}`)).map(runner => ({
+        ...runner,
+        isOnlyForMain,
+      }));
+    },
+  );
   return (await Promise.all(runnersByGroup)).flat();
 }

@@ -30,7 +30,15 @@ export function checkPassedSecrets({ cluster, workflows }: ClusterWithWorkflows)
   if (gaps.length === 0) return [];
 
   const seen = `${secretGapsClause(gaps)}. Add the lines, and commit them to main`;
-  return [{ host: HERE, check: 'workflows', level: 'fail', seen, fix: lineFix(spellCommand(CLOSE_SECRET_GAPS)) }];
+  return [
+    {
+      host: HERE,
+      check: 'workflows',
+      level: 'fail',
+      seen,
+      fix: lineFix(spellCommand(CLOSE_SECRET_GAPS)),
+    },
+  ];
 }
 
 /** Adds the missing lines to the workflows of a checkout. @returns the changed paths @throws DeployError E_INPUT */

@@ -1,7 +1,14 @@
 import { DeployError } from '../../base/error.ts';
 import { lineFix, type MachineCheck, NO_FIX } from '../../diagnose/machine-checks.ts';
-import { createGitHubClient, type GitHub, type ProcessEnvironment } from '../../remote/github/client.ts';
-import { fetchRepositoryFeatures, type RepositoryFeatures } from '../../remote/github/repository-features.ts';
+import {
+  createGitHubClient,
+  type GitHub,
+  type ProcessEnvironment,
+} from '../../remote/github/client.ts';
+import {
+  fetchRepositoryFeatures,
+  type RepositoryFeatures,
+} from '../../remote/github/repository-features.ts';
 import {
   apiUrlOfServer,
   defaultGitHubServer,
@@ -14,7 +21,11 @@ import { checkGitHubAccess } from './access-checks.ts';
 import { checkDefaultBranch } from './branch-checks.ts';
 import { ALLOW_PULL_REQUESTS_LINE } from './commands.ts';
 import { checkGitHubRunners } from './runner-checks.ts';
-import { type ClusterWithWorkflows, checkPassedSecrets, checkStoredSecrets } from './secret-checks.ts';
+import {
+  type ClusterWithWorkflows,
+  checkPassedSecrets,
+  checkStoredSecrets,
+} from './secret-checks.ts';
 import { checkSetting, type SettingVerdict } from './setting-check.ts';
 
 /** Describes which GitHub repository to check, and what the workflows of a cluster need there. */
@@ -33,7 +44,13 @@ export async function checkGitHubSettings(
   env: ProcessEnvironment,
 ): Promise<MachineCheck[]> {
   const uncheckedResult = (seen: string, line: string): MachineCheck[] => [
-    { host: GITHUB, check: 'environments, secrets and the runner', level: 'unknown', seen, fix: lineFix(line) },
+    {
+      host: GITHUB,
+      check: 'environments, secrets and the runner',
+      level: 'unknown',
+      seen,
+      fix: lineFix(line),
+    },
   ];
 
   const server = host ?? defaultGitHubServer(env);
@@ -58,7 +75,10 @@ export async function checkGitHubSettings(
     throw error;
   });
   if (features instanceof DeployError)
-    return uncheckedResult(features.message, `Give a token of an administrator of ${repository}; ${byHand}`);
+    return uncheckedResult(
+      features.message,
+      `Give a token of an administrator of ${repository}; ${byHand}`,
+    );
 
   const checks = await Promise.all([
     checkSetting('repository', NO_FIX, async () => judgePlan(features)),
@@ -66,7 +86,9 @@ export async function checkGitHubSettings(
     checkPassedSecrets({ cluster, workflows }),
     checkGitHubAccess(github, features, environment),
     checkGitHubRunners(github, features, cluster),
-    checkSetting('workflow permissions', lineFix(ALLOW_PULL_REQUESTS_LINE), () => judgePullRequestPermission(github)),
+    checkSetting('workflow permissions', lineFix(ALLOW_PULL_REQUESTS_LINE), () =>
+      judgePullRequestPermission(github),
+    ),
     features.hasIssues ? [] : NO_ISSUES,
     checkStoredSecrets(github, features.hasProtection ? environment : null, { cluster, workflows }),
   ]);
@@ -74,9 +96,16 @@ export async function checkGitHubSettings(
 }
 
 function judgePlan({ isPublic, hasProtection }: RepositoryFeatures): SettingVerdict {
-  if (isPublic) return ['warn', 'is public, so everybody can read the addresses, logs and reports of the cluster'];
+  if (isPublic)
+    return [
+      'warn',
+      'is public, so everybody can read the addresses, logs and reports of the cluster',
+    ];
   if (hasProtection) return ['ok', 'is private'];
-  return ['warn', 'is private on the Free plan, so everybody with write access can push to main and read the secrets'];
+  return [
+    'warn',
+    'is private on the Free plan, so everybody with write access can push to main and read the secrets',
+  ];
 }
 
 /** One switch lets workflows create and approve pull requests, and its key names only the latter. */

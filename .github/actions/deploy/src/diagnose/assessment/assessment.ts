@@ -1,16 +1,36 @@
 import { type Advice, DEPLOY, way, worded } from '#compiler/base/way-out.ts';
 import { ERROR_STATE } from '#compiler/health/cluster-checks.ts';
-import { leftoversText, type UnfinishedRun, unfinishedRunsOf } from '../../planner/verify/unfinished-runs.ts';
+import {
+  leftoversText,
+  type UnfinishedRun,
+  unfinishedRunsOf,
+} from '../../planner/verify/unfinished-runs.ts';
 import { heldBalanceDeviations } from '../../planner/verify/verify.ts';
 import { type ClusterView, wasNodeNeverDeployed } from '../../planner/world/cluster-view.ts';
 import { causesOfTrouble, causeWithoutFault } from './causes.ts';
-import { type ClientEffects, clientEffectsOf, countUnhealthyUserTablets, isEndangered } from './client-effects.ts';
+import {
+  type ClientEffects,
+  clientEffectsOf,
+  countUnhealthyUserTablets,
+  isEndangered,
+} from './client-effects.ts';
 import { assessmentFactsOf, otherClusterAt } from './facts-of-view.ts';
 import { type MachineState, machineStates } from './machine-states.ts';
-import { type AssessmentFacts, allMembers, isKnownToRun, type Member, tabletHolders } from './members.ts';
+import {
+  type AssessmentFacts,
+  allMembers,
+  isKnownToRun,
+  type Member,
+  tabletHolders,
+} from './members.ts';
 import { type MachineFailureImpact, worstImpact } from './next-failure.ts';
 import { dependsOnPlaces } from './table-effects.ts';
-import { blacklistCaveat, clientSentences, reserveSentences, specialWriteSentences } from './verdict-text.ts';
+import {
+  blacklistCaveat,
+  clientSentences,
+  reserveSentences,
+  specialWriteSentences,
+} from './verdict-text.ts';
 
 /** The state of the whole cluster, the worst first. A change that waits for its deploy does not alter it. */
 export type ClusterState =
@@ -71,7 +91,9 @@ export function assessDeclaredCluster(view: ClusterView, advice?: KnownAdvice): 
   const unfinished = withoutFutileAdvice(view, advice?.ofDiagnoses ?? []);
   const work = unfinished[0] ?? unrecordedReleaseChange(view);
   const assessment =
-    allMembers(facts).length === 0 ? assessUnseenCluster(view, work) : assessFacts(view.desired.cluster, facts, work);
+    allMembers(facts).length === 0
+      ? assessUnseenCluster(view, work)
+      : assessFacts(view.desired.cluster, facts, work);
 
   // The nodes that a living run has stopped need no repair.
   const causes = unfinished[0]?.state === 'running' ? [] : (advice?.ofDiagnoses ?? []);
@@ -87,9 +109,14 @@ export function assessDeclaredCluster(view: ClusterView, advice?: KnownAdvice): 
 const REVERT = way`${worded({ edit: 'revert-commit' }, 'revert that change')}, and ${DEPLOY}.`;
 
 /** Returns the unfinished runs. A deploy cannot be finished if no FE leads, and a diagnosis blames its change. */
-function withoutFutileAdvice(view: ClusterView, ofDiagnoses: readonly Advice[]): readonly UnfinishedRun[] {
+function withoutFutileAdvice(
+  view: ClusterView,
+  ofDiagnoses: readonly Advice[],
+): readonly UnfinishedRun[] {
   const firstRemedies = ofDiagnoses.flatMap(({ ways_out }) => ways_out[0]?.[0] ?? []);
-  const blamesChange = firstRemedies.some(remedy => 'edit' in remedy && remedy.edit === 'revert-commit');
+  const blamesChange = firstRemedies.some(
+    remedy => 'edit' in remedy && remedy.edit === 'revert-commit',
+  );
   const mustRevert = ({ mode, state }: UnfinishedRun): boolean =>
     blamesChange && view.rows === null && mode === 'deploy' && state === 'stopped';
 
@@ -100,7 +127,10 @@ function withoutFutileAdvice(view: ClusterView, ofDiagnoses: readonly Advice[]):
 export function assessAfterCutOff(view: ClusterView): Assessment {
   const unfinished = unfinishedRunsOf(view);
   const work = unfinished[0] ?? null;
-  const unknown = unknownAssessment(view.desired.cluster, 'this run ended before it could look again');
+  const unknown = unknownAssessment(
+    view.desired.cluster,
+    'this run ended before it could look again',
+  );
 
   return {
     ...unknown,
@@ -110,18 +140,26 @@ export function assessAfterCutOff(view: ClusterView): Assessment {
   };
 }
 
-const adviceOf = (step: Advice | null): Advice | null => step && { hint: step.hint, ways_out: step.ways_out };
+const adviceOf = (step: Advice | null): Advice | null =>
+  step && { hint: step.hint, ways_out: step.ways_out };
 
 type UnfinishedWork = Pick<UnfinishedRun, 'statement' | keyof Advice>;
 
 /** Runs of 0.10.0 and earlier wrote no record when they began, but the settings that they have saved give them away. */
 function unrecordedReleaseChange({ desired, world }: ClusterView): UnfinishedWork | null {
   if (heldBalanceDeviations(desired, world).length === 0) return null;
-  return { statement: 'A change of the release has not finished.', ...way`${DEPLOY} to finish it.` };
+  return {
+    statement: 'A change of the release has not finished.',
+    ...way`${DEPLOY} to finish it.`,
+  };
 }
 
 /** @param cluster the subject of the verdict */
-export function assessFacts(cluster: string, facts: AssessmentFacts, work: UnfinishedWork | null = null): Assessment {
+export function assessFacts(
+  cluster: string,
+  facts: AssessmentFacts,
+  work: UnfinishedWork | null = null,
+): Assessment {
   const clients = clientEffectsOf(facts);
   const causes = causesOfTrouble(facts);
   const machines = machineStates(facts, clients);
@@ -131,7 +169,9 @@ export function assessFacts(cluster: string, facts: AssessmentFacts, work: Unfin
   const state = isWell && work !== null ? 'unfinished' : ownState;
 
   const servesWhileDegraded = state === 'degraded' && clients.writes.answer === 'yes';
-  const reserve = servesWhileDegraded ? reserveSentences(clients, nextFailure, facts.defaultReplicas) : [];
+  const reserve = servesWhileDegraded
+    ? reserveSentences(clients, nextFailure, facts.defaultReplicas)
+    : [];
   const ofClients = clientSentences(cluster, clients, causes, causeWithoutFault(facts));
   const ofSpecialWrites = specialWriteSentences(facts, clients);
   const verdict = isWell
@@ -140,7 +180,9 @@ export function assessFacts(cluster: string, facts: AssessmentFacts, work: Unfin
 
   const ofBlacklists = facts.hasUnreadBlacklist ? (blacklistCaveat(clients) ?? []) : [];
   const caveat = (isWell ? ofSpecialWrites : []).concat(ofBlacklists).join(' ') || null;
-  const isEachNodeSeen = allMembers(facts).every(({ condition }) => condition === 'up' || condition === 'down');
+  const isEachNodeSeen = allMembers(facts).every(
+    ({ condition }) => condition === 'up' || condition === 'down',
+  );
   const isNextFailureHarmless = ['none', 'partitions', 'pause'].includes(nextFailure.severity);
 
   return {
@@ -158,7 +200,8 @@ export function assessFacts(cluster: string, facts: AssessmentFacts, work: Unfin
   };
 }
 
-const sentencesOfWork = (work: UnfinishedWork | null): string[] => (work === null ? [] : [work.statement, work.hint]);
+const sentencesOfWork = (work: UnfinishedWork | null): string[] =>
+  work === null ? [] : [work.statement, work.hint];
 
 /** If the work is the only trouble, it belongs to the verdict's first part, which headings and titles show alone. */
 const sentencesOfWorkAlone = (opening: string, work: UnfinishedWork | null): string[] =>
@@ -182,7 +225,9 @@ function tallyNodes(facts: AssessmentFacts): NodeTally[] {
   return (['FE', 'BE', 'CN'] as const).flatMap(kind => {
     const nodes = declared.filter(member => member.kind === kind);
     const unknown = nodes.filter(({ condition }) => condition === 'unknown').length;
-    return nodes.length === 0 ? [] : { kind, count: nodes.length, running: nodes.filter(isKnownToRun).length, unknown };
+    return nodes.length === 0
+      ? []
+      : { kind, count: nodes.length, running: nodes.filter(isKnownToRun).length, unknown };
   });
 }
 
@@ -194,7 +239,8 @@ function assessUnseenCluster(view: ClusterView, work: UnfinishedWork | null): As
     return unknownAssessment(desired.cluster, `its machines belong to the cluster ${otherCluster}`);
 
   const unknown = unknownAssessment(desired.cluster, 'no FE was reached');
-  const mayExist = !frontends.some(wasNodeNeverDeployed) || frontends.some(({ machine }) => machine === null);
+  const mayExist =
+    !frontends.some(wasNodeNeverDeployed) || frontends.some(({ machine }) => machine === null);
   if (mayExist) return { ...unknown, verdict: [...unknown.verdict, ...sentencesOfWork(work)] };
 
   const nothing = { answer: 'no', failing: 'all', at_risk: [] } as const;
@@ -243,7 +289,8 @@ export function replicaDepthForAssessment(view: ClusterView): 'unhealthy' | 'all
     tabletHolders(facts).some(({ condition }) => condition !== 'up') ||
     countUnhealthyUserTablets(facts) > 0 ||
     facts.health.some(({ check, level }) => check === ERROR_STATE && level === 'warn');
-  const hasTrouble = causesOfTrouble(facts).length > 0 || isEndangered(clientEffectsOf(facts).writes);
+  const hasTrouble =
+    causesOfTrouble(facts).length > 0 || isEndangered(clientEffectsOf(facts).writes);
   const lacksTablets = hasTrouble && !facts.tabletTotals.known;
   return !replicas.known && (mayHaveFlaws || lacksTablets) ? 'unhealthy' : null;
 }

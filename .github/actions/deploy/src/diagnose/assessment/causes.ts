@@ -16,12 +16,18 @@ const CONDITION_WORDS: Readonly<Record<Exclude<NodeCondition, 'up'>, readonly [s
   full: ['has no free connection', 'have no free connection'],
 };
 
-const PROXY_CLAUSES = { up: [], 'some down': ['a proxy is down'], 'all down': ['no proxy works'] } as const;
+const PROXY_CLAUSES = {
+  up: [],
+  'some down': ['a proxy is down'],
+  'all down': ['no proxy works'],
+} as const;
 
 /** Returns what is wrong with the cluster, as clauses such as `2 of 3 BEs are down`; [] if nothing is. */
 export function causesOfTrouble(facts: AssessmentFacts): string[] {
   const ofNodes = nodeClauses(facts);
-  const failedChecks = facts.health.filter(({ level }) => level === 'fail').map(({ check }) => check);
+  const failedChecks = facts.health
+    .filter(({ level }) => level === 'fail')
+    .map(({ check }) => check);
   // A check that fails beside nodes that are down is named only if it adds to the clients' trouble.
   const checks = failedChecks.filter(
     check => ofNodes.length === 0 || check.endangers || check.stopsJournal || check === DISK_FULL,
@@ -42,7 +48,10 @@ export function causesOfTrouble(facts: AssessmentFacts): string[] {
 }
 
 /** Returns why clients are in danger although no node and no health check shows a fault. */
-export function causeWithoutFault({ hasUnreadBlacklist, table_replication }: AssessmentFacts): string {
+export function causeWithoutFault({
+  hasUnreadBlacklist,
+  table_replication,
+}: AssessmentFacts): string {
   if (hasUnreadBlacklist) return 'the blacklists could not be read';
   return table_replication.known ? 'replicas are missing' : 'the tablets could not be read';
 }
@@ -74,13 +83,16 @@ function subjectFor(troubled: readonly [Member, ...Member[]], members: readonly 
   const [{ address }] = troubled;
   const kinds = [...groupBy(troubled, ({ kind }) => kind)];
   if (troubled.every(member => member.address === address)) {
-    const nodes = kinds.map(([kind, { length }]) => (length === 1 ? `the ${kind}` : plural(length, kind)));
+    const nodes = kinds.map(([kind, { length }]) =>
+      length === 1 ? `the ${kind}` : plural(length, kind),
+    );
     return `${joinWithAnd(nodes)} on ${address}`;
   }
 
   return joinWithAnd(
     kinds.map(
-      ([kind, { length }]) => `${length} of ${plural(members.filter(member => member.kind === kind).length, kind)}`,
+      ([kind, { length }]) =>
+        `${length} of ${plural(members.filter(member => member.kind === kind).length, kind)}`,
     ),
   );
 }

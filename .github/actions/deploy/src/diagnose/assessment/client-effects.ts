@@ -1,5 +1,16 @@
-import { type Access, type AssessmentFacts, isUsedInVain, tabletHolders, usabilityOf } from './members.ts';
-import { type DuePartition, firstDuePartition, lossOfNewPartitions, newTabletJudge } from './new-partitions.ts';
+import {
+  type Access,
+  type AssessmentFacts,
+  isUsedInVain,
+  tabletHolders,
+  usabilityOf,
+} from './members.ts';
+import {
+  type DuePartition,
+  firstDuePartition,
+  lossOfNewPartitions,
+  newTabletJudge,
+} from './new-partitions.ts';
 import { type Loss, lossByReplicas, type TableSet } from './table-effects.ts';
 
 /** `partly`: it fails for some tables. `unknown`: it is not known to fail, and not known to work. */
@@ -24,20 +35,29 @@ const NO_LOSS: Loss = { failing: [], at_risk: [] };
 const ALL_AT_RISK: Loss = { failing: [], at_risk: 'all' };
 const ALL_FAILING: Loss = { failing: 'all', at_risk: [] };
 
-export const isEmptyTableSet = (tables: TableSet): boolean => tables !== 'all' && tables.length === 0;
+export const isEmptyTableSet = (tables: TableSet): boolean =>
+  tables !== 'all' && tables.length === 0;
 
 /** Whether anything points at a failure. An answer is also `unknown` if the tablets were just not read. */
 export const isEndangered = ({ failing, at_risk }: Loss): boolean =>
   !isEmptyTableSet(failing) || !isEmptyTableSet(at_risk);
 
 /** Whether the FEs can write their journal, which each write and each change of a table needs. */
-export function journalState({ leader, quorum, frontends }: AssessmentFacts): 'works' | 'stopped' | 'unknown' {
+export function journalState({
+  leader,
+  quorum,
+  frontends,
+}: AssessmentFacts): 'works' | 'stopped' | 'unknown' {
   const lacksQuorum = quorum.voters.length > 0 && !quorum.holdsWith('possible');
   if (leader === 'none' || lacksQuorum) return 'stopped';
 
   const leaderAddress = frontends.find(({ role }) => role === 'LEADER')?.address;
-  const hasLeaderFailed = quorum.voters.some(({ address, vote }) => address === leaderAddress && vote === 'none');
-  return leader === 'shown' && !hasLeaderFailed && quorum.holdsWith('serving') ? 'works' : 'unknown';
+  const hasLeaderFailed = quorum.voters.some(
+    ({ address, vote }) => address === leaderAddress && vote === 'none',
+  );
+  return leader === 'shown' && !hasLeaderFailed && quorum.holdsWith('serving')
+    ? 'works'
+    : 'unknown';
 }
 
 export function clientEffectsOf(facts: AssessmentFacts): ClientEffects {
@@ -50,12 +70,19 @@ export function clientEffectsOf(facts: AssessmentFacts): ClientEffects {
 }
 
 function abilityOf(facts: AssessmentFacts, access: Access): ClientAbility {
-  const losses = [lossByFrontends(facts, access), lossByBackends(facts, access), lossByOtherTroubles(facts, access)];
+  const losses = [
+    lossByFrontends(facts, access),
+    lossByBackends(facts, access),
+    lossByOtherTroubles(facts, access),
+  ];
   return abilityAfter(losses, hasSeenEnough(facts) ? 'yes' : 'unknown');
 }
 
 function abilityToAddPartitions(facts: AssessmentFacts): ClientEffects['new_partitions'] {
-  const losses = [lossByFrontends(facts, 'writes'), facts.leader === 'shown' ? lossOfNewPartitions(facts) : NO_LOSS];
+  const losses = [
+    lossByFrontends(facts, 'writes'),
+    facts.leader === 'shown' ? lossOfNewPartitions(facts) : NO_LOSS,
+  ];
   const ability = abilityAfter(losses, facts.table_replication.known ? 'yes' : 'unknown');
   const due = firstDuePartition(facts, ability);
   return due === null ? ability : { ...ability, due };
@@ -67,7 +94,10 @@ function abilityAfter(losses: readonly Loss[], answerWithoutLoss: ClientAnswer):
   if (failing === 'all') return { answer: 'no', ...ALL_FAILING };
 
   const certain = new Set(failing);
-  const loss = { failing, at_risk: atRisk === 'all' ? atRisk : atRisk.filter(table => !certain.has(table)) };
+  const loss = {
+    failing,
+    at_risk: atRisk === 'all' ? atRisk : atRisk.filter(table => !certain.has(table)),
+  };
   if (failing.length > 0) return { answer: 'partly', ...loss };
   return { answer: isEndangered(loss) ? 'unknown' : answerWithoutLoss, ...loss };
 }
@@ -77,14 +107,16 @@ const unionOf = (sets: readonly TableSet[]): TableSet =>
 
 /** Whether all was read that could hide a failure. */
 const hasSeenEnough = (facts: AssessmentFacts): boolean => {
-  const { isOnObjectStorage, replicas, tabletTotals, table_replication, hasUnreadBlacklist } = facts;
+  const { isOnObjectStorage, replicas, tabletTotals, table_replication, hasUnreadBlacklist } =
+    facts;
   const hasSeenTablets = (replicas.known || tabletTotals.known) && table_replication.known;
   return !hasUnreadBlacklist && (isOnObjectStorage || hasSeenTablets);
 };
 
 export function lossByFrontends(facts: AssessmentFacts, access: Access): Loss {
   const { frontends } = facts;
-  if (frontends.length > 0 && frontends.every(({ condition }) => condition === 'down')) return ALL_FAILING;
+  if (frontends.length > 0 && frontends.every(({ condition }) => condition === 'down'))
+    return ALL_FAILING;
 
   const journal = journalState(facts);
   if (journal === 'stopped' && access === 'writes') return ALL_FAILING;
@@ -98,18 +130,22 @@ function lossByBackends(facts: AssessmentFacts, access: Access): Loss {
   const { backends, isOnObjectStorage, leader } = facts;
   const workers = backends.filter(({ kind }) => isOnObjectStorage || kind === 'BE');
   if (leader !== 'shown')
-    return workers.length > 0 && workers.every(({ condition }) => condition === 'down') ? ALL_FAILING : NO_LOSS;
+    return workers.length > 0 && workers.every(({ condition }) => condition === 'down')
+      ? ALL_FAILING
+      : NO_LOSS;
   if (workers.every(backend => usabilityOf(backend, access) === 'out')) return ALL_FAILING;
 
   const loss = isOnObjectStorage ? NO_LOSS : lossByReplicas(facts, access);
   const hasUsableWorker = workers.some(backend => usabilityOf(backend, access) === 'usable');
-  const endangersAllTables = backends.some(backend => isUsedInVain(backend, access)) || !hasUsableWorker;
+  const endangersAllTables =
+    backends.some(backend => isUsedInVain(backend, access)) || !hasUsableWorker;
   return endangersAllTables ? { ...loss, at_risk: 'all' } : loss;
 }
 
 function lossByOtherTroubles(facts: AssessmentFacts, access: Access): Loss {
   const failsCheck = facts.health.some(
-    ({ level, check: { endangers } }) => level === 'fail' && (endangers === 'reads and writes' || endangers === access),
+    ({ level, check: { endangers } }) =>
+      level === 'fail' && (endangers === 'reads and writes' || endangers === access),
   );
   // A BE in maintenance is no trouble, so an unread blacklist beside it gets only the usual caveat.
   const lacksBackend = tabletHolders(facts).some(
@@ -118,7 +154,9 @@ function lossByOtherTroubles(facts: AssessmentFacts, access: Access): Loss {
   const mayHideSecondLoss = access === 'writes' && lacksBackend && facts.hasUnreadBlacklist;
   const mayLackReplicas = access === 'writes' && countUnexplainedTablets(facts) > 0;
 
-  return failsCheck || mayHideSecondLoss || mayLackReplicas || facts.proxies === 'all down' ? ALL_AT_RISK : NO_LOSS;
+  return failsCheck || mayHideSecondLoss || mayLackReplicas || facts.proxies === 'all down'
+    ? ALL_AT_RISK
+    : NO_LOSS;
 }
 
 /** Counts the users' tablets that StarRocks calls unhealthy. */
@@ -129,7 +167,9 @@ export const countUnhealthyUserTablets = ({ tabletTotals }: AssessmentFacts): nu
 export function countUnexplainedTablets(facts: AssessmentFacts): number {
   if (facts.replicas.known || facts.isOnObjectStorage) return 0;
 
-  const leaving = tabletHolders(facts).filter(({ row }) => row?.alive === false || row?.system_decommissioned === true);
+  const leaving = tabletHolders(facts).filter(
+    ({ row }) => row?.alive === false || row?.system_decommissioned === true,
+  );
   const explained = leaving.reduce((sum, { row }) => sum + (row?.tablet_num ?? 0), 0);
   return Math.max(0, countUnhealthyUserTablets(facts) - explained);
 }

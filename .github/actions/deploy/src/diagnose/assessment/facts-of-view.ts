@@ -26,7 +26,10 @@ import {
 import { frontendAtOtherPort } from '../../planner/world/nodes/other-port.ts';
 import { dataFoldersOf, servicePlacementsOf } from '../../planner/world/nodes/placement.ts';
 import { Quorum, quorumOf, type Voter } from '../../planner/world/nodes/quorum.ts';
-import { deployMarkerOfOtherCluster, undeclaredMembers } from '../../planner/world/nodes/unmatched-members.ts';
+import {
+  deployMarkerOfOtherCluster,
+  undeclaredMembers,
+} from '../../planner/world/nodes/unmatched-members.ts';
 import { UNSEEN_WRITE_RULES } from '../../planner/world/replicas/write-rules.ts';
 import { errorAnswerOf, findNodeContainer } from '../../planner/world/world.ts';
 import {
@@ -50,22 +53,32 @@ export function assessmentFactsOf(view: ClusterView): AssessmentFacts {
   // An FE that is registered with another port is still one FE.
   const undeclaredRows = undeclaredMembers(view)
     .map(({ row }) => row)
-    .filter(row => !('role' in row) || frontends.every(node => node !== frontendAtOtherPort(view, row)));
+    .filter(
+      row => !('role' in row) || frontends.every(node => node !== frontendAtOtherPort(view, row)),
+    );
   const troubles = world.tablet_health?.troubles;
   // Such an FE may serve clients, by a blacklist that nobody has seen.
   const hasSilentFrontend =
     rows !== null &&
-    view.frontends.some(node => node.row !== null && ['slow', 'unknown'].includes(conditionOf(view, node)));
+    view.frontends.some(
+      node => node.row !== null && ['slow', 'unknown'].includes(conditionOf(view, node)),
+    );
 
   return {
     leader: rows?.leader == null ? 'unseen' : 'shown',
     frontends: [
       ...frontends.map(node => frontendMember(view, node)),
-      ...undeclaredRows.flatMap(row => ('role' in row ? { ...memberOfFrontendRow(row), isDeclared: false } : [])),
+      ...undeclaredRows.flatMap(row =>
+        'role' in row ? { ...memberOfFrontendRow(row), isDeclared: false } : [],
+      ),
     ],
     backends: [
-      ...[...view.backends, ...view.leavingBackends].filter(isAssessed).map(node => backendMember(view, node, health)),
-      ...undeclaredRows.flatMap(row => ('role' in row ? [] : { ...memberOfBackendRow(row), isDeclared: false })),
+      ...[...view.backends, ...view.leavingBackends]
+        .filter(isAssessed)
+        .map(node => backendMember(view, node, health)),
+      ...undeclaredRows.flatMap(row =>
+        'role' in row ? [] : { ...memberOfBackendRow(row), isDeclared: false },
+      ),
     ],
     quorum: quorumNow(view, health),
     isOnObjectStorage: desired.shared_data !== undefined,
@@ -76,14 +89,19 @@ export function assessmentFactsOf(view: ClusterView): AssessmentFacts {
     tabletTotals: world.tablet_health?.totals ?? NOT_READ,
     unreadableTables: troubles?.known === true ? Object.keys(troubles.value.unreadable) : [],
     hasUnreadBlacklist:
-      world.lacks_blacklist_privilege === true || frontendsWithUnknownBlacklist(world).length > 0 || hasSilentFrontend,
+      world.lacks_blacklist_privilege === true ||
+      frontendsWithUnknownBlacklist(world).length > 0 ||
+      hasSilentFrontend,
     health,
     proxies: stateOfProxies(view),
   };
 }
 
 /** Returns the name of the other cluster that has the node's machine; null if there is none. No run asks its nodes. */
-export const otherClusterAt = ({ desired }: ClusterView, { machine }: ClusterNode): string | null =>
+export const otherClusterAt = (
+  { desired }: ClusterView,
+  { machine }: ClusterNode,
+): string | null =>
   machine === null ? null : (deployMarkerOfOtherCluster(machine, desired)?.cluster ?? null);
 
 /**
@@ -110,7 +128,9 @@ function conditionOf(view: ClusterView, node: ClusterNode): NodeCondition {
   if (seemsToServe(node)) return 'up';
   if (isRunningWithLostData(node)) return 'emptied';
   if (isAnswering(node)) {
-    const mayHaveOtherRow = undeclaredMembers(view).some(({ candidateNodes }) => candidateNodes.includes(node));
+    const mayHaveOtherRow = undeclaredMembers(view).some(({ candidateNodes }) =>
+      candidateNodes.includes(node),
+    );
     return view.rows === null || mayHaveOtherRow ? 'up' : 'unused';
   }
 
@@ -124,7 +144,10 @@ function conditionOf(view: ClusterView, node: ClusterNode): NodeCondition {
 
 function frontendMember(view: ClusterView, node: FeNode): FrontendMember {
   const { host, service } = node;
-  const row = node.row ?? view.rows?.frontends.find(other => frontendAtOtherPort(view, other) === node) ?? null;
+  const row =
+    node.row ??
+    view.rows?.frontends.find(other => frontendAtOtherPort(view, other) === node) ??
+    null;
   return {
     kind: 'FE',
     address: host.address,
@@ -136,9 +159,15 @@ function frontendMember(view: ClusterView, node: FeNode): FrontendMember {
   };
 }
 
-function backendMember(view: ClusterView, node: BeNode, health: readonly HealthFinding[]): BackendMember {
+function backendMember(
+  view: ClusterView,
+  node: BeNode,
+  health: readonly HealthFinding[],
+): BackendMember {
   const { host, row, key, service } = node;
-  const isFull = health.some(({ check, node, level }) => check === DISK_FULL && node === key && level === 'fail');
+  const isFull = health.some(
+    ({ check, node, level }) => check === DISK_FULL && node === key && level === 'fail',
+  );
   const affectedDisks = dataFoldersOf(service).length > 1 ? 'some' : 'all';
 
   const backend: BackendMember = {
@@ -154,8 +183,13 @@ function backendMember(view: ClusterView, node: BeNode, health: readonly HealthF
   return withBlacklistReadings(backend, blacklistReadingsOf(view, node));
 }
 
-function blacklistReadingsOf({ world, frontends, rows }: ClusterView, node: BeNode): BlacklistReading[] {
-  const listers = blacklistEntriesForBackend(world, node).map(({ frontendAddress }) => frontendAddress);
+function blacklistReadingsOf(
+  { world, frontends, rows }: ClusterView,
+  node: BeNode,
+): BlacklistReading[] {
+  const listers = blacklistEntriesForBackend(world, node).map(
+    ({ frontendAddress }) => frontendAddress,
+  );
   return frontends
     .filter(frontend => frontend.row !== null && !isDownOrDead(frontend))
     .map(({ host: { address } }) => {
@@ -180,7 +214,10 @@ function quorumNow(view: ClusterView, health: readonly HealthFinding[]): Quorum 
 
     const condition = conditionOf(view, node);
     const hasStoppedJournal = health.some(
-      finding => finding.node === node.key && finding.level === 'fail' && finding.check.stopsJournal === true,
+      finding =>
+        finding.node === node.key &&
+        finding.level === 'fail' &&
+        finding.check.stopsJournal === true,
     );
     if (condition === 'down' || hasStoppedJournal) return 'none';
     if (vote === 'fit') return vote;
@@ -194,13 +231,17 @@ function quorumNow(view: ClusterView, health: readonly HealthFinding[]): Quorum 
 }
 
 function stateOfProxies({ desired, world }: ClusterView): AssessmentFacts['proxies'] {
-  const proxies = servicePlacementsOf(desired.hosts).tools.filter(({ service }) => service.kind === 'haproxy');
+  const proxies = servicePlacementsOf(desired.hosts).tools.filter(
+    ({ service }) => service.kind === 'haproxy',
+  );
   const failures = proxyAndMonitoringDeviations(desired, world).filter(
     ({ kind, severity }) => kind === 'silent' && severity === 'error',
   );
   // A proxy without a container may be a change that waits for its deploy.
   const down = proxies.filter(
-    ({ key }) => findNodeContainer(world.hosts, key) !== undefined && failures.some(({ node }) => node === key),
+    ({ key }) =>
+      findNodeContainer(world.hosts, key) !== undefined &&
+      failures.some(({ node }) => node === key),
   );
 
   if (down.length === 0) return 'up';

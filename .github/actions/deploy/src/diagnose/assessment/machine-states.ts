@@ -27,7 +27,14 @@ export interface NodeCount {
 export interface MachineState {
   readonly address: string;
   /** `no quorum`: the FE still calls itself the leader, but too few followers are left. `unconfirmed`: that may be so. */
-  readonly fe: 'leader' | 'follower' | 'observer' | 'no quorum' | 'unconfirmed' | Exclude<NodeCondition, 'up'> | null;
+  readonly fe:
+    | 'leader'
+    | 'follower'
+    | 'observer'
+    | 'no quorum'
+    | 'unconfirmed'
+    | Exclude<NodeCondition, 'up'>
+    | null;
   /** The count of the machine's BEs or, if it has none, of its CNs. */
   readonly nodes: NodeCount | null;
   /** The count of the machine's CNs, only if it has both BEs and CNs. */
@@ -47,7 +54,8 @@ export const nodeCountsOf = ({ nodes, compute_nodes }: MachineState): NodeCount[
 
 /** Whether no node of the machine is known to run. */
 export const isMachineDown = (machine: MachineState): boolean =>
-  [null, 'down', 'unknown'].includes(machine.fe) && nodeCountsOf(machine).every(({ alive }) => alive === 0);
+  [null, 'down', 'unknown'].includes(machine.fe) &&
+  nodeCountsOf(machine).every(({ alive }) => alive === 0);
 
 export const areAllFrontendsDown = (machines: readonly MachineState[]): boolean =>
   machines.every(({ fe }) => fe === null || fe === 'down');
@@ -55,31 +63,39 @@ export const areAllFrontendsDown = (machines: readonly MachineState[]): boolean 
 /** Returns a state for each machine. Machines with an FE come first, and each group is sorted by address. */
 export function machineStates(facts: AssessmentFacts, now: ClientEffects): MachineState[] {
   const declared = allMembers(facts).filter(({ isDeclared }) => isDeclared);
-  const states = [...groupBy(declared, ({ address }) => address)].map(([address, members]): MachineState => {
-    const frontend = members.find(member => member.kind === 'FE');
-    const backends = members.filter(member => member.kind !== 'FE');
-    const bes = countNodes('BE', backends);
-    const cns = countNodes('CN', backends);
-    const versions = members.flatMap(({ row }) => row?.version ?? []);
+  const states = [...groupBy(declared, ({ address }) => address)].map(
+    ([address, members]): MachineState => {
+      const frontend = members.find(member => member.kind === 'FE');
+      const backends = members.filter(member => member.kind !== 'FE');
+      const bes = countNodes('BE', backends);
+      const cns = countNodes('CN', backends);
+      const versions = members.flatMap(({ row }) => row?.version ?? []);
 
-    return {
-      address,
-      fe: frontend === undefined ? null : frontendState(frontend, facts),
-      nodes: bes ?? cns,
-      ...(bes !== null && cns !== null && { compute_nodes: cns }),
-      releases: [...new Set(versions.map(releaseWithoutBuild))],
-      disk_percent: fullestDiskPercent(backends),
-      if_it_fails: impactIfMachineFails(address, facts, now),
-      ...(members[0].isInMaintenance && { maintenance: true }),
-    };
-  });
-  return states.sort((a, b) => Number(a.fe === null) - Number(b.fe === null) || compareAddresses(a.address, b.address));
+      return {
+        address,
+        fe: frontend === undefined ? null : frontendState(frontend, facts),
+        nodes: bes ?? cns,
+        ...(bes !== null && cns !== null && { compute_nodes: cns }),
+        releases: [...new Set(versions.map(releaseWithoutBuild))],
+        disk_percent: fullestDiskPercent(backends),
+        if_it_fails: impactIfMachineFails(address, facts, now),
+        ...(members[0].isInMaintenance && { maintenance: true }),
+      };
+    },
+  );
+  return states.sort(
+    (a, b) =>
+      Number(a.fe === null) - Number(b.fe === null) || compareAddresses(a.address, b.address),
+  );
 }
 
 const LEADER_STATES = { works: 'leader', stopped: 'no quorum', unknown: 'unconfirmed' } as const;
 const ROLE = { FOLLOWER: 'follower', OBSERVER: 'observer' } as const;
 
-function frontendState({ condition, role }: FrontendMember, facts: AssessmentFacts): MachineState['fe'] {
+function frontendState(
+  { condition, role }: FrontendMember,
+  facts: AssessmentFacts,
+): MachineState['fe'] {
   if (condition !== 'up') return condition;
   return role === 'LEADER' ? LEADER_STATES[journalState(facts)] : ROLE[role];
 }

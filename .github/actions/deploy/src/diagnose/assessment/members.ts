@@ -72,7 +72,10 @@ export interface AssessmentFacts extends Pick<World, 'replicas' | 'table_replica
   readonly proxies: 'up' | 'some down' | 'all down';
 }
 
-export const allMembers = ({ frontends, backends }: AssessmentFacts): Member[] => [...frontends, ...backends];
+export const allMembers = ({ frontends, backends }: AssessmentFacts): Member[] => [
+  ...frontends,
+  ...backends,
+];
 
 /** Whether the node's process is known to run. */
 export const isKnownToRun = ({ condition }: Pick<Member, 'condition'>): boolean =>
@@ -106,7 +109,10 @@ export interface BlacklistReading {
 }
 
 /** Returns the BE as it is with these blacklists. */
-export function withBlacklistReadings(backend: BackendMember, readings: readonly BlacklistReading[]): BackendMember {
+export function withBlacklistReadings(
+  backend: BackendMember,
+  readings: readonly BlacklistReading[],
+): BackendMember {
   if (readings.every(({ listsBackend }) => listsBackend === 'no')) return backend;
 
   const reads = readings.every(({ listsBackend }) => listsBackend === 'yes') ? 'yes' : 'maybe';

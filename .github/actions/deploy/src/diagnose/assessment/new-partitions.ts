@@ -2,22 +2,32 @@
  * INSERT OVERWRITE, TRUNCATE, the refresh of a materialized view and the first load of a new day all create a partition.
  * Unlike a write, that needs a BE for every replica (LocalMetastore.createOlapTablets).
  */
-import { qualifiedTableName, type TableReplication } from '../../planner/world/replicas/replica-map.ts';
+import {
+  qualifiedTableName,
+  type TableReplication,
+} from '../../planner/world/replicas/replica-map.ts';
 import { type AssessmentFacts, countMachines, isUsedInVain } from './members.ts';
 import type { Fate, Loss, TableSet } from './table-effects.ts';
 
 /** Returns the judge of a new tablet with so many replicas, for which the leader chooses the BEs. */
-export function newTabletJudge({ backends, isOnObjectStorage }: AssessmentFacts): (replicas: number) => Fate {
+export function newTabletJudge({
+  backends,
+  isOnObjectStorage,
+}: AssessmentFacts): (replicas: number) => Fate {
   // The leader chooses among the BEs that are alive, blacklisted or not, and never one that drains.
   const candidates = backends.filter(
     ({ kind, row, condition }) =>
-      (isOnObjectStorage || kind === 'BE') && row?.alive === true && !row.system_decommissioned && condition !== 'down',
+      (isOnObjectStorage || kind === 'BE') &&
+      row?.alive === true &&
+      !row.system_decommissioned &&
+      condition !== 'down',
   );
 
   // The leader avoids a BE that is beyond its own limits for disks. It still chooses one that is only beyond the BE's.
   const withRoom = candidates.filter(({ fullDisks }) => fullDisks !== 'all');
   const mayChooseInVain =
-    withRoom.length < candidates.length || backends.some(backend => isUsedInVain(backend, 'writes'));
+    withRoom.length < candidates.length ||
+    backends.some(backend => isUsedInVain(backend, 'writes'));
 
   const machineCount = countMachines(withRoom);
   return replicas => {
@@ -27,16 +37,26 @@ export function newTabletJudge({ backends, isOnObjectStorage }: AssessmentFacts)
 }
 
 /** Returns the judge of a colocated table, whose new partitions go to the BEs of its group, dead or not. */
-function colocatedJudge({ backends, write_rules }: AssessmentFacts): (group: string, replicas: number) => Fate {
+function colocatedJudge({
+  backends,
+  write_rules,
+}: AssessmentFacts): (group: string, replicas: number) => Fate {
   const registered = backends.filter(({ kind, row }) => kind === 'BE' && row !== null);
-  const dead = registered.filter(({ condition, row }) => condition === 'down' || row?.alive !== true);
-  const doubtful = registered.filter(backend => backend.fullDisks === 'all' || isUsedInVain(backend, 'writes'));
+  const dead = registered.filter(
+    ({ condition, row }) => condition === 'down' || row?.alive !== true,
+  );
+  const doubtful = registered.filter(
+    backend => backend.fullDisks === 'all' || isUsedInVain(backend, 'writes'),
+  );
   const livingMachineCount = countMachines(registered.filter(backend => !dead.includes(backend)));
 
   return (group, replicas) => {
     const ids = write_rules.backend_ids_by_group[group];
-    if (livingMachineCount < replicas || dead.some(({ row }) => ids?.includes(row?.id ?? ''))) return 'fails';
-    return [...dead, ...doubtful].some(({ row }) => ids?.includes(row?.id ?? '') ?? true) ? 'may fail' : 'works';
+    if (livingMachineCount < replicas || dead.some(({ row }) => ids?.includes(row?.id ?? '')))
+      return 'fails';
+    return [...dead, ...doubtful].some(({ row }) => ids?.includes(row?.id ?? '') ?? true)
+      ? 'may fail'
+      : 'works';
   };
 }
 
@@ -44,11 +64,13 @@ function colocatedJudge({ backends, write_rules }: AssessmentFacts): (group: str
 export function lossOfNewPartitions(facts: AssessmentFacts): Loss {
   const { table_replication, defaultReplicas, isOnObjectStorage } = facts;
   const judgeTablet = newTabletJudge(facts);
-  if (!table_replication.known) return { failing: [], at_risk: judgeTablet(defaultReplicas) === 'works' ? [] : 'all' };
+  if (!table_replication.known)
+    return { failing: [], at_risk: judgeTablet(defaultReplicas) === 'works' ? [] : 'all' };
 
   const judgeColocated = colocatedJudge(facts);
   const fateOf = ({ colocation_group, fewest_replicas, most_replicas }: TableReplication): Fate => {
-    if (colocation_group !== null && !isOnObjectStorage) return judgeColocated(colocation_group.name, fewest_replicas);
+    if (colocation_group !== null && !isOnObjectStorage)
+      return judgeColocated(colocation_group.name, fewest_replicas);
     if (judgeTablet(fewest_replicas) === 'fails') return 'fails';
     return judgeTablet(most_replicas) === 'works' ? 'works' : 'may fail';
   };
@@ -57,7 +79,9 @@ export function lossOfNewPartitions(facts: AssessmentFacts): Loss {
   const fates = tables.map(fateOf);
   const tablesWith = (fate: Fate): TableSet => {
     const chosen = tables.filter((_, at) => fates[at] === fate);
-    return chosen.length > 0 && chosen.length === tables.length ? 'all' : chosen.map(qualifiedTableName);
+    return chosen.length > 0 && chosen.length === tables.length
+      ? 'all'
+      : chosen.map(qualifiedTableName);
   };
   return { failing: tablesWith('fails'), at_risk: tablesWith('may fail') };
 }

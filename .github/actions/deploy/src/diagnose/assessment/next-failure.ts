@@ -26,7 +26,13 @@ import type { Loss } from './table-effects.ts';
  * on, and loads into some tables fail. `unknown`: the cost is not known. `pause`: the cluster elects a leader first.
  * `partitions`: only writes that need a new partition fail.
  */
-export type MachineFailureSeverity = 'outage' | 'loads' | 'unknown' | 'pause' | 'partitions' | 'none';
+export type MachineFailureSeverity =
+  | 'outage'
+  | 'loads'
+  | 'unknown'
+  | 'pause'
+  | 'partitions'
+  | 'none';
 
 export interface MachineFailureImpact {
   readonly severity: MachineFailureSeverity;
@@ -34,15 +40,27 @@ export interface MachineFailureImpact {
   readonly why: string;
 }
 
-const WORST_FIRST: readonly MachineFailureSeverity[] = ['outage', 'loads', 'unknown', 'pause', 'partitions', 'none'];
+const WORST_FIRST: readonly MachineFailureSeverity[] = [
+  'outage',
+  'loads',
+  'unknown',
+  'pause',
+  'partitions',
+  'none',
+];
 
 export const worstImpact = (impacts: readonly MachineFailureImpact[]): MachineFailureImpact =>
-  impacts.toSorted((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity))[0] ?? {
+  impacts.toSorted(
+    (a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity),
+  )[0] ?? {
     severity: 'none',
     why: 'nothing stops',
   };
 
-const notKnown = (why: string): MachineFailureImpact => ({ severity: 'unknown', why: `not known: ${why}` });
+const notKnown = (why: string): MachineFailureImpact => ({
+  severity: 'unknown',
+  why: `not known: ${why}`,
+});
 
 /** Returns the worst effect on the cluster if the machine at this address failed now. */
 export function impactIfMachineFails(
@@ -50,12 +68,19 @@ export function impactIfMachineFails(
   facts: AssessmentFacts,
   now: ClientEffects,
 ): MachineFailureImpact {
-  const conditions = allMembers(facts).flatMap(member => (member.address === address ? member.condition : []));
-  if (conditions.every(condition => condition === 'down')) return { severity: 'none', why: 'it is down already' };
-  if (conditions.every(condition => condition === 'down' || condition === 'unknown')) return notKnown('no answer');
+  const conditions = allMembers(facts).flatMap(member =>
+    member.address === address ? member.condition : [],
+  );
+  if (conditions.every(condition => condition === 'down'))
+    return { severity: 'none', why: 'it is down already' };
+  if (conditions.every(condition => condition === 'down' || condition === 'unknown'))
+    return notKnown('no answer');
 
   if (journalState(facts) === 'stopped')
-    return { severity: 'outage', why: facts.leader === 'shown' ? 'no quorum even now' : 'no FE leads even now' };
+    return {
+      severity: 'outage',
+      why: facts.leader === 'shown' ? 'no quorum even now' : 'no FE leads even now',
+    };
   if (facts.leader !== 'shown') {
     const frontends = facts.frontends.map(({ condition }) => condition);
     if (frontends.includes('full')) return notKnown('no login at an FE');
@@ -68,7 +93,8 @@ export function impactIfMachineFails(
   const impacts = [...ofFrontends, ...effectOfOtherBlacklists(address, facts), ...ofBackends];
   const worst = worstImpact(impacts);
   if (worst.severity === 'outage') return worst;
-  if (!isEmptyTableSet(now.writes.failing)) return { severity: 'loads', why: 'writes fail even now' };
+  if (!isEmptyTableSet(now.writes.failing))
+    return { severity: 'loads', why: 'writes fail even now' };
 
   // Each milder effect says that queries go on, which takes a quorum and a replica.
   const doubt = impacts.find(({ severity }) => severity === 'unknown');
@@ -92,7 +118,9 @@ function withMachineDown(facts: AssessmentFacts, address: string): AssessmentFac
 
   return {
     ...facts,
-    frontends: frontends.map(fe => (fe.address === address ? { ...fe, condition: 'down', role: 'FOLLOWER' } : fe)),
+    frontends: frontends.map(fe =>
+      fe.address === address ? { ...fe, condition: 'down', role: 'FOLLOWER' } : fe,
+    ),
     backends: backends.map(backendAfter),
     quorum: new Quorum(
       quorum.source,
@@ -104,18 +132,30 @@ function withMachineDown(facts: AssessmentFacts, address: string): AssessmentFac
   };
 }
 
-function effectOnFrontends(address: string, facts: AssessmentFacts, rest: AssessmentFacts): MachineFailureImpact[] {
+function effectOnFrontends(
+  address: string,
+  facts: AssessmentFacts,
+  rest: AssessmentFacts,
+): MachineFailureImpact[] {
   const { quorum } = rest;
   const journal = journalState(rest);
   if (journal === 'stopped') {
     const left = `${quorum.votersWith('possible').length} of ${quorum.voters.length} voting FEs left`;
-    return [{ severity: 'outage', why: `outage: ${quorum.voters.length === 1 ? 'no other FE can lead' : left}` }];
+    return [
+      {
+        severity: 'outage',
+        why: `outage: ${quorum.voters.length === 1 ? 'no other FE can lead' : left}`,
+      },
+    ];
   }
   if (journal === 'unknown') return [notKnown('an FE may be down')];
-  if (rest.frontends.every(({ condition }) => condition !== 'up')) return [notKnown('no login at an FE')];
+  if (rest.frontends.every(({ condition }) => condition !== 'up'))
+    return [notKnown('no login at an FE')];
 
   // A machine that fails closes no connection, so the followers first wait for `bdbje_heartbeat_timeout_second`.
-  const isLeader = facts.frontends.some(frontend => frontend.address === address && frontend.role === 'LEADER');
+  const isLeader = facts.frontends.some(
+    frontend => frontend.address === address && frontend.role === 'LEADER',
+  );
   return isLeader ? [{ severity: 'pause', why: 'about 60 s without a leader' }] : [];
 }
 
@@ -130,18 +170,26 @@ function effectOfOtherBlacklists(address: string, facts: AssessmentFacts): Machi
   return differ ? [notKnown('blacklists differ')] : [];
 }
 
-function effectOnBackends(address: string, facts: AssessmentFacts, rest: AssessmentFacts): MachineFailureImpact[] {
+function effectOnBackends(
+  address: string,
+  facts: AssessmentFacts,
+  rest: AssessmentFacts,
+): MachineFailureImpact[] {
   const inUse = facts.backends.filter(backend => usabilityOf(backend, 'reads') !== 'out');
   const ownBackends = inUse.filter(backend => backend.address === address);
   if (ownBackends.length === 0) {
     // A blacklisted BE still gets new tablets.
-    const isBlacklisted = facts.backends.some(be => be.address === address && be.condition === 'blacklisted');
+    const isBlacklisted = facts.backends.some(
+      be => be.address === address && be.condition === 'blacklisted',
+    );
     return isBlacklisted ? effectOnPartitions(clientEffectsOf(rest).new_partitions) : [];
   }
 
   // A compute node cannot stand in for a BE, which holds the data.
   const kind = ownBackends.some(backend => backend.kind === 'BE') ? 'BE' : 'CN';
-  const others = inUse.filter(backend => backend.address !== address && (kind === 'CN' || backend.kind === 'BE'));
+  const others = inUse.filter(
+    backend => backend.address !== address && (kind === 'CN' || backend.kind === 'BE'),
+  );
   if (others.length === 0) return [{ severity: 'outage', why: `outage: no other ${kind}s run` }];
 
   const mayLackAnother =
@@ -160,7 +208,11 @@ function effectOnBackends(address: string, facts: AssessmentFacts, rest: Assessm
   if (!holdsTablets) return ofPartitions;
 
   const lost = lostBackends(facts, address);
-  const effect = (severity: MachineFailureSeverity, words: string, loss: Loss): MachineFailureImpact[] => {
+  const effect = (
+    severity: MachineFailureSeverity,
+    words: string,
+    loss: Loss,
+  ): MachineFailureImpact[] => {
     const detail = isEndangered(loss) ? describeLoss(facts, lost, loss) : '';
     return detail === '' ? [] : [{ severity, why: `${words}: ${detail}` }];
   };
@@ -174,25 +226,40 @@ function effectOnBackends(address: string, facts: AssessmentFacts, rest: Assessm
 
 function effectOnPartitions({ failing, at_risk }: Loss): MachineFailureImpact[] {
   if (failing === 'all') return [{ severity: 'partitions', why: 'new partitions fail' }];
-  return isEndangered({ failing, at_risk }) ? [{ severity: 'partitions', why: 'some new partitions may fail' }] : [];
+  return isEndangered({ failing, at_risk })
+    ? [{ severity: 'partitions', why: 'some new partitions may fail' }]
+    : [];
 }
 
 /** Such a BE counts until it has no tablet left, because StarRocks calls its tablets healthy for 15 minutes. */
 const lostBackends = (facts: AssessmentFacts, exceptAt: string): BackendMember[] =>
-  tabletHolders(facts).filter(backend => backend.address !== exceptAt && usabilityOf(backend, 'reads') !== 'usable');
+  tabletHolders(facts).filter(
+    backend => backend.address !== exceptAt && usabilityOf(backend, 'reads') !== 'usable',
+  );
 
 /** Names the tables that suffer. If all do because other BEs are lost already, it names these. '' if there is no table. */
-function describeLoss({ table_replication }: AssessmentFacts, lost: readonly BackendMember[], loss: Loss): string {
+function describeLoss(
+  { table_replication }: AssessmentFacts,
+  lost: readonly BackendMember[],
+  loss: Loss,
+): string {
   const { failing, at_risk } = loss;
-  if (failing !== 'all' && at_risk !== 'all') return abbreviateList([...failing, ...at_risk].sort(), 1);
+  if (failing !== 'all' && at_risk !== 'all')
+    return abbreviateList([...failing, ...at_risk].sort(), 1);
   if (lost.length === 0)
-    return abbreviateList(table_replication.known ? table_replication.value.map(qualifiedTableName) : [], 1);
+    return abbreviateList(
+      table_replication.known ? table_replication.value.map(qualifiedTableName) : [],
+      1,
+    );
 
   const state = lost.every(({ condition }) => condition === 'down') ? 'down' : 'not in use';
   return lost.length === 1 ? `a BE is ${state}` : `${lost.length} BEs are ${state}`;
 }
 
-function doubtsAboutReplicas(facts: AssessmentFacts, lost: readonly BackendMember[]): MachineFailureImpact[] {
+function doubtsAboutReplicas(
+  facts: AssessmentFacts,
+  lost: readonly BackendMember[],
+): MachineFailureImpact[] {
   const { tabletTotals, replicas, backends } = facts;
   if (facts.hasUnreadBlacklist) return [notKnown('blacklists not seen')];
   if (facts.write_rules.are_quorums_unread) return [notKnown('write_quorum not seen')];
@@ -200,7 +267,9 @@ function doubtsAboutReplicas(facts: AssessmentFacts, lost: readonly BackendMembe
   if (lost.length > 0) return [];
   if (!tabletTotals.known) return [notKnown('replicas not seen')];
 
-  const flawed = replicas.known ? replicas.value.unhealthy.filter(({ is_internal }) => !is_internal) : [];
+  const flawed = replicas.known
+    ? replicas.value.unhealthy.filter(({ is_internal }) => !is_internal)
+    : [];
   const unhealthy = Math.max(countUnhealthyUserTablets(facts), countTabletsIn(flawed));
   if (unhealthy === 0) return [];
   if (backends.some(({ row }) => row?.system_decommissioned === true))

@@ -12,7 +12,11 @@ import {
   type TableReplication,
   type TabletGroup,
 } from '../../planner/world/replicas/replica-map.ts';
-import { replicasForWrite, type WriteQuorum, type WriteRules } from '../../planner/world/replicas/write-rules.ts';
+import {
+  replicasForWrite,
+  type WriteQuorum,
+  type WriteRules,
+} from '../../planner/world/replicas/write-rules.ts';
 import {
   type Access,
   type AssessmentFacts,
@@ -52,7 +56,8 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
   const byCounts = judgeTablesByCounts(facts, access);
   // A table that nobody has listed may have a single replica.
   const areUnlistedAtRisk =
-    !table_replication.known && fateByCounts(facts, { access, replicas: 1, quorum: 'MAJORITY' }) !== 'works';
+    !table_replication.known &&
+    fateByCounts(facts, { access, replicas: 1, quorum: 'MAJORITY' }) !== 'works';
 
   if (byCounts.length === 0 && groups.length === 0 && unreadableTables.length === 0) {
     // In a cluster without tables, one with the default number of replicas stands for them, if the BEs can hold that.
@@ -68,10 +73,16 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
   const judgements: Judgement[] = [
     ...byCounts.filter(({ fate }) => !knowsAllPlaces || fate !== 'may fail'),
     ...groups.flatMap(group =>
-      [...groupBy(group.tables, table => quorumOfTable(facts.write_rules, table))].map(([quorum, tables]) => ({
-        tables,
-        fate: fateOfGroup(group, { access, replicas: group.wanted_replicas, quorum }, backendsById),
-      })),
+      [...groupBy(group.tables, table => quorumOfTable(facts.write_rules, table))].map(
+        ([quorum, tables]) => ({
+          tables,
+          fate: fateOfGroup(
+            group,
+            { access, replicas: group.wanted_replicas, quorum },
+            backendsById,
+          ),
+        }),
+      ),
     ),
     { tables: unreadableTables, fate: 'fails' },
   ];
@@ -86,13 +97,19 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
   const tableCount = tablesWith('works', 'may fail', 'fails').size;
   const asSet = (tables: readonly string[]): TableSet =>
     tables.length === tableCount && table_replication.known ? 'all' : tables.toSorted();
-  return { failing: asSet([...failing]), at_risk: areUnlistedAtRisk && !knowsAllPlaces ? 'all' : asSet(atRisk) };
+  return {
+    failing: asSet([...failing]),
+    at_risk: areUnlistedAtRisk && !knowsAllPlaces ? 'all' : asSet(atRisk),
+  };
 }
 
 /** Whether the numbers of BEs and replicas leave the fate of a table open, so that only the replicas' places decide it. */
 export function dependsOnPlaces(facts: AssessmentFacts): boolean {
   // No place makes a write certain beside a full disk, and reading them all would only delay that news.
-  const withRoom = { ...facts, backends: facts.backends.map(backend => ({ ...backend, fullDisks: 'none' }) as const) };
+  const withRoom = {
+    ...facts,
+    backends: facts.backends.map(backend => ({ ...backend, fullDisks: 'none' }) as const),
+  };
   return (['reads', 'writes'] as const).some(access =>
     judgeTablesByCounts(withRoom, access).some(({ fate }) => fate === 'may fail'),
   );
@@ -101,7 +118,9 @@ export function dependsOnPlaces(facts: AssessmentFacts): boolean {
 function knownGroups({ replicas }: AssessmentFacts): TabletGroup[] {
   if (!replicas.known) return [];
   const { unhealthy, healthy } = replicas.value;
-  return [...unhealthy, ...(healthy.known ? healthy.value : [])].filter(({ is_internal }) => !is_internal);
+  return [...unhealthy, ...(healthy.known ? healthy.value : [])].filter(
+    ({ is_internal }) => !is_internal,
+  );
 }
 
 /** The verdict says so if it rests on this default. */
@@ -112,7 +131,9 @@ const quorumOfTable = ({ quorum_by_table }: WriteRules, table: string): WriteQuo
 export const mayMissWriteQuorumAll = (facts: AssessmentFacts): boolean =>
   facts.table_replication.known &&
   tabletHolders(facts).some(backend => usabilityOf(backend) === 'out') &&
-  facts.table_replication.value.some(table => !(qualifiedTableName(table) in facts.write_rules.quorum_by_table));
+  facts.table_replication.value.some(
+    table => !(qualifiedTableName(table) in facts.write_rules.quorum_by_table),
+  );
 
 const replicasNeeded = ({ access, replicas, quorum }: Demand): number =>
   access === 'reads' ? 1 : replicasForWrite(quorum, replicas);
@@ -130,7 +151,8 @@ function fateOfGroup(
   if (holders.length < needed) return 'fails';
 
   const usable = holders.filter(backend => usabilityOf(backend, access) === 'usable');
-  const mayMeetFullDisk = access === 'writes' && holders.some(({ fullDisks }) => fullDisks !== 'none');
+  const mayMeetFullDisk =
+    access === 'writes' && holders.some(({ fullDisks }) => fullDisks !== 'none');
   return usable.length < needed || mayMeetFullDisk ? 'may fail' : 'works';
 }
 
@@ -153,21 +175,27 @@ const classesOfTables = memoize((rules: WriteRules) =>
 
 function judgeTablesByCounts(facts: AssessmentFacts, access: Access): Judgement[] {
   if (!facts.table_replication.known) return [];
-  return classesOfTables(facts.write_rules)(facts.table_replication.value).map(({ tables, ...needs }) => ({
-    tables,
-    fate: fateByCounts(facts, { access, ...needs }),
-  }));
+  return classesOfTables(facts.write_rules)(facts.table_replication.value).map(
+    ({ tables, ...needs }) => ({
+      tables,
+      fate: fateByCounts(facts, { access, ...needs }),
+    }),
+  );
 }
 
 /** Judges a tablet whose replicas are all complete, and may be on any of the BEs. */
 function fateByCounts(facts: AssessmentFacts, demand: Demand): Fate {
   const { access, replicas } = demand;
   const needed = replicasNeeded(demand);
-  const notOut = facts.backends.filter(backend => backend.kind === 'BE' && usabilityOf(backend, access) !== 'out');
+  const notOut = facts.backends.filter(
+    backend => backend.kind === 'BE' && usabilityOf(backend, access) !== 'out',
+  );
   if (countMachines(notOut) < needed) return 'fails';
 
   const holders = tabletHolders(facts);
-  const hasFullDisk = holders.some(backend => backend.fullDisks !== 'none' && usabilityOf(backend, access) !== 'out');
+  const hasFullDisk = holders.some(
+    backend => backend.fullDisks !== 'none' && usabilityOf(backend, access) !== 'out',
+  );
   if (access === 'writes' && hasFullDisk) return 'may fail';
 
   const unusable = holders.filter(backend => usabilityOf(backend, access) !== 'usable');

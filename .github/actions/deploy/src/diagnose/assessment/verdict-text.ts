@@ -12,9 +12,16 @@ const onlyFor = (preposition: string, tables: TableSet): string =>
   tables === 'all' ? '' : ` ${preposition} ${abbreviateList(tables, MAX_NAMED_TABLES)}`;
 
 const joinClauses = (clauses: readonly string[]): string =>
-  clauses.length < 2 ? clauses.join('') : `${clauses.slice(0, -1).join(', ')}, and ${clauses.at(-1)}`;
+  clauses.length < 2
+    ? clauses.join('')
+    : `${clauses.slice(0, -1).join(', ')}, and ${clauses.at(-1)}`;
 
-const LACK_OF_PARTITIONS = { no: 'no new partitions: ', partly: 'not every new partition: ', unknown: '', yes: '' };
+const LACK_OF_PARTITIONS = {
+  no: 'no new partitions: ',
+  partly: 'not every new partition: ',
+  unknown: '',
+  yes: '',
+};
 
 /** Says what clients can do, and why. The first sentence has the worst of it. */
 export function clientSentences(
@@ -28,11 +35,14 @@ export function clientSentences(
     const isSeen = reads.answer === 'yes' && writes.answer === 'yes';
     if (cause === '') return isSeen ? [`${cluster} takes reads and writes.`] : [];
     if (!isSeen) return [`${cluster} is degraded: ${cause}.`];
-    return [`${cluster} takes reads and writes, but ${LACK_OF_PARTITIONS[new_partitions.answer]}${cause}.`];
+    return [
+      `${cluster} takes reads and writes, but ${LACK_OF_PARTITIONS[new_partitions.answer]}${cause}.`,
+    ];
   }
 
   const because = `: ${cause || otherCause}.`;
-  if (!isEndangered(writes)) return [`${cluster} may fail reads${onlyFor('of', reads.at_risk)}${because}`];
+  if (!isEndangered(writes))
+    return [`${cluster} may fail reads${onlyFor('of', reads.at_risk)}${because}`];
   if (reads.answer === 'no') return [`${cluster} cannot take reads or writes${because}`];
 
   const ofReads = reads.answer === 'yes' ? ['Reads work.'] : readSentences(reads);
@@ -41,7 +51,11 @@ export function clientSentences(
       ...(writes.failing === 'all' ? ['INSERTs and loads fail.'] : []),
       ...(isEmptyTableSet(writes.at_risk) ? [] : ['Other writes may fail too.']),
     ];
-    return [`${cluster} cannot take writes${onlyFor('into', writes.failing)}${because}`, ...ofOtherWrites, ...ofReads];
+    return [
+      `${cluster} cannot take writes${onlyFor('into', writes.failing)}${because}`,
+      ...ofOtherWrites,
+      ...ofReads,
+    ];
   }
 
   if (reads.at_risk === 'all') return [`${cluster} may fail reads and writes${because}`];
@@ -49,7 +63,10 @@ export function clientSentences(
 }
 
 /** Names the kinds of write that fail while an ordinary load works. Returns [] if no write is known to work. */
-export function specialWriteSentences(facts: AssessmentFacts, { writes, new_partitions }: ClientEffects): string[] {
+export function specialWriteSentences(
+  facts: AssessmentFacts,
+  { writes, new_partitions }: ClientEffects,
+): string[] {
   const { failing, at_risk, due } = new_partitions;
   const isAllInDoubt = writes.at_risk === 'all';
   if (writes.failing === 'all' || (isAllInDoubt && isEmptyTableSet(failing))) return [];
@@ -61,7 +78,9 @@ export function specialWriteSentences(facts: AssessmentFacts, { writes, new_part
 
   return [
     ...(isEndangered(new_partitions) ? [`${kinds} ${fate}.`] : []),
-    ...(due === undefined ? [] : [`${due.table} needs a new partition for rows from ${due.from} on.`]),
+    ...(due === undefined
+      ? []
+      : [`${due.table} needs a new partition for rows from ${due.from} on.`]),
     ...(mayMissWriteQuorumAll(facts) && !isAllInDoubt
       ? ['Tables with write_quorum ALL, if there are any, may take no writes.']
       : []),
@@ -71,9 +90,14 @@ export function specialWriteSentences(facts: AssessmentFacts, { writes, new_part
 /** Says that the tables are colocated, because only that explains why they fail beside a spare BE. */
 function forTables({ table_replication }: AssessmentFacts, tables: TableSet): string {
   const listed = table_replication.known ? table_replication.value : [];
-  const colocated = new Set(listed.filter(table => table.colocation_group !== null).map(qualifiedTableName));
+  const colocated = new Set(
+    listed.filter(table => table.colocation_group !== null).map(qualifiedTableName),
+  );
   const areColocated = tables !== 'all' && tables.every(table => colocated.has(table));
-  return onlyFor(areColocated ? `for the colocated ${tables.length === 1 ? 'table' : 'tables'}` : 'for', tables);
+  return onlyFor(
+    areColocated ? `for the colocated ${tables.length === 1 ? 'table' : 'tables'}` : 'for',
+    tables,
+  );
 }
 
 /** An unread blacklist may hide a failure. Returns null if the verdict warns of all reads and writes anyway. */
@@ -83,7 +107,8 @@ export const blacklistCaveat = ({ reads, writes }: ClientEffects): string | null
     : 'A blacklist could not be read, and may hide failing reads and writes.';
 
 function readSentences({ failing, at_risk }: Loss): string[] {
-  if (isEmptyTableSet(failing)) return isEmptyTableSet(at_risk) ? [] : [`Reads${onlyFor('of', at_risk)} may fail too.`];
+  if (isEmptyTableSet(failing))
+    return isEmptyTableSet(at_risk) ? [] : [`Reads${onlyFor('of', at_risk)} may fail too.`];
   return [
     `Reads${onlyFor('of', failing)} fail too.`,
     ...(isEmptyTableSet(at_risk) ? [] : ['Other reads may fail too.']),
@@ -97,7 +122,9 @@ export function reserveSentences(
   defaultReplicas: number,
 ): string[] {
   return [
-    ...(table_changes.answer === 'partly' ? [`New tables with ${defaultReplicas} replicas cannot be created.`] : []),
+    ...(table_changes.answer === 'partly'
+      ? [`New tables with ${defaultReplicas} replicas cannot be created.`]
+      : []),
     ...(nextFailure.severity === 'outage' ? ['One more failure can stop reads and writes.'] : []),
     ...(nextFailure.severity === 'loads' ? ['One more failure can stop the writes.'] : []),
   ];

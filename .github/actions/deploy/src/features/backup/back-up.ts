@@ -4,11 +4,24 @@ import { isJobRunning } from '../../remote/starrocks/loads/running-jobs.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import type { RunOptions } from '../../run/run-state.ts';
-import { BackupOrRestoreRun, type BackupRunTestOverrides, type RunConclusion } from './backup-or-restore-run.ts';
+import {
+  BackupOrRestoreRun,
+  type BackupRunTestOverrides,
+  type RunConclusion,
+} from './backup-or-restore-run.ts';
 import { findSnapshotInfoFile } from './bucket/snapshot-info.ts';
-import { BackupProgressRecord, deleteProgressRecord, unfinishedBackups } from './bucket/unfinished-backup.ts';
+import {
+  BackupProgressRecord,
+  deleteProgressRecord,
+  unfinishedBackups,
+} from './bucket/unfinished-backup.ts';
 import { snapshotCluster } from './cluster-snapshot.ts';
-import { type BackupDecision, type BackupWorld, decideBackup, type UnfinishedBackup } from './decide/decide-backup.ts';
+import {
+  type BackupDecision,
+  type BackupWorld,
+  decideBackup,
+  type UnfinishedBackup,
+} from './decide/decide-backup.ts';
 import {
   BACKUP_FILE_NAMES,
   type Backup,
@@ -33,7 +46,11 @@ import {
   type BackupOrRestoreJobContext,
   type FinishedDatabaseCopy,
 } from './starrocks/copy-database.ts';
-import { DatabaseNotCopiedError, lastBackupJob, readDataTableNames } from './starrocks/snapshot-job.ts';
+import {
+  DatabaseNotCopiedError,
+  lastBackupJob,
+  readDataTableNames,
+} from './starrocks/snapshot-job.ts';
 import { cleanUpKilledTestRestores, testRestoreBackup } from './test-restore.ts';
 import { checkRolesOfUser } from './user-roles.ts';
 
@@ -42,7 +59,10 @@ import { checkRolesOfUser } from './user-roles.ts';
  * and views that StarRocks' snapshots omit. A backup counts only once its manifest is written, which happens last. If
  * the run is interrupted before that, the next run completes the backup.
  */
-export function runBackup(options: RunOptions, overrides?: BackupRunTestOverrides): Promise<RunReport> {
+export function runBackup(
+  options: RunOptions,
+  overrides?: BackupRunTestOverrides,
+): Promise<RunReport> {
   const run = new BackupOrRestoreRun(options, overrides);
   return run.report(makeBackup(run), BACKUP_INTERRUPTED_PROBLEM);
 }
@@ -74,7 +94,8 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
 
   const jobContext = await run.openRepository();
   await cleanUpKilledTestRestores(run);
-  for (const abandoned of decision.backupsToAbandon) await deleteProgressRecord(access.bucket, abandoned);
+  for (const abandoned of decision.backupsToAbandon)
+    await deleteProgressRecord(access.bucket, abandoned);
 
   const inProgress = await beginBackup(run, decision, jobContext);
   const { headline, copiesByDatabase } = await completeBackup(run, inProgress);
@@ -82,7 +103,9 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
 
   const moment = utcMinuteText(backupStartTime(backupToResume));
   if (copiesByDatabase.size > 0)
-    run.notes.push(`This run completed the backup ${backupToResume.name}, which is as of ${moment}.`);
+    run.notes.push(
+      `This run completed the backup ${backupToResume.name}, which is as of ${moment}.`,
+    );
 
   const needsNewBackup = await isOutdated(run, backupToResume, copiesByDatabase);
   if (!needsNewBackup) return { headline };
@@ -92,7 +115,10 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
 }
 
 /** Ends a dry run: reports what a backup would do. */
-async function previewBackup(run: BackupOrRestoreRun, decision: BackupDecision): Promise<RunConclusion> {
+async function previewBackup(
+  run: BackupOrRestoreRun,
+  decision: BackupDecision,
+): Promise<RunConclusion> {
   const { options, access } = run;
   const { backupToResume, backupsToDelete, databases, absentDatabases } = decision;
 
@@ -105,12 +131,15 @@ async function previewBackup(run: BackupOrRestoreRun, decision: BackupDecision):
 
   const replacedNames = backupsToDelete.map(({ name }) => name);
   if (backupToResume !== null)
-    run.notes.push(`A backup would complete ${backupToResume.name}, which an earlier run has begun.`);
+    run.notes.push(
+      `A backup would complete ${backupToResume.name}, which an earlier run has begun.`,
+    );
   if (absentDatabases.length > 0)
     run.notes.push(
       `A backup would fail: the cluster has no database ${abbreviateList(absentDatabases, 5)}. Correct \`backup.databases\` in cluster.yaml.`,
     );
-  if (replacedNames.length > 0) run.notes.push(`A complete backup would replace ${abbreviateList(replacedNames, 3)}.`);
+  if (replacedNames.length > 0)
+    run.notes.push(`A complete backup would replace ${abbreviateList(replacedNames, 3)}.`);
 
   const databaseCount = plural(databases.length, databaseNoun(decision));
   return { headline: `a backup would copy ${databaseCount} to ${access.settings.location}` };
@@ -152,11 +181,16 @@ async function hasSnapshot(
   return false;
 }
 
-const planSteps = (run: BackupOrRestoreRun, { databases, needsTestRestore }: BackupDecision): void =>
+const planSteps = (
+  run: BackupOrRestoreRun,
+  { databases, needsTestRestore }: BackupDecision,
+): void =>
   run.plan([
     ...databases.map(({ name }) => ({ title: `back up ${name}`, reason: 'it has data' })),
     { title: 'back up the metadata of the FEs', reason: 'BEs cannot read their data without it' },
-    ...(needsTestRestore ? [{ title: 'run a test restore', reason: 'the last one will be too old' }] : []),
+    ...(needsTestRestore
+      ? [{ title: 'run a test restore', reason: 'the last one will be too old' }]
+      : []),
   ]);
 
 const databaseNoun = ({ selectedDatabases }: BackupDecision): string =>
@@ -206,7 +240,10 @@ async function beginBackup(
   const earlierCountsByDatabase = await readEarlierCounts(bucket, backups);
   const loadedDatabases = new Set(definitions.loads.map(({ database }) => database));
 
-  const aroundSnapshots = (databaseNames: readonly string[], work: () => Promise<void>): Promise<void> => {
+  const aroundSnapshots = (
+    databaseNames: readonly string[],
+    work: () => Promise<void>,
+  ): Promise<void> => {
     const mustPauseLoads =
       run.options.desired.cluster.backup?.pause_loads === true &&
       databaseNames.some(database => loadedDatabases.has(database));
@@ -232,7 +269,13 @@ function reportLoads(
   run.notes.push(...notes);
   if (problems.length === 0) run.notes.push(...statements);
   run.addResults(
-    problems.map(problem => ({ item: 'definition', name: 'the loads', kind: 'failed', problem, statements })),
+    problems.map(problem => ({
+      item: 'definition',
+      name: 'the loads',
+      kind: 'failed',
+      problem,
+      statements,
+    })),
   );
 }
 
@@ -280,7 +323,10 @@ async function completeBackup(
 
   const isChecked = !decision.needsTestRestore || (await proveNewBackup(run, backup, jobContext));
   await checkAndPruneBackups(run, isChecked ? name : null);
-  return { headline: `backed up ${contents} to ${settings.location}, as ${name}`, copiesByDatabase };
+  return {
+    headline: `backed up ${contents} to ${settings.location}, as ${name}`,
+    copiesByDatabase,
+  };
 }
 
 async function copyDatabases(
@@ -306,7 +352,11 @@ async function copyDatabases(
 
   for (const name of absentDatabases) {
     const hint = 'Correct `backup.databases` in cluster.yaml.';
-    const { problem, why } = new DatabaseNotCopiedError({ name }, 'the cluster has none of this name', hint);
+    const { problem, why } = new DatabaseNotCopiedError(
+      { name },
+      'the cluster has none of this name',
+      hint,
+    );
     run.addResults([{ item: 'database', name, kind: 'failed', problem }]);
     missing.push({ what: name, why });
   }
@@ -314,14 +364,19 @@ async function copyDatabases(
   return { copiesByDatabase: copies, missing };
 }
 
-function resultsOfCopy(database: string, { tables, uncounted = {} }: FinishedDatabaseCopy): ItemResult[] {
+function resultsOfCopy(
+  database: string,
+  { tables, uncounted = {} }: FinishedDatabaseCopy,
+): ItemResult[] {
   const [firstReason] = Object.values(uncounted);
   const uncountedTables = Object.keys(uncounted).map(table => `${database}.${table}`);
   const message = `The backup has no numbers of rows for ${abbreviateList(uncountedTables, 5)}, so no restore can compare them: ${firstReason}.`;
 
   return tables.map((table): ItemResult => {
     const item = { item: 'table', name: `${database}.${table}` } as const;
-    return Object.hasOwn(uncounted, table) ? { ...item, kind: 'not-compared', message } : { ...item, kind: 'saved' };
+    return Object.hasOwn(uncounted, table)
+      ? { ...item, kind: 'not-compared', message }
+      : { ...item, kind: 'saved' };
   });
 }
 
@@ -362,7 +417,11 @@ async function proveNewBackup(
 }
 
 /** Whether a new backup is needed after a resumed one, because that one is too old or lacks tables that exist now. */
-async function isOutdated(run: BackupOrRestoreRun, resumed: UnfinishedBackup, copies: Copies): Promise<boolean> {
+async function isOutdated(
+  run: BackupOrRestoreRun,
+  resumed: UnfinishedBackup,
+  copies: Copies,
+): Promise<boolean> {
   const { sql } = run.access;
   const ageMs = run.startedAt.getTime() - backupStartTime(resumed).getTime();
   if (ageMs > FRESH_MS) return true;
@@ -377,7 +436,8 @@ async function isOutdated(run: BackupOrRestoreRun, resumed: UnfinishedBackup, co
     if (copy?.wasResumed !== true) continue;
 
     const isKnown = (table: string): boolean =>
-      copy.tables.includes(table) || copy.missing.some(({ what }) => what === `${database.name}.${table}`);
+      copy.tables.includes(table) ||
+      copy.missing.some(({ what }) => what === `${database.name}.${table}`);
     if (!(await readDataTableNames(sql, database)).every(isKnown)) return true;
   }
   return false;
@@ -388,7 +448,10 @@ async function isOutdated(run: BackupOrRestoreRun, resumed: UnfinishedBackup, co
  * next run completes the new backup, so that each run still produces one backup.
  * @returns the headline of the new backup; null if it is not complete yet
  */
-async function backUpAgain(run: BackupOrRestoreRun, jobContext: BackupOrRestoreJobContext): Promise<string | null> {
+async function backUpAgain(
+  run: BackupOrRestoreRun,
+  jobContext: BackupOrRestoreJobContext,
+): Promise<string | null> {
   // Hours may have passed.
   await run.access.observe();
   const decision = await observeAndDecide(run);
@@ -397,7 +460,9 @@ async function backUpAgain(run: BackupOrRestoreRun, jobContext: BackupOrRestoreJ
   const deadline = new Date(run.startedAt.getTime() + MAX_RUN_MS);
   const isCopied = await inProgress.copier.waitUntil(deadline);
   if (!isCopied) {
-    run.notes.push(`StarRocks is copying the next backup, ${inProgress.record.name}. The next run completes it.`);
+    run.notes.push(
+      `StarRocks is copying the next backup, ${inProgress.record.name}. The next run completes it.`,
+    );
     return null;
   }
 

@@ -10,7 +10,10 @@ import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts
 import { reachedMachines, type World } from '../../planner/world/world.ts';
 import { readRestoreRecords } from '../../remote/machine/records/history.ts';
 import { checkStorage } from '../../remote/starrocks/object-storage/storage-check.ts';
-import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/object-storage/storage-volume.ts';
+import {
+  type VolumeSettings,
+  volumeSettings,
+} from '../../remote/starrocks/object-storage/storage-volume.ts';
 import { ClusterSql } from '../../remote/starrocks/session/cluster-sql.ts';
 import type { AuditRecord } from '../../report/run-report.ts';
 import { releaseLocksAndDisconnect } from '../../run/cancellation.ts';
@@ -42,7 +45,10 @@ interface ObservedCluster {
 }
 
 /** All that a backup or a restore can see and change. */
-export type BackupAccess = Omit<Pick<BackupConnections, keyof BackupConnections>, 'machines' | 'hosts'>;
+export type BackupAccess = Omit<
+  Pick<BackupConnections, keyof BackupConnections>,
+  'machines' | 'hosts'
+>;
 
 /** How long SQL statements are retried. A leader election takes up to 50 s, and an FE's restart about as long. */
 const SQL_RETRY = { limitMs: 120_000, pauseMs: 1000 };
@@ -77,7 +83,8 @@ export class BackupConnections {
     const { user = ROOT_USER, fe_ports, timeouts } = cluster;
     this.#options = options;
     const isBackup = options.mode === 'backup' && !options.dryRun;
-    this.#patientUntilMs = performance.now() + (isBackup ? BACKUP_LOCK_FACTOR * timeouts.lock * 1000 : 0);
+    this.#patientUntilMs =
+      performance.now() + (isBackup ? BACKUP_LOCK_FACTOR * timeouts.lock * 1000 : 0);
     this.machines = new ClusterMachines(options);
 
     const { settings, bucket } = openBackupLocation(options, this.machines);
@@ -95,7 +102,10 @@ export class BackupConnections {
       retry: sqlRetry,
       frontends: () => liveCluster.frontends(),
       findLeaderAddress: async () => {
-        const rows = await liveCluster.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
+        const rows = await liveCluster.readRows({
+          hosts: this.hosts,
+          cluster: unknownWithReason('not asked yet'),
+        });
         return rows.known ? rows.value.leader : null;
       },
       reconnect: async () => {
@@ -111,8 +121,11 @@ export class BackupConnections {
 
   /** Connects to every machine, also to those whose connection has broken. */
   async connect(): Promise<void> {
-    for (const address of this.machines.connections.addresses) this.machines.connections.disconnect(address);
-    this.hosts = this.machines.connections.withUnseenNodesAsUnknown(await this.machines.observeMachines());
+    for (const address of this.machines.connections.addresses)
+      this.machines.connections.disconnect(address);
+    this.hosts = this.machines.connections.withUnseenNodesAsUnknown(
+      await this.machines.observeMachines(),
+    );
   }
 
   /**
@@ -129,7 +142,10 @@ export class BackupConnections {
     await this.connect();
     await this.#awaitOtherRun();
 
-    const rows = await liveCluster.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
+    const rows = await liveCluster.readRows({
+      hosts: this.hosts,
+      cluster: unknownWithReason('not asked yet'),
+    });
     if (rows.known) {
       this.#statusRows = rows.value;
       return refuseIfReleaseLogsBucketKeys(this.cluster.release, this.settings);
@@ -137,7 +153,8 @@ export class BackupConnections {
 
     const reachesNoFrontend = liveCluster.frontends().length === 0;
     const [connectionProblem] = reachesNoFrontend ? unreachedMachineProblems(unreached, null) : [];
-    if (connectionProblem !== undefined) throw new DeployError({ ...connectionProblem, step: mode });
+    if (connectionProblem !== undefined)
+      throw new DeployError({ ...connectionProblem, step: mode });
     throw new DeployError({
       code: 'E_NO_LEADER',
       message: `No ${mode} was begun, because ${rows.reason}.`,
@@ -148,10 +165,19 @@ export class BackupConnections {
   /** Waits while another run holds the cluster. That run may be restarting the leader, or changing the release. */
   async #awaitOtherRun(): Promise<void> {
     const { onProgress, signal } = this.#options;
-    const findHolder = () => [...reachedMachines(this.hosts).values()].find(({ lock }) => lock !== null)?.lock;
+    const findHolder = () =>
+      [...reachedMachines(this.hosts).values()].find(({ lock }) => lock !== null)?.lock;
 
-    for (let holder = findHolder(); holder && performance.now() < this.#patientUntilMs; holder = findHolder()) {
-      onProgress({ host: null, service: null, activity: `waiting for the lock of ${holder.run} (${holder.actor})` });
+    for (
+      let holder = findHolder();
+      holder && performance.now() < this.#patientUntilMs;
+      holder = findHolder()
+    ) {
+      onProgress({
+        host: null,
+        service: null,
+        activity: `waiting for the lock of ${holder.run} (${holder.actor})`,
+      });
       await sleep(LOCK_POLL_MS, undefined, { signal }).catch(() => undefined);
       if (signal.aborted) throw new DeployError(CANCELLED_BEFORE_JOB);
 
@@ -164,7 +190,9 @@ export class BackupConnections {
   get cluster(): ObservedCluster {
     const { version, default_replication_num } = this.#options.desired.cluster;
     const { frontends = null, backends = [] } = this.#statusRows ?? {};
-    const storingBackends = backends.filter(backend => backend.alive && backend.is_compute_node !== true);
+    const storingBackends = backends.filter(
+      backend => backend.alive && backend.is_compute_node !== true,
+    );
     const freeBytesOfEach = storingBackends.map(
       ({ raw_columns }) => parseStarRocksByteSize(raw_columns['AvailCapacity'] ?? '') ?? 0,
     );
@@ -207,7 +235,12 @@ export class BackupConnections {
     const timeouts = { ...cluster.timeouts, lock: Math.max(cluster.timeouts.lock, patientSeconds) };
     const options = { ...this.#options, desired: { cluster: { ...cluster, timeouts } } };
     const lock = () =>
-      lockHosts(options, this.machines, initialObservedState(this.hosts, this.#statusRows), changedAddresses);
+      lockHosts(
+        options,
+        this.machines,
+        initialObservedState(this.hosts, this.#statusRows),
+        changedAddresses,
+      );
 
     try {
       await lock().catch(async error => {
@@ -252,7 +285,9 @@ export class BackupConnections {
   async readRestores(): Promise<string[]> {
     const { lockedHosts, connections } = this.machines;
     if (lockedHosts.size > 0) {
-      const recordsOfEachHost = await this.#onLockedHosts(host => readRestoreRecords(connections, [host]));
+      const recordsOfEachHost = await this.#onLockedHosts(host =>
+        readRestoreRecords(connections, [host]),
+      );
       return recordsOfEachHost.flat();
     }
 
@@ -270,14 +305,17 @@ export class BackupConnections {
   /** Gives up a machine whose connection has broken, as long as the run still holds a majority of the locks. */
   async #onLockedHosts<T>(work: (host: CompiledHost) => Promise<T>): Promise<T[]> {
     const { machines } = this;
-    const lockedHosts = this.#options.desired.cluster.hosts.filter(({ address }) => machines.lockedHosts.has(address));
+    const lockedHosts = this.#options.desired.cluster.hosts.filter(({ address }) =>
+      machines.lockedHosts.has(address),
+    );
 
     const results: T[] = [];
     for (const host of lockedHosts) {
       try {
         results.push(await work(host));
       } catch (error) {
-        const isConnectionLost = error instanceof DeployError && error.problem.code === 'E_CONNECTION_LOST';
+        const isConnectionLost =
+          error instanceof DeployError && error.problem.code === 'E_CONNECTION_LOST';
         if (!isConnectionLost) throw error;
 
         await machines.release(host.address);
@@ -298,7 +336,9 @@ export class BackupConnections {
   /** Writes the record of this run on the FE machines that have answered. @returns those on which that has failed */
   async keepRecord(record: AuditRecord): Promise<string[]> {
     const { desired, signal } = this.#options;
-    const feHosts = desired.cluster.hosts.filter(({ address, fe }) => fe !== null && this.hosts[address]?.known);
+    const feHosts = desired.cluster.hosts.filter(
+      ({ address, fe }) => fe !== null && this.hosts[address]?.known,
+    );
 
     const failedAddresses = await keepTaskRecord(this.machines.connections, feHosts, record);
     if (failedAddresses.length === 0 || signal.aborted) return failedAddresses;
@@ -346,5 +386,8 @@ function openBackupLocation(
     });
 
   const retryOptions = { retryPausesMs: RETRY_PAUSES_MS, signal };
-  return { settings, bucket: openBackupBucket(machines, { cluster, timeouts }, settings, retryOptions) };
+  return {
+    settings,
+    bucket: openBackupBucket(machines, { cluster, timeouts }, settings, retryOptions),
+  };
 }

@@ -51,7 +51,10 @@ export class BackupOrRestoreRun {
 
   constructor(
     options: RunOptions,
-    { polling = DEFAULT_POLLING, access = new BackupConnections(options) }: BackupRunTestOverrides = {},
+    {
+      polling = DEFAULT_POLLING,
+      access = new BackupConnections(options),
+    }: BackupRunTestOverrides = {},
   ) {
     this.options = options;
     this.access = access;
@@ -71,7 +74,10 @@ export class BackupOrRestoreRun {
    * bugs in this program are thrown.
    * @param interrupted the problem to report if the run is cancelled and `work` does not end
    */
-  async report(work: Promise<RunConclusion>, interrupted: Parameters<typeof makeProblem>[0]): Promise<RunReport> {
+  async report(
+    work: Promise<RunConclusion>,
+    interrupted: Parameters<typeof makeProblem>[0],
+  ): Promise<RunReport> {
     const { options, access, startedAt, advice, results } = this;
     const fatalProblems: Problem[] = [];
     let conclusion: RunConclusion = { headline: '' };
@@ -81,8 +87,11 @@ export class BackupOrRestoreRun {
     });
 
     try {
-      await awaitWithCancellationDeadline(options.signal, concluded, makeProblem(interrupted), problem =>
-        fatalProblems.push(problem),
+      await awaitWithCancellationDeadline(
+        options.signal,
+        concluded,
+        makeProblem(interrupted),
+        problem => fatalProblems.push(problem),
       );
       await this.#dropForeignRepository();
 
@@ -119,7 +128,9 @@ export class BackupOrRestoreRun {
   async #recordBegin(): Promise<void> {
     const { desired, mode, provenance } = this.options;
     const run = { cluster: desired.cluster.cluster, mode, started: this.startedAt.toISOString() };
-    await this.access.keepRecord(recordOfBegunTask(run, this.#steps.all[0]?.title ?? mode, provenance));
+    await this.access.keepRecord(
+      recordOfBegunTask(run, this.#steps.all[0]?.title ?? mode, provenance),
+    );
   }
 
   /** Leaves a record on the machines if the run has begun to change something. */
@@ -154,7 +165,10 @@ export class BackupOrRestoreRun {
    * @param work returns a clause that says what it has done
    * @returns whether it has ended without an error
    */
-  async step(items: readonly Pick<ItemResult, 'item' | 'name'>[], work: () => Promise<string>): Promise<boolean> {
+  async step(
+    items: readonly Pick<ItemResult, 'item' | 'name'>[],
+    work: () => Promise<string>,
+  ): Promise<boolean> {
     if (!this.#steps.hasBegun) await this.#recordBegin();
     try {
       await this.#steps.next(work);
@@ -200,12 +214,22 @@ export class BackupOrRestoreRun {
     await runUnderLock(() => recreateRepository(sql, repository, settings, bucket.isByPath));
     if (externalBackups !== undefined) this.#foreignRepositoryName = repository;
 
-    return { sql, repository, polling, signal, runUnderLock, reportActivity: activity => this.doing(activity) };
+    return {
+      sql,
+      repository,
+      polling,
+      signal,
+      runUnderLock,
+      reportActivity: activity => this.doing(activity),
+    };
   }
 
   /** Returns the backups in the bucket, the newest first; those of other clusters are marked. */
   async backups(): Promise<Backup[]> {
-    return markBackupsOfOtherClusters(await this.access.bucket.backups(), this.access.cluster.identity);
+    return markBackupsOfOtherClusters(
+      await this.access.bucket.backups(),
+      this.access.cluster.identity,
+    );
   }
 
   /** False in a dry run, and for the backups of another cluster. */

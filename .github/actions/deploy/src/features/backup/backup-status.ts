@@ -12,7 +12,10 @@ import {
 } from '../../planner/verify/backups.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
 import { RunnerLimitError } from '../../remote/starrocks/object-storage/runner-limits.ts';
-import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/object-storage/storage-volume.ts';
+import {
+  type VolumeSettings,
+  volumeSettings,
+} from '../../remote/starrocks/object-storage/storage-volume.ts';
 import type { ClusterMachines } from '../../run/machines/cluster-machines.ts';
 import type { RunOptions, RunState } from '../../run/run-state.ts';
 import { BackupBucket } from './bucket/backup-bucket.ts';
@@ -33,11 +36,17 @@ export function openBackupBucket(
   settings: VolumeSettings,
   retryOptions: Pick<BucketClientOptions, 'retryPausesMs' | 'signal'> = {},
 ): BackupBucket {
-  const machineRoutes = () => connections.addresses.flatMap(address => connections.findRoute(address) ?? []);
+  const machineRoutes = () =>
+    connections.addresses.flatMap(address => connections.findRoute(address) ?? []);
   const beforeChange = () => connections.confirmChange();
   const timeoutMs = timeouts.query * 1000;
 
-  const client = new BucketClient(settings, { machineRoutes, beforeChange, timeoutMs, ...retryOptions });
+  const client = new BucketClient(settings, {
+    machineRoutes,
+    beforeChange,
+    timeoutMs,
+    ...retryOptions,
+  });
   return new BackupBucket(client, cluster);
 }
 
@@ -65,7 +74,8 @@ export async function checkBackupStatus(
     const now = new Date();
     // Do not report a missing test restore for a shared-data cluster. StarRocks restores such a cluster only as a
     // whole, so no sample can be tested.
-    const appliesToCluster = ({ kind }: Deviation) => cluster.shared_data === undefined || kind !== 'no-proven-backup';
+    const appliesToCluster = ({ kind }: Deviation) =>
+      cluster.shared_data === undefined || kind !== 'no-proven-backup';
     const findings = [
       ...(flawedNewest === null ? [] : [flawWarning(flawedNewest, goodBackups)]),
       ...lateBackupDeviations(backup, backupTimes, now).filter(appliesToCluster),
@@ -95,10 +105,16 @@ function flawWarning(
   return goodBackups.includes(backup) ? { ...warning, hint } : warning;
 }
 
-async function markForeignBackups(backups: readonly Backup[], machines: ClusterMachines): Promise<Backup[]> {
+async function markForeignBackups(
+  backups: readonly Backup[],
+  machines: ClusterMachines,
+): Promise<Backup[]> {
   if (backups.length === 0) return [];
 
-  const rows = await machines.liveCluster.readRows({ hosts: {}, cluster: unknownWithReason('not asked yet') });
+  const rows = await machines.liveCluster.readRows({
+    hosts: {},
+    cluster: unknownWithReason('not asked yet'),
+  });
   const identity = rows.known
     ? clusterIdentity(rows.value.frontends, {})
     : clusterIdentity(null, await machines.observeMachines());

@@ -39,7 +39,10 @@ async function findFaults(
   const { bucket } = run.access;
   run.doing(`checking the files of the backup ${backup.name}`);
 
-  const checkDatabase = async (database: string, tables: readonly string[] | null): Promise<BackupFaults> => {
+  const checkDatabase = async (
+    database: string,
+    tables: readonly string[] | null,
+  ): Promise<BackupFaults> => {
     const { snapshot = '', files } = backup.databases[database] ?? {};
     if (files === undefined) return { dataFaults: [], recordFaults: [] };
 
@@ -53,37 +56,52 @@ async function findFaults(
       const tableOrDatabase = loss.table === null ? database : `${database}.${loss.table}`;
       return { tableOrDatabase, why: lossText(tableOrDatabase, loss) };
     });
-    return { dataFaults, recordFaults: unreadListParts.length === 0 ? [] : [unreadListText(database)] };
+    return {
+      dataFaults,
+      recordFaults: unreadListParts.length === 0 ? [] : [unreadListText(database)],
+    };
   };
 
   const listings = new Semaphore(PARALLEL_LISTINGS);
   const faultsOfDatabases = await Promise.all(
-    [...tablesByDatabase].map(([database, tables]) => listings.run(() => checkDatabase(database, tables))),
+    [...tablesByDatabase].map(([database, tables]) =>
+      listings.run(() => checkDatabase(database, tables)),
+    ),
   );
   const folderFaults = await checkBackupFolder(bucket, backup);
 
   return {
     dataFaults: faultsOfDatabases.flatMap(({ dataFaults }) => dataFaults),
-    recordFaults: [...faultsOfDatabases.flatMap(({ recordFaults }) => recordFaults), ...folderFaults],
+    recordFaults: [
+      ...faultsOfDatabases.flatMap(({ recordFaults }) => recordFaults),
+      ...folderFaults,
+    ],
   };
 }
 
-const unreadListText = (database: string): string => `the list of the files of ${database} cannot be read`;
+const unreadListText = (database: string): string =>
+  `the list of the files of ${database} cannot be read`;
 
 const lossText = (tableOrDatabase: string, { count, first }: MissingOrChangedFiles): string =>
-  count === 1 ? `in ${tableOrDatabase}, ${first}` : `in ${tableOrDatabase}, ${first}, and ${count - 1} more`;
+  count === 1
+    ? `in ${tableOrDatabase}, ${first}`
+    : `in ${tableOrDatabase}, ${first}, and ${count - 1} more`;
 
 function faultsText({ dataFaults, recordFaults }: BackupFaults): string | null {
   const [firstFault, ...otherFaults] = [...dataFaults.map(({ why }) => why), ...recordFaults];
   if (firstFault === undefined) return null;
 
-  const otherNames = [...new Set(dataFaults.slice(1).map(({ tableOrDatabase }) => tableOrDatabase))];
+  const otherNames = [
+    ...new Set(dataFaults.slice(1).map(({ tableOrDatabase }) => tableOrDatabase)),
+  ];
   if (otherNames.length > 0) {
     const verb = otherNames.length === 1 ? 'lacks' : 'lack';
     return `${firstFault}; ${abbreviateList(otherNames, 3)} ${verb} files too`;
   }
 
-  return otherFaults.length === 0 ? firstFault : `${firstFault}, beside ${plural(otherFaults.length, 'other fault')}`;
+  return otherFaults.length === 0
+    ? firstFault
+    : `${firstFault}, beside ${plural(otherFaults.length, 'other fault')}`;
 }
 
 /**
@@ -116,14 +134,20 @@ export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup):
   const isNewDamage = why !== knownDamage?.why || knownDamage.by !== 'check';
   if (isNewDamage) {
     const hint = `Retention keeps older backups in place of the damaged backup. ${LIFECYCLE_HINT}`;
-    const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'check', message: damagedBackupText(name, why), hint });
+    const problem = makeProblem({
+      code: 'E_ROWS_LOST',
+      step: 'check',
+      message: damagedBackupText(name, why),
+      hint,
+    });
     run.addResults([{ item: 'backup', name, kind: 'lost', problem }]);
     await writeDamageMark(run, name, damaged);
   }
   return { ...backup, damaged };
 }
 
-const LIFECYCLE_HINT = 'Look for a lifecycle rule of the bucket, or for somebody else who deletes or writes there.';
+const LIFECYCLE_HINT =
+  'Look for a lifecycle rule of the bucket, or for somebody else who deletes or writes there.';
 
 function findFaultsOfPlan(
   run: BackupOrRestoreRun,
@@ -134,7 +158,11 @@ function findFaultsOfPlan(
     const hasEveryTable = tables.length === backup.databases[sourceDatabase]?.tables.length;
     return hasEveryTable ? null : tables.map(table => table.nameInBackup);
   };
-  return findFaults(run, backup, new Map(plans.map(plan => [plan.sourceDatabase, tablesToCheck(plan)])));
+  return findFaults(
+    run,
+    backup,
+    new Map(plans.map(plan => [plan.sourceDatabase, tablesToCheck(plan)])),
+  );
 }
 
 /** For how many damaged databases a refusal names another backup. */
@@ -160,13 +188,22 @@ export async function checkBackupFilesBeforeRestore(
   if (lacksDamageMark) await writeDamageMark(run, name, { why, by: 'check' });
 
   const lostPlans = plans.filter(({ sourceDatabase }) =>
-    faults.dataFaults.some(({ tableOrDatabase }) => tableOrDatabase.split('.')[0] === sourceDatabase),
+    faults.dataFaults.some(
+      ({ tableOrDatabase }) => tableOrDatabase.split('.')[0] === sourceDatabase,
+    ),
   );
   if (lostPlans.length > 0) {
     const catalog = { backups: await run.backups(), externalSource: run.options.externalBackups };
-    const hints = lostPlans.slice(0, MAX_HINTS).map(plan => lostDataHint(catalog, backup, restoredPartName(plan)));
+    const hints = lostPlans
+      .slice(0, MAX_HINTS)
+      .map(plan => lostDataHint(catalog, backup, restoredPartName(plan)));
     const hint = [...hints, LIFECYCLE_HINT].join(' ');
-    throw new DeployError({ code: 'E_ROWS_LOST', step: 'check', message: damagedBackupText(name, why), hint });
+    throw new DeployError({
+      code: 'E_ROWS_LOST',
+      step: 'check',
+      message: damagedBackupText(name, why),
+      hint,
+    });
   }
 
   if (damaged !== undefined) return backup;
@@ -192,7 +229,8 @@ export async function checkBackupFilesAfterRestore(
     recordFaults: recordFaults.filter(fault => fault === unreadListText(plan.sourceDatabase)),
   });
 
-  if (why !== null && backup.damaged?.by !== 'restore') await writeDamageMark(run, backup.name, { why, by: 'check' });
+  if (why !== null && backup.damaged?.by !== 'restore')
+    await writeDamageMark(run, backup.name, { why, by: 'check' });
   return dataFaults.length === 0 ? why : `the bucket has lost files during the restore (${why})`;
 }
 
@@ -200,10 +238,17 @@ export async function checkBackupFilesAfterRestore(
  * Marks a backup as damaged for good, because a restore from it returned wrong data. The mark is stored in the bucket.
  * @param why the reason, as a clause for messages
  */
-export const markBackupDamaged = (run: BackupOrRestoreRun, name: string, why: string): Promise<void> =>
-  writeDamageMark(run, name, { why, by: 'restore' });
+export const markBackupDamaged = (
+  run: BackupOrRestoreRun,
+  name: string,
+  why: string,
+): Promise<void> => writeDamageMark(run, name, { why, by: 'restore' });
 
-async function writeDamageMark(run: BackupOrRestoreRun, name: string, damage: BackupDamage): Promise<void> {
+async function writeDamageMark(
+  run: BackupOrRestoreRun,
+  name: string,
+  damage: BackupDamage,
+): Promise<void> {
   const note = `The bucket does not know yet that the backup ${name} is damaged.`;
   const isWritten = await writeMark(run, `${name}/${BACKUP_FILE_NAMES.damaged}`, damage, note);
   if (isWritten) await publishBackupMetrics(run);
@@ -219,16 +264,27 @@ export async function markBackupProven(
   results: readonly ItemResult[],
   values: readonly string[] = [],
 ): Promise<void> {
-  const rows = Object.fromEntries(results.flatMap(result => ('rows' in result ? [[result.name, result.rows]] : [])));
+  const rows = Object.fromEntries(
+    results.flatMap(result => ('rows' in result ? [[result.name, result.rows]] : [])),
+  );
   const note = 'The bucket does not know yet that this backup has passed a test restore.';
   await writeMark(run, `${name}/${BACKUP_FILE_NAMES.proof}`, { rows, values }, note);
 }
 
 /** @returns whether the object was written. If the bucket refuses, the report gets `note` */
-async function writeMark(run: BackupOrRestoreRun, objectName: string, content: object, note: string): Promise<boolean> {
+async function writeMark(
+  run: BackupOrRestoreRun,
+  objectName: string,
+  content: object,
+  note: string,
+): Promise<boolean> {
   if (!run.writesToBucket) return false;
 
   return run.attempt(note, () =>
-    run.access.bucket.writeJson(objectName, { format: 1, at: new Date().toISOString(), ...content }),
+    run.access.bucket.writeJson(objectName, {
+      format: 1,
+      at: new Date().toISOString(),
+      ...content,
+    }),
   );
 }

@@ -40,7 +40,11 @@ export async function snapshotCluster(run: BackupOrRestoreRun): Promise<RunConcl
       const name = backupName(newest.createdAt);
       const isRecorded = earlierBackups.some(backup => backup.name === name);
       if (!isRecorded)
-        await finalizeBackup(run, { name, repository: '', missing: [], cluster_snapshot: newest.path }, new Map());
+        await finalizeBackup(
+          run,
+          { name, repository: '', missing: [], cluster_snapshot: newest.path },
+          new Map(),
+        );
       await deleteOlderSnapshotRecords(run, earlierBackups, name);
     }
 
@@ -83,7 +87,9 @@ async function reportKeys(run: BackupOrRestoreRun, settings: VolumeSettings): Pr
 
   if (keys === 'outdated') {
     const message = `${describeOutdatedSecrets(variables)} ${adviceForOutdatedSecrets('backup').hint}`;
-    run.addResults([{ item: 'backup', name: 'the keys of the snapshots', kind: 'differs', message }]);
+    run.addResults([
+      { item: 'backup', name: 'the keys of the snapshots', kind: 'differs', message },
+    ]);
   }
   return keys === 'new' ? `, with new bucket keys (${variables.join(', ')})` : '';
 }

@@ -1,5 +1,9 @@
 import type { BackupBucket } from './bucket/backup-bucket.ts';
-import { isRowCountStillValid, type LivePartition, type RowCounts } from './decide/compare-table.ts';
+import {
+  isRowCountStillValid,
+  type LivePartition,
+  type RowCounts,
+} from './decide/compare-table.ts';
 import type { Backup, CopiedDatabase, TableSchema } from './decide/manifest.ts';
 
 /** A database as its last backup has counted it. */
@@ -20,7 +24,9 @@ export async function readEarlierCounts(
 
   const countsByDatabase = new Map<string, EarlierCounts>();
   for (const backup of ownBackups) {
-    const unseenDatabases = Object.entries(backup.databases).filter(([name]) => !countsByDatabase.has(name));
+    const unseenDatabases = Object.entries(backup.databases).filter(
+      ([name]) => !countsByDatabase.has(name),
+    );
     if (unseenDatabases.length === 0) continue;
 
     const counts = backup.damaged === undefined ? await bucket.rowCountsOf(backup) : null;
@@ -45,7 +51,8 @@ export function rowsOfUnchanged(
     if (!Array.isArray(count) || !isRowCountStillValid(partition, count)) return undefined;
 
     // Dropping a key column merges rows, and keeps the version.
-    const hasSameSchema = schemas[table] !== undefined && `${schemas[table]}` === `${earlier.schemas?.[table]}`;
+    const hasSameSchema =
+      schemas[table] !== undefined && `${schemas[table]}` === `${earlier.schemas?.[table]}`;
     if (!hasSameSchema) return undefined;
 
     // A cluster that was recovered from older metadata gives the same version to other rows.

@@ -15,7 +15,11 @@ import {
 } from './decide/compare-table.ts';
 import type { Backup } from './decide/manifest.ts';
 import type { RestorePlan } from './decide/restore-plan.ts';
-import { executeSqlChanges, type RejectedSqlChange, sqlRefusalReason } from './definitions/sql-changes.ts';
+import {
+  executeSqlChanges,
+  type RejectedSqlChange,
+  sqlRefusalReason,
+} from './definitions/sql-changes.ts';
 import {
   changesToDisablePartitionExpiry,
   type PartitionExpiry,
@@ -57,12 +61,19 @@ export async function examineRestoredTables(
   run.doing(`comparing ${plan.targetDatabase} with the backup`);
 
   const info = await readSnapshotInfo(bucket, plan.snapshot);
-  const savedTables = savedTablesOf(backup, plan, info && snapshotPartitionVersions(info), rowCountsByDatabase);
+  const savedTables = savedTablesOf(
+    backup,
+    plan,
+    info && snapshotPartitionVersions(info),
+    rowCountsByDatabase,
+  );
   const names = [...savedTables.keys()];
 
   const liveTables = await resultOrSqlFailure(readLiveTables(sql, plan.targetDatabase, names));
   if (liveTables instanceof SqlFailure) {
-    const comparison = notCompared(`its partitions could not be read (${sqlRefusalReason(liveTables)})`);
+    const comparison = notCompared(
+      `its partitions could not be read (${sqlRefusalReason(liveTables)})`,
+    );
     return {
       comparisonsByTable: new Map(names.map(name => [name, comparison])),
       digests: null,
@@ -74,15 +85,21 @@ export async function examineRestoredTables(
   const intactTables = new Map<string, LiveTable>();
   for (const [name, savedTable] of savedTables) {
     const table = liveTables.get(name);
-    if (table !== undefined && isAsRestored(table, savedTable, evidence)) intactTables.set(name, table);
+    if (table !== undefined && isAsRestored(table, savedTable, evidence))
+      intactTables.set(name, table);
   }
   const expiry = await suspendExpiry(sql, plan.targetDatabase, [...intactTables.keys()]);
 
   const partitions = new Map([...intactTables].map(([name, table]) => [name, table.partitions]));
-  const { counts, failuresByTable } = await countPartitionRows(sql, plan.targetDatabase, [...intactTables.keys()], {
-    partitions,
-    bytes: backup.databases[plan.sourceDatabase]?.files?.bytes,
-  });
+  const { counts, failuresByTable } = await countPartitionRows(
+    sql,
+    plan.targetDatabase,
+    [...intactTables.keys()],
+    {
+      partitions,
+      bytes: backup.databases[plan.sourceDatabase]?.files?.bytes,
+    },
+  );
   const rowCounts = new Map(Object.entries(counts));
   const countFailures = new Map(Object.entries(failuresByTable));
 
@@ -97,8 +114,15 @@ export async function examineRestoredTables(
     const counted = { counts: rowCounts.get(name) ?? {}, failure: countFailures.get(name) };
     return [name, compareTable({ ...savedTable, ...doubt }, table, counted)];
   });
-  const digests = Object.fromEntries([...intactTables].map(([name, table]) => [name, tableDigest(table)]));
-  return { comparisonsByTable: new Map(comparisons), digests, mayCompareLater: countFailures.size > 0, ...expiry };
+  const digests = Object.fromEntries(
+    [...intactTables].map(([name, table]) => [name, tableDigest(table)]),
+  );
+  return {
+    comparisonsByTable: new Map(comparisons),
+    digests,
+    mayCompareLater: countFailures.size > 0,
+    ...expiry,
+  };
 }
 
 const CHANGED_SINCE =
@@ -115,7 +139,10 @@ async function suspendExpiry(
 
   for (const table of tables) {
     const expiry = await readPartitionExpiry(sql, { database, table });
-    const rejections = await executeSqlChanges(sql, changesToDisablePartitionExpiry({ database, table }, expiry));
+    const rejections = await executeSqlChanges(
+      sql,
+      changesToDisablePartitionExpiry({ database, table }, expiry),
+    );
     if (rejections.length === 0) suspendedExpiriesByTable.set(table, expiry);
     rejectedExpiryChanges.push(...rejections);
   }

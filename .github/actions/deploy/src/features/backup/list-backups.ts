@@ -36,7 +36,8 @@ export async function listBackups(input: RunInput, env: ProcessEnvironment): Pro
 
 /** Returns a line for each backup with its start time, name and contents, followed by remarks such as damage. */
 export function backupListText(backups: readonly Backup[]): string {
-  if (backups.length === 0) return `The bucket has no backup of this cluster. ${quoteCommand('backup')} makes one.`;
+  if (backups.length === 0)
+    return `The bucket has no backup of this cluster. ${quoteCommand('backup')} makes one.`;
 
   const lines = backups.flatMap(backup => [
     backupLine(backup),
@@ -99,6 +100,8 @@ function backupRemarks(backup: Backup): string[] {
   if (lackingNames.length > 0) remarks.push(`WITHOUT ${lackingNames.join(', ')}`);
   if (chosen !== undefined) remarks.push(`only of ${chosen.join(', ')}`);
   if (foreign === true)
-    remarks.push(`of another cluster of this name${clusterId === undefined ? '' : `, with the id ${clusterId}`}`);
+    remarks.push(
+      `of another cluster of this name${clusterId === undefined ? '' : `, with the id ${clusterId}`}`,
+    );
   return remarks;
 }

@@ -9,7 +9,11 @@ import { LOOKS_FOR_ABSENT_TABLE } from './decide/snapshot-selection.ts';
 import type { ClusterDefinitions } from './definitions/definitions.ts';
 import type { TableName } from './definitions/tables-and-views.ts';
 import { BACKUP_INTERRUPTED_PROBLEM, waitForNextPoll } from './starrocks/copy-database.ts';
-import { backupFailureHint, REBUILT_MESSAGE, readDataTableNames } from './starrocks/snapshot-job.ts';
+import {
+  backupFailureHint,
+  REBUILT_MESSAGE,
+  readDataTableNames,
+} from './starrocks/snapshot-job.ts';
 
 /**
  * Returns the tables of a database that a backup must hold or name. One look may fall between a table's DROP and its
@@ -24,7 +28,9 @@ export function tablesOwedBy(
   const namesInDatabase = (objects: readonly TableName[]) =>
     objects.filter(({ database }) => database === name).map(({ table }) => table);
 
-  const lastBackup = backups.find(backup => backup.foreign !== true && Object.hasOwn(backup.databases, name));
+  const lastBackup = backups.find(
+    backup => backup.foreign !== true && Object.hasOwn(backup.databases, name),
+  );
   const copiedTables = lastBackup?.databases[name]?.tables ?? [];
   const missedTables = (lastBackup?.missing ?? []).flatMap(({ what }) =>
     what.startsWith(`${name}.`) ? what.slice(name.length + 1) : [],
@@ -49,7 +55,9 @@ export async function reportMissingTables(
     ({ what, why }) => why === REBUILT_MESSAGE && isScratchTable(what, scratchPatterns),
   );
   if (scratchTables.length > 0)
-    run.advice.push(`These scratch tables are not in the backup: ${abbreviateList(namesOf(scratchTables), 20)}.`);
+    run.advice.push(
+      `These scratch tables are not in the backup: ${abbreviateList(namesOf(scratchTables), 20)}.`,
+    );
 
   const neededTables = omittedTables.filter(table => !scratchTables.includes(table));
   const droppedNames = await findDroppedTables(run, namesOf(neededTables));
@@ -61,27 +69,35 @@ export async function reportMissingTables(
   const missing = neededTables.filter(({ what }) => !droppedNames.has(what));
   for (const { what: name, why } of missing) {
     const message = `The table ${name} is not in the backup: ${why}.`;
-    const problem = makeProblem({ code: 'E_BACKUP', step: 'backup', message, hint: backupFailureHint(why) });
+    const problem = makeProblem({
+      code: 'E_BACKUP',
+      step: 'backup',
+      message,
+      hint: backupFailureHint(why),
+    });
     run.addResults([{ item: 'table', name, kind: 'failed', problem }]);
   }
   return missing;
 }
 
-const namesOf = (tables: readonly OmittedTableOrDatabase[]): string[] => tables.map(({ what }) => what);
+const namesOf = (tables: readonly OmittedTableOrDatabase[]): string[] =>
+  tables.map(({ what }) => what);
 
 async function findDroppedTables(
   { access: { sql }, polling, options }: BackupOrRestoreRun,
   tableNames: readonly string[],
 ): Promise<ReadonlySet<string>> {
   const unseenTables = new Set(tableNames);
-  const hasSoughtTable = (database: string) => tableNames.some(table => table.startsWith(`${database}.`));
+  const hasSoughtTable = (database: string) =>
+    tableNames.some(table => table.startsWith(`${database}.`));
 
   for (let look = 0; look < LOOKS_FOR_ABSENT_TABLE && unseenTables.size > 0; look++) {
     if (look > 0) await waitForNextPoll(polling, options.signal, BACKUP_INTERRUPTED_PROBLEM);
 
     const databases = await listUserDatabases(sql);
     for (const database of databases.filter(({ name }) => hasSoughtTable(name)))
-      for (const table of await readDataTableNames(sql, database)) unseenTables.delete(`${database.name}.${table}`);
+      for (const table of await readDataTableNames(sql, database))
+        unseenTables.delete(`${database.name}.${table}`);
   }
 
   return unseenTables;

@@ -60,24 +60,41 @@ export async function finalizeBackup(
     run.doing(`listing the files of ${database}`);
 
     const doubtedTables = new Set<string>();
-    const files = await recordSnapshotFiles({ bucket, backupName: name, snapshotName: snapshot }, rowCounts, table =>
-      doubtedTables.add(table),
+    const files = await recordSnapshotFiles(
+      { bucket, backupName: name, snapshotName: snapshot },
+      rowCounts,
+      table => doubtedTables.add(table),
     );
     for (const table of doubtedTables) {
       const message = `The backup may lack rows of ${database}.${table}: ${NO_DATA_FILE}. Back up again.`;
-      run.addResults([{ item: 'table', name: `${database}.${table}`, kind: 'not-compared', message }]);
+      run.addResults([
+        { item: 'table', name: `${database}.${table}`, kind: 'not-compared', message },
+      ]);
     }
 
-    const doubtsByTable = Object.fromEntries([...doubtedTables].map(table => [table, NO_DATA_FILE]));
+    const doubtsByTable = Object.fromEntries(
+      [...doubtedTables].map(table => [table, NO_DATA_FILE]),
+    );
     const uncounted = { ...doubtsByTable, ...copy.uncounted };
     databases.push([
       database,
-      { snapshot, timestamp, as_of, tables, schemas, uncounted, files, ...(offsets && { offsets }) },
+      {
+        snapshot,
+        timestamp,
+        as_of,
+        tables,
+        schemas,
+        uncounted,
+        files,
+        ...(offsets && { offsets }),
+      },
     ]);
   }
 
   run.doing('writing the manifest');
-  const rowCountsByDatabase = Object.fromEntries([...copies].map(([database, { rowCounts }]) => [database, rowCounts]));
+  const rowCountsByDatabase = Object.fromEntries(
+    [...copies].map(([database, { rowCounts }]) => [database, rowCounts]),
+  );
   await bucket.writeJson(`${name}/${BACKUP_FILE_NAMES.rows}`, rowCountsByDatabase);
 
   const written = await bucket.objectsAsWritten(`${name}/`);
@@ -92,11 +109,14 @@ export async function finalizeBackup(
     objects,
   };
   const hasDefinitions = fields.cluster_snapshot === undefined;
-  const summary = hasDefinitions && summarizeDefinitions(manifest, await bucket.definitionsOf(manifest));
+  const summary =
+    hasDefinitions && summarizeDefinitions(manifest, await bucket.definitionsOf(manifest));
   await bucket.writeManifest({ ...manifest, ...summary });
 
   const backups = await run.backups();
-  const listedBackup = backups.find(backup => backup.name === name && backup.cluster_id === manifest.cluster_id);
+  const listedBackup = backups.find(
+    backup => backup.name === name && backup.cluster_id === manifest.cluster_id,
+  );
   if (listedBackup === undefined) {
     throw new DeployError({
       code: 'E_STORAGE',

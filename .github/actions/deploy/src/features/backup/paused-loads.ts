@@ -1,6 +1,10 @@
 /** Lets the planner pause routine loads for a snapshot, and resume them. */
 import { makePlan } from '../../planner/plan/plan.ts';
-import { type LoadReport, reportHaltedLoads, unpausedLoadNotes } from '../../planner/verify/loads.ts';
+import {
+  type LoadReport,
+  reportHaltedLoads,
+  unpausedLoadNotes,
+} from '../../planner/verify/loads.ts';
 import { ONLY_LOADS, type RunRequest } from '../../planner/world/cluster-view.ts';
 import { withLoadListings } from '../../planner/world/loads/load-jobs.ts';
 import type { World } from '../../planner/world/world.ts';

@@ -6,7 +6,11 @@ import { markBackupDamaged } from './check-backups.ts';
 import { type BackupCatalog, lostDataHint } from './decide/choose-backup.ts';
 import type { RestoreEvidence } from './decide/compare-table.ts';
 import type { RestoreStep } from './decide/decide-restore.ts';
-import { type RestorePlan, restoredPartName, restoresUnderDifferentName } from './decide/restore-plan.ts';
+import {
+  type RestorePlan,
+  restoredPartName,
+  restoresUnderDifferentName,
+} from './decide/restore-plan.ts';
 import {
   jobOfRecordedRestore,
   newestRestoreRecord,
@@ -21,7 +25,11 @@ import { restoredTableSettings, type SavedDefinitions } from './definitions/rest
 import { kafkaWithoutSecrets } from './definitions/routine-loads.ts';
 import { rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
 import { reenablePartitionExpiryHints } from './definitions/tables-and-views.ts';
-import { type CountedBackup, type ExaminedTables, examineRestoredTables } from './examine-tables.ts';
+import {
+  type CountedBackup,
+  type ExaminedTables,
+  examineRestoredTables,
+} from './examine-tables.ts';
 import type { BackupOrRestoreJobContext } from './starrocks/copy-database.ts';
 import { beginRestore, readRestoreJob, waitForRestore } from './starrocks/restore-job.ts';
 import { resultsOfVersionGaps, versionGapCloser } from './version-gaps.ts';
@@ -44,7 +52,11 @@ export class DataRestorer {
   readonly #restoredEntries: RecordedRestore[] = [];
   #retryMaySucceed = false;
 
-  constructor(run: BackupOrRestoreRun, source: RestoreSource, jobContext: BackupOrRestoreJobContext) {
+  constructor(
+    run: BackupOrRestoreRun,
+    source: RestoreSource,
+    jobContext: BackupOrRestoreJobContext,
+  ) {
     this.#run = run;
     this.#source = source;
     this.#jobContext = jobContext;
@@ -53,7 +65,8 @@ export class DataRestorer {
   /** Runs the step, and gives each of its tables a result. @returns whether StarRocks has brought the tables back */
   restore({ plan, restoreToResume }: RestoreStep): Promise<boolean> {
     const items = plan.tables.map(
-      ({ restoredName }) => ({ item: 'table', name: `${plan.targetDatabase}.${restoredName}` }) as const,
+      ({ restoredName }) =>
+        ({ item: 'table', name: `${plan.targetDatabase}.${restoredName}` }) as const,
     );
 
     return this.#run.step(items, async () => {
@@ -69,7 +82,10 @@ export class DataRestorer {
         const { backup, catalog } = this.#source;
         const why = `StarRocks missed a file of ${plan.sourceDatabase} in a restore`;
         await markBackupDamaged(this.#run, backup.name, why);
-        throw new DeployError({ ...error.problem, hint: lostDataHint(catalog, backup, restoredPartName(plan)) });
+        throw new DeployError({
+          ...error.problem,
+          hint: lostDataHint(catalog, backup, restoredPartName(plan)),
+        });
       }
     });
   }
@@ -92,9 +108,12 @@ export class DataRestorer {
     const { cluster } = this.#run.access;
 
     // One RESTORE gives all tables the same number of replicas. Tables that had fewer are reduced afterwards.
-    const savedReplicaCounts = new Set(restoredTableSettings(savedDefinitions, plan).map(({ replicas }) => replicas));
+    const savedReplicaCounts = new Set(
+      restoredTableSettings(savedDefinitions, plan).map(({ replicas }) => replicas),
+    );
     const mostReplicas = Math.max(0, ...savedReplicaCounts);
-    const replicaCount = Math.min(mostReplicas, cluster.liveBackendCount) || cluster.defaultReplicaCount;
+    const replicaCount =
+      Math.min(mostReplicas, cluster.liveBackendCount) || cluster.defaultReplicaCount;
 
     let entry: RecordedRestore = {
       what: restoredPartName(plan),
@@ -114,7 +133,8 @@ export class DataRestorer {
 
   async #awaitJob(plan: RestorePlan, resumed: RecordedRestore | null): Promise<RestoreEvidence> {
     const { sql } = this.#jobContext;
-    if (resumed?.digests !== undefined) return { kind: 'recorded', digestsByTable: resumed.digests };
+    if (resumed?.digests !== undefined)
+      return { kind: 'recorded', digestsByTable: resumed.digests };
 
     if (resumed !== null) {
       const lastJob = await readRestoreJob(sql, plan.targetDatabase);
@@ -126,12 +146,18 @@ export class DataRestorer {
     return { kind: 'watched' };
   }
 
-  async #compareTables(plan: RestorePlan, entry: RecordedRestore, evidence: RestoreEvidence): Promise<string> {
+  async #compareTables(
+    plan: RestorePlan,
+    entry: RecordedRestore,
+    evidence: RestoreEvidence,
+  ): Promise<string> {
     const run = this.#run;
     const examined = await examineRestoredTables(run, this.#source, plan, evidence);
     const { comparisonsByTable, digests, mayCompareLater } = examined;
 
-    const lostTable = plan.tables.find(({ restoredName }) => comparisonsByTable.get(restoredName)?.kind === 'lost');
+    const lostTable = plan.tables.find(
+      ({ restoredName }) => comparisonsByTable.get(restoredName)?.kind === 'lost',
+    );
     if (lostTable !== undefined) {
       const why = `${plan.sourceDatabase}.${lostTable.nameInBackup} came back without all its rows`;
       await markBackupDamaged(run, this.#source.backup.name, why);
@@ -155,7 +181,10 @@ export class DataRestorer {
     return comparisonSummary([...comparisonsByTable.values()]);
   }
 
-  #resultsOfComparisons(plan: RestorePlan, { comparisonsByTable, mayCompareLater }: ExaminedTables): ItemResult[] {
+  #resultsOfComparisons(
+    plan: RestorePlan,
+    { comparisonsByTable, mayCompareLater }: ExaminedTables,
+  ): ItemResult[] {
     const { backup, catalog } = this.#source;
     const savedNames = new Map(
       plan.tables.map(({ nameInBackup, restoredName }) => [
@@ -164,7 +193,10 @@ export class DataRestorer {
       ]),
     );
     const comparisonsByFullName = new Map(
-      [...comparisonsByTable].map(([table, comparison]) => [`${plan.targetDatabase}.${table}`, comparison]),
+      [...comparisonsByTable].map(([table, comparison]) => [
+        `${plan.targetDatabase}.${table}`,
+        comparison,
+      ]),
     );
 
     return resultsOfTables(comparisonsByFullName, {
@@ -183,7 +215,9 @@ export class DataRestorer {
     const savedExpiries = new Map(savedSettings.map(({ table, expiry }) => [table, expiry]));
     for (const [table, expiry] of suspendedExpiriesByTable) {
       const originalExpiry = { ...savedExpiries.get(table), ...expiry };
-      notes.push(...reenablePartitionExpiryHints({ database: plan.targetDatabase, table }, originalExpiry));
+      notes.push(
+        ...reenablePartitionExpiryHints({ database: plan.targetDatabase, table }, originalExpiry),
+      );
     }
 
     for (const load of this.#loadsOfCopy(plan))
@@ -192,20 +226,30 @@ export class DataRestorer {
       );
 
     const name = `the expiry of partitions in ${plan.targetDatabase}`;
-    return rejectedExpiryChanges.map(change => openResult('differs', name, rejectedSqlChangeMessage(change)));
+    return rejectedExpiryChanges.map(change =>
+      openResult('differs', name, rejectedSqlChangeMessage(change)),
+    );
   }
 
   /** Returns the routine loads of the tables that come back under other names. */
   #loadsOfCopy(plan: RestorePlan): RoutineLoad[] {
-    const tables = restoresUnderDifferentName(plan) ? plan.tables.map(({ nameInBackup }) => nameInBackup) : [];
+    const tables = restoresUnderDifferentName(plan)
+      ? plan.tables.map(({ nameInBackup }) => nameInBackup)
+      : [];
     return this.#source.savedDefinitions.definitions.loads
       .filter(({ database, table }) => database === plan.sourceDatabase && tables.includes(table))
-      .map(({ job, ...load }) => ({ ...load, job: job && { ...job, kafka: kafkaWithoutSecrets(job.kafka) } }));
+      .map(({ job, ...load }) => ({
+        ...load,
+        job: job && { ...job, kafka: kafkaWithoutSecrets(job.kafka) },
+      }));
   }
 
   async #recordProgress(entries: readonly RecordedRestore[]): Promise<void> {
-    const note = 'The machines have no record of how this restore has ended, so the same command would go on with it.';
-    await this.#run.attempt(note, () => this.#jobContext.runUnderLock(() => this.#writeRecord(entries)));
+    const note =
+      'The machines have no record of how this restore has ended, so the same command would go on with it.';
+    await this.#run.attempt(note, () =>
+      this.#jobContext.runUnderLock(() => this.#writeRecord(entries)),
+    );
   }
 
   /** Changes the record. The run must hold the lock. */

@@ -4,7 +4,11 @@ import { readExistingTables } from '../../remote/starrocks/databases.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import { BackupOrRestoreRun, type BackupRunTestOverrides, type RunConclusion } from './backup-or-restore-run.ts';
+import {
+  BackupOrRestoreRun,
+  type BackupRunTestOverrides,
+  type RunConclusion,
+} from './backup-or-restore-run.ts';
 import { checkBackupFilesBeforeRestore, markBackupProven } from './check-backups.ts';
 import { backupHolds, chooseBackup, restoreCommand } from './decide/choose-backup.ts';
 import { decideRestore, type RestoreDecision, type RestoreWorld } from './decide/decide-restore.ts';
@@ -61,7 +65,11 @@ export function runRestore(
   return run.report(restoreFromBackup(run, scopeText, backupName), RESTORE_INTERRUPTED_PROBLEM);
 }
 
-const RUN_INTERRUPTED = { code: 'E_CANCELLED', message: 'The run was interrupted.', hint: 'Run it again.' } as const;
+const RUN_INTERRUPTED = {
+  code: 'E_CANCELLED',
+  message: 'The run was interrupted.',
+  hint: 'Run it again.',
+} as const;
 
 /** The story of a restore. */
 async function restoreFromBackup(
@@ -76,7 +84,9 @@ async function restoreFromBackup(
 
   const world = await observeForRestore(run);
   const rewordRecycleBinAdvice = adviseRecycleBin(run, scope, world);
-  const databases = namesAllDatabases(options.databases) ? undefined : (options.databases ?? declaredDatabases);
+  const databases = namesAllDatabases(options.databases)
+    ? undefined
+    : (options.databases ?? declaredDatabases);
   const decision = decideRestore({ scope, backupName, databases }, world);
   const plans = decision.steps.map(({ plan }) => plan);
   const backup = await checkBackupFilesBeforeRestore(run, decision.backup, plans);
@@ -91,7 +101,11 @@ async function restoreFromBackup(
 
   const rowCountsByDatabase = await access.bucket.rowCountsOf(backup);
   const jobContext = await run.openRepository();
-  const restorer = new DataRestorer(run, { backup, rowCountsByDatabase, savedDefinitions, catalog: world }, jobContext);
+  const restorer = new DataRestorer(
+    run,
+    { backup, rowCountsByDatabase, savedDefinitions, catalog: world },
+    jobContext,
+  );
 
   const failedDatabases: string[] = [];
   for (const step of decision.steps) {
@@ -100,7 +114,8 @@ async function restoreFromBackup(
   }
 
   if (failedDatabases.length === 0) rewordRecycleBinAdvice();
-  if (failedDatabases.length === 0 || scope.kind === 'all') await definitions.restore(failedDatabases);
+  if (failedDatabases.length === 0 || scope.kind === 'all')
+    await definitions.restore(failedDatabases);
   await restorer.finish();
 
   if (provesBackup(run.results)) {
@@ -114,7 +129,11 @@ async function restoreFromBackup(
  * Advises RECOVER, also if the run is then refused. A cluster that was bootstrapped again has nothing to recover.
  * @returns a function that rewords the advice once the restore has taken the name
  */
-function adviseRecycleBin({ notes }: BackupOrRestoreRun, scope: RestoreScope, world: RestoreWorld): () => void {
+function adviseRecycleBin(
+  { notes }: BackupOrRestoreRun,
+  scope: RestoreScope,
+  world: RestoreWorld,
+): () => void {
   // A name that no backup has is more likely a slip than something that was dropped.
   const isKnownName = world.backups.some(backup => backupHolds(backup, restoreScopeName(scope)));
   const hasOwnBackup = world.backups.some(backup => backup.foreign !== true);
@@ -145,7 +164,8 @@ function definitionsStep(
 
   return {
     async show() {
-      if (restoresDefinitions) run.notes.push(...(await describeRightsToRestore(sql, saved, targetWithout([]))));
+      if (restoresDefinitions)
+        run.notes.push(...(await describeRightsToRestore(sql, saved, targetWithout([]))));
     },
 
     async restore(failedDatabases) {
@@ -153,20 +173,30 @@ function definitionsStep(
         if (scope.kind !== 'all') return;
 
         // The record does not say whether that run was of `all`, or of one database without its users.
-        const lackingRights = await describeRightsToRestore(sql, saved, targetWithout(failedDatabases));
-        if (lackingRights.length > 0) run.addResults([openResult('left-out', 'users and grants', ONLY_COMPARED)]);
+        const lackingRights = await describeRightsToRestore(
+          sql,
+          saved,
+          targetWithout(failedDatabases),
+        );
+        if (lackingRights.length > 0)
+          run.addResults([openResult('left-out', 'users and grants', ONLY_COMPARED)]);
         return;
       }
 
-      await run.step([{ item: 'definition', name: 'users, grants, views and settings' }], async () => {
-        const target = targetWithout(failedDatabases);
-        const results = await restoreDefinitions(sql, saved, target, activity => run.doing(activity));
-        run.addResults(results);
+      await run.step(
+        [{ item: 'definition', name: 'users, grants, views and settings' }],
+        async () => {
+          const target = targetWithout(failedDatabases);
+          const results = await restoreDefinitions(sql, saved, target, activity =>
+            run.doing(activity),
+          );
+          run.addResults(results);
 
-        const openCount = results.filter(result => !isGoodResult(result)).length;
-        if (openCount === 0) return 'as the backup has them';
-        return `${plural(openCount, 'thing is', 'things are')} not as before`;
-      });
+          const openCount = results.filter(result => !isGoodResult(result)).length;
+          if (openCount === 0) return 'as the backup has them';
+          return `${plural(openCount, 'thing is', 'things are')} not as before`;
+        },
+      );
     },
   };
 }
@@ -175,11 +205,17 @@ const ONLY_COMPARED =
   'This run has only compared the tables of an earlier restore, and the cluster lacks users or rights of the backup. To get these, rename the restored databases, and restore `all` again.';
 
 /** Offers to swap a table with its copy if that equals the backup. */
-function offerSwap(run: BackupOrRestoreRun, scope: RestoreScope, plans: readonly RestorePlan[]): RunConclusion {
+function offerSwap(
+  run: BackupOrRestoreRun,
+  scope: RestoreScope,
+  plans: readonly RestorePlan[],
+): RunConclusion {
   const isCopy = scope.kind === 'table' && plans.some(restoresUnderDifferentName);
   if (!isCopy) return {};
 
-  const hasUnverifiedTable = run.results.some(result => result.item === 'table' && !isGoodResult(result));
+  const hasUnverifiedTable = run.results.some(
+    result => result.item === 'table' && !isGoodResult(result),
+  );
   if (hasUnverifiedTable) return {};
 
   const beside = restoreScopeName(scope);
@@ -201,11 +237,21 @@ async function observeForRestore(run: BackupOrRestoreRun): Promise<RestoreWorld>
     if (job !== undefined) lastJobByDatabase.set(database, job);
   }
 
-  return { backups: await run.backups(), externalSource: options.externalBackups, tables, restores, lastJobByDatabase };
+  return {
+    backups: await run.backups(),
+    externalSource: options.externalBackups,
+    tables,
+    restores,
+    lastJobByDatabase,
+  };
 }
 
 /** Puts a decision into the run's report. @returns the part of the backup that it restores, for the headline */
-function showDecision(run: BackupOrRestoreRun, scope: RestoreScope, decision: RestoreDecision): string {
+function showDecision(
+  run: BackupOrRestoreRun,
+  scope: RestoreScope,
+  decision: RestoreDecision,
+): string {
   const { backup, steps, restoresDefinitions, results, notes } = decision;
   const plans = steps.map(({ plan }) => plan);
 
@@ -218,7 +264,9 @@ function showDecision(run: BackupOrRestoreRun, scope: RestoreScope, decision: Re
         },
   );
   if (restoresDefinitions) {
-    const kinds = { all: 'users, grants, views', database: 'grants, views', table: 'grants' }[scope.kind];
+    const kinds = { all: 'users, grants, views', database: 'grants, views', table: 'grants' }[
+      scope.kind
+    ];
     const title = plans.some(restoresUnderDifferentName)
       ? 'restore replicas and colocation, and no grants'
       : `restore ${kinds} and settings`;
@@ -230,7 +278,10 @@ function showDecision(run: BackupOrRestoreRun, scope: RestoreScope, decision: Re
   run.notes.push(...notes);
 
   const tableCount = plural(plans.flatMap(plan => plan.tables).length, 'table');
-  const part = scope.kind === 'all' ? tableCount : plans.map(restorePlanText).join() || restoreScopeName(scope);
+  const part =
+    scope.kind === 'all'
+      ? tableCount
+      : plans.map(restorePlanText).join() || restoreScopeName(scope);
   return `${part} from the backup ${backup.name}`;
 }
 
@@ -238,7 +289,10 @@ function showDecision(run: BackupOrRestoreRun, scope: RestoreScope, decision: Re
  * Downloads the FE metadata of a backup into a folder next to an FE's own metadata. Needs no running StarRocks, and
  * changes no file that StarRocks reads.
  */
-async function restoreMetadata(run: BackupOrRestoreRun, backupName: string): Promise<RunConclusion> {
+async function restoreMetadata(
+  run: BackupOrRestoreRun,
+  backupName: string,
+): Promise<RunConclusion> {
   const { access, options } = run;
   await access.connect();
 
@@ -248,8 +302,14 @@ async function restoreMetadata(run: BackupOrRestoreRun, backupName: string): Pro
   const { name } = backup;
 
   const { destinationText, imageNumber, download } = access.metadataCopier.prepareDownload(backup);
-  run.plan([{ title: `write ${destinationText}`, reason: `as of ${utcMinuteText(backupStartTime(backup))}` }]);
-  if (options.dryRun) return { headline: `the metadata of the backup ${name} would come back as ${destinationText}` };
+  run.plan([
+    {
+      title: `write ${destinationText}`,
+      reason: `as of ${utcMinuteText(backupStartTime(backup))}`,
+    },
+  ]);
+  if (options.dryRun)
+    return { headline: `the metadata of the backup ${name} would come back as ${destinationText}` };
 
   const item = { item: 'definition', name: 'the metadata of the FEs' } as const;
   await run.step([item], async () => {

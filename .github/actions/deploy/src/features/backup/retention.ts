@@ -20,19 +20,27 @@ import { snapshotStartTime } from './starrocks/snapshot-job.ts';
  * @param checkedName the name of a backup whose files this run has just checked
  * @throws DeployError E_STORAGE if a backup cannot be checked; nothing is deleted then
  */
-export async function checkAndPruneBackups(run: BackupOrRestoreRun, checkedName: string | null): Promise<void> {
+export async function checkAndPruneBackups(
+  run: BackupOrRestoreRun,
+  checkedName: string | null,
+): Promise<void> {
   const declared = run.options.desired.cluster.backup;
   const ownBackups = (await run.backups()).filter(backup => backup.foreign !== true);
 
   // Check the newest backup first: if it turns out to be damaged, an older one must be kept in its place.
   for (const [index, backup] of ownBackups.entries()) {
-    if (backup.name === checkedName || backupsBeyondRetention(ownBackups, declared).includes(backup)) continue;
+    if (
+      backup.name === checkedName ||
+      backupsBeyondRetention(ownBackups, declared).includes(backup)
+    )
+      continue;
 
     const checked = await checkBackupFiles(run, backup);
     ownBackups[index] = checked;
 
     // The check reports new damage itself.
-    const hasNewDamage = checked.damaged !== undefined && checked.damaged.why !== backup.damaged?.why;
+    const hasNewDamage =
+      checked.damaged !== undefined && checked.damaged.why !== backup.damaged?.why;
     const defect = describeBackupDefect(checked);
     if (defect !== null && !hasNewDamage)
       run.advice.push(`The backup ${checked.name} is not counted as usable. It ${defect}.`);
@@ -41,8 +49,11 @@ export async function checkAndPruneBackups(run: BackupOrRestoreRun, checkedName:
   // Delete no old backup if this run found a damaged one. Marking it as damaged in the bucket may have failed, and it
   // would then count as a good replacement for an older backup.
   const hasFoundDamage = run.results.some(({ kind }) => kind === 'lost');
-  if (!hasFoundDamage) await run.attempt('Old backups stay until the next run.', () => deleteOldBackups(run));
-  await run.attempt('The files of failed runs stay until the next run.', () => deleteFailedRunFiles(run));
+  if (!hasFoundDamage)
+    await run.attempt('Old backups stay until the next run.', () => deleteOldBackups(run));
+  await run.attempt('The files of failed runs stay until the next run.', () =>
+    deleteFailedRunFiles(run),
+  );
 
   await publishBackupMetrics(run);
 }
@@ -63,7 +74,9 @@ async function deleteOldBackups(run: BackupOrRestoreRun): Promise<void> {
 
       const oldBackups = backupsBeyondRetention(await run.backups(), declared);
       for (const backup of oldBackups) await bucket.retire(backup);
-      run.advice.push(`${plural(oldBackups.length, 'old backup was', 'old backups were')} deleted.`);
+      run.advice.push(
+        `${plural(oldBackups.length, 'old backup was', 'old backups were')} deleted.`,
+      );
     });
   }
 
@@ -129,12 +142,17 @@ async function findFailedRunFiles(
     ({ foreign }) => foreign,
   );
   const isPastGrace = (startedAt: Date | null) =>
-    startedAt !== null && (!isBucketShared || now.getTime() - startedAt.getTime() > SHARED_BUCKET_GRACE_MS);
+    startedAt !== null &&
+    (!isBucketShared || now.getTime() - startedAt.getTime() > SHARED_BUCKET_GRACE_MS);
 
-  const snapshots = allSnapshots.filter(name => !neededSnapshots.has(name) && isPastGrace(snapshotStartTime(name)));
+  const snapshots = allSnapshots.filter(
+    name => !neededSnapshots.has(name) && isPastGrace(snapshotStartTime(name)),
+  );
   const folders = foldersUnfinishedAtFirst.filter(
     name =>
-      unfinishedFolders.includes(name) && !resumable.backupNames.has(name) && isPastGrace(backupStartTime({ name })),
+      unfinishedFolders.includes(name) &&
+      !resumable.backupNames.has(name) &&
+      isPastGrace(backupStartTime({ name })),
   );
   if (unreadableFolders.length === 0 || snapshots.length === 0) return { snapshots, folders };
 

@@ -4,7 +4,12 @@ import { listDatabases, readExistingTables } from '../../remote/starrocks/databa
 import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/session/sql-failure.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { BackupOrRestoreRun, RunConclusion } from './backup-or-restore-run.ts';
-import { decideSwap, notSwappedError, type SwapDecision, swapTableNames } from './decide/decide-swap.ts';
+import {
+  decideSwap,
+  notSwappedError,
+  type SwapDecision,
+  swapTableNames,
+} from './decide/decide-swap.ts';
 import type { RoutineLoad } from './decide/routine-load.ts';
 import { openResult } from './decide/verdict.ts';
 import { readAccounts } from './definitions/accounts.ts';
@@ -29,7 +34,10 @@ import { resultsOfVersionGaps } from './version-gaps.ts';
  * @param scopeText the table, as `sales.orders`
  * @throws DeployError E_RESTORE
  */
-export async function swapRestoredTable(run: BackupOrRestoreRun, scopeText: string): Promise<RunConclusion> {
+export async function swapRestoredTable(
+  run: BackupOrRestoreRun,
+  scopeText: string,
+): Promise<RunConclusion> {
   const { access } = run;
   const { sql } = access;
 
@@ -45,7 +53,10 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, scopeText: stri
   const rowsOfOriginal = await rowCountText(sql, database, original.name, bytes);
   const rowsOfCopy = await rowCountText(sql, database, copy.name, bytes);
   run.plan([
-    { title: `swap ${name} with ${database}.${copy.name}`, reason: `${rowsOfOriginal} now, ${rowsOfCopy} in the copy` },
+    {
+      title: `swap ${name} with ${database}.${copy.name}`,
+      reason: `${rowsOfOriginal} now, ${rowsOfCopy} in the copy`,
+    },
   ]);
 
   const columnWarnings = await lostColumnWarnings(sql, decision);
@@ -62,7 +73,10 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, scopeText: stri
       run.notes.push(
         `The routine load ${load.name} keeps writing into the old table. The swap prints how to replace it.`,
       );
-    return { headline: `a swap would put ${database}.${copy.name} in the place of ${name}`, question };
+    return {
+      headline: `a swap would put ${database}.${copy.name} in the place of ${name}`,
+      question,
+    };
   }
 
   const isSwapped = await run.step([{ item: 'table', name }], () =>
@@ -70,19 +84,27 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, scopeText: stri
     access
       .underLock(async () => exchangeTables(run, await observeAndDecide(run, scopeText)))
       .catch(error => {
-        throw error instanceof SqlFailure ? notSwappedError(name, bareStarRocksErrorText(error.message)) : error;
+        throw error instanceof SqlFailure
+          ? notSwappedError(name, bareStarRocksErrorText(error.message))
+          : error;
       }),
   );
 
-  if (isSwapped) run.addResults(routineLoadResults(loads, decision.savedLoads, run.access.cluster.release));
+  if (isSwapped)
+    run.addResults(routineLoadResults(loads, decision.savedLoads, run.access.cluster.release));
   return {
-    headline: isSwapped ? `${name} has the data of the backup ${backupName}` : `${name} was not replaced`,
+    headline: isSwapped
+      ? `${name} has the data of the backup ${backupName}`
+      : `${name} was not replaced`,
     question,
   };
 }
 
 /** A person can close a gap after the restore, so the record of that restore cannot tell. */
-async function refuseVersionGap(run: BackupOrRestoreRun, { database, original, copy }: SwapDecision): Promise<void> {
+async function refuseVersionGap(
+  run: BackupOrRestoreRun,
+  { database, original, copy }: SwapDecision,
+): Promise<void> {
   const gaps = await resultsOfVersionGaps(
     { targetDatabase: database, tables: [{ restoredName: copy.name }] },
     { sql: run.access.sql, polling: run.polling, signal: run.options.signal },
@@ -97,7 +119,10 @@ async function refuseVersionGap(run: BackupOrRestoreRun, { database, original, c
   );
 }
 
-async function observeAndDecide({ access }: BackupOrRestoreRun, scopeText: string): Promise<SwapDecision> {
+async function observeAndDecide(
+  { access }: BackupOrRestoreRun,
+  scopeText: string,
+): Promise<SwapDecision> {
   const { database, tableNames } = swapTableNames(scopeText);
   const { restores } = await readRestoreRecord(access);
   const liveTables = await readLiveTables(access.sql, database, tableNames);
@@ -119,7 +144,8 @@ async function exchangeTables(
   // so the swap would not transfer them.
   const { grants: allGrants } = await readAccounts(sql);
   const grants = allGrants.filter(grant => isGrantOnTable(grant, database, original.name));
-  for (const grant of grants) await sql.query(grantStatement({ ...grant, on: { ...grant.on, name: copy.name } }));
+  for (const grant of grants)
+    await sql.query(grantStatement({ ...grant, on: { ...grant.on, name: copy.name } }));
 
   // The copy has grants of its own if a swap was killed and somebody has revoked them on the old table since.
   const statementsOfOriginal = new Set(grants.map(grantStatement));
@@ -130,7 +156,12 @@ async function exchangeTables(
 
   const databaseId = (await listDatabases(sql)).find(({ name }) => name === database)?.id;
   const readSettings = ({ name: table, id }: SwapDecision['copy']): Promise<TableSettings> =>
-    readTableSettings(sql, { database, table, procPath: `${databaseId}/${id}`, isMaterializedView: false });
+    readTableSettings(sql, {
+      database,
+      table,
+      procPath: `${databaseId}/${id}`,
+      isMaterializedView: false,
+    });
   const { colocation, expiry } = await readSettings(original);
   const settingsOfCopy = await readSettings(copy);
   const settingChanges = tableSettingChanges({ ...settingsOfCopy, colocation }, settingsOfCopy);
@@ -156,9 +187,17 @@ async function exchangeTables(
 
   const message = `${database}.${newNameOfOriginal} has the old rows, and keeps its grants. Drop it when you no longer need it.`;
   run.addResults([
-    ...rejectedChanges.map(change => openResult('differs', change.what, rejectedSqlChangeMessage(change))),
+    ...rejectedChanges.map(change =>
+      openResult('differs', change.what, rejectedSqlChangeMessage(change)),
+    ),
     ...gainedGrants.map(
-      name => ({ item: 'definition', name, kind: 'present', message: `${ONLY_OF_COPY}: ${name}.` }) as const,
+      name =>
+        ({
+          item: 'definition',
+          name,
+          kind: 'present',
+          message: `${ONLY_OF_COPY}: ${name}.`,
+        }) as const,
     ),
     { item: 'table', name: `${database}.${original.name}`, kind: 'verified', message },
   ]);
@@ -168,12 +207,24 @@ async function exchangeTables(
 
 const ONLY_OF_COPY = 'Only the copy had this right, and the table has it now';
 
-async function rowCountText(sql: BackupSql, database: string, table: string, bytes: number): Promise<string> {
-  const rows = await resultOrSqlFailure(scan(sql, countRowsStatement(database, table, [null]), bytes));
-  return rows instanceof SqlFailure ? 'rows that could not be counted' : plural(Number(rows[0]?.['found']), 'row');
+async function rowCountText(
+  sql: BackupSql,
+  database: string,
+  table: string,
+  bytes: number,
+): Promise<string> {
+  const rows = await resultOrSqlFailure(
+    scan(sql, countRowsStatement(database, table, [null]), bytes),
+  );
+  return rows instanceof SqlFailure
+    ? 'rows that could not be counted'
+    : plural(Number(rows[0]?.['found']), 'row');
 }
 
-async function lostColumnWarnings(sql: BackupSql, { database, original, copy }: SwapDecision): Promise<string[]> {
+async function lostColumnWarnings(
+  sql: BackupSql,
+  { database, original, copy }: SwapDecision,
+): Promise<string[]> {
   const columnsOfCopy = await readColumnTypes(sql, database, copy.name);
   const columnsOfOriginal = await readColumnTypes(sql, database, original.name);
   const lostColumns = [...columnsOfOriginal.keys()].filter(name => !columnsOfCopy.has(name));
@@ -185,7 +236,10 @@ async function lostColumnWarnings(sql: BackupSql, { database, original, copy }: 
 }
 
 /** Reads the routine loads into the table. @throws SqlFailure */
-async function readLoadsOfTable(sql: BackupSql, { database, original }: SwapDecision): Promise<RoutineLoad[]> {
+async function readLoadsOfTable(
+  sql: BackupSql,
+  { database, original }: SwapDecision,
+): Promise<RoutineLoad[]> {
   const loads = await readRoutineLoads(sql, database, (_about, _fallback, read) => read());
   return loads.filter(({ table }) => table === original.name);
 }
@@ -206,7 +260,9 @@ function routineLoadResults(
   const replacedResults = liveLoads.map(live => {
     const saved = savedLoads.find(candidate => isSameLoad(candidate, live));
     const start =
-      saved === undefined ? { progress: {}, job: null } : { progress: saved.progress, bounds: saved.bounds };
+      saved === undefined
+        ? { progress: {}, job: null }
+        : { progress: saved.progress, bounds: saved.bounds };
     return routineLoadResult({ ...live, ...start }, 'replaced', release);
   });
 

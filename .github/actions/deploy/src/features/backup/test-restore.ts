@@ -6,7 +6,11 @@ import type { ItemResult } from '../../report/item-result.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
-import { BackupOrRestoreRun, type BackupRunTestOverrides, type RunConclusion } from './backup-or-restore-run.ts';
+import {
+  BackupOrRestoreRun,
+  type BackupRunTestOverrides,
+  type RunConclusion,
+} from './backup-or-restore-run.ts';
 import {
   checkBackupFiles,
   checkBackupFilesBeforeRestore,
@@ -14,9 +18,19 @@ import {
   markBackupProven,
 } from './check-backups.ts';
 import { chooseBackupToProve } from './decide/choose-backup.ts';
-import { isRowCountStillValid, type RowCounts, type TableComparison } from './decide/compare-table.ts';
+import {
+  isRowCountStillValid,
+  type RowCounts,
+  type TableComparison,
+} from './decide/compare-table.ts';
 import { type Backup, damagedBackupText } from './decide/manifest.ts';
-import { isGoodResult, messagesOfResults, problemsOfResults, provesBackup, resultsOfTables } from './decide/verdict.ts';
+import {
+  isGoodResult,
+  messagesOfResults,
+  problemsOfResults,
+  provesBackup,
+  resultsOfTables,
+} from './decide/verdict.ts';
 import { examineRestoredTables } from './examine-tables.ts';
 import type { BackupOrRestoreJobContext } from './starrocks/copy-database.ts';
 import { readPartitions, readTableSchemas } from './starrocks/partitions.ts';
@@ -33,7 +47,10 @@ import {
 import { checkRolesOfUser } from './user-roles.ts';
 
 /** Test-restores the newest backup, without making a new one. */
-export function runTestRestore(options: RunOptions, overrides?: BackupRunTestOverrides): Promise<RunReport> {
+export function runTestRestore(
+  options: RunOptions,
+  overrides?: BackupRunTestOverrides,
+): Promise<RunReport> {
   const run = new BackupOrRestoreRun(options, overrides);
   return run.report(chooseAndProve(run), {
     code: 'E_CANCELLED',
@@ -47,7 +64,10 @@ async function chooseAndProve(run: BackupOrRestoreRun): Promise<RunConclusion> {
   await run.access.observe();
   checkRolesOfUser(run);
 
-  const backup = chooseBackupToProve(await run.backups(), run.options.desired.cluster.backup?.databases);
+  const backup = chooseBackupToProve(
+    await run.backups(),
+    run.options.desired.cluster.backup?.databases,
+  );
   const { name } = backup;
 
   run.plan([{ title: 'run a test restore', reason: 'a sample is restored, compared and dropped' }]);
@@ -83,13 +103,15 @@ export async function testRestoreBackup(
   jobContext: BackupOrRestoreJobContext,
 ): Promise<string> {
   const { name, damaged } = backup;
-  const reportLoss = (problem: Problem) => run.addResults([{ item: 'backup', name, kind: 'lost', problem }]);
+  const reportLoss = (problem: Problem) =>
+    run.addResults([{ item: 'backup', name, kind: 'lost', problem }]);
 
   if (damaged !== undefined) {
     const message = damagedBackupText(name, damaged.why);
     const hint = `Make another one with ${quoteCommand('backup')}.`;
     const isLossReported = run.results.some(({ kind }) => kind === 'lost');
-    if (!isLossReported) reportLoss(makeProblem({ code: 'E_ROWS_LOST', step: 'prove', message, hint }));
+    if (!isLossReported)
+      reportLoss(makeProblem({ code: 'E_ROWS_LOST', step: 'prove', message, hint }));
     return 'nothing came back, because it is damaged';
   }
 
@@ -124,7 +146,9 @@ async function restoreSample(
   const rowCountsByDatabase = (await bucket.rowCountsOf(backup)) ?? new Map<string, RowCounts>();
   const chooseFrom = (candidates: readonly SamplePartition[]) =>
     chooseSamplePartitions(candidates, backup.name, cluster.freeBytes);
-  const countedSamples = chooseFrom(await samplePartitionCandidates({ sql, bucket }, backup, rowCountsByDatabase));
+  const countedSamples = chooseFrom(
+    await samplePartitionCandidates({ sql, bucket }, backup, rowCountsByDatabase),
+  );
   const samples =
     countedSamples.length > 0
       ? countedSamples
@@ -141,14 +165,25 @@ async function restoreSample(
   }));
 
   const restoreAndCompare = async (targetDatabase: string): Promise<RestoredSample> => {
-    const plan = { ...copiedDatabase, sourceDatabase, targetDatabase, tables, isWholeDatabase: false };
+    const plan = {
+      ...copiedDatabase,
+      sourceDatabase,
+      targetDatabase,
+      tables,
+      isWholeDatabase: false,
+    };
     await checkBackupFilesBeforeRestore(run, backup, [plan]);
     await beginRestore(plan, { ...jobContext, replicaCount: cluster.defaultReplicaCount });
     await waitForRestore(plan, jobContext);
 
-    const examined = await examineRestoredTables(run, { backup, rowCountsByDatabase }, plan, { kind: 'watched' });
+    const examined = await examineRestoredTables(run, { backup, rowCountsByDatabase }, plan, {
+      kind: 'watched',
+    });
     const comparisonsByTable = new Map(
-      [...examined.comparisonsByTable].map(([table, comparison]) => [`${sourceDatabase}.${table}`, comparison]),
+      [...examined.comparisonsByTable].map(([table, comparison]) => [
+        `${sourceDatabase}.${table}`,
+        comparison,
+      ]),
     );
 
     const rowCounts = rowCountsByDatabase.get(sourceDatabase) ?? {};
@@ -157,7 +192,11 @@ async function restoreSample(
   };
 
   const tableNames = tables.map(({ restoredName }) => restoredName);
-  const { result, whyNotDropped } = await withTestRestoreDatabase(tableNames, proofContext(run), restoreAndCompare);
+  const { result, whyNotDropped } = await withTestRestoreDatabase(
+    tableNames,
+    proofContext(run),
+    restoreAndCompare,
+  );
   if (whyNotDropped !== null) run.notes.push(whyNotDropped);
   return result;
 }
@@ -170,7 +209,9 @@ const proofContext = ({ access: { sql, bucket }, polling }: BackupOrRestoreRun) 
 
 /** Drops the temporary databases that earlier test restores left behind because their runs were killed. */
 export async function cleanUpKilledTestRestores(run: BackupOrRestoreRun): Promise<void> {
-  const notes = await dropAbandonedTestRestoreDatabases(proofContext(run), activity => run.doing(activity));
+  const notes = await dropAbandonedTestRestoreDatabases(proofContext(run), activity =>
+    run.doing(activity),
+  );
   run.notes.push(...notes);
 }
 
@@ -189,20 +230,33 @@ async function compareValues(
     run.doing(`comparing ${database}.${table} with what came back`);
 
     try {
-      const isSame = await partitionsHaveSameValues(sql, sample, { ...sample, database: targetDatabase });
-      const livePartition = (await readPartitions(sql, database)).get(table)?.get(partition ?? table);
+      const isSame = await partitionsHaveSameValues(sql, sample, {
+        ...sample,
+        database: targetDatabase,
+      });
+      const livePartition = (await readPartitions(sql, database))
+        .get(table)
+        ?.get(partition ?? table);
       const savedCount = rowCounts[table]?.[partition ?? table];
 
       // A column that was dropped and added again has lost its values, and the partitions keep their versions.
-      const schemaIn = async (name: string) => (await readTableSchemas(sql, name, [table]))[table]?.join();
-      if (isSame === false && (await schemaIn(database)) !== (await schemaIn(targetDatabase))) continue;
+      const schemaIn = async (name: string) =>
+        (await readTableSchemas(sql, name, [table]))[table]?.join();
+      if (isSame === false && (await schemaIn(database)) !== (await schemaIn(targetDatabase)))
+        continue;
 
       // The values of the original count only if nobody has written to it since the backup.
-      if (isSame !== null && savedCount !== undefined && isRowCountStillValid(livePartition, savedCount))
+      if (
+        isSame !== null &&
+        savedCount !== undefined &&
+        isRowCountStillValid(livePartition, savedCount)
+      )
         valuesMatchByTable.set(`${database}.${table}`, isSame);
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
-      run.notes.push(`The test restore could not compare the values of ${database}.${table}. ${error.problem.message}`);
+      run.notes.push(
+        `The test restore could not compare the values of ${database}.${table}. ${error.problem.message}`,
+      );
     }
   }
 
@@ -214,7 +268,10 @@ async function judgeSample(
   backup: Backup,
   { comparisonsByTable, valuesMatchByTable }: RestoredSample,
 ): Promise<string> {
-  const rowResults = resultsOfTables(comparisonsByTable, { lostRowsHint: () => UNRELIABLE_HINT, notComparedHint: '' });
+  const rowResults = resultsOfTables(comparisonsByTable, {
+    lostRowsHint: () => UNRELIABLE_HINT,
+    notComparedHint: '',
+  });
   const results = rowResults.map((result): ItemResult => {
     const { kind, why } = comparisonsByTable.get(result.name) ?? {};
     const hasOtherValues = valuesMatchByTable.get(result.name) === false;
@@ -222,13 +279,19 @@ async function judgeSample(
 
     const fault = kind === 'lost' ? `is not whole: ${why}.` : OTHER_VALUES;
     const message = `${result.name} of the backup ${backup.name} ${fault}`;
-    const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'prove', message, hint: UNRELIABLE_HINT });
+    const problem = makeProblem({
+      code: 'E_ROWS_LOST',
+      step: 'prove',
+      message,
+      hint: UNRELIABLE_HINT,
+    });
     return { item: 'table', name: result.name, kind: 'lost', problem };
   });
 
   const [loss] = problemsOfResults(results.filter(({ kind }) => kind === 'lost'));
   if (loss === undefined && !provesBackup(results)) {
-    const why = messagesOfResults(results)[0] ?? problemsOfResults(results)[0]?.message ?? NOTHING_TO_COMPARE;
+    const why =
+      messagesOfResults(results)[0] ?? problemsOfResults(results)[0]?.message ?? NOTHING_TO_COMPARE;
     throw notProvenError(backup, why);
   }
 
@@ -241,7 +304,10 @@ async function judgeSample(
 
   await markBackupProven(run, backup, results, [...valuesMatchByTable.keys()]);
 
-  const comparedRows = results.reduce((sum, result) => sum + ('rows' in result ? (result.rows ?? 0) : 0), 0);
+  const comparedRows = results.reduce(
+    (sum, result) => sum + ('rows' in result ? (result.rows ?? 0) : 0),
+    0,
+  );
   const uncountedRows = [...comparisonsByTable.values()].reduce(
     (sum, { uncounted }) => sum + (uncounted?.rows ?? 0),
     0,
@@ -254,7 +320,8 @@ async function judgeSample(
   return `${summary}, and ${valuesMatchByTable.size === results.length ? 'their' : 'some of their'} values`;
 }
 
-const OTHER_VALUES = 'has come back with other values than the original, which nobody has changed since.';
+const OTHER_VALUES =
+  'has come back with other values than the original, which nobody has changed since.';
 
 const UNRELIABLE_HINT = `Do not rely on this backup: make another one, and try it with ${quoteCommand('backup --prove')}. Keep an older one.`;
 

@@ -1,5 +1,8 @@
 import { DeployError } from '../../base/error.ts';
-import { canCopyTablesWithout, describeMissingBackupRoles } from '../../planner/world/by-sql/backup-roles.ts';
+import {
+  canCopyTablesWithout,
+  describeMissingBackupRoles,
+} from '../../planner/world/by-sql/backup-roles.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
 
 /** @throws DeployError E_SQL_PRIVILEGE, also in a dry run, if the deploy user could not copy all tables */
@@ -9,6 +12,7 @@ export function checkRolesOfUser({ options, access, notes }: BackupOrRestoreRun)
   if (user === undefined || missingRoles === undefined) return;
 
   const { message, hint } = describeMissingBackupRoles(user, missingRoles);
-  if (!canCopyTablesWithout(missingRoles)) throw new DeployError({ code: 'E_SQL_PRIVILEGE', message, hint });
+  if (!canCopyTablesWithout(missingRoles))
+    throw new DeployError({ code: 'E_SQL_PRIVILEGE', message, hint });
   notes.push(`${message} ${hint}`);
 }

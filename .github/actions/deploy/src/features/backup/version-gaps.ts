@@ -18,7 +18,8 @@ import { isDownloading, RESTORE_INTERRUPTED_PROBLEM } from './starrocks/restore-
 /** After this many polls, half a minute, a load that is still not visible counts as a gap. */
 const PUBLISH_POLLS = 10;
 
-const closingStatement = (partition: UnpublishedPartition): string => setVersionStatement(partition, partition.version);
+const closingStatement = (partition: UnpublishedPartition): string =>
+  setVersionStatement(partition, partition.version);
 
 interface RestoredTables {
   readonly targetDatabase: string;
@@ -27,7 +28,10 @@ interface RestoredTables {
 
 type PollingContext = Pick<BackupOrRestoreJobContext, 'sql' | 'polling' | 'signal'>;
 
-async function readUnpublished(sql: BackupSql, plan: RestoredTables): Promise<UnpublishedPartition[]> {
+async function readUnpublished(
+  sql: BackupSql,
+  plan: RestoredTables,
+): Promise<UnpublishedPartition[]> {
   const restoredNames = new Set(plan.tables.map(({ restoredName }) => restoredName));
   const partitions = await readUnpublishedPartitions(sql, plan.targetDatabase);
   return partitions.filter(({ table }) => restoredNames.has(table));
@@ -70,7 +74,10 @@ async function readLastingGaps(
 }
 
 /** Returns a result for each table of a finished job that still has a gap, as after an interrupted run. */
-export async function resultsOfVersionGaps(plan: RestoredTables, context: PollingContext): Promise<ItemResult[]> {
+export async function resultsOfVersionGaps(
+  plan: RestoredTables,
+  context: PollingContext,
+): Promise<ItemResult[]> {
   const database = plan.targetDatabase;
   const gaps = await resultOrSqlFailure(readLastingGaps(plan, context));
   if (gaps instanceof SqlFailure) {

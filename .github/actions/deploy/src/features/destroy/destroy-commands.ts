@@ -2,7 +2,11 @@ import { shellQuote } from '#compiler/base/shell-words.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { BOOT_FILES, BOOT_UNITS } from '../../planner/conditions/boot-units.ts';
-import { type FilledFolder, filledFoldersOf, USUAL_NAMES } from '../../planner/world/disks/filled-folders.ts';
+import {
+  type FilledFolder,
+  filledFoldersOf,
+  USUAL_NAMES,
+} from '../../planner/world/disks/filled-folders.ts';
 import { isInDeployDir } from '../../planner/world/disks/written-folders.ts';
 import { REMOVE_FILTER_LINE } from '../../planner/world/firewall/filter-advice.ts';
 import { nodeServicesOf } from '../../planner/world/nodes/placement.ts';
@@ -106,7 +110,16 @@ function removeFolderCommands(host: CompiledHost, { use, path }: FilledFolder): 
   const names = USUAL_NAMES[use];
   const movedFolders = [`${shellQuote(`${path}/`)}starrocks-ha-moved*`, `${folder}.moved*`];
   if (use === 'meta')
-    return [removeCommand('has_our_id', names, ...movedFolders, `${folder}.aside-*`, `${folder}.copy*`, folder)];
+    return [
+      removeCommand(
+        'has_our_id',
+        names,
+        ...movedFolders,
+        `${folder}.aside-*`,
+        `${folder}.copy*`,
+        folder,
+      ),
+    ];
   if (use === 'storage')
     return [
       removeCommand('has_our_id', names, ...movedFolders, folder),

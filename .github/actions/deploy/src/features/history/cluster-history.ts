@@ -8,7 +8,11 @@ import { desiredAndDeployedFileReaders } from '../../remote/repository/settings-
 import { addressRangeText } from '../../report/addresses.ts';
 import { ClusterMachines, initialObservedState } from '../../run/machines/cluster-machines.ts';
 import { addFactsOfRunningNodes, hasLeader } from '../../run/plan/planner-facts.ts';
-import { readRecordsOfHosts, runsOfChosenHosts, withOpenRunRecords } from '../../run/records/audit-records.ts';
+import {
+  readRecordsOfHosts,
+  runsOfChosenHosts,
+  withOpenRunRecords,
+} from '../../run/records/audit-records.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import type { ClusterHistory } from './history-screen.ts';
 import { type MachineTraces, readMachineTraces } from './traces.ts';
@@ -28,9 +32,17 @@ export async function readClusterHistory(
   const machines = new ClusterMachines(options);
   try {
     const hosts = await machines.observeMachines();
-    const runs = withOpenRunRecords(await readRecordsOfHosts(machines, cluster.hosts), cluster, hosts);
+    const runs = withOpenRunRecords(
+      await readRecordsOfHosts(machines, cluster.hosts),
+      cluster,
+      hosts,
+    );
     const unreached = [...machines.unreached];
-    const { world, whyNoSettings } = await askCluster(options, machines, initialObservedState(hosts, null));
+    const { world, whyNoSettings } = await askCluster(
+      options,
+      machines,
+      initialObservedState(hosts, null),
+    );
     const tracesByAddress = await readTraces(options, machines, world);
 
     const events = findUnrecordedEvents({
@@ -42,10 +54,15 @@ export async function readClusterHistory(
     });
 
     const unreadSources = cluster.hosts.flatMap(({ address }) =>
-      (tracesByAddress.get(address)?.unreadLogs ?? ['records and logs']).map(source => ({ source, address })),
+      (tracesByAddress.get(address)?.unreadLogs ?? ['records and logs']).map(source => ({
+        source,
+        address,
+      })),
     );
     const settingGaps =
-      whyNoSettings === null ? [] : [`The running settings were not read: ${whyNoSettings.replace(/\.$/, '')}.`];
+      whyNoSettings === null
+        ? []
+        : [`The running settings were not read: ${whyNoSettings.replace(/\.$/, '')}.`];
     const sourceGaps = [...groupBy(unreadSources, ({ source }) => source)].map(
       ([source, sources]) =>
         `Not read, or only in part: ${source} of ${addressRangeText(sources.map(({ address }) => address))}.`,
@@ -54,7 +71,10 @@ export async function readClusterHistory(
 
     return {
       runs: runsOfChosenHosts(runs, options.request),
-      ...redactData({ events: events.filter(event => event.hosts.some(isChosen)), gaps }, options.secrets),
+      ...redactData(
+        { events: events.filter(event => event.hosts.some(isChosen)), gaps },
+        options.secrets,
+      ),
       problems: unreached.flatMap(([address, { problem }]) => (isChosen(address) ? problem : [])),
     };
   } finally {
@@ -81,16 +101,20 @@ async function askCluster(
     }
   };
 
-  if (failure === null) await updateWorld(machines.observe(world, { machines: [], probedHosts: 'all' }));
+  if (failure === null)
+    await updateWorld(machines.observe(world, { machines: [], probedHosts: 'all' }));
   if (!hasLeader(world)) return { world, whyNoSettings: failure ?? 'no leader answers' };
 
   // A deploy reads the settings too, but does not go through all tables as `status` does.
-  await updateWorld(addFactsOfRunningNodes({ ...options, mode: 'deploy', dryRun: false }, machines, world));
+  await updateWorld(
+    addFactsOfRunningNodes({ ...options, mode: 'deploy', dryRun: false }, machines, world),
+  );
 
   const silentNodes = Object.entries(world.setting_drift_by_node ?? {}).flatMap(([key, drift]) =>
     drift.known ? [] : key,
   );
-  const silence = silentNodes.length > 0 ? `${abbreviateList(silentNodes, 3)} did not show them` : null;
+  const silence =
+    silentNodes.length > 0 ? `${abbreviateList(silentNodes, 3)} did not show them` : null;
   return { world, whyNoSettings: failure ?? silence };
 }
 
@@ -102,7 +126,8 @@ async function readTraces(
 ): Promise<Map<string, MachineTraces>> {
   const entries = desired.cluster.hosts.map(async host => {
     const machine = findReachedMachine(world.hosts, host.address);
-    const traces = machine && (await nullOnDeployError(readMachineTraces(machines.connections, host, machine)));
+    const traces =
+      machine && (await nullOnDeployError(readMachineTraces(machines.connections, host, machine)));
     return traces ? [[host.address, traces] as const] : [];
   });
   return new Map((await Promise.all(entries)).flat());

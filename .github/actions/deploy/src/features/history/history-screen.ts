@@ -8,7 +8,12 @@ import {
   personOfRun,
   type StoredRecord,
 } from '../../report/audit-record.ts';
-import { allOrNothingPageSection, escapeMarkdown, JOB_SUMMARY_LIMIT, markdownPage } from '../../report/markdown.ts';
+import {
+  allOrNothingPageSection,
+  escapeMarkdown,
+  JOB_SUMMARY_LIMIT,
+  markdownPage,
+} from '../../report/markdown.ts';
 import { mergedProblemNotes } from '../../report/note.ts';
 import { noteAsListItem } from '../../report/note-renderers.ts';
 import { NOTHING_CHANGED } from '../../report/summary-opening.ts';
@@ -76,7 +81,11 @@ function timelineOf({ runs, events }: ClusterHistory, nowMs: number): TimelineEn
 const footnotesOf = ({ gaps }: ClusterHistory): string[] => [...gaps, NEVER_SEEN];
 
 /** Returns the timeline as plain text. */
-export function renderHistory(history: ClusterHistory, layout: HistoryLayout, nowMs: number): string {
+export function renderHistory(
+  history: ClusterHistory,
+  layout: HistoryLayout,
+  nowMs: number,
+): string {
   const timeline = timelineOf(history, nowMs);
   const isRepeat = ({ run }: TimelineEntry): boolean =>
     run !== null &&
@@ -86,16 +95,20 @@ export function renderHistory(history: ClusterHistory, layout: HistoryLayout, no
 
   const footer = footnotesOf(history).flatMap(text => wrapText(text, 0));
   let freeLines = layout === 'screen' ? SCREEN_LINES - footer.length - 2 : Number.POSITIVE_INFINITY;
-  const shownEntries = entries.map(layout === 'details' ? detailedLines : briefLines).filter(lines => {
-    freeLines -= lines.length;
-    return freeLines >= 0;
-  });
+  const shownEntries = entries
+    .map(layout === 'details' ? detailedLines : briefLines)
+    .filter(lines => {
+      freeLines -= lines.length;
+      return freeLines >= 0;
+    });
   const hiddenCount = timeline.length - shownEntries.length;
 
   return [
     ...(entries.length === 0 ? ['No run and no other event was found in that time.'] : []),
     ...shownEntries.flat(),
-    ...(hiddenCount > 0 ? [`… and ${hiddenCount} more. For all of a week: ${spellCommand('history --since 7d')}`] : []),
+    ...(hiddenCount > 0
+      ? [`… and ${hiddenCount} more. For all of a week: ${spellCommand('history --since 7d')}`]
+      : []),
     ...(layout === 'details' ? [] : ['']),
     ...footer,
     '',

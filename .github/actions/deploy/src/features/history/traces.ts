@@ -41,13 +41,16 @@ export async function readMachineTraces(
   host: CompiledHost,
   machine: ObservedMachine,
 ): Promise<MachineTraces> {
-  const logFolder = host.fe === null || machine.last_deploy === null ? null : logFolderOf(host.fe, machine);
+  const logFolder =
+    host.fe === null || machine.last_deploy === null ? null : logFolderOf(host.fe, machine);
   const editedFiles = (machine.edited_files ?? []).map(({ path }) => `${host.deploy_dir}/${path}`);
   const words = ['sh', '-c', script, 'sh', logFolder ?? '', String(SEARCH_SECONDS), ...editedFiles];
   const { stdout } = await connections.exec(host, words.map(shellQuote).join(' '), LIMIT_MS);
 
   const linesOf = (kind: string): string[][] =>
-    stdout.split('\n').flatMap(line => (line.startsWith(`${kind} `) ? [line.split(' ').slice(1)] : []));
+    stdout
+      .split('\n')
+      .flatMap(line => (line.startsWith(`${kind} `) ? [line.split(' ').slice(1)] : []));
   const toLocalClock = (ms: number): number => ms - machine.clock_skew_ms;
 
   const uptime = linesOf('uptime').at(-1)?.join(' ') ?? '';

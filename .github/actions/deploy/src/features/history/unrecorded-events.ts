@@ -66,7 +66,8 @@ export function findUnrecordedEvents(facts: HistoryFacts): UnrecordedEvent[] {
   const groups: [Sighting, ...Sighting[]][] = [];
   for (const sighting of sightings.toSorted((a, b) => latestOf(b) - latestOf(a))) {
     const group = groups.find(
-      ([first]) => first.text === sighting.text && latestOf(first) - latestOf(sighting) < TOGETHER_MS,
+      ([first]) =>
+        first.text === sighting.text && latestOf(first) - latestOf(sighting) < TOGETHER_MS,
     );
     if (group === undefined) groups.push([sighting]);
     else group.push(sighting);
@@ -86,10 +87,14 @@ export function findUnrecordedEvents(facts: HistoryFacts): UnrecordedEvent[] {
 const LAST_STATEMENT_MS = 10_000;
 
 const isDuring = ({ started, ended, progress }: StoredRecord, atMs: number): boolean =>
-  Date.parse(started) <= atMs && atMs <= Date.parse(ended) + (progress === undefined ? 0 : LAST_STATEMENT_MS);
+  Date.parse(started) <= atMs &&
+  atMs <= Date.parse(ended) + (progress === undefined ? 0 : LAST_STATEMENT_MS);
 
 const hasStepFor = ({ steps }: StoredRecord, { service, host }: ClusterNode): boolean =>
-  steps.some(({ title, started }) => started !== null && `${title} `.includes(` ${service.name} on ${host.address} `));
+  steps.some(
+    ({ title, started }) =>
+      started !== null && `${title} `.includes(` ${service.name} on ${host.address} `),
+  );
 
 const hasRebootStep = ({ steps }: StoredRecord, host: string): boolean =>
   steps.some(({ title }) => title === stepTitle({ action: 'reboot', host, service: null }));
@@ -98,7 +103,9 @@ const hasRebootStep = ({ steps }: StoredRecord, host: string): boolean =>
 const runsKilledShortlyBefore = ({ runs }: HistoryFacts, atMs: number): StoredRecord[] =>
   runs.filter(
     ({ progress, ended }) =>
-      progress !== undefined && Date.parse(ended) <= atMs && atMs <= Date.parse(ended) + LAST_OPERATION_MS,
+      progress !== undefined &&
+      Date.parse(ended) <= atMs &&
+      atMs <= Date.parse(ended) + LAST_OPERATION_MS,
   );
 
 /** The runs of the planner. No other run starts or stops a node. */
@@ -108,7 +115,11 @@ const rolloutsOn = (facts: HistoryFacts, host: string): StoredRecord[] =>
   rollouts(facts).filter(({ hosts }) => hosts.includes(host));
 
 /** Whether this time is after the oldest of these runs and in none of them. A run that holds a lock has not ended yet. */
-function isBetweenRuns({ view }: HistoryFacts, runs: readonly StoredRecord[], atMs: number): boolean {
+function isBetweenRuns(
+  { view }: HistoryFacts,
+  runs: readonly StoredRecord[],
+  atMs: number,
+): boolean {
   const isAfterOldestRun = runs.some(({ ended }) => Date.parse(ended) < atMs);
   if (!isAfterOldestRun || runs.some(run => isDuring(run, atMs))) return false;
 
@@ -118,7 +129,10 @@ function isBetweenRuns({ view }: HistoryFacts, runs: readonly StoredRecord[], at
   return !isDuringUnfinishedRun;
 }
 
-function unrecordedBoot(facts: HistoryFacts, host: string): (Sighting & { readonly atMs: number }) | null {
+function unrecordedBoot(
+  facts: HistoryFacts,
+  host: string,
+): (Sighting & { readonly atMs: number }) | null {
   const atMs = facts.tracesByAddress.get(host)?.bootMs ?? null;
   if (atMs === null || !isBetweenRuns(facts, rolloutsOn(facts, host), atMs)) return null;
 
@@ -131,7 +145,8 @@ const startMsOf = ({ container, machine }: ClusterNode): number =>
   Date.parse(container?.started_at ?? '') - (machine?.clock_skew_ms ?? 0);
 
 /** Reads a time of SHOW FRONTENDS or SHOW BACKENDS; NaN if there is none. */
-const rowTimeMs = (text: string | null | undefined): number => Date.parse(`${text?.replace(' ', 'T')}Z`);
+const rowTimeMs = (text: string | null | undefined): number =>
+  Date.parse(`${text?.replace(' ', 'T')}Z`);
 
 /** A start that follows a boot is a part of that event. */
 function unrecordedStart(facts: HistoryFacts, node: ClusterNode, atMs: number): Sighting[] {
@@ -145,7 +160,9 @@ function unrecordedStart(facts: HistoryFacts, node: ClusterNode, atMs: number): 
   if (followsBoot || isByKilledRun) return [];
 
   const text = `${service.name} on HOSTS restarted`;
-  return isBetweenRuns(facts, rolloutsOn(facts, address), atMs) ? [{ text, host: address, atMs }] : [];
+  return isBetweenRuns(facts, rolloutsOn(facts, address), atMs)
+    ? [{ text, host: address, atMs }]
+    : [];
 }
 
 function lastStartOrExit(facts: HistoryFacts, node: ClusterNode): Sighting[] {
@@ -158,7 +175,9 @@ function lastStartOrExit(facts: HistoryFacts, node: ClusterNode): Sighting[] {
   const isRestartedByDocker =
     container.restarts > 0 && (container.state === 'running' || container.state === 'restarting');
   if (isRestartedByDocker) {
-    const cause = machine?.recent_exits?.[service.name]?.kernel_line ? 'ran out of memory' : 'crashed or was killed';
+    const cause = machine?.recent_exits?.[service.name]?.kernel_line
+      ? 'ran out of memory'
+      : 'crashed or was killed';
     const restartCount = plural(container.restarts, 'restart');
     return [{ text: `${service.name} on HOSTS ${cause} (${restartCount} by Docker)`, host, atMs }];
   }
@@ -180,16 +199,22 @@ function lastStartOrExit(facts: HistoryFacts, node: ClusterNode): Sighting[] {
 /** Docker knows only a container's last start. Each record has the start that its run has found. */
 function earlierStarts(facts: HistoryFacts, node: ClusterNode): Sighting[] {
   const { service, host } = node;
-  const earlierRuns = rollouts(facts).filter(({ started }) => Date.parse(started) < startMsOf(node));
+  const earlierRuns = rollouts(facts).filter(
+    ({ started }) => Date.parse(started) < startMsOf(node),
+  );
   const rowsOfNode = earlierRuns
     .flatMap(({ before }) =>
       service.kind === 'fe'
         ? before.frontends
-        : before.backends.filter(row => row['HeartbeatPort'] === String(service.ports.heartbeat_service_port)),
+        : before.backends.filter(
+            row => row['HeartbeatPort'] === String(service.ports.heartbeat_service_port),
+          ),
     )
     .filter(row => row['IP'] === host.address);
   const skewMs = node.machine?.clock_skew_ms ?? 0;
-  const starts = rowsOfNode.map(row => rowTimeMs(row['StartTime'] ?? row['LastStartTime']) - skewMs);
+  const starts = rowsOfNode.map(
+    row => rowTimeMs(row['StartTime'] ?? row['LastStartTime']) - skewMs,
+  );
 
   // The rows have whole seconds, so a start in a run's first second seems to be before that run.
   return [...new Set(starts)].flatMap(atMs =>
@@ -209,7 +234,9 @@ function leaderChanges(facts: HistoryFacts): Sighting[] {
   const runs = rollouts(facts);
   const elected = (host: string) => ({ text: `the FE on ${host} became the leader`, host });
   const followsKilledStep = (atMs: number): boolean =>
-    runsKilledShortlyBefore(facts, atMs).some(run => facts.view.frontends.some(node => hasStepFor(run, node)));
+    runsKilledShortlyBefore(facts, atMs).some(run =>
+      facts.view.frontends.some(node => hasStepFor(run, node)),
+    );
   const logged = [...facts.tracesByAddress].flatMap(([host, { electionsMs }]) =>
     electionsMs
       .filter(atMs => isBetweenRuns(facts, runs, atMs) && !followsKilledStep(atMs))
@@ -218,12 +245,15 @@ function leaderChanges(facts: HistoryFacts): Sighting[] {
 
   const leaderIn = (rows: StoredRecord['before']['frontends'] = []) =>
     rows.find(row => row['Role'] === 'LEADER')?.['IP'];
-  const rowsNow = isBetweenRuns(facts, runs, facts.nowMs) ? facts.view.rows?.frontends.map(row => row.raw_columns) : [];
+  const rowsNow = isBetweenRuns(facts, runs, facts.nowMs)
+    ? facts.view.rows?.frontends.map(row => row.raw_columns)
+    : [];
   const inferred = runs.flatMap((run, index) => {
     const nextRun = runs[index - 1];
     const leaderLeft = leaderIn(run.after.frontends);
     const leaderFound = leaderIn(nextRun?.before.frontends ?? rowsNow);
-    if (leaderLeft === undefined || leaderFound === undefined || leaderLeft === leaderFound) return [];
+    if (leaderLeft === undefined || leaderFound === undefined || leaderLeft === leaderFound)
+      return [];
 
     const seenMs = nextRun === undefined ? facts.nowMs : Date.parse(nextRun.started) - 1;
     const isLogged = logged.some(
@@ -240,18 +270,23 @@ function settingChanges(facts: HistoryFacts): Sighting[] {
   const runs = facts.runs.filter(run => !isTaskRecord(run) || run.mode === 'restore');
   const logged = [...facts.tracesByAddress].flatMap(([host, { changes }]) =>
     changes
-      .filter(({ name, atMs }) => !SETTINGS_NODES_CHANGE_THEMSELVES.fe.has(name) && isBetweenRuns(facts, runs, atMs))
+      .filter(
+        ({ name, atMs }) =>
+          !SETTINGS_NODES_CHANGE_THEMSELVES.fe.has(name) && isBetweenRuns(facts, runs, atMs),
+      )
       .map(change => ({ ...change, host })),
   );
   const changesByNode = groupBy(logged, ({ kind, host, name }) => `${kind} ${host} ${name}`);
 
-  const drifts = groupDrift(facts.view, ({ is_hand_edit, may_be_default }) => !is_hand_edit && !may_be_default).flatMap(
-    ({ nodes, name, expected_value, running_value }) =>
-      nodes.map(({ host: { address }, service: { kind, name: service } }) => ({
-        text: `${name} ${expected_value} → ${running_value}, set by SQL or HTTP in the ${nodeNounOf(service)} on HOSTS`,
-        host: address,
-        line: kind === 'fe' ? changesByNode.get(`config ${address} ${name}`)?.[0] : undefined,
-      })),
+  const drifts = groupDrift(
+    facts.view,
+    ({ is_hand_edit, may_be_default }) => !is_hand_edit && !may_be_default,
+  ).flatMap(({ nodes, name, expected_value, running_value }) =>
+    nodes.map(({ host: { address }, service: { kind, name: service } }) => ({
+      text: `${name} ${expected_value} → ${running_value}, set by SQL or HTTP in the ${nodeNounOf(service)} on HOSTS`,
+      host: address,
+      line: kind === 'fe' ? changesByNode.get(`config ${address} ${name}`)?.[0] : undefined,
+    })),
   );
 
   const changesWithoutDrift = logged.filter(change => drifts.every(({ line }) => line !== change));

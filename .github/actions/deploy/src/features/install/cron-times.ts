@@ -11,7 +11,8 @@ export function cronTimesAt(minutesOfWeek: readonly number[]): string[] {
     .map(starts => ({
       minute: starts[0] % 60,
       hour: Math.floor(starts[0] / 60) % 24,
-      days: starts.length === 7 ? '*' : starts.map(start => Math.floor(start / MINUTES_PER_DAY)).join(),
+      days:
+        starts.length === 7 ? '*' : starts.map(start => Math.floor(start / MINUTES_PER_DAY)).join(),
     }))
     .sort((a, b) => a.hour - b.hour || a.minute - b.minute);
 

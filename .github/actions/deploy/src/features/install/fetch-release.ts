@@ -49,13 +49,19 @@ export async function fetchRelease(
   }
 
   const location = parseReleaseLocation(source, env);
-  if (location === null) throw new NoReleaseError(`${source} is not a folder, file, git URL or GitHub release.`, HINT);
+  if (location === null)
+    throw new NoReleaseError(`${source} is not a folder, file, git URL or GitHub release.`, HINT);
 
   const { tarballPath, checksumsText } = await downloadRelease(location, folder, env);
-  return releaseFromFile(tarballPath, folder, sha256 ?? requireDigest(checksumsText, basename(tarballPath)));
+  return releaseFromFile(
+    tarballPath,
+    folder,
+    sha256 ?? requireDigest(checksumsText, basename(tarballPath)),
+  );
 }
 
-const isGitUrl = (source: string): boolean => /^(git\+)?[a-z]+:\/\/|^[\w.-]+@[\w.-]+:|\.git(#.*)?$/.test(source);
+const isGitUrl = (source: string): boolean =>
+  /^(git\+)?[a-z]+:\/\/|^[\w.-]+@[\w.-]+:|\.git(#.*)?$/.test(source);
 
 function releaseInFolder(folder: string): FetchedRelease {
   const programPath = resolve(folder, PROGRAM_PATH);
@@ -63,13 +69,22 @@ function releaseInFolder(folder: string): FetchedRelease {
   return { programPath, checksumSentence: '' };
 }
 
-async function releaseFromFile(file: string, folder: string, sha256: string | null): Promise<FetchedRelease> {
+async function releaseFromFile(
+  file: string,
+  folder: string,
+  sha256: string | null,
+): Promise<FetchedRelease> {
   const digest = createHash('sha256').update(readFileSync(file)).digest('hex');
   const checksumsFile = join(dirname(file), 'SHA256SUMS');
   const expectedDigest =
-    sha256 ?? (existsSync(checksumsFile) ? requireDigest(readFileSync(checksumsFile, 'utf8'), basename(file)) : null);
+    sha256 ??
+    (existsSync(checksumsFile)
+      ? requireDigest(readFileSync(checksumsFile, 'utf8'), basename(file))
+      : null);
   if (expectedDigest !== null && expectedDigest.toLowerCase() !== digest)
-    throw releaseError(`${basename(file)} has the SHA-256 ${digest}, and ${expectedDigest} was expected`);
+    throw releaseError(
+      `${basename(file)} has the SHA-256 ${digest}, and ${expectedDigest} was expected`,
+    );
 
   const checksumSentence = `SHA-256 ${digest}${expectedDigest === null ? '; nothing to compare it with' : ', as expected'}`;
   if (!/\.(tgz|tar\.gz)$/.test(file)) return { programPath: resolve(file), checksumSentence };
@@ -97,9 +112,13 @@ async function unpackProgram(tarball: string, folder: string): Promise<string> {
     }
   })();
 
-  await Promise.all([pipeline(createReadStream(tarball), createGunzip(), entries), reading]).catch(error => {
-    throw releaseError(`${basename(tarball)} cannot be unpacked: ${error instanceof Error ? error.message : error}`);
-  });
+  await Promise.all([pipeline(createReadStream(tarball), createGunzip(), entries), reading]).catch(
+    error => {
+      throw releaseError(
+        `${basename(tarball)} cannot be unpacked: ${error instanceof Error ? error.message : error}`,
+      );
+    },
+  );
   if (!hasProgram) throw releaseError(`${basename(tarball)} does not hold ${PROGRAM_PATH}`);
   return program;
 }
@@ -124,7 +143,8 @@ async function cloneRelease(source: string, folder: string): Promise<FetchedRele
   return { ...releaseInFolder(cloneFolder), checksumSentence: `commit ${stdout.trim()}` };
 }
 
-const HINT = 'Name a source: OWNER/REPOSITORY, a tarball, a folder, or a git URL. Nothing was changed.';
+const HINT =
+  'Name a source: OWNER/REPOSITORY, a tarball, a folder, or a git URL. Nothing was changed.';
 
 const releaseError = (reason: string): DeployError =>
   new DeployError({ code: 'E_RELEASE', message: `${reason}.`, hint: HINT });

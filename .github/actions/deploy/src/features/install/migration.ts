@@ -27,7 +27,10 @@ export interface TemplateMigrationPlan {
   /**
    * Files and npm scripts (`fileOrScript`) that `migrate` removes although a workflow or script of the user (`usedBy`) uses them.
    */
-  readonly removedButStillUsed: readonly { readonly usedBy: string; readonly fileOrScript: string }[];
+  readonly removedButStillUsed: readonly {
+    readonly usedBy: string;
+    readonly fileOrScript: string;
+  }[];
 }
 
 export interface TemplateMigrationInput {
@@ -47,9 +50,18 @@ export function planTemplateMigration(input: TemplateMigrationInput): TemplateMi
   const { trackedFiles, template, starterFiles, programFiles } = input;
   const manifest = parseJsonFile(trackedFiles, 'package.json');
   const scripts = ownerScripts(manifest, template.packageJsons, NPM_SCRIPTS);
-  const workflows = [...trackedFiles].filter(([path, text]) => isWorkflow(path) && !template.isUnchanged(path, text));
-  const commands = [...Object.values(scripts), ...workflows.flatMap(([, text]) => startedByNpx(text))];
-  const dependencies = findCodeDependencies(trackedFiles, path => !template.hasPath(path), commands);
+  const workflows = [...trackedFiles].filter(
+    ([path, text]) => isWorkflow(path) && !template.isUnchanged(path, text),
+  );
+  const commands = [
+    ...Object.values(scripts),
+    ...workflows.flatMap(([, text]) => startedByNpx(text)),
+  ];
+  const dependencies = findCodeDependencies(
+    trackedFiles,
+    path => !template.hasPath(path),
+    commands,
+  );
   const newManifest = migratedManifest({
     currentPackageJson: manifest,
     templatePackageJsons: template.packageJsons,
@@ -60,7 +72,9 @@ export function planTemplateMigration(input: TemplateMigrationInput): TemplateMi
 
   const { starterFilesToWrite, editedWorkflows } = planStarterFiles(input);
   const manifestToWrite =
-    newManifest === null ? [] : [['package.json', `${JSON.stringify(newManifest, null, 2)}\n`] as const];
+    newManifest === null
+      ? []
+      : [['package.json', `${JSON.stringify(newManifest, null, 2)}\n`] as const];
   const filesToWrite = new Map([...manifestToWrite, ...starterFilesToWrite, ...programFiles]);
 
   const keepsPackages = DEPENDENCY_KEYS.some(key => key in (newManifest ?? manifest));
@@ -74,7 +88,9 @@ export function planTemplateMigration(input: TemplateMigrationInput): TemplateMi
     .map(([path]) => path);
 
   const removedFiles = new Set(filesToRemove);
-  const templateFolders = new Set(filesToRemove.map(path => dirname(path)).filter(folder => folder !== '.'));
+  const templateFolders = new Set(
+    filesToRemove.map(path => dirname(path)).filter(folder => folder !== '.'),
+  );
   const ownerFilesThatStay = [...trackedFiles.keys()]
     .filter(path => !removedFiles.has(path) && !filesToWrite.has(path) && path !== PROGRAM_PATH)
     .filter(path => template.hasPath(path) || templateFolders.has(dirname(path)));
@@ -82,10 +98,16 @@ export function planTemplateMigration(input: TemplateMigrationInput): TemplateMi
   const removedScripts = scriptsMissingFrom(newManifest, manifest);
   const ownerTexts = [
     ...workflows.map(([path, text]) => ({ usedBy: path, text })),
-    ...Object.entries(scripts).map(([name, text]) => ({ usedBy: `the script ${name} in package.json`, text })),
+    ...Object.entries(scripts).map(([name, text]) => ({
+      usedBy: `the script ${name} in package.json`,
+      text,
+    })),
   ];
   const removedButStillUsed = ownerTexts.flatMap(({ usedBy, text }) =>
-    findMentions(text, removedScripts, removedFiles).map(fileOrScript => ({ usedBy, fileOrScript })),
+    findMentions(text, removedScripts, removedFiles).map(fileOrScript => ({
+      usedBy,
+      fileOrScript,
+    })),
   );
 
   return {
@@ -99,7 +121,12 @@ export function planTemplateMigration(input: TemplateMigrationInput): TemplateMi
 }
 
 /** Decides on each starter file except package.json. A file that the owner has edited or deleted stays that way. */
-function planStarterFiles({ trackedFiles, template, starterFiles, deletedStarterFiles }: TemplateMigrationInput): {
+function planStarterFiles({
+  trackedFiles,
+  template,
+  starterFiles,
+  deletedStarterFiles,
+}: TemplateMigrationInput): {
   readonly starterFilesToWrite: TextsByPath;
   readonly editedWorkflows: TextsByPath;
 } {
@@ -118,13 +145,18 @@ function planStarterFiles({ trackedFiles, template, starterFiles, deletedStarter
       editedWorkflows.set(path, text);
     } else if (path === 'README.md') {
       const ownChapters = template.ownersReadmeChapters(oldText);
-      if (ownChapters !== null) starterFilesToWrite.set(path, ownChapters === '' ? text : `${text}\n${ownChapters}\n`);
+      if (ownChapters !== null)
+        starterFilesToWrite.set(path, ownChapters === '' ? text : `${text}\n${ownChapters}\n`);
     }
   }
   return { starterFilesToWrite, editedWorkflows };
 }
 
-function editedProgramFiles({ trackedFiles, template, programFiles }: TemplateMigrationInput): string[] {
+function editedProgramFiles({
+  trackedFiles,
+  template,
+  programFiles,
+}: TemplateMigrationInput): string[] {
   return [...programFiles.keys()].filter(path => {
     const oldText = trackedFiles.get(path);
     if (oldText === undefined || path.includes('/dist/') || path === PRETTIER_IGNORE) return false;
@@ -133,11 +165,16 @@ function editedProgramFiles({ trackedFiles, template, programFiles }: TemplateMi
 }
 
 /** @param newManifest null if package.json stays as it is */
-function scriptsMissingFrom(newManifest: PackageJson | null, oldManifest: PackageJson): Set<string> {
+function scriptsMissingFrom(
+  newManifest: PackageJson | null,
+  oldManifest: PackageJson,
+): Set<string> {
   if (newManifest === null) return new Set();
 
   const newScripts = asStringRecord(newManifest['scripts']);
-  return new Set(Object.keys(asStringRecord(oldManifest['scripts'])).filter(name => !(name in newScripts)));
+  return new Set(
+    Object.keys(asStringRecord(oldManifest['scripts'])).filter(name => !(name in newScripts)),
+  );
 }
 
 const isWorkflow = (path: string): boolean => /^\.github\/workflows\/[^/]+\.ya?ml$/.test(path);
@@ -146,9 +183,13 @@ const startedByNpx = (text: string): string[] =>
   [...text.matchAll(/\b(?:npx|npm exec)\s+(?:-\S+\s+)*(\S+)/g)].map(([, name = '']) => name);
 
 /** Finds the removed npm scripts and files that a text still names. */
-function findMentions(text: string, scripts: ReadonlySet<string>, files: ReadonlySet<string>): string[] {
-  const scriptCalls = [...text.matchAll(/\bnpm (?:run(?:-script)? (?:-\S+ )*)?([\w:-]+)/g)].flatMap(([, name = '']) =>
-    scripts.has(name) ? [npmScriptCall(name)] : [],
+function findMentions(
+  text: string,
+  scripts: ReadonlySet<string>,
+  files: ReadonlySet<string>,
+): string[] {
+  const scriptCalls = [...text.matchAll(/\bnpm (?:run(?:-script)? (?:-\S+ )*)?([\w:-]+)/g)].flatMap(
+    ([, name = '']) => (scripts.has(name) ? [npmScriptCall(name)] : []),
   );
   const paths = [...text.matchAll(/[\w.@-]+(?:\/[\w.@-]+)+/g)].flatMap(([path]) =>
     files.has(join(path)) ? [join(path)] : [],
@@ -189,14 +230,19 @@ function ownerScripts(
   released: readonly PackageJson[],
   commands: StringRecord,
 ): StringRecord {
-  const templateScripts = released.flatMap(manifest => Object.entries(asStringRecord(manifest['scripts'])));
+  const templateScripts = released.flatMap(manifest =>
+    Object.entries(asStringRecord(manifest['scripts'])),
+  );
   const replacements = templateScripts.flatMap(([name, oldCommand]) =>
     name in commands ? [{ oldCommand, newCommand: commands[name] ?? '' }] : [],
   );
   // Replace the longest commands first, because one such as `repair` is a prefix of others.
   replacements.sort((a, b) => b.oldCommand.length - a.oldCommand.length);
   const withNewCommands = (script: string): string =>
-    replacements.reduce((text, { oldCommand, newCommand }) => text.replaceAll(oldCommand, () => newCommand), script);
+    replacements.reduce(
+      (text, { oldCommand, newCommand }) => text.replaceAll(oldCommand, () => newCommand),
+      script,
+    );
 
   const ownScripts = Object.entries(asStringRecord(scripts)).filter(
     script => !templateScripts.some(templateScript => isDeepStrictEqual(templateScript, script)),
@@ -223,13 +269,19 @@ function migratedManifest({
     templatePackageJsons.some(manifest => isDeepStrictEqual(manifest[key], value));
   const keptFields = Object.entries(currentPackageJson)
     .filter(([key]) => key !== 'scripts' && !DEPENDENCY_KEYS.includes(key))
-    .filter(([key, value]) => (MODULE_KEYS.includes(key) && hasOwnCode) || !isTemplateField(key, value));
+    .filter(
+      ([key, value]) => (MODULE_KEYS.includes(key) && hasOwnCode) || !isTemplateField(key, value),
+    );
 
   const isTemplatePackage = (name: string, version: string): boolean =>
-    templatePackageJsons.some(manifest => DEPENDENCY_KEYS.some(key => asStringRecord(manifest[key])[name] === version));
+    templatePackageJsons.some(manifest =>
+      DEPENDENCY_KEYS.some(key => asStringRecord(manifest[key])[name] === version),
+    );
   const packages = DEPENDENCY_KEYS.map(key => {
     const declared = Object.entries(asStringRecord(currentPackageJson[key]));
-    const kept = declared.filter(([name, version]) => isPackageUsed(name) || !isTemplatePackage(name, version));
+    const kept = declared.filter(
+      ([name, version]) => isPackageUsed(name) || !isTemplatePackage(name, version),
+    );
     return [key, Object.fromEntries(kept)] as const;
   });
 
@@ -290,17 +342,21 @@ function findCodeDependencies(
         continue;
       }
 
-      const imported = ENDINGS.map(ending => `${target}${ending}`).find(candidate => files.has(candidate));
+      const imported = ENDINGS.map(ending => `${target}${ending}`).find(candidate =>
+        files.has(candidate),
+      );
       if (imported === undefined || importedFiles.has(imported)) continue;
       importedFiles.add(imported);
       filesToScan.push(imported);
     }
   }
 
-  const programsOf = (name: string): string[] => Object.keys(packages?.[`node_modules/${name}`]?.bin ?? {});
+  const programsOf = (name: string): string[] =>
+    Object.keys(packages?.[`node_modules/${name}`]?.bin ?? {});
   return {
     importedFiles,
-    isPackageUsed: name => usedNames.has(name) || programsOf(name).some(program => usedNames.has(program)),
+    isPackageUsed: name =>
+      usedNames.has(name) || programsOf(name).some(program => usedNames.has(program)),
     hasOwnCode: ownCodeFiles.length > 0,
   };
 }
@@ -309,10 +365,15 @@ const packageOfSpecifier = (specifier: string): string =>
   specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
 
 /** Resolves an import specifier to a path in the repository. @returns null if it names an npm package */
-function resolveImport(specifier: string, importer: string, imports: Readonly<Record<string, string>>): string | null {
+function resolveImport(
+  specifier: string,
+  importer: string,
+  imports: Readonly<Record<string, string>>,
+): string | null {
   if (/^\.\.?\//.test(specifier)) return join(dirname(importer), specifier);
 
-  const [pattern, target] = Object.entries(imports).find(([key]) => specifier.startsWith(key.replace('*', ''))) ?? [];
+  const [pattern, target] =
+    Object.entries(imports).find(([key]) => specifier.startsWith(key.replace('*', ''))) ?? [];
   return pattern === undefined || target === undefined
     ? null
     : join(target.replace('*', specifier.slice(pattern.length - 1)));

@@ -44,7 +44,9 @@ export function isWorkflowNewerThan(
 /** Returns the file names of the repository's workflows that are older than this program. */
 export const outdatedWorkflows = (top: string): string[] =>
   Object.entries(BUNDLED_WORKFLOWS)
-    .filter(([path, current]) => isWorkflowOutdated(readBytesIfExists(join(top, path))?.toString() ?? '', current))
+    .filter(([path, current]) =>
+      isWorkflowOutdated(readBytesIfExists(join(top, path))?.toString() ?? '', current),
+    )
     .map(([path]) => basename(path));
 
 export const outdatedWorkflowsWarning = (names: readonly string[]): string =>

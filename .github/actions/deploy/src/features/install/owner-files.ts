@@ -66,7 +66,10 @@ export function newClusterYaml({
 }
 
 /** Returns the `scripts` of a package.json that start the commands. @param program the shell words that start it */
-export const npmScriptsForCommands = (program: string, names: readonly string[]): Readonly<Record<string, string>> => ({
+export const npmScriptsForCommands = (
+  program: string,
+  names: readonly string[],
+): Readonly<Record<string, string>> => ({
   ...Object.fromEntries(names.map(name => [name, `${program} ${name}`])),
   repair: program,
 });
@@ -80,7 +83,10 @@ export const userOwnedStarterFiles = (cluster: string): TextsByPath =>
   new Map([
     ['README.md', readme(cluster)],
     ['package.json', json({ private: true, engines: { node: '>=20.19' }, scripts: NPM_SCRIPTS })],
-    ['.gitattributes', `* text=auto eol=lf\n${PROGRAM_PATH} -diff -merge linguist-generated=true\n`],
+    [
+      '.gitattributes',
+      `* text=auto eol=lf\n${PROGRAM_PATH} -diff -merge linguist-generated=true\n`,
+    ],
   ]);
 
 /**
@@ -95,7 +101,10 @@ export const vsCodeFiles = (): TextsByPath =>
         'files.readonlyInclude': { 'generated/**': true },
       }),
     ],
-    ['.vscode/extensions.json', json({ recommendations: ['redhat.vscode-yaml', 'github.vscode-github-actions'] })],
+    [
+      '.vscode/extensions.json',
+      json({ recommendations: ['redhat.vscode-yaml', 'github.vscode-github-actions'] }),
+    ],
   ]);
 
 const readme = (cluster: string): string => `# The StarRocks cluster ${escapeMarkdownText(cluster)}
@@ -139,7 +148,10 @@ export const PACKAGE_JSON = 'package.json';
  * also works when an earlier release runs `update`: that command writes every file that the new release lists.
  * @param manifest the text of the repository's package.json, or null
  */
-export function addMissingNpmScripts(release: ProgramRelease, manifest: string | null): ProgramRelease {
+export function addMissingNpmScripts(
+  release: ProgramRelease,
+  manifest: string | null,
+): ProgramRelease {
   const packageJson = parsePackageJson(manifest);
   const scripts = packageJson?.scripts ?? {};
   const commands = Object.entries(NPM_SCRIPTS);
@@ -157,7 +169,9 @@ export function addMissingNpmScripts(release: ProgramRelease, manifest: string |
   return { ...release, action: { ...release.action, [PACKAGE_JSON]: text } };
 }
 
-function parsePackageJson(manifest: string | null): { readonly scripts?: Readonly<Record<string, unknown>> } | null {
+function parsePackageJson(
+  manifest: string | null,
+): { readonly scripts?: Readonly<Record<string, unknown>> } | null {
   try {
     return JSON.parse(manifest ?? 'null');
   } catch {

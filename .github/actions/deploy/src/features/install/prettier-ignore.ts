@@ -8,7 +8,12 @@ import type { TextsByPath } from './release.ts';
 
 export const PRETTIER_IGNORE = '.prettierignore';
 
-const OUR_PATHS = ['generated/', 'clusters/*/generated/', `${ACTION_FOLDER}/`, ...Object.keys(BUNDLED_WORKFLOWS)];
+const OUR_PATHS = [
+  'generated/',
+  'clusters/*/generated/',
+  `${ACTION_FOLDER}/`,
+  ...Object.keys(BUNDLED_WORKFLOWS),
+];
 
 /**
  * Returns the ignore files that lack some of our lines, with these lines appended, by path from `folder`. Prettier reads
@@ -35,6 +40,11 @@ function withPatterns(text: string, patterns: readonly string[]): string {
   if (missing.length === 0) return text;
 
   const separator = text.endsWith('\n') ? [''] : ['', ''];
-  const lines = [...(text === '' ? [] : separator), '# starrocks-ha writes these files.', ...missing, ''];
+  const lines = [
+    ...(text === '' ? [] : separator),
+    '# starrocks-ha writes these files.',
+    ...missing,
+    '',
+  ];
   return text + lines.join(text.includes('\r\n') ? '\r\n' : '\n');
 }

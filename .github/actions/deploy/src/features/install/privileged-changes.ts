@@ -19,7 +19,13 @@ export async function findPrivilegedChanges(
   const program = paths.includes(PROGRAM_PATH) ? await readFromTop(PROGRAM_PATH, head) : null;
   if (program === null) return { paths, program: null };
 
-  const source = jsonField(parseJson(String(await readFromTop(UPDATE_SOURCE_FILE_PATH, base))), 'source');
+  const source = jsonField(
+    parseJson(String(await readFromTop(UPDATE_SOURCE_FILE_PATH, base))),
+    'source',
+  );
   const origin = await findProgramOrigin(program, typeof source === 'string' ? source : '', env);
-  return { paths: paths.filter(path => path !== PROGRAM_PATH), program: { path: PROGRAM_PATH, origin } };
+  return {
+    paths: paths.filter(path => path !== PROGRAM_PATH),
+    program: { path: PROGRAM_PATH, origin },
+  };
 }

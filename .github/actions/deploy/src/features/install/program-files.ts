@@ -22,7 +22,8 @@ export const ACTION_IN_WORKFLOWS = `./${ACTION_FOLDER}`;
 export const PROGRAM_PATH = `${ACTION_FOLDER}/dist/index.cjs`;
 /** The path of the file that records where this program was installed from. `update` looks there for new releases. */
 export const UPDATE_SOURCE_FILE_PATH = `${ACTION_FOLDER}/release.json`;
-export const updateSourceFileText = (source: string): string => `${JSON.stringify({ source }, null, 2)}\n`;
+export const updateSourceFileText = (source: string): string =>
+  `${JSON.stringify({ source }, null, 2)}\n`;
 export const SCHEMA_PATH = `${ACTION_FOLDER}/cluster.schema.json`;
 
 export const BUNDLED_WORKFLOWS: ProgramRelease['workflows'] = {

@@ -4,5 +4,7 @@ export function isNewerProgramVersion(version: string, reference: string): boole
   const referenceParts = reference.split('.').map(Number);
 
   const firstDifference = parts.findIndex((part, index) => part !== referenceParts[index]);
-  return firstDifference !== -1 && (parts[firstDifference] ?? 0) > (referenceParts[firstDifference] ?? 0);
+  return (
+    firstDifference !== -1 && (parts[firstDifference] ?? 0) > (referenceParts[firstDifference] ?? 0)
+  );
 }

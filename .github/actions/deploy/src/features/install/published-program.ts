@@ -2,7 +2,11 @@
 import { createHash } from 'node:crypto';
 import { DeployError } from '../../base/error.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
-import { digestInChecksums, fetchChecksums, parseReleaseLocation } from '../../remote/github/release-assets.ts';
+import {
+  digestInChecksums,
+  fetchChecksums,
+  parseReleaseLocation,
+} from '../../remote/github/release-assets.ts';
 import type { ProgramOrigin } from '../../report/privileged-changes.ts';
 
 /** The name of the program in the SHA256SUMS of a release. */
@@ -24,12 +28,18 @@ export async function findProgramOrigin(
   const version = versionClaimedBy(program);
   const location = parseReleaseLocation(source, env);
   if (location === null)
-    return { kind: 'unknown', reason: 'The base commit does not take its updates from releases on GitHub.' };
+    return {
+      kind: 'unknown',
+      reason: 'The base commit does not take its updates from releases on GitHub.',
+    };
   if (version === null) return { kind: 'unknown', reason: 'The file names no version.' };
 
   const publisher = `${location.host}/${location.repository}`;
   try {
-    const published = digestInChecksums(await fetchChecksums({ ...location, tag: `v${version}` }, env), PROGRAM_ASSET);
+    const published = digestInChecksums(
+      await fetchChecksums({ ...location, tag: `v${version}` }, env),
+      PROGRAM_ASSET,
+    );
     if (published === null)
       return { kind: 'unknown', reason: `${publisher} has no checksum of the program ${version}.` };
 

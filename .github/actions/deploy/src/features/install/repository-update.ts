@@ -15,7 +15,12 @@ import { fetchRelease } from './fetch-release.ts';
 import { isWorkflowNewerThan, isWorkflowOutdated } from './outdated-workflows.ts';
 import { PACKAGE_JSON } from './owner-files.ts';
 import { PRETTIER_IGNORE } from './prettier-ignore.ts';
-import { PROGRAM_PATH, SCHEMA_PATH, UPDATE_SOURCE_FILE_PATH, updateSourceFileText } from './program-files.ts';
+import {
+  PROGRAM_PATH,
+  SCHEMA_PATH,
+  UPDATE_SOURCE_FILE_PATH,
+  updateSourceFileText,
+} from './program-files.ts';
 import { isNewerProgramVersion } from './program-version.ts';
 import { versionClaimedBy } from './published-program.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
@@ -62,7 +67,10 @@ export const isUnmigratedTemplateRepository = (folder: string): boolean =>
  * @returns null if the repository has this release already, or if no newer one was found without naming a source
  * @throws DeployError E_RELEASE, E_NO_PROGRAM, E_OLDER_RELEASE
  */
-export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment): Promise<PreparedUpdate | null> {
+export async function prepareUpdate(
+  input: UpdateInput,
+  env: ProcessEnvironment,
+): Promise<PreparedUpdate | null> {
   const { repositoryFolder, mayWriteWorkflows } = input;
   const installedPath = join(repositoryFolder, PROGRAM_PATH);
   const installedProgram = readBytesIfExists(installedPath);
@@ -70,12 +78,19 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
     throw noProgramError(repositoryFolder);
 
   const isRepair = input.source === '' && canRepairFromRunningProgram(installedProgram);
-  const source = isRepair ? runningProgramPath() : input.source || readUpdateSource(repositoryFolder);
+  const source = isRepair
+    ? runningProgramPath()
+    : input.source || readUpdateSource(repositoryFolder);
   const workFolder = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-'));
   const close = () => rmSync(workFolder, { recursive: true, force: true });
 
   try {
-    const { programPath, checksumSentence } = await fetchRelease(source, workFolder, input.sha256, env);
+    const { programPath, checksumSentence } = await fetchRelease(
+      source,
+      workFolder,
+      input.sha256,
+      env,
+    );
     const next = await readReleaseFiles(programPath, repositoryFolder);
     // A damaged program cannot list its files, and must still be replaceable.
     const old = (await nullOnDeployError(readReleaseFiles(installedPath, repositoryFolder))) ?? {
@@ -88,8 +103,14 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
       return null;
     }
 
-    const paths = [...Object.keys(old.action), ...Object.keys(next.action), ...Object.keys(next.workflows)];
-    const plan = planUpdate(old, next, readExistingFiles(repositoryFolder, paths), { mayWriteWorkflows });
+    const paths = [
+      ...Object.keys(old.action),
+      ...Object.keys(next.action),
+      ...Object.keys(next.workflows),
+    ];
+    const plan = planUpdate(old, next, readExistingFiles(repositoryFolder, paths), {
+      mayWriteWorkflows,
+    });
     const isSameProgram = installedProgram.equals(readFileSync(programPath));
     if (isSameProgram && plan.filesToWrite.size === 0 && plan.manualWorkflowChanges.length === 0) {
       close();
@@ -97,9 +118,14 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
     }
 
     const apply = async () => {
-      for (const [path, text] of plan.filesToWrite) writeFileAtomically(join(repositoryFolder, path), text);
+      for (const [path, text] of plan.filesToWrite)
+        writeFileAtomically(join(repositoryFolder, path), text);
       for (const path of plan.filesToRemove) rmSync(join(repositoryFolder, path));
-      if (!isRepair) writeFileAtomically(join(repositoryFolder, UPDATE_SOURCE_FILE_PATH), updateSourceFileText(source));
+      if (!isRepair)
+        writeFileAtomically(
+          join(repositoryFolder, UPDATE_SOURCE_FILE_PATH),
+          updateSourceFileText(source),
+        );
       copyFileSync(programPath, installedPath);
       return compileWithNewRelease(installedPath, repositoryFolder);
     };
@@ -168,7 +194,10 @@ export async function runReviewCommandOfNewRelease(
 ): Promise<{ readonly output: string; readonly isDeployRefused: boolean }> {
   const head = await runProgram('git', ['rev-parse', '--verify', '--quiet', 'HEAD']);
   if (head.exitCode !== 0)
-    return { output: 'Nothing is committed yet, so there is no earlier state to compare.', isDeployRefused: false };
+    return {
+      output: 'Nothing is committed yet, so there is no earlier state to compare.',
+      isDeployRefused: false,
+    };
 
   const { exitCode, stdout, stderr } = await runOtherRelease(program, ['review']);
   return { output: (stdout + stderr).trimEnd(), isDeployRefused: exitCode === 1 };
@@ -255,7 +284,8 @@ export function planUpdate(
     const currentText = withoutAddedSecrets(copy, newText);
 
     // The weekly pull request cannot write workflows, so they may be older than the program.
-    const isNew = !repositoryFiles.has(path) && isWorkflowNewerThan(path, next.workflows, repositoryFiles);
+    const isNew =
+      !repositoryFiles.has(path) && isWorkflowNewerThan(path, next.workflows, repositoryFiles);
     const isUnedited = isNew || isAsReleased(path, withoutRaisedPins(currentText, oldReleased));
     const oldText = isUnedited ? currentText : withRaisedPins(oldReleased, copy);
 
@@ -266,13 +296,15 @@ export function planUpdate(
     const isDeletedByUser = oldText !== '' && !repositoryFiles.has(path);
     if (oldText === newText || currentText === newText || isDeletedByUser) continue;
 
-    if (mayWriteWorkflows && currentText === oldText) filesToWrite.set(path, withAddedSecrets(path, copy, newText));
+    if (mayWriteWorkflows && currentText === oldText)
+      filesToWrite.set(path, withAddedSecrets(path, copy, newText));
     else manualWorkflowChanges.push({ path, oldText, newText });
   }
 
   const oldProgramFiles = Object.keys(old.action).filter(path => path !== PACKAGE_JSON);
   const filesToRemove = oldProgramFiles.filter(
-    path => repositoryFiles.has(path) && !(path in next.action) && basename(path) !== PRETTIER_IGNORE,
+    path =>
+      repositoryFiles.has(path) && !(path in next.action) && basename(path) !== PRETTIER_IGNORE,
   );
   return { filesToWrite, filesToRemove, manualWorkflowChanges };
 }
@@ -285,7 +317,8 @@ export const workflowPatch = ({ path, oldText, newText }: ManualWorkflowChange):
     .join('\n')
     .trimEnd();
 
-const isBeforeYouUpdate = (section: string): boolean => section.startsWith('### Before you update\n');
+const isBeforeYouUpdate = (section: string): boolean =>
+  section.startsWith('### Before you update\n');
 
 /** Keeps of each version in a changelog only its heading, and its section "Before you update". */
 export const beforeYouUpdate = (changelog: string): string =>
@@ -304,6 +337,8 @@ const filterSections = (changelog: string, keeps: (section: string) => boolean):
 /** Returns the sections of a changelog that are newer than a release, newest first, without the heading of the page. */
 export function changelogSince(changelog: string, version: string): string {
   const sections = changelog.split(/^(?=## )/m).slice(1);
-  const newer = sections.filter(section => isNewerProgramVersion(/^## (\S+)/.exec(section)?.[1] ?? '', version));
+  const newer = sections.filter(section =>
+    isNewerProgramVersion(/^## (\S+)/.exec(section)?.[1] ?? '', version),
+  );
   return newer.join('').trim();
 }

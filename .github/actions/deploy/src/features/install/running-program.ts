@@ -20,7 +20,8 @@ export function filesOfRunningRelease(): ProgramRelease {
   if (licences !== null) return bundledReleaseFiles(licences);
   throw new DeployError({
     code: 'E_NOT_BUILT',
-    message: 'This program runs from its sources, and only the built one can be copied into a repository.',
+    message:
+      'This program runs from its sources, and only the built one can be copied into a repository.',
     hint: 'Run the built one: node .github/actions/deploy/dist/index.cjs',
   });
 }
@@ -29,9 +30,15 @@ export function filesOfRunningRelease(): ProgramRelease {
  * Returns the files that an update writes into the repository in the working directory. @throws DeployError E_NOT_BUILT
  */
 export function releaseFilesForUpdate(): ProgramRelease {
-  const release = withMovedPageRedirects(filesOfRunningRelease(), readBytesIfExists('README.md')?.toString() ?? '');
+  const release = withMovedPageRedirects(
+    filesOfRunningRelease(),
+    readBytesIfExists('README.md')?.toString() ?? '',
+  );
   const action = { ...release.action, ...Object.fromEntries(prettierIgnoreUpdates('.')) };
-  return addMissingNpmScripts({ ...release, action }, readBytesIfExists(PACKAGE_JSON)?.toString() ?? null);
+  return addMissingNpmScripts(
+    { ...release, action },
+    readBytesIfExists(PACKAGE_JSON)?.toString() ?? null,
+  );
 }
 
 /** Returns the real path of the running program's file. npm starts the program through a symbolic link. */
@@ -83,7 +90,9 @@ const readJsonFile = (file: string): Readonly<Record<string, unknown>> =>
 async function readCloneUrl(top: string): Promise<string | null> {
   if (!existsSync(join(top, '.git'))) return null;
 
-  const answer = await nullOnDeployError(runProgram('git', ['-C', top, 'remote', 'get-url', 'origin']));
+  const answer = await nullOnDeployError(
+    runProgram('git', ['-C', top, 'remote', 'get-url', 'origin']),
+  );
   const url = answer?.stdout.trim() ?? '';
   return new RegExp(`/${NAME}(\\.git)?/?$`).test(url) ? url : null;
 }
@@ -97,7 +106,10 @@ function releasesOf(url: string): string | null {
   if (short !== undefined) return `github.com/${short}`;
 
   const host = gitUrlHost(url);
-  const path = /^(?:\w+(?:\+\w+)?:\/\/)?[^/:]+(?::\d+)?[/:]([\w.-]+\/[\w.-]+?)(?:\.git)?(?:[/#].*)?$/.exec(url)?.[1];
+  const path =
+    /^(?:\w+(?:\+\w+)?:\/\/)?[^/:]+(?::\d+)?[/:]([\w.-]+\/[\w.-]+?)(?:\.git)?(?:[/#].*)?$/.exec(
+      url,
+    )?.[1];
   return host === null || path === undefined ? null : `${host}/${path}`;
 }
 
@@ -110,7 +122,9 @@ export function updateSourceOfUrl(url: string): string | null {
 
   const plain = url.replace(/^git\+/, '').replace(/#.*$/, '');
   // Strip the credentials from the URL, because the result is written to a file that gets committed.
-  return /\.git$|^(ssh|git|file):\/\//.test(plain) ? plain.replace(/^(https?:\/\/)[^/@]*@/, '$1') : null;
+  return /\.git$|^(ssh|git|file):\/\//.test(plain)
+    ? plain.replace(/^(https?:\/\/)[^/@]*@/, '$1')
+    : null;
 }
 
 declare const LICENCES: string | null | undefined;

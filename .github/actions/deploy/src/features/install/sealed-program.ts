@@ -7,7 +7,8 @@ import { createHash } from 'node:crypto';
 const START_OF_LINE = '\n// program ';
 const CHECKSUM_LENGTH = 64;
 
-const checksumOf = (code: string | Buffer): string => createHash('sha256').update(code).digest('hex');
+const checksumOf = (code: string | Buffer): string =>
+  createHash('sha256').update(code).digest('hex');
 
 /** @param code one line of ASCII */
 export const sealProgram = (launcher: string, code: string): string =>

@@ -50,20 +50,29 @@ const chaptersOf = (readme: string): string[] => readme.replaceAll('\r\n', '\n')
  * Returns the functions that distinguish the GitHub template's files from the user's own.
  * @param initialCommit the repository's first commit; null if a person made that commit, and not GitHub from the template
  */
-export function createTemplateFileMatcher(initialCommit: InitialTemplateCommit | null): TemplateFileMatcher {
+export function createTemplateFileMatcher(
+  initialCommit: InitialTemplateCommit | null,
+): TemplateFileMatcher {
   const templateChapters = new Set([
     ...released.chapters,
     ...chaptersOf(initialCommit?.readme ?? '').map(chapter => digestOf(chapter.trim())),
   ]);
   return {
     isUnchanged: (path, text) =>
-      !NEVER_REMOVED.test(path) && (initialCommit?.unchangedPaths.has(path) === true || isAsReleased(path, text)),
+      !NEVER_REMOVED.test(path) &&
+      (initialCommit?.unchangedPaths.has(path) === true || isAsReleased(path, text)),
     hasPath: path =>
-      !NEVER_REMOVED.test(path) && (path in DIGESTS_BY_PATH || initialCommit?.allPaths.has(path) === true),
-    packageJsons: initialCommit === null ? released.manifests : [initialCommit.packageJson, ...released.manifests],
+      !NEVER_REMOVED.test(path) &&
+      (path in DIGESTS_BY_PATH || initialCommit?.allPaths.has(path) === true),
+    packageJsons:
+      initialCommit === null
+        ? released.manifests
+        : [initialCommit.packageJson, ...released.manifests],
     ownersReadmeChapters: readme => {
       const chapters = chaptersOf(readme);
-      const ownChapters = chapters.filter(chapter => !templateChapters.has(digestOf(chapter.trim())));
+      const ownChapters = chapters.filter(
+        chapter => !templateChapters.has(digestOf(chapter.trim())),
+      );
       return ownChapters.length === chapters.length ? null : ownChapters.join('').trim();
     },
   };

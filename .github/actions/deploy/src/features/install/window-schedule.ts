@@ -4,7 +4,11 @@ import { quoteCommand } from '#compiler/base/command-text.ts';
 import { type ClusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { MINUTES_PER_DAY } from '#compiler/contract/restart-window.ts';
-import { minutesBetweenScheduledRuns, utcOffsetMinutes, weeklyWindowOf } from '../../base/window-times.ts';
+import {
+  minutesBetweenScheduledRuns,
+  utcOffsetMinutes,
+  weeklyWindowOf,
+} from '../../base/window-times.ts';
 import { cronTimesAt, MINUTES_PER_WEEK, minutesOfCronTime } from './cron-times.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
 
@@ -36,7 +40,9 @@ interface CronLine {
 }
 
 /** Returns undefined if the cluster has no window, or is not compiled. */
-export function compiledWindowOf({ generatedFolder }: Pick<ClusterLocation, 'generatedFolder'>): string | undefined {
+export function compiledWindowOf({
+  generatedFolder,
+}: Pick<ClusterLocation, 'generatedFolder'>): string | undefined {
   const text = readBytesIfExists(join(generatedFolder, 'cluster.json'))?.toString();
   return text === undefined ? undefined : readClusterJson(text).cluster?.restart_window;
 }
@@ -54,15 +60,24 @@ function startsOf(text: string, [first, last]: StartRange, nowMs: number): numbe
   );
 
   const step = minutesBetweenScheduledRuns(window.closesAtMinute - window.opensAtMinute);
-  const delays = Array.from({ length: (last - first) / step + 1 }, (_, index) => first + index * step);
-  return openings.flatMap(opening => delays.map(delay => (opening + delay + MINUTES_PER_WEEK) % MINUTES_PER_WEEK));
+  const delays = Array.from(
+    { length: (last - first) / step + 1 },
+    (_, index) => first + index * step,
+  );
+  return openings.flatMap(opening =>
+    delays.map(delay => (opening + delay + MINUTES_PER_WEEK) % MINUTES_PER_WEEK),
+  );
 }
 
 /**
  * Returns the workflow with the times that these windows need; null if it has them. A person may have added others.
  * @param windows the values of `restart_window` in the repository
  */
-export function workflowForWindows(workflow: string, windows: readonly string[], nowMs: number): string | null {
+export function workflowForWindows(
+  workflow: string,
+  windows: readonly string[],
+  nowMs: number,
+): string | null {
   const lines = cronLinesOf(workflow);
   const wanted = [...new Set(windows)].flatMap(window =>
     cronTimesAt(startsOf(window, WRITTEN_STARTS, nowMs)).map(time => ({ time, window })),
@@ -72,15 +87,22 @@ export function workflowForWindows(workflow: string, windows: readonly string[],
       ? null
       : withCronLines(workflow, [{ time: ONCE_A_YEAR, window: undefined }]);
 
-  const minutesOf = (some: readonly CronLine[]) => new Set(some.flatMap(({ time }) => minutesOfCronTime(time)));
-  const isCurrent = ({ window }: CronLine): boolean => window !== undefined && windows.includes(window);
+  const minutesOf = (some: readonly CronLine[]) =>
+    new Set(some.flatMap(({ time }) => minutesOfCronTime(time)));
+  const isCurrent = ({ window }: CronLine): boolean =>
+    window !== undefined && windows.includes(window);
   const presentMinutes = minutesOf(lines);
   const neededMinutes = new Set(windows.flatMap(window => startsOf(window, NEEDED_STARTS, nowMs)));
-  const formerMinutes = minutesOf(lines.filter(line => line.window !== undefined && !isCurrent(line)));
-  if (containsAll(presentMinutes, neededMinutes) && containsAll(minutesOf(wanted), formerMinutes)) return null;
+  const formerMinutes = minutesOf(
+    lines.filter(line => line.window !== undefined && !isCurrent(line)),
+  );
+  if (containsAll(presentMinutes, neededMinutes) && containsAll(minutesOf(wanted), formerMinutes))
+    return null;
 
   // Another Node has written such a line, and would write it again.
-  const ofOtherRules = lines.filter(line => isCurrent(line) && wanted.every(({ time }) => time !== line.time));
+  const ofOtherRules = lines.filter(
+    line => isCurrent(line) && wanted.every(({ time }) => time !== line.time),
+  );
   return withCronLines(workflow, [...wanted, ...ofOtherRules]);
 }
 
@@ -88,7 +110,10 @@ const containsAll = (all: ReadonlySet<number>, some: ReadonlySet<number>): boole
   [...some].every(minute => all.has(minute));
 
 const cronLinesOf = (workflow: string): CronLine[] =>
-  [...(CRON_LINES.exec(workflow)?.[0] ?? '').matchAll(CRON_LINE)].map(([, time = '', window]) => ({ time, window }));
+  [...(CRON_LINES.exec(workflow)?.[0] ?? '').matchAll(CRON_LINE)].map(([, time = '', window]) => ({
+    time,
+    window,
+  }));
 
 function withCronLines(workflow: string, lines: readonly CronLine[]): string {
   const lineEnd = workflow.includes('\r\n') ? '\r\n' : '\n';

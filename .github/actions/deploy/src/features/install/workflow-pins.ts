@@ -9,7 +9,11 @@ const versionOf = (pin: string): string => /\bv(\d+(?:\.\d+)*)$/.exec(pin)?.[1] 
 const isHigher = (pin: string, reference: string): boolean =>
   isNewerProgramVersion(versionOf(pin), versionOf(reference));
 
-function withPinsOf(text: string, source: string, replaces: (offered: string, pin: string) => boolean): string {
+function withPinsOf(
+  text: string,
+  source: string,
+  replaces: (offered: string, pin: string) => boolean,
+): string {
   const pins = new Map([...source.matchAll(PINNED_ACTION)].map(([, action, pin]) => [action, pin]));
   return text.replace(PINNED_ACTION, (whole, action: string, pin: string) => {
     const offered = pins.get(action);
@@ -18,7 +22,8 @@ function withPinsOf(text: string, source: string, replaces: (offered: string, pi
 }
 
 /** Returns a released workflow with those pins of the user's that are higher. */
-export const withRaisedPins = (released: string, copy: string): string => withPinsOf(released, copy, isHigher);
+export const withRaisedPins = (released: string, copy: string): string =>
+  withPinsOf(released, copy, isHigher);
 
 /** Returns the user's workflow with the released pins in place of higher ones. A lowered pin stays, and is an edit. */
 export const withoutRaisedPins = (copy: string, released: string): string =>

@@ -37,7 +37,12 @@ const stepsOfAll = (workflows: TextsByPath): ActionStep[] =>
 /** Returns the steps that lack a secret of this cluster. @throws DeployError E_INPUT if a workflow is not YAML */
 export const secretGapsOf = (cluster: ClusterJson, workflows: TextsByPath): SecretGap[] =>
   stepsOfAll(workflows)
-    .map(step => ({ path: step.path, job: step.job, line: step.line, missing: missingVariablesOf(cluster, step) }))
+    .map(step => ({
+      path: step.path,
+      job: step.job,
+      line: step.line,
+      missing: missingVariablesOf(cluster, step),
+    }))
     .filter(({ missing }) => !isEmpty(missing));
 
 /**
@@ -71,7 +76,9 @@ const EMPTY_ENV = /^( +)env:\r?\n(?!\1 )/gm;
  * lines, so they must not make the file an edited one, which `update` leaves alone.
  */
 export const withoutAddedSecrets = (text: string, released: string): string =>
-  text.replace(SECRET_LINE, (line, name) => (released.includes(expressionOf(name)) ? line : '')).replace(EMPTY_ENV, '');
+  text
+    .replace(SECRET_LINE, (line, name) => (released.includes(expressionOf(name)) ? line : ''))
+    .replace(EMPTY_ENV, '');
 
 /** Returns a released workflow with the lines that `withoutAddedSecrets` takes from the user's, each in its job. */
 export function withAddedSecrets(path: string, text: string, released: string): string {
@@ -80,7 +87,9 @@ export function withAddedSecrets(path: string, text: string, released: string): 
   const earlier = actionStepsOf(path, text);
   return withVariables(path, released, ({ job, env }) => {
     const variables = Object.entries(earlier.find(step => step.job === job)?.env ?? {});
-    const added = variables.filter(([name, value]) => value === expressionOf(name) && env?.[name] === undefined);
+    const added = variables.filter(
+      ([name, value]) => value === expressionOf(name) && env?.[name] === undefined,
+    );
     return Object.fromEntries(added.map(([name]) => [name, expressionOf(name)]));
   });
 }
@@ -90,7 +99,11 @@ type Variables = SecretGap['missing'];
 const isEmpty = (variables: Variables): boolean => Object.keys(variables).length === 0;
 
 /** Edits the last step first, so that the places of the others stay valid. */
-const withVariables = (path: string, text: string, variablesFor: (step: ActionStep) => Variables): string =>
+const withVariables = (
+  path: string,
+  text: string,
+  variablesFor: (step: ActionStep) => Variables,
+): string =>
   actionStepsOf(path, text)
     .filter(step => !isEmpty(variablesFor(step)))
     .reduceRight((edited, step) => withStepVariables(edited, step, variablesFor(step)), text);
@@ -98,9 +111,14 @@ const withVariables = (path: string, text: string, variablesFor: (step: ActionSt
 const usualSecretOf = (variable: string, cluster: ClusterJson): string =>
   variable === cluster.password_env ? PASSWORD_SECRET : variable;
 
-function missingVariablesOf(cluster: ClusterJson, step: ActionStep, variablesFor = secretVariablesNeededBy): Variables {
+function missingVariablesOf(
+  cluster: ClusterJson,
+  step: ActionStep,
+  variablesFor = secretVariablesNeededBy,
+): Variables {
   // Without a window, that step never runs.
-  if (String(step.inputs['only-waiting']) === 'true' && cluster.restart_window === undefined) return {};
+  if (String(step.inputs['only-waiting']) === 'true' && cluster.restart_window === undefined)
+    return {};
 
   const mode = String(step.inputs['mode']);
   const dryRun = String(step.inputs['dry-run']) === 'true';
@@ -110,11 +128,17 @@ function missingVariablesOf(cluster: ClusterJson, step: ActionStep, variablesFor
   const missing = verbs
     .flatMap(verb => variablesFor({ mode: verb, dryRun }, cluster))
     .filter(variable => step.env !== null && passedValueOf(variable, cluster, step) === null);
-  return Object.fromEntries(missing.map(variable => [variable, expressionOf(usualSecretOf(variable, cluster))]));
+  return Object.fromEntries(
+    missing.map(variable => [variable, expressionOf(usualSecretOf(variable, cluster))]),
+  );
 }
 
 /** Returns what a step writes for a variable of cluster.yaml; null if it does not mention the variable. */
-function passedValueOf(variable: string, cluster: ClusterJson, { inputs, env }: ActionStep): string | null {
+function passedValueOf(
+  variable: string,
+  cluster: ClusterJson,
+  { inputs, env }: ActionStep,
+): string | null {
   const input = variable === cluster.password_env ? inputs['starrocks-password'] : undefined;
   const candidates = [input, env?.[ownVariableName(variable, cluster.cluster)], env?.[variable]];
   const value = candidates.find(candidate => candidate !== undefined);

@@ -41,7 +41,9 @@ export function actionStepsOf(path: string, text: string): ActionStep[] {
 
   const workflow: WorkflowPart | null = document.toJS();
   return Object.entries(workflow?.jobs ?? {}).flatMap(([job, jobPart]) => {
-    const steps: readonly (WorkflowPart | null)[] = Array.isArray(jobPart?.steps) ? jobPart.steps : [];
+    const steps: readonly (WorkflowPart | null)[] = Array.isArray(jobPart?.steps)
+      ? jobPart.steps
+      : [];
     return steps.flatMap((step, index) => {
       const node = document.getIn(['jobs', job, 'steps', index], true);
       if (step?.uses !== ACTION_IN_WORKFLOWS || !isMap(node)) return [];
@@ -58,11 +60,17 @@ export function actionStepsOf(path: string, text: string): ActionStep[] {
  * Returns the text of a workflow with more variables under the `env` of one of its steps.
  * @throws DeployError E_INPUT for a step that is written in an unusual form, such as with an alias
  */
-export function withStepVariables(text: string, step: ActionStep, variables: Readonly<Record<string, string>>): string {
+export function withStepVariables(
+  text: string,
+  step: ActionStep,
+  variables: Readonly<Record<string, string>>,
+): string {
   const entries = Object.entries(variables);
   const lines = entries.map(([name, value]) => `${name}: ${value}`);
   const env = step.node.get('env', true);
-  const inputsKey = step.node.items.map(({ key }) => key).find(key => isScalar(key) && key.value === 'with');
+  const inputsKey = step.node.items
+    .map(({ key }) => key)
+    .find(key => isScalar(key) && key.value === 'with');
 
   if (isMap(env) && env.range && env.flow === true) {
     const [brace] = env.range;
@@ -84,5 +92,9 @@ export function withStepVariables(text: string, step: ActionStep, variables: Rea
 function withLinesBefore(text: string, offset: number, lines: readonly string[]): string {
   const indentation = ' '.repeat(offset - text.lastIndexOf('\n', offset) - 1);
   const lineEnd = text.includes('\r\n') ? '\r\n' : '\n';
-  return [text.slice(0, offset), ...lines.map(line => `${line}${lineEnd}${indentation}`), text.slice(offset)].join('');
+  return [
+    text.slice(0, offset),
+    ...lines.map(line => `${line}${lineEnd}${indentation}`),
+    text.slice(offset),
+  ].join('');
 }

@@ -4,7 +4,8 @@ import { type LogQuery, type MeasuredLog, streamLogPart } from './read-logs.ts';
 const LINE_BREAK = 0x0a;
 const LONGEST_LINE_MIB = 2;
 
-export const bytesOfLog = ({ parts }: MeasuredLog): number => parts.reduce((sum, { bytes }) => sum + bytes, 0);
+export const bytesOfLog = ({ parts }: MeasuredLog): number =>
+  parts.reduce((sum, { bytes }) => sum + bytes, 0);
 
 /** Returns the size to which the largest logs are cut so that all fit into `limit`; Infinity if they fit as they are. */
 export function largestLogSize(sizes: readonly number[], limit: number): number {
@@ -64,7 +65,9 @@ export async function* wholeLinesOfLog(
       }
     }
 
-    if (droppedLines > 0) onGap(`lacks ${plural(droppedLines, 'line')} of more than ${LONGEST_LINE_MIB} MiB`);
-    if (receivedBytes < part.bytes - skipBytes) onGap(`${part.place} was rotated or removed while it was read`);
+    if (droppedLines > 0)
+      onGap(`lacks ${plural(droppedLines, 'line')} of more than ${LONGEST_LINE_MIB} MiB`);
+    if (receivedBytes < part.bytes - skipBytes)
+      onGap(`${part.place} was rotated or removed while it was read`);
   }
 }

@@ -11,7 +11,9 @@ import script from './read-logs.sh';
 /** The lines to read from one machine. Times are milliseconds since 1970 by its own clock. */
 export interface LogQuery {
   readonly connection: Pick<StreamingConnection, 'attach' | 'exec'>;
-  readonly host: Pick<CompiledHost, 'address'> & { readonly ssh: Pick<CompiledHost['ssh'], 'sudo'> };
+  readonly host: Pick<CompiledHost, 'address'> & {
+    readonly ssh: Pick<CompiledHost['ssh'], 'sudo'>;
+  };
   readonly sinceMs: number;
   readonly nowMs: number;
   /** Only lines with this text, in upper or lower case; '' for all. */
@@ -47,24 +49,31 @@ const logOfFile = (file: string): string =>
   file.replace(/(\.\d[\d.-]*)?(\.gz)?$/, '').replace(/(?<=\.[A-Z]+)\.log$/, '');
 
 /** Finds the logs, and how many bytes of each the query chooses. @throws DeployError if the machine does not answer */
-export async function measureLogs(query: LogQuery, places: readonly LogPlace[]): Promise<MeasuredLog[]> {
-  const output = await readText(outputOf(query, ['measure', ...places.flatMap(({ kind, place }) => [kind, place])]));
+export async function measureLogs(
+  query: LogQuery,
+  places: readonly LogPlace[],
+): Promise<MeasuredLog[]> {
+  const output = await readText(
+    outputOf(query, ['measure', ...places.flatMap(({ kind, place }) => [kind, place])]),
+  );
   const sizeLines = [...output.matchAll(/^size (\d+) (-|\w[\w.-]*) (\d+) (?:(.*) )?(\d+) $/gm)];
 
-  const files = sizeLines.flatMap(([, placeIndex, file = '', writtenSeconds, error = '', bytes]) => {
-    const logPlace = places[Number(placeIndex)];
-    if (logPlace === undefined) return [];
+  const files = sizeLines.flatMap(
+    ([, placeIndex, file = '', writtenSeconds, error = '', bytes]) => {
+      const logPlace = places[Number(placeIndex)];
+      if (logPlace === undefined) return [];
 
-    const { kind, place, name } = logPlace;
-    const source =
-      kind === 'container' || kind === 'conf'
-        ? { kind, place, name }
-        : { kind: 'log' as const, place: `${place}/${file}`, name: `${name}/${logOfFile(file)}` };
+      const { kind, place, name } = logPlace;
+      const source =
+        kind === 'container' || kind === 'conf'
+          ? { kind, place, name }
+          : { kind: 'log' as const, place: `${place}/${file}`, name: `${name}/${logOfFile(file)}` };
 
-    // A file is compressed after its rotation, so its last write may be later than that of the current file.
-    const order = file === logOfFile(file) ? Number.MAX_SAFE_INTEGER : Number(writtenSeconds);
-    return { ...source, order, error: error.trim(), bytes: Number(bytes) };
-  });
+      // A file is compressed after its rotation, so its last write may be later than that of the current file.
+      const order = file === logOfFile(file) ? Number.MAX_SAFE_INTEGER : Number(writtenSeconds);
+      return { ...source, order, error: error.trim(), bytes: Number(bytes) };
+    },
+  );
 
   return [...groupBy(files, ({ name }) => name)].map(([name, parts]) => ({
     name,
@@ -74,8 +83,11 @@ export async function measureLogs(query: LogQuery, places: readonly LogPlace[]):
 }
 
 /** Streams the measured lines of one file, without the first `skip` bytes. @throws DeployError */
-export const streamLogPart = (query: LogQuery, { kind, place, bytes }: LogPart, skip: number): AsyncIterable<Buffer> =>
-  outputOf(query, ['send', kind, place, `${skip}`, `${bytes - skip}`]);
+export const streamLogPart = (
+  query: LogQuery,
+  { kind, place, bytes }: LogPart,
+  skip: number,
+): AsyncIterable<Buffer> => outputOf(query, ['send', kind, place, `${skip}`, `${bytes - skip}`]);
 
 /** Anything before this line is output of the login shell. */
 const HEADING = '\nstarrocks-ha logs\n';

@@ -2,7 +2,11 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { beServiceName } from '#compiler/emit/service-folders.ts';
 import { Semaphore } from '../../base/async-limits.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
-import { createLogMasker, createLogStreamMasker, type LogMasker } from '../../base/safe-text/mask-logs.ts';
+import {
+  createLogMasker,
+  createLogStreamMasker,
+  type LogMasker,
+} from '../../base/safe-text/mask-logs.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
 import type { ObservedMachine } from '../../planner/world/machines/observed-machine.ts';
 import { allServicesOf, nodeServicesOf } from '../../planner/world/nodes/placement.ts';
@@ -58,8 +62,16 @@ export async function searchLogs(options: RunOptions, search: LogSearch): Promis
       if (machine === undefined) return [];
 
       const skewMs = machine.clock_skew_ms;
-      const period = { sinceMs: search.sinceMs && search.sinceMs + skewMs, nowMs: Date.now() + skewMs };
-      const query = { connection: connections.reached(host.address), host, text: search.text, ...period };
+      const period = {
+        sinceMs: search.sinceMs && search.sinceMs + skewMs,
+        nowMs: Date.now() + skewMs,
+      };
+      const query = {
+        connection: connections.reached(host.address),
+        host,
+        text: search.text,
+        ...period,
+      };
       const places = logPlacesOf(host, machine, options).filter(
         ({ kind }) => kind !== 'conf' || search.target === 'folder',
       );
@@ -75,11 +87,17 @@ export async function searchLogs(options: RunOptions, search: LogSearch): Promis
     const logs = (await Promise.all(measuring)).flat();
 
     const unreadMachines = hosts.flatMap(({ address, maintenance }): CollectedFile[] => {
-      const why = maintenance ? 'it is in maintenance' : machines.unreached.get(address)?.problem.message;
-      return why === undefined ? [] : [{ name: address, kind: 'other', bytes: 0, gaps: [`not read: ${why}`] }];
+      const why = maintenance
+        ? 'it is in maintenance'
+        : machines.unreached.get(address)?.problem.message;
+      return why === undefined
+        ? []
+        : [{ name: address, kind: 'other', bytes: 0, gaps: [`not read: ${why}`] }];
     });
 
-    const files = await copyLogs(logs, search, options.secrets, (address, error) => connections.failed(address, error));
+    const files = await copyLogs(logs, search, options.secrets, (address, error) =>
+      connections.failed(address, error),
+    );
     return {
       files: [...unreadMachines, ...files],
       problems: [...machines.unreached.values()].map(({ problem }) => problem),
@@ -104,7 +122,9 @@ function copyLogs(
     const size = bytesOfLog(log);
     const gaps = [
       ...log.errors,
-      ...(size > maxBytes ? [`cut to the newest ${fileSizeText(maxBytes)} of ${fileSizeText(size)}`] : []),
+      ...(size > maxBytes
+        ? [`cut to the newest ${fileSizeText(maxBytes)} of ${fileSizeText(size)}`]
+        : []),
     ];
 
     let bytes = 0;
@@ -117,7 +137,10 @@ function copyLogs(
     async function* maskedLines(): AsyncGenerator<string> {
       const mask = text === '' ? createLogStreamMasker(secrets) : maskerOfMatches(secrets);
       try {
-        for await (const lines of wholeLinesOfLog(query, log, maxBytes, { onBytes, onGap: gap => gaps.push(gap) }))
+        for await (const lines of wholeLinesOfLog(query, log, maxBytes, {
+          onBytes,
+          onGap: gap => gaps.push(gap),
+        }))
           yield mask(lines);
       } catch (error) {
         onFailure(query.host.address, error);
@@ -145,25 +168,36 @@ function maskerOfMatches(secrets: readonly string[]): LogMasker {
   return lines => lines.split('\n').map(mask).join('\n');
 }
 
-function logPlacesOf(host: CompiledHost, machine: ObservedMachine, { request }: RunOptions): LogPlace[] {
-  const isChosen = (name: string | null) => name === null || request.service === null || name === request.service;
+function logPlacesOf(
+  host: CompiledHost,
+  machine: ObservedMachine,
+  { request }: RunOptions,
+): LogPlace[] {
+  const isChosen = (name: string | null) =>
+    name === null || request.service === null || name === request.service;
   const containerOf = (name: string) => machine.containers.find(({ service }) => service === name);
   const nodes = nodeServicesOf(host).filter(({ name }) => isChosen(name));
   // An adopted container reads none of our files.
   const ownNodes = nodes.filter(({ name }) => containerOf(name)?.is_adopted !== true);
   const envFiles = host.files.filter(
-    ({ path, service }) => path.endsWith('.env') && ownNodes.some(({ name }) => service === null || service === name),
+    ({ path, service }) =>
+      path.endsWith('.env') && ownNodes.some(({ name }) => service === null || service === name),
   );
 
   const containers = allServicesOf(host)
     .filter(({ name }) => isChosen(name) && containerOf(name) !== undefined)
-    .map(({ name }): LogPlace => ({ kind: 'container', place: name, name: `${name}/container.log` }));
+    .map(
+      ({ name }): LogPlace => ({ kind: 'container', place: name, name: `${name}/container.log` }),
+    );
   const logFolders = nodes.flatMap((node): LogPlace[] => {
     const place = logFolderOf(node, machine);
     if (place === null) return [];
     return [{ kind: node.name === beServiceName('cn') ? 'cn' : node.kind, place, name: node.name }];
   });
-  const confPaths = [...ownNodes.flatMap(({ name }) => confPath(host, name)), ...envFiles.map(({ path }) => path)];
+  const confPaths = [
+    ...ownNodes.flatMap(({ name }) => confPath(host, name)),
+    ...envFiles.map(({ path }) => path),
+  ];
   const confFiles = confPaths.map(
     (path): LogPlace => ({ kind: 'conf', place: `${host.deploy_dir}/${path}`, name: path }),
   );
@@ -181,10 +215,17 @@ const MAIN_LOGS: Partial<Record<LogPlace['kind'], readonly string[]>> = {
 };
 
 /** A node may log elsewhere, or the SSH user may not open its folder. */
-const missingLogs = (places: readonly LogPlace[], measuredLogs: readonly MeasuredLog[]): MeasuredLog[] =>
+const missingLogs = (
+  places: readonly LogPlace[],
+  measuredLogs: readonly MeasuredLog[],
+): MeasuredLog[] =>
   places
     .flatMap(({ kind, name, place }) =>
-      (MAIN_LOGS[kind] ?? []).map(file => ({ name: `${name}/${file}`, parts: [], errors: [`not found in ${place}`] })),
+      (MAIN_LOGS[kind] ?? []).map(file => ({
+        name: `${name}/${file}`,
+        parts: [],
+        errors: [`not found in ${place}`],
+      })),
     )
     .filter(({ name }) => measuredLogs.every(log => log.name !== name));
 
@@ -193,7 +234,8 @@ function refuseSecretText(text: string, secrets: readonly string[]): void {
   if (redactText(text, secrets) === text) return;
   throw new DeployError({
     code: 'E_INPUT',
-    message: '--grep: The text has a secret of this cluster, and the search would send it to the machines.',
+    message:
+      '--grep: The text has a secret of this cluster, and the search would send it to the machines.',
     hint: 'Search for other words of that line.',
   });
 }

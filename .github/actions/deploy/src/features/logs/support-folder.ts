@@ -8,9 +8,19 @@ import type { RunOptions } from '../../run/run-state.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../dispatch.ts';
 import { readClusterHistory } from '../history/cluster-history.ts';
 import { historySince, renderHistory } from '../history/history-screen.ts';
-import { type CollectedFile, renderSupportIndex, renderVersions, SUPPORT_INDEX_HEADING } from './support-index.ts';
+import {
+  type CollectedFile,
+  renderSupportIndex,
+  renderVersions,
+  SUPPORT_INDEX_HEADING,
+} from './support-index.ts';
 
-const FILES = { index: 'index.txt', status: 'status.txt', versions: 'versions.txt', history: 'history.txt' } as const;
+const FILES = {
+  index: 'index.txt',
+  status: 'status.txt',
+  versions: 'versions.txt',
+  history: 'history.txt',
+} as const;
 
 /** The folder of `logs --out`. Only its owner can read the files. Each method throws E_OUT if it cannot write. */
 export class SupportFolder {
@@ -54,16 +64,27 @@ export class SupportFolder {
   }
 
   /** Adds `status` with the tables of the nodes, the versions and `history`. A cluster that is down leaves gaps in them. */
-  async addClusterState(input: ClusterCommandInput, run: RunOptions, sinceMs: number): Promise<CollectedFile[]> {
+  async addClusterState(
+    input: ClusterCommandInput,
+    run: RunOptions,
+    sinceMs: number,
+  ): Promise<CollectedFile[]> {
     const mask = createLogMasker(run.secrets);
-    const addFile = async (name: string, text: string, gaps: readonly string[]): Promise<CollectedFile> => {
+    const addFile = async (
+      name: string,
+      text: string,
+      gaps: readonly string[],
+    ): Promise<CollectedFile> => {
       await this.write(name, mask(text));
       return { name, kind: 'other', bytes: Buffer.byteLength(text), gaps };
     };
 
     const context = { env: process.env, onProgress: run.onProgress, signal: run.signal };
     let failure = 'no leader has answered';
-    const status = await dispatchClusterCommand({ ...input, mode: 'status', service: '' }, context).catch(error => {
+    const status = await dispatchClusterCommand(
+      { ...input, mode: 'status', service: '' },
+      context,
+    ).catch(error => {
       if (!(error instanceof DeployError)) throw error;
       failure = error.problem.message;
       return null;
@@ -74,7 +95,8 @@ export class SupportFolder {
     const details = renderHistory(history, 'details', Date.now());
 
     const layout = { terminalWidth: Number.POSITIVE_INFINITY, showsAllColumns: true };
-    const statusText = status === null ? `${failure}\n` : renderRunAsPlainText(status, 'never', layout);
+    const statusText =
+      status === null ? `${failure}\n` : renderRunAsPlainText(status, 'never', layout);
     const hasNodeTables = status !== null && status.frontends.length > 0;
     const statusGaps = hasNodeTables
       ? []

@@ -65,8 +65,12 @@ export function renderVersions(
   declared: string,
   rows: Pick<RunReport, 'frontends' | 'backends' | 'compute_nodes'> | null,
 ): string {
-  const nodes = Object.entries({ FE: rows?.frontends, BE: rows?.backends, CN: rows?.compute_nodes }).flatMap(
-    ([Node, rowsOfKind = []]) => rowsOfKind.map(({ IP = '', Version = '' }) => ({ Node, IP, Version })),
+  const nodes = Object.entries({
+    FE: rows?.frontends,
+    BE: rows?.backends,
+    CN: rows?.compute_nodes,
+  }).flatMap(([Node, rowsOfKind = []]) =>
+    rowsOfKind.map(({ IP = '', Version = '' }) => ({ Node, IP, Version })),
   );
   const table = mysqlTable(nodes) || 'No FE has told which versions run.';
   return `starrocks-ha ${VERSION}\nStarRocks in cluster.yaml: ${declared}\n${table}\n`;

@@ -3,12 +3,20 @@ import { type KnownOrUnknown, unknownWithReason } from '#compiler/base/known-or-
 import { plural } from '#compiler/base/message-text.ts';
 import { shellLine } from '#compiler/base/shell-words.ts';
 import { manualWay } from '#compiler/base/way-out.ts';
-import { compareReleases, RELEASE_SERIES, seriesOf, UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
+import {
+  compareReleases,
+  RELEASE_SERIES,
+  seriesOf,
+  UNUSABLE_RELEASES,
+} from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import { type Assessment, assessFacts } from '../../diagnose/assessment/assessment.ts';
 import type { MachineState } from '../../diagnose/assessment/machine-states.ts';
 import { leaderRow } from '../../planner/world/nodes/member-rows.ts';
-import type { InventoryByAddress, RunningNode } from '../../remote/machine/observation/inventory-types.ts';
+import type {
+  InventoryByAddress,
+  RunningNode,
+} from '../../remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { machineTable } from '../../report/machine-table.ts';
@@ -44,13 +52,19 @@ export interface ClusterAssessment {
  * Assesses the health of a running cluster from what StarRocks reports.
  * @param machines the facts read from each machine over SSH; empty if SSH was not used
  */
-export function assessCluster(survey: ClusterSurvey, machines: InventoryByAddress = {}): ClusterAssessment {
+export function assessCluster(
+  survey: ClusterSurvey,
+  machines: InventoryByAddress = {},
+): ClusterAssessment {
   const facts = assessmentFactsOfSurvey(survey, machines);
   const { machines: machineStates, ...assessment } = assessFacts('The cluster', facts);
   const releases = [...hostsByRelease(survey).keys()].sort(compareReleases);
   const [oldest] = releases;
 
-  const findings = sortFindingsBySeverity([...clusterFindings(survey, facts), ...machineFindings(machines)]);
+  const findings = sortFindingsBySeverity([
+    ...clusterFindings(survey, facts),
+    ...machineFindings(machines),
+  ]);
   const hint = findings.find(({ level, todo }) => level === 'bad' && todo !== '')?.todo;
 
   return {
@@ -77,21 +91,30 @@ type NamedAnswer = readonly [what: string, answer: KnownOrUnknown<unknown>];
 function blindSpots(cluster: ClusterSurvey, machines: InventoryByAddress): BlindSpot[] {
   const { tablets, table_replication, be_settings, disks, fe_settings, backends } = cluster;
   const hostById = new Map(backends.map(({ id, host }) => [id, host]));
-  const disksByHost = Object.entries(disks).map(([id, answer]): NamedAnswer => [hostById.get(id) ?? id, answer]);
+  const disksByHost = Object.entries(disks).map(
+    ([id, answer]): NamedAnswer => [hostById.get(id) ?? id, answer],
+  );
 
   const answers: NamedAnswer[] = [
     ['missing replicas', tablets],
     ['tables with few replicas', table_replication],
     ['settings of BEs', be_settings],
-    ...(cluster.stopped_loads === undefined ? [] : [['routine loads', cluster.stopped_loads] as const]),
-    ...(cluster.stopped_views === undefined ? [] : [['materialized views', cluster.stopped_views] as const]),
+    ...(cluster.stopped_loads === undefined
+      ? []
+      : [['routine loads', cluster.stopped_loads] as const]),
+    ...(cluster.stopped_views === undefined
+      ? []
+      : [['materialized views', cluster.stopped_views] as const]),
     ...onHosts('disks of BEs', disksByHost),
     ...onHosts('settings of FEs', Object.entries(fe_settings)),
     ...onHosts('blacklists of FEs', Object.entries(cluster.blacklists_by_fe ?? {})),
     ...onHosts('the machines themselves', Object.entries(machines)),
     ...onHosts('StarRocks processes', Object.entries(machines).map(processesVisible)),
   ];
-  return [...unknownsByReason(answers)].map(([why, subjects]) => ({ what: subjects.join(', '), why }));
+  return [...unknownsByReason(answers)].map(([why, subjects]) => ({
+    what: subjects.join(', '),
+    why,
+  }));
 }
 
 const processesVisible = ([host, machine]: MachinesEntry): NamedAnswer => [
@@ -125,11 +148,13 @@ function unknownsByReason(answers: readonly NamedAnswer[]): Map<string, string[]
 function releaseAdvice(release: string): string[] {
   const index = RELEASE_SERIES.findIndex(({ name }) => name === seriesOf(release));
   const series = RELEASE_SERIES[index];
-  if (series === undefined) return [`This program does not know StarRocks ${seriesOf(release)}: look for a newer one.`];
+  if (series === undefined)
+    return [`This program does not know StarRocks ${seriesOf(release)}: look for a newer one.`];
 
   const advice: string[] = [];
   const defect = UNUSABLE_RELEASES.get(release);
-  if (defect !== undefined) advice.push(`StarRocks ${release} ${defect.why}. Take ${defect.replacementRelease}.`);
+  if (defect !== undefined)
+    advice.push(`StarRocks ${release} ${defect.why}. Take ${defect.replacementRelease}.`);
 
   const hasNewerPatch = compareReleases(release, series.newestPatch) < 0;
   advice.push(
@@ -157,7 +182,9 @@ function nextSeriesAdvice(from: string, to: string, java: number | null): string
   return [
     `The next series is ${seriesOf(to)}, now at ${to}. Upgrade BEs first, then FEs, and the leader last.`,
     ...(obstacle === null ? [] : [`Before ${seriesOf(to)}: ${obstacle.why}.`]),
-    ...(java === null ? [] : [`${seriesOf(to)} is built for Java ${java}, which its container images bring.`]),
+    ...(java === null
+      ? []
+      : [`${seriesOf(to)} is built for Java ${java}, which its container images bring.`]),
     ...(rollbackWarning === null ? [] : [rollbackWarning]),
   ];
 }
@@ -166,9 +193,14 @@ function nextSeriesAdvice(from: string, to: string, java: number | null): string
  * Returns the steps that move nodes without a container into containers, on the same data; [] if there are no such
  * nodes. The program leaves these steps to the user, because each machine stops for a minute.
  */
-function containerMigrationSteps({ answering_fe, frontends }: ClusterSurvey, machines: InventoryByAddress): string[] {
+function containerMigrationSteps(
+  { answering_fe, frontends }: ClusterSurvey,
+  machines: InventoryByAddress,
+): string[] {
   const unmigrated = Object.entries(machines).flatMap(([address, machine]) => {
-    const nodes = machine.known ? machine.value.nodes.filter(({ container }) => container === null) : [];
+    const nodes = machine.known
+      ? machine.value.nodes.filter(({ container }) => container === null)
+      : [];
     return nodes.length === 0 ? [] : [{ address, nodes }];
   });
   if (unmigrated.length === 0) return [];
@@ -202,7 +234,10 @@ export function renderClusterAssessment(assessment: ClusterAssessment, colour: C
   const titled = (title: string, lines: string[]): string[] =>
     lines.length === 0 ? [] : [paint('bold', title), ...lines];
 
-  const opening = verdict.length === 0 ? [headline(assessment), caveat] : [verdict.join(' '), headline(assessment)];
+  const opening =
+    verdict.length === 0
+      ? [headline(assessment), caveat]
+      : [verdict.join(' '), headline(assessment)];
   const releaseLines = next_release.flatMap(line => wrapText(line, 2));
   const unseenLines = unseen.flatMap(({ what, why }) => wrapText(`${what}: ${why}.`, 2));
   const sections = [
@@ -228,4 +263,5 @@ function headline({ asked, releases, assessment, findings }: ClusterAssessment):
 const findingNote = ({ level, text, todo }: AssessmentFinding): Note =>
   newNote({ severity: level === 'bad' ? 'error' : 'warning', message: text, hint: todo });
 
-const numberedStep = (text: string, index: number): string[] => wrapWithHangingIndent(`  ${index + 1}. `, text);
+const numberedStep = (text: string, index: number): string[] =>
+  wrapWithHangingIndent(`  ${index + 1}. `, text);

@@ -1,7 +1,11 @@
 import { capitalize } from '#compiler/base/message-text.ts';
 import { isHostNameRatherThanIp, isIpv6 } from '#compiler/contract/address.ts';
 import { lacksScheme, volumeEndpointOf } from '#compiler/contract/s3-endpoint.ts';
-import { type ImportedCluster, type ImportSuccess, writeClusterYaml } from '#compiler/import/write.ts';
+import {
+  type ImportedCluster,
+  type ImportSuccess,
+  writeClusterYaml,
+} from '#compiler/import/write.ts';
 import { type FePortName, fePortNames } from '#compiler/ports/names.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { addressKind, isMachineAddress } from '#compiler/rules/addresses.ts';
@@ -11,7 +15,10 @@ import type { HostYamlInput, SharedDataYamlInput } from '#compiler/schema/cluste
 import { DeployError } from '../../base/error.ts';
 import { leaderRow, renameHostSql } from '../../planner/world/nodes/member-rows.ts';
 import type { FrontendRow } from '../../planner/world/nodes/status-rows.ts';
-import type { InventoryByAddress, MachineInventory } from '../../remote/machine/observation/inventory-types.ts';
+import type {
+  InventoryByAddress,
+  MachineInventory,
+} from '../../remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { importedHostEntry } from './host-entry.ts';
@@ -171,13 +178,16 @@ function releaseOfLeader(cluster: ClusterSurvey, note: AddNote): string {
  * voting FE. An FE's name ends with the time when it was added.
  */
 function founderAddress({ frontends }: ClusterSurvey): string {
-  const addedAt = ({ name }: FrontendRow): number => Number(/_(\d+)$/.exec(name)?.[1] ?? Number.POSITIVE_INFINITY);
+  const addedAt = ({ name }: FrontendRow): number =>
+    Number(/_(\d+)$/.exec(name)?.[1] ?? Number.POSITIVE_INFINITY);
   const voters = frontends.filter(({ role }) => role !== 'OBSERVER');
   return voters.toSorted((a, b) => addedAt(a) - addedAt(b))[0]?.host ?? '';
 }
 
 function replicasOf({ fe_settings }: ClusterSurvey): number | undefined {
-  const [settings] = Object.values(fe_settings).flatMap(answer => (answer.known ? [answer.value] : []));
+  const [settings] = Object.values(fe_settings).flatMap(answer =>
+    answer.known ? [answer.value] : [],
+  );
   const replicas = settings?.['default_replication_num'];
   return replicas === undefined ? undefined : Number(replicas);
 }
@@ -200,12 +210,17 @@ const reachedMachines = (machines: InventoryByAddress): MachineInventory[] =>
   Object.values(machines).flatMap(machine => (machine.known ? [machine.value] : []));
 
 /** Returns the `images` key of cluster.yaml if the nodes run other Docker images than StarRocks' official ones. */
-function imagesOf(machines: InventoryByAddress, release: string, note: AddNote): { images?: Record<string, string> } {
+function imagesOf(
+  machines: InventoryByAddress,
+  release: string,
+  note: AddNote,
+): { images?: Record<string, string> } {
   const allNodes = reachedMachines(machines).flatMap(machine => machine.nodes);
   const images = (['fe', 'be'] as const).flatMap(kind => {
     const nodes = allNodes.filter(node => node.kind === kind);
     const [image, ...others] = new Set(nodes.flatMap(({ container }) => container?.image ?? []));
-    if (others.length > 0) note(`the ${kind.toUpperCase()}s run several images: ${[image, ...others].join(', ')}`);
+    if (others.length > 0)
+      note(`the ${kind.toUpperCase()}s run several images: ${[image, ...others].join(', ')}`);
     if (image === undefined || image === `starrocks/${kind}-ubuntu:${release}`) return [];
 
     if (!isPinnedImage(image)) {
@@ -228,7 +243,9 @@ function variablesOf(
   const values = variables?.known === true ? variables.value : {};
   const lines = Object.entries(values).flatMap(([name, value]) => {
     if (!hasOnlySafeCharacters(value)) {
-      note(`the global variable ${name} has characters that cluster.yaml does not take, and stays as it is`);
+      note(
+        `the global variable ${name} has characters that cluster.yaml does not take, and stays as it is`,
+      );
       return [];
     }
 
@@ -239,12 +256,20 @@ function variablesOf(
   return lines.length === 0 ? {} : { variables: Object.fromEntries(lines) };
 }
 
-function noteUnseen({ fe_settings, be_settings }: ClusterSurvey, machines: InventoryByAddress, note: AddNote): void {
-  const unreadFes = Object.entries(fe_settings).flatMap(([host, answer]) => (answer.known ? [] : [host]));
+function noteUnseen(
+  { fe_settings, be_settings }: ClusterSurvey,
+  machines: InventoryByAddress,
+  note: AddNote,
+): void {
+  const unreadFes = Object.entries(fe_settings).flatMap(([host, answer]) =>
+    answer.known ? [] : [host],
+  );
   if (unreadFes.length > 0)
     note(`the settings of the FEs on ${addressRangeText(unreadFes)} are not known: check fe_conf`);
   if (!be_settings.known)
-    note('the BEs did not report their settings: be_conf has what their conf files say, if they were seen');
+    note(
+      'the BEs did not report their settings: be_conf has what their conf files say, if they were seen',
+    );
 
   if (reachedMachines(machines).length === 0) {
     const unreached = Object.values(machines).find(machine => !machine.known);
@@ -265,7 +290,8 @@ function noteUnseen({ fe_settings, be_settings }: ClusterSurvey, machines: Inven
 }
 
 /** Whether a storage volume property is a secret: either StarRocks masks it with asterisks, or it looks like one. */
-const isSecret = ([name, value]: readonly [string, string]): boolean => /^\*+$/.test(value) || holdsSecret(name, value);
+const isSecret = ([name, value]: readonly [string, string]): boolean =>
+  /^\*+$/.test(value) || holdsSecret(name, value);
 
 /** Returns the `shared_data` section of cluster.yaml, made from the storage volume; null if BEs hold the data. */
 function sharedDataEntry({ volume }: ClusterSurvey, note: AddNote): SharedDataYamlInput | null {
@@ -276,14 +302,20 @@ function sharedDataEntry({ volume }: ClusterSurvey, note: AddNote): SharedDataYa
   // cluster.yaml must name the scheme that the nodes use.
   const properties = shown['aws.s3.endpoint'] ? { ...shown, 'aws.s3.endpoint': endpoint } : shown;
   if (lacksScheme(shown))
-    note('the endpoint of the storage volume has no scheme, so it gets http://: write https:// if the server has TLS');
+    note(
+      'the endpoint of the storage volume has no scheme, so it gets http://: write https:// if the server has TLS',
+    );
 
   // Drop unset and disabled properties, which StarRocks lists too.
-  const enabled = Object.entries(properties).filter(([, value]) => value !== '' && value !== 'false');
+  const enabled = Object.entries(properties).filter(
+    ([, value]) => value !== '' && value !== 'false',
+  );
   const secrets = enabled.filter(isSecret).map(([name]) => [name, suggestEnvName(name)] as const);
   const plain = enabled.filter(property => !isSecret(property));
   if (secrets.length > 0)
-    note(`give the run the secrets of the storage volume as ${secrets.map(([, name]) => name).join(' and ')}`);
+    note(
+      `give the run the secrets of the storage volume as ${secrets.map(([, name]) => name).join(' and ')}`,
+    );
 
   return {
     location,

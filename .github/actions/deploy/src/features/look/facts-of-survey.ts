@@ -10,7 +10,12 @@ import {
   memberOfFrontendRow,
   withBlacklistReadings,
 } from '../../diagnose/assessment/members.ts';
-import { isVoter, leaderRow, missesHeartbeats, newestHeartbeat } from '../../planner/world/nodes/member-rows.ts';
+import {
+  isVoter,
+  leaderRow,
+  missesHeartbeats,
+  newestHeartbeat,
+} from '../../planner/world/nodes/member-rows.ts';
 import { Quorum, type Vote } from '../../planner/world/nodes/quorum.ts';
 import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
 import { UNSEEN_WRITE_RULES } from '../../planner/world/replicas/write-rules.ts';
@@ -24,7 +29,10 @@ const DEFAULT_REPLICAS = 3;
 const VOTES: Partial<Record<Member['condition'], Vote>> = { up: 'serving', unknown: 'possible' };
 
 /** Returns the facts for the assessment of a cluster that has no cluster.yaml. */
-export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: InventoryByAddress = {}): AssessmentFacts {
+export function assessmentFactsOfSurvey(
+  survey: ClusterSurvey,
+  machines: InventoryByAddress = {},
+): AssessmentFacts {
   const { fe_settings, tablets, table_replication } = survey;
   const withCheckedCondition = conditionChecker(survey, machines);
 
@@ -32,12 +40,16 @@ export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: Invento
   const voters = frontends.filter(({ row }) => row !== null && isVoter(row));
   const backendsAndComputeNodes = [
     ...survey.backends.map(row => backendMember(survey, row)),
-    ...survey.compute_nodes.map((row): BackendMember => ({ ...memberOfBackendRow(row), kind: 'CN' })),
+    ...survey.compute_nodes.map(
+      (row): BackendMember => ({ ...memberOfBackendRow(row), kind: 'CN' }),
+    ),
   ];
   const backends = backendsAndComputeNodes
     .map(withCheckedCondition)
     .map(backend => withBlacklistReadings(backend, blacklistReadingsOf(survey, backend)));
-  const [settings] = Object.values(fe_settings).flatMap(answer => (answer.known ? [answer.value] : []));
+  const [settings] = Object.values(fe_settings).flatMap(answer =>
+    answer.known ? [answer.value] : [],
+  );
 
   return {
     leader: leaderOf(survey),
@@ -45,17 +57,28 @@ export function assessmentFactsOfSurvey(survey: ClusterSurvey, machines: Invento
     backends,
     quorum: new Quorum(
       'leader',
-      voters.map(({ address, condition }) => ({ address, node: null, vote: VOTES[condition] ?? 'none' })),
+      voters.map(({ address, condition }) => ({
+        address,
+        node: null,
+        vote: VOTES[condition] ?? 'none',
+      })),
     ),
     isOnObjectStorage: survey.volume !== undefined,
     defaultReplicas: Number(settings?.['default_replication_num'] ?? DEFAULT_REPLICAS),
     replicas: survey.replicas ?? NOT_READ,
     table_replication,
     write_rules: survey.write_rules ?? UNSEEN_WRITE_RULES,
-    tabletTotals: mapKnown(tablets, totals => ({ unhealthy_internal: 0, inconsistent: 0, ...totals })),
+    tabletTotals: mapKnown(tablets, totals => ({
+      unhealthy_internal: 0,
+      inconsistent: 0,
+      ...totals,
+    })),
     unreadableTables: [],
     hasUnreadBlacklist: Object.values(survey.blacklists_by_fe ?? {}).some(({ known }) => !known),
-    health: [...healthOfFrontends(survey).flat(), ...survey.backends.flatMap(row => healthOfBackend(survey, row))],
+    health: [
+      ...healthOfFrontends(survey).flat(),
+      ...survey.backends.flatMap(row => healthOfBackend(survey, row)),
+    ],
     proxies: 'up',
   };
 }
@@ -67,14 +90,19 @@ function leaderOf({ has_leader, frontends }: ClusterSurvey): AssessmentFacts['le
 }
 
 /** Returns a function that corrects the condition in a member's row by what the survey itself has seen of the node. */
-function conditionChecker(survey: ClusterSurvey, machines: InventoryByAddress): <M extends Member>(member: M) => M {
+function conditionChecker(
+  survey: ClusterSurvey,
+  machines: InventoryByAddress,
+): <M extends Member>(member: M) => M {
   const { has_leader, fe_settings } = survey;
 
   // Without a leader, the rows still show dead nodes alive. An FE then counts only if it answers itself, and a BE or CN
   // unless both its machine's FE and SSH are silent.
   const areRowsStale = !has_leader && Object.values(fe_settings).some(({ known }) => known);
   const isSilent = ({ kind, address }: Member): boolean =>
-    areRowsStale && fe_settings[address]?.known === false && (kind === 'FE' || machines[address]?.known === false);
+    areRowsStale &&
+    fe_settings[address]?.known === false &&
+    (kind === 'FE' || machines[address]?.known === false);
 
   const newestOfFes = newestHeartbeat(survey.frontends);
   const newestOfBes = newestHeartbeat([...survey.backends, ...survey.compute_nodes]);
@@ -90,7 +118,10 @@ function conditionChecker(survey: ClusterSurvey, machines: InventoryByAddress): 
   };
 }
 
-function portOf({ doubtful_ports = {} }: ClusterSurvey, { row }: Pick<Member, 'row'>): PortState | undefined {
+function portOf(
+  { doubtful_ports = {} }: ClusterSurvey,
+  { row }: Pick<Member, 'row'>,
+): PortState | undefined {
   if (row === null) return undefined;
 
   const port = 'query_port' in row ? row.query_port : row.http_port;
@@ -100,15 +131,20 @@ function portOf({ doubtful_ports = {} }: ClusterSurvey, { row }: Pick<Member, 'r
 /** If all other FEs are alive and out of reach, this computer is behind a firewall or a tunnel, and the leader's word counts. */
 function hasLostItsPort(survey: ClusterSurvey, member: Member): boolean {
   const port = portOf(survey, member);
-  if (member.kind !== 'FE' || port !== 'unreachable') return port === 'closed' || port === 'unreachable';
+  if (member.kind !== 'FE' || port !== 'unreachable')
+    return port === 'closed' || port === 'unreachable';
 
-  const others = survey.frontends.filter(({ host, query_port }) => survey.answering_fe !== hostPort(host, query_port));
+  const others = survey.frontends.filter(
+    ({ host, query_port }) => survey.answering_fe !== hostPort(host, query_port),
+  );
   return !others.every(row => portOf(survey, { row }) === 'unreachable');
 }
 
 function backendMember(survey: ClusterSurvey, row: BackendRow): BackendMember {
   const disks = survey.disks[row.id];
-  const isFull = healthOfBackend(survey, row).some(({ check, level }) => check === DISK_FULL && level === 'fail');
+  const isFull = healthOfBackend(survey, row).some(
+    ({ check, level }) => check === DISK_FULL && level === 'fail',
+  );
   const affectedDisks = disks?.known === true && disks.value.length === 1 ? 'all' : 'some';
   return { ...memberOfBackendRow(row), fullDisks: isFull ? affectedDisks : 'none' };
 }

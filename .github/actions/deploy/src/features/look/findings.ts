@@ -5,7 +5,12 @@ import { type JudgedCheck, judgeLoads, judgeViews } from '#compiler/health/healt
 import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { journalState } from '../../diagnose/assessment/client-effects.ts';
-import { type AssessmentFacts, allMembers, isKnownToRun, type Member } from '../../diagnose/assessment/members.ts';
+import {
+  type AssessmentFacts,
+  allMembers,
+  isKnownToRun,
+  type Member,
+} from '../../diagnose/assessment/members.ts';
 import { memberEndpoint } from '../../planner/world/nodes/member-rows.ts';
 import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
 import { qualifiedTableName } from '../../planner/world/replicas/replica-map.ts';
@@ -39,7 +44,9 @@ export const warningFinding = (code: string, text: string, todo = ''): Assessmen
   todo,
 });
 
-export const sortFindingsBySeverity = (findings: readonly AssessmentFinding[]): AssessmentFinding[] => [
+export const sortFindingsBySeverity = (
+  findings: readonly AssessmentFinding[],
+): AssessmentFinding[] => [
   ...findings.filter(({ level }) => level === 'bad'),
   ...findings.filter(({ level }) => level === 'warning'),
 ];
@@ -65,7 +72,10 @@ export function clusterFindings(
   ]);
 }
 
-function nodeFindings({ has_leader, backends }: ClusterSurvey, facts: AssessmentFacts): AssessmentFinding[] {
+function nodeFindings(
+  { has_leader, backends }: ClusterSurvey,
+  facts: AssessmentFacts,
+): AssessmentFinding[] {
   const leaderless = has_leader
     ? []
     : [
@@ -97,7 +107,10 @@ function downFinding({ condition, kind, address, row }: Member): AssessmentFindi
 }
 
 const drainingFinding = ({ host, tablet_num }: BackendRow): AssessmentFinding =>
-  warningFinding('draining', `The BE on ${host} is being decommissioned: ${plural(tablet_num, 'tablet')} left.`);
+  warningFinding(
+    'draining',
+    `The BE on ${host} is being decommissioned: ${plural(tablet_num, 'tablet')} left.`,
+  );
 
 function quorumFindings({ frontends }: ClusterSurvey): AssessmentFinding[] {
   const voters = frontends.filter(({ role }) => role !== 'OBSERVER').length;
@@ -107,7 +120,13 @@ function quorumFindings({ frontends }: ClusterSurvey): AssessmentFinding[] {
     voters < 3
       ? `The cluster has ${plural(voters, 'voting FE')}, so it stops when one fails.`
       : `${voters} voting FEs survive no more failures than ${voters - 1}.`;
-  return [warningFinding('fe-count', text, 'Run three or five follower FEs: add one, or make one an observer.')];
+  return [
+    warningFinding(
+      'fe-count',
+      text,
+      'Run three or five follower FEs: add one, or make one an observer.',
+    ),
+  ];
 }
 
 function tabletFindings({ tablets }: ClusterSurvey): AssessmentFinding[] {
@@ -118,8 +137,16 @@ function tabletFindings({ tablets }: ClusterSurvey): AssessmentFinding[] {
   const todo = "Stop no BE until SHOW PROC '/statistic' says UnhealthyTabletNum 0.";
   return [
     unhealthy_internal === unhealthy
-      ? warningFinding('tablets-unhealthy', `${count}, only in StarRocks' own database ${STATISTICS_DATABASE}.`, todo)
-      : failureFinding('tablets-unhealthy', `${count}: a replica is missing, lags behind, or is to move.`, todo),
+      ? warningFinding(
+          'tablets-unhealthy',
+          `${count}, only in StarRocks' own database ${STATISTICS_DATABASE}.`,
+          todo,
+        )
+      : failureFinding(
+          'tablets-unhealthy',
+          `${count}: a replica is missing, lags behind, or is to move.`,
+          todo,
+        ),
   ];
 }
 
@@ -129,18 +156,22 @@ export function findingsOfHealthChecks(checks: readonly JudgedCheck[]): Assessme
   const unreadMessages = new Set<string>();
   for (const { check, level, message, wasNotAsked } of checks) {
     if (level === 'fail') findings.push(failureFinding(check.name, message, check.advice.hint));
-    else if (level !== 'unknown') findings.push(warningFinding(check.name, message, check.advice.hint));
+    else if (level !== 'unknown')
+      findings.push(warningFinding(check.name, message, check.advice.hint));
     else if (!wasNotAsked) unreadMessages.add(message);
   }
 
-  const unread = [...unreadMessages].map(message => warningFinding('health-unread', message, 'Look again later.'));
+  const unread = [...unreadMessages].map(message =>
+    warningFinding('health-unread', message, 'Look again later.'),
+  );
   return [...findings, ...unread];
 }
 
 function backendHealthFindings(survey: ClusterSurvey): AssessmentFinding[] {
   return survey.backends.flatMap((row): AssessmentFinding[] => {
     const answer = survey.disks[row.id];
-    const broken = answer?.known === true ? answer.value.filter(({ state }) => state !== 'ONLINE') : [];
+    const broken =
+      answer?.known === true ? answer.value.filter(({ state }) => state !== 'ONLINE') : [];
     return [
       ...broken.map(({ path, state }) =>
         failureFinding(
@@ -163,9 +194,12 @@ function replicaFindings({ table_replication, backends }: ClusterSurvey): Assess
   if (!table_replication.known) return [];
 
   const tablesWith = (replicas: number): string[] =>
-    table_replication.value.filter(({ fewest_replicas }) => fewest_replicas === replicas).map(qualifiedTableName);
+    table_replication.value
+      .filter(({ fewest_replicas }) => fewest_replicas === replicas)
+      .map(qualifiedTableName);
   const machineCount = new Set(backends.map(({ host }) => host)).size;
-  const addMachines = machineCount < 3 ? 'Three BEs on machines of their own can hold three replicas.' : '';
+  const addMachines =
+    machineCount < 3 ? 'Three BEs on machines of their own can hold three replicas.' : '';
   const findings: AssessmentFinding[] = [];
 
   const withOne = tablesWith(1);
@@ -188,9 +222,17 @@ function releaseFindings(survey: ClusterSurvey): AssessmentFinding[] {
   const findings: AssessmentFinding[] = [];
 
   if (releases.size > 1) {
-    const places = [...releases].map(([release, hosts]) => `${release} on ${addressRangeText(hosts)}`);
+    const places = [...releases].map(
+      ([release, hosts]) => `${release} on ${addressRangeText(hosts)}`,
+    );
     const text = `The nodes run ${releases.size} releases: ${places.join('; ')}.`;
-    findings.push(warningFinding('mixed-releases', text, 'Finish the upgrade: BEs first, then FEs, the leader last.'));
+    findings.push(
+      warningFinding(
+        'mixed-releases',
+        text,
+        'Finish the upgrade: BEs first, then FEs, the leader last.',
+      ),
+    );
   }
 
   for (const release of releases.keys()) {
@@ -204,9 +246,16 @@ function releaseFindings(survey: ClusterSurvey): AssessmentFinding[] {
   return findings;
 }
 
-function settingFindings({ frontends, backends, fe_settings, be_settings }: ClusterSurvey): AssessmentFinding[] {
+function settingFindings({
+  frontends,
+  backends,
+  fe_settings,
+  be_settings,
+}: ClusterSurvey): AssessmentFinding[] {
   const settingsByFe = new Map(
-    Object.entries(fe_settings).flatMap(([host, answer]) => (answer.known ? [[host, answer.value] as const] : [])),
+    Object.entries(fe_settings).flatMap(([host, answer]) =>
+      answer.known ? [[host, answer.value] as const] : [],
+    ),
   );
   const feVersions = new Map(frontends.map(({ host, version }) => [host, version]));
 
@@ -216,7 +265,9 @@ function settingFindings({ frontends, backends, fe_settings, be_settings }: Clus
     const isAlone = aliveBackends.filter(({ host }) => host === row.host).length === 1;
     return [isAlone ? row.host : memberEndpoint(row), row] as const;
   });
-  const settingsByBe = new Map(namedBackends.map(([name, { id }]) => [name, settingsById?.[id] ?? {}]));
+  const settingsByBe = new Map(
+    namedBackends.map(([name, { id }]) => [name, settingsById?.[id] ?? {}]),
+  );
   const beVersions = new Map(namedBackends.map(([name, { version }]) => [name, version]));
 
   return [
@@ -282,7 +333,10 @@ export function differingSettings(nodes: ReadonlyMap<string, SettingValues>): Di
 }
 
 /** Returns null if all nodes have the same value. */
-function differenceIn(key: string, nodes: ReadonlyMap<string, SettingValues>): DifferingSetting | null {
+function differenceIn(
+  key: string,
+  nodes: ReadonlyMap<string, SettingValues>,
+): DifferingSetting | null {
   const namesByValue = new Map<string, string[]>();
   for (const [name, settings] of nodes) {
     const value = settings[key] ?? UNSET;
@@ -290,7 +344,8 @@ function differenceIn(key: string, nodes: ReadonlyMap<string, SettingValues>): D
   }
   if (namesByValue.size === 1) return null;
 
-  const masked = (value: string): string => (value !== UNSET && holdsSecret(key, value) ? 'a secret' : value);
+  const masked = (value: string): string =>
+    value !== UNSET && holdsSecret(key, value) ? 'a secret' : value;
   const values = [...namesByValue]
     .map(([value, names]) => ({ value: masked(value), nodes: names }))
     .sort((a, b) => b.nodes.length - a.nodes.length);
@@ -299,11 +354,16 @@ function differenceIn(key: string, nodes: ReadonlyMap<string, SettingValues>): D
 
 /** Describes a setting that differs between nodes, such as `mem_limit: 90%, but 50% on 10.0.0.12.` */
 export function differingSettingText({ key, values }: DifferingSetting): string {
-  const [first, ...others] = values.map(({ value, nodes }) => ({ value: value === '' ? 'empty' : value, nodes }));
+  const [first, ...others] = values.map(({ value, nodes }) => ({
+    value: value === '' ? 'empty' : value,
+    nodes,
+  }));
   const rest = others.map(({ value, nodes }) => `${value} on ${addressRangeText(nodes)}`);
 
   // Name the nodes of the first value too, unless it is more common than every other value.
   const isUsual = (first?.nodes.length ?? 0) > (others[0]?.nodes.length ?? 0);
-  const lead = isUsual ? first?.value : `${first?.value} on ${addressRangeText(first?.nodes ?? [])}`;
+  const lead = isUsual
+    ? first?.value
+    : `${first?.value} on ${addressRangeText(first?.nodes ?? [])}`;
   return `${key}: ${lead}, but ${rest.join(', ')}.`;
 }

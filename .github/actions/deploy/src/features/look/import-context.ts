@@ -23,7 +23,10 @@ export interface HostImportContext {
  * Translates a path inside a container into the path on the host machine; null if no mount covers it. Without a
  * container, the path is returned as it is.
  */
-export const containerPathToHostPath = (path: string, container: InventoryContainer | null): string | null =>
+export const containerPathToHostPath = (
+  path: string,
+  container: InventoryContainer | null,
+): string | null =>
   container === null ? path : hostPathOf(path, container.mount_sources_by_target);
 
 /** Returns the storage folders of the machine's BEs, as these see them. Leaves out those that could not be read. */
@@ -34,7 +37,12 @@ export const backendDiskPaths = ({ machine, cluster }: HostImportContext): strin
   });
 
 /** Returns the settings in a running node's conf file, with variables expanded; null if the file could not be read. */
-export const parseRunningNodeConf = (node: RunningNode | undefined): ReadonlyMap<string, string> | null =>
+export const parseRunningNodeConf = (
+  node: RunningNode | undefined,
+): ReadonlyMap<string, string> | null =>
   node?.confText == null
     ? null
-    : parseHandWrittenConf(node.kind, node.confText, { ...node.env, STARROCKS_HOME: node.starRocksHome });
+    : parseHandWrittenConf(node.kind, node.confText, {
+        ...node.env,
+        STARROCKS_HOME: node.starRocksHome,
+      });

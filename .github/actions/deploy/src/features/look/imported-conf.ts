@@ -1,11 +1,19 @@
 import { renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
 import { replacedDefaultsNote, stockLogRetention } from '#compiler/import/stock-values.ts';
-import { type JvmOptionProblem, javaVersionOf, jvmOptionProblems } from '#compiler/releases/java.ts';
+import {
+  type JvmOptionProblem,
+  javaVersionOf,
+  jvmOptionProblems,
+} from '#compiler/releases/java.ts';
 import { whyConfKeyIsForbidden } from '#compiler/rules/conf.ts';
 import { isEnvVariableName, secretProperties } from '#compiler/rules/secret-detection.ts';
 import { isStorageKey } from '#compiler/rules/storage-conf.ts';
 import { jvmOptionsInConf } from '../../diagnose/container-differences.ts';
-import { heapMib, javaOptionsOf, parseCompiledConf } from '../../planner/world/settings/conf-values.ts';
+import {
+  heapMib,
+  javaOptionsOf,
+  parseCompiledConf,
+} from '../../planner/world/settings/conf-values.ts';
 import type { RunningNode } from '../../remote/machine/observation/inventory-types.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { type HostImportContext, parseRunningNodeConf } from './import-context.ts';
@@ -48,7 +56,10 @@ export function importConf(
     compiled.has(name) ? compiled.get(name) !== value : !isDefault(name, value),
   );
   const kept = changed.filter(
-    ([name, value]) => whyConfKeyIsForbidden(name, `${kind}_conf`) === undefined && !isStorageKey(name) && value !== '',
+    ([name, value]) =>
+      whyConfKeyIsForbidden(name, `${kind}_conf`) === undefined &&
+      !isStorageKey(name) &&
+      value !== '',
   );
 
   const leftOut = changed.filter(line => !kept.includes(line));
@@ -57,8 +68,14 @@ export function importConf(
     if (advice !== null) context.addNote(`\`${name}\` of ${node.nodeText} was left out. ${advice}`);
   }
 
-  const unchanged = Object.entries(settings).filter(line => !changed.some(([name]) => name === line[0]));
-  const replaced = replacedDefaultsNote(kind, context.release, Object.fromEntries([...unchanged, ...kept]));
+  const unchanged = Object.entries(settings).filter(
+    line => !changed.some(([name]) => name === line[0]),
+  );
+  const replaced = replacedDefaultsNote(
+    kind,
+    context.release,
+    Object.fromEntries([...unchanged, ...kept]),
+  );
   if (replaced !== null) context.addNote(replaced);
 
   const entries = kept.map(([name, value]) => [name, typedValue(inNewHome(value, node))]);
@@ -85,8 +102,12 @@ function adviceForLostLine(
   if (value === '') return 'It is empty, which cluster.yaml cannot say';
 
   if (/_dir$/i.test(name)) {
-    const isInOwnFolder = [starRocksHome, '${STARROCKS_HOME}'].some(home => value.startsWith(`${home}/`));
-    return isInOwnFolder ? null : 'If the node must go on using that folder, write it under `folders`';
+    const isInOwnFolder = [starRocksHome, '${STARROCKS_HOME}'].some(home =>
+      value.startsWith(`${home}/`),
+    );
+    return isInOwnFolder
+      ? null
+      : 'If the node must go on using that folder, write it under `folders`';
   }
   return isEnvVariableName(name)
     ? `If the node needs this variable, write it under \`${kind}_env\``
@@ -127,16 +148,24 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
   const compiled = jvmOptionsInConf(
     compiledConf(kind === 'fe' ? 'fe' : 'be', release, { STARROCKS_HOME: starRocksHome }),
   );
-  const custom = written.filter(option => !compiled.includes(option) && !WRITES_JVM_LOG.test(option));
+  const custom = written.filter(
+    option => !compiled.includes(option) && !WRITES_JVM_LOG.test(option),
+  );
   const gcLogs = written.filter(option => IS_OWN_GC_LOG.test(option));
   const collectors = custom.filter(option => kind === 'fe' && /^-XX:\+Use\w+GC$/.test(option));
   const isFeHeap = (option: string): boolean => kind === 'fe' && option.startsWith('-Xmx');
   const further = custom.filter(option => !collectors.includes(option) && !isFeHeap(option));
 
-  const plain = further.filter(option => secretProperties(option).length === 0 && !/[$`"]/.test(option));
+  const plain = further.filter(
+    option => secretProperties(option).length === 0 && !/[$`"]/.test(option),
+  );
   // StarRocks' start scripts split the options at each space.
-  const spacedNames = plain.filter(option => /\s/.test(option)).map(option => option.replace(/[=\s].*/s, ''));
-  const candidates = plain.filter(option => !/\s/.test(option)).map(option => option.replaceAll("'", ''));
+  const spacedNames = plain
+    .filter(option => /\s/.test(option))
+    .map(option => option.replace(/[=\s].*/s, ''));
+  const candidates = plain
+    .filter(option => !/\s/.test(option))
+    .map(option => option.replaceAll("'", ''));
 
   const java = javaVersionOf(release);
   const problemsByOption = new Map(
@@ -145,7 +174,11 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
       .filter(problem => problem.kind !== 'strange')
       .map(problem => [problem.option, problem] as const),
   );
-  const options = [...new Set(candidates.flatMap(option => problemsByOption.get(option)?.replacements ?? [option]))];
+  const options = [
+    ...new Set(
+      candidates.flatMap(option => problemsByOption.get(option)?.replacements ?? [option]),
+    ),
+  ];
 
   // In both cases the heap is a share of the memory (start_fe.sh), and no file says how much that is.
   const lacksHeap = javaOptionsOf(conf) !== '' && !written.some(isFeHeap);
@@ -159,7 +192,9 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
     omissionNotes: [
       ...(hasRelativeHeap ? [heapNote] : []),
       ...(plain.length < further.length ? ['hold a secret or a variable, and were left out'] : []),
-      ...(spacedNames.length > 0 ? [`were left out, because they hold a space: ${spacedNames.join(' ')}`] : []),
+      ...(spacedNames.length > 0
+        ? [`were left out, because they hold a space: ${spacedNames.join(' ')}`]
+        : []),
       ...collectors.map(option => `had ${option}, and the compiler chooses G1`),
       ...gcLogs.map(option => `had ${option}, and the compiler chooses its own GC log`),
       ...unsupportedOptionNotes([...problemsByOption.values()], java),
@@ -168,6 +203,10 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
 }
 
 function unsupportedOptionNotes(problems: readonly JvmOptionProblem[], java: number): string[] {
-  const names = problems.filter(({ replacements }) => replacements.length === 0).map(({ option }) => option);
-  return names.length === 0 ? [] : [`were left out, because Java ${java} does not have them: ${names.join(' ')}`];
+  const names = problems
+    .filter(({ replacements }) => replacements.length === 0)
+    .map(({ option }) => option);
+  return names.length === 0
+    ? []
+    : [`were left out, because Java ${java} does not have them: ${names.join(' ')}`];
 }

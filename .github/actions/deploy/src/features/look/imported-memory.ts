@@ -14,12 +14,17 @@ const LEAST_BE_PERCENT = 10;
  * StarRocks' defaults promise an FE and a BE more than a machine below 80 GiB has, and a deploy refuses that. A node
  * without a container restarts anyway, so it gets a limit that fits. A container keeps its limit, which `adopt` compares.
  */
-export function importedMemLimit(limit: string, node: RunningNode | undefined, source: HostImportContext): string {
+export function importedMemLimit(
+  limit: string,
+  node: RunningNode | undefined,
+  source: HostImportContext,
+): string {
   const { machine, inventory, release, addNote } = source;
   const containerBytes = node?.container?.memory_limit_bytes;
   const machineBytes = inventory?.memory_bytes ?? Number.POSITIVE_INFINITY;
   // StarRocks takes its share of the smaller of the two.
-  if (containerBytes !== undefined && containerBytes < machineBytes) return memLimitOfContainer(limit, containerBytes);
+  if (containerBytes !== undefined && containerBytes < machineBytes)
+    return memLimitOfContainer(limit, containerBytes);
 
   const fe = inventory?.nodes.find(({ kind }) => kind === 'fe');
   const heapBytes = ((fe && importedJvmOptions(fe, release))?.heapMib ?? 0) * mebibyte;

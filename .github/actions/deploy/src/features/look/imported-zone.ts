@@ -24,14 +24,18 @@ export function importedTimeZone(
   const zone = known ?? Object.values(zonesOfFes)[0];
 
   if (zone === undefined) {
-    addNote('the time zone of some nodes is not known, so they will run in UTC: write another one as `TZ`');
+    addNote(
+      'the time zone of some nodes is not known, so they will run in UTC: write another one as `TZ`',
+    );
     return undefined;
   }
 
   if (known === undefined && !UTC.test(zone))
     addNote(`nodes whose time zone is not known get ${zone}, which is that of an FE`);
   if (UTC.test(zone)) return undefined;
-  return kind === 'be' && zone === seen && !zone.startsWith('Etc/') ? zone : zoneNameOfJavaZone(zone);
+  return kind === 'be' && zone === seen && !zone.startsWith('Etc/')
+    ? zone
+    : zoneNameOfJavaZone(zone);
 }
 
 /** Whether the zone comes from something that the import keeps: a variable, a mount, a JVM option or a custom image. */
@@ -46,7 +50,11 @@ function bringsItsZoneAlong({ kind, container, confText }: RunningNode): boolean
 
   const isCustomImage = isPinnedImage(image) && !/^starrocks\/(fe|be|cn)-ubuntu:/.test(image);
   const mountsZone = '/etc/localtime' in mounts || '/etc/timezone' in mounts;
-  return isCustomImage || mountsZone || (kind === 'fe' && /^[^#\n]*-Duser\.timezone=/m.test(confText ?? ''));
+  return (
+    isCustomImage ||
+    mountsZone ||
+    (kind === 'fe' && /^[^#\n]*-Duser\.timezone=/m.test(confText ?? ''))
+  );
 }
 
 /** Whether the name of an image has an exact release or a digest. The import leaves out any other. */

@@ -110,7 +110,9 @@ function differenceFindings(reached: ReachedMachines): AssessmentFinding[] {
   const settingsByNode = (kind: RunningNode['kind']): Map<string, SettingValues> =>
     new Map(
       reached.flatMap(([address, machine]) =>
-        machine.nodes.filter(node => node.kind === kind).map(node => [address, settingsOf(node)] as const),
+        machine.nodes
+          .filter(node => node.kind === kind)
+          .map(node => [address, settingsOf(node)] as const),
       ),
     );
 

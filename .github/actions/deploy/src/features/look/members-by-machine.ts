@@ -28,7 +28,11 @@ export function membersByMachine({ frontends, backends, compute_nodes }: Nodes):
 }
 
 /** Maps each StarRocks release that runs in the cluster to the addresses of the machines that run it. */
-export function hostsByRelease({ frontends, backends, compute_nodes }: Nodes): Map<string, string[]> {
+export function hostsByRelease({
+  frontends,
+  backends,
+  compute_nodes,
+}: Nodes): Map<string, string[]> {
   const hosts = new Map<string, string[]>();
   for (const { version, host } of [...frontends, ...backends, ...compute_nodes]) {
     if (version === null) continue;

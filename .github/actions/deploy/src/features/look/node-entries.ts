@@ -46,18 +46,29 @@ export function importedFeSettings(source: HostImportContext): Partial<HostYamlI
   const isDefault = (name: string, value: string): boolean =>
     isFeDefault(source.cluster.fe_setting_aliases[name] ?? name, value, source.release) === true;
   const conf = importConf(
-    { kind: 'fe', nodeText, settings: settings ?? {}, starRocksHome: node?.starRocksHome, isDefault },
+    {
+      kind: 'fe',
+      nodeText,
+      settings: settings ?? {},
+      starRocksHome: node?.starRocksHome,
+      isDefault,
+    },
     source,
   );
 
   const jvm = node === undefined ? null : importedJvmOptions(node, source.release);
-  for (const omission of jvm?.omissionNotes ?? []) addNote(`JVM options of ${nodeText} ${omission}`);
+  for (const omission of jvm?.omissionNotes ?? [])
+    addNote(`JVM options of ${nodeText} ${omission}`);
 
   if (jvm === null)
-    addNote(`an FE whose heap is not known gets StarRocks' ${STOCK_FE_HEAP}: write another as \`resources.fe_heap\``);
+    addNote(
+      `an FE whose heap is not known gets StarRocks' ${STOCK_FE_HEAP}: write another as \`resources.fe_heap\``,
+    );
 
   const hasBackends = machine.backends.length + machine.compute_nodes.length > 0;
-  const defaultHeapBytes = hasBackends ? DEFAULT_FE_HEAP_BYTES_WITH_BE : DEFAULT_FE_HEAP_BYTES_WITHOUT_BE;
+  const defaultHeapBytes = hasBackends
+    ? DEFAULT_FE_HEAP_BYTES_WITH_BE
+    : DEFAULT_FE_HEAP_BYTES_WITHOUT_BE;
   const heapMib = jvm?.heapMib ?? DEFAULT_FE_HEAP_BYTES_WITHOUT_BE / 2 ** 20;
   const hasOwnHeap = heapMib !== defaultHeapBytes / 2 ** 20;
   return {
@@ -73,7 +84,10 @@ export function importedFeSettings(source: HostImportContext): Partial<HostYamlI
  * Returns the lines of fe.conf. If it cannot be read, these are the reported values that differ from StarRocks' defaults;
  * null if the FE has reported none.
  */
-function frontendSettings(source: HostImportContext, node: RunningNode | undefined): SettingValues | null {
+function frontendSettings(
+  source: HostImportContext,
+  node: RunningNode | undefined,
+): SettingValues | null {
   const { machine, cluster, release, addNote } = source;
   const answer = cluster.fe_settings[machine.address];
   const running = Object.entries(answer?.known === true ? answer.value : {});
@@ -111,7 +125,9 @@ function reportedSettings(
 
   const unclear = settings.filter(({ isDefault }) => isDefault === null).map(({ name }) => name);
   if (unclear.length > 0)
-    addNote(`the FEs may have their own ${unclear.join(', ')}: this program does not know the defaults of ${release}`);
+    addNote(
+      `the FEs may have their own ${unclear.join(', ')}: this program does not know the defaults of ${release}`,
+    );
 
   const changed = settings.filter(({ isDefault }) => isDefault === false);
   return Object.fromEntries(changed.map(({ name, value }) => [name, toConfSyntax(value)]));
@@ -133,7 +149,9 @@ function metadataEntry(
 
   const folder = path.endsWith(DEFAULT_META) ? path.slice(0, -DEFAULT_META.length) : '';
   if (folder === DEFAULT_DEPLOY_DIR) return {};
-  return folder === '' || isInTheWayOfData(folder, source) ? { folders: { fe_meta: path } } : { deploy_dir: folder };
+  return folder === '' || isInTheWayOfData(folder, source)
+    ? { folders: { fe_meta: path } }
+    : { deploy_dir: folder };
 }
 
 /**
@@ -145,7 +163,9 @@ function isInTheWayOfData(folder: string, source: HostImportContext): boolean {
   const diskPaths = backendDiskPaths(source);
   const hostPaths = (inventory?.nodes ?? [])
     .filter(({ kind }) => kind === 'be')
-    .flatMap(({ container }) => diskPaths.flatMap(path => containerPathToHostPath(path, container) ?? []));
+    .flatMap(({ container }) =>
+      diskPaths.flatMap(path => containerPathToHostPath(path, container) ?? []),
+    );
 
   const isAllowedInside = (path: string): boolean =>
     machine.backends.length <= 1 && path.startsWith(`${folder}/data/be/`);
@@ -159,7 +179,10 @@ const DEFAULT_STORAGE = '/data/be/storage';
  * Returns the cluster.yaml settings that describe the BEs running on a machine.
  * @param deployDir the machine's `deploy_dir`
  */
-export function importedBeSettings(source: HostImportContext, deployDir: string): Partial<HostYamlInput> {
+export function importedBeSettings(
+  source: HostImportContext,
+  deployDir: string,
+): Partial<HostYamlInput> {
   const { machine, addNote } = source;
   const backends = machine.backends
     .toSorted((a, b) => a.heartbeat_port - b.heartbeat_port)
@@ -168,12 +191,16 @@ export function importedBeSettings(source: HostImportContext, deployDir: string)
   if (first === undefined) return { be: 'none' };
 
   const jvm = first.node === undefined ? null : importedJvmOptions(first.node, source.release);
-  for (const omission of jvm?.omissionNotes ?? []) addNote(`JVM options of the BE on ${machine.address} ${omission}`);
+  for (const omission of jvm?.omissionNotes ?? [])
+    addNote(`JVM options of the BE on ${machine.address} ${omission}`);
   const javaOptions = jvm === null || jvm.options === '' ? {} : { be_java_options: jvm.options };
 
   const instances = backends.map(backend => instanceEntry(backend, source));
   if (instances.length > 1)
-    return { be: { count: instances.length, instances: instances.map(withExplicitPorts) }, ...javaOptions };
+    return {
+      be: { count: instances.length, instances: instances.map(withExplicitPorts) },
+      ...javaOptions,
+    };
 
   const [instance = {}] = instances;
   return { ...singleBackendSettings(instance, machine, deployDir), ...javaOptions };
@@ -185,7 +212,8 @@ function singleBackendSettings(
   machine: HostImportContext['machine'],
   deployDir: string,
 ): Partial<HostYamlInput> {
-  const hasDefaultStorage = storage?.length === 1 && storage[0]?.path === `${deployDir}${DEFAULT_STORAGE}`;
+  const hasDefaultStorage =
+    storage?.length === 1 && storage[0]?.path === `${deployDir}${DEFAULT_STORAGE}`;
 
   const be = {
     ...(storage === undefined || hasDefaultStorage ? {} : { storage }),
@@ -225,18 +253,23 @@ function backendFacts(row: BackendRow, { cluster, inventory }: HostImportContext
   const confFileSettings = conf === null ? null : Object.fromEntries(conf);
 
   // Only a running BE reports its settings.
-  const reported = cluster.be_settings.known && row.alive ? (cluster.be_settings.value[row.id] ?? {}) : null;
+  const reported =
+    cluster.be_settings.known && row.alive ? (cluster.be_settings.value[row.id] ?? {}) : null;
   return { row, node, confFileSettings, nonDefaultSettings: reported ?? confFileSettings };
 }
 
 const heartbeatPort = (node: RunningNode): number =>
-  Number(parseRunningNodeConf(node)?.get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
+  Number(
+    parseRunningNodeConf(node)?.get('heartbeat_service_port') ??
+      defaultPort('heartbeat_service_port'),
+  );
 
 function instanceEntry(backend: BackendFacts, source: HostImportContext): BeInstanceYamlInput {
   const { cluster, addNote } = source;
   const { row, node, nonDefaultSettings, confFileSettings } = backend;
   const nodeText = `the BE on ${row.host}`;
-  if (nonDefaultSettings === null) addNote(`the memory limit and the settings of ${nodeText} are not known`);
+  if (nonDefaultSettings === null)
+    addNote(`the memory limit and the settings of ${nodeText} are not known`);
 
   const disks = cluster.disks[row.id];
   if (disks?.known !== true) addNote(`the storage folders of ${nodeText} are not known`);
@@ -246,9 +279,13 @@ function instanceEntry(backend: BackendFacts, source: HostImportContext): BeInst
 
   // The storage folders come from the BE's disks.
   const { storage_root_path: _, ...settings } = confFileSettings ?? nonDefaultSettings ?? {};
-  const conf = importConf({ kind: 'be', nodeText, settings, starRocksHome: node?.starRocksHome }, source);
+  const conf = importConf(
+    { kind: 'be', nodeText, settings, starRocksHome: node?.starRocksHome },
+    source,
+  );
   const limit =
-    nonDefaultSettings && importedMemLimit(nonDefaultSettings['mem_limit'] ?? STOCK_MEM_LIMIT, node, source);
+    nonDefaultSettings &&
+    importedMemLimit(nonDefaultSettings['mem_limit'] ?? STOCK_MEM_LIMIT, node, source);
 
   return {
     ...(first === undefined ? {} : { storage: [first, ...more] }),
@@ -279,11 +316,14 @@ const writtenFolders = ({
  */
 function inConfOrder(disks: readonly StorageDisk[], backend: BackendFacts): StorageDisk[] {
   const written = writtenFolders(backend).map(({ path }) => path);
-  const position = ({ path }: StorageDisk): number => (written.includes(path) ? written.indexOf(path) : written.length);
+  const position = ({ path }: StorageDisk): number =>
+    written.includes(path) ? written.indexOf(path) : written.length;
   return disks.toSorted((a, b) => position(a) - position(b) || (a.path < b.path ? -1 : 1));
 }
 
-const DEFAULT_PORTS: BePortsYamlInput = Object.fromEntries(bePortNames.map(name => [name, defaultPort(name)]));
+const DEFAULT_PORTS: BePortsYamlInput = Object.fromEntries(
+  bePortNames.map(name => [name, defaultPort(name)]),
+);
 
 /**
  * Writes out all ports of each BE after the first one on a machine, even default ones. Otherwise the compiler would
@@ -293,7 +333,10 @@ const withExplicitPorts = (instance: BeInstanceYamlInput, index: number): BeInst
   index === 0 ? instance : { ...instance, ports: { ...DEFAULT_PORTS, ...instance.ports } };
 
 /** Returns the ports that a BE or CN uses. `row` lacks the starlet_port, so the caller passes it as `starlet`. */
-const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}`): BePortsYamlInput => ({
+const runningPorts = (
+  row: BackendRow,
+  starlet = `${defaultPort('starlet_port')}`,
+): BePortsYamlInput => ({
   be_port: row.be_port,
   be_http_port: row.http_port,
   heartbeat_service_port: row.heartbeat_port,
@@ -309,7 +352,9 @@ function nonDefaultPorts(
   if (row.be_port < 0) note(`the BE on ${row.host} has never answered, so its ports are not known`);
 
   const ports = runningPorts(row, nonDefaultSettings?.['starlet_port']);
-  const changed = bePortNames.filter(name => (ports[name] ?? 0) > 0 && ports[name] !== defaultPort(name));
+  const changed = bePortNames.filter(
+    name => (ports[name] ?? 0) > 0 && ports[name] !== defaultPort(name),
+  );
   return Object.fromEntries(changed.map(name => [name, ports[name]]));
 }
 
@@ -328,14 +373,20 @@ function storageEntry(
 
   const hostPath = containerPathToHostPath(path, node.container);
   if (hostPath === null) {
-    note(`the folder ${path} of the BE on ${row.host} is inside its container, and is lost with it`);
+    note(
+      `the folder ${path} of the BE on ${row.host} is inside its container, and is lost with it`,
+    );
     return [];
   }
 
   const isSsd =
-    medium === null ? writtenFolders(backend).find(folder => folder.path === path)?.isSsd : medium === 'SSD';
+    medium === null
+      ? writtenFolders(backend).find(folder => folder.path === path)?.isSsd
+      : medium === 'SSD';
   if (isSsd === undefined && backend.confFileSettings === null)
-    note(`the medium of ${hostPath} on ${row.host} is not known: write \`medium: SSD\` if the BE has it so`);
+    note(
+      `the medium of ${hostPath} on ${row.host} is not known: write \`medium: SSD\` if the BE has it so`,
+    );
 
   return [{ path: hostPath, ...(isSsd === true && { medium: 'SSD' }) }];
 }
@@ -353,20 +404,28 @@ export function importedCnSettings(source: HostImportContext): Partial<HostYamlI
 
   const node = inventory?.nodes.find(({ kind }) => kind === 'cn');
   const conf = parseRunningNodeConf(node);
-  if (conf === null) addNote(`the memory limit and the cache of the CN on ${machine.address} are not known`);
+  if (conf === null)
+    addNote(`the memory limit and the cache of the CN on ${machine.address} are not known`);
 
   const usedPorts = runningPorts(row, conf?.get('starlet_port'));
   // If the machine also has a BE, write out even the CN's default ports. Otherwise the compiler would assign new ones.
   const portNames = bePortNames.filter(
-    name => (usedPorts[name] ?? 0) > 0 && (machine.backends.length > 0 || usedPorts[name] !== defaultPort(name)),
+    name =>
+      (usedPorts[name] ?? 0) > 0 &&
+      (machine.backends.length > 0 || usedPorts[name] !== defaultPort(name)),
   );
   const ports = Object.fromEntries(portNames.map(name => [name, usedPorts[name]]));
 
   const nodeText = `the CN on ${machine.address}`;
   const { mem_limit, storage_root_path: cache, ...settings } = Object.fromEntries(conf ?? []);
   if (cache !== undefined && !cache.startsWith(`${node?.starRocksHome}/`))
-    addNote(`${nodeText} keeps its cache in ${cache}: write the folders on the machine as \`cn.cache\``);
-  const be_conf = importConf({ kind: 'be', nodeText, settings, starRocksHome: node?.starRocksHome }, source);
+    addNote(
+      `${nodeText} keeps its cache in ${cache}: write the folders on the machine as \`cn.cache\``,
+    );
+  const be_conf = importConf(
+    { kind: 'be', nodeText, settings, starRocksHome: node?.starRocksHome },
+    source,
+  );
 
   const isAlone = machine.backends.length === 0;
   if (mem_limit === undefined && !isAlone)
@@ -381,7 +440,10 @@ export function importedCnSettings(source: HostImportContext): Partial<HostYamlI
     ...(portNames.length === 0 ? {} : { ports }),
     ...(be_conf === null ? {} : { be_conf }),
   };
-  return { cn: Object.keys(cn).length === 0 ? true : cn, ...(node && jvmOptionsOfComputeNode(node, source)) };
+  return {
+    cn: Object.keys(cn).length === 0 ? true : cn,
+    ...(node && jvmOptionsOfComputeNode(node, source)),
+  };
 }
 
 /** A machine's BEs and its CN share `be_java_options`, which has the options of the BEs if there are any. */

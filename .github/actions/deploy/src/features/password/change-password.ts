@@ -14,10 +14,17 @@ import {
   sqlAccessToFe,
 } from '../../remote/starrocks/cluster-state.ts';
 import { LOST_PASSWORD_HINT } from '../../remote/starrocks/session/login.ts';
-import { RETRY_SENTINEL, type RetryPolicy, withRetries } from '../../remote/starrocks/session/retry.ts';
+import {
+  RETRY_SENTINEL,
+  type RetryPolicy,
+  withRetries,
+} from '../../remote/starrocks/session/retry.ts';
 import { auditRecord, recordOfBegunTask } from '../../report/audit-record.ts';
 import type { HostReport, RunReport } from '../../report/run-report.ts';
-import { awaitWithCancellationDeadline, releaseLocksAndDisconnect } from '../../run/cancellation.ts';
+import {
+  awaitWithCancellationDeadline,
+  releaseLocksAndDisconnect,
+} from '../../run/cancellation.ts';
 import { withAssessmentAfterTask } from '../../run/health/assess-now.ts';
 import {
   type ClusterMachines,
@@ -32,7 +39,12 @@ import { awaitRecord } from '../../run/records/audit-records.ts';
 import { keepTaskRecord } from '../../run/records/task-records.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
 import { TaskStepTracker } from '../../run/task-steps.ts';
-import { findWorkingPassword, type PasswordChange, passwordWeakness, replacePassword } from './replace-password.ts';
+import {
+  findWorkingPassword,
+  type PasswordChange,
+  passwordWeakness,
+  replacePassword,
+} from './replace-password.ts';
 
 /** A user's old and new password, with the environment variables that hold them. */
 export interface PasswordChangeRequest extends PasswordChange {
@@ -52,7 +64,9 @@ export type PasswordOwner = 'deploys' | 'root';
 /** Returns the cluster as if cluster.yaml named the owner as its user, with the variable of the owner's password. */
 export function withLoginOf(owner: PasswordOwner, cluster: ClusterJson): ClusterJson {
   const { user, ...asRoot } = cluster;
-  return owner === 'root' && user !== undefined ? { ...asRoot, password_env: ROOT_PASSWORD_VARIABLE } : cluster;
+  return owner === 'root' && user !== undefined
+    ? { ...asRoot, password_env: ROOT_PASSWORD_VARIABLE }
+    : cluster;
 }
 
 /**
@@ -63,7 +77,11 @@ export function withLoginOf(owner: PasswordOwner, cluster: ClusterJson): Cluster
 export async function changePassword(
   input: RunInput,
   { envName, value, isTyped = false, owner = 'deploys' }: NewPassword,
-  { env, onProgress, signal }: Pick<RunOptions, 'onProgress' | 'signal'> & { readonly env: ProcessEnvironment },
+  {
+    env,
+    onProgress,
+    signal,
+  }: Pick<RunOptions, 'onProgress' | 'signal'> & { readonly env: ProcessEnvironment },
 ): Promise<RunReport> {
   const { desired } = await readDeclaredState(input.clusterFile, input.generatedFolder);
   const cluster = withLoginOf(owner, desired.cluster);
@@ -76,7 +94,9 @@ export async function changePassword(
   const newPassword = readNewPassword(value ?? env[newVariable], newVariable);
 
   // Use an empty old password if none is given, because the user may have no password yet.
-  const starrocksPassword = secretWithoutTrailingNewline(input.starrocksPassword ?? env[oldVariable]);
+  const starrocksPassword = secretWithoutTrailingNewline(
+    input.starrocksPassword ?? env[oldVariable],
+  );
   const options = await prepareRun({ ...input, starrocksPassword }, env, onProgress, signal);
 
   const secrets = [...options.secrets, newPassword];
@@ -93,7 +113,12 @@ export async function changePassword(
   );
 
   const asOwner = { ...options.desired, cluster: withLoginOf(owner, options.desired.cluster) };
-  return withAssessmentAfterTask(report, { ...options, desired: asOwner, password: newPassword, secrets });
+  return withAssessmentAfterTask(report, {
+    ...options,
+    desired: asOwner,
+    password: newPassword,
+    secrets,
+  });
 }
 
 interface PasswordProgress {
@@ -135,7 +160,12 @@ export async function runPasswordChange(
   const frontends = desired.cluster.hosts.filter(({ fe }) => fe !== null);
   const machines = clusterMachinesForHosts(frontends, { ...options, password: change.oldPassword });
 
-  const progress: PasswordProgress = { steps: new TaskStepTracker(), hosts: [], problems: [], notes: [] };
+  const progress: PasswordProgress = {
+    steps: new TaskStepTracker(),
+    hosts: [],
+    problems: [],
+    notes: [],
+  };
   const { timeouts, fe_ports } = desired.cluster;
   const login = {
     user: change.user,
@@ -143,7 +173,15 @@ export async function runPasswordChange(
     query_port: fe_ports.query_port,
     timeoutMs: timeouts.query * 1000,
   };
-  const run: PasswordRun = { options, change, machines, login, progress, started, replayRetryPolicy };
+  const run: PasswordRun = {
+    options,
+    change,
+    machines,
+    login,
+    progress,
+    started,
+    replayRetryPolicy,
+  };
 
   try {
     await awaitWithCancellationDeadline(signal, changeAndVerify(run), CANCELLED_PROBLEM, problem =>
@@ -154,7 +192,10 @@ export async function runPasswordChange(
 
     const record = auditRecord(report, provenance.repository, null);
     const lockedHosts = frontends.filter(({ address }) => machines.lockedHosts.has(address));
-    const recordWarnings = await awaitRecord(keepTaskRecord(machines.connections, lockedHosts, record), signal);
+    const recordWarnings = await awaitRecord(
+      keepTaskRecord(machines.connections, lockedHosts, record),
+      signal,
+    );
     return { ...report, dangers: [...report.dangers, ...recordWarnings], record };
   } finally {
     await releaseLocksAndDisconnect(machines, signal);
@@ -163,14 +204,16 @@ export async function runPasswordChange(
 
 async function changeAndVerify(run: PasswordRun): Promise<void> {
   const { options, change, machines, login, progress } = run;
-  const showActivity = (text: string | null) => options.onProgress({ host: null, service: null, activity: text });
+  const showActivity = (text: string | null) =>
+    options.onProgress({ host: null, service: null, activity: text });
 
   showActivity('observing');
   const hosts = await machines.observeMachines();
   const fes = machines.liveCluster.frontends();
   const leader = await findLeader(fes, run);
 
-  if (leader.password === null && options.desired.cluster.password_by_default) throw undeclaredPasswordError();
+  if (leader.password === null && options.desired.cluster.password_by_default)
+    throw undeclaredPasswordError();
 
   if (leader.password !== change.newPassword) {
     await checkPasswordPolicy(leader, run);
@@ -183,30 +226,45 @@ async function changeAndVerify(run: PasswordRun): Promise<void> {
     if (options.signal.aborted) throw new DeployError(CANCELLED_PROBLEM);
     await recordBegin(run, step.title);
     showActivity(step.title);
-    await progress.steps.next(() => replacePassword(sqlAccessToFe(leader.route, login), change).then(() => null));
+    await progress.steps.next(() =>
+      replacePassword(sqlAccessToFe(leader.route, login), change).then(() => null),
+    );
   }
 
   showActivity('logging in at every FE');
   progress.hosts = await loginEverywhere(fes, run, leader.statusRows);
   for (const { address, outcome, why } of progress.hosts) {
     if (outcome === 'failed') progress.problems.push(laggingFeProblem(address, run));
-    if (outcome === 'not-reached' || outcome === 'maintenance') progress.notes.push(unaskedFeNote(address, why));
+    if (outcome === 'not-reached' || outcome === 'maintenance')
+      progress.notes.push(unaskedFeNote(address, why));
   }
 
   if (change.user !== ROOT_USER && change.oldPassword !== null) {
-    const ofRoot = await findWorkingPassword(leader.route, { ...login, user: ROOT_USER }, [change.oldPassword]);
-    progress.rootHasOldPassword = ofRoot !== 'another' && ofRoot.known && ofRoot.value === change.oldPassword;
+    const ofRoot = await findWorkingPassword(leader.route, { ...login, user: ROOT_USER }, [
+      change.oldPassword,
+    ]);
+    progress.rootHasOldPassword =
+      ofRoot !== 'another' && ofRoot.known && ofRoot.value === change.oldPassword;
   }
 
   showActivity(null);
 }
 
 /** After a kill, only this record tells that the password may be the new one. */
-async function recordBegin({ options, machines, started }: PasswordRun, title: string): Promise<void> {
+async function recordBegin(
+  { options, machines, started }: PasswordRun,
+  title: string,
+): Promise<void> {
   const { desired, mode, provenance } = options;
   const run = { cluster: desired.cluster.cluster, mode, started: started.toISOString() };
-  const lockedHosts = desired.cluster.hosts.filter(({ address }) => machines.lockedHosts.has(address));
-  await keepTaskRecord(machines.connections, lockedHosts, recordOfBegunTask(run, title, provenance));
+  const lockedHosts = desired.cluster.hosts.filter(({ address }) =>
+    machines.lockedHosts.has(address),
+  );
+  await keepTaskRecord(
+    machines.connections,
+    lockedHosts,
+    recordOfBegunTask(run, title, provenance),
+  );
 }
 
 interface Leader {
@@ -220,14 +278,19 @@ interface Leader {
  * Finds the leader FE, and the password that it accepts now.
  * @throws DeployError E_PASSWORD_WRONG, E_NO_LEADER, or the reason why no machine was reached
  */
-async function findLeader(fes: readonly MachineRoute[], { machines, change, login }: PasswordRun): Promise<Leader> {
+async function findLeader(
+  fes: readonly MachineRoute[],
+  { machines, change, login }: PasswordRun,
+): Promise<Leader> {
   const attempts = await Promise.all(
     fes.map(async route => ({
       route,
       password: await findWorkingPassword(route, login, [change.oldPassword, change.newPassword]),
     })),
   );
-  const rejectingFes = attempts.filter(({ password }) => password === 'another').map(({ route }) => route.address);
+  const rejectingFes = attempts
+    .filter(({ password }) => password === 'another')
+    .map(({ route }) => route.address);
 
   const reasons: string[] = [];
   for (const { route, password } of attempts) {
@@ -255,11 +318,18 @@ async function findLeader(fes: readonly MachineRoute[], { machines, change, logi
   if (rejectingFes.length > 0) throw wrongPasswordError(change);
   const [firstProblem, ...otherProblems] = unreachedMachineProblems(machines.unreached, null);
   if (attempts.length > 0 || firstProblem === undefined) throw noLeaderError(change.user, reasons);
-  throw new DeployError({ ...firstProblem, step: 'password', detail: otherProblems.map(({ message }) => message) });
+  throw new DeployError({
+    ...firstProblem,
+    step: 'password',
+    detail: otherProblems.map(({ message }) => message),
+  });
 }
 
 /** Checks the new password against StarRocks' password rule. @throws DeployError E_NEW_PASSWORD if it is too weak */
-async function checkPasswordPolicy({ route, password }: Leader, { change, login }: PasswordRun): Promise<void> {
+async function checkPasswordPolicy(
+  { route, password }: Leader,
+  { change, login }: PasswordRun,
+): Promise<void> {
   const weakness = await passwordWeakness(route, { ...login, password }, change.newPassword);
   if (weakness === null) return;
   throw newPasswordError(
@@ -268,7 +338,10 @@ async function checkPasswordPolicy({ route, password }: Leader, { change, login 
   );
 }
 
-const passwordStep = ({ password }: Leader, { user, newPasswordEnvName }: PasswordChangeRequest) => ({
+const passwordStep = (
+  { password }: Leader,
+  { user, newPasswordEnvName }: PasswordChangeRequest,
+) => ({
   title: `set ${user}'s password`,
   reason: `${user} ${password === null ? 'has none yet, and gets' : 'gets'} the one in ${newPasswordEnvName}`,
 });
@@ -285,12 +358,16 @@ async function loginEverywhere(
   const registered = frontends.map(({ host }) => host);
   const declared = run.options.desired.cluster.hosts.map(({ address }) => address);
 
-  const addresses = new Set([...declared.filter(address => registered.includes(address)), ...registered]);
+  const addresses = new Set([
+    ...declared.filter(address => registered.includes(address)),
+    ...registered,
+  ]);
 
   return Promise.all(
     [...addresses].map(async address => {
       const route = fes.find(fe => fe.address === address);
-      const login = route === undefined ? unreachedLoginResult(address, run) : await loginAt(route, run);
+      const login =
+        route === undefined ? unreachedLoginResult(address, run) : await loginAt(route, run);
       return { address, services: ['starrocks-fe'], ...login };
     }),
   );
@@ -303,8 +380,12 @@ function loginAt(
   { change, login, progress, replayRetryPolicy }: PasswordRun,
 ): Promise<LoginResult> {
   return withRetries<LoginResult>(replayRetryPolicy, async isLate => {
-    const password = await findWorkingPassword(route, login, [change.newPassword, change.oldPassword]);
-    if (password !== 'another' && !password.known) return { outcome: 'not-reached', why: password.reason };
+    const password = await findWorkingPassword(route, login, [
+      change.newPassword,
+      change.oldPassword,
+    ]);
+    if (password !== 'another' && !password.known)
+      return { outcome: 'not-reached', why: password.reason };
     if (password !== 'another' && password.value === change.newPassword)
       return {
         outcome: progress.steps.hasBegun ? 'applied' : 'unchanged',
@@ -349,7 +430,9 @@ const GITHUB_SECRET_NAME = 'STARROCKS_PASSWORD';
 function rootSentence({ change, progress }: PasswordRun): string {
   if (change.user === ROOT_USER) return '';
 
-  const state = progress.rootHasOldPassword ? 'root still accepts the old password' : "root's password has not changed";
+  const state = progress.rootHasOldPassword
+    ? 'root still accepts the old password'
+    : "root's password has not changed";
   return ` ${state}: ${quoteCommand('password', '--root')} changes it.`;
 }
 
@@ -360,9 +443,11 @@ function nextStepSentence({ options, change }: PasswordRun): string {
     return `Keep it in your password manager. Deploys log in as ${deployUser}, and do not need it.`;
   if (typed?.old)
     return `If GitHub deploys this cluster, put the password into its secret ${GITHUB_SECRET_NAME}: until then, deploys there fail with E_PASSWORD_WRONG.`;
-  if (oldPassword === newPassword) return `${oldPasswordEnvName} holds it too, so nothing is left to do.`;
+  if (oldPassword === newPassword)
+    return `${oldPasswordEnvName} holds it too, so nothing is left to do.`;
 
-  const secret = oldPasswordEnvName === GITHUB_SECRET_NAME ? 'the secret' : `the secret ${GITHUB_SECRET_NAME}`;
+  const secret =
+    oldPasswordEnvName === GITHUB_SECRET_NAME ? 'the secret' : `the secret ${GITHUB_SECRET_NAME}`;
   return `Now put it into ${oldPasswordEnvName}, in your shell and in ${adviceForGitHub(`${secret} on GitHub`, 'the variables of your CI system')}: until then, every deploy fails with E_PASSWORD_WRONG.${typed?.new ? '' : ` Then delete ${newPasswordEnvName}.`}`;
 }
 
@@ -373,7 +458,12 @@ const undeclaredPasswordError = () =>
     hint: 'Write `password: true` under `starrocks`, and compile. A deploy then gives root the password in STARROCKS_PASSWORD, if it has none.',
   });
 
-const wrongPasswordError = ({ user, oldPassword, oldPasswordEnvName, newPasswordEnvName }: PasswordChangeRequest) =>
+const wrongPasswordError = ({
+  user,
+  oldPassword,
+  oldPasswordEnvName,
+  newPasswordEnvName,
+}: PasswordChangeRequest) =>
   new DeployError({
     code: 'E_PASSWORD_WRONG',
     message:
@@ -428,7 +518,10 @@ export const newPasswordEnvName = (oldVariable: string): string => `${oldVariabl
 export function readNewPassword(value: string | undefined, variable: string): string {
   const password = secretWithoutTrailingNewline(value);
   if (password === '')
-    throw newPasswordError(`${variable} is empty`, `Put the new password into the environment variable ${variable}.`);
+    throw newPasswordError(
+      `${variable} is empty`,
+      `Put the new password into the environment variable ${variable}.`,
+    );
   if (/\p{Cc}/u.test(password))
     throw newPasswordError(
       `${variable} has several lines or a control character`,
@@ -443,4 +536,8 @@ export function readNewPassword(value: string | undefined, variable: string): st
 }
 
 const newPasswordError = (reason: string, hint: string): DeployError =>
-  new DeployError({ code: 'E_NEW_PASSWORD', message: `The password was not changed: ${reason}.`, hint });
+  new DeployError({
+    code: 'E_NEW_PASSWORD',
+    message: `The password was not changed: ${reason}.`,
+    hint,
+  });

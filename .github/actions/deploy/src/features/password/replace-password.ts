@@ -1,7 +1,15 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '../../base/error.ts';
-import { type FeQueryOptions, type MachineRoute, withStreamsToNodePort } from '../../remote/starrocks/cluster-state.ts';
+import {
+  type FeQueryOptions,
+  type MachineRoute,
+  withStreamsToNodePort,
+} from '../../remote/starrocks/cluster-state.ts';
 import type { SqlConnection } from '../../remote/starrocks/session/client.ts';
 import {
   type FeConnectionSettings,
@@ -67,7 +75,9 @@ export const findWorkingPassword = (
   { query_port, ...options }: FeQueryOptions,
   passwords: readonly (string | null)[],
 ): Promise<KnownOrUnknown<string | null> | 'another'> =>
-  withStreamsToNodePort(fe, query_port, options, connect => logInWithAny({ connect, ...options }, passwords)).then(
+  withStreamsToNodePort(fe, query_port, options, connect =>
+    logInWithAny({ connect, ...options }, passwords),
+  ).then(
     login => (login === null ? 'another' : knownValue(login.password)),
     error => unknownWithReason(errorMessageWithoutPeriod(error)),
   );
@@ -84,7 +94,10 @@ export async function replacePassword(
 ): Promise<void> {
   let isAccepted = false;
   return withRetries(retryPolicy, async isLate => {
-    const login = await logInWithAny(access, isAccepted ? [newPassword, oldPassword] : [oldPassword, newPassword]);
+    const login = await logInWithAny(
+      access,
+      isAccepted ? [newPassword, oldPassword] : [oldPassword, newPassword],
+    );
     if (login === null) throw changedMeanwhileError(access.user);
 
     try {

@@ -7,7 +7,11 @@ import type { ObservedMachine } from '../world/machines/observed-machine.ts';
 import { hasNoNodes } from '../world/nodes/placement.ts';
 import { deployMarkerOfOtherCluster } from '../world/nodes/unmatched-members.ts';
 import { reachedMachines, type World } from '../world/world.ts';
-import { blockingConditionProblems, evaluateCondition, type MachineCondition } from './condition.ts';
+import {
+  blockingConditionProblems,
+  evaluateCondition,
+  type MachineCondition,
+} from './condition.ts';
 
 /** The machine must not belong to another cluster. If it does, all its other problems are about that cluster. */
 export const NOT_IN_OTHER_CLUSTER: MachineCondition = {
@@ -27,7 +31,10 @@ export const NOT_IN_OTHER_CLUSTER: MachineCondition = {
   // The advice never touches the other cluster's containers or data, which may still be in use.
   fix: ({ host, machine, fleet: { desired } }) => {
     if (machine.neighbour_cluster !== undefined)
-      return { todo: 'A machine runs one cluster: name another machine in cluster.yaml', command: '' };
+      return {
+        todo: 'A machine runs one cluster: name another machine in cluster.yaml',
+        command: '',
+      };
 
     const name = deployMarkerOfOtherCluster(machine, desired)?.cluster;
     const otherwise =
@@ -45,7 +52,11 @@ export function otherClusterProblems(desired: ClusterJson, { hosts }: World): Pr
     const machine = machines.get(host.address);
     if (machine === undefined) return [];
 
-    const result = evaluateCondition(NOT_IN_OTHER_CLUSTER, { host, machine, fleet: { desired, machines } });
+    const result = evaluateCondition(NOT_IN_OTHER_CLUSTER, {
+      host,
+      machine,
+      fleet: { desired, machines },
+    });
     return result === null ? [] : blockingConditionProblems(host.address, [result]);
   });
 }
@@ -59,7 +70,8 @@ export const HAS_ROOT_RIGHTS: MachineCondition = {
   // A user other than root passes too if it has the needed rights, such as the owner of a local sandbox.
   findFault: ({ host, machine }) =>
     sshUserLacksRoot(host, machine) && `${host.ssh.user} is not root on ${host.address}.`,
-  whyItMatters: 'Root owns the files and processes of containers, and the group docker is not enough to see them.',
+  whyItMatters:
+    'Root owns the files and processes of containers, and the group docker is not enough to see them.',
   fix: ({ host, probeAnswer }) => ({
     todo: `To be root there, ${becomeRootHint(host)}`,
     command: probeAnswer?.machineFacts['sudo'] === 'no' ? sudoersCommand(host) : '',
@@ -93,9 +105,13 @@ export const ACCESS_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: null,
     refusalCode: null,
     factCommands: null,
-    findFault: ({ host, machine: { lock } }) => lock !== null && `${lock.run} holds the lock of ${host.address}.`,
+    findFault: ({ host, machine: { lock } }) =>
+      lock !== null && `${lock.run} holds the lock of ${host.address}.`,
     whyItMatters: 'A deploy waits until it ends.',
-    fix: { todo: `If that run is gone, free its lock from here: ${quoteCommand('unlock')}`, command: '' },
+    fix: {
+      todo: `If that run is gone, free its lock from here: ${quoteCommand('unlock')}`,
+      command: '',
+    },
   },
 ];
 

@@ -22,7 +22,9 @@ export const BOOT_FILES: readonly string[] = [SCRIPT, ...BOOT_UNITS.map(unitPath
 function mountUnitsAbove(folder: string): string[] {
   const escaped = folder
     .slice(1)
-    .replace(/^\.|[^\w:./]/gu, character => Buffer.from(character).toString('hex').replace(/../g, '\\x$&'));
+    .replace(/^\.|[^\w:./]/gu, character =>
+      Buffer.from(character).toString('hex').replace(/../g, '\\x$&'),
+    );
   const parts = escaped.split('/');
   return parts.map((_, index) => `${parts.slice(0, index + 1).join('-')}.mount`);
 }
@@ -61,7 +63,11 @@ ExecStop=/bin/sh ${SCRIPT} stop
 TimeoutStopSec=${BE_STOP_SECONDS + FE_STOP_SECONDS}`;
 
 /** In the order of `BOOT_FILES`. */
-const textsOf = (host: CompiledHost): string[] => [script.trimEnd(), START_UNIT_TEXT, stopUnitText(host)];
+const textsOf = (host: CompiledHost): string[] => [
+  script.trimEnd(),
+  START_UNIT_TEXT,
+  stopUnitText(host),
+];
 
 /** Returns the fact `boot_units` of a machine that has the current units. */
 export function currentBootUnitsFact(host: CompiledHost): string {
@@ -75,7 +81,11 @@ const hasFirstUnits = (fact: string): boolean => fact.split(' ')[2] === 'enabled
 
 const installation = (host: CompiledHost): MachineChange[] => [
   ...textsOf(host).map(
-    (text, index): MachineChange => ({ kind: 'write', path: BOOT_FILES[index] ?? '', lines: text.split('\n') }),
+    (text, index): MachineChange => ({
+      kind: 'write',
+      path: BOOT_FILES[index] ?? '',
+      lines: text.split('\n'),
+    }),
   ),
   runCommandChange('systemctl', 'daemon-reload'),
   // These two also remove the links of version 0.10.0. Neither starts or stops a unit.
@@ -100,7 +110,8 @@ export const NODES_FOLLOW_THE_MACHINE = conditionFromShellProbes({
     const isCurrent = boot_units === currentBootUnitsFact(host);
     return !isCurrent && `${host.address} lacks the current systemd units for its nodes.`;
   },
-  whyItMatters: 'A shutdown may give the nodes no graceful stop, and they may stay down if a disk mounts late.',
+  whyItMatters:
+    'A shutdown may give the nodes no graceful stop, and they may stay down if a disk mounts late.',
   fix: ({ host, probeAnswer }) => {
     const lacksSystemd = probeAnswer?.machineFacts['boot_units'] === '';
     if (lacksSystemd)

@@ -15,7 +15,8 @@ export const CLOCK_MATCHES_FRONTENDS: MachineCondition = {
   checkedBefore: 'anything',
   factCommands: null,
   refusalCode: ({ host }) => (host.fe === null ? null : 'E_CLOCK'),
-  findFault: ({ host, fleet }) => WRONG_CLOCK.judge?.(machineFactsOf(fleet, host))?.message ?? false,
+  findFault: ({ host, fleet }) =>
+    WRONG_CLOCK.judge?.(machineFactsOf(fleet, host))?.message ?? false,
   whyItMatters: WRONG_CLOCK.whyItMatters,
   fix: fixOfHealthCheck(WRONG_CLOCK, 'sudo chronyc makestep'),
 };
@@ -37,7 +38,13 @@ export const CLOCK_IS_SYNCHRONISED: MachineCondition<ProbedHost> = conditionFrom
   whyItMatters: 'FEs refuse each other once their clocks differ by more than 5 s.',
   factCommandsOfFix: { ntp_client: 'ntp_client' },
   fix: examined =>
-    automaticFix(timeSyncAdvice(examined.probeAnswer?.machineFacts['ntp_client']), enableTimeSync(examined)),
+    automaticFix(
+      timeSyncAdvice(examined.probeAnswer?.machineFacts['ntp_client']),
+      enableTimeSync(examined),
+    ),
 });
 
-export const CLOCK_CONDITIONS: readonly MachineCondition[] = [CLOCK_IS_SYNCHRONISED, CLOCK_MATCHES_FRONTENDS];
+export const CLOCK_CONDITIONS: readonly MachineCondition[] = [
+  CLOCK_IS_SYNCHRONISED,
+  CLOCK_MATCHES_FRONTENDS,
+];

@@ -81,15 +81,22 @@ export interface MachineCondition<Input = MachineCheckInput> {
  * Builds a condition that judges the output of its own shell commands (`factCommands`). If an output is missing, the result is
  * unknown.
  */
-export const conditionFromShellProbes = <Fact extends string, Input extends ProbedHost = MachineCheckInput>(
+export const conditionFromShellProbes = <
+  Fact extends string,
+  Input extends ProbedHost = MachineCheckInput,
+>(
   condition: Omit<MachineCondition<Input>, 'factCommands' | 'findFault'> & {
     readonly factCommands: Readonly<Record<Fact, string>>;
-    readonly findFault: (facts: Readonly<Record<Fact, string>>, examined: Input) => string | false | null;
+    readonly findFault: (
+      facts: Readonly<Record<Fact, string>>,
+      examined: Input,
+    ) => string | false | null;
   },
 ): MachineCondition<Input> => ({
   ...condition,
   findFault: examined => {
-    const facts: Readonly<Partial<Record<string, string>>> = examined.probeAnswer?.machineFacts ?? {};
+    const facts: Readonly<Partial<Record<string, string>>> =
+      examined.probeAnswer?.machineFacts ?? {};
     const hasAllFacts = (answers: typeof facts): answers is Record<Fact, string> =>
       Object.keys(condition.factCommands).every(name => (answers[name] ?? '?') !== '?');
     return hasAllFacts(facts) ? condition.findFault(facts, examined) : null;
@@ -105,8 +112,10 @@ export const numericProbeCheck =
   (facts: Readonly<Record<Fact, string>>, examined: Input): string | false | null =>
     /^\d+$/.test(facts[fact]) ? findFault(Number(facts[fact]), examined) : null;
 
-export const taskNeedsCondition = (task: DeployTaskOnMachine, { checkedBefore }: MachineCondition): boolean =>
-  checkedBefore !== null && TASKS.indexOf(checkedBefore) <= TASKS.indexOf(task);
+export const taskNeedsCondition = (
+  task: DeployTaskOnMachine,
+  { checkedBefore }: MachineCondition,
+): boolean => checkedBefore !== null && TASKS.indexOf(checkedBefore) <= TASKS.indexOf(task);
 
 /** `fail`: a deploy that needs the condition is refused. `warn`: it goes on, and says so. */
 export type CheckLevel = 'ok' | 'warn' | 'fail' | 'unknown';
@@ -121,8 +130,10 @@ export interface ConditionResult extends ConditionFix {
   readonly says: string;
 }
 
-export const fixForCondition = <Input>({ fix }: MachineCondition<Input>, examined: Input): ConditionFix =>
-  typeof fix === 'function' ? fix(examined) : fix;
+export const fixForCondition = <Input>(
+  { fix }: MachineCondition<Input>,
+  examined: Input,
+): ConditionFix => (typeof fix === 'function' ? fix(examined) : fix);
 
 function appliesToHost({ appliesTo }: MachineCondition, host: CompiledHost): boolean {
   switch (appliesTo) {
@@ -140,22 +151,44 @@ function appliesToHost({ appliesTo }: MachineCondition, host: CompiledHost): boo
 }
 
 /** Returns null if the condition does not matter on this machine. */
-export function evaluateCondition(condition: MachineCondition, examined: MachineCheckInput): ConditionResult | null {
+export function evaluateCondition(
+  condition: MachineCondition,
+  examined: MachineCheckInput,
+): ConditionResult | null {
   if (!appliesToHost(condition, examined.host)) return null;
 
   const { name, whyItMatters } = condition;
   const fault = condition.findFault(examined);
-  if (!fault) return { name, level: fault === null ? 'unknown' : 'ok', code: null, says: '', todo: '', command: '' };
+  if (!fault)
+    return {
+      name,
+      level: fault === null ? 'unknown' : 'ok',
+      code: null,
+      says: '',
+      todo: '',
+      command: '',
+    };
 
   const code = refusalCodeOf(condition, examined);
   const level = code === null ? 'warn' : 'fail';
-  return { name, level, code, says: `${fault} ${whyItMatters}`, ...fixForCondition(condition, examined) };
+  return {
+    name,
+    level,
+    code,
+    says: `${fault} ${whyItMatters}`,
+    ...fixForCondition(condition, examined),
+  };
 }
 
 /** Returns a problem for each result that makes a deploy refuse. */
-export const blockingConditionProblems = (host: string, results: readonly ConditionResult[]): Refusal[] =>
+export const blockingConditionProblems = (
+  host: string,
+  results: readonly ConditionResult[],
+): Refusal[] =>
   results.flatMap(result =>
-    result.code === null ? [] : machineProblem(result.code, host, result.says, adviceOfFix(result, result.code)),
+    result.code === null
+      ? []
+      : machineProblem(result.code, host, result.says, adviceOfFix(result, result.code)),
   );
 
 const TASKS_BY_CODE: Readonly<Partial<Record<string, ManualTask>>> = {
@@ -168,8 +201,10 @@ const TASKS_BY_CODE: Readonly<Partial<Record<string, ManualTask>>> = {
 export const adviceOfFix = (fix: ConditionFix, code: Code = null): Advice =>
   manualWay(formatFixAdvice(fix), TASKS_BY_CODE[code ?? '']);
 
-export const refusalCodeOf = ({ refusalCode }: MachineCondition, examined: MachineCheckInput): Code =>
-  typeof refusalCode === 'function' ? refusalCode(examined) : refusalCode;
+export const refusalCodeOf = (
+  { refusalCode }: MachineCondition,
+  examined: MachineCheckInput,
+): Code => (typeof refusalCode === 'function' ? refusalCode(examined) : refusalCode);
 
 /** A change that root makes on a machine. Its values are data: no shell reads them. */
 export type MachineChange =
@@ -202,23 +237,33 @@ export const fixOfHealthCheck = ({ advice }: HealthCheck, command: string): Cond
 
 /** A fix that harms nothing: `doctor` prints it, and `doctor --fix` makes the same changes. */
 export const automaticFix = (todo: string, changes: readonly MachineChange[]): ConditionFix =>
-  changes.length === 0 ? { todo, command: '' } : { todo, command: shellCommandOfChanges(changes), changes };
+  changes.length === 0
+    ? { todo, command: '' }
+    : { todo, command: shellCommandOfChanges(changes), changes };
 
 /** Returns the fix without its changes, so that a person decides: `doctor --fix` skips it. */
 export const manualFix = ({ todo, command }: ConditionFix): ConditionFix => ({ todo, command });
 
-export const runCommandChange = (...commandWords: readonly string[]): MachineChange => ({ kind: 'run', commandWords });
+export const runCommandChange = (...commandWords: readonly string[]): MachineChange => ({
+  kind: 'run',
+  commandWords,
+});
 
 export const SYSCTL_FILE = '/etc/sysctl.d/90-starrocks.conf';
 
 /** Returns one command line that makes these changes, all settings of the kernel at once. */
 export function shellCommandOfChanges(changes: readonly MachineChange[]): string {
-  const settings = changes.flatMap(change => (change.kind === 'setting' ? [`${change.name} = ${change.value}`] : []));
+  const settings = changes.flatMap(change =>
+    change.kind === 'setting' ? [`${change.name} = ${change.value}`] : [],
+  );
 
   // Each command is followed by its separator, and the last separator is dropped.
   const parts: string[] = [];
   if (settings.length > 0)
-    parts.push(`${appendLinesCommand(settings, SYSCTL_FILE)} && sudo sysctl -p ${SYSCTL_FILE}`, ' && ');
+    parts.push(
+      `${appendLinesCommand(settings, SYSCTL_FILE)} && sudo sysctl -p ${SYSCTL_FILE}`,
+      ' && ',
+    );
 
   for (const change of changes) {
     if (change.kind === 'write') parts.push(writeLinesCommand(change.lines, change.path), ' && ');

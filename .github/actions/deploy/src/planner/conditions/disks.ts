@@ -4,8 +4,16 @@ import { META_DISK } from '#compiler/health/frontend-checks.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { unreadNodeFacts } from '#compiler/health/health-checks.ts';
 import { pendingDataMoves } from '../world/disks/data-moves.ts';
-import { describeUnmountedFolders, missingMountsOf, PUT_FILE_THERE } from '../world/disks/missing-mounts.ts';
-import { examinedFoldersOf, outerStateCopiesOf, writtenFoldersOf } from '../world/disks/written-folders.ts';
+import {
+  describeUnmountedFolders,
+  missingMountsOf,
+  PUT_FILE_THERE,
+} from '../world/disks/missing-mounts.ts';
+import {
+  examinedFoldersOf,
+  outerStateCopiesOf,
+  writtenFoldersOf,
+} from '../world/disks/written-folders.ts';
 import { dataDisksOf } from '../world/health/health-facts.ts';
 import type { Disk } from '../world/machines/observed-machine.ts';
 import { isComputeService, nodeServicesOf } from '../world/nodes/placement.ts';
@@ -61,14 +69,19 @@ export function describeSmallDisk(
 }
 
 /** Pairs each examined folder with its word in the output of `stat_of`. */
-const wordsByFolder = (host: CompiledHost, printed: string): (readonly [path: string, word: string])[] => {
+const wordsByFolder = (
+  host: CompiledHost,
+  printed: string,
+): (readonly [path: string, word: string])[] => {
   const words = printed.split(' ');
   return examinedFoldersOf(host).map((path, index) => [path, words[index] ?? '']);
 };
 
 /** Some file systems have no fixed number of inodes, and report 0 free ones. */
 const folderWithFewInodes = (host: CompiledHost, printed: string) =>
-  wordsByFolder(host, printed).find(([, free]) => Number(free) > 0 && Number(free) < MIN_FREE_INODES);
+  wordsByFolder(host, printed).find(
+    ([, free]) => Number(free) > 0 && Number(free) < MIN_FREE_INODES,
+  );
 
 /** Leaves out the folders inside another listed one. */
 export const outermostFolders = (paths: readonly string[]): string[] =>
@@ -77,21 +90,30 @@ export const outermostFolders = (paths: readonly string[]): string[] =>
 /** @param printed the mode of SELinux, then the label of each folder */
 function unlabelledFolders(host: CompiledHost, printed: string): string[] {
   const labels = wordsByFolder(host, printed.replace(/^\S* ?/, ''));
-  return outermostFolders(labels.flatMap(([path, label]) => (label.includes(':container_file_t') ? [] : path)));
+  return outermostFolders(
+    labels.flatMap(([path, label]) => (label.includes(':container_file_t') ? [] : path)),
+  );
 }
 
 /** Lists the folders that a deploy cannot write, without those below another listed one. */
-const unwritableFolders = ({ machine: { disks } }: MachineCheckInput, access: Disk['access']): string =>
+const unwritableFolders = (
+  { machine: { disks } }: MachineCheckInput,
+  access: Disk['access'],
+): string =>
   outermostFolders(disks.flatMap(disk => (disk.access === access ? [disk.path] : []))).join(', ');
 
 /** Returns a shell expression that gives the mount point of the file system with this folder. */
-const mountOf = (folder: string): string => `"$(df -P ${shellQuote(folder)} | awk 'NR == 2 { print $6 }')"`;
+const mountOf = (folder: string): string =>
+  `"$(df -P ${shellQuote(folder)} | awk 'NR == 2 { print $6 }')"`;
 
 /**
  * Returns true if the cache explains a full disk. From 4.0 on, a BE caches external tables on its storage disks but
  * leaves a tenth of them free, so a fuller disk is full of tablets.
  */
-const isCache = ({ fleet, machine }: MachineCheckInput, { free_bytes, total_bytes }: Disk): boolean =>
+const isCache = (
+  { fleet, machine }: MachineCheckInput,
+  { free_bytes, total_bytes }: Disk,
+): boolean =>
   Number(fleet.desired.version.split('.')[0]) >= 4 &&
   free_bytes >= total_bytes / 10 &&
   Object.values(machine.be).some(data => data?.storage === 'whole');
@@ -125,7 +147,9 @@ export const STORAGE_DISKS_HAVE_SPACE: MachineCondition = {
   factCommands: null,
   findFault: examined => {
     const { host, machine } = examined;
-    const mounted = foldersOf(host, 'storage').filter(path => !machine.unmounted_folders?.includes(path));
+    const mounted = foldersOf(host, 'storage').filter(
+      path => !machine.unmounted_folders?.includes(path),
+    );
     const areAllUnmounted = mounted.length === 0 && (machine.unmounted_folders ?? []).length > 0;
     return areAllUnmounted ? null : describeSmallDisk(examined, mounted, MIN_STORAGE_FREE_BYTES);
   },
@@ -138,7 +162,9 @@ export const STORAGE_DISKS_HAVE_SPACE: MachineCondition = {
 
 /** Returns the disk with the most free space, except the root disk, and its free bytes. */
 const largestOtherDisk = (printed: string): readonly [mount: string, free: number] =>
-  [...parseDataDisks(printed)].filter(([mount]) => mount !== '/').toSorted(([, a], [, b]) => b - a)[0] ?? ['/', 0];
+  [...parseDataDisks(printed)]
+    .filter(([mount]) => mount !== '/')
+    .toSorted(([, a], [, b]) => b - a)[0] ?? ['/', 0];
 
 /**
  * Whether this BE folder has lost its data. The planner reports such folders, because it knows if the data is needed.
@@ -146,24 +172,33 @@ const largestOtherDisk = (printed: string): readonly [mount: string, free: numbe
 function hadData({ host, machine }: MachineCheckInput, path: string): boolean {
   return nodeServicesOf(host).some(service => {
     const { name, folders } = service;
-    if (pendingDataMoves(service, machine).some(({ newFolder }) => newFolder === path)) return false;
+    if (pendingDataMoves(service, machine).some(({ newFolder }) => newFolder === path))
+      return false;
 
     const data = name === 'starrocks-fe' ? undefined : machine.be[name];
     const isOwnFolder = folders.some(folder => folder.host === path);
     if (data === undefined || data.joined_cluster_id === null || !isOwnFolder) return false;
 
-    return data.storage === 'empty' || data.lost_folders?.some(folder => folder.path === path) === true;
+    return (
+      data.storage === 'empty' || data.lost_folders?.some(folder => folder.path === path) === true
+    );
   });
 }
 
-const findUnmountedFolders = (examined: MachineCheckInput, isMeant: (path: string) => boolean): string | false => {
+const findUnmountedFolders = (
+  examined: MachineCheckInput,
+  isMeant: (path: string) => boolean,
+): string | false => {
   const { host, machine } = examined;
-  const folders = (machine.unmounted_folders ?? []).filter(path => isMeant(path) && !hadData(examined, path));
+  const folders = (machine.unmounted_folders ?? []).filter(
+    path => isMeant(path) && !hadData(examined, path),
+  );
   return folders.length > 0 && describeUnmountedFolders(host.address, folders);
 };
 
 const MOUNT_ADVICE = {
-  whyItMatters: 'Everything would go to the root disk, and be hidden as soon as that disk is mounted.',
+  whyItMatters:
+    'Everything would go to the root disk, and be hidden as soon as that disk is mounted.',
   fix: { todo: 'Mount it, or correct /etc/fstab', command: 'sudo mount -a' },
 };
 
@@ -177,7 +212,9 @@ export const MOUNTED_FILES_EXIST: MachineCondition = {
     const missing = nodeServicesOf(host).flatMap(service =>
       missingMountsOf({ host, service, machine, container: null }),
     );
-    return missing.flatMap(({ kind, message }) => (kind === 'file' ? message : [])).join(' ') || false;
+    return (
+      missing.flatMap(({ kind, message }) => (kind === 'file' ? message : [])).join(' ') || false
+    );
   },
   whyItMatters: 'Docker does not start a container without its files.',
   fix: { todo: PUT_FILE_THERE, command: '' },
@@ -191,7 +228,8 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: 'change',
     refusalCode: 'E_NOT_MOUNTED',
     factCommands: null,
-    findFault: examined => findUnmountedFolders(examined, path => path === examined.host.deploy_dir),
+    findFault: examined =>
+      findUnmountedFolders(examined, path => path === examined.host.deploy_dir),
     ...MOUNT_ADVICE,
   },
   {
@@ -200,7 +238,8 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: 'start',
     refusalCode: 'E_NOT_MOUNTED',
     factCommands: null,
-    findFault: examined => findUnmountedFolders(examined, path => !path.startsWith(examined.host.deploy_dir)),
+    findFault: examined =>
+      findUnmountedFolders(examined, path => !path.startsWith(examined.host.deploy_dir)),
     ...MOUNT_ADVICE,
   },
   {
@@ -251,14 +290,20 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
         dataFolders.includes(path) ? (mount_point ?? []) : [],
       );
       const otherDisks = machine.disks.filter(
-        ({ path, mount_point = '' }) => !dataFolders.includes(path) && !dataMounts.includes(mount_point),
+        ({ path, mount_point = '' }) =>
+          !dataFolders.includes(path) && !dataMounts.includes(mount_point),
       );
 
-      const full = otherDisks.find(({ free_bytes, total_bytes }) => total_bytes > 0 && free_bytes < MIN_FREE_BYTES);
+      const full = otherDisks.find(
+        ({ free_bytes, total_bytes }) => total_bytes > 0 && free_bytes < MIN_FREE_BYTES,
+      );
       return full !== undefined && describeFreeSpace(host, full);
     },
     whyItMatters: 'On a full disk, logs end and queries that spill fail.',
-    fix: { todo: 'Free some space, or name a larger disk under `folders` or in `cn.cache`', command: 'df -h' },
+    fix: {
+      todo: 'Free some space, or name a larger disk under `folders` or in `cn.cache`',
+      command: 'df -h',
+    },
   },
   conditionFromShellProbes({
     name: 'data is not on a small root disk',
@@ -295,14 +340,18 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
 
       const [folder, freeInodes] = folderWithFewInodes(host, printed) ?? [];
       return (
-        folder !== undefined && `The file system of ${folder} on ${host.address} has room for ${freeInodes} more files.`
+        folder !== undefined &&
+        `The file system of ${folder} on ${host.address} has room for ${freeInodes} more files.`
       );
     },
     whyItMatters: 'A BE keeps each tablet in many files.',
     fix: ({ host, probeAnswer }) => {
       const [folder = host.deploy_dir] =
         folderWithFewInodes(host, probeAnswer?.machineFacts['inodes_free'] ?? '') ?? [];
-      return { todo: 'Remove files, or use a file system with more inodes', command: `df -i ${shellQuote(folder)}` };
+      return {
+        todo: 'Remove files, or use a file system with more inodes',
+        command: `df -i ${shellQuote(folder)}`,
+      };
     },
   }),
   {
@@ -313,11 +362,15 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     factCommands: null,
     findFault: examined => {
       const folders = unwritableFolders(examined, 'read-only');
-      return folders !== '' && `${folders} on ${examined.host.address} is on a file system that is mounted read-only.`;
+      return (
+        folders !== '' &&
+        `${folders} on ${examined.host.address} is on a file system that is mounted read-only.`
+      );
     },
     whyItMatters: 'Linux does that after disk errors.',
     fix: ({ host, machine }) => {
-      const folder = machine.disks.find(({ access }) => access === 'read-only')?.path ?? host.deploy_dir;
+      const folder =
+        machine.disks.find(({ access }) => access === 'read-only')?.path ?? host.deploy_dir;
       return {
         todo: 'See `dmesg` there for disk errors, and mount it read-write',
         command: `sudo mount -o remount,rw ${mountOf(folder)}`,
@@ -332,7 +385,8 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     factCommands: { file_system: 'stat_of -fc %T "$deploy_dir" $node_folders' },
     findFault: ({ file_system: printed }, { host }) => {
       const isTested = (type: string): boolean => /^(ext2\/ext3|ext4|xfs|)$/.test(type);
-      const [folder, fileSystem] = wordsByFolder(host, printed).find(([, type]) => !isTested(type)) ?? [];
+      const [folder, fileSystem] =
+        wordsByFolder(host, printed).find(([, type]) => !isTested(type)) ?? [];
       return folder !== undefined && `${folder} on ${host.address} is on ${fileSystem}.`;
     },
     whyItMatters: 'StarRocks is tested on ext4 and xfs.',

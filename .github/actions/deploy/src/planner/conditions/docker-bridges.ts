@@ -31,7 +31,8 @@ interface KernelRoute {
 
 /** Reads /proc/net/route, whose lines may also end with `;`. It has each address in hexadecimal, last byte first. */
 export function parseKernelRoutes(table: string): KernelRoute[] {
-  const bytesOf = (hex: string): number[] => (hex.match(/../g) ?? []).map(pair => Number.parseInt(pair, 16)).reverse();
+  const bytesOf = (hex: string): number[] =>
+    (hex.match(/../g) ?? []).map(pair => Number.parseInt(pair, 16)).reverse();
 
   return table.split(/[;\n]/).flatMap(line => {
     const [, device, network = '', mask = ''] =
@@ -43,10 +44,14 @@ export function parseKernelRoutes(table: string): KernelRoute[] {
   });
 }
 
-const isBridge = ({ device }: KernelRoute): boolean => new RegExp(`^(${BRIDGE_NAME})$`).test(device);
+const isBridge = ({ device }: KernelRoute): boolean =>
+  new RegExp(`^(${BRIDGE_NAME})$`).test(device);
 
 /** Returns the bridge of Docker into which these routes lead an IP address; undefined if they lead it elsewhere. */
-export function bridgeThatHides(address: string, routes: readonly KernelRoute[]): KernelRoute | undefined {
+export function bridgeThatHides(
+  address: string,
+  routes: readonly KernelRoute[],
+): KernelRoute | undefined {
   const matching = isIpv4(address) ? routes.filter(({ range }) => isInRange(address, range)) : [];
   const [best] = matching.toSorted((a, b) => b.prefix - a.prefix);
   return best !== undefined && isBridge(best) ? best : undefined;
@@ -58,7 +63,8 @@ const ROUTES_FACT = 'routes_beside_docker';
 export const BUCKET_ADDRESSES_FACT = 'bucket_addresses';
 const HIDDEN_FROM_FACT = 'hidden_from';
 
-const factOf = ({ probeAnswer }: MachineCheckInput, name: string): string => probeAnswer?.machineFacts[name] ?? '';
+const factOf = ({ probeAnswer }: MachineCheckInput, name: string): string =>
+  probeAnswer?.machineFacts[name] ?? '';
 
 export const hasDockerBridge = (examined: MachineCheckInput): boolean =>
   parseKernelRoutes(factOf(examined, ROUTES_FACT)).some(isBridge);
@@ -67,7 +73,8 @@ export const hasDockerBridge = (examined: MachineCheckInput): boolean =>
 export const bucketHostsOf = ({ shared_data, backup }: ClusterJson): string[] => [
   ...new Set(
     [shared_data, backup].flatMap(
-      bucket => /^(?:\w+:\/\/)?([\w.-]+)/.exec(bucket?.properties?.['aws.s3.endpoint'] ?? '')?.[1] ?? [],
+      bucket =>
+        /^(?:\w+:\/\/)?([\w.-]+)/.exec(bucket?.properties?.['aws.s3.endpoint'] ?? '')?.[1] ?? [],
     ),
   ),
 ];
@@ -86,7 +93,10 @@ function hiddenMachines(examined: MachineCheckInput): (Hidden & { readonly addre
   const routes = parseKernelRoutes(factOf(examined, ROUTES_FACT));
   const results = Object.entries(probeAnswer?.connectResultsByTarget ?? {});
   const hasAnswered = (address: string): boolean =>
-    results.some(([target, result]) => target.startsWith(`${address}:`) && (result === 'open' || result === 'refused'));
+    results.some(
+      ([target, result]) =>
+        target.startsWith(`${address}:`) && (result === 'open' || result === 'refused'),
+    );
 
   return fleet.desired.hosts.flatMap(({ address }) => {
     const bridge = bridgeThatHides(resolvedPeerIps([address], examined)?.[0] ?? '', routes);
@@ -99,7 +109,8 @@ function hiddenBuckets(examined: MachineCheckInput, routes: readonly KernelRoute
   const resolved = factOf(examined, BUCKET_ADDRESSES_FACT).split(' ');
 
   return bucketHostsOf(examined.fleet.desired).flatMap(name => {
-    const address = resolved.find(pair => pair.startsWith(`${name}=`))?.slice(name.length + 1) ?? name;
+    const address =
+      resolved.find(pair => pair.startsWith(`${name}=`))?.slice(name.length + 1) ?? name;
     const bridge = bridgeThatHides(address, routes);
     return bridge === undefined ? [] : [{ bridge, text: `the bucket at ${name}` }];
   });
@@ -120,18 +131,26 @@ function hiddenClients({ fleet }: MachineCheckInput, routes: readonly KernelRout
 
 function allHidden(examined: MachineCheckInput): Hidden[] {
   const routes = parseKernelRoutes(factOf(examined, ROUTES_FACT));
-  return [...hiddenMachines(examined), ...hiddenBuckets(examined, routes), ...hiddenClients(examined, routes)];
+  return [
+    ...hiddenMachines(examined),
+    ...hiddenBuckets(examined, routes),
+    ...hiddenClients(examined, routes),
+  ];
 }
 
 /** Tells each machine whose bridges swallow the answers to it, so that it does not blame a firewall. */
-export function withBridgesOfPeers<Examined extends MachineCheckInput>(machines: readonly Examined[]): Examined[] {
+export function withBridgesOfPeers<Examined extends MachineCheckInput>(
+  machines: readonly Examined[],
+): Examined[] {
   const hiding = machines.flatMap(examined =>
     hiddenMachines(examined).map(({ address }) => ({ hider: examined.host.address, address })),
   );
 
   return machines.map(examined => {
     const { host, probeAnswer } = examined;
-    const hiders = hiding.filter(({ address }) => address === host.address).map(({ hider }) => hider);
+    const hiders = hiding
+      .filter(({ address }) => address === host.address)
+      .map(({ hider }) => hider);
     if (probeAnswer === undefined || hiders.length === 0) return examined;
 
     const machineFacts = { ...probeAnswer.machineFacts, [HIDDEN_FROM_FACT]: hiders.join(' ') };
@@ -150,7 +169,10 @@ export const cutOffByBridges = (examined: MachineCheckInput): ReadonlySet<string
  * A new machine needs all its connections. Between machines that are deployed, only a vital one is a reason to refuse: the
  * cluster serves without the others, and a refusal would hold back its restarts and repairs.
  */
-export function refusalForLostRoutes({ fleet }: MachineCheckInput, lost: readonly Route[]): 'E_BLOCKED' | null {
+export function refusalForLostRoutes(
+  { fleet }: MachineCheckInput,
+  lost: readonly Route[],
+): 'E_BLOCKED' | null {
   const isNew = (address: string): boolean => fleet.machines.get(address)?.containers.length === 0;
   const isRefused = ({ isVital, fromAddress, toAddress }: Route): boolean =>
     isVital || isNew(fromAddress) || isNew(toAddress);
@@ -178,14 +200,19 @@ export const BRIDGES_HIDE_NOBODY: MachineCondition = {
     if (examined.probeAnswer?.machineFacts[ROUTES_FACT] === undefined) return null;
 
     const hidden = allHidden(examined);
-    const bridges = [...new Set(hidden.map(({ bridge }) => `${bridge.device} (${bridge.range})`))].join(' and ');
+    const bridges = [
+      ...new Set(hidden.map(({ bridge }) => `${bridge.device} (${bridge.range})`)),
+    ].join(' and ');
     const whom = abbreviateList(
       hidden.map(({ text }) => text),
       6,
     );
-    return hidden.length > 0 && `Docker's bridge ${bridges} on ${examined.host.address} hides ${whom}.`;
+    return (
+      hidden.length > 0 && `Docker's bridge ${bridges} on ${examined.host.address} hides ${whom}.`
+    );
   },
-  whyItMatters: 'The machine sends every packet for that range into the bridge, and not to its gateway.',
+  whyItMatters:
+    'The machine sends every packet for that range into the bridge, and not to its gateway.',
   fix: examined => {
     const isDefaultBridge = allHidden(examined).some(({ bridge }) => bridge.device === 'docker0');
     return isDefaultBridge

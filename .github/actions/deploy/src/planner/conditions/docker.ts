@@ -45,19 +45,25 @@ function repairDocker(examined: MachineCheckInput): ConditionFix {
   if (docker.cause === 'not-installed') return installDockerFix(examined);
 
   // Installing Docker would replace podman's `docker` command, and podman may run other containers.
-  if (docker.cause === 'podman') return { todo: `${INSTALL_DOCKER}: ${DOCKER_INSTALL_URL}`, command: '' };
+  if (docker.cause === 'podman')
+    return { todo: `${INSTALL_DOCKER}: ${DOCKER_INSTALL_URL}`, command: '' };
 
-  return automaticFix(`Start Docker, also at each boot${modulesAdvice(examined)}`, startDocker(examined));
+  return automaticFix(
+    `Start Docker, also at each boot${modulesAdvice(examined)}`,
+    startDocker(examined),
+  );
 }
 
 const INSTALL_DOCKER = 'Install Docker Engine and the Compose plugin (v2)';
 
 function installDockerFix(examined: MachineCheckInput): ConditionFix {
   const { sourcePhrase, changes } = installDocker(examined);
-  if (changes.length === 0) return { todo: `${INSTALL_DOCKER}${manualDockerAdvice(examined)}`, command: '' };
+  if (changes.length === 0)
+    return { todo: `${INSTALL_DOCKER}${manualDockerAdvice(examined)}`, command: '' };
 
   const todo = `${INSTALL_DOCKER}${sourcePhrase}${modulesAdvice(examined)}`;
-  const { docker_conf: conf, docker_bridge_conf: bridge } = examined.probeAnswer?.machineFacts ?? {};
+  const { docker_conf: conf, docker_bridge_conf: bridge } =
+    examined.probeAnswer?.machineFacts ?? {};
   if (conf === 'none' || bridge === 'blank') {
     const settings = writeDockerSettings(`${LIVE_RESTORE}, ${BRIDGE_SETTING}`);
     return {
@@ -67,7 +73,10 @@ function installDockerFix(examined: MachineCheckInput): ConditionFix {
   }
 
   if (bridge !== 'unset') return automaticFix(todo, changes);
-  return { ...automaticFix(todo, [ADD_BRIDGE_SETTING, ...changes]), alsoDoes: `Edit ${DAEMON_JSON} to ${MOVE_BRIDGE}` };
+  return {
+    ...automaticFix(todo, [ADD_BRIDGE_SETTING, ...changes]),
+    alsoDoes: `Edit ${DAEMON_JSON} to ${MOVE_BRIDGE}`,
+  };
 }
 
 const SWITCH_ON_LIVE_RESTORE = 'Keep containers running while Docker restarts (live-restore)';
@@ -138,7 +147,8 @@ export const DOCKER_ALLOWS_ULIMITS = conditionFromShellProbes({
     const fault = `Docker on ${examined.host.address} may give ${limit} open files, but containers ask for ${requested}.`;
     return !mayRaiseLimit && Number(limit) < requested && fault;
   },
-  whyItMatters: 'Docker does not start a container that asks for more open files than Docker may give.',
+  whyItMatters:
+    'Docker does not start a container that asks for more open files than Docker may give.',
   fix: {
     todo: 'Lower `ulimits` in cluster.yaml, or write `LimitNOFILE=1048576` below [Service] and restart Docker',
     command: 'sudo systemctl edit docker',
@@ -158,7 +168,9 @@ export const lacksNodeImage = (examined: Pick<MachineCheckInput, 'host' | 'machi
   missingImages(nodeServicesOf(examined.host), examined).length > 0;
 
 /** Reads the fact `docker_space`; null if the machine could not tell. */
-export function parseDockerSpace(fact = ''): { readonly freeBytes: number; readonly folder: string } | null {
+export function parseDockerSpace(
+  fact = '',
+): { readonly freeBytes: number; readonly folder: string } | null {
   const [, kib, folder = ''] = /^(\d+) (.+)$/.exec(fact) ?? [];
   return kib === undefined ? null : { freeBytes: Number(kib) * 1024, folder };
 }
@@ -182,7 +194,10 @@ export const DOCKER_HAS_SPACE = conditionFromShellProbes({
     if (space === null) return null;
 
     const free = formatGigabytes(space.freeBytes);
-    return space.freeBytes < COMFORTABLE_BYTES && `The disk of ${space.folder} on ${host.address} has ${free} free.`;
+    return (
+      space.freeBytes < COMFORTABLE_BYTES &&
+      `The disk of ${space.folder} on ${host.address} has ${free} free.`
+    );
   },
   whyItMatters:
     "Docker's images need several GB there, and without space containers cannot write outside of their data folders.",
@@ -205,7 +220,9 @@ export const DOCKER_IS_RECENT: MachineCondition = {
   findFault: ({ host, machine: { docker } }) => {
     const [version] = (docker.known && /^\d+\.\d+\.\d+/.exec(docker.value.engine_version)) || [];
     if (version === undefined) return null;
-    return compareReleases(version, OLDEST_DOCKER) < 0 && `Docker on ${host.address} is ${version}.`;
+    return (
+      compareReleases(version, OLDEST_DOCKER) < 0 && `Docker on ${host.address} is ${version}.`
+    );
   },
   whyItMatters: `Before Docker ${OLDEST_DOCKER}, Java cannot start in the images of StarRocks.`,
   fix: { todo: `Upgrade Docker Engine: ${DOCKER_INSTALL_URL}`, command: '' },
@@ -236,9 +253,13 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     refusalCode: null,
     factCommands: { docker_restarts_at_boot: 'timeout 3 systemctl is-enabled docker 2>/dev/null' },
     findFault: ({ docker_restarts_at_boot: state }, { host }) =>
-      state === '' ? null : state !== 'enabled' && `Docker on ${host.address} does not start at boot (${state}).`,
+      state === ''
+        ? null
+        : state !== 'enabled' && `Docker on ${host.address} does not start at boot (${state}).`,
     whyItMatters: 'After a reboot, all nodes there stay down until somebody starts it.',
-    fix: automaticFix('Let Docker start at boot', [runCommandChange('systemctl', 'enable', 'docker')]),
+    fix: automaticFix('Let Docker start at boot', [
+      runCommandChange('systemctl', 'enable', 'docker'),
+    ]),
   }),
   conditionFromShellProbes({
     name: 'containers outlive Docker',
@@ -247,8 +268,11 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     refusalCode: null,
     factCommands: { live_restore: `ask_docker info --format '{{.LiveRestoreEnabled}}'` },
     findFault: ({ live_restore }, { host }) =>
-      live_restore === '' ? null : live_restore !== 'true' && `Containers on ${host.address} stop with Docker.`,
-    whyItMatters: 'An update of Docker restarts all nodes there, and perhaps on all machines in the same minute.',
+      live_restore === ''
+        ? null
+        : live_restore !== 'true' && `Containers on ${host.address} stop with Docker.`,
+    whyItMatters:
+      'An update of Docker restarts all nodes there, and perhaps on all machines in the same minute.',
     factCommandsOfFix: {
       ...DAEMON_JSON_PROBES,
       docker_swarm: `ask_docker info --format '{{.Swarm.LocalNodeState}}'`,
@@ -281,9 +305,14 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     whyItMatters: 'A deploy must fetch them first, which takes a few minutes.',
     fix: ({ host, fleet }) => {
       if (fleet.desired.images_over_ssh)
-        return { todo: 'Let the deploy send them over SSH, from the Docker of the computer that runs it', command: '' };
+        return {
+          todo: 'Let the deploy send them over SSH, from the Docker of the computer that runs it',
+          command: '',
+        };
 
-      const pulls = new Set(allServicesOf(host).map(({ image }) => `docker pull ${shellQuote(image)}`));
+      const pulls = new Set(
+        allServicesOf(host).map(({ image }) => `docker pull ${shellQuote(image)}`),
+      );
       return { todo: 'Pull them in advance, to save that time', command: [...pulls].join(' && ') };
     },
   },
@@ -300,7 +329,16 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     fix: examined =>
       automaticFix(
         'Install coreutils, findutils, grep, sed, an awk, tar and util-linux',
-        installPackages(examined, 'coreutils', 'findutils', 'grep', 'sed', 'gawk', 'tar', 'util-linux'),
+        installPackages(
+          examined,
+          'coreutils',
+          'findutils',
+          'grep',
+          'sed',
+          'gawk',
+          'tar',
+          'util-linux',
+        ),
       ),
   }),
 ];

@@ -32,10 +32,14 @@ function ufwRules(source: string, ports: readonly number[]): MachineChange[] {
 function firewalldRules(source: string, ports: readonly number[]): MachineChange[] {
   const family = isIpv6(source) ? 'ipv6' : 'ipv4';
   const rules = ports.map(
-    port => `--add-rich-rule=rule family=${family} source address=${source} port port=${port} protocol=tcp accept`,
+    port =>
+      `--add-rich-rule=rule family=${family} source address=${source} port port=${port} protocol=tcp accept`,
   );
   // A reload would drop the runtime-only rules of other programs.
-  return [runCommandChange('firewall-cmd', ...rules), runCommandChange('firewall-cmd', '--permanent', ...rules)];
+  return [
+    runCommandChange('firewall-cmd', ...rules),
+    runCommandChange('firewall-cmd', '--permanent', ...rules),
+  ];
 }
 
 /** Opens to each other machine of the cluster the ports that it needs of this one, and nothing to anybody else. */
@@ -44,7 +48,9 @@ function openPorts(examined: MachineCheckInput): MachineChange[] {
   const peers = fleet.desired.hosts.filter(({ address }) => address !== host.address);
   const names = peers.map(({ address }) => address);
   const sources = resolvedPeerIps(names, examined) ?? [];
-  const rulesFor = probeAnswer?.machineFacts['firewall']?.includes('ufw') ? ufwRules : firewalldRules;
+  const rulesFor = probeAnswer?.machineFacts['firewall']?.includes('ufw')
+    ? ufwRules
+    : firewalldRules;
 
   return peers.flatMap((from, index) => {
     const routes = routesTo(fleet.desired, { from, source: 'all' }, [host]).flat();
@@ -67,12 +73,22 @@ export const FIREWALL_LETS_MACHINES_IN = conditionFromShellProbes({
   findFault: ({ firewall }, { host, fleet, probeAnswer }) => {
     const hasPeers = fleet.desired.hosts.length > 1;
     const isReachedByPeers = probeAnswer?.machineFacts[UNREACHABLE_FROM_PEERS_PROBE_NAME] === 'no';
-    return firewall !== '' && hasPeers && !isReachedByPeers && `${firewall.trim()} runs on ${host.address}.`;
+    return (
+      firewall !== '' &&
+      hasPeers &&
+      !isReachedByPeers &&
+      `${firewall.trim()} runs on ${host.address}.`
+    );
   },
   whyItMatters: 'It may block connections that nodes need.',
   fix: examined => {
-    const fix = automaticFix('Open the ports of the cluster to its machines, in the firewall', openPorts(examined));
-    return examined.probeAnswer?.machineFacts[UNREACHABLE_FROM_PEERS_PROBE_NAME] === 'yes' ? fix : manualFix(fix);
+    const fix = automaticFix(
+      'Open the ports of the cluster to its machines, in the firewall',
+      openPorts(examined),
+    );
+    return examined.probeAnswer?.machineFacts[UNREACHABLE_FROM_PEERS_PROBE_NAME] === 'yes'
+      ? fix
+      : manualFix(fix);
   },
 });
 
@@ -80,5 +96,7 @@ export const FIREWALL_LETS_MACHINES_IN = conditionFromShellProbes({
 export const portsForClients = (cluster: ClusterJson, host: CompiledHost): number[] =>
   [
     ...neededPorts(cluster, ['clients'], listeningNodesOf(cluster, host)).map(({ port }) => port),
-    ...(host.tools ?? []).flatMap(tool => (tool.local_address === undefined ? Object.values(openedPorts(tool)) : [])),
+    ...(host.tools ?? []).flatMap(tool =>
+      tool.local_address === undefined ? Object.values(openedPorts(tool)) : [],
+    ),
   ].sort((a, b) => a - b);

@@ -91,8 +91,14 @@ function findNumaFault(host: CompiledHost, sizes: string): string | false {
     if (missing.length > 0)
       return `${address} has no memory on NUMA node ${missing.join(', ')}, which ${name} is to use.`;
 
-    const available = numbersIn(memory_nodes).reduce((sum, node) => sum + (bytesByNode.get(node) ?? 0), 0);
-    const needed = service.kind === 'fe' ? service.heap_mib * 2 ** 20 : memLimitBytes(service.mem_limit, available);
+    const available = numbersIn(memory_nodes).reduce(
+      (sum, node) => sum + (bytesByNode.get(node) ?? 0),
+      0,
+    );
+    const needed =
+      service.kind === 'fe'
+        ? service.heap_mib * 2 ** 20
+        : memLimitBytes(service.mem_limit, available);
     if (needed > available)
       return `${name} of ${address} may use ${gib(needed)}, and NUMA node ${memory_nodes} has ${gib(available)}.`;
   }
@@ -109,8 +115,12 @@ const NUMA_NODES_HAVE_MEMORY = conditionFromShellProbes({
     numa_kib: `cat /sys/devices/system/node/node*/meminfo 2>/dev/null | awk '$3 == "MemTotal:" { printf "%s %s ", $2, $4 }'`,
   },
   findFault: ({ numa_kib }, { host }) => findNumaFault(host, numa_kib),
-  whyItMatters: 'A container bound to NUMA nodes gets no memory elsewhere, and Linux kills it when that is full.',
-  fix: { todo: 'Correct `memory_nodes`, or lower `mem_limit` or `fe_heap`', command: 'numactl --hardware' },
+  whyItMatters:
+    'A container bound to NUMA nodes gets no memory elsewhere, and Linux kills it when that is full.',
+  fix: {
+    todo: 'Correct `memory_nodes`, or lower `mem_limit` or `fe_heap`',
+    command: 'numactl --hardware',
+  },
 });
 
 export const HAS_NO_MEMORY_KILLS: MachineCondition<ProbedHost> = conditionFromShellProbes({
@@ -120,7 +130,8 @@ export const HAS_NO_MEMORY_KILLS: MachineCondition<ProbedHost> = conditionFromSh
   refusalCode: null,
   factCommands: { last_oom_kill: 'oom_kills | tail -n 1' },
   findFault: ({ last_oom_kill: last }, { host }) =>
-    last !== '' && `The kernel of ${host.address} killed processes to free memory, most recently: ${last}.`,
+    last !== '' &&
+    `The kernel of ${host.address} killed processes to free memory, most recently: ${last}.`,
   whyItMatters: 'It may kill an FE or a BE next.',
   fix: { todo: LOWER_MEMORY_HINT, command: 'sudo dmesg | grep -i "out of memory"' },
 });
@@ -134,7 +145,10 @@ export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: null,
     refusalCode: null,
     factCommands: { cpus: `grep -c '^processor' /proc/cpuinfo` },
-    findFault: numericProbeCheck('cpus', (cpus, { host }) => cpus < 4 && `${host.address} has ${cpus} processors.`),
+    findFault: numericProbeCheck(
+      'cpus',
+      (cpus, { host }) => cpus < 4 && `${host.address} has ${cpus} processors.`,
+    ),
     whyItMatters: 'StarRocks recommends 8 for an FE and 16 for a BE.',
     fix: { todo: 'Use a larger machine, if queries are slow', command: 'nproc' },
   }),
@@ -157,7 +171,8 @@ export const sysctlFix = (name: string, value: string | number): ConditionFix =>
   automaticFix(`Set ${name} permanently`, [{ kind: 'setting', name, value: String(value) }]);
 
 /** Returns the probe command that prints the value of a sysctl on a machine. */
-export const readSysctlCommand = (name: string): string => `first_line_of /proc/sys/${name.replaceAll('.', '/')}`;
+export const readSysctlCommand = (name: string): string =>
+  `first_line_of /proc/sys/${name.replaceAll('.', '/')}`;
 
 const HUGE_PAGES_FILE = '/sys/kernel/mm/transparent_hugepage/enabled';
 /** The tmpfiles.d file from which systemd sets transparent huge pages at each boot. */
@@ -182,7 +197,9 @@ function sysctlCondition(
     factCommands: { [fact]: readSysctlCommand(sysctl) },
     findFault: numericProbeCheck(
       fact,
-      (value, { host }) => (value < least || value > most) && `${sysctl} is ${value} on ${host.address}, not ${least}.`,
+      (value, { host }) =>
+        (value < least || value > most) &&
+        `${sysctl} is ${value} on ${host.address}, not ${least}.`,
     ),
     fix: sysctlFix(sysctl, least),
   });
@@ -195,13 +212,17 @@ export const SWAP_IS_OFF: MachineCondition<ProbedHost> = conditionFromShellProbe
   appliesTo: 'nodes',
   checkedBefore: 'add',
   refusalCode: null,
-  factCommands: { swap_kib: `awk 'NR > 1 { sum += $3 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
+  factCommands: {
+    swap_kib: `awk 'NR > 1 { sum += $3 } END { print sum + 0 }' /proc/swaps 2>/dev/null`,
+  },
   findFault: numericProbeCheck(
     'swap_kib',
     (size, { host }) => size > 0 && `${host.address} has ${Math.ceil(size / 1024)} MiB of swap.`,
   ),
   whyItMatters: 'A node in swap may answer so late that the cluster counts it as dead.',
-  factCommandsOfFix: { swap_used_kib: `awk 'NR > 1 { sum += $4 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
+  factCommandsOfFix: {
+    swap_used_kib: `awk 'NR > 1 { sum += $4 } END { print sum + 0 }' /proc/swaps 2>/dev/null`,
+  },
   fix: ({ probeAnswer }) => {
     const fix = automaticFix('Switch swap off, also in /etc/fstab', [
       runCommandChange('swapoff', '-a'),
@@ -212,7 +233,10 @@ export const SWAP_IS_OFF: MachineCondition<ProbedHost> = conditionFromShellProbe
 
     // Switching swap off moves its pages into memory, which may be too small for them.
     if (probeAnswer?.machineFacts['swap_used_kib'] === '0') return fix;
-    return manualFix({ ...fix, todo: 'If `free -h` shows more available memory than used swap, switch swap off' });
+    return manualFix({
+      ...fix,
+      todo: 'If `free -h` shows more available memory than used swap, switch swap off',
+    });
   },
 });
 
@@ -223,7 +247,8 @@ export const HUGE_PAGES_ARE_NOT_FORCED: MachineCondition<ProbedHost> = condition
   refusalCode: null,
   factCommands: { huge_pages: `first_line_of ${HUGE_PAGES_FILE}` },
   findFault: ({ huge_pages }, { host }) =>
-    huge_pages.includes('[always]') && `Transparent huge pages are set to always on ${host.address}.`,
+    huge_pages.includes('[always]') &&
+    `Transparent huge pages are set to always on ${host.address}.`,
   whyItMatters: 'They slow down how nodes get and free memory.',
   fix: automaticFix('Set transparent huge pages to madvise', [
     { kind: 'write', path: TMPFILES_CONF, lines: [`w ${HUGE_PAGES_FILE} - - - - madvise`] },
@@ -234,8 +259,18 @@ export const HUGE_PAGES_ARE_NOT_FORCED: MachineCondition<ProbedHost> = condition
 /** The conditions on kernel settings. The recommended values come from StarRocks' environment_configurations.md. */
 export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
   SWAP_IS_OFF,
-  sysctlCondition('vm.swappiness', 'nodes', [0, 10], 'Linux may then move the memory of nodes to the disk.'),
-  sysctlCondition('vm.overcommit_memory', 'be', [1, 1], 'A BE may then get no memory although some is free.'),
+  sysctlCondition(
+    'vm.swappiness',
+    'nodes',
+    [0, 10],
+    'Linux may then move the memory of nodes to the disk.',
+  ),
+  sysctlCondition(
+    'vm.overcommit_memory',
+    'be',
+    [1, 1],
+    'A BE may then get no memory although some is free.',
+  ),
   {
     ...sysctlCondition(
       'vm.max_map_count',
@@ -246,17 +281,37 @@ export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: 'add',
   },
   HUGE_PAGES_ARE_NOT_FORCED,
-  sysctlCondition('net.core.somaxconn', 'nodes', [1024, NO_LIMIT], 'A busy node then loses new connections.'),
+  sysctlCondition(
+    'net.core.somaxconn',
+    'nodes',
+    [1024, NO_LIMIT],
+    'A busy node then loses new connections.',
+  ),
   sysctlCondition(
     'net.ipv4.tcp_abort_on_overflow',
     'nodes',
     [1, 1],
     'Clients of a busy node then wait and do not try again.',
   ),
-  sysctlCondition('kernel.threads-max', 'nodes', [120_000, NO_LIMIT], 'A busy node may then get no new thread.'),
-  sysctlCondition('kernel.pid_max', 'nodes', [200_000, NO_LIMIT], 'A busy node may then get no new thread.'),
+  sysctlCondition(
+    'kernel.threads-max',
+    'nodes',
+    [120_000, NO_LIMIT],
+    'A busy node may then get no new thread.',
+  ),
+  sysctlCondition(
+    'kernel.pid_max',
+    'nodes',
+    [200_000, NO_LIMIT],
+    'A busy node may then get no new thread.',
+  ),
   {
-    ...sysctlCondition('fs.nr_open', 'nodes', [1_048_576, NO_LIMIT], 'Containers ask for 655350 open files.'),
+    ...sysctlCondition(
+      'fs.nr_open',
+      'nodes',
+      [1_048_576, NO_LIMIT],
+      'Containers ask for 655350 open files.',
+    ),
     name: 'open files',
   },
 ];

@@ -26,7 +26,9 @@ const parseNameLookups = (printed: string): NameLookup[] =>
     .split(' ')
     .filter(entry => entry !== '')
     .map(entry => {
-      const [name, address, reverseName] = entry.split('=').map(word => (word === '?' ? null : word));
+      const [name, address, reverseName] = entry
+        .split('=')
+        .map(word => (word === '?' ? null : word));
       return { name: name ?? '', address: address ?? null, reverseName: reverseName ?? null };
     })
     .toSorted((a, b) => compareAddresses(a.name, b.name));
@@ -53,11 +55,16 @@ interface NameFault {
 }
 
 /** Returns the first fault in how the machine resolves the cluster's host names, because it may explain all others. */
-function firstNameFault(facts: Readonly<Record<string, string>>, { host }: MachineCheckInput): NameFault | null {
+function firstNameFault(
+  facts: Readonly<Record<string, string>>,
+  { host }: MachineCheckInput,
+): NameFault | null {
   const lookups = parseNameLookups(facts['known_names'] ?? '');
   const trueAddresses = parseAddressesByName(facts[SELF_RESOLVED_IPS_PROBE_NAME]);
   const linesFor = (faulty: readonly NameLookup[]): string[] =>
-    faulty.flatMap(({ name }) => (trueAddresses.get(name) == null ? [] : [`${trueAddresses.get(name)} ${name}`]));
+    faulty.flatMap(({ name }) =>
+      trueAddresses.get(name) == null ? [] : [`${trueAddresses.get(name)} ${name}`],
+    );
 
   const own = lookups.find(({ name }) => name === host.address);
   if (own?.address != null && LOOPBACK_ADDRESS.test(own.address)) {
@@ -79,7 +86,9 @@ function firstNameFault(facts: Readonly<Record<string, string>>, { host }: Machi
     return { message, breaksCluster: true, etcHostsLines: [] };
   }
 
-  const wrongInReverse = lookups.find(({ name, reverseName }) => name !== host.address && reverseName !== name);
+  const wrongInReverse = lookups.find(
+    ({ name, reverseName }) => name !== host.address && reverseName !== name,
+  );
   if (wrongInReverse === undefined) return null;
 
   const { name, address, reverseName } = wrongInReverse;
@@ -97,7 +106,8 @@ export const HOST_NAMES_RESOLVE = conditionFromShellProbes({
   name: 'names of the machines',
   appliesTo: 'named',
   checkedBefore: 'start',
-  refusalCode: examined => (firstNameFault(factsOf(examined), examined)?.breaksCluster ? 'E_NAMES' : null),
+  refusalCode: examined =>
+    firstNameFault(factsOf(examined), examined)?.breaksCluster ? 'E_NAMES' : null,
   factCommands: NAME_LOOKUPS_FACT,
   findFault: (_, examined) => firstNameFault(factsOf(examined), examined)?.message ?? false,
   whyItMatters:
@@ -129,9 +139,14 @@ export const formatSelfResolvedIps = (machines: readonly MachineCheckInput[]): s
     .join(' ');
 
 /** Returns the IPs of the other machines, for firewall rules; null if one of their names does not resolve. */
-export function resolvedPeerIps(peers: readonly string[], examined: MachineCheckInput): readonly string[] | null {
+export function resolvedPeerIps(
+  peers: readonly string[],
+  examined: MachineCheckInput,
+): readonly string[] | null {
   const addressesByName = parseAddressesByName(factsOf(examined)['known_names']);
-  const ips = peers.map(peer => (isHostNameRatherThanIp(peer) ? (addressesByName.get(peer) ?? null) : peer));
+  const ips = peers.map(peer =>
+    isHostNameRatherThanIp(peer) ? (addressesByName.get(peer) ?? null) : peer,
+  );
   return ips.every(ip => ip !== null) ? ips : null;
 }
 
@@ -160,12 +175,16 @@ function oldCopies({ host, probeAnswer, files }: MachineCheckInput): OutdatedHos
     });
 
     const isOurs = allServicesOf(host).some(({ name }) => name === container);
-    return isOurs && names.length > 0 ? [{ containerName: container, pathOnMachine: path, outdatedNames: names }] : [];
+    return isOurs && names.length > 0
+      ? [{ containerName: container, pathOnMachine: path, outdatedNames: names }]
+      : [];
   });
 }
 
 const oldNames = (examined: MachineCheckInput): string[] => [
-  ...new Set(oldCopies(examined).flatMap(({ outdatedNames }) => outdatedNames.map(({ name }) => name))),
+  ...new Set(
+    oldCopies(examined).flatMap(({ outdatedNames }) => outdatedNames.map(({ name }) => name)),
+  ),
 ];
 
 /**
@@ -194,7 +213,9 @@ export const CONTAINER_HOSTS_FILE_IS_CURRENT = conditionFromShellProbes({
   // Refuse only if an outdated name belongs to a new machine, which then could not join. Otherwise only warn, because
   // this deploy may be needed to bring a node back.
   refusalCode: examined =>
-    oldNames(examined).some(name => examined.fleet.machines.get(name)?.containers.length === 0) ? 'E_NAMES' : null,
+    oldNames(examined).some(name => examined.fleet.machines.get(name)?.containers.length === 0)
+      ? 'E_NAMES'
+      : null,
   factCommands: { ...NAME_LOOKUPS_FACT, copied_names: 'copied_names "$host_names"' },
   findFault: (_, examined) => {
     const containers = oldCopies(examined).map(({ containerName }) => containerName);

@@ -1,5 +1,10 @@
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
-import { hostNameDerivedFromIp, hostPort, isHostNameRatherThanIp, shortIpv6 } from '#compiler/contract/address.ts';
+import {
+  hostNameDerivedFromIp,
+  hostPort,
+  isHostNameRatherThanIp,
+  shortIpv6,
+} from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
 import type { Fleet } from '../world/cluster-view.ts';
@@ -31,13 +36,20 @@ export type RouteTarget = Pick<Route, 'toAddress' | 'port'>;
  * Returns the connections with which a machine tests whether the virtual IP is free; [] once a keepalived of this cluster
  * uses it. They include the SSH port, on which even a machine with a firewall answers.
  */
-function virtualIpTargets({ desired, machines }: Fleet, { tools = [], maintenance }: CompiledHost): RouteTarget[] {
+function virtualIpTargets(
+  { desired, machines }: Fleet,
+  { tools = [], maintenance }: CompiledHost,
+): RouteTarget[] {
   const runsKeepalived = !maintenance && tools.some(({ name }) => name === KEEPALIVED);
   const virtualIp = runsKeepalived ? virtualIpOf(desired.hosts) : null;
   if (virtualIp === null) return [];
 
-  const isAlreadyOurs = [...machines.values()].some(({ keepalived }) => keepalived?.virtual_ip === virtualIp.address);
-  return isAlreadyOurs ? [] : [virtualIp.port, 22].map(port => ({ toAddress: virtualIp.address, port }));
+  const isAlreadyOurs = [...machines.values()].some(
+    ({ keepalived }) => keepalived?.virtual_ip === virtualIp.address,
+  );
+  return isAlreadyOurs
+    ? []
+    : [virtualIp.port, 22].map(port => ({ toAddress: virtualIp.address, port }));
 }
 
 export const targetsOfProxiesAndMonitoring = (fleet: Fleet, host: CompiledHost): RouteTarget[] => [
@@ -56,7 +68,10 @@ export const describeBlockedRoute = ({ fromAddress, toAddress, port, portName }:
   `${fromAddress} cannot reach ${hostPort(toAddress, port)} (${portName})`;
 
 /** Returns the connections that these services of the machine need, and that its probe has found blocked. */
-export const blockedRoutes = ({ host, fleet, probeAnswer }: MachineCheckInput, source: RouteSource): Route[] => {
+export const blockedRoutes = (
+  { host, fleet, probeAnswer }: MachineCheckInput,
+  source: RouteSource,
+): Route[] => {
   const results = probeAnswer?.connectResultsByTarget ?? {};
   if (!Object.values(results).some(isBlockedConnection)) return [];
 
@@ -86,7 +101,8 @@ function listRoutes(routes: readonly Route[]): string {
 
   const ports = [...new Set(rest.map(({ port }) => port))].sort((a, b) => a - b);
   const targets = [...new Set(rest.map(({ toAddress }) => toAddress))];
-  const machines = targets.length > NAMED_ROUTES ? plural(targets.length, 'machine') : targets.join(', ');
+  const machines =
+    targets.length > NAMED_ROUTES ? plural(targets.length, 'machine') : targets.join(', ');
   return `${named.join(', ')}, and ${rest.length} more: ${ports.join(', ')} on ${machines}`;
 }
 
@@ -97,8 +113,12 @@ const blockedRoutesFrom =
     if (examined.probeAnswer === undefined) return null;
 
     // The condition of the nodes names a port that both a node and a tool need.
-    const alreadyNamed = new Set(source === 'nodes' ? [] : blockedRoutes(examined, 'nodes').map(describeBlockedRoute));
-    const blocked = firewalledRoutes(examined, source).filter(route => !alreadyNamed.has(describeBlockedRoute(route)));
+    const alreadyNamed = new Set(
+      source === 'nodes' ? [] : blockedRoutes(examined, 'nodes').map(describeBlockedRoute),
+    );
+    const blocked = firewalledRoutes(examined, source).filter(
+      route => !alreadyNamed.has(describeBlockedRoute(route)),
+    );
     return blocked.length > 0 && `${examined.host.address} cannot reach ${listRoutes(blocked)}.`;
   };
 
@@ -150,7 +170,9 @@ const VIRTUAL_IP_IS_FREE: MachineCondition = {
     if (probeAnswer === undefined) return null;
 
     const answered = virtualIpTargets(fleet, host).find(({ toAddress, port }) =>
-      ['open', 'refused'].includes(probeAnswer.connectResultsByTarget[hostPort(toAddress, port)] ?? ''),
+      ['open', 'refused'].includes(
+        probeAnswer.connectResultsByTarget[hostPort(toAddress, port)] ?? '',
+      ),
     );
     return (
       answered !== undefined &&
@@ -161,7 +183,8 @@ const VIRTUAL_IP_IS_FREE: MachineCondition = {
   fix: { todo: 'Write an address that no machine has into `clients.address`', command: '' },
 };
 
-const forwardsNothing = (address: string): string => `The SSH server of ${address} forwards no ports.`;
+const forwardsNothing = (address: string): string =>
+  `The SSH server of ${address} forwards no ports.`;
 
 export const SSH_FORWARDING_FIX = {
   todo: ALLOW_FORWARDING_HINT,
@@ -205,12 +228,15 @@ export const REVERSE_DNS_RESPONDS = conditionFromShellProbes({
     reverse_lookup === 'hangs' &&
     !isHostNameRatherThanIp(host.address) &&
     `A look-up of the name of ${host.address} there does not answer within 4 s.`,
-  whyItMatters: 'An FE looks up the name of its own address when it starts, and waits minutes for the answer.',
+  whyItMatters:
+    'An FE looks up the name of its own address when it starts, and waits minutes for the answer.',
   factCommandsOfFix: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
   fix: examined =>
     automaticFix(
       'Add the address with a name to /etc/hosts on that machine, or fix its resolver',
-      addToEtcHosts(examined, [`${examined.host.address} ${hostNameDerivedFromIp(examined.host.address)}`]),
+      addToEtcHosts(examined, [
+        `${examined.host.address} ${hostNameDerivedFromIp(examined.host.address)}`,
+      ]),
     ),
 });
 
@@ -223,7 +249,8 @@ export const HAS_ITS_ADDRESS = conditionFromShellProbes({
   appliesTo: 'all',
   checkedBefore: 'start',
   // A proxy, or a node that registers by name, may work behind NAT.
-  refusalCode: ({ host }) => (hasNoNodes(host) || isHostNameRatherThanIp(host.address) ? null : 'E_ADDRESS_ABSENT'),
+  refusalCode: ({ host }) =>
+    hasNoNodes(host) || isHostNameRatherThanIp(host.address) ? null : 'E_ADDRESS_ABSENT',
   factCommands: { own_addresses: 'own_addresses' },
   findFault: ({ own_addresses }, examined) => {
     const declared = examined.host.address;
@@ -236,7 +263,10 @@ export const HAS_ITS_ADDRESS = conditionFromShellProbes({
 
     const usable = own.filter(ip => !/^(127\.|::1$|fe80:)/.test(ip));
     const others = usable.length === 0 ? '' : ` It has ${abbreviateList(usable, 4)}.`;
-    return !own.includes(address) && `No network interface of the machine ${declared} has that address.${others}`;
+    return (
+      !own.includes(address) &&
+      `No network interface of the machine ${declared} has that address.${others}`
+    );
   },
   whyItMatters:
     'SSH may lead to another machine, so `doctor --fix` changes nothing there. A node cannot use an address that NAT forwards.',

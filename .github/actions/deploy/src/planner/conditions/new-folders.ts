@@ -9,12 +9,18 @@ import {
   type WrittenFolder,
 } from '../world/disks/written-folders.ts';
 import { nodeServicesOf } from '../world/nodes/placement.ts';
-import { conditionFromShellProbes, type MachineCheckInput, type MachineCondition } from './condition.ts';
+import {
+  conditionFromShellProbes,
+  type MachineCheckInput,
+  type MachineCondition,
+} from './condition.ts';
 
 /** Leaves out the targets of moves: rules/disks/move-data.ts refuses those that hold other files. */
 function addedFolders({ host, machine }: MachineCheckInput): WrittenFolder[] {
   const moves = nodeServicesOf(host).flatMap(service => pendingDataMoves(service, machine));
-  return newFoldersOf(host, machine).filter(folder => moves.every(({ newFolder }) => newFolder !== folder.host));
+  return newFoldersOf(host, machine).filter(folder =>
+    moves.every(({ newFolder }) => newFolder !== folder.host),
+  );
 }
 
 /** Counts the other machines with a disk for this folder; 0 unless they are most of those that have the folder. */
@@ -50,7 +56,9 @@ const NOT_ON_ROOT_DISK: MachineCondition = {
   appliesTo: 'nodes',
   checkedBefore: 'start',
   refusalCode: examined =>
-    foldersOnRootDisk(examined).some(({ machinesWithDisk }) => machinesWithDisk > 0) ? 'E_NOT_MOUNTED' : null,
+    foldersOnRootDisk(examined).some(({ machinesWithDisk }) => machinesWithDisk > 0)
+      ? 'E_NOT_MOUNTED'
+      : null,
   factCommands: null,
   findFault: examined => {
     const folders = foldersOnRootDisk(examined);
@@ -58,11 +66,17 @@ const NOT_ON_ROOT_DISK: MachineCondition = {
     const paths = (lackingDisk.length > 0 ? lackingDisk : folders).map(({ path }) => path);
 
     const unlike =
-      lackingDisk[0] === undefined ? '' : `, unlike on ${plural(lackingDisk[0].machinesWithDisk, 'other machine')}`;
+      lackingDisk[0] === undefined
+        ? ''
+        : `, unlike on ${plural(lackingDisk[0].machinesWithDisk, 'other machine')}`;
     const are = paths.length === 1 ? 'is' : 'are';
-    return paths.length > 0 && `${joinWithAnd(paths)} on ${examined.host.address} ${are} on the root disk${unlike}.`;
+    return (
+      paths.length > 0 &&
+      `${joinWithAnd(paths)} on ${examined.host.address} ${are} on the root disk${unlike}.`
+    );
   },
-  whyItMatters: 'A full root disk stops the whole machine, and a disk that is mounted later hides the data.',
+  whyItMatters:
+    'A full root disk stops the whole machine, and a disk that is mounted later hides the data.',
   fix: {
     todo: 'If a disk belongs there, mount it before the node starts. Otherwise, write `root_disk: true` for this host',
     command: '',
@@ -73,7 +87,9 @@ const MAX_NAMED = 3;
 
 /** Whether the machine has nothing of this cluster yet, so that all in `deploy_dir` is somebody else's. */
 const isNewMachine = ({ machine }: MachineCheckInput): boolean =>
-  machine.last_deploy === null && machine.hand_made_containers.length === 0 && machine.fe.metadata === 'empty';
+  machine.last_deploy === null &&
+  machine.hand_made_containers.length === 0 &&
+  machine.fe.metadata === 'empty';
 
 const HOLD_NO_OTHER_FILES = conditionFromShellProbes({
   name: 'new folders hold no other files',
@@ -83,20 +99,30 @@ const HOLD_NO_OTHER_FILES = conditionFromShellProbes({
   factCommands: { folder_entries: `entries_of ${MAX_NAMED + 1} "$deploy_dir" $node_folders` },
   findFault: ({ folder_entries: printed }, examined) => {
     const { host } = examined;
-    const added = addedFolders(examined).flatMap(({ host: path }) => (isInDeployDir(host, path) ? [] : path));
+    const added = addedFolders(examined).flatMap(({ host: path }) =>
+      isInDeployDir(host, path) ? [] : path,
+    );
     const listings = `/${printed}`.split(/\/\.(?=\/)/).slice(1);
 
     const faults = examinedFoldersOf(host).flatMap((path, index) => {
       const names = listings[index]?.split('/').filter(Boolean).toSorted() ?? [];
       const isNew = path === host.deploy_dir ? isNewMachine(examined) : added.includes(path);
       const shown = [...names.slice(0, MAX_NAMED), ...(names.length > MAX_NAMED ? ['more'] : [])];
-      return isNew && names.length > 0 ? `${path} on ${host.address} already holds ${joinWithAnd(shown)}.` : [];
+      return isNew && names.length > 0
+        ? `${path} on ${host.address} already holds ${joinWithAnd(shown)}.`
+        : [];
     });
     return faults.length > 0 && faults.join(' ');
   },
   whyItMatters:
     'Nodes delete files in subfolders whose names they use too, such as `tmp`, and `rejoin` moves all aside.',
-  fix: { todo: 'Give the cluster a folder of its own in cluster.yaml, such as a subfolder', command: '' },
+  fix: {
+    todo: 'Give the cluster a folder of its own in cluster.yaml, such as a subfolder',
+    command: '',
+  },
 });
 
-export const NEW_FOLDER_CONDITIONS: readonly MachineCondition[] = [NOT_ON_ROOT_DISK, HOLD_NO_OTHER_FILES];
+export const NEW_FOLDER_CONDITIONS: readonly MachineCondition[] = [
+  NOT_ON_ROOT_DISK,
+  HOLD_NO_OTHER_FILES,
+];

@@ -19,11 +19,13 @@ interface SettingAtNextBoot {
 
 /** Reads `NAME=VALUE=FILE;`, as `late_settings` in probe-facts.sh prints it. */
 const parseLateSettings = (printed: string): SettingAtNextBoot[] =>
-  [...printed.matchAll(/([^=;]+)=([^=;]*)=([^;]+);/g)].map(([, name = '', value = '', file = '']) => ({
-    name,
-    value,
-    file,
-  }));
+  [...printed.matchAll(/([^=;]+)=([^=;]*)=([^;]+);/g)].map(
+    ([, name = '', value = '', file = '']) => ({
+      name,
+      value,
+      file,
+    }),
+  );
 
 /** Whether a kernel or port condition that holds now would fail once the next boot sets this sysctl value. */
 function breaksCondition({ name, value }: SettingAtNextBoot, examined: MachineCheckInput): boolean {
@@ -35,7 +37,10 @@ function breaksCondition({ name, value }: SettingAtNextBoot, examined: MachineCh
     if (fact === undefined) return false;
 
     const holdsNow = evaluateCondition(condition, examined)?.level === 'ok';
-    const probeAnswer = { machineFacts: { ...machineFacts, [fact]: value }, connectResultsByTarget };
+    const probeAnswer = {
+      machineFacts: { ...machineFacts, [fact]: value },
+      connectResultsByTarget,
+    };
     return holdsNow && evaluateCondition(condition, { ...examined, probeAnswer })?.level === 'warn';
   });
 }
@@ -50,7 +55,9 @@ const SETTINGS_STAY = conditionFromShellProbes({
     const undone = parseLateSettings(late_settings)
       .filter(setting => breaksCondition(setting, examined))
       .map(({ name, value, file }) => `${file} sets ${name} to ${value}`);
-    return undone.length > 0 && `At the next boot of ${examined.host.address}, ${undone.join(', and ')}.`;
+    return (
+      undone.length > 0 && `At the next boot of ${examined.host.address}, ${undone.join(', and ')}.`
+    );
   },
   whyItMatters: `Linux reads such a file after ${SYSCTL_FILE}, so its value counts.`,
   // The fix is not automatic: somebody wrote the overriding value on purpose, perhaps for another program.
@@ -60,14 +67,22 @@ const SETTINGS_STAY = conditionFromShellProbes({
 /** The probe that prints the path of cloud-init's template for /etc/hosts. `addToEtcHosts` needs its output. */
 export const CLOUD_INIT_HOSTS_TEMPLATE_PROBE = { hosts_template: 'hosts_template' } as const;
 
-function addToTemplate({ probeAnswer }: MachineCheckInput, lines: readonly string[]): MachineChange[] {
+function addToTemplate(
+  { probeAnswer }: MachineCheckInput,
+  lines: readonly string[],
+): MachineChange[] {
   const path = probeAnswer?.machineFacts['hosts_template'] ?? '';
   return path.startsWith('/') ? [{ kind: 'add', path, lines }] : [];
 }
 
 /** Returns the changes that add these lines to /etc/hosts, and to the template from which cloud-init may rebuild it. */
-export const addToEtcHosts = (examined: MachineCheckInput, lines: readonly string[]): MachineChange[] =>
-  lines.length === 0 ? [] : [{ kind: 'add', path: '/etc/hosts', lines }, ...addToTemplate(examined, lines)];
+export const addToEtcHosts = (
+  examined: MachineCheckInput,
+  lines: readonly string[],
+): MachineChange[] =>
+  lines.length === 0
+    ? []
+    : [{ kind: 'add', path: '/etc/hosts', lines }, ...addToTemplate(examined, lines)];
 
 const parseLines = (printed = ''): string[] => printed.split(';').filter(line => line !== '');
 
@@ -99,7 +114,10 @@ const DISKS_STAY = conditionFromShellProbes({
   factCommands: { disks_by_device: 'disks_by_device "$deploy_dir" $node_folders' },
   findFault: ({ disks_by_device }, { host }) => {
     const disks = parseLines(disks_by_device).map(line => line.replace(' ', ' at '));
-    return disks.length > 0 && `/etc/fstab on ${host.address} names disks by device: ${disks.join(', ')}.`;
+    return (
+      disks.length > 0 &&
+      `/etc/fstab on ${host.address} names disks by device: ${disks.join(', ')}.`
+    );
   },
   whyItMatters:
     'Linux may give them other names at a boot, and nodes do not start while their disks have changed places.',
@@ -107,4 +125,8 @@ const DISKS_STAY = conditionFromShellProbes({
 });
 
 /** Conditions about settings that are right now, but that the next boot would undo. */
-export const SURVIVES_REBOOT_CONDITIONS: readonly MachineCondition[] = [SETTINGS_STAY, NAMES_STAY, DISKS_STAY];
+export const SURVIVES_REBOOT_CONDITIONS: readonly MachineCondition[] = [
+  SETTINGS_STAY,
+  NAMES_STAY,
+  DISKS_STAY,
+];

@@ -40,11 +40,19 @@ export function parseOpenFolders(printed: string): OpenFolder[] | null {
   return records.map(record => {
     const [path = '', recorded, right = '', ...names] = record.trim().split(' ');
     const isLent = !['own', 'used'].includes(right);
-    return { path, isRecorded: recorded === 'recorded', isLent, hasOtherUser: right === 'used', names };
+    return {
+      path,
+      isRecorded: recorded === 'recorded',
+      isLent,
+      hasOtherUser: right === 'used',
+      names,
+    };
   });
 }
 
-const SERVICE_FOLDERS = 'fe be be-0 cn prometheus alertmanager grafana haproxy keepalived'.split(' ');
+const SERVICE_FOLDERS = 'fe be be-0 cn prometheus alertmanager grafana haproxy keepalived'.split(
+  ' ',
+);
 
 /** Shell patterns for all that deploys and containers put into `deploy_dir`. */
 const DEPLOY_DIR_NAMES = [
@@ -54,7 +62,9 @@ const DEPLOY_DIR_NAMES = [
 
 /** @param patterns of a shell, separated by spaces */
 function matchesAny(name: string, patterns: string): boolean {
-  const alternatives = patterns.split(/\s+/).map(pattern => pattern.replaceAll('.', '\\.').replaceAll('*', '.*'));
+  const alternatives = patterns
+    .split(/\s+/)
+    .map(pattern => pattern.replaceAll('.', '\\.').replaceAll('*', '.*'));
   return new RegExp(`^(${alternatives.join('|')})$`).test(name);
 }
 
@@ -89,12 +99,16 @@ function ownerOf(
   }
 
   const parentPath = path.replace(/\/[^/]+$/, '');
-  const isPartOfStorage = declared.some(parent => parent.use === 'storage' && parent.path === parentPath);
+  const isPartOfStorage = declared.some(
+    parent => parent.use === 'storage' && parent.path === parentPath,
+  );
   if (isRecorded && isPartOfStorage) return 'ours';
 
   // This is a copy, or a folder that a node has left. Somebody else may use it by now.
   const isInState = path.startsWith(`${host.deploy_dir}/state/`);
-  const isLeftByNode = [USUAL_NAMES.meta, USUAL_NAMES.storage, USUAL_NAMES.log].some(usual => holdsOnly(folder, usual));
+  const isLeftByNode = [USUAL_NAMES.meta, USUAL_NAMES.storage, USUAL_NAMES.log].some(usual =>
+    holdsOnly(folder, usual),
+  );
   return !isInState && names.length > 0 && isLeftByNode ? 'ours' : null;
 }
 
@@ -135,7 +149,13 @@ interface ClosedFoldersCheck extends Pick<MachineCondition, 'name' | 'whyItMatte
   readonly fix: (paths: readonly string[]) => ConditionFix;
 }
 
-const closedFoldersCondition = ({ name, whyItMatters, owner, describe, fix }: ClosedFoldersCheck): MachineCondition =>
+const closedFoldersCondition = ({
+  name,
+  whyItMatters,
+  owner,
+  describe,
+  fix,
+}: ClosedFoldersCheck): MachineCondition =>
   conditionFromShellProbes({
     name,
     appliesTo: 'all',
@@ -145,7 +165,9 @@ const closedFoldersCondition = ({ name, whyItMatters, owner, describe, fix }: Cl
     findFault: (_, examined) => {
       const paths = openFoldersOf(examined, owner);
       if (paths === null) return null;
-      return paths.length > 0 && `Every account of ${examined.host.address} can read ${describe(paths)}.`;
+      return (
+        paths.length > 0 && `Every account of ${examined.host.address} can read ${describe(paths)}.`
+      );
     },
     whyItMatters,
     fix: examined => fix(openFoldersOf(examined, owner) ?? []),
@@ -166,11 +188,15 @@ const SHARED_FOLDERS_ARE_CLOSED = closedFoldersCondition({
   name: 'shared folders are closed to other accounts',
   owner: 'shared',
   describe: paths => `${joinWithAnd(paths)}, where the cluster writes among other files`,
-  whyItMatters: 'The files of a node may hold passwords, keys and rows, and `deploy_dir` shows the settings.',
+  whyItMatters:
+    'The files of a node may hold passwords, keys and rows, and `deploy_dir` shows the settings.',
   fix: paths => ({
     todo: 'Give the cluster a folder of its own in cluster.yaml. Or close the folder, if no other account needs it',
     command: shellLine(['sudo', ...closeWords(paths)]),
   }),
 });
 
-export const OPEN_FOLDER_CONDITIONS: readonly MachineCondition[] = [OWN_FOLDERS_ARE_CLOSED, SHARED_FOLDERS_ARE_CLOSED];
+export const OPEN_FOLDER_CONDITIONS: readonly MachineCondition[] = [
+  OWN_FOLDERS_ARE_CLOSED,
+  SHARED_FOLDERS_ARE_CLOSED,
+];

@@ -1,4 +1,9 @@
-import { type MachineChange, type MachineCheckInput, type ProbedHost, runCommandChange } from './condition.ts';
+import {
+  type MachineChange,
+  type MachineCheckInput,
+  type ProbedHost,
+  runCommandChange,
+} from './condition.ts';
 
 /**
  * The install command of each family of distributions. The first pattern that matches ID or ID_LIKE of os-release wins.
@@ -11,7 +16,8 @@ const MANAGERS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\balpine\b/, ['apk', 'add']],
 ];
 
-const factOf = ({ probeAnswer }: ProbedHost, name: string): string => probeAnswer?.machineFacts[name] ?? '';
+const factOf = ({ probeAnswer }: ProbedHost, name: string): string =>
+  probeAnswer?.machineFacts[name] ?? '';
 
 /** Returns ID, ID_LIKE and VERSION_ID from the machine's /etc/os-release, such as `ubuntu debian 24.04`. */
 const systemOf = (examined: ProbedHost): string => factOf(examined, 'system');
@@ -23,7 +29,8 @@ const hasEnded = (examined: ProbedHost): boolean =>
 export const RUNC_PROBE = { runc_package: 'rpm -q runc >/dev/null 2>&1 && echo installed' };
 
 /** Docker's package containerd.io conflicts with runc, which podman may need for other people's containers. */
-const hasRunc = (examined: MachineCheckInput): boolean => factOf(examined, 'runc_package') === 'installed';
+const hasRunc = (examined: MachineCheckInput): boolean =>
+  factOf(examined, 'runc_package') === 'installed';
 
 /** Updates the package lists, which a new machine lacks. A failure is ignored: one broken repository does no harm. */
 const UPDATE_PACKAGE_LISTS: MachineChange = { kind: 'try', commandWords: ['apt-get', 'update'] };
@@ -32,11 +39,17 @@ const UPDATE_PACKAGE_LISTS: MachineChange = { kind: 'try', commandWords: ['apt-g
  * Returns the changes that install these packages; [] if the distribution is unknown. The packages must have the same
  * names on every distribution.
  */
-export function installPackages(examined: ProbedHost, ...packages: readonly string[]): MachineChange[] {
+export function installPackages(
+  examined: ProbedHost,
+  ...packages: readonly string[]
+): MachineChange[] {
   const manager = MANAGERS.find(([pattern]) => pattern.test(systemOf(examined)))?.[1];
   if (manager === undefined || hasEnded(examined)) return [];
 
-  return [...(manager[0] === 'apt-get' ? [UPDATE_PACKAGE_LISTS] : []), runCommandChange(...manager, ...packages)];
+  return [
+    ...(manager[0] === 'apt-get' ? [UPDATE_PACKAGE_LISTS] : []),
+    runCommandChange(...manager, ...packages),
+  ];
 }
 
 export const DOCKER_INSTALL_URL = 'https://docs.docker.com/engine/install/';
@@ -48,12 +61,19 @@ export const DOCKER_INSTALL_URL = 'https://docs.docker.com/engine/install/';
 function distributionComposePackages(examined: MachineCheckInput): readonly string[] | null {
   const system = systemOf(examined);
   if (/^ubuntu\b/.test(system)) return ['docker-compose-v2'];
-  return Number(/^debian (\d+)/.exec(system)?.[1] ?? 0) >= 13 ? ['docker-compose', 'docker-cli'] : null;
+  return Number(/^debian (\d+)/.exec(system)?.[1] ?? 0) >= 13
+    ? ['docker-compose', 'docker-cli']
+    : null;
 }
 
 /** Docker's own repository, for distributions without Docker Engine or without Compose v2. */
 const REPOSITORY = 'https://download.docker.com/linux';
-const REPOSITORY_PACKAGES = ['docker-ce', 'docker-ce-cli', 'containerd.io', 'docker-compose-plugin'];
+const REPOSITORY_PACKAGES = [
+  'docker-ce',
+  'docker-ce-cli',
+  'containerd.io',
+  'docker-compose-plugin',
+];
 const DEBIAN_SUITES: Readonly<Record<string, string>> = { 12: 'bookworm' };
 
 /** Returns the changes that add Docker's repository; [] if it has none for this distribution. */
@@ -82,7 +102,13 @@ function addDockerRepository(system: string): MachineChange[] {
 
   const name = family === 'fedora' || family === 'rhel' ? family : 'centos';
   return [
-    runCommandChange('curl', '-fsSL', '-o', '/etc/yum.repos.d/docker-ce.repo', `${REPOSITORY}/${name}/docker-ce.repo`),
+    runCommandChange(
+      'curl',
+      '-fsSL',
+      '-o',
+      '/etc/yum.repos.d/docker-ce.repo',
+      `${REPOSITORY}/${name}/docker-ce.repo`,
+    ),
   ];
 }
 
@@ -130,16 +156,22 @@ export function installDocker(examined: MachineCheckInput): {
     };
 
   const addRepository = addDockerRepository(systemOf(examined));
-  if (addRepository.length === 0 || hasEnded(examined) || hasRunc(examined)) return { sourcePhrase: '', changes: [] };
+  if (addRepository.length === 0 || hasEnded(examined) || hasRunc(examined))
+    return { sourcePhrase: '', changes: [] };
 
   return {
     sourcePhrase: " from Docker's own repository",
-    changes: [...addRepository, ...installPackages(examined, ...REPOSITORY_PACKAGES), ...startDocker(examined)],
+    changes: [
+      ...addRepository,
+      ...installPackages(examined, ...REPOSITORY_PACKAGES),
+      ...startDocker(examined),
+    ],
   };
 }
 
 /** Names the recipe that needs neither packages nor the internet on the machine. */
-export const STATIC_DOCKER_RECIPE = 'the recipe with static binaries on the manual’s page "Prepare machines"';
+export const STATIC_DOCKER_RECIPE =
+  'the recipe with static binaries on the manual’s page "Prepare machines"';
 
 /** Returns the words that follow "Install Docker Engine …" in the advice, where `doctor --fix` cannot install it. */
 export function manualDockerAdvice(examined: MachineCheckInput): string {
@@ -170,5 +202,7 @@ export function enableTimeSync(examined: ProbedHost): MachineChange[] {
 
   const install = client === 'on' ? [] : installPackages(examined, 'chrony');
   const service = /\b(?:debian|ubuntu)\b/.test(systemOf(examined)) ? 'chrony' : 'chronyd';
-  return install.length === 0 ? [] : [...install, runCommandChange('systemctl', 'enable', '--now', service)];
+  return install.length === 0
+    ? []
+    : [...install, runCommandChange('systemctl', 'enable', '--now', service)];
 }

@@ -7,7 +7,8 @@ export const CAN_FILTER_PACKETS: MachineCondition = {
   checkedBefore: 'start',
   // The nodes that a machine already has must still be able to start. A deploy names that machine at its end.
   refusalCode: ({ machine }) =>
-    machine.containers.length + machine.hand_made_containers.length === 0 && machine.last_deploy === null
+    machine.containers.length + machine.hand_made_containers.length === 0 &&
+    machine.last_deploy === null
       ? 'E_FIREWALL'
       : null,
   factCommands: null,
@@ -19,7 +20,8 @@ export const CAN_FILTER_PACKETS: MachineCondition = {
     const mayComeWithDocker = obstacle === 'no-program' && !machine.docker.known;
     return mayComeWithDocker ? null : `${host.address} ${FILTER_OBSTACLES[obstacle].fault}.`;
   },
-  whyItMatters: 'Without a packet filter, everybody who reaches the machine can use its nodes without a login.',
+  whyItMatters:
+    'Without a packet filter, everybody who reaches the machine can use its nodes without a login.',
   fix: ({ machine }) => ({
     todo: `${FILTER_OBSTACLES[machine.network?.obstacle ?? 'no-program'].todo}. Or ${OPEN_ALL_PORTS_TEXT}`,
     command: '',

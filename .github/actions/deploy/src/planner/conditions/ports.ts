@@ -1,15 +1,25 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
-import type { AuxiliaryService, BeService, ClusterJson, FeService } from '#compiler/contract/cluster-json.ts';
+import type {
+  AuxiliaryService,
+  BeService,
+  ClusterJson,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
 import type { ObservedMachine, PortListener } from '../world/machines/observed-machine.ts';
 import { allServicesOf, openedPorts, portsOfHost } from '../world/nodes/placement.ts';
-import { conditionFromShellProbes, type MachineCheckInput, type MachineCondition } from './condition.ts';
+import {
+  conditionFromShellProbes,
+  type MachineCheckInput,
+  type MachineCondition,
+} from './condition.ts';
 import { readSysctlCommand, sysctlFix } from './hardware-and-kernel.ts';
 
 /** Whether nothing of this cluster was ever started on the machine, so that `npm run ports` may give it other ports. */
 export const isUndeployedMachine = (
   { last_deploy, containers, hand_made_containers }: ObservedMachine,
   { cluster }: ClusterJson,
-): boolean => last_deploy?.cluster !== cluster && containers.length + hand_made_containers.length === 0;
+): boolean =>
+  last_deploy?.cluster !== cluster && containers.length + hand_made_containers.length === 0;
 
 interface TakenPort {
   readonly service: FeService | BeService | AuxiliaryService;
@@ -22,7 +32,9 @@ interface TakenPort {
 const takenPorts = ({ host, machine }: MachineCheckInput): TakenPort[] =>
   allServicesOf(host).flatMap(service =>
     Object.entries(openedPorts(service)).flatMap(([name, port]) => {
-      const listener = machine.listeners.find(candidate => candidate.port === port && candidate.service === null);
+      const listener = machine.listeners.find(
+        candidate => candidate.port === port && candidate.service === null,
+      );
       return listener === undefined ? [] : [{ service, portName: name, listener }];
     }),
   );
@@ -56,14 +68,20 @@ export const PORTS_ARE_FREE: MachineCondition = {
   checkedBefore: 'anything',
   factCommands: null,
   // A taken port of a proxy or of monitoring is only a warning, because the cluster works without them.
-  refusalCode: examined => (takenPorts(examined).every(({ service }) => 'port' in service) ? null : 'E_PORT_TAKEN'),
+  refusalCode: examined =>
+    takenPorts(examined).every(({ service }) => 'port' in service) ? null : 'E_PORT_TAKEN',
   findFault: examined => {
-    const [first, ...more] = takenPorts(examined).map(({ service, portName, listener: { port, owner_process } }) => ({
-      port: `${portName} ${port} of ${service.name}`,
-      owner: owner_process,
-    }));
+    const [first, ...more] = takenPorts(examined).map(
+      ({ service, portName, listener: { port, owner_process } }) => ({
+        port: `${portName} ${port} of ${service.name}`,
+        owner: owner_process,
+      }),
+    );
     const others = more.map(({ port, owner }) => `, ${port} by ${owner}`).join('');
-    return first !== undefined && `${first.port} on ${examined.host.address} is in use by ${first.owner}${others}.`;
+    return (
+      first !== undefined &&
+      `${first.port} on ${examined.host.address} is in use by ${first.owner}${others}.`
+    );
   },
   whyItMatters: 'A service does not start without its ports.',
   fix: examined => {
@@ -77,13 +95,18 @@ export const PORTS_ARE_FREE: MachineCondition = {
 };
 
 /** Ports of this machine's services that Linux may give to outgoing connections. */
-function portsInEphemeralRange({ host }: MachineCheckInput, range: string, reserved: string): number[] {
+function portsInEphemeralRange(
+  { host }: MachineCheckInput,
+  range: string,
+  reserved: string,
+): number[] {
   const [first = 0, last = 0] = range.split(/\s+/).map(Number);
   const reservedRanges = reserved
     .split(',')
     .map(part => part.split('-').map(Number))
     .map(([from = 0, to = from]) => ({ from, to }));
-  const isReserved = (port: number): boolean => reservedRanges.some(({ from, to }) => port >= from && port <= to);
+  const isReserved = (port: number): boolean =>
+    reservedRanges.some(({ from, to }) => port >= from && port <= to);
 
   return portsOfHost(host).filter(port => port >= first && port <= last && !isReserved(port));
 }
@@ -101,12 +124,19 @@ export const PORT_CONDITIONS: readonly MachineCondition[] = [
     },
     findFault: ({ client_ports: range, reserved_ports: reserved }, examined) => {
       const ports = portsInEphemeralRange(examined, range, reserved).join(', ');
-      return ports !== '' && `Linux on ${examined.host.address} gives ${ports} to any program that connects somewhere.`;
+      return (
+        ports !== '' &&
+        `Linux on ${examined.host.address} gives ${ports} to any program that connects somewhere.`
+      );
     },
     whyItMatters: 'The node then cannot start.',
     fix: examined => {
-      const { client_ports: range = '', reserved_ports: before = '' } = examined.probeAnswer?.machineFacts ?? {};
-      const reserved = [...(/^\d/.test(before) ? [before] : []), ...portsInEphemeralRange(examined, range, before)];
+      const { client_ports: range = '', reserved_ports: before = '' } =
+        examined.probeAnswer?.machineFacts ?? {};
+      const reserved = [
+        ...(/^\d/.test(before) ? [before] : []),
+        ...portsInEphemeralRange(examined, range, before),
+      ];
       return sysctlFix('net.ipv4.ip_local_reserved_ports', reserved.join(','));
     },
   }),

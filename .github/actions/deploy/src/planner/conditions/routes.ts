@@ -1,5 +1,10 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { type Caller, listeningNodesOf, type NeededPort, neededPorts } from '#compiler/ports/connections.ts';
+import {
+  type Caller,
+  listeningNodesOf,
+  type NeededPort,
+  neededPorts,
+} from '#compiler/ports/connections.ts';
 import type { Fleet } from '../world/cluster-view.ts';
 import { memoize } from '../world/memoize.ts';
 
@@ -14,7 +19,9 @@ export type RouteSource = 'nodes' | 'prometheus' | 'haproxy' | 'all';
 
 function callersOn(cluster: ClusterJson, host: CompiledHost, source: RouteSource): Caller[] {
   const nodes = listeningNodesOf(cluster, host).map(({ kind }) => kind);
-  const tools = (host.tools ?? []).flatMap(({ kind }) => (kind === 'prometheus' || kind === 'haproxy' ? kind : []));
+  const tools = (host.tools ?? []).flatMap(({ kind }) =>
+    kind === 'prometheus' || kind === 'haproxy' ? kind : [],
+  );
   if (source === 'all') return [...nodes, ...tools];
   return source === 'nodes' ? nodes : tools.filter(kind => kind === source);
 }
@@ -50,14 +57,21 @@ const FULLY_TRIED_PEERS = 50;
  * Returns the connections that a machine tries, to all others that answered and are not in maintenance: a machine that is
  * off is silent for another reason.
  */
-export function routesFrom({ desired, machines }: Fleet, from: CompiledHost, source: RouteSource): Route[] {
+export function routesFrom(
+  { desired, machines }: Fleet,
+  from: CompiledHost,
+  source: RouteSource,
+): Route[] {
   const reached = desired.hosts.filter(host => !host.maintenance && machines.has(host.address));
   const ownIndex = reached.findIndex(({ address }) => address === from.address);
   if (ownIndex < 0) return [];
 
   // Each machine begins with the one after it, so that every port is tried by somebody.
   const peers = [...reached.slice(ownIndex + 1), ...reached.slice(0, ownIndex)];
-  const frontendsFirst = [...peers.filter(({ fe }) => fe !== null), ...peers.filter(({ fe }) => fe === null)];
+  const frontendsFirst = [
+    ...peers.filter(({ fe }) => fe !== null),
+    ...peers.filter(({ fe }) => fe === null),
+  ];
 
   return routesTo(desired, { from, source }, frontendsFirst).flatMap((routes, index) =>
     index < FULLY_TRIED_PEERS ? routes : routes.slice(0, 1),

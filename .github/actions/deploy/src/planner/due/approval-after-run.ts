@@ -37,7 +37,10 @@ interface EndedRun {
 }
 
 /** Returns the approval that the run leaves in force; `before` itself if it stays as it is. */
-export function approvalAfterRun(before: SavedApproval | null, run: EndedRun): SavedApproval | null {
+export function approvalAfterRun(
+  before: SavedApproval | null,
+  run: EndedRun,
+): SavedApproval | null {
   const { desired, ending, work, nowMs } = run;
   if (ending.kind === 'ends' || desired.restart_window === FREEZE) return null;
 
@@ -49,12 +52,19 @@ export function approvalAfterRun(before: SavedApproval | null, run: EndedRun): S
   if (added === null && kept.length === 0) return null;
 
   const keepsDate = added === null && !(ending.kind === 'keeps' && ending.hasUsedWindow);
-  if (keepsDate && before?.isForThisCheckout === true && kept.length === before.approval.steps.length) return before;
+  if (
+    keepsDate &&
+    before?.isForThisCheckout === true &&
+    kept.length === before.approval.steps.length
+  )
+    return before;
 
   // A missed opening keeps its date, so that the drift check sees the miss. A run that approves or pauses has had the present one.
   const isMissed = keepsDate && before !== null && before.opening.closesAtMs <= nowMs;
-  const fromMs = keepsDate || work === null ? nowMs : (presentOpening(work.window, nowMs)?.closesAtMs ?? nowMs);
-  const opening = isMissed || work === null ? (before?.opening ?? null) : openingForWork(work, fromMs);
+  const fromMs =
+    keepsDate || work === null ? nowMs : (presentOpening(work.window, nowMs)?.closesAtMs ?? nowMs);
+  const opening =
+    isMissed || work === null ? (before?.opening ?? null) : openingForWork(work, fromMs);
   if (opening === null) return null;
 
   const addedPlaces = new Set(added?.steps.map(placeKeyOf));
@@ -81,11 +91,17 @@ function untouchedSteps(
 
   const stepsOf = (plan?: Plan): Step[] => plan?.waves.flatMap(wave => wave.steps) ?? [];
   // No approval lists these steps, so a scheduled run would take them from a commit that is deployed only in part.
-  const hasUnlistedChange = stepsOf(work?.planForNow).some(({ action }) => action === 'filter' || action === 'volume');
+  const hasUnlistedChange = stepsOf(work?.planForNow).some(
+    ({ action }) => action === 'filter' || action === 'volume',
+  );
   if (!isForThisCheckout && hasUnlistedChange) return [];
 
   // No plan has the steps of a machine that is away.
-  const planned = [...(work?.nodes ?? []), ...stepsOf(work?.planForNow), ...stepsOf(work?.planForWindow)];
+  const planned = [
+    ...(work?.nodes ?? []),
+    ...stepsOf(work?.planForNow),
+    ...stepsOf(work?.planForWindow),
+  ];
   const openPlaces = new Set(planned.map(placeKeyOf));
   const isOpen = (step: ApprovedStep): boolean =>
     openPlaces.has(placeKeyOf(step)) || world.hosts[step.host ?? '']?.known === false;

@@ -49,7 +49,9 @@ const waitText = (due: Due): string =>
 export function dueSummary(due: Due): string {
   const nodes = countNodesByNoun(due.nodes.flatMap(({ service }) => service ?? []));
   const sentence = `The change of ${nodes} ${asPredicate(approvalStateOf(due))}, and ${waitText(due)}.`;
-  return due.hindrance === null || due.opening === null ? sentence : `${sentence} ${causeText(due.hindrance)}`;
+  return due.hindrance === null || due.opening === null
+    ? sentence
+    : `${sentence} ${causeText(due.hindrance)}`;
 }
 
 function causeText(hindrance: Hindrance): string {
@@ -72,7 +74,10 @@ function causeText(hindrance: Hindrance): string {
 function adviceFor(hindrance: Hindrance | null): Advice {
   switch (hindrance?.kind) {
     case 'freeze': {
-      const endFreeze = worded({ edit: 'set', key: 'restart_window' }, `change \`restart_window: ${FREEZE}\``);
+      const endFreeze = worded(
+        { edit: 'set', key: 'restart_window' },
+        `change \`restart_window: ${FREEZE}\``,
+      );
       return anyOf(way`To end it, ${endFreeze}, and ${DEPLOY}.`, IF_URGENT);
     }
     case 'unread':
@@ -86,16 +91,25 @@ function adviceFor(hindrance: Hindrance | null): Advice {
  * Returns an entry for each step of the window, in their order.
  * @param reader a drift check gives other codes to the steps that need a person
  */
-export const waitingChangesOf = (due: Due, reader: 'drift check' | 'person'): (PostponedChange & WindowWait)[] =>
+export const waitingChangesOf = (
+  due: Due,
+  reader: 'drift check' | 'person',
+): (PostponedChange & WindowWait)[] =>
   stepsToApprove(due.planForWindow).map(step => waitingChangeOf(due, step, reader));
 
-function waitingChangeOf(due: Due, step: Step, reader: 'drift check' | 'person'): PostponedChange & WindowWait {
+function waitingChangeOf(
+  due: Due,
+  step: Step,
+  reader: 'drift check' | 'person',
+): PostponedChange & WindowWait {
   const isApproved = due.approvedPlaces.has(placeKeyOf(step));
   const approval = isApproved ? 'approved' : unapprovedState(due);
   const missed = isApproved ? due.missedOpening : null;
 
-  const delay = missed === null ? '' : `, but has missed the restart window of ${timeText(due, missed)}`;
-  const state = due.opening === null ? waitText(due) : `${asPredicate(approval)}${delay}, and ${waitText(due)}`;
+  const delay =
+    missed === null ? '' : `, but has missed the restart window of ${timeText(due, missed)}`;
+  const state =
+    due.opening === null ? waitText(due) : `${asPredicate(approval)}${delay}, and ${waitText(due)}`;
 
   const whenApproved =
     missed === null
@@ -103,13 +117,15 @@ function waitingChangeOf(due: Due, step: Step, reader: 'drift check' | 'person')
       : 'see why no scheduled run has done it (schedulers can be hours late), and wait for the next';
   const advice = isApproved ? adviceForClosedWindow(whenApproved) : adviceFor(due.hindrance);
 
-  const needsPerson = reader === 'drift check' && due.opening !== null && (!isApproved || missed !== null);
+  const needsPerson =
+    reader === 'drift check' && due.opening !== null && (!isApproved || missed !== null);
   const code = needsPerson ? (isApproved ? 'E_WINDOW_MISSED' : 'E_NOT_APPROVED') : 'E_WINDOW';
   return {
     ...planProblem(code, step.host, `This ${state}: ${stepTitle(step)} (${step.reason}).`, advice),
     blocks: 'stop',
     ...(step.service !== null && { service: step.service }),
-    ...(due.opening !== null && !needsPerson && { due: new Date(due.opening.opensAtMs).toISOString() }),
+    ...(due.opening !== null &&
+      !needsPerson && { due: new Date(due.opening.opensAtMs).toISOString() }),
     approval,
   };
 }

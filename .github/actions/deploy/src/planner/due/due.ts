@@ -61,7 +61,8 @@ export function whatIsDue(work: WaitingWork, facts: DueFacts): Due {
   const { saved, nowMs } = facts;
   const { approvedPlaces, hindrance } = approvalOfWork(work, facts);
 
-  const announced = approvedPlaces.size > 0 && saved !== null && saved !== 'unread' ? saved.opening : null;
+  const announced =
+    approvedPlaces.size > 0 && saved !== null && saved !== 'unread' ? saved.opening : null;
   const isMissed = announced !== null && announced.closesAtMs <= nowMs;
   return {
     ...work,
@@ -73,8 +74,10 @@ export function whatIsDue(work: WaitingWork, facts: DueFacts): Due {
 }
 
 /** Returns the first opening from this time on in which the work can begin; null during a freeze. */
-export const openingForWork = ({ window, planForWindow }: WaitingWork, fromMs: number): Opening | null =>
-  openingForRollout(window, fromMs, expectedPlanSeconds(planForWindow) * 1000);
+export const openingForWork = (
+  { window, planForWindow }: WaitingWork,
+  fromMs: number,
+): Opening | null => openingForRollout(window, fromMs, expectedPlanSeconds(planForWindow) * 1000);
 
 /** Plans the scheduled run, so that "approved" is a prediction of what that run does. */
 function approvalOfWork(
@@ -90,7 +93,9 @@ function approvalOfWork(
   if (saved === null) return hinderedBy({ kind: 'no-approval' });
   if (!saved.isForThisCheckout) return hinderedBy({ kind: 'other-commit' });
 
-  const variables = changedSecrets.filter(variable => saved.approval.secrets?.includes(variable) !== true);
+  const variables = changedSecrets.filter(
+    variable => saved.approval.secrets?.includes(variable) !== true,
+  );
   if (variables.length > 0) return hinderedBy({ kind: 'further-secret', variables });
 
   const scheduled = makePlan(desired, world, {
@@ -109,7 +114,9 @@ function approvalOfWork(
   const scheduledPlaces = new Set(stepsToApprove(scheduled).map(placeKeyOf));
   const savedPlaces = new Set(saved.approval.steps.map(placeKeyOf));
   const places = [...new Set([...nodes.map(placeKeyOf), ...placesWithSteps])];
-  const approved = places.filter(place => (placesWithSteps.has(place) ? scheduledPlaces : savedPlaces).has(place));
+  const approved = places.filter(place =>
+    (placesWithSteps.has(place) ? scheduledPlaces : savedPlaces).has(place),
+  );
 
   return {
     approvedPlaces: new Set(approved),

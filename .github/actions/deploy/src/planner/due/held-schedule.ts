@@ -4,7 +4,11 @@ import { type UnfinishedRun, unfinishedRunsOf } from '../verify/unfinished-runs.
 import type { World } from '../world/world.ts';
 
 /** Returns the newest run that has stopped halfway; undefined if there is none. */
-export const runThatHoldsSchedule = (desired: ClusterJson, world: Pick<World, 'hosts'>): UnfinishedRun | undefined =>
+export const runThatHoldsSchedule = (
+  desired: ClusterJson,
+  world: Pick<World, 'hosts'>,
+): UnfinishedRun | undefined =>
   unfinishedRunsOf({ desired, world }).find(({ state }) => state === 'stopped');
 
-export const SCHEDULE_IS_HELD = 'No scheduled run changes a node until a person has finished or ended that run.';
+export const SCHEDULE_IS_HELD =
+  'No scheduled run changes a node until a person has finished or ended that run.';

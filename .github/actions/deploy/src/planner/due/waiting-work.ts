@@ -17,20 +17,26 @@ import { nodeKey, type World } from '../world/world.ts';
 
 export const isWaitForWindow = ({ code }: Problem): boolean => code === 'E_WINDOW';
 
-export const withClosedWindow = (request: RunRequest): RunRequest => ({ ...request, isWindowClosed: true });
+export const withClosedWindow = (request: RunRequest): RunRequest => ({
+  ...request,
+  isWindowClosed: true,
+});
 
 /** Returns what a deploy would do in this world if the window were open. */
 export const planInOpenWindow = (desired: ClusterJson, world: World, request: RunRequest): Plan =>
   makePlan(desired, world, { ...request, isWindowClosed: false });
 
 /** Returns the estimate that a plan shows. */
-export const expectedPlanSeconds = ({ waves }: Plan): number => Math.max(0, ...planTimeline(waves).map(({ to }) => to));
+export const expectedPlanSeconds = ({ waves }: Plan): number =>
+  Math.max(0, ...planTimeline(waves).map(({ to }) => to));
 
 /** Returns the steps of a plan that an approver must see. Files are refreshed only as a part of the others. */
 export const stepsToApprove = ({ waves, problems }: Plan): Step[] =>
   problems.length > 0
     ? []
-    : waves.flatMap(wave => wave.steps).filter(step => needsApproval(step) && step.action !== 'refresh');
+    : waves
+        .flatMap(wave => wave.steps)
+        .filter(step => needsApproval(step) && step.action !== 'refresh');
 
 /** Returns `address/service` for a step or a change of a node. */
 export const placeKeyOf = ({
@@ -60,7 +66,12 @@ export function findWaitingWork(desired: ClusterJson, world: World): WaitingWork
   const nodes = planForNow.postponed.filter(isWaitForWindow);
   if (nodes.length === 0) return null;
 
-  return { window, nodes, planForNow, planForWindow: planInOpenWindow(desired, planForNow.worldAfter, FULL_DEPLOY) };
+  return {
+    window,
+    nodes,
+    planForNow,
+    planForWindow: planInOpenWindow(desired, planForNow.worldAfter, FULL_DEPLOY),
+  };
 }
 
 /** A scheduled run leaves a working node alone unless its change is approved. */

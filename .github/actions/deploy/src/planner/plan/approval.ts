@@ -30,7 +30,8 @@ interface Waves {
   readonly waves: readonly { readonly steps: readonly Step[] }[];
 }
 
-const sha256 = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
+const sha256 = (value: unknown): string =>
+  createHash('sha256').update(JSON.stringify(value)).digest('hex');
 
 /**
  * Returns a hash that identifies generated/. It hashes cluster.json, because the hosts' files lack the labels, policies
@@ -58,10 +59,16 @@ export const planDigest = (desired: ClusterJson, waves: Waves['waves']): string 
   sha256([desiredStateDigest(desired), toApprovedSteps(desired, stepsOf(waves))]);
 
 /** The steps that the approval does not cover. The wave of a step does not matter. */
-export function unapprovedSteps(approval: Approval, desired: ClusterJson, steps: readonly Step[]): ApprovedStep[] {
+export function unapprovedSteps(
+  approval: Approval,
+  desired: ClusterJson,
+  steps: readonly Step[],
+): ApprovedStep[] {
   const approvedKeys = new Set(approval.steps.flatMap(keysCoveredBy));
   const approvedHosts = new Set(approval.steps.map(step => step.host));
-  const endsRecovery = approval.steps.some(({ action }) => action === 'reopen' || action === 'discard');
+  const endsRecovery = approval.steps.some(
+    ({ action }) => action === 'reopen' || action === 'discard',
+  );
 
   return toApprovedSteps(desired, steps).filter(step => {
     // A killed run may leave only the files of an approved host to refresh.
@@ -139,8 +146,13 @@ export const needsApproval = ({ action }: Step): boolean => !AUXILIARY_ACTIONS.h
 
 const stepsOf = (waves: Waves['waves']): Step[] => waves.flatMap(wave => [...wave.steps]);
 
-const declaredDigestOf = (host: CompiledHost | undefined, { service }: Pick<Step, 'service'>): string | null =>
-  host === undefined ? null : (allServicesOf(host).find(({ name }) => name === service)?.digest ?? host.digest);
+const declaredDigestOf = (
+  host: CompiledHost | undefined,
+  { service }: Pick<Step, 'service'>,
+): string | null =>
+  host === undefined
+    ? null
+    : (allServicesOf(host).find(({ name }) => name === service)?.digest ?? host.digest);
 
 /** Whether a step that was approved for another commit means the same in this one. */
 export const isForDeclaredDefinition = ({ hosts }: ClusterJson, step: ApprovedStep): boolean =>
@@ -155,7 +167,13 @@ function toApprovedSteps(desired: ClusterJson, steps: readonly Step[]): Approved
 
   const approvedSteps = steps.filter(needsApproval).map((step): ApprovedStep => {
     const digest = declaredDigestOf(hostsByAddress.get(step.host ?? ''), step);
-    return { host: step.host, service: step.service, action: step.action, digest, outage: step.outage };
+    return {
+      host: step.host,
+      service: step.service,
+      action: step.action,
+      digest,
+      outage: step.outage,
+    };
   });
 
   const sortedByKey = approvedSteps

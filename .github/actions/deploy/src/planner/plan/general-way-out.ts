@@ -20,7 +20,9 @@ export function withGeneralWayOut<P extends Problem & Partial<Advice>>(
   world: World,
 ): readonly P[] {
   // A loss that waits for a person's consent is no tangle.
-  const lastAdvised = problems.findLast(({ code, ways_out }) => ways_out !== undefined && code !== 'E_RECOVERY_LOSS');
+  const lastAdvised = problems.findLast(
+    ({ code, ways_out }) => ways_out !== undefined && code !== 'E_RECOVERY_LOSS',
+  );
   if (lastAdvised === undefined) return problems;
 
   const mayBeTangled = hasUndeployedChange(desired, world) && hasFault(desired, world);
@@ -47,7 +49,9 @@ function hasUndeployedChange({ hosts }: ClusterJson, world: World): boolean {
 function hasFault(desired: ClusterJson, { cluster, hosts }: World): boolean {
   if (!cluster.known) return true;
 
-  const hasDeadMember = [...cluster.value.frontends, ...cluster.value.backends].some(({ alive }) => !alive);
+  const hasDeadMember = [...cluster.value.frontends, ...cluster.value.backends].some(
+    ({ alive }) => !alive,
+  );
   const hasSilentMachine = desired.hosts.some(
     ({ address, maintenance }) => !maintenance && hosts[address]?.known !== true,
   );

@@ -69,7 +69,9 @@ export function availabilityImpactPerWave(
   const viewOf = memoize((world: World) => readOnlyView(desired, world));
 
   const downBeforePlan = new Set(keysOfNodesAway(viewOf(firstWave.worldBefore), new Set()));
-  return waves.map(wave => impactOfWave(viewOf(wave.worldBeforeRollout ?? wave.worldBefore), wave, downBeforePlan));
+  return waves.map(wave =>
+    impactOfWave(viewOf(wave.worldBeforeRollout ?? wave.worldBefore), wave, downBeforePlan),
+  );
 }
 
 type QuorumImpact = NonNullable<WaveAvailabilityImpact['quorum']>;
@@ -89,7 +91,10 @@ const backendsByMachine = memoize((view: ClusterView): readonly (readonly BeNode
 /** Returns `address/service` of the members that are down, or that `stoppedKeys` names. */
 const keysOfNodesAway = (view: ClusterView, stoppedKeys: ReadonlySet<string>): string[] =>
   [...allFrontends(view), ...backendsWithTablets(view)]
-    .filter(node => node.row !== null && (stoppedKeys.has(node.key) || isDownOrDead(node) || !node.row.alive))
+    .filter(
+      node =>
+        node.row !== null && (stoppedKeys.has(node.key) || isDownOrDead(node) || !node.row.alive),
+    )
     .map(node => node.key);
 
 /** A follower that is dropped before it stops takes no vote with it. `transferLeader` before the drop stops nothing. */
@@ -100,7 +105,9 @@ function quorumAfterFirstDrops(view: ClusterView, { steps }: ParallelStepWave): 
     const first = operations.find(
       operation => operation.kind !== 'sql' || operation.statement.kind !== 'transferLeader',
     );
-    return first?.kind === 'sql' && first.statement.kind === 'dropFollower' ? first.statement.host : [];
+    return first?.kind === 'sql' && first.statement.kind === 'dropFollower'
+      ? first.statement.host
+      : [];
   });
 
   return quorumOf(view).afterDropOf(droppedHosts);
@@ -116,7 +123,8 @@ function impactOfWave(
   const stoppedKeys = stoppedNodes(operations);
   const awayKeys = new Set(keysOfNodesAway(view, stoppedKeys));
   const clients = clientEffects(view, operations);
-  if (view.rows === null) return { down: [...awayKeys], quorum: null, replicas: null, next_failure: null, clients };
+  if (view.rows === null)
+    return { down: [...awayKeys], quorum: null, replicas: null, next_failure: null, clients };
 
   const stoppedFrontends = allFrontends(view).filter(node => stoppedKeys.has(node.key));
   const quorumLeft = quorumAfterFirstDrops(view, wave).without(...stoppedFrontends);
@@ -129,7 +137,8 @@ function impactOfWave(
 
   const replicas = replicasDuringWave(view, wave, stoppedKeys, awayKeys);
   const replicasAfterFailure = replicasAfterOneMoreFailure(view, replicas, awayKeys);
-  const next_failure = awayKeys.size === 0 ? null : describeNextFailure(quorum, replicas, replicasAfterFailure);
+  const next_failure =
+    awayKeys.size === 0 ? null : describeNextFailure(quorum, replicas, replicasAfterFailure);
 
   const otherVotersServe = quorumLeft.voters.every(
     ({ node }) => node === null || awayKeys.has(node.key) || isServing(node),
@@ -137,7 +146,8 @@ function impactOfWave(
   const keepsLastReplica = replicas.away === 0 || replicasAfterFailure > 0;
   const hadAllNodes = [...awayKeys].every(key => !downBeforePlan.has(key));
   const getsNodesBack = wave.steps.every(({ action }) => action !== 'stop');
-  const isRoutine = keepsQuorum && otherVotersServe && keepsLastReplica && hadAllNodes && getsNodesBack;
+  const isRoutine =
+    keepsQuorum && otherVotersServe && keepsLastReplica && hadAllNodes && getsNodesBack;
 
   const stopsLeader = stoppedFrontends.some(node => node.host.address === view.rows?.leader);
   return {
@@ -166,8 +176,11 @@ function replicasDuringWave(
   const awayBackends = allBackends(view).filter(node => awayKeys.has(node.key));
 
   // The gate reads where the replicas are, and lets no BE stop that a tablet needs for its majority.
-  const hasReplicaGate = wave.steps.some(({ gates }) => gates.some(({ kind }) => kind === 'replicas-without'));
-  const gateKeepsMajority = hasReplicaGate && awayBackends.some(node => !isDown(node) && stoppedKeys.has(node.key));
+  const hasReplicaGate = wave.steps.some(({ gates }) =>
+    gates.some(({ kind }) => kind === 'replicas-without'),
+  );
+  const gateKeepsMajority =
+    hasReplicaGate && awayBackends.some(node => !isDown(node) && stoppedKeys.has(node.key));
   const leftIfHealthy = Math.max(
     gateKeepsMajority ? replicasToKeepUp({ is_internal: false, wanted_replicas: all }) : 0,
     all - mostReplicasOn(view, awayBackends, all),
@@ -176,11 +189,19 @@ function replicasDuringWave(
   // An unhealthy tablet has fewer replicas to begin with.
   let left = leftIfHealthy;
   for (const { complete_backend_ids } of tabletsLosingQuorum(view, stoppedKeys)) {
-    const remainingIds = complete_backend_ids.filter(id => awayBackends.every(({ row }) => row?.id !== id));
+    const remainingIds = complete_backend_ids.filter(id =>
+      awayBackends.every(({ row }) => row?.id !== id),
+    );
     left = Math.min(left, remainingIds.length);
   }
 
-  return { away: awayBackends.length, allowed: maxBackendsUnavailable(view.desired), all, left, ...namedTables };
+  return {
+    away: awayBackends.length,
+    allowed: maxBackendsUnavailable(view.desired),
+    all,
+    left,
+    ...namedTables,
+  };
 }
 
 /** Returns how many replicas of a tablet remain if the machine with the most BEs fails during the wave. */
@@ -203,20 +224,28 @@ function replicasAfterOneMoreFailure(
 /** Returns the lowest replica count of any partition that was read, or else of new tables. */
 function fewestReplicas({ desired, world }: ClusterView): Pick<ReplicaImpact, 'all' | 'tables'> {
   const replication = world.table_replication;
-  const tablesBelowDefault = replication.known ? tablesBelowDefaultReplicas(desired, replication.value) : [];
+  const tablesBelowDefault = replication.known
+    ? tablesBelowDefaultReplicas(desired, replication.value)
+    : [];
 
   const all = tablesBelowDefault.reduce(
     (fewest, table) => Math.min(fewest, table.fewest_replicas),
     desired.default_replication_num,
   );
-  return tablesBelowDefault.length === 0 ? { all } : { all, tables: tablesWithAtMostReplicas(tablesBelowDefault, all) };
+  return tablesBelowDefault.length === 0
+    ? { all }
+    : { all, tables: tablesWithAtMostReplicas(tablesBelowDefault, all) };
 }
 
 /**
  * Returns how many replicas of one tablet these BEs can have. StarRocks puts replicas on different machines if there are
  * enough. Locations do not count, because older and colocated tables ignore them.
  */
-const mostReplicasOn = (view: ClusterView, backends: readonly BeNode[], replicaCount: number): number =>
+const mostReplicasOn = (
+  view: ClusterView,
+  backends: readonly BeNode[],
+  replicaCount: number,
+): number =>
   backendsByMachine(view).length >= replicaCount ? countMachines(backends) : backends.length;
 
 /**
@@ -234,13 +263,15 @@ function describeNextFailure(
   const isLeaderless = quorum.up < quorum.needed;
   const hasUnreadableTablets = away > 0 && left === 0;
   if (isLeaderless) clauses.push('there is no leader until the quorum is back');
-  if (hasUnreadableTablets) clauses.push('tablets with all their replicas on these BEs cannot be read');
+  if (hasUnreadableTablets)
+    clauses.push('tablets with all their replicas on these BEs cannot be read');
 
   // Unavailable after one more failure.
   const hasLostSpareVote = !isLeaderless && quorum.up - 1 < quorum.needed && quorum.up < quorum.all;
   if (hasLostSpareVote) clauses.push('if one more FE fails, there is no leader until one is back');
   if (away > 0 && !hasUnreadableTablets) {
-    if (replicasAfterFailure === 0) clauses.push('if one more BE fails, some tablets may have no replica to read');
+    if (replicasAfterFailure === 0)
+      clauses.push('if one more BE fails, some tablets may have no replica to read');
     else if (all - replicasAfterFailure > maxBackendsDown(all))
       clauses.push(
         `if one more BE fails, writes may stop for tablets with ${replicasAfterFailure} of ${all} replicas left`,
@@ -264,18 +295,26 @@ function clientEffects(view: ClusterView, operations: readonly Operation[]): str
 
   const machines = acceptingBackendsByMachine(view);
   const machinesBefore = machines.length;
-  const machinesLeft = machines.filter(backends => backends.some(node => !stoppedKeys.has(node.key))).length;
+  const machinesLeft = machines.filter(backends =>
+    backends.some(node => !stoppedKeys.has(node.key)),
+  ).length;
   const machinesNeeded = view.desired.default_replication_num;
   if (machinesLeft < machinesNeeded && machinesLeft < machinesBefore)
     effects.push(
       `CREATE TABLE fails while only ${machinesLeft} of ${machinesBefore} machines run a BE: a table needs ${machinesNeeded}.`,
     );
 
-  const stoppedBackends = allBackends(view).filter(node => stoppedKeys.has(node.key) && isServing(node));
+  const stoppedBackends = allBackends(view).filter(
+    node => stoppedKeys.has(node.key) && isServing(node),
+  );
   effects.push(...new Set(stoppedBackends.flatMap(backend => effectsOnWrites(view, backend))));
 
-  const stoppedFrontends = allFrontends(view).filter(node => stoppedKeys.has(node.key) && !isDown(node));
-  const abruptlyStoppedKeys = stoppedNodes(operations.filter(operation => !('graceful' in operation)));
+  const stoppedFrontends = allFrontends(view).filter(
+    node => stoppedKeys.has(node.key) && !isDown(node),
+  );
+  const abruptlyStoppedKeys = stoppedNodes(
+    operations.filter(operation => !('graceful' in operation)),
+  );
   if (stoppedFrontends.some(node => abruptlyStoppedKeys.has(node.key)))
     effects.push('Queries that run on an FE are cut off when it stops.');
 
@@ -289,7 +328,9 @@ function effectsOnWrites(view: ClusterView, backend: BeNode): string[] {
   const noun = nodeNounOf(backend.service.name);
   const obstacle = whyCannotBlacklist(view, backend);
   if (obstacle !== null)
-    return [`Writes can fail when a ${noun} stops. The run cannot take it out of service first: ${obstacle}.`];
+    return [
+      `Writes can fail when a ${noun} stops. The run cannot take it out of service first: ${obstacle}.`,
+    ];
   if (view.world.blacklists_by_fe === undefined) return [];
 
   const frontendsWithUnreadBlacklist = allFrontends(view).filter(
@@ -299,7 +340,8 @@ function effectsOnWrites(view: ClusterView, backend: BeNode): string[] {
       blacklistOfFrontend(view.world, frontend.host.address) === null,
   );
   const effects = frontendsWithUnreadBlacklist.map(
-    ({ host }) => `Writes through the FE ${host.address} can fail when a ${noun} stops: this run cannot ask that FE.`,
+    ({ host }) =>
+      `Writes through the FE ${host.address} can fail when a ${noun} stops: this run cannot ask that FE.`,
   );
 
   const { beAwaitsHeartbeat } = FIRST_RELEASE_BY_FEATURE;
@@ -315,9 +357,11 @@ function effectsOnWrites(view: ClusterView, backend: BeNode): string[] {
  * Counts the machines of these BEs, because StarRocks puts each replica of a tablet on another machine
  * (NodeSelector.chooseNodesNoLocReq).
  */
-const countMachines = (backends: readonly BeNode[]): number => new Set(backends.map(node => node.host.address)).size;
+const countMachines = (backends: readonly BeNode[]): number =>
+  new Set(backends.map(node => node.host.address)).size;
 
-const LEADER_CHANGE_WARNING = 'Writes and DDL pause for a few seconds while the FEs elect a new leader.';
+const LEADER_CHANGE_WARNING =
+  'Writes and DDL pause for a few seconds while the FEs elect a new leader.';
 
 /** The node that owns a tablet's shard writes it, whether or not it is on a blacklist (OlapTableSink.createLocation). */
 const SHARED_DATA_WRITES_WARNING =

@@ -9,7 +9,11 @@ import {
 import { copyBackendDataRule, renameOldDataFoldersRule } from '../rules/disks/move-data.ts';
 import { claimFoldersRule } from '../rules/disks/wrong-data.ts';
 import { loadsRule } from '../rules/loads/loads.ts';
-import { closePortsRule, narrowFiltersRule, postponeOpenPortsRule } from '../rules/machines/firewall.ts';
+import {
+  closePortsRule,
+  narrowFiltersRule,
+  postponeOpenPortsRule,
+} from '../rules/machines/firewall.ts';
 import { updateBackendAddressesRule } from '../rules/machines/new-address.ts';
 import { uploadFilesAndPullImagesRule } from '../rules/machines/prepare.ts';
 import {
@@ -55,7 +59,10 @@ import {
   removeLeftoverContainersRule,
   replaceLostBackendsRule,
 } from '../rules/nodes/leave.ts';
-import { refuseMissingContainersRule, refuseQuorumWithoutContainersRule } from '../rules/nodes/missing-containers.ts';
+import {
+  refuseMissingContainersRule,
+  refuseQuorumWithoutContainersRule,
+} from '../rules/nodes/missing-containers.ts';
 import {
   dropUndeclaredMembersRule,
   refuseNodesRegisteredByHostNameRule,
@@ -82,7 +89,11 @@ import {
   updateFilesOnNodelessMachinesRule,
 } from '../rules/proxies-and-monitoring.ts';
 import { recoverRule } from '../rules/recovery/recover.ts';
-import { awaitCopiedTabletsRule, refuseRejoinRule, rejoinNodeRule } from '../rules/recovery/rejoin.ts';
+import {
+  awaitCopiedTabletsRule,
+  refuseRejoinRule,
+  rejoinNodeRule,
+} from '../rules/recovery/rejoin.ts';
 import {
   clearUncomparedBackendsRule,
   refuseUncomparedBackendsRule,
@@ -113,7 +124,10 @@ import {
   upgradeStrandedFollowersRule,
 } from '../rules/releases/upgrade.ts';
 import { awaitRaisedReplicasRule } from '../rules/replicas/raised-replicas.ts';
-import { unblacklistAfterFailureRule, unblacklistHealthyBackendsRule } from '../rules/restarts/blacklist.ts';
+import {
+  unblacklistAfterFailureRule,
+  unblacklistHealthyBackendsRule,
+} from '../rules/restarts/blacklist.ts';
 import { postponeUntilWindowRule } from '../rules/restarts/restart-window.ts';
 import {
   drainBackendsBlockingRestartsRule,
@@ -121,8 +135,16 @@ import {
   restartSelectedNodesRule,
   rollingRestartRule,
 } from '../rules/restarts/rolling-restart.ts';
-import { firstDecisionOfRules, postponeChanges, type Rule, refuseIfAnyProblems } from '../rules/rule.ts';
-import { replaceSkippedEntriesBeforeJoinRule, replaceSkippedEntriesRule } from '../rules/settings/skipped-entries.ts';
+import {
+  firstDecisionOfRules,
+  postponeChanges,
+  type Rule,
+  refuseIfAnyProblems,
+} from '../rules/rule.ts';
+import {
+  replaceSkippedEntriesBeforeJoinRule,
+  replaceSkippedEntriesRule,
+} from '../rules/settings/skipped-entries.ts';
 import {
   applyMemoryLimitsRule,
   postponeUnfixableSettingDriftRule,
@@ -162,7 +184,8 @@ function decideForNodes(view: ClusterView): PlannerDecision {
   const decision = withCheckedImages(view, withGuardedStops(view, proposed));
 
   // A deploy is done when only postponed changes are left. A repair command refuses instead.
-  const isDeployDone = intent === 'converge' && decision.kind === 'blocked' && decision.optional === true;
+  const isDeployDone =
+    intent === 'converge' && decision.kind === 'blocked' && decision.optional === true;
   return isDeployDone ? { kind: 'done', postponed: decision.problems } : decision;
 }
 
@@ -170,7 +193,10 @@ function decideForNodes(view: ClusterView): PlannerDecision {
  * Decides for a cluster of which some parts are refused. `view` lacks these parts, and `skipped` says why. If the rest may
  * not change either, a deploy only starts the members that are down.
  */
-function decideForUnblockedParts(skipped: readonly Refusal[], view: ClusterView): PlannerDecision | null {
+function decideForUnblockedParts(
+  skipped: readonly Refusal[],
+  view: ClusterView,
+): PlannerDecision | null {
   const { intent } = view.request;
   const mayOnlyStartNodes = intent === 'converge' && !mayChangeTheRest(view);
   const rules = mayOnlyStartNodes
@@ -209,13 +235,17 @@ function startSoundNodesRule(view: ClusterView): PlannerDecision | null {
     startNodesOfOtherReleaseRule,
     awaitStartedNodesRule,
   ];
-  const decision = firstDecisionOfRules(view.rows === null ? rulesWithoutLeader : rulesWithLeader, view);
+  const decision = firstDecisionOfRules(
+    view.rows === null ? rulesWithoutLeader : rulesWithLeader,
+    view,
+  );
 
   const urgentStop = stopBackendThatLostDataRule(view);
   if (urgentStop !== null) return urgentStop;
 
   // Files, images and filters go to the machines only if a step follows.
-  const preparation = decision?.kind === 'wave' ? (uploadFilesAndPullImagesRule(view) ?? closePortsRule(view)) : null;
+  const preparation =
+    decision?.kind === 'wave' ? (uploadFilesAndPullImagesRule(view) ?? closePortsRule(view)) : null;
   return preparation ?? decision;
 }
 
@@ -338,7 +368,15 @@ const FINISH: readonly Rule[] = [
 ];
 
 /** The phases of a deploy. After each wave the planner begins at the top again, so new trouble comes first. */
-const DEPLOY_PHASES = [PREPARE, GET_A_LEADER, UPDATE_THE_LEADER, START_AND_ADD_NODES, CHANGE_MEMBERS, ROLL_OUT, FINISH];
+const DEPLOY_PHASES = [
+  PREPARE,
+  GET_A_LEADER,
+  UPDATE_THE_LEADER,
+  START_AND_ADD_NODES,
+  CHANGE_MEMBERS,
+  ROLL_OUT,
+  FINISH,
+];
 
 /** Each repair command does only its own task, and nothing else that a deploy would do. */
 const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
@@ -353,7 +391,13 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     replaceSkippedEntriesRule,
     restartSelectedNodesRule,
   ],
-  rejoin: [refuseRejoinRule, closePortsRule, rejoinNodeRule, unblacklistHealthyBackendsRule, awaitCopiedTabletsRule],
+  rejoin: [
+    refuseRejoinRule,
+    closePortsRule,
+    rejoinNodeRule,
+    unblacklistHealthyBackendsRule,
+    awaitCopiedTabletsRule,
+  ],
   recover: [recoverRule],
   register: [
     refuseUnsafeRunRule,
@@ -366,7 +410,12 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     updateBackendAddressesRule,
     registerBackendsRule,
   ],
-  drop: [refuseUnsafeRunRule, awaitLeaderRule, refuseNodesRegisteredByHostNameRule, dropUndeclaredMembersRule],
+  drop: [
+    refuseUnsafeRunRule,
+    awaitLeaderRule,
+    refuseNodesRegisteredByHostNameRule,
+    dropUndeclaredMembersRule,
+  ],
   stop: [refuseUnsafeRunRule, stopSelectedNodesRule],
   start: [
     refuseUnsafeRunRule,

@@ -9,7 +9,11 @@ import { isChangeUntried } from '../rules/restarts/backend-waves.ts';
 import { unblacklistWaveAfterSteps } from '../rules/restarts/blacklist.ts';
 import { restartNextBackends } from '../rules/restarts/rolling-restart.ts';
 import { mustWaitForFreedMemory } from '../rules/settings/without-restart.ts';
-import { withHealthyContainers, worldAfterHeartbeats, worldAfterWait } from '../world/cluster-model.ts';
+import {
+  withHealthyContainers,
+  worldAfterHeartbeats,
+  worldAfterWait,
+} from '../world/cluster-model.ts';
 import {
   type BeNode,
   buildView,
@@ -115,16 +119,21 @@ function hostsThatRunMayTouch(
 ): string[] {
   const hostsWithSteps = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
   const blockedHosts = new Set(
-    failuresAmongPostponedChanges(postponed).flatMap(({ blocks, host }) => (blocks === 'machine' ? host : [])),
+    failuresAmongPostponedChanges(postponed).flatMap(({ blocks, host }) =>
+      blocks === 'machine' ? host : [],
+    ),
   );
 
   // The plan cannot see past a wait that only the live cluster can end, so the run may touch any reachable machine.
   // Nor can it see which BEs a recovered FE needs restarted.
   const hasUnforeseenSteps = isStuckWaiting || request.intent === 'recover';
-  const isUsable = (address: string) => world.hosts[address]?.known === true && !blockedHosts.has(address);
+  const isUsable = (address: string) =>
+    world.hosts[address]?.known === true && !blockedHosts.has(address);
 
   const addresses = new Set([...desired.hosts, ...world.leaving_hosts].map(host => host.address));
-  return [...addresses].filter(address => hostsWithSteps.has(address) || (hasUnforeseenSteps && isUsable(address)));
+  return [...addresses].filter(
+    address => hostsWithSteps.has(address) || (hasUnforeseenSteps && isUsable(address)),
+  );
 }
 
 type SimulatedRun = Omit<Plan, 'digest' | 'hosts'> & { readonly isStuckWaiting: boolean };
@@ -134,10 +143,15 @@ function startsSoundNodes({ waves, problems }: SimulatedRun): boolean {
   // A BE that gets its lost container back only starts too, although its step is approved as an addition.
   const actions = waves
     .flatMap(wave => wave.steps)
-    .map(({ action, operations }) => (operations.some(({ kind }) => kind === 'recreate') ? 'start' : action));
+    .map(({ action, operations }) =>
+      operations.some(({ kind }) => kind === 'recreate') ? 'start' : action,
+    );
   return (
     actions.includes('start') &&
-    actions.every(action => ['prepare', 'filter', 'aside', 'start'].includes(action) || LOAD_ACTIONS.has(action)) &&
+    actions.every(
+      action =>
+        ['prepare', 'filter', 'aside', 'start'].includes(action) || LOAD_ACTIONS.has(action),
+    ) &&
     problems.every(({ blocks }) => blocks !== 'run')
   );
 }
@@ -150,15 +164,23 @@ function startsSoundNodes({ waves, problems }: SimulatedRun): boolean {
 function withUrgentSteps(run: SimulatedRun): SimulatedRun {
   const { waves, problems, postponed } = run;
 
-  const leadsToRecoveryQuestion = waves.length > 0 && problems.some(({ code }) => code === 'E_RECOVERY_LOSS');
-  const stopsBackendThatLostData = waves.some(({ title }) => title === STOP_DATA_LOSS_BACKEND_TITLE);
+  const leadsToRecoveryQuestion =
+    waves.length > 0 && problems.some(({ code }) => code === 'E_RECOVERY_LOSS');
+  const stopsBackendThatLostData = waves.some(
+    ({ title }) => title === STOP_DATA_LOSS_BACKEND_TITLE,
+  );
   const isUrgent = startsSoundNodes(run) || leadsToRecoveryQuestion || stopsBackendThatLostData;
   if (!isUrgent) return run;
 
-  return { ...run, problems: [], postponed: [...postponed, ...problems.map(asFailingPostponedChange)] };
+  return {
+    ...run,
+    problems: [],
+    postponed: [...postponed, ...problems.map(asFailingPostponedChange)],
+  };
 }
 
-const isPreparation = ({ steps }: ParallelStepWave): boolean => steps.every(({ action }) => action === 'prepare');
+const isPreparation = ({ steps }: ParallelStepWave): boolean =>
+  steps.every(({ action }) => action === 'prepare');
 
 /**
  * Simulates a run, and returns its groups of parallel steps (waves) and the final state. `isStuckWaiting` is true in
@@ -233,10 +255,21 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
 
   for (const wave of waves) assertMachinesAccept(desired, wave);
 
-  return { waves, problems, postponed, isStuckWaiting, waitsForDrain, waitsForRecovery, worldAfter: worldNow };
+  return {
+    waves,
+    problems,
+    postponed,
+    isStuckWaiting,
+    waitsForDrain,
+    waitsForRecovery,
+    worldAfter: worldNow,
+  };
 }
 
-function assertMachinesAccept(desired: ClusterJson, { title, steps, worldBefore }: ParallelStepWave): void {
+function assertMachinesAccept(
+  desired: ClusterJson,
+  { title, steps, worldBefore }: ParallelStepWave,
+): void {
   const operations = steps.flatMap(step => step.operations);
   const refusal = firstRefusedOperation(operations, desired, worldBefore);
   if (refusal !== null) throw new Error(`the plan cannot ${title}: ${refusal}`);
@@ -312,7 +345,8 @@ function simulateRollout(
 
     const cluster = rowsAfterWave(decision, view, worldBefore, worldAfter);
     worldNow = { ...worldBefore, hosts: hostsAfterEachWave[index] ?? {}, cluster };
-    for (const statement of statementsOf(decision)) worldNow = worldAfterOperation(statement, desired, worldNow);
+    for (const statement of statementsOf(decision))
+      worldNow = worldAfterOperation(statement, desired, worldNow);
 
     return { ...decision, worldBefore };
   });
@@ -321,7 +355,10 @@ function simulateRollout(
 }
 
 /** Returns the waves that restart these BEs and take them off the blacklists again; null if a restart has to wait. */
-function decideAllRestarts(view: ClusterView, backends: readonly BeNode[]): readonly WaveDecision[] | null {
+function decideAllRestarts(
+  view: ClusterView,
+  backends: readonly BeNode[],
+): readonly WaveDecision[] | null {
   const strategy = restartWithDeclaredVersion(view);
   const decisions: WaveDecision[] = [];
   let remaining = backends;
@@ -353,7 +390,9 @@ function differsOnlyIn(backends: readonly BeNode[], before: World, after: World)
 
   const ownRows = new Set(backends.map(node => node.row));
   const rowsAfter = backendRowsOf(after);
-  const keepsOtherRows = backendRowsOf(before).every((row, index) => row === rowsAfter[index] || ownRows.has(row));
+  const keepsOtherRows = backendRowsOf(before).every(
+    (row, index) => row === rowsAfter[index] || ownRows.has(row),
+  );
 
   const ownHosts = new Set(backends.map(node => node.host.address));
   const keepsOtherHosts = Object.keys(after.hosts).every(
@@ -363,7 +402,8 @@ function differsOnlyIn(backends: readonly BeNode[], before: World, after: World)
   return keepsOtherRows && keepsOtherHosts;
 }
 
-const backendRowsOf = ({ cluster }: World): readonly BackendRow[] => (cluster.known ? cluster.value.backends : []);
+const backendRowsOf = ({ cluster }: World): readonly BackendRow[] =>
+  cluster.known ? cluster.value.backends : [];
 
 const withoutBackends = (world: World) => ({
   ...world,
@@ -377,13 +417,19 @@ function hostsAfterWave(
   { desired, world }: ClusterView,
   hostsBefore: World['hosts'],
 ): World['hosts'] {
-  const operations = steps.flatMap(step => step.operations).filter(operation => operation.kind !== 'sql');
-  const hosts = { ...worldAfterMachineOperations(operations, desired, { ...world, hosts: hostsBefore }).hosts };
+  const operations = steps
+    .flatMap(step => step.operations)
+    .filter(operation => operation.kind !== 'sql');
+  const hosts = {
+    ...worldAfterMachineOperations(operations, desired, { ...world, hosts: hostsBefore }).hosts,
+  };
 
   for (const address of steps.flatMap(({ host }) => host ?? [])) {
     const machine = hosts[address];
     if (machine?.known === true)
-      hosts[address] = knownValue(withHealthyContainers(machine.value, address, world.node_answers));
+      hosts[address] = knownValue(
+        withHealthyContainers(machine.value, address, world.node_answers),
+      );
   }
 
   return hosts;
@@ -399,7 +445,9 @@ function rowsAfterWave(
   if (!cluster.known) return cluster;
 
   const restartedKeys = nodeKeysOf(decision);
-  const restartedRows = new Set(view.backends.filter(node => restartedKeys.has(node.key)).map(node => node.row));
+  const restartedRows = new Set(
+    view.backends.filter(node => restartedKeys.has(node.key)).map(node => node.row),
+  );
 
   const finalRows = backendRowsOf(finalWorld);
   const backends = cluster.value.backends.map((row, index) =>

@@ -12,7 +12,11 @@ import { type Step, stepTitle } from '../world/step.ts';
  * @param lockedHosts addresses of the hosts whose lock this run holds
  * @returns why the step must not start; null: it may
  */
-export function whyStepMustNotStart(step: Step, view: ClusterView, lockedHosts: ReadonlySet<string>): Refusal | null {
+export function whyStepMustNotStart(
+  step: Step,
+  view: ClusterView,
+  lockedHosts: ReadonlySet<string>,
+): Refusal | null {
   const title = stepTitle(step);
   const refuse = (code: Problem['code'], message: string, advice: Advice): Refusal => ({
     ...planProblem(code, step.host, message, advice),

@@ -27,12 +27,16 @@ import { decideNext } from './next.ts';
 export function dependsOnReplicas(view: ClusterView, decision: PlannerDecision): boolean {
   if (view.rows === null) return false;
 
-  const viewWithFlawlessReplicas = { ...view, world: { ...view.world, replicas: FLAWLESS_REPLICAS } };
+  const viewWithFlawlessReplicas = {
+    ...view,
+    world: { ...view.world, replicas: FLAWLESS_REPLICAS },
+  };
   return !isDeepStrictEqual(decideNext(viewWithFlawlessReplicas), decision);
 }
 
 const mayGiveUpData = (view: ClusterView): boolean =>
-  view.backends.some(lacksData) || (view.request.intent === 'rejoin' && backendToRejoin(view) !== null);
+  view.backends.some(lacksData) ||
+  (view.request.intent === 'rejoin' && backendToRejoin(view) !== null);
 
 /** Whether a decision may depend on where the healthy tablets are, and not only on the unhealthy ones. */
 export const needsReplicaPlaces = (view: ClusterView): boolean =>
@@ -52,19 +56,29 @@ export function planNeedsReplicas(view: ClusterView): boolean {
   if (intent !== 'converge')
     return selectedBackends.length > 0 && ['restart', 'reboot', 'stop', 'rejoin'].includes(intent);
 
-  return pendingVersionChange(view) !== null || selectedBackends.some(backend => deployNeedsReplicasFor(view, backend));
+  return (
+    pendingVersionChange(view) !== null ||
+    selectedBackends.some(backend => deployNeedsReplicasFor(view, backend))
+  );
 }
 
 /** Whether a deploy begins to drain this BE, restarts it, or has copied its data. */
 function deployNeedsReplicasFor(view: ClusterView, backend: BeNode): boolean {
   if (view.leavingBackends.includes(backend)) return backend.row?.system_decommissioned === false;
 
-  return needsNewContainerDefinition(backend) || mountedDataCopies(backend.service, backend.machine).length > 0;
+  return (
+    needsNewContainerDefinition(backend) ||
+    mountedDataCopies(backend.service, backend.machine).length > 0
+  );
 }
 
 /**
  * Whether a tablet may have lost its last replica, which only the health checks tell: a dead BE still drains, or a BE may
  * have started without data that no other BE has.
  */
-export const mayHaveLostTablets = ({ hosts }: ClusterJson, { backends }: ClusterStatusRows): boolean =>
-  hosts.some(host => host.disks_lost === true) || backends.some(row => !row.alive && hasTabletsToDrain(row));
+export const mayHaveLostTablets = (
+  { hosts }: ClusterJson,
+  { backends }: ClusterStatusRows,
+): boolean =>
+  hosts.some(host => host.disks_lost === true) ||
+  backends.some(row => !row.alive && hasTabletsToDrain(row));

@@ -5,7 +5,11 @@ import { type RunRequest, readOnlyView } from '../world/cluster-view.ts';
 import { clusterJsonDigest } from '../world/deployed-state.ts';
 import type { OpenRun, OpenRuns, RunOrigin, RunScope } from '../world/runs/open-runs.ts';
 import { RolloutCounter } from '../world/runs/rollout-counter.ts';
-import { isOvertakenByOlderVersion, newestOpenRuns, takesOverFrom } from '../world/runs/succession.ts';
+import {
+  isOvertakenByOlderVersion,
+  newestOpenRuns,
+  takesOverFrom,
+} from '../world/runs/succession.ts';
 import { type Step, type StepAction, stepTitle, stoppedNodes } from '../world/step.ts';
 import { findNodeContainer, nodeKey, type World } from '../world/world.ts';
 
@@ -29,13 +33,27 @@ export interface RunEnding {
 /** A deploy that a scheduler repeats may fail every time, and each observation carries the list. */
 const MAX_OPEN_RUNS = 10;
 
-const JOINING_ACTIONS: ReadonlySet<StepAction> = new Set(['found', 'join', 'add', 'rejoin', 'register', 'convert']);
+const JOINING_ACTIONS: ReadonlySet<StepAction> = new Set([
+  'found',
+  'join',
+  'add',
+  'rejoin',
+  'register',
+  'convert',
+]);
 
 const changesCluster = ({ action }: Step): boolean => action !== 'prepare';
 
-const hostsOf = (steps: readonly Step[]): string[] => [...new Set(steps.flatMap(({ host }) => host ?? []))];
+const hostsOf = (steps: readonly Step[]): string[] => [
+  ...new Set(steps.flatMap(({ host }) => host ?? [])),
+];
 
-export const scopeOfRequest = ({ hosts, service, recovery, commandBeforeReboot }: RunRequest): RunScope => ({
+export const scopeOfRequest = ({
+  hosts,
+  service,
+  recovery,
+  commandBeforeReboot,
+}: RunRequest): RunScope => ({
   ...(hosts !== null && { hosts: [...hosts] }),
   ...(service !== null && { service }),
   ...(recovery !== undefined && recovery.lost.size > 0 && { lost: [...recovery.lost] }),
@@ -60,16 +78,25 @@ export class RunTracker {
     this.#cluster = desired.cluster;
     this.#generation = (found?.generation ?? 0) + 1;
     // A run that plans twice finds itself.
-    this.#found = found?.runs.filter(({ run, started }) => run !== origin.run || started !== origin.started) ?? [];
-    this.#earlier = this.#found.filter(run => !isOvertakenByOlderVersion(run, world.hosts)).slice(0, MAX_OPEN_RUNS - 1);
+    this.#found =
+      found?.runs.filter(({ run, started }) => run !== origin.run || started !== origin.started) ??
+      [];
+    this.#earlier = this.#found
+      .filter(run => !isOvertakenByOlderVersion(run, world.hosts))
+      .slice(0, MAX_OPEN_RUNS - 1);
 
     const scope = scopeOfRequest(request);
     const cluster_json = clusterJsonDigest(desired);
-    const previous = this.#earlier.find(run => run.mode === 'deploy' && takesOverFrom({ ...origin, scope }, run));
+    const previous = this.#earlier.find(
+      run => run.mode === 'deploy' && takesOverFrom({ ...origin, scope }, run),
+    );
     this.#continued = previous?.cluster_json === cluster_json ? previous : undefined;
 
     this.#rollout = new RolloutCounter(steps);
-    this.#doneBefore = Math.max(0, (this.#continued?.position?.total ?? 0) - this.#rollout.position.total);
+    this.#doneBefore = Math.max(
+      0,
+      (this.#continued?.position?.total ?? 0) - this.#rollout.position.total,
+    );
 
     const goal = this.#continued?.goal ?? goalOf(desired, world, steps);
     this.#own = {
@@ -84,7 +111,9 @@ export class RunTracker {
       last_steps: [],
       stopped_nodes: {},
       joining_nodes: steps.flatMap(({ action, host, service }) =>
-        JOINING_ACTIONS.has(action) && host !== null && service !== null ? nodeKey(host, service) : [],
+        JOINING_ACTIONS.has(action) && host !== null && service !== null
+          ? nodeKey(host, service)
+          : [],
       ),
     };
   }
@@ -111,10 +140,12 @@ export class RunTracker {
     const notBackYet = Object.entries(this.#own.stopped_nodes).filter(
       ([key]) => findNodeContainer(hosts, key)?.state !== 'running',
     );
-    const stopping = [...stoppedNodes(steps.flatMap(({ operations }) => operations))].flatMap(key => {
-      const container = findNodeContainer(hosts, key);
-      return container?.state === 'running' ? [[key, container.started_at] as const] : [];
-    });
+    const stopping = [...stoppedNodes(steps.flatMap(({ operations }) => operations))].flatMap(
+      key => {
+        const container = findNodeContainer(hosts, key);
+        return container?.state === 'running' ? [[key, container.started_at] as const] : [];
+      },
+    );
 
     return this.#update(
       {
@@ -139,14 +170,19 @@ export class RunTracker {
 
   end({ isComplete, faults }: RunEnding, now: string): OpenRuns {
     if (!isComplete)
-      return this.#own.has_changed_cluster ? this.#update({ has_ended: true }, now) : this.#list(this.#earlier);
+      return this.#own.has_changed_cluster
+        ? this.#update({ has_ended: true }, now)
+        : this.#list(this.#earlier);
 
-    const isHeldUp = ({ planned_hosts }: OpenRun) => faults.some(({ host }) => planned_hosts.includes(host ?? ''));
+    const isHeldUp = ({ planned_hosts }: OpenRun) =>
+      faults.some(({ host }) => planned_hosts.includes(host ?? ''));
     this.#earlier = this.#earlier.filter(run => !takesOverFrom(this.#own, run) || isHeldUp(run));
 
     // A machine may have failed before its turn. A run that continues another one has come further than that.
-    const isPartlyDone = this.#rollout.position.last < this.#rollout.position.total && isHeldUp(this.#own);
-    const staysOpen = isPartlyDone || (this.#continued !== undefined && this.#earlier.includes(this.#continued));
+    const isPartlyDone =
+      this.#rollout.position.last < this.#rollout.position.total && isHeldUp(this.#own);
+    const staysOpen =
+      isPartlyDone || (this.#continued !== undefined && this.#earlier.includes(this.#continued));
     return staysOpen && this.#own.has_changed_cluster
       ? this.#update({ has_ended: true }, now)
       : this.#list(this.#earlier);
@@ -159,7 +195,8 @@ export class RunTracker {
 
   #position(): Pick<OpenRun, 'position'> {
     const { noun, first, last, total } = this.#rollout.position;
-    if (last === 0 && this.#continued?.position !== undefined) return { position: this.#continued.position };
+    if (last === 0 && this.#continued?.position !== undefined)
+      return { position: this.#continued.position };
 
     const before = this.#doneBefore;
     const position = { noun, first: first + before, last: last + before, total: total + before };
@@ -168,11 +205,21 @@ export class RunTracker {
 
   #list(runs: readonly OpenRun[]): OpenRuns {
     this.#revision += 1;
-    return { format: 1, cluster: this.#cluster, generation: this.#generation, revision: this.#revision, runs };
+    return {
+      format: 1,
+      cluster: this.#cluster,
+      generation: this.#generation,
+      revision: this.#revision,
+      runs,
+    };
   }
 }
 
-function goalOf(desired: ClusterJson, world: World, steps: readonly Step[]): NonNullable<OpenRun['goal']> | null {
+function goalOf(
+  desired: ClusterJson,
+  world: World,
+  steps: readonly Step[],
+): NonNullable<OpenRun['goal']> | null {
   const release = desired.version;
   if (steps.some(({ action }) => action === 'found')) return { kind: 'bootstrap', release };
   if (!steps.some(({ action }) => action === 'upgrade' || action === 'downgrade')) return null;

@@ -96,7 +96,8 @@ const GRACEFUL_EXIT_SECONDS = 15;
 /** The node that gets settings first is watched for three heartbeats. */
 const TRIAL_SECONDS = 15;
 
-const isTrial = (operation: Operation): boolean => operation.kind === 'sql' && 'is_first_trial' in operation.statement;
+const isTrial = (operation: Operation): boolean =>
+  operation.kind === 'sql' && 'is_first_trial' in operation.statement;
 
 /**
  * Extra seconds of a BE's restart. A real BE takes 1 s to leave, waits 3 s for a heartbeat, and exits in 9 s. It starts
@@ -123,13 +124,15 @@ export function expectedSeconds({
   if (operations.some(isTrial)) seconds += TRIAL_SECONDS;
 
   for (const operation of operations)
-    if (operation.kind === 'copyData') seconds += Math.round((operation.bytes ?? 0) / COPY_BYTES_PER_SECOND);
+    if (operation.kind === 'copyData')
+      seconds += Math.round((operation.bytes ?? 0) / COPY_BYTES_PER_SECOND);
 
   return seconds;
 }
 
 const startsFrontend = (operation: Operation): boolean =>
-  (operation.kind === 'activate' || operation.kind === 'restart') && operation.service === 'starrocks-fe';
+  (operation.kind === 'activate' || operation.kind === 'restart') &&
+  operation.service === 'starrocks-fe';
 
 /** Returns the expected seconds of one step in this cluster, whose catalog makes the start of an FE longer. */
 export const expectedSecondsIn = (world: World, step: Step): number =>
@@ -160,7 +163,8 @@ function barsOfWave({ steps, worldBefore }: ParallelStepWave, waveStart: number)
     bars.push({ host, service, action, from, to: from + expectedSecondsIn(worldBefore, step) });
   }
 
-  const isBesideLongerBar = (bar: TimelineBar) => bars.some(other => other.from === bar.from && other.to > bar.to);
+  const isBesideLongerBar = (bar: TimelineBar) =>
+    bars.some(other => other.from === bar.from && other.to > bar.to);
   return bars.map(bar => (isBesideLongerBar(bar) ? { ...bar, beside: true } : bar));
 }
 

@@ -1,5 +1,14 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
-import { type Advice, anyOf, byHand, command, DEPLOY, RUN_AGAIN, way, yamlKey } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  RUN_AGAIN,
+  way,
+  yamlKey,
+} from '#compiler/base/way-out.ts';
 import { ALLOW_OUTAGE } from '../rules/restarts/outage.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import { DIAGNOSE } from '../world/nodes/node-advice.ts';
@@ -21,7 +30,10 @@ export function timeoutProblem(view: ClusterView, wait: Wait): Refusal {
     obstacle === undefined
       ? anyOf(DIAGNOSE, adviceForFailedElection(view), wait.advice ?? null)
       : adviceForTablets(view);
-  return { ...planProblem('E_NOT_READY', hosts_to_observe[0] ?? null, message, advice), step: 'wait' };
+  return {
+    ...planProblem('E_NOT_READY', hosts_to_observe[0] ?? null, message, advice),
+    step: 'wait',
+  };
 }
 
 function adviceForTablets({ world: { replicas } }: ClusterView): Advice {

@@ -71,7 +71,9 @@ export function possibleFaults({ world }: SimulatedClusterState): SimulatedFault
     row => row.role === 'FOLLOWER' && row.alive && row.join && !isSilent(row),
   );
   const heardNodes = [
-    ...frontends.filter(row => row.role !== 'LEADER').map(row => ({ ...row, port: row.edit_log_port })),
+    ...frontends
+      .filter(row => row.role !== 'LEADER')
+      .map(row => ({ ...row, port: row.edit_log_port })),
     ...backends.map(row => ({ ...row, port: row.heartbeat_port })),
   ].filter(row => row.alive && row.last_heartbeat !== null);
 
@@ -83,9 +85,13 @@ export function possibleFaults({ world }: SimulatedClusterState): SimulatedFault
 }
 
 function faultsOfMachine(host: string, { containers, fe }: ObservedMachine): SimulatedFault[] {
-  const runningServices = containers.filter(({ state }) => state === 'running').map(({ service }) => service);
+  const runningServices = containers
+    .filter(({ state }) => state === 'running')
+    .map(({ service }) => service);
 
-  const faults = runningServices.map((service): SimulatedFault => ({ kind: 'crash', host, service }));
+  const faults = runningServices.map(
+    (service): SimulatedFault => ({ kind: 'crash', host, service }),
+  );
   if (runningServices.length > 0) faults.push({ kind: 'host-down', host });
   if (fe.metadata === 'whole') faults.push({ kind: 'metadata-lost', host });
   if (runningServices.includes('starrocks-fe'))
@@ -102,7 +108,10 @@ export function injectFault(
     case 'crash':
       return {
         ...truth,
-        world: worldAfterHeartbeats(desired, withCrashedNode(truth.world, fault.host, fault.service)),
+        world: worldAfterHeartbeats(
+          desired,
+          withCrashedNode(truth.world, fault.host, fault.service),
+        ),
       };
     case 'host-down':
       return withMachineDown(fault.host, desired, truth);
@@ -111,12 +120,20 @@ export function injectFault(
     case 'metadata-lost': {
       const world = withCrashedNode(truth.world, fault.host, 'starrocks-fe');
       const wiped = updateMachine(world, fault.host, machine =>
-        updateFeData(machine, ({ recovery: _, ...fe }) => ({ ...fe, metadata: 'empty', cluster_id: null })),
+        updateFeData(machine, ({ recovery: _, ...fe }) => ({
+          ...fe,
+          metadata: 'empty',
+          cluster_id: null,
+        })),
       );
       return { ...truth, world: worldAfterHeartbeats(desired, wiped) };
     }
     case 'disk-full': {
-      const world = withCrashedNode(withFullMetadataDisk(truth.world, desired, fault.host), fault.host, 'starrocks-fe');
+      const world = withCrashedNode(
+        withFullMetadataDisk(truth.world, desired, fault.host),
+        fault.host,
+        'starrocks-fe',
+      );
       return { ...truth, world: worldAfterHeartbeats(desired, world) };
     }
     case 'disk-full-unnoticed':
@@ -153,11 +170,14 @@ function withMachineDown(
 
   // The leader's rows must show the nodes dead, so their processes end before the machine becomes unreachable.
   let stopped = world;
-  for (const { service } of answer.value.containers) stopped = withCrashedNode(stopped, host, service);
+  for (const { service } of answer.value.containers)
+    stopped = withCrashedNode(stopped, host, service);
   const settled = worldAfterHeartbeats(desired, stopped);
 
   const silentKeys = Object.keys(settled.node_answers).filter(key => key.startsWith(`${host}/`));
-  const answers = Object.fromEntries(silentKeys.map(key => [key, unknownWithReason('its machine does not answer')]));
+  const answers = Object.fromEntries(
+    silentKeys.map(key => [key, unknownWithReason('its machine does not answer')]),
+  );
   const hosts = { ...settled.hosts, [host]: unknownWithReason('it does not answer') };
 
   return {
@@ -197,7 +217,10 @@ export function anyNodeMissesHeartbeats({ world: { cluster } }: SimulatedCluster
   });
 }
 
-function withMissedHeartbeats(world: World, { host, port }: Extract<SimulatedFault, { kind: 'unheard' }>): World {
+function withMissedHeartbeats(
+  world: World,
+  { host, port }: Extract<SimulatedFault, { kind: 'unheard' }>,
+): World {
   if (!world.cluster.known) return world;
 
   const rows = world.cluster.value;

@@ -3,17 +3,36 @@ import { groupBy } from '../../base/group-by.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
 import { type FeData, hasMetadataOfDroppedFe } from '../world/disks/node-data.ts';
 import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
-import { isTimedOutAnswer, majority, missesHeartbeats, newestHeartbeat } from '../world/nodes/member-rows.ts';
-import { isProxyOrMonitoringService, nodeHostAndPort, servicePlacementsOf } from '../world/nodes/placement.ts';
+import {
+  isTimedOutAnswer,
+  majority,
+  missesHeartbeats,
+  newestHeartbeat,
+} from '../world/nodes/member-rows.ts';
+import {
+  isProxyOrMonitoringService,
+  nodeHostAndPort,
+  servicePlacementsOf,
+} from '../world/nodes/placement.ts';
 import { type BackendRow, type FrontendRow, isBackendAt } from '../world/nodes/status-rows.ts';
 import { type Operation, serviceStoppedBy, worldAfterOperation } from '../world/operation.ts';
 import { type Step, stepTitle } from '../world/step.ts';
-import { errorAnswerOf, findReachedMachine, isNodeResponding, nodeKey, type World } from '../world/world.ts';
+import {
+  errorAnswerOf,
+  findReachedMachine,
+  isNodeResponding,
+  nodeKey,
+  type World,
+} from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
 import { skippedEntryViolations } from './journal-invariants.ts';
 import { wronglyResumedLoads } from './load-invariants.ts';
 import { metadataViolations } from './metadata-invariants.ts';
-import { hasUncomparedBackends, isOutOfServiceForRecovery, recoveryViolations } from './recovery-invariants.ts';
+import {
+  hasUncomparedBackends,
+  isOutOfServiceForRecovery,
+  recoveryViolations,
+} from './recovery-invariants.ts';
 import {
   blacklistViolations,
   earlyFolderRenameViolations,
@@ -34,7 +53,8 @@ export function invariantViolations(
   truth: SimulatedClusterState,
   steps: readonly Step[],
 ): string[] {
-  if (isOutOfServiceForRecovery(truth.world)) return steps.flatMap(step => stepViolations(desired, truth, step));
+  if (isOutOfServiceForRecovery(truth.world))
+    return steps.flatMap(step => stepViolations(desired, truth, step));
 
   const isOutageAllowed = desired.allow_outage && steps.some(({ outage }) => outage !== null);
   // The stop of the leader for an outage is part of that outage.
@@ -56,7 +76,8 @@ export function invariantViolations(
   ];
 }
 
-const operationsOf = (steps: readonly Step[]): Operation[] => steps.flatMap(step => [...step.operations]);
+const operationsOf = (steps: readonly Step[]): Operation[] =>
+  steps.flatMap(step => [...step.operations]);
 
 function parallelDataLossViolations(steps: readonly Step[]): string[] {
   const losses = operationsOf(steps).filter(({ kind }) => kind === 'forgetDisks');
@@ -71,14 +92,17 @@ function nodesTakenDown(
 ): Set<string> {
   return new Set(
     operations.flatMap(operation => {
-      if (operation.kind === 'reboot' || operation.kind === 'runCommand') return nodesRunningOn(world, operation.host);
+      if (operation.kind === 'reboot' || operation.kind === 'runCommand')
+        return nodesRunningOn(world, operation.host);
 
       const node = serviceStoppedBy(operation);
       if (node === null) return nodesBlacklistedByOperation(desired, world, operation);
 
       const { host, service } = node;
       const containers = findReachedMachine(world.hosts, host)?.containers ?? [];
-      const isRunning = containers.some(container => container.service === service && container.state === 'running');
+      const isRunning = containers.some(
+        container => container.service === service && container.state === 'running',
+      );
       return isRunning ? [nodeKey(host, service)] : [];
     }),
   );
@@ -115,7 +139,9 @@ const followersDroppedBeforeStop = (operations: readonly Operation[]): ReadonlyS
 
       const { host } = operation.statement;
       const next = operations[index + 1];
-      return next?.kind === 'stop' && next.host === host && next.service === 'starrocks-fe' ? [host] : [];
+      return next?.kind === 'stop' && next.host === host && next.service === 'starrocks-fe'
+        ? [host]
+        : [];
     }),
   );
 
@@ -129,33 +155,47 @@ function votersOf(
   const voters = frontends.filter(row => votes(row) && !dropped.has(row.host));
 
   const newest = newestHeartbeat(frontends);
-  const up = voters.filter(row => row.join && works(truth, nodeKey(row.host, 'starrocks-fe'), row, newest));
+  const up = voters.filter(
+    row => row.join && works(truth, nodeKey(row.host, 'starrocks-fe'), row, newest),
+  );
   return { voters, up };
 }
 
-function quorumViolations(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
+function quorumViolations(
+  desired: ClusterJson,
+  truth: SimulatedClusterState,
+  steps: readonly Step[],
+): string[] {
   const { cluster } = truth.world;
   if (!cluster.known) return [];
 
   const { voters, up } = votersOf(truth, cluster.value.frontends, steps);
   const stoppedKeys = nodesTakenDown(desired, truth, operationsOf(steps));
-  const isStopped = ({ host }: FrontendRow): boolean => stoppedKeys.has(nodeKey(host, 'starrocks-fe'));
+  const isStopped = ({ host }: FrontendRow): boolean =>
+    stoppedKeys.has(nodeKey(host, 'starrocks-fe'));
   const left = up.filter(row => !isStopped(row)).length;
   const needed = majority(voters.length);
 
   if (left === up.length || up.length < needed) return [];
   if (left < needed)
-    return [`the quorum of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
+    return [
+      `the quorum of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`,
+    ];
 
-  const failedChecks = ({ host }: FrontendRow) => failedChecksOfFrontend(desired, truth.world, host, 'mounted');
+  const failedChecks = ({ host }: FrontendRow) =>
+    failedChecksOfFrontend(desired, truth.world, host, 'mounted');
   const sound = up.filter(row => failedChecks(row).length === 0);
   const soundLeft = sound.filter(row => !isStopped(row)).length;
   // An FE that only lags, or has a wrong clock, still acknowledges the journal.
-  const takesVote = up.some(row => isStopped(row) && failedChecks(row).every(check => check.stopsJournal !== true));
+  const takesVote = up.some(
+    row => isStopped(row) && failedChecks(row).every(check => check.stopsJournal !== true),
+  );
 
   return !takesVote || soundLeft >= needed
     ? []
-    : [`the quorum rests on followers that fail a health check: ${soundLeft} of ${voters.length} would be sound`];
+    : [
+        `the quorum rests on followers that fail a health check: ${soundLeft} of ${voters.length} would be sound`,
+      ];
 }
 
 /** Like `quorumViolations`, for FEs that lead and follow but show no rows, because they have no free connection. */
@@ -168,7 +208,9 @@ function quorumViolationsWithoutRows(
   if (world.cluster.known) return [];
 
   const voters = servicePlacementsOf(desired.hosts).frontends.filter(({ host }) => {
-    const fe = (findReachedMachine(world.hosts, host.address) ?? truth.downMachinesByAddress[host.address])?.fe;
+    const fe = (
+      findReachedMachine(world.hosts, host.address) ?? truth.downMachinesByAddress[host.address]
+    )?.fe;
     return fe === undefined || fe.role === 'FOLLOWER';
   });
   const up = voters.filter(({ key }) => errorAnswerOf(world, key)?.role !== undefined);
@@ -177,14 +219,19 @@ function quorumViolationsWithoutRows(
   const needed = majority(voters.length);
 
   if (left === up.length || left >= needed) return [];
-  return [`the quorum of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
+  return [
+    `the quorum of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`,
+  ];
 }
 
 /**
  * Reports a leader that may still run when these steps stop its majority, even in an outage that is allowed. It can
  * then publish a write that never reaches the journal, and the next leader loses an acknowledged one in its place.
  */
-export function leaderLosesMajority(truth: SimulatedClusterState, steps: readonly Step[]): string[] {
+export function leaderLosesMajority(
+  truth: SimulatedClusterState,
+  steps: readonly Step[],
+): string[] {
   const { cluster } = truth.world;
   if (!cluster.known) return [];
 
@@ -207,7 +254,8 @@ export function leaderLosesMajority(truth: SimulatedClusterState, steps: readonl
 
   const stepsUnderLeader = steps.filter((step, index) => !waitsForLeaderStop(step, index));
   const left = up.filter(
-    ({ host }) => host === leader || stepsUnderLeader.every(step => stopsOf(step, host).length === 0),
+    ({ host }) =>
+      host === leader || stepsUnderLeader.every(step => stopsOf(step, host).length === 0),
   );
   return left.length < majority(voters.length) ? ['the leader loses its quorum while it runs'] : [];
 }
@@ -216,19 +264,25 @@ export function leaderLosesMajority(truth: SimulatedClusterState, steps: readonl
  * Reports followers that join together in a cluster that holds data, where they must join one after the other. An FE
  * with empty metadata registers itself if root has no password.
  */
-function parallelJoinViolations(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
+function parallelJoinViolations(
+  desired: ClusterJson,
+  truth: SimulatedClusterState,
+  steps: readonly Step[],
+): string[] {
   const { cluster, hosts } = truth.world;
   if (!cluster.known) return [];
 
   const { frontends, backends, has_tablets, root_lacks_password } = cluster.value;
-  const isClusterEmpty = has_tablets.known && !has_tablets.value && backends.every(row => row.tablet_num === 0);
+  const isClusterEmpty =
+    has_tablets.known && !has_tablets.value && backends.every(row => row.tablet_num === 0);
   if (isClusterEmpty) return [];
 
   const registersItself = desired.password_env === null || root_lacks_password;
   const declaredRoles = new Map(desired.hosts.map(host => [host.address, host.fe?.role]));
   const addedHosts = new Set(
     operationsOf(steps).flatMap(operation => {
-      if (operation.kind === 'sql') return operation.statement.kind === 'addFollower' ? [operation.statement.host] : [];
+      if (operation.kind === 'sql')
+        return operation.statement.kind === 'addFollower' ? [operation.statement.host] : [];
 
       const starts = operation.kind === 'activate' || operation.kind === 'restart';
       if (!registersItself || !starts || operation.service !== 'starrocks-fe') return [];
@@ -239,8 +293,11 @@ function parallelJoinViolations(desired: ClusterJson, truth: SimulatedClusterSta
   );
   for (const { host } of frontends) addedHosts.delete(host);
 
-  const joiningCount = addedHosts.size + frontends.filter(row => isJoiningFollower(truth.world, row)).length;
-  return addedHosts.size > 0 && joiningCount > 1 ? [`${joiningCount} followers join at the same time`] : [];
+  const joiningCount =
+    addedHosts.size + frontends.filter(row => isJoiningFollower(truth.world, row)).length;
+  return addedHosts.size > 0 && joiningCount > 1
+    ? [`${joiningCount} followers join at the same time`]
+    : [];
 }
 
 /** Whether the follower is registered and started, and the leader has not heard of it yet. */
@@ -263,53 +320,80 @@ interface ReplicaHolder {
 }
 
 /** Returns the declared and the leaving BEs that are members, except those that are drained. */
-function replicaHolders(desired: ClusterJson, world: World, backends: readonly BackendRow[]): ReplicaHolder[] {
+function replicaHolders(
+  desired: ClusterJson,
+  world: World,
+  backends: readonly BackendRow[],
+): ReplicaHolder[] {
   const holdsReplicas = (row: BackendRow): boolean =>
     row.is_compute_node !== true && (!row.system_decommissioned || row.tablet_num !== 0);
   const rowsByHost = groupBy(backends.filter(holdsReplicas), row => row.host);
-  const placements = [desired.hosts, world.leaving_hosts].flatMap(hosts => servicePlacementsOf(hosts).backends);
+  const placements = [desired.hosts, world.leaving_hosts].flatMap(
+    hosts => servicePlacementsOf(hosts).backends,
+  );
 
   return placements.flatMap(({ key, host, service }) => {
     const port = service.ports.heartbeat_service_port;
     const row = rowsByHost.get(host.address)?.find(({ heartbeat_port }) => heartbeat_port === port);
-    const lacksData = findReachedMachine(world.hosts, host.address)?.be[service.name]?.lost_folders !== undefined;
+    const lacksData =
+      findReachedMachine(world.hosts, host.address)?.be[service.name]?.lost_folders !== undefined;
     return row === undefined ? [] : [{ key, location: host.location, row, lacksData }];
   });
 }
 
-function replicaViolations(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
+function replicaViolations(
+  desired: ClusterJson,
+  truth: SimulatedClusterState,
+  steps: readonly Step[],
+): string[] {
   const { cluster } = truth.world;
   if (!cluster.known) return [];
 
   const stoppedKeys = nodesTakenDown(desired, truth, operationsOf(steps));
   const holders = replicaHolders(desired, truth.world, cluster.value.backends);
   const newest = newestHeartbeat(cluster.value.backends);
-  const stopping = holders.filter(({ key, row }) => stoppedKeys.has(key) && works(truth, key, row, newest));
+  const stopping = holders.filter(
+    ({ key, row }) => stoppedKeys.has(key) && works(truth, key, row, newest),
+  );
   if (stopping.length === 0) return [];
 
   const down = holders.filter(
     ({ key, row, lacksData }) =>
-      !works(truth, key, row, newest) || ((lacksData || isBlacklisted(truth.world, row)) && !stoppedKeys.has(key)),
+      !works(truth, key, row, newest) ||
+      ((lacksData || isBlacklisted(truth.world, row)) && !stoppedKeys.has(key)),
   );
   const away = [...down, ...stopping];
 
   const anywhere = maxBackendsDown(desired.default_replication_num);
-  const isOneLocation = anywhere > 0 && away.every(({ location }) => location === stopping[0]?.location);
-  const allowed = Math.max(anywhere, isOneLocation ? (desired.max_unavailable ?? anywhere) : anywhere);
+  const isOneLocation =
+    anywhere > 0 && away.every(({ location }) => location === stopping[0]?.location);
+  const allowed = Math.max(
+    anywhere,
+    isOneLocation ? (desired.max_unavailable ?? anywhere) : anywhere,
+  );
   const locations = new Set(stopping.map(({ location }) => location));
 
   const idsOf = (backends: readonly ReplicaHolder[]) => new Set(backends.map(({ row }) => row.id));
   const stoppingWithData = stopping.filter(({ lacksData }) => !lacksData);
-  const violations = tabletViolations(truth, { stopping: idsOf(stoppingWithData), away: idsOf(away) });
+  const violations = tabletViolations(truth, {
+    stopping: idsOf(stoppingWithData),
+    away: idsOf(away),
+  });
   if (away.length > allowed)
-    violations.push(`replicas are lost: ${away.length} BEs would be away, and replication allows ${allowed}`);
+    violations.push(
+      `replicas are lost: ${away.length} BEs would be away, and replication allows ${allowed}`,
+    );
   if (locations.size > 1)
     violations.push(`replicas are lost: BEs of ${locations.size} locations would be away together`);
   return violations;
 }
 
 /** Reports steps that leave a cluster on object storage without a working compute node: nobody could read data. */
-function computeNodeViolations(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
+function computeNodeViolations(
+  desired: ClusterJson,
+  truth: SimulatedClusterState,
+  steps: readonly Step[],
+): string[] {
   const { cluster } = truth.world;
   if (!cluster.known || desired.shared_data === undefined) return [];
 
@@ -317,11 +401,19 @@ function computeNodeViolations(desired: ClusterJson, truth: SimulatedClusterStat
   const newest = newestHeartbeat(cluster.value.backends);
   const working = servicePlacementsOf(desired.hosts).backends.filter(({ key, host, service }) => {
     const port = service.ports.heartbeat_service_port;
-    const row = cluster.value.backends.find(backend => isBackendAt(backend, { host: host.address, port }));
-    return row?.is_compute_node === true && works(truth, key, row, newest) && !isBlacklisted(truth.world, row);
+    const row = cluster.value.backends.find(backend =>
+      isBackendAt(backend, { host: host.address, port }),
+    );
+    return (
+      row?.is_compute_node === true &&
+      works(truth, key, row, newest) &&
+      !isBlacklisted(truth.world, row)
+    );
   });
 
-  return working.length > 0 && working.every(({ key }) => stoppedKeys.has(key)) ? ['no compute node is left'] : [];
+  return working.length > 0 && working.every(({ key }) => stoppedKeys.has(key))
+    ? ['no compute node is left']
+    : [];
 }
 
 /** Checks each operation in the world that the earlier operations of its step have left. */
@@ -338,7 +430,9 @@ function stepViolations(desired: ClusterJson, truth: SimulatedClusterState, step
       ...skippedEntryViolations(world, operation),
       ...recoveryViolations(desired, world, operation, step),
       ...operationViolations(desired, { ...truth, world }, operation),
-      ...(operation.kind === 'sql' ? statementViolations(desired, { ...truth, world }, operation, step) : []),
+      ...(operation.kind === 'sql'
+        ? statementViolations(desired, { ...truth, world }, operation, step)
+        : []),
       ...interruptedJoinViolations(desired, truth, operation),
       ...unstartableFrontendViolations(desired, truth, operation),
     ];
@@ -348,15 +442,25 @@ function stepViolations(desired: ClusterJson, truth: SimulatedClusterState, step
   });
 }
 
-function operationViolations(desired: ClusterJson, truth: SimulatedClusterState, operation: Operation): string[] {
+function operationViolations(
+  desired: ClusterJson,
+  truth: SimulatedClusterState,
+  operation: Operation,
+): string[] {
   switch (operation.kind) {
     case 'activate':
     case 'restart':
       return [
-        ...(operation.service === 'starrocks-fe' ? frontendStartViolations(desired, truth, operation.host) : []),
+        ...(operation.service === 'starrocks-fe'
+          ? frontendStartViolations(desired, truth, operation.host)
+          : []),
         ...wrongDataViolations(desired, truth, operation),
-        ...(operation.kind === 'activate' ? incompleteDataCopyViolations(desired, truth, operation) : []),
-        ...(operation.kind === 'activate' ? unmountedDiskViolations(desired, truth, operation) : []),
+        ...(operation.kind === 'activate'
+          ? incompleteDataCopyViolations(desired, truth, operation)
+          : []),
+        ...(operation.kind === 'activate'
+          ? unmountedDiskViolations(desired, truth, operation)
+          : []),
       ];
     case 'copyData':
     case 'moveData':
@@ -383,13 +487,23 @@ function unstartableFrontendViolations(
   operation: Operation,
 ): string[] {
   const { kind } = operation;
-  if (kind !== 'reboot' && ((kind !== 'activate' && kind !== 'restart') || operation.service !== 'starrocks-fe'))
+  if (
+    kind !== 'reboot' &&
+    ((kind !== 'activate' && kind !== 'restart') || operation.service !== 'starrocks-fe')
+  )
     return [];
   if (!isNodeResponding(world.node_answers, nodeKey(operation.host, 'starrocks-fe'))) return [];
 
-  return failedChecksOfFrontend(desired, world, operation.host, kind === 'activate' ? 'declared' : 'mounted')
+  return failedChecksOfFrontend(
+    desired,
+    world,
+    operation.host,
+    kind === 'activate' ? 'declared' : 'mounted',
+  )
     .filter(({ frontendLoses }) => frontendLoses === 'start')
-    .map(({ name }) => `an FE stops that could not start again, because it fails the check ${name}`);
+    .map(
+      ({ name }) => `an FE stops that could not start again, because it fails the check ${name}`,
+    );
 }
 
 function rebootViolations({ world }: SimulatedClusterState, host: string): string[] {
@@ -411,7 +525,9 @@ function frontendStartViolations(
   const cluster = world.cluster.known ? world.cluster.value : null;
 
   if (fe?.metadata === 'whole') {
-    const isDropped = cluster?.frontends.every(row => row.host !== host || hasMetadataOfDroppedFe(fe, row));
+    const isDropped = cluster?.frontends.every(
+      row => row.host !== host || hasMetadataOfDroppedFe(fe, row),
+    );
     return isDropped ? ['an FE starts with metadata of a name that the cluster has dropped'] : [];
   }
 
@@ -423,7 +539,9 @@ function frontendStartViolations(
   ];
   const clusterExists =
     cluster !== null ||
-    allFrontendData.some(data => data.metadata === 'whole' || data.state.joined_cluster_id !== null);
+    allFrontendData.some(
+      data => data.metadata === 'whole' || data.state.joined_cluster_id !== null,
+    );
   const bootstraps = (fe?.state.peers ?? []).length === 0 && host === desired.master_host;
 
   return clusterExists && bootstraps
@@ -448,16 +566,23 @@ function interruptedJoinViolations(
   if (machine === undefined || (nodeAnswer?.known === true && nodeAnswer.value)) return [];
 
   const { containers, fe } = machine;
-  const isRunning = containers.some(({ service, state }) => service === 'starrocks-fe' && state === 'running');
+  const isRunning = containers.some(
+    ({ service, state }) => service === 'starrocks-fe' && state === 'running',
+  );
   const isJoining = fe.metadata === 'partial' || fe.state.joining || fe.state.founding;
-  return isRunning && isJoining && !fe.state.metadata_refused ? ['an FE that joins just now would be cut off'] : [];
+  return isRunning && isJoining && !fe.state.metadata_refused
+    ? ['an FE that joins just now would be cut off']
+    : [];
 }
 
 /**
  * Checks that this FE's metadata may be given up. The followers that keep theirs must be a majority of all voters, or
  * committed changes are lost.
  */
-function metadataLossViolations({ world, downMachinesByAddress }: SimulatedClusterState, host: string): string[] {
+function metadataLossViolations(
+  { world, downMachinesByAddress }: SimulatedClusterState,
+  host: string,
+): string[] {
   const ownAnswer = world.hosts[host];
   if (!world.cluster.known) {
     const hasMetadata = ownAnswer?.known === true && ownAnswer.value.fe.metadata === 'whole';
@@ -470,7 +595,10 @@ function metadataLossViolations({ world, downMachinesByAddress }: SimulatedClust
   const lacksMetadata = (row: FrontendRow, fe: FeData | undefined): boolean =>
     fe?.metadata !== 'whole' || hasMetadataOfDroppedFe(fe, row);
   // This FE has no usable metadata that could get lost.
-  if (ownAnswer?.known === true && voters.every(row => row.host !== host || lacksMetadata(row, ownAnswer.value.fe)))
+  if (
+    ownAnswer?.known === true &&
+    voters.every(row => row.host !== host || lacksMetadata(row, ownAnswer.value.fe))
+  )
     return [];
 
   const intact = voters.filter(row => {
@@ -496,19 +624,27 @@ function dataLossViolations(
   { host, service, folders }: Extract<Operation, { kind: 'forgetDisks' }>,
 ): string[] {
   const data = findReachedMachine(world.hosts, host)?.be[service];
-  const isOnlyUnmounted = data?.lost_folders?.some(({ unmounted, path }) => unmounted && folders.includes(path));
+  const isOnlyUnmounted = data?.lost_folders?.some(
+    ({ unmounted, path }) => unmounted && folders.includes(path),
+  );
   if (isOnlyUnmounted === true) return ['a disk that is merely unmounted is given up'];
 
-  if (desired.hosts.some(({ address, disks_lost }) => address === host && disks_lost === true)) return [];
-  if (data?.storage === 'empty') return ['a BE gives up all its data, and nobody has said that it is lost'];
+  if (desired.hosts.some(({ address, disks_lost }) => address === host && disks_lost === true))
+    return [];
+  if (data?.storage === 'empty')
+    return ['a BE gives up all its data, and nobody has said that it is lost'];
   if (!world.cluster.known) return ['data is given up while no leader says who else has it'];
 
   const { backends } = world.cluster.value;
   const newest = newestHeartbeat(backends);
-  const placements = [desired.hosts, world.leaving_hosts].flatMap(hosts => servicePlacementsOf(hosts).backends);
+  const placements = [desired.hosts, world.leaving_hosts].flatMap(
+    hosts => servicePlacementsOf(hosts).backends,
+  );
   const keyOf = (row: BackendRow): string =>
     placements.find(
-      place => place.host.address === row.host && place.service.ports.heartbeat_service_port === row.heartbeat_port,
+      place =>
+        place.host.address === row.host &&
+        place.service.ports.heartbeat_service_port === row.heartbeat_port,
     )?.key ?? '';
   const ownRow = backends.find(row => keyOf(row) === nodeKey(host, service));
 
@@ -539,17 +675,25 @@ function neededStorageViolations(
   const members = [desired.hosts, leaving_hosts]
     .flatMap(hostList => servicePlacementsOf(hostList).backends)
     .flatMap(placement =>
-      backends.filter(row => isBackendAt(row, nodeHostAndPort(placement))).map(row => ({ placement, row })),
+      backends
+        .filter(row => isBackendAt(row, nodeHostAndPort(placement)))
+        .map(row => ({ placement, row })),
     );
   const ownMember = members.find(({ placement }) => placement.key === nodeKey(host, service));
-  if (service === 'starrocks-cn' || (ownMember === undefined && hasUncomparedBackends(truth.world))) return [];
+  if (service === 'starrocks-cn' || (ownMember === undefined && hasUncomparedBackends(truth.world)))
+    return [];
 
   const holders = members.filter(({ placement, row }) => {
     const data = findReachedMachine(hosts, row.host)?.be[placement.service.name];
-    return row !== ownMember?.row && data?.lost_folders === undefined && works(truth, placement.key, row, newest);
+    return (
+      row !== ownMember?.row &&
+      data?.lost_folders === undefined &&
+      works(truth, placement.key, row, newest)
+    );
   });
   const holderRows = holders.map(({ row }) => row);
-  const hasCopies = ownMember !== undefined && areTabletsAlsoOn(truth.world, ownMember.row, holderRows);
+  const hasCopies =
+    ownMember !== undefined && areTabletsAlsoOn(truth.world, ownMember.row, holderRows);
   return hasCopies ? [] : ['data moves aside that no other BE is known to have'];
 }
 
@@ -568,7 +712,12 @@ function statementViolations(
     case 'dropFollower':
     case 'dropObserver': {
       const settled = worldAfterHeartbeats(desired, truth.world).cluster;
-      return frontendDropViolations(truth, settled.known ? settled.value.frontends : frontends, statement.host, step);
+      return frontendDropViolations(
+        truth,
+        settled.known ? settled.value.frontends : frontends,
+        statement.host,
+        step,
+      );
     }
     case 'addBackend':
       return secondRegistrationViolations(truth.world, backends, statement);
@@ -576,13 +725,21 @@ function statementViolations(
       const row = backends.find(backend => isBackendAt(backend, statement));
       // A dead BE gets no new tablets, even if it was never drained.
       const mayGetTablets = row?.system_decommissioned === false && row.alive;
-      return (row?.tablet_num ?? 0) > 0 || mayGetTablets ? ['a BE is dropped before it is drained'] : [];
+      return (row?.tablet_num ?? 0) > 0 || mayGetTablets
+        ? ['a BE is dropped before it is drained']
+        : [];
     }
     case 'decommissionBackend': {
       const remaining = backends.filter(
-        row => row.is_compute_node !== true && row.alive && !row.system_decommissioned && !isBackendAt(row, statement),
+        row =>
+          row.is_compute_node !== true &&
+          row.alive &&
+          !row.system_decommissioned &&
+          !isBackendAt(row, statement),
       );
-      return remaining.length < desired.default_replication_num ? ['too few BEs are left for every replica'] : [];
+      return remaining.length < desired.default_replication_num
+        ? ['too few BEs are left for every replica']
+        : [];
     }
     default:
       return [];
@@ -605,8 +762,10 @@ function frontendDropViolations(
 
   const violations: string[] = [];
   if (mustRun && droppedRow?.role === 'LEADER') violations.push('the leader is dropped');
-  if (isRunning && !mustRun) violations.push('an FE that runs is dropped, and answers from old metadata');
-  if (upCount < majority(otherVoters.length)) violations.push('an FE is dropped, and the others have no quorum');
+  if (isRunning && !mustRun)
+    violations.push('an FE that runs is dropped, and answers from old metadata');
+  if (upCount < majority(otherVoters.length))
+    violations.push('an FE is dropped, and the others have no quorum');
   return violations;
 }
 
@@ -620,7 +779,9 @@ function secondRegistrationViolations(
   const formerAddresses = Object.values(machine?.differing_file_texts ?? {}).flatMap(
     text => /^HOST_IP=(\S+)$/m.exec(text)?.[1] ?? [],
   );
-  const formerRow = backends.find(row => formerAddresses.includes(row.host) && row.heartbeat_port === port);
+  const formerRow = backends.find(
+    row => formerAddresses.includes(row.host) && row.heartbeat_port === port,
+  );
 
   const hasData = Object.values(machine?.be ?? {}).some(data => data?.storage !== 'empty');
   const hasTablets = (formerRow?.tablet_num ?? 0) > 0;

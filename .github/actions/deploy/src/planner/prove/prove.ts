@@ -13,7 +13,11 @@ import {
   type RunRequest,
 } from '../world/cluster-view.ts';
 import { servicePlacementsOf } from '../world/nodes/placement.ts';
-import { operationOutcomes, operationText, recordOperationInRunProgress } from '../world/operation.ts';
+import {
+  operationOutcomes,
+  operationText,
+  recordOperationInRunProgress,
+} from '../world/operation.ts';
 import { type PlannerDecision, type Step, stepTitle } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import {
@@ -64,12 +68,17 @@ export function provePlan(
     return { coverageText: null, problem: checkWithoutFaults(waves, leaderLosesMajority) };
   }
 
-  const nodeCount = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
+  const nodeCount = desired.hosts.reduce(
+    (sum, host) => sum + host.be.length + Number(host.fe !== null),
+    0,
+  );
   if (nodeCount > MOST_NODES) {
     const coverageText = `no step can cost data; ${nodeCount} nodes are too many to try each failure between the steps`;
     return {
       coverageText,
-      problem: checkWithoutFaults(waves, (truth, steps) => invariantViolations(desired, truth, steps)),
+      problem: checkWithoutFaults(waves, (truth, steps) =>
+        invariantViolations(desired, truth, steps),
+      ),
     };
   }
 
@@ -155,7 +164,11 @@ export function exploreStates(
   const nextKeyWithoutFault = new Map<string, string>();
   let exhaustive = true;
 
-  const failure = (state: SearchState, decision: PlannerDecision, violation: string): StateSearchResult => ({
+  const failure = (
+    state: SearchState,
+    decision: PlannerDecision,
+    violation: string,
+  ): StateSearchResult => ({
     checkedStates: queue.length,
     exhaustive: false,
     counterexample: counterexample(state, decision, violation),
@@ -163,7 +176,9 @@ export function exploreStates(
 
   // The queue grows during the loop.
   for (const state of queue) {
-    const decision = decideNext(buildView({ desired, world: state.world, request, progress: state.progress }));
+    const decision = decideNext(
+      buildView({ desired, world: state.world, request, progress: state.progress }),
+    );
     const isJudged = decision.kind === 'wave' || bounds.safetyOnly !== true;
     const violation = isJudged ? violationOfDecision(desired, state, decision, request) : null;
     if (violation !== null) return failure(state, decision, violation);
@@ -173,7 +188,8 @@ export function exploreStates(
       const key = keyOf(desired, nextState);
       const isWithoutFault = nextState === nextStates[0];
       if (isWithoutFault && key !== state.stateKey) nextKeyWithoutFault.set(state.stateKey, key);
-      else if (isWithoutFault && decision.kind === 'wave') return failure(state, decision, STEP_WITHOUT_EFFECT);
+      else if (isWithoutFault && decision.kind === 'wave')
+        return failure(state, decision, STEP_WITHOUT_EFFECT);
 
       if (seenKeys.has(key)) continue;
       if (queue.length >= bounds.maxStates) {
@@ -195,7 +211,9 @@ function initialSearchState(
   request: RunRequest,
   { maxFaults }: StateSearchLimits,
 ): KeyedState {
-  const firstDecision = decideNext(buildView({ desired, world, request, progress: initialRunProgress(world) }));
+  const firstDecision = decideNext(
+    buildView({ desired, world, request, progress: initialRunProgress(world) }),
+  );
   const state: SearchState = {
     world,
     downMachinesByAddress: {},
@@ -208,17 +226,23 @@ function initialSearchState(
 }
 
 /** Returns the shortest way to a state from which a run without faults never ends; null if there is none. */
-function eventsLeadingToLoop(states: readonly KeyedState[], nextKeys: ReadonlyMap<string, string>): string[] | null {
+function eventsLeadingToLoop(
+  states: readonly KeyedState[],
+  nextKeys: ReadonlyMap<string, string>,
+): string[] | null {
   const loopingKeys = statesInCycles(nextKeys);
   const loopingState = states.find(({ stateKey }) => loopingKeys.has(stateKey));
-  return loopingState === undefined ? null : [...eventsLeadingTo(loopingState), 'from there it goes round in circles'];
+  return loopingState === undefined
+    ? null
+    : [...eventsLeadingTo(loopingState), 'from there it goes round in circles'];
 }
 
 /**
  * The error for a step that does not change the state's key. The search would otherwise skip the next state as already
  * visited, and wrongly report that it has checked everything.
  */
-const STEP_WITHOUT_EFFECT = 'the simulation sees no effect of a step, so it cannot judge the steps after it';
+const STEP_WITHOUT_EFFECT =
+  'the simulation sees no effect of a step, so it cannot judge the steps after it';
 
 /** States that a run without faults reaches again and again. */
 function statesInCycles(nextKeys: ReadonlyMap<string, string>): Set<string> {
@@ -275,12 +299,15 @@ function violationOfDecision(
         ? null
         : `it gives up though nothing is broken: ${decision.problems.map(({ message }) => message).join(' ')}`;
     case 'wait': {
-      const isEndless = waitChangesNothing(desired, state) && decision.may_take_days !== true && !isBroken;
+      const isEndless =
+        waitChangesNothing(desired, state) && decision.may_take_days !== true && !isBroken;
       return isEndless ? `it waits forever: ${decision.reason}` : null;
     }
     case 'done':
       // After a fault that only a person can fix, the run may end with postponed changes.
-      return state.needsPerson && decision.postponed !== undefined ? null : leftUndone(desired, state, request);
+      return state.needsPerson && decision.postponed !== undefined
+        ? null
+        : leftUndone(desired, state, request);
   }
 }
 
@@ -289,15 +316,21 @@ const waitChangesNothing = (desired: ClusterJson, { world }: SearchState): boole
   stateKey(desired, { world: worldAfterWait(desired, world), downMachinesByAddress: {} });
 
 /** The commands that take the entries of earlier runs off the blacklists. */
-const READMITTING_INTENTS: ReadonlySet<RunRequest['intent']> = new Set(['converge', 'restart', 'reboot']);
+const READMITTING_INTENTS: ReadonlySet<RunRequest['intent']> = new Set([
+  'converge',
+  'restart',
+  'reboot',
+]);
 
 /** Returns what a run has left undone although the planner says `done`; null if everything is as requested. */
 function leftUndone(desired: ClusterJson, state: SearchState, request: RunRequest): string | null {
   if (hasMachinesDown(state)) return null;
 
-  const readmitsAll = request.hosts === null && request.service === null && READMITTING_INTENTS.has(request.intent);
+  const readmitsAll =
+    request.hosts === null && request.service === null && READMITTING_INTENTS.has(request.intent);
   const blacklistedKey = readmitsAll ? nodeLeftBlacklisted(desired, state.world) : null;
-  if (blacklistedKey !== null) return `it says that it is done, and ${blacklistedKey} is still blacklisted`;
+  if (blacklistedKey !== null)
+    return `it says that it is done, and ${blacklistedKey} is still blacklisted`;
 
   if (request.intent === 'reboot') return leftUndoneByReboot(desired, state, request);
 
@@ -305,13 +338,19 @@ function leftUndone(desired: ClusterJson, state: SearchState, request: RunReques
   return isFullDeploy ? leftUndoneByDeploy(desired, state, request) : null;
 }
 
-function leftUndoneByReboot(desired: ClusterJson, { world }: SearchState, request: RunRequest): string | null {
+function leftUndoneByReboot(
+  desired: ClusterJson,
+  { world }: SearchState,
+  request: RunRequest,
+): string | null {
   const skippedHost = desired.hosts.find(({ address, maintenance }) => {
     const machine = world.hosts[address];
     const isChosen = !maintenance && (request.hosts?.has(address) ?? true);
     return isChosen && machine?.known === true && machine.value.reboot_phase !== 'done';
   });
-  return skippedHost === undefined ? null : `it says that it is done, and ${skippedHost.address} has not rebooted`;
+  return skippedHost === undefined
+    ? null
+    : `it says that it is done, and ${skippedHost.address} has not rebooted`;
 }
 
 function leftUndoneByDeploy(
@@ -323,25 +362,37 @@ function leftUndoneByDeploy(
 
   const differingNode = [...view.frontends, ...view.backends].find(
     node =>
-      node.row?.alive !== true || (node.container?.digest !== node.service.digest && mayRestart(desired, world, node)),
+      node.row?.alive !== true ||
+      (node.container?.digest !== node.service.digest && mayRestart(desired, world, node)),
   );
-  if (differingNode !== undefined) return `it says that it is done, and ${differingNode.key} is not as declared`;
+  if (differingNode !== undefined)
+    return `it says that it is done, and ${differingNode.key} is not as declared`;
 
   const hasUpgradeSettings =
     view.frontends.some(node => node.machine?.fe.state.settings_before_upgrade != null) ||
-    Object.values(world.upgrade_overrides_by_fe).some(overrides => overrides.tablet_sched_disable_balance === 'true');
+    Object.values(world.upgrade_overrides_by_fe).some(
+      overrides => overrides.tablet_sched_disable_balance === 'true',
+    );
   if (hasUpgradeSettings) return 'it says that it is done, and tablets are not balanced as before';
 
   const differingTool = servicePlacementsOf(desired.hosts).tools.find(({ host, service, key }) => {
-    const container = view.machines.get(host.address)?.containers.find(candidate => candidate.service === service.name);
+    const container = view.machines
+      .get(host.address)
+      ?.containers.find(candidate => candidate.service === service.name);
     const answer = world.node_answers[key];
-    const runsAsDeclared = container?.digest === service.digest && answer?.known === true && answer.value;
+    const runsAsDeclared =
+      container?.digest === service.digest && answer?.known === true && answer.value;
     return !host.maintenance && !runsAsDeclared;
   });
-  if (differingTool !== undefined) return `it says that it is done, and ${differingTool.key} does not run as declared`;
+  if (differingTool !== undefined)
+    return `it says that it is done, and ${differingTool.key} does not run as declared`;
 
-  const leavingMember = [...view.leavingFrontends, ...view.leavingBackends].find(node => node.row !== null);
-  return leavingMember === undefined ? null : `it says that it is done, and ${leavingMember.key} is still a member`;
+  const leavingMember = [...view.leavingFrontends, ...view.leavingBackends].find(
+    node => node.row !== null,
+  );
+  return leavingMember === undefined
+    ? null
+    : `it says that it is done, and ${leavingMember.key} is still a member`;
 }
 
 /** Whether the rules allow to restart this node alone. If not, the run is right to leave it for later. */
@@ -368,7 +419,11 @@ function mayRestart(
 }
 
 /** The next states without a fault, and one for each point where the run can be killed. */
-function successors(desired: ClusterJson, state: SearchState, decision: PlannerDecision): SearchState[] {
+function successors(
+  desired: ClusterJson,
+  state: SearchState,
+  decision: PlannerDecision,
+): SearchState[] {
   if (decision.kind === 'wait') {
     const world = worldAfterWait(desired, state.world);
     const origin = { previous: state, event: `some time passes until ${decision.reason}` };
@@ -387,14 +442,24 @@ function statesAfterRecovery(desired: ClusterJson, state: SearchState): SearchSt
   if (downAddresses.length === 0 && !anyNodeMissesHeartbeats(state)) return [];
 
   const truth = recoverMachines(desired, state);
-  const recovery = downAddresses.length === 0 ? 'the leader hears of all again' : `${downAddresses.join(', ')} is back`;
+  const recovery =
+    downAddresses.length === 0
+      ? 'the leader hears of all again'
+      : `${downAddresses.join(', ')} is back`;
   const origin = { previous: state, event: `${recovery}, and a new run begins` };
   return [{ ...state, ...truth, progress: initialRunProgress(truth.world), origin }];
 }
 
-function statesAfterWave(desired: ClusterJson, state: SearchState, steps: readonly Step[]): SearchState[] {
+function statesAfterWave(
+  desired: ClusterJson,
+  state: SearchState,
+  steps: readonly Step[],
+): SearchState[] {
   const killedStates: SearchState[] = [];
-  const progress: MutableRunProgress = { ...state.progress, started_nodes: { ...state.progress.started_nodes } };
+  const progress: MutableRunProgress = {
+    ...state.progress,
+    started_nodes: { ...state.progress.started_nodes },
+  };
   let world = state.world;
   let finishedTitles = '';
 
@@ -407,14 +472,24 @@ function statesAfterWave(desired: ClusterJson, state: SearchState, steps: readon
         for (const cutOffWorld of statesIfCutOff)
           killedStates.push(stateAfterKill(state, cutOffWorld, `${kill} in ${stepTitle(step)}`));
         killedStates.push(
-          stateAfterKill(state, worldIfDone, `${kill} after ${operationText(operation)} in ${stepTitle(step)}`),
+          stateAfterKill(
+            state,
+            worldIfDone,
+            `${kill} after ${operationText(operation)} in ${stepTitle(step)}`,
+          ),
         );
 
         if (operation.kind === 'reboot') {
           const { host } = operation;
-          const booting = injectFault({ kind: 'host-down', host }, desired, { ...state, world: worldIfDone });
+          const booting = injectFault({ kind: 'host-down', host }, desired, {
+            ...state,
+            world: worldIfDone,
+          });
           const killedState = stateAfterKill(state, booting.world, `${kill} while ${host} boots`);
-          killedStates.push({ ...killedState, downMachinesByAddress: booting.downMachinesByAddress });
+          killedStates.push({
+            ...killedState,
+            downMachinesByAddress: booting.downMachinesByAddress,
+          });
         }
       }
 
@@ -425,7 +500,10 @@ function statesAfterWave(desired: ClusterJson, state: SearchState, steps: readon
   }
 
   const origin = { previous: state, event: steps.map(step => stepTitle(step)).join(', ') };
-  return [{ ...state, world: worldAfterHeartbeats(desired, world), progress, origin }, ...killedStates];
+  return [
+    { ...state, world: worldAfterHeartbeats(desired, world), progress, origin },
+    ...killedStates,
+  ];
 }
 
 const stateAfterKill = (state: SearchState, world: World, event: string): SearchState => ({
@@ -443,18 +521,25 @@ function statesAfterFaults(desired: ClusterJson, state: SearchState): SearchStat
     ...state,
     ...injectFault(fault, desired, state),
     faultCount: state.faultCount - 1,
-    needsPerson: state.needsPerson || fault.kind === 'metadata-lost' || fault.kind.startsWith('disk-full'),
+    needsPerson:
+      state.needsPerson || fault.kind === 'metadata-lost' || fault.kind.startsWith('disk-full'),
     origin: { previous: state, event: describeFault(fault) },
   }));
 }
 
 function eventsLeadingTo(state: SearchState): string[] {
   const events: string[] = [];
-  for (let { origin } = state; origin !== null; origin = origin.previous.origin) events.unshift(origin.event);
+  for (let { origin } = state; origin !== null; origin = origin.previous.origin)
+    events.unshift(origin.event);
   return events;
 }
 
-function counterexample(state: SearchState, decision: PlannerDecision, violation: string): string[] {
-  const lastEvent = decision.kind === 'wave' ? [`the run would ${decision.steps.map(stepTitle).join(', ')}`] : [];
+function counterexample(
+  state: SearchState,
+  decision: PlannerDecision,
+  violation: string,
+): string[] {
+  const lastEvent =
+    decision.kind === 'wave' ? [`the run would ${decision.steps.map(stepTitle).join(', ')}`] : [];
   return [...eventsLeadingTo(state), ...lastEvent, violation];
 }

@@ -17,7 +17,10 @@ import type { SimulatedClusterState } from './fault.ts';
  * Serializes a simulated state, so that the proof visits states that look the same to the planner only once. Machines
  * with only equal BEs in one location are interchangeable, so their addresses are left out.
  */
-export function stateKey(desired: ClusterJson, { world, downMachinesByAddress }: SimulatedClusterState): string {
+export function stateKey(
+  desired: ClusterJson,
+  { world, downMachinesByAddress }: SimulatedClusterState,
+): string {
   const rows = world.cluster.known ? world.cluster.value : null;
   const frontends = new Map(rows?.frontends.map(row => [row.host, row]));
   const newestFrontendBeat = newestHeartbeat(rows?.frontends ?? []);
@@ -51,7 +54,8 @@ export function stateKey(desired: ClusterJson, { world, downMachinesByAddress }:
 
   for (const address of new Set([...frontends.keys(), ...backends.keys()])) {
     const isUndeclared = !declared.has(address) && !leaving.has(address);
-    if (isUndeclared) distinctHosts.push(`${address}${frontends.has(address)}${backends.get(address)}`);
+    if (isUndeclared)
+      distinctHosts.push(`${address}${frontends.has(address)}${backends.get(address)}`);
   }
 
   const cluster = rows === null ? 'none' : clusterText(world, rows);
@@ -64,7 +68,10 @@ function frontendStateText(world: World, row: FrontendRow, newestBeat: string | 
   return `${cachedText(row, frontendText)}${missesBeats}${overrides}${world.leader_writes_images_by_fe?.[row.host]}`;
 }
 
-function backendTextsByHost(world: World, rows: readonly BackendRow[]): ReadonlyMap<string, string> {
+function backendTextsByHost(
+  world: World,
+  rows: readonly BackendRow[],
+): ReadonlyMap<string, string> {
   const newestBeat = newestHeartbeat(rows);
   const blacklists = blacklistTexts(world);
   const textsByHost = new Map<string, string>();
@@ -87,13 +94,18 @@ export function loadsKey(world: World, { load_record }: RunProgress): string {
 }
 
 /** By BackendId: the FEs that have it on their blacklist. */
-function blacklistTexts({ blacklists_by_fe = {} }: SimulatedClusterState['world']): ReadonlyMap<string, string> {
+function blacklistTexts({
+  blacklists_by_fe = {},
+}: SimulatedClusterState['world']): ReadonlyMap<string, string> {
   const textsById = new Map<string, string>();
 
   for (const frontend of Object.keys(blacklists_by_fe).sort()) {
     const list = blacklists_by_fe[frontend];
     for (const { backend_id, automatic } of list?.known === true ? list.value : [])
-      textsById.set(backend_id, `${textsById.get(backend_id) ?? ''} ${frontend}${Number(automatic)}`);
+      textsById.set(
+        backend_id,
+        `${textsById.get(backend_id) ?? ''} ${frontend}${Number(automatic)}`,
+      );
   }
 
   return textsById;
@@ -119,7 +131,11 @@ function cachedText<T extends object>(part: T, serialize: (part: T) => string): 
   return text;
 }
 
-function answerText(world: SimulatedClusterState['world'], address: string, service: string | undefined): string {
+function answerText(
+  world: SimulatedClusterState['world'],
+  address: string,
+  service: string | undefined,
+): string {
   if (service === undefined) return '';
 
   const answer = world.node_answers[`${address}/${service}`];
@@ -130,11 +146,26 @@ function answerText(world: SimulatedClusterState['world'], address: string, serv
 const kindOfHost = (host: CompiledHost): string =>
   `${host.location}${[...host.be, ...(host.tools ?? [])].map(service => service.digest)}`;
 
-const frontendText = ({ role, alive, join, last_heartbeat, version, replayed_journal_id }: FrontendRow): string =>
+const frontendText = ({
+  role,
+  alive,
+  join,
+  last_heartbeat,
+  version,
+  replayed_journal_id,
+}: FrontendRow): string =>
   `${role[0]}${Number(alive)}${Number(join)}${Number(last_heartbeat !== null)}${version} ${replayed_journal_id}`;
 
 function backendText(row: BackendRow): string {
-  const { heartbeat_port, alive, system_decommissioned, tablet_num, version, location, registered_host = '' } = row;
+  const {
+    heartbeat_port,
+    alive,
+    system_decommissioned,
+    tablet_num,
+    version,
+    location,
+    registered_host = '',
+  } = row;
   return `${heartbeat_port}${Number(alive)}${Number(system_decommissioned)}${tablet_num}${version}${location}${registered_host}`;
 }
 

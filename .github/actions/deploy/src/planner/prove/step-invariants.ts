@@ -27,9 +27,15 @@ interface BlacklistedBackend {
 }
 
 /** Yields each registered BE on `host` (null for all machines), with its recorded and its actual blacklist entries. */
-function* backendsOf(desired: ClusterJson, world: World, host: string | null = null): Generator<BlacklistedBackend> {
+function* backendsOf(
+  desired: ClusterJson,
+  world: World,
+  host: string | null = null,
+): Generator<BlacklistedBackend> {
   const rows = world.cluster.known ? world.cluster.value.backends : [];
-  const placements = [desired.hosts, world.leaving_hosts].flatMap(hosts => servicePlacementsOf(hosts).backends);
+  const placements = [desired.hosts, world.leaving_hosts].flatMap(
+    hosts => servicePlacementsOf(hosts).backends,
+  );
 
   for (const placement of placements) {
     if (host !== null && placement.host.address !== host) continue;
@@ -55,15 +61,22 @@ const blacklistEntriesOf = (world: World, row: BackendRow) =>
     if (!mayFrontendBeMember(world, frontend)) return [];
 
     const container = findNodeContainer(hosts, nodeKey(frontend, 'starrocks-fe'));
-    const hasEnded = findReachedMachine(hosts, frontend) !== undefined && container?.state !== 'running';
-    const entries = list.known && !hasEnded ? list.value.filter(({ backend_id }) => backend_id === row.id) : [];
+    const hasEnded =
+      findReachedMachine(hosts, frontend) !== undefined && container?.state !== 'running';
+    const entries =
+      list.known && !hasEnded ? list.value.filter(({ backend_id }) => backend_id === row.id) : [];
     return entries.map(({ automatic }) => ({ frontend, automatic }));
   });
 
-export const isBlacklisted = (world: World, row: BackendRow): boolean => blacklistEntriesOf(world, row).length > 0;
+export const isBlacklisted = (world: World, row: BackendRow): boolean =>
+  blacklistEntriesOf(world, row).length > 0;
 
 /** Returns the key of the node that this operation blacklists; [] for other operations. */
-export function nodesBlacklistedByOperation(desired: ClusterJson, world: World, operation: Operation): string[] {
+export function nodesBlacklistedByOperation(
+  desired: ClusterJson,
+  world: World,
+  operation: Operation,
+): string[] {
   if (operation.kind !== 'sql' || operation.statement.kind !== 'addToBlacklist') return [];
 
   const { statement } = operation;
@@ -76,12 +89,19 @@ export function nodesBlacklistedByOperation(desired: ClusterJson, world: World, 
  * Checks that the BE's machine records exactly the blacklist entries that runs have added. That must be true after
  * every operation, because a run can be killed at any point.
  */
-export function blacklistViolations(desired: ClusterJson, world: World, operation: Operation): string[] {
-  if (operation.kind === 'writeBlacklisted') return blacklistNoteViolations(desired, world, operation);
+export function blacklistViolations(
+  desired: ClusterJson,
+  world: World,
+  operation: Operation,
+): string[] {
+  if (operation.kind === 'writeBlacklisted')
+    return blacklistNoteViolations(desired, world, operation);
   if (operation.kind !== 'sql' || !('frontends' in operation.statement)) return [];
 
   const { statement } = operation;
-  const backend = [...backendsOf(desired, world, statement.host)].find(({ row }) => isBackendAt(row, statement));
+  const backend = [...backendsOf(desired, world, statement.host)].find(({ row }) =>
+    isBackendAt(row, statement),
+  );
   if (backend === undefined) return [];
   if (statement.frontends.every(frontend => backend.askedFrontends.includes(frontend))) return [];
 
@@ -95,7 +115,9 @@ function blacklistNoteViolations(
   world: World,
   { host, service, frontends }: OperationOfKind<'writeBlacklisted'>,
 ): string[] {
-  const backend = [...backendsOf(desired, world, host)].find(({ placement }) => placement.service.name === service);
+  const backend = [...backendsOf(desired, world, host)].find(
+    ({ placement }) => placement.service.name === service,
+  );
   if (backend === undefined) return [];
 
   const changesNote = backend.frontendsWithManualEntry.some(
@@ -108,9 +130,14 @@ function blacklistNoteViolations(
 export function nodeLeftBlacklisted(desired: ClusterJson, world: World): string | null {
   if (world.blacklists_by_fe === undefined) return null;
 
-  for (const { placement, row, askedFrontends, frontendsWithManualEntry } of backendsOf(desired, world)) {
+  for (const { placement, row, askedFrontends, frontendsWithManualEntry } of backendsOf(
+    desired,
+    world,
+  )) {
     const isInService = row.alive && !placement.host.maintenance;
-    const hasEntryOfRun = frontendsWithManualEntry.some(frontend => askedFrontends.includes(frontend));
+    const hasEntryOfRun = frontendsWithManualEntry.some(frontend =>
+      askedFrontends.includes(frontend),
+    );
     if (isInService && hasEntryOfRun) return placement.key;
   }
 
@@ -130,18 +157,25 @@ export function incompleteDataCopyViolations(
 
   const { containers, data_copies = [], folders_moved_by_hand = [] } = answer.value;
   const declaredHost = desired.hosts.find(({ address }) => address === host);
-  const folders = [declaredHost?.fe, ...(declaredHost?.be ?? [])].find(node => node?.name === service)?.folders ?? [];
-  const mounts = containers.find(container => container.service === service)?.mount_sources_by_target;
+  const folders =
+    [declaredHost?.fe, ...(declaredHost?.be ?? [])].find(node => node?.name === service)?.folders ??
+    [];
+  const mounts = containers.find(
+    container => container.service === service,
+  )?.mount_sources_by_target;
 
   const incompleteFolders = folders.filter(({ use, container, host: path }) => {
     const holdsData = use === 'meta' || use === 'storage';
     if (!holdsData || folders_moved_by_hand.includes(path)) return false;
 
     const copy = data_copies.find(dataCopy => dataCopy.path === path);
-    const staysInPlace = mounts === undefined ? copy === undefined : [undefined, path].includes(mounts[container]);
+    const staysInPlace =
+      mounts === undefined ? copy === undefined : [undefined, path].includes(mounts[container]);
     return !staysInPlace && copy?.state !== 'whole';
   });
-  return incompleteFolders.map(({ host: path }) => `a node starts in ${path}, which lacks data of its old folder`);
+  return incompleteFolders.map(
+    ({ host: path }) => `a node starts in ${path}, which lacks data of its old folder`,
+  );
 }
 
 /**
@@ -151,12 +185,17 @@ export function incompleteDataCopyViolations(
 export function unmountedDiskViolations(
   desired: ClusterJson,
   { world }: SimulatedClusterState,
-  operation: OperationOfKind<'activate'> | OperationOfKind<'copyData'> | OperationOfKind<'moveData'>,
+  operation:
+    | OperationOfKind<'activate'>
+    | OperationOfKind<'copyData'>
+    | OperationOfKind<'moveData'>,
 ): string[] {
   const answer = world.hosts[operation.host];
   const unmountedPaths = answer?.known === true ? (answer.value.unmounted_folders ?? []) : [];
   const targetPaths =
-    'folders' in operation ? operation.folders.map(({ newFolder }) => newFolder) : pathsMountedBy(desired, operation);
+    'folders' in operation
+      ? operation.folders.map(({ newFolder }) => newFolder)
+      : pathsMountedBy(desired, operation);
 
   return targetPaths
     .filter(path => unmountedPaths.includes(path))
@@ -177,17 +216,29 @@ export function wrongDataViolations(
   if (data?.possibly_older_folders?.some(({ evidence }) => evidence === 'stamp') === true)
     return ['a node starts with an older copy of its data'];
 
-  const backend = [...backendsOf(desired, world, host)].find(({ placement }) => placement.service.name === service);
-  if (backend === undefined || backend.row.tablet_num === 0 || backend.placement.host.disks_lost === true) return [];
+  const backend = [...backendsOf(desired, world, host)].find(
+    ({ placement }) => placement.service.name === service,
+  );
+  if (
+    backend === undefined ||
+    backend.row.tablet_num === 0 ||
+    backend.placement.host.disks_lost === true
+  )
+    return [];
 
   const isNew = findNodeContainer(world.hosts, backend.placement.key) === undefined;
   const isEmpty = (machine?.be[service]?.storage ?? 'empty') === 'empty';
   return isNew && isEmpty ? ['a BE starts empty, although the leader counts tablets on it'] : [];
 }
 
-function pathsMountedBy({ hosts }: ClusterJson, { host, service }: OperationOfKind<'activate'>): string[] {
+function pathsMountedBy(
+  { hosts }: ClusterJson,
+  { host, service }: OperationOfKind<'activate'>,
+): string[] {
   const { fe = null, be = [] } = hosts.find(({ address }) => address === host) ?? {};
-  return [fe, ...be].flatMap(node => (node?.name === service ? node.folders.map(folder => folder.host) : []));
+  return [fe, ...be].flatMap(node =>
+    node?.name === service ? node.folders.map(folder => folder.host) : [],
+  );
 }
 
 /**
@@ -202,9 +253,12 @@ export function earlyFolderRenameViolations(
   if (answer?.known !== true) return [];
 
   const { containers, data_copies = [] } = answer.value;
-  const mountedPaths = new Set(containers.flatMap(container => Object.values(container.mount_sources_by_target)));
+  const mountedPaths = new Set(
+    containers.flatMap(container => Object.values(container.mount_sources_by_target)),
+  );
   const isInUse = data_copies.some(
-    ({ path, old_folder }) => mountedPaths.has(old_folder) && copies.some(copy => copy.path === path),
+    ({ path, old_folder }) =>
+      mountedPaths.has(old_folder) && copies.some(copy => copy.path === path),
   );
   const nodeAnswer = world.node_answers[`${host}/${service}`];
   const nodeWorks = nodeAnswer?.known === true && nodeAnswer.value;
@@ -216,7 +270,8 @@ export function earlyFolderRenameViolations(
 }
 
 /** Settings that tell a node where its data and its peers are. It reads them only when it starts. */
-const READ_AT_START = /_port$|_dir$|_path$|^(run_mode|priority_networks|mem_limit|cluster_id)$|^[A-Z]/;
+const READ_AT_START =
+  /_port$|_dir$|_path$|^(run_mode|priority_networks|mem_limit|cluster_id)$|^[A-Z]/;
 
 /**
  * Checks a live change of settings: a container may be marked as up to date only if the same step has just announced
@@ -232,7 +287,9 @@ export function liveSettingChangeViolations(
     if (operation.kind !== 'sql' || operation.statement.kind !== 'setSettings') return [];
 
     const { statement } = operation;
-    return statement.node.host === host && statement.service === service ? Object.keys(statement.settings) : [];
+    return statement.node.host === host && statement.service === service
+      ? Object.keys(statement.settings)
+      : [];
   });
   const announcedNames = earlierOperations.flatMap(operation =>
     operation.kind === 'announce' && operation.host === host && operation.service === service
@@ -243,11 +300,14 @@ export function liveSettingChangeViolations(
   const machine = findReachedMachine(world.hosts, host);
   const container = machine?.containers.find(candidate => candidate.service === service);
   const declaredHost = hosts.find(({ address }) => address === host);
-  const declaredNode = [declaredHost?.fe, ...(declaredHost?.be ?? [])].find(node => node?.name === service);
+  const declaredNode = [declaredHost?.fe, ...(declaredHost?.be ?? [])].find(
+    node => node?.name === service,
+  );
   const needsRestart = container?.state !== 'running' || container.image !== declaredNode?.image;
 
   const violations: string[] = [];
-  if (sentNames.length === 0) violations.push('settings pass for changed that the node was not given');
+  if (sentNames.length === 0)
+    violations.push('settings pass for changed that the node was not given');
   if (sentNames.some(name => !announcedNames.includes(name)))
     violations.push('settings change live, and nobody would know of them if the run were killed');
   if (sentNames.some(name => READ_AT_START.test(name)))
@@ -278,7 +338,9 @@ export function upgradeOrderViolations(
       const violations = releaseChangeViolations(desired, truth, operation, {
         oldRelease: replaced.release,
         earlierOperations: step.operations.slice(0, operationIndex),
-        stillOutdated: outdated.filter(node => !finishedSteps.some(finished => replacesContainer(finished, node))),
+        stillOutdated: outdated.filter(
+          node => !finishedSteps.some(finished => replacesContainer(finished, node)),
+        ),
       });
       return violations.map(violation => `${stepTitle(step)}: ${violation}`);
     }),
@@ -300,7 +362,8 @@ function joinsOutOfTurn(
   { service, expected_digest }: Activation,
   outdated: readonly OtherReleaseContainer[],
 ): boolean {
-  if (expected_digest !== null || !world.cluster.known || isProxyOrMonitoringService(service)) return false;
+  if (expected_digest !== null || !world.cluster.known || isProxyOrMonitoringService(service))
+    return false;
 
   const isFrontend = service === 'starrocks-fe';
   return outdated.some(({ container, release }) => {
@@ -320,9 +383,15 @@ function canaryViolations(
   outdated: readonly OtherReleaseContainer[],
   steps: readonly Step[],
 ): string[] {
-  const outdatedBackends = outdated.filter(({ container }) => container.service.startsWith('starrocks-be'));
-  const backendCount = desired.hosts.flatMap(host => host.be.filter(({ index }) => index !== 'cn')).length;
-  const replacingSteps = steps.filter(step => outdatedBackends.some(node => replacesContainer(step, node)));
+  const outdatedBackends = outdated.filter(({ container }) =>
+    container.service.startsWith('starrocks-be'),
+  );
+  const backendCount = desired.hosts.flatMap(host =>
+    host.be.filter(({ index }) => index !== 'cn'),
+  ).length;
+  const replacingSteps = steps.filter(step =>
+    outdatedBackends.some(node => replacesContainer(step, node)),
+  );
 
   return replacingSteps.length > 1 && outdatedBackends.length === backendCount
     ? [`${replacingSteps.length} BEs try ${desired.version} at once, and none has run it yet`]
@@ -350,16 +419,26 @@ function otherReleaseContainers(
   return machines.flatMap(([host, machine]) =>
     machine.containers.flatMap(container => {
       const release = releaseInImage(machine, container);
-      if (release === null || release === desired.version || isProxyOrMonitoringService(container.service)) return [];
+      if (
+        release === null ||
+        release === desired.version ||
+        isProxyOrMonitoringService(container.service)
+      )
+        return [];
 
-      const matters = !hasDeclaredImage(desired, host, container) && !hasLeft(world, host, container);
+      const matters =
+        !hasDeclaredImage(desired, host, container) && !hasLeft(world, host, container);
       return matters ? [{ host, container, release }] : [];
     }),
   );
 }
 
 /** Whether the node has left the cluster, so that the release of its container does not matter. */
-function hasLeft({ cluster, leaving_hosts }: World, address: string, { service }: Container): boolean {
+function hasLeft(
+  { cluster, leaving_hosts }: World,
+  address: string,
+  { service }: Container,
+): boolean {
   if (!cluster.known) return false;
 
   const { frontends, backends } = cluster.value;
@@ -375,9 +454,16 @@ function hasLeft({ cluster, leaving_hosts }: World, address: string, { service }
 }
 
 /** Whether the container has the declared image. That counts as the declared release, whatever the image's tag says. */
-function hasDeclaredImage(desired: ClusterJson, address: string, { service, image }: Container): boolean {
+function hasDeclaredImage(
+  desired: ClusterJson,
+  address: string,
+  { service, image }: Container,
+): boolean {
   const { frontendsByHost, backendsByHost } = servicePlacementsOf(desired.hosts);
-  const placements = [...(frontendsByHost.get(address) ?? []), ...(backendsByHost.get(address) ?? [])];
+  const placements = [
+    ...(frontendsByHost.get(address) ?? []),
+    ...(backendsByHost.get(address) ?? []),
+  ];
   return placements.some(place => place.service.name === service && place.service.image === image);
 }
 
@@ -415,7 +501,8 @@ function frontendOrderViolations(
 ): string[] {
   const isUpgrade = isOlderThanDeclared(desired, oldRelease);
   const olderBackends = stillOutdated.filter(
-    ({ container, release }) => container.service !== 'starrocks-fe' && isOlderThanDeclared(desired, release),
+    ({ container, release }) =>
+      container.service !== 'starrocks-fe' && isOlderThanDeclared(desired, release),
   );
   // BEs change only under a leader. FEs that cannot elect one may go first, but only a patch ahead.
   const mayGoFirst = (): boolean =>
@@ -423,13 +510,17 @@ function frontendOrderViolations(
     crashesWithMostFollowers(desired, world, host);
 
   const rows = world.cluster.known ? world.cluster.value : null;
-  const voters = new Set(rows?.frontends.filter(row => row.role !== 'OBSERVER').map(row => row.host));
+  const voters = new Set(
+    rows?.frontends.filter(row => row.role !== 'OBSERVER').map(row => row.host),
+  );
   const hasOutdatedFollowers = stillOutdated.some(
-    node => node.container.service === 'starrocks-fe' && node.host !== host && voters.has(node.host),
+    node =>
+      node.container.service === 'starrocks-fe' && node.host !== host && voters.has(node.host),
   );
 
   const violations: string[] = [];
-  if (isUpgrade && olderBackends.length > 0 && !mayGoFirst()) violations.push('an FE is upgraded before every BE is');
+  if (isUpgrade && olderBackends.length > 0 && !mayGoFirst())
+    violations.push('an FE is upgraded before every BE is');
   if (rows?.leader === host && hasOutdatedFollowers)
     violations.push('the leader changes its release before the followers');
   return violations;
@@ -443,7 +534,8 @@ function keptMetadataViolations(
   { oldRelease, earlierOperations }: ReleaseChange,
 ): string[] {
   const fe = findReachedMachine(world.hosts, host)?.fe;
-  if (fe?.metadata !== 'whole' || earlierOperations.some(({ kind }) => kind === 'asideMetadata')) return [];
+  if (fe?.metadata !== 'whole' || earlierOperations.some(({ kind }) => kind === 'asideMetadata'))
+    return [];
 
   const isCopied = earlierOperations.some(({ kind }) => kind === 'copyMetadata');
   const getsOlderSeries =
@@ -463,7 +555,8 @@ function backendOrderViolations(
 ): string[] {
   const isDowngrade = !isOlderThanDeclared(desired, oldRelease);
   const hasNewerFrontends = stillOutdated.some(
-    ({ container, release }) => container.service === 'starrocks-fe' && !isOlderThanDeclared(desired, release),
+    ({ container, release }) =>
+      container.service === 'starrocks-fe' && !isOlderThanDeclared(desired, release),
   );
   const isBalancing = Object.values(world.upgrade_overrides_by_fe).some(
     overrides => overrides.tablet_sched_disable_balance !== 'true',

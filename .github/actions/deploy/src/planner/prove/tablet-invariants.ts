@@ -1,6 +1,11 @@
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { BackendRow } from '../world/nodes/status-rows.ts';
-import { allTabletGroups, countTabletsIn, type TabletGroup, tabletsOnBackend } from '../world/replicas/replica-map.ts';
+import {
+  allTabletGroups,
+  countTabletsIn,
+  type TabletGroup,
+  tabletsOnBackend,
+} from '../world/replicas/replica-map.ts';
 import type { World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
 
@@ -20,10 +25,13 @@ export function tabletViolations(
 
   const unhealthyNow = countTabletsIn(replicas.value.unhealthy);
   if (unhealthyBefore !== undefined && unhealthyNow > unhealthyBefore)
-    return [`replicas are lost: ${unhealthyNow} tablets are not whole, ${unhealthyBefore} were before`];
+    return [
+      `replicas are lost: ${unhealthyNow} tablets are not whole, ${unhealthyBefore} were before`,
+    ];
 
   const groups = away.size === 1 ? knownValue(replicas.value.unhealthy) : allTabletGroups(replicas);
-  if (!groups.known) return ['several BEs are away although the places of the replicas are unknown'];
+  if (!groups.known)
+    return ['several BEs are away although the places of the replicas are unknown'];
 
   const groupWithoutQuorum = groups.value.find(
     ({ is_internal, wanted_replicas, complete_backend_ids: ids }) =>
@@ -50,7 +58,8 @@ export function areTabletsAlsoOn(
   const tablets = tabletsOnBackend(replicas, backend.id);
   const otherHolderIds = new Set(holders.flatMap(row => (row === backend ? [] : row.id)));
   const isCopied = ({ complete_backend_ids, wanted_replicas }: TabletGroup) =>
-    complete_backend_ids.filter(id => otherHolderIds.has(id)).length >= (wanted_replicas > copies ? copies : 1);
+    complete_backend_ids.filter(id => otherHolderIds.has(id)).length >=
+    (wanted_replicas > copies ? copies : 1);
 
   return tablets.known && tablets.value.every(isCopied);
 }

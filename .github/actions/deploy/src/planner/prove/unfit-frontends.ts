@@ -32,12 +32,19 @@ export function failedChecksOfFrontend(
   const ownRow = rows.find(row => row.host === address && row.join);
   const leader = rows.find(row => row.role === 'LEADER');
   const journal = ownRow &&
-    leader && { isAlive: ownRow.alive, entriesBehindLeader: leader.replayed_journal_id - ownRow.replayed_journal_id };
+    leader && {
+      isAlive: ownRow.alive,
+      entriesBehindLeader: leader.replayed_journal_id - ownRow.replayed_journal_id,
+    };
   const disks = knownValue(metadataDisksOf(place.service, machine, folder));
   const clockOffset = wrongClockOffset(desired, world, address, machine);
 
   return [
-    ...judgeHealth('fe', { ...unreadNodeFacts(address), disks, ...(journal && { journal: knownValue(journal) }) }),
+    ...judgeHealth('fe', {
+      ...unreadNodeFacts(address),
+      disks,
+      ...(journal && { journal: knownValue(journal) }),
+    }),
     ...judgeHealth('machine', {
       address,
       hasFrontend: true,
@@ -45,11 +52,18 @@ export function failedChecksOfFrontend(
       olderCopyMessages: NOT_READ,
       mounts: NOT_READ,
     }),
-  ].flatMap(({ check, level }) => (level === 'fail' && check.frontendLoses !== undefined ? check : []));
+  ].flatMap(({ check, level }) =>
+    level === 'fail' && check.frontendLoses !== undefined ? check : [],
+  );
 }
 
 /** A clock is surely wrong if even that of the nearest other follower is too far away. Returns the offset from that. */
-function wrongClockOffset(desired: ClusterJson, world: World, address: string, machine: ObservedMachine) {
+function wrongClockOffset(
+  desired: ClusterJson,
+  world: World,
+  address: string,
+  machine: ObservedMachine,
+) {
   const followers = world.cluster.known
     ? world.cluster.value.frontends.filter(isVoter).map(({ host }) => host)
     : servicePlacementsOf(desired.hosts).frontends.flatMap(({ host, service }) =>
@@ -57,9 +71,16 @@ function wrongClockOffset(desired: ClusterJson, world: World, address: string, m
       );
 
   const offsets = followers.flatMap(follower => {
-    const isInMaintenance = desired.hosts.some(host => host.address === follower && host.maintenance);
-    const peer = follower === address || isInMaintenance ? undefined : findReachedMachine(world.hosts, follower);
-    return peer === undefined ? [] : { comparedWith: follower, ms: machine.clock_skew_ms - peer.clock_skew_ms };
+    const isInMaintenance = desired.hosts.some(
+      host => host.address === follower && host.maintenance,
+    );
+    const peer =
+      follower === address || isInMaintenance
+        ? undefined
+        : findReachedMachine(world.hosts, follower);
+    return peer === undefined
+      ? []
+      : { comparedWith: follower, ms: machine.clock_skew_ms - peer.clock_skew_ms };
   });
 
   const [nearest] = offsets.toSorted((a, b) => Math.abs(a.ms) - Math.abs(b.ms));

@@ -21,7 +21,9 @@ export const mayCallChangesOff = (review: Review): boolean => stepsThatMayUndo(r
 export function withCalledOffChanges(review: Review, sinceEarlier: Review): Review | null {
   const remainingPlaces = new Set(stepsThatMayUndo(sinceEarlier).map(placeKeyOf));
   const spared = new Map(stepsThatMayUndo(review).map(step => [placeKeyOf(step), step.service]));
-  const services = [...spared].flatMap(([place, service]) => (remainingPlaces.has(place) ? [] : (service ?? [])));
+  const services = [...spared].flatMap(([place, service]) =>
+    remainingPlaces.has(place) ? [] : (service ?? []),
+  );
   if (services.length === 0 || sinceEarlier.problems.length > 0) return null;
 
   const callsOff = `calls off the change of ${countNodesByNoun(services)}, if that still waits for the restart window`;

@@ -26,13 +26,21 @@ export interface FileChange {
 }
 
 /** Files that the review does not show, because they repeat the content of other files or go to no machine. */
-const DERIVED = new Set(['cluster.json', DIGESTS_FILE, 'README.md', ...Object.values(MONITORING_PATHS)]);
+const DERIVED = new Set([
+  'cluster.json',
+  DIGESTS_FILE,
+  'README.md',
+  ...Object.values(MONITORING_PATHS),
+]);
 
 /**
  * Returns the changed files, with equal changes of many machines as one. New and removed machines are left out, because
  * their whole folders come or go.
  */
-export function fileChanges(base: ReadonlyMap<string, string>, head: ReadonlyMap<string, string>): FileChange[] {
+export function fileChanges(
+  base: ReadonlyMap<string, string>,
+  head: ReadonlyMap<string, string>,
+): FileChange[] {
   const groups = new Map<string, { path: string; hosts: string[]; diff: string }>();
   const paths = [...new Set([...base.keys(), ...head.keys()])].sort();
   const machinesBefore = machinesWithFiles(base);
@@ -42,14 +50,17 @@ export function fileChanges(base: ReadonlyMap<string, string>, head: ReadonlyMap
     if (base.get(path) === head.get(path) || DERIVED.has(path)) continue;
 
     const { address = null, path: name = path } = splitHostFilePath(path) ?? {};
-    const comesOrGoes = address !== null && !(machinesBefore.has(address) && machinesAfter.has(address));
+    const comesOrGoes =
+      address !== null && !(machinesBefore.has(address) && machinesAfter.has(address));
     if (comesOrGoes) continue;
 
     const before = withoutDigests(base.get(path));
     const after = withoutDigests(head.get(path));
     if (before === after) continue;
 
-    const diff = createTwoFilesPatch('', '', before ?? '', after ?? '', '', '', { headerOptions: OMIT_HEADERS });
+    const diff = createTwoFilesPatch('', '', before ?? '', after ?? '', '', '', {
+      headerOptions: OMIT_HEADERS,
+    });
     const key = `${name}\0${withoutOwnAddress(diff, address)}`;
     const group = groups.get(key) ?? { path: name, hosts: [], diff };
     if (address !== null) group.hosts.push(address);
@@ -73,7 +84,13 @@ export function confChangesByFile(
     [...head].flatMap(([name, after]) => {
       const { address, path = '' } = splitHostFilePath(name) ?? {};
       const before = base.get(name);
-      if (address === undefined || before === undefined || before === after || !isKeyValueFile(path)) return [];
+      if (
+        address === undefined ||
+        before === undefined ||
+        before === after ||
+        !isKeyValueFile(path)
+      )
+        return [];
 
       const changes = describeFileChanges(path, release, before, after);
       return changes === '' ? [] : [[`${address}/${path}`, changes]];
@@ -87,7 +104,9 @@ const withoutDigests = (text: string | undefined): string | undefined =>
 
 /** Removes the machine's own address and name, so that equal changes of two machines are equal text. */
 const withoutOwnAddress = (text: string, address: string | null): string =>
-  address === null ? text : text.replaceAll(address, '\0').replaceAll(hostNameDerivedFromIp(address), '\0');
+  address === null
+    ? text
+    : text.replaceAll(address, '\0').replaceAll(hostNameDerivedFromIp(address), '\0');
 
 /** A changed setting of cluster.yaml that affects how the deploy runs, but no file on a machine, such as `ssh.user`. */
 export interface DeploySettingChange {
@@ -106,7 +125,10 @@ type Values = Readonly<Record<string, string>>;
 const NONE = 'none';
 
 /** Returns the settings that differ, with equal changes of many machines as one. New machines are left out. */
-export function deploySettingChanges(base: ClusterJson | null, head: ClusterJson): DeploySettingChange[] {
+export function deploySettingChanges(
+  base: ClusterJson | null,
+  head: ClusterJson,
+): DeploySettingChange[] {
   if (base === null) return [];
 
   const before = new Map(base.hosts.map(host => [host.address, host]));
@@ -114,17 +136,24 @@ export function deploySettingChanges(base: ClusterJson | null, head: ClusterJson
     const baseHost = before.get(host.address);
     return baseHost === undefined
       ? []
-      : changedValues(settingsOfHost(baseHost), settingsOfHost(host)).map(change => ({ change, host }));
+      : changedValues(settingsOfHost(baseHost), settingsOfHost(host)).map(change => ({
+          change,
+          host,
+        }));
   });
 
-  const ofHosts = [...groupBy(changesByHost, ({ change }) => JSON.stringify(change)).values()].map(group => ({
-    ...group[0].change,
-    hosts: group.map(({ host }) => host.address),
-  }));
+  const ofHosts = [...groupBy(changesByHost, ({ change }) => JSON.stringify(change)).values()].map(
+    group => ({
+      ...group[0].change,
+      hosts: group.map(({ host }) => host.address),
+    }),
+  );
 
   const ofWholeCluster = [
     ...changedValues(settingsOfCluster(base), settingsOfCluster(head)),
-    ...(monitoringToolsOf(head).length === 0 ? [] : changedValues(openTools(base), openTools(head))),
+    ...(monitoringToolsOf(head).length === 0
+      ? []
+      : changedValues(openTools(base), openTools(head))),
   ].map(change => ({ ...change, hosts: [] }));
   return [...ofWholeCluster, ...ofHosts].map(change => ({
     ...change,
@@ -163,16 +192,22 @@ const settingsOfCluster = ({
   'firewall.allow': firewall?.allow.join(', ') || NONE,
   'starrocks.user': user ?? ROOT_USER,
   'starrocks.password': password_by_default ? BY_DEFAULT : (password_env ?? NONE),
-  ...(login !== undefined && { 'images.login': `${login.user} with ${login.password_env} at ${login.registry}` }),
+  ...(login !== undefined && {
+    'images.login': `${login.user} with ${login.password_env} at ${login.registry}`,
+  }),
   ...(backup !== undefined && { backup: destinationText(backup) }),
-  ...Object.fromEntries(Object.entries(timeouts).map(([name, seconds]) => [`timeouts.${name}`, `${seconds} s`])),
+  ...Object.fromEntries(
+    Object.entries(timeouts).map(([name, seconds]) => [`timeouts.${name}`, `${seconds} s`]),
+  ),
 });
 
 const monitoringToolsOf = ({ hosts }: ClusterJson): AuxiliaryService[] =>
   hosts.flatMap(({ tools = [] }) => tools).filter(({ kind }) => isMonitoringTool(kind));
 
 function openTools(cluster: ClusterJson): Values {
-  const kinds = monitoringToolsOf(cluster).flatMap(({ kind, local_address }) => (local_address ? [] : kind));
+  const kinds = monitoringToolsOf(cluster).flatMap(({ kind, local_address }) =>
+    local_address ? [] : kind,
+  );
   return { 'monitoring.open': kinds.toSorted().join(', ') || NONE };
 }
 
@@ -207,10 +242,20 @@ function passwordWarning({
 function destinationText({ location, properties, secrets }: BucketSettings): string {
   const service = properties['aws.s3.endpoint'] ?? properties['aws.s3.region'];
   const variables = Object.values(secrets).toSorted().join(' and ');
-  return [location, ...(service ? [`at ${service}`] : []), ...(variables ? [`with ${variables}`] : [])].join(' ');
+  return [
+    location,
+    ...(service ? [`at ${service}`] : []),
+    ...(variables ? [`with ${variables}`] : []),
+  ].join(' ');
 }
 
-const settingsOfHost = ({ ssh, maintenance, disks_lost, root_disk, location }: CompiledHost): Values => ({
+const settingsOfHost = ({
+  ssh,
+  maintenance,
+  disks_lost,
+  root_disk,
+  location,
+}: CompiledHost): Values => ({
   'ssh.ssh_host': ssh.host,
   'ssh.port': String(ssh.port),
   'ssh.user': ssh.user,
@@ -245,7 +290,9 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
       ? 'The packet filters are removed: everybody who reaches a machine can then read and change the data without a login.'
       : null,
   'firewall.allow': ({ oldValue, newValue }) =>
-    newValue === NONE ? null : `The ports without a login are open to ${newValue}; before: ${oldValue}.`,
+    newValue === NONE
+      ? null
+      : `The ports without a login are open to ${newValue}; before: ${oldValue}.`,
   'monitoring.open': ({ oldValue, newValue }) =>
     newValue === NONE
       ? `Other computers no longer reach ${oldValue}, except through an SSH tunnel. To keep them open, write \`open: [${oldValue}]\` under \`monitoring\`.`
@@ -264,10 +311,15 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
       : null,
   'starrocks.password': passwordWarning,
   'images.login': ({ oldValue, newValue }) =>
-    newValue === NONE ? null : `The deploy logs in to a registry as ${newValue}; before: ${oldValue}.`,
+    newValue === NONE
+      ? null
+      : `The deploy logs in to a registry as ${newValue}; before: ${oldValue}.`,
   backup: ({ oldValue, newValue }) =>
-    newValue === NONE ? null : `Backups copy the data of the cluster to ${newValue}; before: ${oldValue}.`,
-  'ssh.ssh_host': change => `${hostsText(change)} is reached at ${change.newValue} instead of ${change.oldValue}.`,
+    newValue === NONE
+      ? null
+      : `Backups copy the data of the cluster to ${newValue}; before: ${oldValue}.`,
+  'ssh.ssh_host': change =>
+    `${hostsText(change)} is reached at ${change.newValue} instead of ${change.oldValue}.`,
   'ssh.host_key': change =>
     change.newValue === NONE
       ? `The host key of ${hostsText(change)} is no longer pinned in cluster.yaml: the committed known_hosts decides.`
@@ -294,7 +346,10 @@ const parseHostKeyLines = (text: string): HostKeyLine[] =>
     // A marker such as `@revoked` belongs to the names.
     const keyIndex = words[0]?.startsWith('@') === true ? 2 : 1;
     return [
-      { hostNames: words.slice(0, keyIndex).join(' '), publicKey: words.slice(keyIndex, keyIndex + 2).join(' ') },
+      {
+        hostNames: words.slice(0, keyIndex).join(' '),
+        publicKey: words.slice(keyIndex, keyIndex + 2).join(' '),
+      },
     ];
   });
 
@@ -323,11 +378,19 @@ export function describeHostKeyChanges(
       `The deploy would trust other host keys: ${added.map(keyText).join(', ')}. A machine with such a key receives the commands of the deploy. Compare each key with \`ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub\` there.`,
     );
   if (removed.length > 0)
-    sentences.push(`The deploy would no longer trust the host keys ${removed.map(keyText).join(', ')}.`);
+    sentences.push(
+      `The deploy would no longer trust the host keys ${removed.map(keyText).join(', ')}.`,
+    );
   return sentences;
 }
 
-const linesMissingFrom = (file: readonly HostKeyLine[], lines: readonly HostKeyLine[]): HostKeyLine[] =>
+const linesMissingFrom = (
+  file: readonly HostKeyLine[],
+  lines: readonly HostKeyLine[],
+): HostKeyLine[] =>
   lines.filter(
-    line => !file.some(({ hostNames, publicKey }) => hostNames === line.hostNames && publicKey === line.publicKey),
+    line =>
+      !file.some(
+        ({ hostNames, publicKey }) => hostNames === line.hostNames && publicKey === line.publicKey,
+      ),
   );

@@ -54,12 +54,18 @@ export function planHeadline(
     return `bootstraps the cluster on ${plural(hosts.length, 'machine')}, with ${head.master_host} as its first FE`;
   }
 
-  const recovered = steps.find(({ operations }) => operations.some(({ kind }) => kind === 'writeRecovery'));
-  if (recovered !== undefined) return `makes the FE on ${recovered.host} the only one, with its metadata`;
+  const recovered = steps.find(({ operations }) =>
+    operations.some(({ kind }) => kind === 'writeRecovery'),
+  );
+  if (recovered !== undefined)
+    return `makes the FE on ${recovered.host} the only one, with its metadata`;
 
   const added = hosts.filter(host => host.change === 'new');
   const removed = hosts.filter(host => host.change === 'gone');
-  const { ofNodes, ofTools, besideNoTool } = stepsOfStayingMachines(steps, new Set(hostsOf([...added, ...removed])));
+  const { ofNodes, ofTools, besideNoTool } = stepsOfStayingMachines(
+    steps,
+    new Set(hostsOf([...added, ...removed])),
+  );
   const clauses = [
     ...releaseText(base, head, steps),
     ...addedTexts(added),
@@ -81,8 +87,12 @@ export function planHeadline(
 
   const restarts = steps.filter(step => RESTART_ACTIONS.has(step.action));
   if (restarts.length > 0)
-    return [...clauses, `restarts ${nodesOf(restarts)}${placeOfOnlyNode(restarts)}${reasonOf(restarts)}`].join('; ');
-  if (clauses.length > 0) return [...clauses, ...(isTask(steps, ofNodes) ? [] : ['restarts no node'])].join('; ');
+    return [
+      ...clauses,
+      `restarts ${nodesOf(restarts)}${placeOfOnlyNode(restarts)}${reasonOf(restarts)}`,
+    ].join('; ');
+  if (clauses.length > 0)
+    return [...clauses, ...(isTask(steps, ofNodes) ? [] : ['restarts no node'])].join('; ');
 
   const touched = new Set(steps.flatMap(step => step.host ?? []));
   if (touched.size > 0) return `changes ${plural(touched.size, 'machine')}`;
@@ -98,10 +108,14 @@ function stepsOfStayingMachines(
   addedOrRemoved: ReadonlySet<string>,
 ): Record<'ofNodes' | 'ofTools' | 'besideNoTool', Step[]> {
   const staying = steps.filter(({ host }) => host !== null && !addedOrRemoved.has(host));
-  const ofTools = staying.filter(({ service }) => service !== null && isProxyOrMonitoringService(service));
+  const ofTools = staying.filter(
+    ({ service }) => service !== null && isProxyOrMonitoringService(service),
+  );
   const toolHosts = new Set(ofTools.map(({ host }) => host));
   // The start of its nodes is a part of a machine's reboot.
-  const rebootedHosts = new Set(steps.filter(({ action }) => action === 'reboot').map(({ host }) => host));
+  const rebootedHosts = new Set(
+    steps.filter(({ action }) => action === 'reboot').map(({ host }) => host),
+  );
 
   return {
     ofNodes: staying.filter(step => !rebootedHosts.has(step.host) && !ofTools.includes(step)),
@@ -123,7 +137,11 @@ export function summarizeLivePlan(
   desired: ClusterJson,
   world: World,
   steps: readonly Step[],
-): { readonly headline: string; readonly dangers: readonly string[]; readonly fromVersion: string | undefined } {
+): {
+  readonly headline: string;
+  readonly dangers: readonly string[];
+  readonly fromVersion: string | undefined;
+} {
   const view = readOnlyView(desired, world);
   const nodes = [...view.frontends, ...view.backends];
   const isNew = (address: string): boolean => {
@@ -138,7 +156,8 @@ export function summarizeLivePlan(
     ...desired.hosts.filter(({ address }) => !isNew(address)),
     ...world.leaving_hosts.filter(
       ({ address }) =>
-        desired.hosts.every(host => host.address !== address) && !hasNewAddress(desired.hosts, world, address),
+        desired.hosts.every(host => host.address !== address) &&
+        !hasNewAddress(desired.hosts, world, address),
     ),
   ];
 
@@ -166,7 +185,8 @@ export function rolloutDangers(
 ): string[] {
   const steps = waves.flatMap(wave => wave.steps);
   const changesRelease = steps.some(({ action }) => action === 'upgrade' || action === 'downgrade');
-  const mayUpgradeFrontend = changesRelease || steps.some(({ service }) => service === 'starrocks-fe');
+  const mayUpgradeFrontend =
+    changesRelease || steps.some(({ service }) => service === 'starrocks-fe');
   const noWayBack = mayUpgradeFrontend ? upgradeWarnings(desired, world, progress) : [];
   const view = readOnlyView(desired, world);
 
@@ -175,8 +195,12 @@ export function rolloutDangers(
     ...leaderReplacements(steps),
     ...recoveryDangers(world, steps),
     ...(steps.some(({ action }) => action === 'found') ? secondClusterDangers(world) : []),
-    ...(changesRelease && noWayBack.length === 0 && progress === 'planned' ? seriesChange(view) : noWayBack),
-    ...(progress === 'planned' ? [...unknownReleaseDangers(view, steps), ...objectStorageDangers(view, steps)] : []),
+    ...(changesRelease && noWayBack.length === 0 && progress === 'planned'
+      ? seriesChange(view)
+      : noWayBack),
+    ...(progress === 'planned'
+      ? [...unknownReleaseDangers(view, steps), ...objectStorageDangers(view, steps)]
+      : []),
     ...(progress === 'planned' ? doubtfulTagWarnings(view) : []),
     ...lostSettings(view, steps),
     ...replicaDangers(view, steps),
@@ -202,7 +226,9 @@ function seriesChange(view: ClusterView): string[] {
   if (from === to) return [];
 
   const backupAdvice = shared_data === undefined ? ', and back up' : '';
-  return [`The series changes from ${from} to ${to}: try that on a test cluster first${backupAdvice}.`];
+  return [
+    `The series changes from ${from} to ${to}: try that on a test cluster first${backupAdvice}.`,
+  ];
 }
 
 function objectStorageDangers(view: ClusterView, steps: readonly Step[]): string[] {
@@ -226,15 +252,23 @@ function objectStorageDangers(view: ClusterView, steps: readonly Step[]): string
 /** Warns of running values that are not in cluster.yaml, because a restart loses them. */
 function lostSettings(view: ClusterView, steps: readonly Step[]): string[] {
   const stopped = stoppedNodes(steps.flatMap(step => step.operations));
-  return groupDrift(view, ({ is_hand_edit }, { key }) => is_hand_edit !== true && stopped.has(key)).map(
+  return groupDrift(
+    view,
+    ({ is_hand_edit }, { key }) => is_hand_edit !== true && stopped.has(key),
+  ).map(
     ({ name, running_value, nodesText, howToKeepValue }) =>
       `${name} = ${running_value} is not in cluster.yaml, and is lost with the restart of ${nodesText}. ${howToKeepValue}`,
   );
 }
 
 /** Whether all nodes of this removed machine have already been dropped from the cluster. */
-function hasLeft({ rows, leavingFrontends, leavingBackends }: ClusterView, address: string): boolean {
-  const nodes = [...leavingFrontends, ...leavingBackends].filter(({ host }) => host.address === address);
+function hasLeft(
+  { rows, leavingFrontends, leavingBackends }: ClusterView,
+  address: string,
+): boolean {
+  const nodes = [...leavingFrontends, ...leavingBackends].filter(
+    ({ host }) => host.address === address,
+  );
   return rows !== null && nodes.length > 0 && nodes.every(({ row }) => row === null);
 }
 
@@ -253,7 +287,9 @@ export function describeRemovedHosts(hosts: readonly HostTableRow[]): string[] {
 const hostsOf = (rows: readonly HostTableRow[]): string[] => rows.map(({ address }) => address);
 
 function releaseText(base: ClusterJson, head: ClusterJson, steps: readonly Step[]): string[] {
-  const verb = (['upgrade', 'downgrade'] as const).find(action => steps.some(step => step.action === action));
+  const verb = (['upgrade', 'downgrade'] as const).find(action =>
+    steps.some(step => step.action === action),
+  );
   return verb === undefined ? [] : [`${verb}s StarRocks from ${base.version} to ${head.version}`];
 }
 
@@ -270,7 +306,8 @@ const LONGEST_VALUES = 30;
 function settingText(settings: readonly DeploySettingChange[]): string[] {
   const [first] = settings;
   if (first === undefined) return [];
-  if (settings.some(({ name }) => name !== first.name)) return [`changes ${listed(settings.map(({ name }) => name))}`];
+  if (settings.some(({ name }) => name !== first.name))
+    return [`changes ${listed(settings.map(({ name }) => name))}`];
 
   const values = ` ${first.oldValue} → ${first.newValue}`;
   const hosts = settings.flatMap(setting => setting.hosts);
@@ -282,7 +319,8 @@ function settingText(settings: readonly DeploySettingChange[]): string[] {
 function toolTexts(steps: readonly Step[]): string[] {
   const proxies = steps.filter(({ service }) => isProxy(service ?? ''));
   const monitors = steps.filter(step => !proxies.includes(step));
-  const hostsText = (group: readonly Step[]): string => listed(group.flatMap(({ host }) => host ?? []));
+  const hostsText = (group: readonly Step[]): string =>
+    listed(group.flatMap(({ host }) => host ?? []));
 
   return [
     ...(monitors.length > 0 ? [`changes the monitoring on ${hostsText(monitors)}`] : []),
@@ -292,16 +330,23 @@ function toolTexts(steps: readonly Step[]): string[] {
 
 /** Leaves out the nodes that are removed or change their role: their stop is a part of that. */
 function stepsOfStayingNodes(steps: readonly Step[]): Step[] {
-  const leaving = steps.filter(({ action }) => action === 'convert' || action === 'remove' || action === 'drop');
-  return steps.filter(step => !leaving.some(({ host, service }) => host === step.host && service === step.service));
+  const leaving = steps.filter(
+    ({ action }) => action === 'convert' || action === 'remove' || action === 'drop',
+  );
+  return steps.filter(
+    step => !leaving.some(({ host, service }) => host === step.host && service === step.service),
+  );
 }
 
 /** Returns clauses about the nodes that are added, removed, converted, stopped or started on machines that stay. */
 function nodeTexts(steps: readonly Step[]): string[] {
   const nodes = (...actions: StepAction[]): string[] =>
-    steps.filter(step => actions.includes(step.action)).map(step => `${step.service} on ${step.host}`);
+    steps
+      .filter(step => actions.includes(step.action))
+      .map(step => `${step.service} on ${step.host}`);
   const converted = nodes('convert');
-  const unconverted = (names: readonly string[]): string[] => names.filter(name => !converted.includes(name));
+  const unconverted = (names: readonly string[]): string[] =>
+    names.filter(name => !converted.includes(name));
 
   const clause = (verb: string, names: readonly string[], after = ''): string[] =>
     names.length === 0 ? [] : [`${verb} ${listed(names)}${after}`];
@@ -311,11 +356,19 @@ function nodeTexts(steps: readonly Step[]): string[] {
   };
 
   return [
-    ...clause('stops', converted, ` to change ${converted.length === 1 ? 'its role' : 'their roles'}`),
+    ...clause(
+      'stops',
+      converted,
+      ` to change ${converted.length === 1 ? 'its role' : 'their roles'}`,
+    ),
     ...clause('adds', unconverted(nodes('join', 'add', 'register'))),
     ...clause('takes', unconverted(nodes('remove', 'drop')), ' out'),
     ...clause('keeps', nodes('undrain')),
-    ...clause('moves the data of', nodes('rejoin'), ' aside, and lets it copy everything from the others'),
+    ...clause(
+      'moves the data of',
+      nodes('rejoin'),
+      ' aside, and lets it copy everything from the others',
+    ),
     ...clause('moves the data of', nodes('aside', 'clear'), ' aside'),
     ...clause('gives up the lost data of', nodes('forget')),
     ...counts('takes over', 'adopt', ' without a restart'),
@@ -336,7 +389,12 @@ const sqlTexts = (allSteps: readonly Step[]): string[] =>
     if (steps.length === 0) return [];
 
     const reasons = steps.map(({ reason }) => reason).join(', ');
-    return entry.headline?.({ reasonsText: reasons, hostsText: listed(steps.flatMap(({ host }) => host ?? [])) }) ?? [];
+    return (
+      entry.headline?.({
+        reasonsText: reasons,
+        hostsText: listed(steps.flatMap(({ host }) => host ?? [])),
+      }) ?? []
+    );
   });
 
 function hostText(verb: string, steps: readonly Step[], action: StepAction): string[] {
@@ -352,7 +410,9 @@ function nodesOf(steps: readonly Step[]): string {
 
 /** Returns ` on 10.0.0.2` if all steps are about one node; otherwise ''. */
 const placeOfOnlyNode = ([first, ...others]: readonly Step[]): string =>
-  others.every(({ host, service }) => host === first?.host && service === first.service) ? ` on ${first?.host}` : '';
+  others.every(({ host, service }) => host === first?.host && service === first.service)
+    ? ` on ${first?.host}`
+    : '';
 
 /** The reasons of several restarts may take so many characters of the headline together. */
 const LONGEST_REASONS = 100;
@@ -363,17 +423,21 @@ function reasonOf(steps: readonly Step[]): string {
     (a, b) => Number(b.service === 'starrocks-fe') - Number(a.service === 'starrocks-fe'),
   );
   const reasons = [...new Set(frontendsFirst.map(step => step.reason))];
-  const isChange = steps.every(({ action }) => action === 'restart') && !reasons.includes(REQUESTED_REASON);
+  const isChange =
+    steps.every(({ action }) => action === 'restart') && !reasons.includes(REQUESTED_REASON);
   const text = reasons.join(', ');
   return isChange && (reasons.length === 1 || text.length <= LONGEST_REASONS) ? ` (${text})` : '';
 }
 
-const listed = (names: readonly string[]): string => abbreviateList([...new Set(names)], MAX_LISTED_NAMES);
+const listed = (names: readonly string[]): string =>
+  abbreviateList([...new Set(names)], MAX_LISTED_NAMES);
 
 /** Returns `moves the data of 3 BEs to /data1/be, one at a time, about 40 min`; [] if no data moves. */
 function dataMoveClauses(steps: readonly Step[]): string[] {
   const moves = steps.flatMap(step =>
-    step.operations.flatMap(operation => (operation.kind === 'moveData' ? [{ step, folders: operation.folders }] : [])),
+    step.operations.flatMap(operation =>
+      operation.kind === 'moveData' ? [{ step, folders: operation.folders }] : [],
+    ),
   );
   if (moves.length === 0) return [];
 
@@ -382,7 +446,9 @@ function dataMoveClauses(steps: readonly Step[]): string[] {
     .map(expectedSeconds)
     .reduce((sum, estimate) => sum + estimate, 0);
 
-  const [folder, ...others] = new Set(moves.flatMap(({ folders }) => folders.map(({ newFolder }) => newFolder)));
+  const [folder, ...others] = new Set(
+    moves.flatMap(({ folders }) => folders.map(({ newFolder }) => newFolder)),
+  );
   const where = others.length === 0 ? folder : `${folder} and ${others.length} more`;
   // Without the size of the data, nobody knows how long its copy takes.
   const isSizeKnown = steps
@@ -408,12 +474,16 @@ export function describeDataFolders(
   const disks = storing.flatMap(({ address, path }) => {
     const machine = machineAt(address);
     // The data does not go to the disk that is there while its own is not mounted.
-    return machine?.unmounted_folders?.includes(path) ? [] : (machine?.disks.find(disk => disk.path === path) ?? []);
+    return machine?.unmounted_folders?.includes(path)
+      ? []
+      : (machine?.disks.find(disk => disk.path === path) ?? []);
   });
 
   const folders = [...new Set(storing.map(({ folder }) => folder))];
   const mounts = new Set(disks.flatMap(({ mount_point }) => mount_point ?? []));
-  const diskNames = [...mounts].map(mount => (mount === '/' ? 'the root disk' : `the disk of ${mount}`));
+  const diskNames = [...mounts].map(mount =>
+    mount === '/' ? 'the root disk' : `the disk of ${mount}`,
+  );
   const onDisks = diskNames.length === 0 ? '' : `, on ${abbreviateList(diskNames, SHOWN_FOLDERS)}`;
   const leastFreeBytes = Math.min(...disks.map(({ free_bytes }) => free_bytes));
   const room = disks.length === 0 ? '' : ` (${Math.floor(leastFreeBytes / GB)} GB free, or more)`;

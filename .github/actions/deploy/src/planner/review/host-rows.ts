@@ -18,7 +18,11 @@ export interface HostTableRow {
   readonly stepClauses: readonly string[];
 }
 
-export function hostTableRows(base: ClusterJson | null, head: ClusterJson, allSteps: readonly Step[]): HostTableRow[] {
+export function hostTableRows(
+  base: ClusterJson | null,
+  head: ClusterJson,
+  allSteps: readonly Step[],
+): HostTableRow[] {
   const steps = withoutImpliedFilterSteps(allSteps);
   const addressesBefore = new Set(base?.hosts.map(({ address }) => address));
   const rows = head.hosts.map(host => {
@@ -28,11 +32,17 @@ export function hostTableRows(base: ClusterJson | null, head: ClusterJson, allSt
     return rowOf(host, clauses.length > 0 ? 'changed' : 'unchanged', clauses);
   });
 
-  const removed = (base?.hosts ?? []).filter(host => !head.hosts.some(({ address }) => address === host.address));
+  const removed = (base?.hosts ?? []).filter(
+    host => !head.hosts.some(({ address }) => address === host.address),
+  );
   return [...rows, ...removed.map(host => rowOf(host, 'gone', stepClausesOf(steps, host.address)))];
 }
 
-function rowOf(host: CompiledHost, change: HostChange, stepClauses: readonly string[]): HostTableRow {
+function rowOf(
+  host: CompiledHost,
+  change: HostChange,
+  stepClauses: readonly string[],
+): HostTableRow {
   return {
     address: host.address,
     change,
@@ -61,7 +71,11 @@ const toolRoles = ({ tools = [] }: CompiledHost): string[] => [
 ];
 
 const roleText = (host: CompiledHost): string =>
-  [...(host.fe === null ? [] : [`FE ${host.fe.role}`]), ...host.be.map(kindOf), ...toolRoles(host)].join(', ');
+  [
+    ...(host.fe === null ? [] : [`FE ${host.fe.role}`]),
+    ...host.be.map(kindOf),
+    ...toolRoles(host),
+  ].join(', ');
 
 const kindOf = (be: BeService): string => (isComputeService(be) ? 'CN' : 'BE');
 

@@ -8,14 +8,18 @@ const MEMBER_ACTIONS: ReadonlySet<StepAction> = new Set(['found', 'join', 'add',
 
 /** Leaves out the steps of filters if nodes come or go, because it goes without saying that the filters follow them. */
 export const withoutImpliedFilterSteps = (steps: readonly Step[]): readonly Step[] =>
-  steps.some(({ action }) => MEMBER_ACTIONS.has(action)) ? steps.filter(({ action }) => action !== 'filter') : steps;
+  steps.some(({ action }) => MEMBER_ACTIONS.has(action))
+    ? steps.filter(({ action }) => action !== 'filter')
+    : steps;
 
 /** Warns if a new address joins while another one is away, because that one boots with its old packet filter. */
 export function outdatedFilterDangers(view: ClusterView, steps: readonly Step[]): string[] {
   if (view.desired.firewall === undefined || installedFilters(view).size === 0) return [];
 
   const joining = steps.flatMap(({ action, host }) =>
-    host !== null && (action === 'readdress' || ((action === 'add' || action === 'join') && isNewMachine(view, host)))
+    host !== null &&
+    (action === 'readdress' ||
+      ((action === 'add' || action === 'join') && isNewMachine(view, host)))
       ? host
       : [],
   );
@@ -34,12 +38,17 @@ export function outdatedFilterDangers(view: ClusterView, steps: readonly Step[])
 export function describeWayOfLoads({ firewall, hosts }: ClusterJson): string[] {
   if (firewall === undefined) return [];
 
-  const proxyPort = hosts.flatMap(({ tools = [] }) => tools).find(({ kind }) => kind === 'haproxy')?.http_port;
+  const proxyPort = hosts
+    .flatMap(({ tools = [] }) => tools)
+    .find(({ kind }) => kind === 'haproxy')?.http_port;
   const ways = [
     ...(proxyPort === undefined ? [] : [`through the proxy's port ${proxyPort}`]),
     ...(firewall.allow.length === 0 ? [] : [`from ${abbreviateList(firewall.allow, 3)}`]),
   ];
-  if (ways.length > 0) return [`Stream Load works ${joinWithAnd(ways)}. The BEs' ports are closed to other computers.`];
+  if (ways.length > 0)
+    return [
+      `Stream Load works ${joinWithAnd(ways)}. The BEs' ports are closed to other computers.`,
+    ];
 
   return [
     "The BEs' ports are closed to other computers. For Stream Load, list the loaders in `firewall: { allow: [...] }`, or add a proxy with `clients`.",

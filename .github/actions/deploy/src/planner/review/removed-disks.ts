@@ -23,13 +23,20 @@ export function withRemovedDisksEmpty(world: World, head: ClusterJson): World {
     const answer = world.hosts[host.address];
     const undeclared_empty_folders = removedFoldersOf(host, world);
     if (answer === undefined || undeclared_empty_folders.length === 0) return [];
-    return [[host.address, mapKnown(answer, machine => ({ ...machine, undeclared_empty_folders }))] as const];
+    return [
+      [
+        host.address,
+        mapKnown(answer, machine => ({ ...machine, undeclared_empty_folders })),
+      ] as const,
+    ];
   });
   return { ...world, hosts: { ...world.hosts, ...Object.fromEntries(hosts) } };
 }
 
 export function removedDisksWarning(world: World, head: ClusterJson): string[] {
-  const places = head.hosts.flatMap(host => removedFoldersOf(host, world).map(path => `${path} on ${host.address}`));
+  const places = head.hosts.flatMap(host =>
+    removedFoldersOf(host, world).map(path => `${path} on ${host.address}`),
+  );
   if (places.length === 0) return [];
 
   return [

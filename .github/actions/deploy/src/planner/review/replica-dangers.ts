@@ -7,9 +7,13 @@ import type { Step } from '../world/step.ts';
 
 /** Warns of tables that suffer from these steps, or slow them down. */
 export function replicaDangers(view: ClusterView, steps: readonly Step[]): string[] {
-  const stopsBackends = steps.some(({ gates }) => gates.some(({ kind }) => kind === 'replicas-without'));
+  const stopsBackends = steps.some(({ gates }) =>
+    gates.some(({ kind }) => kind === 'replicas-without'),
+  );
   return [
-    ...(stopsBackends ? [...unreadReplicas(view), ...singleReplicas(view), ...narrowedWaves(view)] : []),
+    ...(stopsBackends
+      ? [...unreadReplicas(view), ...singleReplicas(view), ...narrowedWaves(view)]
+      : []),
     ...newLabels(view, steps),
     ...loadsDuringCopies(view, steps),
     ...spreadSingleReplicas(view, steps),
@@ -19,13 +23,19 @@ export function replicaDangers(view: ClusterView, steps: readonly Step[]): strin
 const unreadReplicas = ({ world: { replicas } }: ClusterView): string[] =>
   replicas.known || replicas === NOT_READ
     ? []
-    : [`The state of the replicas is unknown (${replicas.reason}). No BE stops until the leader shows it.`];
+    : [
+        `The state of the replicas is unknown (${replicas.reason}). No BE stops until the leader shows it.`,
+      ];
 
 function singleReplicas({ world: { table_replication } }: ClusterView): string[] {
-  const tables = table_replication.known ? tablesWithAtMostReplicas(table_replication.value, 1) : [];
+  const tables = table_replication.known
+    ? tablesWithAtMostReplicas(table_replication.value, 1)
+    : [];
   return tables.length === 0
     ? []
-    : [`A table with one replica is unavailable while its BE is down: ${abbreviateList(tables, 3)}.`];
+    : [
+        `A table with one replica is unavailable while its BE is down: ${abbreviateList(tables, 3)}.`,
+      ];
 }
 
 function narrowedWaves(view: ClusterView): string[] {
@@ -41,14 +51,27 @@ const loadsDuringCopies = ({ desired }: ClusterView, steps: readonly Step[]): st
     : [];
 
 /** The line that a cluster of one machine needs is easily left in the file when the cluster grows. */
-function spreadSingleReplicas({ desired, rows, backends }: ClusterView, steps: readonly Step[]): string[] {
+function spreadSingleReplicas(
+  { desired, rows, backends }: ClusterView,
+  steps: readonly Step[],
+): string[] {
   const storing = backends.filter(node => !isComputeNode(node));
-  const oldMachines = new Set(storing.flatMap(({ host, row }) => (row === null ? [] : host.address)));
+  const oldMachines = new Set(
+    storing.flatMap(({ host, row }) => (row === null ? [] : host.address)),
+  );
   const addsMachine = steps.some(
     ({ action, host, service }) =>
-      action === 'add' && service?.startsWith('starrocks-be') === true && !oldMachines.has(host ?? ''),
+      action === 'add' &&
+      service?.startsWith('starrocks-be') === true &&
+      !oldMachines.has(host ?? ''),
   );
-  if (rows === null || desired.default_replication_num > 1 || oldMachines.size !== 1 || !addsMachine) return [];
+  if (
+    rows === null ||
+    desired.default_replication_num > 1 ||
+    oldMachines.size !== 1 ||
+    !addsMachine
+  )
+    return [];
 
   return [
     'StarRocks spreads the single replicas over all machines, so the loss of any one then loses rows. Raise `default_replication_num`.',
@@ -58,8 +81,10 @@ function spreadSingleReplicas({ desired, rows, backends }: ClusterView, steps: r
 /** A table follows labels only if a BE had one when it was created (PropertyAnalyzer.analyzeLocation). */
 function newLabels({ rows, backends }: ClusterView, steps: readonly Step[]): string[] {
   const locations = backends.flatMap(({ host }) => host.location ?? []);
-  const hadNone = rows !== null && rows.backends.length > 0 && rows.backends.every(row => row.location === '');
-  if (!hadNone || locations.length === 0 || steps.every(({ action }) => action !== 'label')) return [];
+  const hadNone =
+    rows !== null && rows.backends.length > 0 && rows.backends.every(row => row.location === '');
+  if (!hadNone || locations.length === 0 || steps.every(({ action }) => action !== 'label'))
+    return [];
 
   return [
     `Existing tables ignore the new labels. Spread each with \`ALTER TABLE … SET ${spreadingProperty(locations)}\`. Colocated tables cannot be spread.`,

@@ -1,9 +1,18 @@
-import { knownValue, mapKnown, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  knownValue,
+  mapKnown,
+  NOT_READ,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { plural } from '#compiler/base/message-text.ts';
 import { generatedHostFolderPath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { lacksLabelsForWaves } from '#compiler/contract/max-unavailable.ts';
-import { containerChangesSince, DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
+import {
+  containerChangesSince,
+  DIGESTS_FILE,
+  parseDigestsFile,
+} from '#compiler/emit/kept-digests.ts';
 import type { Problem } from '../../base/error.ts';
 import { availabilityImpactPerWave, type WaveAvailabilityImpact } from '../plan/impact.ts';
 import { makeLockablePlan } from '../plan/lockable-plan.ts';
@@ -15,10 +24,19 @@ import { FULL_DEPLOY } from '../world/cluster-view.ts';
 import { factsOfFormerMachines } from '../world/nodes/former-frontends.ts';
 import { frontendsToAsk, hasFrontend, NO_FE_TO_ASK } from '../world/nodes/frontends-to-ask.ts';
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/nodes/member-rows.ts';
-import { asLeavingHost, countNodesByNoun, nodeServicesOf, servicePlacementsOf } from '../world/nodes/placement.ts';
+import {
+  asLeavingHost,
+  countNodesByNoun,
+  nodeServicesOf,
+  servicePlacementsOf,
+} from '../world/nodes/placement.ts';
 import { describeContainerDefinitionChanges } from '../world/settings/describe-changes.ts';
 import { findLeaderSettings } from '../world/settings/leader-settings.ts';
-import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/settings/live-changes.ts';
+import {
+  findLiveSettingChanges,
+  findMemoryChanges,
+  memoryLimitInEnv,
+} from '../world/settings/live-changes.ts';
 import type { Step } from '../world/step.ts';
 import { findReachedMachine, IN_MAINTENANCE, nodeKey, type World } from '../world/world.ts';
 import {
@@ -54,7 +72,11 @@ export function simulateClusterAtBaseCommit(base: ClusterJson | null, head: Clus
   const leaving = removedServicesByHost(base, head);
   const addresses = new Set([...head.hosts, ...leaving].map(host => host.address));
   const hosts = [...addresses].map(address => [address, before.hosts[address] ?? emptyMachine]);
-  const world = withMaintenance(head, { ...before, leaving_hosts: leaving, hosts: Object.fromEntries(hosts) });
+  const world = withMaintenance(head, {
+    ...before,
+    leaving_hosts: leaving,
+    hosts: Object.fromEntries(hosts),
+  });
 
   const canAsk = frontendsToAsk(head, world.hosts).some(address =>
     hasFrontend(findReachedMachine(world.hosts, address)),
@@ -64,13 +86,16 @@ export function simulateClusterAtBaseCommit(base: ClusterJson | null, head: Clus
 
 /** A deploy that can ask no FE learns nothing of the members, and knows the removed machines only from git. */
 function withoutMembers(head: ClusterJson, world: World): World {
-  const isDeclared = (address: string): boolean => head.hosts.some(host => host.address === address);
+  const isDeclared = (address: string): boolean =>
+    head.hosts.some(host => host.address === address);
   const former = world.leaving_hosts.filter(({ address }) => !isDeclared(address));
   return {
     ...world,
     ...factsOfFormerMachines(former, world.hosts, head),
     cluster: NO_FE_TO_ASK,
-    hosts: Object.fromEntries(Object.entries(world.hosts).filter(([address]) => isDeclared(address))),
+    hosts: Object.fromEntries(
+      Object.entries(world.hosts).filter(([address]) => isDeclared(address)),
+    ),
     leaving_hosts: world.leaving_hosts.filter(({ address }) => isDeclared(address)),
   };
 }
@@ -80,15 +105,28 @@ function withoutMembers(head: ClusterJson, world: World): World {
  * volume of `base`, and its FEs do not answer on a changed query_port.
  */
 function asSeenByHead(head: ClusterJson, base: ClusterJson, world: World): World {
-  const marker = { cluster: base.cluster, repository: 'this repository', commit: '', run: '', time: '' };
+  const marker = {
+    cluster: base.cluster,
+    repository: 'this repository',
+    commit: '',
+    run: '',
+    time: '',
+  };
   const hosts = Object.entries(world.hosts).map(([address, answer]) => {
     if (!answer.known) return [address, answer];
     const { containers, foreign_starrocks } = answer.value;
     // If the cluster is renamed, its existing containers count as foreign.
-    const others = head.cluster === base.cluster ? [] : containers.map(({ service }) => `the container ${service}`);
+    const others =
+      head.cluster === base.cluster
+        ? []
+        : containers.map(({ service }) => `the container ${service}`);
     return [
       address,
-      knownValue({ ...answer.value, last_deploy: marker, foreign_starrocks: [...foreign_starrocks, ...others] }),
+      knownValue({
+        ...answer.value,
+        last_deploy: marker,
+        foreign_starrocks: [...foreign_starrocks, ...others],
+      }),
     ];
   });
   const marked = { ...world, hosts: Object.fromEntries(hosts) };
@@ -99,7 +137,11 @@ function asSeenByHead(head: ClusterJson, base: ClusterJson, world: World): World
       fe === null ? [] : [[nodeKey(address, fe.name), knownValue(false)] as const],
     );
     const cluster = unknownWithReason(`no FE answers on query_port ${head.fe_ports.query_port}`);
-    return { ...marked, cluster, node_answers: { ...world.node_answers, ...Object.fromEntries(silent) } };
+    return {
+      ...marked,
+      cluster,
+      node_answers: { ...world.node_answers, ...Object.fromEntries(silent) },
+    };
   }
 
   const raw = { HttpPort: String(base.fe_ports.http_port) };
@@ -115,12 +157,17 @@ const withMaintenance = (head: ClusterJson, world: World): World => ({
   ...world,
   hosts: {
     ...world.hosts,
-    ...Object.fromEntries(head.hosts.filter(host => host.maintenance).map(host => [host.address, IN_MAINTENANCE])),
+    ...Object.fromEntries(
+      head.hosts.filter(host => host.maintenance).map(host => [host.address, IN_MAINTENANCE]),
+    ),
   },
 });
 
 /** The simulated cluster has no tablets, so any BEs could stop together. Without labels, a real one rarely allows that. */
-function withLikelyReplicas(world: World, { max_unavailable = 1, default_replication_num, hosts }: ClusterJson): World {
+function withLikelyReplicas(
+  world: World,
+  { max_unavailable = 1, default_replication_num, hosts }: ClusterJson,
+): World {
   const locations = hosts.flatMap(({ be, location }) => be.map(() => location));
   return lacksLabelsForWaves(max_unavailable, default_replication_num, locations)
     ? { ...world, replicas: mapKnown(world.replicas, map => ({ ...map, healthy: NOT_READ })) }
@@ -131,7 +178,9 @@ function withLikelyReplicas(world: World, { max_unavailable = 1, default_replica
 export function removedServicesByHost(before: ClusterJson, after: ClusterJson): CompiledHost[] {
   return before.hosts.flatMap(host => {
     const hostAfter = after.hosts.find(({ address }) => address === host.address);
-    const stayingNames = new Set(hostAfter === undefined ? [] : nodeServicesOf(hostAfter).map(({ name }) => name));
+    const stayingNames = new Set(
+      hostAfter === undefined ? [] : nodeServicesOf(hostAfter).map(({ name }) => name),
+    );
     const fe = host.fe === null || stayingNames.has(host.fe.name) ? null : host.fe;
     const be = host.be.filter(({ name }) => !stayingNames.has(name));
 
@@ -191,29 +240,41 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
 
   // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as
   // a problem. That does not hold for one that waits for a person, who may allow the outage, for example.
-  const waitsForPerson = ({ code }: Problem): boolean => ['E_OUTAGE', 'E_FIREWALL_WAITS'].includes(code);
+  const waitsForPerson = ({ code }: Problem): boolean =>
+    ['E_OUTAGE', 'E_FIREWALL_WAITS'].includes(code);
   const problems = [...plan.problems, ...plan.postponed.filter(change => !waitsForPerson(change))];
   const postponed = plan.postponed.filter(waitsForPerson);
   const isAccepted = problems.length === 0;
 
   const impacts = availabilityImpactPerWave(head, plan);
-  const waves = plan.waves.map(({ title, steps }, index) => ({ title, steps, impact: impacts[index] ?? null }));
+  const waves = plan.waves.map(({ title, steps }, index) => ({
+    title,
+    steps,
+    impact: impacts[index] ?? null,
+  }));
   const steps = waves.flatMap(wave => wave.steps);
   const hosts = hostTableRows(base, head, steps);
   const settings = deploySettingChanges(base, head);
 
   const clauses = [
-    isAccepted ? planHeadline(base, head, steps, { settings, hostKeyChangeCount: trust.length }) : '',
+    isAccepted
+      ? planHeadline(base, head, steps, { settings, hostKeyChangeCount: trust.length })
+      : '',
     describeChangesAtNextRestart(sides),
     postponed.length === 0 ? '' : `leaves ${plural(postponed.length, 'change')} for later`,
   ];
   const touchesNoMachine =
-    waves.length === 0 && isAccepted && postponed.length === 0 && hosts.every(host => host.change !== 'gone');
+    waves.length === 0 &&
+    isAccepted &&
+    postponed.length === 0 &&
+    hosts.every(host => host.change !== 'gone');
 
   return {
     // If a pull request renames the cluster, use the old name: it identifies the existing review comment.
     clusterName: base?.cluster ?? head.cluster,
-    headline: isAccepted ? clauses.filter(clause => clause !== '').join('; ') : refusalHeadline(problems),
+    headline: isAccepted
+      ? clauses.filter(clause => clause !== '').join('; ')
+      : refusalHeadline(problems),
     changesNothing: touchesNoMachine && settings.length === 0 && trust.length === 0,
     hosts,
     waves,
@@ -226,7 +287,9 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
       ...settings.flatMap(setting => setting.dangerWarning ?? []),
       ...raisedDefaultWarning(base, head),
       ...rootPasswordWarning(sides),
-      ...(isAccepted ? [...removedDisksWarning(world, head), ...otherLeaderWarning(head, world, steps)] : []),
+      ...(isAccepted
+        ? [...removedDisksWarning(world, head), ...otherLeaderWarning(head, world, steps)]
+        : []),
       ...removalWarnings(waves, hosts),
       ...rolloutDangers(head, world, plan.waves),
       ...unknownSeriesWarning(head, world, steps),
@@ -239,9 +302,13 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
   };
 }
 
-function withSettings(world: World, { head, baseTextsByPath, headTextsByPath }: BaseAndHeadConfigs): World {
-  const readerOf = (files: BaseAndHeadConfigs['headTextsByPath']) => (address: string, path: string) =>
-    files.get(`${generatedHostFolderPath(address)}/${path}`);
+function withSettings(
+  world: World,
+  { head, baseTextsByPath, headTextsByPath }: BaseAndHeadConfigs,
+): World {
+  const readerOf =
+    (files: BaseAndHeadConfigs['headTextsByPath']) => (address: string, path: string) =>
+      files.get(`${generatedHostFolderPath(address)}/${path}`);
   const texts = {
     declaredText: readerOf(headTextsByPath),
     deployedText: readerOf(baseTextsByPath),
@@ -258,7 +325,8 @@ function withSettings(world: World, { head, baseTextsByPath, headTextsByPath }: 
       head,
       {
         ...texts,
-        runningMemoryLimitBytes: (address, service) => memoryLimitInEnv(texts.deployedText(address, '.env'), service),
+        runningMemoryLimitBytes: (address, service) =>
+          memoryLimitInEnv(texts.deployedText(address, '.env'), service),
       },
       world,
     ),
@@ -293,11 +361,18 @@ function raisedDefaultWarning(
 }
 
 /** Warns of the machines that leave, and of the BEs that are drained on machines that stay. */
-function removalWarnings(waves: readonly WaveWithImpact[], hosts: readonly HostTableRow[]): string[] {
-  const removedAddresses = new Set(hosts.filter(host => host.change === 'gone').map(host => host.address));
+function removalWarnings(
+  waves: readonly WaveWithImpact[],
+  hosts: readonly HostTableRow[],
+): string[] {
+  const removedAddresses = new Set(
+    hosts.filter(host => host.change === 'gone').map(host => host.address),
+  );
   const drainedNodes = waves
     .flatMap(wave => wave.steps)
-    .filter(({ action, host }) => action === 'drain' && host !== null && !removedAddresses.has(host))
+    .filter(
+      ({ action, host }) => action === 'drain' && host !== null && !removedAddresses.has(host),
+    )
     .map(({ service, host }) => `${service} on ${host}`);
 
   const warnings = describeRemovedHosts(hosts);
@@ -313,20 +388,27 @@ function removalWarnings(waves: readonly WaveWithImpact[], hosts: readonly HostT
  * their next restart`.
  * @returns '' if no node waits for anything
  */
-function describeChangesAtNextRestart({ base, head, baseTextsByPath, headTextsByPath }: BaseAndHeadConfigs): string {
+function describeChangesAtNextRestart({
+  base,
+  head,
+  baseTextsByPath,
+  headTextsByPath,
+}: BaseAndHeadConfigs): string {
   if (base === null) return '';
 
   const changes = containerChangesSince(baseTextsByPath);
   const digestsBefore = digestsOf(base);
   const hasChanged = (address: string, path: string): boolean =>
-    withoutComments(baseTextsByPath, address, path) !== withoutComments(headTextsByPath, address, path);
+    withoutComments(baseTextsByPath, address, path) !==
+    withoutComments(headTextsByPath, address, path);
   const { frontends, backends } = servicePlacementsOf(head.hosts);
   const waiting = [...frontends, ...backends].filter(
     ({ key, host, service }) =>
       digestsBefore.get(key) === service.digest &&
       host.files.some(
         ({ service: reader, path }) =>
-          (reader === service.name || path === 'docker-compose.yml') && hasChanged(host.address, path),
+          (reader === service.name || path === 'docker-compose.yml') &&
+          hasChanged(host.address, path),
       ),
   );
 
@@ -336,11 +418,16 @@ function describeChangesAtNextRestart({ base, head, baseTextsByPath, headTextsBy
     if (services.length === 0 || benefits.length === 0) return [];
 
     // A longer list would push the end of the sentence off the screen.
-    const benefitsText = benefits.length > 2 ? plural(benefits.length, 'change') : benefits.join(' and ');
-    return [`${countNodesByNoun(services)} ${services.length === 1 ? 'takes' : 'take'} over ${benefitsText}`];
+    const benefitsText =
+      benefits.length > 2 ? plural(benefits.length, 'change') : benefits.join(' and ');
+    return [
+      `${countNodesByNoun(services)} ${services.length === 1 ? 'takes' : 'take'} over ${benefitsText}`,
+    ];
   });
 
-  return parts.length === 0 ? '' : `${parts.join(', ')} at ${waiting.length === 1 ? 'its' : 'their'} next restart`;
+  return parts.length === 0
+    ? ''
+    : `${parts.join(', ')} at ${waiting.length === 1 ? 'its' : 'their'} next restart`;
 }
 
 const digestsOf = ({ hosts }: ClusterJson): ReadonlyMap<string, string> => {
@@ -349,7 +436,11 @@ const digestsOf = ({ hosts }: ClusterJson): ReadonlyMap<string, string> => {
 };
 
 /** The text of a file without comments and blank lines. */
-const withoutComments = (files: ReadonlyMap<string, string>, address: string, path: string): string =>
+const withoutComments = (
+  files: ReadonlyMap<string, string>,
+  address: string,
+  path: string,
+): string =>
   (files.get(`${generatedHostFolderPath(address)}/${path}`) ?? '').replace(/^\s*(#.*)?\n/gm, '');
 
 /** Matches a variable in a Compose file whose value YAML reads as a boolean. */
@@ -359,16 +450,22 @@ const BOOLEAN_VARIABLE = /^ +- (\w+)=(True|TRUE|False|FALSE)$/gm;
  * Returns a sentence that says how to avoid the restart, for each variable that an update reads differently. Releases
  * before 0.3.0, which wrote no digests.txt, turned `True` into `true`.
  */
-function booleanSpellingWarnings({ head, baseTextsByPath, headTextsByPath }: BaseAndHeadConfigs): string[] {
+function booleanSpellingWarnings({
+  head,
+  baseTextsByPath,
+  headTextsByPath,
+}: BaseAndHeadConfigs): string[] {
   if (baseTextsByPath.has(DIGESTS_FILE)) return [];
 
   const sentences = head.hosts.flatMap(({ address }) => {
     const path = `${generatedHostFolderPath(address)}/docker-compose.yml`;
-    return [...(headTextsByPath.get(path) ?? '').matchAll(BOOLEAN_VARIABLE)].flatMap(([, name, written = '']) => {
-      const before = written.toLowerCase();
-      if (!baseTextsByPath.get(path)?.includes(`- ${name}=${before}\n`)) return [];
-      return `The earlier version read \`${name}: ${written}\` as \`${before}\`. To avoid the restart, write \`${name}: "${before}"\` in cluster.yaml and compile again.`;
-    });
+    return [...(headTextsByPath.get(path) ?? '').matchAll(BOOLEAN_VARIABLE)].flatMap(
+      ([, name, written = '']) => {
+        const before = written.toLowerCase();
+        if (!baseTextsByPath.get(path)?.includes(`- ${name}=${before}\n`)) return [];
+        return `The earlier version read \`${name}: ${written}\` as \`${before}\`. To avoid the restart, write \`${name}: "${before}"\` in cluster.yaml and compile again.`;
+      },
+    );
   });
   return [...new Set(sentences)];
 }

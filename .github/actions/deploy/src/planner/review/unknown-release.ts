@@ -2,7 +2,11 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { knowsLiveSettings } from '#compiler/releases/live-settings.ts';
 import { isOfUnknownSeries, seriesOf } from '#compiler/releases/release-table.ts';
 import { UPDATE_PROGRAM } from '#compiler/releases/unknown-series.ts';
-import { isOverruled, metadataObstacle, newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
+import {
+  isOverruled,
+  metadataObstacle,
+  newerPatchOrEndOfLifeNotice,
+} from '#compiler/releases/upgrade-path.ts';
 import { otherReleasesOf } from '../rules/releases/release-turns.ts';
 import { upgradeWarnings } from '../rules/releases/upgrade.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
@@ -20,10 +24,15 @@ export const unknownReleaseDangers = (view: ClusterView, steps: readonly Step[])
  * Says in a review that the series is unknown, unless `rolloutDangers` does: for an upgrade to that series, or a restart
  * for a setting. A live plan has the sentence in its advice.
  */
-export function unknownSeriesWarning(head: ClusterJson, world: World, steps: readonly Step[]): string[] {
+export function unknownSeriesWarning(
+  head: ClusterJson,
+  world: World,
+  steps: readonly Step[],
+): string[] {
   if (!isOfUnknownSeries(head.version) || steps.length === 0) return [];
 
-  const isMentioned = upgradeWarnings(head, world).length + restartForSettingDangers(head, world, steps).length > 0;
+  const isMentioned =
+    upgradeWarnings(head, world).length + restartForSettingDangers(head, world, steps).length > 0;
   return isMentioned ? [] : newerPatchOrEndOfLifeNotice(head.version);
 }
 
@@ -40,7 +49,11 @@ function overruledRollbackDangers(view: ClusterView, steps: readonly Step[]): st
   ];
 }
 
-function restartForSettingDangers(desired: ClusterJson, world: World, steps: readonly Step[]): string[] {
+function restartForSettingDangers(
+  desired: ClusterJson,
+  world: World,
+  steps: readonly Step[],
+): string[] {
   if (knowsLiveSettings(desired.version)) return [];
 
   const restartsForSetting = ({ action, host: address, service }: Step): boolean => {

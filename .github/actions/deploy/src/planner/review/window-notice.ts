@@ -11,6 +11,10 @@ export function restartWindowNotice(head: ClusterJson, world: World): string[] {
 
   const services = work.nodes.flatMap(({ service }) => service ?? []);
   const when =
-    work.window === FREEZE ? `the end of the freeze (restart_window: ${FREEZE})` : `the window ${work.window}`;
-  return [`Restarting or removing ${countNodesByNoun(services)} waits for ${when}. The rest is deployed at once.`];
+    work.window === FREEZE
+      ? `the end of the freeze (restart_window: ${FREEZE})`
+      : `the window ${work.window}`;
+  return [
+    `Restarting or removing ${countNodesByNoun(services)} waits for ${when}. The rest is deployed at once.`,
+  ];
 }

@@ -36,7 +36,10 @@ export interface PartialRun {
 /** An empty node beside a refused one may lack the same disk, and would write its new data below the mount point. */
 function holdsNodeBack(refusal: Refusal, node: FeNode | BeNode): boolean {
   if (refusal.host !== node.host.address) return false;
-  return refusal.service === node.service.name || (isEmptyNode(node) && refusal.code !== 'E_FILE_MISSING');
+  return (
+    refusal.service === node.service.name ||
+    (isEmptyNode(node) && refusal.code !== 'E_FILE_MISSING')
+  );
 }
 
 function isEmptyNode(node: FeNode | BeNode): boolean {
@@ -60,7 +63,10 @@ export const withoutBlockedParts = memoize((view: ClusterView): PartialRun => {
   const hosts = remainingAddresses(view, refusals, skippedNodes);
 
   const narrowedRequest = { ...request, hosts, skippedNodes };
-  return { view: buildView({ desired, world, progress, request: narrowedRequest }), skipped: refusals };
+  return {
+    view: buildView({ desired, world, progress, request: narrowedRequest }),
+    skipped: refusals,
+  };
 });
 
 /** Returns the chosen machines that are not refused as a whole, and of which not every node is skipped. */
@@ -70,11 +76,15 @@ function remainingAddresses(
   skippedNodeKeys: readonly string[],
 ): Set<string> {
   const hasWorkLeft = (host: CompiledHost): boolean =>
-    hasNoNodes(host) || nodeServicesOf(host).some(({ name }) => !skippedNodeKeys.includes(nodeKey(host.address, name)));
-  const isUndeclared = ({ address }: CompiledHost): boolean => !desired.hosts.some(host => host.address === address);
+    hasNoNodes(host) ||
+    nodeServicesOf(host).some(({ name }) => !skippedNodeKeys.includes(nodeKey(host.address, name)));
+  const isUndeclared = ({ address }: CompiledHost): boolean =>
+    !desired.hosts.some(host => host.address === address);
   const hosts = [...desired.hosts.filter(hasWorkLeft), ...world.leaving_hosts.filter(isUndeclared)];
 
-  const refusedAddresses = new Set(refusals.filter(({ blocks }) => blocks === 'machine').map(({ host }) => host));
+  const refusedAddresses = new Set(
+    refusals.filter(({ blocks }) => blocks === 'machine').map(({ host }) => host),
+  );
   const addresses = hosts
     .map(({ address }) => address)
     .filter(address => !refusedAddresses.has(address) && requestIncludesHost(request, address));
@@ -83,7 +93,9 @@ function remainingAddresses(
 
 /** A data move or a new machine that waits for a person is no failure. All else that a run skips is broken. */
 export const asSkipped = (refusal: Refusal): PostponedChange =>
-  ['E_DATA_MOVED', 'E_FIREWALL_WAITS'].includes(refusal.code) ? refusal : asFailingPostponedChange(refusal);
+  ['E_DATA_MOVED', 'E_FIREWALL_WAITS'].includes(refusal.code)
+    ? refusal
+    : asFailingPostponedChange(refusal);
 
 /**
  * Whether a deploy that skips some nodes may do more than start the others. That needs all of these:
@@ -98,7 +110,9 @@ export const mayChangeTheRest = (view: ClusterView): boolean =>
   pendingVersionChange(view) === null &&
   movedNodes(view).length === 0 &&
   !clonedMachines(view).some(clone => replacesOriginal(view, clone)) &&
-  [...view.leavingFrontends, ...view.leavingBackends].every(node => node.row === null || isDownOrDead(node));
+  [...view.leavingFrontends, ...view.leavingBackends].every(
+    node => node.row === null || isDownOrDead(node),
+  );
 
 /** Whether the FEs find a leader by themselves, as after a restart of the last one. */
 function isElecting(view: ClusterView): boolean {

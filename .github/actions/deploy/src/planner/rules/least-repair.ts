@@ -4,7 +4,14 @@
  */
 
 import { wordsOfSpelledCommand } from '#compiler/base/command-text.ts';
-import { type Advice, anyOf, command, type Remedy, type RemedyPlace, wordsOfRemedy } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  command,
+  type Remedy,
+  type RemedyPlace,
+  wordsOfRemedy,
+} from '#compiler/base/way-out.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { groupBy } from '../../base/group-by.ts';
@@ -55,7 +62,9 @@ export function limitAdvice(view: ClusterView, advice: Advice, troubled: readonl
     return { ...remedy, ...place };
   };
 
-  const ways_out = advice.ways_out.map(way => (way.some(remedy => 'edit' in remedy) ? way : way.map(limitRemedy)));
+  const ways_out = advice.ways_out.map(way =>
+    way.some(remedy => 'edit' in remedy) ? way : way.map(limitRemedy),
+  );
   return anyOf(
     { hint, ways_out },
     changesRelease ? `That deploy also brings ${view.desired.version} to all nodes.` : null,
@@ -64,18 +73,32 @@ export function limitAdvice(view: ClusterView, advice: Advice, troubled: readonl
 
 function findQuotedCommand(hint: string, remedy: Remedy): string | undefined {
   const words = wordsOfRemedy(remedy)?.join(' ');
-  return hint.match(/`[^`]+`/g)?.find(quoted => wordsOfSpelledCommand(quoted.slice(1, -1))?.join(' ') === words);
+  return hint
+    .match(/`[^`]+`/g)
+    ?.find(quoted => wordsOfSpelledCommand(quoted.slice(1, -1))?.join(' ') === words);
 }
 
-function placesToRepair(view: ClusterView, verb: RepairVerb, troubled: readonly Place[]): readonly Place[] {
+function placesToRepair(
+  view: ClusterView,
+  verb: RepairVerb,
+  troubled: readonly Place[],
+): readonly Place[] {
   const downNodes = [...view.frontends, ...view.backends].filter(
-    node => isDown(node) && node.machine !== null && !node.host.maintenance && !wasNodeNeverDeployed(node),
+    node =>
+      isDown(node) &&
+      node.machine !== null &&
+      !node.host.maintenance &&
+      !wasNodeNeverDeployed(node),
   );
-  const startable = downNodes.filter(node => verb === 'deploy' || node.container !== null).map(placeOfNode);
+  const startable = downNodes
+    .filter(node => verb === 'deploy' || node.container !== null)
+    .map(placeOfNode);
 
   // A run waits for a leader, and an election may need every FE.
   const needsFrontends = view.rows === null && (verb === 'start' || verb === 'deploy');
-  const frontends = needsFrontends ? startable.filter(({ service }) => service === 'starrocks-fe') : [];
+  const frontends = needsFrontends
+    ? startable.filter(({ service }) => service === 'starrocks-fe')
+    : [];
   if (verb !== 'start') return troubled.length === 0 ? [] : [...troubled, ...frontends];
 
   // A node that runs waits for others.
@@ -89,7 +112,9 @@ const includesPlace = (outer: Place, inner: Place): boolean =>
 /** Returns the narrowest `--hosts` and `--service` that include these places. */
 function selectionOf({ desired }: ClusterView, places: readonly Place[]): RemedyPlace {
   const hosts = [...new Set(places.map(({ host }) => host))].sort(compareAddresses);
-  const [service, ...otherServices] = new Set<ServiceName | undefined>(places.map(place => place.service));
+  const [service, ...otherServices] = new Set<ServiceName | undefined>(
+    places.map(place => place.service),
+  );
   return {
     ...(hosts.length > 0 && hosts.length < desired.hosts.length && { host: hosts.join(',') }),
     ...(service !== undefined && otherServices.length === 0 && { service }),
@@ -103,7 +128,10 @@ interface AdvisedTrouble {
 }
 
 /** Returns the advice of each trouble, limited to its node. Nodes with the same advice share one command. */
-export function limitAdviceOfTroubles(view: ClusterView, troubles: readonly AdvisedTrouble[]): Advice[] {
+export function limitAdviceOfTroubles(
+  view: ClusterView,
+  troubles: readonly AdvisedTrouble[],
+): Advice[] {
   const placesByKey = new Map<string | null, Place>(
     view.desired.hosts.flatMap(host => [
       [host.address, { host: host.address }] as const,
@@ -129,7 +157,10 @@ export function limitAdviceOfTroubles(view: ClusterView, troubles: readonly Advi
 
 /** Does the same for the findings of a run. */
 export function withLimitedAdvice(view: ClusterView, findings: readonly Deviation[]): Deviation[] {
-  const troubles = findings.map(({ node, hint, ways_out = [] }) => ({ node, advice: { hint, ways_out } }));
+  const troubles = findings.map(({ node, hint, ways_out = [] }) => ({
+    node,
+    advice: { hint, ways_out },
+  }));
   const advice = limitAdviceOfTroubles(view, troubles);
   return findings.map((finding, index) =>
     finding.ways_out === undefined ? finding : { ...finding, ...advice[index] },

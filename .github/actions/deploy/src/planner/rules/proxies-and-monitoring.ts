@@ -5,7 +5,12 @@ import {
   type CompiledHost,
   type ServiceName,
 } from '#compiler/contract/cluster-json.ts';
-import { type ClusterView, requestIncludesHost, requestIncludesService, staleFiles } from '../world/cluster-view.ts';
+import {
+  type ClusterView,
+  requestIncludesHost,
+  requestIncludesService,
+  staleFiles,
+} from '../world/cluster-view.ts';
 import type { Container, ObservedMachine } from '../world/machines/observed-machine.ts';
 import {
   describeContainer,
@@ -58,7 +63,8 @@ function reachedTools(view: ClusterView): Tool[] {
     const machine = view.machines.get(host.address);
     if (machine === undefined) return [];
 
-    const container = machine.containers.find(candidate => candidate.service === service.name) ?? null;
+    const container =
+      machine.containers.find(candidate => candidate.service === service.name) ?? null;
     return { host, service, key, machine, container };
   });
 }
@@ -68,14 +74,18 @@ const chosenTools = (view: ClusterView): Tool[] =>
   reachedTools(view).filter(({ host, service }) => isChosen(view, host.address, service.name));
 
 /** Returns the decision to run the first of these steps that has not failed in this run; null if there is none. */
-function firstUnfailedStep({ progress }: ClusterView, steps: readonly Step[]): PlannerDecision | null {
+function firstUnfailedStep(
+  { progress }: ClusterView,
+  steps: readonly Step[],
+): PlannerDecision | null {
   const hasFailed = ({ host, service }: Step) =>
     progress.abandoned_waits_and_tools?.includes(nodeKey(host ?? '', service ?? ''));
   const step = steps.find(candidate => !hasFailed(candidate));
   if (step === undefined) return null;
 
   const subject = isProxy(step.service ?? '') ? 'client proxy' : 'monitoring';
-  const title = step.action === 'refresh' ? 'refresh files without a restart' : `${step.action} the ${subject}`;
+  const title =
+    step.action === 'refresh' ? 'refresh files without a restart' : `${step.action} the ${subject}`;
   return { kind: 'wave', title, steps: [step], optional: true };
 }
 
@@ -95,12 +105,16 @@ const runsAsDeclared = (tool: Tool): boolean =>
 const isOtherProxyDown = (view: ClusterView, ownAddress: string): boolean =>
   reachedTools(view).some(
     ({ host, service, key }) =>
-      isProxy(service.name) && host.address !== ownAddress && !isNodeResponding(view.world.node_answers, key),
+      isProxy(service.name) &&
+      host.address !== ownAddress &&
+      !isNodeResponding(view.world.node_answers, key),
   );
 
 /** Whether clients depend on this proxy. It is replaced only once the proxies of the other machines answer. */
 const isNeededByClients = (view: ClusterView, { host, service, key }: Tool): boolean =>
-  isProxy(service.name) && isNodeResponding(view.world.node_answers, key) && isOtherProxyDown(view, host.address);
+  isProxy(service.name) &&
+  isNodeResponding(view.world.node_answers, key) &&
+  isOtherProxyDown(view, host.address);
 
 /** Sort key that puts the proxy with the virtual IP last, so that the address moves only once. */
 const virtualIpRank = ({ service, machine }: Tool): number =>
@@ -121,7 +135,9 @@ function keepalivedPeerUpdates(view: ClusterView): Step[] {
 }
 
 export function startProxiesAndMonitoringRule(view: ClusterView): PlannerDecision | null {
-  const due = chosenTools(view).filter(tool => !runsAsDeclared(tool) && !isNeededByClients(view, tool));
+  const due = chosenTools(view).filter(
+    tool => !runsAsDeclared(tool) && !isNeededByClients(view, tool),
+  );
   const steps = due.toSorted((a, b) => virtualIpRank(a) - virtualIpRank(b)).map(startOrReplaceStep);
 
   return firstUnfailedStep(view, [...keepalivedPeerUpdates(view), ...steps]);
@@ -134,9 +150,11 @@ function startOrReplaceStep(tool: Tool): Step {
   const operations = [...uploadIfMissing(host, machine), ...pull, composeUpOperation(tool)];
 
   if (container === null) return nodeStep(tool, 'start', 'it is new there', operations);
-  if (!isRunningOrRestarting(tool)) return nodeStep(tool, 'start', describeContainer(tool), operations);
+  if (!isRunningOrRestarting(tool))
+    return nodeStep(tool, 'start', describeContainer(tool), operations);
 
-  const reason = container.image === image ? 'its definition differs' : `its image is to be ${image}`;
+  const reason =
+    container.image === image ? 'its definition differs' : `its image is to be ${image}`;
   return nodeStep(tool, 'replace', reason, operations);
 }
 
@@ -156,7 +174,11 @@ function awaitMonitoring(view: ClusterView): PlannerDecision | null {
   return awaitTools(view, 'the monitoring answers', monitoring);
 }
 
-function awaitTools(view: ClusterView, reason: string, tools: readonly Tool[]): PlannerDecision | null {
+function awaitTools(
+  view: ClusterView,
+  reason: string,
+  tools: readonly Tool[],
+): PlannerDecision | null {
   const starting = tools.filter(({ key, container }) => {
     const keepsCrashing = isContainerRestarting({ container }) && wasRestartedOften({ container });
     return container !== null && !keepsCrashing && !isNodeResponding(view.world.node_answers, key);
@@ -172,14 +194,17 @@ function awaitTools(view: ClusterView, reason: string, tools: readonly Tool[]): 
  * Removes proxy and monitoring services that cluster.yaml no longer names, after the new ones have started. Their data
  * stays. A proxy is removed only while the proxies on the other machines answer.
  */
-export function removeUndeclaredProxiesAndMonitoringRule(view: ClusterView): PlannerDecision | null {
+export function removeUndeclaredProxiesAndMonitoringRule(
+  view: ClusterView,
+): PlannerDecision | null {
   const declaredKeys = new Set(servicePlacementsOf(view.desired.hosts).tools.map(({ key }) => key));
 
   const steps: Step[] = [];
   for (const host of [...view.desired.hosts, ...view.world.leaving_hosts]) {
     for (const container of view.machines.get(host.address)?.containers ?? []) {
       const name = container.service;
-      if (!isProxyOrMonitoringService(name) || declaredKeys.has(nodeKey(host.address, name))) continue;
+      if (!isProxyOrMonitoringService(name) || declaredKeys.has(nodeKey(host.address, name)))
+        continue;
       if (!isChosen(view, host.address, name)) continue;
       if (isProxy(name) && isOtherProxyDown(view, host.address)) continue;
 
@@ -188,20 +213,35 @@ export function removeUndeclaredProxiesAndMonitoringRule(view: ClusterView): Pla
   }
 
   // Remove keepalived last: HAProxy must close its connections while the virtual IP exists, or clients do not notice.
-  const orderedSteps = steps.toSorted((a, b) => Number(a.service === KEEPALIVED) - Number(b.service === KEEPALIVED));
+  const orderedSteps = steps.toSorted(
+    (a, b) => Number(a.service === KEEPALIVED) - Number(b.service === KEEPALIVED),
+  );
   return firstUnfailedStep(view, orderedSteps);
 }
 
-function removeToolStep(host: CompiledHost, name: AuxiliaryServiceName, container: Container): Step {
+function removeToolStep(
+  host: CompiledHost,
+  name: AuxiliaryServiceName,
+  container: Container,
+): Step {
   const tool = { host, service: { name, digest: container.digest }, container };
-  const dataFolder = container.mount_sources_by_target[AUXILIARY_SERVICE_DATA_FOLDERS[kindOfTool(name)]];
+  const dataFolder =
+    container.mount_sources_by_target[AUXILIARY_SERVICE_DATA_FOLDERS[kindOfTool(name)]];
 
-  const reason = dataFolder === undefined ? 'it is no longer in cluster.yaml' : `its data stays in ${dataFolder}`;
+  const reason =
+    dataFolder === undefined
+      ? 'it is no longer in cluster.yaml'
+      : `its data stays in ${dataFolder}`;
   const retire = retireOperation(tool, dataFolder === undefined ? [] : [dataFolder]);
-  return nodeStep(tool, 'remove', reason, [stopOperation(tool), removeContainerOperation(tool), retire]);
+  return nodeStep(tool, 'remove', reason, [
+    stopOperation(tool),
+    removeContainerOperation(tool),
+    retire,
+  ]);
 }
 
-const kindOfTool = (name: AuxiliaryServiceName) => name.replace('starrocks-', '') as AuxiliaryService['kind'];
+const kindOfTool = (name: AuxiliaryServiceName) =>
+  name.replace('starrocks-', '') as AuxiliaryService['kind'];
 
 /** Replaces files on machines without nodes whose change needs no restart, such as the targets of Prometheus. */
 export function updateFilesOnNodelessMachinesRule(view: ClusterView): PlannerDecision | null {
@@ -214,7 +254,8 @@ export function updateFilesOnNodelessMachinesRule(view: ClusterView): PlannerDec
 
   const steps = view.desired.hosts.flatMap((host): Step[] => {
     const machine = view.machines.get(host.address);
-    if (machine === undefined || !hasNoNodes(host) || !isChosen(view, host.address, null)) return [];
+    if (machine === undefined || !hasNoNodes(host) || !isChosen(view, host.address, null))
+      return [];
     if (waitingProxies.some(proxy => proxy.host === host)) return [];
 
     return refreshFilesSteps(host, machine);

@@ -1,4 +1,12 @@
-import { type Advice, anyOf, byHand, DEPLOY, revertKey, singleWay, way } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  DEPLOY,
+  revertKey,
+  singleWay,
+  way,
+} from '#compiler/base/way-out.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER, sshUserLacksRoot } from '../conditions/access.ts';
@@ -41,7 +49,11 @@ import {
 } from '../world/nodes/node-state.ts';
 import { howToPutPortBack, oldPort } from '../world/nodes/old-port.ts';
 import { adviceForOtherPort, describeOtherPort } from '../world/nodes/other-port.ts';
-import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/nodes/placement.ts';
+import {
+  hasNoNodes,
+  isProxyOrMonitoringService,
+  nodeServicesOf,
+} from '../world/nodes/placement.ts';
 import { machineAddressOfMember } from '../world/nodes/renamed-members.ts';
 import { didForeignStarRocksAnswer, undeclaredMembers } from '../world/nodes/unmatched-members.ts';
 import { planProblem, type Refusal, startProblem } from '../world/refusal.ts';
@@ -97,14 +109,21 @@ export const refusalsOfRun = memoize((view: ClusterView): readonly Refusal[] => 
   const machines = selectedMachines(view);
 
   // If machines belong to another cluster, report only that: their other problems would be about that cluster.
-  const otherClusterProblems = machines.flatMap(machine => unmetConditions(view, machine, [NOT_IN_OTHER_CLUSTER]));
+  const otherClusterProblems = machines.flatMap(machine =>
+    unmetConditions(view, machine, [NOT_IN_OTHER_CLUSTER]),
+  );
   if (otherClusterProblems.length > 0) return otherClusterProblems.map(asBlockingRun);
 
   // The containers of a clone are those of its original, and go when it is emptied.
-  const chosen = machines.filter(reached => !lacksRoot(reached) && findClone(view, reached.host) === undefined);
+  const chosen = machines.filter(
+    reached => !lacksRoot(reached) && findClone(view, reached.host) === undefined,
+  );
   const guards = tasksOfRun(view.request).flatMap(task => GUARDS[task]);
 
-  const problems = [...missingRootProblems(view, machines), ...guards.flatMap(guard => guard(view, chosen))];
+  const problems = [
+    ...missingRootProblems(view, machines),
+    ...guards.flatMap(guard => guard(view, chosen)),
+  ];
   return mergeMovedPortProblems(problems);
 });
 
@@ -137,21 +156,37 @@ const missingData: Guard = view => {
 /** Refuses a new container to a node whose machine lacks a file that it mounts. Other nodes there do not need that file. */
 const missingFiles: Guard = ({ frontends, backends }, chosen) =>
   [...frontends, ...backends].flatMap(node => {
-    if (!node.isSelectedForRun || runsDeclaredContainer(node) || node.machine?.missing_files === undefined) return [];
+    if (
+      !node.isSelectedForRun ||
+      runsDeclaredContainer(node) ||
+      node.machine?.missing_files === undefined
+    )
+      return [];
     if (chosen.every(({ host }) => host !== node.host)) return [];
 
     return missingMountsOf({ ...node, container: null })
       .filter(({ kind }) => kind === 'file')
       .map(({ message, advice }) =>
-        startProblem(node, 'E_FILE_MISSING', `${message} ${MOUNTED_FILES_EXIST.whyItMatters}`, advice),
+        startProblem(
+          node,
+          'E_FILE_MISSING',
+          `${message} ${MOUNTED_FILES_EXIST.whyItMatters}`,
+          advice,
+        ),
       );
   });
 
 /** Returns the chosen nodes whose containers a repair would start with an empty data folder. */
-function nodesStartingWithoutData({ request: { intent }, frontends, backends }: ClusterView): ClusterNode[] {
+function nodesStartingWithoutData({
+  request: { intent },
+  frontends,
+  backends,
+}: ClusterView): ClusterNode[] {
   const startsContainers = intent === 'start' || intent === 'restart' || intent === 'reboot';
-  const startsOnMovedFolder = (node: FeNode | BeNode) => startsContainers && foldersMovedByHand(node).length > 0;
-  const restartsOnLostData = (node: FeNode | BeNode) => intent === 'restart' && isRunningWithLostData(node);
+  const startsOnMovedFolder = (node: FeNode | BeNode) =>
+    startsContainers && foldersMovedByHand(node).length > 0;
+  const restartsOnLostData = (node: FeNode | BeNode) =>
+    intent === 'restart' && isRunningWithLostData(node);
 
   return [...frontends, ...backends].filter(
     node => node.isSelectedForRun && (startsOnMovedFolder(node) || restartsOnLostData(node)),
@@ -166,7 +201,8 @@ function unmetConditions(
 ): readonly Refusal[] {
   const tasks = tasksOnMachine(view.request, { host, machine }, 'all');
   const dueConditions = conditions.filter(({ checkedBefore, appliesTo }) => {
-    const tasksOfCondition = appliesTo === 'fe' ? tasksOnMachine(view.request, { host, machine }, 'fe') : tasks;
+    const tasksOfCondition =
+      appliesTo === 'fe' ? tasksOnMachine(view.request, { host, machine }, 'fe') : tasks;
     return tasksOfCondition.some(task => task === checkedBefore);
   });
 
@@ -188,7 +224,8 @@ function tasksOnMachine(
   const runTask = TASK_BY_INTENT[request.intent];
 
   const startsNode = nodeServicesOf(host).some(({ kind, name, digest }) => {
-    if (!requestIncludesService(request, name) || (appliesTo === 'fe' && kind !== 'fe')) return false;
+    if (!requestIncludesService(request, name) || (appliesTo === 'fe' && kind !== 'fe'))
+      return false;
 
     const container = machine.containers.find(({ service }) => service === name) ?? null;
     const hasDeclaredDefinition = container?.digest === digest;
@@ -217,7 +254,8 @@ interface CachedProblems {
 /** Caches the problems of each observed machine, because the planner asks often and most machines do not change. */
 const problemCache = new WeakMap<ObservedMachine, CachedProblems>();
 
-const unfitMachines: Guard = (view, chosen) => chosen.flatMap(machine => cachedProblemsOfMachine(view, machine));
+const unfitMachines: Guard = (view, chosen) =>
+  chosen.flatMap(machine => cachedProblemsOfMachine(view, machine));
 
 function cachedProblemsOfMachine(view: ClusterView, reached: ReachedMachine): readonly Refusal[] {
   const { host, machine } = reached;
@@ -225,7 +263,8 @@ function cachedProblemsOfMachine(view: ClusterView, reached: ReachedMachine): re
   const leavingHosts = view.world.leaving_hosts;
 
   const cached = problemCache.get(machine);
-  const isCacheValid = cached?.host === host && cached.leavingHosts === leavingHosts && cached.request === request;
+  const isCacheValid =
+    cached?.host === host && cached.leavingHosts === leavingHosts && cached.request === request;
   if (isCacheValid) return cached.problems;
 
   const problems = problemsOfMachine(view, reached);
@@ -278,7 +317,9 @@ function missingRootProblems(view: ClusterView, machines: readonly ReachedMachin
   const exampleByUser = new Map(withoutRoot.map(reached => [reached.host.ssh.user, reached]));
 
   return [...exampleByUser].flatMap(([user, example]) => {
-    const addresses = withoutRoot.filter(({ host }) => host.ssh.user === user).map(({ host }) => host.address);
+    const addresses = withoutRoot
+      .filter(({ host }) => host.ssh.user === user)
+      .map(({ host }) => host.address);
     return unmetConditions(view, example, [HAS_ROOT_RIGHTS]).map(problem => ({
       ...asBlockingRun(problem),
       host: addresses.length === 1 ? problem.host : null,
@@ -291,7 +332,9 @@ function missingRootProblems(view: ClusterView, machines: readonly ReachedMachin
 const clocks: Guard = (view, chosen) => {
   if (!requestIncludesService(view.request, 'starrocks-fe')) return [];
 
-  const [firstProblem] = chosen.flatMap(machine => unmetConditions(view, machine, [CLOCK_MATCHES_FRONTENDS]));
+  const [firstProblem] = chosen.flatMap(machine =>
+    unmetConditions(view, machine, [CLOCK_MATCHES_FRONTENDS]),
+  );
   return firstProblem === undefined ? [] : [asBlockingRun(firstProblem)];
 };
 
@@ -320,19 +363,36 @@ const movedFrontendPorts: Guard = view => {
     const { address } = node.host;
 
     // A leaving FE has the ports of an earlier commit.
-    const hasDeclaredPort = isContainerUpToDate(node) && node.service.ports.query_port === query_port;
+    const hasDeclaredPort =
+      isContainerUpToDate(node) && node.service.ports.query_port === query_port;
     if (atOtherQueryPort.includes(node) && node.isSelectedForRun && !hasDeclaredPort) {
       const message = `The FE of ${address} is healthy but does not answer on query_port ${query_port}.`;
-      return [planProblem('E_FE_PORT_MOVED', address, message, adviceToPutPortBack('query_port', null))];
+      return [
+        planProblem('E_FE_PORT_MOVED', address, message, adviceToPutPortBack('query_port', null)),
+      ];
     }
 
     if (node.row !== null && node.row.edit_log_port !== edit_log_port)
-      return [planProblem('E_FE_PORT_MOVED', address, describeOtherPort(view, node.row), adviceForOtherPort(view))];
+      return [
+        planProblem(
+          'E_FE_PORT_MOVED',
+          address,
+          describeOtherPort(view, node.row),
+          adviceForOtherPort(view),
+        ),
+      ];
 
     const registeredPort = Number(node.row?.raw_columns['HttpPort'] ?? 0);
     if (registeredPort <= 0 || registeredPort === http_port) return [];
     const message = `The FE of ${address} is registered with http_port ${registeredPort}, and cluster.yaml says ${http_port}.`;
-    return [planProblem('E_FE_PORT_MOVED', address, message, adviceToPutPortBack('http_port', registeredPort))];
+    return [
+      planProblem(
+        'E_FE_PORT_MOVED',
+        address,
+        message,
+        adviceToPutPortBack('http_port', registeredPort),
+      ),
+    ];
   });
 };
 
@@ -349,14 +409,26 @@ const movedJournalPort: Guard = ({ rows, request, frontends }) => {
     if (portInName === undefined || Number(portInName) === declaredPort) return [];
 
     const message = `The metadata on ${host.address} has edit_log_port ${portInName}, and cluster.yaml says ${declaredPort}.`;
-    return planProblem('E_FE_PORT_MOVED', host.address, message, way`${oldPort('edit_log_port', Number(portInName))}.`);
+    return planProblem(
+      'E_FE_PORT_MOVED',
+      host.address,
+      message,
+      way`${oldPort('edit_log_port', Number(portInName))}.`,
+    );
   });
 };
 
 /** Refuses to deploy beside a node's container that neither cluster.yaml nor its history in git names. */
-function undeclaredContainerProblems(view: ClusterView, { host, machine }: ReachedMachine): Refusal[] {
-  const formerDeclarations = view.world.leaving_hosts.filter(({ address }) => address === host.address);
-  const knownNames = new Set<string>([host, ...formerDeclarations].flatMap(nodeServicesOf).map(({ name }) => name));
+function undeclaredContainerProblems(
+  view: ClusterView,
+  { host, machine }: ReachedMachine,
+): Refusal[] {
+  const formerDeclarations = view.world.leaving_hosts.filter(
+    ({ address }) => address === host.address,
+  );
+  const knownNames = new Set<string>(
+    [host, ...formerDeclarations].flatMap(nodeServicesOf).map(({ name }) => name),
+  );
   const undeclared = machine.containers.filter(
     ({ service }) => !knownNames.has(service) && !isProxyOrMonitoringService(service),
   );
@@ -378,10 +450,14 @@ function undeclaredContainerProblems(view: ClusterView, { host, machine }: Reach
 const emptyBackendsUnderOtherName: Guard = view =>
   view.backends.flatMap(node => {
     const { host, service, row } = node;
-    if (row?.registered_host === undefined || node.machine === null || clusterIdOf(node) !== null) return [];
+    if (row?.registered_host === undefined || node.machine === null || clusterIdOf(node) !== null)
+      return [];
 
     const message = `${service.name} on ${host.address} is registered as ${row.registered_host}, and has no data there.`;
-    const renameHost = byHand('other', `\`${renameHostSql('BACKEND', row.registered_host, host.address)}\``);
+    const renameHost = byHand(
+      'other',
+      `\`${renameHostSql('BACKEND', row.registered_host, host.address)}\``,
+    );
     const advice = way`Give it the address of cluster.yaml, ${renameHost}, and ${DEPLOY}.`;
     return [planProblem('E_RENAMED', host.address, message, advice)];
   });
@@ -438,13 +514,21 @@ function storageMismatchProblems(view: ClusterView): readonly Refusal[] {
     const message = usesObjectStorage
       ? 'The cluster keeps its data on object storage, but cluster.yaml has no `shared_data`.'
       : 'The cluster keeps its data on BEs, but cluster.yaml has `shared_data`.';
-    const revert = revertKey('shared_data', usesObjectStorage ? 'put `shared_data` back' : 'delete `shared_data`');
+    const revert = revertKey(
+      'shared_data',
+      usesObjectStorage ? 'put `shared_data` back' : 'delete `shared_data`',
+    );
     const advice = way`${revert}. A cluster cannot change this: bootstrap a new one on other machines, and copy the tables.`;
     return [planProblem('E_OTHER_STORAGE', frontendWithMetadata.host.address, message, advice)];
   }
 
   const volume = view.rows?.volume;
-  if (declaredStorage === undefined || volume == null || volume.location === declaredStorage.location) return [];
+  if (
+    declaredStorage === undefined ||
+    volume == null ||
+    volume.location === declaredStorage.location
+  )
+    return [];
 
   const message = `The cluster keeps its data in ${volume.location}, but cluster.yaml says ${declaredStorage.location}.`;
   const advice = way`${revertKey('shared_data.location', 'put the old location back')}: a deploy moves no data between buckets. For another one, bootstrap a new cluster, and copy the tables.`;

@@ -7,12 +7,18 @@ import type { PlannerDecision, PostponedChange, Step } from '../world/step.ts';
 /** A planner rule: returns what to do next in the cluster, or null to let the next rule decide. */
 export type Rule = (view: ClusterView) => PlannerDecision | null;
 
-export const runStepsDecisionOrNull = (title: string, steps: readonly Step[]): PlannerDecision | null =>
-  steps.length > 0 ? { kind: 'wave', title, steps } : null;
+export const runStepsDecisionOrNull = (
+  title: string,
+  steps: readonly Step[],
+): PlannerDecision | null => (steps.length > 0 ? { kind: 'wave', title, steps } : null);
 
 /** Builds a refusal of the whole run, whose cause is at this node. */
-export const nodeProblem = (node: ClusterNode, code: Problem['code'], message: string, advice: Advice): Refusal =>
-  planProblem(code, node.host.address, message, advice);
+export const nodeProblem = (
+  node: ClusterNode,
+  code: Problem['code'],
+  message: string,
+  advice: Advice,
+): Refusal => planProblem(code, node.host.address, message, advice);
 
 /** Ends the run before its first step if there are problems. */
 export const refuseIfAnyProblems = (problems: readonly Refusal[]): PlannerDecision | null =>
@@ -40,7 +46,10 @@ export const postponeChanges = (problems: readonly PostponedChange[]): PlannerDe
  * Tries the rules in order, and returns the first decision that does not postpone. If there is none, returns all
  * postponed changes as one decision, or null if no rule has decided anything.
  */
-export function firstDecisionOfRules(rules: readonly Rule[], view: ClusterView): PlannerDecision | null {
+export function firstDecisionOfRules(
+  rules: readonly Rule[],
+  view: ClusterView,
+): PlannerDecision | null {
   const postponed: PostponedChange[] = [];
 
   for (const rule of rules) {

@@ -39,7 +39,9 @@ export const machineStep = (
   outage: string | null = null,
 ): Step => ({ action, host, service: null, reason, operations, gates, outage });
 
-export const composeUpOperation = (node: ServiceOnHost): Extract<Operation, { readonly kind: 'activate' }> => ({
+export const composeUpOperation = (
+  node: ServiceOnHost,
+): Extract<Operation, { readonly kind: 'activate' }> => ({
   kind: 'activate',
   host: node.host.address,
   service: node.service.name,
@@ -70,9 +72,15 @@ export const observedContainerRef = (node: ServiceOnHost) => ({
 });
 
 /** Restarts the existing container, without applying any change from cluster.yaml. */
-export const restartOperation = (node: ClusterNode): Operation => ({ kind: 'restart', ...observedContainerRef(node) });
+export const restartOperation = (node: ClusterNode): Operation => ({
+  kind: 'restart',
+  ...observedContainerRef(node),
+});
 
-export const stopOperation = (node: ServiceOnHost): Operation => ({ kind: 'stop', ...observedContainerRef(node) });
+export const stopOperation = (node: ServiceOnHost): Operation => ({
+  kind: 'stop',
+  ...observedContainerRef(node),
+});
 
 export const stopIfPresent = (node: ServiceOnHost): Operation[] =>
   node.container === null ? [] : [stopOperation(node)];
@@ -83,7 +91,10 @@ export const asideMetadataOperation = ({ host }: ServiceOnHost, reason: string):
   reason,
 });
 
-export const retireOperation = (node: ServiceOnHost, folders: readonly string[] = []): Operation => ({
+export const retireOperation = (
+  node: ServiceOnHost,
+  folders: readonly string[] = [],
+): Operation => ({
   kind: 'retire',
   host: node.host.address,
   service: node.service.name,

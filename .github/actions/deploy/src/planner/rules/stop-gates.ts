@@ -1,6 +1,12 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import type { BeNode, ClusterView, FeNode, RunRequest } from '../world/cluster-view.ts';
-import { allBackends, allFrontends, holdsNoTablets, isComputeNode, isFrontend } from '../world/cluster-view.ts';
+import {
+  allBackends,
+  allFrontends,
+  holdsNoTablets,
+  isComputeNode,
+  isFrontend,
+} from '../world/cluster-view.ts';
 import type { SafetyGate } from '../world/gates/gates.ts';
 import { whyAnyGateFails } from '../world/gates/gates.ts';
 import { tabletsLosingQuorum } from '../world/gates/needed-replicas.ts';
@@ -25,7 +31,9 @@ export function gatesToStop(nodes: readonly (FeNode | BeNode)[]): SafetyGate[] {
   const computeNodes = backends.filter(isComputeNode);
 
   return [
-    ...frontendKeys.map(key => ({ kind: 'quorum-without', node: key, alongside: frontendKeys }) as const),
+    ...frontendKeys.map(
+      key => ({ kind: 'quorum-without', node: key, alongside: frontendKeys }) as const,
+    ),
     ...(backendsWithTablets.length === 0 ? [] : [gateToStopBackends(backendsWithTablets)]),
     ...(computeNodes.length === 0 ? [] : [gateToStopComputeNodes(computeNodes)]),
   ];
@@ -56,7 +64,8 @@ export const stopsWholeCluster = ({ intent, hosts, service }: RunRequest): boole
 
 /** Whether the cluster may need this node, and nothing in the wave that stops it says otherwise. */
 function lacksGate(view: ClusterView, node: FeNode | BeNode, steps: readonly Step[]): boolean {
-  const permitsStop = (gate: SafetyGate) => GATES_THAT_PERMIT_A_STOP.has(gate.kind) && namesNode(gate, node.key);
+  const permitsStop = (gate: SafetyGate) =>
+    GATES_THAT_PERMIT_A_STOP.has(gate.kind) && namesNode(gate, node.key);
   if (steps.some(({ gates }) => gates.some(permitsStop))) return false;
 
   // An outage needs `allow_outage` instead of a gate, and the leader may stop with it.
@@ -75,13 +84,21 @@ export function withGuardedStops(view: ClusterView, decision: PlannerDecision): 
   if (decision.kind !== 'wave' || stopsWholeCluster(view.request)) return decision;
 
   const stoppedKeys = stoppedNodes(decision.steps.flatMap(({ operations }) => operations));
-  const nodesToStop = [...allFrontends(view), ...allBackends(view)].filter(({ key }) => stoppedKeys.has(key));
+  const nodesToStop = [...allFrontends(view), ...allBackends(view)].filter(({ key }) =>
+    stoppedKeys.has(key),
+  );
   const ungatedNode = nodesToStop.find(node => lacksGate(view, node, decision.steps));
 
   const addedGates = ungatedNode === undefined ? [] : gatesToStop(nodesToStop);
   const gateFailure = whyAnyGateFails(addedGates, view);
   if (ungatedNode !== undefined && gateFailure !== null)
-    return waitOrPostpone(view, ungatedNode, gateFailure, `${ungatedNode.service.kind}_ready`, 'stopped');
+    return waitOrPostpone(
+      view,
+      ungatedNode,
+      gateFailure,
+      `${ungatedNode.service.kind}_ready`,
+      'stopped',
+    );
 
   const steps = decision.steps.map(step =>
     withOutageOfNeededBackends(view, { ...step, gates: [...step.gates, ...addedGates] }),
@@ -93,9 +110,14 @@ export function withGuardedStops(view: ClusterView, decision: PlannerDecision): 
 function withOutageOfNeededBackends(view: ClusterView, step: Step): Step {
   if (step.outage !== null) return step;
 
-  const stoppedKeys = step.gates.flatMap(gate => (gate.kind === 'replicas-without' ? gate.nodes : []));
+  const stoppedKeys = step.gates.flatMap(gate =>
+    gate.kind === 'replicas-without' ? gate.nodes : [],
+  );
   const affectedTables = tablesOfGroups(tabletsLosingQuorum(view, new Set(stoppedKeys)));
   if (affectedTables.length === 0) return step;
 
-  return { ...step, outage: `${abbreviateList(affectedTables, 3)}: too few healthy replicas remain` };
+  return {
+    ...step,
+    outage: `${abbreviateList(affectedTables, 3)}: too few healthy replicas remain`,
+  };
 }

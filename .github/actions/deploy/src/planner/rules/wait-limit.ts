@@ -17,7 +17,8 @@ export function waitUntil(
   }[] = [],
 ): Extract<PlannerDecision, { kind: 'wait' }> {
   // An FE loads its catalog before it answers, so its limit grows with the catalog.
-  const catalogSeconds = timeoutKey === 'fe_ready' ? OVERLOAD_FACTOR * catalogLoadSeconds(view.world) : 0;
+  const catalogSeconds =
+    timeoutKey === 'fe_ready' ? OVERLOAD_FACTOR * catalogLoadSeconds(view.world) : 0;
 
   return {
     kind: 'wait',

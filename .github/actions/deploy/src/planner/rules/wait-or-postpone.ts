@@ -13,8 +13,15 @@ import {
 import type { GateNodes } from '../world/gates/gate-subjects.ts';
 import { findStopObstacle } from '../world/gates/stopping-backends.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
-import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../world/nodes/blacklists.ts';
-import { adviceForAbsentMachine, adviceForUnhealthyMember, DIAGNOSE } from '../world/nodes/node-advice.ts';
+import {
+  blacklistEntriesForBackend,
+  frontendsWithUnknownBlacklist,
+} from '../world/nodes/blacklists.ts';
+import {
+  adviceForAbsentMachine,
+  adviceForUnhealthyMember,
+  DIAGNOSE,
+} from '../world/nodes/node-advice.ts';
 import { isContainerRunning, isServing, lacksData } from '../world/nodes/node-state.ts';
 import { type Refusal, stopProblem } from '../world/refusal.ts';
 import { awaitsTabletReport } from '../world/replicas/other-replicas.ts';
@@ -41,13 +48,21 @@ export function waitOrPostpone(
   const recoveringNodes = [...view.frontends, ...view.backends].filter(isRecovering);
 
   const waitMayHelp = recoveringNodes.length > 0 || mayBlacklistsSettle(view);
-  if (!waitMayHelp) return postponeChanges([closedGateProblem(view, node, reason, actionParticiple)]);
+  if (!waitMayHelp)
+    return postponeChanges([closedGateProblem(view, node, reason, actionParticiple)]);
 
-  return { ...waitUntil(view, timeoutKey, `${node.key} may be ${actionParticiple}`, recoveringNodes), service: null };
+  return {
+    ...waitUntil(view, timeoutKey, `${node.key} may be ${actionParticiple}`, recoveringNodes),
+    service: null,
+  };
 }
 
 /** Returns a wait until the replicas are read or repaired. Its time limit starts again with each repaired tablet. */
-export function awaitReplicas(view: ClusterView, reason: string, obstacle: string): PlannerDecision {
+export function awaitReplicas(
+  view: ClusterView,
+  reason: string,
+  obstacle: string,
+): PlannerDecision {
   const unhealthy = countUnhealthyTablets(view.world.replicas);
   return {
     ...waitUntil(view, 'be_ready', reason),
@@ -63,15 +78,23 @@ export function awaitReplicasBeforeStop(
   actionParticiple = 'restarted',
 ): PlannerDecision | null {
   const obstacle = findStopObstacle(view, gate);
-  const waitMayHelp = obstacle?.kind === 'unread' || (obstacle?.kind === 'unhealthy' && !isBlacklistedOnPurpose(view));
+  const waitMayHelp =
+    obstacle?.kind === 'unread' ||
+    (obstacle?.kind === 'unhealthy' && !isBlacklistedOnPurpose(view));
   if (!waitMayHelp) return null;
 
-  return awaitReplicas(view, `${abbreviateList(gate.nodes, 3)} may be ${actionParticiple}`, obstacle.reason);
+  return awaitReplicas(
+    view,
+    `${abbreviateList(gate.nodes, 3)} may be ${actionParticiple}`,
+    obstacle.reason,
+  );
 }
 
 /** Whether the node serves but does not count yet, for a reason that needs no person. */
 const mayCatchUp = (view: ClusterView, node: FeNode | BeNode): boolean =>
-  isFrontend(node) ? whyNodeDoesNotCount(view, node)?.check.frontendLoses === 'vote' : awaitsTabletReport(node);
+  isFrontend(node)
+    ? whyNodeDoesNotCount(view, node)?.check.frontendLoses === 'vote'
+    : awaitsTabletReport(node);
 
 /**
  * Whether a run or a person keeps a working BE blacklisted. It misses every new write, so waiting cannot make its
@@ -80,7 +103,8 @@ const mayCatchUp = (view: ClusterView, node: FeNode | BeNode): boolean =>
 const isBlacklistedOnPurpose = (view: ClusterView): boolean =>
   blacklistedBackends(view).some(
     node =>
-      isServing(node) && blacklistEntriesForBackend(view.world, node).some(({ addedBy }) => addedBy !== 'starrocks'),
+      isServing(node) &&
+      blacklistEntriesForBackend(view.world, node).some(({ addedBy }) => addedBy !== 'starrocks'),
   );
 
 /**
@@ -90,7 +114,8 @@ const mayBlacklistsSettle = (view: ClusterView): boolean =>
   frontendsWithUnknownBlacklist(view.world).length > 0 ||
   blacklistedBackends(view).some(
     node =>
-      isServing(node) && blacklistEntriesForBackend(view.world, node).some(({ addedBy }) => addedBy === 'starrocks'),
+      isServing(node) &&
+      blacklistEntriesForBackend(view.world, node).some(({ addedBy }) => addedBy === 'starrocks'),
   );
 
 /** Like `waitOrPostpone`, for several nodes. The first node must be the one most likely to pass its safety check. */
@@ -106,7 +131,9 @@ export function waitOrPostponeNodes<N extends ClusterNode>(
   const decision = waitOrPostpone(view, first, reasonOf(first), 'be_ready', actionParticiple);
   if (decision.kind !== 'blocked') return decision;
 
-  return postponeChanges(nodes.map(node => closedGateProblem(view, node, reasonOf(node), actionParticiple)));
+  return postponeChanges(
+    nodes.map(node => closedGateProblem(view, node, reasonOf(node), actionParticiple)),
+  );
 }
 
 function closedGateProblem(
@@ -117,11 +144,13 @@ function closedGateProblem(
 ): Refusal {
   const frontends = allFrontends(view);
   const backends = allBackends(view);
-  const sameKindFirst = node.service.kind === 'fe' ? [...frontends, ...backends] : [...backends, ...frontends];
+  const sameKindFirst =
+    node.service.kind === 'fe' ? [...frontends, ...backends] : [...backends, ...frontends];
   const otherNodes = sameKindFirst.filter(other => other !== node);
 
   const advice =
-    adviceForUnhealthyMember(view, otherNodes) ?? (view.rows === null ? DIAGNOSE : adviceForTooFewNodes(view, node));
+    adviceForUnhealthyMember(view, otherNodes) ??
+    (view.rows === null ? DIAGNOSE : adviceForTooFewNodes(view, node));
   const message = `${node.service.name} on ${node.host.address} cannot be ${actionParticiple} now: ${reason}.`;
   return stopProblem(node, 'E_GATE', message, advice);
 }

@@ -1,5 +1,9 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
-import { type BackupSettings, backupOverdueSeconds, type ClusterJson } from '#compiler/contract/cluster-json.ts';
+import {
+  type BackupSettings,
+  backupOverdueSeconds,
+  type ClusterJson,
+} from '#compiler/contract/cluster-json.ts';
 import { describeMissingBackupRoles } from '../world/by-sql/backup-roles.ts';
 import type { ClusterStatusRows } from '../world/nodes/status-rows.ts';
 import type { Deviation } from './deviation.ts';
@@ -22,21 +26,33 @@ interface ReportedBackup {
 
 /** The newest complete backup, and the newest that has passed a test restore. Null says that the bucket has none. */
 export type NewestBackups =
-  | { readonly known: true; readonly last: ReportedBackup | null; readonly last_tested: ReportedBackup | null }
+  | {
+      readonly known: true;
+      readonly last: ReportedBackup | null;
+      readonly last_tested: ReportedBackup | null;
+    }
   | { readonly known: false; readonly reason: string };
 
 /** @param backups the newest first */
 export function newestBackups(backups: readonly ObservedBackup[], now: Date): NewestBackups {
   const [last] = backups;
   const lastTested = backups.find(backup => backup.passedTestRestore);
-  return { known: true, last: toReportedBackup(last, now), last_tested: toReportedBackup(lastTested, now) };
+  return {
+    known: true,
+    last: toReportedBackup(last, now),
+    last_tested: toReportedBackup(lastTested, now),
+  };
 }
 
 function toReportedBackup(backup: ObservedBackup | undefined, now: Date): ReportedBackup | null {
   if (backup === undefined) return null;
 
   const ageMs = Math.max(0, now.getTime() - backup.startedAt.getTime());
-  return { name: backup.name, started: backup.startedAt.toISOString(), age_seconds: Math.floor(ageMs / 1000) };
+  return {
+    name: backup.name,
+    started: backup.startedAt.toISOString(),
+    age_seconds: Math.floor(ageMs / 1000),
+  };
 }
 
 /** Describes the age of the last backup, and of the last one that passed a test restore. */
@@ -48,7 +64,9 @@ export function describeBackupAge(backups: NewestBackups): string {
 
   const ageOf = ({ age_seconds }: ReportedBackup) => `${roughDuration(age_seconds)} old`;
   const testedClause =
-    tested === null ? 'and none has passed a test restore' : `and the last tested one ${ageOf(tested)}`;
+    tested === null
+      ? 'and none has passed a test restore'
+      : `and the last tested one ${ageOf(tested)}`;
   return `The last backup is ${ageOf(last)}, ${testedClause}.`;
 }
 
@@ -62,7 +80,8 @@ export function lateBackupDeviations(
   now: Date,
 ): Deviation[] {
   const isOverdue = (backup: ObservedBackup | undefined, period: string): boolean =>
-    backup === undefined || now.getTime() - backup.startedAt.getTime() > 1000 * backupOverdueSeconds(period);
+    backup === undefined ||
+    now.getTime() - backup.startedAt.getTime() > 1000 * backupOverdueSeconds(period);
   const [last] = backups;
   const lastTested = backups.find(backup => backup.passedTestRestore);
 

@@ -74,7 +74,8 @@ export const isHealthTrouble = ({ health, in_maintenance }: Deviation): boolean 
 export const needsDecision = ({ needs_decision }: Deviation): boolean => needs_decision === true;
 
 /** Whether the deviation only says that something could not be read, and so was not judged. */
-export const isUnreadFact = ({ kind }: Deviation): boolean => kind === 'health-unread' || kind === 'settings-unread';
+export const isUnreadFact = ({ kind }: Deviation): boolean =>
+  kind === 'health-unread' || kind === 'settings-unread';
 
 /** Deviations that a pending change would fix. All others mean that a node does not work. */
 const FIXED_BY_A_CHANGE: ReadonlySet<Deviation['kind']> = new Set<DeviationKind>([
@@ -101,7 +102,8 @@ export const demoteExpectedDeviationsToWarnings = (
   changes: readonly Change[],
 ): readonly Deviation[] =>
   deviations.map(deviation => {
-    const isExpected = FIXED_BY_A_CHANGE.has(deviation.kind) && changes.some(isAboutHostOf(deviation));
+    const isExpected =
+      FIXED_BY_A_CHANGE.has(deviation.kind) && changes.some(isAboutHostOf(deviation));
     return isExpected ? { ...deviation, severity: 'warning' } : deviation;
   });
 
@@ -109,4 +111,6 @@ export const demoteExpectedDeviationsToWarnings = (
 export const isAboutHostOf =
   ({ node }: Deviation) =>
   ({ host }: Change): boolean =>
-    host !== null && node !== null && (node.startsWith(`${host}/`) || node.startsWith(`${bracketIpv6(host)}:`));
+    host !== null &&
+    node !== null &&
+    (node.startsWith(`${host}/`) || node.startsWith(`${bracketIpv6(host)}:`));

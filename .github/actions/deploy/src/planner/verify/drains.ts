@@ -17,10 +17,18 @@ import type { BeNode, ClusterView } from '../world/cluster-view.ts';
 import type { BeData } from '../world/disks/node-data.ts';
 import { backendsAcceptingTablets } from '../world/gates/giving-up-replicas.ts';
 import { memberEndpoint } from '../world/nodes/member-rows.ts';
-import { ADD_MACHINE_FOR_DRAIN, adviceForDrain, reviveLeavingNode } from '../world/nodes/node-advice.ts';
+import {
+  ADD_MACHINE_FOR_DRAIN,
+  adviceForDrain,
+  reviveLeavingNode,
+} from '../world/nodes/node-advice.ts';
 import { isServing } from '../world/nodes/node-state.ts';
 import type { BackendRow } from '../world/nodes/status-rows.ts';
-import { COLOCATE_SETTINGS, type DrainHold, type TableInDatabase } from '../world/replicas/drain-facts.ts';
+import {
+  COLOCATE_SETTINGS,
+  type DrainHold,
+  type TableInDatabase,
+} from '../world/replicas/drain-facts.ts';
 import { qualifiedTableName, tableNameForSql } from '../world/replicas/replica-map.ts';
 import type { Deviation } from './deviation.ts';
 import { roughDuration } from './time-span.ts';
@@ -35,9 +43,16 @@ export function drainDeviation(view: ClusterView, node: BeNode, row: BackendRow)
   const facts = view.rows?.drains;
 
   const isMoving = facts?.known === true && facts.value.is_copying && holds.length === 0;
-  const progress = describeProgress(row.tablet_num, node.machine?.be[node.service.name]?.drain, isMoving);
-  const heldBy = holds.length === 0 ? '' : `, held by ${joinWithAnd(holds.map(({ kind }) => HOLD_NAMES[kind]))}`;
-  const isEndless = holds.some(hold => hold.kind === 'last-replicas' && hold.tables.some(isInternal));
+  const progress = describeProgress(
+    row.tablet_num,
+    node.machine?.be[node.service.name]?.drain,
+    isMoving,
+  );
+  const heldBy =
+    holds.length === 0 ? '' : `, held by ${joinWithAnd(holds.map(({ kind }) => HOLD_NAMES[kind]))}`;
+  const isEndless = holds.some(
+    hold => hold.kind === 'last-replicas' && hold.tables.some(isInternal),
+  );
 
   return {
     kind: 'draining',
@@ -78,7 +93,11 @@ function describeProgress(tabletsLeft: number, drain: BeData['drain'], isMoving:
  * Says what holds the drain of a BE, and what ends that. Returns null if the BE is empty, or this run has not looked.
  * @param finish removes the BE once it is empty: `deploy again`
  */
-export function explainDrain(view: ClusterView, row: BackendRow, finish: RemedyPhrase): Advice | null {
+export function explainDrain(
+  view: ClusterView,
+  row: BackendRow,
+  finish: RemedyPhrase,
+): Advice | null {
   const facts = view.rows?.drains;
   if (facts === undefined || row.tablet_num === 0) return null;
 
@@ -93,7 +112,8 @@ export function explainDrain(view: ClusterView, row: BackendRow, finish: RemedyP
   }
 
   const waitAndFinish = way`${waiting('wait')}, and ${finish}: the BE is removed once it holds no tablet.`;
-  if (!facts.known) return anyOf(waitAndFinish, `It is unknown whether anything holds the drain: ${facts.reason}.`);
+  if (!facts.known)
+    return anyOf(waitAndFinish, `It is unknown whether anything holds the drain: ${facts.reason}.`);
 
   const { is_copying, clone_error } = facts.value;
   if (is_copying) return waitAndFinish;
@@ -107,7 +127,9 @@ export function explainDrain(view: ClusterView, row: BackendRow, finish: RemedyP
   return anyOf(
     waitAndFinish,
     whyIdle,
-    canBeRevived ? anyOf('Only a working BE can hand over a last replica.', reviveLeavingNode(node)) : null,
+    canBeRevived
+      ? anyOf('Only a working BE can hand over a last replica.', reviveLeavingNode(node))
+      : null,
     adviceForTooFewMachines(view),
   );
 }
@@ -117,15 +139,23 @@ function adviceForTooFewMachines(view: ClusterView): Advice | null {
   const { table_replication } = view.world;
   if (!table_replication.known) return ADD_MACHINE_FOR_DRAIN;
 
-  const machineCount = new Set(backendsAcceptingTablets(view, []).map(({ host }) => host.address)).size;
-  const tables = table_replication.value.filter(({ most_replicas }) => most_replicas > machineCount);
+  const machineCount = new Set(backendsAcceptingTablets(view, []).map(({ host }) => host.address))
+    .size;
+  const tables = table_replication.value.filter(
+    ({ most_replicas }) => most_replicas > machineCount,
+  );
   if (tables.length === 0) return null;
 
   const names = abbreviateList(tables.map(qualifiedTableName), MAX_NAMED_TABLES);
   return way`Only ${plural(machineCount, 'machine')} can take tablets, which is too few for ${names}: ${worded({ edit: 'add-host' }, 'add a machine')}.`;
 }
 
-function adviceForHold(view: ClusterView, row: BackendRow, node: BeNode | undefined, hold: DrainHold): Advice {
+function adviceForHold(
+  view: ClusterView,
+  row: BackendRow,
+  node: BeNode | undefined,
+  hold: DrainHold,
+): Advice {
   switch (hold.kind) {
     case 'transactions':
       return anyOf(
@@ -139,11 +169,17 @@ function adviceForHold(view: ClusterView, row: BackendRow, node: BeNode | undefi
     case 'last-replicas':
       return anyOf(
         `This dead BE has the last replica of tablets of ${abbreviateList(hold.tables.map(qualifiedTableName), MAX_NAMED_TABLES)}.`,
-        node === undefined ? way`${byHand('reconnect', 'start the BE again')}.` : reviveLeavingNode(node),
+        node === undefined
+          ? way`${byHand('reconnect', 'start the BE again')}.`
+          : reviveLeavingNode(node),
         ...adviceToGiveUp(hold.tables),
       );
     case 'recycle-bin':
-      return adviceForRecycleBin(row, hold.tablet_count, holdsOf(view, row).length === 1 ? 'alone' : 'with-others');
+      return adviceForRecycleBin(
+        row,
+        hold.tablet_count,
+        holdsOf(view, row).length === 1 ? 'alone' : 'with-others',
+      );
   }
 }
 
@@ -152,9 +188,14 @@ const SHORT_QUIET_SECONDS = 30;
 const feConfLine = (name: string, value: number | boolean): RemedyPhrase =>
   worded({ edit: 'set', key: `fe_conf.${name}`, value }, `\`${name}: ${value}\` under \`fe_conf\``);
 
-function adviceForColocated(view: ClusterView, tables: readonly string[], quietSeconds: number | null): Advice {
+function adviceForColocated(
+  view: ClusterView,
+  tables: readonly string[],
+  quietSeconds: number | null,
+): Advice {
   const subject = `StarRocks moves the colocated tables (${abbreviateList(tables, MAX_NAMED_TABLES)})`;
-  if (quietSeconds === null) return way`${subject} only with ${feConfLine(COLOCATE_SETTINGS.isOff, false)}.`;
+  if (quietSeconds === null)
+    return way`${subject} only with ${feConfLine(COLOCATE_SETTINGS.isOff, false)}.`;
 
   const when = `${subject} once no BE has started or stopped for ${roughDuration(quietSeconds)}`;
   return anyOf(
@@ -175,7 +216,9 @@ function adviceToGiveUp(tables: readonly TableInDatabase[]): (Advice | string | 
   const dropUserTables = phrase`check that a backup has your tables, ${byHand('drop-tables', 'remove them with `DROP TABLE … FORCE`')}`;
 
   return [
-    hasUserTables ? way`If the BE is gone for good, ${dropUserTables}, and ${RESTORE_TABLES}.` : null,
+    hasUserTables
+      ? way`If the BE is gone for good, ${dropUserTables}, and ${RESTORE_TABLES}.`
+      : null,
     internal.length > 0
       ? way`If the BE is gone for good, run ${byHand('drop-tables', statements)} StarRocks then creates its own tables again, empty.`
       : null,
@@ -185,24 +228,34 @@ function adviceToGiveUp(tables: readonly TableInDatabase[]): (Advice | string | 
   ];
 }
 
-function adviceForExpiry({ kept_seconds: { replaced, dropped } }: Extract<DrainHold, { kind: 'expiry' }>): Advice {
+function adviceForExpiry({
+  kept_seconds: { replaced, dropped },
+}: Extract<DrainHold, { kind: 'expiry' }>): Advice {
   return anyOf(
     way`No table has a replica on this BE any more: ${waiting('wait')} until the rest expires from the recycle bin.`,
     replaced === null
       ? null
       : `A partition that INSERT OVERWRITE or a view's refresh has replaced expires after ${roughDuration(replaced)}.`,
-    dropped === null ? null : `A dropped table or partition expires after ${roughDuration(dropped)}.`,
+    dropped === null
+      ? null
+      : `A dropped table or partition expires after ${roughDuration(dropped)}.`,
   );
 }
 
 /** FORCE skips StarRocks' check for last replicas, so it is advised only if no table has anything left on the BE. */
-function adviceForRecycleBin(row: BackendRow, tablets: number, company: 'alone' | 'with-others'): Advice {
+function adviceForRecycleBin(
+  row: BackendRow,
+  tablets: number,
+  company: 'alone' | 'with-others',
+): Advice {
   const explanation = `The BE has ${plural(tablets, 'tablet')} that no table lists. By default, the recycle bin keeps a replaced partition for 30 minutes, and what was dropped for a day`;
   const statement = `ALTER SYSTEM DROP BACKEND "${hostPort(row.registered_host ?? row.host, row.heartbeat_port)}" FORCE`;
 
   return anyOf(
     way`${explanation}: ${waiting('wait')}.`,
     'Waiting does not remove those of a table that was being created when the BE died.',
-    company === 'alone' ? way`If nobody will RECOVER them, run ${byHand('other', `\`${statement}\``)}.` : null,
+    company === 'alone'
+      ? way`If nobody will RECOVER them, run ${byHand('other', `\`${statement}\``)}.`
+      : null,
   );
 }

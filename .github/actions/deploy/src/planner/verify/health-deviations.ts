@@ -10,12 +10,24 @@ export function healthDeviations(view: ClusterView): Deviation[] {
 
   // Several checks read the same fact, and one sentence says that it is unreadable.
   const unread = findings.filter(({ level }) => level === 'unknown');
-  const distinctUnread = new Map(unread.map(finding => [`${finding.node} ${finding.message}`, finding]));
+  const distinctUnread = new Map(
+    unread.map(finding => [`${finding.node} ${finding.message}`, finding]),
+  );
 
-  return [...troubles.map(troubleDeviation), ...[...distinctUnread.values()].map(unreadFactDeviation)];
+  return [
+    ...troubles.map(troubleDeviation),
+    ...[...distinctUnread.values()].map(unreadFactDeviation),
+  ];
 }
 
-const troubleDeviation = ({ check, level, node, message, advice, isDueToMaintenance }: HealthFinding): Deviation => ({
+const troubleDeviation = ({
+  check,
+  level,
+  node,
+  message,
+  advice,
+  isDueToMaintenance,
+}: HealthFinding): Deviation => ({
   kind: check.name,
   severity: level === 'fail' ? 'error' : 'warning',
   node,

@@ -6,7 +6,8 @@ export type ProbeStatementKind = (typeof PROBE_STATEMENT_KINDS)[number];
  * How much a run interrupted clients, as measured with test statements (probes). A kind of statement is absent if none
  * was sent, as in all records of releases before 0.4.0.
  */
-export interface ClientInterruption extends Readonly<Partial<Record<ProbeStatementKind, StatementStats>>> {
+export interface ClientInterruption
+  extends Readonly<Partial<Record<ProbeStatementKind, StatementStats>>> {
   /** Queries that were sent to FEs which should have answered. */
   readonly probes: number;
   /** Probes that failed, by FE. Probes of an FE that the run itself had stopped are not counted at all. */
@@ -141,16 +142,24 @@ export class InterruptionMeter {
     if (!this.#isPaused) this.#gapTrackers[kind].confirm();
 
     // Do not blame an FE for a failed write: without a leader, writes fail on every FE, which counts as a gap instead.
-    if (kind === 'write' || !this.#fesExpectedToAnswer.has(fe) || this.#wasBusySince(beginMs)) return;
+    if (kind === 'write' || !this.#fesExpectedToAnswer.has(fe) || this.#wasBusySince(beginMs))
+      return;
 
     this.#probeCount += 1;
     this.#failedProbesByFe.set(fe, (this.#failedProbesByFe.get(fe) ?? 0) + 1);
   }
 
   /** Records that a client sends a statement. Call the returned function when it ends, with its error or null. */
-  beginStatement(kind: ProbeStatementKind, begin: number): (error: string | null, end: number) => void {
+  beginStatement(
+    kind: ProbeStatementKind,
+    begin: number,
+  ): (error: string | null, end: number) => void {
     this.tick(begin);
-    const count = this.#statementCounts.get(kind) ?? { attemptCount: 0, failureCount: 0, gaps: new GapTracker(begin) };
+    const count = this.#statementCounts.get(kind) ?? {
+      attemptCount: 0,
+      failureCount: 0,
+      gaps: new GapTracker(begin),
+    };
     this.#statementCounts.set(kind, count);
     count.gaps.resume(begin);
 
@@ -202,7 +211,12 @@ export class InterruptionMeter {
     this.#leader = { host, lastSeenAtMs: now };
     if (previous.host === host) return;
 
-    const change = { oldLeader: previous.host, newLeader: host, beginMs: previous.lastSeenAtMs, endMs: now };
+    const change = {
+      oldLeader: previous.host,
+      newLeader: host,
+      beginMs: previous.lastSeenAtMs,
+      endMs: now,
+    };
     this.#leaderChanges = [...this.#leaderChanges, change].slice(-MAX_LEADER_CHANGES);
   }
 
@@ -236,7 +250,9 @@ export class InterruptionMeter {
     const { count, longest } = tracker.gaps(now);
     if (longest === null) return { count, longest_seconds: 0, leader: null };
 
-    const change = this.#leaderChanges.find(({ beginMs, endMs }) => beginMs < longest.endMs && endMs > longest.beginMs);
+    const change = this.#leaderChanges.find(
+      ({ beginMs, endMs }) => beginMs < longest.endMs && endMs > longest.beginMs,
+    );
     return {
       count,
       longest_seconds: Math.round((longest.endMs - longest.beginMs) / 100) / 10,
@@ -302,6 +318,9 @@ class GapTracker {
     if (!this.#isGapCertain || length < SHORTEST_GAP_MS) return this.#summary;
 
     const isLonger = longest === null || length > longest.endMs - longest.beginMs;
-    return { count: count + 1, longest: isLonger ? { beginMs: this.#gapBeginMs, endMs: now } : longest };
+    return {
+      count: count + 1,
+      longest: isLonger ? { beginMs: this.#gapBeginMs, endMs: now } : longest,
+    };
   }
 }

@@ -4,7 +4,11 @@ import { quoteCommand } from '#compiler/base/command-text.ts';
 import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { acceptedLoadNames, acceptedViewNames, UNKNOWN_PAUSE_REASON } from '#compiler/health/load-check.ts';
+import {
+  acceptedLoadNames,
+  acceptedViewNames,
+  UNKNOWN_PAUSE_REASON,
+} from '#compiler/health/load-check.ts';
 import { makeProblem, type Problem } from '../../base/error.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import {
@@ -80,15 +84,19 @@ function unrecordedNotes({ before, after, steps }: FinishedRun, { jobs }: LoadRe
     (hasStartedLeader && kind === 'routine load');
 
   const unseen = LOAD_KINDS.filter(
-    kind => mayHaveHalted(kind) && !isLoadKindListed(after, kind) && jobs.every(job => job.kind !== kind),
+    kind =>
+      mayHaveHalted(kind) && !isLoadKindListed(after, kind) && jobs.every(job => job.kind !== kind),
   );
   if (unseen[0] === undefined || steps.length === 0) return [];
 
   const why = listingError(before, unseen[0]) ?? whyUnlisted(after, unseen[0]);
-  return [`This run could not list the ${unseen.join('s or ')}s, so check that they run afterwards: ${why}.`];
+  return [
+    `This run could not list the ${unseen.join('s or ')}s, so check that they run afterwards: ${why}.`,
+  ];
 }
 
-const statementsOf = (jobs: readonly LoadJob[]): string[] => jobs.map(({ resume_statement }) => `${resume_statement};`);
+const statementsOf = (jobs: readonly LoadJob[]): string[] =>
+  jobs.map(({ resume_statement }) => `${resume_statement};`);
 
 /** For a run that leaves the loads to the next one: `stop`, or a run that was cancelled or has lost its locks. */
 export function reportOpenLoads(run: FinishedRun): LoadReport {
@@ -100,7 +108,10 @@ export function reportOpenLoads(run: FinishedRun): LoadReport {
     : 'Check that they run afterwards, because no machine shows the record of them.';
 
   const note = `These loads may halt while nodes are down: ${loadNames(record.jobs)}. ${next}`;
-  return { ...EMPTY_REPORT, notes: [...unrecordedNotes(run, record), ...(record.jobs.length === 0 ? [] : [note])] };
+  return {
+    ...EMPTY_REPORT,
+    notes: [...unrecordedNotes(run, record), ...(record.jobs.length === 0 ? [] : [note])],
+  };
 }
 
 /** For a run that has resumed what it could. */
@@ -118,12 +129,17 @@ export function reportHaltedLoads(run: FinishedRun): LoadReport {
     'routine load': acceptedLoadNames(warnings),
     'materialized view': acceptedViewNames(warnings),
   };
-  const accepted = halted.filter(({ kind, name }) => kind !== 'pipe' && acceptedNamesByKind[kind].includes(name));
+  const accepted = halted.filter(
+    ({ kind, name }) => kind !== 'pipe' && acceptedNamesByKind[kind].includes(name),
+  );
   const note = `These loads ran before, and stay halted because \`accept_warnings\` names them: ${loadNames(accepted)}. The printed statements resume them.`;
 
   const unlisted = record.jobs.filter(({ kind }) => !isLoadKindListed(after, kind));
   return {
-    problems: [...haltedProblems(halted.filter(job => !accepted.includes(job))), ...unlistedProblems(after, unlisted)],
+    problems: [
+      ...haltedProblems(halted.filter(job => !accepted.includes(job))),
+      ...unlistedProblems(after, unlisted),
+    ],
     notes: [...unrecordedNotes(run, record), ...(accepted.length === 0 ? [] : [note])],
     statements: statementsOf(halted),
     names: halted.map(({ name }) => name),
@@ -134,8 +150,11 @@ function haltedProblems(halted: readonly LoadJob[]): Problem[] {
   if (halted.length === 0) return [];
 
   const why = ({ state, reason, statement_error }: LoadJob): string =>
-    statement_error?.text ?? (state === 'starting' ? 'StarRocks has not scheduled it' : reason || UNKNOWN_PAUSE_REASON);
-  const mayBeOnPurpose = halted.some(({ state }) => state === 'unknown-reason' || state === 'by-hand');
+    statement_error?.text ??
+    (state === 'starting' ? 'StarRocks has not scheduled it' : reason || UNKNOWN_PAUSE_REASON);
+  const mayBeOnPurpose = halted.some(
+    ({ state }) => state === 'unknown-reason' || state === 'by-hand',
+  );
 
   return [
     makeProblem({
@@ -154,7 +173,11 @@ function unlistedProblems(world: World, unlisted: readonly RecordedLoad[]): Prob
 
   const message = `This run could not check that the loads ${loadNames(unlisted)} run: ${whyUnlisted(world, unlisted[0].kind)}.`;
   return [
-    makeProblem({ code: 'E_LOADS', message, hint: `Fix that, and run ${quoteCommand('start')}: it resumes them.` }),
+    makeProblem({
+      code: 'E_LOADS',
+      message,
+      hint: `Fix that, and run ${quoteCommand('start')}: it resumes them.`,
+    }),
   ];
 }
 
@@ -163,13 +186,19 @@ const MAY_HAVE_STOPPED = 'may have stopped while the cluster took no writes';
 /** For `recover`, once the recovery has ended. */
 function reportRecoveredLoads(run: FinishedRun): LoadReport {
   const { after, desired } = run;
-  const isUnfinished = [...reachedMachines(after.hosts).values()].some(({ fe }) => fe.recovery !== undefined);
+  const isUnfinished = [...reachedMachines(after.hosts).values()].some(
+    ({ fe }) => fe.recovery !== undefined,
+  );
   if (isUnfinished || !after.cluster.known) return EMPTY_REPORT;
 
   const { raised_tables } = recordDuring(run);
   const outdated = listedLoads(after).filter(job => hasOutdatedOffsets(job, raised_tables));
   const halted = listedLoads(after).filter(
-    job => !isLoading(job) && job.state !== 'by-hand' && job.state !== 'ended' && !outdated.includes(job),
+    job =>
+      !isLoading(job) &&
+      job.state !== 'by-hand' &&
+      job.state !== 'ended' &&
+      !outdated.includes(job),
   );
   const unlisted = LOAD_KINDS.find(kind => !isLoadKindListed(after, kind));
 
@@ -180,7 +209,9 @@ function reportRecoveredLoads(run: FinishedRun): LoadReport {
     );
   if (unlisted !== undefined) notes.push(unlistedNote(whyUnlisted(after, unlisted), raised_tables));
   if (desired.user !== undefined)
-    notes.push(`Materialized views ${MAY_HAVE_STOPPED}. Check those that the user ${desired.user} may not see.`);
+    notes.push(
+      `Materialized views ${MAY_HAVE_STOPPED}. Check those that the user ${desired.user} may not see.`,
+    );
 
   return { ...EMPTY_REPORT, notes, statements: statementsOf(halted) };
 }
@@ -189,7 +220,8 @@ function reportRecoveredLoads(run: FinishedRun): LoadReport {
 function outdatedOffsetsNote(job: LoadJob): string {
   const { table, group } = job.source ?? {};
   const opening = `The offsets of the routine load ${job.name} are older than the rows of ${table}.`;
-  if (isLoading(job)) return `${opening} This run could not pause it, so look for rows that it has loaded twice.`;
+  if (isLoading(job))
+    return `${opening} This run could not pause it, so look for rows that it has loaded twice.`;
 
   const where = group
     ? `the CURRENT-OFFSET that Kafka shows for the group ${group}`
@@ -199,7 +231,9 @@ function outdatedOffsetsNote(job: LoadJob): string {
 
 function unlistedNote(why: string, raisedTables: readonly string[]): string {
   const danger =
-    raisedTables.length === 0 ? '' : ` A routine load into ${abbreviateList(raisedTables, 20)} would load rows twice.`;
+    raisedTables.length === 0
+      ? ''
+      : ` A routine load into ${abbreviateList(raisedTables, 20)} would load rows twice.`;
   return `Routine loads, pipes and materialized views ${MAY_HAVE_STOPPED}. They could not be listed: ${why}.${danger}`;
 }
 

@@ -1,12 +1,18 @@
 import type { ClusterView } from '../world/cluster-view.ts';
 import { callersText, firewallValueAdmitting } from '../world/firewall/filter-advice.ts';
-import { installedFilters, isFirewallUndecided, outsidersAmong } from '../world/firewall/wanted-filters.ts';
+import {
+  installedFilters,
+  isFirewallUndecided,
+  outsidersAmong,
+} from '../world/firewall/wanted-filters.ts';
 import type { Deviation } from './deviation.ts';
 
 /** Asks for a decision if the filters leave ports open, because the cluster has run without them. */
 export function undecidedPortDeviations(view: ClusterView): Deviation[] {
   const filters = [...installedFilters(view)];
-  const openPorts = [...new Set(filters.flatMap(([, { filter }]) => filter.watched))].sort((a, b) => a - b);
+  const openPorts = [...new Set(filters.flatMap(([, { filter }]) => filter.watched))].sort(
+    (a, b) => a - b,
+  );
   if (!isFirewallUndecided(view) || openPorts.length === 0) return [];
 
   const callers = filters.flatMap(([address, { seen }]) => [
@@ -15,7 +21,9 @@ export function undecidedPortDeviations(view: ClusterView): Deviation[] {
   ]);
   const outsiders = outsidersAmong(view, callers).filter(({ port }) => openPorts.includes(port));
   const seenText =
-    outsiders.length === 0 ? 'No outsider has been seen there yet' : `Seen there: ${callersText(outsiders)}`;
+    outsiders.length === 0
+      ? 'No outsider has been seen there yet'
+      : `Seen there: ${callersText(outsiders)}`;
 
   return [
     {

@@ -7,12 +7,17 @@ import type { Deviation } from './deviation.ts';
 const CLIENTS_SHOWN = 10;
 
 /** Asks for a decision if root has no password, and cluster.yaml does not say whether it should have one. */
-export function undecidedPasswordDeviations(desired: ClusterJson, rows: ClusterStatusRows): Deviation[] {
+export function undecidedPasswordDeviations(
+  desired: ClusterJson,
+  rows: ClusterStatusRows,
+): Deviation[] {
   if (!isRootPasswordUndecided(desired, rows)) return [];
 
   const { root_clients = [] } = rows;
   const clients =
-    root_clients.length === 0 ? '' : ` root is logged in from ${abbreviateList(root_clients, CLIENTS_SHOWN)}.`;
+    root_clients.length === 0
+      ? ''
+      : ` root is logged in from ${abbreviateList(root_clients, CLIENTS_SHOWN)}.`;
   return [
     {
       kind: 'password-undecided',

@@ -15,7 +15,10 @@ import {
 import { containerStatePhrase } from '../world/machines/observed-machine.ts';
 import { runsKeepalived, virtualIpHolders, virtualIpOf } from '../world/machines/virtual-ip.ts';
 import { memoize } from '../world/memoize.ts';
-import { type BackendBlacklistEntry, blacklistEntriesForBackend } from '../world/nodes/blacklists.ts';
+import {
+  type BackendBlacklistEntry,
+  blacklistEntriesForBackend,
+} from '../world/nodes/blacklists.ts';
 import { MOUNT_IT, RUN_DEPLOY } from '../world/nodes/node-advice.ts';
 import { emptiedStorageFolders, isRunningWithLostData } from '../world/nodes/node-state.ts';
 import {
@@ -27,7 +30,13 @@ import {
 } from '../world/nodes/placement.ts';
 import { placeOfNode } from '../world/refusal.ts';
 import { describeNodes, groupDrift, isSetByHand } from '../world/settings/setting-drift.ts';
-import { findReachedMachine, isNodeResponding, nodeKey, reachedMachines, type World } from '../world/world.ts';
+import {
+  findReachedMachine,
+  isNodeResponding,
+  nodeKey,
+  reachedMachines,
+  type World,
+} from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
 /** Returns a deviation for each BE that an FE has blacklisted. Its row stays alive, so nothing else shows that. */
@@ -36,7 +45,10 @@ export const blacklistDeviations = (view: ClusterView): Deviation[] =>
 
 /** Returns one deviation for each author of the entries of this BE. */
 function blacklistDeviationsOfBackend(world: World, node: BeNode): Deviation[] {
-  const entriesByAuthor = groupBy(blacklistEntriesForBackend(world, node), ({ addedBy }) => addedBy);
+  const entriesByAuthor = groupBy(
+    blacklistEntriesForBackend(world, node),
+    ({ addedBy }) => addedBy,
+  );
 
   return [...entriesByAuthor.values()].flatMap((entries): Deviation[] => {
     const [{ addedBy }] = entries;
@@ -108,25 +120,29 @@ const keyOfOnlyNode = (nodes: readonly ClusterNode[]): string | null =>
  * reset them, because somebody may depend on them.
  */
 export const manuallyChangedSettingWarnings = (view: ClusterView): Deviation[] =>
-  groupDrift(view, isSetByHand).map(({ name, running_value, expected_value, nodes, nodesText, howToKeepValue }) => {
-    const value = `${running_value || 'an empty value'}${nodes.length === 1 ? '' : ` on ${nodesText}`}`;
-    const ofDefault = expected_value === '' ? '' : ` of ${expected_value}`;
+  groupDrift(view, isSetByHand).map(
+    ({ name, running_value, expected_value, nodes, nodesText, howToKeepValue }) => {
+      const value = `${running_value || 'an empty value'}${nodes.length === 1 ? '' : ` on ${nodesText}`}`;
+      const ofDefault = expected_value === '' ? '' : ` of ${expected_value}`;
 
-    return {
-      kind: 'set-by-hand',
-      severity: 'warning',
-      node: keyOfOnlyNode(nodes),
-      expected: `${name} at its default${ofDefault}`,
-      found: value,
-      message: `${name} was changed from its default${ofDefault} to ${value}, and is not in cluster.yaml.`,
-      hint: `The next restart reverts it. ${howToKeepValue}`,
-    };
-  });
+      return {
+        kind: 'set-by-hand',
+        severity: 'warning',
+        node: keyOfOnlyNode(nodes),
+        expected: `${name} at its default${ofDefault}`,
+        found: value,
+        message: `${name} was changed from its default${ofDefault} to ${value}, and is not in cluster.yaml.`,
+        hint: `The next restart reverts it. ${howToKeepValue}`,
+      };
+    },
+  );
 
 /** Returns a warning for running settings and global variables that could not be read, and so were not compared. */
 export const unreadableSettingDeviations = (view: ClusterView): Deviation[] => [
   ...unreadNodeSettingDeviations(view),
-  ...(view.desired.variables !== undefined && view.rows?.variables === undefined ? [UNREAD_VARIABLES] : []),
+  ...(view.desired.variables !== undefined && view.rows?.variables === undefined
+    ? [UNREAD_VARIABLES]
+    : []),
 ];
 
 const UNREAD_VARIABLES: Deviation = {
@@ -161,8 +177,11 @@ function unreadNodeSettingDeviations({ frontends, backends, world }: ClusterView
 const sqlDeviationsByNode = memoize((view: ClusterView) => {
   const differences = sqlReconcilers.flatMap(([, reconciler]) => reconciler.differences(view));
   const deviations = differences.flatMap(({ nodeOrHost, deviationIfUnfixed }): Deviation[] => {
-    const node = nodeOrHost === null || typeof nodeOrHost === 'string' ? nodeOrHost : nodeOrHost.key;
-    return deviationIfUnfixed === undefined ? [] : [{ severity: 'error', node, ...deviationIfUnfixed }];
+    const node =
+      nodeOrHost === null || typeof nodeOrHost === 'string' ? nodeOrHost : nodeOrHost.key;
+    return deviationIfUnfixed === undefined
+      ? []
+      : [{ severity: 'error', node, ...deviationIfUnfixed }];
   });
 
   return groupBy(deviations, ({ node }) => node ?? '');
@@ -172,8 +191,10 @@ const sqlDeviationsByNode = memoize((view: ClusterView) => {
  * Returns the deviations in configuration that is applied with SQL, such as root's password or a location label.
  * @param node `address/service`; null for the whole cluster
  */
-export const sqlManagedConfigDeviations = (view: ClusterView, node: string | null): readonly Deviation[] =>
-  sqlDeviationsByNode(view).get(node ?? '') ?? [];
+export const sqlManagedConfigDeviations = (
+  view: ClusterView,
+  node: string | null,
+): readonly Deviation[] => sqlDeviationsByNode(view).get(node ?? '') ?? [];
 
 /** Reports each proxy or monitoring service that does not work, and machines that wrongly have the virtual IP. */
 export const proxyAndMonitoringDeviations = (desired: ClusterJson, after: World): Deviation[] => [
@@ -192,7 +213,9 @@ function silentToolDeviations(desired: ClusterJson, after: World): Deviation[] {
 
     // A change that is not deployed yet is no reason for an alarm.
     const severity = trouble === OUTDATED ? 'warning' : 'error';
-    const isNew = trouble === NO_CONTAINER && findReachedMachine(after.hosts, host.address)?.last_deploy === null;
+    const isNew =
+      trouble === NO_CONTAINER &&
+      findReachedMachine(after.hosts, host.address)?.last_deploy === null;
     return [
       {
         kind: isNew ? 'missing' : 'silent',
@@ -255,13 +278,17 @@ type Row = Readonly<Record<string, string>>;
 /** Returns one row of the status table for each monitoring service. */
 export const monitoringTableRows = (desired: ClusterJson, after: World): Row[] =>
   servicePlacementsOf(desired.hosts).tools.flatMap(tool =>
-    isProxy(tool.service.name) ? [] : { Monitoring: tool.service.kind, ...urlAndStateOf(tool, after) },
+    isProxy(tool.service.name)
+      ? []
+      : { Monitoring: tool.service.kind, ...urlAndStateOf(tool, after) },
   );
 
 /** Returns one row for each proxy through which clients connect. */
 export const proxyTableRows = (desired: ClusterJson, after: World): Row[] =>
   servicePlacementsOf(desired.hosts).tools.flatMap(tool =>
-    isProxy(tool.service.name) ? { 'For clients': proxyNameOf(tool, after), ...urlAndStateOf(tool, after) } : [],
+    isProxy(tool.service.name)
+      ? { 'For clients': proxyNameOf(tool, after), ...urlAndStateOf(tool, after) }
+      : [],
   );
 
 /**
@@ -279,14 +306,18 @@ function proxyNameOf(
 
 const urlAndStateOf = (tool: ServicePlacement<AuxiliaryService>, after: World): Row => ({
   URL: urlOf(tool),
-  State: after.hosts[tool.host.address]?.known === true ? (troubleOf(tool, after) ?? 'answers') : 'unknown',
+  State:
+    after.hosts[tool.host.address]?.known === true
+      ? (troubleOf(tool, after) ?? 'answers')
+      : 'unknown',
 });
 
 function urlOf({
   host,
   service: { name, port, moving_address, local_address },
 }: ServicePlacement<AuxiliaryService>): string {
-  if (local_address !== undefined) return `http://${hostPort(local_address, port)} on ${host.address}`;
+  if (local_address !== undefined)
+    return `http://${hostPort(local_address, port)} on ${host.address}`;
   return `${isProxy(name) ? 'mysql' : 'http'}://${hostPort(moving_address ?? host.address, port)}`;
 }
 
@@ -302,13 +333,17 @@ function troubleOf(
   if (machine === undefined) return null;
 
   const ports = Object.values(openedPorts(service));
-  const rival = machine.listeners.find(listener => ports.includes(listener.port) && listener.service !== service.name);
-  if (rival !== undefined) return `port ${rival.port} is in use by ${rival.service ?? rival.owner_process}`;
+  const rival = machine.listeners.find(
+    listener => ports.includes(listener.port) && listener.service !== service.name,
+  );
+  if (rival !== undefined)
+    return `port ${rival.port} is in use by ${rival.service ?? rival.owner_process}`;
 
   const container = machine.containers.find(candidate => candidate.service === service.name);
   if (container === undefined) return NO_CONTAINER;
   if (container.state !== 'running') {
-    const code = container.exit === undefined ? '' : `, and its last exit code was ${container.exit.code}`;
+    const code =
+      container.exit === undefined ? '' : `, and its last exit code was ${container.exit.code}`;
     return `its container ${containerStatePhrase(container)}${code}`;
   }
   if (container.digest !== service.digest) return OUTDATED;

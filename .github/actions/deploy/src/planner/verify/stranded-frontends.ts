@@ -10,5 +10,15 @@ export const strandedFrontendDeviations = (view: ClusterView): Deviation[] =>
 
     const { why, message, advice } = stranded;
     const expected = 'metadata that its release can load';
-    return [{ kind: 'cannot-start', severity: 'error', node: node.key, expected, found: why, message, ...advice }];
+    return [
+      {
+        kind: 'cannot-start',
+        severity: 'error',
+        node: node.key,
+        expected,
+        found: why,
+        message,
+        ...advice,
+      },
+    ];
   });

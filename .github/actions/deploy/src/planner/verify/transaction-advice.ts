@@ -12,7 +12,10 @@ import { roughDuration } from './time-span.ts';
 type Transactions = readonly [oldest: OpenTransaction, ...OpenTransaction[]];
 
 /** Names the oldest transaction, and counts the others: `the transaction job-7 in the database live, open for 9 min`. */
-export function describeTransactions([{ label, database, age_seconds }, ...others]: Transactions): string {
+export function describeTransactions([
+  { label, database, age_seconds },
+  ...others
+]: Transactions): string {
   const more = others.length === 0 ? '' : `, and ${plural(others.length, 'newer one')}`;
   return `the transaction ${label} in the database ${database.name}, open for ${roughDuration(age_seconds)}${more}`;
 }
@@ -28,7 +31,10 @@ export function adviceForTransactions(
   [oldest, ...others]: Transactions,
 ): Advice {
   const { is_prepared, seconds_until_timeout, database } = oldest;
-  const timeout = seconds_until_timeout === null ? 'at its timeout' : `in ${roughDuration(seconds_until_timeout)}`;
+  const timeout =
+    seconds_until_timeout === null
+      ? 'at its timeout'
+      : `in ${roughDuration(seconds_until_timeout)}`;
 
   return anyOf(
     is_prepared
@@ -37,7 +43,9 @@ export function adviceForTransactions(
           way`If no job will commit it, discard its rows with ${byHand('other', `\`${rollbackCommand(desired, leader, oldest)}\``)}.`,
         )
       : way`${waiting('wait')} for its load to end. StarRocks aborts it ${timeout}.`,
-    others.length === 0 ? null : `\`SHOW PROC '/transactions/${database.id}/running'\` lists those of that database.`,
+    others.length === 0
+      ? null
+      : `\`SHOW PROC '/transactions/${database.id}/running'\` lists those of that database.`,
   );
 }
 
@@ -52,9 +60,12 @@ export function overdueLoadNotes(
   const transactions: Transactions = [oldest, ...others];
   const leader = cluster.known ? cluster.value.leader : null;
 
-  const sentences = [`The run waited ${BE_STOP_SECONDS} s for ${describeTransactions(transactions)}, and went on.`];
+  const sentences = [
+    `The run waited ${BE_STOP_SECONDS} s for ${describeTransactions(transactions)}, and went on.`,
+  ];
   if (oldest.is_prepared) sentences.push(adviceForTransactions(desired, leader, transactions).hint);
-  if (transactions.some(({ is_prepared }) => !is_prepared)) sentences.push('A load may have failed with its BE.');
+  if (transactions.some(({ is_prepared }) => !is_prepared))
+    sentences.push('A load may have failed with its BE.');
   return [sentences.join(' ')];
 }
 
@@ -65,7 +76,11 @@ function rollbackCommand(
   { database, label }: OpenTransaction,
 ): string {
   const address = leader ?? hosts.find(({ fe }) => fe !== null)?.address ?? '';
-  const url = shellQuote(`http://${hostPort(address, fe_ports.http_port)}/api/transaction/rollback`);
-  const headers = [`db: ${database.name}`, `label: ${label}`].map(header => `-H ${shellQuote(header)}`);
+  const url = shellQuote(
+    `http://${hostPort(address, fe_ports.http_port)}/api/transaction/rollback`,
+  );
+  const headers = [`db: ${database.name}`, `label: ${label}`].map(
+    header => `-H ${shellQuote(header)}`,
+  );
   return `curl --location-trusted -u ${shellQuote(user)} -X POST ${headers.join(' ')} ${url}`;
 }

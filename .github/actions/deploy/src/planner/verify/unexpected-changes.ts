@@ -1,6 +1,10 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { formerAddress } from '../world/machines/moved-machines.ts';
-import { isRestartUnseenByLeader, memberEndpoint, reportedStartTime } from '../world/nodes/member-rows.ts';
+import {
+  isRestartUnseenByLeader,
+  memberEndpoint,
+  reportedStartTime,
+} from '../world/nodes/member-rows.ts';
 import { declaredEndpoint, servicePlacementsOf } from '../world/nodes/placement.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from '../world/nodes/status-rows.ts';
 import { findNodeContainer, findReachedMachine, type World } from '../world/world.ts';
@@ -38,13 +42,18 @@ export function unexpectedMemberChanges(
 
   const leaders = after.leaders_during_run ?? [];
   const restarting = new Set(leaders.length > 1 ? leaders : []);
-  const snapshotsAfter = new Map(snapshotRows(declared, after, restarting).map(node => [node.nodeKey, node]));
+  const snapshotsAfter = new Map(
+    snapshotRows(declared, after, restarting).map(node => [node.nodeKey, node]),
+  );
 
   // A BE keeps its id when a step gives it the new address of its machine.
   const namedIds = new Set(
-    [...snapshotsAfter.values()].flatMap(node => (named.has(node.nodeKey) ? (idOf(node) ?? []) : [])),
+    [...snapshotsAfter.values()].flatMap(node =>
+      named.has(node.nodeKey) ? (idOf(node) ?? []) : [],
+    ),
   );
-  const isNamed = (node: RowSnapshot): boolean => named.has(node.nodeKey) || namedIds.has(idOf(node) ?? '');
+  const isNamed = (node: RowSnapshot): boolean =>
+    named.has(node.nodeKey) || namedIds.has(idOf(node) ?? '');
   // Ignore the old address of a BE that has moved: a later step may drop that row if the BE's storage is gone.
   const formerEndpoints = formerEndpointsOf(declared, before, named);
 
@@ -57,7 +66,10 @@ export function unexpectedMemberChanges(
     });
 }
 
-const changeDeviation = ({ nodeKey }: RowSnapshot, changes: readonly ChangedColumn[]): Deviation => ({
+const changeDeviation = (
+  { nodeKey }: RowSnapshot,
+  changes: readonly ChangedColumn[],
+): Deviation => ({
   kind: 'changed-although-not-named',
   severity: 'error',
   node: nodeKey,
@@ -75,8 +87,13 @@ function formerEndpointsOf(
   const places = servicePlacementsOf(declared).nodes.filter(({ key }) => named.has(key));
   return new Set(
     places.flatMap(place => {
-      const address = formerAddress({ ...place, machine: findReachedMachine(hosts, place.host.address) ?? null });
-      return address === null ? [] : [declaredEndpoint({ ...place, host: { ...place.host, address } })];
+      const address = formerAddress({
+        ...place,
+        machine: findReachedMachine(hosts, place.host.address) ?? null,
+      });
+      return address === null
+        ? []
+        : [declaredEndpoint({ ...place, host: { ...place.host, address } })];
     }),
   );
 }
@@ -98,7 +115,9 @@ function changedColumns(before: RowSnapshot, after: RowSnapshot | undefined): Ch
 
   return before.comparedColumns.flatMap(([name, oldValue], index) => {
     const newValue = after.comparedColumns[index]?.[1] ?? null;
-    return newValue === oldValue ? [] : [{ name, before: oldValue ?? 'NULL', after: newValue ?? 'NULL' }];
+    return newValue === oldValue
+      ? []
+      : [{ name, before: oldValue ?? 'NULL', after: newValue ?? 'NULL' }];
   });
 }
 
@@ -111,8 +130,13 @@ function snapshotRows(
   rows: ClusterStatusRows,
   restarting: ReadonlySet<string>,
 ): RowSnapshot[] {
-  const keys = new Map(servicePlacementsOf(declared).nodes.map(place => [declaredEndpoint(place), place.key]));
-  const snapshotOf = (row: FrontendRow | BackendRow, comparedColumns: readonly Trait[]): RowSnapshot => ({
+  const keys = new Map(
+    servicePlacementsOf(declared).nodes.map(place => [declaredEndpoint(place), place.key]),
+  );
+  const snapshotOf = (
+    row: FrontendRow | BackendRow,
+    comparedColumns: readonly Trait[],
+  ): RowSnapshot => ({
     nodeKey: keys.get(memberEndpoint(row)) ?? memberEndpoint(row),
     endpoint: memberEndpoint(row),
     alive: row.alive,

@@ -1,6 +1,15 @@
 /** Says which runs have begun and not finished their work, and which differences from cluster.yaml they explain. */
 import { abbreviateList, capitalize, joinWithAnd } from '#compiler/base/message-text.ts';
-import { type Advice, anyOf, command, DEPLOY, type RemedyPlace, waiting, way, worded } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  command,
+  DEPLOY,
+  type RemedyPlace,
+  waiting,
+  way,
+  worded,
+} from '#compiler/base/way-out.ts';
 import { compareReleases } from '#compiler/releases/release-table.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import type { Verb } from '../../base/verbs.ts';
@@ -26,7 +35,9 @@ import {
 import { allRunNotes, runNotesOf, type World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
-export interface UnfinishedRun extends Advice, Pick<OpenRun, 'mode' | 'run' | 'actor' | 'commit' | 'started'> {
+export interface UnfinishedRun
+  extends Advice,
+    Pick<OpenRun, 'mode' | 'run' | 'actor' | 'commit' | 'started'> {
   readonly state: 'running' | 'stopped';
   /** Such as `The upgrade to 4.1.8 stopped at node 3 of 6.` */
   readonly statement: string;
@@ -40,7 +51,9 @@ type Machines = Pick<ClusterView, 'desired'> & { readonly world: Pick<World, 'ho
 
 /** Returns the open runs, newest first. */
 export const openRunsOf = ({ desired, world: { hosts } }: Machines): readonly OpenRun[] =>
-  newestOpenRuns(desired.cluster, hosts)?.runs.filter(run => !isOvertakenByOlderVersion(run, hosts)) ?? [];
+  newestOpenRuns(desired.cluster, hosts)?.runs.filter(
+    run => !isOvertakenByOlderVersion(run, hosts),
+  ) ?? [];
 
 /** Returns the unfinished runs, newest first. Of several attempts at the same work, only the last one counts. */
 export const unfinishedRunsOf = memoize((view: Machines): readonly UnfinishedRun[] => {
@@ -51,7 +64,8 @@ export const unfinishedRunsOf = memoize((view: Machines): readonly UnfinishedRun
 function lastAttempt(view: Machines, run: OpenRun): OpenRun {
   const runs = openRunsOf(view);
   const later = runs.slice(0, runs.indexOf(run)).find(newer => {
-    const replacesIt = newer.has_changed_cluster || !run.has_changed_cluster || isRunAlive(view, newer);
+    const replacesIt =
+      newer.has_changed_cluster || !run.has_changed_cluster || isRunAlive(view, newer);
     return replacesIt && takesOverFrom(newer, run);
   });
   return later === undefined ? run : lastAttempt(view, later);
@@ -61,12 +75,21 @@ function lastAttempt(view: Machines, run: OpenRun): OpenRun {
  * Whether the run still holds the cluster. One locked machine does not prove that: a machine finishes its operation
  * under the lock of a run that was killed.
  */
-export function isRunAlive({ desired, world }: Machines, { run, started, updated, has_ended }: OpenRun): boolean {
-  const frontends = desired.hosts.flatMap(({ address, fe }) => (fe && runNotesOf(world.hosts[address])) ?? []);
-  const locks = (frontends.length > 0 ? frontends : allRunNotes(world.hosts)).map(({ lock }) => lock);
+export function isRunAlive(
+  { desired, world }: Machines,
+  { run, started, updated, has_ended }: OpenRun,
+): boolean {
+  const frontends = desired.hosts.flatMap(
+    ({ address, fe }) => (fe && runNotesOf(world.hosts[address])) ?? [],
+  );
+  const locks = (frontends.length > 0 ? frontends : allRunNotes(world.hosts)).map(
+    ({ lock }) => lock,
+  );
 
   // All runs from one terminal have the same name. A later one has taken its locks after the last write of this one.
-  const heldCount = locks.filter(lock => lock?.run === run && started <= lock.since && lock.since <= updated).length;
+  const heldCount = locks.filter(
+    lock => lock?.run === run && started <= lock.since && lock.since <= updated,
+  ).length;
   const freeCount = locks.filter(lock => lock === null).length;
   return has_ended !== true && heldCount > 0 && heldCount >= freeCount;
 }
@@ -74,9 +97,13 @@ export function isRunAlive({ desired, world }: Machines, { run, started, updated
 function describeRun(view: Machines, record: OpenRun): UnfinishedRun {
   const { mode, run, actor, commit, started, position = null } = record;
   const isAlive = isRunAlive(view, record);
-  const recordedProgress = isAlive ? `is ${progressText(record, 'running')}` : progressText(record, 'stopped');
+  const recordedProgress = isAlive
+    ? `is ${progressText(record, 'running')}`
+    : progressText(record, 'stopped');
   const doubtfulProgress = isAlive ? 'is in progress' : 'may be unfinished';
-  const progress = isNewestListSeen(record, view.desired, view.world.hosts) ? recordedProgress : doubtfulProgress;
+  const progress = isNewestListSeen(record, view.desired, view.world.hosts)
+    ? recordedProgress
+    : doubtfulProgress;
 
   return {
     state: isAlive ? 'running' : 'stopped',
@@ -109,7 +136,10 @@ export function workName({ mode, goal }: Pick<OpenRun, 'mode' | 'goal'>): string
 }
 
 /** Returns a clause such as `stopped at node 3 of 6`, or `in progress, at node 3 of 6`. */
-export function progressText({ position, last_steps }: OpenRun, state: UnfinishedRun['state']): string {
+export function progressText(
+  { position, last_steps }: OpenRun,
+  state: UnfinishedRun['state'],
+): string {
   const verb = state === 'running' ? 'in progress,' : 'stopped';
   if (position !== undefined)
     return `${verb} ${position.last === 0 ? `before its first ${position.noun}` : `at ${positionText(position)}`}`;
@@ -121,21 +151,30 @@ export function progressText({ position, last_steps }: OpenRun, state: Unfinishe
 /** Says who has begun the work and, after several attempts, who has made the last one. */
 function originText(view: Machines, record: OpenRun): string {
   const isSameWork = (run: OpenRun): boolean =>
-    run.mode === record.mode && run.cluster_json === record.cluster_json && lastAttempt(view, run) === record;
+    run.mode === record.mode &&
+    run.cluster_json === record.cluster_json &&
+    lastAttempt(view, run) === record;
   const firstAttempt = openRunsOf(view).findLast(isSameWork) ?? record;
 
   const beginning = attemptText(firstAttempt, 'began it');
-  return firstAttempt === record ? `${beginning}.` : `${beginning}, and ${attemptText(record, 'tried again')}.`;
+  return firstAttempt === record
+    ? `${beginning}.`
+    : `${beginning}, and ${attemptText(record, 'tried again')}.`;
 }
 
-function attemptText({ run, actor, commit, started, uncommitted, mode, why }: OpenRun, action: string): string {
+function attemptText(
+  { run, actor, commit, started, uncommitted, mode, why }: OpenRun,
+  action: string,
+): string {
   // In a terminal, `run` is `user@machine`. On GitHub, it is the URL of the run.
   const isInTerminal = actor === '' || run.startsWith(`${actor}@`);
   const time = `${started.slice(0, 16).replace('T', ' ')} UTC`;
   const changes = uncommitted === true ? ' with uncommitted changes' : '';
   return [
     `${isInTerminal ? run || 'Somebody' : actor} ${action} at ${time}`,
-    ...(mode === 'deploy' && commit !== '' ? [`, from commit ${commit.slice(0, 12)}${changes}`] : []),
+    ...(mode === 'deploy' && commit !== ''
+      ? [`, from commit ${commit.slice(0, 12)}${changes}`]
+      : []),
     ...(why === undefined ? [] : [`: "${why}"`]),
     isInTerminal ? '' : ` (${run})`,
   ].join('');
@@ -175,10 +214,16 @@ function adviceToFinish(run: OpenRun): Advice {
     case 'restart':
     case 'reboot': {
       const again = adviceToRepeat(run);
-      return anyOf({ ...again, hint: `${again.hint},` }, way`or ${command('start', place)} to end it here.`);
+      return anyOf(
+        { ...again, hint: `${again.hint},` },
+        way`or ${command('start', place)} to end it here.`,
+      );
     }
     case 'stop':
-      return anyOf(way`Run ${command('start', place)} to undo it,`, way`or ${command(mode, place)} to finish it.`);
+      return anyOf(
+        way`Run ${command('start', place)} to undo it,`,
+        way`or ${command(mode, place)} to finish it.`,
+      );
     case 'recover':
       return way`Run ${command(mode, {}, lost && { lost: lost.join(',') })} to finish it.`;
     case 'rejoin':
@@ -199,10 +244,15 @@ function adviceToFinish(run: OpenRun): Advice {
 
 /** Returns the unfinished run that has stopped this node and not started it again; null if there is none. */
 export function runThatStopped(view: ClusterView, key: string): UnfinishedRun | null {
-  const node = [...allFrontends(view), ...allBackends(view)].find(candidate => candidate.key === key);
-  if (node?.machine == null || isRunningOrRestarting(node) || node.container?.has_failed_to_start) return null;
+  const node = [...allFrontends(view), ...allBackends(view)].find(
+    candidate => candidate.key === key,
+  );
+  if (node?.machine == null || isRunningOrRestarting(node) || node.container?.has_failed_to_start)
+    return null;
 
-  const record = openRunsOf(view).find(run => run.stopped_nodes[key] !== undefined && !wasStartedSince(node, run));
+  const record = openRunsOf(view).find(
+    run => run.stopped_nodes[key] !== undefined && !wasStartedSince(node, run),
+  );
   return record === undefined ? null : describeRun(view, lastAttempt(view, record));
 }
 
@@ -214,22 +264,32 @@ function wasStartedSince(
   { key, container, machine, service }: ClusterNode,
   { stopped_nodes, updated }: OpenRun,
 ): boolean {
-  if (container === null || container.state === 'created' || container.started_at === stopped_nodes[key]) return false;
+  if (
+    container === null ||
+    container.state === 'created' ||
+    container.started_at === stopped_nodes[key]
+  )
+    return false;
 
   // An FE first exits by itself, and Docker restarts it in the middle of the stop. A person's start resets that count.
   const startedMs = Date.parse(container.started_at) - (machine?.clock_skew_ms ?? 0);
   const isPartOfStop =
-    service.kind === 'fe' && container.restarts > 0 && startedMs <= Date.parse(updated) + LAST_OPERATION_MS;
+    service.kind === 'fe' &&
+    container.restarts > 0 &&
+    startedMs <= Date.parse(updated) + LAST_OPERATION_MS;
   return !isPartOfStop;
 }
 
 /** The BEs that a run has put on blacklists, as `address/service`. */
 const backendsBlacklistedByRun = (view: ClusterView): string[] =>
   blacklistedBackends(view)
-    .filter(node => blacklistEntriesForBackend(view.world, node).some(({ addedBy }) => addedBy === 'run'))
+    .filter(node =>
+      blacklistEntriesForBackend(view.world, node).some(({ addedBy }) => addedBy === 'run'),
+    )
     .map(({ key }) => key);
 
-const changesRelease = ({ goal }: OpenRun): boolean => goal !== undefined && goal.kind !== 'bootstrap';
+const changesRelease = ({ goal }: OpenRun): boolean =>
+  goal !== undefined && goal.kind !== 'bootstrap';
 
 /** Whether an unfinished run has left the cluster in this state. Finishing or reverting that run ends the deviation. */
 export function isLeftover(view: ClusterView, { kind, node, severity }: Deviation): boolean {
@@ -261,7 +321,9 @@ export function leftoversText(view: ClusterView): string | null {
   const stopped = nodes.map(({ key }) => key).filter(key => runThatStopped(view, key) !== null);
   const releases = runs.some(changesRelease) ? nodes.flatMap(node => releaseAt(node) ?? []) : [];
   const distinctReleases = [...new Set(releases)].sort(compareReleases);
-  const isBalancingOff = view.frontends.some(({ machine }) => machine?.fe.state.settings_before_upgrade != null);
+  const isBalancingOff = view.frontends.some(
+    ({ machine }) => machine?.fe.state.settings_before_upgrade != null,
+  );
 
   const clauses = [
     ...nodesClause(stopped, 'stopped'),
@@ -275,5 +337,7 @@ export function leftoversText(view: ClusterView): string | null {
 
 function nodesClause(keys: readonly string[], state: string): string[] {
   const names = keys.map(key => key.split('/').reverse().join(' on '));
-  return names.length === 0 ? [] : [`${abbreviateList(names, 3)} ${names.length === 1 ? 'is' : 'are'} ${state}`];
+  return names.length === 0
+    ? []
+    : [`${abbreviateList(names, 3)} ${names.length === 1 ? 'is' : 'are'} ${state}`];
 }

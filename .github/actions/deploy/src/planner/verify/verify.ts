@@ -1,6 +1,11 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { type Advice, anyOf, byHand, command, way } from '#compiler/base/way-out.ts';
-import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import type {
+  BeService,
+  ClusterJson,
+  CompiledHost,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
 import {
   type ClusterView,
   frontendRoleDiffers,
@@ -20,7 +25,12 @@ import {
   nodeHostAndPort,
   nodeServicesOf,
 } from '../world/nodes/placement.ts';
-import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from '../world/nodes/status-rows.ts';
+import {
+  type BackendRow,
+  type ClusterStatusRows,
+  type FrontendRow,
+  isBackendAt,
+} from '../world/nodes/status-rows.ts';
 import {
   deployMarkerOfOtherCluster,
   didForeignStarRocksAnswer,
@@ -80,7 +90,11 @@ export function verifyCluster(
  * Returns what the machines alone show, when no FE has answered with the leader's rows.
  * @param ownCluster the declaration without the machines of other clusters
  */
-function deviationsWithoutRows(view: ClusterView, ownCluster: ClusterJson, reason: string): Deviation[] {
+function deviationsWithoutRows(
+  view: ClusterView,
+  ownCluster: ClusterJson,
+  reason: string,
+): Deviation[] {
   const { desired, world } = view;
   const ownView = readOnlyView(ownCluster, world);
   const hasMachinesOfOtherCluster = ownCluster.hosts.length < desired.hosts.length;
@@ -89,7 +103,9 @@ function deviationsWithoutRows(view: ClusterView, ownCluster: ClusterJson, reaso
     .flatMap(host => silentNodeDeviations(host, world))
     .map(deviation => explainStoppedNode(view, deviation));
   const hasKnownCause = ({ node, hint }: Deviation): boolean =>
-    hint === START_ADVICE.hint || hint === RESUME_REBOOT_HINT || errorAnswerOf(world, node ?? '') !== null;
+    hint === START_ADVICE.hint ||
+    hint === RESUME_REBOOT_HINT ||
+    errorAnswerOf(world, node ?? '') !== null;
 
   return [
     ...explainMissingRows(ownView, reason, hasMachinesOfOtherCluster),
@@ -113,7 +129,9 @@ function deviationsWithRows(
 ): Deviation[] {
   const { desired, world } = view;
   // A node that was never deployed cannot answer, and is reported as missing.
-  const undeployed = new Set([...view.frontends, ...view.backends].filter(wasNodeNeverDeployed).map(({ key }) => key));
+  const undeployed = new Set(
+    [...view.frontends, ...view.backends].filter(wasNodeNeverDeployed).map(({ key }) => key),
+  );
 
   const deviations = [
     ...clusterWideDeviations(view, rows),
@@ -162,22 +180,34 @@ const withoutOtherClusters = (desired: ClusterJson, { hosts }: World): ClusterJs
  * Explains why no leader answers, with advice.
  * @param hasMachinesOfOtherCluster some declared machines belong to another cluster, which may be the reason
  */
-function explainMissingRows(view: ClusterView, reason: string, hasMachinesOfOtherCluster: boolean): Deviation[] {
+function explainMissingRows(
+  view: ClusterView,
+  reason: string,
+  hasMachinesOfOtherCluster: boolean,
+): Deviation[] {
   const { frontends, world } = view;
   const missingRows = (why: string, hint: string): Deviation[] => [
-    errorDeviation({ kind: 'unknown', node: null, expected: "the leader's rows", found: why, hint }),
+    errorDeviation({
+      kind: 'unknown',
+      node: null,
+      expected: "the leader's rows",
+      found: why,
+      hint,
+    }),
   ];
 
   if (isMajorityLost(view)) return missingRows(reason, lostMajorityProblem(view).hint);
 
   const fullFrontends = frontends.filter(({ key }) => isAtConnectionLimit(world, key));
   const mayHaveLeader =
-    fullFrontends.some(({ key }) => errorAnswerOf(world, key)?.role !== undefined) || !frontends.some(isDown);
+    fullFrontends.some(({ key }) => errorAnswerOf(world, key)?.role !== undefined) ||
+    !frontends.some(isDown);
   if (fullFrontends.length > 0 && mayHaveLeader)
     return missingRows('no FE that takes a login', 'Free a connection first.');
 
   const hasSlowFrontend = frontends.some(({ key }) => isTimedOutAnswer(world.node_answers[key]));
-  if (hasSlowFrontend) return missingRows(reason, 'Look again in a minute: FEs are slow to answer.');
+  if (hasSlowFrontend)
+    return missingRows(reason, 'Look again in a minute: FEs are slow to answer.');
 
   const wasDeployed = frontends.some(node => !wasNodeNeverDeployed(node));
   if (wasDeployed) {
@@ -191,7 +221,10 @@ function explainMissingRows(view: ClusterView, reason: string, hasMachinesOfOthe
   if (missingDisk !== undefined) return missingRows(reason, missingDisk.advice.hint);
 
   if (hasMachinesOfOtherCluster) return [];
-  return missingRows('no FE was deployed yet', `Run ${quoteCommand('deploy')}: it bootstraps the cluster.`);
+  return missingRows(
+    'no FE was deployed yet',
+    `Run ${quoteCommand('deploy')}: it bootstraps the cluster.`,
+  );
 }
 
 const START_ADVICE = way`Run ${command('start')}. To keep it down, set \`maintenance: true\` at its host in cluster.yaml.`;
@@ -202,20 +235,30 @@ const RESUME_REBOOT_HINT = `A deploy starts it. ${quoteCommand('reboot')} does t
  * Adds to a deviation that the node was stopped on purpose, if its container has exited. Docker would have restarted a
  * container that exited on its own.
  */
-function explainStoppedNode({ world: { hosts }, frontends, backends }: ClusterView, deviation: Deviation): Deviation {
+function explainStoppedNode(
+  { world: { hosts }, frontends, backends }: ClusterView,
+  deviation: Deviation,
+): Deviation {
   const { kind, severity, node: key, found } = deviation;
   const isNodeDown = (kind === 'dead' || kind === 'silent') && severity === 'error';
-  if (!isNodeDown || key === null || findNodeContainer(hosts, key)?.state !== 'exited') return deviation;
+  if (!isNodeDown || key === null || findNodeContainer(hosts, key)?.state !== 'exited')
+    return deviation;
 
   const node = [...frontends, ...backends].find(candidate => candidate.key === key);
-  if (node !== undefined && isKeptFromStarting(node)) return { ...deviation, found: `${found}: it cannot start` };
+  if (node !== undefined && isKeptFromStarting(node))
+    return { ...deviation, found: `${found}: it cannot start` };
 
   const machine = hosts[key.split('/')[0] ?? ''];
   const { reboot_phase = 'done', lock } = machine?.known === true ? machine.value : { lock: null };
-  if (reboot_phase === 'done') return { ...deviation, found: `${found}: it was stopped on purpose`, ...START_ADVICE };
+  if (reboot_phase === 'done')
+    return { ...deviation, found: `${found}: it was stopped on purpose`, ...START_ADVICE };
 
   const ended = lock === null ? ', and ended too early' : '';
-  return { ...deviation, found: `${found}: a run stopped it to reboot the machine${ended}`, hint: RESUME_REBOOT_HINT };
+  return {
+    ...deviation,
+    found: `${found}: a run stopped it to reboot the machine${ended}`,
+    hint: RESUME_REBOOT_HINT,
+  };
 }
 
 /** The advice for a dead or silent node. It does not point to the logs, because the whole machine may be down. */
@@ -247,7 +290,8 @@ function clusterWideDeviations(view: ClusterView, rows: ClusterStatusRows): Devi
 /** Reports tablet balancing that an interrupted release change has left off. A later run restores it. */
 export function heldBalanceDeviations(desired: ClusterJson, after: World): Deviation[] {
   const hostsWithSavedSettings = desired.hosts.filter(
-    ({ address }) => findReachedMachine(after.hosts, address)?.fe.state.settings_before_upgrade != null,
+    ({ address }) =>
+      findReachedMachine(after.hosts, address)?.fe.state.settings_before_upgrade != null,
   );
   if (hostsWithSavedSettings.length === 0) return [];
 
@@ -271,7 +315,9 @@ function disksLostSet(host: CompiledHost, after: World): Deviation[] {
   const machine = after.hosts[host.address];
   if (host.disks_lost !== true || machine?.known !== true) return [];
 
-  const lacksData = host.be.some(be => !isComputeService(be) && machine.value.be[be.name]?.storage !== 'whole');
+  const lacksData = host.be.some(
+    be => !isComputeService(be) && machine.value.be[be.name]?.storage !== 'whole',
+  );
   if (lacksData) return [];
 
   return [
@@ -290,26 +336,38 @@ function disksLostSet(host: CompiledHost, after: World): Deviation[] {
  * Reports nodes with the id of another cluster. An FE with empty metadata and no helper bootstraps a second cluster,
  * which looks healthy on its own port (seen on a real FE).
  */
-function clusterIdDeviations(desired: ClusterJson, after: World, rows: ClusterStatusRows): Deviation[] {
+function clusterIdDeviations(
+  desired: ClusterJson,
+  after: World,
+  rows: ClusterStatusRows,
+): Deviation[] {
   const ids = new Set(rows.frontends.map(row => row.cluster_id));
   const idList = [...ids].join(', ');
-  const hint = 'Stop that node before other nodes join it; its data folders stay, and `plan` shows how it rejoins.';
+  const hint =
+    'Stop that node before other nodes join it; its data folders stay, and `plan` shows how it rejoins.';
   const secondCluster = (node: string | null, expected: string, found: string): Deviation =>
     errorDeviation({ kind: 'second-cluster', node, expected, found, hint });
 
-  const foreignData = (node: string, noun: string, idInData: string | null | undefined): Deviation[] => {
+  const foreignData = (
+    node: string,
+    noun: string,
+    idInData: string | null | undefined,
+  ): Deviation[] => {
     if (idInData === null || idInData === undefined || ids.has(idInData)) return [];
     return [secondCluster(node, `cluster id ${idList}`, `${noun} of cluster ${idInData}`)];
   };
 
-  const deviations = ids.size > 1 ? [secondCluster(null, 'one cluster id', `FEs with ${idList}`)] : [];
+  const deviations =
+    ids.size > 1 ? [secondCluster(null, 'one cluster id', `FEs with ${idList}`)] : [];
   for (const host of desired.hosts) {
     const machine = after.hosts[host.address];
     if (machine?.known !== true) continue;
 
     const { fe, be } = machine.value;
     if (host.fe !== null)
-      deviations.push(...foreignData(nodeKey(host.address, host.fe.name), 'metadata', fe.cluster_id));
+      deviations.push(
+        ...foreignData(nodeKey(host.address, host.fe.name), 'metadata', fe.cluster_id),
+      );
     for (const { name } of host.be)
       deviations.push(...foreignData(nodeKey(host.address, name), 'storage', be[name]?.cluster_id));
   }
@@ -317,14 +375,27 @@ function clusterIdDeviations(desired: ClusterJson, after: World, rows: ClusterSt
   return deviations;
 }
 
-function wrongVersion({ desired, frontends, backends }: ClusterView, key: string, version: string | null): Deviation[] {
+function wrongVersion(
+  { desired, frontends, backends }: ClusterView,
+  key: string,
+  version: string | null,
+): Deviation[] {
   if (version === null || releaseInVersion(version) === desired.version) return [];
 
   const node = [...frontends, ...backends].find(candidate => candidate.key === key);
   if (node !== undefined && observedReleases(node).reported === desired.version) return [];
 
-  const hint = 'Deploy again. If the image has a tag or digest of its own, write its version into cluster.yaml.';
-  return [errorDeviation({ kind: 'wrong-version', node: key, expected: desired.version, found: version, hint })];
+  const hint =
+    'Deploy again. If the image has a tag or digest of its own, write its version into cluster.yaml.';
+  return [
+    errorDeviation({
+      kind: 'wrong-version',
+      node: key,
+      expected: desired.version,
+      found: version,
+      hint,
+    }),
+  ];
 }
 
 /**
@@ -344,7 +415,15 @@ function wrongImages(host: CompiledHost, after: World): Deviation[] {
 
     const node = nodeKey(address, name);
     const advice = way`${byHand('remove-container', `stop and remove that container on ${address}`)} (its data stays), then ${RUN_DEPLOY}: that creates it again.`;
-    return [errorDeviation({ kind: 'wrong-image', node, expected: image, found: container.image, ...advice })];
+    return [
+      errorDeviation({
+        kind: 'wrong-image',
+        node,
+        expected: image,
+        found: container.image,
+        ...advice,
+      }),
+    ];
   });
 }
 
@@ -368,14 +447,28 @@ const withMaintenanceAdvice = (host: CompiledHost, deviation: Deviation): Deviat
 
 function deadNodeDeviation(node: string, host: CompiledHost, errMsg: string): Deviation {
   const found = errMsg === '' ? 'Alive false' : `Alive false, ErrMsg ${errMsg}`;
-  const deviation = errorDeviation({ kind: 'dead', node, expected: 'Alive true', found, hint: DIAGNOSE_HINT });
+  const deviation = errorDeviation({
+    kind: 'dead',
+    node,
+    expected: 'Alive true',
+    found,
+    hint: DIAGNOSE_HINT,
+  });
   if (!host.maintenance) return deviation;
 
   return { ...withMaintenanceAdvice(host, deviation), severity: 'warning', in_maintenance: true };
 }
 
-const missingRowDeviation = (node: string, host: CompiledHost, expected: string, advice: Advice): Deviation =>
-  withMaintenanceAdvice(host, errorDeviation({ kind: 'missing', node, expected, found: 'none', ...advice }));
+const missingRowDeviation = (
+  node: string,
+  host: CompiledHost,
+  expected: string,
+  advice: Advice,
+): Deviation =>
+  withMaintenanceAdvice(
+    host,
+    errorDeviation({ kind: 'missing', node, expected, found: 'none', ...advice }),
+  );
 
 function frontendDeviations(
   view: ClusterView,
@@ -394,10 +487,14 @@ function frontendDeviations(
 
   const deviations = [
     ...wrongRole(node, fe, row),
-    ...wrongPorts(node, 'All FEs share their ports, which never change: put the old ones back into cluster.yaml.', [
-      ['edit_log_port', fe.ports.edit_log_port, row.edit_log_port],
-      ['query_port', fe.ports.query_port, row.query_port],
-    ]),
+    ...wrongPorts(
+      node,
+      'All FEs share their ports, which never change: put the old ones back into cluster.yaml.',
+      [
+        ['edit_log_port', fe.ports.edit_log_port, row.edit_log_port],
+        ['query_port', fe.ports.query_port, row.query_port],
+      ],
+    ),
   ];
 
   // The row of a dead FE shows values from before it died, and its ErrMsg explains nothing (seen on a real FE).
@@ -409,7 +506,15 @@ function wrongRole(node: string, fe: FeService, row: FrontendRow): Deviation[] {
   if (!frontendRoleDiffers({ row, service: fe })) return [];
 
   const hint = 'Deploy: the FE joins again in its new role, one FE at a time.';
-  return [errorDeviation({ kind: 'wrong-role', node, expected: fe.role.toUpperCase(), found: row.role, hint })];
+  return [
+    errorDeviation({
+      kind: 'wrong-role',
+      node,
+      expected: fe.role.toUpperCase(),
+      found: row.role,
+      hint,
+    }),
+  ];
 }
 
 function notJoined(node: string, row: FrontendRow): Deviation[] {
@@ -417,10 +522,17 @@ function notJoined(node: string, row: FrontendRow): Deviation[] {
 
   const hint =
     'Check that it has the http_port and edit_log_port of the other FEs, and that the FEs can reach each other.';
-  return [errorDeviation({ kind: 'not-joined', node, expected: 'Join true', found: 'Join false', hint })];
+  return [
+    errorDeviation({ kind: 'not-joined', node, expected: 'Join true', found: 'Join false', hint }),
+  ];
 }
 
-function backendDeviations(view: ClusterView, host: CompiledHost, be: BeService, rows: ClusterStatusRows): Deviation[] {
+function backendDeviations(
+  view: ClusterView,
+  host: CompiledHost,
+  be: BeService,
+  rows: ClusterStatusRows,
+): Deviation[] {
   const node = nodeKey(host.address, be.name);
   const place = { host, service: be };
   const row = rows.backends.find(candidate => isBackendAt(candidate, nodeHostAndPort(place)));
@@ -429,12 +541,18 @@ function backendDeviations(view: ClusterView, host: CompiledHost, be: BeService,
 
     const advice = way`${RUN_DEPLOY}: it registers the node, which never registers itself over storage that it already has.`;
     const statement = isComputeService(be) ? 'SHOW COMPUTE NODES' : 'SHOW BACKENDS';
-    return [missingRowDeviation(node, host, `a row ${declaredEndpoint(place)} in ${statement}`, advice)];
+    return [
+      missingRowDeviation(node, host, `a row ${declaredEndpoint(place)} in ${statement}`, advice),
+    ];
   }
 
   const deviations = [
     ...decommissioned(node, row),
-    ...wrongPorts(node, 'Deploy: the node restarts with the ports of cluster.yaml.', declaredAndReportedPorts(be, row)),
+    ...wrongPorts(
+      node,
+      'Deploy: the node restarts with the ports of cluster.yaml.',
+      declaredAndReportedPorts(be, row),
+    ),
     ...sqlManagedConfigDeviations(view, node),
   ];
 
@@ -444,7 +562,9 @@ function backendDeviations(view: ClusterView, host: CompiledHost, be: BeService,
 
 /** Whether an undeclared row may belong to this node. `undeclaredMemberDeviations` reports that row. */
 const mayHaveUndeclaredRow = (view: ClusterView, key: string): boolean =>
-  undeclaredMembers(view).some(({ candidateNodes }) => candidateNodes.some(node => node.key === key));
+  undeclaredMembers(view).some(({ candidateNodes }) =>
+    candidateNodes.some(node => node.key === key),
+  );
 
 function decommissioned(node: string, row: BackendRow): Deviation[] {
   if (!row.system_decommissioned && !row.cluster_decommissioned) return [];
@@ -475,12 +595,21 @@ function silentNodeDeviations(host: CompiledHost, after: World): Deviation[] {
       hint: DIAGNOSE_HINT,
     });
     if (answer.error !== undefined)
-      return [{ ...silence, expected: 'an answer without an error', found: `"${answer.error.text}"` }];
+      return [
+        { ...silence, expected: 'an answer without an error', found: `"${answer.error.text}"` },
+      ];
     if (answer.known) return [silence];
 
     const { reason } = answer;
     if (isTimedOutAnswer(answer)) return [{ ...silence, found: reason }];
-    return [{ ...silence, severity: 'warning', found: reason, hint: 'Fix the connection to the machine.' }];
+    return [
+      {
+        ...silence,
+        severity: 'warning',
+        found: reason,
+        hint: 'Fix the connection to the machine.',
+      },
+    ];
   });
 }
 
@@ -489,7 +618,8 @@ function undeclaredMemberDeviations(view: ClusterView): Deviation[] {
   const leaving = [...view.leavingFrontends, ...view.leavingBackends].flatMap(node => {
     const { row, key } = node;
     if (row === null) return [];
-    if (!isFrontend(node) && node.row?.system_decommissioned === true) return [drainDeviation(view, node, node.row)];
+    if (!isFrontend(node) && node.row?.system_decommissioned === true)
+      return [drainDeviation(view, node, node.row)];
 
     const hint = `Deploy: that takes ${key} out of the cluster, because cluster.yaml no longer names it.`;
     const message = `This ${nodeKindOfMember(row)} is still in the cluster: no deploy has removed it yet.`;
@@ -519,7 +649,13 @@ function mismatchedRowDeviation({ row, candidateNodes, hint }: UndeclaredMember)
     });
 
   const kind = row.host === node.host.address ? 'wrong-ports' : 'renamed';
-  return errorDeviation({ kind, node: node.key, expected: `the row ${declaredEndpoint(node)}`, found: endpoint, hint });
+  return errorDeviation({
+    kind,
+    node: node.key,
+    expected: `the row ${declaredEndpoint(node)}`,
+    found: endpoint,
+    hint,
+  });
 }
 
 const strangerDeviation = (row: FrontendRow | BackendRow, hint: string): Deviation =>

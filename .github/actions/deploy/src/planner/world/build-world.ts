@@ -3,7 +3,12 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { BeIndex, ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { FeData } from './disks/node-data.ts';
 import type { ObservedMachine } from './machines/observed-machine.ts';
-import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from './nodes/status-rows.ts';
+import {
+  type BackendRow,
+  type ClusterStatusRows,
+  type FrontendRow,
+  isBackendAt,
+} from './nodes/status-rows.ts';
 import { FLAWLESS_REPLICAS } from './replicas/replica-map.ts';
 import type { World } from './world.ts';
 
@@ -45,8 +50,13 @@ export const emptyObservedMachine = (memory: number): ObservedMachine => ({
  * Returns a simulated state in which all declared machines are reachable and empty. `memory` is each machine's RAM in
  * bytes.
  */
-export const worldOfEmptyMachines = (desired: ClusterJson, memory = Number.POSITIVE_INFINITY): World => ({
-  hosts: Object.fromEntries(desired.hosts.map(host => [host.address, knownValue(emptyObservedMachine(memory))])),
+export const worldOfEmptyMachines = (
+  desired: ClusterJson,
+  memory = Number.POSITIVE_INFINITY,
+): World => ({
+  hosts: Object.fromEntries(
+    desired.hosts.map(host => [host.address, knownValue(emptyObservedMachine(memory))]),
+  ),
   cluster: unknownWithReason('no FE answers'),
   leaving_hosts: [],
   replicas: FLAWLESS_REPLICAS,
@@ -110,7 +120,10 @@ export function updateMachine(
   return { ...world, hosts: { ...world.hosts, [address]: knownValue(change(answer.value)) } };
 }
 
-export const updateFeData = (machine: ObservedMachine, change: (fe: FeData) => FeData): ObservedMachine => ({
+export const updateFeData = (
+  machine: ObservedMachine,
+  change: (fe: FeData) => FeData,
+): ObservedMachine => ({
   ...machine,
   fe: change(machine.fe),
 });

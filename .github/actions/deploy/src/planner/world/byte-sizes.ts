@@ -7,5 +7,7 @@ export const backendDataBytes = ({ raw_columns }: BackendRow): number | null =>
 /** Reads `76.209 GB` as StarRocks prints it (DebugUtil.getByteUint). */
 export function parseStarRocksByteSize(text: string): number | null {
   const [, number, unit = ''] = /^([\d.]+) ?(B|KB|MB|GB|TB|PB)$/.exec(text) ?? [];
-  return number === undefined ? null : Number(number) * 1024 ** ['B', 'KB', 'MB', 'GB', 'TB', 'PB'].indexOf(unit);
+  return number === undefined
+    ? null
+    : Number(number) * 1024 ** ['B', 'KB', 'MB', 'GB', 'TB', 'PB'].indexOf(unit);
 }

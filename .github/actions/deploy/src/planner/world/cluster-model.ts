@@ -1,5 +1,15 @@
-import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
-import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  NOT_READ,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
+import type {
+  BeService,
+  ClusterJson,
+  FeService,
+  ServiceName,
+} from '#compiler/contract/cluster-json.ts';
 import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
 import { isRootOpen } from './by-sql/root-password.ts';
@@ -16,7 +26,10 @@ import { withComparedVersions } from './recovery/recovery-facts.ts';
 import { releaseAnsweredBy, releaseInImage } from './releases/image-releases.ts';
 import { writersUnderLeader } from './releases/simulated-writers.ts';
 import { followersStuckWithOtherPatch } from './releases/stuck-followers.ts';
-import { letsFollowersWriteImages, type SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
+import {
+  letsFollowersWriteImages,
+  type SettingsOverriddenForUpgrade,
+} from './releases/upgrade-overrides.ts';
 import { FLAWLESS_REPLICAS } from './replicas/replica-map.ts';
 import {
   type BlacklistEntry,
@@ -45,31 +58,44 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
   const declared = servicePlacementsOf(desired.hosts);
   const leaving = servicePlacementsOf(world.leaving_hosts);
   const answering = answersByContainers(declared, leaving, machines);
-  if (!cluster.known) return { ...world, cluster, node_answers: withAnswers(world.node_answers, answering) };
+  if (!cluster.known)
+    return { ...world, cluster, node_answers: withAnswers(world.node_answers, answering) };
 
   const { value: rows } = cluster;
   const round: HeartbeatRound = { desired, world, machines, declared, leaving, answering };
-  const { heardFrontends, switches, leaderWritesImages, blacklists } = hearFrontends(round, rows.frontends);
+  const { heardFrontends, switches, leaderWritesImages, blacklists } = hearFrontends(
+    round,
+    rows.frontends,
+  );
   const { backends, newBackendsByHost } = hearBackends(round, rows.backends);
   const answers = withAnswers(world.node_answers, answering);
 
   const frontends = withLeader(heardFrontends);
   if (frontends === null) {
-    return { ...world, node_answers: answers, cluster: unknownWithReason('no quorum of followers is up') };
+    return {
+      ...world,
+      node_answers: answers,
+      cluster: unknownWithReason('no quorum of followers is up'),
+    };
   }
 
   const leader = leaderRow(frontends)?.host ?? rows.leader;
   const writers = writersUnderLeader(world.simulated_writers, frontends);
   return {
     ...world,
-    hosts: { ...world.hosts, ...changedMachines(desired, reached, { frontends, newBackendsByHost, answers }) },
+    hosts: {
+      ...world.hosts,
+      ...changedMachines(desired, reached, { frontends, newBackendsByHost, answers }),
+    },
     cluster: knownValue({
       ...rows,
       leader,
       frontends,
       backends: withDrainedTablets(desired, backends),
       // StarRocks creates internal tables as soon as a BE is alive.
-      ...(backends.some(row => row.alive && row.is_compute_node !== true) && { has_tablets: knownValue(true) }),
+      ...(backends.some(row => row.alive && row.is_compute_node !== true) && {
+        has_tablets: knownValue(true),
+      }),
     }),
     node_answers: answers,
     upgrade_overrides_by_fe: switches,
@@ -133,12 +159,23 @@ function hearFrontends(round: HeartbeatRound, rows: readonly FrontendRow[]) {
 
     switches[row.host] = world.upgrade_overrides_by_fe[row.host] ?? DEFAULT_SWITCHES;
     blacklists[row.host] = settledBlacklist(world.blacklists_by_fe?.[row.host]);
-    const version = versionOf(machine, row, node.service, declaredNode === undefined ? null : desired.version);
+    const version = versionOf(
+      machine,
+      row,
+      node.service,
+      declaredNode === undefined ? null : desired.version,
+    );
     if (version !== null && letsFollowersWriteImages(version))
       leaderWritesImages[row.host] =
         world.leader_writes_images_by_fe?.[row.host] ?? machine.fe.state.image_guard !== undefined;
 
-    return updateOrSame(row, { alive, join: true, last_heartbeat: 'now', start_time: 'now', version });
+    return updateOrSame(row, {
+      alive,
+      join: true,
+      last_heartbeat: 'now',
+      start_time: 'now',
+      version,
+    });
   });
 
   return { heardFrontends, switches, leaderWritesImages, blacklists };
@@ -163,12 +200,24 @@ function hearBackends(round: HeartbeatRound, rows: readonly BackendRow[]) {
     if (!alive) return updateOrSame(row, { alive });
 
     const data = machine.be[name];
-    const isNew = row.is_compute_node !== true && data?.storage !== 'whole' && data?.lost_folders === undefined;
+    const isNew =
+      row.is_compute_node !== true && data?.storage !== 'whole' && data?.lost_folders === undefined;
     if (isNew) newBackendsByHost.set(row.host, [...(newBackendsByHost.get(row.host) ?? []), name]);
 
-    const version = versionOf(machine, row, node.service, declaredNode === undefined ? null : desired.version);
+    const version = versionOf(
+      machine,
+      row,
+      node.service,
+      declaredNode === undefined ? null : desired.version,
+    );
     const reports = row.is_compute_node === true ? {} : { last_tablet_report: 'now' };
-    return updateOrSame(row, { alive, last_heartbeat: 'now', last_start_time: 'now', ...reports, version });
+    return updateOrSame(row, {
+      alive,
+      last_heartbeat: 'now',
+      last_start_time: 'now',
+      ...reports,
+      version,
+    });
   });
 
   return { backends, newBackendsByHost };
@@ -185,13 +234,20 @@ const settledBlacklist = (
  * same image: it cannot recover before it is replaced. If the image changes too, a node with data waits for its turn,
  * unless it is a follower that keeps the cluster from having a leader.
  */
-function withCrashLoopsStopped(desired: ClusterJson, machines: MachinesByAddress, world: World): MachinesByAddress {
+function withCrashLoopsStopped(
+  desired: ClusterJson,
+  machines: MachinesByAddress,
+  world: World,
+): MachinesByAddress {
   const mustGo = (key: string): boolean => {
     const { frontends, backends } = readOnlyView(desired, world);
-    return [...frontends, ...backends].some(node => node.key === key && whyAdoptedContainerMustGo(node) !== null);
+    return [...frontends, ...backends].some(
+      node => node.key === key && whyAdoptedContainerMustGo(node) !== null,
+    );
   };
   const isStuck = (key: string): boolean =>
-    !world.cluster.known && followersStuckWithOtherPatch(readOnlyView(desired, world)).some(node => node.key === key);
+    !world.cluster.known &&
+    followersStuckWithOtherPatch(readOnlyView(desired, world)).some(node => node.key === key);
 
   let changed: Map<string, ObservedMachine> | null = null;
   for (const { host, service, key } of servicePlacementsOf(desired.hosts).nodes) {
@@ -200,9 +256,12 @@ function withCrashLoopsStopped(desired: ClusterJson, machines: MachinesByAddress
     if (machine === undefined || container === undefined || container.restarts === 0) continue;
 
     const isEmptyFrontend = service.kind === 'fe' && machine.fe.metadata === 'empty';
-    const isReplaced = container.digest !== service.digest || (container.is_adopted === true && mustGo(key));
-    const isCorrected = isReplaced && (container.image === service.image || isEmptyFrontend || isStuck(key));
-    if (!isCorrected || isHealthyContainer(container) || isNodeResponding(world.node_answers, key)) continue;
+    const isReplaced =
+      container.digest !== service.digest || (container.is_adopted === true && mustGo(key));
+    const isCorrected =
+      isReplaced && (container.image === service.image || isEmptyFrontend || isStuck(key));
+    if (!isCorrected || isHealthyContainer(container) || isNodeResponding(world.node_answers, key))
+      continue;
 
     changed ??= new Map(machines);
     changed.set(host.address, withStoppedContainer(machine, service.name));
@@ -217,7 +276,9 @@ function withReplayedJournal(world: World): World {
 
   const { frontends: before } = world.cluster.value;
   const replayed_journal_id = Math.max(...before.map(row => row.replayed_journal_id));
-  const frontends = mapOrSame(before, row => (row.alive ? updateOrSame(row, { replayed_journal_id }) : row));
+  const frontends = mapOrSame(before, row =>
+    row.alive ? updateOrSame(row, { replayed_journal_id }) : row,
+  );
   return frontends === before ? world : updateClusterRows(world, () => ({ frontends }));
 }
 
@@ -226,7 +287,9 @@ function withReplayedJournal(world: World): World {
  * scheduler is on and enough BEs can take replicas.
  */
 export function worldAfterWait(desired: ClusterJson, world: World): World {
-  const after = withLoadsAfterWait(withComparedVersions(withReplayedJournal(worldAfterHeartbeats(desired, world))));
+  const after = withLoadsAfterWait(
+    withComparedVersions(withReplayedJournal(worldAfterHeartbeats(desired, world))),
+  );
   const rows = after.cluster.known ? after.cluster.value : null;
   if (rows === null) return after;
 
@@ -234,11 +297,16 @@ export function worldAfterWait(desired: ClusterJson, world: World): World {
   if (!replicas.known) return { ...after, replicas: FLAWLESS_REPLICAS };
   if (replicas.value.unhealthy.length === 0) return after;
 
-  const isSchedulerOff = after.upgrade_overrides_by_fe[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
-  const hasTooFewBackends = countBackendsAcceptingTablets(rows.backends) < desired.default_replication_num;
+  const isSchedulerOff =
+    after.upgrade_overrides_by_fe[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
+  const hasTooFewBackends =
+    countBackendsAcceptingTablets(rows.backends) < desired.default_replication_num;
   if (isSchedulerOff || hasTooFewBackends) return after;
 
-  return { ...after, replicas: knownValue({ ...replicas.value, unhealthy: [], versions_behind_by_table: {} }) };
+  return {
+    ...after,
+    replicas: knownValue({ ...replicas.value, unhealthy: [], versions_behind_by_table: {} }),
+  };
 }
 
 /** Returns the same array if no element changed, so that results cached for it stay valid. */
@@ -253,14 +321,20 @@ function updateOrSame<T extends object>(before: T, change: Partial<T>): T {
   return before;
 }
 
-function withAnswers(before: World['node_answers'], answering: ReadonlyMap<string, boolean>): World['node_answers'] {
+function withAnswers(
+  before: World['node_answers'],
+  answering: ReadonlyMap<string, boolean>,
+): World['node_answers'] {
   const changed = [...answering].filter(([key, value]) => {
     const answer = before[key];
     return !(answer?.known === true && answer.value === value);
   });
   if (changed.length === 0) return before;
 
-  return { ...before, ...Object.fromEntries(changed.map(([key, value]) => [key, knownValue(value)])) };
+  return {
+    ...before,
+    ...Object.fromEntries(changed.map(([key, value]) => [key, knownValue(value)])),
+  };
 }
 
 /**
@@ -276,12 +350,14 @@ function withSelfRegisteredNodes(
   const { value: rows } = cluster;
   if (!isRootOpen(desired, rows)) return cluster;
 
-  const hasFrontendRow = (address: string): boolean => rows.frontends.some(row => row.host === address);
+  const hasFrontendRow = (address: string): boolean =>
+    rows.frontends.some(row => row.host === address);
   const hasBackendRow = (host: string, port: number): boolean =>
     rows.backends.some(row => isBackendAt(row, { host, port }));
   const reachesMember = (address: string, { fe }: ObservedMachine): boolean =>
     [desired.master_host, ...fe.state.peers].some(
-      peer => peer !== address && hasFrontendRow(peer) && isRunning(machines.get(peer), 'starrocks-fe'),
+      peer =>
+        peer !== address && hasFrontendRow(peer) && isRunning(machines.get(peer), 'starrocks-fe'),
     );
 
   const frontends: FrontendRow[] = [];
@@ -291,16 +367,22 @@ function withSelfRegisteredNodes(
     if (machine === undefined) continue;
 
     const hasNewFrontend =
-      fe !== null && machine.fe.metadata === 'empty' && !hasFrontendRow(address) && isRunning(machine, fe.name);
+      fe !== null &&
+      machine.fe.metadata === 'empty' &&
+      !hasFrontendRow(address) &&
+      isRunning(machine, fe.name);
     if (hasNewFrontend && reachesMember(address, machine)) {
       const role = fe.role === 'observer' ? 'OBSERVER' : 'FOLLOWER';
-      frontends.push(newFrontendRow(address, fe.ports.edit_log_port, role, rows.frontends[0]?.cluster_id ?? ''));
+      frontends.push(
+        newFrontendRow(address, fe.ports.edit_log_port, role, rows.frontends[0]?.cluster_id ?? ''),
+      );
     }
 
     for (const { name, index, ports } of be) {
       const port = ports.heartbeat_service_port;
       const data = machine.be[name];
-      const isNewBackend = index !== 'cn' && data?.storage === 'empty' && data.joined_cluster_id === null;
+      const isNewBackend =
+        index !== 'cn' && data?.storage === 'empty' && data.joined_cluster_id === null;
       if (!isNewBackend || hasBackendRow(address, port)) continue;
 
       const reachesFrontend = isRunning(machine, 'starrocks-fe') || reachesMember(address, machine);
@@ -351,7 +433,9 @@ function changedMachines(
   { frontends, newBackendsByHost, answers }: HeartbeatResults,
 ): World['hosts'] {
   const changed: Record<string, World['hosts'][string]> = {};
-  const joinedRows = new Map(frontends.filter(row => row.join && row.alive).map(row => [row.host, row]));
+  const joinedRows = new Map(
+    frontends.filter(row => row.join && row.alive).map(row => [row.host, row]),
+  );
 
   for (const [address, before] of machines) {
     const row = joinedRows.get(address);
@@ -359,7 +443,8 @@ function changedMachines(
 
     let machine = withHealthyContainers(before, address, answers);
     if (row !== undefined) machine = withMembership(desired, machine, row);
-    if (newBackends !== undefined) machine = withStorage(machine, newBackends, frontends[0]?.cluster_id ?? '');
+    if (newBackends !== undefined)
+      machine = withStorage(machine, newBackends, frontends[0]?.cluster_id ?? '');
     if (machine !== before) changed[address] = knownValue(machine);
   }
 
@@ -372,24 +457,39 @@ export function withHealthyContainers(
   address: string,
   answers: World['node_answers'],
 ): ObservedMachine {
-  const isAnswering = ({ service }: Container): boolean => isNodeResponding(answers, nodeKey(address, service));
-  if (machine.containers.every(container => isHealthyContainer(container) || !isAnswering(container))) return machine;
+  const isAnswering = ({ service }: Container): boolean =>
+    isNodeResponding(answers, nodeKey(address, service));
+  if (
+    machine.containers.every(container => isHealthyContainer(container) || !isAnswering(container))
+  )
+    return machine;
 
   const containers = machine.containers.map((container): Container => {
     if (!isAnswering(container)) return container;
-    return { ...container, state: container.state === 'restarting' ? 'running' : container.state, health: 'healthy' };
+    return {
+      ...container,
+      state: container.state === 'restarting' ? 'running' : container.state,
+      health: 'healthy',
+    };
   });
   return { ...machine, containers };
 }
 
-const isHealthyContainer = ({ state, health }: Container): boolean => state !== 'restarting' && health === 'healthy';
+const isHealthyContainer = ({ state, health }: Container): boolean =>
+  state !== 'restarting' && health === 'healthy';
 
-function withMembership(desired: ClusterJson, machine: ObservedMachine, row: FrontendRow): ObservedMachine {
+function withMembership(
+  desired: ClusterJson,
+  machine: ObservedMachine,
+  row: FrontendRow,
+): ObservedMachine {
   const { cluster_id: id, name, role } = row;
   const { fe } = machine;
-  if (fe.recovery === 'reset') return updateFeData(machine, () => ({ ...fe, role: 'FOLLOWER', recovery: 'hold' }));
+  if (fe.recovery === 'reset')
+    return updateFeData(machine, () => ({ ...fe, role: 'FOLLOWER', recovery: 'hold' }));
 
-  const isMember = fe.metadata === 'whole' && fe.cluster_id === id && fe.state.joined_cluster_id === id;
+  const isMember =
+    fe.metadata === 'whole' && fe.cluster_id === id && fe.state.joined_cluster_id === id;
   if (isMember && !fe.state.joining && !fe.state.founding) return machine;
 
   return updateFeData(machine, () => ({
@@ -399,13 +499,25 @@ function withMembership(desired: ClusterJson, machine: ObservedMachine, row: Fro
     ...(desired.shared_data !== undefined && { shared_data: true }),
     node_name: name,
     role: role === 'OBSERVER' ? 'OBSERVER' : 'FOLLOWER',
-    state: { ...fe.state, joined_cluster_id: id, joining: false, founding: false, metadata_refused: false },
+    state: {
+      ...fe.state,
+      joined_cluster_id: id,
+      joining: false,
+      founding: false,
+      metadata_refused: false,
+    },
   }));
 }
 
 /** Marks the storage of these BEs as belonging to the cluster `id`, as their first heartbeat does. */
-function withStorage(machine: ObservedMachine, names: readonly ServiceName[], id: string): ObservedMachine {
-  const entries = names.map(name => [name, { storage: 'whole', cluster_id: id, joined_cluster_id: id }] as const);
+function withStorage(
+  machine: ObservedMachine,
+  names: readonly ServiceName[],
+  id: string,
+): ObservedMachine {
+  const entries = names.map(
+    name => [name, { storage: 'whole', cluster_id: id, joined_cluster_id: id }] as const,
+  );
   return { ...machine, be: { ...machine.be, ...Object.fromEntries(entries) } };
 }
 
@@ -427,10 +539,14 @@ function withLeader(rows: readonly FrontendRow[]): readonly FrontendRow[] | null
 
 /** Number of BEs that can take tablets. */
 export const countBackendsAcceptingTablets = (rows: readonly BackendRow[]): number =>
-  rows.filter(row => row.alive && !row.system_decommissioned && row.is_compute_node !== true).length;
+  rows.filter(row => row.alive && !row.system_decommissioned && row.is_compute_node !== true)
+    .length;
 
 /** Simulates a drain: decommissioned BEs end up with no tablets, if enough other BEs can take them. */
-function withDrainedTablets(desired: ClusterJson, rows: readonly BackendRow[]): readonly BackendRow[] {
+function withDrainedTablets(
+  desired: ClusterJson,
+  rows: readonly BackendRow[],
+): readonly BackendRow[] {
   if (!rows.some(hasTabletsToDrain)) return rows;
   if (countBackendsAcceptingTablets(rows) < desired.default_replication_num) return rows;
 
@@ -440,20 +556,30 @@ function withDrainedTablets(desired: ClusterJson, rows: readonly BackendRow[]): 
 const isRunning = (machine: ObservedMachine | undefined, service: string): boolean =>
   machine !== undefined &&
   !(service === 'starrocks-fe' && machine.fe.state.metadata_refused) &&
-  (machine.containers.some(container => container.service === service && canRun(machine, container)) ||
-    machine.hand_made_containers.some(container => container.service === service && canRun(machine, container)));
+  (machine.containers.some(
+    container => container.service === service && canRun(machine, container),
+  ) ||
+    machine.hand_made_containers.some(
+      container => container.service === service && canRun(machine, container),
+    ));
 
 /**
  * Whether the BE's container runs and is past its start. It then survives lost data, which a BE notices only at start.
  */
 const keepsRunningWithoutData = ({ containers }: ObservedMachine, name: string): boolean =>
-  containers.some(({ service, state, health }) => service === name && state === 'running' && health !== 'starting');
+  containers.some(
+    ({ service, state, health }) =>
+      service === name && state === 'running' && health !== 'starting',
+  );
 
 /**
  * Whether the container runs, or will run once Docker has restarted it. A BE that has lost its data does not, because
  * its start script refuses.
  */
-function canRun({ be }: ObservedMachine, { service, state }: Pick<Container, 'service' | 'state'>): boolean {
+function canRun(
+  { be }: ObservedMachine,
+  { service, state }: Pick<Container, 'service' | 'state'>,
+): boolean {
   const data = be[service as ServiceName];
   if (data?.lost_folders !== undefined) return false;
   if (state !== 'restarting') return state === 'running';
@@ -464,7 +590,11 @@ function canRun({ be }: ObservedMachine, { service, state }: Pick<Container, 'se
  * Simulates an election, which needs a majority of the followers that have metadata. If no FE has metadata, the first
  * FE (`master_host`) creates the cluster and leads it alone.
  */
-function electLeader(desired: ClusterJson, world: World, machines: MachinesByAddress): World['cluster'] {
+function electLeader(
+  desired: ClusterJson,
+  world: World,
+  machines: MachinesByAddress,
+): World['cluster'] {
   const { cluster, node_answers } = world;
   if (cluster.known) return cluster;
 
@@ -488,9 +618,20 @@ function electLeader(desired: ClusterJson, world: World, machines: MachinesByAdd
   const frontends = electors.map(({ address, service, isObserver }): FrontendRow => {
     const machine = machines.get(address);
     const voterRole = address === leader ? 'LEADER' : 'FOLLOWER';
-    const row = newFrontendRow(address, service.ports.edit_log_port, isObserver ? 'OBSERVER' : voterRole, clusterId);
+    const row = newFrontendRow(
+      address,
+      service.ports.edit_log_port,
+      isObserver ? 'OBSERVER' : voterRole,
+      clusterId,
+    );
     const version = versionOf(machine, row, service, desired.version);
-    return { ...row, name: machine?.fe.node_name ?? row.name, version, last_heartbeat: 'now', join: true };
+    return {
+      ...row,
+      name: machine?.fe.node_name ?? row.name,
+      version,
+      last_heartbeat: 'now',
+      join: true,
+    };
   });
 
   return knownValue({
@@ -517,20 +658,30 @@ function electorate(
   desired: ClusterJson,
   machines: MachinesByAddress,
 ): { readonly electors: readonly Elector[]; readonly bootstraps: boolean } {
-  const frontends = desired.hosts.flatMap(({ address, fe }) => (fe === null ? [] : [{ address, service: fe }]));
+  const frontends = desired.hosts.flatMap(({ address, fe }) =>
+    fe === null ? [] : [{ address, service: fe }],
+  );
   const feData = (address: string): FeData | undefined => machines.get(address)?.fe;
 
   const recovered = frontends.filter(({ address }) => feData(address)?.recovery !== undefined);
   if (recovered.length > 0)
-    return { electors: recovered.map(frontend => ({ ...frontend, isObserver: false })), bootstraps: false };
+    return {
+      electors: recovered.map(frontend => ({ ...frontend, isObserver: false })),
+      bootstraps: false,
+    };
 
   // An unreachable machine still counts as a member if another FE's machine lists it.
-  const listedPeers = new Set(frontends.flatMap(({ address }) => feData(address)?.state.peers ?? []));
+  const listedPeers = new Set(
+    frontends.flatMap(({ address }) => feData(address)?.state.peers ?? []),
+  );
   const members = frontends.filter(({ address }) =>
     machines.has(address) ? feData(address)?.metadata === 'whole' : listedPeers.has(address),
   );
-  const bootstraps = members.length === 0 && isRunning(machines.get(desired.master_host), 'starrocks-fe');
-  const electing = bootstraps ? frontends.filter(({ address }) => address === desired.master_host) : members;
+  const bootstraps =
+    members.length === 0 && isRunning(machines.get(desired.master_host), 'starrocks-fe');
+  const electing = bootstraps
+    ? frontends.filter(({ address }) => address === desired.master_host)
+    : members;
 
   // An FE has the role in its metadata, even if cluster.yaml declares another one.
   const electors = electing.map(({ address, service }) => ({

@@ -1,5 +1,11 @@
 import { type KnownOrUnknown, mapKnown } from '#compiler/base/known-or-unknown.ts';
-import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type {
+  BeService,
+  ClusterJson,
+  CompiledHost,
+  FeService,
+  ServiceName,
+} from '#compiler/contract/cluster-json.ts';
 import { STATE_MOUNT } from '#compiler/emit/service-folders.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
@@ -9,7 +15,11 @@ import { handMadeContainerOf, type ObservedMachine } from './machines/observed-m
 import { memoize } from './memoize.ts';
 import { blacklistEntriesForBackend, blacklistedIds } from './nodes/blacklists.ts';
 import { hasReportedTwice, isVoter, leaderRow } from './nodes/member-rows.ts';
-import { backendsWithEmptiedFolder, hasRecentHeartbeat, mayLackReplicasForAWhile } from './nodes/member-state.ts';
+import {
+  backendsWithEmptiedFolder,
+  hasRecentHeartbeat,
+  mayLackReplicasForAWhile,
+} from './nodes/member-state.ts';
 import type { NodeState, ObservedNode } from './nodes/node-state.ts';
 import {
   clusterIdOf,
@@ -19,11 +29,22 @@ import {
   isDown,
   nodeStateOf,
 } from './nodes/node-state.ts';
-import { backendPlacementOf, isComputeService, type ServicePlacement, servicePlacementsOf } from './nodes/placement.ts';
+import {
+  backendPlacementOf,
+  isComputeService,
+  type ServicePlacement,
+  servicePlacementsOf,
+} from './nodes/placement.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from './nodes/status-rows.ts';
 import { releaseInImage, releaseInVersion } from './releases/image-releases.ts';
 import { countUnhealthyTablets } from './replicas/replica-map.ts';
-import { isNodeResponding, type MachinesByAddress, nodeKey, reachedMachines, type World } from './world.ts';
+import {
+  isNodeResponding,
+  type MachinesByAddress,
+  nodeKey,
+  reachedMachines,
+  type World,
+} from './world.ts';
 
 /** The task of a run, and the part of the cluster that the person has selected for it. */
 export interface RunRequest {
@@ -60,8 +81,10 @@ export const ONLY_LOADS: RunRequest = { ...FULL_DEPLOY, intent: 'loads' };
 export const requestIncludesHost = ({ hosts }: RunRequest, address: string): boolean =>
   hosts === null || hosts.has(address);
 
-export const requestIncludesService = ({ service }: RunRequest, name: ServiceName | null): boolean =>
-  service === null || service === name;
+export const requestIncludesService = (
+  { service }: RunRequest,
+  name: ServiceName | null,
+): boolean => service === null || service === name;
 
 /**
  * A run's record of its own earlier steps, which observations do not always show. For example, the leader shows a node
@@ -108,7 +131,9 @@ export interface RunProgress {
   /** The record of loads that this run has written last. */
   readonly load_record?: LoadRecord;
   /** By the id of a job: how often this run has tried to pause or resume it, and its progress before the last try. */
-  readonly load_statements?: Readonly<Record<string, { readonly tries: number; readonly progress: string }>>;
+  readonly load_statements?: Readonly<
+    Record<string, { readonly tries: number; readonly progress: string }>
+  >;
 }
 
 /** The writable form of a run's progress, which the run updates after each operation. */
@@ -131,14 +156,18 @@ export interface MutableRunProgress extends RunProgress {
 export function initialRunProgress(world: World): MutableRunProgress {
   const backends = world.cluster.known ? world.cluster.value.backends : [];
   const blacklisted = blacklistedIds(world);
-  const dead = backends.filter(row => (!row.alive || blacklisted.has(row.id)) && row.is_compute_node !== true);
+  const dead = backends.filter(
+    row => (!row.alive || blacklisted.has(row.id)) && row.is_compute_node !== true,
+  );
   const confirmed = backends.filter(row => row.alive && hasReportedTwice(row));
   const unhealthy = countUnhealthyTablets(world.replicas);
 
   return {
     started_nodes: {},
-    ...(!world.cluster.known && !world.table_replication.known && { was_planned_without_tables: true }),
-    unhealthy_tablets_before: unhealthy.known && !mayLackReplicasForAWhile(world) ? unhealthy.value : 0,
+    ...(!world.cluster.known &&
+      !world.table_replication.known && { was_planned_without_tables: true }),
+    unhealthy_tablets_before:
+      unhealthy.known && !mayLackReplicasForAWhile(world) ? unhealthy.value : 0,
     initially_dead_backend_ids: new Set(dead.map(({ id }) => id)),
     initially_confirmed_backend_ids: new Set(confirmed.map(({ id }) => id)),
     emptied_backends: new Set(backendsWithEmptiedFolder(world)),
@@ -162,14 +191,19 @@ export const newestMetadataImages = ({
   image_journal_id,
   shared_data,
   storage_image_journal_id,
-}: FeData): readonly number[] => [image_journal_id ?? -1, ...(shared_data ? [storage_image_journal_id ?? -1] : [])];
+}: FeData): readonly number[] => [
+  image_journal_id ?? -1,
+  ...(shared_data ? [storage_image_journal_id ?? -1] : []),
+];
 
 /** Returns the ids of each FE's newest metadata images. Skips FEs that do not answer, because they get no new image. */
 export const metadataImagesByFrontend = (world: World): Images =>
   Object.fromEntries(
     Object.entries(world.hosts).flatMap(([address, machine]) => {
       const isResponding = isNodeResponding(world.node_answers, nodeKey(address, 'starrocks-fe'));
-      return isResponding && machine.known ? [[address, newestMetadataImages(machine.value.fe)]] : [];
+      return isResponding && machine.known
+        ? [[address, newestMetadataImages(machine.value.fe)]]
+        : [];
     }),
   );
 
@@ -230,10 +264,16 @@ export const readOnlyView = (desired: ClusterJson, world: World): ClusterView =>
 export const EMPTY_RUN_PROGRESS: RunProgress = { started_nodes: {}, unhealthy_tablets_before: 0 };
 
 /** Returns the declared FEs, and those that were removed from cluster.yaml but may still vote. */
-export const allFrontends = (view: ClusterView): readonly FeNode[] => [...view.frontends, ...view.leavingFrontends];
+export const allFrontends = (view: ClusterView): readonly FeNode[] => [
+  ...view.frontends,
+  ...view.leavingFrontends,
+];
 
 /** Returns the declared BEs, and those that were removed from cluster.yaml but may still hold replicas. */
-export const allBackends = (view: ClusterView): readonly BeNode[] => [...view.backends, ...view.leavingBackends];
+export const allBackends = (view: ClusterView): readonly BeNode[] => [
+  ...view.backends,
+  ...view.leavingBackends,
+];
 
 export const isFrontend = (node: FeNode | BeNode): node is FeNode => node.service.kind === 'fe';
 
@@ -257,8 +297,12 @@ export function selectedMachines({ desired, machines, request }: ClusterView): R
 }
 
 const NO_ROWS = { frontends: [], backends: [] };
-const frontendRows = memoize((rows: ClusterStatusRows['frontends']) => groupBy(rows, row => row.host));
-const backendRows = memoize((rows: ClusterStatusRows['backends']) => groupBy(rows, row => row.host));
+const frontendRows = memoize((rows: ClusterStatusRows['frontends']) =>
+  groupBy(rows, row => row.host),
+);
+const backendRows = memoize((rows: ClusterStatusRows['backends']) =>
+  groupBy(rows, row => row.host),
+);
 
 export function buildView(input: PlannerInput): ClusterView {
   const { desired, world } = input;
@@ -268,15 +312,24 @@ export function buildView(input: PlannerInput): ClusterView {
   const backendRowsByHost = backendRows(backends);
 
   const machines = reachedMachines(world.hosts);
-  const sources: NodeSources = { input, rows, machines, leaderMachine: machines.get(rows?.leader ?? '') ?? null };
+  const sources: NodeSources = {
+    input,
+    rows,
+    machines,
+    leaderMachine: machines.get(rows?.leader ?? '') ?? null,
+  };
   const buildFrontend = (place: ServicePlacement<FeService>): FeNode => {
     const port = place.service.ports.edit_log_port;
-    const row = frontendRowsByHost.get(place.host.address)?.find(({ edit_log_port }) => edit_log_port === port);
+    const row = frontendRowsByHost
+      .get(place.host.address)
+      ?.find(({ edit_log_port }) => edit_log_port === port);
     return buildNode(sources, place, row ?? null);
   };
   const buildBackend = (place: ServicePlacement<BeService>): BeNode => {
     const port = place.service.ports.heartbeat_service_port;
-    const row = backendRowsByHost.get(place.host.address)?.find(({ heartbeat_port }) => heartbeat_port === port);
+    const row = backendRowsByHost
+      .get(place.host.address)
+      ?.find(({ heartbeat_port }) => heartbeat_port === port);
     return buildNode(sources, place, row ?? null);
   };
 
@@ -307,10 +360,13 @@ function buildNode<Service extends ClusterNode['service'], Row extends FrontendR
   const machine = machines.get(host.address) ?? null;
   const answer = world.node_answers[key];
   const answersRequests = answer?.known === true ? answer.value : null;
-  const container = machine?.containers.find(candidate => candidate.service === service.name) ?? null;
+  const container =
+    machine?.containers.find(candidate => candidate.service === service.name) ?? null;
 
   const needsNoTabletReport =
-    desired.shared_data !== undefined || isComputeService(service) || keepsConfirmedTablets(progress, host, key, row);
+    desired.shared_data !== undefined ||
+    isComputeService(service) ||
+    keepsConfirmedTablets(progress, host, key, row);
   const state = nodeStateOf(
     { key, host, service, machine, container, row, answersRequests },
     {
@@ -353,7 +409,8 @@ const keepsConfirmedTablets = (
 export function unhealthyTabletsAtRunStart({ progress, rows, world }: ClusterView): number {
   const blacklisted = blacklistedIds(world);
   const isBack = (rows?.backends ?? []).some(
-    ({ id, alive }) => alive && !blacklisted.has(id) && progress.initially_dead_backend_ids?.has(id),
+    ({ id, alive }) =>
+      alive && !blacklisted.has(id) && progress.initially_dead_backend_ids?.has(id),
   );
   return isBack ? 0 : progress.unhealthy_tablets_before;
 }
@@ -369,15 +426,21 @@ export const unhealthyTabletBaseline = memoize((view: ClusterView): number => {
 
 /** Returns how many more tablets are unhealthy than a restart tolerates; 0 if none are. */
 export const newlyUnhealthyTablets = (view: ClusterView): KnownOrUnknown<number> =>
-  mapKnown(countUnhealthyTablets(view.world.replicas), count => Math.max(0, count - unhealthyTabletBaseline(view)));
+  mapKnown(countUnhealthyTablets(view.world.replicas), count =>
+    Math.max(0, count - unhealthyTabletBaseline(view)),
+  );
 
 /** Rows of BEs that neither cluster.yaml nor its history in git names. */
-export const undeclaredBackendMembers = memoize(({ rows, desired, world }: ClusterView): readonly BackendRow[] => {
-  const places = [servicePlacementsOf(desired.hosts), servicePlacementsOf(world.leaving_hosts)];
-  return (
-    rows?.backends.filter(row => places.every(placements => backendPlacementOf(placements, row) === undefined)) ?? []
-  );
-});
+export const undeclaredBackendMembers = memoize(
+  ({ rows, desired, world }: ClusterView): readonly BackendRow[] => {
+    const places = [servicePlacementsOf(desired.hosts), servicePlacementsOf(world.leaving_hosts)];
+    return (
+      rows?.backends.filter(row =>
+        places.every(placements => backendPlacementOf(placements, row) === undefined),
+      ) ?? []
+    );
+  },
+);
 
 /** Returns the BEs and compute nodes that any FE has blacklisted. For the clients of that FE, they are down. */
 export const blacklistedBackends = memoize((view: ClusterView): readonly BeNode[] =>
@@ -385,7 +448,8 @@ export const blacklistedBackends = memoize((view: ClusterView): readonly BeNode[
 );
 
 /** Whether this run may change the node, and its machine has answered. */
-export const isSelectedAndReachable = (node: ClusterNode): boolean => node.isSelectedForRun && node.machine !== null;
+export const isSelectedAndReachable = (node: ClusterNode): boolean =>
+  node.isSelectedForRun && node.machine !== null;
 
 /** Whether the node's container has the declared definition, and can stay. */
 export const isContainerUpToDate = (node: ClusterNode): boolean =>
@@ -404,7 +468,9 @@ export function whyAdoptedContainerMustGo(node: ClusterNode): string | null {
   if (keepsExiting) return 'its adopted container keeps exiting';
 
   const sharedFile = container.overwritten_files?.find(({ is_shared }) => is_shared);
-  return sharedFile === undefined ? null : `its adopted container could not start with ${sharedFile.path}`;
+  return sharedFile === undefined
+    ? null
+    : `its adopted container could not start with ${sharedFile.path}`;
 }
 
 /**
@@ -465,7 +531,10 @@ export function observedReleases({
   machine,
 }: ClusterNode): Record<'reported' | 'tagged', string | null> {
   const tagged = container === null ? null : releaseInImage(machine, container);
-  return { reported: row?.version == null ? null : (releaseInVersion(row.version) ?? tagged), tagged };
+  return {
+    reported: row?.version == null ? null : (releaseInVersion(row.version) ?? tagged),
+    tagged,
+  };
 }
 
 /** Caches the result of `staleFiles` for each observed machine, because the planner asks for it many times. */
@@ -479,7 +548,9 @@ export function staleFiles(host: CompiledHost, machine: ObservedMachine): readon
   const cached = staleFilesCache.get(machine);
   if (cached?.host === host) return cached.stalePaths;
 
-  const paths = host.files.filter(file => machine.file_hashes[file.path] !== file.sha256).map(file => file.path);
+  const paths = host.files
+    .filter(file => machine.file_hashes[file.path] !== file.sha256)
+    .map(file => file.path);
   staleFilesCache.set(machine, { host, stalePaths: paths });
   return paths;
 }

@@ -13,7 +13,11 @@ export const clusterJsonDigest = ({ timeouts: _, ...cluster }: ClusterJson): str
  * Whether a machine has the files that `cluster` declares for it. Containers with the declared digests count too,
  * because an update of this program changes scripts, and keeps those digests.
  */
-export function hasFilesOfCluster(cluster: ClusterJson, address: string, machine: ObservedMachine): boolean {
+export function hasFilesOfCluster(
+  cluster: ClusterJson,
+  address: string,
+  machine: ObservedMachine,
+): boolean {
   const host = cluster.hosts.find(declared => declared.address === address);
   if (host === undefined) return false;
   if (staleFiles(host, machine).length === 0) return true;

@@ -6,7 +6,13 @@ import {
 } from '#compiler/contract/cluster-json.ts';
 import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
 import type { DataMove } from './disks/data-moves.ts';
-import type { BeData, DataFolderCopy, FeState, ImageGuard, RecoveryPhase } from './disks/node-data.ts';
+import type {
+  BeData,
+  DataFolderCopy,
+  FeState,
+  ImageGuard,
+  RecoveryPhase,
+} from './disks/node-data.ts';
 import type { PacketFilter } from './firewall/packet-filter.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { loadRecordText, type StoredLoadRecord } from './loads/load-record.ts';
@@ -130,7 +136,9 @@ export const machineOperations = {
     stopsService: true,
     machineAfter: (machine, operation, desired) => {
       const { host, service: name, digest } = operation;
-      const service = allServicesOf(declaredHostAt(desired, host)).find(declared => declared.name === name);
+      const service = allServicesOf(declaredHostAt(desired, host)).find(
+        declared => declared.name === name,
+      );
       const installed = withServiceFiles(machine, operation, desired);
       if (service === undefined) return installed;
 
@@ -139,11 +147,19 @@ export const machineOperations = {
           ? { [AUXILIARY_SERVICE_DATA_FOLDERS[service.kind]]: service.data }
           : Object.fromEntries(service.folders.map(folder => [folder.container, folder.host]));
       const { image } = service;
-      return withNewContainer(installed, { service: name, digest, image, mount_sources_by_target: mounts, ...STARTED });
+      return withNewContainer(installed, {
+        service: name,
+        digest,
+        image,
+        mount_sources_by_target: mounts,
+        ...STARTED,
+      });
     },
     statesIfCutOff: (machine, operation, desired) => {
       const { host, service: name, graceful } = operation;
-      const service = nodeServicesOf(declaredHostAt(desired, host)).find(declared => declared.name === name);
+      const service = nodeServicesOf(declaredHostAt(desired, host)).find(
+        declared => declared.name === name,
+      );
       const oldContainer = machine.containers.find(container => container.service === name);
 
       // If the service gives up a disk, its container stops first. Then the files move into place. The old container
@@ -179,7 +195,10 @@ export const machineOperations = {
       );
       return {
         ...machine,
-        file_hashes: { ...(only_paths !== undefined && machine.file_hashes), ...hashesByPath(files) },
+        file_hashes: {
+          ...(only_paths !== undefined && machine.file_hashes),
+          ...hashesByPath(files),
+        },
       };
     },
   }),
@@ -189,7 +208,10 @@ export const machineOperations = {
     machineAfter: ({ packet_filter: before, ...machine }, { filter }) =>
       filter === null
         ? machine
-        : { ...machine, packet_filter: { refused: [], seen: [], ...before, filter, is_intact: true } },
+        : {
+            ...machine,
+            packet_filter: { refused: [], seen: [], ...before, filter, is_intact: true },
+          },
   }),
   /** Save the list of FEs in the machine's state/, where a starting node looks for the cluster. */
   writeState: kind<{ readonly peers: readonly string[] }>({
@@ -228,7 +250,8 @@ export const machineOperations = {
   /** Save in the FE's metadata the newest release that the cluster has run. */
   writeNewestRelease: kind<{ readonly release: string }>({
     nameInErrors: 'saving the newest release that the cluster has run',
-    machineAfter: (machine, { release }) => updateFeData(machine, fe => ({ ...fe, newest_release_run: release })),
+    machineAfter: (machine, { release }) =>
+      updateFeData(machine, fe => ({ ...fe, newest_release_run: release })),
   }),
   /** Save on a BE's machine how many tablets it held when its drain began, and when; null forgets it. */
   writeDrain: kind<OnService & { readonly tablet_count: number | null }>({
@@ -236,7 +259,10 @@ export const machineOperations = {
     machineAfter: (machine, { service, tablet_count }) => {
       const { drain: _, ...data } = machine.be[service] ?? NO_DATA;
       if (tablet_count === null) return withBe(machine, service, data);
-      return withBe(machine, service, { ...data, drain: { initial_tablet_count: tablet_count, elapsed_seconds: 0 } });
+      return withBe(machine, service, {
+        ...data,
+        drain: { initial_tablet_count: tablet_count, elapsed_seconds: 0 },
+      });
     },
   }),
   /** Save on a BE's machine which FEs this tool may have asked to blacklist it; [] forgets them. */
@@ -244,7 +270,11 @@ export const machineOperations = {
     nameInErrors: 'noting the blacklist entries of',
     machineAfter: (machine, { service, frontends }) => {
       const { blacklisted_on_fes: _, ...data } = machine.be[service] ?? NO_DATA;
-      return withBe(machine, service, frontends.length === 0 ? data : { ...data, blacklisted_on_fes: frontends });
+      return withBe(
+        machine,
+        service,
+        frontends.length === 0 ? data : { ...data, blacklisted_on_fes: frontends },
+      );
     },
   }),
   /** Stop the FE with this digest and copy its metadata to a dated folder. If the copy fails, the FE runs on. */
@@ -255,7 +285,10 @@ export const machineOperations = {
       updateFeData(withStoppedContainer(machine, 'starrocks-fe'), fe => ({
         ...fe,
         state: withoutWritingNote(fe.state),
-        metadata_copies: [...(fe.metadata_copies ?? []), { release, image_journal_id: fe.image_journal_id }],
+        metadata_copies: [
+          ...(fe.metadata_copies ?? []),
+          { release, image_journal_id: fe.image_journal_id },
+        ],
       })),
   }),
   /** Save the phase of a recovery in the FE's metadata, and forget the other FEs; null ends the recovery. */
@@ -281,7 +314,10 @@ export const machineOperations = {
   writeLoads: kind<{ readonly record: StoredLoadRecord }>({
     nameInErrors: 'recording the loads',
     machineAfter: (machine, { record }) =>
-      updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, load_record: loadRecordText(record) } })),
+      updateFeData(machine, fe => ({
+        ...fe,
+        state: { ...fe.state, load_record: loadRecordText(record) },
+      })),
   }),
   /** Write the id of a running BE into its storage folders and into state/, as its start script does at each start. */
   claimFolders: kind<OnService & OnFolders>({
@@ -305,7 +341,12 @@ export const machineOperations = {
     machineAfter: machine =>
       updateFeData(machine, ({ state }) => ({
         ...EMPTY_FE_DATA,
-        state: { ...withoutWritingNote(state), joining: false, founding: false, metadata_refused: false },
+        state: {
+          ...withoutWritingNote(state),
+          joining: false,
+          founding: false,
+          metadata_refused: false,
+        },
       })),
   }),
   /** Stop the container. One that is stopped or gone already is no error. */
@@ -341,14 +382,18 @@ export const machineOperations = {
           mount_sources_by_target,
           is_adopted: true,
         }),
-        hand_made_containers: machine.hand_made_containers.filter(container => container !== adopted),
+        hand_made_containers: machine.hand_made_containers.filter(
+          container => container !== adopted,
+        ),
         // `foreign_starrocks` lists the same container by its name.
         foreign_starrocks: machine.foreign_starrocks.filter(
           description => !description.startsWith(foreignContainerPrefix(adopted.service)),
         ),
       };
     },
-    statesIfCutOff: (machine, operation, desired) => [withServiceFiles(machine, operation, desired)],
+    statesIfCutOff: (machine, operation, desired) => [
+      withServiceFiles(machine, operation, desired),
+    ],
   }),
   /** Give an adopted container a file back that it can start with: its own if it still sees that, or the substitute. */
   restoreFile: kind<OnContainer & { readonly file: OverwrittenFile }>({
@@ -383,7 +428,9 @@ export const machineOperations = {
       const { service, expected_digest, digest, conf_path } = operation;
       // .env contains the digest, so it is replaced too. The machine keeps the old digest there: see containers.sh.
       const installed =
-        expected_digest === digest ? machine : withPaths(machine, operation, desired, [conf_path, '.env']);
+        expected_digest === digest
+          ? machine
+          : withPaths(machine, operation, desired, [conf_path, '.env']);
       return withContainer(installed, service, { digest, settings_being_changed: [] });
     },
     statesIfCutOff: (machine, operation, desired) =>
@@ -394,7 +441,8 @@ export const machineOperations = {
   /** Record that this container cannot take the definition with this digest live, so that the next run restarts it. */
   decline: kind<OnContainer & { readonly digest: string }>({
     nameInErrors: 'saving that a restart is needed for',
-    machineAfter: (machine, { service, digest }) => withContainer(machine, service, { digest_needing_restart: digest }),
+    machineAfter: (machine, { service, digest }) =>
+      withContainer(machine, service, { digest_needing_restart: digest }),
   }),
   /**
    * Change the running container's memory limit to `bytes`, and record that the container now matches `digest`. If its
@@ -417,10 +465,23 @@ export const machineOperations = {
   recreate: kind<OnService & { readonly image: string; readonly digest: string }>({
     nameInErrors: 'creating the container',
     machineAfter: (machine, { host, service, image, digest }, desired) => {
-      const { folders = [] } = nodeServicesOf(declaredHostAt(desired, host)).find(({ name }) => name === service) ?? {};
-      const mount_sources_by_target = Object.fromEntries(folders.map(folder => [folder.container, folder.host]));
-      const unstarted = { state: 'created', health: 'none', started_at: '0001-01-01T00:00:00Z' } as const;
-      return withNewContainer(machine, { service, digest, image, mount_sources_by_target, ...unstarted });
+      const { folders = [] } =
+        nodeServicesOf(declaredHostAt(desired, host)).find(({ name }) => name === service) ?? {};
+      const mount_sources_by_target = Object.fromEntries(
+        folders.map(folder => [folder.container, folder.host]),
+      );
+      const unstarted = {
+        state: 'created',
+        health: 'none',
+        started_at: '0001-01-01T00:00:00Z',
+      } as const;
+      return withNewContainer(machine, {
+        service,
+        digest,
+        image,
+        mount_sources_by_target,
+        ...unstarted,
+      });
     },
   }),
   /** Remove the stopped container. Its folders stay. The host refuses while the container runs. */
@@ -436,7 +497,10 @@ export const machineOperations = {
     nameInErrors: 'retiring the data folders of',
     machineAfter: (machine, { service }) => {
       if (service === 'starrocks-fe') {
-        return updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, joined_cluster_id: null } }));
+        return updateFeData(machine, fe => ({
+          ...fe,
+          state: { ...fe.state, joined_cluster_id: null },
+        }));
       }
       const current = machine.be[service];
       if (current === undefined) return machine;
@@ -487,15 +551,21 @@ export const machineOperations = {
     }
   >({
     nameInErrors: 'copying the data of',
-    machineAfter: (machine, { folders, tablet_count }) => withCopies(machine, folders, 'near', tablet_count),
-    statesIfCutOff: (machine, { folders, tablet_count }) => [withCopies(machine, folders, 'begun', tablet_count)],
+    machineAfter: (machine, { folders, tablet_count }) =>
+      withCopies(machine, folders, 'near', tablet_count),
+    statesIfCutOff: (machine, { folders, tablet_count }) => [
+      withCopies(machine, folders, 'begun', tablet_count),
+    ],
   }),
   /**
    * Stop the node, copy its remaining data to the new folders, and compare the copy with the original. If that fails,
    * the node goes on with the old folders.
    */
   moveData: kind<
-    OnService & { readonly expected_digest: string | null; readonly folders: readonly DataMove[] } & StopOptions
+    OnService & {
+      readonly expected_digest: string | null;
+      readonly folders: readonly DataMove[];
+    } & StopOptions
   >({
     nameInErrors: 'moving the data of',
     stopsService: true,
@@ -506,16 +576,25 @@ export const machineOperations = {
     ],
   }),
   /** Rename the old data folders in place. The node must already work with the copies. */
-  leaveData: kind<OnService & { readonly copies: readonly Pick<DataFolderCopy, 'path' | 'old_folder_renamed_to'>[] }>({
+  leaveData: kind<
+    OnService & {
+      readonly copies: readonly Pick<DataFolderCopy, 'path' | 'old_folder_renamed_to'>[];
+    }
+  >({
     nameInErrors: 'renaming the old data folders of',
     machineAfter: (machine, { copies }) => {
       const { data_copies = [], ...rest } = machine;
-      const otherCopies = data_copies.filter(({ path }) => copies.every(copy => copy.path !== path));
+      const otherCopies = data_copies.filter(({ path }) =>
+        copies.every(copy => copy.path !== path),
+      );
       return otherCopies.length === 0 ? rest : { ...rest, data_copies: otherCopies };
     },
   }),
   /** Write a small object where the cluster is to keep its data, from this machine, and delete it. */
-  tryVolume: kind({ nameInErrors: 'writing to the object storage', machineAfter: machine => machine }),
+  tryVolume: kind({
+    nameInErrors: 'writing to the object storage',
+    machineAfter: machine => machine,
+  }),
   /** Save the machine's boot id, so that any run can see when the machine has rebooted. */
   planReboot: kind({
     nameInErrors: 'planning the reboot',
@@ -557,13 +636,17 @@ export type MachineOperation = {
     (Kinds[Kind] extends MachineOperationKind<infer Fields> ? Fields : never);
 }[keyof Kinds];
 
-export const machineOperationDefinition = (operation: MachineOperation): MachineOperationKind<MachineOperation> =>
+export const machineOperationDefinition = (
+  operation: MachineOperation,
+): MachineOperationKind<MachineOperation> =>
   machineOperations[operation.kind] as MachineOperationKind<MachineOperation>;
 
 const NO_DATA: BeData = { storage: 'empty', cluster_id: null, joined_cluster_id: null };
 const STARTED = { state: 'running', health: 'starting', started_at: 'now' } as const;
 
-const hostsByAddress = memoize((desired: ClusterJson) => new Map(desired.hosts.map(host => [host.address, host])));
+const hostsByAddress = memoize(
+  (desired: ClusterJson) => new Map(desired.hosts.map(host => [host.address, host])),
+);
 
 /** Throws for a machine that cluster.yaml does not name. */
 export function declaredHostAt(desired: ClusterJson, address: string): CompiledHost {
@@ -572,14 +655,17 @@ export function declaredHostAt(desired: ClusterJson, address: string): CompiledH
   return host;
 }
 
-const hashesByPath = (files: CompiledHost['files']) => Object.fromEntries(files.map(file => [file.path, file.sha256]));
+const hashesByPath = (files: CompiledHost['files']) =>
+  Object.fromEntries(files.map(file => [file.path, file.sha256]));
 
 function withServiceFiles(
   machine: ObservedMachine,
   { host, service }: OnHost & OnService,
   desired: ClusterJson,
 ): ObservedMachine {
-  const files = declaredHostAt(desired, host).files.filter(file => file.service === null || file.service === service);
+  const files = declaredHostAt(desired, host).files.filter(
+    file => file.service === null || file.service === service,
+  );
   return { ...machine, file_hashes: { ...machine.file_hashes, ...hashesByPath(files) } };
 }
 
@@ -623,7 +709,9 @@ const withOlderCopies = (machine: ObservedMachine): ObservedMachine =>
     ? machine
     : {
         ...machine,
-        data_copies: machine.data_copies.map(copy => (copy.state === 'whole' ? { ...copy, state: 'near' } : copy)),
+        data_copies: machine.data_copies.map(copy =>
+          copy.state === 'whole' ? { ...copy, state: 'near' } : copy,
+        ),
       };
 
 const withoutWritingNote = ({ has_written_under_guard: _, ...state }: FeState): FeState => state;
@@ -648,7 +736,11 @@ function withEmptyStorage(
   return withBe(machine, service, { ...data, ...NO_DATA, joined_cluster_id: joinedClusterId });
 }
 
-const withContainer = (machine: ObservedMachine, service: string, change: Partial<Container>): ObservedMachine => ({
+const withContainer = (
+  machine: ObservedMachine,
+  service: string,
+  change: Partial<Container>,
+): ObservedMachine => ({
   ...machine,
   containers: machine.containers.map(container =>
     container.service === service ? { ...container, ...change } : container,
@@ -673,6 +765,10 @@ const withNewContainer = (
   ...machine,
   containers: [
     ...machine.containers.filter(({ service }) => service !== container.service),
-    { ...container, image_id: machine.image_ids_by_reference[container.image] ?? 'unknown', restarts: 0 },
+    {
+      ...container,
+      image_id: machine.image_ids_by_reference[container.image] ?? 'unknown',
+      restarts: 0,
+    },
   ],
 });

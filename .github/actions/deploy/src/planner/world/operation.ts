@@ -18,11 +18,17 @@ import { isDown, isServing } from './nodes/node-state.ts';
 import { nodeHostAndPort, type ServicePlacement } from './nodes/placement.ts';
 import { releaseInVersion } from './releases/image-releases.ts';
 import { forgetDriftOfStoppedNodes } from './settings/setting-drift.ts';
-import { type BlacklistStatement, type SqlStatement, sqlStatementDefinition } from './sql-operations.ts';
+import {
+  type BlacklistStatement,
+  type SqlStatement,
+  sqlStatementDefinition,
+} from './sql-operations.ts';
 import { nodeKey, type World } from './world.ts';
 
 /** An action of a run: an operation on a machine (machine-operations.ts), or an SQL statement (sql-operations.ts). */
-export type Operation = MachineOperation | { readonly kind: 'sql'; readonly statement: SqlStatement };
+export type Operation =
+  | MachineOperation
+  | { readonly kind: 'sql'; readonly statement: SqlStatement };
 
 /** Statements that name a node, and nothing else. */
 type NodeStatementKind = Exclude<
@@ -41,7 +47,10 @@ export const sqlOperationForNode = (
 /** Returns a phrase such as `starting starrocks-be` or `adding the follower 10.0.0.3`, for "in the middle of …". */
 export function operationText(operation: Operation): string {
   if (operation.kind === 'sql')
-    return phraseAbout(operation.statement, sqlStatementDefinition(operation.statement).nameInErrors);
+    return phraseAbout(
+      operation.statement,
+      sqlStatementDefinition(operation.statement).nameInErrors,
+    );
   return phraseAbout(operation, machineOperationDefinition(operation).nameInErrors);
 }
 
@@ -53,7 +62,10 @@ function phraseAbout(subject: SqlStatement | MachineOperation, action: string): 
 /** Returns the safety checks that must pass right before these operations, in any step that contains them. */
 export const gatesOfOperations = (operations: readonly Operation[]): readonly SafetyGate[] =>
   operations.flatMap(operation => {
-    const gate = operation.kind === 'sql' ? undefined : machineOperationDefinition(operation).gate?.(operation);
+    const gate =
+      operation.kind === 'sql'
+        ? undefined
+        : machineOperationDefinition(operation).gate?.(operation);
     return gate ?? [];
   });
 
@@ -74,10 +86,16 @@ export const serviceStoppedBy = (
   stopsService(operation) ? { service: 'starrocks-fe', ...operation } : null;
 
 /** Returns the world right after the operation. `worldAfterHeartbeats` adds how the cluster reacts. */
-export function worldAfterOperation(operation: Operation, desired: ClusterJson, world: World): World {
+export function worldAfterOperation(
+  operation: Operation,
+  desired: ClusterJson,
+  world: World,
+): World {
   if (operation.kind === 'sql') {
     const { statement } = operation;
-    return world.cluster.known ? sqlStatementDefinition(statement).worldAfter(world, statement, desired) : world;
+    return world.cluster.known
+      ? sqlStatementDefinition(statement).worldAfter(world, statement, desired)
+      : world;
   }
 
   const { machineAfter } = machineOperationDefinition(operation);
@@ -86,7 +104,9 @@ export function worldAfterOperation(operation: Operation, desired: ClusterJson, 
     updateMachine(world, operation.host, machine => machineAfter(machine, operation, desired)),
     key => stopped !== null && key === nodeKey(stopped.host, stopped.service),
   );
-  return stopped?.service === 'starrocks-fe' ? withoutFrontendMemory(changed, stopped.host) : changed;
+  return stopped?.service === 'starrocks-fe'
+    ? withoutFrontendMemory(changed, stopped.host)
+    : changed;
 }
 
 /**
@@ -171,14 +191,21 @@ export interface OperationOutcomes {
   readonly statesIfCutOff: readonly World[];
 }
 
-export function operationOutcomes(operation: Operation, desired: ClusterJson, world: World): OperationOutcomes {
+export function operationOutcomes(
+  operation: Operation,
+  desired: ClusterJson,
+  world: World,
+): OperationOutcomes {
   const worldIfDone = worldAfterHeartbeats(desired, worldAfterOperation(operation, desired, world));
 
   if (operation.kind === 'sql') {
     const { statement } = operation;
     return {
       worldIfDone,
-      statesIfCutOff: [world, ...(sqlStatementDefinition(statement).statesIfCutOff?.(world, statement) ?? [])],
+      statesIfCutOff: [
+        world,
+        ...(sqlStatementDefinition(statement).statesIfCutOff?.(world, statement) ?? []),
+      ],
     };
   }
 
@@ -196,7 +223,11 @@ export function operationOutcomes(operation: Operation, desired: ClusterJson, wo
  * Records in the run's progress the effects of the operation that the world does not show.
  * @param world right before the operation
  */
-export function recordOperationInRunProgress(progress: MutableRunProgress, operation: Operation, world: World): void {
+export function recordOperationInRunProgress(
+  progress: MutableRunProgress,
+  operation: Operation,
+  world: World,
+): void {
   if (operation.kind === 'sql') recordStatement(progress, operation.statement, world);
   else recordMachineOperation(progress, operation);
 }
@@ -209,21 +240,29 @@ function recordMachineOperation(progress: MutableRunProgress, operation: Machine
       break;
     case 'activate':
       if (operation.expected_digest !== null)
-        progress.redefined_nodes = [...(progress.redefined_nodes ?? []), nodeKey(operation.host, operation.service)];
+        progress.redefined_nodes = [
+          ...(progress.redefined_nodes ?? []),
+          nodeKey(operation.host, operation.service),
+        ];
       break;
     case 'planReboot':
     case 'endReboot':
       progress.hosts_prepared_for_reboot ??= [];
       break;
     case 'runCommand':
-      progress.hosts_prepared_for_reboot = [...(progress.hosts_prepared_for_reboot ?? []), operation.host];
+      progress.hosts_prepared_for_reboot = [
+        ...(progress.hosts_prepared_for_reboot ?? []),
+        operation.host,
+      ];
       break;
     case 'stop':
       progress.has_stopped_node = true;
       break;
     case 'asideStorage':
     case 'forgetDisks':
-      progress.emptied_backends = new Set(progress.emptied_backends).add(nodeKey(operation.host, operation.service));
+      progress.emptied_backends = new Set(progress.emptied_backends).add(
+        nodeKey(operation.host, operation.service),
+      );
       break;
     case 'writeRecovery':
       if (operation.phase === null) progress.has_ended_recovery = true;
@@ -236,11 +275,18 @@ function recordMachineOperation(progress: MutableRunProgress, operation: Machine
   }
 }
 
-function recordStatement(progress: MutableRunProgress, statement: SqlStatement, world: World): void {
+function recordStatement(
+  progress: MutableRunProgress,
+  statement: SqlStatement,
+  world: World,
+): void {
   const jobs = 'jobs' in statement ? statement.jobs : [];
   for (const { id, source } of jobs) {
     const tries = (progress.load_statements?.[id]?.tries ?? 0) + 1;
-    progress.load_statements = { ...progress.load_statements, [id]: { tries, progress: source?.progress ?? '' } };
+    progress.load_statements = {
+      ...progress.load_statements,
+      [id]: { tries, progress: source?.progress ?? '' },
+    };
   }
 
   if (['dropFollower', 'dropObserver', 'dropBackend', 'dropComputeNode'].includes(statement.kind))
@@ -249,7 +295,10 @@ function recordStatement(progress: MutableRunProgress, statement: SqlStatement, 
   if (statement.kind === 'createImage')
     progress.images_before_checkpoint = {
       ...progress.images_before_checkpoint,
-      [statement.phase]: statement.phase === 'before' ? metadataImagesByFrontend(world) : imagesShortOfJournal(world),
+      [statement.phase]:
+        statement.phase === 'before'
+          ? metadataImagesByFrontend(world)
+          : imagesShortOfJournal(world),
     };
 
   if (statement.kind === 'setSettings' && statement.is_first_trial)
@@ -274,13 +323,19 @@ export function withGracefulExit(
 
   return [
     ...leaderTransferOperations(view, node),
-    ...operations.map(operation => (stopsService(operation) ? { ...operation, graceful: true as const } : operation)),
+    ...operations.map(operation =>
+      stopsService(operation) ? { ...operation, graceful: true as const } : operation,
+    ),
   ];
 }
 
 /** Returns the statement with which this FE hands its leadership over; [] if it does not lead, or cannot do that. */
 export function leaderTransferOperations(view: ClusterView, node: FeNode): readonly Operation[] {
-  if (node.row?.role !== 'LEADER' || !runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.transferLeader)) return [];
+  if (
+    node.row?.role !== 'LEADER' ||
+    !runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.transferLeader)
+  )
+    return [];
 
   const successor = view.frontends.find(canLead);
   return successor === undefined ? [] : [sqlOperationForNode(successor, 'transferLeader')];
@@ -291,11 +346,14 @@ export function leaderTransferOperations(view: ClusterView, node: FeNode): reado
  * `TRANSFER LEADER` needs a new release, and a cluster that is not on object storage.
  */
 export function leaderReplacementOperations(view: ClusterView, node: FeNode): readonly Operation[] {
-  const successor = view.frontends.find(frontend => canLead(frontend) && frontend.service.role === 'follower');
+  const successor = view.frontends.find(
+    frontend => canLead(frontend) && frontend.service.role === 'follower',
+  );
   if (node.row?.role !== 'LEADER' || successor === undefined) return [];
 
   const canTransferBySql =
-    view.desired.shared_data === undefined && runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.transferLeader);
+    view.desired.shared_data === undefined &&
+    runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.transferLeader);
   return [sqlOperationForNode(successor, canTransferBySql ? 'transferLeader' : 'replaceLeader')];
 }
 

@@ -1,4 +1,9 @@
-import { type Advice, command, type RemedyPhrase, type RemedyPlace } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  command,
+  type RemedyPhrase,
+  type RemedyPlace,
+} from '#compiler/base/way-out.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
 import type { ClusterNode } from './cluster-view.ts';
@@ -11,7 +16,12 @@ export interface Refusal extends Problem, Advice {
 }
 
 /** Builds a refusal of the whole run. `host` is the machine with the cause, or null for the cluster. */
-export const planProblem = (code: Problem['code'], host: string | null, message: string, advice: Advice): Refusal => ({
+export const planProblem = (
+  code: Problem['code'],
+  host: string | null,
+  message: string,
+  advice: Advice,
+): Refusal => ({
   code,
   host,
   step: 'plan',
@@ -21,7 +31,12 @@ export const planProblem = (code: Problem['code'], host: string | null, message:
   blocks: 'run',
 });
 
-export const machineProblem = (code: Problem['code'], host: string, message: string, advice: Advice): Refusal => ({
+export const machineProblem = (
+  code: Problem['code'],
+  host: string,
+  message: string,
+  advice: Advice,
+): Refusal => ({
   ...planProblem(code, host, message, advice),
   blocks: 'machine',
 });
@@ -47,7 +62,8 @@ export const startProblem = refusalOfNode('start');
 export const stopProblem = refusalOfNode('stop');
 
 /** Whether `rejoin` has what it needs: the node keeps its row and its container. */
-export const canRejoin = ({ row, container }: ClusterNode): boolean => row !== null && container !== null;
+export const canRejoin = ({ row, container }: ClusterNode): boolean =>
+  row !== null && container !== null;
 
 export const rejoinCommand = (node: ClusterNode, reason: string): RemedyPhrase =>
   command('rejoin', placeOfNode(node), { reason });

@@ -13,7 +13,12 @@ import type { MetadataCheckpointPhase } from './cluster-view.ts';
 import type { FeData } from './disks/node-data.ts';
 import { type LoadJob, withLoadState } from './loads/load-jobs.ts';
 import { withBlacklistEntry } from './nodes/blacklists.ts';
-import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './nodes/status-rows.ts';
+import {
+  type BackendRow,
+  type FrontendRow,
+  IPV4_MAPPED_PREFIX,
+  isBackendAt,
+} from './nodes/status-rows.ts';
 import { withRaisedVersions } from './recovery/recovery-facts.ts';
 import type { IdCounter, LaggingPartition } from './recovery/recovery-types.ts';
 import { withWriterOfNewImage } from './releases/simulated-writers.ts';
@@ -72,14 +77,23 @@ const sqlOperations = {
    * Drops a follower, which must be stopped first: a dropped FE that still runs answers from old metadata (seen on a
    * real FE). Only in a cluster of two followers is the FE dropped first, and stopped right afterwards.
    */
-  dropFollower: kind<AboutNode>({ nameInErrors: 'dropping the follower', worldAfter: withoutFrontend }),
-  dropObserver: kind<AboutNode>({ nameInErrors: 'dropping the observer', worldAfter: withoutFrontend }),
+  dropFollower: kind<AboutNode>({
+    nameInErrors: 'dropping the follower',
+    worldAfter: withoutFrontend,
+  }),
+  dropObserver: kind<AboutNode>({
+    nameInErrors: 'dropping the observer',
+    worldAfter: withoutFrontend,
+  }),
   /** Drops a BE, which must hold no tablets. */
   dropBackend: kind<AboutNode>({ nameInErrors: 'dropping the BE', worldAfter: withoutBackend }),
   /** Drops a BE with its replicas, also the last one of a tablet. Only for a BE that a recovery could not compare. */
   abandonBackend: kind<AboutNode>({ nameInErrors: 'dropping the BE', worldAfter: withoutBackend }),
   /** Drops a compute node. It holds no tablets, so it needs no drain first. */
-  dropComputeNode: kind<AboutNode>({ nameInErrors: 'dropping the compute node', worldAfter: withoutBackend }),
+  dropComputeNode: kind<AboutNode>({
+    nameInErrors: 'dropping the compute node',
+    worldAfter: withoutBackend,
+  }),
   /** The tablets move to the other BEs. A separate `dropBackend` removes the row when none is left. */
   decommissionBackend: kind<AboutNode>({
     nameInErrors: 'draining the BE',
@@ -93,14 +107,20 @@ const sqlOperations = {
     nameInErrors: 'registering the new address of the BE',
     worldAfter: withMovedBackend,
     statesIfCutOff: (world, { new_address, ...node }) => [
-      updateBackendRow(world, node, { host: new_address, registered_host: `${IPV4_MAPPED_PREFIX}${new_address}` }),
+      updateBackendRow(world, node, {
+        host: new_address,
+        registered_host: `${IPV4_MAPPED_PREFIX}${new_address}`,
+      }),
     ],
   }),
   cancelDecommission: kind<AboutNode>({
     nameInErrors: 'cancelling the drain of the BE',
     worldAfter: (world, node) => updateBackendRow(world, node, { system_decommissioned: false }),
   }),
-  addToBlacklist: blacklistChange('blacklisting the node', id => ({ backend_id: id, automatic: false })),
+  addToBlacklist: blacklistChange('blacklisting the node', id => ({
+    backend_id: id,
+    automatic: false,
+  })),
   removeFromBlacklist: blacklistChange('ending the blacklisting of the node', () => null),
   /** Waits a limited time for the running loads to end, because a load keeps using the BEs that it began with. */
   awaitLoads: kind<{ readonly is_node_back?: true }>({
@@ -133,17 +153,21 @@ const sqlOperations = {
   /** Sets the tablet balancing settings on all running FEs. An FE that starts later has the values of its fe.conf. */
   setSwitches: kind<{ readonly switches: SettingsOverriddenForUpgrade }>({
     nameInErrors: 'changing tablet balancing',
-    worldAfter: (world, { switches }) => withSwitches(world, Object.keys(world.upgrade_overrides_by_fe), switches),
+    worldAfter: (world, { switches }) =>
+      withSwitches(world, Object.keys(world.upgrade_overrides_by_fe), switches),
     // The statement changes one FE after another. If one is down, it fails with the others changed (seen on real FEs).
     statesIfCutOff: (world, { switches }) => {
       const addresses = Object.keys(world.upgrade_overrides_by_fe);
-      return addresses.slice(1).map((_, index) => withSwitches(world, addresses.slice(0, index + 1), switches));
+      return addresses
+        .slice(1)
+        .map((_, index) => withSwitches(world, addresses.slice(0, index + 1), switches));
     },
   }),
   /** Sets `checkpoint_only_on_leader` on all running FEs. The value of the FE that leads decides. */
   setImageWriter: kind<{ readonly only_leader: boolean }>({
     nameInErrors: 'choosing the FE that writes metadata images',
-    worldAfter: (world, { only_leader }) => withImageSetting(world, only_leader, Number.POSITIVE_INFINITY),
+    worldAfter: (world, { only_leader }) =>
+      withImageSetting(world, only_leader, Number.POSITIVE_INFINITY),
     statesIfCutOff: (world, { only_leader }) => [withImageSetting(world, only_leader, 1)],
   }),
   /** Gives partitions the versions that the BEs have. Only while the FE takes no writes. */
@@ -171,7 +195,9 @@ type Kinds = typeof sqlOperations;
 export type SqlStatement =
   | SqlReconcilerStatement
   | {
-      [Kind in keyof Kinds]: { readonly kind: Kind } & (Kinds[Kind] extends StatementKind<infer Fields>
+      [Kind in keyof Kinds]: { readonly kind: Kind } & (Kinds[Kind] extends StatementKind<
+        infer Fields
+      >
         ? Fields
         : never);
     }[keyof Kinds];
@@ -202,14 +228,18 @@ function blacklistChange(
     const row = world.cluster.known
       ? world.cluster.value.backends.find(backend => isBackendAt(backend, node))
       : undefined;
-    return row === undefined ? world : withBlacklistEntry(world, frontends, row.id, entryFor(row.id));
+    return row === undefined
+      ? world
+      : withBlacklistEntry(world, frontends, row.id, entryFor(row.id));
   };
 
   return {
     nameInErrors,
     worldAfter: (world, statement) => withChangedLists(world, statement, statement.frontends),
     statesIfCutOff: (world, statement) =>
-      statement.frontends.length < 2 ? [] : [withChangedLists(world, statement, statement.frontends.slice(0, 1))],
+      statement.frontends.length < 2
+        ? []
+        : [withChangedLists(world, statement, statement.frontends.slice(0, 1))],
   };
 }
 
@@ -217,24 +247,38 @@ const withFrontend = (world: World, { host, port }: AboutNode, role: FrontendRow
   updateClusterRows(world, ({ frontends }) =>
     frontends.some(row => row.host === host)
       ? {}
-      : { frontends: [...frontends, newFrontendRow(host, port, role, frontends[0]?.cluster_id ?? '')] },
+      : {
+          frontends: [
+            ...frontends,
+            newFrontendRow(host, port, role, frontends[0]?.cluster_id ?? ''),
+          ],
+        },
   );
 
 const withBackend = (world: World, added: BackendRow): World =>
   updateClusterRows(world, ({ backends }) => {
-    const isRegistered = backends.some(row => isBackendAt(row, { host: added.host, port: added.heartbeat_port }));
+    const isRegistered = backends.some(row =>
+      isBackendAt(row, { host: added.host, port: added.heartbeat_port }),
+    );
     return isRegistered ? {} : { backends: [...backends, added] };
   });
 
 function withoutFrontend(world: World, { host }: AboutNode): World {
-  return updateClusterRows(world, rows => ({ frontends: rows.frontends.filter(row => row.host !== host) }));
+  return updateClusterRows(world, rows => ({
+    frontends: rows.frontends.filter(row => row.host !== host),
+  }));
 }
 
 function withoutBackend(world: World, node: AboutNode): World {
-  return updateClusterRows(world, rows => ({ backends: rows.backends.filter(row => !isBackendAt(row, node)) }));
+  return updateClusterRows(world, rows => ({
+    backends: rows.backends.filter(row => !isBackendAt(row, node)),
+  }));
 }
 
-function withMovedBackend(world: World, { new_address, ...node }: AboutNode & { readonly new_address: string }): World {
+function withMovedBackend(
+  world: World,
+  { new_address, ...node }: AboutNode & { readonly new_address: string },
+): World {
   return updateClusterRows(world, rows => ({
     backends: rows.backends.map(row => {
       const { registered_host: _, ...rest } = row;
@@ -243,7 +287,11 @@ function withMovedBackend(world: World, { new_address, ...node }: AboutNode & { 
   }));
 }
 
-const withSwitches = (world: World, addresses: readonly string[], switches: SettingsOverriddenForUpgrade): World => ({
+const withSwitches = (
+  world: World,
+  addresses: readonly string[],
+  switches: SettingsOverriddenForUpgrade,
+): World => ({
   ...world,
   upgrade_overrides_by_fe: {
     ...world.upgrade_overrides_by_fe,
@@ -258,7 +306,10 @@ function withImageSetting(world: World, value: boolean, count: number): World {
     .map(address => [address, value]);
   return {
     ...world,
-    leader_writes_images_by_fe: { ...world.leader_writes_images_by_fe, ...Object.fromEntries(changed) },
+    leader_writes_images_by_fe: {
+      ...world.leader_writes_images_by_fe,
+      ...Object.fromEntries(changed),
+    },
   };
 }
 
@@ -267,7 +318,9 @@ function withImageOnLivingFrontends(world: World): World {
 
   let after = withWriterOfNewImage(world);
   for (const { host } of frontends.filter(row => row.alive))
-    after = updateMachine(after, host, machine => updateFeData(machine, fe => withNewImage(fe, world)));
+    after = updateMachine(after, host, machine =>
+      updateFeData(machine, fe => withNewImage(fe, world)),
+    );
   return after;
 }
 

@@ -73,9 +73,19 @@ export type StepAction = keyof typeof TITLES;
 export const REQUESTED_REASON = 'requested for this run';
 
 /** Actions that stop a running node and start it again. The node may fail to come back. */
-export const RESTART_ACTIONS: ReadonlySet<StepAction> = new Set(['restart', 'move', 'upgrade', 'downgrade']);
+export const RESTART_ACTIONS: ReadonlySet<StepAction> = new Set([
+  'restart',
+  'move',
+  'upgrade',
+  'downgrade',
+]);
 
-export const LOAD_ACTIONS: ReadonlySet<StepAction> = new Set(['watch', 'pause', 'unpause', 'unwatch']);
+export const LOAD_ACTIONS: ReadonlySet<StepAction> = new Set([
+  'watch',
+  'pause',
+  'unpause',
+  'unwatch',
+]);
 
 /** A task on one machine or in the cluster. Its operations run in order. Steps that run in parallel form a wave. */
 export interface Step {
@@ -99,11 +109,15 @@ export interface PostponedChange extends Refusal {
   readonly broken?: true;
 }
 
-export const asFailingPostponedChange = (problem: Refusal): PostponedChange => ({ ...problem, broken: true });
+export const asFailingPostponedChange = (problem: Refusal): PostponedChange => ({
+  ...problem,
+  broken: true,
+});
 
 /** Returns the postponed changes that make a run fail. */
-export const failuresAmongPostponedChanges = (changes: readonly PostponedChange[] = []): Refusal[] =>
-  changes.flatMap(({ broken, ...problem }) => (broken === true ? [problem] : []));
+export const failuresAmongPostponedChanges = (
+  changes: readonly PostponedChange[] = [],
+): Refusal[] => changes.flatMap(({ broken, ...problem }) => (broken === true ? [problem] : []));
 
 /** The planner's decision after one observation. */
 export type PlannerDecision =
@@ -152,10 +166,16 @@ export type PlannerDecision =
   | { readonly kind: 'done'; readonly postponed?: readonly PostponedChange[] };
 
 /** Title of a step in plans, logs and reports: `restart starrocks-be on 10.0.0.11`. */
-export function stepTitle(step: Pick<Step, 'action' | 'host' | 'service'> & Partial<Pick<Step, 'operations'>>): string {
+export function stepTitle(
+  step: Pick<Step, 'action' | 'host' | 'service'> & Partial<Pick<Step, 'operations'>>,
+): string {
   const { action, host, service, operations = [] } = step;
-  const [title = TITLES[action]] = operations.flatMap(operation => specialTitle(action, operation) ?? []);
-  return title.replaceAll(/SERVICE|HOST/g, word => (word === 'HOST' ? (host ?? 'the cluster') : String(service)));
+  const [title = TITLES[action]] = operations.flatMap(
+    operation => specialTitle(action, operation) ?? [],
+  );
+  return title.replaceAll(/SERVICE|HOST/g, word =>
+    word === 'HOST' ? (host ?? 'the cluster') : String(service),
+  );
 }
 
 /** Returns the title of a step that does, by this operation, something else than most steps of its kind. */
@@ -178,7 +198,8 @@ function specialTitle(action: StepAction, operation: Operation): string | null {
     case 'sql': {
       const { statement } = operation;
       const allowsRepair =
-        statement.kind === 'setSwitches' && statement.switches.tablet_sched_max_scheduling_tablets !== '0';
+        statement.kind === 'setSwitches' &&
+        statement.switches.tablet_sched_max_scheduling_tablets !== '0';
       return action === 'hold' && allowsRepair ? 'allow tablet repair, with balancing off' : null;
     }
     default:
@@ -196,7 +217,11 @@ export const stoppedNodes = (operations: readonly Operation[]): ReadonlySet<stri
   );
 
 /** Returns one sentence for each step that takes something away from clients while it runs. */
-export const describeOutages = (steps: readonly Pick<Step, 'action' | 'host' | 'service' | 'outage'>[]): string[] =>
-  steps.flatMap(step => (step.outage === null ? [] : [`${stepTitle(step)} causes an outage of ${step.outage}.`]));
+export const describeOutages = (
+  steps: readonly Pick<Step, 'action' | 'host' | 'service' | 'outage'>[],
+): string[] =>
+  steps.flatMap(step =>
+    step.outage === null ? [] : [`${stepTitle(step)} causes an outage of ${step.outage}.`],
+  );
 
 export type TimeoutKey = keyof ClusterJson['timeouts'];

@@ -48,7 +48,9 @@ export interface World {
    * The running settings of each node that differ from cluster.yaml, by `address/service`. A run reads them once, and
    * forgets them when the node stops. Nodes without such differences are left out.
    */
-  readonly setting_drift_by_node?: Readonly<Record<string, KnownOrUnknown<readonly SettingDrift[]>>>;
+  readonly setting_drift_by_node?: Readonly<
+    Record<string, KnownOrUnknown<readonly SettingDrift[]>>
+  >;
   /** How cluster.yaml changes the journal entries that each FE skips, by address. Other FEs are left out. */
   readonly journal_skipping_by_fe?: Readonly<Record<string, JournalSkippingChange>>;
   /** The settings that only a new leader compares with its metadata, by address. Empty if no FE has or gets any. */
@@ -115,7 +117,12 @@ export type RunNotes = Pick<ObservedMachine, 'open_runs' | 'lock' | 'last_deploy
 /** A machine that is unknown only because of its Docker has still shown its `run_notes`. */
 type MachineAnswer =
   | { readonly known: true; readonly value: ObservedMachine }
-  | { readonly known: false; readonly reason: string; readonly cause?: string; readonly run_notes?: RunNotes };
+  | {
+      readonly known: false;
+      readonly reason: string;
+      readonly cause?: string;
+      readonly run_notes?: RunNotes;
+    };
 
 export const runNotesOf = (answer: MachineAnswer | undefined): RunNotes | undefined =>
   answer?.known === true ? answer.value : answer?.run_notes;
@@ -254,7 +261,10 @@ export function reachedMachines(hosts: World['hosts']): MachinesByAddress {
 }
 
 /** Returns the answer of one machine; undefined if it gave none. */
-export function findReachedMachine(hosts: World['hosts'], address: string): ObservedMachine | undefined {
+export function findReachedMachine(
+  hosts: World['hosts'],
+  address: string,
+): ObservedMachine | undefined {
   const answer = hosts[address];
   return answer?.known === true ? answer.value : undefined;
 }
@@ -266,8 +276,10 @@ export function isNodeResponding(answers: World['node_answers'], key: string): b
 }
 
 /** Returns the error with which the node with this `nodeKey` has answered; null if there is none. */
-export const errorAnswerOf = ({ node_answers }: Pick<World, 'node_answers'>, key: string): ErrorAnswer | null =>
-  node_answers[key]?.error ?? null;
+export const errorAnswerOf = (
+  { node_answers }: Pick<World, 'node_answers'>,
+  key: string,
+): ErrorAnswer | null => node_answers[key]?.error ?? null;
 
 /** Whether the FE with this `nodeKey` works, but takes no further connection. */
 export const isAtConnectionLimit = (world: Pick<World, 'node_answers'>, key: string): boolean =>
@@ -276,7 +288,9 @@ export const isAtConnectionLimit = (world: Pick<World, 'node_answers'>, key: str
 /** Returns the container of the node with this `nodeKey`; undefined if its machine did not answer or has none. */
 export function findNodeContainer(hosts: World['hosts'], key: string): Container | undefined {
   const [address = '', service] = key.split('/');
-  return findReachedMachine(hosts, address)?.containers.find(container => container.service === service);
+  return findReachedMachine(hosts, address)?.containers.find(
+    container => container.service === service,
+  );
 }
 
 /** Returns the location label for this host's BEs: '' to clear it, or null if cluster.yaml never set one. */

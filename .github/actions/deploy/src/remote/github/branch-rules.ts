@@ -19,7 +19,10 @@ export interface BranchProtection {
     readonly require_code_owner_reviews?: boolean;
     readonly dismiss_stale_reviews?: boolean;
   };
-  readonly required_status_checks?: { readonly strict?: boolean; readonly contexts?: readonly string[] };
+  readonly required_status_checks?: {
+    readonly strict?: boolean;
+    readonly contexts?: readonly string[];
+  };
   readonly enforce_admins?: { readonly enabled: boolean };
 }
 
@@ -33,7 +36,9 @@ export const fetchRulesOfMain = async (github: GitHub): Promise<readonly BranchR
  * @throws GitHubError
  */
 export async function fetchBypassOfRuleset(github: GitHub, id: number): Promise<boolean | null> {
-  const actors = (await github.find<{ readonly bypass_actors?: readonly unknown[] }>(`rulesets/${id}`))?.bypass_actors;
+  const actors = (
+    await github.find<{ readonly bypass_actors?: readonly unknown[] }>(`rulesets/${id}`)
+  )?.bypass_actors;
   return actors === undefined ? null : actors.length > 0;
 }
 
@@ -42,12 +47,16 @@ export const fetchProtectionOfMain = async (github: GitHub): Promise<BranchProte
   (await github.find<BranchProtection>('branches/main/protection')) ?? {};
 
 /** Whether a code owner must have approved the very commit that is merged. Otherwise anybody can push after the approval. */
-export function requiresCodeOwnerReview(rules: readonly BranchRule[], protection: BranchProtection = {}): boolean {
+export function requiresCodeOwnerReview(
+  rules: readonly BranchRule[],
+  protection: BranchProtection = {},
+): boolean {
   const parametersOfRules = rules.flatMap(({ parameters }) => parameters ?? []);
   const { require_code_owner_reviews = false, dismiss_stale_reviews = false } =
     protection.required_pull_request_reviews ?? {};
 
-  const needsCodeOwner = require_code_owner_reviews || parametersOfRules.some(rule => rule.require_code_owner_review);
+  const needsCodeOwner =
+    require_code_owner_reviews || parametersOfRules.some(rule => rule.require_code_owner_review);
   const dismissesStaleReviews =
     dismiss_stale_reviews || parametersOfRules.some(rule => rule.dismiss_stale_reviews_on_push);
   return needsCodeOwner && dismissesStaleReviews;

@@ -2,7 +2,11 @@ import { DeployError } from '../../base/error.ts';
 import { type GitHub, GitHubError } from './client.ts';
 
 /** A file in a commit. `text` is null if the commit removes the file. */
-export type CommitFile = { readonly path: string; readonly mode: '100644' | '100755'; readonly text: string | null };
+export type CommitFile = {
+  readonly path: string;
+  readonly mode: '100644' | '100755';
+  readonly text: string | null;
+};
 
 export interface BranchCommit {
   readonly branch: string;
@@ -31,7 +35,8 @@ export async function commitToBranch(
   });
 
   const branchExists = (await fetchBranchTip(github, branch)) !== null;
-  if (branchExists) await github.patch(`git/refs/heads/${branch}`, { sha: commit.sha, force: true });
+  if (branchExists)
+    await github.patch(`git/refs/heads/${branch}`, { sha: commit.sha, force: true });
   else await github.post('git/refs', { ref: `refs/heads/${branch}`, sha: commit.sha });
 }
 
@@ -54,11 +59,17 @@ export const fetchBranchTip = async (github: GitHub, branch: string): Promise<st
   (await github.find<{ readonly object: Sha }>(`git/ref/heads/${branch}`))?.object.sha ?? null;
 
 /** Whether `commitToBranch` would discard work that is not its own, and that `last` has not merged. */
-export async function hasWorkOfOthers(github: GitHub, branch: string, last: Pull | null): Promise<boolean> {
+export async function hasWorkOfOthers(
+  github: GitHub,
+  branch: string,
+  last: Pull | null,
+): Promise<boolean> {
   const tip = await fetchBranchTip(github, branch);
   if (tip === null || (last?.merged_at && last.head.sha === tip)) return false;
 
-  const { message, tree } = await github.get<{ readonly message: string; readonly tree: Sha }>(`git/commits/${tip}`);
+  const { message, tree } = await github.get<{ readonly message: string; readonly tree: Sha }>(
+    `git/commits/${tip}`,
+  );
   return !message.includes(treeTrailer(tree));
 }
 
@@ -79,7 +90,11 @@ interface Pull extends PullRequestText {
 }
 
 /** Returns the pull request that was opened last from a branch, or null. */
-export async function lastPullRequest(github: GitHub, owner: string, branch: string): Promise<Pull | null> {
+export async function lastPullRequest(
+  github: GitHub,
+  owner: string,
+  branch: string,
+): Promise<Pull | null> {
   const query = `state=all&sort=created&direction=desc&per_page=1&head=${encodeURIComponent(`${owner}:${branch}`)}`;
   const [last] = await github.get<Pull[]>(`pulls?${query}`);
   return last ?? null;

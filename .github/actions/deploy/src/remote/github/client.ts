@@ -18,7 +18,8 @@ export interface GitHub {
 export type ProcessEnvironment = Readonly<Record<string, string | undefined>>;
 
 /** Returns the URL of the API, which differs on GitHub Enterprise Server. */
-export const gitHubApiUrl = (env: ProcessEnvironment): string => env['GITHUB_API_URL'] ?? 'https://api.github.com';
+export const gitHubApiUrl = (env: ProcessEnvironment): string =>
+  env['GITHUB_API_URL'] ?? 'https://api.github.com';
 
 export interface GitHubAccess {
   readonly token: string;
@@ -74,7 +75,8 @@ function hintFor(refusal: GitHubRefusal): string {
   if (refusal.rateLimitMinutes !== null) {
     return `This is a rate limit, not a missing permission. Run it again in ${refusal.rateLimitMinutes} min.`;
   }
-  if (refusal.status === 410) return "Switch Issues on in the repository's settings, under General, Features.";
+  if (refusal.status === 410)
+    return "Switch Issues on in the repository's settings, under General, Features.";
   if (isForbidden(refusal)) {
     return "Give the job the permission that the workflow's file names; a fork's token has none.";
   }
@@ -82,7 +84,12 @@ function hintFor(refusal: GitHubRefusal): string {
 }
 
 /** Returns a client whose methods wait for the end of a rate limit, and throw GitHubError. */
-export function createGitHubClient({ token, repository, apiUrl, sleep = announceAndWait }: GitHubAccess): GitHub {
+export function createGitHubClient({
+  token,
+  repository,
+  apiUrl,
+  sleep = announceAndWait,
+}: GitHubAccess): GitHub {
   const client = new HttpClient('starrocks-ha', [new BearerCredentialHandler(token)], {
     allowRetries: true,
     maxRetries: 3,
@@ -93,7 +100,8 @@ export function createGitHubClient({ token, repository, apiUrl, sleep = announce
     },
     socketTimeout: 30_000,
   });
-  const url = (path: string) => (path.startsWith('/') ? `${apiUrl}${path}` : `${apiUrl}/repos/${repository}/${path}`);
+  const url = (path: string) =>
+    path.startsWith('/') ? `${apiUrl}${path}` : `${apiUrl}/repos/${repository}/${path}`;
   const waitForRateLimit = rateLimitWaiter(sleep);
 
   const request = async <T>(verb: string, path: string, body?: unknown): Promise<T> => {
@@ -101,7 +109,12 @@ export function createGitHubClient({ token, repository, apiUrl, sleep = announce
 
     for (;;) {
       const answer = await send(client, verb, url(path), body).catch(error => {
-        throw new GitHubError({ methodAndPath, status: null, gitHubMessage: String(error), rateLimitMinutes: null });
+        throw new GitHubError({
+          methodAndPath,
+          status: null,
+          gitHubMessage: String(error),
+          rateLimitMinutes: null,
+        });
       });
       const { status } = answer;
       if (status >= 200 && status < 300) return answer.body as T;
@@ -127,7 +140,9 @@ export function createGitHubClient({ token, repository, apiUrl, sleep = announce
     list: async <T>(path: string) => {
       const items: T[] = [];
       for (let page = 1; page <= MAX_PAGES; page += 1) {
-        const pageItems = await get<T[]>(`${path}${path.includes('?') ? '&' : '?'}per_page=${PER_PAGE}&page=${page}`);
+        const pageItems = await get<T[]>(
+          `${path}${path.includes('?') ? '&' : '?'}per_page=${PER_PAGE}&page=${page}`,
+        );
         items.push(...pageItems);
         if (pageItems.length < PER_PAGE) break;
       }
@@ -142,7 +157,9 @@ export function createGitHubClient({ token, repository, apiUrl, sleep = announce
  * Returns a function that waits for a rate limit to end and returns true. That function returns false at once if all
  * waits together would exceed MAX_RATE_LIMIT_WAIT_SECONDS.
  */
-function rateLimitWaiter(sleep: (seconds: number) => Promise<void>): (seconds: number) => Promise<boolean> {
+function rateLimitWaiter(
+  sleep: (seconds: number) => Promise<void>,
+): (seconds: number) => Promise<boolean> {
   let secondsLeft = MAX_RATE_LIMIT_WAIT_SECONDS;
   let currentWait: Promise<void> | null = null;
 
@@ -176,7 +193,11 @@ interface Answer {
 }
 
 async function send(client: HttpClient, verb: string, url: string, body: unknown): Promise<Answer> {
-  const response = await client.request(verb, url, body === undefined ? null : JSON.stringify(body));
+  const response = await client.request(
+    verb,
+    url,
+    body === undefined ? null : JSON.stringify(body),
+  );
   const text = await response.readBody();
   const { statusCode: status = 0, headers } = response.message;
   return { status, headers, body: parseJsonOrKeepText(text) };
@@ -195,7 +216,9 @@ function errorMessageOf({ body }: Answer): string {
   if (typeof body !== 'object' || body === null) return String(body);
 
   const { message, errors } = body as { readonly message?: unknown; readonly errors?: unknown };
-  const reasons = (Array.isArray(errors) ? errors : []).map(error => String(error?.message ?? error?.code ?? error));
+  const reasons = (Array.isArray(errors) ? errors : []).map(error =>
+    String(error?.message ?? error?.code ?? error),
+  );
   return [String(message ?? 'no reason given'), ...reasons].join(': ');
 }
 
@@ -238,7 +261,10 @@ const DEFAULT_WAIT_SECONDS = 60;
  * https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api
  * @param now milliseconds since 1970
  */
-function rateLimitWaitSeconds({ status, headers, gitHubMessage }: RefusedResponse, now: number): number | null {
+function rateLimitWaitSeconds(
+  { status, headers, gitHubMessage }: RefusedResponse,
+  now: number,
+): number | null {
   if (status !== 403 && status !== 429) return null;
 
   const retryAfter = integerHeader(headers['retry-after']);

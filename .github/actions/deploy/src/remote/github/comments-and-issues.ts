@@ -1,5 +1,11 @@
 import { DeployError } from '../../base/error.ts';
-import { fetchTokenAccount, type GitHub, type GitHubAuthor, GitHubError, matchesOwnGitHubAccount } from './client.ts';
+import {
+  fetchTokenAccount,
+  type GitHub,
+  type GitHubAuthor,
+  GitHubError,
+  matchesOwnGitHubAccount,
+} from './client.ts';
 
 interface Comment {
   readonly id: number;
@@ -35,7 +41,9 @@ export async function updateComment(
   marker: string,
   body: string,
 ): Promise<'updated' | 'unchanged' | null> {
-  const comments = await github.list<Comment>(`issues/${pull}/comments`).catch(rethrowAsOutdatedCommentError);
+  const comments = await github
+    .list<Comment>(`issues/${pull}/comments`)
+    .catch(rethrowAsOutdatedCommentError);
   const marked = comments.filter(comment => comment.body?.startsWith(marker) === true);
   if (marked.length === 0) return null;
 
@@ -132,7 +140,11 @@ export async function syncIssue(
   return result === 'unchanged' ? 'updated' : result;
 }
 
-async function updateIssue(github: GitHub, issue: Issue, newText: IssueText): Promise<IssueSyncResult> {
+async function updateIssue(
+  github: GitHub,
+  issue: Issue,
+  newText: IssueText,
+): Promise<IssueSyncResult> {
   const isOpen = issue.state === 'open';
   if (!issue.labels.some(({ name }) => name === LABEL)) {
     await github.post(`issues/${issue.number}/labels`, { labels: [LABEL] });
@@ -153,9 +165,14 @@ async function findOwnIssue(github: GitHub, marker: string): Promise<Issue | und
   const creator = encodeURIComponent(account?.login ?? WORKFLOW_BOT);
 
   for (const filter of [`labels=${LABEL}`, `creator=${creator}`]) {
-    const issues = await github.list<Issue>(`issues?state=all&${filter}&sort=created&direction=asc`);
+    const issues = await github.list<Issue>(
+      `issues?state=all&${filter}&sort=created&direction=asc`,
+    );
     const ownIssues = issues.filter(
-      issue => issue.pull_request === undefined && issue.body?.startsWith(marker) === true && isOwnAccount(issue.user),
+      issue =>
+        issue.pull_request === undefined &&
+        issue.body?.startsWith(marker) === true &&
+        isOwnAccount(issue.user),
     );
     const ownIssue = ownIssues.find(issue => issue.state === 'open') ?? ownIssues.at(-1);
     if (ownIssue !== undefined) return ownIssue;

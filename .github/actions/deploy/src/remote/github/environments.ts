@@ -1,7 +1,8 @@
 import type { GitHub } from './client.ts';
 
 /** Returns the environment with a cluster's secrets. @param folder in `clusters/`; '' for the cluster at the top */
-export const environmentOfCluster = (folder: string): string => (folder === '' ? 'starrocks' : `starrocks-${folder}`);
+export const environmentOfCluster = (folder: string): string =>
+  folder === '' ? 'starrocks' : `starrocks-${folder}`;
 
 export const approvalEnvironmentOf = (environment: string): string => `${environment}-approval`;
 
@@ -28,7 +29,11 @@ interface DeploymentReview {
  * attempt an approval was, so it counts only while its environment has reviewers, who then had to approve this attempt too.
  * @throws GitHubError
  */
-export async function fetchApprovers(github: GitHub, runId: string, environment: string): Promise<string[]> {
+export async function fetchApprovers(
+  github: GitHub,
+  runId: string,
+  environment: string,
+): Promise<string[]> {
   const own = [environment, approvalEnvironmentOf(environment)];
   // A workflow of the user's own may have an environment of any name.
   const isOfOtherCluster = (name: string): boolean =>

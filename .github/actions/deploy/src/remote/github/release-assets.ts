@@ -22,8 +22,13 @@ export interface ReleaseLocation {
 }
 
 /** Reads `[HOST/]OWNER/REPOSITORY[@TAG]`; null for any other text. */
-export function parseReleaseLocation(source: string, env: ProcessEnvironment): ReleaseLocation | null {
-  const match = /^(?:([\w-]+(?:\.[\w-]+)+(?::\d+)?)\/)?(\w[\w.-]*\/[\w.-]+)(?:@([\w.+-]+))?$/.exec(source);
+export function parseReleaseLocation(
+  source: string,
+  env: ProcessEnvironment,
+): ReleaseLocation | null {
+  const match = /^(?:([\w-]+(?:\.[\w-]+)+(?::\d+)?)\/)?(\w[\w.-]*\/[\w.-]+)(?:@([\w.+-]+))?$/.exec(
+    source,
+  );
   if (match === null) return null;
 
   const [, host = defaultGitHubServer(env), repository = '', tag = null] = match;
@@ -56,7 +61,10 @@ export async function downloadRelease(
 }
 
 /** Returns the SHA256SUMS of a release. A review goes on without it, so this gives up early. @throws NoReleaseError */
-export async function fetchChecksums(location: ReleaseLocation, env: ProcessEnvironment): Promise<string> {
+export async function fetchChecksums(
+  location: ReleaseLocation,
+  env: ProcessEnvironment,
+): Promise<string> {
   const download = await openRelease(location, env, 10_000);
   return (await download(...CHECKSUMS)).bytes.toString();
 }
@@ -74,31 +82,44 @@ async function openRelease(
   timeoutMs: number,
 ): Promise<DownloadAsset> {
   const token = tokenForServer(host, env);
-  const client = new HttpClient('starrocks-ha', [], { allowRetries: true, maxRetries: 3, socketTimeout: timeoutMs });
+  const client = new HttpClient('starrocks-ha', [], {
+    allowRetries: true,
+    maxRetries: 3,
+    socketTimeout: timeoutMs,
+  });
 
   const get = async (url: string, accept: string): Promise<Buffer> => {
     const headers = { Accept: accept, ...(token ? { Authorization: `Bearer ${token}` } : {}) };
     const answer = await client.get(url, headers).catch(error => {
-      throw noReleaseError(`${url} cannot be reached: ${error instanceof Error ? error.message : error}`);
+      throw noReleaseError(
+        `${url} cannot be reached: ${error instanceof Error ? error.message : error}`,
+      );
     });
 
     const { statusCode } = answer.message;
     if (statusCode === 404) {
-      throw noReleaseError(`${host} shows ${tag === null ? 'no release' : `no release ${tag}`} of ${repository}`);
+      throw noReleaseError(
+        `${host} shows ${tag === null ? 'no release' : `no release ${tag}`} of ${repository}`,
+      );
     }
     if (statusCode !== 200) throw noReleaseError(`GitHub answered ${url} with ${statusCode}`);
     return (await answer.readBodyBuffer?.()) ?? Buffer.alloc(0);
   };
 
   const path = `${apiUrlOfServer(host, env)}/repos/${repository}/releases/${tag === null ? 'latest' : `tags/${tag}`}`;
-  const release = parseJson((await get(path, 'application/vnd.github+json')).toString()) as ReleaseAnswer | undefined;
+  const release = parseJson((await get(path, 'application/vnd.github+json')).toString()) as
+    | ReleaseAnswer
+    | undefined;
   // The login page of a proxy also comes with 200.
-  if (!Array.isArray(release?.assets)) throw noReleaseError(`${path} did not answer with a release`);
+  if (!Array.isArray(release?.assets))
+    throw noReleaseError(`${path} did not answer with a release`);
 
   return async (description, namePattern) => {
     const asset = release.assets.find(({ name }) => namePattern.test(name));
     if (asset === undefined)
-      throw noReleaseError(`The release ${release.tag_name} of ${repository} has no ${description}`);
+      throw noReleaseError(
+        `The release ${release.tag_name} of ${repository} has no ${description}`,
+      );
     return { name: asset.name, bytes: await get(asset.url, 'application/octet-stream') };
   };
 }

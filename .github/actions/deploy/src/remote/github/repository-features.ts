@@ -35,7 +35,9 @@ export async function fetchRepositoryFeatures(
   repository: string,
   server: string,
 ): Promise<RepositoryFeatures> {
-  const { name, default_branch, visibility, has_issues, owner } = await github.get<Repository>(`/repos/${repository}`);
+  const { name, default_branch, visibility, has_issues, owner } = await github.get<Repository>(
+    `/repos/${repository}`,
+  );
   const organization = owner.type === 'Organization' ? owner.login : null;
   const features = {
     organization,
@@ -51,7 +53,9 @@ export async function fetchRepositoryFeatures(
   if (await isOnFreePlan(github)) return { ...features, hasProtection: false, hasReviewers: false };
   if (organization === null) return { ...features, hasProtection: true, hasReviewers: false };
 
-  const plan = (await nullOnDeployError(github.get<{ plan?: { name: string } }>(`/orgs/${organization}`)))?.plan?.name;
+  const plan = (
+    await nullOnDeployError(github.get<{ plan?: { name: string } }>(`/orgs/${organization}`))
+  )?.plan?.name;
   if (plan === 'enterprise') return { ...features, hasProtection: true, hasReviewers: true };
   return { ...features, hasProtection: true, hasReviewers: plan === 'team' ? false : null };
 }
@@ -61,7 +65,8 @@ const isOnFreePlan = (github: GitHub): Promise<boolean> =>
   github.get('rules/branches/main').then(
     () => false,
     error => {
-      if (error instanceof GitHubError && error.status === 403 && /upgrade/i.test(error.message)) return true;
+      if (error instanceof GitHubError && error.status === 403 && /upgrade/i.test(error.message))
+        return true;
       throw error;
     },
   );
@@ -69,5 +74,8 @@ const isOnFreePlan = (github: GitHub): Promise<boolean> =>
 /** Returns false also if the token may not ask. */
 export async function isAdministrator(github: GitHub, login: string): Promise<boolean> {
   const path = `collaborators/${encodeURIComponent(login)}/permission`;
-  return (await nullOnDeployError(github.get<{ readonly permission: string }>(path)))?.permission === 'admin';
+  return (
+    (await nullOnDeployError(github.get<{ readonly permission: string }>(path)))?.permission ===
+    'admin'
+  );
 }

@@ -5,7 +5,8 @@ import type { ProcessEnvironment } from './client.ts';
 const GITHUB = 'github.com';
 
 /** GitHub's own servers: github.com, and those of companies below ghe.com. */
-export const isHostedByGitHub = (host: string): boolean => host === GITHUB || host.endsWith('.ghe.com');
+export const isHostedByGitHub = (host: string): boolean =>
+  host === GITHUB || host.endsWith('.ghe.com');
 
 /**
  * Returns the host of a git URL such as `git@ghe.example:acme/infra.git`; null for a folder of this machine.
@@ -51,8 +52,11 @@ export function apiUrlOfServer(host: string, env: ProcessEnvironment): string {
  */
 export function tokenForServer(host: string, env: ProcessEnvironment): string | null {
   const ownServer = serverOfRun(env);
-  const enterpriseToken = isHostedByGitHub(host) ? '' : env['GH_ENTERPRISE_TOKEN'] || env['GITHUB_ENTERPRISE_TOKEN'];
-  const generalToken = ownServer === null || ownServer === host ? env['GH_TOKEN'] || env['GITHUB_TOKEN'] : '';
+  const enterpriseToken = isHostedByGitHub(host)
+    ? ''
+    : env['GH_ENTERPRISE_TOKEN'] || env['GITHUB_ENTERPRISE_TOKEN'];
+  const generalToken =
+    ownServer === null || ownServer === host ? env['GH_TOKEN'] || env['GITHUB_TOKEN'] : '';
   return enterpriseToken || generalToken || null;
 }
 

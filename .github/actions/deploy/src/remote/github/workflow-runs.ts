@@ -29,5 +29,12 @@ export interface WorkflowJob {
 }
 
 /** Returns the jobs of a run's last attempt. @throws GitHubError */
-export const fetchJobsOfRun = async (github: GitHub, { id }: WorkflowRun): Promise<readonly WorkflowJob[]> =>
-  (await github.get<{ readonly jobs: readonly WorkflowJob[] }>(`actions/runs/${id}/jobs?per_page=100`)).jobs;
+export const fetchJobsOfRun = async (
+  github: GitHub,
+  { id }: WorkflowRun,
+): Promise<readonly WorkflowJob[]> =>
+  (
+    await github.get<{ readonly jobs: readonly WorkflowJob[] }>(
+      `actions/runs/${id}/jobs?per_page=100`,
+    )
+  ).jobs;

@@ -41,8 +41,10 @@ export interface GeneratedFolderDiff {
  * Compiles the cluster file and compares the result with generated/.
  * @throws DeployError E_NO_CLUSTER_FILE
  */
-export const diffGeneratedFolder = async (clusterFile: string, generated: string): Promise<GeneratedFolderDiff> =>
-  (await readForDiffs(clusterFile, generated))();
+export const diffGeneratedFolder = async (
+  clusterFile: string,
+  generated: string,
+): Promise<GeneratedFolderDiff> => (await readForDiffs(clusterFile, generated))();
 
 /** @param main the compiled folder of a commit, whose digests and ports replace those that generated/ records */
 export type DiffAfterCommit = (main?: ReadonlyMap<string, string>) => GeneratedFolderDiff;
@@ -51,7 +53,10 @@ export type DiffAfterCommit = (main?: ReadonlyMap<string, string>) => GeneratedF
  * Reads the cluster file and generated/ once, and returns a function that compiles the one and compares it with the other.
  * @throws DeployError E_NO_CLUSTER_FILE
  */
-export async function readForDiffs(clusterFile: string, generated: string): Promise<DiffAfterCommit> {
+export async function readForDiffs(
+  clusterFile: string,
+  generated: string,
+): Promise<DiffAfterCommit> {
   const text = await readFile(clusterFile).catch((error: NodeJS.ErrnoException) => {
     throw new DeployError({
       code: 'E_NO_CLUSTER_FILE',
@@ -72,7 +77,8 @@ export async function readForDiffs(clusterFile: string, generated: string): Prom
 
   const diffAfter = (earlier: EarlierCompiles): GeneratedFolderDiff => {
     const { files, clusterJson, diagnostics } = compile({ ...input, ...earlier });
-    if (files === null || clusterJson === null) return { diagnostics, differences: [], patch: '', compiled: null };
+    if (files === null || clusterJson === null)
+      return { diagnostics, differences: [], patch: '', compiled: null };
 
     const differences = compareWithCompiled(files, filesOnDisk, earlier.writtenFiles);
     return {
@@ -91,7 +97,11 @@ export async function readForDiffs(clusterFile: string, generated: string): Prom
     if (main !== undefined) return diffAfterCommit(main);
 
     // Whether the folder is fresh does not depend on git. If it is not, the answer is what `compile` would write.
-    const diff = diffAfter({ previous, digestsFileText, writtenFiles: filesOfLastCompile(previous) });
+    const diff = diffAfter({
+      previous,
+      digestsFileText,
+      writtenFiles: filesOfLastCompile(previous),
+    });
     const isFresh = diff.compiled !== null && stalePaths(diff).length === 0;
     return isFresh ? diff : diffAfter(readEarlierCompiles(generated));
   };
@@ -105,7 +115,9 @@ export const stalePaths = ({ differences }: GeneratedFolderDiff): string[] =>
 export function invalidClusterError({ diagnostics }: GeneratedFolderDiff): DeployError {
   const [first, ...more] = diagnostics
     .filter(({ severity }) => severity === 'error')
-    .map(({ file, line, column, code, message }) => `${file}:${line}:${column}: ${code} ${message}`);
+    .map(
+      ({ file, line, column, code, message }) => `${file}:${line}:${column}: ${code} ${message}`,
+    );
 
   return new DeployError({
     code: 'E_INVALID_CLUSTER',
@@ -118,7 +130,10 @@ export function invalidClusterError({ diagnostics }: GeneratedFolderDiff): Deplo
  * Checks that `generated/` is what the cluster file compiles to, so that the reviewed files are the ones that run.
  * @throws DeployError E_NO_CLUSTER_FILE, E_INVALID_CLUSTER, E_STALE_GENERATED
  */
-export async function assertGeneratedIsFresh(clusterFile: string, generated: string): Promise<void> {
+export async function assertGeneratedIsFresh(
+  clusterFile: string,
+  generated: string,
+): Promise<void> {
   const diff = await diffGeneratedFolder(clusterFile, generated);
   if (diff.compiled === null) throw invalidClusterError(diff);
 
@@ -142,7 +157,11 @@ export async function readGeneratedTree(folder: string): Promise<Map<string, Gen
       const path = `${prefix}${entry.name}`;
       if (entry.isDirectory()) visit(`${path}/`);
       // The compiler writes no links or pipes, so they count as wrong files and are not read.
-      else files.set(path, entry.isFile() ? readFileOnDisk(`${folder}/${path}`) : { text: null, mode: '0644' });
+      else
+        files.set(
+          path,
+          entry.isFile() ? readFileOnDisk(`${folder}/${path}`) : { text: null, mode: '0644' },
+        );
     }
   };
   if (statSync(folder, { throwIfNoEntry: false }) !== undefined) visit('');
@@ -156,7 +175,12 @@ function readFileOnDisk(path: string): GeneratedFileOnDisk {
 }
 
 /** Returns the cluster that a compile would write now, or else the one in generated/; null if neither can be read. */
-export async function readDeclaredCluster(clusterFile: string, generated: string): Promise<ClusterJson | null> {
+export async function readDeclaredCluster(
+  clusterFile: string,
+  generated: string,
+): Promise<ClusterJson | null> {
   const compiled = (await nullOnDeployError(diffGeneratedFolder(clusterFile, generated)))?.compiled;
-  return compiled?.clusterJson ?? (await nullOnDeployError(readDesiredState(generated)))?.cluster ?? null;
+  return (
+    compiled?.clusterJson ?? (await nullOnDeployError(readDesiredState(generated)))?.cluster ?? null
+  );
 }

@@ -29,7 +29,10 @@ export interface CodeOwnersGap extends CodeOwnersFile {
  * @param file the file that GitHub reads; null if there is none
  * @returns null if the file is up to date, or if there is neither a block nor a person to write into one
  */
-export function codeOwnersGap(operators: Operators | null, file: CodeOwnersFile | null): CodeOwnersGap | null {
+export function codeOwnersGap(
+  operators: Operators | null,
+  file: CodeOwnersFile | null,
+): CodeOwnersGap | null {
   const owners = humanOperators(operators).map(login => `@${login}`);
   const text = file?.text.replaceAll('\r\n', '\n') ?? '';
   const userLines = text.replace(BLOCK, '');
@@ -41,7 +44,9 @@ export function codeOwnersGap(operators: Operators | null, file: CodeOwnersFile 
   const expectedText = [
     ...(userLines.trim() === '' ? [] : [userLines.trimEnd(), '']),
     `${BEGIN}: \`${npmCommand('compile')}\` writes this block from ${OPERATORS_FILE}.`,
-    ...(owners.length === 0 ? [] : PRIVILEGED_PATTERNS.map(pattern => [pattern, ...owners].join(' '))),
+    ...(owners.length === 0
+      ? []
+      : PRIVILEGED_PATTERNS.map(pattern => [pattern, ...owners].join(' '))),
     END,
     '',
   ].join('\n');

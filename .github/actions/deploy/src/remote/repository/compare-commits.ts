@@ -1,9 +1,18 @@
 import { readFile } from 'node:fs/promises';
 import { join, posix, relative, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { localCommand, localPath, spellCommand, withClusterInCommands } from '#compiler/base/command-text.ts';
+import {
+  localCommand,
+  localPath,
+  spellCommand,
+  withClusterInCommands,
+} from '#compiler/base/command-text.ts';
 import { readTextIfExists, withSlashes } from '#compiler/command/compiled-folder.ts';
-import { currentRepositoryRoot, declaredClusterName, isClusterFile } from '#compiler/command/find-clusters.ts';
+import {
+  currentRepositoryRoot,
+  declaredClusterName,
+  isClusterFile,
+} from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
@@ -56,16 +65,31 @@ export async function reviewChangesSinceCommit(base: string, input: ComparedPath
   const reviewSince = (state: CommittedState | null): Review =>
     withClusterInCommands(
       reviewChange(
-        { base: state?.cluster ?? null, head, baseTextsByPath: state?.files ?? new Map(), headTextsByPath: headFiles },
+        {
+          base: state?.cluster ?? null,
+          head,
+          baseTextsByPath: state?.files ?? new Map(),
+          headTextsByPath: headFiles,
+        },
         hostKeyChanges,
       ),
     );
 
   const before = newest === undefined || replacesSample(newest.cluster, head, keys) ? null : newest;
-  const result = { found: reviewSince(before), head, before: before?.cluster ?? null, keys, isStale, forgery };
+  const result = {
+    found: reviewSince(before),
+    head,
+    before: before?.cluster ?? null,
+    keys,
+    isStale,
+    forgery,
+  };
   if (before === null) return result;
   if (result.found.problems.length === 0)
-    return { ...result, found: (await findCallOff(result.found, before, states, reviewSince)) ?? result.found };
+    return {
+      ...result,
+      found: (await findCallOff(result.found, before, states, reviewSince)) ?? result.found,
+    };
 
   // Git does not know which merges were deployed.
   for await (const earlier of states) {
@@ -93,7 +117,8 @@ async function findCallOff(
   let commitCount = 0;
   for await (const earlier of earlierStates) {
     const callingOff = withCalledOffChanges(review, reviewSince(earlier));
-    const isLast = earlier.cluster.restart_window === undefined || ++commitCount === MAX_WAITING_COMMITS;
+    const isLast =
+      earlier.cluster.restart_window === undefined || ++commitCount === MAX_WAITING_COMMITS;
     if (callingOff !== null || isLast) return callingOff;
   }
   return null;
@@ -105,7 +130,11 @@ async function readHead(
   readState: StateReader,
 ): Promise<{ headFiles: Map<string, string>; isStale: boolean; forgery: Problem | null }> {
   if (clusterFile === undefined) {
-    return { headFiles: fileTextsByPath(await readGeneratedTree(generatedFolder)), isStale: false, forgery: null };
+    return {
+      headFiles: fileTextsByPath(await readGeneratedTree(generatedFolder)),
+      isStale: false,
+      forgery: null,
+    };
   }
 
   const diffAfter = await readForDiffs(clusterFile, generatedFolder);
@@ -158,7 +187,12 @@ export const diffGeneratedSinceCommit = async (
   clusterFile: string,
   generated: string,
 ): Promise<GeneratedDiffSinceCommit> =>
-  diffWithForgery(base, generated, await readForDiffs(clusterFile, generated), stateReader(generated));
+  diffWithForgery(
+    base,
+    generated,
+    await readForDiffs(clusterFile, generated),
+    stateReader(generated),
+  );
 
 async function diffWithForgery(
   base: string,
@@ -170,9 +204,15 @@ async function diffWithForgery(
   if (own.compiled === null) return { ...own, forgery: null };
 
   let afterBase: GeneratedFolderDiff | undefined;
-  for await (const { files } of declaredStatesUpTo(base, generated, own.compiled.clusterJson.cluster, readState)) {
+  for await (const { files } of declaredStatesUpTo(
+    base,
+    generated,
+    own.compiled.clusterJson.cluster,
+    readState,
+  )) {
     const diff = diffAfter(files);
-    if (isDeepStrictEqual(diff.compiled?.files, own.compiled.files)) return { ...own, forgery: null };
+    if (isDeepStrictEqual(diff.compiled?.files, own.compiled.files))
+      return { ...own, forgery: null };
     afterBase ??= diff;
   }
 
@@ -239,9 +279,16 @@ async function* declaredStatesUpTo(
  * Whether a change puts real machines in the place of those in this project's cluster.yaml, and so bootstraps a cluster.
  * A real cluster at the sample's addresses has host keys.
  */
-function replacesSample(base: ClusterJson, head: ClusterJson, keys: { before: string; after: string }): boolean {
+function replacesSample(
+  base: ClusterJson,
+  head: ClusterJson,
+  keys: { before: string; after: string },
+): boolean {
   if (!isSampleCluster(base) || hasHostKeys(base, keys.before)) return false;
-  return hasHostKeys(head, keys.after) || head.hosts.every(({ address }) => !SAMPLE_MACHINES.includes(address));
+  return (
+    hasHostKeys(head, keys.after) ||
+    head.hosts.every(({ address }) => !SAMPLE_MACHINES.includes(address))
+  );
 }
 
 /** Whether a cluster has exactly the machines of this project's own cluster.yaml. */
@@ -253,19 +300,34 @@ export const hasHostKeys = ({ hosts }: ClusterJson, knownHosts: string): boolean
   hosts.some(({ ssh }) => ssh.host_key !== null) || knownHosts.trim() !== '';
 
 /** Reads the compiled folder of the base commit, even if the cluster's files have moved in the repository since. */
-async function readBaseTree(base: string, generated: string, cluster: string): Promise<Map<string, string>> {
+async function readBaseTree(
+  base: string,
+  generated: string,
+  cluster: string,
+): Promise<Map<string, string>> {
   const clone = currentRepositoryRoot();
-  const filesInPlace = await readGeneratedFilesAtCommit(clone, base, relative(clone, resolve(generated)));
+  const filesInPlace = await readGeneratedFilesAtCommit(
+    clone,
+    base,
+    relative(clone, resolve(generated)),
+  );
   if (filesInPlace.size > 0) return filesInPlace;
 
   const moved = (await clustersOfCommit(clone, base)).find(({ name }) => name === cluster);
-  return moved === undefined ? filesInPlace : readGeneratedFilesAtCommit(clone, base, moved.generatedFolder);
+  return moved === undefined
+    ? filesInPlace
+    : readGeneratedFilesAtCommit(clone, base, moved.generatedFolder);
 }
 
-export const fileTextsByPath = (tree: ReadonlyMap<string, { readonly text: string | null }>): Map<string, string> =>
+export const fileTextsByPath = (
+  tree: ReadonlyMap<string, { readonly text: string | null }>,
+): Map<string, string> =>
   new Map([...tree].flatMap(([path, { text }]) => (text === null ? [] : [[path, text] as const])));
 
-export function clusterJsonFromFiles(files: ReadonlyMap<string, string>, where: string): ClusterJson {
+export function clusterJsonFromFiles(
+  files: ReadonlyMap<string, string>,
+  where: string,
+): ClusterJson {
   const text = files.get('cluster.json');
   const { cluster, problems } =
     text === undefined ? { cluster: null, problems: ['it is missing.'] } : readClusterJson(text);
@@ -294,7 +356,9 @@ export async function readGeneratedFilesAtCommit(
   if (!(await hasCommit(clone, commit))) throw baseCommitError(commit, 'is not in this clone');
 
   const folder = `${commit}:./${withSlashes(generated)}`;
-  const tree = await runProgram('git', ['rev-parse', '--verify', '--quiet', folder], { cwd: clone });
+  const tree = await runProgram('git', ['rev-parse', '--verify', '--quiet', folder], {
+    cwd: clone,
+  });
   if (tree.exitCode !== 0) return new Map();
 
   try {
@@ -305,11 +369,16 @@ export async function readGeneratedFilesAtCommit(
 }
 
 export const hasCommit = async (clone: string, commit: string): Promise<boolean> =>
-  (await runProgram('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: clone })).exitCode === 0;
+  (await runProgram('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: clone })).exitCode ===
+  0;
 
 /** Reads one file of a commit; '' if the commit does not have it. @param path relative to the clone */
 async function readFileAtCommit(clone: string, commit: string, path: string): Promise<string> {
-  const { exitCode, stdout } = await runProgram('git', ['show', `${commit}:./${withSlashes(path)}`], { cwd: clone });
+  const { exitCode, stdout } = await runProgram(
+    'git',
+    ['show', `${commit}:./${withSlashes(path)}`],
+    { cwd: clone },
+  );
   return exitCode === 0 ? stdout : '';
 }
 
@@ -317,8 +386,15 @@ async function readFileAtCommit(clone: string, commit: string, path: string): Pr
  * If HEAD is a merge of `head` into another commit, like GitHub's trial merge of a pull request, returns that other
  * commit; otherwise null.
  */
-export async function baseOfPullRequestMergeCommit(clone: string, head: string): Promise<string | null> {
-  const { exitCode, stdout } = await runProgram('git', ['rev-list', '--parents', '-n', '1', 'HEAD'], { cwd: clone });
+export async function baseOfPullRequestMergeCommit(
+  clone: string,
+  head: string,
+): Promise<string | null> {
+  const { exitCode, stdout } = await runProgram(
+    'git',
+    ['rev-list', '--parents', '-n', '1', 'HEAD'],
+    { cwd: clone },
+  );
   const [, first, second, ...more] = exitCode === 0 ? stdout.trim().split(' ') : [];
   return first !== undefined && second === head && more.length === 0 ? first : null;
 }
@@ -339,13 +415,25 @@ interface ClusterOfCommit {
 
 /** Finds the compiled clusters in a commit: the one at the repository's root, and those in `clusters/`. */
 export async function clustersOfCommit(clone: string, commit: string): Promise<ClusterOfCommit[]> {
-  const args = ['ls-tree', '-r', '--name-only', '-z', commit, '--', 'cluster.yaml', 'cluster.yml', 'clusters/'];
+  const args = [
+    'ls-tree',
+    '-r',
+    '--name-only',
+    '-z',
+    commit,
+    '--',
+    'cluster.yaml',
+    'cluster.yml',
+    'clusters/',
+  ];
   const { stdout } = await runProgram('git', args, { cwd: clone });
   const files = stdout.split('\0').filter(isClusterFile);
 
   const clusters = files.map(async (file): Promise<ClusterOfCommit[]> => {
     const generated = posix.join(posix.dirname(file), 'generated');
-    const name = declaredClusterName(await readFileAtCommit(clone, commit, `${generated}/cluster.json`));
+    const name = declaredClusterName(
+      await readFileAtCommit(clone, commit, `${generated}/cluster.json`),
+    );
     return name === null ? [] : [{ name, clusterFile: file, generatedFolder: generated }];
   });
 

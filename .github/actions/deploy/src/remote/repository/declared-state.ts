@@ -15,7 +15,10 @@ interface DeclaredState {
  * @param clusterFile null for a copied folder
  * @throws DeployError E_NO_CLUSTER_FILE, E_NO_GENERATED, E_GENERATED_BROKEN
  */
-export async function readDeclaredState(clusterFile: string | null, generated: string): Promise<DeclaredState> {
+export async function readDeclaredState(
+  clusterFile: string | null,
+  generated: string,
+): Promise<DeclaredState> {
   const committed = await readDesiredState(generated).catch(error => {
     if (error instanceof DeployError && error.problem.code === 'E_GENERATED_BROKEN') return error;
     throw error;

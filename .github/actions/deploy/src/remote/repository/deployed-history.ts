@@ -3,7 +3,12 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { clusterJsonDigest } from '../../planner/world/deployed-state.ts';
 import type { DeployMarker } from '../../planner/world/machines/observed-machine.ts';
-import { gitOutput, gitPathOfGeneratedFile, isCommitId, readClusterJsonAtCommit } from './git-history.ts';
+import {
+  gitOutput,
+  gitPathOfGeneratedFile,
+  isCommitId,
+  readClusterJsonAtCommit,
+} from './git-history.ts';
 
 /** A search reads at most so many versions of cluster.json, beginning at the deploy. */
 const MAX_VERSIONS = 100;
@@ -28,7 +33,8 @@ export class DeployedHistory {
 
     const committed = await this.#clusterAt(marker.commit);
     const digests = [marker.cluster_json, committed && clusterJsonDigest(committed)];
-    const isDeployed = (cluster: ClusterJson): boolean => digests.includes(clusterJsonDigest(cluster));
+    const isDeployed = (cluster: ClusterJson): boolean =>
+      digests.includes(clusterJsonDigest(cluster));
 
     return (
       isDeployed(desired) ||
@@ -40,14 +46,20 @@ export class DeployedHistory {
   /** Returns the cluster.json of this deploy; null if the clone does not have it. */
   async clusterOf(marker: DeployMarker): Promise<ClusterJson | null> {
     const committed = await this.#clusterAt(marker.commit);
-    return committed ?? this.findSince(marker, cluster => clusterJsonDigest(cluster) === marker.cluster_json);
+    return (
+      committed ??
+      this.findSince(marker, cluster => clusterJsonDigest(cluster) === marker.cluster_json)
+    );
   }
 
   /**
    * Finds a cluster.json that this history has had at the deploy or later. Earlier ones do not count: after the deploy of
    * a revert, the reverted commit also has the deployed cluster.json in its past, and is still an old state.
    */
-  async findSince(marker: DeployMarker, matches: (cluster: ClusterJson) => boolean): Promise<ClusterJson | null> {
+  async findSince(
+    marker: DeployMarker,
+    matches: (cluster: ClusterJson) => boolean,
+  ): Promise<ClusterJson | null> {
     for (const commit of (await this.#commitsSince(marker)).slice(0, MAX_VERSIONS)) {
       const cluster = await this.#clusterAt(commit);
       if (cluster !== null && matches(cluster)) return cluster;
@@ -62,7 +74,10 @@ export class DeployedHistory {
   async isUpToDate({ commit }: DeployMarker, head: string | null): Promise<boolean> {
     if (await this.#isAncestor('HEAD', commit)) return false;
     if (head !== null) return this.#isAncestor(head, 'HEAD');
-    return (await this.#git('remote')) === '' && (await this.#git('branch', '--no-merged', 'HEAD')) === '';
+    return (
+      (await this.#git('remote')) === '' &&
+      (await this.#git('branch', '--no-merged', 'HEAD')) === ''
+    );
   }
 
   /** Lists the commits with a new cluster.json, oldest first. A clone without the deployed commit goes by the deploy's time. */
@@ -77,7 +92,10 @@ export class DeployedHistory {
 
     const lists =
       fork === null
-        ? [await changes('-1', '--first-parent', `--min-age=${seconds - 1}`), await changes(`--max-age=${seconds}`)]
+        ? [
+            await changes('-1', '--first-parent', `--min-age=${seconds - 1}`),
+            await changes(`--max-age=${seconds}`),
+          ]
         : [fork, await changes(`^${commit}`)];
     return lists.join('\n').match(/\w+/g) ?? [];
   }
@@ -87,7 +105,8 @@ export class DeployedHistory {
     const branch = (await this.#git('symbolic-ref', '--quiet', 'HEAD'))?.trim();
     if (branch === undefined || (await this.#isAncestor('HEAD', commit))) return false;
 
-    const entries = (await this.#git('reflog', 'show', '--format=%H %gs', branch, '--'))?.split('\n') ?? [];
+    const entries =
+      (await this.#git('reflog', 'show', '--format=%H %gs', branch, '--'))?.split('\n') ?? [];
     const index = entries.findIndex(entry => entry.startsWith(`${commit} `));
     return index !== -1 && entries.slice(0, index).every(entry => CONTINUES_BRANCH.test(entry));
   }

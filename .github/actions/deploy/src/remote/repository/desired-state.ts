@@ -7,7 +7,11 @@ import { generatedHostFolderPath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import type { EmittedCluster } from '#compiler/emit/emit.ts';
-import { DIGESTS_FILE, parseDigestsFile, type RecordedDigestsByService } from '#compiler/emit/kept-digests.ts';
+import {
+  DIGESTS_FILE,
+  parseDigestsFile,
+  type RecordedDigestsByService,
+} from '#compiler/emit/kept-digests.ts';
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
 
 /** The content of `generated/`: cluster.json, and the bytes of every host's files. */
@@ -25,7 +29,8 @@ export const RECOMPILE_HINT = `Run ${quoteCommand('compile')} and commit generat
  * Reads the folder, without the files that differ from their checksums in cluster.json.
  * @throws DeployError E_NO_GENERATED, E_GENERATED_BROKEN
  */
-export const readDesiredState = async (folder: string): Promise<DesiredState> => (await readFolder(folder)).desired;
+export const readDesiredState = async (folder: string): Promise<DesiredState> =>
+  (await readFolder(folder)).desired;
 
 /**
  * Reads the folder for a run that deploys its files.
@@ -37,39 +42,56 @@ export async function readDeployableState(folder: string): Promise<DesiredState>
   if (first === undefined) return desired;
 
   const others =
-    more.length === 0 ? '' : ` (and ${more.length} more: ${more.map(problem => problem.message).join(' ')})`;
+    more.length === 0
+      ? ''
+      : ` (and ${more.length} more: ${more.map(problem => problem.message).join(' ')})`;
   throw new DeployError({ ...first, message: `${first.message}${others}` });
 }
 
-export function desiredStateOfCompile({ clusterJson: cluster, files }: EmittedCluster): DesiredState {
+export function desiredStateOfCompile({
+  clusterJson: cluster,
+  files,
+}: EmittedCluster): DesiredState {
   const textOf = (path: string): string => files.get(path)?.text ?? '';
   const filesOf = (host: CompiledHost): Map<string, Buffer> =>
     new Map(
-      host.files.map(({ path }) => [path, Buffer.from(textOf(`${generatedHostFolderPath(host.address)}/${path}`))]),
+      host.files.map(({ path }) => [
+        path,
+        Buffer.from(textOf(`${generatedHostFolderPath(host.address)}/${path}`)),
+      ]),
     );
 
   const filesByHost = new Map(cluster.hosts.map(host => [host.address, filesOf(host)]));
   return { cluster, filesByHost, digests: parseDigestsFile(textOf(DIGESTS_FILE)) };
 }
 
-async function readFolder(folder: string): Promise<{ desired: DesiredState; problems: readonly Problem[] }> {
-  const text = await readFile(join(folder, 'cluster.json'), 'utf8').catch((error: NodeJS.ErrnoException) => {
-    throw new DeployError({
-      code: 'E_NO_GENERATED',
-      message: `${join(folder, 'cluster.json')} cannot be read: ${error.code ?? error.message}.`,
-      hint: RECOMPILE_HINT,
-    });
-  });
+async function readFolder(
+  folder: string,
+): Promise<{ desired: DesiredState; problems: readonly Problem[] }> {
+  const text = await readFile(join(folder, 'cluster.json'), 'utf8').catch(
+    (error: NodeJS.ErrnoException) => {
+      throw new DeployError({
+        code: 'E_NO_GENERATED',
+        message: `${join(folder, 'cluster.json')} cannot be read: ${error.code ?? error.message}.`,
+        hint: RECOMPILE_HINT,
+      });
+    },
+  );
 
   const cluster = parseClusterJson(text, folder);
   const hosts = cluster.hosts.map(host => ({ address: host.address, ...readHost(folder, host) }));
 
   // The file of earlier configuration hashes is optional. Without it, a deploy may restart a node for a setting that it
   // could have changed on the running node.
-  const digests = parseDigestsFile(await readFile(join(folder, DIGESTS_FILE), 'utf8').catch(() => ''));
+  const digests = parseDigestsFile(
+    await readFile(join(folder, DIGESTS_FILE), 'utf8').catch(() => ''),
+  );
 
   const filesByHost = new Map(hosts.map(host => [host.address, host.filesByPath]));
-  return { desired: { cluster, filesByHost, digests }, problems: hosts.flatMap(host => host.problems) };
+  return {
+    desired: { cluster, filesByHost, digests },
+    problems: hosts.flatMap(host => host.problems),
+  };
 }
 
 function parseClusterJson(text: string, folder: string): ClusterJson {

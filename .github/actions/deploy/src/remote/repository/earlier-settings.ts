@@ -1,7 +1,11 @@
 import { type KnownOrUnknown, knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
-import { compareReleases, type IrreversibleSetting, releaseWithoutBuild } from '#compiler/releases/release-table.ts';
+import {
+  compareReleases,
+  type IrreversibleSetting,
+  releaseWithoutBuild,
+} from '#compiler/releases/release-table.ts';
 import { settingsBlockingDowngrade } from '#compiler/releases/upgrade-path.ts';
 import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
 import type { World } from '../../planner/world/world.ts';
@@ -19,9 +23,13 @@ export async function findRemovedLocationLabels(
   { cluster }: World,
 ): Promise<Readonly<Record<string, string>>> {
   const rows = cluster.known ? cluster.value.backends : [];
-  const hostsWithoutLabel = new Set(desired.hosts.flatMap(host => (host.location === null ? [host.address] : [])));
+  const hostsWithoutLabel = new Set(
+    desired.hosts.flatMap(host => (host.location === null ? [host.address] : [])),
+  );
   const labels = new Map(
-    rows.flatMap(row => (row.location && hostsWithoutLabel.has(row.host) ? [[row.host, row.location]] : [])),
+    rows.flatMap(row =>
+      row.location && hostsWithoutLabel.has(row.host) ? [[row.host, row.location]] : [],
+    ),
   );
 
   const removedLabels = await Promise.all(
@@ -33,8 +41,16 @@ export async function findRemovedLocationLabels(
 }
 
 /** Whether cluster.yaml once gave this label to this machine. */
-async function wasLabelDeclared(generated: string, address: string, label: string): Promise<boolean> {
-  for (const commit of await commitsChangingPath(generated, 'cluster.json', `-S${JSON.stringify(label)}`)) {
+async function wasLabelDeclared(
+  generated: string,
+  address: string,
+  label: string,
+): Promise<boolean> {
+  for (const commit of await commitsChangingPath(
+    generated,
+    'cluster.json',
+    `-S${JSON.stringify(label)}`,
+  )) {
     for (const revision of [`${commit}^`, commit]) {
       const json = await readClusterJsonAtCommit(generated, revision);
       if (json !== null && locationIn(json, address) === label) return true;
@@ -66,11 +82,15 @@ export async function findRemovedGlobalVariables(
   desired: ClusterJson,
 ): Promise<Pick<World, 'old_values_by_variable'>> {
   const commits = await commitsChangingPath(generated, 'cluster.json', VARIABLE_LINE_FILTER);
-  const texts = await Promise.all(commits.map(commit => readClusterJsonAtCommit(generated, commit)));
+  const texts = await Promise.all(
+    commits.map(commit => readClusterJsonAtCommit(generated, commit)),
+  );
 
   const oldValues = new Map<string, string[]>();
   for (const text of texts) {
-    for (const [name, value] of Object.entries(jsonField(parseJson(text ?? ''), 'variables') ?? {})) {
+    for (const [name, value] of Object.entries(
+      jsonField(parseJson(text ?? ''), 'variables') ?? {},
+    )) {
       const isRemoved = desired.variables?.[name] === undefined;
       if (isRemoved) oldValues.set(name, [...(oldValues.get(name) ?? []), String(value)]);
     }
@@ -105,10 +125,13 @@ export async function findDowngradeBlockers(
   const runsNewest = (backend: BackendRow): boolean =>
     backend.alive && backend.version !== null && releaseWithoutBuild(backend.version) === newest;
   const canTell = cluster.known && cluster.value.backends.some(runsNewest);
-  const running = canTell ? await readRunningValues(settings.map(({ name }) => name)) : knownValue([]);
+  const running = canTell
+    ? await readRunningValues(settings.map(({ name }) => name))
+    : knownValue([]);
 
   const isOn = (setting: IrreversibleSetting): boolean =>
-    running.known && running.value.some(([name, value]) => name === setting.name && switchesOn(value, setting));
+    running.known &&
+    running.value.some(([name, value]) => name === setting.name && switchesOn(value, setting));
   const isBlocking = await Promise.all(
     settings.map(async setting => isOn(setting) || (await wasSettingDeclared(generated, setting))),
   );
@@ -120,5 +143,8 @@ export async function findDowngradeBlockers(
 const switchesOn = (value: string, setting: IrreversibleSetting): boolean =>
   value === setting.value || (value === '1' && setting.value === 'true');
 
-const wasSettingDeclared = async (generated: string, { name, value }: IrreversibleSetting): Promise<boolean> =>
+const wasSettingDeclared = async (
+  generated: string,
+  { name, value }: IrreversibleSetting,
+): Promise<boolean> =>
   (await commitsChangingPath(generated, 'hosts', `-S${name} = ${value}`, 1)).length > 0;

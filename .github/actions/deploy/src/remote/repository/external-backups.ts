@@ -69,10 +69,16 @@ export function parseExternalBackupSource(
   };
 }
 
-function bucketLocationProperties(target: ClusterJson, env: ProcessEnvironment): Record<string, string> {
+function bucketLocationProperties(
+  target: ClusterJson,
+  env: ProcessEnvironment,
+): Record<string, string> {
   const { RESTORE_ENDPOINT: endpoint, RESTORE_REGION: region } = env;
   if (endpoint || region) {
-    return { ...(endpoint && { 'aws.s3.endpoint': endpoint }), ...(region && { 'aws.s3.region': region }) };
+    return {
+      ...(endpoint && { 'aws.s3.endpoint': endpoint }),
+      ...(region && { 'aws.s3.region': region }),
+    };
   }
 
   const ownProperties = Object.entries(target.backup?.properties ?? {});

@@ -3,7 +3,9 @@ import { runProgram } from '../../base/run-program.ts';
 
 /** Runs git in the parent folder of `generated`, and returns its output; null if it fails. */
 export async function gitOutput(generated: string, ...args: string[]): Promise<string | null> {
-  const answer = await runProgram('git', args, { cwd: dirname(resolve(generated)) }).catch(() => null);
+  const answer = await runProgram('git', args, { cwd: dirname(resolve(generated)) }).catch(
+    () => null,
+  );
   return answer?.exitCode === 0 ? answer.stdout : null;
 }
 
@@ -40,7 +42,10 @@ export async function commitsChangingPath(
 }
 
 /** Returns the text of cluster.json as of a commit; null if that commit has none. */
-export const readClusterJsonAtCommit = (generated: string, commit: string): Promise<string | null> =>
+export const readClusterJsonAtCommit = (
+  generated: string,
+  commit: string,
+): Promise<string | null> =>
   gitOutput(generated, 'show', `${commit}:./${gitPathOfGeneratedFile(generated, 'cluster.json')}`);
 
 /** Whether the clone lacks older commits, as after `git clone --depth 1`. */

@@ -56,7 +56,14 @@ function readBlobs(clone: string, ids: ReadonlySet<string>): Map<string, string>
 
 /** Runs git and returns its output as bytes, which `runProgram` would decode. */
 function git(clone: string, words: readonly string[], input = ''): Buffer {
-  const { status, stdout, stderr, error } = spawnSync('git', words, { cwd: clone, input, maxBuffer: 2 ** 30 });
-  if (status !== 0) throw new Error(String(stderr ?? '').trim() || (error?.message ?? `git ${words[0]} has failed`));
+  const { status, stdout, stderr, error } = spawnSync('git', words, {
+    cwd: clone,
+    input,
+    maxBuffer: 2 ** 30,
+  });
+  if (status !== 0)
+    throw new Error(
+      String(stderr ?? '').trim() || (error?.message ?? `git ${words[0]} has failed`),
+    );
   return stdout;
 }

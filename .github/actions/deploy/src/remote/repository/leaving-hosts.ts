@@ -1,5 +1,10 @@
 import { compareAddresses, generatedHostFolderPath } from '#compiler/contract/address.ts';
-import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import type {
+  BeService,
+  ClusterJson,
+  CompiledHost,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
 import { readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
 import { groupBy } from '../../base/group-by.ts';
 import {
@@ -30,7 +35,9 @@ export async function findHostsAwaitingRemoval(
 
   const [nodeHosts, monitoringHosts] = await Promise.all([
     Promise.all(
-      [...leftoversByAddress].map(([address, leftovers]) => leavingHostAt(generated, desired, address, leftovers)),
+      [...leftoversByAddress].map(([address, leftovers]) =>
+        leavingHostAt(generated, desired, address, leftovers),
+      ),
     ),
     removedMonitoringHosts(generated, desired, world),
   ]);
@@ -62,7 +69,9 @@ function undeclaredRows(desired: ClusterJson, { cluster }: World): Leftover[] {
   }
 
   for (const { host: address, heartbeat_port: heartbeatPort } of cluster.value.backends) {
-    const isDeclared = hostsByAddress.get(address)?.be.some(be => be.ports.heartbeat_service_port === heartbeatPort);
+    const isDeclared = hostsByAddress
+      .get(address)
+      ?.be.some(be => be.ports.heartbeat_service_port === heartbeatPort);
     if (!isDeclared) leftovers.push({ kind: 'be row', address, heartbeatPort });
   }
 
@@ -80,7 +89,13 @@ function undeclaredContainers(desired: ClusterJson, world: World): Leftover[] {
 
     return containers
       .filter(({ service }) => !isProxyOrMonitoringService(service) && !declaresNode(host, service))
-      .map(({ service }): Leftover => ({ kind: 'container', address: host.address, serviceName: service }));
+      .map(
+        ({ service }): Leftover => ({
+          kind: 'container',
+          address: host.address,
+          serviceName: service,
+        }),
+      );
   });
 }
 
@@ -92,7 +107,9 @@ function isLeftoverOf(service: NodeService, leftover: Leftover): boolean {
     case 'fe row':
       return service.kind === 'fe' && service.ports.edit_log_port === leftover.editLogPort;
     case 'be row':
-      return service.kind === 'be' && service.ports.heartbeat_service_port === leftover.heartbeatPort;
+      return (
+        service.kind === 'be' && service.ports.heartbeat_service_port === leftover.heartbeatPort
+      );
     case 'container':
       return service.name === leftover.serviceName;
   }
@@ -103,16 +120,21 @@ async function removedMonitoringHosts(
   desired: ClusterJson,
   { hosts }: World,
 ): Promise<CompiledHost[]> {
-  const markers = Object.values(hosts).flatMap(machine => (machine.known ? (machine.value.last_deploy ?? []) : []));
+  const markers = Object.values(hosts).flatMap(machine =>
+    machine.known ? (machine.value.last_deploy ?? []) : [],
+  );
   const [lastDeploy] = markers
     .filter(({ cluster, commit }) => cluster === desired.cluster && /^[0-9a-f]{40}$/.test(commit))
     .toSorted((a, b) => b.time.localeCompare(a.time));
   if (lastDeploy === undefined) return [];
 
   const deployed = await new DeployedHistory(generated).clusterOf(lastDeploy);
-  const monitoringHosts = deployed?.hosts.filter(host => host.tools !== undefined && hasNoNodes(host)) ?? [];
+  const monitoringHosts =
+    deployed?.hosts.filter(host => host.tools !== undefined && hasNoNodes(host)) ?? [];
 
-  return monitoringHosts.filter(host => desired.hosts.every(({ address }) => address !== host.address));
+  return monitoringHosts.filter(host =>
+    desired.hosts.every(({ address }) => address !== host.address),
+  );
 }
 
 /** Returns a host with the earlier services to which its leftovers belong; null if git has none of those services. */
@@ -128,11 +150,14 @@ async function leavingHostAt(
 
   for await (const version of earlierVersionsOfHost(generated, address)) {
     newestVersion ??= version;
-    const removedServices = nodeServicesOf(version).filter(({ name }) => !declaresNode(declaredHost, name));
+    const removedServices = nodeServicesOf(version).filter(
+      ({ name }) => !declaresNode(declaredHost, name),
+    );
 
     for (const leftover of leftovers) {
       const service = removedServices.find(removed => isLeftoverOf(removed, leftover));
-      if (service !== undefined && !servicesByLeftover.has(leftover)) servicesByLeftover.set(leftover, service);
+      if (service !== undefined && !servicesByLeftover.has(leftover))
+        servicesByLeftover.set(leftover, service);
     }
     if (servicesByLeftover.size === leftovers.length) break;
   }
@@ -144,12 +169,17 @@ async function leavingHostAt(
 
   return asLeavingHost(newestVersion, declaredHost, {
     fe: services.find(service => service.kind === 'fe') ?? null,
-    be: services.filter(service => service.kind === 'be').sort((a, b) => a.name.localeCompare(b.name)),
+    be: services
+      .filter(service => service.kind === 'be')
+      .sort((a, b) => a.name.localeCompare(b.name)),
   });
 }
 
 /** Yields the host as compiled at HEAD, then before each commit that removed one of its services, newest first. */
-async function* earlierVersionsOfHost(generated: string, address: string): AsyncGenerator<CompiledHost> {
+async function* earlierVersionsOfHost(
+  generated: string,
+  address: string,
+): AsyncGenerator<CompiledHost> {
   const envFiles = `${generatedHostFolderPath(address)}/starrocks-*.env`;
   const parentsOf = async (filter: 'D' | 'M'): Promise<string[]> => {
     const commits = await commitsChangingPath(generated, envFiles, `--diff-filter=${filter}`);

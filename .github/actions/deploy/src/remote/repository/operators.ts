@@ -58,7 +58,9 @@ export const isNamedLikeOperators = (name: string): boolean =>
 export function readOperators(top = '.'): Operators | null {
   const stat = (path: string) => statSync(join(top, path), { throwIfNoEntry: false });
   const pathsIn = (folder: string): string[] =>
-    stat(folder)?.isDirectory() ? readdirSync(join(top, folder)).map(name => posix.join(folder, name)) : [];
+    stat(folder)?.isDirectory()
+      ? readdirSync(join(top, folder)).map(name => posix.join(folder, name))
+      : [];
   const read = (path: string): Operators | null =>
     stat(path)?.isFile() ? parseOperators(readFileSync(join(top, path))) : null;
 
@@ -89,7 +91,8 @@ export function mistakesInOperators(operators: Operators | null): string[] {
   }
 
   return ignoredLines.map(
-    line => `${OPERATORS_FILE}: ${JSON.stringify(line)} is not a user name, so this line allows nobody.`,
+    line =>
+      `${OPERATORS_FILE}: ${JSON.stringify(line)} is not a user name, so this line allows nobody.`,
   );
 }
 

@@ -65,7 +65,9 @@ async function listPrivilegedFiles(command: readonly string[]): Promise<string[]
     });
   }
 
-  return stdout.split('\0').filter(path => path !== '' && !HARMLESS.test(path) && !isClusterFile(path));
+  return stdout
+    .split('\0')
+    .filter(path => path !== '' && !HARMLESS.test(path) && !isClusterFile(path));
 }
 
 /**
@@ -75,5 +77,7 @@ async function listPrivilegedFiles(command: readonly string[]): Promise<string[]
  */
 export async function readFromTop(path: string, commit: string | null): Promise<Buffer | null> {
   const top = currentRepositoryRoot();
-  return commit === null ? readFile(join(top, path)).catch(() => null) : readBytesAtCommit(top, commit, path);
+  return commit === null
+    ? readFile(join(top, path)).catch(() => null)
+    : readBytesAtCommit(top, commit, path);
 }

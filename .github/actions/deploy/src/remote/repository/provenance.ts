@@ -3,7 +3,12 @@ import { localCommand } from '#compiler/base/command-text.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { DeployMarker } from '../../planner/world/machines/observed-machine.ts';
-import { createGitHubClient, GitHubError, gitHubApiUrl, type ProcessEnvironment } from '../github/client.ts';
+import {
+  createGitHubClient,
+  GitHubError,
+  gitHubApiUrl,
+  type ProcessEnvironment,
+} from '../github/client.ts';
 import { gitUrlRepository } from '../github/server.ts';
 import { isCommitId } from './git-history.ts';
 
@@ -62,7 +67,9 @@ export async function readProvenance(
   const [commit, origin, status] = await Promise.all([
     head,
     git(folder, 'remote', 'get-url', 'origin'),
-    deployed.length === 0 ? null : git(folder, 'status', '--porcelain', '--untracked-files=normal', '--', ...deployed),
+    deployed.length === 0
+      ? null
+      : git(folder, 'status', '--porcelain', '--untracked-files=normal', '--', ...deployed),
   ]);
 
   const name = gitUrlRepository(origin ?? '') ?? '';
@@ -97,7 +104,10 @@ export async function headOfMain(
 
   const head = readRef('main').catch(async error => {
     if (!(error instanceof GitHubError) || error.status !== 404) throw error;
-    return readRef((await github.get<{ readonly default_branch: string }>(`/repos/${repository}`)).default_branch);
+    return readRef(
+      (await github.get<{ readonly default_branch: string }>(`/repos/${repository}`))
+        .default_branch,
+    );
   });
   return (await nullOnDeployError(head))?.object.sha ?? null;
 }
@@ -142,12 +152,16 @@ export async function assertSameRepoAndNewerCommit(
   const newest = await head();
   if (newest === ours.commit) return;
 
-  const isInClone = isCommitId(marker.commit) && (await git(folder, 'cat-file', '-t', marker.commit)) !== null;
+  const isInClone =
+    isCommitId(marker.commit) && (await git(folder, 'cat-file', '-t', marker.commit)) !== null;
   const catchUp = isInClone
     ? `Pull, or run \`${localCommand('git', 'merge', shortId(marker.commit))}\` if that commit is not merged yet.`
     : 'This clone lacks that commit. Fetch the whole history (fetch-depth: 0), and pull.';
 
-  const notHead = newest === null ? '' : `, nor is it the head of the default branch, which is ${shortId(newest)}`;
+  const notHead =
+    newest === null
+      ? ''
+      : `, nor is it the head of the default branch, which is ${shortId(newest)}`;
   throw new DeployError({
     code: 'E_NOT_A_DESCENDANT',
     host,
@@ -157,9 +171,14 @@ export async function assertSameRepoAndNewerCommit(
   });
 }
 
-const hasDeployedCommit = async (folder: string, ours: RunProvenance, { commit }: DeployMarker): Promise<boolean> =>
+const hasDeployedCommit = async (
+  folder: string,
+  ours: RunProvenance,
+  { commit }: DeployMarker,
+): Promise<boolean> =>
   isCommitId(commit) &&
-  (commit === ours.commit || (await git(folder, 'merge-base', '--is-ancestor', commit, ours.commit)) !== null);
+  (commit === ours.commit ||
+    (await git(folder, 'merge-base', '--is-ancestor', commit, ours.commit)) !== null);
 
 /**
  * Says whose deploy from another branch a deploy of `ours` would undo.
@@ -172,7 +191,12 @@ export async function describeUnmergedDeploy(
   marker: DeployMarker,
 ): Promise<string | null> {
   const { commit, run, time } = marker;
-  if (!isCommitId(commit) || ours.commit === '' || (await hasDeployedCommit(generated, ours, marker))) return null;
+  if (
+    !isCommitId(commit) ||
+    ours.commit === '' ||
+    (await hasDeployedCommit(generated, ours, marker))
+  )
+    return null;
 
   const branchAndSubject = await Promise.all([
     git(

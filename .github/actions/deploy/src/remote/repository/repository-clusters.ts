@@ -1,6 +1,10 @@
 import { existsSync } from 'node:fs';
 import type { ClusterOptions } from '#compiler/base/command-text.ts';
-import { type ClusterLocation, findClusters, repositoryRootOf } from '#compiler/command/find-clusters.ts';
+import {
+  type ClusterLocation,
+  findClusters,
+  repositoryRootOf,
+} from '#compiler/command/find-clusters.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 
@@ -54,7 +58,10 @@ export function clusterNamed(name: string, clusters: readonly ClusterLocation[])
   throw new DeployError({
     code: 'E_UNKNOWN_CLUSTER',
     message: `This repository has no cluster ${name === '' ? 'at its top' : JSON.stringify(name)}. Nothing was done.`,
-    hint: clusters.length === 0 ? 'It has no cluster.yaml.' : `Choose one: ${clusterListText(clusters)}.`,
+    hint:
+      clusters.length === 0
+        ? 'It has no cluster.yaml.'
+        : `Choose one: ${clusterListText(clusters)}.`,
   });
 }
 

@@ -9,7 +9,8 @@ import type { ProcessEnvironment } from '../github/client.ts';
 import type { DesiredState } from './desired-state.ts';
 
 /** Returns a secret without the trailing line break that `echo` and editors add; '' if it is unset. */
-export const secretWithoutTrailingNewline = (saved: string | undefined): string => saved?.replace(/[\r\n]+$/, '') ?? '';
+export const secretWithoutTrailingNewline = (saved: string | undefined): string =>
+  saved?.replace(/[\r\n]+$/, '') ?? '';
 
 /** Returns the name of a variable for one cluster alone: `STARROCKS_PASSWORD__STAGING`. */
 export const ownVariableName = (name: string, cluster: string): string =>
@@ -119,7 +120,9 @@ export function readServiceSecrets(
   }
 
   const values = [...new Set(required)].map(readSecret);
-  const missing = values.filter(([, value]) => value === '').map(([name]) => variableInUse(name, cluster, env));
+  const missing = values
+    .filter(([, value]) => value === '')
+    .map(([name]) => variableInUse(name, cluster, env));
   if (missing.length > 0) {
     const [first = ''] = missing;
     throw new DeployError({
@@ -133,7 +136,9 @@ export function readServiceSecrets(
   }
 
   const { usesBucket } = VERB_DESCRIPTIONS[run.mode];
-  const multiLine = values.find(([name, value]) => !usesBucket && inConf.includes(name) && /[\r\n\0]/.test(value));
+  const multiLine = values.find(
+    ([name, value]) => !usesBucket && inConf.includes(name) && /[\r\n\0]/.test(value),
+  );
   if (multiLine === undefined) return Object.fromEntries(values);
 
   throw new DeployError({
@@ -155,14 +160,21 @@ const CAN_BE_MASKED = /^(?=.*[^a-z]).{8,}$/;
  */
 export function secretValuesToMask(desired: DesiredState, env: ProcessEnvironment): string[] {
   const { cluster } = desired;
-  const names = secretVariablesOf(cluster).flatMap(name => [name, ownVariableName(name, cluster.cluster)]);
-  const values = names.map(name => secretWithoutTrailingNewline(env[name])).filter(value => value !== '');
+  const names = secretVariablesOf(cluster).flatMap(name => [
+    name,
+    ownVariableName(name, cluster.cluster),
+  ]);
+  const values = names
+    .map(name => secretWithoutTrailingNewline(env[name]))
+    .filter(value => value !== '');
   return [...values, ...confSecrets(desired)];
 }
 
 function confSecrets({ filesByHost }: DesiredState): string[] {
   const values = [...filesByHost.values()].flatMap(host =>
-    [...host].flatMap(([path, bytes]) => (path.endsWith('.conf') ? secretsOfFile(bytes.toString('utf8')) : [])),
+    [...host].flatMap(([path, bytes]) =>
+      path.endsWith('.conf') ? secretsOfFile(bytes.toString('utf8')) : [],
+    ),
   );
   return [...new Set(values)].filter(value => CAN_BE_MASKED.test(value));
 }

@@ -10,7 +10,12 @@ import {
   findMemoryChanges,
   type MachineFileReader,
 } from '../../planner/world/settings/live-changes.ts';
-import { findNodeContainer, findReachedMachine, nodeKey, type World } from '../../planner/world/world.ts';
+import {
+  findNodeContainer,
+  findReachedMachine,
+  nodeKey,
+  type World,
+} from '../../planner/world/world.ts';
 import type { DesiredState } from './desired-state.ts';
 
 /** Returns lookups for the text of each file: as this deploy wants it, and as the machine has it now. */
@@ -18,7 +23,8 @@ export function desiredAndDeployedFileReaders(
   { filesByHost }: DesiredState,
   { hosts }: World,
 ): { readonly declaredText: MachineFileReader; readonly deployedText: MachineFileReader } {
-  const declaredText: MachineFileReader = (address, path) => filesByHost.get(address)?.get(path)?.toString('utf8');
+  const declaredText: MachineFileReader = (address, path) =>
+    filesByHost.get(address)?.get(path)?.toString('utf8');
   const deployedText: MachineFileReader = (address, path) => {
     const machine = hosts[address];
     if (machine?.known !== true) return undefined;
@@ -58,10 +64,21 @@ export function diffSettingsAgainstMachines(
 
   return {
     change_texts_by_conf: describeKeyValueFileChanges(cluster, declaredText, deployedText),
-    journal_skipping_by_fe: findJournalSkippingChanges(cluster, { declaredText, deployedText: textInPlace }, { hosts }),
+    journal_skipping_by_fe: findJournalSkippingChanges(
+      cluster,
+      { declaredText, deployedText: textInPlace },
+      { hosts },
+    ),
     leader_settings_by_fe: findLeaderSettings(cluster, { declaredText, deployedText }, { hosts }),
-    definition_changes_by_node: describeContainerDefinitionChanges(cluster.hosts, { declaredText, deployedText }),
-    live_changes_by_node: findLiveSettingChanges(cluster, { declaredText, deployedText, recordedDigests }, { hosts }),
+    definition_changes_by_node: describeContainerDefinitionChanges(cluster.hosts, {
+      declaredText,
+      deployedText,
+    }),
+    live_changes_by_node: findLiveSettingChanges(
+      cluster,
+      { declaredText, deployedText, recordedDigests },
+      { hosts },
+    ),
     memory_changes_by_node: findMemoryChanges(
       cluster,
       { declaredText, deployedText, runningMemoryLimitBytes: runningMemoryLimit, recordedDigests },

@@ -8,7 +8,10 @@ import { runProgram } from '../../base/run-program.ts';
  * @returns null if `folder` is in no git repository
  * @throws DeployError E_NOT_INSTALLED, E_GIT
  */
-export async function countUncommittedFiles(folder: string, paths: readonly string[]): Promise<number | null> {
+export async function countUncommittedFiles(
+  folder: string,
+  paths: readonly string[],
+): Promise<number | null> {
   // git exits with 128 for every fatal error, so only its English text tells them apart.
   const env = { ...process.env, LC_ALL: 'C' };
   const words = ['status', '--porcelain', '--untracked-files=normal', '--', ...paths];

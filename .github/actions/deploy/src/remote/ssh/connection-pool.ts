@@ -78,7 +78,10 @@ export class ConnectionPool {
   close(): void {
     for (const connection of this.#connections.values()) connection.close();
 
-    for (const login of [...this.#pendingLogins.values(), ...this.#options.bastionConnections.values()]) {
+    for (const login of [
+      ...this.#pendingLogins.values(),
+      ...this.#options.bastionConnections.values(),
+    ]) {
       login.then(
         connection => connection.close(),
         () => undefined,

@@ -61,11 +61,17 @@ export interface StreamingConnection extends SshConnection {
   /** Aborted when the connection is gone. */
   readonly closedSignal: AbortSignal;
   /** Starts a command and streams its output. @throws DeployError as `open` does */
-  attach(command: string, to: { readonly stdout: Writable; readonly stderr: Writable }): Promise<StreamedCommand>;
+  attach(
+    command: string,
+    to: { readonly stdout: Writable; readonly stderr: Writable },
+  ): Promise<StreamedCommand>;
 }
 
 /** Opens one connection. @throws DeployError as `logInOverSsh` does */
-export async function openSshConnection(access: SshTarget, options: SshConnectOptions): Promise<StreamingConnection> {
+export async function openSshConnection(
+  access: SshTarget,
+  options: SshConnectOptions,
+): Promise<StreamingConnection> {
   const bastion = access.bastion === null ? null : await connectToBastion(access, options);
   const client = await logInOverSsh(
     access,
@@ -76,7 +82,10 @@ export async function openSshConnection(access: SshTarget, options: SshConnectOp
 }
 
 /** All hosts behind a bastion share one connection to it. After a failure or an end, the next host opens a new one. */
-async function connectToBastion(access: SshTarget, options: SshConnectOptions): Promise<SshConnection> {
+async function connectToBastion(
+  access: SshTarget,
+  options: SshConnectOptions,
+): Promise<SshConnection> {
   const { bastion, address } = access;
   if (bastion === null) throw new Error('no bastion');
 
@@ -111,7 +120,10 @@ async function connectToBastion(access: SshTarget, options: SshConnectOptions): 
  * Opens a stream to the SSH port of a machine behind its bastion.
  * @throws DeployError as `openSshConnection` does
  */
-export async function tunnelThroughBastion(access: SshTarget, options: SshConnectOptions): Promise<Duplex> {
+export async function tunnelThroughBastion(
+  access: SshTarget,
+  options: SshConnectOptions,
+): Promise<Duplex> {
   return forwardToSshPort(await connectToBastion(access, options), access);
 }
 
@@ -119,7 +131,10 @@ export async function tunnelThroughBastion(access: SshTarget, options: SshConnec
 export const isForwardingForbidden = (error: unknown): boolean =>
   typeof error === 'object' && error !== null && 'reason' in error && error.reason === 1;
 
-async function forwardToSshPort(bastion: SshConnection, { address, host, port }: SshTarget): Promise<Duplex> {
+async function forwardToSshPort(
+  bastion: SshConnection,
+  { address, host, port }: SshTarget,
+): Promise<Duplex> {
   try {
     return await bastion.forward(host, port);
   } catch (error) {
@@ -130,7 +145,9 @@ async function forwardToSshPort(bastion: SshConnection, { address, host, port }:
       `the bastion ${bastion.address} says: ${reason}`,
     );
     const hint = `Let the bastion forward ports. ${ALLOW_FORWARDING_HINT}.`;
-    throw isForwardingForbidden(error) ? new BastionError({ ...problem, hint }) : new DeployError(problem);
+    throw isForwardingForbidden(error)
+      ? new BastionError({ ...problem, hint })
+      : new DeployError(problem);
   }
 }
 
@@ -159,7 +176,13 @@ function wrapClient(
   onClosed: () => void,
 ): StreamingConnection {
   const closed = new AbortController();
-  const connection: OpenClient = { client, address, options, isEnding: false, closedSignal: closed.signal };
+  const connection: OpenClient = {
+    client,
+    address,
+    options,
+    isEnding: false,
+    closedSignal: closed.signal,
+  };
 
   const handleEnd = () => {
     connection.isEnding = true;
@@ -203,7 +226,9 @@ function openChannel<T>(
 ): Promise<CommandChannel<T>> {
   const { client, address } = connection;
   const refusalError = ({ message }: Error): DeployError =>
-    connection.isEnding ? connectionLostError(address, 'a command was started') : noChannelError(address, message);
+    connection.isEnding
+      ? connectionLostError(address, 'a command was started')
+      : noChannelError(address, message);
 
   return new Promise((resolve, reject) => {
     try {
@@ -256,7 +281,11 @@ async function attachCommand(
   });
 
   const lost = new Promise<never>((_, reject) => {
-    closedSignal.addEventListener('abort', () => reject(connectionLostError(address, 'a command ran')), { once: true });
+    closedSignal.addEventListener(
+      'abort',
+      () => reject(connectionLostError(address, 'a command ran')),
+      { once: true },
+    );
   });
   return { input: stream, exitCode: Promise.race([listenerResult.exitCode, lost]) };
 }
@@ -279,7 +308,10 @@ async function execCommand(
   return withDeadline(finished, {
     limitMs: timeoutMs,
     timeoutError: () => commandTimeoutError(address, timeoutMs, 'query'),
-    abortSignals: [abortOnLoss(connection, 'a command ran'), [options.signal, () => sshCancelledError(address)]],
+    abortSignals: [
+      abortOnLoss(connection, 'a command ran'),
+      [options.signal, () => sshCancelledError(address)],
+    ],
   }).finally(() => {
     opening.then(({ stream }) => stream.destroy()).catch(() => undefined);
   });
@@ -289,7 +321,8 @@ function forwardToPort(connection: OpenClient, host: string, port: number): Prom
   const { client, address, options } = connection;
 
   return new Promise((resolve, reject) => {
-    const rejectAsLost = () => reject(connectionLostError(address, `${hostPort(host, port)} was to be reached`));
+    const rejectAsLost = () =>
+      reject(connectionLostError(address, `${hostPort(host, port)} was to be reached`));
     if (connection.isEnding) return rejectAsLost();
 
     options.counters.forwards += 1;
@@ -320,7 +353,11 @@ function waitForExit(stream: ClientChannel, address: string): Promise<number | n
   });
 }
 
-function collectOutput(stream: ClientChannel, address: string, maxBytes: number): Promise<ExecResult> {
+function collectOutput(
+  stream: ClientChannel,
+  address: string,
+  maxBytes: number,
+): Promise<ExecResult> {
   return new Promise((resolve, reject) => {
     const stdout: Buffer[] = [];
     const stderr: Buffer[] = [];
@@ -350,7 +387,11 @@ const noChannelError = (address: string, reason: string): DeployError =>
     hint: 'Check MaxSessions and ForceCommand in its sshd_config, and the login shell of that user.',
   });
 
-const commandTimeoutError = (address: string, timeoutMs: number, key: 'ssh' | 'query'): DeployError =>
+const commandTimeoutError = (
+  address: string,
+  timeoutMs: number,
+  key: 'ssh' | 'query',
+): DeployError =>
   new DeployError({
     code: 'E_SSH_TIMEOUT',
     host: address,

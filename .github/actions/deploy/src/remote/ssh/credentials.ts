@@ -33,7 +33,11 @@ export class Keyring {
   #acceptedKeys: readonly LoginKey[] = [];
   #firstLogin: Promise<unknown> | null = null;
 
-  constructor(keys: readonly LoginKey[], unusable: readonly string[] = [], sshConfig: UserSshConfig | null = null) {
+  constructor(
+    keys: readonly LoginKey[],
+    unusable: readonly string[] = [],
+    sshConfig: UserSshConfig | null = null,
+  ) {
     this.sshConfig = sshConfig;
     this.keys = keys;
     this.unusableKeyDescriptions = unusable;
@@ -181,9 +185,12 @@ export function keyringOf(credentials: SshCredentials): Keyring {
 /** Returns a phrase such as `the 2 keys in ssh-agent`, with no secret in it. @throws DeployError E_KEY_FORMAT */
 export function describeKeys(credentials: SshCredentials): string {
   const { keys } = keyringOf(credentials);
-  if (!(credentials instanceof Keyring)) return `the key of this run${keys.map(fingerprintSuffix).join('')}`;
+  if (!(credentials instanceof Keyring))
+    return `the key of this run${keys.map(fingerprintSuffix).join('')}`;
 
-  const files = keys.filter(({ file }) => file !== null).map(key => `the key in ${key.file}${fingerprintSuffix(key)}`);
+  const files = keys
+    .filter(({ file }) => file !== null)
+    .map(key => `the key in ${key.file}${fingerprintSuffix(key)}`);
   const agentKeyCount = keys.length - files.length;
   const agent =
     agentKeyCount === 0
@@ -197,7 +204,9 @@ const fingerprintSuffix = ({ publicKey }: LoginKey): string =>
 
 /** Returns a sentence, with a leading space, about keys that were found but cannot be used; '' if there are none. */
 export const unsupportedSshKeysSentence = (unusable: readonly string[]): string =>
-  unusable.length === 0 ? '' : ` \`ssh\` may log in with ${unusable.join(' and ')}, but this program cannot.`;
+  unusable.length === 0
+    ? ''
+    : ` \`ssh\` may log in with ${unusable.join(' and ')}, but this program cannot.`;
 
 /** Tells the user what to do when a machine rejects all these keys. */
 export function rejectedKeysHint(credentials: SshCredentials): string {

@@ -27,7 +27,9 @@ export interface HostKeyCheck {
   check(shown: Buffer): void;
 }
 
-const SIGNATURES: Readonly<Record<string, readonly string[]>> = { 'ssh-rsa': ['rsa-sha2-512', 'rsa-sha2-256'] };
+const SIGNATURES: Readonly<Record<string, readonly string[]>> = {
+  'ssh-rsa': ['rsa-sha2-512', 'rsa-sha2-256'],
+};
 
 /** All secure algorithms: SHA-1 and DSA are left out. */
 const SECURE_ALGORITHMS = [
@@ -44,19 +46,27 @@ const SECURE_ALGORITHMS = [
  * @param pinned `host_key` of cluster.yaml: a public key or a SHA256 fingerprint; null if known_hosts decides
  * @throws DeployError E_HOST_KEY_FORMAT
  */
-export function hostKeyCheckFor(host: string, port: number, pinned: string | null, known: KnownHosts): HostKeyCheck {
+export function hostKeyCheckFor(
+  host: string,
+  port: number,
+  pinned: string | null,
+  known: KnownHosts,
+): HostKeyCheck {
   const name = sshHostName(host, port);
   if (pinned?.startsWith('SHA256:') === true) {
     return {
       algorithms: SECURE_ALGORITHMS,
       check: shown => {
-        if (keyFingerprint(shown) !== pinned) throw changedKeyError(name, shown, [pinned], 'cluster.yaml');
+        if (keyFingerprint(shown) !== pinned)
+          throw changedKeyError(name, shown, [pinned], 'cluster.yaml');
       },
     };
   }
 
   const { keys, revokedKeys } =
-    pinned === null ? knownKeysOf(known, host, port) : { keys: [parsePinnedKey(pinned, name)], revokedKeys: [] };
+    pinned === null
+      ? knownKeysOf(known, host, port)
+      : { keys: [parsePinnedKey(pinned, name)], revokedKeys: [] };
   return {
     algorithms: algorithmsOf(keys),
     check: shown => {
@@ -86,7 +96,8 @@ function algorithmsOf(keys: readonly HostKey[]): readonly string[] {
 function parsePinnedKey(text: string, name: string): HostKey {
   const [type = '', base64 = ''] = text.trim().split(/\s+/);
   const blob = Buffer.from(base64, 'base64');
-  if (keyTypeOf(blob) === type && type !== '' && readSshStrings(blob) !== null) return { type, blob };
+  if (keyTypeOf(blob) === type && type !== '' && readSshStrings(blob) !== null)
+    return { type, blob };
 
   throw new DeployError({
     code: 'E_HOST_KEY_FORMAT',
@@ -147,7 +158,10 @@ export function fetchHostKey(
   return new Promise<HostKey>((resolve, reject) => {
     const fail = (reason: string) => reject(noHostKeyError(host, port, reason, refusalLine()));
 
-    timer = setTimeout(() => fail(`it did not answer within ${limitSeconds} s`), limitSeconds * 1000);
+    timer = setTimeout(
+      () => fail(`it did not answer within ${limitSeconds} s`),
+      limitSeconds * 1000,
+    );
     client.on('error', error => fail(error.message));
     // ssh2 reports no error if a server hangs up after its greeting.
     const hungUp = () => fail('it closed the connection');
@@ -181,7 +195,12 @@ export function fetchHostKey(
   });
 }
 
-function noHostKeyError(host: string, port: number, reason: string, refusalLine: string): DeployError {
+function noHostKeyError(
+  host: string,
+  port: number,
+  reason: string,
+  refusalLine: string,
+): DeployError {
   const hasRefused = refusalLine !== '';
 
   return new DeployError({
@@ -196,10 +215,17 @@ function noHostKeyError(host: string, port: number, reason: string, refusalLine:
 }
 
 /** Returns the fingerprints that cluster.yaml, or else known_hosts, has for this server. */
-export function trustedFingerprints(host: string, port: number, pinned: string | null, known: KnownHosts): string[] {
+export function trustedFingerprints(
+  host: string,
+  port: number,
+  pinned: string | null,
+  known: KnownHosts,
+): string[] {
   if (pinned?.startsWith('SHA256:') === true) return [pinned];
 
   const keys =
-    pinned === null ? knownKeysOf(known, host, port).keys : [parsePinnedKey(pinned, sshHostName(host, port))];
+    pinned === null
+      ? knownKeysOf(known, host, port).keys
+      : [parsePinnedKey(pinned, sshHostName(host, port))];
   return keys.map(({ blob }) => keyFingerprint(blob));
 }

@@ -6,7 +6,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { lastWordsOf } from './last-words.ts';
-import { ProxyFailure, type ProxyWait, SURVIVE_CTRL_C, streamOfProxy, waitForProxy } from './proxy-process.ts';
+import {
+  ProxyFailure,
+  type ProxyWait,
+  SURVIVE_CTRL_C,
+  streamOfProxy,
+  waitForProxy,
+} from './proxy-process.ts';
 import { askOpenSsh, outsideRepository, type SshSettings, sshConfigOptions } from './ssh-config.ts';
 
 /** Runs "$@" until this program ends, even by SIGKILL, which closes standard input. Then removes the folder $0. */
@@ -26,7 +32,8 @@ const folderForSockets = (): string => (/^[\w/.-]{1,58}$/.test(tmpdir()) ? tmpdi
 /** Returns the arguments with which `ssh` logs in to the last host of a ProxyJump, through the others. */
 function loginArguments(proxyJump: string): string[] {
   const hops = proxyJump.split(',');
-  const [, user, host = '', port] = /^(?:(.*)@)?\[?(.*?)\]?(?::(\d+))?$/.exec(hops.pop() ?? '') ?? [];
+  const [, user, host = '', port] =
+    /^(?:(.*)@)?\[?(.*?)\]?(?::(\d+))?$/.exec(hops.pop() ?? '') ?? [];
 
   return [
     ...(hops.length === 0 ? [] : ['-J', hops.join()]),
@@ -37,7 +44,10 @@ function loginArguments(proxyJump: string): string[] {
   ];
 }
 
-const forwardArguments = ({ hostName, port }: SshSettings): string[] => ['-W', `[${hostName}]:${port}`];
+const forwardArguments = ({ hostName, port }: SshSettings): string[] => [
+  '-W',
+  `[${hostName}]:${port}`,
+];
 
 /** @param settings the output of `ssh -G` for the jump host */
 function masterOptions(settings: string, silenceSeconds: number): string[] {
@@ -55,8 +65,15 @@ function masterOptions(settings: string, silenceSeconds: number): string[] {
 }
 
 /** Starts a hop with a login of its own. OpenSSH for Windows cannot share one. */
-export const startUnsharedJump = (proxyJump: string, to: SshSettings): ChildProcessWithoutNullStreams =>
-  spawn('ssh', [...sshConfigOptions(), ...forwardArguments(to), ...loginArguments(proxyJump)], outsideRepository());
+export const startUnsharedJump = (
+  proxyJump: string,
+  to: SshSettings,
+): ChildProcessWithoutNullStreams =>
+  spawn(
+    'ssh',
+    [...sshConfigOptions(), ...forwardArguments(to), ...loginArguments(proxyJump)],
+    outsideRepository(),
+  );
 
 /** The jump host has tried to connect to the machine, and has failed. */
 export class OnwardFailure extends ProxyFailure {}
@@ -77,19 +94,27 @@ export class JumpHostLogin {
    * @param silenceSeconds how long the jump host may take to answer; `wait` may also cover a person's typing
    * @throws ProxyFailure
    */
-  static async open(proxyJump: string, silenceSeconds: number, wait: ProxyWait): Promise<JumpHostLogin> {
+  static async open(
+    proxyJump: string,
+    silenceSeconds: number,
+    wait: ProxyWait,
+  ): Promise<JumpHostLogin> {
     // Without -N, `ssh -G` fails for an entry with ForkAfterAuthentication.
     const settings = (await askOpenSsh(['-GN', ...loginArguments(proxyJump)]))?.stdout ?? '';
     // An `ssh` that forks would outlive this program. OpenSSH before 8.7 rejects this option.
-    const foreground = /^forkafterauthentication yes/m.test(settings) ? ['-o', 'ForkAfterAuthentication=no'] : [];
+    const foreground = /^forkafterauthentication yes/m.test(settings)
+      ? ['-o', 'ForkAfterAuthentication=no']
+      : [];
     const login = [...foreground, ...loginArguments(proxyJump)];
 
     const hasSharedLogin = (await askOpenSsh(['-O', 'check', ...login]))?.failure === null;
     if (hasSharedLogin) return new JumpHostLogin([...sshConfigOptions(), ...login], null);
 
-    const folder = await mkdtemp(join(folderForSockets(), 'starrocks-ha-')).catch(({ message }: Error) => {
-      throw new ProxyFailure(message);
-    });
+    const folder = await mkdtemp(join(folderForSockets(), 'starrocks-ha-')).catch(
+      ({ message }: Error) => {
+        throw new ProxyFailure(message);
+      },
+    );
     const socket = join(folder, 'socket');
     const options = masterOptions(settings, silenceSeconds);
     const words = ['ssh', ...sshConfigOptions(), '-N', '-S', socket, ...options, ...login];
@@ -108,7 +133,10 @@ export class JumpHostLogin {
     master.stderr.setMaxListeners(0);
 
     // Without the ProxyCommand, `ssh` would try a login of its own once the socket is gone.
-    return new JumpHostLogin(['-F', '/dev/null', '-S', socket, '-o', 'ProxyCommand=false', 'jump-host'], master);
+    return new JumpHostLogin(
+      ['-F', '/dev/null', '-S', socket, '-o', 'ProxyCommand=false', 'jump-host'],
+      master,
+    );
   }
 
   /** Calls `listener` when a login of this program has ended. */
@@ -128,7 +156,10 @@ export class JumpHostLogin {
     try {
       // This `ssh` asks nothing, and would end at Ctrl-C whatever it inherits. So it gets no terminal.
       const options = { ...outsideRepository(), detached: true };
-      return await streamOfProxy(spawn('ssh', [...forwardArguments(machine), ...this.#arguments], options), wait);
+      return await streamOfProxy(
+        spawn('ssh', [...forwardArguments(machine), ...this.#arguments], options),
+        wait,
+      );
     } catch (error) {
       const reasons = new Set(masterOutput.match(/(?<=open failed: ).*/g));
       const [reason] = reasons;
@@ -136,7 +167,9 @@ export class JumpHostLogin {
       // while this request is still unanswered.
       if (reason === undefined || !/open refused by peer/.test(String(error))) throw error;
       if (reasons.size > 1) throw new ProxyFailure([...reasons].map(lastWordsOf).join(', or '));
-      throw OPENSSH_CONNECT_FAILED.test(reason) ? new OnwardFailure(reason) : new ProxyFailure(reason);
+      throw OPENSSH_CONNECT_FAILED.test(reason)
+        ? new OnwardFailure(reason)
+        : new ProxyFailure(reason);
     } finally {
       this.#master?.stderr.off('data', collectOutput);
     }

@@ -51,9 +51,13 @@ function parseLine(line: string, index: number): KnownHostsEntry | null {
   const words = line.split(/\s+/);
   const marker = words[0]?.startsWith('@') === true ? words.shift() : undefined;
   if (marker === '@cert-authority') {
-    throw unreadableLineError(index, '@cert-authority lines are not supported: pin each host’s own key');
+    throw unreadableLineError(
+      index,
+      '@cert-authority lines are not supported: pin each host’s own key',
+    );
   }
-  if (marker !== undefined && marker !== '@revoked') throw unreadableLineError(index, `${marker} is not known`);
+  if (marker !== undefined && marker !== '@revoked')
+    throw unreadableLineError(index, `${marker} is not known`);
 
   const [hosts, type, base64] = words;
   if (hosts === undefined || type === undefined || base64 === undefined) {
@@ -61,11 +65,15 @@ function parseLine(line: string, index: number): KnownHostsEntry | null {
   }
 
   const blob = Buffer.from(base64, 'base64');
-  if (blob.length < 16 || keyTypeOf(blob) !== type) throw unreadableLineError(index, `it holds no ${type} key`);
+  if (blob.length < 16 || keyTypeOf(blob) !== type)
+    throw unreadableLineError(index, `it holds no ${type} key`);
   // Check that the key is complete. GitHub's editor saves files without a final line break, so a line that was
   // appended later may have been glued to this key.
   if (readSshStrings(blob) === null) {
-    throw unreadableLineError(index, `its ${type} key is cut off, or a line break is missing before the next host`);
+    throw unreadableLineError(
+      index,
+      `its ${type} key is cut off, or a line break is missing before the next host`,
+    );
   }
 
   return { patterns: hosts.split(','), revoked: marker === '@revoked', key: { type, blob } };
@@ -89,7 +97,8 @@ export const keyFingerprint = (blob: Buffer): string =>
   `SHA256:${createHash('sha256').update(blob).digest('base64').replace(/=+$/, '')}`;
 
 /** Returns the name of a host as known_hosts writes it. */
-export const sshHostName = (host: string, port: number): string => (port === 22 ? host : `[${host}]:${port}`);
+export const sshHostName = (host: string, port: number): string =>
+  port === 22 ? host : `[${host}]:${port}`;
 
 /** The keys that a file has for a host, and those that it revokes. */
 interface KeysOfHost {
@@ -126,7 +135,9 @@ export function indexHashedHosts(
   let lastMatch = 0;
   const stillUnmatched: PatternEntry[] = [];
   for (const line of index.unmatchedHashedLines) {
-    const match = findNearest(names.length, lastMatch, position => line.matches(names[position] ?? ''));
+    const match = findNearest(names.length, lastMatch, position =>
+      line.matches(names[position] ?? ''),
+    );
     if (match === null) {
       stillUnmatched.push(line);
     } else {
@@ -141,7 +152,11 @@ export function indexHashedHosts(
 }
 
 /** Returns the position nearest to `from` that passes the test, or null. */
-function findNearest(count: number, from: number, passes: (position: number) => boolean): number | null {
+function findNearest(
+  count: number,
+  from: number,
+  passes: (position: number) => boolean,
+): number | null {
   for (let distance = 0; distance < count; distance += 1) {
     for (const position of distance === 0 ? [from] : [from + distance, from - distance]) {
       if (position >= 0 && position < count && passes(position)) return position;
@@ -230,11 +245,17 @@ function search(
 
 /** Returns a function that tells whether a name, in lower-case letters, fits the patterns of a line. */
 function matcher(patterns: readonly string[]): (name: string) => boolean {
-  const matcherOf = (pattern: string) => (pattern.startsWith('|1|') ? hashMatcher(pattern) : globMatcher(pattern));
-  const exclusions = patterns.flatMap(pattern => (pattern.startsWith('!') ? [matcherOf(pattern.slice(1))] : []));
-  const inclusions = patterns.flatMap(pattern => (pattern.startsWith('!') ? [] : [matcherOf(pattern)]));
+  const matcherOf = (pattern: string) =>
+    pattern.startsWith('|1|') ? hashMatcher(pattern) : globMatcher(pattern);
+  const exclusions = patterns.flatMap(pattern =>
+    pattern.startsWith('!') ? [matcherOf(pattern.slice(1))] : [],
+  );
+  const inclusions = patterns.flatMap(pattern =>
+    pattern.startsWith('!') ? [] : [matcherOf(pattern)],
+  );
 
-  return name => inclusions.some(matches => matches(name)) && !exclusions.some(matches => matches(name));
+  return name =>
+    inclusions.some(matches => matches(name)) && !exclusions.some(matches => matches(name));
 }
 
 function globMatcher(pattern: string): (name: string) => boolean {
@@ -251,7 +272,10 @@ function hashMatcher(pattern: string): (name: string) => boolean {
 
   // A hash matches only one name: once that is found, no other name needs to be hashed.
   return name => {
-    if (matchedName === null && createHmac('sha1', key).update(name).digest('binary') === expectedHash)
+    if (
+      matchedName === null &&
+      createHmac('sha1', key).update(name).digest('binary') === expectedHash
+    )
       matchedName = name;
     return matchedName === name;
   };

@@ -77,13 +77,17 @@ export function keysRefusedError(
     hint,
   };
 
-  if (negotiator.locked !== null) return new RetryableLoginError(problem, { action: 'unlock', key: negotiator.locked });
+  if (negotiator.locked !== null)
+    return new RetryableLoginError(problem, { action: 'unlock', key: negotiator.locked });
   return wasCutShort
     ? new RetryableLoginError(problem, { action: 'go on', refusedKeys: negotiator.offered })
     : new DeployError(problem);
 }
 
-function refusalReason({ credentials, negotiator, signingError }: LoginEvidence): { reason: string; hint: string } {
+function refusalReason({ credentials, negotiator, signingError }: LoginEvidence): {
+  reason: string;
+  hint: string;
+} {
   const { hasProvenKey, methodsInsteadOfKeys } = negotiator;
   const methods = methodsInsteadOfKeys?.join(' or ') || 'another method';
 
@@ -91,13 +95,21 @@ function refusalReason({ credentials, negotiator, signingError }: LoginEvidence)
     return { reason: 'it knows the key, and still refuses the login', hint: REFUSED_ACCOUNT_HINT };
   }
   if (hasProvenKey) {
-    return { reason: `it accepts the key, and then wants a second factor (${methods})`, hint: KEY_ALONE_HINT };
+    return {
+      reason: `it accepts the key, and then wants a second factor (${methods})`,
+      hint: KEY_ALONE_HINT,
+    };
   }
-  if (methodsInsteadOfKeys !== null) return { reason: `it asks for ${methods}, not for a key`, hint: KEY_ALONE_HINT };
-  return { reason: signingError, hint: signingError === '' ? rejectedKeysHint(credentials) : UNLOCK_KEY_HINT };
+  if (methodsInsteadOfKeys !== null)
+    return { reason: `it asks for ${methods}, not for a key`, hint: KEY_ALONE_HINT };
+  return {
+    reason: signingError,
+    hint: signingError === '' ? rejectedKeysHint(credentials) : UNLOCK_KEY_HINT,
+  };
 }
 
-const quoteBanner = (banner: string): string => lastWordsOf(banner) && ` It says "${lastWordsOf(banner)}".`;
+const quoteBanner = (banner: string): string =>
+  lastWordsOf(banner) && ` It says "${lastWordsOf(banner)}".`;
 
 const KEY_ALONE_HINT =
   'This program logs in to machines with a key alone. Set `AuthenticationMethods publickey` and `PubkeyAuthentication yes` for that user, in a `Match User` block of sshd_config. A jump host of ~/.ssh/config may ask for more.';
@@ -111,7 +123,11 @@ const CHOOSE_KEY_HINT =
 const UNLOCK_KEY_HINT =
   'The machine knows this key. Load it with `ssh-add FILE`, or give its passphrase in SSH_PASSPHRASE where nobody can type it.';
 
-export function loginError(error: SshError, target: SshTarget, evidence: LoginEvidence): DeployError {
+export function loginError(
+  error: SshError,
+  target: SshTarget,
+  evidence: LoginEvidence,
+): DeployError {
   const { address, host, port } = target;
   const { level, code, message } = error;
   const name = sshHostName(host, port);
@@ -127,7 +143,10 @@ export function loginError(error: SshError, target: SshTarget, evidence: LoginEv
 
   // Only an error of the socket can mean that nothing has answered. All others are about what a server has sent.
   const hasServerAnswered =
-    level !== 'client-socket' || evidence.refusalLine !== '' || code === 'ECONNRESET' || code === 'EPIPE';
+    level !== 'client-socket' ||
+    evidence.refusalLine !== '' ||
+    code === 'ECONNRESET' ||
+    code === 'EPIPE';
   if (hasServerAnswered) return closedBeforeLoginError(target, message, evidence);
 
   return sshUnreachableError(address, name, typeof code === 'string' ? code : message);
@@ -147,10 +166,16 @@ export function closedBeforeLoginError(
     hint: negotiator.hasProvenKey ? REFUSED_ACCOUNT_HINT : TEMPORARY_REFUSAL_HINT,
   };
 
-  return refusalLine === '' ? new DeployError(problem) : new RetryableLoginError(problem, { action: 'wait' });
+  return refusalLine === ''
+    ? new DeployError(problem)
+    : new RetryableLoginError(problem, { action: 'wait' });
 }
 
-export const handshakeTimeoutError = (address: string, name: string, limitSeconds: number): DeployError =>
+export const handshakeTimeoutError = (
+  address: string,
+  name: string,
+  limitSeconds: number,
+): DeployError =>
   new DeployError({
     code: 'E_SSH_TIMEOUT',
     host: address,
@@ -162,9 +187,17 @@ export const handshakeTimeoutError = (address: string, name: string, limitSecond
 export const linkInBanner = (banner: string): string | null =>
   banner.match(/https?:\/\/[!#-;=?-~]{1,2000}/g)?.at(-1) ?? null;
 
-export function stalledLoginError(address: string, name: string, limitSeconds: number, banner: string): DeployError {
+export function stalledLoginError(
+  address: string,
+  name: string,
+  limitSeconds: number,
+  banner: string,
+): DeployError {
   const link = linkInBanner(banner);
-  const check = link === null ? 'Check' : 'If that is a login page, open it, and run this again. Otherwise check';
+  const check =
+    link === null
+      ? 'Check'
+      : 'If that is a login page, open it, and run this again. Otherwise check';
 
   return new StalledLoginError({
     code: 'E_SSH_TIMEOUT',

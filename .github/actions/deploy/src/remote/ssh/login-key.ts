@@ -38,7 +38,11 @@ type Sign = (data: Buffer, options: SigningRequestOptions, done: SignCallback) =
  * Returns an ssh2 agent with only one key. ssh2 offers all keys of an agent without saying which one the machine
  * accepted, so each key gets its own agent.
  */
-function singleKeyAgent(publicKey: Buffer | ParsedKey, sign: Sign, accepted: KeyAccepted): BaseAgent {
+function singleKeyAgent(
+  publicKey: Buffer | ParsedKey,
+  sign: Sign,
+  accepted: KeyAccepted,
+): BaseAgent {
   // Declared here, because at the top level the class would load ssh2 for every command.
   class SingleKeyAgent extends ssh2.BaseAgent {
     override getIdentities(done: (error: undefined, keys: (Buffer | ParsedKey)[]) => void): void {
@@ -74,10 +78,15 @@ const signWith =
 /** Offers a private key through an agent, because only the request to sign shows that a machine knows the key. */
 export const loginWithPrivateKey =
   (key: ParsedKey): LoginKey['login'] =>
-  (username, accepted) => ({ type: 'agent', username, agent: singleKeyAgent(key, signWith(key), accepted) });
+  (username, accepted) => ({
+    type: 'agent',
+    username,
+    agent: singleKeyAgent(key, signWith(key), accepted),
+  });
 
 /** Whether ssh2 can log in with a key of this kind: it cannot with certificates and security keys. */
-export const isSupportedKey = (publicKey: Buffer): boolean => !(ssh2.utils.parseKey(publicKey) instanceof Error);
+export const isSupportedKey = (publicKey: Buffer): boolean =>
+  !(ssh2.utils.parseKey(publicKey) instanceof Error);
 
 /** Returns a login key that is held by ssh-agent. The agent signs, so this program never sees the private key. */
 export function loginKeyFromSshAgent(socket: string, publicKey: Buffer): LoginKey {
@@ -89,7 +98,11 @@ export function loginKeyFromSshAgent(socket: string, publicKey: Buffer): LoginKe
     publicKey,
     state: 'open',
     secrets: [],
-    login: (username, accepted) => ({ type: 'agent', username, agent: singleKeyAgent(publicKey, sign, accepted) }),
+    login: (username, accepted) => ({
+      type: 'agent',
+      username,
+      agent: singleKeyAgent(publicKey, sign, accepted),
+    }),
     unlock: async () => undefined,
   };
 }
@@ -109,7 +122,12 @@ export class PrivateKeyFile implements LoginKey {
    * @param askPassphrase returns the passphrase, or null if the right one is not given
    * @throws DeployError E_KEY_FORMAT if it is no private key that ssh2 can use
    */
-  constructor(file: string, text: string, publicKey: Buffer | null, askPassphrase: () => Promise<string | null>) {
+  constructor(
+    file: string,
+    text: string,
+    publicKey: Buffer | null,
+    askPassphrase: () => Promise<string | null>,
+  ) {
     this.file = file;
     this.#text = text;
     this.#askPassphrase = askPassphrase;
@@ -138,7 +156,11 @@ export class PrivateKeyFile implements LoginKey {
       if (this.#key !== null) return signWith(this.#key)(data, options, done);
       done(new Error(`the passphrase of ${this.file} is missing`));
     };
-    return { type: 'agent', username, agent: singleKeyAgent(this.#publicKey ?? Buffer.alloc(0), sign, accepted) };
+    return {
+      type: 'agent',
+      username,
+      agent: singleKeyAgent(this.#publicKey ?? Buffer.alloc(0), sign, accepted),
+    };
   }
 
   unlock(): Promise<void> {
@@ -216,7 +238,11 @@ export function readPrivateKey(keyText: string, passphrase: string | null): Pars
   // ssh2 needs most of a second to decrypt a key, so do it once for the run and not once for each machine.
   if (lastKey?.keyText !== keyText || lastKey.passphrase !== passphrase) {
     // An empty secret means no passphrase. ssh-keygen reads only the first line of a passphrase.
-    lastKey = { keyText, passphrase, key: parsePrivateKey(keyText, passphrase?.replace(/[\r\n]+$/, '') || null) };
+    lastKey = {
+      keyText,
+      passphrase,
+      key: parsePrivateKey(keyText, passphrase?.replace(/[\r\n]+$/, '') || null),
+    };
   }
 
   return lastKey.key;
@@ -252,7 +278,8 @@ export function publicKeyOf(keyText: string): Buffer | null {
 
   // Skip the four fields before the public key: cipher, key derivation, its options, and the number of keys.
   let offset = MAGIC.length;
-  for (let skipped = 0; skipped < 3; skipped += 1) offset += 4 + (readSshString(bytes, offset)?.length ?? 0);
+  for (let skipped = 0; skipped < 3; skipped += 1)
+    offset += 4 + (readSshString(bytes, offset)?.length ?? 0);
   return readSshString(bytes, offset + 4);
 }
 
@@ -265,8 +292,15 @@ function assertPrivateKeyFormat(text: string): void {
     );
   }
 
-  if (/^(ssh-|ecdsa-)/.test(text) || text.includes('BEGIN PUBLIC KEY') || text.includes('BEGIN SSH2 PUBLIC KEY')) {
-    throw keyFormatError('The SSH key is a public key.', `Give the private one, the file without .pub. ${PASTE_HINT}`);
+  if (
+    /^(ssh-|ecdsa-)/.test(text) ||
+    text.includes('BEGIN PUBLIC KEY') ||
+    text.includes('BEGIN SSH2 PUBLIC KEY')
+  ) {
+    throw keyFormatError(
+      'The SSH key is a public key.',
+      `Give the private one, the file without .pub. ${PASTE_HINT}`,
+    );
   }
 
   if (text.includes('BEGIN PRIVATE KEY') || text.includes('BEGIN ENCRYPTED PRIVATE KEY')) {
@@ -286,7 +320,8 @@ function assertPrivateKeyFormat(text: string): void {
   if (!text.includes('-----BEGIN')) {
     throw keyFormatError('The SSH key is not a private key: it has no BEGIN line.', PASTE_HINT);
   }
-  if (!text.includes('-----END')) throw keyFormatError('The SSH key is cut off: it has no END line.', PASTE_HINT);
+  if (!text.includes('-----END'))
+    throw keyFormatError('The SSH key is cut off: it has no END line.', PASTE_HINT);
 }
 
 function parsePrivateKey(keyText: string, passphrase: string | null): ParsedKey {

@@ -49,7 +49,12 @@ const KEY_EXCHANGES = [
 const ALGORITHMS = {
   kex: { remove: [/./], append: KEY_EXCHANGES, prepend: [] },
   cipher: ['aes128-gcm@openssh.com', 'aes256-gcm@openssh.com', 'aes128-ctr', 'aes256-ctr'],
-  hmac: ['hmac-sha2-256-etm@openssh.com', 'hmac-sha2-512-etm@openssh.com', 'hmac-sha2-256', 'hmac-sha2-512'],
+  hmac: [
+    'hmac-sha2-256-etm@openssh.com',
+    'hmac-sha2-512-etm@openssh.com',
+    'hmac-sha2-256',
+    'hmac-sha2-512',
+  ],
 };
 
 /**
@@ -80,7 +85,12 @@ export async function logInOverSsh(
   options: SshLoginOptions,
   tunnel: SshRouteRequest['tunnel'],
 ): Promise<Client> {
-  const request = { server: access, tunnel, limitSeconds: options.limitSeconds, signal: options.signal };
+  const request = {
+    server: access,
+    tunnel,
+    limitSeconds: options.limitSeconds,
+    signal: options.signal,
+  };
 
   try {
     const defaultKeyring = keyringOf(options.credentials);
@@ -101,9 +111,13 @@ export async function logInOverSsh(
         'login-link',
         `The login to ${access.host} is waiting. Its server sent this link: ${link}`,
       );
-    return await sshConfig.routes.reach(request, dial => logInWithRetries({ ...login, dial, showLink }));
+    return await sshConfig.routes.reach(request, dial =>
+      logInWithRetries({ ...login, dial, showLink }),
+    );
   } catch (error) {
-    throw error instanceof DeployError ? withProblem(error, { host: access.address, step: 'connect' }) : error;
+    throw error instanceof DeployError
+      ? withProblem(error, { host: access.address, step: 'connect' })
+      : error;
   }
 }
 
@@ -161,7 +175,8 @@ async function applyRemedy(error: unknown, login: LoginContext, tries: RetryStat
 }
 
 const isTransientLoginError = (error: unknown): boolean =>
-  error instanceof DeployError && /^E_(CONNECTION_REFUSED_EARLY|UNREACHABLE)$/.test(error.problem.code);
+  error instanceof DeployError &&
+  /^E_(CONNECTION_REFUSED_EARLY|UNREACHABLE)$/.test(error.problem.code);
 
 interface LoginContext {
   readonly target: SshTarget;
@@ -194,7 +209,10 @@ async function raceTwoLogins(login: LoginContext): Promise<Client> {
   const { options } = login;
   options.counters.connections += 1;
   const raceEnded = new AbortController();
-  const stoppable = { ...login, options: { ...options, signal: AbortSignal.any([options.signal, raceEnded.signal]) } };
+  const stoppable = {
+    ...login,
+    options: { ...options, signal: AbortSignal.any([options.signal, raceEnded.signal]) },
+  };
 
   const first = attemptLogin(stoppable);
   const second = sleep(options.limitSeconds * 500, undefined, { signal: stoppable.options.signal })
@@ -291,7 +309,10 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
     // Send keepalives, so that the connection counts as lost once the machine has been silent for twice `limitSeconds`.
     keepaliveInterval: options.limitSeconds * 500,
     keepaliveCountMax: 3,
-    algorithms: { ...ALGORITHMS, serverHostKey: [...hostKeyCheck.algorithms] } as ConnectConfig['algorithms'] & object,
+    algorithms: {
+      ...ALGORITHMS,
+      serverHostKey: [...hostKeyCheck.algorithms],
+    } as ConnectConfig['algorithms'] & object,
     hostVerifier: (shown: Buffer) => {
       try {
         hostKeyCheck.check(shown);
@@ -320,11 +341,17 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
     client.on('error', (error: SshError) => {
       // After an agent's error, ssh2 tries the next key, and in the end reports only that no key was left.
       if (error.level === 'agent') signingError = error.message;
-      else reject(hostKeyError ?? keysRefusedError(error, target, evidence()) ?? loginError(error, target, evidence()));
+      else
+        reject(
+          hostKeyError ??
+            keysRefusedError(error, target, evidence()) ??
+            loginError(error, target, evidence()),
+        );
     });
 
     // Listen for 'end' too: a channel of a bastion may end without ever closing.
-    const hungUp = () => reject(hostKeyError ?? closedBeforeLoginError(target, 'it hung up', evidence()));
+    const hungUp = () =>
+      reject(hostKeyError ?? closedBeforeLoginError(target, 'it hung up', evidence()));
     client.once('end', hungUp).once('close', hungUp);
 
     // Turn off Nagle's algorithm, or each request would wait up to 40 ms for the acknowledgement of the last packet.

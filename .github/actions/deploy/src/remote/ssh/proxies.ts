@@ -6,7 +6,11 @@ import { ProxyFailure, type ProxyWait, startProxyCommand, streamOfProxy } from '
 import { expandSshTokens, type SshSettings } from './ssh-config.ts';
 
 /** Runs a proxy's first login, during which the proxy may ask the person for a second factor. */
-export type AttendProxy = <T>(name: string, wait: ProxyWait, login: (wait: ProxyWait) => Promise<T>) => Promise<T>;
+export type AttendProxy = <T>(
+  name: string,
+  wait: ProxyWait,
+  login: (wait: ProxyWait) => Promise<T>,
+) => Promise<T>;
 
 /** The ProxyCommand would hand over a connected socket, which Node.js cannot receive. */
 export class FdpassFailure extends ProxyFailure {}
@@ -38,17 +42,21 @@ export class SshProxies {
     const name = proxyNameOf(machine) ?? '';
 
     if (proxyJump === null) {
-      if (machine.proxyUseFdpass) throw new FdpassFailure('this program does not support ProxyUseFdpass');
+      if (machine.proxyUseFdpass)
+        throw new FdpassFailure('this program does not support ProxyUseFdpass');
 
       const command = expandSshTokens(proxyCommand ?? '', machine);
       if (command === null) {
-        throw new ProxyFailure(`a shell would misread the user name ${user}, so write it there in place of %r`);
+        throw new ProxyFailure(
+          `a shell would misread the user name ${user}, so write it there in place of %r`,
+        );
       }
       return this.#start(name, () => startProxyCommand(command), wait);
     }
 
     const hops = expandSshTokens(proxyJump, machine) ?? proxyJump;
-    if (process.platform === 'win32') return this.#start(name, () => startUnsharedJump(hops, machine), wait);
+    if (process.platform === 'win32')
+      return this.#start(name, () => startUnsharedJump(hops, machine), wait);
 
     const login = await (this.#jumpLogins.get(hops) ?? this.#logIn(name, hops, wait));
     return login.streamTo(machine, wait);
@@ -56,7 +64,9 @@ export class SshProxies {
 
   /** A login that has never worked is not repeated for the next machine: wrong logins get an address banned. */
   #logIn(name: string, hops: string, wait: ProxyWait): Promise<JumpHostLogin> {
-    const login = this.#attend(name, wait, attended => JumpHostLogin.open(hops, wait.limitSeconds, attended));
+    const login = this.#attend(name, wait, attended =>
+      JumpHostLogin.open(hops, wait.limitSeconds, attended),
+    );
     const forget = () => this.#jumpLogins.delete(hops);
     this.#jumpLogins.set(hops, login);
 
@@ -72,7 +82,11 @@ export class SshProxies {
   }
 
   /** The first proxy runs alone, so that the others find the session for which it has asked the person. */
-  async #start(name: string, start: () => ChildProcessWithoutNullStreams, wait: ProxyWait): Promise<Duplex> {
+  async #start(
+    name: string,
+    start: () => ChildProcessWithoutNullStreams,
+    wait: ProxyWait,
+  ): Promise<Duplex> {
     if (this.#firstStart !== null) {
       await this.#firstStart;
       return this.#startSlots.run(() => streamOfProxy(start(), wait));

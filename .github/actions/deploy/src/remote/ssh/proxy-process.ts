@@ -27,7 +27,11 @@ export function startProxyCommand(command: string): ChildProcessWithoutNullStrea
   if (process.platform === 'win32') return spawn(command, { ...outsideRepository(), shell: true });
 
   const words = [process.env['SHELL'] || '/bin/sh', '-c', `exec ${command}`];
-  return spawn('/bin/sh', ['-c', `${SURVIVE_CTRL_C}; exec "$@"`, 'sh', ...words], outsideRepository());
+  return spawn(
+    '/bin/sh',
+    ['-c', `${SURVIVE_CTRL_C}; exec "$@"`, 'sh', ...words],
+    outsideRepository(),
+  );
 }
 
 /** Waits until a proxy is `ready`, and stops a proxy that never is. @throws ProxyFailure */
@@ -48,14 +52,17 @@ export async function waitForProxy(
   const ended = new Promise<never>((_, reject) => {
     child.on('error', ({ message }) => reject(new ProxyFailure(message)));
     child.once('close', (code, killedBy) =>
-      reject(new ProxyFailure(lastWordsOf(output) || `it ended with ${killedBy ?? `exit code ${code}`}`)),
+      reject(
+        new ProxyFailure(lastWordsOf(output) || `it ended with ${killedBy ?? `exit code ${code}`}`),
+      ),
     );
   });
 
   try {
     await withDeadline(Promise.race([ready, ended]), {
       limitMs: limitSeconds * 1000,
-      timeoutError: () => new ProxyFailure(lastWordsOf(`${output}\nno answer within ${limitSeconds} s`)),
+      timeoutError: () =>
+        new ProxyFailure(lastWordsOf(`${output}\nno answer within ${limitSeconds} s`)),
       abortSignals: [[signal, () => new ProxyFailure('cancelled')]],
     });
   } catch (error) {
@@ -78,7 +85,10 @@ function stopProxy(child: ChildProcessWithoutNullStreams): void {
  * stream.
  * @throws ProxyFailure
  */
-export async function streamOfProxy(child: ChildProcessWithoutNullStreams, wait: ProxyWait): Promise<Duplex> {
+export async function streamOfProxy(
+  child: ChildProcessWithoutNullStreams,
+  wait: ProxyWait,
+): Promise<Duplex> {
   const stream = new Duplex({
     allowHalfOpen: false,
     read: () => void child.stdout.resume(),

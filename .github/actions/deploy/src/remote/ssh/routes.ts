@@ -6,7 +6,12 @@ import { OnwardFailure } from './jump-host.ts';
 import { sshHostName } from './known-hosts.ts';
 import { type AttendProxy, FdpassFailure, proxyNameOf, SshProxies } from './proxies.ts';
 import { ProxyFailure, type ProxyWait } from './proxy-process.ts';
-import { BastionError, sshCancelledError, sshUnreachableError, withProblem } from './route-failure.ts';
+import {
+  BastionError,
+  sshCancelledError,
+  sshUnreachableError,
+  withProblem,
+} from './route-failure.ts';
 import { isRenamedBySshConfig, type SshDestination, type SshSettings } from './ssh-config.ts';
 import { SshSettingsCache } from './ssh-settings-cache.ts';
 
@@ -54,7 +59,10 @@ export class SshRoutes {
   async settingsOf(server: SshDestination): Promise<SshSettings> {
     const settings = await this.#settings.get(server);
     if (settings.rejection !== null) {
-      this.warnOnce('rejected-config', `~/.ssh/config is ignored, because \`ssh\` fails: ${settings.rejection}`);
+      this.warnOnce(
+        'rejected-config',
+        `~/.ssh/config is ignored, because \`ssh\` fails: ${settings.rejection}`,
+      );
     }
     return settings;
   }
@@ -65,7 +73,10 @@ export class SshRoutes {
     if (this.#bypassed.has(settings)) return [];
 
     const proxy = tunnel === null ? proxyNameOf(settings) : null;
-    return [...(proxy === null ? [] : [proxy]), ...(isRenamedBySshConfig(settings) ? [placeText(settings)] : [])];
+    return [
+      ...(proxy === null ? [] : [proxy]),
+      ...(isRenamedBySshConfig(settings) ? [placeText(settings)] : []),
+    ];
   }
 
   /**
@@ -87,11 +98,15 @@ export class SshRoutes {
       const failure = isRenamedBySshConfig(settings) ? withHostName(error, settings) : error;
       const result = await work(declaredDialer(request)).catch((secondError: unknown) => {
         const isRouteFailure =
-          secondError instanceof DeployError && !/^E_(AUTH|CANCELLED)$/.test(secondError.problem.code);
+          secondError instanceof DeployError &&
+          !/^E_(AUTH|CANCELLED)$/.test(secondError.problem.code);
         throw isRouteFailure ? failure : secondError;
       });
 
-      this.warnOnce('bypassed-route', `${failure.message} The machine answers without that setting.`);
+      this.warnOnce(
+        'bypassed-route',
+        `${failure.message} The machine answers without that setting.`,
+      );
       this.#bypassed.add(settings);
       return result;
     }
@@ -120,15 +135,22 @@ export class SshRoutes {
 const placeText = ({ hostName, port }: SshSettings): string => `HostName ${hostName}, Port ${port}`;
 
 const withHostName = (error: DeployError, settings: SshSettings): DeployError =>
-  withProblem(error, { message: `${error.message} ~/.ssh/config leads to ${placeText(settings)}.` });
+  withProblem(error, {
+    message: `${error.message} ~/.ssh/config leads to ${placeText(settings)}.`,
+  });
 
-function proxyError(failure: ProxyFailure, { server, signal }: SshRouteRequest, settings: SshSettings): DeployError {
+function proxyError(
+  failure: ProxyFailure,
+  { server, signal }: SshRouteRequest,
+  settings: SshSettings,
+): DeployError {
   const { host, port, address = host } = server;
   if (signal.aborted) return sshCancelledError(address);
 
   const name = sshHostName(host, port);
   const proxy = `${proxyNameOf(settings)} of ~/.ssh/config`;
-  if (failure instanceof OnwardFailure) return sshUnreachableError(address, name, `${proxy} says: ${failure.message}`);
+  if (failure instanceof OnwardFailure)
+    return sshUnreachableError(address, name, `${proxy} says: ${failure.message}`);
 
   return new BastionError({
     code: 'E_UNREACHABLE',

@@ -31,7 +31,10 @@ export interface SshSettings {
   readonly rejection: string | null;
 }
 
-export const isRenamedBySshConfig = ({ alias, hostName }: Pick<SshSettings, 'alias' | 'hostName'>): boolean =>
+export const isRenamedBySshConfig = ({
+  alias,
+  hostName,
+}: Pick<SshSettings, 'alias' | 'hostName'>): boolean =>
   hostName.toLowerCase() !== alias.toLowerCase();
 
 /** `Match exec` may run a program that never ends. */
@@ -43,7 +46,11 @@ const isPlainWord = (name: string): boolean => /^[\w:][\w.:@-]*$/.test(name);
 export const sshConfigPath = (): string => join(homedir(), '.ssh', 'config');
 
 /** Returns null for a user id without an account, as in some containers. */
-function localAccount(): { readonly username: string; readonly homedir: string; readonly uid: number } | null {
+function localAccount(): {
+  readonly username: string;
+  readonly homedir: string;
+  readonly uid: number;
+} | null {
   try {
     return userInfo();
   } catch {
@@ -53,7 +60,9 @@ function localAccount(): { readonly username: string; readonly homedir: string; 
 
 /** `ssh` ignores HOME, where this program finds keys and host keys. These options make both mean the same ~/.ssh. */
 export const sshConfigOptions = (): string[] =>
-  homedir() !== localAccount()?.homedir && existsSync(sshConfigPath()) ? ['-F', sshConfigPath()] : [];
+  homedir() !== localAccount()?.homedir && existsSync(sshConfigPath())
+    ? ['-F', sshConfigPath()]
+    : [];
 
 /** Programs never start in the repository: a relative path would find its files, and on Windows even `ssh` would. */
 export const outsideRepository = (): { readonly cwd: string } => ({ cwd: homedir() });
@@ -73,7 +82,11 @@ export const askOpenSsh = (args: readonly string[]): Promise<OpenSshOutput | nul
   new Promise<OpenSshOutput | null>(resolve => {
     const options = { ...outsideRepository(), timeout: ASK_LIMIT_MS };
     execFile('ssh', [...sshConfigOptions(), ...args], options, (error, stdout, stderr) =>
-      resolve(error?.code === 'ENOENT' ? null : { stdout, stderr, failure: error && firstComplaint(stderr) }),
+      resolve(
+        error?.code === 'ENOENT'
+          ? null
+          : { stdout, stderr, failure: error && firstComplaint(stderr) },
+      ),
     );
   }).catch(() => null);
 
@@ -86,7 +99,9 @@ async function setsPort22(destination: readonly string[]): Promise<boolean> {
   try {
     const file = join(folder, 'config');
     await writeFile(file, `Include "${sshConfigPath().replaceAll('\\', '/')}"\nPort 1\n`);
-    return /^port 22\r?$/m.test((await askOpenSsh(['-GN', '-F', file, ...destination]))?.stdout ?? '');
+    return /^port 22\r?$/m.test(
+      (await askOpenSsh(['-GN', '-F', file, ...destination]))?.stdout ?? '',
+    );
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

@@ -2,7 +2,8 @@ import { readFile } from 'node:fs/promises';
 import { readSshSettings, type SshDestination, type SshSettings } from './ssh-config.ts';
 
 /** Lines that can treat machines differently without naming them. */
-const MAY_DIFFER = /^\s*(match\b(?!\s+(final\s+)?all\s*$)|canonicalize|(include|identityagent)\b.*%)/im;
+const MAY_DIFFER =
+  /^\s*(match\b(?!\s+(final\s+)?all\s*$)|canonicalize|(include|identityagent)\b.*%)/im;
 
 /**
  * Returns a test of whether these files of ssh_config(5) may say more about a host than about every host. It says yes
@@ -59,6 +60,7 @@ async function askFirst(server: SshDestination): Promise<FirstAnswer> {
 
   const { alias, hostName, proxyJump, proxyCommand, files } = settings;
   const mayHaveEntry = await testOfOwnEntry(files);
-  const isGeneral = hostName === alias && (proxyJump ?? proxyCommand) === null && !mayHaveEntry(alias);
+  const isGeneral =
+    hostName === alias && (proxyJump ?? proxyCommand) === null && !mayHaveEntry(alias);
   return { settings, holdsFor: host => isGeneral && !mayHaveEntry(host) };
 }

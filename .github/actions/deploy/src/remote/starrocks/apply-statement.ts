@@ -5,7 +5,10 @@ import { renameHostSql } from '../../planner/world/nodes/member-rows.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import { IPV4_MAPPED_PREFIX, isBackendAt } from '../../planner/world/nodes/status-rows.ts';
 import { operationText } from '../../planner/world/operation.ts';
-import { areUpgradeSettingsEqual, IMAGE_WRITER_SETTING } from '../../planner/world/releases/upgrade-overrides.ts';
+import {
+  areUpgradeSettingsEqual,
+  IMAGE_WRITER_SETTING,
+} from '../../planner/world/releases/upgrade-overrides.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
 import {
   checkSqlAddress,
@@ -17,17 +20,33 @@ import {
 import { raiseCounter } from './recovery/id-counters.ts';
 import type { SqlConnection } from './session/client.ts';
 import { type FeConnectionSettings, type FeLoginResult, withFeLogin } from './session/login.ts';
-import { LEADER_ELECTION_RETRY_POLICY, RETRY_SENTINEL, type RetryPolicy, withRetries } from './session/retry.ts';
+import {
+  LEADER_ELECTION_RETRY_POLICY,
+  RETRY_SENTINEL,
+  type RetryPolicy,
+  withRetries,
+} from './session/retry.ts';
 import { parseBackendRows, parseComputeNodeRows, parseFrontendRows } from './session/rows.ts';
 import { SqlFailure, type SqlFailureKind } from './session/sql-failure.ts';
-import { changesClusterMetadata, metadataStatementHandlerFor } from './settings/metadata-statements.ts';
+import {
+  changesClusterMetadata,
+  metadataStatementHandlerFor,
+} from './settings/metadata-statements.ts';
 import { readLeaderWritesImages, readUpgradeSettings } from './settings/read-settings.ts';
 import { setVersionStatement } from './tablets/metadata-gap.ts';
 
 /** Statements whose effect a SHOW statement can confirm. The others are about many tables, a node's memory, or nothing. */
 type PersistentStatement = Exclude<
   SqlStatement,
-  | { readonly kind: 'setSettings' | 'raiseReplicas' | 'awaitLoads' | 'pauseLoads' | 'resumeLoads' | 'replaceLeader' }
+  | {
+      readonly kind:
+        | 'setSettings'
+        | 'raiseReplicas'
+        | 'awaitLoads'
+        | 'pauseLoads'
+        | 'resumeLoads'
+        | 'replaceLeader';
+    }
   | BlacklistStatement
 >;
 
@@ -49,7 +68,8 @@ export async function applyStatement(
   retryPolicy = LEADER_ELECTION_RETRY_POLICY,
 ): Promise<'done' | 'already'> {
   // Only root may change root's password.
-  const access = statement.kind === 'setRootPassword' ? { ...ownAccess, user: ROOT_USER } : ownAccess;
+  const access =
+    statement.kind === 'setRootPassword' ? { ...ownAccess, user: ROOT_USER } : ownAccess;
   let wasSent = false;
   let wasAccepted = false;
 
@@ -65,8 +85,12 @@ export async function applyStatement(
     if (wasDone) return wasSent ? 'done' : 'already';
 
     // Check the result in a new login, because only a login shows whether a password or a user was really set.
-    if (await withFeLogin(access, session => isDone(session, access, statement, true))) return 'done';
-    if (isLate()) throw statement.kind === 'moveBackend' ? backendNotMovedError(statement) : noEffectError(statement);
+    if (await withFeLogin(access, session => isDone(session, access, statement, true)))
+      return 'done';
+    if (isLate())
+      throw statement.kind === 'moveBackend'
+        ? backendNotMovedError(statement)
+        : noEffectError(statement);
     return RETRY_SENTINEL;
   });
 }
@@ -101,7 +125,8 @@ async function sendStatement(
     case 'setSwitches':
       // Ignore the error that StarRocks reports while one FE is down: it still changes the settings on the other FEs
       // (observed). The values are later read from each FE.
-      for (const text of sqlToSetUpgradeSettings(statement.switches)) await queryIgnoring(sql, text, 'partly');
+      for (const text of sqlToSetUpgradeSettings(statement.switches))
+        await queryIgnoring(sql, text, 'partly');
       return;
     case 'setImageWriter':
       await queryIgnoring(
@@ -130,7 +155,11 @@ async function sendStatement(
   }
 }
 
-async function queryIgnoring(sql: SqlConnection, text: string, fault: SqlFailureKind): Promise<void> {
+async function queryIgnoring(
+  sql: SqlConnection,
+  text: string,
+  fault: SqlFailureKind,
+): Promise<void> {
   try {
     await sql.query(text);
   } catch (error) {
@@ -157,7 +186,9 @@ async function isDone(
     case 'setSwitches':
       // This FE's values do not show whether the other FEs have them, so the statement must have been sent at least
       // once.
-      return accepted && areUpgradeSettingsEqual(await readUpgradeSettings(sql), statement.switches);
+      return (
+        accepted && areUpgradeSettingsEqual(await readUpgradeSettings(sql), statement.switches)
+      );
     case 'setImageWriter':
       return accepted && (await readLeaderWritesImages(sql)) === statement.only_leader;
     case 'createImage':
@@ -173,7 +204,9 @@ async function isDone(
     case 'addObserver':
       return isFrontendAdded(sql, statement);
     case 'moveBackend':
-      return (await backendAt(sql, { host: statement.new_address, port: statement.port })) !== undefined;
+      return (
+        (await backendAt(sql, { host: statement.new_address, port: statement.port })) !== undefined
+      );
     case 'addBackend':
       return (await backendAt(sql, statement)) !== undefined;
     case 'addComputeNode':
@@ -196,12 +229,17 @@ async function isDone(
     case 'cancelDecommission': {
       const row = await backendAt(sql, statement);
       if (row === undefined)
-        throw sqlConflictError(`the BE ${hostPort(statement.host, statement.port)} is no longer registered`);
+        throw sqlConflictError(
+          `the BE ${hostPort(statement.host, statement.port)} is no longer registered`,
+        );
       return !row.system_decommissioned;
     }
     case 'transferLeader': {
-      const row = parseFrontendRows(await sql.query('SHOW FRONTENDS')).find(({ host }) => host === statement.host);
-      if (row === undefined) throw sqlConflictError(`the FE ${statement.host} is no longer registered`);
+      const row = parseFrontendRows(await sql.query('SHOW FRONTENDS')).find(
+        ({ host }) => host === statement.host,
+      );
+      if (row === undefined)
+        throw sqlConflictError(`the FE ${statement.host} is no longer registered`);
       return row.role === 'LEADER';
     }
   }
@@ -212,11 +250,18 @@ async function backendAt(sql: SqlConnection, node: Parameters<typeof isBackendAt
 }
 
 async function computeNodeAt(sql: SqlConnection, node: NodeStatement) {
-  return parseComputeNodeRows(await sql.query('SHOW COMPUTE NODES')).find(row => isBackendAt(row, node));
+  return parseComputeNodeRows(await sql.query('SHOW COMPUTE NODES')).find(row =>
+    isBackendAt(row, node),
+  );
 }
 
-async function isFrontendAdded(sql: SqlConnection, { kind, host, port }: NodeStatement): Promise<boolean> {
-  const row = parseFrontendRows(await sql.query('SHOW FRONTENDS')).find(candidate => candidate.host === host);
+async function isFrontendAdded(
+  sql: SqlConnection,
+  { kind, host, port }: NodeStatement,
+): Promise<boolean> {
+  const row = parseFrontendRows(await sql.query('SHOW FRONTENDS')).find(
+    candidate => candidate.host === host,
+  );
   if (row === undefined) return false;
 
   // StarRocks allows one FE per host and ignores the port when it says "already exists".
@@ -241,12 +286,17 @@ type MoveBackendStatement = Extract<SqlStatement, { readonly kind: 'moveBackend'
  * (`Can't change ip to ip`), so the BE first gets the new address in IPv6 form, which StarRocks takes for a host name.
  * @throws DeployError E_SQL_VALUE for an invalid address
  */
-export function addressSequenceForBeMove({ host, new_address }: MoveBackendStatement): readonly string[] {
+export function addressSequenceForBeMove({
+  host,
+  new_address,
+}: MoveBackendStatement): readonly string[] {
   checkSqlAddress(host.replace(IPV4_MAPPED_PREFIX, ''));
   checkSqlAddress(new_address);
 
   const areBothIpv4 = addressKind(host) === 'ipv4' && addressKind(new_address) === 'ipv4';
-  return areBothIpv4 ? [host, `${IPV4_MAPPED_PREFIX}${new_address}`, new_address] : [host, new_address];
+  return areBothIpv4
+    ? [host, `${IPV4_MAPPED_PREFIX}${new_address}`, new_address]
+    : [host, new_address];
 }
 
 /**
@@ -262,7 +312,8 @@ async function moveBackend(sql: SqlConnection, move: MoveBackendStatement): Prom
       await sql.query(renameHostSql('BACKEND', from, to));
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
-      if (REFUSALS.has(error.kind)) throw backendNotMovedError({ ...move, host: from }, error.message);
+      if (REFUSALS.has(error.kind))
+        throw backendNotMovedError({ ...move, host: from }, error.message);
       // Ignore "does not exist": the step of another BE on this machine, or a killed run, may have changed the address
       // already. The next SHOW checks the result.
       if (error.kind !== 'does-not-exist') throw error;

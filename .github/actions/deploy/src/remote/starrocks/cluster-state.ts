@@ -1,5 +1,10 @@
 import type { Duplex } from 'node:stream';
-import { type KnownOrUnknown, knownValue, mapKnown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  mapKnown,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { AuxiliaryServiceKind } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../../base/async-limits.ts';
@@ -33,7 +38,10 @@ import {
   SqlFailure,
 } from './session/sql-failure.ts';
 import { checkDeployRights, readMissingBackupRoles } from './settings/deploy-user.ts';
-import { readVolumeAndGlobalVariables, type VolumeAndVariablesToRead } from './settings/metadata-statements.ts';
+import {
+  readVolumeAndGlobalVariables,
+  type VolumeAndVariablesToRead,
+} from './settings/metadata-statements.ts';
 import { parseTabletTotals, SHOW_STATISTIC } from './tablets/statistic.ts';
 
 /** A machine, with a function that opens streams through its SSH connection. */
@@ -78,7 +86,9 @@ export async function observeCluster(
 
   for (const fe of routes) {
     try {
-      const unconfirmed = await withFeSession(fe, options, session => readClusterRows(fe, session, options));
+      const unconfirmed = await withFeSession(fe, options, session =>
+        readClusterRows(fe, session, options),
+      );
       const rows = await confirmLeader(unconfirmed, routes, options);
       if (rows.leader !== null) return knownValue(rows);
 
@@ -115,12 +125,19 @@ async function confirmLeader(
   const otherVoters = routes.filter(
     ({ address }) => address !== rows.answering_fe && voters.some(({ host }) => host === address),
   );
-  const disputes = await Promise.all(otherVoters.map(fe => disputesLeader(fe, rows.leader, options)));
-  const dissenters = otherVoters.filter((_, index) => disputes[index]).map(({ address }) => address);
+  const disputes = await Promise.all(
+    otherVoters.map(fe => disputesLeader(fe, rows.leader, options)),
+  );
+  const dissenters = otherVoters
+    .filter((_, index) => disputes[index])
+    .map(({ address }) => address);
 
   const agrees = ({ host }: { readonly host: string }): boolean => !dissenters.includes(host);
   if (dissenters.length > 0 && !quorumOfRows(voters, agrees).holdsWith('possible')) {
-    throw new SqlFailure('no-leader', `${dissenters.join(' and ')} did not confirm the leader that it shows`);
+    throw new SqlFailure(
+      'no-leader',
+      `${dissenters.join(' and ')} did not confirm the leader that it shows`,
+    );
   }
 
   const err_msg = 'it answers, but did not confirm this leader';
@@ -134,7 +151,11 @@ async function confirmLeader(
  * Returns true if the FE accepts a login, but does not show this leader in time. An FE that accepts no login does not
  * count, because it may be starting.
  */
-async function disputesLeader(fe: MachineRoute, leader: string | null, options: FeQueryOptions): Promise<boolean> {
+async function disputesLeader(
+  fe: MachineRoute,
+  leader: string | null,
+  options: FeQueryOptions,
+): Promise<boolean> {
   let hasLoggedIn = false;
   const onAuthenticated = () => {
     hasLoggedIn = true;
@@ -145,10 +166,13 @@ async function disputesLeader(fe: MachineRoute, leader: string | null, options: 
     return frontends.length === 0 || leaderOf(frontends) !== leader;
   };
 
-  return withFeSession(fe, { ...options, onAuthenticated }, showsOtherLeader).catch(() => hasLoggedIn);
+  return withFeSession(fe, { ...options, onAuthenticated }, showsOtherLeader).catch(
+    () => hasLoggedIn,
+  );
 }
 
-const leaderOf = (frontends: ClusterStatusRows['frontends']): string | null => leaderRow(frontends)?.host ?? null;
+const leaderOf = (frontends: ClusterStatusRows['frontends']): string | null =>
+  leaderRow(frontends)?.host ?? null;
 
 /** A healthy BE or monitoring tool answers a GET of this path with 200, and a BE also with `OK`. */
 const HEALTH_PATHS = {
@@ -173,7 +197,8 @@ export async function probeNode(
   try {
     if (kind in HEALTH_PATHS) {
       const place = { host: route.address, port };
-      const probe = (connect: Connect) => answersHttp(connect, kind as keyof typeof HEALTH_PATHS, place);
+      const probe = (connect: Connect) =>
+        answersHttp(connect, kind as keyof typeof HEALTH_PATHS, place);
       return knownValue(await withStreamsToNodePort(route, port, options, probe));
     }
 
@@ -183,21 +208,29 @@ export async function probeNode(
   } catch (error) {
     if (error instanceof SshRouteError)
       return unknownWithReason(`cannot reach ${hostPort(route.address, port)}: ${error.message}`);
-    if (error instanceof SqlFailure && error.kind === 'timeout') return timedOutAnswer(options.timeoutMs);
+    if (error instanceof SqlFailure && error.kind === 'timeout')
+      return timedOutAnswer(options.timeoutMs);
     return isErrorOfStarRocks(error) ? answerWithError(error) : knownValue(false);
   }
 }
 
 function answerWithError({ kind: fault, message }: SqlFailure): NodeAnswer {
   const kind = fault === 'connection-limit' ? fault : 'other';
-  return { known: true, value: kind === 'connection-limit', error: { kind, text: bareStarRocksErrorText(message) } };
+  return {
+    known: true,
+    value: kind === 'connection-limit',
+    error: { kind, text: bareStarRocksErrorText(message) },
+  };
 }
 
 /**
  * Returns the settings for SQL connections to one FE, for long tasks: the time limit applies to each statement, not to
  * the task as a whole.
  */
-export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQueryOptions): FeConnectionSettings {
+export function sqlAccessToFe(
+  { address, forward }: MachineRoute,
+  options: FeQueryOptions,
+): FeConnectionSettings {
   const { query_port, user, password, timeoutMs, session, volume, makesBackups } = options;
   const unreachable = (why: string) =>
     new SqlFailure('closed', `${hostPort(address, query_port)} cannot be reached: ${why}.`);
@@ -222,11 +255,17 @@ export const withFeConnection = <T>(
 
 async function withFeSession<T>(
   fe: MachineRoute,
-  { query_port, sessions, ...options }: FeQueryOptions & Pick<FeConnectionSettings, 'onAuthenticated'>,
+  {
+    query_port,
+    sessions,
+    ...options
+  }: FeQueryOptions & Pick<FeConnectionSettings, 'onAuthenticated'>,
   work: (session: FeLoginResult) => Promise<T>,
 ): Promise<T> {
   if (sessions === undefined)
-    return withStreamsToNodePort(fe, query_port, options, connect => logInToFe({ connect, ...options }).then(work));
+    return withStreamsToNodePort(fe, query_port, options, connect =>
+      logInToFe({ connect, ...options }).then(work),
+    );
 
   const finished = new AbortController();
   return withStreamsToNodePort(fe, query_port, options, async (connect, keepStreams) => {
@@ -249,7 +288,9 @@ export const queryFeOrFailureReason = <T>(
   options: FeQueryOptions,
   work: (sql: SqlConnection) => Promise<T>,
 ): Promise<KnownOrUnknown<T>> =>
-  withFeConnection(route, options, work).then(knownValue, error => unknownWithReason(errorMessageWithoutPeriod(error)));
+  withFeConnection(route, options, work).then(knownValue, error =>
+    unknownWithReason(errorMessageWithoutPeriod(error)),
+  );
 
 /** The SSH connection itself failed, so the state of the node is unknown. */
 class SshRouteError extends Error {}
@@ -302,7 +343,8 @@ async function readClusterRows(
   const { sql, deploy_user_missing } = session;
   const isDeployUser = options.user !== ROOT_USER && !deploy_user_missing;
   if (isDeployUser) await checkDeployRights(sql, options.user);
-  const missing_backup_roles = isDeployUser && options.makesBackups ? await readMissingBackupRoles(sql) : [];
+  const missing_backup_roles =
+    isDeployUser && options.makesBackups ? await readMissingBackupRoles(sql) : [];
 
   const fes = await sql.query('SHOW FRONTENDS');
   // During an election the answer may be empty instead of an error (seen).
@@ -316,7 +358,9 @@ async function readClusterRows(
   const leader = leaderOf(frontends);
 
   const showsTablets = backends.some(row => Number(row.raw_columns['TabletNum']) > 0);
-  const has_tablets = showsTablets ? knownValue(true) : await countsAnyTablet(sql, address === leader, options);
+  const has_tablets = showsTablets
+    ? knownValue(true)
+    : await countsAnyTablet(sql, address === leader, options);
 
   const tryRoot = (connect: Connect) => isRootWithoutPassword({ connect, ...options });
   const root_lacks_password =
@@ -352,7 +396,8 @@ async function countsAnyTablet(
 
   // Give the count a quarter of the time limit, and go on without it if it is late: it scans every tablet, and a
   // timeout must not lose the list of members that was already read.
-  const timeoutError = () => new SqlFailure('timeout', 'the leader did not count its tablets in time');
+  const timeoutError = () =>
+    new SqlFailure('timeout', 'the leader did not count its tablets in time');
   return withDeadline(count(), { limitMs: timeoutMs / 4, timeoutError }).catch(error =>
     unknownWithReason(errorMessageWithoutPeriod(error)),
   );
@@ -385,6 +430,10 @@ async function answersHttp(
   kind: keyof typeof HEALTH_PATHS,
   place: { readonly host: string; readonly port: number },
 ): Promise<boolean> {
-  const { status, body } = await httpGet(await connect(), { ...place, path: HEALTH_PATHS[kind] }, HEALTH_BYTES);
+  const { status, body } = await httpGet(
+    await connect(),
+    { ...place, path: HEALTH_PATHS[kind] },
+    HEALTH_BYTES,
+  );
   return status === 200 && (kind !== 'be' || /"status"\s*:\s*"OK"/i.test(body));
 }

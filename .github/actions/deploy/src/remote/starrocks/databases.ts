@@ -1,5 +1,10 @@
 import { SYSTEM_DATABASES } from '#compiler/contract/cluster-json.ts';
-import { type ListedDataTable, parseDataTables, SHOW_PROC_DBS, showTablesStatement } from './replicas/replicas.ts';
+import {
+  type ListedDataTable,
+  parseDataTables,
+  SHOW_PROC_DBS,
+  showTablesStatement,
+} from './replicas/replicas.ts';
 import type { SqlConnection } from './session/client.ts';
 import { WRITE_CHECK_DATABASE } from './write-check-tables.ts';
 
@@ -10,7 +15,8 @@ export interface Database {
 }
 
 /** Whether this is the temporary database of a test restore. No user would choose such a name. */
-export const isTestRestoreDatabase = (name: string): boolean => /^backup_proof_[0-9a-f]{24}$/.test(name);
+export const isTestRestoreDatabase = (name: string): boolean =>
+  /^backup_proof_[0-9a-f]{24}$/.test(name);
 
 /** Whether a database holds data of users: those of StarRocks itself and of this program do not. */
 export const isUserDatabase = (name: string): boolean =>
@@ -26,7 +32,10 @@ export const listUserDatabases = async (sql: Queries): Promise<Database[]> =>
   (await listDatabases(sql)).filter(({ name }) => isUserDatabase(name));
 
 /** Returns the tables and materialized views of a database. @throws SqlFailure */
-export const readDataTables = async (sql: Queries, { name, id }: Database): Promise<ListedDataTable[]> =>
+export const readDataTables = async (
+  sql: Queries,
+  { name, id }: Database,
+): Promise<ListedDataTable[]> =>
   parseDataTables(name, id, await sql.query(showTablesStatement(id)));
 
 /** The ids of all tables and views, by database and name. */
@@ -43,7 +52,10 @@ export async function readExistingTables(sql: Queries, only?: string): Promise<E
     if (only !== undefined && name !== only) continue;
 
     const rows = await sql.query(showTablesStatement(id));
-    tablesByDatabase.set(name, new Map(rows.map(row => [row['TableName'] ?? '', Number(row['TableId'])])));
+    tablesByDatabase.set(
+      name,
+      new Map(rows.map(row => [row['TableName'] ?? '', Number(row['TableId'])])),
+    );
   }
   return tablesByDatabase;
 }

@@ -23,7 +23,12 @@ export class LiveCluster {
   readonly statements: LiveStatements;
   readonly vitals: LiveVitals;
 
-  constructor(desired: ClusterJson, routes: ClusterRoutes, account: SqlAccount, volume: VolumeSettings | undefined) {
+  constructor(
+    desired: ClusterJson,
+    routes: ClusterRoutes,
+    account: SqlAccount,
+    volume: VolumeSettings | undefined,
+  ) {
     const { http_port, query_port } = desired.fe_ports;
     const options = {
       ...account,

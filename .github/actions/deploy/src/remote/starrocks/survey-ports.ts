@@ -25,7 +25,9 @@ export async function tryDoubtfulPorts(
   { frontends, backends, compute_nodes, fe_settings }: ClusterSurvey,
   queryOnBackends: 'answered' | 'failed',
 ): Promise<Record<string, PortState>> {
-  const silentFrontends = frontends.filter(({ host, alive }) => alive && fe_settings[host]?.known === false);
+  const silentFrontends = frontends.filter(
+    ({ host, alive }) => alive && fe_settings[host]?.known === false,
+  );
 
   // Through a tunnel, only the first FE answers, and the silence of the others says nothing about their machines.
   const reachesOtherMachines = Object.values(fe_settings).filter(({ known }) => known).length > 1;
@@ -38,6 +40,8 @@ export async function tryDoubtfulPorts(
     ...doubtfulBackends.map(({ host, http_port }) => ({ host, port: http_port })),
   ].filter(({ port }) => port > 0);
 
-  const states = ports.map(async ({ host, port }) => [hostPort(host, port), await portState(host, port)] as const);
+  const states = ports.map(
+    async ({ host, port }) => [hostPort(host, port), await portState(host, port)] as const,
+  );
   return Object.fromEntries(await Promise.all(states));
 }

@@ -4,7 +4,8 @@ import type { SqlRow } from './session/rows.ts';
 import type { SettingValues, StorageDisk, StorageVolumeDescription } from './survey-types.ts';
 
 /** Asks whether the user has the role root or db_admin. Only these are sure to see every storage volume. */
-export const HAS_ADMIN_ROLE_SQL = "SELECT is_role_in_session('root'), is_role_in_session('db_admin')";
+export const HAS_ADMIN_ROLE_SQL =
+  "SELECT is_role_in_session('root'), is_role_in_session('db_admin')";
 
 /** Returns the query for the BE settings that differ from their defaults. Each BE has about a thousand in all. */
 export const changedBeSettingsStatement = (limit: number): string =>
@@ -15,7 +16,10 @@ export function parseChangedBeSettings(rows: readonly SqlRow[]): Record<string, 
   const settingsById: Record<string, Record<string, string>> = {};
   for (const row of rows) {
     const { BE_ID: id = '', NAME: name = '', VALUE: value = '' } = row;
-    if (!isDefaultValue(value, row['DEFAULT'] ?? '') && !SETTINGS_NODES_CHANGE_THEMSELVES.be.has(name))
+    if (
+      !isDefaultValue(value, row['DEFAULT'] ?? '') &&
+      !SETTINGS_NODES_CHANGE_THEMSELVES.be.has(name)
+    )
       settingsById[id] = { ...settingsById[id], [name]: value };
   }
   return settingsById;
@@ -31,7 +35,8 @@ function isDefaultValue(value: string, written: string): boolean {
 
   const isSameNumber = value !== '' && byDefault !== '' && Number(value) === Number(byDefault);
   const isSameText = value === byDefault.replaceAll(', ', ',');
-  const isSamePathInHome = byDefault.startsWith(HOME) && value.endsWith(byDefault.slice(HOME.length));
+  const isSamePathInHome =
+    byDefault.startsWith(HOME) && value.endsWith(byDefault.slice(HOME.length));
   return isSameNumber || isSameText || isSamePathInHome;
 }
 
@@ -52,22 +57,29 @@ export const parseStorageDisks = (rows: readonly SqlRow[]): StorageDisk[] =>
     total: row['TotalCapacity'] ?? '',
   }));
 
-export const describeVolumeStatement = (name: string): string => `DESC STORAGE VOLUME ${sqlName(name)}`;
+export const describeVolumeStatement = (name: string): string =>
+  `DESC STORAGE VOLUME ${sqlName(name)}`;
 
 /** Parses a storage volume's location and properties from its row of DESC STORAGE VOLUME. */
 export function parseStorageVolume(row: SqlRow): StorageVolumeDescription {
   const properties = row['Params'] ?? '';
-  return { location: row['Location'] ?? '', properties: properties === '' ? {} : JSON.parse(properties) };
+  return {
+    location: row['Location'] ?? '',
+    properties: properties === '' ? {} : JSON.parse(properties),
+  };
 }
 
 export const SHOW_FE_SETTINGS = 'ADMIN SHOW FRONTEND CONFIG';
 
 /** Returns the former names of an FE setting, from its row of ADMIN SHOW FRONTEND CONFIG (`[disable_balance]`). */
-export const formerNamesOfFeSetting = (row: SqlRow): string[] => row['AliasNames']?.match(/\w+/g) ?? [];
+export const formerNamesOfFeSetting = (row: SqlRow): string[] =>
+  row['AliasNames']?.match(/\w+/g) ?? [];
 
 /** Parses ADMIN SHOW FRONTEND CONFIG into a map from each former name of a setting to its current name. */
 export const parseFeSettingAliases = (rows: readonly SqlRow[]): SettingValues =>
-  Object.fromEntries(rows.flatMap(row => formerNamesOfFeSetting(row).map(alias => [alias, row['Key'] ?? ''])));
+  Object.fromEntries(
+    rows.flatMap(row => formerNamesOfFeSetting(row).map(alias => [alias, row['Key'] ?? ''])),
+  );
 
 export const parseFeSettings = (rows: readonly SqlRow[]): SettingValues =>
   Object.fromEntries(rows.map(row => [row['Key'] ?? '', row['Value'] ?? '']));

@@ -1,5 +1,9 @@
 import type { Duplex } from 'node:stream';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import { NON_GLOBAL_VARIABLES } from '#compiler/releases/known-settings.ts';
 import { compareReleases, FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
@@ -18,11 +22,20 @@ import { FORWARD_TO_LEADER } from './probe-statements.ts';
 import { readWriteRules } from './replicas/read-write-rules.ts';
 import { surveyTableReplication } from './replicas/table-replicas.ts';
 import { connectSql, type SqlConnection, type SqlCredentials } from './session/client.ts';
-import { parseFrontendRows, parseMembersInUtc, type SqlRow, sessionHasRole } from './session/rows.ts';
+import {
+  parseFrontendRows,
+  parseMembersInUtc,
+  type SqlRow,
+  sessionHasRole,
+} from './session/rows.ts';
 import { ANSWERED_BY_LEADER, withOwnVariables } from './session/session-variables.ts';
 import { bareStarRocksErrorText, classifySqlError, SqlFailure } from './session/sql-failure.ts';
 import { SqlSession } from './session/sql-session.ts';
-import { parseGlobalVariables, SHOW_GLOBAL_VARIABLES, SHOW_VERBOSE_VARIABLES } from './settings/global-variables.ts';
+import {
+  parseGlobalVariables,
+  SHOW_GLOBAL_VARIABLES,
+  SHOW_VERBOSE_VARIABLES,
+} from './settings/global-variables.ts';
 import { tryDoubtfulPorts } from './survey-ports.ts';
 import {
   changedBeSettingsStatement,
@@ -45,7 +58,11 @@ import type {
   StorageVolumeDescription,
   SurveyLimits,
 } from './survey-types.ts';
-import { type LeaderConnections, listDataTables, withLeaderConnections } from './tablets/each-table.ts';
+import {
+  type LeaderConnections,
+  listDataTables,
+  withLeaderConnections,
+} from './tablets/each-table.ts';
 import { readReplicaMap } from './tablets/read-replica-map.ts';
 import { parseTabletTotals, SHOW_STATISTIC } from './tablets/statistic.ts';
 import { plainSweepContext } from './tablets/table-tablets.ts';
@@ -101,7 +118,9 @@ export async function surveyCluster(
       backends,
       compute_nodes,
       tablets,
-      table_replication: isShared ? knownValue([]) : await sweepLeader(scope, surveyTableReplication),
+      table_replication: isShared
+        ? knownValue([])
+        : await sweepLeader(scope, surveyTableReplication),
       ...(isShared && { volume: await readDefaultVolume(reader, access) }),
       be_settings: beSettingsIfComplete(beSettings, limits.maxSettingRows),
       disks: await readDisks(reader, backends, limits),
@@ -109,18 +128,22 @@ export async function surveyCluster(
       fe_setting_aliases: config.known ? parseFeSettingAliases(config.value) : {},
       ...(await askEachFrontend({ has_leader, frontends, compute_nodes }, feSettings, scope)),
       ...(has_leader && {
-        stopped_loads: mapKnown(await reader.ask(LIST_ROUTINE_LOADS), rows => parseStoppedLoads(rows, Date.now())),
+        stopped_loads: mapKnown(await reader.ask(LIST_ROUTINE_LOADS), rows =>
+          parseStoppedLoads(rows, Date.now()),
+        ),
         stopped_views: mapKnown(await reader.ask(LIST_VIEW_REFRESHES), parseStoppedViews),
       }),
     };
 
     // An old release lacks that table, and a user may lack the privilege. Neither says anything about the BEs.
     const isAnswered =
-      beSettings.known || ['does-not-exist', 'no-privilege'].includes(classifySqlError(beSettings.reason));
+      beSettings.known ||
+      ['does-not-exist', 'no-privilege'].includes(classifySqlError(beSettings.reason));
     const tables = survey.table_replication.known ? survey.table_replication.value : [];
     const write_rules = await readWriteRules(tables, {
       leader: work => reader.read(work),
-      backends: async work => (isAnswered ? reader.read(work) : unknownWithReason('a BE does not answer')),
+      backends: async work =>
+        isAnswered ? reader.read(work) : unknownWithReason('a BE does not answer'),
     });
     return {
       ...survey,
@@ -133,7 +156,11 @@ export async function surveyCluster(
   }
 }
 
-const readerOf = (access: FeAddressAndCredentials, limits: SurveyLimits, deadlineMs: number): SurveyReader =>
+const readerOf = (
+  access: FeAddressAndCredentials,
+  limits: SurveyLimits,
+  deadlineMs: number,
+): SurveyReader =>
   new SurveyReader({
     user: access.user,
     password: access.password,
@@ -142,8 +169,10 @@ const readerOf = (access: FeAddressAndCredentials, limits: SurveyLimits, deadlin
     deadlineMs,
   });
 
-const mapKnown = <From, To>(answer: KnownOrUnknown<From>, change: (value: From) => To): KnownOrUnknown<To> =>
-  answer.known ? knownValue(change(answer.value)) : answer;
+const mapKnown = <From, To>(
+  answer: KnownOrUnknown<From>,
+  change: (value: From) => To,
+): KnownOrUnknown<To> => (answer.known ? knownValue(change(answer.value)) : answer);
 
 /** Asks one FE only for the members of its cluster. @throws as `surveyCluster` does */
 export async function readClusterMembersFromFe(
@@ -169,8 +198,13 @@ type Members = Pick<ClusterSurvey, 'has_leader' | 'frontends' | 'backends' | 'co
 async function readMembers(reader: SurveyReader, scope: SurveyScope): Promise<Members> {
   const { has_leader, rows: frontends } = await readFrontendRows(reader, scope);
   const backends = await reader.ask(has_leader ? 'SHOW BACKENDS' : "SHOW PROC '/backends'");
-  const computeNodes = await reader.ask(has_leader ? 'SHOW COMPUTE NODES' : "SHOW PROC '/compute_nodes'");
-  return { has_leader, ...parseMembersInUtc(frontends, requireRows(backends), requireRows(computeNodes), Date.now()) };
+  const computeNodes = await reader.ask(
+    has_leader ? 'SHOW COMPUTE NODES' : "SHOW PROC '/compute_nodes'",
+  );
+  return {
+    has_leader,
+    ...parseMembersInUtc(frontends, requireRows(backends), requireRows(computeNodes), Date.now()),
+  };
 }
 
 /**
@@ -189,12 +223,17 @@ async function readFrontendRows(
 
   const patientLimits = { ...limits, statementMs: LIMITS_FOR_LEADER_SEARCH * limits.statementMs };
   const patientReader = readerOf(access, patientLimits, deadlineMs);
-  const remembered = await patientReader.ask("SHOW PROC '/frontends'").finally(() => patientReader.close());
+  const remembered = await patientReader
+    .ask("SHOW PROC '/frontends'")
+    .finally(() => patientReader.close());
   const rows = requireRows(remembered);
 
   // A leader that was only slow has given up on the dead FE by now.
-  const again = leaderRow(parseFrontendRows(rows)) === undefined ? shown : await reader.ask('SHOW FRONTENDS');
-  return again.known && again.value.length > 0 ? { has_leader: true, rows: again.value } : { has_leader: false, rows };
+  const again =
+    leaderRow(parseFrontendRows(rows)) === undefined ? shown : await reader.ask('SHOW FRONTENDS');
+  return again.known && again.value.length > 0
+    ? { has_leader: true, rows: again.value }
+    : { has_leader: false, rows };
 }
 
 function requireRows(answer: KnownOrUnknown<SqlRow[]>): SqlRow[] {
@@ -231,16 +270,29 @@ async function readTabletHealth(
 }
 
 /** Whether only the replicas' places can tell which tables suffer. */
-function needsReplicas({ has_leader, volume, tablets, backends, blacklists_by_fe = {} }: ClusterSurvey): boolean {
+function needsReplicas({
+  has_leader,
+  volume,
+  tablets,
+  backends,
+  blacklists_by_fe = {},
+}: ClusterSurvey): boolean {
   if (!has_leader || volume !== undefined || !tablets.known) return false;
 
-  const blacklistedIds = new Set(Object.values(blacklists_by_fe).flatMap(list => (list.known ? list.value : [])));
+  const blacklistedIds = new Set(
+    Object.values(blacklists_by_fe).flatMap(list => (list.known ? list.value : [])),
+  );
   const isUnusable = (row: BackendRow): boolean => !row.alive || blacklistedIds.has(row.id);
   const { unhealthy, unhealthy_internal = 0 } = tablets.value;
-  return unhealthy > unhealthy_internal || backends.some(row => row.tablet_num > 0 && isUnusable(row));
+  return (
+    unhealthy > unhealthy_internal || backends.some(row => row.tablet_num > 0 && isUnusable(row))
+  );
 }
 
-const readReplicas = (scope: SurveyScope, backends: readonly BackendRow[]): Promise<KnownOrUnknown<ReplicaMap>> =>
+const readReplicas = (
+  scope: SurveyScope,
+  backends: readonly BackendRow[],
+): Promise<KnownOrUnknown<ReplicaMap>> =>
   sweepLeader(scope, async leader =>
     readReplicaMap(leader, await listDataTables(leader.sql), plainSweepContext(backends), 'all'),
   );
@@ -257,13 +309,19 @@ async function sweepLeader<T>(
   const connect = () => dialTcp(host, query_port, statementMs);
   const settings = { timeoutMs: statementMs, session: ANSWERED_BY_LEADER };
   const logIn = async () =>
-    withOwnVariables(await connectSql(connect, { user, password, queryTimeoutMs: statementMs }), settings);
+    withOwnVariables(
+      await connectSql(connect, { user, password, queryTimeoutMs: statementMs }),
+      settings,
+    );
 
   const limitMs = Math.max(0, Math.min(SHARE_FOR_TABLES * totalMs, deadlineMs - performance.now()));
-  const timeoutError = () => new SqlFailure('timeout', `${Math.round(limitMs / 1000)} s were too short for all tables`);
+  const timeoutError = () =>
+    new SqlFailure('timeout', `${Math.round(limitMs / 1000)} s were too short for all tables`);
   try {
     return knownValue(
-      await withLeaderConnections(logIn, leader => withDeadline(sweep(leader), { limitMs, timeoutError })),
+      await withLeaderConnections(logIn, leader =>
+        withDeadline(sweep(leader), { limitMs, timeoutError }),
+      ),
     );
   } catch (error) {
     if (!(error instanceof Error)) throw error;
@@ -271,7 +329,10 @@ async function sweepLeader<T>(
   }
 }
 
-async function seesAllVolumes(reader: SurveyReader, { user }: FeAddressAndCredentials): Promise<boolean> {
+async function seesAllVolumes(
+  reader: SurveyReader,
+  { user }: FeAddressAndCredentials,
+): Promise<boolean> {
   if (user === ROOT_USER) return true;
   const answer = await reader.ask(HAS_ADMIN_ROLE_SQL);
   return answer.known && sessionHasRole(answer.value);
@@ -289,12 +350,15 @@ async function readDefaultVolume(
   for (const name of names.value.flatMap(row => Object.values(row).slice(0, 1))) {
     const volume = await reader.ask(describeVolumeStatement(name));
     if (!volume.known) return volume;
-    if (volume.value[0]?.['IsDefault'] === 'true') return knownValue(parseStorageVolume(volume.value[0]));
+    if (volume.value[0]?.['IsDefault'] === 'true')
+      return knownValue(parseStorageVolume(volume.value[0]));
   }
 
   if (seesAll) return knownValue(null);
   const { user } = access;
-  return unknownWithReason(`${user} sees no default volume: \`GRANT USAGE ON ALL STORAGE VOLUMES TO USER '${user}'\``);
+  return unknownWithReason(
+    `${user} sees no default volume: \`GRANT USAGE ON ALL STORAGE VOLUMES TO USER '${user}'\``,
+  );
 }
 
 async function readChangedGlobals(reader: SurveyReader): Promise<KnownOrUnknown<SettingValues>> {
@@ -311,7 +375,10 @@ async function readChangedGlobals(reader: SurveyReader): Promise<KnownOrUnknown<
 }
 
 /** Returns the BEs' settings, or unknown if the answer hit the row limit and so may lack an important setting. */
-const beSettingsIfComplete = (answer: KnownOrUnknown<SqlRow[]>, limit: number): ClusterSurvey['be_settings'] =>
+const beSettingsIfComplete = (
+  answer: KnownOrUnknown<SqlRow[]>,
+  limit: number,
+): ClusterSurvey['be_settings'] =>
   answer.known && answer.value.length >= limit
     ? unknownWithReason(`the BEs have more than ${limit} settings of their own`)
     : mapKnown(answer, parseChangedBeSettings);
@@ -350,17 +417,32 @@ async function askEachFrontend(
     const isFirstFe = host === access.host;
     if (!isFirstFe && (!alive || query_port < 1)) return unasked('it is not alive');
     if (!isFirstFe && index >= limits.maxFrontends)
-      return unasked(`only ${limits.maxFrontends} FE${limits.maxFrontends === 1 ? ' was' : 's were'} asked`);
+      return unasked(
+        `only ${limits.maxFrontends} FE${limits.maxFrontends === 1 ? ' was' : 's were'} asked`,
+      );
 
-    const reader = readerOf(isFirstFe ? access : { ...access, host, query_port }, limits, deadlineMs);
-    const settings = isFirstFe ? settingsOfFirstFe : mapKnown(await reader.ask(SHOW_FE_SETTINGS), parseFeSettings);
-    const kinds = blacklistKindsOf(version).filter(kind => kind === 'be' || compute_nodes.length > 0);
+    const reader = readerOf(
+      isFirstFe ? access : { ...access, host, query_port },
+      limits,
+      deadlineMs,
+    );
+    const settings = isFirstFe
+      ? settingsOfFirstFe
+      : mapKnown(await reader.ask(SHOW_FE_SETTINGS), parseFeSettings);
+    const kinds = blacklistKindsOf(version).filter(
+      kind => kind === 'be' || compute_nodes.length > 0,
+    );
     // An FE that has just failed to answer gets no second time limit.
     const blacklist = settings.known ? await reader.blacklistedIds(kinds) : settings;
     // Without a leader, an FE would wait to forward the query.
-    const zone = settings.known && has_leader ? await reader.ask(SELECT_SYSTEM_TIME_ZONE) : undefined;
+    const zone =
+      settings.known && has_leader ? await reader.ask(SELECT_SYSTEM_TIME_ZONE) : undefined;
     reader.close();
-    return { settings, blacklist, zone: zone?.known === true ? Object.values(zone.value[0] ?? {})[0] : undefined };
+    return {
+      settings,
+      blacklist,
+      zone: zone?.known === true ? Object.values(zone.value[0] ?? {})[0] : undefined,
+    };
   };
   const answers = await Promise.all(
     frontends.map(async (row, index) => ({ row, ...(await readFrontend(row, index)) })),
@@ -373,7 +455,9 @@ async function askEachFrontend(
       ...(!isNamed && { [access.host]: settingsOfFirstFe }),
       ...Object.fromEntries(answers.map(({ row, settings }) => [row.host, settings])),
     },
-    fe_time_zones: Object.fromEntries(answers.flatMap(({ row, zone }) => (zone ? [[row.host, zone]] : []))),
+    fe_time_zones: Object.fromEntries(
+      answers.flatMap(({ row, zone }) => (zone ? [[row.host, zone]] : [])),
+    ),
     blacklists_by_fe: Object.fromEntries(
       answers.flatMap(({ row, blacklist }) => (row.alive ? [[row.host, blacklist]] : [])),
     ),
@@ -383,7 +467,8 @@ async function askEachFrontend(
 /** Returns the blacklists that an FE of this version has. That of BEs came with 3.3.0. */
 function blacklistKindsOf(version: string | null): BlacklistKind[] {
   const release = releaseInVersion(version ?? '');
-  const isOlderThan = (first: string): boolean => release !== null && compareReleases(release, first) < 0;
+  const isOlderThan = (first: string): boolean =>
+    release !== null && compareReleases(release, first) < 0;
   if (isOlderThan('3.3.0')) return [];
   return isOlderThan(FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist) ? ['be'] : ['be', 'cn'];
 }
@@ -407,7 +492,9 @@ class SurveyReader extends SqlSession {
     const settings = { timeoutMs: 0.8 * credentials.queryTimeoutMs };
     // This connection does not verify the FE's identity. That does not reveal the password, because the MySQL login
     // sends only a proof of it.
-    super({ logIn: async () => withOwnVariables(await connectSql(connect, credentials), settings) });
+    super({
+      logIn: async () => withOwnVariables(await connectSql(connect, credentials), settings),
+    });
     this.#deadlineMs = deadlineMs;
   }
 
@@ -419,13 +506,15 @@ class SurveyReader extends SqlSession {
   blacklistedIds(kinds: readonly BlacklistKind[]): Promise<KnownOrUnknown<string[]>> {
     return this.read(async sql => {
       const ids: string[] = [];
-      for (const kind of kinds) ids.push(...(await readBlacklist(sql, kind)).map(({ backend_id }) => backend_id));
+      for (const kind of kinds)
+        ids.push(...(await readBlacklist(sql, kind)).map(({ backend_id }) => backend_id));
       return ids;
     });
   }
 
   async read<T>(work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
-    if (performance.now() > this.#deadlineMs) return unknownWithReason('the time limit was reached');
+    if (performance.now() > this.#deadlineMs)
+      return unknownWithReason('the time limit was reached');
     try {
       return knownValue(await this.once(work));
     } catch (error) {

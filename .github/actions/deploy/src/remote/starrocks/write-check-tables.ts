@@ -75,7 +75,11 @@ export const hasWriteCheckDatabase = async (sql: SqlConnection): Promise<boolean
   (await sql.query(`SHOW DATABASES LIKE '${WRITE_CHECK_DATABASE}'`)).length > 0;
 
 /** Counts how many of the numbers from 1 to `last` the table has. @throws SqlFailure */
-export async function countWrittenRows(sql: SqlConnection, kind: TestWriteMethod, last: number): Promise<number> {
+export async function countWrittenRows(
+  sql: SqlConnection,
+  kind: TestWriteMethod,
+  last: number,
+): Promise<number> {
   const [row] = await sql.query(
     `SELECT COUNT(DISTINCT id) AS found FROM ${testWriteTableName(kind)} WHERE id <= ${last}`,
   );

@@ -8,8 +8,16 @@ import { isProxyOrMonitoringService } from '../../planner/world/nodes/placement.
 import { type Operation, serviceStoppedBy } from '../../planner/world/operation.ts';
 import type { MachineRoute } from '../../remote/starrocks/cluster-state.ts';
 import type { ClientEndpoint } from '../../remote/starrocks/live/probes.ts';
-import { BACKEND_PROBE_SQL, FE_PROBE_SQL, LEADER_PROBE_SQL } from '../../remote/starrocks/probe-statements.ts';
-import { authenticateAtFe, isPasswordError, logInToFe } from '../../remote/starrocks/session/login.ts';
+import {
+  BACKEND_PROBE_SQL,
+  FE_PROBE_SQL,
+  LEADER_PROBE_SQL,
+} from '../../remote/starrocks/probe-statements.ts';
+import {
+  authenticateAtFe,
+  isPasswordError,
+  logInToFe,
+} from '../../remote/starrocks/session/login.ts';
 import { connectToFirstReachable } from '../../remote/starrocks/session/retry.ts';
 import { ANSWERED_BY_LEADER } from '../../remote/starrocks/session/session-variables.ts';
 import { errorHeadline } from '../../remote/starrocks/session/sql-failure.ts';
@@ -49,7 +57,8 @@ const NEW_CLIENT_ANSWER_MS = 10_000;
 type ProbedFrontend = Readonly<Record<ProbeKind, ProbeClient>>;
 
 function changesLeader(operation: Operation, leaderAddress: string): boolean {
-  if (operation.kind === 'sql') return ['transferLeader', 'replaceLeader'].includes(operation.statement.kind);
+  if (operation.kind === 'sql')
+    return ['transferLeader', 'replaceLeader'].includes(operation.statement.kind);
 
   const stopped = serviceStoppedBy(operation);
   return stopped?.service === 'starrocks-fe' && stopped.host === leaderAddress;
@@ -127,7 +136,8 @@ export class ClientProbes {
     for (const timer of this.#timers) clearInterval(timer);
     this.#result ??= this.#meter?.result(performance.now()) ?? null;
 
-    for (const client of this.#frontends.flatMap(({ read, write }) => [read, write])) client.close();
+    for (const client of this.#frontends.flatMap(({ read, write }) => [read, write]))
+      client.close();
     this.#readSession.close();
     return this.#result;
   }
@@ -170,7 +180,9 @@ export class ClientProbes {
 
     const { proxies } = this.#options;
     const connectTimers =
-      proxies.length === 0 ? [] : [setInterval(() => void this.#connectThroughProxy(meter), CONNECT_MS).unref()];
+      proxies.length === 0
+        ? []
+        : [setInterval(() => void this.#connectThroughProxy(meter), CONNECT_MS).unref()];
     const readTimer = setInterval(() => this.#readFromBackends(), this.#calmIntervalMs).unref();
     this.#timers = [probeTimer, readTimer, ...connectTimers];
 
@@ -201,11 +213,13 @@ export class ClientProbes {
     meter.tick(now);
 
     const intervalMs = this.#isChangingLeader ? WATCHFUL_INTERVAL_MS : this.#calmIntervalMs;
-    if (now - this.#lastProbeAtMs < (this.#hasLeaderAnswered ? intervalMs : URGENT_INTERVAL_MS)) return;
+    if (now - this.#lastProbeAtMs < (this.#hasLeaderAnswered ? intervalMs : URGENT_INTERVAL_MS))
+      return;
 
     // These probes end the sessions of a stopping FE, and find out when it is back.
     const away = this.#frontends.filter(({ read }) => meter.isAway(read.fe));
-    for (const client of away.flatMap(({ read, write }) => [read, write])) void this.#probe(client, meter);
+    for (const client of away.flatMap(({ read, write }) => [read, write]))
+      void this.#probe(client, meter);
 
     const present = this.#frontends.filter(frontend => !away.includes(frontend));
     const frontend = present[this.#turn++ % present.length];
@@ -218,11 +232,17 @@ export class ClientProbes {
   }
 
   /** If the leader does not answer through this FE, finds out whether the FE itself is to blame. */
-  async #probeLeaderThrough({ read, write }: ProbedFrontend, meter: InterruptionMeter): Promise<void> {
+  async #probeLeaderThrough(
+    { read, write }: ProbedFrontend,
+    meter: InterruptionMeter,
+  ): Promise<void> {
     if ((await this.#probe(write, meter)) === 'failed') await this.#probe(read, meter);
   }
 
-  async #probe(client: ProbeClient, meter: InterruptionMeter): Promise<'answered' | 'failed' | 'skipped'> {
+  async #probe(
+    client: ProbeClient,
+    meter: InterruptionMeter,
+  ): Promise<'answered' | 'failed' | 'skipped'> {
     // Skip a busy client. Also do not reconnect to a stopping FE, because it waits for all clients to disconnect.
     if (client.isBusy || (meter.isStopping(client.fe) && !client.isConnected)) return 'skipped';
 
@@ -254,7 +274,12 @@ export class ClientProbes {
  */
 function tryAsNewClient({ proxies, user, password }: ProbesOptions): Promise<string | null> {
   const queryThroughProxy = async ({ connect }: ClientEndpoint): Promise<void> => {
-    const { sql } = await authenticateAtFe({ connect, user, password, timeoutMs: NEW_CLIENT_ANSWER_MS });
+    const { sql } = await authenticateAtFe({
+      connect,
+      user,
+      password,
+      timeoutMs: NEW_CLIENT_ANSWER_MS,
+    });
     await sql.query(FE_PROBE_SQL).finally(() => sql.close());
   };
 
@@ -271,7 +296,11 @@ class ProbeClient {
   readonly #session: SqlSession;
   isBusy = false;
 
-  constructor(kind: ProbeKind, { address, forward }: MachineRoute, { query_port, user, password }: ProbesOptions) {
+  constructor(
+    kind: ProbeKind,
+    { address, forward }: MachineRoute,
+    { query_port, user, password }: ProbesOptions,
+  ) {
     this.kind = kind;
     this.fe = address;
     const variables = kind === 'write' ? ANSWERED_BY_LEADER : {};
@@ -295,7 +324,9 @@ class ProbeClient {
   async ask(): Promise<boolean> {
     this.isBusy = true;
     try {
-      await this.#session.once(sql => sql.query(this.kind === 'read' ? FE_PROBE_SQL : LEADER_PROBE_SQL));
+      await this.#session.once(sql =>
+        sql.query(this.kind === 'read' ? FE_PROBE_SQL : LEADER_PROBE_SQL),
+      );
       return true;
     } catch (error) {
       // An FE that refuses a password is up.

@@ -33,7 +33,10 @@ export class ClientSession {
   #stream: Duplex | null = null;
   #isClosed = false;
 
-  constructor({ frontends, query_port, user, password }: FrontendConnectionSettings, isAway: IsFeStopped) {
+  constructor(
+    { frontends, query_port, user, password }: FrontendConnectionSettings,
+    isAway: IsFeStopped,
+  ) {
     const routes = frontends.map(fe => this.#routeThatKeepsStream(fe));
     const feChoice = new FeChoice(() => routes.filter(({ address }) => !isAway(address)));
 
@@ -41,7 +44,13 @@ export class ClientSession {
     const logIn = () => {
       // Another login happens only if a connection has ended or failed, and should then try another FE.
       feChoice.leave();
-      return feChoice.logIn({ query_port, user, password, timeoutMs, session: writingVariables(timeoutMs) });
+      return feChoice.logIn({
+        query_port,
+        user,
+        password,
+        timeoutMs,
+        session: writingVariables(timeoutMs),
+      });
     };
     this.#session = new SqlSession({ logIn, shouldDisconnectAfter: () => true });
   }

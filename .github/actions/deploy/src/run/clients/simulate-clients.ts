@@ -96,7 +96,10 @@ export function startSimulatedClients(
       probes,
     });
     clients.rowWriter = rowWriter;
-    await GracePeriod.of(options.signal).within(CANCELLATION_DEADLINES_MS.observe, rowWriter.begin());
+    await GracePeriod.of(options.signal).within(
+      CANCELLATION_DEADLINES_MS.observe,
+      rowWriter.begin(),
+    );
     return true;
   };
 
@@ -125,7 +128,8 @@ export async function stopSimulatedClients(
   const rows = rowCounts ?? { written: 0, lost: null };
 
   const notes = writeCheckNotes(rows, clients.rowWriter.failure);
-  const problems = rows.lost !== null && rows.lost > 0 ? [rowsLostProblem(rows.lost, rows.written)] : [];
+  const problems =
+    rows.lost !== null && rows.lost > 0 ? [rowsLostProblem(rows.lost, rows.written)] : [];
   return { notes, problems, ...(interruption && { interruption: { ...interruption, rows } }) };
 }
 
@@ -166,7 +170,9 @@ export class TestRowWriter {
     const isAway = (fe: string): boolean => options.probes.isAway(fe);
     this.#options = options;
     this.#session = new ClientSession(options, isAway);
-    this.#feForLoads = new FeChoice(() => options.frontends.filter(({ address }) => !isAway(address)));
+    this.#feForLoads = new FeChoice(() =>
+      options.frontends.filter(({ address }) => !isAway(address)),
+    );
   }
 
   /** Why the last attempt failed, as a clause. */
@@ -184,13 +190,15 @@ export class TestRowWriter {
 
   #startWrite(kind: TestWriteMethod): Promise<void> {
     const write =
-      this.#runningWrites.get(kind) ?? this.#writeNextRow(kind).finally(() => this.#runningWrites.delete(kind));
+      this.#runningWrites.get(kind) ??
+      this.#writeNextRow(kind).finally(() => this.#runningWrites.delete(kind));
     this.#runningWrites.set(kind, write);
     return write;
   }
 
   async #writeNextRow(kind: TestWriteMethod): Promise<void> {
-    if (!this.#hasTestTables && kind === 'inserts') await this.#tryOnSession(sql => this.#createTestTables(sql));
+    if (!this.#hasTestTables && kind === 'inserts')
+      await this.#tryOnSession(sql => this.#createTestTables(sql));
     if (!this.#hasTestTables) return;
 
     const rowNumber = this.#acknowledgedRows[kind] + 1;
@@ -210,7 +218,9 @@ export class TestRowWriter {
   }
 
   #insertRow(rowNumber: number): Promise<void> {
-    return this.#session.ask(sql => sendWriteCheckStatement(sql, { kind: 'writeRow', rowNumber }, this.#options.user));
+    return this.#session.ask(sql =>
+      sendWriteCheckStatement(sql, { kind: 'writeRow', rowNumber }, this.#options.user),
+    );
   }
 
   /**
@@ -234,7 +244,9 @@ export class TestRowWriter {
     };
     await streamLoad(fe, forward, load).catch(error => {
       this.#feForLoads.leave();
-      throw signal.aborted ? new Error(`The load got no answer within ${CLIENT_STATEMENT_TIMEOUT_MS / 1000} s`) : error;
+      throw signal.aborted
+        ? new Error(`The load got no answer within ${CLIENT_STATEMENT_TIMEOUT_MS / 1000} s`)
+        : error;
     });
   }
 
@@ -256,14 +268,17 @@ export class TestRowWriter {
     }
 
     if (rowCount === written)
-      await this.#tryOnSession(sql => sendWriteCheckStatement(sql, { kind: 'dropRows' }, this.#options.user));
+      await this.#tryOnSession(sql =>
+        sendWriteCheckStatement(sql, { kind: 'dropRows' }, this.#options.user),
+      );
     this.#session.close();
     return { written, lost: rowCount === null ? null : written - rowCount };
   }
 
   async #countRows(sql: SqlConnection): Promise<number> {
     let rowCount = 0;
-    for (const kind of TEST_WRITE_METHODS) rowCount += await countWrittenRows(sql, kind, this.#acknowledgedRows[kind]);
+    for (const kind of TEST_WRITE_METHODS)
+      rowCount += await countWrittenRows(sql, kind, this.#acknowledgedRows[kind]);
     return rowCount;
   }
 
@@ -281,7 +296,8 @@ export async function dropLeftoverTestRows(access: FrontendConnectionSettings): 
   const session = new ClientSession(access, () => false);
   await session
     .ask(async sql => {
-      if (await hasWriteCheckDatabase(sql)) await sendWriteCheckStatement(sql, { kind: 'dropRows' }, access.user);
+      if (await hasWriteCheckDatabase(sql))
+        await sendWriteCheckStatement(sql, { kind: 'dropRows' }, access.user);
     })
     .catch(() => undefined);
   session.close();

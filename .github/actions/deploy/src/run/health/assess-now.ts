@@ -29,7 +29,10 @@ export async function assessNow(given: RunOptions): Promise<Assessment | null> {
 }
 
 /** Adds the state of the cluster to the report of a task. A failure and a plan with steps are not green anyway. */
-export async function withAssessmentAfterTask(report: RunReport, options: RunOptions): Promise<RunReport> {
+export async function withAssessmentAfterTask(
+  report: RunReport,
+  options: RunOptions,
+): Promise<RunReport> {
   const { mode, dryRun, signal } = options;
   const isOpenPlan = dryRun && report.outcome === 'differs';
   if (isFailedOutcome(report.outcome) || isOpenPlan || signal.aborted) return report;

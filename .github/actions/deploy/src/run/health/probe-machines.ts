@@ -3,7 +3,11 @@ import { nullOnDeployError, type Problem } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import { diagnoseCluster } from '../../diagnose/diagnose.ts';
 import { causeText, type Diagnosis } from '../../diagnose/diagnosis.ts';
-import { probesForDiagnosis, probesForServiceLogs, unhealthyNodes } from '../../diagnose/evidence.ts';
+import {
+  probesForDiagnosis,
+  probesForServiceLogs,
+  unhealthyNodes,
+} from '../../diagnose/evidence.ts';
 import { evaluatePreflight, probesForPreflightChecks } from '../../diagnose/machine-checks.ts';
 import { describePacketFilters } from '../../diagnose/packet-filters.ts';
 import { describeExit, probesForExits, recentlyExitedNodes } from '../../diagnose/recent-exits.ts';
@@ -30,7 +34,11 @@ import { withOwnStopAsCause } from './unfinished-work.ts';
  * Finds the causes of unhealthy nodes: for `diagnose`, after a run has failed in a step, and when a run that changes
  * nothing has found errors. Also finds out which tables suffer from them.
  */
-export async function diagnoseRun(options: RunOptions, machines: ClusterMachines, state: RunState): Promise<void> {
+export async function diagnoseRun(
+  options: RunOptions,
+  machines: ClusterMachines,
+  state: RunState,
+): Promise<void> {
   const hasErrorFinding = () => state.findings.some(({ severity }) => severity === 'error');
   const hasTrouble = options.mode === 'diagnose' || state.problems.length > 0 || hasErrorFinding();
   if (hasTrouble && (await machines.connections.haveAllEnded())) {
@@ -40,7 +48,9 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
 
   await readReplicasForAssessment(options, machines, state);
 
-  const hasFailed = state.problems.some(({ code }) => state.records.length > 0 || code === 'E_NOT_READY');
+  const hasFailed = state.problems.some(
+    ({ code }) => state.records.length > 0 || code === 'E_NOT_READY',
+  );
   const isUnhealthy = hasErrorFinding() && VERB_DESCRIPTIONS[options.mode].kind !== 'change';
   if (options.mode !== 'diagnose' && !hasFailed && !isUnhealthy) return;
 
@@ -48,7 +58,8 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   const { cluster } = options.desired;
   if (world === null) return;
   const answers =
-    state.earlyProbeAnswers ?? (await probeMachines(options, machines, probesForDiagnosis(cluster, world)));
+    state.earlyProbeAnswers ??
+    (await probeMachines(options, machines, probesForDiagnosis(cluster, world)));
   const diagnoses = diagnoseCluster(cluster, world, answers, restartReasons(state)).map(diagnosis =>
     withOwnStopAsCause(withHintOfLogin(diagnosis, machines), state),
   );
@@ -57,7 +68,9 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   const isReportedElsewhere = ({ code, check }: Diagnosis): boolean =>
     code === 'D_NOT_DEPLOYED' || state.findings.some(({ kind }) => kind === check);
   state.diagnoses =
-    options.mode === 'diagnose' ? diagnoses : diagnoses.filter(diagnosis => !isReportedElsewhere(diagnosis));
+    options.mode === 'diagnose'
+      ? diagnoses
+      : diagnoses.filter(diagnosis => !isReportedElsewhere(diagnosis));
   state.findings = addDiagnosesToFindings(state.findings, state.diagnoses);
   if (options.mode !== 'diagnose') return;
 
@@ -71,7 +84,10 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   );
   const lastLines = await probeMachines(options, machines, probesForExits(exitedNodes));
   updateRunState(state, {
-    notes: [...exitedNodes.map(node => describeExit(view, node, lastLines)), ...describePacketFilters(view)],
+    notes: [
+      ...exitedNodes.map(node => describeExit(view, node, lastLines)),
+      ...describePacketFilters(view),
+    ],
   });
 }
 
@@ -79,7 +95,9 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
 function withHintOfLogin(diagnosis: Diagnosis, machines: ClusterMachines): Diagnosis {
   if (!['D_LOGIN', 'D_SUDO', 'D_BASTION'].includes(diagnosis.code)) return diagnosis;
   const problem = machines.unreached.get(diagnosis.node)?.problem;
-  return problem === undefined ? diagnosis : { ...diagnosis, seen: problem.message, todo: problem.hint };
+  return problem === undefined
+    ? diagnosis
+    : { ...diagnosis, seen: problem.message, todo: problem.hint };
 }
 
 /**
@@ -109,10 +127,15 @@ function restartReasons({ records }: RunState): ReadonlyMap<string, string> {
   return reasonsByNode;
 }
 
-export async function collectLogs(options: RunOptions, machines: ClusterMachines): Promise<FetchedLog[]> {
+export async function collectLogs(
+  options: RunOptions,
+  machines: ClusterMachines,
+): Promise<FetchedLog[]> {
   const { service } = options.request;
   const hosts = requestedHosts(options).filter(({ maintenance }) => !maintenance);
-  const questionsByAddress = new Map(hosts.map(host => [host.address, probesForServiceLogs(host, service)]));
+  const questionsByAddress = new Map(
+    hosts.map(host => [host.address, probesForServiceLogs(host, service)]),
+  );
   const answers = await probeMachines(options, machines, questionsByAddress);
 
   return [...answers].flatMap(([address, { logs }]) =>
@@ -136,7 +159,9 @@ export async function preflight(
   if (probesByAddress.size === 0) return { problems: [], notes: [] };
 
   const touched = new Set(waves.flatMap(({ steps }) => steps.map(({ host }) => host)));
-  const hostsToOpen = cluster.hosts.filter(({ address }) => probesByAddress.has(address) && touched.has(address));
+  const hostsToOpen = cluster.hosts.filter(
+    ({ address }) => probesByAddress.has(address) && touched.has(address),
+  );
   // While the machines are probed, also open the shell sessions that the deploy needs later. That changes nothing on
   // the machines, and saves a round trip.
   const [answers] = await Promise.all([
@@ -159,7 +184,8 @@ export async function preflightWarnings(
   { waves }: Plan,
 ): Promise<readonly string[]> {
   const localProbes = [...probesForPreflightChecks(options.desired.cluster, world, waves)].map(
-    ([address, questions]) => [address, questions.filter(({ kind }) => kind === 'machine')] as const,
+    ([address, questions]) =>
+      [address, questions.filter(({ kind }) => kind === 'machine')] as const,
   );
   const answers = await probeMachines(options, machines, new Map(localProbes));
   return evaluatePreflight(options.desired, world, answers).warnings;
@@ -178,11 +204,16 @@ async function probeMachines(
     .map(host => ({ host, questions: probesByAddress.get(host.address) ?? [] }))
     .filter(({ questions }) => questions.length > 0);
   const probe = async (host: CompiledHost, questions: readonly ProbeQuestion[]) => {
-    const { stdout } = await machines.connections.exec(host, probeCommand(questions, desired.cluster.timeouts));
+    const { stdout } = await machines.connections.exec(
+      host,
+      probeCommand(questions, desired.cluster.timeouts),
+    );
     return [host.address, parseProbeAnswer(questions, stdout, secrets)] as const;
   };
 
-  const answers = await Promise.all(requests.map(({ host, questions }) => nullOnDeployError(probe(host, questions))));
+  const answers = await Promise.all(
+    requests.map(({ host, questions }) => nullOnDeployError(probe(host, questions))),
+  );
   return new Map(answers.filter(answer => answer !== null));
 }
 
@@ -194,6 +225,7 @@ export const addDiagnosesToFindings = (
   findings.map(finding => {
     const [host] = finding.node?.split('/') ?? [];
     const diagnosis = diagnoses.find(({ node }) => node === finding.node || node === host);
-    if (diagnosis === undefined || (finding.kind !== 'dead' && finding.kind !== 'silent')) return finding;
+    if (diagnosis === undefined || (finding.kind !== 'dead' && finding.kind !== 'silent'))
+      return finding;
     return { ...finding, hint: `${causeText(diagnosis)} ${diagnosis.todo}` };
   });

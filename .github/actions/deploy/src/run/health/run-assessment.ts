@@ -25,7 +25,8 @@ const looksAtNodes = (mode: Verb): boolean =>
 /** After these problems, the run's last observation may be older than its last step. */
 const cutsRunOff = ({ code }: Problem): boolean => code === 'E_CANCELLED' || code === 'E_LOCK_LOST';
 
-const hasFailed = (reading: KnownOrUnknown<unknown>): boolean => !reading.known && reading !== NOT_READ;
+const hasFailed = (reading: KnownOrUnknown<unknown>): boolean =>
+  !reading.known && reading !== NOT_READ;
 
 const mayLackReplicas = ({ shared_data }: ClusterJson, { cluster, replicas }: World): boolean =>
   shared_data === undefined && cluster.known && !replicas.known;
@@ -46,13 +47,19 @@ export async function readReplicasForAssessment(
   const add = async (isNeeded: (world: World) => boolean, read: Reading): Promise<void> => {
     const { world } = state;
     if (world === null || !world.cluster.known || world.cluster.value.leader === null) return;
-    if (hasFailed(world.replicas) || hasFailed(world.tablet_health?.totals ?? NOT_READ) || !isNeeded(world)) return;
+    if (
+      hasFailed(world.replicas) ||
+      hasFailed(world.tablet_health?.totals ?? NOT_READ) ||
+      !isNeeded(world)
+    )
+      return;
     state.world = { ...world, ...(await read(world, world.cluster.value)) };
   };
 
   // A recovery drops the lost BEs, so only the tablets still show what they lack.
   const needsUnhealthy = (world: World): boolean =>
-    depthOf(world) === 'unhealthy' || (mode === 'recover' && mayLackReplicas(desired.cluster, world));
+    depthOf(world) === 'unhealthy' ||
+    (mode === 'recover' && mayLackReplicas(desired.cluster, world));
 
   // Tablets can lack replicas while every node works, and then only their count shows it.
   await add(
@@ -73,7 +80,9 @@ export async function readReplicasForAssessment(
       world.table_replication.known &&
       world.table_replication.value.length > 0 &&
       (showsMachines || dependsOnWriteRules(readOnlyView(desired.cluster, world))),
-    async (world, rows) => ({ write_rules: await machines.liveCluster.replicas.writeRules(world, rows) }),
+    async (world, rows) => ({
+      write_rules: await machines.liveCluster.replicas.writeRules(world, rows),
+    }),
   );
 
   // The list of tables and their rules may ask for the places of all replicas.
@@ -93,12 +102,19 @@ export function assessRun(
   unhealthyNodes: readonly string[],
 ): Assessment | null {
   // A run that has lost its network says in its own problem that it cannot tell.
-  if (world === null || !looksAtNodes(mode) || problems.some(({ code }) => code === 'E_CONNECTION_LOST')) return null;
+  if (
+    world === null ||
+    !looksAtNodes(mode) ||
+    problems.some(({ code }) => code === 'E_CONNECTION_LOST')
+  )
+    return null;
 
   const view = readOnlyView(desired.cluster, world);
   if (problems.some(cutsRunOff)) return records.length === 0 ? null : assessAfterCutOff(view);
 
-  const failures = findings.filter(({ severity, node }) => severity === 'error' || unhealthyNodes.includes(node ?? ''));
+  const failures = findings.filter(
+    ({ severity, node }) => severity === 'error' || unhealthyNodes.includes(node ?? ''),
+  );
   const advice = {
     ofDiagnoses: diagnoses.map(adviceOfDiagnosis),
     ofFindings: failures.map(({ hint, ways_out = [] }) => ({ hint, ways_out })),
@@ -106,10 +122,15 @@ export function assessRun(
   return assessDeclaredCluster(view, advice);
 }
 
-export function findingsWithLeftoversMarked(desired: ClusterJson, { world, findings }: RunState): readonly Deviation[] {
+export function findingsWithLeftoversMarked(
+  desired: ClusterJson,
+  { world, findings }: RunState,
+): readonly Deviation[] {
   if (world === null) return findings;
   const view = readOnlyView(desired, world);
-  return findings.map(finding => (isLeftover(view, finding) ? { ...finding, leftover: true } : finding));
+  return findings.map(finding =>
+    isLeftover(view, finding) ? { ...finding, leftover: true } : finding,
+  );
 }
 
 /** A `stop` asks for the outage of the whole cluster, and for what its own stops cause. It excuses no earlier one. */

@@ -29,7 +29,11 @@ export async function stoppedNodeWarnings(
 }
 
 /** @param records those of this machine, newest first */
-export function describeStops(host: CompiledHost, machine: ObservedMachine, records: readonly AuditRecord[]): string[] {
+export function describeStops(
+  host: CompiledHost,
+  machine: ObservedMachine,
+  records: readonly AuditRecord[],
+): string[] {
   const stops = nodeServicesOf(host).flatMap(({ name }) => {
     const container = machine.containers.find(({ service }) => service === name);
     if (container?.state !== 'exited') return [];

@@ -31,16 +31,24 @@ export function withUnfinishedWork(
   if (lostLock === undefined) return { problems, notes: [...unfinishedWork, ...notes] };
 
   const message = [lostLock.message, ...unfinishedWork].join(' ');
-  return { notes, problems: problems.map(problem => (problem === lostLock ? { ...lostLock, message } : problem)) };
+  return {
+    notes,
+    problems: problems.map(problem => (problem === lostLock ? { ...lostLock, message } : problem)),
+  };
 }
 
 /** Names this run as the cause of a stopped node that it has stopped itself. */
-export function withOwnStopAsCause(diagnosis: Diagnosis, { worldBefore, records }: RunState): Diagnosis {
+export function withOwnStopAsCause(
+  diagnosis: Diagnosis,
+  { worldBefore, records }: RunState,
+): Diagnosis {
   const isOwnStop =
     diagnosis.code === 'D_STOPPED' &&
     worldBefore !== null &&
     lastStopOf(diagnosis.node, { worldBefore, records }) !== null;
-  return isOwnStop ? { ...diagnosis, cause: 'This run stopped it, and ended without starting it again.' } : diagnosis;
+  return isOwnStop
+    ? { ...diagnosis, cause: 'This run stopped it, and ended without starting it again.' }
+    : diagnosis;
 }
 
 function describeUnfinishedWork(
@@ -50,7 +58,8 @@ function describeUnfinishedWork(
 ): string[] {
   // A reboot ends without a verification, which would find a BE on the blacklist of an FE that it could not reach.
   const mayBeUnfinished =
-    (problems.length > 0 || request.intent === 'reboot') && records.some(({ outcome }) => outcome !== 'not-begun');
+    (problems.length > 0 || request.intent === 'reboot') &&
+    records.some(({ outcome }) => outcome !== 'not-begun');
   // These two stop nodes on purpose, and no deploy finishes their work.
   const leavesNodesStopped = request.intent === 'stop' || request.intent === 'recover';
   if (!mayBeUnfinished || leavesNodesStopped || worldBefore === null || world === null) return [];
@@ -79,13 +88,19 @@ function describeUnfinishedWork(
 type NodeLeft = 'stopped' | 'unknown' | 'not-stopped';
 
 /** Returns the step that may have left this node stopped; null if it was down before, or was started again. */
-function lastStopOf(key: string, { worldBefore, records }: Omit<EndedRun, 'lockedHosts'>): StepRecord | null {
+function lastStopOf(
+  key: string,
+  { worldBefore, records }: Omit<EndedRun, 'lockedHosts'>,
+): StepRecord | null {
   const lastStop = records.findLast(
     ({ step, outcome }) => outcome !== 'not-begun' && stoppedNodes(step.operations).has(key),
   );
-  if (lastStop === undefined || findNodeContainer(worldBefore.hosts, key)?.state !== 'running') return null;
+  if (lastStop === undefined || findNodeContainer(worldBefore.hosts, key)?.state !== 'running')
+    return null;
 
-  const lastOperation = lastStop.step.operations.findLast(operation => stoppedNodes([operation]).has(key));
+  const lastOperation = lastStop.step.operations.findLast(operation =>
+    stoppedNodes([operation]).has(key),
+  );
   return lastStop.outcome === 'done' && lastOperation?.kind !== 'stop' ? null : lastStop;
 }
 
@@ -93,13 +108,19 @@ function howNodeIsLeft(node: ClusterNode, { lockedHosts, ...run }: EndedRun): No
   const lastStop = lastStopOf(node.key, run);
   if (lastStop === null) return 'not-stopped';
 
-  if (node.machine === null || lastStop.outcome === 'running' || !lockedHosts.has(node.host.address)) return 'unknown';
+  if (
+    node.machine === null ||
+    lastStop.outcome === 'running' ||
+    !lockedHosts.has(node.host.address)
+  )
+    return 'unknown';
   return isRunningOrRestarting(node) ? 'not-stopped' : 'stopped';
 }
 
 function listNodes(label: string, nodes: readonly ClusterNode[]): string[] {
   const places = [...groupBy(nodes, ({ service }) => service.name)].map(
-    ([name, nodesOfService]) => `${name} on ${addressRangeText(nodesOfService.map(({ host }) => host.address))}`,
+    ([name, nodesOfService]) =>
+      `${name} on ${addressRangeText(nodesOfService.map(({ host }) => host.address))}`,
   );
   return places.length === 0 ? [] : [`${label}: ${joinWithAnd(places)}.`];
 }

@@ -30,7 +30,9 @@ export function decodeApproval(text: string): Approval | null {
 function unpack(text: string): unknown {
   try {
     const packed = Buffer.from(text.trim(), 'base64');
-    return JSON.parse(inflateRawSync(packed, { maxOutputLength: MAX_UNPACKED_BYTES }).toString('utf8'));
+    return JSON.parse(
+      inflateRawSync(packed, { maxOutputLength: MAX_UNPACKED_BYTES }).toString('utf8'),
+    );
   } catch {
     return null;
   }
@@ -48,9 +50,12 @@ export const isApproval = (value: unknown): value is Approval =>
 const isStep = (value: unknown): value is ApprovedStep =>
   isRecord(value) &&
   typeof value['action'] === 'string' &&
-  ['host', 'service', 'digest', 'outage'].every(name => value[name] === null || typeof value[name] === 'string');
+  ['host', 'service', 'digest', 'outage'].every(
+    name => value[name] === null || typeof value[name] === 'string',
+  );
 
-const isRecord = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;
+const isRecord = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null;
 
 /** Returns the problem of a run that is no longer what was approved. */
 export const outdatedApprovalProblem = (message: string): Problem => ({
@@ -63,7 +68,10 @@ export const outdatedApprovalProblem = (message: string): Problem => ({
 });
 
 /** Returns the problem of a run that needs more steps than were approved. Fewer steps are always allowed. */
-export const unapprovedStepsProblem = (unapproved: readonly ApprovedStep[], approved: Approval): Problem => ({
+export const unapprovedStepsProblem = (
+  unapproved: readonly ApprovedStep[],
+  approved: Approval,
+): Problem => ({
   ...outdatedApprovalProblem(
     `This run needs steps that were not approved: ${unapproved.map(approvedStepText).join(', ')}.`,
   ),

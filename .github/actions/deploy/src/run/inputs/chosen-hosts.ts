@@ -10,7 +10,9 @@ export function selectHostsByAddress(
 ): readonly CompiledHost[] {
   const addresses = hosts.map(({ address }) => address);
   rejectUnknownAddresses(addresses, requested, 'in cluster.yaml');
-  return requested.length === 0 ? hosts : hosts.filter(({ address }) => requested.includes(address));
+  return requested.length === 0
+    ? hosts
+    : hosts.filter(({ address }) => requested.includes(address));
 }
 
 /** Returns the declared hosts that the run was asked to cover. */
@@ -25,7 +27,11 @@ export const requestedHosts = ({
  * @param where completes the message "… is not", such as `in cluster.yaml`
  * @throws DeployError E_UNKNOWN_HOST
  */
-export function rejectUnknownAddresses(known: readonly string[], requested: readonly string[], where: string): void {
+export function rejectUnknownAddresses(
+  known: readonly string[],
+  requested: readonly string[],
+  where: string,
+): void {
   const unknown = requested.filter(address => !known.includes(address));
   if (unknown.length === 0) return;
 

@@ -20,6 +20,9 @@ export function rejectInputsNotTaken(
   throw new DeployError({
     code: 'E_INPUT',
     message: `${command} does not take ${quoted(extra).join(' or ')}. Nothing was done.`,
-    hint: taken.length === 0 ? 'Leave that out.' : `Leave that out: ${command} takes ${quoted(taken).join(', ')}.`,
+    hint:
+      taken.length === 0
+        ? 'Leave that out.'
+        : `Leave that out: ${command} takes ${quoted(taken).join(', ')}.`,
   });
 }

@@ -8,7 +8,10 @@ import {
   RAISE_BY_HAND,
   refusedCountersProblem,
 } from '../../planner/rules/recovery/recovery-losses.ts';
-import { type SetSettingsStatement, worldAfterSettingsChange } from '../../planner/world/by-sql/settings.ts';
+import {
+  type SetSettingsStatement,
+  worldAfterSettingsChange,
+} from '../../planner/world/by-sql/settings.ts';
 import {
   buildView,
   type ClusterView,
@@ -23,9 +26,17 @@ import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts
 import { type Operation, serviceStoppedBy } from '../../planner/world/operation.ts';
 import type { IdCounter } from '../../planner/world/recovery/recovery-types.ts';
 import { qualifiedTableName } from '../../planner/world/replicas/replica-map.ts';
-import { forgetDriftOfStoppedNodes, hasProcessEndedBetween } from '../../planner/world/settings/setting-drift.ts';
+import {
+  forgetDriftOfStoppedNodes,
+  hasProcessEndedBetween,
+} from '../../planner/world/settings/setting-drift.ts';
 import type { SqlStatement } from '../../planner/world/sql-operations.ts';
-import { isNodeResponding, nodeKey, reachedMachines, type World } from '../../planner/world/world.ts';
+import {
+  isNodeResponding,
+  nodeKey,
+  reachedMachines,
+  type World,
+} from '../../planner/world/world.ts';
 import { MachineConnections } from '../../remote/machine/session/connections.ts';
 import type { MachineSession } from '../../remote/machine/session/session.ts';
 import { type ClusterLock, MachineSessions } from '../../remote/machine/session/sessions.ts';
@@ -83,23 +94,42 @@ export class ClusterMachines implements FleetOperations {
   /** The statements that have changed settings of running nodes since the last observation. */
   readonly #settingsSentSinceObservation: SetSettingsStatement[] = [];
 
-  constructor({ desired, provenance, sshOptions, password, parallelism, secrets, ...rest }: ClusterMachinesOptions) {
+  constructor({
+    desired,
+    provenance,
+    sshOptions,
+    password,
+    parallelism,
+    secrets,
+    ...rest
+  }: ClusterMachinesOptions) {
     const { cluster, filesByHost } = desired;
     const { service_secrets = {}, request = FULL_DEPLOY } = rest;
     const { run, actor, commit, repository } = provenance;
 
     this.#declaredHosts = cluster.hosts;
-    this.#viewOf = world => buildView({ desired: cluster, world, request, progress: EMPTY_RUN_PROGRESS });
+    this.#viewOf = world =>
+      buildView({ desired: cluster, world, request, progress: EMPTY_RUN_PROGRESS });
     this.#signal = sshOptions.signal;
     this.#request = request;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
 
     const beforeChange = () => this.#sessions.confirmLocks();
     const reconnect = () => this.#sessions.reconnect([...this.#hosts.values()]);
-    this.connections = new MachineConnections({ cluster, sshLogin: sshOptions, parallelism, beforeChange, reconnect });
+    this.connections = new MachineConnections({
+      cluster,
+      sshLogin: sshOptions,
+      parallelism,
+      beforeChange,
+      reconnect,
+    });
 
     const { revertsSecrets = false } = request;
-    this.nodeSecrets = new NodeSecrets(cluster.hosts, service_secrets, revertsSecrets ? 'revert' : 'keep newer');
+    this.nodeSecrets = new NodeSecrets(
+      cluster.hosts,
+      service_secrets,
+      revertsSecrets ? 'revert' : 'keep newer',
+    );
     this.#sessions = new MachineSessions(this.connections, {
       cluster,
       filesByHost,
@@ -113,9 +143,20 @@ export class ClusterMachines implements FleetOperations {
       signal: sshOptions.signal,
     });
 
-    const volume = cluster.shared_data && { ...volumeSettings(cluster.shared_data, service_secrets), revertsSecrets };
-    this.liveCluster = new LiveCluster(cluster, this.connections, sqlAccountOf(cluster, password), volume);
-    this.#recovery = request.intent === 'recover' ? new RecoveryObserver(this.connections, this.liveCluster) : null;
+    const volume = cluster.shared_data && {
+      ...volumeSettings(cluster.shared_data, service_secrets),
+      revertsSecrets,
+    };
+    this.liveCluster = new LiveCluster(
+      cluster,
+      this.connections,
+      sqlAccountOf(cluster, password),
+      volume,
+    );
+    this.#recovery =
+      request.intent === 'recover'
+        ? new RecoveryObserver(this.connections, this.liveCluster)
+        : null;
   }
 
   get lockedHosts(): ReadonlySet<string> {
@@ -142,7 +183,10 @@ export class ClusterMachines implements FleetOperations {
     });
 
     const [world] = await Promise.all([
-      this.observe({ ...initialObservedState(hosts, null), ...history }, { machines: [], probedHosts: 'all' }),
+      this.observe(
+        { ...initialObservedState(hosts, null), ...history },
+        { machines: [], probedHosts: 'all' },
+      ),
       ...hostsWithoutContainers.map(host => this.connections.forwards(host)),
     ]);
     return { ...world, hosts: this.connections.withNonForwardingAsUnknown(world.hosts) };
@@ -154,7 +198,9 @@ export class ClusterMachines implements FleetOperations {
   }
 
   async #observeHosts(hosts: readonly CompiledHost[]): Promise<World['hosts']> {
-    const entries = hosts.map(async host => [host.address, await this.connections.observe(host)] as const);
+    const entries = hosts.map(
+      async host => [host.address, await this.connections.observe(host)] as const,
+    );
     return Object.fromEntries(await Promise.all(entries));
   }
 
@@ -164,7 +210,8 @@ export class ClusterMachines implements FleetOperations {
   async follow(world: World, leaving: readonly CompiledHost[]): Promise<World> {
     if (leaving.length === 0) return world;
 
-    for (const host of leaving) this.#hosts.set(host.address, withLeavingServices(this.#hosts.get(host.address), host));
+    for (const host of leaving)
+      this.#hosts.set(host.address, withLeavingServices(this.#hosts.get(host.address), host));
     const mergedHosts = leaving.map(host => this.#hosts.get(host.address) ?? host);
 
     const hosts = {
@@ -172,7 +219,12 @@ export class ClusterMachines implements FleetOperations {
       ...this.connections.withUnseenNodesAsUnknown(await this.#observeHosts(mergedHosts)),
     };
     const answers = await this.liveCluster.probes.probeNodes(mergedHosts, hosts, world.cluster);
-    return { ...world, hosts, leaving_hosts: leaving, node_answers: { ...world.node_answers, ...answers } };
+    return {
+      ...world,
+      hosts,
+      leaving_hosts: leaving,
+      node_answers: { ...world.node_answers, ...answers },
+    };
   }
 
   /** Whether the plan of this run may depend on the replicas. */
@@ -194,12 +246,20 @@ export class ClusterMachines implements FleetOperations {
 
   async observe(
     lastWorld: World,
-    { machines: selection, probedHosts: probedAddresses, replicas, poll, hasRaisedReplicas }: ObservationScope,
+    {
+      machines: selection,
+      probedHosts: probedAddresses,
+      replicas,
+      poll,
+      hasRaisedReplicas,
+    }: ObservationScope,
   ): Promise<World> {
     await this.#sessions.reconnect([...this.#hosts.values()]);
     // The replicas come first: a node may die while a large catalog is read.
     const before = await this.withReplicas(
-      hasRaisedReplicas ? { ...lastWorld, replica_raise: 'sent', table_replication: NOT_READ } : lastWorld,
+      hasRaisedReplicas
+        ? { ...lastWorld, replica_raise: 'sent', table_replication: NOT_READ }
+        : lastWorld,
       replicas,
     );
 
@@ -210,7 +270,9 @@ export class ClusterMachines implements FleetOperations {
     const probedHosts = [...this.#hosts.values()]
       .filter(({ address }) => probedAddresses === 'all' || probedAddresses.includes(address))
       .map(host =>
-        poll === undefined || machines.includes(host.address) ? host : withoutAnsweringFrontend(host, before),
+        poll === undefined || machines.includes(host.address)
+          ? host
+          : withoutAnsweringFrontend(host, before),
       );
 
     // Leave out the old state of the machines that are being observed again. Their nodes are queried at the same time,
@@ -220,12 +282,15 @@ export class ClusterMachines implements FleetOperations {
     );
     const observeAgain = async (address: string) => {
       const peer = peers.find(host => host.address === address);
-      const machine = (await this.#sessions.observe(address)) ?? (peer && (await this.connections.observe(peer)));
+      const machine =
+        (await this.#sessions.observe(address)) ?? (peer && (await this.connections.observe(peer)));
       return machine ?? before.hosts[address] ?? unknownWithReason('it was never asked');
     };
     const [observedMachines, cluster, answers] = await Promise.all([
       Promise.all(machines.map(async address => [address, await observeAgain(address)] as const)),
-      asksFor('rows') ? this.liveCluster.readRows({ ...before, hosts: settledHosts }) : before.cluster,
+      asksFor('rows')
+        ? this.liveCluster.readRows({ ...before, hosts: settledHosts })
+        : before.cluster,
       this.liveCluster.probes.probeNodes(probedHosts, settledHosts, before.cluster),
     ]);
     const hosts = {
@@ -236,7 +301,9 @@ export class ClusterMachines implements FleetOperations {
     const rowsReadAtMs = performance.now();
 
     // Find the BEs whose port has changed, and probe them again: the first probe used the old port.
-    const hostsWithNewPort = probedHosts.filter(host => hasBePortChanged(host, before.cluster, cluster));
+    const hostsWithNewPort = probedHosts.filter(host =>
+      hasBePortChanged(host, before.cluster, cluster),
+    );
     const [answersAtNewPort, keepalivedAnswers] = await Promise.all([
       this.liveCluster.probes.probeNodes(hostsWithNewPort, settledHosts, cluster),
       this.liveCluster.probes.probeKeepalived(probedHosts, hosts),
@@ -244,7 +311,9 @@ export class ClusterMachines implements FleetOperations {
 
     // Update the known settings with those just applied, instead of reading them again: a query that BEs run may hang
     // while one of them restarts.
-    const withSentSettings = this.#settingsSentSinceObservation.splice(0).reduce(worldAfterSettingsChange, before);
+    const withSentSettings = this.#settingsSentSinceObservation
+      .splice(0)
+      .reduce(worldAfterSettingsChange, before);
     const carriedOver = forgetDriftOfStoppedNodes(withSentSettings, key =>
       hasProcessEndedBetween(before.hosts, hosts, key),
     );
@@ -252,12 +321,18 @@ export class ClusterMachines implements FleetOperations {
       ...carriedOver,
       hosts,
       cluster,
-      node_answers: { ...before.node_answers, ...answers, ...answersAtNewPort, ...keepalivedAnswers },
+      node_answers: {
+        ...before.node_answers,
+        ...answers,
+        ...answersAtNewPort,
+        ...keepalivedAnswers,
+      },
     };
 
     const awaitsBlacklists = asksFor('rows') && hasUnreadOrAutomaticBlacklists(before);
     const needsBlacklists = cluster.known && (probedAddresses === 'all' || awaitsBlacklists);
-    const readSwitches = () => (asksFor('settings') ? this.liveCluster.settings.switches(hosts) : {});
+    const readSwitches = () =>
+      asksFor('settings') ? this.liveCluster.settings.switches(hosts) : {};
     const [switches, blacklists] = await Promise.all([
       cluster.known ? readSwitches() : NO_UPGRADE_OVERRIDES,
       needsBlacklists ? this.liveCluster.members.blacklists(world) : {},
@@ -275,12 +350,18 @@ export class ClusterMachines implements FleetOperations {
    */
   #keepalivedPeersOf(addresses: readonly string[]): readonly CompiledHost[] {
     const peers = servicePlacementsOf(this.#declaredHosts).tools.flatMap(({ host, service }) =>
-      service.kind === 'keepalived' && this.connections.addresses.includes(host.address) ? host : [],
+      service.kind === 'keepalived' && this.connections.addresses.includes(host.address)
+        ? host
+        : [],
     );
     return peers.some(({ address }) => addresses.includes(address)) ? peers : [];
   }
 
-  async run(operation: Operation, then: 'more' | 'observe', onProgress?: (progress: string) => void): Promise<void> {
+  async run(
+    operation: Operation,
+    then: 'more' | 'observe',
+    onProgress?: (progress: string) => void,
+  ): Promise<void> {
     const freshRows = this.#takeFreshRows();
     if (operation.kind === 'sql') {
       await this.#confirmCluster();
@@ -289,7 +370,10 @@ export class ClusterMachines implements FleetOperations {
 
     if (operation.kind === 'tryVolume') {
       const rows = this.#lastObserved?.cluster ?? NOT_READ;
-      const notes = await this.liveCluster.probes.checkVolume(this.connections.routeThrough(operation.host), rows);
+      const notes = await this.liveCluster.probes.checkVolume(
+        this.connections.routeThrough(operation.host),
+        rows,
+      );
       this.notes.push(...notes);
       return;
     }
@@ -309,7 +393,8 @@ export class ClusterMachines implements FleetOperations {
 
   /** Returns the rows of the last observation if they are fresh, and only for the first operation after it. */
   #takeFreshRows(): World['cluster'] {
-    const isFresh = this.#rowsReadAtMs !== null && performance.now() - this.#rowsReadAtMs <= FRESH_MS;
+    const isFresh =
+      this.#rowsReadAtMs !== null && performance.now() - this.#rowsReadAtMs <= FRESH_MS;
     this.#rowsReadAtMs = null;
     return (isFresh && this.#lastObserved?.cluster) || NOT_READ;
   }
@@ -322,8 +407,11 @@ export class ClusterMachines implements FleetOperations {
   async #confirmCluster(): Promise<void> {
     const { hosts = {}, cluster = NOT_READ } = this.#lastObserved ?? {};
     const plannedClusterId = cluster.known ? cluster.value.frontends[0]?.cluster_id : undefined;
-    const idsOnMachines = [...reachedMachines(hosts).values()].flatMap(({ fe }) => fe.cluster_id ?? []);
-    if (plannedClusterId === undefined || idsOnMachines.every(id => id === plannedClusterId)) return;
+    const idsOnMachines = [...reachedMachines(hosts).values()].flatMap(
+      ({ fe }) => fe.cluster_id ?? [],
+    );
+    if (plannedClusterId === undefined || idsOnMachines.every(id => id === plannedClusterId))
+      return;
 
     const rows = await this.liveCluster.readRows({ hosts: {}, cluster: NOT_READ });
     const isOtherCluster = rows.known && rows.value.frontends[0]?.cluster_id !== plannedClusterId;
@@ -341,7 +429,12 @@ export class ClusterMachines implements FleetOperations {
         await this.liveCluster.statements.apply({ kind: 'raiseCounters', counters: [counter] });
       } catch (error) {
         if (!isErrorOfStarRocks(error) || isTransientFailure(error)) throw error;
-        losses.push(...describeReusedIds([qualifiedTableName(counter)], bareStarRocksErrorText(error.message)));
+        losses.push(
+          ...describeReusedIds(
+            [qualifiedTableName(counter)],
+            bareStarRocksErrorText(error.message),
+          ),
+        );
       }
     }
 
@@ -358,13 +451,20 @@ export class ClusterMachines implements FleetOperations {
   ): Promise<void> {
     if ('jobs' in statement) {
       const rows = this.#lastObserved?.cluster;
-      return this.liveCluster.loads.apply(statement, rows?.known === true ? rows.value.leader : null);
+      return this.liveCluster.loads.apply(
+        statement,
+        rows?.known === true ? rows.value.leader : null,
+      );
     }
 
     if (statement.kind === 'raiseCounters') return this.#raiseCounters(statement.counters);
 
     try {
-      await this.liveCluster.statements.apply(statement, { onProgress, signal: this.#signal }, freshRows);
+      await this.liveCluster.statements.apply(
+        statement,
+        { onProgress, signal: this.#signal },
+        freshRows,
+      );
       if (statement.kind === 'setSettings') this.#settingsSentSinceObservation.push(statement);
     } catch (error) {
       // If StarRocks refuses to change a setting at runtime, record that on the machine, so that later runs do not
@@ -373,7 +473,10 @@ export class ClusterMachines implements FleetOperations {
       if (statement.kind === 'setSettings' && isSettingRefused) {
         const { service, node, expected_digest, digest } = statement;
         await nullOnDeployError(
-          this.#sessions.run({ kind: 'decline', host: node.host, service, expected_digest, digest }, 'more'),
+          this.#sessions.run(
+            { kind: 'decline', host: node.host, service, expected_digest, digest },
+            'more',
+          ),
         );
       }
       throw error;
@@ -421,7 +524,10 @@ export class ClusterMachines implements FleetOperations {
 }
 
 /** Under a leader, the rows tell a wait all that it needs to know about an FE that has answered. */
-function withoutAnsweringFrontend(host: CompiledHost, { cluster, node_answers }: World): CompiledHost {
+function withoutAnsweringFrontend(
+  host: CompiledHost,
+  { cluster, node_answers }: World,
+): CompiledHost {
   const hasAnswered = isNodeResponding(node_answers, nodeKey(host.address, 'starrocks-fe'));
   return cluster.known && hasAnswered ? { ...host, fe: null } : host;
 }
@@ -440,7 +546,10 @@ export function clusterMachinesForHosts(
   options: ClusterMachinesOptions,
 ): ClusterMachines {
   const { desired } = options;
-  return new ClusterMachines({ ...options, desired: { ...desired, cluster: { ...desired.cluster, hosts } } });
+  return new ClusterMachines({
+    ...options,
+    desired: { ...desired, cluster: { ...desired.cluster, hosts } },
+  });
 }
 
 /**
@@ -461,7 +570,10 @@ export function initialObservedState(hosts: World['hosts'], rows: ClusterStatusR
 }
 
 /** Merges the services that leave a machine with those that stay on it. */
-function withLeavingServices(staying: CompiledHost | undefined, leaving: CompiledHost): CompiledHost {
+function withLeavingServices(
+  staying: CompiledHost | undefined,
+  leaving: CompiledHost,
+): CompiledHost {
   if (staying === undefined) return leaving;
   return { ...staying, fe: staying.fe ?? leaving.fe, be: [...staying.be, ...leaving.be] };
 }

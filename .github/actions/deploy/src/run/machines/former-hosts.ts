@@ -23,7 +23,10 @@ export async function findClusterOnFormerHosts(
   if (world.cluster.known || options.request.intent === 'recover') return world;
 
   const candidates = (await findRemovedHosts(options.generatedFolder, cluster)).filter(
-    host => host.fe !== null && isTrusted(options, host) && mayStillBeMember(cluster, world.hosts, host.address),
+    host =>
+      host.fe !== null &&
+      isTrusted(options, host) &&
+      mayStillBeMember(cluster, world.hosts, host.address),
   );
 
   const reached = reachedMachines(await observeOnce(candidates, options));
@@ -36,7 +39,10 @@ export async function findClusterOnFormerHosts(
   const hosts = { ...world.hosts, ...Object.fromEntries(answers) };
 
   // Only the members tell which of these machines belong to the run.
-  const observed = await machines.observe({ ...world, hosts }, { machines: [], probedHosts: 'all' });
+  const observed = await machines.observe(
+    { ...world, hosts },
+    { machines: [], probedHosts: 'all' },
+  );
   return { ...observed, hosts: world.hosts };
 }
 
@@ -45,7 +51,13 @@ export async function findFactsOfFormerHosts(
   options: RunOptions,
   world: World,
 ): Promise<
-  Pick<World, 'former_addresses' | 'unnamed_former_frontends' | 'metadata_by_former_frontend' | 'former_members'>
+  Pick<
+    World,
+    | 'former_addresses'
+    | 'unnamed_former_frontends'
+    | 'metadata_by_former_frontend'
+    | 'former_members'
+  >
 > {
   const { request, generatedFolder } = options;
   const { cluster } = options.desired;
@@ -65,7 +77,9 @@ export async function findFactsOfFormerHosts(
 
   if (request.intent !== 'converge' || world.cluster.known) return {};
   const mayBootstrap =
-    whyFoundingIsForbidden(readOnlyView(cluster, world), { founderAddress: cluster.master_host }) === null;
+    whyFoundingIsForbidden(readOnlyView(cluster, world), {
+      founderAddress: cluster.master_host,
+    }) === null;
   if (!mayBootstrap) return {};
 
   const formerHosts = (await findRemovedHosts(generatedFolder, cluster))
@@ -76,7 +90,10 @@ export async function findFactsOfFormerHosts(
 }
 
 /** Uses connections of its own, so that a machine which is gone does not count among those that the run has missed. */
-async function observeOnce(hosts: readonly CompiledHost[], options: RunOptions): Promise<World['hosts']> {
+async function observeOnce(
+  hosts: readonly CompiledHost[],
+  options: RunOptions,
+): Promise<World['hosts']> {
   const machines = clusterMachinesForHosts(hosts, options);
   try {
     return await machines.observeMachines();
@@ -87,4 +104,5 @@ async function observeOnce(hosts: readonly CompiledHost[], options: RunOptions):
 
 /** No run has logged in to a machine without a trusted key. Its address may be a placeholder, and somebody else's. */
 const isTrusted = ({ desired, sshOptions }: RunOptions, host: CompiledHost): boolean =>
-  serversWithUnknownHostKey({ ...desired.cluster, hosts: [host] }, sshOptions.knownHosts).length === 0;
+  serversWithUnknownHostKey({ ...desired.cluster, hosts: [host] }, sshOptions.knownHosts).length ===
+  0;

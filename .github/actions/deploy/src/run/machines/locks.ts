@@ -5,7 +5,10 @@ import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
-import { feHostsOfLock, whyClusterCannotBeLocked } from '../../planner/world/machines/lock-majority.ts';
+import {
+  feHostsOfLock,
+  whyClusterCannotBeLocked,
+} from '../../planner/world/machines/lock-majority.ts';
 import type { LockOwner, ObservedMachine } from '../../planner/world/machines/observed-machine.ts';
 import { majority } from '../../planner/world/nodes/member-rows.ts';
 import type { World } from '../../planner/world/world.ts';
@@ -72,8 +75,12 @@ export async function lockHosts(
   if (problem !== null) throw new DeployError(problem);
 
   const frontends = feHostsOfLock(cluster, world, request);
-  const lock = { feAddresses: frontends.map(({ address }) => address), needed: majority(frontends.length) };
-  const isGone = (address: string) => request?.recovery?.lost.has(address) === true && !world.hosts[address]?.known;
+  const lock = {
+    feAddresses: frontends.map(({ address }) => address),
+    needed: majority(frontends.length),
+  };
+  const isGone = (address: string) =>
+    request?.recovery?.lost.has(address) === true && !world.hosts[address]?.known;
   const targets = hostsToLock(cluster, world, touched).filter(({ host }) => !isGone(host.address));
 
   const limitSeconds = cluster.timeouts.lock;
@@ -86,9 +93,15 @@ export async function lockHosts(
     }
 
     await Promise.all(targets.map(({ host }) => machines.release(host.address)));
-    const holder = conflict.owner === null ? 'another run' : `${conflict.owner.run} (${conflict.owner.actor})`;
-    onProgress({ host: conflict.host.address, service: null, activity: `waiting for the lock of ${holder}` });
-    if (performance.now() >= deadlineMs || signal.aborted) throw lockedError(conflict, limitSeconds);
+    const holder =
+      conflict.owner === null ? 'another run' : `${conflict.owner.run} (${conflict.owner.actor})`;
+    onProgress({
+      host: conflict.host.address,
+      service: null,
+      activity: `waiting for the lock of ${holder}`,
+    });
+    if (performance.now() >= deadlineMs || signal.aborted)
+      throw lockedError(conflict, limitSeconds);
 
     // The pause is random, because two runs that gave way to each other must not do so for ever.
     await sleep(PAUSE_MS * (0.5 + Math.random()));
@@ -100,7 +113,8 @@ interface LockedByOtherRun {
   readonly owner: LockOwner | null;
 }
 
-const byAddress = (a: CompiledHost, b: CompiledHost): number => compareAddresses(a.address, b.address);
+const byAddress = (a: CompiledHost, b: CompiledHost): number =>
+  compareAddresses(a.address, b.address);
 
 interface WantedLock {
   readonly host: CompiledHost;
@@ -111,7 +125,9 @@ interface WantedLock {
 /** Returns the FE hosts first. If no FE lists the members, there may be no cluster yet, so all of them are required. */
 function hostsToLock(cluster: ClusterJson, world: World, touched: readonly string[]): WantedLock[] {
   const isReached = ({ address }: CompiledHost): boolean => world.hosts[address]?.known === true;
-  const frontends = cluster.hosts.filter(host => host.fe !== null && isReached(host)).sort(byAddress);
+  const frontends = cluster.hosts
+    .filter(host => host.fe !== null && isReached(host))
+    .sort(byAddress);
 
   const leaving = world.leaving_hosts.filter(
     host => isReached(host) && !cluster.hosts.some(({ address }) => address === host.address),
@@ -120,7 +136,8 @@ function hostsToLock(cluster: ClusterJson, world: World, touched: readonly strin
     .filter(host => touched.includes(host.address) && !frontends.includes(host))
     .sort(byAddress);
 
-  const isRequired = ({ address }: CompiledHost): boolean => touched.includes(address) || !world.cluster.known;
+  const isRequired = ({ address }: CompiledHost): boolean =>
+    touched.includes(address) || !world.cluster.known;
   return [...frontends, ...otherHosts].map(host => ({ host, isRequired: isRequired(host) }));
 }
 
@@ -129,7 +146,10 @@ async function tryLocks(
   machines: LockableMachines,
   targets: readonly WantedLock[],
   { feAddresses, needed }: ClusterLock,
-): Promise<{ readonly lockedMachines: World['hosts']; readonly conflict: LockedByOtherRun | null }> {
+): Promise<{
+  readonly lockedMachines: World['hosts'];
+  readonly conflict: LockedByOtherRun | null;
+}> {
   const lockedMachines: Record<string, KnownOrUnknown<ObservedMachine>> = {};
   let spareCount = targets.filter(({ host }) => feAddresses.includes(host.address)).length - needed;
 
@@ -188,11 +208,16 @@ export async function freeLocksOfDeadRuns(
   const { dryRun } = options;
   const heldLocks = requestedHosts(options).flatMap(host => {
     const answer = hosts[host.address];
-    return answer?.known !== true || answer.value.lock === null ? [] : [{ host, owner: answer.value.lock }];
+    return answer?.known !== true || answer.value.lock === null
+      ? []
+      : [{ host, owner: answer.value.lock }];
   });
 
   const answers = await Promise.all(
-    heldLocks.map(async heldLock => ({ ...heldLock, ...(await runUnlockScript(machines, heldLock.host, dryRun)) })),
+    heldLocks.map(async heldLock => ({
+      ...heldLock,
+      ...(await runUnlockScript(machines, heldLock.host, dryRun)),
+    })),
   );
 
   const notes = heldLocks.length === 0 ? ['No machine is locked.'] : [];
@@ -201,7 +226,14 @@ export async function freeLocksOfDeadRuns(
     const { address } = host;
     const message = lockStateText(address, state, ownerText(owner), holderProcesses.join(', '));
     if (dryRun || (state !== 'alive' && state !== 'stuck')) notes.push(message);
-    else problems.push({ code: 'E_LOCKED', host: address, step: 'unlock', message, hint: HINTS[state] });
+    else
+      problems.push({
+        code: 'E_LOCKED',
+        host: address,
+        step: 'unlock',
+        message,
+        hint: HINTS[state],
+      });
   }
 
   const unlockedHosts = answers.flatMap(({ host, state }) => (state === 'freed' ? [host] : []));
@@ -224,8 +256,19 @@ interface LockAnswer {
   readonly holderProcesses: readonly string[];
 }
 
-async function runUnlockScript(machines: ClusterMachines, host: CompiledHost, dryRun: boolean): Promise<LockAnswer> {
-  const words = ['sh', '-c', shellQuote(unlockScript), 'sh', shellQuote(host.deploy_dir), dryRun ? 'look' : 'free'];
+async function runUnlockScript(
+  machines: ClusterMachines,
+  host: CompiledHost,
+  dryRun: boolean,
+): Promise<LockAnswer> {
+  const words = [
+    'sh',
+    '-c',
+    shellQuote(unlockScript),
+    'sh',
+    shellQuote(host.deploy_dir),
+    dryRun ? 'look' : 'free',
+  ];
   const { stdout } = await machines.connections.exec(host, words.join(' '));
 
   const lines = (stdout.split('\nstarrocks-ha unlock\n')[1] ?? '').split('\n');
@@ -241,14 +284,21 @@ async function runUnlockScript(machines: ClusterMachines, host: CompiledHost, dr
 const STATES: readonly LockState[] = ['free', 'alive', 'left', 'freed', 'stuck'];
 
 const ownerText = (owner: LockOwner): string =>
-  owner.run ? `${owner.run} (${owner.actor || 'somebody'}, since ${owner.since})` : 'an unknown program';
+  owner.run
+    ? `${owner.run} (${owner.actor || 'somebody'}, since ${owner.since})`
+    : 'an unknown program';
 
 const HINTS = {
   alive: 'Wait until that run ends, or cancel it.',
   stuck: 'Log in to the machine and check what that process waits for.',
 };
 
-function lockStateText(address: string, state: LockState, holder: string, processes: string): string {
+function lockStateText(
+  address: string,
+  state: LockState,
+  holder: string,
+  processes: string,
+): string {
   switch (state) {
     case 'free':
       return `The lock of ${address} is free again.`;

@@ -6,7 +6,10 @@ import type { RunState } from '../run-state.ts';
  * Returns what a run may still say after all its connections have ended. Its findings about nodes only show that it
  * could not see them, and so does the advice of its problems.
  */
-export function stateAfterLostNetwork({ problems, records }: RunState): Pick<RunState, 'problems' | 'findings'> {
+export function stateAfterLostNetwork({
+  problems,
+  records,
+}: RunState): Pick<RunState, 'problems' | 'findings'> {
   const isStillTrue = ({ code }: Problem): boolean => code === 'E_LOCK_LOST';
   const halfDoneWarning = ` A step may be half done: a node may stay stopped, or a BE on the blacklist, until the next ${quoteCommand('deploy')}.`;
   const networkProblem = makeProblem({

@@ -1,8 +1,15 @@
 import { lookup } from 'node:dns/promises';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
-import { evaluateAllMachineConditions, probesForMachineChecks } from '../../diagnose/machine-checks.ts';
-import type { ConditionResult, MachineChange, MachineCheckInput } from '../../planner/conditions/condition.ts';
+import {
+  evaluateAllMachineConditions,
+  probesForMachineChecks,
+} from '../../diagnose/machine-checks.ts';
+import type {
+  ConditionResult,
+  MachineChange,
+  MachineCheckInput,
+} from '../../planner/conditions/condition.ts';
 import {
   BUCKET_ADDRESSES_FACT,
   bucketHostsOf,
@@ -10,7 +17,10 @@ import {
   withBridgesOfPeers,
 } from '../../planner/conditions/docker-bridges.ts';
 import { UNREACHABLE_FROM_PEERS_PROBE_NAME } from '../../planner/conditions/firewall.ts';
-import { formatSelfResolvedIps, SELF_RESOLVED_IPS_PROBE_NAME } from '../../planner/conditions/host-names.ts';
+import {
+  formatSelfResolvedIps,
+  SELF_RESOLVED_IPS_PROBE_NAME,
+} from '../../planner/conditions/host-names.ts';
 import { firewalledRoutes } from '../../planner/conditions/network.ts';
 import type { Fleet } from '../../planner/world/cluster-view.ts';
 import type { ObservedMachine } from '../../planner/world/machines/observed-machine.ts';
@@ -46,14 +56,18 @@ function withFactsFromPeers(probedMachines: readonly ProbedMachine[]): ProbedMac
 
   const selfResolvedIps = formatSelfResolvedIps(probedMachines);
   const blocked = probedMachines.flatMap(probed =>
-    (['nodes', 'prometheus', 'haproxy'] as const).flatMap(source => firewalledRoutes(probed, source)),
+    (['nodes', 'prometheus', 'haproxy'] as const).flatMap(source =>
+      firewalledRoutes(probed, source),
+    ),
   );
   const unreachableAddresses = new Set(blocked.map(({ toAddress }) => toAddress));
 
   return probedMachines.map(probed => {
     const machineFacts = {
       ...probed.probeAnswer.machineFacts,
-      [UNREACHABLE_FROM_PEERS_PROBE_NAME]: unreachableAddresses.has(probed.host.address) ? 'yes' : 'no',
+      [UNREACHABLE_FROM_PEERS_PROBE_NAME]: unreachableAddresses.has(probed.host.address)
+        ? 'yes'
+        : 'no',
       [SELF_RESOLVED_IPS_PROBE_NAME]: selfResolvedIps,
     };
     return { ...probed, probeAnswer: { ...probed.probeAnswer, machineFacts } };
@@ -61,7 +75,10 @@ function withFactsFromPeers(probedMachines: readonly ProbedMachine[]): ProbedMac
 }
 
 /** Adds the IP addresses that the buckets have for this computer. Only a machine with a bridge of Docker needs them. */
-async function withBucketAddresses(machines: readonly ProbedMachine[], cluster: ClusterJson): Promise<ProbedMachine[]> {
+async function withBucketAddresses(
+  machines: readonly ProbedMachine[],
+  cluster: ClusterJson,
+): Promise<ProbedMachine[]> {
   if (!machines.some(hasDockerBridge)) return [...machines];
 
   const pairs = await Promise.all(
@@ -73,7 +90,10 @@ async function withBucketAddresses(machines: readonly ProbedMachine[], cluster: 
     ),
   );
   return machines.map(probed => {
-    const machineFacts = { ...probed.probeAnswer.machineFacts, [BUCKET_ADDRESSES_FACT]: pairs.join(' ') };
+    const machineFacts = {
+      ...probed.probeAnswer.machineFacts,
+      [BUCKET_ADDRESSES_FACT]: pairs.join(' '),
+    };
     return { ...probed, probeAnswer: { ...probed.probeAnswer, machineFacts } };
   });
 }
@@ -101,7 +121,9 @@ export class MachineExaminer {
   async look(): Promise<MachineCheckResults> {
     const machines = reachedMachines(await this.#machines.observeMachines());
     const fleet = { desired: this.#options.desired.cluster, machines };
-    const errorsByAddress = new Map([...this.#machines.unreached].filter(([address]) => !machines.has(address)));
+    const errorsByAddress = new Map(
+      [...this.#machines.unreached].filter(([address]) => !machines.has(address)),
+    );
 
     const probedMachines = await Promise.all(
       this.#hosts.map(async host => {
@@ -122,12 +144,17 @@ export class MachineExaminer {
       withBridgesOfPeers(await withBucketAddresses(probedMachines.flat(), fleet.desired)),
     );
     return {
-      machines: examined.map(probed => ({ ...probed, conditionResults: evaluateAllMachineConditions(probed) })),
+      machines: examined.map(probed => ({
+        ...probed,
+        conditionResults: evaluateAllMachineConditions(probed),
+      })),
       errorsByAddress,
     };
   }
 
-  async #probeMachine(input: Pick<MachineCheckInput, 'host' | 'machine' | 'fleet'>): Promise<ProbedMachine> {
+  async #probeMachine(
+    input: Pick<MachineCheckInput, 'host' | 'machine' | 'fleet'>,
+  ): Promise<ProbedMachine> {
     const { host } = input;
     const questions = probesForMachineChecks(host, input.fleet);
     const { connections } = this.#machines;
@@ -141,7 +168,11 @@ export class MachineExaminer {
       machineFacts: { ...machineFacts, forwards: yesNoOrUnknown(forwards) },
       connectResultsByTarget,
     };
-    return { ...input, probeAnswer, files: this.#options.desired.filesByHost.get(host.address) ?? new Map() };
+    return {
+      ...input,
+      probeAnswer,
+      files: this.#options.desired.filesByHost.get(host.address) ?? new Map(),
+    };
   }
 
   /**
@@ -156,7 +187,11 @@ export class MachineExaminer {
   ): Promise<string | null> {
     const started = new Date().toISOString();
     const error = await this.#applyChanges(examined, changes);
-    await this.#recordFix(examined, { title, outcome: error === null ? 'done' : 'failed', started });
+    await this.#recordFix(examined, {
+      title,
+      outcome: error === null ? 'done' : 'failed',
+      started,
+    });
     return error;
   }
 
@@ -176,14 +211,22 @@ export class MachineExaminer {
 
     const outcome = steps.some(step => step.outcome === 'failed') ? 'failed' : 'changed';
     const record = commandRecord(
-      { cluster: desired.cluster.cluster, mode: 'doctor', outcome, started: this.#started, ended, steps },
+      {
+        cluster: desired.cluster.cluster,
+        mode: 'doctor',
+        outcome,
+        started: this.#started,
+        ended,
+        steps,
+      },
       provenance,
     );
 
     // Without its disk, deploy_dir must stay empty.
     const isUnmounted = machine.unmounted_folders?.includes(host.deploy_dir) === true;
     const isRecorded =
-      !isUnmounted && (await keepTaskRecord(this.#machines.connections, [host], record, 'create')).length === 0;
+      !isUnmounted &&
+      (await keepTaskRecord(this.#machines.connections, [host], record, 'create')).length === 0;
     if (isRecorded) this.#unrecorded.delete(host.address);
     else this.#unrecorded.add(host.address);
   }
@@ -200,7 +243,8 @@ export class MachineExaminer {
       const { exitCode, stdout, stderr } = await connections
         .reached(host.address)
         .exec(`${sudo}${machineFixCommand(change)}`, limits);
-      if (exitCode !== 0 && change.kind !== 'try') return `${stdout}${stderr}`.trim() || `exit code ${exitCode}`;
+      if (exitCode !== 0 && change.kind !== 'try')
+        return `${stdout}${stderr}`.trim() || `exit code ${exitCode}`;
     }
     return null;
   }

@@ -1,6 +1,11 @@
 import { type KnownOrUnknown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '../../base/error.ts';
-import { type ClusterNode, type ClusterView, type FeNode, isComputeNode } from '../../planner/world/cluster-view.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isComputeNode,
+} from '../../planner/world/cluster-view.ts';
 import { isRunningOrRestarting } from '../../planner/world/nodes/node-state.ts';
 import type { FrontendRow } from '../../planner/world/nodes/status-rows.ts';
 import {
@@ -14,7 +19,11 @@ import {
   endpointsOutsideRun,
   possibleQuorumWitnesses,
 } from '../../planner/world/recovery/recovery-facts.ts';
-import type { MetadataGap, Outsider, RecoveryFacts } from '../../planner/world/recovery/recovery-types.ts';
+import type {
+  MetadataGap,
+  Outsider,
+  RecoveryFacts,
+} from '../../planner/world/recovery/recovery-types.ts';
 import { frontendsWithMetadata } from '../../planner/world/recovery/surviving-metadata.ts';
 import {
   clusterTokenCommand,
@@ -56,9 +65,17 @@ export class RecoveryObserver {
     const [roles_by_host, outsiders, journalEnds] = await Promise.all([
       this.#readRoles(view, possibleQuorumWitnesses(view)),
       Promise.all(feWithMetadata.map(node => this.#findOutsiders(view, node))),
-      Promise.all(candidates.map(async node => [node.host.address, await this.#readJournalEnd(view, node)] as const)),
+      Promise.all(
+        candidates.map(
+          async node => [node.host.address, await this.#readJournalEnd(view, node)] as const,
+        ),
+      ),
     ]);
-    return { roles_by_host, outsiders: outsiders.flat(), journal_ends_by_host: Object.fromEntries(journalEnds) };
+    return {
+      roles_by_host,
+      outsiders: outsiders.flat(),
+      journal_ends_by_host: Object.fromEntries(journalEnds),
+    };
   }
 
   /** An FE whose machine SSH does not reach is asked from another machine: it may run all the same. */
@@ -82,7 +99,12 @@ export class RecoveryObserver {
     const endpoints = endpointsOutsideRun(view);
     if (endpoints.length === 0) return [];
 
-    const token = await this.#readFromNode(view, node, clusterTokenCommand(node), parseClusterToken);
+    const token = await this.#readFromNode(
+      view,
+      node,
+      clusterTokenCommand(node),
+      parseClusterToken,
+    );
     const question = { token: token.known ? token.value : null, timeoutMs: LOST_MACHINE_LIMIT_MS };
     return findOutsiders(this.#connections.routeThrough(node.host.address), endpoints, question);
   }
@@ -99,7 +121,9 @@ export class RecoveryObserver {
     const backends = backendsWithComparison(view, 'compare').filter(node => !isComputeNode(node));
 
     const tabletLists = await Promise.all(
-      backends.map(node => this.#readFromNode(view, node, storedTabletsCommand(node), parseStoredTablets)),
+      backends.map(node =>
+        this.#readFromNode(view, node, storedTabletsCommand(node), parseStoredTablets),
+      ),
     );
     const unreadList = tabletLists.find(list => !list.known);
     if (unreadList?.known === false) return unreadList;

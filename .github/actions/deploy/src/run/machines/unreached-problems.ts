@@ -19,7 +19,10 @@ export function unreachedMachineProblems(
 
   const unknownKeys = problems.filter(({ code }) => code === 'E_HOST_KEY_UNKNOWN');
   if (unknownKeys.length < 2) return problems;
-  return [unknownHostKeysProblem(unknownKeys), ...problems.filter(problem => !unknownKeys.includes(problem))];
+  return [
+    unknownHostKeysProblem(unknownKeys),
+    ...problems.filter(problem => !unknownKeys.includes(problem)),
+  ];
 }
 
 /** Merges the problems of unknown host keys into one. In a new checkout all are unknown, and one command adds them. */
@@ -42,15 +45,23 @@ const CONSEQUENCES: ReadonlySet<Problem['code']> = new Set(['E_FOUNDING_REFUSED'
 export const omitSideEffectsOfUnreachableHosts = <P extends Problem>(
   planned: readonly P[],
   unreached: readonly Problem[],
-): readonly P[] => (unreached.length === 0 ? planned : planned.filter(({ code }) => !CONSEQUENCES.has(code)));
+): readonly P[] =>
+  unreached.length === 0 ? planned : planned.filter(({ code }) => !CONSEQUENCES.has(code));
 
 /** Adds the ways out for a silent member. Before the first deploy, a wrong address is the likelier cause. */
-export function withAdviceForGoneMachine(problem: Problem, view: ClusterView): Problem & Partial<Advice> {
+export function withAdviceForGoneMachine(
+  problem: Problem,
+  view: ClusterView,
+): Problem & Partial<Advice> {
   const host = view.desired.hosts.find(({ address }) => address === problem.host);
-  if (host === undefined || !['E_UNREACHABLE', 'E_SSH_TIMEOUT'].includes(problem.code)) return problem;
+  if (host === undefined || !['E_UNREACHABLE', 'E_SSH_TIMEOUT'].includes(problem.code))
+    return problem;
 
   const isDeployed = [...view.machines.values()].some(({ containers }) => containers.length > 0);
   const mayBeGone = isDeployed && isMachineSilent(view.world.hosts[host.address]);
-  const advice = anyOf(manualWay(problem.hint, 'reconnect'), mayBeGone ? adviceForGoneMachine(view, host) : null);
+  const advice = anyOf(
+    manualWay(problem.hint, 'reconnect'),
+    mayBeGone ? adviceForGoneMachine(view, host) : null,
+  );
   return { ...problem, ...advice };
 }

@@ -11,12 +11,21 @@ import { unreachableLeavingHosts } from '../../planner/world/machines/moved-mach
 import { allServicesOf } from '../../planner/world/nodes/placement.ts';
 import { growsToMoreReplicas } from '../../planner/world/replicas/replica-counts.ts';
 import { describeHandEdits, hasEditedFiles } from '../../planner/world/settings/hand-edits.ts';
-import { declaredBeSettingNames, findSettingDrift } from '../../planner/world/settings/setting-drift.ts';
+import {
+  declaredBeSettingNames,
+  findSettingDrift,
+} from '../../planner/world/settings/setting-drift.ts';
 import { reachedMachines, type World } from '../../planner/world/world.ts';
-import { findDowngradeBlockers, findRemovedLocationLabels } from '../../remote/repository/earlier-settings.ts';
+import {
+  findDowngradeBlockers,
+  findRemovedLocationLabels,
+} from '../../remote/repository/earlier-settings.ts';
 import { findHostsAwaitingRemoval } from '../../remote/repository/leaving-hosts.ts';
 import { findRemovedHosts } from '../../remote/repository/removed-hosts.ts';
-import { desiredAndDeployedFileReaders, diffSettingsAgainstMachines } from '../../remote/repository/settings-diff.ts';
+import {
+  desiredAndDeployedFileReaders,
+  diffSettingsAgainstMachines,
+} from '../../remote/repository/settings-diff.ts';
 import { execOnce } from '../../remote/ssh/connection-pool.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import { findClusterOnFormerHosts, findFactsOfFormerHosts } from '../machines/former-hosts.ts';
@@ -39,18 +48,25 @@ export async function gatherFactsForPlanner(
   const { desired, generatedFolder } = options;
   const { cluster } = desired;
   const observed = await findClusterOnFormerHosts(options, machines, ofDeclaredMachines);
-  const [formerHostFacts, awaitingRemoval, runningAgain, old_locations_by_host, irreversible_settings] =
-    await Promise.all([
-      findFactsOfFormerHosts(options, observed),
-      findHostsAwaitingRemoval(generatedFolder, cluster, observed),
-      findRemovedHostsRunningAgain(options, observed),
-      findRemovedLocationLabels(generatedFolder, cluster, observed),
-      findDowngradeBlockers(generatedFolder, cluster, observed, names =>
-        machines.liveCluster.settings.beSettings(observed, names),
-      ),
-    ]);
+  const [
+    formerHostFacts,
+    awaitingRemoval,
+    runningAgain,
+    old_locations_by_host,
+    irreversible_settings,
+  ] = await Promise.all([
+    findFactsOfFormerHosts(options, observed),
+    findHostsAwaitingRemoval(generatedFolder, cluster, observed),
+    findRemovedHostsRunningAgain(options, observed),
+    findRemovedLocationLabels(generatedFolder, cluster, observed),
+    findDowngradeBlockers(generatedFolder, cluster, observed, names =>
+      machines.liveCluster.settings.beSettings(observed, names),
+    ),
+  ]);
 
-  const returnedHosts = runningAgain.filter(({ address }) => awaitingRemoval.every(host => host.address !== address));
+  const returnedHosts = runningAgain.filter(({ address }) =>
+    awaitingRemoval.every(host => host.address !== address),
+  );
   const leavingHosts = [...awaitingRemoval, ...returnedHosts];
   const withLeavingHosts = await machines.follow(
     {
@@ -66,9 +82,13 @@ export async function gatherFactsForPlanner(
   const mayPlan = options.mode !== 'logs' && options.mode !== 'unlock';
   const texts = desiredAndDeployedFileReaders(desired, withLeavingHosts);
   const isGrowing = (known: World): boolean =>
-    options.request.intent === 'converge' && growsToMoreReplicas(cluster, known, texts.deployedText);
-  const needsReplicas = mayPlan && (isGrowing(withLeavingHosts) || machines.planNeedsReplicas(withLeavingHosts));
-  const withTables = needsReplicas ? await machines.withReplicas(withLeavingHosts, 'read') : withLeavingHosts;
+    options.request.intent === 'converge' &&
+    growsToMoreReplicas(cluster, known, texts.deployedText);
+  const needsReplicas =
+    mayPlan && (isGrowing(withLeavingHosts) || machines.planNeedsReplicas(withLeavingHosts));
+  const withTables = needsReplicas
+    ? await machines.withReplicas(withLeavingHosts, 'read')
+    : withLeavingHosts;
   const world: World = isGrowing(withTables) ? { ...withTables, replica_raise: 'due' } : withTables;
 
   const unreachable = unreachableLeavingHosts(cluster.hosts, world);
@@ -93,7 +113,8 @@ function removalCommand(host: CompiledHost): string {
 const returnedHostNote = (host: CompiledHost): string =>
   `${host.address} has left the cluster, but still runs its containers. A deploy removes them, as ${removalCommand(host)} there does.`;
 
-export const hasLeader = ({ cluster }: World): boolean => cluster.known && cluster.value.leader !== null;
+export const hasLeader = ({ cluster }: World): boolean =>
+  cluster.known && cluster.value.leader !== null;
 
 /**
  * Whether the leader FE lists more machines to remove than the run knew of at its start. A run that starts without a
@@ -121,25 +142,41 @@ export async function addFactsOfRunningNodes(
   const { cluster } = desired;
   const texts = desiredAndDeployedFileReaders(desired, world);
   const changesNothing = VERB_DESCRIPTIONS[mode].kind !== 'change' || dryRun;
-  const watchesHealth = VERB_DESCRIPTIONS[mode].kind === 'observe' || VERB_DESCRIPTIONS[mode].watchesDrift === true;
-  const loadKinds = new Set(['routine load' as const, ...loadRecordOf(world).jobs.map(({ kind }) => kind)]);
-
-  const [runningSettings, measuredVitals, tableHealth, withLoads, viewHealth, bucket] = await Promise.all([
-    hasLeader(world)
-      ? machines.liveCluster.settings.runningSettings(world, declaredBeSettingNames(cluster, world, texts))
-      : null,
-    changesNothing ? machines.liveCluster.vitals.read(world, texts) : null,
-    changesNothing && world.cluster.known ? machines.liveCluster.replicas.health(world, world.cluster.value) : null,
-    machines.withLoads(world, [...loadKinds]),
-    watchesHealth ? machines.liveCluster.loads.viewHealth(world) : null,
-    watchesHealth ? machines.liveCluster.probes.bucketHealth(world, mode === 'diagnose' ? 'write' : 'read') : null,
+  const watchesHealth =
+    VERB_DESCRIPTIONS[mode].kind === 'observe' || VERB_DESCRIPTIONS[mode].watchesDrift === true;
+  const loadKinds = new Set([
+    'routine load' as const,
+    ...loadRecordOf(world).jobs.map(({ kind }) => kind),
   ]);
+
+  const [runningSettings, measuredVitals, tableHealth, withLoads, viewHealth, bucket] =
+    await Promise.all([
+      hasLeader(world)
+        ? machines.liveCluster.settings.runningSettings(
+            world,
+            declaredBeSettingNames(cluster, world, texts),
+          )
+        : null,
+      changesNothing ? machines.liveCluster.vitals.read(world, texts) : null,
+      changesNothing && world.cluster.known
+        ? machines.liveCluster.replicas.health(world, world.cluster.value)
+        : null,
+      machines.withLoads(world, [...loadKinds]),
+      watchesHealth ? machines.liveCluster.loads.viewHealth(world) : null,
+      watchesHealth
+        ? machines.liveCluster.probes.bucketHealth(world, mode === 'diagnose' ? 'write' : 'read')
+        : null,
+    ]);
 
   // After the tables, because two sweeps at once would hold the read lock of a database without a gap.
   const rows =
-    changesNothing || mode === 'drop' ? await machines.liveCluster.replicas.withDrains(world.cluster) : world.cluster;
+    changesNothing || mode === 'drop'
+      ? await machines.liveCluster.replicas.withDrains(world.cluster)
+      : world.cluster;
 
-  const vitals = Object.entries(vitalsFromSettings(readOnlyView(cluster, world), texts, runningSettings ?? {}));
+  const vitals = Object.entries(
+    vitalsFromSettings(readOnlyView(cluster, world), texts, runningSettings ?? {}),
+  );
   return {
     ...withLoads,
     ...tableHealth,
@@ -150,7 +187,10 @@ export async function addFactsOfRunningNodes(
       setting_drift_by_node: findSettingDrift(cluster, world, texts, runningSettings ?? {}),
     }),
     vitals_by_node: Object.fromEntries(
-      vitals.map(([key, fromSettings]) => [key, { ...fromSettings, ...measuredVitals?.vitals_by_node?.[key] }]),
+      vitals.map(([key, fromSettings]) => [
+        key,
+        { ...fromSettings, ...measuredVitals?.vitals_by_node?.[key] },
+      ]),
     ),
   };
 }
@@ -164,7 +204,10 @@ export async function addFactsOfWorkLeft(
   machines: ClusterMachines,
   { before, after: observed }: { readonly before: World; readonly after: World },
 ): Promise<World> {
-  const after = { ...observed, cluster: await machines.liveCluster.replicas.withDrains(observed.cluster) };
+  const after = {
+    ...observed,
+    cluster: await machines.liveCluster.replicas.withDrains(observed.cluster),
+  };
   if (!after.cluster.known) return after;
 
   const needsTableHealth =
@@ -184,7 +227,10 @@ const LIST_CONTAINERS = `docker ps -a --no-trunc --format '{"Labels":{{json .Lab
  * Finds machines that were removed from the cluster while unreachable, and whose containers run again now that they are
  * back on. Neither StarRocks nor cluster.yaml knows them any more.
  */
-async function findRemovedHostsRunningAgain(options: RunOptions, { hosts }: World): Promise<CompiledHost[]> {
+async function findRemovedHostsRunningAgain(
+  options: RunOptions,
+  { hosts }: World,
+): Promise<CompiledHost[]> {
   const removedAddresses = new Set(
     [...reachedMachines(hosts).values()].flatMap(
       ({ hosts_removed_while_unreachable = [] }) => hosts_removed_while_unreachable,
@@ -195,9 +241,10 @@ async function findRemovedHostsRunningAgain(options: RunOptions, { hosts }: Worl
   const removedHosts = await findRemovedHosts(options.generatedFolder, options.desired.cluster);
   const candidates = removedHosts.filter(({ address }) => removedAddresses.has(address));
   const isRunningAgain = (host: CompiledHost): Promise<boolean> =>
-    withDeadline(hasRunningContainers(host, options), { limitMs: REMOVED_HOST_LIMIT_MS, timeoutError }).catch(
-      () => false,
-    );
+    withDeadline(hasRunningContainers(host, options), {
+      limitMs: REMOVED_HOST_LIMIT_MS,
+      timeoutError,
+    }).catch(() => false);
 
   const answers = await Promise.all(candidates.map(isRunningAgain));
   return candidates.filter((_, index) => answers[index]);
@@ -207,20 +254,28 @@ async function hasRunningContainers(
   { address, ssh }: CompiledHost,
   { desired, sshOptions }: RunOptions,
 ): Promise<boolean> {
-  const { stdout } = await execOnce({ ...ssh, address }, `${ssh.sudo ? 'sudo -n ' : ''}${LIST_CONTAINERS}`, {
-    ...sshOptions,
-    limitSeconds: REMOVED_HOST_LIMIT_MS / 1000,
-    timeoutMs: REMOVED_HOST_LIMIT_MS,
-    maxBytes: 2 ** 20,
-  });
+  const { stdout } = await execOnce(
+    { ...ssh, address },
+    `${ssh.sudo ? 'sudo -n ' : ''}${LIST_CONTAINERS}`,
+    {
+      ...sshOptions,
+      limitSeconds: REMOVED_HOST_LIMIT_MS / 1000,
+      timeoutMs: REMOVED_HOST_LIMIT_MS,
+      maxBytes: 2 ** 20,
+    },
+  );
 
   const label = `starrocks-ha.cluster=${desired.cluster.cluster}`;
-  return stdout.split('\n').some(line => line.includes(label) && /"State":"(running|restarting)"/.test(line));
+  return stdout
+    .split('\n')
+    .some(line => line.includes(label) && /"State":"(running|restarting)"/.test(line));
 }
 
 const timeoutError = (): DeployError =>
   new DeployError({ code: 'E_SSH_TIMEOUT', message: 'It does not answer.', hint: '' });
 
 /** A recovery removes no machine. It needs those that leave only if it has stopped because it cannot see their data. */
-export const mayGoOnWithLeavingHosts = ({ intent }: RunRequest, problems: readonly Problem[]): boolean =>
-  intent !== 'recover' || problems.some(({ code }) => code === 'E_RECOVER');
+export const mayGoOnWithLeavingHosts = (
+  { intent }: RunRequest,
+  problems: readonly Problem[],
+): boolean => intent !== 'recover' || problems.some(({ code }) => code === 'E_RECOVER');

@@ -15,7 +15,10 @@ import type { PostponedChange } from '../../planner/world/step.ts';
 import type { World } from '../../planner/world/world.ts';
 import { DeployedHistory } from '../../remote/repository/deployed-history.ts';
 import { isShallowClone } from '../../remote/repository/git-history.ts';
-import { assertSameRepoAndNewerCommit, describeUnmergedDeploy } from '../../remote/repository/provenance.ts';
+import {
+  assertSameRepoAndNewerCommit,
+  describeUnmergedDeploy,
+} from '../../remote/repository/provenance.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { outdatedApprovalProblem, unapprovedStepsProblem } from '../inputs/approval.ts';
 import { checkBootstrapHasPassword } from '../inputs/missing-password.ts';
@@ -35,7 +38,11 @@ export async function checkLastDeployAndPlan(options: RunOptions, world: World):
 }
 
 /** @throws DeployError E_OTHER_REPOSITORY, E_NOT_A_DESCENDANT */
-export async function checkMarkers(options: RunOptions, world: World, plan: Pick<Plan, 'waves'>): Promise<void> {
+export async function checkMarkers(
+  options: RunOptions,
+  world: World,
+  plan: Pick<Plan, 'waves'>,
+): Promise<void> {
   const { desired, cloneFolder, provenance, mode } = options;
   const history = new DeployedHistory(options.generatedFolder);
   let headCommit: Promise<string | null> | undefined;
@@ -46,10 +53,12 @@ export async function checkMarkers(options: RunOptions, world: World, plan: Pick
 
   for (const address of hostsWithReplaceableMarker(options, plan)) {
     const answer = world.hosts[address];
-    if (answer?.known !== true || answer.value.last_deploy?.cluster !== desired.cluster.cluster) continue;
+    if (answer?.known !== true || answer.value.last_deploy?.cluster !== desired.cluster.cluster)
+      continue;
 
     const marker = answer.value.last_deploy;
-    const isOnMachine = (cluster: ClusterJson): boolean => hasFilesOfCluster(cluster, address, answer.value);
+    const isOnMachine = (cluster: ClusterJson): boolean =>
+      hasFilesOfCluster(cluster, address, answer.value);
     const hasDeployedState = async (): Promise<boolean> => {
       if ((mode === 'start' || mode === 'stop') && isOnMachine(desired.cluster)) return true;
       if (await history.contains(marker, desired.cluster)) return true;
@@ -59,7 +68,10 @@ export async function checkMarkers(options: RunOptions, world: World, plan: Pick
       return isUpToDate && (await history.findSince(marker, isOnMachine)) !== null;
     };
 
-    await assertSameRepoAndNewerCommit(cloneFolder, provenance, address, marker, { hasDeployedState, head });
+    await assertSameRepoAndNewerCommit(cloneFolder, provenance, address, marker, {
+      hasDeployedState,
+      head,
+    });
   }
 }
 
@@ -70,7 +82,11 @@ const changesWholeCluster = ({ waves }: Plan): boolean =>
   );
 
 /** Returns a warning for each deploy from another branch that this plan may undo. */
-export async function undoneDeployWarnings(options: RunOptions, world: World, plan: Plan): Promise<string[]> {
+export async function undoneDeployWarnings(
+  options: RunOptions,
+  world: World,
+  plan: Plan,
+): Promise<string[]> {
   if (options.request.intent !== 'converge') return [];
 
   const isWholeCluster = changesWholeCluster(plan);
@@ -81,24 +97,34 @@ export async function undoneDeployWarnings(options: RunOptions, world: World, pl
   });
 
   const history = new DeployedHistory(options.generatedFolder);
-  const warnings = [...groupBy(deployedMachines, ({ marker }) => marker.commit).values()].map(async machines => {
-    const [{ marker }] = machines;
-    const deploy = await describeUnmergedDeploy(options.generatedFolder, options.provenance, marker);
-    if (deploy === null || (await history.contains(marker, options.desired.cluster))) return [];
+  const warnings = [...groupBy(deployedMachines, ({ marker }) => marker.commit).values()].map(
+    async machines => {
+      const [{ marker }] = machines;
+      const deploy = await describeUnmergedDeploy(
+        options.generatedFolder,
+        options.provenance,
+        marker,
+      );
+      if (deploy === null || (await history.contains(marker, options.desired.cluster))) return [];
 
-    const isOnMachines = (cluster: ClusterJson): boolean =>
-      machines.every(({ address, machine }) => hasFilesOfCluster(cluster, address, machine));
-    if (!isWholeCluster && (await history.findSince(marker, isOnMachines)) !== null) return [];
+      const isOnMachines = (cluster: ClusterJson): boolean =>
+        machines.every(({ address, machine }) => hasFilesOfCluster(cluster, address, machine));
+      if (!isWholeCluster && (await history.findSince(marker, isOnMachines)) !== null) return [];
 
-    const addresses = addressRangeText(machines.map(({ address }) => address));
-    return `The files on ${addresses} are from ${deploy}. That commit is not on main, so this plan undoes its changes, unless main has them too. To keep them, merge it first.`;
-  });
+      const addresses = addressRangeText(machines.map(({ address }) => address));
+      return `The files on ${addresses} are from ${deploy}. That commit is not on main, so this plan undoes its changes, unless main has them too. To keep them, merge it first.`;
+    },
+  );
 
   return (await Promise.all(warnings)).flat();
 }
 
 /** The codes of refusals that say that git's history does not have a node. */
-const NOT_IN_HISTORY: ReadonlySet<string> = new Set(['E_UNKNOWN_MEMBER', 'E_UNDECLARED', 'E_COMPUTE_NODES']);
+const NOT_IN_HISTORY: ReadonlySet<string> = new Set([
+  'E_UNKNOWN_MEMBER',
+  'E_UNDECLARED',
+  'E_COMPUTE_NODES',
+]);
 
 /** In a shallow clone, the commit that has removed such a node may only be missing. So fetching it comes first. */
 export async function withAdviceForShallowClone(
@@ -106,7 +132,8 @@ export async function withAdviceForShallowClone(
   { problems, postponed }: Pick<RunState, 'problems' | 'postponed'>,
 ): Promise<Pick<RunState, 'problems' | 'postponed'>> {
   const isNotInHistory = ({ code }: Problem): boolean => NOT_IN_HISTORY.has(code);
-  const mayLackCommits = [...problems, ...postponed].some(isNotInHistory) && (await isShallowClone(generatedFolder));
+  const mayLackCommits =
+    [...problems, ...postponed].some(isNotInHistory) && (await isShallowClone(generatedFolder));
   if (!mayLackCommits) return { problems, postponed };
 
   const fetchAdvice = way`This clone is shallow, so it lacks older commits. Run ${byHand('other', '`git fetch --unshallow`')}, and ${RUN_AGAIN}.`;
@@ -120,19 +147,23 @@ export async function withAdviceForShallowClone(
  * ones. For other commands, returns `world` unchanged.
  */
 export const compareConfWhenAdopting = ({ mode, desired }: RunOptions, world: World): World =>
-  VERB_DESCRIPTIONS[mode].intent === 'adopt' ? compareUnmanagedContainersWithConfig(desired, world) : world;
+  VERB_DESCRIPTIONS[mode].intent === 'adopt'
+    ? compareUnmanagedContainersWithConfig(desired, world)
+    : world;
 
 const hasChangedSinceApproval = ({ approval, desired }: RunOptions): boolean =>
   approval !== null && desiredStateDigest(desired.cluster) !== approval.tree;
 
 /** Returns true for a deploy if main has a newer commit than the approved one. No later run takes over a repair. */
 export const isSupersededByNewerCommit = (options: RunOptions): boolean =>
-  VERB_DESCRIPTIONS[options.mode].appliesWholeClusterYaml === true && hasChangedSinceApproval(options);
+  VERB_DESCRIPTIONS[options.mode].appliesWholeClusterYaml === true &&
+  hasChangedSinceApproval(options);
 
 export function checkPlanIsApproved(options: RunOptions, { waves }: Plan): Problem | null {
   const { approval, desired } = options;
   if (approval === null) return null;
-  if (hasChangedSinceApproval(options)) return outdatedApprovalProblem('generated/ has changed since the approval.');
+  if (hasChangedSinceApproval(options))
+    return outdatedApprovalProblem('generated/ has changed since the approval.');
 
   const steps = waves.flatMap(wave => wave.steps);
   const unapproved = unapprovedSteps(approval, desired.cluster, steps);

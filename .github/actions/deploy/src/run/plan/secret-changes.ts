@@ -46,10 +46,15 @@ export async function compareSecrets(
   const ofBucket = compareBucketKeys(options, world);
   const { hosts, service } = options.request;
   return {
-    scope: { ...(hosts !== null && { host: [...hosts].join(',') }), ...(service !== null && { service }) },
+    scope: {
+      ...(hosts !== null && { host: [...hosts].join(',') }),
+      ...(service !== null && { service }),
+    },
     ofNodes: nodeSecrets.changesAtStartOf(renewing),
     waiting: nodeSecrets.changesAtStartOf(keeping).changed,
-    ofBucket: steps.some(({ action }) => action === 'volume') ? ofBucket : { ...ofBucket, changed: [], fresh: [] },
+    ofBucket: steps.some(({ action }) => action === 'volume')
+      ? ofBucket
+      : { ...ofBucket, changed: [], fresh: [] },
   };
 }
 
@@ -60,7 +65,9 @@ function startingNodesOf(
 ): Record<'renewing' | 'keeping', Set<string>> {
   const operations = waves.flatMap(({ steps }) => steps.flatMap(step => step.operations));
   const nodesWith = (kind: 'activate' | 'restart'): string[] =>
-    operations.flatMap(operation => (operation.kind === kind ? nodeKey(operation.host, operation.service) : []));
+    operations.flatMap(operation =>
+      operation.kind === kind ? nodeKey(operation.host, operation.service) : [],
+    );
 
   const restarting = nodesWith('restart');
   const renewing = new Set([
@@ -80,13 +87,21 @@ export function checkSecretsLetFrontendsLead(
   const starting = startingNodesOf(plan, nodeSecrets).renewing;
   if (starting.size === 0) return [];
 
-  return unableToLeadProblems(buildView({ desired: desired.cluster, world, request, progress: EMPTY_RUN_PROGRESS }), {
-    stored: node => nodeSecrets.storedFileOf(node),
-    atStart: node => (starting.has(node) ? nodeSecrets.fileForEarlierDefinition(node) : undefined),
-  });
+  return unableToLeadProblems(
+    buildView({ desired: desired.cluster, world, request, progress: EMPTY_RUN_PROGRESS }),
+    {
+      stored: node => nodeSecrets.storedFileOf(node),
+      atStart: node =>
+        starting.has(node) ? nodeSecrets.fileForEarlierDefinition(node) : undefined,
+    },
+  );
 }
 
-async function readNodeSecrets(desired: ClusterJson, machines: ClusterMachines, world: World): Promise<void> {
+async function readNodeSecrets(
+  desired: ClusterJson,
+  machines: ClusterMachines,
+  world: World,
+): Promise<void> {
   const view = readOnlyView(desired, world);
   const keeping = [...view.frontends, ...view.backends].filter(keepsItsSecrets);
   machines.nodeSecrets.keepFilesOf(keeping.map(({ key }) => key));
@@ -96,13 +111,18 @@ async function readNodeSecrets(desired: ClusterJson, machines: ClusterMachines, 
   );
   await Promise.all(
     hostsWithSecrets.map(host => {
-      const reading = readSecretsFiles(machines.connections, host).then(files => machines.nodeSecrets.addFiles(files));
+      const reading = readSecretsFiles(machines.connections, host).then(files =>
+        machines.nodeSecrets.addFiles(files),
+      );
       return machines.lockedHosts.has(host.address) ? reading : nullOnDeployError(reading);
     }),
   );
 }
 
-function compareBucketKeys({ desired, service_secrets = {} }: RunOptions, { cluster }: World): SecretChanges {
+function compareBucketKeys(
+  { desired, service_secrets = {} }: RunOptions,
+  { cluster }: World,
+): SecretChanges {
   const variables = bucketKeyVariables(desired.cluster.shared_data?.secrets);
   const volume = cluster.known ? cluster.value.volume : undefined;
   const isCompared = volume !== undefined && variables.every(name => name in service_secrets);
@@ -117,14 +137,27 @@ function compareBucketKeys({ desired, service_secrets = {} }: RunOptions, { clus
 
 /** Returns the first clauses of a headline. They come first, because `history` cuts a long headline. */
 export const secretClauses = ({ ofBucket, ofNodes }: RunSecrets): string[] => [
-  ...(ofBucket.changed.length === 0 ? [] : [`replaces the bucket keys (${ofBucket.changed.join(', ')})`]),
-  ...(ofNodes.changed.length === 0 ? [] : [`changes the secret in ${joinWithAnd(ofNodes.changed)}`]),
+  ...(ofBucket.changed.length === 0
+    ? []
+    : [`replaces the bucket keys (${ofBucket.changed.join(', ')})`]),
+  ...(ofNodes.changed.length === 0
+    ? []
+    : [`changes the secret in ${joinWithAnd(ofNodes.changed)}`]),
 ];
 
-function outdatedProblem({ outdated }: SecretChanges, verb: 'deploy' | 'restart', scope: RemedyPlace): Refusal[] {
+function outdatedProblem(
+  { outdated }: SecretChanges,
+  verb: 'deploy' | 'restart',
+  scope: RemedyPlace,
+): Refusal[] {
   if (outdated.length === 0) return [];
   return [
-    planProblem('E_SECRET_OUTDATED', null, describeOutdatedSecrets(outdated), adviceForOutdatedSecrets(verb, scope)),
+    planProblem(
+      'E_SECRET_OUTDATED',
+      null,
+      describeOutdatedSecrets(outdated),
+      adviceForOutdatedSecrets(verb, scope),
+    ),
   ];
 }
 
@@ -153,13 +186,19 @@ function waitingSecretProblem(variables: readonly string[]): Refusal[] {
 }
 
 /** Refuses a run that has both new and replaced values. Only a person knows whether they belong together. */
-export function checkSecretsAreOneSet({ ofBucket, ofNodes, scope }: RunSecrets, verb: Verb): Refusal | null {
+export function checkSecretsAreOneSet(
+  { ofBucket, ofNodes, scope }: RunSecrets,
+  verb: Verb,
+): Refusal | null {
   const outdated = [...new Set([...ofBucket.outdated, ...ofNodes.outdated])];
   const fresh = [...new Set([...ofBucket.fresh, ...ofNodes.fresh])];
   if (outdated.length === 0 || fresh.length === 0) return null;
 
   const message = `This run has a new secret in ${joinWithAnd(fresh)}, and a replaced one in ${joinWithAnd(outdated)}. They may not work together.`;
-  const advice = adviceForOutdatedSecrets(verb === 'deploy' || verb === 'start' ? verb : 'restart', scope);
+  const advice = adviceForOutdatedSecrets(
+    verb === 'deploy' || verb === 'start' ? verb : 'restart',
+    scope,
+  );
   return planProblem('E_SECRET_OUTDATED', null, message, advice);
 }
 
@@ -170,7 +209,10 @@ export function outdatedSecretWarnings(secrets: RunSecrets, verb: Verb): string[
   return problems.map(({ message, hint }) => `${message} ${hint}`);
 }
 
-export function secretWarnings({ backup }: ClusterJson, { ofBucket, ofNodes }: RunSecrets): string[] {
+export function secretWarnings(
+  { backup }: ClusterJson,
+  { ofBucket, ofNodes }: RunSecrets,
+): string[] {
   const warnings: string[] = [];
 
   if (ofNodes.unknown.length > 0)
@@ -198,5 +240,7 @@ export function checkSecretsAreApproved(
   const changed = [...ofBucket.changed, ...ofNodes.changed];
   const unapproved = changed.filter(name => approval.secrets?.includes(name) !== true);
   if (unapproved.length === 0) return null;
-  return outdatedApprovalProblem(`The approved plan did not change the secret in ${joinWithAnd(unapproved)}.`);
+  return outdatedApprovalProblem(
+    `The approved plan did not change the secret in ${joinWithAnd(unapproved)}.`,
+  );
 }

@@ -5,7 +5,10 @@ import { isRunAlive } from '../../planner/verify/unfinished-runs.ts';
 import { type RunRequest, requestIncludesHost } from '../../planner/world/cluster-view.ts';
 import { newestOpenRuns } from '../../planner/world/runs/succession.ts';
 import type { World } from '../../planner/world/world.ts';
-import { readAuditRecordsCommand, splitAuditRecords } from '../../remote/machine/records/history.ts';
+import {
+  readAuditRecordsCommand,
+  splitAuditRecords,
+} from '../../remote/machine/records/history.ts';
 import { gitOutput } from '../../remote/repository/git-history.ts';
 import {
   auditRecord,
@@ -25,10 +28,15 @@ import { unfinishedRemovals } from './unfinished-removals.ts';
  * Returns a report that says that the run was killed. It is saved before the first step, so that a report exists even
  * if GitHub's runner kills the run.
  */
-export function fallbackReportForKilledRun(report: RunReport, { provenance }: RunOptions, world: World): RunReport {
+export function fallbackReportForKilledRun(
+  report: RunReport,
+  { provenance }: RunOptions,
+  world: World,
+): RunReport {
   const cutOff = makeProblem({
     code: 'E_CUT_OFF',
-    message: 'The run was killed after its first step had started, before it could report its progress.',
+    message:
+      'The run was killed after its first step had started, before it could report its progress.',
     hint: 'Deploy again: the next run checks the cluster and continues.',
   });
 
@@ -65,7 +73,9 @@ export async function recordRun(
   await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.record, Promise.all(locking));
 
   const isLockedAndStays = (address: string | null): boolean =>
-    address !== null && machines.lockedHosts.has(address) && cluster.hosts.some(host => host.address === address);
+    address !== null &&
+    machines.lockedHosts.has(address) &&
+    cluster.hosts.some(host => host.address === address);
   const areChangedHostsKnown = begunSteps.every(
     ({ step, outcome }) => isLockedAndStays(step.host) && outcome !== 'running',
   );
@@ -83,7 +93,9 @@ export async function recordRun(
     ...redactData(auditRecord(report(), provenance.repository, state.worldBefore), secrets),
     ...(subject ? { subject: redactData(subject, secrets) } : {}),
     ...(recordHosts.size > changedHosts.size && { changed_hosts: [...changedHosts] }),
-    ...(removedWhileUnreachable.length > 0 && { removed_while_unreachable: removedWhileUnreachable }),
+    ...(removedWhileUnreachable.length > 0 && {
+      removed_while_unreachable: removedWhileUnreachable,
+    }),
   };
 
   const writing = machines.record(recordHosts, `${JSON.stringify(record)}\n`);
@@ -92,12 +104,23 @@ export async function recordRun(
 }
 
 /** Returns the title of the commit that a deploy brings; '' for every other run. */
-export const subjectOfRun = async ({ mode, provenance: { commit }, generatedFolder }: RunOptions): Promise<string> =>
+export const subjectOfRun = async ({
+  mode,
+  provenance: { commit },
+  generatedFolder,
+}: RunOptions): Promise<string> =>
   mode === 'deploy' && commit !== '' ? titleOfCommit(generatedFolder, commit) : '';
 
 /** GitHub's merge commit has the title of its pull request in the body. */
 async function titleOfCommit(folder: string, commit: string): Promise<string> {
-  const message = await gitOutput(folder, 'log', '-1', '--no-show-signature', '--format=%s%n%b', commit);
+  const message = await gitOutput(
+    folder,
+    'log',
+    '-1',
+    '--no-show-signature',
+    '--format=%s%n%b',
+    commit,
+  );
   const [subject = '', title = ''] = (message ?? '').split('\n').map(line => line.trim());
 
   const [, pullRequest] = /^Merge pull request (#\d+) from /.exec(subject) ?? [];
@@ -109,7 +132,10 @@ async function titleOfCommit(folder: string, commit: string): Promise<string> {
  * @param writing returns the machines on which it has failed
  * @returns a warning that names those; [] if there are none
  */
-export async function awaitRecord(writing: Promise<string[]>, signal: AbortSignal): Promise<string[]> {
+export async function awaitRecord(
+  writing: Promise<string[]>,
+  signal: AbortSignal,
+): Promise<string[]> {
   const unwritten = await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.record, writing);
   return unwrittenRecordWarnings(unwritten ?? ['every machine in time']);
 }
@@ -128,7 +154,10 @@ export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
   try {
     const observed = await machines.observeMachines();
     const records = await readRecordsOfHosts(machines, hosts);
-    const runs = runsOfChosenHosts(withOpenRunRecords(records, options.desired.cluster, observed), options.request);
+    const runs = runsOfChosenHosts(
+      withOpenRunRecords(records, options.desired.cluster, observed),
+      options.request,
+    );
 
     return { runs, errorsByAddress: machines.unreached };
   } finally {
@@ -145,16 +174,29 @@ export function withOpenRunRecords(
   const recordedKeys = new Set(records.map(runKey));
   const openRecords = (newestOpenRuns(desired.cluster, hosts)?.runs ?? [])
     .map(run =>
-      recordOfOpenRun(desired.cluster, run, isRunAlive({ desired, world: { hosts } }, run) ? 'running' : 'stopped'),
+      recordOfOpenRun(
+        desired.cluster,
+        run,
+        isRunAlive({ desired, world: { hosts } }, run) ? 'running' : 'stopped',
+      ),
     )
     .filter(record => !recordedKeys.has(runKey(record)))
-    .map(record => ({ ...record, hosts: record.changed_hosts ?? desired.hosts.map(({ address }) => address) }));
+    .map(record => ({
+      ...record,
+      hosts: record.changed_hosts ?? desired.hosts.map(({ address }) => address),
+    }));
   return [...records, ...openRecords].sort(newestFirst);
 }
 
-export const runsOfChosenHosts = (runs: readonly StoredRecord[], request: RunRequest): StoredRecord[] =>
+export const runsOfChosenHosts = (
+  runs: readonly StoredRecord[],
+  request: RunRequest,
+): StoredRecord[] =>
   runs
-    .map(run => ({ ...run, hosts: run.hosts.filter(address => requestIncludesHost(request, address)) }))
+    .map(run => ({
+      ...run,
+      hosts: run.hosts.filter(address => requestIncludesHost(request, address)),
+    }))
     .filter(run => run.hosts.length > 0);
 
 /** Returns each run once, newest first. A machine that does not answer is added to `machines.unreached`. */
@@ -163,7 +205,9 @@ export async function readRecordsOfHosts(
   hosts: readonly CompiledHost[],
 ): Promise<StoredRecord[]> {
   const runsByKey = new Map<string, StoredRecord>();
-  const reachedHosts = hosts.filter(({ address, maintenance }) => !maintenance && !machines.unreached.has(address));
+  const reachedHosts = hosts.filter(
+    ({ address, maintenance }) => !maintenance && !machines.unreached.has(address),
+  );
   for (const host of reachedHosts) {
     const records = await readAuditRecords(machines, host).catch(error => {
       machines.connections.failed(host.address, error);
@@ -184,7 +228,10 @@ function withCopy(run: StoredRecord | undefined, copy: AuditRecord, address: str
   if (run === undefined) return { ...copy, hosts: [address] };
 
   const newSteps = copy.steps.filter(
-    step => !run.steps.some(knownStep => knownStep.title === step.title && knownStep.outcome === step.outcome),
+    step =>
+      !run.steps.some(
+        knownStep => knownStep.title === step.title && knownStep.outcome === step.outcome,
+      ),
   );
   return {
     ...run,
@@ -194,10 +241,14 @@ function withCopy(run: StoredRecord | undefined, copy: AuditRecord, address: str
   };
 }
 
-const newestFirst = (a: AuditRecord, b: AuditRecord): number => Date.parse(b.started) - Date.parse(a.started);
+const newestFirst = (a: AuditRecord, b: AuditRecord): number =>
+  Date.parse(b.started) - Date.parse(a.started);
 
 /** Returns the records on one machine, newest first. @throws DeployError if it does not answer */
-export async function readAuditRecords(machines: ClusterMachines, host: CompiledHost): Promise<AuditRecord[]> {
+export async function readAuditRecords(
+  machines: ClusterMachines,
+  host: CompiledHost,
+): Promise<AuditRecord[]> {
   const { stdout } = await machines.connections.exec(host, readAuditRecordsCommand(host));
   return splitAuditRecords(stdout).flatMap(parseRecord).sort(newestFirst);
 }
@@ -206,7 +257,8 @@ export async function readAuditRecords(machines: ClusterMachines, host: Compiled
 function parseRecord(text: string): AuditRecord[] {
   try {
     const record = JSON.parse(text);
-    const isAuditRecord = record?.format === 1 && Date.parse(record.started) > 0 && Array.isArray(record.steps);
+    const isAuditRecord =
+      record?.format === 1 && Date.parse(record.started) > 0 && Array.isArray(record.steps);
 
     if (!isAuditRecord) return [];
 

@@ -3,7 +3,11 @@ import { nullOnDeployError } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 import { type RunEnding, RunTracker, scopeOfRequest } from '../../planner/plan/run-tracker.ts';
-import { abandonedRunWarning, isRunAlive, openRunsOf } from '../../planner/verify/unfinished-runs.ts';
+import {
+  abandonedRunWarning,
+  isRunAlive,
+  openRunsOf,
+} from '../../planner/verify/unfinished-runs.ts';
 import type { OpenRuns, RunOrigin } from '../../planner/world/runs/open-runs.ts';
 import { takesOverFrom } from '../../planner/world/runs/succession.ts';
 import type { Step } from '../../planner/world/step.ts';
@@ -35,7 +39,12 @@ export class OpenRunRecorder {
   readonly #hosts: readonly CompiledHost[];
   #announcedWave: { readonly steps: readonly Step[]; readonly world: World } | null = null;
 
-  private constructor(options: RunOptions, machines: ClusterMachines, world: World, tracker: RunTracker) {
+  private constructor(
+    options: RunOptions,
+    machines: ClusterMachines,
+    world: World,
+    tracker: RunTracker,
+  ) {
     this.#options = options;
     this.#machines = machines;
     this.#tracker = tracker;
@@ -46,7 +55,11 @@ export class OpenRunRecorder {
   static async create(
     options: RunOptions,
     machines: ClusterMachines,
-    { world, plan, report }: { readonly world: World; readonly plan: Plan; readonly report: RunReport },
+    {
+      world,
+      plan,
+      report,
+    }: { readonly world: World; readonly plan: Plan; readonly report: RunReport },
   ): Promise<OpenRunRecorder> {
     const { desired, request, mode, provenance, reason, authorization, secrets } = options;
     const subject = await subjectOfRun(options);
@@ -56,7 +69,10 @@ export class OpenRunRecorder {
       started: report.started,
       plan_digest: plan.digest,
       ...(authorization !== undefined && { authorization }),
-      ...redactData({ ...(reason ? { why: reason } : {}), ...(subject ? { subject } : {}) }, secrets),
+      ...redactData(
+        { ...(reason ? { why: reason } : {}), ...(subject ? { subject } : {}) },
+        secrets,
+      ),
       ...(report.headline ? { headline: report.headline } : {}),
     };
 
@@ -99,15 +115,25 @@ export class OpenRunRecorder {
   }
 
   /** Returns the list as the run leaves it, and warnings. The killed runs that it closes go into the history. */
-  async end(ending: RunEnding): Promise<{ readonly list: OpenRuns; readonly notes: readonly string[] }> {
+  async end(
+    ending: RunEnding,
+  ): Promise<{ readonly list: OpenRuns; readonly notes: readonly string[] }> {
     const { desired, signal } = this.#options;
     const { connections, lockedHosts } = this.#machines;
     const list = this.#tracker.end(ending, now());
 
-    const keepers = this.#hosts.filter(({ address, fe }) => fe !== null && lockedHosts.has(address));
+    const keepers = this.#hosts.filter(
+      ({ address, fe }) => fe !== null && lockedHosts.has(address),
+    );
     const keeping = this.#tracker.closedRuns
       .filter(({ has_ended }) => has_ended !== true)
-      .map(run => keepTaskRecord(connections, keepers, recordOfOpenRun(desired.cluster.cluster, run, 'stopped')));
+      .map(run =>
+        keepTaskRecord(
+          connections,
+          keepers,
+          recordOfOpenRun(desired.cluster.cluster, run, 'stopped'),
+        ),
+      );
     const failedAddresses = Promise.all(keeping).then(addresses => [...new Set(addresses.flat())]);
     const notes = await awaitRecord(failedAddresses, signal);
 
@@ -122,7 +148,8 @@ export class OpenRunRecorder {
       ({ address, fe }) => lockedHosts.has(address) && (fe !== null || addresses.includes(address)),
     );
     const text = `${JSON.stringify(list)}\n`;
-    const write = async (host: CompiledHost) => (await this.#machines.open(host)).writeOpenRuns(text);
+    const write = async (host: CompiledHost) =>
+      (await this.#machines.open(host)).writeOpenRuns(text);
     await Promise.all(hosts.map(host => nullOnDeployError(write(host))));
   }
 }

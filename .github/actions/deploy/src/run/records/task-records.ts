@@ -24,7 +24,8 @@ export async function keepTaskRecord(
   const name = `${record.started.replaceAll(/[-:.]/g, '')}-${id}`;
   const file = { kind: record.mode, name, text: `${JSON.stringify(record)}\n`, onNewMachine };
 
-  const write = async (host: CompiledHost) => writeTaskRecord(connections.reached(host.address), host, file);
+  const write = async (host: CompiledHost) =>
+    writeTaskRecord(connections.reached(host.address), host, file);
   const written = await Promise.all(hosts.map(host => nullOnDeployError(write(host))));
   return hosts.flatMap(({ address }, index) => (written[index] === true ? [] : address));
 }

@@ -16,7 +16,8 @@ export function unfinishedRemovals(
 
     const containers = findReachedMachine(world.hosts, address)?.containers;
     const mayHaveTools =
-      containers === undefined || containers.some(({ service }) => isProxyOrMonitoringService(service));
+      containers === undefined ||
+      containers.some(({ service }) => isProxyOrMonitoringService(service));
     return mayHaveTools ? address : [];
   });
 

@@ -51,11 +51,22 @@ export class RunningJobWaiter {
    * Waits for running jobs that these steps would disturb. Returns true if it has waited, so that the caller observes
    * the cluster again. Returns a problem if the steps must not start.
    */
-  readonly waitBeforeSteps = async (steps: readonly Step[], view: ClusterView): Promise<boolean | Problem> => {
-    const { readRunningJobs, onProgress, signal, waitLimitMs, mayInterruptJobs, pollMs = 2000 } = this.#options;
+  readonly waitBeforeSteps = async (
+    steps: readonly Step[],
+    view: ClusterView,
+  ): Promise<boolean | Problem> => {
+    const {
+      readRunningJobs,
+      onProgress,
+      signal,
+      waitLimitMs,
+      mayInterruptJobs,
+      pollMs = 2000,
+    } = this.#options;
     const leader = view.rows?.leader ?? null;
     // No job can end while a recovery holds the writes back.
-    if (leader === null || view.request.intent === 'recover' || !disturbsJobs(steps, view)) return false;
+    if (leader === null || view.request.intent === 'recover' || !disturbsJobs(steps, view))
+      return false;
 
     let jobs = await readRunningJobs(leader);
     if (areKnownToBeNone(jobs)) {
@@ -71,8 +82,16 @@ export class RunningJobWaiter {
     }
 
     const remainingAfterRoundMs = Math.max(0, this.#remainingWaitMs - ROUND_MS);
-    while (!areKnownToBeNone(jobs) && this.#remainingWaitMs > remainingAfterRoundMs && !signal.aborted) {
-      onProgress({ host: null, service: null, activity: `waiting until these have finished: ${jobListText(jobs)}` });
+    while (
+      !areKnownToBeNone(jobs) &&
+      this.#remainingWaitMs > remainingAfterRoundMs &&
+      !signal.aborted
+    ) {
+      onProgress({
+        host: null,
+        service: null,
+        activity: `waiting until these have finished: ${jobListText(jobs)}`,
+      });
       const pollStartMs = performance.now();
       await sleep(Math.min(pollMs, this.#remainingWaitMs));
       jobs = await readRunningJobs(leader);
@@ -124,7 +143,8 @@ export async function waitBeforeScheduledRollout(
   return waiter.waitBeforeSteps(steps, readOnlyView(desired.cluster, world));
 }
 
-const areKnownToBeNone = (jobs: KnownOrUnknown<RunningJobs>): boolean => jobs.known && jobs.value.size === 0;
+const areKnownToBeNone = (jobs: KnownOrUnknown<RunningJobs>): boolean =>
+  jobs.known && jobs.value.size === 0;
 
 const jobListText = (jobs: KnownOrUnknown<RunningJobs>): string =>
   jobs.known
@@ -136,5 +156,7 @@ function disturbsJobs(steps: readonly Step[], view: ClusterView): boolean {
   const stops = stoppedNodes(steps.flatMap(step => step.operations));
   const backends = allBackends(view).filter(node => !holdsNoTablets(node));
   const leaders = allFrontends(view).filter(node => node.host.address === view.rows?.leader);
-  return [...backends, ...leaders].some(node => stops.has(node.key) && node.row !== null && !isDown(node));
+  return [...backends, ...leaders].some(
+    node => stops.has(node.key) && node.row !== null && !isDown(node),
+  );
 }

@@ -26,7 +26,10 @@ export class PollSchedule {
     if (this.#wait?.reason !== reason) this.#wait = { reason, beganAtMs: nowMs };
 
     const mostMs = Math.min(PAUSE.mostMs, PAUSE.shareOfLimit * limit_seconds * 1000);
-    return Math.max(PAUSE.leastMs, Math.min(mostMs, PAUSE.shareOfWait * (nowMs - this.#wait.beganAtMs)));
+    return Math.max(
+      PAUSE.leastMs,
+      Math.min(mostMs, PAUSE.shareOfWait * (nowMs - this.#wait.beganAtMs)),
+    );
   }
 
   /** Returns what the next poll of this wait asks for. */
@@ -56,7 +59,11 @@ export class PollSchedule {
     this.#wait = null;
   }
 
-  #machinesDue({ hosts_to_observe }: Wait, { world }: ClusterView, nowMs: number): ObservationScope['machines'] {
+  #machinesDue(
+    { hosts_to_observe }: Wait,
+    { world }: ClusterView,
+    nowMs: number,
+  ): ObservationScope['machines'] {
     if (nowMs - this.#askedMachinesAtMs < MACHINE_POLL_MS) return [];
 
     this.#askedMachinesAtMs = nowMs;
@@ -73,7 +80,8 @@ export const onlyTogglesRepair = (decision: PlannerDecision): boolean =>
 
 const hostsOf = (steps: readonly Step[]): string[] =>
   steps.flatMap(
-    ({ host, operations }) => host ?? operations.flatMap(operation => (operation.kind === 'sql' ? [] : operation.host)),
+    ({ host, operations }) =>
+      host ?? operations.flatMap(operation => (operation.kind === 'sql' ? [] : operation.host)),
   );
 
 /** Returns the scope of a whole observation after these steps. */
@@ -97,7 +105,10 @@ export function scopeAfterSteps(steps: readonly Step[]): ObservationScope {
   if (steps.some(({ action }) => action === 'replicate'))
     return { ...everythingAfter(steps), replicas: 'read', hasRaisedReplicas: true };
 
-  return { ...everythingAfter(steps), ...(stoppedNodes(operations).size > 0 && { poll: ['rows'] }) };
+  return {
+    ...everythingAfter(steps),
+    ...(stoppedNodes(operations).size > 0 && { poll: ['rows'] }),
+  };
 }
 
 /**

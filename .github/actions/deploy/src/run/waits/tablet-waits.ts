@@ -2,7 +2,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import type { Problem } from '../../base/error.ts';
 import { countBackendsAcceptingTablets } from '../../planner/world/cluster-model.ts';
-import { buildView, type ClusterView, initialRunProgress, isComputeNode } from '../../planner/world/cluster-view.ts';
+import {
+  buildView,
+  type ClusterView,
+  initialRunProgress,
+  isComputeNode,
+} from '../../planner/world/cluster-view.ts';
 import { type ReplicaMap, tablesOfGroups } from '../../planner/world/replicas/replica-map.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
 import type { World } from '../../planner/world/world.ts';
@@ -14,7 +19,8 @@ const TABLES_SHOWN = 2;
 export class UnhealthyTabletMonitor {
   readonly #readCloneError: (leader: string) => Promise<string | null>;
   readonly #describeEveryMs: number;
-  #last: { readonly atMs: number; readonly map: ReplicaMap; readonly description: string } | null = null;
+  #last: { readonly atMs: number; readonly map: ReplicaMap; readonly description: string } | null =
+    null;
 
   /**
    * @param readCloneError returns why StarRocks does not copy tablets, in its own words; null if it does not say
@@ -32,7 +38,8 @@ export class UnhealthyTabletMonitor {
     const atMs = performance.now();
     const map = replicas.value;
     const last = this.#last;
-    const isStillFresh = last !== null && (last.map === map || atMs - last.atMs < this.#describeEveryMs);
+    const isStillFresh =
+      last !== null && (last.map === map || atMs - last.atMs < this.#describeEveryMs);
     if (isStillFresh) return last.description;
 
     this.#last = { atMs, map, description: lagText(map, last?.map.versions_behind_by_table ?? {}) };
@@ -66,7 +73,10 @@ function lagText(
   });
 
   const lacking = tablesOfGroups(unhealthy).filter(table => !(table in versions_behind_by_table));
-  return abbreviateList([...lagging, ...lacking.map(table => `${table} waits for new replicas`)], TABLES_SHOWN);
+  return abbreviateList(
+    [...lagging, ...lacking.map(table => `${table} waits for new replicas`)],
+    TABLES_SHOWN,
+  );
 }
 
 function trendOfLag(lag: number, earlierLag: number): string {
@@ -74,7 +84,8 @@ function trendOfLag(lag: number, earlierLag: number): string {
   return lag > earlierLag ? 'growing' : 'unchanged';
 }
 
-interface RepairWaitOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal' | 'tabletDetails'> {
+interface RepairWaitOptions
+  extends Pick<ConvergeOptions, 'onProgress' | 'signal' | 'tabletDetails'> {
   readonly steps: readonly Step[];
   readonly observe: (before: World, replicas: 'read' | 'poll') => Promise<World>;
   /** If StarRocks repairs no tablet for this long, the remaining ones count as permanently unhealthy. */
@@ -87,11 +98,24 @@ interface RepairWaitOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal
  * run would otherwise treat the tablets that still lack a replica as permanently unhealthy.
  * @returns the world after the wait
  */
-export async function waitForTabletRepairs(view: ClusterView, options: RepairWaitOptions): Promise<World> {
-  const { steps, observe, onProgress, signal, tabletDetails, noRepairLimitMs = 60_000, pollMs = 2000 } = options;
+export async function waitForTabletRepairs(
+  view: ClusterView,
+  options: RepairWaitOptions,
+): Promise<World> {
+  const {
+    steps,
+    observe,
+    onProgress,
+    signal,
+    tabletDetails,
+    noRepairLimitMs = 60_000,
+    pollMs = 2000,
+  } = options;
 
   const stops = stoppedNodes(steps.flatMap(step => step.operations));
-  const stopsBackendWithTablets = view.backends.some(node => stops.has(node.key) && !isComputeNode(node));
+  const stopsBackendWithTablets = view.backends.some(
+    node => stops.has(node.key) && !isComputeNode(node),
+  );
   if (!stopsBackendWithTablets) return view.world;
 
   let { world } = view;
@@ -99,7 +123,11 @@ export async function waitForTabletRepairs(view: ClusterView, options: RepairWai
   // Measure progress against the lowest count so far, because loads make tablets unhealthy for a moment.
   let fewestTablets = tabletsLeft;
   let lastRepairAtMs = performance.now();
-  while (tabletsLeft > 0 && performance.now() - lastRepairAtMs < noRepairLimitMs && !signal.aborted) {
+  while (
+    tabletsLeft > 0 &&
+    performance.now() - lastRepairAtMs < noRepairLimitMs &&
+    !signal.aborted
+  ) {
     const lag = tabletDetails?.describe(world) ?? '';
     onProgress({
       host: null,
@@ -109,7 +137,9 @@ export async function waitForTabletRepairs(view: ClusterView, options: RepairWai
 
     await sleep(pollMs);
     world = await observe(world, 'poll');
-    tabletsLeft = countRepairableTablets(buildView({ ...view, world, progress: initialRunProgress(world) }));
+    tabletsLeft = countRepairableTablets(
+      buildView({ ...view, world, progress: initialRunProgress(world) }),
+    );
 
     if (tabletsLeft < fewestTablets) lastRepairAtMs = performance.now();
     fewestTablets = Math.min(fewestTablets, tabletsLeft);
@@ -123,7 +153,9 @@ export async function waitForTabletRepairs(view: ClusterView, options: RepairWai
 function countRepairableTablets({ desired, progress, rows, frontends }: ClusterView): number {
   // Tablet repair is switched off during an upgrade or downgrade. An unhealthy-tablet count that is saved on an FE's
   // machine shows that one is in progress.
-  const isRepairOff = frontends.some(node => node.machine?.fe.state.unhealthy_tablets_before !== undefined);
+  const isRepairOff = frontends.some(
+    node => node.machine?.fe.state.unhealthy_tablets_before !== undefined,
+  );
   const lacksBackends =
     countBackendsAcceptingTablets(rows?.backends ?? []) < desired.default_replication_num ||
     (progress.initially_dead_backend_ids?.size ?? 0) > 0;

@@ -14,11 +14,14 @@ export function trackProgress(view: ProgressView): ProgressCallback {
 
   return ({ host, service, activity }) => {
     const name = host ?? 'cluster';
-    const endsOtherWaits = activity?.startsWith(WAITING_PREFIX) === true || (host === null && activity === null);
+    const endsOtherWaits =
+      activity?.startsWith(WAITING_PREFIX) === true || (host === null && activity === null);
     if (endsOtherWaits) {
       for (const [otherName, { activity: otherActivity }] of [...activitiesByName]) {
         const isOtherWait =
-          otherName !== name && otherActivity !== activity && otherActivity.startsWith(WAITING_PREFIX);
+          otherName !== name &&
+          otherActivity !== activity &&
+          otherActivity.startsWith(WAITING_PREFIX);
         if (isOtherWait) endActivity(otherName, null);
       }
     }

@@ -50,7 +50,11 @@ const fetchLog = (
   fleet: Pick<FleetOperations, 'logs'>,
   { host, service, answersRequests }: ClusterNode,
 ): Promise<string> =>
-  fleet.logs(host.address, service.name, answersRequests === true ? LOG_LINES_OF_ANSWERING_NODE : LOG_LINES);
+  fleet.logs(
+    host.address,
+    service.name,
+    answersRequests === true ? LOG_LINES_OF_ANSWERING_NODE : LOG_LINES,
+  );
 
 /** A container must restart at least this often before its node counts as being in a crash loop. */
 const MIN_RESTARTS = 3;
@@ -100,7 +104,8 @@ export class CrashLoopDetector {
     }
 
     const exitCount = container.restarts - firstReading.restarts;
-    const hasLastedLongEnough = now - firstReading.readAtMs >= limitSeconds * 1000 * MIN_SHARE_OF_TIMEOUT;
+    const hasLastedLongEnough =
+      now - firstReading.readAtMs >= limitSeconds * 1000 * MIN_SHARE_OF_TIMEOUT;
     return exitCount >= MIN_RESTARTS && hasLastedLongEnough ? exitCount : 0;
   }
 }
@@ -124,10 +129,17 @@ export class RefusedMetadataDetector {
       if (await this.#hasRefused(fleet, node)) refusing.push(node);
 
     const [node] = refusing;
-    if (node === undefined || (view.rows === null && canElectLeaderWithout(view, refusing))) return null;
+    if (node === undefined || (view.rows === null && canElectLeaderWithout(view, refusing)))
+      return null;
 
     const message = `${node.key} has refused its metadata, so this run does not wait for it.`;
-    return { node, problem: { ...planProblem('E_NOT_READY', node.host.address, message, DIAGNOSE), step: 'wait' } };
+    return {
+      node,
+      problem: {
+        ...planProblem('E_NOT_READY', node.host.address, message, DIAGNOSE),
+        step: 'wait',
+      },
+    };
   }
 
   async #hasRefused(fleet: Pick<FleetOperations, 'logs'>, node: FeNode): Promise<boolean> {
@@ -148,7 +160,8 @@ export class RefusedMetadataDetector {
 }
 
 function crashLoopProblem({ key, host, container }: ClusterNode, exitCount: number): Refusal {
-  const lastExit = container?.exit === undefined ? '' : `, the last time with exit code ${container.exit.code}`;
+  const lastExit =
+    container?.exit === undefined ? '' : `, the last time with exit code ${container.exit.code}`;
   return {
     code: 'E_NOT_READY',
     host: host.address,
@@ -171,11 +184,15 @@ export const nodesBeingWaitedFor = (
 ): ClusterNode[] =>
   [...view.frontends, ...view.backends].filter(
     node =>
-      hosts_to_observe.includes(node.host.address) && (service === null || node.service.kind === nodeKindOf(service)),
+      hosts_to_observe.includes(node.host.address) &&
+      (service === null || node.service.kind === nodeKindOf(service)),
   );
 
 /** Whether a wait is for the service of this step. A step without a service concerns its whole machine. */
-export const isWaitForStep = (wait: Extract<PlannerDecision, { kind: 'wait' }>, { host, service }: Step): boolean =>
+export const isWaitForStep = (
+  wait: Extract<PlannerDecision, { kind: 'wait' }>,
+  { host, service }: Step,
+): boolean =>
   host !== null &&
   wait.hosts_to_observe.includes(host) &&
   (wait.service === null || service === null || nodeKindOf(service) === nodeKindOf(wait.service));
@@ -193,16 +210,28 @@ export async function addNodeDiagnosisToProblem(
   const detail: string[] = [];
   const causes: Advice[] = [];
   for (const node of nodes.slice(0, MAX_NODES_SHOWN)) {
-    const row = node.row === null ? 'no row' : `Alive=${node.row.alive} ${node.row.err_msg}`.trimEnd();
-    const state = node.container === null ? 'no container' : `${node.container.state}, ${node.container.health}`;
+    const row =
+      node.row === null ? 'no row' : `Alive=${node.row.alive} ${node.row.err_msg}`.trimEnd();
+    const state =
+      node.container === null
+        ? 'no container'
+        : `${node.container.state}, ${node.container.health}`;
 
     const log = await fetchLog(fleet, node).catch(() => '');
     const diagnosis = diagnoseFromLog(view, node, log);
     if (diagnosis !== null)
-      causes.push(anyOf(`${node.key}: ${diagnosis.cause}`, adviceAt(node.host.address, adviceOfDiagnosis(diagnosis))));
+      causes.push(
+        anyOf(
+          `${node.key}: ${diagnosis.cause}`,
+          adviceAt(node.host.address, adviceOfDiagnosis(diagnosis)),
+        ),
+      );
 
     const lines = logExcerpt(log);
-    detail.push(`${node.key}: ${row}; container ${state}${lines.length > 0 ? LOG_EXCERPT_MARKER : ''}`, ...lines);
+    detail.push(
+      `${node.key}: ${row}; container ${state}${lines.length > 0 ? LOG_EXCERPT_MARKER : ''}`,
+      ...lines,
+    );
   }
 
   const clusterFailure = view.world.cluster.known ? '' : ` ${view.world.cluster.reason}.`;
@@ -211,7 +240,10 @@ export async function addNodeDiagnosisToProblem(
 }
 
 /** A cause from a log replaces the advice of a timeout. Adds the wait's own way on again, which any cause leaves open. */
-export const withAdviceOfWait = (problem: Problem, { advice }: Extract<PlannerDecision, { kind: 'wait' }>): Problem =>
+export const withAdviceOfWait = (
+  problem: Problem,
+  { advice }: Extract<PlannerDecision, { kind: 'wait' }>,
+): Problem =>
   advice === undefined || problem.hint?.includes(advice.hint) === true
     ? problem
     : { ...problem, hint: anyOf(problem.hint ?? null, advice).hint };

@@ -20,14 +20,22 @@ import { approvalForPlan, unapprovedSteps } from '../../planner/plan/approval.ts
 import { rolloutDangers } from '../../planner/review/headline.ts';
 import { requestIncludesHost, requestIncludesService } from '../../planner/world/cluster-view.ts';
 import { planProblem } from '../../planner/world/refusal.ts';
-import { failuresAmongPostponedChanges, type PostponedChange, RESTART_ACTIONS } from '../../planner/world/step.ts';
+import {
+  failuresAmongPostponedChanges,
+  type PostponedChange,
+  RESTART_ACTIONS,
+} from '../../planner/world/step.ts';
 import { isClusterLocked, type World } from '../../planner/world/world.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import { isUnreachedHostProblem } from '../../report/verdict.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod } from '../cancellation.ts';
 import { unapprovedStepsProblem } from '../inputs/approval.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
-import { approvableSecrets, checkSecretsAreApproved, compareSecrets } from '../plan/secret-changes.ts';
+import {
+  approvableSecrets,
+  checkSecretsAreApproved,
+  compareSecrets,
+} from '../plan/secret-changes.ts';
 import { type RunOptions, type RunSecrets, type RunState, updateRunState } from '../run-state.ts';
 import { readApprovalRecord, readSavedApproval, writeWindowRecord } from './window-record.ts';
 
@@ -37,9 +45,11 @@ interface Run {
   readonly state: RunState;
 }
 
-const changesCluster = ({ mode, dryRun }: RunOptions): boolean => VERB_DESCRIPTIONS[mode].kind === 'change' && !dryRun;
+const changesCluster = ({ mode, dryRun }: RunOptions): boolean =>
+  VERB_DESCRIPTIONS[mode].kind === 'change' && !dryRun;
 
-const hasBegun = ({ records }: RunState): boolean => records.some(({ outcome }) => outcome !== 'not-begun');
+const hasBegun = ({ records }: RunState): boolean =>
+  records.some(({ outcome }) => outcome !== 'not-begun');
 
 /** Whether this is a person's deploy of the whole cluster, or its plan. Only such a deploy approves steps. */
 const mayApprove = ({ mode, request, windowUse }: RunOptions): boolean =>
@@ -61,7 +71,8 @@ export async function settleRestartWindow(run: Run): Promise<void> {
   const isPlanOpen = !changesCluster(options) && state.plan?.problems.length === 0;
   const work = findWaitingWork(cluster, isPlanOpen ? (state.plan?.worldAfter ?? world) : world);
   const secrets = work === null ? null : await secretsInWindow(run, work);
-  if (work !== null && secrets !== null && mayApprove(options)) offerForApproval(run, work, secrets);
+  if (work !== null && secrets !== null && mayApprove(options))
+    offerForApproval(run, work, secrets);
 
   const ending = changesCluster(options) ? endingOf(run, secrets) : null;
   if (ending?.kind === 'approves' && work !== null && secrets !== null) {
@@ -86,7 +97,10 @@ export async function settleRestartWindow(run: Run): Promise<void> {
   );
 }
 
-async function readOrUnread({ options, machines }: Run, { window }: WaitingWork): Promise<DueFacts['saved']> {
+async function readOrUnread(
+  { options, machines }: Run,
+  { window }: WaitingWork,
+): Promise<DueFacts['saved']> {
   if (window === FREEZE) return null;
   try {
     return await readSavedApproval(options, machines);
@@ -99,7 +113,8 @@ async function readOrUnread({ options, machines }: Run, { window }: WaitingWork)
 /** Returns null for a run that leaves the approval as it is. An unfinished run holds the schedule without its help. */
 function endingOf({ options, state }: Run, secrets: RunSecrets | null): EffectOnApproval | null {
   const { problems, postponed, findings, records, plan } = state;
-  if (options.mode === 'stop') return hasBegun(state) || plan?.problems.length === 0 ? { kind: 'ends' } : null;
+  if (options.mode === 'stop')
+    return hasBegun(state) || plan?.problems.length === 0 ? { kind: 'ends' } : null;
   if (options.mode !== 'deploy' || plan === null) return null;
 
   // A person may approve steps beside a machine that is away. A scheduled run has nobody to judge its trouble.
@@ -110,8 +125,12 @@ function endingOf({ options, state }: Run, secrets: RunSecrets | null): EffectOn
   const hasFailed = isScheduled ? hasTrouble : !problems.every(isUnreachedHostProblem);
   if (hasFailed) return hasBegun(state) ? { kind: 'ends' } : null;
 
-  if (mayApprove(options)) return { kind: 'approves', secrets: secrets === null ? [] : approvableSecrets(secrets) };
-  return { kind: 'keeps', hasUsedWindow: isScheduled && records.some(({ step }) => RESTART_ACTIONS.has(step.action)) };
+  if (mayApprove(options))
+    return { kind: 'approves', secrets: secrets === null ? [] : approvableSecrets(secrets) };
+  return {
+    kind: 'keeps',
+    hasUsedWindow: isScheduled && records.some(({ step }) => RESTART_ACTIONS.has(step.action)),
+  };
 }
 
 /** Saves the approval that follows from the run, and returns it. @throws DeployError E_NO_MAJORITY */
@@ -127,14 +146,23 @@ async function leaveApproval(
   const before = await readSavedApproval(options, machines);
   const isDraining = state.findings.some(({ kind }) => kind === 'draining');
   const desired = options.desired.cluster;
-  const after = approvalAfterRun(before, { desired, world, ending, work, isDraining, nowMs: Date.now() });
+  const after = approvalAfterRun(before, {
+    desired,
+    world,
+    ending,
+    work,
+    isDraining,
+    nowMs: Date.now(),
+  });
   if (after === before) return before;
 
   await writeWindowRecord(options, machines, after);
 
   const doneSteps = ending.kind === 'ends' ? [] : state.records.map(({ step }) => step);
   const settledPlaces = new Set([...(after?.approval.steps ?? []), ...doneSteps].map(placeKeyOf));
-  const ended = before?.approval.steps.filter(step => step.service !== null && !settledPlaces.has(placeKeyOf(step)));
+  const ended = before?.approval.steps.filter(
+    step => step.service !== null && !settledPlaces.has(placeKeyOf(step)),
+  );
   const nodeCount = new Set(ended?.map(placeKeyOf)).size;
   if (nodeCount > 0)
     updateRunState(state, {
@@ -155,7 +183,10 @@ export async function endApprovalBeforeStop(run: Run): Promise<void> {
 }
 
 /** A run that is cancelled before its first change leaves no open run, which would hold the schedule. */
-async function endApprovalAfterCancel({ options, machines, state }: Run, world: World): Promise<void> {
+async function endApprovalAfterCancel(
+  { options, machines, state }: Run,
+  world: World,
+): Promise<void> {
   const { cluster } = options.desired;
   if (!changesCluster(options)) return;
 
@@ -168,12 +199,16 @@ async function endApprovalAfterCancel({ options, machines, state }: Run, world: 
     );
 
   if (findWaitingWork(cluster, state.worldBefore ?? world) === null) return;
-  const needsDeploy = 'The steps that wait for the restart window are not approved now, and need a new deploy.';
+  const needsDeploy =
+    'The steps that wait for the restart window are not approved now, and need a new deploy.';
   updateRunState(state, { notes: [isHeld ? SCHEDULE_IS_HELD : needsDeploy] });
 }
 
 /** Returns how the steps of the window change secrets; null if no such step can be approved. */
-async function secretsInWindow({ options, machines }: Run, work: WaitingWork): Promise<RunSecrets | null> {
+async function secretsInWindow(
+  { options, machines }: Run,
+  work: WaitingWork,
+): Promise<RunSecrets | null> {
   const { window, planForNow, planForWindow } = work;
   if (window === FREEZE || stepsToApprove(planForWindow).length === 0) return null;
 
@@ -190,7 +225,9 @@ function offerForApproval(
   const { changed } = secrets.ofNodes;
   const notes = [
     ...rolloutDangers(cluster, planForNow.worldAfter, planForWindow.waves),
-    ...(changed.length === 0 ? [] : [`The restarts in the window change the secret in ${joinWithAnd(changed)}.`]),
+    ...(changed.length === 0
+      ? []
+      : [`The restarts in the window change the secret in ${joinWithAnd(changed)}.`]),
   ];
   updateRunState(state, {
     approvalForWindow: approvalForPlan(cluster, planForWindow, approvableSecrets(secrets)),
@@ -205,7 +242,10 @@ function offerForApproval(
 function showDue({ options, state }: Run, due: Due): void {
   const { mode, request } = options;
   const { kind, watchesDrift } = VERB_DESCRIPTIONS[mode];
-  const leavesSteps = state.postponed.some(isWaitForWindow) || hasBegun(state) || options.windowUse === 'only-waiting';
+  const leavesSteps =
+    state.postponed.some(isWaitForWindow) ||
+    hasBegun(state) ||
+    options.windowUse === 'only-waiting';
   const listsSteps = request.intent === 'converge' && leavesSteps;
 
   const others = state.postponed.filter(change => !isWaitForWindow(change));
@@ -217,23 +257,37 @@ function showDue({ options, state }: Run, due: Due): void {
 
   const { problems, postponed } = due.planForWindow;
   const waits = waitingChangesOf(due, watchesDrift ? 'drift check' : 'person').filter(isSelected);
-  const listed = listsSteps ? [...waits, ...[...problems, ...postponed].filter(isSelected).filter(isNew)] : [];
+  const listed = listsSteps
+    ? [...waits, ...[...problems, ...postponed].filter(isSelected).filter(isNew)]
+    : [];
   updateRunState(state, { due, ...(listed.length > 0 && { postponed: [...others, ...listed] }) });
 
   // A plan of the whole cluster is about to approve the steps, and a drift check gives them a code.
   const needsPerson = due.hindrance !== null && due.opening !== null;
-  const isPlanned = watchesDrift === true || (!changesCluster(options) && kind !== 'observe' && mayApprove(options));
+  const isPlanned =
+    watchesDrift === true ||
+    (!changesCluster(options) && kind !== 'observe' && mayApprove(options));
   if (needsPerson && !isPlanned) updateRunState(state, { notes: [dueSummary(due)] });
-  else if (!listsSteps || waits.length === 0) updateRunState(state, { advice: [...state.advice, dueSummary(due)] });
+  else if (!listsSteps || waits.length === 0)
+    updateRunState(state, { advice: [...state.advice, dueSummary(due)] });
 }
 
 /** Call this under the locks. A person may have cancelled a run, stopped a node or deployed since the scheduled run has begun. */
-export async function checkScheduleIsNotHeld({ options, machines, state }: Run): Promise<Problem | null> {
+export async function checkScheduleIsNotHeld({
+  options,
+  machines,
+  state,
+}: Run): Promise<Problem | null> {
   if (options.windowUse !== 'only-waiting' || state.world === null) return null;
 
   const unfinished = runThatHoldsSchedule(options.desired.cluster, state.world);
   if (unfinished !== undefined)
-    return planProblem('E_NOT_APPROVED', null, `${unfinished.statement} ${SCHEDULE_IS_HELD}`, unfinished);
+    return planProblem(
+      'E_NOT_APPROVED',
+      null,
+      `${unfinished.statement} ${SCHEDULE_IS_HELD}`,
+      unfinished,
+    );
 
   const record = await readApprovalRecord(options, machines);
   if (isDeepStrictEqual(record?.waiting_steps.approval, options.approval)) return null;
@@ -255,7 +309,11 @@ export async function checkWaitingStepsAreApproved(run: Run): Promise<Problem | 
   return work && secrets && checkWorkIsApproved(options, work, secrets);
 }
 
-function checkWorkIsApproved(options: RunOptions, { planForWindow }: WaitingWork, secrets: RunSecrets): Problem | null {
+function checkWorkIsApproved(
+  options: RunOptions,
+  { planForWindow }: WaitingWork,
+  secrets: RunSecrets,
+): Problem | null {
   const { approval, desired } = options;
   if (approval === null) return null;
 
@@ -266,7 +324,10 @@ function checkWorkIsApproved(options: RunOptions, { planForWindow }: WaitingWork
 }
 
 /** Lets the approval of a plan cover the steps that it leaves for the window. */
-export function withApprovalForWindow(report: RunReport, { approvalForWindow: later }: RunState): RunReport {
+export function withApprovalForWindow(
+  report: RunReport,
+  { approvalForWindow: later }: RunState,
+): RunReport {
   const { approval } = report;
   if (approval === null || later === undefined) return report;
 

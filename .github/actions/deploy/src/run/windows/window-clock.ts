@@ -25,10 +25,16 @@ const JOB_START_MINUTES = 5;
 
 /** Returns the window that holds for this run; undefined for a repair command, and for a person's override. */
 const windowOfRun = ({ desired, request, windowUse }: RunOptions): string | undefined =>
-  request.intent === 'converge' && windowUse !== 'ignore' ? desired.cluster.restart_window : undefined;
+  request.intent === 'converge' && windowUse !== 'ignore'
+    ? desired.cluster.restart_window
+    : undefined;
 
 /** Closes the window for the whole run, unless its rollout may begin now. */
-export function withWindowDecided(options: RunOptions, world: World, nowMs = Date.now()): RunOptions {
+export function withWindowDecided(
+  options: RunOptions,
+  world: World,
+  nowMs = Date.now(),
+): RunOptions {
   const window = windowOfRun(options);
   if (window === undefined) return options;
 
@@ -41,7 +47,12 @@ export function withWindowDecided(options: RunOptions, world: World, nowMs = Dat
   return { ...options, request: mayBegin ? request : withClosedWindow(request) };
 }
 
-function mayRolloutBegin(options: RunOptions, window: string, world: World, nowMs: number): boolean {
+function mayRolloutBegin(
+  options: RunOptions,
+  window: string,
+  world: World,
+  nowMs: number,
+): boolean {
   const { mode, desired, request, windowUse } = options;
 
   // A change is on time until its window has closed, so a command that checks the cluster always sets it apart.
@@ -50,7 +61,8 @@ function mayRolloutBegin(options: RunOptions, window: string, world: World, nowM
   if (opening === null || watchesDrift || kind === 'observe') return false;
 
   const plan = planInOpenWindow(desired.cluster, world, request);
-  const isOnSchedule = windowUse === 'only-waiting' && nowMs - opening.opensAtMs <= toleratedDelayMs(opening, plan);
+  const isOnSchedule =
+    windowUse === 'only-waiting' && nowMs - opening.opensAtMs <= toleratedDelayMs(opening, plan);
   const rolloutMs = expectedPlanSeconds(plan) * 1000;
   const chosen = openingForRollout(window, isOnSchedule ? opening.opensAtMs : nowMs, rolloutMs);
   return chosen !== null && chosen.opensAtMs <= nowMs;
@@ -65,7 +77,8 @@ function toleratedDelayMs({ opensAtMs, closesAtMs }: Opening, { waves }: Plan): 
   const changesRelease = waves.some(({ steps }) =>
     steps.some(({ action }) => action === 'upgrade' || action === 'downgrade'),
   );
-  const firstRunMinutes = minutesBetweenScheduledRuns((closesAtMs - opensAtMs) / 60_000) + JOB_START_MINUTES;
+  const firstRunMinutes =
+    minutesBetweenScheduledRuns((closesAtMs - opensAtMs) / 60_000) + JOB_START_MINUTES;
   return (changesRelease ? PUNCTUAL_RUN_MINUTES : firstRunMinutes) * 60_000;
 }
 

@@ -11,7 +11,11 @@ import type { SavedApproval } from '../../planner/due/due.ts';
 import { type Approval, desiredStateDigest } from '../../planner/plan/approval.ts';
 import { majority } from '../../planner/world/nodes/member-rows.ts';
 import { stepTitle } from '../../planner/world/step.ts';
-import { gitOutput, gitPathOfGeneratedFile, isCommitId } from '../../remote/repository/git-history.ts';
+import {
+  gitOutput,
+  gitPathOfGeneratedFile,
+  isCommitId,
+} from '../../remote/repository/git-history.ts';
 import { commandRecord } from '../../report/audit-record.ts';
 import type { AuditRecord } from '../../report/run-report.ts';
 import { isApproval } from '../inputs/approval.ts';
@@ -36,7 +40,10 @@ interface WindowRecord extends AuditRecord {
 
 export type ApprovalRecord = WindowRecord & { readonly waiting_steps: WaitingSteps };
 
-const waitingStepsOf = ({ opening: { opensAtMs, closesAtMs }, approval }: SavedApproval): WaitingSteps => ({
+const waitingStepsOf = ({
+  opening: { opensAtMs, closesAtMs },
+  approval,
+}: SavedApproval): WaitingSteps => ({
   format: 1,
   approval,
   opens: new Date(opensAtMs).toISOString(),
@@ -46,8 +53,13 @@ const waitingStepsOf = ({ opening: { opensAtMs, closesAtMs }, approval }: SavedA
 export const frontendHostsOf = ({ desired }: RunOptions): CompiledHost[] =>
   desired.cluster.hosts.filter(({ fe }) => fe !== null);
 
-const reachedFrontendHosts = (options: RunOptions, { unreached }: ClusterMachines): CompiledHost[] =>
-  frontendHostsOf(options).filter(({ address, maintenance }) => !maintenance && !unreached.has(address));
+const reachedFrontendHosts = (
+  options: RunOptions,
+  { unreached }: ClusterMachines,
+): CompiledHost[] =>
+  frontendHostsOf(options).filter(
+    ({ address, maintenance }) => !maintenance && !unreached.has(address),
+  );
 
 /** Writers and readers both need a majority, so that a reader meets the newest record. */
 function requireMajority(options: RunOptions, hostCount: number, doing: string): void {
@@ -77,7 +89,10 @@ export async function readApprovalRecord(
 }
 
 /** Returns the approval that is in force as the planner reads it; null if none is. @throws DeployError E_NO_MAJORITY */
-export async function readSavedApproval(options: RunOptions, machines: ClusterMachines): Promise<SavedApproval | null> {
+export async function readSavedApproval(
+  options: RunOptions,
+  machines: ClusterMachines,
+): Promise<SavedApproval | null> {
   const record = await readApprovalRecord(options, machines);
   if (record === null) return null;
 
@@ -87,7 +102,10 @@ export async function readSavedApproval(options: RunOptions, machines: ClusterMa
 }
 
 /** Whether the approval is for this checkout. A later commit that changes generated/ needs its own, even if it is reverted. */
-export async function isForThisCheckout(options: RunOptions, record: ApprovalRecord): Promise<boolean> {
+export async function isForThisCheckout(
+  options: RunOptions,
+  record: ApprovalRecord,
+): Promise<boolean> {
   const { commit, waiting_steps } = record;
   if (waiting_steps.approval.tree !== desiredStateDigest(options.desired.cluster)) return false;
   if (commit === null) return true;
@@ -96,7 +114,13 @@ export async function isForThisCheckout(options: RunOptions, record: ApprovalRec
   // A single later change is the approved one itself, which was committed or merged after its deploy.
   const { generatedFolder } = options;
   const range = [`${commit}..HEAD`, '--', gitPathOfGeneratedFile(generatedFolder, 'cluster.json')];
-  const changeCount = await gitOutput(generatedFolder, 'rev-list', '--count', '--first-parent', ...range);
+  const changeCount = await gitOutput(
+    generatedFolder,
+    'rev-list',
+    '--count',
+    '--first-parent',
+    ...range,
+  );
   return changeCount !== null && Number(changeCount) <= 1;
 }
 
@@ -118,12 +142,20 @@ export async function writeWindowRecord(
       outcome: steps === null ? 'done' : 'differs',
       started: now,
       ended: now,
-      steps: approved.map(step => ({ title: stepTitle(step), outcome: 'planned', started: null, ended: null })),
+      steps: approved.map(step => ({
+        title: stepTitle(step),
+        outcome: 'planned',
+        started: null,
+        ended: null,
+      })),
     },
     provenance,
   );
   const record: WindowRecord = {
-    ...redactData({ ...summary, why: reason, ...(authorization !== undefined && { authorization }) }, secrets),
+    ...redactData(
+      { ...summary, why: reason, ...(authorization !== undefined && { authorization }) },
+      secrets,
+    ),
     ...(provenance.uncommitted === true && { uncommitted: true }),
     headline: `leaves ${steps === null ? 'no step' : plural(approved.length, 'approved step')} for the restart window`,
     waiting_steps: steps,

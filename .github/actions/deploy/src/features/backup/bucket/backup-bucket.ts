@@ -104,7 +104,8 @@ export class BackupBucket {
    */
   async objects(folder: string): Promise<StoredObject[]> {
     const objects: StoredObject[] = [];
-    for await (const page of this.#client.objects(`${this.#clusterFolder}${folder}`)) objects.push(...page);
+    for await (const page of this.#client.objects(`${this.#clusterFolder}${folder}`))
+      objects.push(...page);
     return objects;
   }
 
@@ -117,7 +118,9 @@ export class BackupBucket {
     );
 
     // In a bucket that encrypts, no ETag is an MD5.
-    const keepsDigests = writtenObjects.some(({ name, etag }) => objectsByName.get(name)?.etag === etag);
+    const keepsDigests = writtenObjects.some(
+      ({ name, etag }) => objectsByName.get(name)?.etag === etag,
+    );
     for (const written of writtenObjects) {
       const hasOtherSize = objectsByName.get(written.name)?.size !== written.size;
       if (keepsDigests || hasOtherSize) objectsByName.set(written.name, written);
@@ -151,14 +154,18 @@ export class BackupBucket {
 
   async contents(): Promise<BucketContents> {
     const paths = new Set(await this.names(''));
-    const folders = [...new Set([...paths].map(path => path.replace(/\/.*/s, '')))].filter(isBackupName);
+    const folders = [...new Set([...paths].map(path => path.replace(/\/.*/s, '')))].filter(
+      isBackupName,
+    );
     const has = (folder: string, object: string): boolean => paths.has(`${folder}/${object}`);
     const holdsBackup = (folder: string): boolean => hasBackup(object => has(folder, object));
     const backupFolders = folders.filter(holdsBackup).toReversed();
 
     const reads = new Semaphore(PARALLEL_READS);
     const backups = await Promise.all(
-      backupFolders.map(folder => reads.run(() => this.#readBackup(folder, object => has(folder, object)))),
+      backupFolders.map(folder =>
+        reads.run(() => this.#readBackup(folder, object => has(folder, object))),
+      ),
     );
 
     return {
@@ -170,7 +177,9 @@ export class BackupBucket {
         const backup = backups[index];
         return backup?.name !== folder || isManifestLost(backup);
       }),
-      unfinishedFolders: folders.filter(folder => !holdsBackup(folder) && !has(folder, BACKUP_FILE_NAMES.deleted)),
+      unfinishedFolders: folders.filter(
+        folder => !holdsBackup(folder) && !has(folder, BACKUP_FILE_NAMES.deleted),
+      ),
     };
   }
 
@@ -179,7 +188,10 @@ export class BackupBucket {
    * @param hasObject whether the listing of the folder has this object
    * @returns null if the backup is gone by now, or a newer release has written it
    */
-  async #readBackup(folder: string, hasObject: (object: string) => boolean): Promise<Backup | null> {
+  async #readBackup(
+    folder: string,
+    hasObject: (object: string) => boolean,
+  ): Promise<Backup | null> {
     const { manifest, fault } = await this.manifestOf(folder);
     const damageMark = hasObject(BACKUP_FILE_NAMES.damaged)
       ? await this.find(`${folder}/${BACKUP_FILE_NAMES.damaged}`)
@@ -191,16 +203,24 @@ export class BackupBucket {
 
     // A manifest of 0.4.0 does not summarize the backup's definitions.
     const lacksSummary = manifest.gaps === undefined && hasObject(BACKUP_FILE_NAMES.catalog);
-    const summary = lacksSummary && summarizeDefinitions(manifest, await this.definitionsOf(manifest));
+    const summary =
+      lacksSummary && summarizeDefinitions(manifest, await this.definitionsOf(manifest));
 
-    return { ...manifest, ...summary, proven: hasObject(BACKUP_FILE_NAMES.proof), ...(damaged && { damaged }) };
+    return {
+      ...manifest,
+      ...summary,
+      proven: hasObject(BACKUP_FILE_NAMES.proof),
+      ...(damaged && { damaged }),
+    };
   }
 
   /**
    * Reads a backup's manifest, and compares it with the second copy that each backup keeps.
    * @returns the manifest, and in `fault` a clause for messages if it is missing or has changed
    */
-  async manifestOf(name: string): Promise<{ readonly manifest: BackupManifest | null; readonly fault: string | null }> {
+  async manifestOf(
+    name: string,
+  ): Promise<{ readonly manifest: BackupManifest | null; readonly fault: string | null }> {
     // Read the manifest before its copy. The copy is written last and deleted first, so a run that writes or deletes
     // the backup at this moment never makes the manifest look lost.
     const text = await this.find(`${name}/${BACKUP_FILE_NAMES.manifest}`);
@@ -211,7 +231,8 @@ export class BackupBucket {
     if (copy !== null && text !== textOfCopy) return { manifest: copy, fault };
 
     const manifest = parseBackupManifest(text ?? '');
-    if (manifest !== null || isManifestFromNewerRelease(text ?? textOfCopy ?? '')) return { manifest, fault: null };
+    if (manifest !== null || isManifestFromNewerRelease(text ?? textOfCopy ?? ''))
+      return { manifest, fault: null };
 
     // List the folder again before calling the manifest lost: another run may have deleted the backup meanwhile.
     const remainingPaths = await this.names(`${name}/`);
@@ -222,7 +243,10 @@ export class BackupBucket {
   }
 
   /** Reads a backup's users, grants, views and settings. If the bucket has lost them, they have that as their gap. */
-  async definitionsOf({ name, format }: Pick<BackupManifest, 'name' | 'format'>): Promise<SavedDefinitions> {
+  async definitionsOf({
+    name,
+    format,
+  }: Pick<BackupManifest, 'name' | 'format'>): Promise<SavedDefinitions> {
     const file = format === 1 ? BACKUP_FILE_NAMES.definitions : BACKUP_FILE_NAMES.catalog;
     return parseSavedDefinitions(format, await this.find(`${name}/${file}`));
   }
@@ -264,7 +288,8 @@ export class BackupBucket {
 
       const retired = parseBackupManifest((await this.find(recordPath)) ?? '');
       const snapshots = retired === null ? [] : snapshotNamesOf(retired);
-      for (const snapshot of snapshots) if (!neededSnapshots.has(snapshot)) await this.deleteSnapshot(snapshot);
+      for (const snapshot of snapshots)
+        if (!neededSnapshots.has(snapshot)) await this.deleteSnapshot(snapshot);
 
       // The record goes last, so that the next run finishes an interrupted deletion.
       await this.remove(...paths.filter(path => path.startsWith(folder) && path !== recordPath));
@@ -279,7 +304,9 @@ export class BackupBucket {
   async deleteSnapshot(snapshot: string): Promise<void> {
     for (const prefix of ['__info', '']) {
       for await (const page of this.snapshotObjects(snapshot, prefix))
-        await this.#client.delete(page.map(({ name }) => `${this.#snapshotPrefix}${snapshot}/${name}`));
+        await this.#client.delete(
+          page.map(({ name }) => `${this.#snapshotPrefix}${snapshot}/${name}`),
+        );
     }
   }
 }
@@ -289,7 +316,10 @@ export function summarizeDefinitions(
   backup: BackupManifest,
   saved: SavedDefinitions,
 ): Required<Pick<BackupManifest, 'gaps' | 'without_tables'>> {
-  const databasesWithTables = [...Object.keys(backup.databases), ...databasesWithoutSnapshot(backup, saved)];
+  const databasesWithTables = [
+    ...Object.keys(backup.databases),
+    ...databasesWithoutSnapshot(backup, saved),
+  ];
   return {
     gaps: saved.definitions.untold.map(({ what, why }) => ({ what, why })),
     without_tables: saved.definitions.databases.filter(name => !databasesWithTables.includes(name)),

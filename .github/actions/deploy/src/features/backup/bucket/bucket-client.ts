@@ -18,7 +18,10 @@ import {
   type StorageService,
   withStorageService,
 } from '../../../remote/starrocks/object-storage/object-storage.ts';
-import { limitOfRefusal, runnerLimitError } from '../../../remote/starrocks/object-storage/runner-limits.ts';
+import {
+  limitOfRefusal,
+  runnerLimitError,
+} from '../../../remote/starrocks/object-storage/runner-limits.ts';
 import {
   isTransientResponse,
   storageErrorCode,
@@ -76,7 +79,9 @@ export class BucketClient {
 
   /** Whether the bucket answered at a path-style address rather than at its own host name. */
   get isByPath(): boolean {
-    return this.#workingBaseUrl?.endsWith(`/${parseS3Location(this.#settings.location).bucket}`) === true;
+    return (
+      this.#workingBaseUrl?.endsWith(`/${parseS3Location(this.#settings.location).bucket}`) === true
+    );
   }
 
   async write(name: string, body: string | Buffer): Promise<void> {
@@ -90,7 +95,10 @@ export class BucketClient {
 
   /** @returns null if there is no such object */
   async find(name: string): Promise<Buffer | null> {
-    const answer = await this.#sendWithRetries({ method: 'GET', path: objectUrlPath(`${this.#keyPrefix}${name}`) });
+    const answer = await this.#sendWithRetries({
+      method: 'GET',
+      path: objectUrlPath(`${this.#keyPrefix}${name}`),
+    });
     if (answer.status === 404 && storageErrorCode(answer) !== 'NoSuchBucket') return null;
     if (answer.status >= 300) throw refusedError(`read ${name}`, answer);
     return answer.bytes;
@@ -115,7 +123,8 @@ export class BucketClient {
       const body = `<Delete><Quiet>true</Quiet>${objects.join('')}</Delete>`;
 
       const answer = await this.#sendWithRetries({ method: 'POST', path: '?delete=', body });
-      if (answer.status >= 300 || answer.body.includes('<Error>')) throw refusedError('delete old backups', answer);
+      if (answer.status >= 300 || answer.body.includes('<Error>'))
+        throw refusedError('delete old backups', answer);
     }
   }
 
@@ -145,7 +154,8 @@ export class BucketClient {
 
     // MinIO also lists a folder of a versioned bucket whose objects are all deleted.
     const foldersWithObjects: string[] = [];
-    for (const name of listedFolders) if (await this.#hasObject(`${namePrefix}${name}/`)) foldersWithObjects.push(name);
+    for (const name of listedFolders)
+      if (await this.#hasObject(`${namePrefix}${name}/`)) foldersWithObjects.push(name);
     return foldersWithObjects;
   }
 
@@ -156,7 +166,10 @@ export class BucketClient {
 
   async *#listPages(parameters: Readonly<Record<string, string>>): AsyncGenerator<string> {
     const fetchPage = (from?: Continuation['next']): Promise<StorageResponse> => {
-      const response = this.#sendWithRetries({ method: 'GET', path: listingQuery({ ...parameters, ...from }) });
+      const response = this.#sendWithRetries({
+        method: 'GET',
+        path: listingQuery({ ...parameters, ...from }),
+      });
       // Avoid an unhandled rejection: this page is fetched ahead, and the caller may stop without awaiting it.
       response.catch(() => undefined);
       return response;
@@ -185,7 +198,8 @@ export class BucketClient {
     for (const pauseMs of pausesMs) {
       await confirmChange();
       const answer = await this.#sendThroughMachines(request).catch(error => {
-        const mayBeTransient = hasAnswered && error instanceof DeployError && !(error instanceof AssumeRoleDeniedError);
+        const mayBeTransient =
+          hasAnswered && error instanceof DeployError && !(error instanceof AssumeRoleDeniedError);
         if (mayBeTransient) return null;
         throw error;
       });
@@ -207,7 +221,12 @@ export class BucketClient {
     let lastError: unknown = null;
     for (const route of machineRoutes()) {
       try {
-        const answer = await withStorageService(route, this.#settings, { key: 'backup', timeoutMs }, send);
+        const answer = await withStorageService(
+          route,
+          this.#settings,
+          { key: 'backup', timeoutMs },
+          send,
+        );
         if (answer !== null) return answer;
       } catch (error) {
         if (!(error instanceof DeployError) || error instanceof AssumeRoleDeniedError) throw error;
@@ -218,15 +237,22 @@ export class BucketClient {
   }
 
   /** Sends the request to each possible base URL of the bucket, and remembers the first URL that works. */
-  async #sendToBaseUrls(service: StorageService, { path, ...request }: Request): Promise<StorageResponse | null> {
-    const possibleUrls = bucketUrls(service.endpoint, parseS3Location(this.#settings.location).bucket);
+  async #sendToBaseUrls(
+    service: StorageService,
+    { path, ...request }: Request,
+  ): Promise<StorageResponse | null> {
+    const possibleUrls = bucketUrls(
+      service.endpoint,
+      parseS3Location(this.#settings.location).bucket,
+    );
     const keys = await this.#credentials.keys(service);
     const baseUrls = this.#workingBaseUrl === null ? possibleUrls : [this.#workingBaseUrl];
 
     let firstRefusal: StorageResponse | null = null;
     for (const baseUrl of baseUrls) {
       const response = service.send({ ...request, url: new URL(`${baseUrl}${path}`), keys });
-      const answer: StorageResponse | null = firstRefusal === null ? await response : await response.catch(() => null);
+      const answer: StorageResponse | null =
+        firstRefusal === null ? await response : await response.catch(() => null);
       if (answer !== null && answer.status < 300) {
         this.#workingBaseUrl = baseUrl;
         return answer;
@@ -258,4 +284,5 @@ const unreachableError = (location: string): DeployError =>
     hint: 'Start a machine of this cluster, or check its SSH server.',
   });
 
-const escapeXml = (name: string): string => name.replace(/[&<>]/g, sign => `&#${sign.charCodeAt(0)};`);
+const escapeXml = (name: string): string =>
+  name.replace(/[&<>]/g, sign => `&#${sign.charCodeAt(0)};`);

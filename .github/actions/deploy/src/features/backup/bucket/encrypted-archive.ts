@@ -85,13 +85,16 @@ export async function* downloadDecrypted(
   const salt = firstPart.subarray(SALTED.length, headerBytes);
   const encryptedParts = async function* () {
     yield firstPart.subarray(headerBytes);
-    for (let part = 1; part < parts; part++) yield await bucket.readBytes(partName(objectNamePrefix, part));
+    for (let part = 1; part < parts; part++)
+      yield await bucket.readBytes(partName(objectNamePrefix, part));
   };
 
   const decipher: Transform = createDecipheriv(CIPHER, ...keyAndVector(encryptionKey, salt));
   const plain = createGunzip();
   // Ignore the pipeline's rejection, because the same error is thrown by the loop over `plain` below.
-  pipeline(Readable.from(encryptedParts(), { highWaterMark: 1 }), decipher, plain).catch(() => undefined);
+  pipeline(Readable.from(encryptedParts(), { highWaterMark: 1 }), decipher, plain).catch(
+    () => undefined,
+  );
 
   const hash = createHash('sha256');
   try {

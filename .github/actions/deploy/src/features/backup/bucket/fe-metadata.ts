@@ -8,13 +8,20 @@ import {
 } from '../../../remote/machine/releases/metadata-image.ts';
 import { storageKeysOf } from '../../../remote/starrocks/object-storage/object-storage.ts';
 import type { VolumeSettings } from '../../../remote/starrocks/object-storage/storage-volume.ts';
-import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
+import {
+  bareStarRocksErrorText,
+  SqlFailure,
+} from '../../../remote/starrocks/session/sql-failure.ts';
 import type { ClusterMachines } from '../../../run/machines/cluster-machines.ts';
 import type { RunOptions } from '../../../run/run-state.ts';
 import { BACKUP_FILE_NAMES, type Backup, type SavedFeMetadata } from '../decide/manifest.ts';
 import { restoreError } from '../decide/restore-plan.ts';
 import { type BackupSql, resultOrSqlFailure } from '../starrocks/backup-sql.ts';
-import { BACKUP_INTERRUPTED_PROBLEM, type JobPollingSettings, waitForNextPoll } from '../starrocks/copy-database.ts';
+import {
+  BACKUP_INTERRUPTED_PROBLEM,
+  type JobPollingSettings,
+  waitForNextPoll,
+} from '../starrocks/copy-database.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 import { type ArchiveLocation, downloadDecrypted, uploadEncrypted } from './encrypted-archive.ts';
 
@@ -48,20 +55,33 @@ export class FeMetadataCopier {
    * can copy data meanwhile.
    * @returns a function that waits for the image and uploads it; it throws DeployError E_METADATA or E_STORAGE
    */
-  async beginUpload(backupName: string, polling: JobPollingSettings): Promise<() => Promise<SavedFeMetadata>> {
+  async beginUpload(
+    backupName: string,
+    polling: JobPollingSettings,
+  ): Promise<() => Promise<SavedFeMetadata>> {
     const { sql, hosts, machines } = this.#connections;
 
     // Remember the highest image number of all FEs; only a higher one counts as new. An FE that was down may fetch the
     // others' old image, which would look new if that FE were compared with itself.
-    const oldImageNumber = Math.max(...this.#frontends.map(({ address }) => imageOn(hosts[address])));
+    const oldImageNumber = Math.max(
+      ...this.#frontends.map(({ address }) => imageOn(hosts[address])),
+    );
     const answer = await resultOrSqlFailure(sql.query('ALTER SYSTEM CREATE IMAGE'));
 
     return async () => {
-      if (answer instanceof SqlFailure) throw metadataNotSavedError(bareStarRocksErrorText(answer.message));
+      if (answer instanceof SqlFailure)
+        throw metadataNotSavedError(bareStarRocksErrorText(answer.message));
       const { host, imageNumber } = await this.#waitForNewImage(oldImageNumber, polling);
 
-      this.#options.onProgress({ host: null, service: null, activity: 'copying the metadata of the FEs' });
-      const image = readMetadataImage({ host, connection: machines.connections.reached(host.address) }, imageNumber);
+      this.#options.onProgress({
+        host: null,
+        service: null,
+        activity: 'copying the metadata of the FEs',
+      });
+      const image = readMetadataImage(
+        { host, connection: machines.connections.reached(host.address) },
+        imageNumber,
+      );
       const archive = await uploadEncrypted(image, this.#location(backupName));
       return { host: host.address, image: imageNumber, ...archive };
     };
@@ -85,7 +105,10 @@ export class FeMetadataCopier {
       }
 
       if (performance.now() >= deadline)
-        throw metadataNotSavedError(`no FE has written a new image within ${timeoutSeconds} s`, CHECKPOINT_HINT);
+        throw metadataNotSavedError(
+          `no FE has written a new image within ${timeoutSeconds} s`,
+          CHECKPOINT_HINT,
+        );
 
       // Reconnect if no machine answered: SSH connections may have broken during the hours of the copy.
       if (!hasAnyAnswer) await this.#connections.connect();
@@ -105,13 +128,19 @@ export class FeMetadataCopier {
   } {
     const { hosts, machines } = this.#connections;
     if (metadata === undefined)
-      throw restoreError(`The backup ${name} has no metadata of the FEs.`, 'Name another with `--from`.');
+      throw restoreError(
+        `The backup ${name} has no metadata of the FEs.`,
+        'Name another with `--from`.',
+      );
 
     const reachedHosts = this.#frontends.filter(({ address }) => hosts[address]?.known === true);
     // Prefer the machine from which the image was taken, because the metadata has the identity of that machine's FE.
     const host = reachedHosts.find(({ address }) => address === metadata.host) ?? reachedHosts[0];
     if (host === undefined)
-      throw restoreError('No machine with an FE can be reached.', 'Start one, or check its SSH server.');
+      throw restoreError(
+        'No machine with an FE can be reached.',
+        'Start one, or check its SSH server.',
+      );
 
     const folder = restoredMetadataFolder(host, name);
     const download = async () => {
@@ -122,7 +151,11 @@ export class FeMetadataCopier {
       const machine = { host, connection: machines.connections.reached(host.address) };
       await writeMetadataImage(machine, folder, downloadDecrypted(metadata, this.#location(name)));
     };
-    return { destinationText: `${folder} on ${host.address}`, imageNumber: metadata.image, download };
+    return {
+      destinationText: `${folder} on ${host.address}`,
+      imageNumber: metadata.image,
+      download,
+    };
   }
 
   /**
@@ -135,11 +168,23 @@ export class FeMetadataCopier {
     if (encryptionKey === undefined)
       throw metadataNotSavedError('this run has no secret key of the bucket to encrypt it with');
 
-    return { bucket, objectNamePrefix: `${backupName}/${BACKUP_FILE_NAMES.metadata}`, encryptionKey };
+    return {
+      bucket,
+      objectNamePrefix: `${backupName}/${BACKUP_FILE_NAMES.metadata}`,
+      encryptionKey,
+    };
   }
 }
 
-const CHECKPOINT_HINT = 'Search fe.log of the FEs for "checkpoint". `timeouts.image` sets the limit.';
+const CHECKPOINT_HINT =
+  'Search fe.log of the FEs for "checkpoint". `timeouts.image` sets the limit.';
 
-const metadataNotSavedError = (why: string, hint = 'Fix that, and run the backup again.'): DeployError =>
-  new DeployError({ code: 'E_METADATA', message: `The metadata of the FEs is not in the backup: ${why}.`, hint });
+const metadataNotSavedError = (
+  why: string,
+  hint = 'Fix that, and run the backup again.',
+): DeployError =>
+  new DeployError({
+    code: 'E_METADATA',
+    message: `The metadata of the FEs is not in the backup: ${why}.`,
+    hint,
+  });

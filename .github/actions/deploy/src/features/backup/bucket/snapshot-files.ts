@@ -2,7 +2,12 @@ import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { DeployError } from '../../../base/error.ts';
 import { EMPTY_PARTITION_VERSION, type RowCounts } from '../decide/compare-table.ts';
-import type { BackupManifest, MissingOrChangedFiles, SnapshotFileList, StoredObject } from '../decide/manifest.ts';
+import type {
+  BackupManifest,
+  MissingOrChangedFiles,
+  SnapshotFileList,
+  StoredObject,
+} from '../decide/manifest.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 import { readSnapshotInfo, snapshotPartitionVersions } from './snapshot-info.ts';
 
@@ -45,7 +50,8 @@ async function* objectsInBucket(
 
 const UNORDERED_LISTING = {
   code: 'E_STORAGE',
-  message: 'The object storage does not list objects in the order of their names, so no backup can be checked there.',
+  message:
+    'The object storage does not list objects in the order of their names, so no backup can be checked there.',
   hint: 'Use an ordinary bucket. Directory buckets of S3 Express list in any order.',
 } as const;
 
@@ -108,7 +114,10 @@ async function* objectsInFileList(
 
     const packed = await bucket.findBytes(`${backupName}/${partName(snapshotName, index)}`);
     if (packed === null || sha256Of(packed) !== sha256) yield partName(snapshotName, index);
-    else yield parseFileList(gunzipSync(packed).toString('utf8')).filter(({ name }) => name.startsWith(prefix));
+    else
+      yield parseFileList(gunzipSync(packed).toString('utf8')).filter(({ name }) =>
+        name.startsWith(prefix),
+      );
 
     // The list is sorted, so no later part has a name with the prefix.
     if (!lastName.startsWith(prefix)) return;
@@ -167,20 +176,27 @@ export async function recordSnapshotFiles(
     // had several parts.
     const isAsWritten = name.endsWith(`.${etag}`);
     keepsDigests ||= isAsWritten;
-    const hasOtherDigest = !isAsWritten && /^[\da-f]{32}$/.test(etag) && /\.[\da-f]{32}$/.test(name);
+    const hasOtherDigest =
+      !isAsWritten && /^[\da-f]{32}$/.test(etag) && /\.[\da-f]{32}$/.test(name);
 
     const tablet = Number(/\/__(\d+)\/[^/]+$/.exec(name)?.[1] ?? NO_TABLET);
     const fileKind = TABLET_FILES.get(/[./](\w+)\.\w+$/.exec(name)?.[1]) ?? 0;
-    filesByTablet.set(tablet, (filesByTablet.get(tablet) ?? 0) | fileKind | (hasOtherDigest ? CHANGED : 0));
+    filesByTablet.set(
+      tablet,
+      (filesByTablet.get(tablet) ?? 0) | fileKind | (hasOtherDigest ? CHANGED : 0),
+    );
   });
-  const has = (tablet: number, fileKinds: number): boolean => ((filesByTablet.get(tablet) ?? 0) & fileKinds) !== 0;
+  const has = (tablet: number, fileKinds: number): boolean =>
+    ((filesByTablet.get(tablet) ?? 0) & fileKinds) !== 0;
   const isChanged = (tablet: number): boolean => keepsDigests && has(tablet, CHANGED);
 
   const info = await readSnapshotInfo(location.bucket, location.snapshotName);
   const gaps = new LossCounter();
-  if (info === null) gaps.add({ table: null, count: 1, first: '__info is missing or cannot be read' });
+  if (info === null)
+    gaps.add({ table: null, count: 1, first: '__info is missing or cannot be read' });
   if (!hasMeta) gaps.add({ table: null, count: 1, first: '__meta is missing' });
-  if (isChanged(NO_TABLET)) gaps.add({ table: null, count: 1, first: '__info or __meta has changed' });
+  if (isChanged(NO_TABLET))
+    gaps.add({ table: null, count: 1, first: '__info or __meta has changed' });
 
   const versions = info && snapshotPartitionVersions(info);
   const folders: [string, string][] = [];
@@ -193,7 +209,9 @@ export async function recordSnapshotFiles(
         .flatMap(index => Object.keys(index.tablets).map(Number));
       const missing = tablets.filter(tablet => !filesByTablet.has(tablet));
       const unpaired = tablets.filter(tablet => has(tablet, HEADER) !== has(tablet, COLUMN_GROUPS));
-      const broken = tablets.filter(tablet => isChanged(tablet) || !has(tablet, HEADER | PRIMARY_KEY_HEADER));
+      const broken = tablets.filter(
+        tablet => isChanged(tablet) || !has(tablet, HEADER | PRIMARY_KEY_HEADER),
+      );
       const hasDataFile = tablets.some(tablet => has(tablet, DATA));
 
       const [countedVersion, rows = 0] = rowCounts[table]?.[name] ?? [];
@@ -224,7 +242,11 @@ class LossCounter {
 
   add({ table, count, first }: MissingOrChangedFiles): void {
     const earlier = this.#lossesByTable.get(table);
-    this.#lossesByTable.set(table, { table, count: count + (earlier?.count ?? 0), first: earlier?.first ?? first });
+    this.#lossesByTable.set(table, {
+      table,
+      count: count + (earlier?.count ?? 0),
+      first: earlier?.first ?? first,
+    });
   }
 
   get all(): MissingOrChangedFiles[] {
@@ -290,7 +312,9 @@ export async function checkSnapshotFiles(
 ): Promise<SnapshotFileCheckResult> {
   const { folders, gaps } = files;
   const tablesByFolder = new Map(Object.entries(folders).map(([table, folder]) => [folder, table]));
-  const comparison = new FileListComparison(name => tablesByFolder.get(tableFolderOf(name)) ?? null);
+  const comparison = new FileListComparison(
+    name => tablesByFolder.get(tableFolderOf(name)) ?? null,
+  );
 
   const wantedFolders = Object.entries(folders)
     .filter(([table]) => tables?.includes(table))
@@ -329,7 +353,10 @@ export async function checkSnapshotFiles(
 
   const isNeeded = ({ table }: MissingOrChangedFiles): boolean =>
     checksAllFiles || table === null || tables.includes(table);
-  return { losses: [...gaps.filter(isNeeded), ...comparison.losses], unreadListParts: [...unreadParts] };
+  return {
+    losses: [...gaps.filter(isNeeded), ...comparison.losses],
+    unreadListParts: [...unreadParts],
+  };
 }
 
 /** Returns the table's folder in an object's name, such as `__ss_content/__db_10088/__tbl_10623/`. */

@@ -1,5 +1,8 @@
 import type { PartitionVersionsByTable } from '../decide/compare-table.ts';
-import { combineSubPartitionVersions, PLACEHOLDER_PARTITION_NAME } from '../starrocks/partitions.ts';
+import {
+  combineSubPartitionVersions,
+  PLACEHOLDER_PARTITION_NAME,
+} from '../starrocks/partitions.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 
 type ByName<T> = Readonly<Record<string, T>>;
@@ -19,7 +22,10 @@ export interface SnapshotInfo {
   /** The id of the database. */
   readonly id: number;
   /** The tables and views in the snapshot, by name. */
-  readonly backup_objects: ByName<{ readonly id: number; readonly partitions: ByName<InfoPartition> }>;
+  readonly backup_objects: ByName<{
+    readonly id: number;
+    readonly partitions: ByName<InfoPartition>;
+  }>;
 }
 
 /**
@@ -67,15 +73,25 @@ function subPartitionsOf(partition: InfoPartition): InfoPartition[] {
 }
 
 /** Returns the partitions as they were at the moment of the snapshot, by table and name. */
-export function snapshotPartitionVersions({ backup_objects }: SnapshotInfo): PartitionVersionsByTable {
+export function snapshotPartitionVersions({
+  backup_objects,
+}: SnapshotInfo): PartitionVersionsByTable {
   const versionsOf = (partitions: ByName<InfoPartition>) =>
     new Map(
       Object.entries(partitions)
         .filter(([name]) => name !== PLACEHOLDER_PARTITION_NAME)
-        .map(([name, partition]) => [name, combineSubPartitionVersions(subPartitionsOf(partition))]),
+        .map(([name, partition]) => [
+          name,
+          combineSubPartitionVersions(subPartitionsOf(partition)),
+        ]),
     );
 
-  return new Map(Object.entries(backup_objects).map(([table, { partitions }]) => [table, versionsOf(partitions)]));
+  return new Map(
+    Object.entries(backup_objects).map(([table, { partitions }]) => [
+      table,
+      versionsOf(partitions),
+    ]),
+  );
 }
 
 /**
@@ -84,7 +100,10 @@ export function snapshotPartitionVersions({ backup_objects }: SnapshotInfo): Par
  * @param tables the tables that the snapshot should hold
  * @returns the tables with a garbled table, partition or rollup name; null if no name is garbled, not even a view's
  */
-export function tablesWithGarbledNames({ backup_objects }: SnapshotInfo, tables: readonly string[]): string[] | null {
+export function tablesWithGarbledNames(
+  { backup_objects }: SnapshotInfo,
+  tables: readonly string[],
+): string[] | null {
   const namesByTable = new Map(
     Object.entries(backup_objects).map(([table, { partitions }]) => {
       const rollups = Object.values(partitions)
@@ -99,5 +118,7 @@ export function tablesWithGarbledNames({ backup_objects }: SnapshotInfo, tables:
   if (!hasGarbledName) return null;
 
   // The snapshot does not list a table under its real name if that name itself was garbled.
-  return tables.filter(table => namesByTable.get(table)?.some(isGarbled) ?? /\P{ASCII}/u.test(table));
+  return tables.filter(
+    table => namesByTable.get(table)?.some(isGarbled) ?? /\P{ASCII}/u.test(table),
+  );
 }

@@ -2,7 +2,11 @@ import { randomUUID } from 'node:crypto';
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { DeployError } from '../../../base/error.ts';
-import { isTooOldToResume, type StartedSnapshot, type UnfinishedBackup } from '../decide/decide-backup.ts';
+import {
+  isTooOldToResume,
+  type StartedSnapshot,
+  type UnfinishedBackup,
+} from '../decide/decide-backup.ts';
 import { isBackupName } from '../decide/manifest.ts';
 import type { BackupBucket } from './backup-bucket.ts';
 
@@ -18,7 +22,8 @@ const recordPath = (backupName: string): string => `${FOLDER}${backupName}.json`
 async function readRecord(bucket: BackupBucket, name: string): Promise<StoredRecord | null> {
   const text = await bucket.find(recordPath(name));
   const record = parseJson(text ?? '') as StoredRecord | null | undefined;
-  const isValid = record?.format === 1 && record.name === name && record.snapshots instanceof Object;
+  const isValid =
+    record?.format === 1 && record.name === name && record.snapshots instanceof Object;
   return isValid ? record : null;
 }
 
@@ -39,16 +44,26 @@ export async function unfinishedBackups(bucket: BackupBucket): Promise<Unfinishe
 export async function filesOfResumableBackups(
   bucket: BackupBucket,
   now: Date,
-): Promise<{ readonly backupNames: ReadonlySet<string>; readonly snapshotNames: ReadonlySet<string> }> {
+): Promise<{
+  readonly backupNames: ReadonlySet<string>;
+  readonly snapshotNames: ReadonlySet<string>;
+}> {
   const unfinished = await unfinishedBackups(bucket);
   const resumable = unfinished.filter(backup => !isTooOldToResume(backup, now));
-  const snapshots = resumable.flatMap(backup => Object.values(backup.snapshots).map(({ snapshot }) => snapshot));
-  return { backupNames: new Set(resumable.map(({ name }) => name)), snapshotNames: new Set(snapshots) };
+  const snapshots = resumable.flatMap(backup =>
+    Object.values(backup.snapshots).map(({ snapshot }) => snapshot),
+  );
+  return {
+    backupNames: new Set(resumable.map(({ name }) => name)),
+    snapshotNames: new Set(snapshots),
+  };
 }
 
 /** Deletes the progress record of an unfinished backup, so that no run resumes it. */
-export const deleteProgressRecord = (bucket: BackupBucket, { name }: Pick<UnfinishedBackup, 'name'>): Promise<void> =>
-  bucket.remove(recordPath(name));
+export const deleteProgressRecord = (
+  bucket: BackupBucket,
+  { name }: Pick<UnfinishedBackup, 'name'>,
+): Promise<void> => bucket.remove(recordPath(name));
 
 /**
  * Records the progress of this run's backup in the bucket, so that another run can resume it. The record also names the
@@ -84,7 +99,8 @@ export class BackupProgressRecord {
   async save(snapshots: ReadonlyMap<string, StartedSnapshot>): Promise<void> {
     const saved = this.snapshots;
     const isUnchanged =
-      saved.size === snapshots.size && [...snapshots].every(([database, snapshot]) => saved.get(database) === snapshot);
+      saved.size === snapshots.size &&
+      [...snapshots].every(([database, snapshot]) => saved.get(database) === snapshot);
     if (isUnchanged) return;
 
     await this.checkOwner();

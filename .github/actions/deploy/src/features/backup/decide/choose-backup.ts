@@ -13,7 +13,12 @@ import {
   selectionIncludesDatabases,
   tableNamesOf,
 } from './manifest.ts';
-import { planRestoreToOriginalNames, type RestoreScope, restoreError, restoreScopeName } from './restore-plan.ts';
+import {
+  planRestoreToOriginalNames,
+  type RestoreScope,
+  restoreError,
+  restoreScopeName,
+} from './restore-plan.ts';
 import type { RecordedRestore } from './restore-record.ts';
 
 /** The backups that a restore can read. */
@@ -43,7 +48,11 @@ interface RestoreHistory {
  * Returns the backup to restore from: the one that is named, or else the newest, if nobody could mean another.
  * @throws DeployError E_RESTORE if there is none, or if two choices are reasonable; it then has the command for each
  */
-export function chooseBackup(catalog: BackupCatalog, wish: BackupWish, history: RestoreHistory): Backup {
+export function chooseBackup(
+  catalog: BackupCatalog,
+  wish: BackupWish,
+  history: RestoreHistory,
+): Backup {
   const { backups } = catalog;
   refuseClusterSnapshots(backups);
   if (wish.backupName !== '') return namedBackup(catalog, wish);
@@ -52,16 +61,27 @@ export function chooseBackup(catalog: BackupCatalog, wish: BackupWish, history: 
   if (newest === undefined) throw noSuchBackupError(catalog, '');
 
   const unfinished = history.unfinished.filter(backup => backup !== newest);
-  const ofFewerDatabases = newerSoundBackups(backups.filter(isOfSameCluster(newest)), newest, wish.scope);
-  const choices = [newest, ...ofOtherClusters, ...unfinished, ...ofFewerDatabases].flatMap(backup => {
-    const substitutes = otherBackupsThatHave(backups, backup, other => holdsPartOf(other, wish.scope));
-    return backup.damaged === undefined ? backup : [backup, ...substitutes.slice(0, 1)];
-  });
+  const ofFewerDatabases = newerSoundBackups(
+    backups.filter(isOfSameCluster(newest)),
+    newest,
+    wish.scope,
+  );
+  const choices = [newest, ...ofOtherClusters, ...unfinished, ...ofFewerDatabases].flatMap(
+    backup => {
+      const substitutes = otherBackupsThatHave(backups, backup, other =>
+        holdsPartOf(other, wish.scope),
+      );
+      return backup.damaged === undefined ? backup : [backup, ...substitutes.slice(0, 1)];
+    },
+  );
   const ask = (why: string): DeployError => choiceError(why, choices, catalog, wish);
 
-  if (newest.damaged !== undefined) throw ask(`The newest backup, ${newest.name}, is damaged: ${newest.damaged.why}.`);
+  if (newest.damaged !== undefined)
+    throw ask(`The newest backup, ${newest.name}, is damaged: ${newest.damaged.why}.`);
   if (unfinished[0] !== undefined)
-    throw ask(`A restore from ${unfinished[0].name} is unfinished, and a new one would take ${newest.name}.`);
+    throw ask(
+      `A restore from ${unfinished[0].name} is unfinished, and a new one would take ${newest.name}.`,
+    );
   if (ofOtherClusters.length > 0)
     throw ask(
       `${ofOtherClusters.length + 1} clusters of this name have backups, and this run cannot know which you mean.`,
@@ -74,26 +94,43 @@ export function chooseBackup(catalog: BackupCatalog, wish: BackupWish, history: 
 }
 
 function namedBackup(catalog: BackupCatalog, wish: BackupWish): Backup {
-  const matches = backupsNamedBy(wish.backupName, catalog.backups).filter(backup => !isManifestLost(backup));
+  const matches = backupsNamedBy(wish.backupName, catalog.backups).filter(
+    backup => !isManifestLost(backup),
+  );
   const [match] = matches;
 
   if (match === undefined) throw noSuchBackupError(catalog, wish.backupName);
   if (matches.length > 1)
-    throw choiceError(`${matches.length} backups are of ${wish.backupName}.`, matches, catalog, wish);
+    throw choiceError(
+      `${matches.length} backups are of ${wish.backupName}.`,
+      matches,
+      catalog,
+      wish,
+    );
   return match;
 }
 
 const wantedDatabasesIn = (backup: Backup, scope: BackupWish['scope']): string[] =>
-  scope.kind === 'metadata' ? [] : planRestoreToOriginalNames(scope, backup).map(plan => plan.sourceDatabase);
+  scope.kind === 'metadata'
+    ? []
+    : planRestoreToOriginalNames(scope, backup).map(plan => plan.sourceDatabase);
 
 const holdsPartOf = (backup: Backup, scope: BackupWish['scope']): boolean =>
-  scope.kind === 'metadata' ? backup.metadata !== undefined : wantedDatabasesIn(backup, scope).length > 0;
+  scope.kind === 'metadata'
+    ? backup.metadata !== undefined
+    : wantedDatabasesIn(backup, scope).length > 0;
 
 /** Returns, for each wanted table, its newest undamaged backup if that is newer than `chosen`. */
-export function newerSoundBackups(backups: readonly Backup[], chosen: Backup, scope: BackupWish['scope']): Backup[] {
+export function newerSoundBackups(
+  backups: readonly Backup[],
+  chosen: Backup,
+  scope: BackupWish['scope'],
+): Backup[] {
   if (scope.kind === 'metadata') return [];
 
-  const newerBackups = backups.filter(backup => backup.name > chosen.name && backup.damaged === undefined);
+  const newerBackups = backups.filter(
+    backup => backup.name > chosen.name && backup.damaged === undefined,
+  );
   const tablesWithBackups = newerBackups.flatMap(backup =>
     planRestoreToOriginalNames(scope, backup).flatMap(({ sourceDatabase, tables }) =>
       tables.map(({ nameInBackup }) => [`${sourceDatabase}.${nameInBackup}`, backup] as const),
@@ -108,7 +145,9 @@ export function newerSoundBackups(backups: readonly Backup[], chosen: Backup, sc
 /** Returns the backups that the value of `--from` may mean: the one of that name, or those of that day or minute. */
 export function backupsNamedBy(from: string, backups: readonly Backup[]): Backup[] {
   const prefix = backupNamePrefix(from);
-  return backups.filter(({ name }) => (prefix === undefined ? name === from : name.startsWith(prefix)));
+  return backups.filter(({ name }) =>
+    prefix === undefined ? name === from : name.startsWith(prefix),
+  );
 }
 
 function choiceError(
@@ -117,8 +156,10 @@ function choiceError(
   catalog: BackupCatalog,
   { scope }: BackupWish,
 ): DeployError {
-  const databaseFlag = scope.kind === 'all' && scope.databases !== null ? ['--databases', scope.databases.join()] : [];
-  const words = scope.kind === 'metadata' ? ['--metadata'] : [restoreScopeName(scope), ...databaseFlag];
+  const databaseFlag =
+    scope.kind === 'all' && scope.databases !== null ? ['--databases', scope.databases.join()] : [];
+  const words =
+    scope.kind === 'metadata' ? ['--metadata'] : [restoreScopeName(scope), ...databaseFlag];
   const readableChoices = [...new Set(choices)].filter(backup => !isManifestLost(backup));
 
   return new DeployError({
@@ -141,7 +182,8 @@ export function chooseBackupToProve(backups: readonly Backup[], wanted: Selected
 
   // The lowest rank wins. Being another cluster's weighs more than lacking a database.
   const rank = (backup: Backup): number =>
-    2 * Number(backup.foreign === true) + Number(!selectionIncludesDatabases(backup.chosen, wanted));
+    2 * Number(backup.foreign === true) +
+    Number(!selectionIncludesDatabases(backup.chosen, wanted));
   const backupsWithData = backups.filter(backup => copiedUserDatabases(backup).length > 0);
   const [best] = backupsWithData.toSorted((a, b) => rank(a) - rank(b));
 
@@ -180,14 +222,20 @@ function newestOfEachCluster(
   const hasMovedIn = (database: string, other: Backup): boolean =>
     backupHolds(own, database) &&
     restores
-      .filter(restore => restore.what === database && restore.isVerified === true && !restore.isCopy)
+      .filter(
+        restore => restore.what === database && restore.isVerified === true && !restore.isCopy,
+      )
       .filter(restore => restore.started < backupStartTime(own).toISOString())
-      .some(restore => backups.filter(isOfSameCluster(other)).some(({ name }) => name === restore.backup));
+      .some(restore =>
+        backups.filter(isOfSameCluster(other)).some(({ name }) => name === restore.backup),
+      );
 
   const isRival = (other: Backup): boolean => {
     if (!isOfEarlierCluster(other)) return false;
 
-    const hasWantedPart = backups.filter(isOfSameCluster(other)).some(backup => holdsPartOf(backup, wish.scope));
+    const hasWantedPart = backups
+      .filter(isOfSameCluster(other))
+      .some(backup => holdsPartOf(backup, wish.scope));
     if (!hasWantedPart) return false;
     if (wish.scope.kind === 'metadata') return true;
 
@@ -204,13 +252,19 @@ function newestOfEachCluster(
 function backupsMeantFor({ scope, databases }: BackupWish, backups: readonly Backup[]): Backup[] {
   if (scope.kind === 'metadata') {
     const hasAnyMetadata = backups.some(backup => holdsPartOf(backup, scope));
-    return backups.filter(backup => isManifestLost(backup) || holdsPartOf(backup, scope) || !hasAnyMetadata);
+    return backups.filter(
+      backup => isManifestLost(backup) || holdsPartOf(backup, scope) || !hasAnyMetadata,
+    );
   }
 
   const wantedDatabases = scope.kind === 'all' ? databases : [scope.database];
   const withData = backups.filter(backup => copiedUserDatabases(backup).length > 0);
-  const covering = withData.filter(backup => selectionIncludesDatabases(backup.chosen, wantedDatabases));
-  const meant = withData.filter(backup => covering.includes(backup) || !covering.some(isOfSameCluster(backup)));
+  const covering = withData.filter(backup =>
+    selectionIncludesDatabases(backup.chosen, wantedDatabases),
+  );
+  const meant = withData.filter(
+    backup => covering.includes(backup) || !covering.some(isOfSameCluster(backup)),
+  );
   return backups.filter(backup => isManifestLost(backup) || meant.includes(backup));
 }
 
@@ -240,9 +294,12 @@ function otherBackupsThatHave(
   backup: Backup,
   hasWantedPart: (other: Backup) => boolean,
 ): Backup[] {
-  const hasSameClusterId = ({ cluster_id: id = backup.cluster_id }: Backup): boolean => id === backup.cluster_id;
+  const hasSameClusterId = ({ cluster_id: id = backup.cluster_id }: Backup): boolean =>
+    id === backup.cluster_id;
   return backups
-    .filter(other => other.name !== backup.name && other.damaged === undefined && hasWantedPart(other))
+    .filter(
+      other => other.name !== backup.name && other.damaged === undefined && hasWantedPart(other),
+    )
     .toSorted((a, b) => Number(hasSameClusterId(b)) - Number(hasSameClusterId(a)));
 }
 
@@ -254,8 +311,14 @@ export const backupHolds = (backup: Backup, what: string): boolean =>
  * Returns a sentence with the command that restores a table or a database from the newest other backup that has it;
  * null if none has it.
  */
-export function otherBackupAdvice(catalog: BackupCatalog, backup: Backup, what: string): string | null {
-  const [other] = otherBackupsThatHave(catalog.backups, backup, candidate => backupHolds(candidate, what));
+export function otherBackupAdvice(
+  catalog: BackupCatalog,
+  backup: Backup,
+  what: string,
+): string | null {
+  const [other] = otherBackupsThatHave(catalog.backups, backup, candidate =>
+    backupHolds(candidate, what),
+  );
   if (other === undefined) return null;
   return `The newest other backup that has ${what} is ${other.name}: \`${restoreCommand(catalog, [what], other)}\`.`;
 }
@@ -271,7 +334,8 @@ export function restoreCommand(
   words: readonly string[],
   from?: Backup,
 ): string {
-  const folder = externalSource === undefined ? '' : `${externalSource.location}/${externalSource.cluster}/`;
+  const folder =
+    externalSource === undefined ? '' : `${externalSource.location}/${externalSource.cluster}/`;
   const fromFlag = from === undefined ? [] : ['--from', `${folder}${from.name}`];
   return spellCommand('restore', ...words, ...fromFlag);
 }
@@ -285,7 +349,8 @@ function noSuchBackupError({ externalSource, backups }: BackupCatalog, name: str
     );
 
   const cluster = externalSource === undefined ? 'this cluster' : externalSource.cluster;
-  const message = name === '' ? `The bucket has no backup of ${cluster}.` : `The bucket has no backup ${name}.`;
+  const message =
+    name === '' ? `The bucket has no backup of ${cluster}.` : `The bucket has no backup ${name}.`;
   const hint =
     externalSource === undefined
       ? `${quoteCommand('backup --list')} shows the backups. Check \`backup.location\` in cluster.yaml, and the name of the cluster.`

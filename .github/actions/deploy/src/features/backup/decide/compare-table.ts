@@ -33,7 +33,8 @@ export type RowCounts = Readonly<Record<string, Readonly<Record<string, Partitio
 export const isRowCountStillValid = (
   partition: PartitionVersion | undefined,
   [version, , ids]: PartitionRowCount,
-): boolean => partition !== undefined && partition.version === version && partition.subPartitionIds === ids;
+): boolean =>
+  partition !== undefined && partition.version === version && partition.subPartitionIds === ids;
 
 /** A table as a backup has it. */
 export interface SavedTable {
@@ -58,13 +59,16 @@ export function savedTablesOf(
   counts: ReadonlyMap<string, RowCounts> | null,
 ): Map<string, SavedTable> {
   const copied = databases[plan.sourceDatabase];
-  const mapByTable = <T>(valuesByTable: Readonly<Record<string, T>> = {}) => new Map(Object.entries(valuesByTable));
+  const mapByTable = <T>(valuesByTable: Readonly<Record<string, T>> = {}) =>
+    new Map(Object.entries(valuesByTable));
   const rowCounts = mapByTable(counts?.get(plan.sourceDatabase));
   const schemas = mapByTable(copied?.schemas);
   const uncounted = mapByTable(copied?.uncounted);
 
   // Backups of 0.4.0 and earlier do not say why counts are missing. A failed query left them without any.
-  const hasNoCounts = [...rowCounts.values()].every(countsOfTable => Object.keys(countsOfTable).length === 0);
+  const hasNoCounts = [...rowCounts.values()].every(
+    countsOfTable => Object.keys(countsOfTable).length === 0,
+  );
   const isDatabaseUncounted = copied?.uncounted === undefined && hasNoCounts;
   const doubtAbout = (table: string): string | null => {
     if (damaged?.by === 'restore') return 'the backup is damaged, although it has its files';
@@ -110,8 +114,12 @@ export const shortDigest = (value: unknown): string =>
 
 /** Returns a text that changes with any write to a table and with its columns, but not with its name. */
 export function tableDigest({ id, schema, partitions }: LiveTable): string {
-  const writtenPartitions = [...partitions.values()].filter(({ version }) => version > EMPTY_PARTITION_VERSION);
-  const partitionStates = writtenPartitions.map(({ subPartitionIds, version }) => `${subPartitionIds}:${version}`);
+  const writtenPartitions = [...partitions.values()].filter(
+    ({ version }) => version > EMPTY_PARTITION_VERSION,
+  );
+  const partitionStates = writtenPartitions.map(
+    ({ subPartitionIds, version }) => `${subPartitionIds}:${version}`,
+  );
   return shortDigest([id, schema, partitionStates.toSorted()]);
 }
 
@@ -125,7 +133,11 @@ export type RestoreEvidence =
   | { readonly kind: 'job'; readonly job: RestoreJob };
 
 /** Whether nobody can have replaced a table, written to it, or altered it since the job restored it. */
-export function isAsRestored(live: LiveTable, saved: SavedTable, evidence: RestoreEvidence): boolean {
+export function isAsRestored(
+  live: LiveTable,
+  saved: SavedTable,
+  evidence: RestoreEvidence,
+): boolean {
   if (evidence.kind === 'recorded') return evidence.digestsByTable[live.name] === tableDigest(live);
   if (evidence.kind === 'watched') return true;
 
@@ -171,7 +183,8 @@ export function compareTable(
   const liveCounts = new Map(Object.entries(counted.counts));
 
   const doubts = saved.whyCountsProveNothing === null ? [] : [saved.whyCountsProveNothing];
-  if (saved.schema !== undefined && saved.schema[0] !== live.schema[0]) doubts.push("its columns are not the backup's");
+  if (saved.schema !== undefined && saved.schema[0] !== live.schema[0])
+    doubts.push("its columns are not the backup's");
 
   const lostRows: string[] = [];
   const missingPartitions: string[] = [];
@@ -181,7 +194,8 @@ export function compareTable(
 
   for (const [partition, { version }] of saved.partitions) {
     // An unpartitioned table has one partition, named after the table.
-    const liveName = partition === saved.name && live.partitions.has(live.name) ? live.name : partition;
+    const liveName =
+      partition === saved.name && live.partitions.has(live.name) ? live.name : partition;
     const [savedCountVersion, savedRows] =
       version === EMPTY_PARTITION_VERSION ? [version, 0] : (savedCounts.get(partition) ?? []);
     const [liveCountVersion, liveRows] = liveCounts.get(liveName) ?? [];
@@ -204,11 +218,14 @@ export function compareTable(
     }
   }
 
-  const hasNewData = [...unmatchedPartitions.values()].some(({ version }) => version > EMPTY_PARTITION_VERSION);
+  const hasNewData = [...unmatchedPartitions.values()].some(
+    ({ version }) => version > EMPTY_PARTITION_VERSION,
+  );
   if (hasNewData) doubts.push(WRITTEN_SINCE);
 
   if (lostRows.length > 0) return { kind: 'lost', why: abbreviateList(lostRows, 3), ...equal };
-  if (missingPartitions.length > 0) return { kind: 'failed', why: abbreviateList(missingPartitions, 3), ...equal };
+  if (missingPartitions.length > 0)
+    return { kind: 'failed', why: abbreviateList(missingPartitions, 3), ...equal };
   if (doubts[0] !== undefined) return { kind: 'not-compared', why: doubts[0], ...equal };
   if (uncounted.partitions === 0) return { kind: 'verified', why: '', ...equal };
 

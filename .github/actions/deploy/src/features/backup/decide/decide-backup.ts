@@ -72,7 +72,10 @@ export interface BackupWorld {
   /** The newest first. */
   readonly backups: readonly Backup[];
   /** The newest first. `hasSnapshot`: StarRocks is working on one of its snapshots, or has finished one. */
-  readonly unfinishedBackups: readonly { readonly record: UnfinishedBackup; readonly hasSnapshot: boolean }[];
+  readonly unfinishedBackups: readonly {
+    readonly record: UnfinishedBackup;
+    readonly hasSnapshot: boolean;
+  }[];
 }
 
 export interface BackupDecision {
@@ -108,7 +111,9 @@ export function decideBackup(
   const databasesWithData = world.databases.filter(({ tables }) => tables.length > 0);
   const namesWithData = databasesWithData.map(({ name }) => name);
 
-  const absentNames = (chosen ?? []).filter(name => !world.databases.some(database => database.name === name));
+  const absentNames = (chosen ?? []).filter(
+    name => !world.databases.some(database => database.name === name),
+  );
   if (named !== undefined && absentNames.length > 0) {
     throw new DeployError({
       code: 'E_BACKUP',
@@ -146,8 +151,14 @@ export function decideBackup(
     backupsToAbandon,
     needsTestRestore,
     unchosenDatabases: namesWithData.filter(name => !isChosen(name)),
-    absentDatabases: absentNames.filter(name => !resumedDatabases.some(database => database.name === name)),
-    backupsToDelete: backupsBeyondRetention(world.backups, declared, hasData ? comingBackup : undefined),
+    absentDatabases: absentNames.filter(
+      name => !resumedDatabases.some(database => database.name === name),
+    ),
+    backupsToDelete: backupsBeyondRetention(
+      world.backups,
+      declared,
+      hasData ? comingBackup : undefined,
+    ),
   };
 }
 
@@ -170,10 +181,17 @@ function sortUnfinishedBackups(
   const abandoned = unfinishedBackups.filter(
     ({ record, hasSnapshot }) => isOver(record) || (isOwn(record) && !hasSnapshot),
   );
-  return { backupToResume: resumable?.record ?? null, backupsToAbandon: abandoned.map(({ record }) => record) };
+  return {
+    backupToResume: resumable?.record ?? null,
+    backupsToAbandon: abandoned.map(({ record }) => record),
+  };
 }
 
-function isProofDue(declared: ClusterJson['backup'], chosen: SelectedDatabases, world: BackupWorld): boolean {
+function isProofDue(
+  declared: ClusterJson['backup'],
+  chosen: SelectedDatabases,
+  world: BackupWorld,
+): boolean {
   const lastProven = goodBackups(world.backups).find(
     backup => backup.proven && selectionIncludesDatabases(backup.chosen, chosen),
   );
@@ -208,7 +226,8 @@ export function backupsBeyondRetention(
   coming?: ReplacingBackup,
 ): Backup[] {
   if (declared === undefined) return [];
-  const periodOf = (time: Date): number => Math.floor(time.getTime() / 1000 / backupPeriodSeconds(declared.every));
+  const periodOf = (time: Date): number =>
+    Math.floor(time.getTime() / 1000 / backupPeriodSeconds(declared.every));
 
   const ownBackups = backups.filter(backup => backup.foreign !== true);
   const lastProven =
@@ -216,7 +235,8 @@ export function backupsBeyondRetention(
       ? undefined
       : ownBackups.find(backup => backup.proven && backup.damaged === undefined);
   const gapsOf = (backup: Backup): string[] => backupGaps(backup).map(({ what }) => what);
-  const databasesOf = (backup: Backup): string[] => copiedUserDatabases(backup).map(([name]) => name);
+  const databasesOf = (backup: Backup): string[] =>
+    copiedUserDatabases(backup).map(([name]) => name);
 
   return ownBackups.filter((old, index) => {
     const newerBackups = goodBackups(ownBackups.slice(0, index))
@@ -231,7 +251,8 @@ export function backupsBeyondRetention(
 
     const replacements = candidates.filter(
       ({ selectedDatabases, gapNames }) =>
-        selectionIncludesDatabases(selectedDatabases, old.chosen) && gapNames.every(gap => gapsOf(old).includes(gap)),
+        selectionIncludesDatabases(selectedDatabases, old.chosen) &&
+        gapNames.every(gap => gapsOf(old).includes(gap)),
     );
     const periodCount = new Set(replacements.map(({ startedAt }) => periodOf(startedAt))).size;
     const isContained = replacements.some(({ databaseNames }) =>

@@ -69,12 +69,16 @@ export interface RestoreDecision {
  */
 export function decideRestore(intent: RestoreIntent, world: RestoreWorld): RestoreDecision {
   const { scope } = intent;
-  const unfinished = world.backups.filter(backup => resumableSteps(scope, backup, world).length > 0);
+  const unfinished = world.backups.filter(
+    backup => resumableSteps(scope, backup, world).length > 0,
+  );
   const backup = chooseBackup(world, intent, { restores: world.restores, unfinished });
   refuseIfBackupLacksScope(scope, backup, world);
 
   const resumedSteps = resumableSteps(scope, backup, world);
-  const otherPlans = planRestoreToOriginalNames(scope, backup).filter(plan => !resumedSteps.some(isStepOf(plan)));
+  const otherPlans = planRestoreToOriginalNames(scope, backup).filter(
+    plan => !resumedSteps.some(isStepOf(plan)),
+  );
   const newPlans = resolveRestoreNameConflicts(scope, otherPlans, world.tables);
   const newSteps = newPlans.map(plan => ({ plan, restoreToResume: null }));
 
@@ -82,7 +86,8 @@ export function decideRestore(intent: RestoreIntent, world: RestoreWorld): Resto
     backup,
     // Unfinished restores come first, because StarRocks may be deleting the old partitions of their tables.
     steps: [...resumedSteps, ...newSteps],
-    restoresDefinitions: resumedSteps.length === 0 || newSteps.length > 0 || resumedSteps.some(owesDefinitions),
+    restoresDefinitions:
+      resumedSteps.length === 0 || newSteps.length > 0 || resumedSteps.some(owesDefinitions),
     results: [...damageResults(backup), ...leftOutResults(intent, backup, world)],
     notes: [
       ...foreignBackupNotes(scope, backup, world),
@@ -92,7 +97,8 @@ export function decideRestore(intent: RestoreIntent, world: RestoreWorld): Resto
   };
 }
 
-const isStepOf = (plan: RestorePlan) => (step: RestoreStep) => step.plan.sourceDatabase === plan.sourceDatabase;
+const isStepOf = (plan: RestorePlan) => (step: RestoreStep) =>
+  step.plan.sourceDatabase === plan.sourceDatabase;
 const owesDefinitions = ({ restoreToResume }: RestoreStep): boolean =>
   restoreToResume?.todo.includes('definitions') === true;
 
@@ -108,9 +114,15 @@ function resumableSteps(
     if (restoreToResume.isCopy && scope.kind === 'all') return [];
 
     const plan = restoreToResume.isCopy ? withRestoredSuffix(original) : original;
-    const job = jobOfRecordedRestore(restoreToResume, plan.snapshot, lastJobByDatabase.get(plan.targetDatabase));
+    const job = jobOfRecordedRestore(
+      restoreToResume,
+      plan.snapshot,
+      lastJobByDatabase.get(plan.targetDatabase),
+    );
     const hasJobEnded = restoreToResume.digests !== undefined || job?.state === 'finished';
-    const hasTables = plan.tables.some(({ restoredName }) => tables.get(plan.targetDatabase)?.has(restoredName));
+    const hasTables = plan.tables.some(({ restoredName }) =>
+      tables.get(plan.targetDatabase)?.has(restoredName),
+    );
 
     const isResumable = hasJobEnded ? hasTables : job !== undefined;
     return isResumable ? { plan, restoreToResume } : [];
@@ -118,7 +130,10 @@ function resumableSteps(
 }
 
 function refuseIfBackupLacksScope(scope: RestoreScope, backup: Backup, world: RestoreWorld): void {
-  const databases = [...copiedUserDatabases(backup).map(([name]) => name), ...(backup.without_tables ?? [])];
+  const databases = [
+    ...copiedUserDatabases(backup).map(([name]) => name),
+    ...(backup.without_tables ?? []),
+  ];
   const tables = tableNamesOf(backup);
   const savedNames = scope.kind === 'table' ? tables : databases;
   const wantedNames = scope.kind === 'all' ? (scope.databases ?? []) : [restoreScopeName(scope)];
@@ -126,7 +141,9 @@ function refuseIfBackupLacksScope(scope: RestoreScope, backup: Backup, world: Re
   if (absentName === undefined) return;
 
   const advice = otherBackupAdvice(world, backup, absentName);
-  const omitted = backup.missing.find(({ what }) => what === absentName || what === absentName.split('.')[0]);
+  const omitted = backup.missing.find(
+    ({ what }) => what === absentName || what === absentName.split('.')[0],
+  );
   if (omitted !== undefined) {
     const message = `The backup ${backup.name} could not copy ${absentName}: ${omitted.why.replace(/\.$/, '')}.`;
     throw restoreError(message, advice ?? 'No other backup has it.');
@@ -158,7 +175,11 @@ function damageResults({ name, damaged }: Backup): ItemResult[] {
   return [{ item: 'backup', name, kind: 'damaged', message: damagedBackupText(name, damaged.why) }];
 }
 
-function leftOutResults({ scope, databases }: RestoreIntent, backup: Backup, world: RestoreWorld): ItemResult[] {
+function leftOutResults(
+  { scope, databases }: RestoreIntent,
+  backup: Backup,
+  world: RestoreWorld,
+): ItemResult[] {
   const { name, chosen, missing } = backup;
   const isWanted = (what: string): boolean => scope.kind !== 'table' && isInScope(scope, what);
   const results = missing
@@ -166,7 +187,12 @@ function leftOutResults({ scope, databases }: RestoreIntent, backup: Backup, wor
     .map(({ what }): ItemResult => {
       const advice = otherBackupAdvice(world, backup, what) ?? 'So do all others.';
       const message = `The backup ${name} lacks ${what}. ${advice}`;
-      return { item: what.includes('.') ? 'table' : 'database', name: what, kind: 'left-out', message };
+      return {
+        item: what.includes('.') ? 'table' : 'database',
+        name: what,
+        kind: 'left-out',
+        message,
+      };
     });
 
   if (scope.kind !== 'all' || selectionIncludesDatabases(chosen, databases)) return results;
@@ -175,27 +201,41 @@ function leftOutResults({ scope, databases }: RestoreIntent, backup: Backup, wor
   return [...results, { item: 'backup', name, kind: 'left-out', message }];
 }
 
-const isInScope = (scope: RestoreScope, what: string): boolean => scopeHasDatabase(scope, what.split('.')[0] ?? '');
+const isInScope = (scope: RestoreScope, what: string): boolean =>
+  scopeHasDatabase(scope, what.split('.')[0] ?? '');
 
-function foreignBackupNotes(scope: RestoreScope, { name, foreign }: Backup, world: RestoreWorld): string[] {
+function foreignBackupNotes(
+  scope: RestoreScope,
+  { name, foreign }: Backup,
+  world: RestoreWorld,
+): string[] {
   if (world.externalSource !== undefined) return [];
 
-  const opening = 'Another cluster of this name, or an earlier one on these machines, has made the backup';
+  const opening =
+    'Another cluster of this name, or an earlier one on these machines, has made the backup';
   if (foreign === true) return [`${opening} ${name}.`];
 
   // The tables that came from a lost cluster may have been dropped since, and others created under their names.
   const earlier = world.backups.find(
-    other => other.foreign === true && other.name < name && planRestoreToOriginalNames(scope, other).length > 0,
+    other =>
+      other.foreign === true &&
+      other.name < name &&
+      planRestoreToOriginalNames(scope, other).length > 0,
   );
   return earlier === undefined ? [] : [`${opening} ${earlier.name}. \`--from\` takes that one.`];
 }
 
 /** Names the newer backups that `chooseBackup` does not ask about, such as those of a drill beside production. */
-function newerBackupNotes({ scope, backupName }: RestoreIntent, backup: Backup, { backups }: RestoreWorld): string[] {
+function newerBackupNotes(
+  { scope, backupName }: RestoreIntent,
+  backup: Backup,
+  { backups }: RestoreWorld,
+): string[] {
   if (backupName !== '') return [];
 
   return newerSoundBackups(backups, backup, scope).map(
-    ({ name }) => `Another cluster of this name has made the newer backup ${name}. \`--from\` takes that one.`,
+    ({ name }) =>
+      `Another cluster of this name has made the newer backup ${name}. \`--from\` takes that one.`,
   );
 }
 
@@ -208,7 +248,10 @@ function olderTableNotes(scope: RestoreScope, backup: Backup, world: RestoreWorl
     .filter(other => other.name < backup.name && !other.damaged);
   const knownNames = new Set([...tableNamesOf(backup), ...backup.missing.map(({ what }) => what)]);
   const goneTables = [...new Set(olderBackups.flatMap(tableNamesOf))].filter(
-    table => isInScope(scope, table) && !knownNames.has(table) && !knownNames.has(table.split('.')[0] ?? ''),
+    table =>
+      isInScope(scope, table) &&
+      !knownNames.has(table) &&
+      !knownNames.has(table.split('.')[0] ?? ''),
   );
   if (goneTables.length === 0) return [];
 

@@ -17,7 +17,10 @@ export interface SwapDecision {
 }
 
 /** Returns the tables that a swap looks at: the original, its copy, and the name under which the original stays. */
-export function swapTableNames(scopeText: string): { database: string; tableNames: readonly [string, string, string] } {
+export function swapTableNames(scopeText: string): {
+  database: string;
+  tableNames: readonly [string, string, string];
+} {
   const scope = parseRestoreScope(scopeText);
   if (scope.kind !== 'table') throw noSuchTableError(scopeText);
 
@@ -48,12 +51,14 @@ export function decideSwap(
   }
 
   const record = restores.find(restore => restore.what === fullName && restore.isCopy);
-  const isAsRestored = (table: LiveTable): boolean => tableDigest(table) === record?.digests?.[restoredName];
+  const isAsRestored = (table: LiveTable): boolean =>
+    tableDigest(table) === record?.digests?.[restoredName];
   const quotedRestoreCommand = `\`${restoreCommand({}, [fullName])}\``;
 
   // A swap that was killed halfway has already given the copy the name for the original.
   const copy =
-    tables.get(restoredName) ?? [...tables.values()].find(table => table.name === replacedName && isAsRestored(table));
+    tables.get(restoredName) ??
+    [...tables.values()].find(table => table.name === replacedName && isAsRestored(table));
   if (copy === undefined)
     throw notSwappedError(
       fullName,
@@ -71,7 +76,10 @@ export function decideSwap(
       savedLoads: record.loads ?? [],
     };
 
-  const why = record?.isVerified === true ? 'has changed since it came back' : 'was not found equal to a backup';
+  const why =
+    record?.isVerified === true
+      ? 'has changed since it came back'
+      : 'was not found equal to a backup';
   const awaitsComparison = record?.todo.includes('rows') === true;
   const nextStep = awaitsComparison
     ? `${quotedRestoreCommand} compares it`
@@ -84,5 +92,8 @@ export function decideSwap(
 const noSuchTableError = (table: string): DeployError =>
   notSwappedError(table, 'the cluster has no such table', 'Write a table as DATABASE.TABLE.');
 
-export const notSwappedError = (table: string, why: string, hint = 'Fix that, and run this again.'): DeployError =>
-  restoreError(`${table} was not replaced: ${why}.`, hint);
+export const notSwappedError = (
+  table: string,
+  why: string,
+  hint = 'Fix that, and run this again.',
+): DeployError => restoreError(`${table} was not replaced: ${why}.`, hint);

@@ -130,8 +130,15 @@ export interface BackupGap {
 }
 
 /** Returns all gaps of a backup: in its definitions, in its counts of rows, and a missing image of the metadata. */
-export function backupGaps({ gaps = [], databases, metadata, cluster_snapshot }: BackupManifest): BackupGap[] {
-  const [whyUncounted] = Object.values(databases).flatMap(({ uncounted = {} }) => Object.values(uncounted));
+export function backupGaps({
+  gaps = [],
+  databases,
+  metadata,
+  cluster_snapshot,
+}: BackupManifest): BackupGap[] {
+  const [whyUncounted] = Object.values(databases).flatMap(({ uncounted = {} }) =>
+    Object.values(uncounted),
+  );
   const hasImage = metadata !== undefined || cluster_snapshot !== undefined;
 
   const allGaps = [...gaps];
@@ -146,7 +153,9 @@ export const copiedUserDatabases = ({ databases }: BackupManifest): [string, Cop
 
 /** Returns the tables of a backup, as `sales.orders`. */
 export const tableNamesOf = (backup: BackupManifest): string[] =>
-  copiedUserDatabases(backup).flatMap(([database, { tables }]) => tables.map(table => `${database}.${table}`));
+  copiedUserDatabases(backup).flatMap(([database, { tables }]) =>
+    tables.map(table => `${database}.${table}`),
+  );
 
 export const backupContentsSummary = (backup: BackupManifest): string =>
   `${plural(copiedUserDatabases(backup).length, 'database')}, ${plural(tableNamesOf(backup).length, 'table')}`;
@@ -163,7 +172,8 @@ export interface BackupDamage {
   readonly by: 'check' | 'restore' | 'manifest';
 }
 
-export const damagedBackupText = (name: string, why: string): string => `The backup ${name} is damaged: ${why}.`;
+export const damagedBackupText = (name: string, why: string): string =>
+  `The backup ${name} is damaged: ${why}.`;
 
 /** A backup in the bucket. */
 export interface Backup extends BackupManifest {
@@ -247,7 +257,8 @@ export const isManifestFromNewerRelease = (text: string): boolean =>
 export function parseBackupManifest(text: string): BackupManifest | null {
   const manifest = parseJson(text) as BackupManifest | null | undefined;
   const hasKnownFormat =
-    manifest?.format === 1 || (manifest?.format === MANIFEST_FORMAT_VERSION && Array.isArray(manifest.objects));
+    manifest?.format === 1 ||
+    (manifest?.format === MANIFEST_FORMAT_VERSION && Array.isArray(manifest.objects));
   if (!hasKnownFormat) return null;
 
   return manifest.databases instanceof Object && Array.isArray(manifest.missing) ? manifest : null;
@@ -257,8 +268,10 @@ export function parseBackupManifest(text: string): BackupManifest | null {
 export type SelectedDatabases = readonly string[] | undefined;
 
 /** Whether a backup of the `selected` databases includes all the `wanted` databases. */
-export const selectionIncludesDatabases = (selected: SelectedDatabases, wanted: SelectedDatabases): boolean =>
-  selected === undefined || wanted?.every(name => selected.includes(name)) === true;
+export const selectionIncludesDatabases = (
+  selected: SelectedDatabases,
+  wanted: SelectedDatabases,
+): boolean => selected === undefined || wanted?.every(name => selected.includes(name)) === true;
 
 /** The facts that distinguish a cluster from another cluster of the same name. */
 export interface ClusterIdentity {
@@ -269,7 +282,10 @@ export interface ClusterIdentity {
 }
 
 /** Returns a cluster's identity. The cluster id comes from SHOW FRONTENDS, or else from the machines' disks. */
-export function clusterIdentity(frontends: readonly FrontendRow[] | null, hosts: World['hosts']): ClusterIdentity {
+export function clusterIdentity(
+  frontends: readonly FrontendRow[] | null,
+  hosts: World['hosts'],
+): ClusterIdentity {
   const idsOnDisks = Object.values(hosts).flatMap(machine => {
     if (!machine.known) return [];
 
@@ -281,7 +297,10 @@ export function clusterIdentity(frontends: readonly FrontendRow[] | null, hosts:
 }
 
 /** Marks the backups that another cluster has made. */
-export const markBackupsOfOtherClusters = (backups: readonly Backup[], cluster: ClusterIdentity): Backup[] =>
+export const markBackupsOfOtherClusters = (
+  backups: readonly Backup[],
+  cluster: ClusterIdentity,
+): Backup[] =>
   backups.map(backup => (isOwn(backup, cluster) ? backup : { ...backup, foreign: true }));
 
 /**
@@ -296,7 +315,8 @@ function isOwn(backup: Backup, { id, frontends }: ClusterIdentity): boolean {
   // Add a second, because the start time in a backup's name is rounded down to seconds.
   const startedAtMs = backupStartTime(backup).getTime() + 1000;
   return frontends.some(
-    ({ name, host }) => (metadataHost === undefined || host === metadataHost) && joinedAt(name) < startedAtMs,
+    ({ name, host }) =>
+      (metadataHost === undefined || host === metadataHost) && joinedAt(name) < startedAtMs,
   );
 }
 
@@ -326,5 +346,8 @@ export function backupHealth(backups: readonly Backup[], wanted: SelectedDatabas
   const gapNames = backupGaps(newest).map(({ what }) => what);
   const gapText = gapNames.length > 0 ? `has no ${abbreviateList(gapNames, 3)}` : null;
   const flaw = describeBackupDefect(newest) ?? gapText;
-  return { goodBackups: goodBackups(ownBackups), flawedNewest: flaw === null ? null : { backup: newest, flaw } };
+  return {
+    goodBackups: goodBackups(ownBackups),
+    flawedNewest: flaw === null ? null : { backup: newest, flaw },
+  };
 }

@@ -46,21 +46,32 @@ export const RESTORED_SUFFIX = '_restored';
  * @param databases the value of `--databases`
  * @throws DeployError E_INPUT if `databases` is given with anything but `all`
  */
-export function parseRestoreScope(scopeText: string, databases: readonly string[] | null = null): RestoreScope {
-  if (scopeText === RESTORE_ALL) return { kind: 'all', databases: namesAllDatabases(databases) ? null : databases };
+export function parseRestoreScope(
+  scopeText: string,
+  databases: readonly string[] | null = null,
+): RestoreScope {
+  if (scopeText === RESTORE_ALL)
+    return { kind: 'all', databases: namesAllDatabases(databases) ? null : databases };
   if (databases !== null) {
     const hint = `Leave out \`--databases\`, or write \`${RESTORE_ALL}\` in place of ${scopeText}.`;
-    throw new DeployError({ code: 'E_INPUT', message: `Only \`${RESTORE_ALL}\` takes a choice of databases.`, hint });
+    throw new DeployError({
+      code: 'E_INPUT',
+      message: `Only \`${RESTORE_ALL}\` takes a choice of databases.`,
+      hint,
+    });
   }
 
   // The name of a database has no dot.
-  const [databasePart = '', ...tableParts] = scopeText.replace(/^(`?)default_catalog\1\./, '').split('.');
+  const [databasePart = '', ...tableParts] = scopeText
+    .replace(/^(`?)default_catalog\1\./, '')
+    .split('.');
   const database = unquoted(databasePart);
   if (tableParts.length === 0) return { kind: 'database', database };
   return { kind: 'table', database, table: unquoted(tableParts.join('.')) };
 }
 
-const unquoted = (name: string): string => /^`(.+)`$/s.exec(name)?.[1]?.replaceAll('``', '`') ?? name;
+const unquoted = (name: string): string =>
+  /^`(.+)`$/s.exec(name)?.[1]?.replaceAll('``', '`') ?? name;
 
 /** Returns `all`, `sales` or `sales.orders`. */
 export function restoreScopeName(scope: RestoreScope): string {
@@ -73,9 +84,13 @@ export const scopeHasDatabase = (scope: RestoreScope, name: string): boolean =>
   scope.kind === 'all' ? (scope.databases?.includes(name) ?? true) : scope.database === name;
 
 /** Returns a plan for each database in `scope` whose wanted data the backup has, with the original names as targets. */
-export function planRestoreToOriginalNames(scope: RestoreScope, backup: BackupManifest): RestorePlan[] {
+export function planRestoreToOriginalNames(
+  scope: RestoreScope,
+  backup: BackupManifest,
+): RestorePlan[] {
   const wantedDatabases = copiedUserDatabases(backup).filter(
-    ([name, { tables }]) => scopeHasDatabase(scope, name) && (scope.kind !== 'table' || tables.includes(scope.table)),
+    ([name, { tables }]) =>
+      scopeHasDatabase(scope, name) && (scope.kind !== 'table' || tables.includes(scope.table)),
   );
 
   return wantedDatabases.map(([database, { snapshot, timestamp, as_of, tables }]) => {
@@ -93,7 +108,12 @@ export function planRestoreToOriginalNames(scope: RestoreScope, backup: BackupMa
 }
 
 /** Returns the part of the backup that a plan restores: `sales` or `sales.orders`. */
-export const restoredPartName = ({ sourceDatabase, targetDatabase, tables, isWholeDatabase }: RestorePlan): string =>
+export const restoredPartName = ({
+  sourceDatabase,
+  targetDatabase,
+  tables,
+  isWholeDatabase,
+}: RestorePlan): string =>
   isWholeDatabase || sourceDatabase !== targetDatabase
     ? sourceDatabase
     : `${sourceDatabase}.${tables[0]?.nameInBackup}`;
@@ -104,14 +124,21 @@ export function restorePlanText(plan: RestorePlan): string {
   if (!restoresUnderDifferentName(plan)) return partName;
 
   const { sourceDatabase, targetDatabase, tables } = plan;
-  const newName = sourceDatabase === targetDatabase ? `${targetDatabase}.${tables[0]?.restoredName}` : targetDatabase;
+  const newName =
+    sourceDatabase === targetDatabase
+      ? `${targetDatabase}.${tables[0]?.restoredName}`
+      : targetDatabase;
   return `${partName} as ${newName}`;
 }
 
 /** Returns the plan with `_restored` appended to its target names, for use when the original names are taken. */
 export function withRestoredSuffix(plan: RestorePlan): RestorePlan {
   if (plan.isWholeDatabase)
-    return { ...plan, targetDatabase: `${plan.targetDatabase}${RESTORED_SUFFIX}`, isWholeDatabase: false };
+    return {
+      ...plan,
+      targetDatabase: `${plan.targetDatabase}${RESTORED_SUFFIX}`,
+      isWholeDatabase: false,
+    };
 
   const tables = plan.tables.map(({ nameInBackup }) => ({
     nameInBackup,
@@ -120,8 +147,13 @@ export function withRestoredSuffix(plan: RestorePlan): RestorePlan {
   return { ...plan, tables };
 }
 
-export const restoresUnderDifferentName = ({ sourceDatabase, targetDatabase, tables }: RestorePlan): boolean =>
-  sourceDatabase !== targetDatabase || tables.some(table => table.nameInBackup !== table.restoredName);
+export const restoresUnderDifferentName = ({
+  sourceDatabase,
+  targetDatabase,
+  tables,
+}: RestorePlan): boolean =>
+  sourceDatabase !== targetDatabase ||
+  tables.some(table => table.nameInBackup !== table.restoredName);
 
 /**
  * Decides where data is restored: under its original name if that is free, otherwise as a copy with a suffix.
@@ -181,8 +213,11 @@ export function recycleBinAdvice(
   const fullName = isAboutTable ? `${scope.database}.${name}` : name;
   const nameOfCopy = `${name}${RESTORED_SUFFIX}`;
   const sqlObject = (objectName: string): string =>
-    isAboutTable ? `TABLE ${sqlName(scope.database, objectName)}` : `DATABASE ${sqlName(objectName)}`;
-  const rename = (from: string, to: string): string => `ALTER ${sqlObject(from)} RENAME ${sqlName(to)};`;
+    isAboutTable
+      ? `TABLE ${sqlName(scope.database, objectName)}`
+      : `DATABASE ${sqlName(objectName)}`;
+  const rename = (from: string, to: string): string =>
+    `ALTER ${sqlObject(from)} RENAME ${sqlName(to)};`;
   const recover = `RECOVER ${sqlObject(name)};`;
 
   const opening = `If ${fullName} was dropped in the last day and without FORCE, StarRocks may still have it, with its newest rows and its grants.`;

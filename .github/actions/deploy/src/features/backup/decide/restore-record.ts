@@ -49,7 +49,8 @@ export function newestRestoreRecord(texts: readonly string[], clusterId: string)
   let newest: RestoreRecord = { format: 1, cluster_id: clusterId, revision: 0, restores: [] };
   for (const text of texts) {
     const record = parseJson(text) as RestoreRecord | null | undefined;
-    const isOwn = record?.format === 1 && record.cluster_id === clusterId && Array.isArray(record.restores);
+    const isOwn =
+      record?.format === 1 && record.cluster_id === clusterId && Array.isArray(record.restores);
     if (isOwn && record.revision > newest.revision) newest = record;
   }
   return newest;
@@ -59,14 +60,19 @@ export function newestRestoreRecord(texts: readonly string[], clusterId: string)
  * Returns the next version of a record. These entries replace those about the same things, and a new one also ends the
  * unfinished restores that it supersedes.
  */
-export function recordWithRestores(record: RestoreRecord, entries: readonly RecordedRestore[]): RestoreRecord {
+export function recordWithRestores(
+  record: RestoreRecord,
+  entries: readonly RecordedRestore[],
+): RestoreRecord {
   const isNew = (entry: RecordedRestore): boolean =>
     !record.restores.some(({ what, started }) => what === entry.what && started === entry.started);
   const replaces = (entry: RecordedRestore, old: RecordedRestore): boolean =>
     entry.what === old.what || (old.todo.length > 0 && supersedes(entry, old) && isNew(entry));
 
   const keptEntries = record.restores.filter(old => !entries.some(entry => replaces(entry, old)));
-  const restores = [...entries, ...keptEntries].filter(({ todo }, index) => todo.length > 0 || index < KEPT_RESTORES);
+  const restores = [...entries, ...keptEntries].filter(
+    ({ todo }, index) => todo.length > 0 || index < KEPT_RESTORES,
+  );
   return { ...record, revision: record.revision + 1, restores };
 }
 
@@ -102,4 +108,6 @@ export const jobOfRecordedRestore = (
   snapshot: string,
   job: RestoreJob | undefined,
 ): RestoreJob | undefined =>
-  job?.snapshotName === snapshot && job.state !== 'cancelled' && restoreJobKey(job) !== earlierJob ? job : undefined;
+  job?.snapshotName === snapshot && job.state !== 'cancelled' && restoreJobKey(job) !== earlierJob
+    ? job
+    : undefined;

@@ -26,7 +26,9 @@ export class SnapshotSelection {
   }
 
   /** @param present the tables that exist now @returns null to wait, and to look again */
-  choose(present: readonly string[]): { readonly tables: readonly string[]; readonly isWhole: boolean } | null {
+  choose(
+    present: readonly string[],
+  ): { readonly tables: readonly string[]; readonly isWhole: boolean } | null {
     if (this.#awaitsTable(new Set(present))) return null;
 
     const takesNewTables = this.#setbacks < WHOLE_TRIES;

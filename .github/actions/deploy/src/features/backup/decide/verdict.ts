@@ -23,21 +23,28 @@ export const isGoodResult = ({ kind }: ItemResult): boolean => EXIT_CODES[kind] 
 export const isOpenResult = ({ kind }: ItemResult): boolean => EXIT_CODES[kind] === 2;
 
 /** Returns the result of a definition that needs a person. */
-export function openResult(kind: 'not-compared' | 'differs' | 'left-out', name: string, message: string): ItemResult {
+export function openResult(
+  kind: 'not-compared' | 'differs' | 'left-out',
+  name: string,
+  message: string,
+): ItemResult {
   return { item: 'definition', kind, name, message };
 }
 
 /** Returns the sentences of the results, each once, and first those that need a person. */
 export function messagesOfResults(results: readonly ItemResult[]): string[] {
   const orderedResults = [...results.filter(isOpenResult), ...results.filter(isGoodResult)];
-  const messages = orderedResults.flatMap(result => ('message' in result ? (result.message ?? []) : []));
+  const messages = orderedResults.flatMap(result =>
+    'message' in result ? (result.message ?? []) : [],
+  );
   return [...new Set(messages)];
 }
 
 /** Returns the problems of the results, each once: all tables of a database may share one. */
 export function problemsOfResults(results: readonly ItemResult[]): Problem[] {
   const problemsByMessage = new Map<string, Problem>();
-  for (const result of results) if ('problem' in result) problemsByMessage.set(result.problem.message, result.problem);
+  for (const result of results)
+    if ('problem' in result) problemsByMessage.set(result.problem.message, result.problem);
   return [...problemsByMessage.values()];
 }
 
@@ -47,7 +54,8 @@ export function problemsOfResults(results: readonly ItemResult[]): Problem[] {
  */
 export function provesBackup(results: readonly ItemResult[]): boolean {
   const data = results.filter(({ item, kind }) => item !== 'definition' && kind !== 'left-out');
-  const hasRows = (result: ItemResult) => 'rows' in result && (result.rows ?? 0) + (result.uncounted_rows ?? 0) > 0;
+  const hasRows = (result: ItemResult) =>
+    'rows' in result && (result.rows ?? 0) + (result.uncounted_rows ?? 0) > 0;
   return data.every(isGoodResult) && data.some(hasRows);
 }
 
@@ -67,14 +75,23 @@ export function resultsOfTables(
     const { kind, why, rowsInEqualPartitions: rows } = comparison;
     if (kind === 'verified') return { item: 'table', name, kind, rows };
 
-    const tablesWithSameReason = comparisonsByReason.get(reasonOf(comparison))?.map(([table]) => table) ?? [];
+    const tablesWithSameReason =
+      comparisonsByReason.get(reasonOf(comparison))?.map(([table]) => table) ?? [];
     const tableList = abbreviateList(tablesWithSameReason, 5);
     if (kind === 'uncounted') {
       const message = `The backup has no number of rows for the partitions of ${tableList} that changed while it ran. Only their versions were compared.`;
-      return { item: 'table', name, kind, rows, uncounted_rows: comparison.uncounted?.rows ?? 0, message };
+      return {
+        item: 'table',
+        name,
+        kind,
+        rows,
+        uncounted_rows: comparison.uncounted?.rows ?? 0,
+        message,
+      };
     }
     if (kind === 'not-compared') {
-      const message = `${tableList} may differ from the backup: ${why}. ${hints.notComparedHint}`.trimEnd();
+      const message =
+        `${tableList} may differ from the backup: ${why}. ${hints.notComparedHint}`.trimEnd();
       return { item: 'table', name, kind, message };
     }
 
@@ -90,19 +107,29 @@ const DROPPED_SINCE_HINT =
 
 /** Returns the outcome of a database's step, such as `5 partitions have all rows; 1 table was not compared`. */
 export function comparisonSummary(comparisons: readonly TableComparison[]): string {
-  const countTables = (wanted: TableComparison['kind']) => comparisons.filter(({ kind }) => kind === wanted).length;
+  const countTables = (wanted: TableComparison['kind']) =>
+    comparisons.filter(({ kind }) => kind === wanted).length;
   const brokenTables = countTables('lost') + countTables('failed');
   const uncomparedTables = countTables('not-compared');
-  const equalPartitions = comparisons.reduce((sum, { equalPartitionCount }) => sum + equalPartitionCount, 0);
-  const uncountedPartitions = comparisons.reduce((sum, { uncounted }) => sum + (uncounted?.partitions ?? 0), 0);
+  const equalPartitions = comparisons.reduce(
+    (sum, { equalPartitionCount }) => sum + equalPartitionCount,
+    0,
+  );
+  const uncountedPartitions = comparisons.reduce(
+    (sum, { uncounted }) => sum + (uncounted?.partitions ?? 0),
+    0,
+  );
 
   const clauses: string[] = [];
   if (equalPartitions > 0 || uncountedPartitions === 0)
     clauses.push(`${plural(equalPartitions, 'partition has', 'partitions have')} all rows`);
   if (uncountedPartitions > 0)
-    clauses.push(`${plural(uncountedPartitions, 'partition has', 'partitions have')} the version of the backup`);
+    clauses.push(
+      `${plural(uncountedPartitions, 'partition has', 'partitions have')} the version of the backup`,
+    );
   if (brokenTables > 0) clauses.push(`${plural(brokenTables, 'table is', 'tables are')} not whole`);
-  if (uncomparedTables > 0) clauses.push(`${plural(uncomparedTables, 'table', 'tables')} not compared`);
+  if (uncomparedTables > 0)
+    clauses.push(`${plural(uncomparedTables, 'table', 'tables')} not compared`);
   return clauses.join('; ');
 }
 
@@ -113,8 +140,11 @@ export function comparisonSummary(comparisons: readonly TableComparison[]): stri
 export function restoreHeadline(part: string, results: readonly ItemResult[]): string {
   if (problemsOfResults(results).length > 0) return `could not restore ${part}`;
 
-  const uncomparedTables = results.filter(({ item, kind }) => item === 'table' && kind === 'not-compared').length;
-  if (uncomparedTables > 0) return `restored ${part}, but ${plural(uncomparedTables, 'table')} may differ from it`;
+  const uncomparedTables = results.filter(
+    ({ item, kind }) => item === 'table' && kind === 'not-compared',
+  ).length;
+  if (uncomparedTables > 0)
+    return `restored ${part}, but ${plural(uncomparedTables, 'table')} may differ from it`;
 
   return `restored ${part}${results.every(isGoodResult) ? '' : ', with differences'}`;
 }

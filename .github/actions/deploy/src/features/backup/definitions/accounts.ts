@@ -53,32 +53,48 @@ export const NO_ACCOUNTS: Accounts = { roles: [], users: [], grants: [], otherRi
 /** The only built-in role to which privileges can be granted. */
 const PUBLIC_ROLE = 'public';
 
-const valueOrNull = (text = 'NULL'): string | null => (text === 'NULL' || text === '' ? null : text);
+const valueOrNull = (text = 'NULL'): string | null =>
+  text === 'NULL' || text === '' ? null : text;
 
 /** Reads all roles and users with their rights. @throws SqlFailure */
 export async function readAccounts(sql: Queryable): Promise<Accounts> {
   const grantsOfEach: ParsedGrants[] = [];
   /** Adds the grants of a user or a role to `grantsOfEach`. @returns the roles that it has */
-  const readGrantsOf = async (granteeText: string, grantee: Grantee): Promise<readonly string[]> => {
+  const readGrantsOf = async (
+    granteeText: string,
+    grantee: Grantee,
+  ): Promise<readonly string[]> => {
     const parsed = parseGrantRows(await sql.query(`SHOW GRANTS FOR ${granteeText}`), grantee);
     grantsOfEach.push(parsed);
     return parsed.roles;
   };
 
   const roles: SqlRole[] = [];
-  for (const { Name: name = '', Builtin: builtin = 'false', Comment: comment } of await sql.query('SHOW ROLES')) {
+  for (const { Name: name = '', Builtin: builtin = 'false', Comment: comment } of await sql.query(
+    'SHOW ROLES',
+  )) {
     if (builtin.toLowerCase() === 'true' && name !== PUBLIC_ROLE) continue;
 
     const role = { role: name };
-    roles.push({ name, comment: valueOrNull(comment) ?? '', roles: await readGrantsOf(granteeSql(role), role) });
+    roles.push({
+      name,
+      comment: valueOrNull(comment) ?? '',
+      roles: await readGrantsOf(granteeSql(role), role),
+    });
   }
 
   const users: SqlUser[] = [];
   for (const row of await sql.query('SHOW ALL AUTHENTICATION')) {
     const identity = row['UserIdentity'] ?? '';
     const user = parseUserName(identity);
-    if (user === null) grantsOfEach.push({ roles: [], grants: [], unparsedGrants: [`all rights of ${identity}`] });
-    else users.push({ ...user, login: loginOf(row), roles: await readGrantsOf(userIdentitySql(user), { user }) });
+    if (user === null)
+      grantsOfEach.push({ roles: [], grants: [], unparsedGrants: [`all rights of ${identity}`] });
+    else
+      users.push({
+        ...user,
+        login: loginOf(row),
+        roles: await readGrantsOf(userIdentitySql(user), { user }),
+      });
   }
 
   return {
@@ -101,7 +117,10 @@ const NATIVE_PLUGIN = 'mysql_native_password';
  * Reads the default roles and properties of users. Closes the session of `sql`, so nothing else may use it meanwhile.
  * @throws SqlFailure
  */
-export async function readLoginSettings(sql: Session, users: readonly SqlUser[]): Promise<LoginSettings[]> {
+export async function readLoginSettings(
+  sql: Session,
+  users: readonly SqlUser[],
+): Promise<LoginSettings[]> {
   const settings: LoginSettings[] = [];
 
   for (const { name, host, isDomain, roles } of users) {
@@ -112,8 +131,10 @@ export async function readLoginSettings(sql: Session, users: readonly SqlUser[])
     );
 
     // Skip the lookup of active roles for root: its roles cannot be changed, so all of them count as active.
-    const activeRoles = roles.length === 0 || name === 'root' ? roles : await rolesAtLogin(sql, user);
-    const defaultRoles = activeRoles === null ? null : roles.filter(role => activeRoles.includes(role));
+    const activeRoles =
+      roles.length === 0 || name === 'root' ? roles : await rolesAtLogin(sql, user);
+    const defaultRoles =
+      activeRoles === null ? null : roles.filter(role => activeRoles.includes(role));
     settings.push({ user, defaultRoles, properties: Object.fromEntries(properties) });
   }
 
@@ -128,7 +149,9 @@ async function rolesAtLogin(sql: Session, user: UserName): Promise<string[] | nu
   try {
     await sql.query(`EXECUTE AS ${userIdentitySql(user)} WITH NO REVERT`);
     // Without CONCAT, releases before March 2026 put the roles into both columns.
-    const [row = {}] = await sql.query('SELECT CONCAT(CURRENT_USER()) AS who, CURRENT_ROLE() AS roles');
+    const [row = {}] = await sql.query(
+      'SELECT CONCAT(CURRENT_USER()) AS who, CURRENT_ROLE() AS roles',
+    );
     const { who: sessionUser, roles = '' } = row;
 
     // Check that the session still runs as the impersonated user. After a reconnect between the two statements, the
@@ -150,7 +173,8 @@ function userStatement(user: SqlUser): string {
   const create = `CREATE USER IF NOT EXISTS ${userIdentitySql(user)}`;
   if (login === 'open') return create;
 
-  const { plugin, as } = login === 'password' ? { plugin: NATIVE_PLUGIN, as: LOCKED_PASSWORD_HASH } : login;
+  const { plugin, as } =
+    login === 'password' ? { plugin: NATIVE_PLUGIN, as: LOCKED_PASSWORD_HASH } : login;
   const asClause = as === null ? '' : ` AS ${sqlLiteral(as)}`;
   return `${create} IDENTIFIED WITH ${sqlName(plugin)}${asClause}`;
 }
@@ -176,7 +200,9 @@ export function userAndRoleChanges(wanted: Accounts, present: Accounts): SqlChan
     return {
       what,
       statements: exists ? [] : [`CREATE ROLE IF NOT EXISTS ${sqlName(name)}${commentClause}`],
-      ...(name !== PUBLIC_ROLE && { gainedRight: { verb: 'create', grantee: what, loginOrRight: '' } }),
+      ...(name !== PUBLIC_ROLE && {
+        gainedRight: { verb: 'create', grantee: what, loginOrRight: '' },
+      }),
     };
   });
 
@@ -199,7 +225,8 @@ const isRoot = ({ name, host }: UserName): boolean => name === 'root' && host ==
 
 function rightChanges({ roles, users, grants }: Accounts): SqlChange[] {
   const privilegeChanges = grants.map((grant): SqlChange => {
-    if (isUnambiguous(grant)) return rightChange(grantStatement(grant), grant.to, rightText(grant).replaceAll('`', ''));
+    if (isUnambiguous(grant))
+      return rightChange(grantStatement(grant), grant.to, rightText(grant).replaceAll('`', ''));
 
     const what = `a right of ${granteeName(grant.to)}`;
     return {
@@ -224,7 +251,10 @@ function rightChanges({ roles, users, grants }: Accounts): SqlChange[] {
 function rightChange(statement: string, grantee: Grantee, right: string): SqlChange {
   const change = { what: statement, statements: [statement] };
   if ('user' in grantee && isRoot(grantee.user)) return change;
-  return { ...change, gainedRight: { verb: 'give', grantee: granteeName(grantee), loginOrRight: right } };
+  return {
+    ...change,
+    gainedRight: { verb: 'give', grantee: granteeName(grantee), loginOrRight: right },
+  };
 }
 
 /** Every new cluster has this grant (AuthorizationMgr.java), so its presence is no gain from an earlier restore. */
@@ -250,7 +280,10 @@ export function grantChanges(wanted: Accounts, present: Accounts): SqlChange[] {
  * Returns the changes that restore users' properties and default roles. A role becomes a default role only if the
  * backup recorded it as one, and existing users also keep their current default roles.
  */
-export function loginSettingChanges(wanted: readonly LoginSettings[], present: readonly LoginSettings[]): SqlChange[] {
+export function loginSettingChanges(
+  wanted: readonly LoginSettings[],
+  present: readonly LoginSettings[],
+): SqlChange[] {
   return wanted.flatMap(({ user, defaultRoles, properties }) => {
     const grantee = userIdentitySql(user);
     const current = present.find(settings => userIdentitySql(settings.user) === grantee);
@@ -264,8 +297,15 @@ export function loginSettingChanges(wanted: readonly LoginSettings[], present: r
     const mergedRoles = new Set([...(current?.defaultRoles ?? []), ...defaultRoles]);
     const hasAllAlready = mergedRoles.size === current?.defaultRoles?.length;
     const statements = hasAllAlready ? [] : [defaultRolesStatement(user, [...mergedRoles])];
-    const gainedRight = { verb: 'give', grantee, loginOrRight: `${defaultRoles.join(', ')} as default roles` } as const;
-    return [{ what: defaultRolesStatement(user, defaultRoles), statements, gainedRight }, ...propertyChanges];
+    const gainedRight = {
+      verb: 'give',
+      grantee,
+      loginOrRight: `${defaultRoles.join(', ')} as default roles`,
+    } as const;
+    return [
+      { what: defaultRolesStatement(user, defaultRoles), statements, gainedRight },
+      ...propertyChanges,
+    ];
   });
 }
 

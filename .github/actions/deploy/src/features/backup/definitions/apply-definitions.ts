@@ -1,7 +1,14 @@
 import { joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { sqlName } from '../../../base/sql-name.ts';
-import { listDatabases, readDataTables, readExistingTables } from '../../../remote/starrocks/databases.ts';
-import { readGlobalVariables, setGlobalStatement } from '../../../remote/starrocks/settings/global-variables.ts';
+import {
+  listDatabases,
+  readDataTables,
+  readExistingTables,
+} from '../../../remote/starrocks/databases.ts';
+import {
+  readGlobalVariables,
+  setGlobalStatement,
+} from '../../../remote/starrocks/settings/global-variables.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
 import { openResult } from '../decide/verdict.ts';
 import {
@@ -60,16 +67,19 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
   'global variables': variableChanges,
   databases: databaseChanges,
   'replicas and colocation': settingChanges,
-  'users and roles': async (wanted, { sql }) => userAndRoleChanges(wanted.accounts, await presentAccounts(wanted, sql)),
+  'users and roles': async (wanted, { sql }) =>
+    userAndRoleChanges(wanted.accounts, await presentAccounts(wanted, sql)),
   'resource groups': async ({ groups }, { sql }) =>
     groups.length === 0 ? [] : resourceGroupChanges(groups, await readResourceGroups(sql)),
   views: viewChanges,
-  grants: async (wanted, { sql }) => grantChanges(wanted.accounts, await presentAccounts(wanted, sql)),
+  grants: async (wanted, { sql }) =>
+    grantChanges(wanted.accounts, await presentAccounts(wanted, sql)),
   'default roles and properties of users': loginChanges,
   'objects that only a person can create': (wanted, { sql }) => manualSteps(wanted, sql),
   // These two come last, because they may refuse the statements of the others.
   quotas: ({ quotas = [] }, { sql }) => quotaChanges(quotas, sql),
-  'patterns of the SQL blacklist': ({ blacklist = [] }, { sql }) => sqlBlacklistChanges(blacklist, sql),
+  'patterns of the SQL blacklist': ({ blacklist = [] }, { sql }) =>
+    sqlBlacklistChanges(blacklist, sql),
 };
 
 const ALL_ROLES_AT_LOGIN: GainedRight = {
@@ -78,7 +88,10 @@ const ALL_ROLES_AT_LOGIN: GainedRight = {
   loginOrRight: 'all their roles at each login',
 };
 
-async function variableChanges({ variables }: ClusterDefinitions, { sql }: TargetCluster): Promise<SqlChange[]> {
+async function variableChanges(
+  { variables }: ClusterDefinitions,
+  { sql }: TargetCluster,
+): Promise<SqlChange[]> {
   const globals = await readGlobalVariables(sql);
 
   return Object.entries(variables).map(([name, value]) => {
@@ -92,7 +105,10 @@ async function variableChanges({ variables }: ClusterDefinitions, { sql }: Targe
   });
 }
 
-async function databaseChanges({ databases }: ClusterDefinitions, { sql }: TargetCluster): Promise<SqlChange[]> {
+async function databaseChanges(
+  { databases }: ClusterDefinitions,
+  { sql }: TargetCluster,
+): Promise<SqlChange[]> {
   const existingDatabases = await listDatabases(sql);
 
   return databases.map(name => {
@@ -120,7 +136,10 @@ async function settingChanges(
       if (saved === undefined) continue;
 
       const replicas = Math.min(saved.replicas, backendCount);
-      const tableChanges = tableSettingChanges({ ...saved, replicas }, await readTableSettings(sql, table));
+      const tableChanges = tableSettingChanges(
+        { ...saved, replicas },
+        await readTableSettings(sql, table),
+      );
       if (tableChanges.length > 0) changes.push(...tableChanges);
       else changes.push({ what: `the settings of ${database}.${saved.table}`, statements: [] });
     }
@@ -129,7 +148,10 @@ async function settingChanges(
   return changes;
 }
 
-async function viewChanges({ views }: ClusterDefinitions, { sql, backendCount }: TargetCluster): Promise<SqlChange[]> {
+async function viewChanges(
+  { views }: ClusterDefinitions,
+  { sql, backendCount }: TargetCluster,
+): Promise<SqlChange[]> {
   if (views.length === 0) return [];
 
   // Creating a view changes the session, which must not affect what is read here and afterwards.
@@ -139,11 +161,16 @@ async function viewChanges({ views }: ClusterDefinitions, { sql, backendCount }:
 
   return views.map(view => {
     const exists = existingTables.get(view.database)?.has(view.table);
-    return exists ? { what: viewLabel(view), statements: [] } : createViewSqlChange(view, backendCount, globals);
+    return exists
+      ? { what: viewLabel(view), statements: [] }
+      : createViewSqlChange(view, backendCount, globals);
   });
 }
 
-async function loginChanges(wanted: ClusterDefinitions, { sql }: TargetCluster): Promise<SqlChange[]> {
+async function loginChanges(
+  wanted: ClusterDefinitions,
+  { sql }: TargetCluster,
+): Promise<SqlChange[]> {
   const wantedIdentities = new Set(wanted.habits.map(({ user }) => userIdentitySql(user)));
   const accounts = await presentAccounts(wanted, sql);
   const users = accounts.users.filter(user => wantedIdentities.has(userIdentitySql(user)));
@@ -151,19 +178,33 @@ async function loginChanges(wanted: ClusterDefinitions, { sql }: TargetCluster):
 }
 
 /** Returns the sentences about who would be created and gain what. Changes nothing. */
-export async function describeGains(wanted: ClusterDefinitions, cluster: TargetCluster): Promise<string[]> {
+export async function describeGains(
+  wanted: ClusterDefinitions,
+  cluster: TargetCluster,
+): Promise<string[]> {
   const unreadable: UnreadableDefinition[] = [];
   const attempt = createSqlErrorCollector(unreadable);
 
   const gainsOfEachKind: GainedRight[][] = [];
-  for (const kind of ['global variables', 'users and roles', 'grants', 'default roles and properties of users']) {
-    const changes = await attempt({ what: kind }, [], async () => (await KINDS[kind]?.(wanted, cluster)) ?? []);
+  for (const kind of [
+    'global variables',
+    'users and roles',
+    'grants',
+    'default roles and properties of users',
+  ]) {
+    const changes = await attempt(
+      { what: kind },
+      [],
+      async () => (await KINDS[kind]?.(wanted, cluster)) ?? [],
+    );
     gainsOfEachKind.push(gainsOf(changes.filter(hasStatements)));
   }
 
   return [
     ...new Set(gainSentences(gainsOfEachKind.flat(), 'planned').values()),
-    ...unreadable.map(({ what, why }) => `The restore cannot tell which ${what} the cluster lacks: ${why}.`),
+    ...unreadable.map(
+      ({ what, why }) => `The restore cannot tell which ${what} the cluster lacks: ${why}.`,
+    ),
   ];
 }
 
@@ -210,7 +251,13 @@ async function applyAndVerify(
 
   const changes = await readChanges();
   if (changes === null)
-    return [openResult('left-out', `the ${kind}`, `The ${kind} did not come back: ${unreadable[0]?.why}.`)];
+    return [
+      openResult(
+        'left-out',
+        `the ${kind}`,
+        `The ${kind} did not come back: ${unreadable[0]?.why}.`,
+      ),
+    ];
 
   const dueChanges = changes.filter(hasStatements);
   if (dueChanges.length > 0) reportActivity(`restoring ${kind}`);
@@ -225,23 +272,35 @@ async function applyAndVerify(
     if (statements.length === 0) return { item: 'definition', kind: 'present', name, gainedRight };
 
     const rejection = rejectionsByName.get(name);
-    if (rejection !== undefined) return openResult('left-out', name, rejectedSqlChangeMessage(rejection));
+    if (rejection !== undefined)
+      return openResult('left-out', name, rejectedSqlChangeMessage(rejection));
 
     if (changesAfterwards === null) {
       const message = `StarRocks took the ${kind}, but did not show them afterwards: ${unreadable[0]?.why}.`;
       return { ...openResult('not-compared', name, message), gainedRight };
     }
     if (stillDueNames.has(name))
-      return { ...openResult('differs', name, `StarRocks took ${name}, but does not show it.`), gainedRight };
+      return {
+        ...openResult('differs', name, `StarRocks took ${name}, but does not show it.`),
+        gainedRight,
+      };
     return { item: 'definition', kind: 'verified', name, gainedRight };
   });
 }
 
 /** Puts each new user, role and right into the message of its result. A user who needs a new password differs. */
-function withGainsNamed(outcomes: readonly Outcome[], { isResumedRestore }: TargetCluster): ItemResult[] {
+function withGainsNamed(
+  outcomes: readonly Outcome[],
+  { isResumedRestore }: TargetCluster,
+): ItemResult[] {
   const newGains = gainsOf(outcomes.filter(({ kind }) => kind !== 'present'));
-  const earlierGains = isResumedRestore ? gainsOf(outcomes.filter(({ kind }) => kind === 'present')) : [];
-  const sentences = new Map([...gainSentences(newGains, 'done'), ...gainSentences(earlierGains, 'earlier')]);
+  const earlierGains = isResumedRestore
+    ? gainsOf(outcomes.filter(({ kind }) => kind === 'present'))
+    : [];
+  const sentences = new Map([
+    ...gainSentences(newGains, 'done'),
+    ...gainSentences(earlierGains, 'earlier'),
+  ]);
 
   return outcomes.map(({ gainedRight, ...result }) => {
     const sentence = gainedRight && sentences.get(gainedRight);
@@ -250,7 +309,11 @@ function withGainsNamed(outcomes: readonly Outcome[], { isResumedRestore }: Targ
     const message = result.message === undefined ? sentence : `${sentence} ${result.message}`;
     const needsNewPassword = gainedRight?.loginOrRight === LOCKED;
     if (!needsNewPassword) return { ...result, message };
-    return openResult('differs', result.name, `${message} They cannot log in before they get new passwords.`);
+    return openResult(
+      'differs',
+      result.name,
+      `${message} They cannot log in before they get new passwords.`,
+    );
   });
 }
 
@@ -264,18 +327,26 @@ function fewerReplicas({ tables }: ClusterDefinitions, backendCount: number): It
 /** Returns the definitions that a person has to create. */
 async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<SqlChange[]> {
   const { accounts, habits, databases, notKept, untold } = wanted;
-  const leftOut = (what: string, why: string): SqlChange => ({ what, statements: [], whyLeftOut: why });
+  const leftOut = (what: string, why: string): SqlChange => ({
+    what,
+    statements: [],
+    whyLeftOut: why,
+  });
 
   const unreadable: UnreadableDefinition[] = [];
   const existingObjects =
-    notKept.length === 0 ? [] : await listNameOnlyObjects(sql, databases, createSqlErrorCollector(unreadable));
+    notKept.length === 0
+      ? []
+      : await listNameOnlyObjects(sql, databases, createSqlErrorCollector(unreadable));
 
   const gapsOfBackup = untold.map(definition =>
     leftOut(`the ${definition.what}`, unreadableDefinitionText(definition)),
   );
 
   const hasUnknownDefaultRoles = (identity: string) =>
-    habits.some(({ user, defaultRoles }) => defaultRoles === null && userIdentitySql(user) === identity);
+    habits.some(
+      ({ user, defaultRoles }) => defaultRoles === null && userIdentitySql(user) === identity,
+    );
   const unknownDefaultRoles = accounts.users
     .filter(user => hasUnknownDefaultRoles(userIdentitySql(user)))
     .map(user =>
@@ -291,7 +362,10 @@ async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<
     .map(text => leftOut(text, `This right did not come back: ${text}.`));
 
   const refusedListings = unreadable.map(({ what, why }) =>
-    leftOut(`the cluster's ${what}`, `StarRocks gave no ${what}, so the run may name some that exist: ${why}.`),
+    leftOut(
+      `the cluster's ${what}`,
+      `StarRocks gave no ${what}, so the run may name some that exist: ${why}.`,
+    ),
   );
 
   const nameOnlyObjects = notKept.map(({ what }) => {
@@ -301,5 +375,11 @@ async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<
       : leftOut(what, `The backup has only the name of ${what}. Create it again.`);
   });
 
-  return [...gapsOfBackup, ...unknownDefaultRoles, ...unparsedRights, ...refusedListings, ...nameOnlyObjects];
+  return [
+    ...gapsOfBackup,
+    ...unknownDefaultRoles,
+    ...unparsedRights,
+    ...refusedListings,
+    ...nameOnlyObjects,
+  ];
 }

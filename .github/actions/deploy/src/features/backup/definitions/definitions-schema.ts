@@ -26,7 +26,11 @@ const login = either({ enum: ['open', 'password'] }, record({ plugin: text, as: 
 const on = record({ kind: text }, { database: text, name: text, takes: text, user });
 const to = { oneOf: [record({ role: text }), { ...record({ user }), maxProperties: 1 }] };
 const job = either(none, record({ clauses: text, properties, kafka: properties }));
-const quota = record({ database: text, kind: { enum: ['DATA', 'REPLICA'] }, limit: { ...text, pattern: '^\\d+B?$' } });
+const quota = record({
+  database: text,
+  kind: { enum: ['DATA', 'REPLICA'] },
+  limit: { ...text, pattern: '^\\d+B?$' },
+});
 
 const REQUIRED = {
   accounts: record({
@@ -39,9 +43,16 @@ const REQUIRED = {
   groups: list(record({ name: text, properties, classifiers: list(map(names)) })),
   variables: properties,
   databases: names,
-  tables: list(record({ ...table, replicas: { type: 'integer' }, colocation: textOrNone, expiry: properties })),
+  tables: list(
+    record({ ...table, replicas: { type: 'integer' }, colocation: textOrNone, expiry: properties }),
+  ),
   views: list(record({ ...table, type: text, text })),
-  loads: list(record({ ...table, name: text, state: text, progress: properties, job }, { rowDelimiter: text })),
+  loads: list(
+    record(
+      { ...table, name: text, state: text, progress: properties, job },
+      { rowDelimiter: text },
+    ),
+  ),
   notKept: list(record({ what: text }, { database: text })),
   untold: list(record({ what: text, why: text }, { database: text })),
 };
@@ -50,6 +61,8 @@ let validate: ValidateFunction<ClusterDefinitions> | undefined;
 
 /** Whether a value has the shape of definitions.json. It may have more keys, as a later release may write them. */
 export function isClusterDefinitions(value: unknown): value is ClusterDefinitions {
-  validate ??= compileSchema<ClusterDefinitions>(record(REQUIRED, { quotas: list(quota), blacklist: names }));
+  validate ??= compileSchema<ClusterDefinitions>(
+    record(REQUIRED, { quotas: list(quota), blacklist: names }),
+  );
   return validate(value);
 }

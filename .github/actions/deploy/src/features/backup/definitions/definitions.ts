@@ -1,12 +1,25 @@
 import { listUserDatabases } from '../../../remote/starrocks/databases.ts';
-import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas/replicas.ts';
+import {
+  parseDataTables,
+  showTablesStatement,
+} from '../../../remote/starrocks/replicas/replicas.ts';
 import { readGlobalVariables } from '../../../remote/starrocks/settings/global-variables.ts';
 import type { RoutineLoad } from '../decide/routine-load.ts';
-import { type Accounts, type LoginSettings, NO_ACCOUNTS, readAccounts, readLoginSettings } from './accounts.ts';
+import {
+  type Accounts,
+  type LoginSettings,
+  NO_ACCOUNTS,
+  readAccounts,
+  readLoginSettings,
+} from './accounts.ts';
 import { type Grant, isGrantOnTable, userIdentitySql } from './grants.ts';
 import { type Quota, readQuotas, readSqlBlacklist } from './limits.ts';
 import { listNameOnlyObjects } from './name-only-objects.ts';
-import { filterClassifiersByDatabase, type ResourceGroup, readResourceGroups } from './resource-groups.ts';
+import {
+  filterClassifiersByDatabase,
+  type ResourceGroup,
+  readResourceGroups,
+} from './resource-groups.ts';
 import { readRoutineLoads } from './routine-loads.ts';
 import {
   type Attempt,
@@ -16,7 +29,12 @@ import {
   type Session,
   type UnreadableDefinition,
 } from './sql-changes.ts';
-import { readTableSettings, showCreateTable, type TableName, type TableSettings } from './tables-and-views.ts';
+import {
+  readTableSettings,
+  showCreateTable,
+  type TableName,
+  type TableSettings,
+} from './tables-and-views.ts';
 import { type ViewDefinition, viewWithoutSecrets } from './views.ts';
 
 /** The content of definitions.json: the users, grants, views and settings that StarRocks' snapshots omit. */
@@ -51,13 +69,19 @@ export async function readDefinitions(sql: Session): Promise<ClusterDefinitions>
   const changedGlobals = [...(globals ?? [])].filter(([, { isDefault }]) => !isDefault);
   const variables = Object.fromEntries(changedGlobals.map(([name, { value }]) => [name, value]));
 
-  const accounts = await attempt({ what: 'users, roles and grants' }, NO_ACCOUNTS, () => readAccounts(sql));
-  const logins = await attempt({ what: 'properties of users' }, [], () => readLoginSettings(sql, accounts.users));
+  const accounts = await attempt({ what: 'users, roles and grants' }, NO_ACCOUNTS, () =>
+    readAccounts(sql),
+  );
+  const logins = await attempt({ what: 'properties of users' }, [], () =>
+    readLoginSettings(sql, accounts.users),
+  );
   // With this variable every session has all roles active, so default roles can neither be read, nor do they matter.
   const hasAllRoles = variables['activate_all_roles_on_login'] === 'true';
   const habits = hasAllRoles ? logins.map(login => ({ ...login, defaultRoles: [] })) : logins;
 
-  const unreadUsers = habits.flatMap(({ user, defaultRoles }) => (defaultRoles === null ? userIdentitySql(user) : []));
+  const unreadUsers = habits.flatMap(({ user, defaultRoles }) =>
+    defaultRoles === null ? userIdentitySql(user) : [],
+  );
   if (unreadUsers.length > 0) {
     const why = `EXECUTE AS, which needs the privilege IMPERSONATE, did not show those of ${unreadUsers.join(', ')}`;
     untold.push({ what: 'default roles', why });
@@ -67,12 +91,26 @@ export async function readDefinitions(sql: Session): Promise<ClusterDefinitions>
   const blacklist = await attempt({ what: 'SQL blacklist' }, [], () => readSqlBlacklist(sql));
 
   const objects = await readObjects(sql, attempt);
-  const quotas = (await readQuotas(sql)).filter(({ database }) => objects.databases.includes(database));
+  const quotas = (await readQuotas(sql)).filter(({ database }) =>
+    objects.databases.includes(database),
+  );
   const notKept = await listNameOnlyObjects(sql, objects.databases, attempt);
   const loads: RoutineLoad[] = [];
-  for (const database of objects.databases) loads.push(...(await readRoutineLoads(sql, database, attempt)));
+  for (const database of objects.databases)
+    loads.push(...(await readRoutineLoads(sql, database, attempt)));
 
-  return { accounts, habits, groups, variables, ...objects, loads, notKept, untold, quotas, blacklist };
+  return {
+    accounts,
+    habits,
+    groups,
+    variables,
+    ...objects,
+    loads,
+    notKept,
+    untold,
+    quotas,
+    blacklist,
+  };
 }
 
 async function readObjects(
@@ -85,21 +123,31 @@ async function readObjects(
 
   for (const { id, name: database } of await listUserDatabases(sql)) {
     databases.push(database);
-    const definitionOf = (table: string): NamedDefinition => ({ what: `definition of ${database}.${table}`, database });
+    const definitionOf = (table: string): NamedDefinition => ({
+      what: `definition of ${database}.${table}`,
+      database,
+    });
     const rows = await attempt({ what: `views of ${database}`, database }, [], () =>
       sql.query(showTablesStatement(id)),
     );
 
-    const dataTables = parseDataTables(database, id, rows).filter(({ isMaterializedView }) => !isMaterializedView);
+    const dataTables = parseDataTables(database, id, rows).filter(
+      ({ isMaterializedView }) => !isMaterializedView,
+    );
     for (const dataTable of dataTables) {
-      const settings = await attempt(definitionOf(dataTable.table), null, () => readTableSettings(sql, dataTable));
+      const settings = await attempt(definitionOf(dataTable.table), null, () =>
+        readTableSettings(sql, dataTable),
+      );
       if (settings !== null) tables.push(settings);
     }
 
     const viewRows = rows.filter(row => row['Type'] !== 'OLAP');
     for (const { TableId: viewId, TableName: table = '', Type: type = '' } of viewRows) {
-      const text = await attempt(definitionOf(table), null, () => showCreateTable(sql, { database, table }));
-      if (text !== null) viewsById.set(Number(viewId), viewWithoutSecrets({ database, table, type, text }));
+      const text = await attempt(definitionOf(table), null, () =>
+        showCreateTable(sql, { database, table }),
+      );
+      if (text !== null)
+        viewsById.set(Number(viewId), viewWithoutSecrets({ database, table, type, text }));
     }
   }
 
@@ -117,7 +165,10 @@ export function definitionsOfCluster(
 
   return {
     ...saved,
-    accounts: { ...saved.accounts, grants: saved.accounts.grants.filter(({ on }) => isInScope(on)) },
+    accounts: {
+      ...saved.accounts,
+      grants: saved.accounts.grants.filter(({ on }) => isInScope(on)),
+    },
     groups: saved.groups.map(group => filterClassifiersByDatabase(group, isWanted)),
     databases: saved.databases.filter(isWanted),
     tables: saved.tables.filter(isInScope),

@@ -21,7 +21,10 @@ export function gainSentences(
   when: keyof typeof OPENINGS,
 ): ReadonlyMap<GainedRight, string> {
   const gainsOfEachGrantee = groupBy(gains, ({ verb, grantee }) => `${verb} ${grantee}`).values();
-  const granteesByGains = groupBy(gainsOfEachGrantee, ownGains => `${ownGains[0].verb}:${gainsText(ownGains)}`);
+  const granteesByGains = groupBy(
+    gainsOfEachGrantee,
+    ownGains => `${ownGains[0].verb}:${gainsText(ownGains)}`,
+  );
 
   const sentences = new Map<GainedRight, string>();
   for (const [key, gainsOfAlikeGrantees] of granteesByGains) {

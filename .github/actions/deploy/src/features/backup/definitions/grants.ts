@@ -43,7 +43,9 @@ export interface ParsedGrants {
 /** Reads `'ann'@'%'` or `'ann'@['example.com']`. @returns null for any other text */
 export function parseUserName(text: string): UserName | null {
   const [, name, host, domain] = /^'([^']*)'@(?:'([^']*)'|\['([^']*)'\])$/.exec(text) ?? [];
-  return name === undefined ? null : { name, host: host ?? domain ?? '', isDomain: domain !== undefined };
+  return name === undefined
+    ? null
+    : { name, host: host ?? domain ?? '', isDomain: domain !== undefined };
 }
 
 export const userIdentitySql = ({ name, host, isDomain }: UserName): string =>
@@ -91,8 +93,13 @@ function parseGrants(text: string, grantee: Grantee): Grant[] | null {
  * Whether the statement of a grant means this one right. Its privilege, kind and argument types cannot be quoted. The name
  * `*` means every object even when quoted, and StarRocks drops a backquote from a name.
  */
-export function isUnambiguous({ privilege, on: { kind, database = '', name = '', takes = '' } }: Grant): boolean {
-  const hasPlainKeywords = [privilege, kind].every(words => /^(?!.*\b(ON|TO)\b)[A-Z][A-Z_ ]*$/.test(words));
+export function isUnambiguous({
+  privilege,
+  on: { kind, database = '', name = '', takes = '' },
+}: Grant): boolean {
+  const hasPlainKeywords = [privilege, kind].every(words =>
+    /^(?!.*\b(ON|TO)\b)[A-Z][A-Z_ ]*$/.test(words),
+  );
   const hasPlainArgumentTypes = /^([\w ,<>]|\([\d, ]+\))*$/.test(takes);
   const hasMisleadingName = [database, name].some(part => /^\*$|`/.test(part));
   return hasPlainKeywords && hasPlainArgumentTypes && !hasMisleadingName;
@@ -104,7 +111,9 @@ export function isUnambiguous({ privilege, on: { kind, database = '', name = '',
  */
 function databasesOrPipes(privileges: readonly string[]): GrantTarget | null {
   if (privileges.includes('USAGE')) return { kind: 'ALL PIPES' };
-  return privileges.some(privilege => /^CREATE /.test(privilege)) ? { kind: 'ALL DATABASES' } : null;
+  return privileges.some(privilege => /^CREATE /.test(privilege))
+    ? { kind: 'ALL DATABASES' }
+    : null;
 }
 
 const IN_DATABASES = 'ALL (?:TABLES|VIEWS|MATERIALIZED VIEWS|FUNCTIONS|PIPES)';

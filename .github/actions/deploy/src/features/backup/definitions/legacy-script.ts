@@ -14,12 +14,19 @@ export function parseLegacyScript(script: string): ClusterDefinitions {
   const viewsStart = `${script}\n-- views of `.indexOf('\n-- views of ');
   const accountLines = script.slice(0, viewsStart).split(/;?\n/);
   const { unparsedStatements, ...objects } = parseObjects(script.slice(viewsStart));
-  const groupStatements = captures(accountLines, /^CREATE RESOURCE GROUP IF NOT EXISTS `(.+?)` TO \((.*?)\) WITH (.*)/);
+  const groupStatements = captures(
+    accountLines,
+    /^CREATE RESOURCE GROUP IF NOT EXISTS `(.+?)` TO \((.*?)\) WITH (.*)/,
+  );
   const groups = groupStatements.map(parseGroup);
 
   const refusals = captures(script.split('\n'), /^-- (.+): StarRocks did not tell them$/);
-  const knownLine = /^(--|$|CREATE (ROLE|USER|RESOURCE GROUP) IF NOT EXISTS |GRANT |SET DEFAULT ROLE ALL TO )/;
-  const brokenTexts = [...accountLines.filter(line => !knownLine.test(line)), ...unparsedStatements];
+  const knownLine =
+    /^(--|$|CREATE (ROLE|USER|RESOURCE GROUP) IF NOT EXISTS |GRANT |SET DEFAULT ROLE ALL TO )/;
+  const brokenTexts = [
+    ...accountLines.filter(line => !knownLine.test(line)),
+    ...unparsedStatements,
+  ];
   const untold = [
     ...refusals.map(([what = '']) => ({ what, why: 'StarRocks did not tell them' })),
     // Name only the first words, because the rest may hold a secret.
@@ -55,7 +62,10 @@ function parseAccounts(lines: readonly string[]): Pick<ClusterDefinitions, 'acco
   const rolesOf = (name: string): string[] =>
     rights.flatMap(({ granteeName, roles }) => (granteeName === name ? roles : []));
 
-  const userLines = captures(lines, /^CREATE USER IF NOT EXISTS (\S+)(?: IDENTIFIED WITH (\w+)(?: AS (.+))?)?$/);
+  const userLines = captures(
+    lines,
+    /^CREATE USER IF NOT EXISTS (\S+)(?: IDENTIFIED WITH (\w+)(?: AS (.+))?)?$/,
+  );
   const users = userLines.flatMap(([identity = '', plugin, secret = '']): SqlUser[] => {
     const user = parseUserName(identity);
     if (user === null || identity === "'root'@'%'") return [];
@@ -86,10 +96,16 @@ function parseLogin(plugin: string | undefined, secret: string): SqlUser['login'
   return as === LOCKED_PASSWORD_HASH ? 'password' : { plugin, as };
 }
 
-function parseGroup([name = '', classifierList = '', propertyList = '']: readonly string[]): ResourceGroup {
+function parseGroup([
+  name = '',
+  classifierList = '',
+  propertyList = '',
+]: readonly string[]): ResourceGroup {
   const classifiers = classifierList.split(/\), \((?=\w)/).map(text => {
     const rules = captures(text.split(/, (?=\w+(?:='| in \())/), /^(\w+)(.*)/);
-    return Object.fromEntries(rules.map(([key, values = '']) => [key, literalsIn(values).join().split(',')]));
+    return Object.fromEntries(
+      rules.map(([key, values = '']) => [key, literalsIn(values).join().split(',')]),
+    );
   });
 
   const properties = propertyList.split(/(?<='), (?=')/).map(literalsIn);
@@ -100,7 +116,9 @@ function parseObjects(
   script: string,
 ): Pick<ClusterDefinitions, 'databases' | 'views' | 'loads'> & { unparsedStatements: string[] } {
   // The script has an empty line after each of these statements. Any other semicolon has come out of a name.
-  const ends = sqlTokens(script).filter(({ text, index }) => text === ';' && /^;\n(\n|$)/.test(script.slice(index)));
+  const ends = sqlTokens(script).filter(
+    ({ text, index }) => text === ';' && /^;\n(\n|$)/.test(script.slice(index)),
+  );
   const starts = [0, ...ends.map(({ index }) => index + 1)];
 
   const databases: string[] = [];
@@ -112,14 +130,18 @@ function parseObjects(
     const text = script.slice(start, ends[position]?.index).replace(/^(--.*|\s)+/, '');
     const database = databases.at(-1) ?? '';
     const [, usedDatabase] = /^USE `([^`]+)`$/.exec(text) ?? [];
-    const [, viewKind, view = ''] = /^CREATE (VIEW|MATERIALIZED VIEW|EXTERNAL TABLE) `([^`]+)`/.exec(text) ?? [];
-    const [, loadName, table = ''] = /^CREATE ROUTINE LOAD [^.\s]+\.(\S+) on ([^,\n]*)/.exec(text) ?? [];
+    const [, viewKind, view = ''] =
+      /^CREATE (VIEW|MATERIALIZED VIEW|EXTERNAL TABLE) `([^`]+)`/.exec(text) ?? [];
+    const [, loadName, table = ''] =
+      /^CREATE ROUTINE LOAD [^.\s]+\.(\S+) on ([^,\n]*)/.exec(text) ?? [];
 
     if (usedDatabase !== undefined) databases.push(usedDatabase);
-    else if (viewKind !== undefined) views.push({ database, table: view, type: viewKind.replace(' ', '_'), text });
+    else if (viewKind !== undefined)
+      views.push({ database, table: view, type: viewKind.replace(' ', '_'), text });
     else if (loadName !== undefined)
       loads.push({ database, table, name: loadName, state: '', progress: {}, job: null });
-    else if (!/^(CREATE DATABASE IF NOT EXISTS `[^`]+`)?$/.test(text)) unparsedStatements.push(text);
+    else if (!/^(CREATE DATABASE IF NOT EXISTS `[^`]+`)?$/.test(text))
+      unparsedStatements.push(text);
 
     // A stray quote has swallowed the statements that follow.
     unparsedStatements.push(...text.split(/;\n\n(?:--.*\n\n)*(?=CREATE )/).slice(1));

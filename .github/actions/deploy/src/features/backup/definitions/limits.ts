@@ -22,8 +22,10 @@ export async function readQuotas(sql: Queryable): Promise<Quota[]> {
     const bytes = Math.round(Number(amount) * 1024 ** ['B', 'KB', 'MB', 'GB', 'TB'].indexOf(unit));
 
     const quotas: Quota[] = [];
-    if (unit !== '' && bytes < UNLIMITED) quotas.push({ database, kind: 'DATA', limit: `${BigInt(bytes)}B` });
-    if (Number(replicas) < UNLIMITED) quotas.push({ database, kind: 'REPLICA', limit: `${replicas}` });
+    if (unit !== '' && bytes < UNLIMITED)
+      quotas.push({ database, kind: 'DATA', limit: `${BigInt(bytes)}B` });
+    if (Number(replicas) < UNLIMITED)
+      quotas.push({ database, kind: 'REPLICA', limit: `${replicas}` });
     return quotas;
   });
 }
@@ -50,12 +52,17 @@ export async function readSqlBlacklist(sql: Queryable): Promise<string[]> {
   return rows.map(row => row['Forbidden SQL'] ?? '');
 }
 
-export async function sqlBlacklistChanges(wanted: readonly string[], sql: Queryable): Promise<SqlChange[]> {
+export async function sqlBlacklistChanges(
+  wanted: readonly string[],
+  sql: Queryable,
+): Promise<SqlChange[]> {
   if (wanted.length === 0) return [];
 
   const presentPatterns = await readSqlBlacklist(sql);
   return wanted.map(pattern => ({
     what: `the pattern ${pattern} of the SQL blacklist`,
-    statements: presentPatterns.includes(pattern) ? [] : [`ADD SQLBLACKLIST ${sqlLiteral(pattern)}`],
+    statements: presentPatterns.includes(pattern)
+      ? []
+      : [`ADD SQLBLACKLIST ${sqlLiteral(pattern)}`],
   }));
 }

@@ -7,7 +7,11 @@ type Listing = readonly [kinds: string, statement: string, nameOf: (row: SqlRow)
 
 /** The objects that a backup records only by name: StarRocks hides their secrets, or would start them at once. */
 const CLUSTER_LISTINGS: readonly Listing[] = [
-  ['external catalogs', 'SHOW CATALOGS', ({ Catalog, Type }) => Type !== 'Internal' && `external catalog ${Catalog}`],
+  [
+    'external catalogs',
+    'SHOW CATALOGS',
+    ({ Catalog, Type }) => Type !== 'Internal' && `external catalog ${Catalog}`,
+  ],
   ['global functions', 'SHOW GLOBAL FUNCTIONS', row => `global function ${Object.values(row)[0]}`],
   [
     'scheduled tasks',
@@ -23,10 +27,22 @@ const CLUSTER_LISTINGS: readonly Listing[] = [
   ],
   ['resources', 'SHOW RESOURCES', ({ Name }) => `resource ${Name}`],
   ['storage volumes', 'SHOW STORAGE VOLUMES', row => `storage volume ${row['Storage Volume']}`],
-  ['repositories', 'SHOW REPOSITORIES', ({ RepoName: name = '' }) => !/^backup_/.test(name) && `repository ${name}`],
+  [
+    'repositories',
+    'SHOW REPOSITORIES',
+    ({ RepoName: name = '' }) => !/^backup_/.test(name) && `repository ${name}`,
+  ],
   ['dictionaries', 'SHOW DICTIONARY', ({ DictionaryName }) => `dictionary ${DictionaryName}`],
-  ['security integrations', 'SHOW SECURITY INTEGRATIONS', ({ Name }) => `security integration ${Name}`],
-  ['group providers', 'SHOW GROUP PROVIDERS', ({ Name }) => `group provider ${Name} (with its groups' roles)`],
+  [
+    'security integrations',
+    'SHOW SECURITY INTEGRATIONS',
+    ({ Name }) => `security integration ${Name}`,
+  ],
+  [
+    'group providers',
+    'SHOW GROUP PROVIDERS',
+    ({ Name }) => `group provider ${Name} (with its groups' roles)`,
+  ],
   ['plugins', 'SHOW PLUGINS', ({ Name, Sources }) => Sources !== 'Builtin' && `plugin ${Name}`],
   ['brokers', 'SHOW BROKER', ({ Name }) => `broker ${Name}`],
   // StarRocks creates the job for all databases by itself.
@@ -35,9 +51,21 @@ const CLUSTER_LISTINGS: readonly Listing[] = [
     'SHOW ANALYZE JOB',
     ({ Database, Table }) => Database !== 'ALL' && `analyze job of ${Database}.${Table}`,
   ],
-  ['plan baselines', 'SHOW BASELINE', ({ bindSQLHash, source }) => source === 'USER' && `plan baseline ${bindSQLHash}`],
-  ['data cache rules', 'SHOW DATACACHE RULES', ({ Database, Table }) => `data cache rule of ${Database}.${Table}`],
-  ['blacklisted digests', 'SHOW SQL DIGEST BLACKLIST', ({ Digests }) => `blacklisted SQL digest ${Digests}`],
+  [
+    'plan baselines',
+    'SHOW BASELINE',
+    ({ bindSQLHash, source }) => source === 'USER' && `plan baseline ${bindSQLHash}`,
+  ],
+  [
+    'data cache rules',
+    'SHOW DATACACHE RULES',
+    ({ Database, Table }) => `data cache rule of ${Database}.${Table}`,
+  ],
+  [
+    'blacklisted digests',
+    'SHOW SQL DIGEST BLACKLIST',
+    ({ Digests }) => `blacklisted SQL digest ${Digests}`,
+  ],
 ];
 
 /** StarRocks restores functions only from 3.4 on, and only with the snapshot of a whole database. */
@@ -47,7 +75,11 @@ const databaseListings = (name: string): Listing[] => [
     `SHOW FUNCTIONS FROM ${sqlName(name)}`,
     row => `function ${name}.${Object.values(row)[0]}`,
   ],
-  [`the files of ${name}`, `SHOW FILE FROM ${sqlName(name)}`, ({ FileName }) => `file ${FileName} of ${name}`],
+  [
+    `the files of ${name}`,
+    `SHOW FILE FROM ${sqlName(name)}`,
+    ({ FileName }) => `file ${FileName} of ${name}`,
+  ],
 ];
 
 /** Lists the objects that a person must create again after a restore. */
@@ -59,7 +91,8 @@ export async function listNameOnlyObjects(
   const objects: NamedDefinition[] = [];
 
   for (const listedDatabase of [undefined, ...databases]) {
-    const listings = listedDatabase === undefined ? CLUSTER_LISTINGS : databaseListings(listedDatabase);
+    const listings =
+      listedDatabase === undefined ? CLUSTER_LISTINGS : databaseListings(listedDatabase);
     for (const [kinds, statement, nameOf] of listings) {
       const readRows = () => sql.query(statement).catch(noneIfReleaseLacksStatement);
       const rows = await attempt(namedDefinition(`list of ${kinds}`, listedDatabase), [], readRows);

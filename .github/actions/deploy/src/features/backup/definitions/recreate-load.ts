@@ -14,13 +14,18 @@ function areContained(clauses: string): boolean {
   // Only a quote that is never closed can swallow the last dot.
   const tokens = sqlTokens(`${clauses}\n.`).map(({ text }) => text);
   const closesAllQuotes = tokens.at(-1) === '.';
-  const hasForeignToken = tokens.some(token => /^(--|\/\*|\$\$|[;#\\]|(PROPERTIES|FROM|SELECT)$)/i.test(token));
+  const hasForeignToken = tokens.some(token =>
+    /^(--|\/\*|\$\$|[;#\\]|(PROPERTIES|FROM|SELECT)$)/i.test(token),
+  );
   return closesAllQuotes && !hasForeignToken;
 }
 
 const SEPARATOR = /'(?:[ -&(-[\]-~]|\\[\\tnr"])+'/.source;
 const NAMES = /[\p{L}\p{N}_]+(?:, [\p{L}\p{N}_]+)*/u.source;
-const PLAIN_CLAUSES = new RegExp(`^(COLUMNS TERMINATED BY ${SEPARATOR})?(?:,\\n)?(?:COLUMNS \\((${NAMES})\\))?$`, 'u');
+const PLAIN_CLAUSES = new RegExp(
+  `^(COLUMNS TERMINATED BY ${SEPARATOR})?(?:,\\n)?(?:COLUMNS \\((${NAMES})\\))?$`,
+  'u',
+);
 
 /**
  * Returns the clauses as they were meant; null if they have more than separators and names of columns.
@@ -49,7 +54,8 @@ const CLAUSES_PLACEHOLDER = '<your clauses>';
 
 /** Since July 2026, StarRocks escapes `\` and `"` in three properties. A bare `"` marks the text of an older release. */
 function unescaped([key, value]: [string, string]): [string, string] {
-  const isEscaped = /^(jsonpaths|json_root|merge_condition)$/.test(key) && /^([^"\\]|\\["\\])*$/.test(value);
+  const isEscaped =
+    /^(jsonpaths|json_root|merge_condition)$/.test(key) && /^([^"\\]|\\["\\])*$/.test(value);
   return [key, isEscaped ? value.replace(/\\(.)/g, '$1') : value];
 }
 
@@ -82,7 +88,9 @@ function messagesBetween({ before, after }: OffsetBounds): number {
     const earlierOffset = before[partition];
     if (laterOffset === earlierOffset) continue;
 
-    messages += Math.abs(Number(nextOffset(laterOffset)) - Number(nextOffset(earlierOffset ?? 'new')));
+    messages += Math.abs(
+      Number(nextOffset(laterOffset)) - Number(nextOffset(earlierOffset ?? 'new')),
+    );
   }
   return messages;
 }
@@ -119,7 +127,12 @@ function findsNewPartitions({ kafka }: RoutineLoadJob, release: string | undefin
   return hasDiscovery(release) && discovery !== 'false' && !('kafka_offsets' in kafka);
 }
 
-function createStatement(load: RoutineLoad, job: RoutineLoadJob, clauses: string, release: string | undefined): string {
+function createStatement(
+  load: RoutineLoad,
+  job: RoutineLoadJob,
+  clauses: string,
+  release: string | undefined,
+): string {
   const { database, name, table } = load;
   const properties = Object.fromEntries(Object.entries(job.properties).map(unescaped));
 
@@ -146,7 +159,10 @@ function instructions(
 
   if (job === null || !areContained(job.clauses))
     return {
-      sentences: [`Create it again${load.table && ` on ${load.table}`}, with your own statement.`, ...warnings],
+      sentences: [
+        `Create it again${load.table && ` on ${load.table}`}, with your own statement.`,
+        ...warnings,
+      ],
       statements: [],
     };
 
@@ -162,7 +178,8 @@ function instructions(
     sentences.push(
       `Take ${CLAUSES_PLACEHOLDER} from your original statement, because StarRocks drops parentheses and quotes from its copy: ${job.clauses.replaceAll(',\n', ', ')}.`,
     );
-  if (mayLackDelimiter) sentences.push('Add ROWS TERMINATED BY if the job had it: this backup does not know.');
+  if (mayLackDelimiter)
+    sentences.push('Add ROWS TERMINATED BY if the job had it: this backup does not know.');
 
   // A full screen leaves out notes, but never statements.
   const comments = findsNewPartitions(job, release) ? [] : warnings.map(text => `-- ${text}`);
@@ -174,12 +191,18 @@ function instructions(
  * @param fate `replaced`: the job still exists, and writes into the table that a swap has put aside
  * @param release that of the cluster which gets the job; without it, only the job's own properties count
  */
-export function routineLoadResult(load: RoutineLoad, fate: 'lost' | 'replaced', release?: string): ItemResult {
+export function routineLoadResult(
+  load: RoutineLoad,
+  fate: 'lost' | 'replaced',
+  release?: string,
+): ItemResult {
   const { database, name, state } = load;
   const { sentences, statements } = instructions(load, release);
-  const trouble = fate === 'lost' ? 'did not come back' : 'keeps writing into the old table until you stop it';
+  const trouble =
+    fate === 'lost' ? 'did not come back' : 'keeps writing into the old table until you stop it';
   const opening = `The routine load ${database}.${name} ${trouble}${state === 'PAUSED' ? '; it was paused' : ''}.`;
-  const stopStatements = fate === 'lost' ? [] : [`STOP ROUTINE LOAD FOR ${sqlName(database, name)};`];
+  const stopStatements =
+    fate === 'lost' ? [] : [`STOP ROUTINE LOAD FOR ${sqlName(database, name)};`];
 
   return {
     item: 'definition',

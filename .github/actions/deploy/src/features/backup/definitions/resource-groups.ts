@@ -21,7 +21,9 @@ export async function readResourceGroups(sql: Queryable): Promise<ResourceGroup[
 
   return [...names].map(name => {
     const groupRows = rows.filter(row => row['name'] === name);
-    const classifiers = groupRows.map(({ classifiers: text = '' }) => parseClassifier(text)).filter(canMatch);
+    const classifiers = groupRows
+      .map(({ classifiers: text = '' }) => parseClassifier(text))
+      .filter(canMatch);
     return { name, properties: propertiesOf(groupRows[0] ?? {}), classifiers };
   });
 }
@@ -30,9 +32,15 @@ export async function readResourceGroups(sql: Queryable): Promise<ResourceGroup[
  * Matches `key=value` for resource group properties that were never set. They are not saved, because StarRocks shows
  * such values but rejects some of them in a statement.
  */
-const UNSET = /^\w+=(null|0|)$|^spill_mem_limit_threshold=100%$|^type=NORMAL$|^mem_pool=default_mem_pool$/i;
+const UNSET =
+  /^\w+=(null|0|)$|^spill_mem_limit_threshold=100%$|^type=NORMAL$|^mem_pool=default_mem_pool$/i;
 
-export function propertiesOf({ name, id: _id, classifiers: _classifiers, ...columns }: SqlRow): Record<string, string> {
+export function propertiesOf({
+  name,
+  id: _id,
+  classifiers: _classifiers,
+  ...columns
+}: SqlRow): Record<string, string> {
   // Leave out the `cpu_weight` of StarRocks' default group: StarRocks derives it from the machines' cores.
   const isDerived = (key: string): boolean => name === 'default_wg' && key === 'cpu_weight';
   const setColumns = Object.entries(columns).filter(
@@ -90,26 +98,38 @@ function classifierText(classifier: ResourceGroupClassifier): string {
 }
 
 /** Returns the changes that create missing groups and update existing ones. The databases must exist. */
-export function resourceGroupChanges(wanted: readonly ResourceGroup[], present: readonly ResourceGroup[]): SqlChange[] {
+export function resourceGroupChanges(
+  wanted: readonly ResourceGroup[],
+  present: readonly ResourceGroup[],
+): SqlChange[] {
   return wanted.flatMap(group => {
     const existing = present.find(({ name }) => name === group.name);
     // Skip a missing group if only its classifiers are to be restored: it cannot be created without properties.
     if (existing === undefined && Object.keys(group.properties).length === 0) return [];
 
-    const statements = existing === undefined ? [createStatement(group)] : alterStatements(group, existing);
+    const statements =
+      existing === undefined ? [createStatement(group)] : alterStatements(group, existing);
     return { what: `the resource group ${group.name}`, statements };
   });
 }
 
 function createStatement({ name, properties, classifiers }: ResourceGroup): string {
-  const toClause = classifiers.length === 0 ? '' : ` TO ${classifiers.map(classifierText).join(', ')}`;
+  const toClause =
+    classifiers.length === 0 ? '' : ` TO ${classifiers.map(classifierText).join(', ')}`;
   return `CREATE RESOURCE GROUP IF NOT EXISTS ${sqlName(name)}${toClause} WITH (${propertyList(properties)})`;
 }
 
-function alterStatements({ name, properties, classifiers }: ResourceGroup, existing: ResourceGroup): string[] {
-  const changedProperties = Object.entries(properties).filter(([key, value]) => existing.properties[key] !== value);
+function alterStatements(
+  { name, properties, classifiers }: ResourceGroup,
+  existing: ResourceGroup,
+): string[] {
+  const changedProperties = Object.entries(properties).filter(
+    ([key, value]) => existing.properties[key] !== value,
+  );
   const existingClassifiers = existing.classifiers.map(classifierText);
-  const newClassifiers = classifiers.map(classifierText).filter(text => !existingClassifiers.includes(text));
+  const newClassifiers = classifiers
+    .map(classifierText)
+    .filter(text => !existingClassifiers.includes(text));
 
   const statements: string[] = [];
   if (changedProperties.length > 0)

@@ -40,7 +40,8 @@ export interface SavedDefinitions {
  * @param text null if the bucket has lost the file
  */
 export function parseSavedDefinitions(format: 1 | 2, text: string | null): SavedDefinitions {
-  if (format === 1 && text !== null) return { definitions: NO_DEFINITIONS, fromLegacyScript: parseLegacyScript(text) };
+  if (format === 1 && text !== null)
+    return { definitions: NO_DEFINITIONS, fromLegacyScript: parseLegacyScript(text) };
 
   const parsed = parseJson(text ?? '');
   if (isClusterDefinitions(parsed)) {
@@ -52,12 +53,18 @@ export function parseSavedDefinitions(format: 1 | 2, text: string | null): Saved
     return { definitions: { ...parsed, notKept }, fromLegacyScript: null };
   }
 
-  const lost = { what: 'users, grants, views or settings', why: 'the bucket does not have them as they were written' };
+  const lost = {
+    what: 'users, grants, views or settings',
+    why: 'the bucket does not have them as they were written',
+  };
   return { definitions: { ...NO_DEFINITIONS, untold: [lost] }, fromLegacyScript: null };
 }
 
 /** Gives each routine load the offsets that the backup has read around the snapshot of its database. */
-export function withSnapshotOffsets(saved: SavedDefinitions, { databases }: BackupManifest): SavedDefinitions {
+export function withSnapshotOffsets(
+  saved: SavedDefinitions,
+  { databases }: BackupManifest,
+): SavedDefinitions {
   const loads = saved.definitions.loads.map(load => {
     const boundsByJob = new Map(Object.entries(databases[load.database]?.offsets ?? {}));
     return { ...load, bounds: boundsByJob.get(load.name) };
@@ -66,7 +73,10 @@ export function withSnapshotOffsets(saved: SavedDefinitions, { databases }: Back
 }
 
 /** Returns the databases that had tables when the backup was made, but whose data is not in the backup. */
-export function databasesWithoutSnapshot({ databases }: BackupManifest, { definitions }: SavedDefinitions): string[] {
+export function databasesWithoutSnapshot(
+  { databases }: BackupManifest,
+  { definitions }: SavedDefinitions,
+): string[] {
   const databasesWithTables = new Set(definitions.tables.map(({ database }) => database));
   return [...databasesWithTables].filter(name => !Object.hasOwn(databases, name));
 }
@@ -79,7 +89,8 @@ export function restoredTableSettings(
   const restoredNames = new Map(tables.map(table => [table.nameInBackup, table.restoredName]));
 
   return definitions.tables.flatMap(settings => {
-    const table = settings.database === sourceDatabase ? restoredNames.get(settings.table) : undefined;
+    const table =
+      settings.database === sourceDatabase ? restoredNames.get(settings.table) : undefined;
     return table === undefined ? [] : { ...settings, database: targetDatabase, table };
   });
 }
@@ -123,20 +134,35 @@ export async function restoreDefinitions(
   const wanted = await definitionsToRestore(sql, saved, target);
   const cluster = { ...target, sql, backendCount: Math.max(1, target.backendCount) };
   if (saved.fromLegacyScript === null)
-    return withDoubtfulViews(await applyDefinitions(wanted, cluster, reportActivity), saved.definitions);
+    return withDoubtfulViews(
+      await applyDefinitions(wanted, cluster, reportActivity),
+      saved.definitions,
+    );
 
   const name = BACKUP_FILE_NAMES.definitions;
-  const limitsOfFormat1: ItemResult = { item: 'definition', kind: 'present', name, message: NOT_IN_FORMAT_1 };
+  const limitsOfFormat1: ItemResult = {
+    item: 'definition',
+    kind: 'present',
+    name,
+    message: NOT_IN_FORMAT_1,
+  };
   if (target.scope.kind !== 'all') return [...onlyInScript(wanted, target.scope), limitsOfFormat1];
 
   const results = await applyDefinitions(wanted, cluster, reportActivity);
-  const hasGuessedRoles = results.some(result => /^SET DEFAULT ROLE /.test(result.name) && result.kind === 'verified');
-  const roleResults = hasGuessedRoles ? [openResult('differs', 'the default roles', ALL_ROLES)] : [];
+  const hasGuessedRoles = results.some(
+    result => /^SET DEFAULT ROLE /.test(result.name) && result.kind === 'verified',
+  );
+  const roleResults = hasGuessedRoles
+    ? [openResult('differs', 'the default roles', ALL_ROLES)]
+    : [];
   return [...results, ...roleResults, limitsOfFormat1];
 }
 
 /** Does not call a new view verified if it may read another table than it did before. */
-function withDoubtfulViews(results: readonly ItemResult[], { tables, views }: ClusterDefinitions): ItemResult[] {
+function withDoubtfulViews(
+  results: readonly ItemResult[],
+  { tables, views }: ClusterDefinitions,
+): ItemResult[] {
   const viewsByLabel = new Map(views.map(view => [viewLabel(view), view]));
   const allTables = [...tables, ...views];
 
@@ -157,7 +183,10 @@ const ALL_ROLES =
   'This backup does not know default roles, so all roles of a user are in force at each login. SET DEFAULT ROLE chooses fewer.';
 
 /** Names the definitions of a database or table in a backup of format 1, which come back only with `all`. */
-function onlyInScript({ accounts, views, loads }: ClusterDefinitions, scope: RestoreScope): ItemResult[] {
+function onlyInScript(
+  { accounts, views, loads }: ClusterDefinitions,
+  scope: RestoreScope,
+): ItemResult[] {
   const names = [
     ...accounts.grants.map(grantStatement),
     ...views.filter(({ type }) => type !== 'VIEW').map(viewLabel),
@@ -166,7 +195,11 @@ function onlyInScript({ accounts, views, loads }: ClusterDefinitions, scope: Res
 
   const reason = `This backup has it only in ${BACKUP_FILE_NAMES.definitions}`;
   return names.map(name =>
-    openResult('left-out', name, `${reason}, so it did not come back with ${restoreScopeName(scope)}: ${name}.`),
+    openResult(
+      'left-out',
+      name,
+      `${reason}, so it did not come back with ${restoreScopeName(scope)}: ${name}.`,
+    ),
   );
 }
 
@@ -177,7 +210,10 @@ async function definitionsToRestore(
 ): Promise<ClusterDefinitions> {
   const definitions = saved.fromLegacyScript ?? saved.definitions;
   if (scope.kind === 'all')
-    return definitionsOfCluster(definitions, name => scopeHasDatabase(scope, name) && !failedDatabases.includes(name));
+    return definitionsOfCluster(
+      definitions,
+      name => scopeHasDatabase(scope, name) && !failedDatabases.includes(name),
+    );
   if (failedDatabases.includes(scope.database)) return NO_DEFINITIONS;
 
   // Data that is restored as a copy under another name gets only its table settings, and no grants or views.

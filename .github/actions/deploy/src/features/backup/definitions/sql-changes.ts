@@ -1,5 +1,9 @@
 import type { ClusterSql } from '../../../remote/starrocks/session/cluster-sql.ts';
-import { bareStarRocksErrorText, isTransientFault, SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
+import {
+  bareStarRocksErrorText,
+  isTransientFault,
+  SqlFailure,
+} from '../../../remote/starrocks/session/sql-failure.ts';
 import type { GainedRight } from './gained-rights.ts';
 
 export type Queryable = Pick<ClusterSql, 'query'>;
@@ -22,14 +26,18 @@ export interface RejectedSqlChange extends SqlChange {
 }
 
 /** Sends the changes in order, and returns those that StarRocks refused. A refusal does not stop the others. */
-export async function executeSqlChanges(sql: Queryable, changes: readonly SqlChange[]): Promise<RejectedSqlChange[]> {
+export async function executeSqlChanges(
+  sql: Queryable,
+  changes: readonly SqlChange[],
+): Promise<RejectedSqlChange[]> {
   const rejections: RejectedSqlChange[] = [];
   for (const change of changes) {
     try {
       for (const statement of change.statements) await sql.query(statement);
     } catch (error) {
       if (!isSqlRefusal(error)) throw error;
-      if (error.kind !== 'already-exists') rejections.push({ ...change, why: sqlRefusalReason(error) });
+      if (error.kind !== 'already-exists')
+        rejections.push({ ...change, why: sqlRefusalReason(error) });
     }
   }
   return rejections;
@@ -71,7 +79,11 @@ export interface UnreadableDefinition extends NamedDefinition {
 }
 
 /** Runs `read`, and returns `fallback` if StarRocks refuses it. */
-export type Attempt = <T>(definition: NamedDefinition, fallback: T, read: () => Promise<T>) => Promise<T>;
+export type Attempt = <T>(
+  definition: NamedDefinition,
+  fallback: T,
+  read: () => Promise<T>,
+) => Promise<T>;
 
 /** @param unreadable the list to which the refusals are appended */
 export function createSqlErrorCollector(unreadable: UnreadableDefinition[]): Attempt {

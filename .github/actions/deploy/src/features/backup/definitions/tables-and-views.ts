@@ -37,7 +37,10 @@ const EXPIRY_OFF: Properties = {
 };
 
 /** Returns the CREATE statement of a table or a view, from SHOW CREATE TABLE. */
-export async function showCreateTable(sql: Queryable, { database, table }: TableName): Promise<string> {
+export async function showCreateTable(
+  sql: Queryable,
+  { database, table }: TableName,
+): Promise<string> {
   const rows = await sql.query(`SHOW CREATE TABLE ${sqlName(database, table)}`);
   const [, text = ''] = Object.values(rows[0] ?? {});
   return text;
@@ -53,13 +56,20 @@ async function readProperties(sql: Queryable, table: TableName): Promise<Propert
 
 const expiryIn = (properties: Properties): Properties =>
   Object.fromEntries(
-    Object.entries(properties).filter(([key, value]) => key in EXPIRY_OFF && value !== EXPIRY_OFF[key]),
+    Object.entries(properties).filter(
+      ([key, value]) => key in EXPIRY_OFF && value !== EXPIRY_OFF[key],
+    ),
   );
 
-export const readPartitionExpiry = async (sql: Queryable, table: TableName): Promise<PartitionExpiry> =>
-  expiryIn(await readProperties(sql, table));
+export const readPartitionExpiry = async (
+  sql: Queryable,
+  table: TableName,
+): Promise<PartitionExpiry> => expiryIn(await readProperties(sql, table));
 
-export async function readTableSettings(sql: Queryable, dataTable: DataTable): Promise<TableSettings> {
+export async function readTableSettings(
+  sql: Queryable,
+  dataTable: DataTable,
+): Promise<TableSettings> {
   const properties = await readProperties(sql, dataTable);
   const partitionRows = await sql.query(showPartitionsStatement(dataTable));
   const mostReplicas = Math.max(0, ...wantedReplicaCounts(partitionRows));
@@ -80,7 +90,10 @@ const setStatement = ({ database, table }: TableName, properties: Properties): s
  * Returns the ALTER TABLE changes that stop StarRocks from deleting a table's old partitions. Each property gets its
  * own statement, because StarRocks accepts only one of them at a time.
  */
-export const changesToDisablePartitionExpiry = (table: TableName, expiry: PartitionExpiry): SqlChange[] =>
+export const changesToDisablePartitionExpiry = (
+  table: TableName,
+  expiry: PartitionExpiry,
+): SqlChange[] =>
   Object.keys(expiry).map(key => ({
     what: `to switch off ${key} of ${table.database}.${table.table}, so it may soon delete old partitions`,
     statements: [setStatement(table, { [key]: EXPIRY_OFF[key] ?? '' })],
@@ -92,7 +105,9 @@ export const changesToDisablePartitionExpiry = (table: TableName, expiry: Partit
  */
 export const reenablePartitionExpiryHints = (table: TableName, expiry: PartitionExpiry): string[] =>
   Object.entries(expiry).map(([key, value]) => {
-    const warning = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will eventually fail' : '';
+    const warning = key.startsWith('dynamic_')
+      ? ' and gets no new ones, so loads will eventually fail'
+      : '';
     const statement = setStatement(table, { [key]: value });
     return `${table.database}.${table.table} keeps its old partitions${warning}. To start ${key.split('.')[0]} again: ${statement};`;
   });

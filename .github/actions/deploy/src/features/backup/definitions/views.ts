@@ -1,6 +1,9 @@
 import { sqlName } from '../../../base/sql-name.ts';
 import { sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
-import { isSingleStatement, sqlTokens } from '../../../remote/starrocks/session/split-statements.ts';
+import {
+  isSingleStatement,
+  sqlTokens,
+} from '../../../remote/starrocks/session/split-statements.ts';
 import type { SqlChange } from './sql-changes.ts';
 import type { TableName } from './tables-and-views.ts';
 
@@ -14,12 +17,14 @@ export interface ViewDefinition extends TableName {
 
 const isExternal = ({ type }: ViewDefinition): boolean => !type.endsWith('VIEW');
 
-const kindOf = (view: ViewDefinition): string => (isExternal(view) ? 'EXTERNAL TABLE' : view.type.replace('_', ' '));
+const kindOf = (view: ViewDefinition): string =>
+  isExternal(view) ? 'EXTERNAL TABLE' : view.type.replace('_', ' ');
 
 export const viewLabel = (view: ViewDefinition): string =>
   `the ${kindOf(view).toLowerCase()} ${view.database}.${view.table}`;
 
-const mayHoldSecrets = (view: ViewDefinition): boolean => isExternal(view) || /\bFILES\s*\(/i.test(view.text);
+const mayHoldSecrets = (view: ViewDefinition): boolean =>
+  isExternal(view) || /\bFILES\s*\(/i.test(view.text);
 
 /** The properties of external tables and of FILES() that are known to hold no secret. People can set any key. */
 const HARMLESS_KEYS = [
@@ -54,7 +59,10 @@ const SECRET_IN_URL = /(?<=:\/\/[^\s/:@]+:)[^\s/]+(?=@)|(?<=:\/\/[^\s"']+\?\w+=)
 /** Masks whatever may be a secret in an external table, or in a view on FILES(). StarRocks masks only some secrets. */
 export function viewWithoutSecrets(view: ViewDefinition): ViewDefinition {
   if (!mayHoldSecrets(view)) return view;
-  return { ...view, text: view.text.replace(SECRET, '$1"******"').replace(SECRET_IN_URL, '******') };
+  return {
+    ...view,
+    text: view.text.replace(SECRET, '$1"******"').replace(SECRET_IN_URL, '******'),
+  };
 }
 
 /** The text that StarRocks writes before the AS of a materialized view, of a view, and of a view before 3.4. */
@@ -96,7 +104,9 @@ function flawOf(view: ViewDefinition): string | null {
   const isMarkedOnlyAtBody = markedStarts.length === 1 && markedStarts[0] === bodyStart;
   if (!isMarkedOnlyAtBody) return flaw;
 
-  const headTokens = tokens.filter(({ index }) => isExternal(view) || index < bodyStart).map(token => token.text);
+  const headTokens = tokens
+    .filter(({ index }) => isExternal(view) || index < bodyStart)
+    .map(token => token.text);
   const hasCommentInHead = headTokens.some(token => /^(--|\/\*|#|\$\$)/.test(token));
   if (hasCommentInHead) return flaw;
 
@@ -125,12 +135,16 @@ export function namesakesOfBareNames(view: ViewDefinition, tables: readonly Tabl
   const firstFrom = words.findIndex(word => /^FROM$/i.test(word));
   const bareNames = new Set(
     words.flatMap((word, index) =>
-      firstFrom >= 0 && index > firstFrom && isBareTable(index) ? word.replace(/^`(.*)`$/s, '$1').toLowerCase() : [],
+      firstFrom >= 0 && index > firstFrom && isBareTable(index)
+        ? word.replace(/^`(.*)`$/s, '$1').toLowerCase()
+        : [],
     ),
   );
 
   return tables
-    .filter(({ database, table }) => database !== view.database && bareNames.has(table.toLowerCase()))
+    .filter(
+      ({ database, table }) => database !== view.database && bareNames.has(table.toLowerCase()),
+    )
     .map(({ database, table }) => `${database}.${table}`);
 }
 
@@ -141,21 +155,32 @@ type GlobalValues = ReadonlyMap<string, { readonly value: string }>;
  * @param backendCount how many BEs can hold a replica: StarRocks refuses a materialized view that asks for more
  * @param globals the cluster's global variables, of which the meaning of the view's query depends on two
  */
-export function createViewSqlChange(view: ViewDefinition, backendCount: number, globals: GlobalValues): SqlChange {
+export function createViewSqlChange(
+  view: ViewDefinition,
+  backendCount: number,
+  globals: GlobalValues,
+): SqlChange {
   const what = viewLabel(view);
-  const leftOut = (why: string): SqlChange => ({ what, statements: [], whyLeftOut: `${why} Create it again.` });
+  const leftOut = (why: string): SqlChange => ({
+    what,
+    statements: [],
+    whyLeftOut: `${why} Create it again.`,
+  });
 
   const flaw = flawOf(view);
   if (flaw !== null) return leftOut(`The definition of ${what} ${flaw}, so it was not run.`);
 
   const hasMaskedSecret =
     mayHoldSecrets(view) && /"password" = ""|=\s*["'][^"'\n]*\*{3}|"\*{6}"|:\*{6}@/.test(view.text);
-  if (hasMaskedSecret) return leftOut(`The backup has no password of ${what}, nor any property that may hold one.`);
+  if (hasMaskedSecret)
+    return leftOut(`The backup has no password of ${what}, nor any property that may hold one.`);
 
   const globalLiteral = (name: string): string => sqlLiteral(globals.get(name)?.value ?? '');
   const setVariables = `SET sql_mode = ${globalLiteral('sql_mode')}, time_zone = ${globalLiteral('time_zone')}`;
   const create = view.text
     .replace(/;\s*$/, '')
-    .replace(/(?<=^"replication_num" = ")\d+/m, replicas => String(Math.min(Number(replicas), backendCount)));
+    .replace(/(?<=^"replication_num" = ")\d+/m, replicas =>
+      String(Math.min(Number(replicas), backendCount)),
+    );
   return { what, statements: [`USE ${sqlName(view.database)}`, setVariables, create] };
 }

@@ -18,8 +18,14 @@ import { SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
  * Returns the properties that StarRocks needs to reach the bucket.
  * @param isByPath the bucket answers at a path-style address, and may have no host name of its own
  */
-export function repositoryProperties(settings: VolumeSettings, isByPath: boolean): Readonly<Record<string, string>> {
-  const declared = { ...settings.properties, ...(!usesMachineCredentials(settings) && settings.secrets) };
+export function repositoryProperties(
+  settings: VolumeSettings,
+  isByPath: boolean,
+): Readonly<Record<string, string>> {
+  const declared = {
+    ...settings.properties,
+    ...(!usesMachineCredentials(settings) && settings.secrets),
+  };
   const properties = resolveS3Endpoint(declared, 'backup');
   return isByPath ? withPathStyle(properties) : properties;
 }
@@ -27,7 +33,9 @@ export function repositoryProperties(settings: VolumeSettings, isByPath: boolean
 /** @throws DeployError if an FE of this release would write the bucket's keys into its logs */
 export function refuseIfReleaseLogsBucketKeys(release: string, settings: VolumeSettings): void {
   const version = releaseWithoutBuild(release);
-  const fixInSeries = FIRST_RELEASES_MASKING_BUCKET_KEYS.find(fix => seriesOf(fix) === seriesOf(version));
+  const fixInSeries = FIRST_RELEASES_MASKING_BUCKET_KEYS.find(
+    fix => seriesOf(fix) === seriesOf(version),
+  );
   const newestFix = FIRST_RELEASES_MASKING_BUCKET_KEYS.at(-1) ?? version;
   const masksKeys = isAtLeast(version, fixInSeries ?? newestFix);
   if (masksKeys || usesMachineCredentials(settings)) return;
@@ -39,7 +47,8 @@ export function refuseIfReleaseLogsBucketKeys(release: string, settings: VolumeS
   });
 }
 
-export const sameFolder = (a: string, b: string): boolean => a.replace(/\/+$/, '') === b.replace(/\/+$/, '');
+export const sameFolder = (a: string, b: string): boolean =>
+  a.replace(/\/+$/, '') === b.replace(/\/+$/, '');
 
 /**
  * Registers the bucket as a backup repository in StarRocks. An existing repository is dropped and created again,
@@ -60,7 +69,8 @@ export async function recreateRepository(
       await sql.query(`DROP REPOSITORY ${sqlName(name)}`);
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
-      if (error.kind === 'refused' && sameFolder(existing['Location'] ?? '', settings.location)) return;
+      if (error.kind === 'refused' && sameFolder(existing['Location'] ?? '', settings.location))
+        return;
       if (error.kind !== 'does-not-exist') throw error;
     }
   }
@@ -79,7 +89,10 @@ export async function recreateRepository(
 }
 
 /** The leader uploads one object when it creates a repository in an empty folder (Repository.initRepository). */
-export function uploadByFrontend(sql: Pick<ClusterSql, 'query'>, settings: VolumeSettings): FrontendUpload {
+export function uploadByFrontend(
+  sql: Pick<ClusterSql, 'query'>,
+  settings: VolumeSettings,
+): FrontendUpload {
   const name = 'starrocks_ha_probe';
   return async (location, isByPath) => {
     await recreateRepository(sql, name, { ...settings, location }, isByPath);

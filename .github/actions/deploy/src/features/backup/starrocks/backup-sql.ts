@@ -18,7 +18,8 @@ export function scan(sql: BackupSql, statement: string, bytes: number): Promise<
   const extraMs = Math.min(SCAN_STEP.ms * steps, MAX_SCAN_MS);
 
   return sql.once(statement, extraMs).catch(error => {
-    const wouldFailAgain = error instanceof SqlFailure && (isTooSlow(error) || !isTransientFailure(error));
+    const wouldFailAgain =
+      error instanceof SqlFailure && (isTooSlow(error) || !isTransientFailure(error));
     if (wouldFailAgain) throw error;
     return sql.query(statement, extraMs);
   });

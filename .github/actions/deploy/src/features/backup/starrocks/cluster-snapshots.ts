@@ -21,7 +21,10 @@ const VOLUME = 'backup_volume';
  */
 export type SnapshotKeys = 'same' | 'new' | 'outdated';
 
-export async function compareSnapshotKeys(sql: Sql, settings: VolumeSettings): Promise<SnapshotKeys> {
+export async function compareSnapshotKeys(
+  sql: Sql,
+  settings: VolumeSettings,
+): Promise<SnapshotKeys> {
   // Tables and snapshots may share their keys. Those that a deploy has replaced are then outdated for both.
   const ofTables = await readStorageVolume(sql, settings);
   if (ofTables?.keys_of_run === 'outdated') return 'outdated';
@@ -36,22 +39,35 @@ export async function compareSnapshotKeys(sql: Sql, settings: VolumeSettings): P
  * hour.
  * @throws DeployError as `newestClusterSnapshot` does; SqlFailure, with the bucket's keys removed from its message
  */
-export async function enableClusterSnapshots(sql: Sql, settings: VolumeSettings, isByPath: boolean): Promise<void> {
+export async function enableClusterSnapshots(
+  sql: Sql,
+  settings: VolumeSettings,
+  isByPath: boolean,
+): Promise<void> {
   // Refuse first: the endpoint and keys of a new bucket would stop the snapshots that go to the old one.
   await newestClusterSnapshot(sql, settings);
 
   const existing = await readNamedVolume(sql, VOLUME, settings);
-  const keepsItsKeys = existing !== null && (await compareSnapshotKeys(sql, settings)) === 'outdated';
+  const keepsItsKeys =
+    existing !== null && (await compareSnapshotKeys(sql, settings)) === 'outdated';
   if (!keepsItsKeys)
-    await writeStorageVolume(sql, { name: VOLUME, existing }, settings, repositoryProperties(settings, isByPath));
+    await writeStorageVolume(
+      sql,
+      { name: VOLUME, existing },
+      settings,
+      repositoryProperties(settings, isByPath),
+    );
 
   try {
     await sql.query(`ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME ${sqlName(VOLUME)}`);
   } catch (error) {
     // Automated snapshots are on already (ClusterSnapshotAnalyzer.java), which is fine. Switching them off and on again
     // would delete the existing snapshot.
-    if (error instanceof SqlFailure && /snapshot has been turn(ed)? on/i.test(error.message)) return;
-    throw error instanceof SqlFailure ? error.without(Object.values(settings.secrets ?? {})) : error;
+    if (error instanceof SqlFailure && /snapshot has been turn(ed)? on/i.test(error.message))
+      return;
+    throw error instanceof SqlFailure
+      ? error.without(Object.values(settings.secrets ?? {}))
+      : error;
   }
 }
 
@@ -65,7 +81,8 @@ export async function newestClusterSnapshot(
 ): Promise<{ readonly createdAt: Date; readonly path: string } | null> {
   const { location } = settings;
   const usedLocation = (await readNamedVolume(sql, VOLUME, settings))?.location ?? null;
-  if (usedLocation !== null && !sameFolder(usedLocation, location)) throw elsewhereError(usedLocation, location);
+  if (usedLocation !== null && !sameFolder(usedLocation, location))
+    throw elsewhereError(usedLocation, location);
 
   const rows = await sql.query(
     'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots',
@@ -75,7 +92,9 @@ export async function newestClusterSnapshot(
     return createdAtMs > 0 ? [{ createdAt: new Date(createdAtMs), path }] : [];
   });
 
-  const [newest = null] = snapshots.toSorted((a, b) => b.createdAt.getTime() - a.createdAt.getTime());
+  const [newest = null] = snapshots.toSorted(
+    (a, b) => b.createdAt.getTime() - a.createdAt.getTime(),
+  );
   if (newest === null || newest.path.startsWith(location.replace(/\/*$/, '/'))) return newest;
 
   // The path is LOCATION/SERVICE_ID/meta/image/NAME (ClusterSnapshotUtils.java).
@@ -89,10 +108,18 @@ const ENDED_STATES = ['FINISHED', 'EXPIRED', 'DELETED', 'ERROR'];
 
 /** @throws DeployError E_BACKUP if the last snapshot job that came to an end has failed */
 export async function assertClusterSnapshotsWork(sql: Sql): Promise<void> {
-  const rows = await sql.query('SELECT JOB_ID, STATE, ERROR_MESSAGE FROM information_schema.cluster_snapshot_jobs');
+  const rows = await sql.query(
+    'SELECT JOB_ID, STATE, ERROR_MESSAGE FROM information_schema.cluster_snapshot_jobs',
+  );
   const endedJobs = rows
-    .map(({ JOB_ID: id, STATE: state = '', ERROR_MESSAGE: error = '' }) => ({ id: Number(id), state, error }))
-    .filter(({ state, error }) => ENDED_STATES.includes(state) && !INTERRUPTED_JOB_ERROR.test(error));
+    .map(({ JOB_ID: id, STATE: state = '', ERROR_MESSAGE: error = '' }) => ({
+      id: Number(id),
+      state,
+      error,
+    }))
+    .filter(
+      ({ state, error }) => ENDED_STATES.includes(state) && !INTERRUPTED_JOB_ERROR.test(error),
+    );
   const [lastJob] = endedJobs.toSorted((a, b) => b.id - a.id);
   if (lastJob?.state !== 'ERROR') return;
 

@@ -27,7 +27,11 @@ export class BackupCopier {
   #lastProgressText = '';
   #lastProgressAt = performance.now();
 
-  constructor(databases: readonly DatabaseWithTables[], record: BackupProgressRecord, context: DatabaseCopyContext) {
+  constructor(
+    databases: readonly DatabaseWithTables[],
+    record: BackupProgressRecord,
+    context: DatabaseCopyContext,
+  ) {
     this.#copies = databases.map(
       database => new DatabaseCopy(database, record.snapshots.get(database.name) ?? null, context),
     );
@@ -78,7 +82,10 @@ export class BackupCopier {
     const unchangedMs = performance.now() - this.#lastProgressAt;
     await this.#meter.measure(this.#copies, unchangedMs);
 
-    const progressText = [this.#meter.uploadedBytes ?? 0, ...openCopies.map(copy => copy.signOfLife)].join();
+    const progressText = [
+      this.#meter.uploadedBytes ?? 0,
+      ...openCopies.map(copy => copy.signOfLife),
+    ].join();
     const hasProgressed = progressText !== this.#lastProgressText;
     if (hasProgressed) {
       this.#lastProgressText = progressText;
@@ -88,7 +95,9 @@ export class BackupCopier {
     for (const copy of openCopies) await copy.handleJobRow(hasProgressed ? 0 : unchangedMs);
     await this.#saveProgress();
 
-    await this.#takeSnapshotsUnderLock(this.#openCopies.filter(({ isReadyForSnapshot }) => isReadyForSnapshot));
+    await this.#takeSnapshotsUnderLock(
+      this.#openCopies.filter(({ isReadyForSnapshot }) => isReadyForSnapshot),
+    );
     if (this.#openCopies.length > 0) reportActivity(this.#activityText());
   }
 
@@ -119,7 +128,11 @@ export class BackupCopier {
       await readOffsets();
     }
 
-    for (let round = 0; round < OFFSET_READINGS && copies.some(copy => copy.awaitsOffsets); round++) {
+    for (
+      let round = 0;
+      round < OFFSET_READINGS && copies.some(copy => copy.awaitsOffsets);
+      round++
+    ) {
       await waitForNextOffsetReading(this.#context);
       await readOffsets();
     }
@@ -137,11 +150,16 @@ export class BackupCopier {
 
   #activityText(): string {
     const openCopies = this.#openCopies;
-    const subject = openCopies.length === 1 ? openCopies[0]?.database.name : plural(openCopies.length, 'database');
+    const subject =
+      openCopies.length === 1
+        ? openCopies[0]?.database.name
+        : plural(openCopies.length, 'database');
 
     const { uploadedBytes } = this.#meter;
     const uploadText = `uploading${uploadedBytes === null ? '' : `, ${sizeText(uploadedBytes)} so far`}`;
-    const activity = openCopies.some(copy => copy.isUploading) ? uploadText : openCopies[0]?.activity;
+    const activity = openCopies.some(copy => copy.isUploading)
+      ? uploadText
+      : openCopies[0]?.activity;
 
     const [error] = openCopies.flatMap(copy => copy.subtaskError ?? []);
     const retryText = error === undefined ? '' : `; trying again after: ${error}`;
@@ -175,7 +193,10 @@ class UploadMeter {
   /** The bytes in the bucket at the last measurement; null before the first one. */
   uploadedBytes: number | null = null;
   /** By snapshot: its size in the bucket, and whether it was finished when it was listed. */
-  readonly #sizeBySnapshot = new Map<string, { readonly bytes: number; readonly isSnapshotFinished: boolean }>();
+  readonly #sizeBySnapshot = new Map<
+    string,
+    { readonly bytes: number; readonly isSnapshotFinished: boolean }
+  >();
   #lastMeasuredAt = performance.now();
   #lastMeasurementMs = 0;
 
@@ -190,8 +211,12 @@ class UploadMeter {
    */
   async measure(copies: readonly DatabaseCopy[], stalledMs: number): Promise<void> {
     const { pollMs, stallLimitMs } = this.#context.polling;
-    const usualPauseMs = Math.max(POLLS_PER_READING * pollMs, PAUSE_FACTOR * this.#lastMeasurementMs);
-    const pauseMs = stalledMs < stallLimitMs / 2 ? usualPauseMs : Math.min(usualPauseMs, stallLimitMs / 4);
+    const usualPauseMs = Math.max(
+      POLLS_PER_READING * pollMs,
+      PAUSE_FACTOR * this.#lastMeasurementMs,
+    );
+    const pauseMs =
+      stalledMs < stallLimitMs / 2 ? usualPauseMs : Math.min(usualPauseMs, stallLimitMs / 4);
 
     const startedAt = performance.now();
     if (!copies.some(copy => copy.isUploading)) this.#lastMeasuredAt = startedAt;
@@ -220,7 +245,8 @@ class UploadMeter {
 
   async #sumObjectSizes(snapshot: string): Promise<number> {
     let bytes = 0;
-    for await (const page of this.#context.bucket.snapshotObjects(snapshot)) for (const { size } of page) bytes += size;
+    for await (const page of this.#context.bucket.snapshotObjects(snapshot))
+      for (const { size } of page) bytes += size;
     return bytes;
   }
 }

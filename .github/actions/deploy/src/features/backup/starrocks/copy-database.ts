@@ -4,11 +4,22 @@ import { sqlName } from '../../../base/sql-name.ts';
 import { roughDuration } from '../../../planner/verify/time-span.ts';
 import { isJobRunning } from '../../../remote/starrocks/loads/running-jobs.ts';
 import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
-import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
+import {
+  bareStarRocksErrorText,
+  SqlFailure,
+} from '../../../remote/starrocks/session/sql-failure.ts';
 import type { BackupBucket } from '../bucket/backup-bucket.ts';
-import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from '../bucket/snapshot-info.ts';
+import {
+  readSnapshotInfo,
+  snapshotPartitionVersions,
+  tablesWithGarbledNames,
+} from '../bucket/snapshot-info.ts';
 import type { RowCounts } from '../decide/compare-table.ts';
-import type { DatabaseWithTables, SnapshotOffsets, StartedSnapshot } from '../decide/decide-backup.ts';
+import type {
+  DatabaseWithTables,
+  SnapshotOffsets,
+  StartedSnapshot,
+} from '../decide/decide-backup.ts';
 import type { CopiedDatabase, OmittedTableOrDatabase } from '../decide/manifest.ts';
 import { SnapshotSelection } from '../decide/snapshot-selection.ts';
 import { type EarlierCounts, rowsOfUnchanged } from '../earlier-counts.ts';
@@ -44,7 +55,10 @@ export interface DatabaseCopyContext extends BackupOrRestoreJobContext {
   /** The databases that have routine loads. */
   readonly loadedDatabases: ReadonlySet<string>;
   /** Runs `work`, which takes the snapshots of these databases. Pauses their loads meanwhile, if cluster.yaml says so. */
-  readonly aroundSnapshots: (databases: readonly string[], work: () => Promise<void>) => Promise<void>;
+  readonly aroundSnapshots: (
+    databases: readonly string[],
+    work: () => Promise<void>,
+  ) => Promise<void>;
 }
 
 export interface JobPollingSettings {
@@ -100,7 +114,11 @@ export class DatabaseCopy {
   readonly #offsetReader: OffsetReader;
 
   /** @param resumed the snapshot that an interrupted run began, if any */
-  constructor(database: DatabaseWithTables, resumed: StartedSnapshot | null, context: DatabaseCopyContext) {
+  constructor(
+    database: DatabaseWithTables,
+    resumed: StartedSnapshot | null,
+    context: DatabaseCopyContext,
+  ) {
     this.database = database;
     this.startedSnapshot = resumed;
     this.#context = context;
@@ -144,11 +162,14 @@ export class DatabaseCopy {
       const { sql, loadedDatabases } = this.#context;
       this.isReadyForSnapshot = false;
       this.#schemas ??= await readTableSchemas(sql, this.database.name, this.database.tables);
-      const offsets = loadedDatabases.has(this.database.name) ? await this.#offsetsBeforeSnapshot() : null;
+      const offsets = loadedDatabases.has(this.database.name)
+        ? await this.#offsetsBeforeSnapshot()
+        : null;
 
       const started = await beginSnapshot(this.database, this.#context, this.#selection);
       if (started === null) this.activity = 'waiting for tables that are being rebuilt';
-      else this.startedSnapshot = { ...started, schemas: this.#schemas, ...(offsets && { offsets }) };
+      else
+        this.startedSnapshot = { ...started, schemas: this.#schemas, ...(offsets && { offsets }) };
     });
   }
 
@@ -182,7 +203,10 @@ export class DatabaseCopy {
     });
   }
 
-  async #recordOffsetsAfterSnapshot(started: StartedSnapshot, row: SqlRow | undefined): Promise<StartedSnapshot> {
+  async #recordOffsetsAfterSnapshot(
+    started: StartedSnapshot,
+    row: SqlRow | undefined,
+  ): Promise<StartedSnapshot> {
     if (started.offsets === undefined) return started;
 
     const { before, job: recordedJobId } = started.offsets;
@@ -192,7 +216,10 @@ export class DatabaseCopy {
     if (isPending || jobId === recordedJobId) return started;
 
     const after = await this.#offsetReader.committed();
-    this.startedSnapshot = { ...started, offsets: { job: jobId, ...(before && { before }), ...(after && { after }) } };
+    this.startedSnapshot = {
+      ...started,
+      offsets: { job: jobId, ...(before && { before }), ...(after && { after }) },
+    };
     return this.startedSnapshot;
   }
 
@@ -205,8 +232,11 @@ export class DatabaseCopy {
     } catch (error) {
       // Fail only this database if StarRocks refuses the statement: somebody may have dropped the database meanwhile.
       if (error instanceof SqlFailure && /^(refused|does-not-exist)$/.test(error.kind))
-        this.result = { error: new DatabaseNotCopiedError(this.database, bareStarRocksErrorText(error.message)) };
-      else if (error instanceof DeployError && error.problem.code === 'E_BACKUP') this.result = { error };
+        this.result = {
+          error: new DatabaseNotCopiedError(this.database, bareStarRocksErrorText(error.message)),
+        };
+      else if (error instanceof DeployError && error.problem.code === 'E_BACKUP')
+        this.result = { error };
       else throw error;
     }
   }
@@ -227,7 +257,11 @@ export class DatabaseCopy {
     if (state === 'PENDING' && snapshotStartTime(otherSnapshot) !== null) return this.#cancelJob();
 
     const hint = `If nobody needs it, run \`CANCEL BACKUP FROM ${this.database.name}\`, and back up again.`;
-    throw new DatabaseNotCopiedError(this.database, `the backup ${otherSnapshot} is in the way, and ${why}`, hint);
+    throw new DatabaseNotCopiedError(
+      this.database,
+      `the backup ${otherSnapshot} is in the way, and ${why}`,
+      hint,
+    );
   }
 
   async #followJob(snapshotSoFar: StartedSnapshot, stalledMs: number): Promise<void> {
@@ -240,7 +274,8 @@ export class DatabaseCopy {
       return this.#finishCopy(started, 'another backup or a restore has taken its place');
 
     const progress = jobProgress(row, stalledMs >= this.#context.polling.stallLimitMs);
-    if (progress.kind === 'finished') return this.#finishCopy(started, 'the bucket does not have it');
+    if (progress.kind === 'finished')
+      return this.#finishCopy(started, 'the bucket does not have it');
     if (progress.kind === 'cancelled') return this.#retryAfterCancellation(progress.why);
     if (progress.kind !== 'running') return this.#cancelHangingJob(progress.why, row);
 
@@ -278,7 +313,10 @@ export class DatabaseCopy {
     await this.#cancelJob();
     if (state !== 'UPLOADING') return this.#retrySnapshot(why);
 
-    this.result = { error: new DatabaseNotCopiedError(this.database, why, BUCKET_ACCESS_HINT), uploadError: why };
+    this.result = {
+      error: new DatabaseNotCopiedError(this.database, why, BUCKET_ACCESS_HINT),
+      uploadError: why,
+    };
   }
 
   async #cancelJob(): Promise<void> {
@@ -321,14 +359,24 @@ export class DatabaseCopy {
     const { name } = this.database;
     const liveSchemas = await readTableSchemas(sql, name, started.tables);
     const unchangedSchemas = Object.fromEntries(
-      Object.entries(liveSchemas).filter(([table, schema]) => `${started.schemas?.[table]}` === `${schema}`),
+      Object.entries(liveSchemas).filter(
+        ([table, schema]) => `${started.schemas?.[table]}` === `${schema}`,
+      ),
     );
 
     const earlierCounts = earlierCountsByDatabase.get(name);
-    const known = earlierCounts === undefined ? {} : { rowsOf: rowsOfUnchanged(earlierCounts, unchangedSchemas) };
+    const known =
+      earlierCounts === undefined
+        ? {}
+        : { rowsOf: rowsOfUnchanged(earlierCounts, unchangedSchemas) };
     const { counts, failuresByTable } = await countPartitionRows(sql, name, started.tables, known);
 
-    this.startedSnapshot = { ...started, schemas: unchangedSchemas, rows: counts, uncounted: failuresByTable };
+    this.startedSnapshot = {
+      ...started,
+      schemas: unchangedSchemas,
+      rows: counts,
+      uncounted: failuresByTable,
+    };
     return this.startedSnapshot;
   }
 
@@ -363,7 +411,10 @@ export class DatabaseCopy {
       rowCounts: stillValidRowCounts(rows, versions),
       missing: [
         ...started.missing,
-        ...absentTables.map(table => ({ what: `${this.database.name}.${table}`, why: REBUILT_MESSAGE })),
+        ...absentTables.map(table => ({
+          what: `${this.database.name}.${table}`,
+          why: REBUILT_MESSAGE,
+        })),
       ],
     };
   }
@@ -385,7 +436,10 @@ export async function waitForNextPoll(
 /** Offsets are read 30 times as often as a job is polled, and for as long as ten polls: every 0.1 s for half a minute. */
 export const OFFSET_READINGS = 300;
 
-export const waitForNextOffsetReading = ({ polling, signal }: BackupOrRestoreJobContext): Promise<void> =>
+export const waitForNextOffsetReading = ({
+  polling,
+  signal,
+}: BackupOrRestoreJobContext): Promise<void> =>
   waitForNextPoll({ ...polling, pollMs: polling.pollMs / 30 }, signal, BACKUP_INTERRUPTED_PROBLEM);
 
 export const BACKUP_INTERRUPTED_PROBLEM = {

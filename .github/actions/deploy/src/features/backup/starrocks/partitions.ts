@@ -26,7 +26,9 @@ const subPartitionOf = (row: SqlRow): SubPartition => ({
 });
 
 /** Combines the versions of a partition's sub-partitions. A growing partition gets several of them. */
-export const combineSubPartitionVersions = (subPartitions: readonly SubPartition[]): PartitionVersion => ({
+export const combineSubPartitionVersions = (
+  subPartitions: readonly SubPartition[],
+): PartitionVersion => ({
   version: subPartitions.reduce((sum, { version }) => sum + version - 1, 1),
   subPartitionIds: subPartitions
     .map(({ id }) => id)
@@ -43,7 +45,10 @@ const readPartitionRows = (sql: BackupSql, database: string): Promise<SqlRow[]> 
   );
 
 /** Returns the tables that have a temporary partition, as during an INSERT OVERWRITE. @throws SqlFailure */
-export async function readTablesWithTemporaryPartitions(sql: BackupSql, database: string): Promise<string[]> {
+export async function readTablesWithTemporaryPartitions(
+  sql: BackupSql,
+  database: string,
+): Promise<string[]> {
   const rows = await readPartitionRows(sql, database);
   return rows.filter(row => row['IS_TEMP'] === '1').map(row => row['TABLE_NAME'] ?? '');
 }
@@ -55,7 +60,10 @@ export interface UnpublishedPartition extends SubPartition {
 }
 
 /** Returns the unpublished sub-partitions of a database, each with its visible version. @throws SqlFailure */
-export async function readUnpublishedPartitions(sql: BackupSql, database: string): Promise<UnpublishedPartition[]> {
+export async function readUnpublishedPartitions(
+  sql: BackupSql,
+  database: string,
+): Promise<UnpublishedPartition[]> {
   const rows = await readPartitionRows(sql, database);
   return rows
     .filter(row => Number(row['NEXT_VERSION']) > Number(row['VISIBLE_VERSION']) + 1)
@@ -63,7 +71,10 @@ export async function readUnpublishedPartitions(sql: BackupSql, database: string
 }
 
 /** Returns the partitions of a database by table, without temporary ones. @throws SqlFailure */
-export async function readPartitions(sql: BackupSql, database: string): Promise<ReadonlyMap<string, Partitions>> {
+export async function readPartitions(
+  sql: BackupSql,
+  database: string,
+): Promise<ReadonlyMap<string, Partitions>> {
   const rows = await readPartitionRows(sql, database);
   const regularRows = rows
     .filter(row => row['IS_TEMP'] !== '1' && row['PARTITION_NAME'] !== PLACEHOLDER_PARTITION_NAME)
@@ -74,7 +85,8 @@ export async function readPartitions(sql: BackupSql, database: string): Promise<
 }
 
 /** Older releases show a size with its unit. */
-const sizeOf = ({ DATA_SIZE: size = '' }: SqlRow): number => parseStarRocksByteSize(size) ?? (Number(size) || 0);
+const sizeOf = ({ DATA_SIZE: size = '' }: SqlRow): number =>
+  parseStarRocksByteSize(size) ?? (Number(size) || 0);
 
 /** @param tableRows the rows of one table, one for each sub-partition */
 function partitionsIn(tableRows: readonly SqlRow[]): Partitions {
@@ -91,7 +103,11 @@ function partitionsIn(tableRows: readonly SqlRow[]): Partitions {
 }
 
 /** Returns a table's columns with their types. @throws SqlFailure */
-export async function readColumnTypes(sql: BackupSql, database: string, table: string): Promise<Map<string, string>> {
+export async function readColumnTypes(
+  sql: BackupSql,
+  database: string,
+  table: string,
+): Promise<Map<string, string>> {
   const rows = await sql.query(`DESC ${sqlName(database, table)}`);
   return new Map(rows.map(({ Field: name = '', Type: type = '' }) => [name, type]));
 }
@@ -110,8 +126,12 @@ async function readTableIdsAndSchemas(
   for (const { table: name, procPath } of await readDataTables(sql, listedDatabase)) {
     if (!wantedNames.has(name)) continue;
 
-    const columnTypes = [...(await readColumnTypes(sql, database, name).catch(emptyRowsOnNotFoundError))];
-    const [baseIndex] = await sql.query(`SHOW PROC '/dbs/${procPath}/index_schema'`).catch(emptyRowsOnNotFoundError);
+    const columnTypes = [
+      ...(await readColumnTypes(sql, database, name).catch(emptyRowsOnNotFoundError)),
+    ];
+    const [baseIndex] = await sql
+      .query(`SHOW PROC '/dbs/${procPath}/index_schema'`)
+      .catch(emptyRowsOnNotFoundError);
     // Somebody has dropped or renamed the table since it was listed.
     if (columnTypes.length === 0 || baseIndex === undefined) continue;
 
@@ -148,5 +168,10 @@ export async function readLiveTables(
 ): Promise<ReadonlyMap<string, LiveTable>> {
   const tables = await readTableIdsAndSchemas(sql, database, names);
   const partitions = await readPartitions(sql, database);
-  return new Map(tables.map(table => [table.name, { ...table, partitions: partitions.get(table.name) ?? new Map() }]));
+  return new Map(
+    tables.map(table => [
+      table.name,
+      { ...table, partitions: partitions.get(table.name) ?? new Map() },
+    ]),
+  );
 }

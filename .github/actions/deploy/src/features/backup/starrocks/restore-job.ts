@@ -5,7 +5,10 @@ import { readExistingTables } from '../../../remote/starrocks/databases.ts';
 import { isJobRunning } from '../../../remote/starrocks/loads/running-jobs.ts';
 import { propertyList } from '../../../remote/starrocks/session/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
-import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
+import {
+  bareStarRocksErrorText,
+  SqlFailure,
+} from '../../../remote/starrocks/session/sql-failure.ts';
 import { BACKUP_JOB_TIMEOUT_SECONDS } from '../decide/decide-backup.ts';
 import type { RestorePlan } from '../decide/restore-plan.ts';
 import { type RestoreJob, restoreJobKey } from '../decide/restore-record.ts';
@@ -132,7 +135,10 @@ export const isDownloading = async (sql: BackupSql, plan: RestorePlan): Promise<
   showsDownload(await lastRestoreJob(sql, plan.targetDatabase), plan);
 
 /** Returns a database's last restore job; undefined if there was none, or a backup has taken its place. */
-export async function readRestoreJob(sql: BackupSql, database: string): Promise<RestoreJob | undefined> {
+export async function readRestoreJob(
+  sql: BackupSql,
+  database: string,
+): Promise<RestoreJob | undefined> {
   const row = await lastRestoreJob(sql, database);
   if (row === undefined) return undefined;
 
@@ -176,10 +182,15 @@ export async function waitForRestore(
 
     const missingFileError = taskErrors(row).find(error => MISSING_FILE_ERROR.test(error));
     const state = row['State'] ?? '';
-    const limitMs = state === 'PENDING' ? PENDING_FACTOR * polling.stallLimitMs : 1000 * BACKUP_JOB_TIMEOUT_SECONDS;
-    const cannotSucceed = progress.kind !== 'running' || missingFileError !== undefined || stalledMs >= limitMs;
+    const limitMs =
+      state === 'PENDING'
+        ? PENDING_FACTOR * polling.stallLimitMs
+        : 1000 * BACKUP_JOB_TIMEOUT_SECONDS;
+    const cannotSucceed =
+      progress.kind !== 'running' || missingFileError !== undefined || stalledMs >= limitMs;
     if (cannotSucceed) {
-      if (progress.kind !== 'cancelled') await sql.query(`CANCEL RESTORE FROM ${sqlName(database)}`);
+      if (progress.kind !== 'cancelled')
+        await sql.query(`CANCEL RESTORE FROM ${sqlName(database)}`);
       if (missingFileError !== undefined) throw fileMissingError(plan, missingFileError);
 
       const stallReason = `it stayed in ${state} for ${roughDuration(limitMs / 1000)}`;
@@ -190,7 +201,10 @@ export async function waitForRestore(
     totalTasks = Math.max(totalTasks, openTasks);
     const isPartlyDone = openTasks !== 0 && openTasks !== totalTasks;
     const share = isPartlyDone ? `, ${Math.floor(100 * (1 - openTasks / totalTasks))}%` : '';
-    const activity = progress.error === null ? `${state.toLowerCase()}${share}` : `trying again: ${progress.error}`;
+    const activity =
+      progress.error === null
+        ? `${state.toLowerCase()}${share}`
+        : `trying again: ${progress.error}`;
     reportActivity(`restoring ${database}: ${activity}`);
 
     if (showsDownload(row, plan)) await whileDownloading?.();

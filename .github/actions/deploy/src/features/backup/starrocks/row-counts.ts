@@ -49,7 +49,8 @@ export async function countPartitionRows(
   try {
     const before = known.partitions ?? (await readPartitions(sql, database));
     const counts: [string, RowCounts[string]][] = [];
-    const failedQueries: { table: string; batch: readonly NamedPartition[]; error: SqlFailure }[] = [];
+    const failedQueries: { table: string; batch: readonly NamedPartition[]; error: SqlFailure }[] =
+      [];
 
     for (const table of tables) {
       const partitions = [...(before.get(table) ?? [])];
@@ -61,7 +62,8 @@ export async function countPartitionRows(
         const slowQueries = failedQueries.filter(({ error }) => isTooSlow(error));
         const finalTimeout = slowQueries[MAX_SLOW_QUERIES - 1]?.error;
 
-        const answer = finalTimeout ?? (await countRows(sql, { database, table }, batch, known.bytes));
+        const answer =
+          finalTimeout ?? (await countRows(sql, { database, table }, batch, known.bytes));
         if (answer instanceof SqlFailure) failedQueries.push({ table, batch, error: answer });
         else for (const [name, count] of answer) countsByPartition.set(name, count);
       }
@@ -71,14 +73,21 @@ export async function countPartitionRows(
     const after = await readPartitions(sql, database);
     const stillExists = (table: string, [name, partition]: NamedPartition) =>
       after.get(table)?.get(name)?.subPartitionIds === partition.subPartitionIds;
-    const failures = failedQueries.filter(({ table, batch }) => batch.some(partition => stillExists(table, partition)));
+    const failures = failedQueries.filter(({ table, batch }) =>
+      batch.some(partition => stillExists(table, partition)),
+    );
     return {
       counts: stillValidRowCounts(Object.fromEntries(counts), after),
-      failuresByTable: Object.fromEntries(failures.map(({ table, error }) => [table, countFailureText(error)])),
+      failuresByTable: Object.fromEntries(
+        failures.map(({ table, error }) => [table, countFailureText(error)]),
+      ),
     };
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;
-    return { counts: {}, failuresByTable: Object.fromEntries(tables.map(table => [table, countFailureText(error)])) };
+    return {
+      counts: {},
+      failuresByTable: Object.fromEntries(tables.map(table => [table, countFailureText(error)])),
+    };
   }
 }
 
@@ -89,7 +98,8 @@ function knownCounts(
 ): Map<string, PartitionRowCount> {
   const counts = new Map<string, PartitionRowCount>();
   for (const [name, partition] of partitions) {
-    const rows = partition.version === EMPTY_PARTITION_VERSION ? 0 : rowsOf?.(table, name, partition);
+    const rows =
+      partition.version === EMPTY_PARTITION_VERSION ? 0 : rowsOf?.(table, name, partition);
     if (rows !== undefined) counts.set(name, [partition.version, rows, partition.subPartitionIds]);
   }
   return counts;
@@ -107,11 +117,16 @@ async function countRows(
   bytes = partitions.reduce((sum, [, partition]) => sum + partition.bytes, 0),
 ): Promise<[string, PartitionRowCount][] | SqlFailure> {
   const names = partitions.map(([name]) => name);
-  const rows = await resultOrSqlFailure(scan(sql, countRowsStatement(database, table, names), bytes));
+  const rows = await resultOrSqlFailure(
+    scan(sql, countRowsStatement(database, table, names), bytes),
+  );
   if (rows instanceof SqlFailure) return rows;
 
-  const countsByIndex = new Map(rows.map(({ part: index, found: count }) => [Number(index), Number(count)]));
-  if (countsByIndex.size !== partitions.length) return new SqlFailure('refused', 'its answer lacks a partition');
+  const countsByIndex = new Map(
+    rows.map(({ part: index, found: count }) => [Number(index), Number(count)]),
+  );
+  if (countsByIndex.size !== partitions.length)
+    return new SqlFailure('refused', 'its answer lacks a partition');
 
   return partitions.map(([name, { version, subPartitionIds }], index) => [
     name,
@@ -124,7 +139,11 @@ async function countRows(
  * contain any character.
  * @param partitions a null entry counts the whole table
  */
-export function countRowsStatement(database: string, table: string, partitions: readonly (string | null)[]): string {
+export function countRowsStatement(
+  database: string,
+  table: string,
+  partitions: readonly (string | null)[],
+): string {
   const selects = partitions.map((partition, index) => {
     const partitionClause = partition === null ? '' : ` PARTITION (${sqlName(partition)})`;
     return `SELECT ${index} AS part, COUNT(*) AS found FROM ${sqlName(database, table)}${partitionClause}`;
@@ -133,7 +152,10 @@ export function countRowsStatement(database: string, table: string, partitions: 
 }
 
 /** Returns the counts that are still valid for the partitions at these versions. */
-export function stillValidRowCounts(rowCounts: RowCounts, versions: PartitionVersionsByTable): RowCounts {
+export function stillValidRowCounts(
+  rowCounts: RowCounts,
+  versions: PartitionVersionsByTable,
+): RowCounts {
   const validCountsOfTables = Object.entries(rowCounts).map(([table, countsByPartition]) => {
     const validCounts = Object.entries(countsByPartition).filter(([partition, count]) =>
       isRowCountStillValid(versions.get(table)?.get(partition), count),

@@ -4,7 +4,10 @@ import { sqlName } from '../../../base/sql-name.ts';
 import { type Database, readDataTables } from '../../../remote/starrocks/databases.ts';
 import { propertyList } from '../../../remote/starrocks/session/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
-import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
+import {
+  bareStarRocksErrorText,
+  SqlFailure,
+} from '../../../remote/starrocks/session/sql-failure.ts';
 import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from '../decide/decide-backup.ts';
 import type { SnapshotSelection } from '../decide/snapshot-selection.ts';
 import { type BackupSql, resultOrSqlFailure } from './backup-sql.ts';
@@ -72,7 +75,8 @@ export function jobProgress(job: SqlRow, isStalled: boolean): JobProgress {
 }
 
 /** Returns the ids of a job's unfinished tasks, from a column that reads like `11371=11312, 11372=11312`. */
-export const unfinishedTasks = ({ UnfinishedTasks: tasks = '' }: SqlRow): string[] => tasks.match(/\d+(?==)/g) ?? [];
+export const unfinishedTasks = ({ UnfinishedTasks: tasks = '' }: SqlRow): string[] =>
+  tasks.match(/\d+(?==)/g) ?? [];
 
 /**
  * Returns the errors of a job's unfinished tasks, from a column that reads like `[11371: text], [11372: text]`. Errors
@@ -88,15 +92,22 @@ export function taskErrors(job: SqlRow): string[] {
 const statusMessage = (status: string): string => /msg: (.+?)\.?\]$/s.exec(status)?.[1] ?? status;
 
 /** Joins those columns of SHOW BACKUP or SHOW RESTORE that change while a job makes progress, to detect a stall. */
-export const progressFingerprint = ({ State: state, UnfinishedTasks: tasks, Progress: progress }: SqlRow): string =>
-  [state, tasks, progress].join('|');
+export const progressFingerprint = ({
+  State: state,
+  UnfinishedTasks: tasks,
+  Progress: progress,
+}: SqlRow): string => [state, tasks, progress].join('|');
 
 /**
  * Returns the BACKUP statement for a snapshot.
  * @param tables null for the whole database
  */
 export function backupStatement(
-  { database, snapshot, repository }: Readonly<Record<'database' | 'snapshot' | 'repository', string>>,
+  {
+    database,
+    snapshot,
+    repository,
+  }: Readonly<Record<'database' | 'snapshot' | 'repository', string>>,
   tables: readonly string[] | null,
 ): string {
   const onClause = tables === null ? '' : ` ON (${tables.map(name => sqlName(name)).join(', ')})`;
@@ -116,7 +127,10 @@ interface Repository {
 }
 
 /** Returns the last backup job of a database; undefined if StarRocks remembers none, or the database is gone. */
-export async function lastBackupJob(sql: BackupSql, { name }: Pick<Database, 'name'>): Promise<SqlRow | undefined> {
+export async function lastBackupJob(
+  sql: BackupSql,
+  { name }: Pick<Database, 'name'>,
+): Promise<SqlRow | undefined> {
   try {
     const [job] = await sql.query(`SHOW BACKUP FROM ${sqlName(name)}`);
     return job;
@@ -143,7 +157,8 @@ const OVERWRITTEN_MESSAGE = 'it has a temporary partition, as during an INSERT O
  */
 export function vanishedTableIn(error: string): string | undefined {
   const match =
-    /^table (.+) does not exist$/s.exec(error) ?? /(?:Incorrect table name|Unknown table) '(.+)'$/s.exec(error);
+    /^table (.+) does not exist$/s.exec(error) ??
+    /(?:Incorrect table name|Unknown table) '(.+)'$/s.exec(error);
   return match?.[1];
 }
 
@@ -248,7 +263,8 @@ export class DatabaseNotCopiedError extends DeployError {
 }
 
 /** The reason for omitting a table that has a non-ASCII character in its name, or in that of a partition or rollup. */
-export const LEADER_LACKS_UTF_8_MESSAGE = 'the leader does not run with UTF-8, and would corrupt its names';
+export const LEADER_LACKS_UTF_8_MESSAGE =
+  'the leader does not run with UTF-8, and would corrupt its names';
 
 const HINTS_BY_REASON: ReadonlyMap<string, string> = new Map([
   [
@@ -259,7 +275,10 @@ const HINTS_BY_REASON: ReadonlyMap<string, string> = new Map([
     REBUILT_MESSAGE,
     'Back up again, at an hour when no job rebuilds this table. If nobody needs it back, add it to `backup.scratch_tables`.',
   ],
-  [OVERWRITTEN_MESSAGE, 'Back up again when that has ended. If no load runs, drop the temporary partition first.'],
+  [
+    OVERWRITTEN_MESSAGE,
+    'Back up again when that has ended. If no load runs, drop the temporary partition first.',
+  ],
 ]);
 
 /** Returns the hint for a table or database that a backup lacks for this reason. */

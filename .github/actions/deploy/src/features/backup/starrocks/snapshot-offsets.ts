@@ -22,7 +22,10 @@ export class OffsetReader {
   readonly #sql: BackupSql;
   readonly #database: Database;
   /** A reading, and the transactions that it may count although their rows were not visible yet. */
-  #unpublished: { readonly offsets: OffsetsByJob; readonly transactionIds: readonly string[] } | null = null;
+  #unpublished: {
+    readonly offsets: OffsetsByJob;
+    readonly transactionIds: readonly string[];
+  } | null = null;
 
   constructor(sql: BackupSql, database: Database) {
     this.#sql = sql;
@@ -31,9 +34,13 @@ export class OffsetReader {
 
   /** Returns offsets beyond which no table has rows; null if StarRocks does not show them. */
   async committed(): Promise<OffsetsByJob | null> {
-    const rows = await resultOrSqlFailure(this.#sql.query(showRoutineLoadsStatement(this.#database.name)));
+    const rows = await resultOrSqlFailure(
+      this.#sql.query(showRoutineLoadsStatement(this.#database.name)),
+    );
     if (rows instanceof SqlFailure) return null;
-    return Object.fromEntries(rows.map(row => [row['Name'] ?? '', parseJobColumn(row['Progress'])]));
+    return Object.fromEntries(
+      rows.map(row => [row['Name'] ?? '', parseJobColumn(row['Progress'])]),
+    );
   }
 
   /**
@@ -42,14 +49,22 @@ export class OffsetReader {
    */
   async published(): Promise<OffsetsByJob | null> {
     const offsets = await this.committed();
-    const running = await resultOrSqlFailure(this.#sql.ofLeader(showRunningTransactionsStatement(this.#database)));
+    const running = await resultOrSqlFailure(
+      this.#sql.ofLeader(showRunningTransactionsStatement(this.#database)),
+    );
     if (offsets === null || running instanceof SqlFailure) return null;
 
     const transactionIds = running
-      .filter(row => row['TransactionStatus'] === 'COMMITTED' && row['LoadJobSourceType'] === 'ROUTINE_LOAD_TASK')
+      .filter(
+        row =>
+          row['TransactionStatus'] === 'COMMITTED' &&
+          row['LoadJobSourceType'] === 'ROUTINE_LOAD_TASK',
+      )
       .map(row => row['TransactionId'] ?? '');
     const earlier = this.#unpublished;
-    const isEarlierStillUnpublished = earlier?.transactionIds.some(id => transactionIds.includes(id));
+    const isEarlierStillUnpublished = earlier?.transactionIds.some(id =>
+      transactionIds.includes(id),
+    );
     if (isEarlierStillUnpublished) return null;
 
     this.#unpublished = { offsets, transactionIds };
@@ -58,12 +73,17 @@ export class OffsetReader {
 }
 
 /** Returns the bounds of the jobs that both readings have. */
-export function offsetBoundsByJob({ before = {}, after = {} }: SnapshotOffsets): Record<string, OffsetBounds> {
+export function offsetBoundsByJob({
+  before = {},
+  after = {},
+}: SnapshotOffsets): Record<string, OffsetBounds> {
   const laterOffsetsByJob = new Map(Object.entries(after));
   return Object.fromEntries(
     Object.entries(before).flatMap(([job, earlierOffsets]) => {
       const laterOffsets = laterOffsetsByJob.get(job);
-      return laterOffsets === undefined ? [] : [[job, { before: earlierOffsets, after: laterOffsets }]];
+      return laterOffsets === undefined
+        ? []
+        : [[job, { before: earlierOffsets, after: laterOffsets }]];
     }),
   );
 }

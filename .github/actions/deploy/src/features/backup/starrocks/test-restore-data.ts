@@ -7,7 +7,11 @@ import { isJobRunning } from '../../../remote/starrocks/loads/running-jobs.ts';
 import { SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
 import type { BackupBucket } from '../bucket/backup-bucket.ts';
 import { readSnapshotInfo, snapshotPartitionVersions } from '../bucket/snapshot-info.ts';
-import { EMPTY_PARTITION_VERSION, isRowCountStillValid, type RowCounts } from '../decide/compare-table.ts';
+import {
+  EMPTY_PARTITION_VERSION,
+  isRowCountStillValid,
+  type RowCounts,
+} from '../decide/compare-table.ts';
 import { type BackupManifest, copiedUserDatabases } from '../decide/manifest.ts';
 import { type BackupSql, scan } from './backup-sql.ts';
 import { readColumnTypes, readPartitions } from './partitions.ts';
@@ -61,7 +65,8 @@ export function chooseSamplePartitions(
   const chosen = [first];
   let bytesLeft = Math.min(ENOUGH_BYTES, maxBytes) - first.bytes;
   for (const sample of ranked) {
-    const isOfAnotherTable = sample.database === first.database && chosen.every(({ table }) => table !== sample.table);
+    const isOfAnotherTable =
+      sample.database === first.database && chosen.every(({ table }) => table !== sample.table);
     if (!isOfAnotherTable || sample.bytes > bytesLeft || chosen.length === MAX_TABLES) continue;
 
     chosen.push(sample);
@@ -116,13 +121,21 @@ export async function samplePartitionCandidates(
     const livePartitions = await readPartitions(sql, database);
     const sizes = await readPartitionSizes(bucket, snapshot);
 
-    for (const [table, countsByPartition] of Object.entries(rowCountsByDatabase.get(database) ?? {})) {
+    for (const [table, countsByPartition] of Object.entries(
+      rowCountsByDatabase.get(database) ?? {},
+    )) {
       for (const [partition, count] of Object.entries(countsByPartition)) {
         const [, rows, subPartitionIds = ''] = count;
-        const sample = rows === 0 ? null : sizedPartitionRef({ database, table, partition }, subPartitionIds, sizes);
+        const sample =
+          rows === 0
+            ? null
+            : sizedPartitionRef({ database, table, partition }, subPartitionIds, sizes);
         if (sample === null) continue;
 
-        const isUnchangedSinceBackup = isRowCountStillValid(livePartitions.get(table)?.get(partition), count);
+        const isUnchangedSinceBackup = isRowCountStillValid(
+          livePartitions.get(table)?.get(partition),
+          count,
+        );
         candidates.push({ ...sample, isUnchangedSinceBackup });
       }
     }
@@ -170,7 +183,10 @@ function sizedPartitionRef(
 
   // An unpartitioned table has one partition, named after the table. The whole table is restored then.
   const partition = names.partition === names.table ? null : names.partition;
-  const bytes = sizes.reduce((sum, size) => (partition === null ? size.table.bytes : sum + size.partitionBytes), 0);
+  const bytes = sizes.reduce(
+    (sum, size) => (partition === null ? size.table.bytes : sum + size.partitionBytes),
+    0,
+  );
   return { ...names, partition, bytes };
 }
 
@@ -186,7 +202,8 @@ export interface PartitionRef {
  * The column types that go into the checksum, because their values always print the same. Floats are left out: an
  * aggregated float depends on the order in which it was summed.
  */
-const EXACT_TYPES = /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date|datetime|char|varchar)\b/i;
+const EXACT_TYPES =
+  /^(boolean|tinyint|smallint|int|bigint|largeint|decimal|date|datetime|char|varchar)\b/i;
 
 /**
  * Compares the values of two partitions by a checksum.
@@ -261,7 +278,10 @@ export async function withTestRestoreDatabase<T>(
   const { sql, bucket, heartbeatIntervalMs } = context;
   const database = `backup_proof_${randomBytes(12).toString('hex')}`;
   const writeRecord = (beat: number) =>
-    bucket.write(recordName(database), JSON.stringify({ tables, beat } satisfies TestRestoreRecord));
+    bucket.write(
+      recordName(database),
+      JSON.stringify({ tables, beat } satisfies TestRestoreRecord),
+    );
 
   // Record the temporary database in the bucket before creating it. If this run is killed, a later run needs that
   // record to drop the database.
@@ -353,7 +373,8 @@ async function dropProofDatabase(
     if (databaseExists) {
       const [job] = await sql.query(`SHOW RESTORE FROM ${name}`);
       if (job !== undefined && isJobRunning(job)) await sql.query(`CANCEL RESTORE FROM ${name}`);
-      for (const table of tables) await sql.query(`DROP TABLE IF EXISTS ${name}.${sqlName(table)} FORCE`);
+      for (const table of tables)
+        await sql.query(`DROP TABLE IF EXISTS ${name}.${sqlName(table)} FORCE`);
 
       const remainingTables = await readTables();
       const [foreignTable] = remainingTables?.keys() ?? [];

@@ -33,7 +33,10 @@ const hasReleaseChangeBegun = memoize(({ desired, frontends, backends }: Cluster
     node.container?.image === node.service.image ? desired.version : releaseAt(node),
     isAnswering(node) ? null : observedReleases(node).reported,
   ];
-  return new Set([...frontends, ...backends].flatMap(releasesOf).filter(release => release !== null)).size > 1;
+  return (
+    new Set([...frontends, ...backends].flatMap(releasesOf).filter(release => release !== null))
+      .size > 1
+  );
 });
 
 /** Whether a release change would wait at some hours. A deploy for some nodes then repairs them with the release that they have. */
@@ -70,7 +73,8 @@ export function waitsForWindow(view: ClusterView, node: FeNode | BeNode): boolea
 
   // No client reads from a BE that has given up all its tablets.
   const isDrained = !isFrontend(node) && !isComputeNode(node) && holdsNoTablets(node);
-  const holdsUpReleaseChange = hasReleaseChangeBegun(view) && releaseAt(node) !== view.desired.version;
+  const holdsUpReleaseChange =
+    hasReleaseChangeBegun(view) && releaseAt(node) !== view.desired.version;
   return !isDrained && !holdsUpReleaseChange;
 }
 
@@ -102,9 +106,16 @@ const ENDED_BY_RESTART: ReadonlySet<Deviation['kind']> = new Set<DeviationKind>(
  * deviation, to deploy again, would be wrong.
  * @param view of a deploy while the window is closed
  */
-export function withoutDeviationsThatWait(view: ClusterView, deviations: readonly Deviation[]): readonly Deviation[] {
-  const waiting = [...allFrontends(view), ...allBackends(view)].filter(node => waitsForWindow(view, node));
-  const leaving = [...view.leavingFrontends, ...view.leavingBackends].filter(node => waiting.includes(node));
+export function withoutDeviationsThatWait(
+  view: ClusterView,
+  deviations: readonly Deviation[],
+): readonly Deviation[] {
+  const waiting = [...allFrontends(view), ...allBackends(view)].filter(node =>
+    waitsForWindow(view, node),
+  );
+  const leaving = [...view.leavingFrontends, ...view.leavingBackends].filter(node =>
+    waiting.includes(node),
+  );
 
   const waits = (deviation: Deviation): boolean => {
     // A node that leaves has only its address and port as a name.
@@ -124,8 +135,12 @@ export function withUndeployedChangesAsWarnings(
   { frontends, backends }: ClusterView,
   deviations: readonly Deviation[],
 ): readonly Deviation[] {
-  const outdated = [...frontends, ...backends].filter(node => node.container !== null && !isContainerUpToDate(node));
+  const outdated = [...frontends, ...backends].filter(
+    node => node.container !== null && !isContainerUpToDate(node),
+  );
   const isUndeployed = ({ kind, node }: Deviation): boolean =>
     ENDED_BY_RESTART.has(kind) && outdated.some(({ key }) => key === node);
-  return deviations.map(deviation => (isUndeployed(deviation) ? { ...deviation, severity: 'warning' } : deviation));
+  return deviations.map(deviation =>
+    isUndeployed(deviation) ? { ...deviation, severity: 'warning' } : deviation,
+  );
 }

@@ -12,7 +12,11 @@ export function closeFoldersRule(view: ClusterView): PlannerDecision | null {
     if (folders.length === 0) return [];
 
     const reason = `every account can read ${abbreviateList(folders, 3)}`;
-    return [machineStep(host.address, 'close', reason, [{ kind: 'closeFolders', host: host.address, folders }])];
+    return [
+      machineStep(host.address, 'close', reason, [
+        { kind: 'closeFolders', host: host.address, folders },
+      ]),
+    ];
   });
 
   return runStepsDecisionOrNull('close data folders to other accounts', steps);

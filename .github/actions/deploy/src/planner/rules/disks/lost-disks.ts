@@ -43,7 +43,11 @@ import { dataPathsOf } from '../../world/nodes/placement.ts';
 import { gatesOfOperations, type Operation } from '../../world/operation.ts';
 import { type Refusal, startProblem, stopProblem } from '../../world/refusal.ts';
 import { awaitsTabletReport } from '../../world/replicas/other-replicas.ts';
-import { allTabletGroups, type TabletGroup, tablesOfGroups } from '../../world/replicas/replica-map.ts';
+import {
+  allTabletGroups,
+  type TabletGroup,
+  tablesOfGroups,
+} from '../../world/replicas/replica-map.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { describeOutageOfRestart } from '../restarts/outage.ts';
 import { runStepsDecisionOrNull } from '../rule.ts';
@@ -98,8 +102,16 @@ export function stopBackendThatLostDataRule(view: ClusterView): PlannerDecision 
   if (backend === undefined) return null;
 
   const reason = `${listEmptiedFolders(backend)} is empty, so queries that read there fail`;
-  const step = nodeStep(backend, 'stop', reason, [stopOperation(backend)], [gateToStop(view, backend)]);
-  return runStepsDecisionOrNull(STOP_DATA_LOSS_BACKEND_TITLE, [{ ...step, outage: allowedOutage(view, backend) }]);
+  const step = nodeStep(
+    backend,
+    'stop',
+    reason,
+    [stopOperation(backend)],
+    [gateToStop(view, backend)],
+  );
+  return runStepsDecisionOrNull(STOP_DATA_LOSS_BACKEND_TITLE, [
+    { ...step, outage: allowedOutage(view, backend) },
+  ]);
 }
 
 const listEmptiedFolders = (node: BeNode): string => emptiedStorageFolders(node).join(' and ');
@@ -109,7 +121,9 @@ const describeEmptiedFolders = (node: BeNode): string =>
 
 /** Returns the BEs that could start if their machines forgot that the empty folders had data. */
 const backendsThatMayForgetDisks = (view: ClusterView): readonly BeNode[] =>
-  backendsStoppedWithoutData(view).filter(node => !lacksAllStorage(node) || node.host.disks_lost === true);
+  backendsStoppedWithoutData(view).filter(
+    node => !lacksAllStorage(node) || node.host.disks_lost === true,
+  );
 
 const forgetDisksOperation = (node: BeNode): Operation => ({
   kind: 'forgetDisks',
@@ -131,7 +145,9 @@ const whyNotReplaced = (view: ClusterView, node: BeNode): string | null =>
  * the first one is repaired.
  */
 export function acceptLossOfBackendDisksRule(view: ClusterView): PlannerDecision | null {
-  const backend = backendsThatMayForgetDisks(view).find(node => whyDisksAreNeeded(view, node) === null);
+  const backend = backendsThatMayForgetDisks(view).find(
+    node => whyDisksAreNeeded(view, node) === null,
+  );
   if (backend === undefined) return null;
 
   return runStepsDecisionOrNull('give up lost disks', [giveUpLostDisksStep(backend)]);
@@ -140,7 +156,9 @@ export function acceptLossOfBackendDisksRule(view: ClusterView): PlannerDecision
 /** The BE starts in the next wave, like any other that is down. */
 export function giveUpLostDisksStep(node: BeNode): Step {
   const justification =
-    node.host.disks_lost === true ? 'cluster.yaml says that its data is lost' : 'other BEs have its tablets';
+    node.host.disks_lost === true
+      ? 'cluster.yaml says that its data is lost'
+      : 'other BEs have its tablets';
   const reason = `${listEmptiedFolders(node)} is empty, and ${justification}`;
   return nodeStep(node, 'forget', reason, [...stopIfPresent(node), forgetDisksOperation(node)]);
 }
@@ -154,7 +172,8 @@ export const awaitSecondTabletReport = (view: ClusterView, node: BeNode): Planne
  * for all other BEs too, because their replicas decide whether that data may be given up.
  */
 export function awaitReportsOfEmptiedBackendsRule(view: ClusterView): PlannerDecision | null {
-  const wasEmptied = (node: BeNode) => node.host.disks_lost === true || view.progress.emptied_backends?.has(node.key);
+  const wasEmptied = (node: BeNode) =>
+    node.host.disks_lost === true || view.progress.emptied_backends?.has(node.key);
   const isReportNeeded = (node: BeNode) => wasEmptied(node) || view.backends.some(lacksData);
 
   const unconfirmed = view.backends.find(node => awaitsTabletReport(node) && isReportNeeded(node));
@@ -171,7 +190,12 @@ function neededDiskProblems(view: ClusterView): Refusal[] {
     .filter(node => !mayHaveDataInNewFolder(node))
     .map(node => {
       const message = `${describeEmptiedFolders(node)}, and cannot start without it: ${whyDisksAreNeeded(view, node)}.`;
-      return startProblem(node, 'E_DISK_LOST', message, anyOf(MOUNT_AND_DEPLOY, adviceForLostDisk(view, node)));
+      return startProblem(
+        node,
+        'E_DISK_LOST',
+        message,
+        anyOf(MOUNT_AND_DEPLOY, adviceForLostDisk(view, node)),
+      );
     });
 }
 
@@ -186,7 +210,9 @@ function adviceForLostDisk(view: ClusterView, node: BeNode): Advice | null {
 
 /** Whether a new folder of the BE is not empty, so that its data may be there. `unmovableDataProblems` reports that. */
 const mayHaveDataInNewFolder = ({ service, machine }: BeNode): boolean =>
-  pendingDataMoves(service, machine).some(({ newFolder }) => machine?.occupied_new_folders?.includes(newFolder));
+  pendingDataMoves(service, machine).some(({ newFolder }) =>
+    machine?.occupied_new_folders?.includes(newFolder),
+  );
 
 /**
  * Returns a problem for each BE whose storage is empty but had data. Starting it would hide whether a disk is only
@@ -199,7 +225,9 @@ function lostStorageProblem(view: ClusterView, node: BeNode): Refusal {
   const lostTables = tablesOnlyOnEmptiedBackends(view);
   const losesTables = lostTables.length > 0;
 
-  const tablesSentence = losesTables ? ` No other BE has all tablets of ${abbreviateList(lostTables, 5)}.` : '';
+  const tablesSentence = losesTables
+    ? ` No other BE has all tablets of ${abbreviateList(lostTables, 5)}.`
+    : '';
   const message = `${describeLostStorage(view, node)}${tablesSentence}`;
 
   const ifMoved = singleWay(
@@ -221,9 +249,13 @@ function tablesOnlyOnEmptiedBackends(view: ClusterView): string[] {
   if (!tabletGroups.known) return [];
 
   const deadAndLeaving = view.leavingBackends.filter(node => node.state.process === 'dead');
-  const lostBackendIds = new Set([...backendsStoppedWithoutStorage(view), ...deadAndLeaving].map(({ row }) => row?.id));
+  const lostBackendIds = new Set(
+    [...backendsStoppedWithoutStorage(view), ...deadAndLeaving].map(({ row }) => row?.id),
+  );
   const isLost = ({ is_internal, complete_backend_ids }: TabletGroup) =>
-    !is_internal && complete_backend_ids.length > 0 && complete_backend_ids.every(id => lostBackendIds.has(id));
+    !is_internal &&
+    complete_backend_ids.length > 0 &&
+    complete_backend_ids.every(id => lostBackendIds.has(id));
 
   return tablesOfGroups(tabletGroups.value.filter(isLost));
 }
@@ -248,21 +280,29 @@ function describeLostStorage(view: ClusterView, node: BeNode): string {
 }
 
 /** Returns a problem for each chosen node that is silent, and would start with an older copy of its data. */
-export const olderCopyProblems = memoize(({ frontends, backends }: ClusterView): readonly Refusal[] => {
-  const silentNodes = [...frontends, ...backends].filter(node => node.isSelectedForRun && !isAnswering(node));
+export const olderCopyProblems = memoize(
+  ({ frontends, backends }: ClusterView): readonly Refusal[] => {
+    const silentNodes = [...frontends, ...backends].filter(
+      node => node.isSelectedForRun && !isAnswering(node),
+    );
 
-  return silentNodes.flatMap(node => {
-    const olderCopy = findOlderCopy(node);
-    return olderCopy === null ? [] : startProblem(node, 'E_OLDER_COPY', olderCopy.message, olderCopy.advice);
-  });
-});
+    return silentNodes.flatMap(node => {
+      const olderCopy = findOlderCopy(node);
+      return olderCopy === null
+        ? []
+        : startProblem(node, 'E_OLDER_COPY', olderCopy.message, olderCopy.advice);
+    });
+  },
+);
 
 /**
  * Returns the advice for a BE that has lost its storage. StarRocks copies the tablets of colocated tables only after
  * tablet_sched_colocate_be_down_tolerate_time_s, which is 12 hours by default.
  */
 function adviceForLostStorage({ desired, backends }: ClusterView): Advice {
-  const intactCount = backends.filter(node => !isComputeNode(node) && !lacksAllStorage(node)).length;
+  const intactCount = backends.filter(
+    node => !isComputeNode(node) && !lacksAllStorage(node),
+  ).length;
   const replicas = desired.default_replication_num;
   if (intactCount < replicas) {
     return way`If it is lost, waiting does not help, with only ${plural(intactCount, 'other BE')} for ${plural(replicas, 'replica')}. ${GIVE_UP_STORAGE}.`;
@@ -283,7 +323,9 @@ function adviceForLostStorage({ desired, backends }: ClusterView): Advice {
 function neededStorageProblems(view: ClusterView): Refusal[] {
   // `neededDiskProblems` reports the machines that have `disks_lost` set.
   const emptied = backendsStoppedWithoutStorage(view).filter(node => node.host.disks_lost !== true);
-  const needed = emptied.filter(node => !mayHaveDataInNewFolder(node) && whyNotReplaced(view, node) !== null);
+  const needed = emptied.filter(
+    node => !mayHaveDataInNewFolder(node) && whyNotReplaced(view, node) !== null,
+  );
   return lostStorageProblems(view, needed);
 }
 
@@ -305,7 +347,11 @@ export function lostDataProblems(view: ClusterView): Refusal[] {
   if (view.rows === null) return [];
   if (stopBackendThatLostDataRule(view) !== null) return [];
 
-  return [...unstoppableBackendProblems(view), ...neededStorageProblems(view), ...neededDiskProblems(view)];
+  return [
+    ...unstoppableBackendProblems(view),
+    ...neededStorageProblems(view),
+    ...neededDiskProblems(view),
+  ];
 }
 
 /** Returns the problem that refuses a restart or reboot: a data folder is empty, so the node would not start again. */

@@ -1,5 +1,13 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
-import { type Advice, anyOf, DEPLOY, revertKey, singleWay, way, yamlLine } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  DEPLOY,
+  revertKey,
+  singleWay,
+  way,
+  yamlLine,
+} from '#compiler/base/way-out.ts';
 import type { BeService, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { STATE_MOUNT } from '#compiler/emit/service-folders.ts';
 import { waitsForWindow } from '../../due/now/what-runs-now.ts';
@@ -88,7 +96,9 @@ function whyNewDiskIsTooSmall({ service, machine, row }: BeNode): string | null 
   if (move === undefined) return null;
 
   // The leader shows the BE's total size, not the size of each folder.
-  const hasOtherStorage = service.folders.some(({ use, host }) => use === 'storage' && host !== move.newFolder);
+  const hasOtherStorage = service.folders.some(
+    ({ use, host }) => use === 'storage' && host !== move.newFolder,
+  );
   const hasCopyBegun = machine?.data_copies?.some(({ path }) => path === move.newFolder) ?? false;
   if (hasOtherStorage || hasCopyBegun) return null;
 
@@ -99,7 +109,8 @@ function whyNewDiskIsTooSmall({ service, machine, row }: BeNode): string | null 
   return `${Math.ceil(neededBytes / GB)} GB must go there, and ${Math.floor(freeBytes / GB)} GB are free`;
 }
 
-const adviceToChangeFolders = (text: string): Advice => singleWay({ edit: 'set', key: 'folders' }, text);
+const adviceToChangeFolders = (text: string): Advice =>
+  singleWay({ edit: 'set', key: 'folders' }, text);
 
 function smallDiskProblem(node: BeNode): Refusal {
   const [move] = pendingDataMoves(node.service, node.machine);
@@ -112,7 +123,10 @@ function smallDiskProblem(node: BeNode): Refusal {
 }
 
 /** An FE that joins again has its metadata renamed. Returns null if no move of that metadata is pending. */
-export function whyMoveKeepsFromRejoining(node: FeNode, purpose: 'change its role' | 'join again'): Refusal | null {
+export function whyMoveKeepsFromRejoining(
+  node: FeNode,
+  purpose: 'change its role' | 'join again',
+): Refusal | null {
   const revert = revertOfPendingMove(node);
   if (revert === null) return null;
 
@@ -125,13 +139,18 @@ export function whyMoveKeepsFromRejoining(node: FeNode, purpose: 'change its rol
 }
 
 /** Whether the node is up again and, if it is a BE, the leader shows all the tablets that it had before the move. */
-function hasAllTablets(view: ClusterView, node: ClusterNode, copies: readonly DataFolderCopy[]): boolean {
+function hasAllTablets(
+  view: ClusterView,
+  node: ClusterNode,
+  copies: readonly DataFolderCopy[],
+): boolean {
   const { row } = node;
   if (row === null || !isServing(node)) return false;
   if (!('tablet_num' in row)) return true;
 
   // Until the BE has reported, the leader shows the tablets from before the restart.
-  if (row.last_tablet_report === undefined || row.last_tablet_report < (row.last_start_time ?? '')) return false;
+  if (row.last_tablet_report === undefined || row.last_tablet_report < (row.last_start_time ?? ''))
+    return false;
 
   const tabletsBeforeMove = Math.max(...copies.map(({ tablet_count = 0 }) => tablet_count));
   if (row.tablet_num >= tabletsBeforeMove) return true;
@@ -156,20 +175,33 @@ export function renameOldDataFoldersRule(view: ClusterView): PlannerDecision | n
 
   const unconfirmed = nodesOnCopies.find(({ node }) => isServing(node))?.node;
   if (unconfirmed === undefined) return null;
-  return waitUntil(view, 'be_ready', `the leader shows all tablets of ${unconfirmed.key} again`, [unconfirmed]);
+  return waitUntil(view, 'be_ready', `the leader shows all tablets of ${unconfirmed.key} again`, [
+    unconfirmed,
+  ]);
 }
 
 function renameOldFoldersStep(node: ClusterNode, copies: readonly DataFolderCopy[]): Step {
   const renames = copies.map(
     ({ old_folder, old_folder_renamed_to }) => `${old_folder} becomes ${old_folder_renamed_to}`,
   );
-  const operation: Operation = { kind: 'leaveData', host: node.host.address, service: node.service.name, copies };
+  const operation: Operation = {
+    kind: 'leaveData',
+    host: node.host.address,
+    service: node.service.name,
+    copies,
+  };
   return nodeStep(node, 'rename', renames.join(', '), [operation]);
 }
 
 /** Returns one problem for each data folder of the machine that cluster.yaml changes, and that no deploy can move. */
-export function unmovableDataProblems(host: CompiledHost, machine: ObservedMachine, request: RunRequest): Refusal[] {
-  const chosenServices = nodeServicesOf(host).filter(({ name }) => requestIncludesService(request, name));
+export function unmovableDataProblems(
+  host: CompiledHost,
+  machine: ObservedMachine,
+  request: RunRequest,
+): Refusal[] {
+  const chosenServices = nodeServicesOf(host).filter(({ name }) =>
+    requestIncludesService(request, name),
+  );
 
   return chosenServices.flatMap(service => {
     const folderProblem = (folder: string, reason: string, advice: Advice): Refusal => {
@@ -180,7 +212,11 @@ export function unmovableDataProblems(host: CompiledHost, machine: ObservedMachi
     const blockedMoves = pendingDataMoves(service, machine).flatMap(move => {
       const obstacle = whyDataCannotMove(host, machine, service, move);
       if (obstacle === null) return [];
-      return folderProblem(move.oldFolder, `${obstacle.reason}, so it cannot move`, obstacle.advice);
+      return folderProblem(
+        move.oldFolder,
+        `${obstacle.reason}, so it cannot move`,
+        obstacle.advice,
+      );
     });
     const abandonedFolders = undeclaredFoldersWithTablets(service, machine).map(folder =>
       folderProblem(folder, 'cluster.yaml says nothing about that folder', TABLETS_LEFT_ADVICE),
@@ -195,7 +231,10 @@ const TABLETS_LEFT_ADVICE = anyOf(
 );
 
 /** Returns the storage folders that the BE's container has and cluster.yaml lacks, unless they are known to be empty. */
-function undeclaredFoldersWithTablets(service: FeService | BeService, machine: ObservedMachine): string[] {
+function undeclaredFoldersWithTablets(
+  service: FeService | BeService,
+  machine: ObservedMachine,
+): string[] {
   const container = machine.containers.find(candidate => candidate.service === service.name);
   if (service.kind === 'fe' || container === undefined) return [];
 
@@ -247,7 +286,10 @@ function whyDataCannotMove(
   if (isInsideOldFolder) {
     return {
       reason: `${newFolder} is inside of it`,
-      advice: anyOf(adviceToChangeFolders('Name a folder outside in cluster.yaml,'), way`or ${revert}.`),
+      advice: anyOf(
+        adviceToChangeFolders('Name a folder outside in cluster.yaml,'),
+        way`or ${revert}.`,
+      ),
     };
   }
 
@@ -263,7 +305,9 @@ function whyDataCannotMove(
 
   if (wouldLoseStateFolder(service, machine)) {
     const example =
-      service.kind === 'fe' ? 'folders: { fe_meta: /disk/meta }' : 'be: { storage: [{ path: /disk/be }] }';
+      service.kind === 'fe'
+        ? 'folders: { fe_meta: /disk/meta }'
+        : 'be: { storage: [{ path: /disk/be }] }';
     return {
       reason: 'deploy_dir has changed',
       advice: way`${revertKey('deploy_dir', 'put the old deploy_dir back')}. To move the whole folder, then run ${quoteCommand('stop --hosts', host.address)}, move it with \`mv\`, and deploy the new deploy_dir. To move only the data, name its new folder at ${host.address}: \`${example}\`.`,
@@ -281,12 +325,18 @@ function whyDataCannotMove(
 }
 
 /** Whether the node's `state/` would move with deploy_dir, so that the machine loses its records of the node. */
-function wouldLoseStateFolder({ folders, name }: FeService | BeService, { containers }: ObservedMachine): boolean {
+function wouldLoseStateFolder(
+  { folders, name }: FeService | BeService,
+  { containers }: ObservedMachine,
+): boolean {
   const mounts = containers.find(({ service }) => service === name)?.mount_sources_by_target ?? {};
   const wholeState = mounts[STATE_MOUNT];
 
   return folders.some(({ use, container, host }) => {
-    const mounted = wholeState === undefined ? mounts[container] : container.replace(STATE_MOUNT, () => wholeState);
+    const mounted =
+      wholeState === undefined
+        ? mounts[container]
+        : container.replace(STATE_MOUNT, () => wholeState);
     return use === 'state' && (mounted ?? host) !== host;
   });
 }

@@ -9,7 +9,12 @@ import {
 } from '../../world/cluster-view.ts';
 import { findMisplacedData } from '../../world/disks/misplaced-data.ts';
 import { adviceForForeignData, DIAGNOSE } from '../../world/nodes/node-advice.ts';
-import { clusterIdOf, hasUnclaimedFolders, isDown, memberClusterIdOf } from '../../world/nodes/node-state.ts';
+import {
+  clusterIdOf,
+  hasUnclaimedFolders,
+  isDown,
+  memberClusterIdOf,
+} from '../../world/nodes/node-state.ts';
 import { dataPathsOf } from '../../world/nodes/placement.ts';
 import { deployMarkerOfOtherCluster } from '../../world/nodes/unmatched-members.ts';
 import { machineProblem, placeOfNode, type Refusal, startProblem } from '../../world/refusal.ts';
@@ -33,7 +38,9 @@ function isLeaderOurs(view: ClusterView): boolean {
   if (view.rows === null) return true;
 
   const leaderClusterId = view.rows.frontends[0]?.cluster_id;
-  const memberClusterIds = [...view.frontends, ...view.backends].flatMap(node => memberClusterIdOf(node) || []);
+  const memberClusterIds = [...view.frontends, ...view.backends].flatMap(
+    node => memberClusterIdOf(node) || [],
+  );
   const matchingIds = memberClusterIds.filter(id => id === leaderClusterId);
   return 2 * matchingIds.length > memberClusterIds.length;
 }
@@ -55,7 +62,8 @@ export function foreignDataProblems(view: ClusterView): Refusal[] {
 
     // With a node that is no member, cluster.yaml may name the wrong machine.
     const mayBeWrongMachine = view.rows !== null && node.row === null && node.isSelectedForRun;
-    if (!knowsOurCluster || mayBeWrongMachine) return nodeProblem(node, 'E_FOREIGN_CLUSTER_ID', message, advice);
+    if (!knowsOurCluster || mayBeWrongMachine)
+      return nodeProblem(node, 'E_FOREIGN_CLUSTER_ID', message, advice);
 
     return node.isSelectedForRun ? startProblem(node, 'E_FOREIGN_CLUSTER_ID', message, advice) : [];
   });
@@ -69,7 +77,9 @@ export function misplacedDataProblems(view: ClusterView): Refusal[] {
   const { request } = view;
   if (request.intent === 'stop' || request.intent === 'rebalance') return [];
 
-  const nodes = [...view.frontends, ...view.backends].filter(node => requestIncludesHost(request, node.host.address));
+  const nodes = [...view.frontends, ...view.backends].filter(node =>
+    requestIncludesHost(request, node.host.address),
+  );
   return nodes.flatMap(node => {
     const misplaced = findMisplacedData(node);
     return misplaced === null

@@ -25,7 +25,13 @@ import { isDown } from '../../world/nodes/node-state.ts';
 import { isProxyOrMonitoringService } from '../../world/nodes/placement.ts';
 import { type Operation, serviceStoppedBy } from '../../world/operation.ts';
 import { qualifiedTableName } from '../../world/replicas/replica-map.ts';
-import { LOAD_ACTIONS, type PlannerDecision, type Step, type StepAction, stepTitle } from '../../world/step.ts';
+import {
+  LOAD_ACTIONS,
+  type PlannerDecision,
+  type Step,
+  type StepAction,
+  stepTitle,
+} from '../../world/step.ts';
 import { machineStep } from '../step-builders.ts';
 import { stopsWholeCluster } from '../stop-gates.ts';
 
@@ -59,7 +65,8 @@ export function loadsRule(view: ClusterView, next: PlannerDecision): PlannerDeci
   if (intent === 'recover') return pauseForRecovery(view, next);
   if (databasesToPause !== undefined) return pauseForBackup(view, databasesToPause);
 
-  if (next.kind === 'wave' && next.steps.some(mayHaltLoads)) return recordBeforeStop(view, next.steps);
+  if (next.kind === 'wave' && next.steps.some(mayHaltLoads))
+    return recordBeforeStop(view, next.steps);
   if (next.kind === 'done' && resumesLoads(intent)) return resumeAndCloseRecord(view);
   return null;
 }
@@ -76,7 +83,8 @@ export function loadKindsToList(view: ClusterView, decision: PlannerDecision): r
   const endangersLoads = steps.some(step => mayHaltLoads(step) || step.action === 'raise');
   if (endangersLoads) return routineLoadsAnd(kind => !isLoadKindListed(world, kind));
 
-  const isAboutLoads = decision === WAIT_FOR_LOADS || steps.some(({ action }) => LOAD_ACTIONS.has(action));
+  const isAboutLoads =
+    decision === WAIT_FOR_LOADS || steps.some(({ action }) => LOAD_ACTIONS.has(action));
   const mayResumeNext = isEndOfRun && resumesLoads(request.intent);
   if (!isAboutLoads && !mayResumeNext) return [];
 
@@ -96,9 +104,13 @@ export function mayHaltLoads({ action, operations }: Step): boolean {
 }
 
 /** A run goes by what it has written, even if no machine took that: a full disk must not keep it from a repair. */
-const currentRecord = ({ progress, world }: ClusterView): LoadRecord => progress.load_record ?? loadRecordOf(world);
+const currentRecord = ({ progress, world }: ClusterView): LoadRecord =>
+  progress.load_record ?? loadRecordOf(world);
 
-const entryOf = ({ kind, id, name }: LoadIdentity, pause?: RecordedLoad['pause']): RecordedLoad => ({
+const entryOf = (
+  { kind, id, name }: LoadIdentity,
+  pause?: RecordedLoad['pause'],
+): RecordedLoad => ({
   kind,
   id,
   name,
@@ -139,7 +151,8 @@ function recordBeforeStop(view: ClusterView, steps: readonly Step[]): PlannerDec
   const leaderStopIndex = operations.findIndex(operation => endsLeadership(view, operation));
   const stopsLeader = leaderStopIndex >= 0;
 
-  const stopsOthersBeforeLeader = stopsLeader && operations.slice(0, leaderStopIndex).some(stopsOtherThanFrontend);
+  const stopsOthersBeforeLeader =
+    stopsLeader && operations.slice(0, leaderStopIndex).some(stopsOtherThanFrontend);
   const isShutdown = stopsWholeCluster(view.request) || stopsOthersBeforeLeader;
   const losesPauseReasons = isShutdown || stopsLeader;
 
@@ -149,14 +162,17 @@ function recordBeforeStop(view: ClusterView, steps: readonly Step[]): PlannerDec
     if (!shouldBeLoading) return entry;
 
     if (isShutdown) return entryOf(job, { cause: 'shutdown' });
-    if (losesPauseReasons && isInOutage) return entryOf(job, { cause: 'outage', progress: job.source?.progress });
+    if (losesPauseReasons && isInOutage)
+      return entryOf(job, { cause: 'outage', progress: job.source?.progress });
     return entry;
   });
 
   // Since an earlier run's shutdown, a person may have paused a job that this run cannot list.
   const hasOutdatedCause = ({ pause }: RecordedLoad) =>
     losesPauseReasons && pause?.cause === 'shutdown' && view.progress.has_stopped_node !== true;
-  const unlisted = unlistedEntries(view).map(entry => (hasOutdatedCause(entry) ? entryOf(entry) : entry));
+  const unlisted = unlistedEntries(view).map(entry =>
+    hasOutdatedCause(entry) ? entryOf(entry) : entry,
+  );
 
   return recordJobs(view, [...listed, ...unlisted]);
 }
@@ -167,7 +183,8 @@ function stopsOtherThanFrontend(operation: Operation): boolean {
 }
 
 function endsLeadership({ rows }: ClusterView, operation: Operation): boolean {
-  if (operation.kind === 'sql') return ['transferLeader', 'replaceLeader'].includes(operation.statement.kind);
+  if (operation.kind === 'sql')
+    return ['transferLeader', 'replaceLeader'].includes(operation.statement.kind);
   return serviceStoppedBy(operation)?.service === FE_SERVICE && operation.host === rows?.leader;
 }
 
@@ -179,7 +196,8 @@ function resumeAndCloseRecord(view: ClusterView): PlannerDecision | null {
   const unlisted = unlistedEntries(view);
 
   const isRecordComplete = watched.every(({ isRecorded }) => isRecorded);
-  if (!isRecordComplete) return recordJobs(view, [...watched.map(({ entry }) => entry), ...unlisted]);
+  if (!isRecordComplete)
+    return recordJobs(view, [...watched.map(({ entry }) => entry), ...unlisted]);
 
   const haltedJobs = watched
     .filter(({ job, entry }) => whoHalted(job, entry) === 'run' && !isAcceptedAsHalted(view, job))
@@ -199,8 +217,13 @@ function resumeAndCloseRecord(view: ClusterView): PlannerDecision | null {
     ? []
     : watched.filter(({ job }) => isLoading(job) || haltedJobs.includes(job));
   const idleJobs = watched.map(({ job }) => job).filter(job => !isLoading(job));
-  const reason = idleJobs.length === 0 ? 'no load is left to resume' : `a person must decide on ${loadNames(idleJobs)}`;
-  return writeRecord(view, 'unwatch', reason, { jobs: [...stillWatched.map(({ entry }) => entry), ...unlisted] });
+  const reason =
+    idleJobs.length === 0
+      ? 'no load is left to resume'
+      : `a person must decide on ${loadNames(idleJobs)}`;
+  return writeRecord(view, 'unwatch', reason, {
+    jobs: [...stillWatched.map(({ entry }) => entry), ...unlisted],
+  });
 }
 
 function areAllBackendsUp(view: ClusterView): boolean {
@@ -215,17 +238,21 @@ function isPending(view: ClusterView, job: LoadJob): boolean {
 }
 
 function mayRunSoon({ progress }: ClusterView, { id, kind, state, source }: LoadJob): boolean {
-  if (kind === 'materialized view') return state === 'failed' && Object.keys(progress.started_nodes).length > 0;
+  if (kind === 'materialized view')
+    return state === 'failed' && Object.keys(progress.started_nodes).length > 0;
 
   // StarRocks shows a resumed job as running before its first task, which may pause it again.
-  const awaitsFirstTask = source?.was_idle === false && progress.load_statements?.[id]?.progress === source.progress;
+  const awaitsFirstTask =
+    source?.was_idle === false && progress.load_statements?.[id]?.progress === source.progress;
   return state === 'starting' || (state === 'running' && awaitsFirstTask);
 }
 
 const mayWaitForLoads = ({ world, progress }: ClusterView): boolean =>
-  canListLoads(world) && progress.abandoned_waits_and_tools?.includes(WAIT_FOR_LOADS.reason) !== true;
+  canListLoads(world) &&
+  progress.abandoned_waits_and_tools?.includes(WAIT_FOR_LOADS.reason) !== true;
 
-const triesOf = ({ progress }: ClusterView, { id }: LoadJob): number => progress.load_statements?.[id]?.tries ?? 0;
+const triesOf = ({ progress }: ClusterView, { id }: LoadJob): number =>
+  progress.load_statements?.[id]?.tries ?? 0;
 
 /** Whether the run may send another statement that pauses or resumes the job. */
 const mayTryStatement = (view: ClusterView, job: LoadJob): boolean =>
@@ -245,8 +272,11 @@ function pauseForBackup(view: ClusterView, databases: readonly string[]): Planne
   const entries = watchedLoads(view).map(({ job, entry }) => {
     if (jobsToPause.includes(job)) return entryOf(job, { cause: 'backup' });
 
-    const wasPausedByThisRun = job.state === 'by-hand' && triesOf(view, job) > 0 && job.statement_error === undefined;
-    return wasPausedByThisRun ? entryOf(job, { cause: 'backup', progress: job.source?.progress }) : entry;
+    const wasPausedByThisRun =
+      job.state === 'by-hand' && triesOf(view, job) > 0 && job.statement_error === undefined;
+    return wasPausedByThisRun
+      ? entryOf(job, { cause: 'backup', progress: job.source?.progress })
+      : entry;
   });
   const recordUpdate = recordJobs(view, [...entries, ...unlistedEntries(view)]);
   if (recordUpdate !== null) return recordUpdate;
@@ -260,12 +290,14 @@ function pauseForBackup(view: ClusterView, databases: readonly string[]): Planne
  * its messages again as soon as the FE takes writes, and overwrite the right offsets in Kafka.
  */
 function pauseForRecovery(view: ClusterView, next: PlannerDecision): PlannerDecision | null {
-  if (next.kind === 'done') return writeRecord(view, 'unwatch', 'the recovery has ended', { raised_tables: [] });
+  if (next.kind === 'done')
+    return writeRecord(view, 'unwatch', 'the recovery has ended', { raised_tables: [] });
   if (next.kind !== 'wave') return null;
 
   const jobs = listedLoads(view.world);
   const mayHaveOutdatedJob = (table: string) =>
-    !isLoadKindListed(view.world, 'routine load') || jobs.some(job => hasOutdatedOffsets(job, [table]));
+    !isLoadKindListed(view.world, 'routine load') ||
+    jobs.some(job => hasOutdatedOffsets(job, [table]));
   const newlyRaised = tablesRaisedBy(next.steps).filter(mayHaveOutdatedJob);
   const raised_tables = [...new Set([...currentRecord(view).raised_tables, ...newlyRaised])];
 
@@ -283,7 +315,9 @@ function pauseForRecovery(view: ClusterView, next: PlannerDecision): PlannerDeci
 function tablesRaisedBy(steps: readonly Step[]): string[] {
   const operations = steps.flatMap(step => step.operations);
   const partitions = operations.flatMap(operation =>
-    operation.kind === 'sql' && operation.statement.kind === 'raiseVersions' ? operation.statement.partitions : [],
+    operation.kind === 'sql' && operation.statement.kind === 'raiseVersions'
+      ? operation.statement.partitions
+      : [],
   );
   return partitions.map(qualifiedTableName);
 }
@@ -291,7 +325,9 @@ function tablesRaisedBy(steps: readonly Step[]): string[] {
 /** @param reason a clause that the names of the jobs complete */
 function pauseJobs(jobs: readonly LoadJob[], reason: string): PlannerDecision | null {
   if (jobs.length === 0) return null;
-  return loadWave('pause', `${reason} ${loadNames(jobs)}`, [{ kind: 'sql', statement: { kind: 'pauseLoads', jobs } }]);
+  return loadWave('pause', `${reason} ${loadNames(jobs)}`, [
+    { kind: 'sql', statement: { kind: 'pauseLoads', jobs } },
+  ]);
 }
 
 const recordJobs = (view: ClusterView, jobs: readonly RecordedLoad[]): PlannerDecision | null =>
@@ -316,12 +352,18 @@ function writeRecord(
     if (machine === null || row === null) return [];
 
     const owner = { cluster_id: row.cluster_id, fe_name: row.name };
-    return [{ kind: 'writeLoads', host: host.address, record: { ...newRecord, format: 2, ...owner } }];
+    return [
+      { kind: 'writeLoads', host: host.address, record: { ...newRecord, format: 2, ...owner } },
+    ];
   });
   return operations.length === 0 ? null : loadWave(action, reason, operations);
 }
 
-function loadWave(action: StepAction, reason: string, operations: readonly Operation[]): PlannerDecision {
+function loadWave(
+  action: StepAction,
+  reason: string,
+  operations: readonly Operation[],
+): PlannerDecision {
   const step = machineStep(null, action, reason, operations);
   return { kind: 'wave', title: stepTitle(step), steps: [step], isBestEffort: true };
 }

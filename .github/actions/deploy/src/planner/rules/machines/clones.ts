@@ -1,6 +1,14 @@
 import { joinWithAnd } from '#compiler/base/message-text.ts';
 import { shellLine } from '#compiler/base/shell-words.ts';
-import { type Advice, anyOf, byHand, DEPLOY, RUN_AGAIN, way, worded } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  DEPLOY,
+  RUN_AGAIN,
+  way,
+  worded,
+} from '#compiler/base/way-out.ts';
 import { type ClusterView, requestIncludesHost } from '../../world/cluster-view.ts';
 import { isInDeployDir } from '../../world/disks/written-folders.ts';
 import {
@@ -19,8 +27,13 @@ export function clonedMachineProblems(view: ClusterView): Refusal[] {
   const { request } = view;
   if (request.intent === 'stop' || request.intent === 'rebalance') return [];
 
-  const chosenClones = clonedMachines(view).filter(({ host }) => requestIncludesHost(request, host.address));
-  return [...chosenClones.map(clone => cloneProblem(view, clone)), ...sharedFormerAddressProblems(view)];
+  const chosenClones = clonedMachines(view).filter(({ host }) =>
+    requestIncludesHost(request, host.address),
+  );
+  return [
+    ...chosenClones.map(clone => cloneProblem(view, clone)),
+    ...sharedFormerAddressProblems(view),
+  ];
 }
 
 export function cloneProblem(view: ClusterView, clone: ClonedMachine): Refusal {
@@ -47,7 +60,10 @@ export function cloneProblem(view: ClusterView, clone: ClonedMachine): Refusal {
     return machineProblem('E_CLONE', copy, message, addAsEmptyMachine);
   }
 
-  const removeOriginal = worded({ edit: 'remove-host', host: original }, `remove ${original} from cluster.yaml`);
+  const removeOriginal = worded(
+    { edit: 'remove-host', host: original },
+    `remove ${original} from cluster.yaml`,
+  );
   const bringOriginalBack = byHand('reconnect', `bring ${original} back`, { host: original });
   return machineProblem(
     'E_CLONE',
@@ -74,13 +90,27 @@ function adviceToEmptyClone({ request }: ClusterView, clone: ClonedMachine): Adv
 /** Refuses machines that all seem to have moved from one address. Only a person knows which of them has. */
 function sharedFormerAddressProblems(view: ClusterView): Refusal[] {
   const moves = movedNodes(view);
-  const contested = moves.find(move => moves.some(other => other !== move && other.row === move.row));
+  const contested = moves.find(move =>
+    moves.some(other => other !== move && other.row === move.row),
+  );
   if (contested === undefined) return [];
 
-  const addresses = moves.filter(({ row }) => row === contested.row).map(({ node }) => node.host.address);
+  const addresses = moves
+    .filter(({ row }) => row === contested.row)
+    .map(({ node }) => node.host.address);
   const message = `${joinWithAnd(addresses)} each have the files of ${contested.row.host}, so all but one are copies.`;
-  const keepNewest = worded({ edit: 'remove-host' }, 'keep only the one with the newest data in cluster.yaml');
-  return [planProblem('E_CLONE', null, message, way`${keepNewest}, and ${DEPLOY}. Add the others afterwards.`)];
+  const keepNewest = worded(
+    { edit: 'remove-host' },
+    'keep only the one with the newest data in cluster.yaml',
+  );
+  return [
+    planProblem(
+      'E_CLONE',
+      null,
+      message,
+      way`${keepNewest}, and ${DEPLOY}. Add the others afterwards.`,
+    ),
+  ];
 }
 
 /** The things that a clone has from its original. */
@@ -94,21 +124,29 @@ interface CopiedItems {
 
 function copiedItemsOf(clone: ClonedMachine): CopiedItems {
   const { host, machine, ownNodes } = clone;
-  const isCopied = (name: string): boolean => ownNodes.every(({ service }) => service.name !== name);
+  const isCopied = (name: string): boolean =>
+    ownNodes.every(({ service }) => service.name !== name);
   const frontendFolders = isCopied('starrocks-fe') ? [frontendFoldersOf(host)] : [];
   const backends = host.be.filter(({ name }) => isCopied(name));
-  const serviceNames = ['starrocks-fe' as const, ...backends.map(({ name }) => name)].filter(isCopied);
+  const serviceNames = ['starrocks-fe' as const, ...backends.map(({ name }) => name)].filter(
+    isCopied,
+  );
 
   const containers = [...machine.containers, ...machine.hand_made_containers];
   const backendsWithData = backends.filter(service => !hasEmptyFolders({ machine, service }));
-  const backendStateCopies = backends.flatMap(({ folders }) => folders).filter(({ use }) => use === 'state-copy');
+  const backendStateCopies = backends
+    .flatMap(({ folders }) => folders)
+    .filter(({ use }) => use === 'state-copy');
 
   return {
     containers: containers.map(({ service }) => service).filter(isCopied),
     metadataFolders: hasAnyFeMetadata(clone) ? frontendFolders.map(({ meta }) => meta) : [],
     storageFolders: backendsWithData.flatMap(service => dataPathsOf({ service })),
     records: [
-      ...serviceNames.flatMap(name => [serviceStateFolder(host, name), `${host.deploy_dir}/${name}.env`]),
+      ...serviceNames.flatMap(name => [
+        serviceStateFolder(host, name),
+        `${host.deploy_dir}/${name}.env`,
+      ]),
       ...frontendFolders.map(({ stateCopy }) => stateCopy),
       ...backendStateCopies.map(folder => folder.host),
     ],
@@ -122,7 +160,8 @@ function commandsToEmptyClone(clone: ClonedMachine): string[] {
 
   // If deploy_dir is renamed, the paths inside of it need no command of their own.
   const renamesDeployDir = canRenameDeployDir(clone);
-  const needsOwnCommand = (path: string): boolean => !(renamesDeployDir && isInDeployDir(host, path));
+  const needsOwnCommand = (path: string): boolean =>
+    !(renamesDeployDir && isInDeployDir(host, path));
   const records = copied.records.filter(needsOwnCommand);
 
   const suffix = `.from-${original.address}`;
@@ -133,7 +172,8 @@ function commandsToEmptyClone(clone: ClonedMachine): string[] {
   };
 
   const commands: string[] = [];
-  if (copied.containers.length > 0) commands.push(shellLine(['docker', 'rm', '-f', ...copied.containers]));
+  if (copied.containers.length > 0)
+    commands.push(shellLine(['docker', 'rm', '-f', ...copied.containers]));
   commands.push(...copied.metadataFolders.filter(needsOwnCommand).map(renameFolder));
   // A storage folder may be a mount point, which cannot be renamed.
   commands.push(...copied.storageFolders.filter(needsOwnCommand).map(moveContentAside));

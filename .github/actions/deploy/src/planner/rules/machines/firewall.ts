@@ -7,7 +7,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { anyOf, byHand, DEPLOY, way, yamlLine } from '#compiler/base/way-out.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { type ClusterView, requestIncludesHost, wasNodeNeverDeployed } from '../../world/cluster-view.ts';
+import {
+  type ClusterView,
+  requestIncludesHost,
+  wasNodeNeverDeployed,
+} from '../../world/cluster-view.ts';
 import { FILTER_OBSTACLES } from '../../world/firewall/filter-advice.ts';
 import { isRecordLost, type PacketFilter } from '../../world/firewall/packet-filter.ts';
 import {
@@ -28,7 +32,8 @@ import { nodeKey } from '../../world/world.ts';
 import { postponeChanges, runStepsDecisionOrNull } from '../rule.ts';
 import { machineStep } from '../step-builders.ts';
 
-const listed = (values: readonly (string | number)[]): string => abbreviateList(values.map(String), 8);
+const listed = (values: readonly (string | number)[]): string =>
+  abbreviateList(values.map(String), 8);
 
 const filterStep = (host: string, filter: PacketFilter | null, reason: string): Step =>
   machineStep(host, 'filter', reason, [{ kind: 'writeFilter', host, filter }]);
@@ -39,8 +44,14 @@ const changeableMachines = memoize((view: ClusterView): readonly string[] => {
   if (desired.firewall === undefined && installedFilters(view).size === 0) return [];
 
   const isChangeable = ({ address, maintenance }: CompiledHost): boolean =>
-    !maintenance && machines.has(address) && !progress.abandoned_waits_and_tools?.includes(nodeKey(address, ''));
-  return [...new Set([...desired.hosts, ...world.leaving_hosts].filter(isChangeable).map(({ address }) => address))];
+    !maintenance &&
+    machines.has(address) &&
+    !progress.abandoned_waits_and_tools?.includes(nodeKey(address, ''));
+  return [
+    ...new Set(
+      [...desired.hosts, ...world.leaving_hosts].filter(isChangeable).map(({ address }) => address),
+    ),
+  ];
 });
 
 /** Whether this run gives the machine the filter of cluster.yaml, and does not only keep its old filter working. */
@@ -54,13 +65,20 @@ const getsDeclaredFilter = ({ request }: ClusterView, address: string): boolean 
 export function closePortsRule(view: ClusterView): PlannerDecision | null {
   const steps = changeableMachines(view).flatMap(
     address =>
-      (getsDeclaredFilter(view, address) ? declaredFilterStep(view, address) : upkeepStep(view, address)) ?? [],
+      (getsDeclaredFilter(view, address)
+        ? declaredFilterStep(view, address)
+        : upkeepStep(view, address)) ?? [],
   );
   if (steps.length === 0) return null;
 
   // A filter that cannot be written must not hold back the repair of a node. But a new node must not start without it.
   const isNeeded = view.request.intent === 'converge' && newNodesOf(view).length > 0;
-  return { kind: 'wave', title: 'set the packet filters', steps, ...(!isNeeded && { optional: true }) };
+  return {
+    kind: 'wave',
+    title: 'set the packet filters',
+    steps,
+    ...(!isNeeded && { optional: true }),
+  };
 }
 
 const newNodesOf = ({ frontends, backends }: ClusterView) =>
@@ -91,7 +109,10 @@ function declaredFilterStep(view: ClusterView, address: string): Step | null {
     return filterStep(address, wanted, `it closes ${listed(wanted.closed)} to outsiders`);
   }
 
-  const reasons = [...changesOfDeclaration(installed.filter, wanted), ...faultsOfFilter(view, installed)];
+  const reasons = [
+    ...changesOfDeclaration(installed.filter, wanted),
+    ...faultsOfFilter(view, installed),
+  ];
   if (reasons.length === 0) return null;
 
   return filterStep(address, withFormerMachines(wanted, installed.filter), reasons.join(', '));
@@ -117,15 +138,21 @@ function changesOfDeclaration(installed: PacketFilter, wanted: PacketFilter): st
  */
 function upkeepStep(view: ClusterView, address: string): Step | null {
   const installed = installedFilters(view).get(address);
-  if (installed === undefined || isRecordLost(installed.filter)) return lostFilterStep(view, address);
+  if (installed === undefined || isRecordLost(installed.filter))
+    return lostFilterStep(view, address);
 
   const { filter } = installed;
   const { refusedMachines } = memberDifferenceOf(view, filter);
-  const concernsRun = [address, ...refusedMachines].some(machine => requestIncludesHost(view.request, machine));
+  const concernsRun = [address, ...refusedMachines].some(machine =>
+    requestIncludesHost(view.request, machine),
+  );
   const faults = concernsRun ? faultsOfFilter(view, installed) : [];
   if (faults.length === 0) return null;
 
-  const withAllMembers = withFormerMachines({ ...filter, machines: admittedMachines(view) }, filter);
+  const withAllMembers = withFormerMachines(
+    { ...filter, machines: admittedMachines(view) },
+    filter,
+  );
   return filterStep(address, withAllMembers, faults.join(', '));
 }
 
@@ -136,7 +163,9 @@ function lostFilterStep(view: ClusterView, address: string): Step | null {
   const wanted = wantedFilterOf(view, address);
   if (wanted === null || isNewMachine(view, address)) return null;
 
-  const model = [...installedFilters(view).values()].find(({ filter }) => !isRecordLost(filter))?.filter;
+  const model = [...installedFilters(view).values()].find(
+    ({ filter }) => !isRecordLost(filter),
+  )?.filter;
   if (model === undefined || model.is_undecided !== wanted.is_undecided) return null;
 
   return filterStep(address, { ...wanted, allow: model.allow }, 'it is missing or was changed');
@@ -157,9 +186,15 @@ export function narrowFiltersRule(view: ClusterView): PlannerDecision | null {
     if (formerAddresses.length > 0)
       return filterStep(address, wanted, `it no longer admits ${listed(formerAddresses)}`);
 
-    const stateOf = ({ closed, watched, is_undecided }: PacketFilter) => [closed, watched, is_undecided];
+    const stateOf = ({ closed, watched, is_undecided }: PacketFilter) => [
+      closed,
+      watched,
+      is_undecided,
+    ];
     const isCurrent = isDeepStrictEqual(stateOf(installed), stateOf(wanted));
-    return isCurrent ? [] : filterStep(address, wanted, `its ports are ${listed(wanted.closed)} now`);
+    return isCurrent
+      ? []
+      : filterStep(address, wanted, `its ports are ${listed(wanted.closed)} now`);
   });
 
   return runStepsDecisionOrNull('set the packet filters', steps);
@@ -176,7 +211,9 @@ export function postponeOpenPortsRule(view: ClusterView): PlannerDecision | null
 }
 
 function unfilteredMachineProblems(view: ClusterView): Refusal[] {
-  const silentMachines = machinesWithUnknownAddresses(view).filter(address => !view.machines.has(address));
+  const silentMachines = machinesWithUnknownAddresses(view).filter(
+    address => !view.machines.has(address),
+  );
   const waitsForSilentMachines = planProblem(
     'E_FIREWALL_WAITS',
     null,

@@ -12,7 +12,12 @@ import {
 import { memberEndpoint, renameHostSql } from '../../world/nodes/member-rows.ts';
 import { hasRecentHeartbeat } from '../../world/nodes/member-state.ts';
 import { quorumOf } from '../../world/nodes/quorum.ts';
-import { goneVoters, machinesToCallLost, RECOVERY_COST, recoverCommand } from '../../world/recovery/lost-majority.ts';
+import {
+  goneVoters,
+  machinesToCallLost,
+  RECOVERY_COST,
+  recoverCommand,
+} from '../../world/recovery/lost-majority.ts';
 import { placeOfNode, type Refusal } from '../../world/refusal.ts';
 import type { PlannerDecision } from '../../world/step.ts';
 import { nodeProblem, runStepsDecisionOrNull } from '../rule.ts';
@@ -33,9 +38,21 @@ export function updateBackendAddressesRule(view: ClusterView): PlannerDecision |
   const steps = firstMoveOfEachMachine.map(({ node, oldAddress }) => {
     const newAddress = node.host.address;
     const port = node.service.ports.heartbeat_service_port;
-    const reason = oldAddress === newAddress ? 'an earlier run was cut off' : `its machine was ${oldAddress}`;
-    const statement = { kind: 'moveBackend', host: oldAddress, port, new_address: newAddress } as const;
-    return nodeStep(node, 'readdress', reason, [{ kind: 'sql', statement }], [{ kind: 'came-here', node: node.key }]);
+    const reason =
+      oldAddress === newAddress ? 'an earlier run was cut off' : `its machine was ${oldAddress}`;
+    const statement = {
+      kind: 'moveBackend',
+      host: oldAddress,
+      port,
+      new_address: newAddress,
+    } as const;
+    return nodeStep(
+      node,
+      'readdress',
+      reason,
+      [{ kind: 'sql', statement }],
+      [{ kind: 'came-here', node: node.key }],
+    );
   });
   return runStepsDecisionOrNull('give StarRocks the new addresses of BEs', steps);
 }
@@ -73,7 +90,12 @@ function aliveAtOldAddress(view: ClusterView): Refusal[] {
 /** Reports BEs with a new address that match no row at the old address, because their port has changed too. */
 function movedWithOtherPort(view: ClusterView): Refusal[] {
   return view.backends.flatMap(node => {
-    if (node.row !== null || !isSelectedAndReachable(node) || !mustKeepTabletsOnReaddress(view, node)) return [];
+    if (
+      node.row !== null ||
+      !isSelectedAndReachable(node) ||
+      !mustKeepTabletsOnReaddress(view, node)
+    )
+      return [];
 
     const oldAddress = movedFrom(view, node);
     if (oldAddress === null) return [];
@@ -89,7 +111,12 @@ function movedWithOtherPort(view: ClusterView): Refusal[] {
       'ports.heartbeat_service_port',
       `\`ports: { heartbeat_service_port: ${oldPorts[0]} }\``,
     );
-    return nodeProblem(node, 'E_BE_PORT_MOVED', message, way`Write ${oldSetting} at this host, and ${DEPLOY} again.`);
+    return nodeProblem(
+      node,
+      'E_BE_PORT_MOVED',
+      message,
+      way`Write ${oldSetting} at this host, and ${DEPLOY} again.`,
+    );
   });
 }
 
@@ -99,7 +126,12 @@ function movedWithOtherPort(view: ClusterView): Refusal[] {
  */
 function partlyMovedMachines(view: ClusterView): Refusal[] {
   return movedNodes(view).flatMap(({ node, row }) => {
-    if (isFrontend(node) || !isSelectedAndReachable(node) || !mustKeepTabletsOnReaddress(view, node)) return [];
+    if (
+      isFrontend(node) ||
+      !isSelectedAndReachable(node) ||
+      !mustKeepTabletsOnReaddress(view, node)
+    )
+      return [];
 
     const stayingRows = backendsStayingAtOldAddress(view, row.host);
     if (stayingRows.length === 0) return [];
@@ -139,7 +171,9 @@ function movedWithoutLeader(view: ClusterView): Refusal[] {
 
   // If the return of an unseen machine would do, the refusal for the lost majority has the better advice.
   const quorum = quorumOf(view);
-  const unseenVoters = quorum.voters.filter(({ node, vote }) => vote === 'none' && node?.state.data === 'unknown');
+  const unseenVoters = quorum.voters.filter(
+    ({ node, vote }) => vote === 'none' && node?.state.data === 'unknown',
+  );
   if (quorum.votersWith('possible').length + unseenVoters.length >= quorum.needed) return [];
 
   const movedFollowers = view.frontends.filter(

@@ -28,16 +28,27 @@ import { machineStep, pullImageOperation, uploadFilesOperation } from '../step-b
 export function uploadFilesAndPullImagesRule(view: ClusterView): PlannerDecision | null {
   const chosenNodes = [...view.frontends, ...view.backends].filter(isSelectedAndReachable);
   const startingNodes = chosenNodes.filter(node => mayStartWithNewDefinition(view, node));
-  const questionsByAddress = groupBy(questionsBeforeImageChange(view, chosenNodes, startingNodes), ({ host }) => host);
+  const questionsByAddress = groupBy(
+    questionsBeforeImageChange(view, chosenNodes, startingNodes),
+    ({ host }) => host,
+  );
 
   const unpreparedNodes = chosenNodes.filter(
-    node => needsImage(view, node) || needsUpload(view, node) || questionsByAddress.has(node.host.address),
+    node =>
+      needsImage(view, node) ||
+      needsUpload(view, node) ||
+      questionsByAddress.has(node.host.address),
   );
   const nodesByAddress = groupBy(unpreparedNodes, node => node.host.address);
 
   const steps = view.desired.hosts.flatMap(
     host =>
-      prepareStep(view, host, nodesByAddress.get(host.address) ?? [], questionsByAddress.get(host.address) ?? []) ?? [],
+      prepareStep(
+        view,
+        host,
+        nodesByAddress.get(host.address) ?? [],
+        questionsByAddress.get(host.address) ?? [],
+      ) ?? [],
   );
   return runStepsDecisionOrNull('upload the files and pull the images', steps);
 }
@@ -57,11 +68,17 @@ function prepareStep(
 
   if (nodes.some(node => needsUpload(view, node))) {
     const staleCount = staleFiles(host, machine).length;
-    reasons.push(staleCount === 0 ? 'the upload is missing' : plural(staleCount, 'file differs', 'files differ'));
+    reasons.push(
+      staleCount === 0
+        ? 'the upload is missing'
+        : plural(staleCount, 'file differs', 'files differ'),
+    );
     operations.push(uploadFilesOperation(host));
   }
 
-  const missingImages = new Set(nodes.filter(node => needsImage(view, node)).map(node => node.service.image));
+  const missingImages = new Set(
+    nodes.filter(node => needsImage(view, node)).map(node => node.service.image),
+  );
   for (const image of missingImages) {
     reasons.push(`${image} is missing`);
     operations.push(pullImageOperation(host, image));
@@ -81,7 +98,8 @@ function mayStartWithNewDefinition(view: ClusterView, node: FeNode | BeNode): bo
 }
 
 const needsImage = (view: ClusterView, node: FeNode | BeNode): boolean =>
-  mayStartWithNewDefinition(view, node) && !node.machine?.image_ids_by_reference[node.service.image];
+  mayStartWithNewDefinition(view, node) &&
+  !node.machine?.image_ids_by_reference[node.service.image];
 
 /**
  * Whether the host's files must be uploaded: to start or adopt this node, or to replace files that need no restart. A

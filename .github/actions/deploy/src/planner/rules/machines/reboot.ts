@@ -29,7 +29,11 @@ import { dataMissingProblem } from '../disks/lost-disks.ts';
 import { startContainerStep } from '../nodes/repair.ts';
 import { postponeIfCouldNotStartAgain } from '../nodes/start-again.ts';
 import { blacklistOperations } from '../restarts/blacklist.ts';
-import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from '../restarts/leader-first.ts';
+import {
+  leaderThatNeeds,
+  postponeIfLeaderCannotStop,
+  withLeaderStopped,
+} from '../restarts/leader-first.ts';
 import {
   describeOutageIfFollowerStops,
   describeSingleReplicas,
@@ -44,9 +48,12 @@ import { awaitReplicasBeforeStop, waitOrPostpone } from '../wait-or-postpone.ts'
 
 /** Whether an earlier run was killed before it had rebooted all its machines. */
 const wasRebootInterrupted = (view: ClusterView): boolean =>
-  selectedMachines(view).some(({ machine }) => machine.reboot_phase === 'due' || machine.reboot_phase === 'back');
+  selectedMachines(view).some(
+    ({ machine }) => machine.reboot_phase === 'due' || machine.reboot_phase === 'back',
+  );
 
-const hasMarkedMachines = ({ progress }: ClusterView): boolean => progress.hosts_prepared_for_reboot !== undefined;
+const hasMarkedMachines = ({ progress }: ClusterView): boolean =>
+  progress.hosts_prepared_for_reboot !== undefined;
 
 const hasRunCommandOn = ({ progress }: ClusterView, address: string): boolean =>
   progress.hosts_prepared_for_reboot?.includes(address) === true;
@@ -59,7 +66,9 @@ function machinesToReboot(view: ClusterView): ReachedMachine[] {
   if (hasMarkedMachines(view)) return machines.filter(isDue);
   if (!wasRebootInterrupted(view)) return machines;
 
-  return machines.filter(({ machine }) => machine.reboot_phase === undefined || machine.reboot_phase === 'due');
+  return machines.filter(
+    ({ machine }) => machine.reboot_phase === undefined || machine.reboot_phase === 'due',
+  );
 }
 
 /** Returns those of the nodes that are on this machine and have a row. */
@@ -80,7 +89,9 @@ export function refuseRebootRule(view: ClusterView): PlannerDecision | null {
 }
 
 function maintenanceProblems({ desired, request }: ClusterView): Refusal[] {
-  const namedHosts = desired.hosts.filter(host => host.maintenance && request.hosts?.has(host.address) === true);
+  const namedHosts = desired.hosts.filter(
+    host => host.maintenance && request.hosts?.has(host.address) === true,
+  );
 
   return namedHosts.map(({ address }) => {
     const advice = anyOf(
@@ -90,7 +101,12 @@ function maintenanceProblems({ desired, request }: ClusterView): Refusal[] {
         'or take `maintenance: true` out of cluster.yaml first.',
       ),
     );
-    return planProblem('E_MAINTENANCE', address, `${address} is in maintenance, so no run touches it.`, advice);
+    return planProblem(
+      'E_MAINTENANCE',
+      address,
+      `${address} is in maintenance, so no run touches it.`,
+      advice,
+    );
   });
 }
 
@@ -106,8 +122,15 @@ function ownMachine(view: ClusterView): Refusal[] {
     const message = `This run works on ${address} itself: a reboot would end it, and the nodes there would stay down.`;
     const rebootIt = worded({ run: 'reboot', host: address }, `reboot ${address}`);
     const rebootOthers =
-      otherAddresses.length === 0 ? '' : ` From here, reboot the others: \`--hosts ${otherAddresses.join(',')}\`.`;
-    return planProblem('E_OWN_MACHINE', address, message, way`${rebootIt} from another machine.${rebootOthers}`);
+      otherAddresses.length === 0
+        ? ''
+        : ` From here, reboot the others: \`--hosts ${otherAddresses.join(',')}\`.`;
+    return planProblem(
+      'E_OWN_MACHINE',
+      address,
+      message,
+      way`${rebootIt} from another machine.${rebootOthers}`,
+    );
   });
 }
 
@@ -118,7 +141,14 @@ function rebootRightsProblems({ host: { address, ssh } }: ReachedMachine): Refus
     singleWay({ edit: 'set', key: 'ssh.user', value: 'root' }, 'Log in as root,'),
     way`or set ${USE_SUDO} in cluster.yaml.`,
   );
-  return [planProblem('E_REBOOT_RIGHTS', address, `The user ${ssh.user} may not reboot ${address}.`, advice)];
+  return [
+    planProblem(
+      'E_REBOOT_RIGHTS',
+      address,
+      `The user ${ssh.user} may not reboot ${address}.`,
+      advice,
+    ),
+  ];
 }
 
 /** Refuses to reboot a machine with a node that this tool did not start, and so cannot stop cleanly first. */
@@ -146,7 +176,9 @@ function missingDataProblems(view: ClusterView, { host: { address } }: ReachedMa
   );
   const backends = view.backends.filter(node => node.isSelectedForRun && lacksData(node));
 
-  return [...frontends, ...backends].filter(node => node.host.address === address).map(dataMissingProblem);
+  return [...frontends, ...backends]
+    .filter(node => node.host.address === address)
+    .map(dataMissingProblem);
 }
 
 /**
@@ -180,7 +212,9 @@ function rebootOrder(view: ClusterView, { host: { address } }: ReachedMachine): 
   if (members.some(isDown)) return -2;
   if (hasRunCommandOn(view, address)) return -1;
 
-  const hasFollower = members.some(({ row }) => row !== null && 'role' in row && row.role !== 'OBSERVER');
+  const hasFollower = members.some(
+    ({ row }) => row !== null && 'role' in row && row.role !== 'OBSERVER',
+  );
   return hasFollower ? 1 : 0;
 }
 
@@ -188,10 +222,15 @@ function rebootOrder(view: ClusterView, { host: { address } }: ReachedMachine): 
  * Starts the nodes of rebooted machines, because Docker does not start containers that were stopped on purpose. Nodes
  * of the machine that reboots next stay down, unless the cluster has no leader without them.
  */
-function startRebootedNodes(view: ClusterView, title: string, nodes: readonly ClusterNode[]): PlannerDecision | null {
+function startRebootedNodes(
+  view: ClusterView,
+  title: string,
+  nodes: readonly ClusterNode[],
+): PlannerDecision | null {
   const hostThatStaysDown = view.rows === null ? undefined : nextMachineToReboot(view)?.host;
   const stopped = nodes.filter(
-    node => node.isSelectedForRun && node.state.process === 'stopped' && node.host !== hostThatStaysDown,
+    node =>
+      node.isSelectedForRun && node.state.process === 'stopped' && node.host !== hostThatStaysDown,
   );
 
   const steps = stopped.map(node => startContainerStep(view, node));
@@ -209,7 +248,9 @@ export function markRebootsDoneRule(view: ClusterView): PlannerDecision | null {
   const rebooted = selectedMachines(view).filter(({ machine }) => machine.reboot_phase === 'back');
 
   const steps = rebooted.map(({ host: { address } }) =>
-    machineStep(address, 'track', 'all its nodes are alive', [{ kind: 'endReboot', host: address }]),
+    machineStep(address, 'track', 'all its nodes are alive', [
+      { kind: 'endReboot', host: address },
+    ]),
   );
   return runStepsDecisionOrNull('save which machines have rebooted', steps);
 }
@@ -248,11 +289,17 @@ export function rebootNextMachineRule(view: ClusterView): PlannerDecision | null
     const participle = 'stopped for the reboot';
     const closedGate = reboot.gates.find(gate => whyGateFails(gate, view) !== null);
     const waitForReplicas =
-      closedGate?.kind === 'replicas-without' ? awaitReplicasBeforeStop(view, closedGate, participle) : null;
+      closedGate?.kind === 'replicas-without'
+        ? awaitReplicasBeforeStop(view, closedGate, participle)
+        : null;
     return waitForReplicas ?? waitOrPostpone(view, firstNode, obstacle, 'be_ready', participle);
   }
 
-  return postponeUnsafeReboot(view, reboot) ?? runCommandBeforeReboot(view, reboot) ?? stopNodesAndReboot(view, reboot);
+  return (
+    postponeUnsafeReboot(view, reboot) ??
+    runCommandBeforeReboot(view, reboot) ??
+    stopNodesAndReboot(view, reboot)
+  );
 }
 
 function rebootOfMachine(view: ClusterView, address: string): MachineReboot {
@@ -270,7 +317,11 @@ function rebootOfMachine(view: ClusterView, address: string): MachineReboot {
   return { address, frontend, backends, nodes, outage, gates, leaderToStop };
 }
 
-function gatesWithoutOutage(view: ClusterView, address: string, nodes: readonly (FeNode | BeNode)[]): SafetyGate[] {
+function gatesWithoutOutage(
+  view: ClusterView,
+  address: string,
+  nodes: readonly (FeNode | BeNode)[],
+): SafetyGate[] {
   const gates = [...gatesToStop(nodes)];
   if (view.rows?.leader !== address) gates.push({ kind: 'leader-elsewhere', address });
   return gates;
@@ -285,14 +336,17 @@ function describeOutageOfReboot(
   frontend: FeNode | undefined,
   backends: readonly BeNode[],
 ): string | null {
-  const takesVoteAway = frontend !== undefined && quorumOf(view).includes(frontend) && !isDown(frontend);
+  const takesVoteAway =
+    frontend !== undefined && quorumOf(view).includes(frontend) && !isDown(frontend);
   const quorumOutage = takesVoteAway ? describeOutageIfFollowerStops(view) : null;
 
   const replicas = view.desired.default_replication_num;
   const backendsWithTablets = backends.filter(node => !holdsNoTablets(node));
   const stoppingBackends = backendsWithTablets.every(isDown) ? [] : backendsWithTablets;
   const stopsTooManyBackends = stoppingBackends.length > maxBackendsDown(replicas);
-  const dataOutage = stopsTooManyBackends ? describeUnavailableData(stoppingBackends, replicas) : null;
+  const dataOutage = stopsTooManyBackends
+    ? describeUnavailableData(stoppingBackends, replicas)
+    : null;
 
   const outages = [quorumOutage, dataOutage].filter(outage => outage !== null);
   return outages.length === 0 ? null : outages.join(' and of ');
@@ -303,7 +357,9 @@ function postponeUnsafeReboot(
   view: ClusterView,
   { address, nodes, leaderToStop }: MachineReboot,
 ): PlannerDecision | null {
-  const unregisteredFrontends = view.frontends.filter(node => node.host.address === address && node.row === null);
+  const unregisteredFrontends = view.frontends.filter(
+    node => node.host.address === address && node.row === null,
+  );
   const nodesOnMachine = [...nodes, ...unregisteredFrontends];
   if (leaderToStop === null) return postponeIfCouldNotStartAgain(view, nodesOnMachine);
 
@@ -339,18 +395,28 @@ function stopNodesAndReboot(view: ClusterView, reboot: MachineReboot): PlannerDe
   // stopping BE waits for a heartbeat, which needs a leader.
   const stopNodes =
     outage === null
-      ? [...runningBackends.flatMap(node => blacklistOperations(view, node)), ...stopFrontend, ...stopBackends]
+      ? [
+          ...runningBackends.flatMap(node => blacklistOperations(view, node)),
+          ...stopFrontend,
+          ...stopBackends,
+        ]
       : [...stopBackends, ...stopFrontend];
 
   // Wait for programs that block a reboot first. Otherwise systemd would refuse it after the nodes have stopped.
   const awaitInhibitors: Operation = { kind: 'awaitInhibitors', host: address };
   const services = nodes.filter(isRunningOrRestarting).map(node => node.service.name);
-  const operations: Operation[] = [awaitInhibitors, ...stopNodes, { kind: 'reboot', host: address, services }];
+  const operations: Operation[] = [
+    awaitInhibitors,
+    ...stopNodes,
+    { kind: 'reboot', host: address, services },
+  ];
 
   const step = machineStep(address, 'reboot', REQUESTED_REASON, operations, gates, outage);
   const steps =
     leaderToStop === null
       ? [step]
-      : withLeaderStopped(leaderToStop, step, { operationsBeforeStop: [awaitInhibitors, ...stopBackends] });
+      : withLeaderStopped(leaderToStop, step, {
+          operationsBeforeStop: [awaitInhibitors, ...stopBackends],
+        });
   return runStepsDecisionOrNull('reboot a machine', steps);
 }

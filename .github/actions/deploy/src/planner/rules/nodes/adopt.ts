@@ -15,7 +15,11 @@ import {
   handMadeContainerOf,
 } from '../../world/machines/observed-machine.ts';
 import { isAnswering } from '../../world/nodes/node-state.ts';
-import { dataFoldersOf, declaredAndReportedPorts, isComputeService } from '../../world/nodes/placement.ts';
+import {
+  dataFoldersOf,
+  declaredAndReportedPorts,
+  isComputeService,
+} from '../../world/nodes/placement.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
 import type { PlannerDecision } from '../../world/step.ts';
 import { refuseIfAnyProblems, runStepsDecisionOrNull } from '../rule.ts';
@@ -30,7 +34,8 @@ interface AdoptionCandidate {
 function adoptionCandidates(view: ClusterView): AdoptionCandidate[] {
   return [...view.frontends, ...view.backends].flatMap((node): AdoptionCandidate[] => {
     const handMadeContainer = handMadeContainerOf(node.machine, node.service.name);
-    if (!isSelectedAndReachable(node) || handMadeContainer === null || node.container !== null) return [];
+    if (!isSelectedAndReachable(node) || handMadeContainer === null || node.container !== null)
+      return [];
     return [{ node, handMadeContainer }];
   });
 }
@@ -56,7 +61,8 @@ function containerDifferences({ node, handMadeContainer }: AdoptionCandidate): s
 
   const differences: string[] = [];
   if (state !== 'running') differences.push(`it ${containerStatePhrase(handMadeContainer)}`);
-  if (image !== node.service.image) differences.push(`its image is ${image} instead of ${node.service.image}`);
+  if (image !== node.service.image)
+    differences.push(`its image is ${image} instead of ${node.service.image}`);
   if (network !== 'host') differences.push(`its network is ${network} instead of host`);
   if (!/^(unless-stopped|always)$/.test(restart_policy)) {
     differences.push(
@@ -90,7 +96,9 @@ function dataFolderDifferences({ node, handMadeContainer }: AdoptionCandidate): 
 /** Describes a missing row, or each port of a BE that differs between SHOW BACKENDS and cluster.yaml. */
 function registrationDifferences({ host, service, row }: ClusterNode): string[] {
   if (row === null)
-    return [`the cluster has no row for ${host.address} with its port: is it registered under a hostname?`];
+    return [
+      `the cluster has no row for ${host.address} with its port: is it registered under a hostname?`,
+    ];
   if (service.kind === 'fe' || !('be_port' in row)) return [];
 
   return declaredAndReportedPorts(service, row)
@@ -103,8 +111,11 @@ function clusterIdDifferences(view: ClusterView, { service, machine }: ClusterNo
   const nodeData = service.kind === 'fe' ? machine?.fe : machine?.be[service.name];
   const idInData = nodeData?.cluster_id ?? null;
 
-  if (frontendRow === undefined || idInData === null || idInData === frontendRow.cluster_id) return [];
-  return [`its data belongs to cluster id ${idInData}, but this cluster has id ${frontendRow.cluster_id}`];
+  if (frontendRow === undefined || idInData === null || idInData === frontendRow.cluster_id)
+    return [];
+  return [
+    `its data belongs to cluster id ${idInData}, but this cluster has id ${frontendRow.cluster_id}`,
+  ];
 }
 
 /** Services on an unreachable machine cannot be compared with cluster.yaml, so they cannot be adopted. */
@@ -132,8 +143,12 @@ function misnamedContainerProblems(view: ClusterView): Refusal[] {
 
   return [...machinesByAddress].flatMap(([address, machine]) => {
     const isNamedAfterService = (starrocks: string) =>
-      machine?.hand_made_containers.some(({ service }) => starrocks.startsWith(foreignContainerPrefix(service)));
-    const misnamed = (machine?.foreign_starrocks ?? []).filter(starrocks => !isNamedAfterService(starrocks));
+      machine?.hand_made_containers.some(({ service }) =>
+        starrocks.startsWith(foreignContainerPrefix(service)),
+      );
+    const misnamed = (machine?.foreign_starrocks ?? []).filter(
+      starrocks => !isNamedAfterService(starrocks),
+    );
 
     return misnamed.map(starrocks =>
       adoptionProblem(
@@ -170,7 +185,9 @@ export function refuseAdoptingMismatchedContainersRule(view: ClusterView): Plann
   if (firstCandidate !== undefined && view.rows === null) {
     const message = 'No FE answers, so the cluster that these containers belong to is unknown.';
     const advice = way`${byHand('other', 'start the cluster the usual way, check that root can log in')}, and ${ADOPT_AGAIN}.`;
-    return refuseIfAnyProblems([adoptionProblem(firstCandidate.node.host.address, message, advice)]);
+    return refuseIfAnyProblems([
+      adoptionProblem(firstCandidate.node.host.address, message, advice),
+    ]);
   }
 
   return refuseIfAnyProblems(candidates.flatMap(candidate => mismatchProblems(view, candidate)));
@@ -202,19 +219,28 @@ export function restoreOverwrittenFilesRule(view: ClusterView): PlannerDecision 
   const chosenNodes = [...view.frontends, ...view.backends].filter(isSelectedAndReachable);
   const restores = chosenNodes.flatMap(node => {
     const { container } = node;
-    if (container?.overwritten_files === undefined || isAdoptedContainerGoing(view, node)) return [];
+    if (container?.overwritten_files === undefined || isAdoptedContainerGoing(view, node))
+      return [];
 
     // A container that keeps exiting runs for moments, so only an answer shows that it still has its own files.
     const hasOwnFiles = isAnswering(node);
     return container.overwritten_files
-      .filter(({ is_shared, substitute }) => is_shared !== true && (hasOwnFiles || substitute !== undefined))
+      .filter(
+        ({ is_shared, substitute }) =>
+          is_shared !== true && (hasOwnFiles || substitute !== undefined),
+      )
       .map(file => ({ kind: 'restoreFile', ...observedContainerRef(node), file }) as const);
   });
 
   const restoresByHost = groupBy(restores, ({ host }) => host);
   const steps = [...restoresByHost].map(([host, operations]) => {
     const paths = joinWithAnd([...new Set(operations.map(({ file }) => file.path))]);
-    return machineStep(host, 'refresh', `adopted containers could not start with ${paths}`, operations);
+    return machineStep(
+      host,
+      'refresh',
+      `adopted containers could not start with ${paths}`,
+      operations,
+    );
   });
   return runStepsDecisionOrNull('restore the files of adopted containers', steps);
 }

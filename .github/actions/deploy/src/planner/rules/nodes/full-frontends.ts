@@ -46,33 +46,45 @@ export function restartOneFullFrontendRule(view: ClusterView): PlannerDecision |
       `No FE has a free connection, and the FE on ${node.host.address} cannot be restarted now: ${obstacle}.`,
       anyOf(
         manualWay('Close connections in the clients.'),
-        isOnlyFollower ? way`Or accept a short outage with ${ALLOW_OUTAGE} in cluster.yaml, and ${RUN_AGAIN}.` : null,
+        isOnlyFollower
+          ? way`Or accept a short outage with ${ALLOW_OUTAGE} in cluster.yaml, and ${RUN_AGAIN}.`
+          : null,
         way`Or, with an outage, run ${command('stop')}, and then ${DEPLOY}.`,
       ),
     );
   }
 
   const strategy =
-    view.request.intent === 'restart' ? restartWithSameDefinition(view) : restartWithNewContainerDefinition(view);
+    view.request.intent === 'restart'
+      ? restartWithSameDefinition(view)
+      : restartWithNewContainerDefinition(view);
   const step = restartStep(node, strategy, gates, outage);
   // Without SQL, a leader cannot hand over before it stops.
   const operations = isLeader ? step.operations : withGracefulExit(view, node, step.operations);
-  return runStepsDecisionOrNull('restart an FE, because none has a free connection', [{ ...step, operations }]);
+  return runStepsDecisionOrNull('restart an FE, because none has a free connection', [
+    { ...step, operations },
+  ]);
 }
 
 /** Returns the first FE that is due to restart, if every running FE is full and this run has started none yet. */
 function fullFrontendToRestart(view: ClusterView): FeNode | undefined {
   if (view.rows !== null) return undefined;
 
-  const hasStartedFrontend = view.frontends.some(({ key }) => view.progress.started_nodes[key] !== undefined);
+  const hasStartedFrontend = view.frontends.some(
+    ({ key }) => view.progress.started_nodes[key] !== undefined,
+  );
   if (hasStartedFrontend) return undefined;
 
   const running = view.frontends.filter(isContainerRunning);
   const areAllFull = running.every(({ key }) => isAtConnectionLimit(view.world, key));
   if (!areAllFull) return undefined;
 
-  const due = running.filter(node => isDueToRestart(view, node) && whyNodeCouldNotStartAgain(view, node) === null);
-  const dueInOrder = RESTART_ORDER.flatMap(role => due.filter(node => namedRoleOf(view, node) === role));
+  const due = running.filter(
+    node => isDueToRestart(view, node) && whyNodeCouldNotStartAgain(view, node) === null,
+  );
+  const dueInOrder = RESTART_ORDER.flatMap(role =>
+    due.filter(node => namedRoleOf(view, node) === role),
+  );
   return dueInOrder[0];
 }
 

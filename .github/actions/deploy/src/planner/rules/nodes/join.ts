@@ -41,7 +41,13 @@ import { whyNodeCouldNotStartAgain } from './start-again.ts';
 import { awaitNodes } from './start-nodes.ts';
 
 export const moveMetadataAsideStep = (node: FeNode, reason: string, gate: SafetyGate): Step =>
-  nodeStep(node, 'aside', reason, [...stopIfPresent(node), asideMetadataOperation(node, reason)], [gate]);
+  nodeStep(
+    node,
+    'aside',
+    reason,
+    [...stopIfPresent(node), asideMetadataOperation(node, reason)],
+    [gate],
+  );
 
 /**
  * Moves the metadata of an interrupted join aside, so that the FE joins again. With that metadata, a real FE crashes at
@@ -81,7 +87,10 @@ export function moveAsideDroppedFeMetadataRule(view: ClusterView): PlannerDecisi
     return refuseWithNodeProblem(dropped, 'E_CANNOT_START', message, startObstacle.advice);
   }
 
-  const step = moveMetadataAsideStep(dropped, 'dropped', { kind: 'not-a-member', node: dropped.key });
+  const step = moveMetadataAsideStep(dropped, 'dropped', {
+    kind: 'not-a-member',
+    node: dropped.key,
+  });
   return runStepsDecisionOrNull('move aside the metadata of a dropped FE', [step]);
 }
 
@@ -142,7 +151,8 @@ const joiningFollowers = (view: ClusterView): readonly FeNode[] =>
       !hasMetadataOfDroppedFe(node.machine?.fe, node.row),
   );
 
-const awaitJoiningFollowers = (view: ClusterView): PlannerDecision | null => awaitNodes(view, joiningFollowers(view));
+const awaitJoiningFollowers = (view: ClusterView): PlannerDecision | null =>
+  awaitNodes(view, joiningFollowers(view));
 
 /**
  * Returns the FEs that may join now: one at a time if the cluster holds data, otherwise all together. StarRocks counts
@@ -173,7 +183,9 @@ function joinFrontends(view: ClusterView): PlannerDecision | null {
   const waiting = frontendsWaitingToJoin(view);
 
   // A new follower waits for a joining follower, so the joining follower must get a corrected definition first.
-  const outdatedJoiner = waiting.find(node => joiningFollowers(view).includes(node) && !isContainerUpToDate(node));
+  const outdatedJoiner = waiting.find(
+    node => joiningFollowers(view).includes(node) && !isContainerUpToDate(node),
+  );
   const first = outdatedJoiner ?? waiting[0];
   if (first === undefined) return null;
   if (first.row !== null) return joinUnderOldName(view, first);
@@ -184,7 +196,9 @@ function joinFrontends(view: ClusterView): PlannerDecision | null {
   const admitted = allowedToJoinNow(view, newFrontends);
   if (admitted.length === 0) return awaitJoiningFollowers(view);
 
-  const steps = admitted.map(node => nodeStep(node, 'join', 'it is new', joinOperations(view, node)));
+  const steps = admitted.map(node =>
+    nodeStep(node, 'join', 'it is new', joinOperations(view, node)),
+  );
   return runStepsDecisionOrNull(steps.length === 1 ? 'join an FE' : 'join FEs', steps);
 }
 
@@ -201,13 +215,26 @@ function joinUnderOldName(view: ClusterView, node: FeNode): PlannerDecision | nu
   if (obstacle !== null) return refuseJoinWithoutMajority(view, node, obstacle);
 
   const reason = 'its metadata is empty: it joins again under its name';
-  return runStepsDecisionOrNull('join an FE', [nodeStep(node, 'join', reason, joinOperations(view, node), [gate])]);
+  return runStepsDecisionOrNull('join an FE', [
+    nodeStep(node, 'join', reason, joinOperations(view, node), [gate]),
+  ]);
 }
 
-function refuseJoinWithoutMajority(view: ClusterView, node: FeNode, obstacle: string): PlannerDecision {
-  const damage = isFrontendWithoutMetadata(node) ? 'lost its metadata' : 'metadata of an interrupted join';
+function refuseJoinWithoutMajority(
+  view: ClusterView,
+  node: FeNode,
+  obstacle: string,
+): PlannerDecision {
+  const damage = isFrontendWithoutMetadata(node)
+    ? 'lost its metadata'
+    : 'metadata of an interrupted join';
   const message = `${node.key} has ${damage} and cannot join again: ${obstacle}.`;
-  return refuseWithNodeProblem(node, 'E_MAJORITY_LOST', message, adviceForOtherFrontends(view, node));
+  return refuseWithNodeProblem(
+    node,
+    'E_MAJORITY_LOST',
+    message,
+    adviceForOtherFrontends(view, node),
+  );
 }
 
 /** Starts and registers the chosen BEs that lack their container or their row. */
@@ -257,7 +284,8 @@ function startBackendOperations(view: ClusterView, node: BeNode): Operation[] {
   const keepsItsRelease = nodeNeedsVersionChange(view, node) && node.container !== null;
   if (keepsItsRelease) return isRunningOrRestarting(node) ? [] : [restartOperation(node)];
 
-  const keepsRunning = isRunningOrRestarting(node) && (isContainerUpToDate(node) || needsDataCopyBeforeRestart(node));
+  const keepsRunning =
+    isRunningOrRestarting(node) && (isContainerUpToDate(node) || needsDataCopyBeforeRestart(node));
   if (keepsRunning) return [];
 
   return [...writePeersIfNeeded(view, node), ...moveDataAndComposeUpOperations(node)];

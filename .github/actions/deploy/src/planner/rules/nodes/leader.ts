@@ -29,7 +29,11 @@ import {
   adviceToRestoreCluster,
   DIAGNOSE,
 } from '../../world/nodes/node-advice.ts';
-import { isContainerRunning, isCrashLooping, isRunningOrRestarting } from '../../world/nodes/node-state.ts';
+import {
+  isContainerRunning,
+  isCrashLooping,
+  isRunningOrRestarting,
+} from '../../world/nodes/node-state.ts';
 import { canElectLeaderWithout, Quorum, quorumOf } from '../../world/nodes/quorum.ts';
 import type { Operation } from '../../world/operation.ts';
 import { isMajorityLost, lostMajorityProblem } from '../../world/recovery/lost-majority.ts';
@@ -37,7 +41,10 @@ import { survivorsOf, votesByMetadata } from '../../world/recovery/surviving-met
 import { planProblem } from '../../world/refusal.ts';
 import { setRelease } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
-import { beginsToSkipEntries, stopsSkippingEntries } from '../../world/settings/journal-skipping.ts';
+import {
+  beginsToSkipEntries,
+  stopsSkippingEntries,
+} from '../../world/settings/journal-skipping.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import {
   nodeNeedsVersionChange,
@@ -55,7 +62,11 @@ import {
 } from '../step-builders.ts';
 import { waitUntil } from '../wait-limit.ts';
 import { moveMetadataAsideStep } from './join.ts';
-import { canBeStarted, describeWhyNodeStarts, startWithOldContainerDefinition } from './start-nodes.ts';
+import {
+  canBeStarted,
+  describeWhyNodeStarts,
+  startWithOldContainerDefinition,
+} from './start-nodes.ts';
 
 /** Returns the FE on `master_host`, which bootstraps the cluster. */
 const founderOf = (view: ClusterView): FeNode | undefined =>
@@ -69,7 +80,8 @@ export function moveAsideFailedBootstrapMetadataRule(view: ClusterView): Planner
   const founder = founderOf(view);
   if (view.rows !== null || founder === undefined || !isSelectedAndReachable(founder)) return null;
 
-  const wasInterrupted = founder.state.data === 'half-joined' && view.progress.started_nodes[founder.key] === undefined;
+  const wasInterrupted =
+    founder.state.data === 'half-joined' && view.progress.started_nodes[founder.key] === undefined;
   if (!wasInterrupted) return null;
 
   const gate: SafetyGate = { kind: 'nothing-founded', founderAddress: founder.host.address };
@@ -99,7 +111,8 @@ export function bootstrapNewClusterRule(view: ClusterView): PlannerDecision | nu
   }
 
   const isUnderWay =
-    founder.state.data === 'joining' || (isRunningOrRestarting(founder) && isContainerUpToDate(founder));
+    founder.state.data === 'joining' ||
+    (isRunningOrRestarting(founder) && isContainerUpToDate(founder));
   if (isUnderWay) return null;
 
   const start = { ...composeUpOperation(founder), bootstraps: true } as const;
@@ -126,13 +139,21 @@ function adviceToReachAllMachines({ desired }: ClusterView, nextRun: RemedyPhras
 
 function refuseBootstrap(view: ClusterView, obstacle: string): PlannerDecision | null {
   const message = `${describeMissingLeader(view.world)}, and a new cluster cannot be bootstrapped: ${obstacle}.`;
-  const problem = planProblem('E_FOUNDING_REFUSED', view.desired.master_host, message, adviceForRefusedBootstrap(view));
+  const problem = planProblem(
+    'E_FOUNDING_REFUSED',
+    view.desired.master_host,
+    message,
+    adviceForRefusedBootstrap(view),
+  );
   return refuseIfAnyProblems([{ ...problem, step: 'found' }]);
 }
 
 /** Lists the old and the new machines, which the first of two commits has if all machines are replaced. */
 function hostsOfFirstCommit({ desired, world }: ClusterView): string {
-  const formerAddresses = new Set([...formerFrontendsWithMetadata(world), ...(world.former_members ?? [])]);
+  const formerAddresses = new Set([
+    ...formerFrontendsWithMetadata(world),
+    ...(world.former_members ?? []),
+  ]);
   const declaredAddresses = desired.hosts.map(({ address }) => address);
   return joinWithAnd([...[...formerAddresses].sort(compareAddresses), ...declaredAddresses]);
 }
@@ -142,7 +163,11 @@ function adviceForRefusedBootstrap(view: ClusterView): Advice {
   if (formerFrontends.length > 0) {
     const setMetadataAside: RemedyPhrase = {
       text: 'stop the old FEs, rename their metadata folders',
-      remedies: formerFrontends.map(host => ({ fix: 'move-data-aside', host, service: 'starrocks-fe' })),
+      remedies: formerFrontends.map(host => ({
+        fix: 'move-data-aside',
+        host,
+        service: 'starrocks-fe',
+      })),
     };
     return anyOf(
       way`To move the cluster to new machines, ${revertKey('hosts', 'put the old machines back')} beside them as they were, and ${DEPLOY}. That commit has the hosts ${hostsOfFirstCommit(view)}. Then remove the old ones, and deploy again.`,
@@ -195,21 +220,33 @@ export function coldStartFollowersRule(view: ClusterView): PlannerDecision | nul
 
   const stoppedFollowers = [...view.frontends, ...leavingFollowersNeededForQuorum(view)].filter(
     node =>
-      node.state.data === 'current' && formerAddress(node) === null && votesByMetadata(node) && canBeStarted(node),
+      node.state.data === 'current' &&
+      formerAddress(node) === null &&
+      votesByMetadata(node) &&
+      canBeStarted(node),
   );
 
-  const keepsRelease = pendingVersionChange(view)?.direction === 'upgrade' || waitingVersionChange(view) !== null;
-  const heldBack = keepsRelease ? stoppedFollowers.filter(node => turnOf(view, node) === 'wait') : [];
+  const keepsRelease =
+    pendingVersionChange(view)?.direction === 'upgrade' || waitingVersionChange(view) !== null;
+  const heldBack = keepsRelease
+    ? stoppedFollowers.filter(node => turnOf(view, node) === 'wait')
+    : [];
   const refusal = refuseUpgradeByStart(view, heldBack);
   if (refusal !== null) return refusal;
 
-  const steps = stoppedFollowers.filter(node => !heldBack.includes(node)).flatMap(node => coldStartSteps(view, node));
+  const steps = stoppedFollowers
+    .filter(node => !heldBack.includes(node))
+    .flatMap(node => coldStartSteps(view, node));
   return runStepsDecisionOrNull('start all followers together, because no leader answers', steps);
 }
 
 function coldStartSteps(view: ClusterView, node: FeNode): readonly Step[] {
   // Start with the old release: a cold start and a new release together would leave no way back.
-  if (nodeNeedsVersionChange(view, node) || view.leavingFrontends.includes(node) || stopsSkippingEntries(view, node)) {
+  if (
+    nodeNeedsVersionChange(view, node) ||
+    view.leavingFrontends.includes(node) ||
+    stopsSkippingEntries(view, node)
+  ) {
     return startWithOldContainerDefinition(view, node);
   }
 
@@ -222,7 +259,10 @@ function coldStartSteps(view: ClusterView, node: FeNode): readonly Step[] {
  * new release, so it stays down. Refuses if the other followers cannot elect a leader.
  * @param heldBack such followers
  */
-function refuseUpgradeByStart(view: ClusterView, heldBack: readonly FeNode[]): PlannerDecision | null {
+function refuseUpgradeByStart(
+  view: ClusterView,
+  heldBack: readonly FeNode[],
+): PlannerDecision | null {
   const [node] = heldBack;
   const change = pendingVersionChange(view);
   if (node === undefined || change === null) return null;
@@ -255,7 +295,9 @@ function leavingFollowersNeededForQuorum(view: ClusterView): FeNode[] {
   if (canElectLeaderWithout(view, [...view.leavingFrontends, ...crashing])) return [];
 
   const voters = quorumOf(view).votersWith('possible');
-  return view.leavingFrontends.filter(node => node.container !== null && voters.some(voter => voter.node === node));
+  return view.leavingFrontends.filter(
+    node => node.container !== null && voters.some(voter => voter.node === node),
+  );
 }
 
 /** Waits for a leader while any FE runs, and refuses to go on if none does. */
@@ -270,7 +312,9 @@ export function awaitLeaderRule(view: ClusterView): PlannerDecision | null {
   const message = wasNoFrontendAsked(world)
     ? `No FE of ${desired.cluster} could be asked or started: none of the machines that were reached has one.`
     : `No FE of ${desired.cluster} answers, and none can be started: ${reason}.`;
-  return refuseIfAnyProblems([planProblem('E_NO_LEADER', null, message, adviceForMissingLeader(view))]);
+  return refuseIfAnyProblems([
+    planProblem('E_NO_LEADER', null, message, adviceForMissingLeader(view)),
+  ]);
 }
 
 function adviceForMissingLeader(view: ClusterView): Advice {

@@ -17,7 +17,12 @@ import {
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../../world/gates/gates.ts';
 import { maxComputeNodesDown } from '../../world/gates/stopping-backends.ts';
 import { adviceForAbsentMachine } from '../../world/nodes/node-advice.ts';
-import { isCrashLooping, isDown, isDownOrDead, isRunningOrRestarting } from '../../world/nodes/node-state.ts';
+import {
+  isCrashLooping,
+  isDown,
+  isDownOrDead,
+  isRunningOrRestarting,
+} from '../../world/nodes/node-state.ts';
 import { dataPathsOf } from '../../world/nodes/placement.ts';
 import { quorumOf } from '../../world/nodes/quorum.ts';
 import {
@@ -69,9 +74,13 @@ const awaitsSuccessor = (view: ClusterView): boolean =>
 export function removeFrontendsRule(view: ClusterView): PlannerDecision | null {
   if (awaitsSuccessor(view)) return null;
 
-  const leaving = view.leavingFrontends.filter(node => isChosenMember(node) && !waitsForWindow(view, node));
+  const leaving = view.leavingFrontends.filter(
+    node => isChosenMember(node) && !waitsForWindow(view, node),
+  );
   const deadFirst = (a: FeNode, b: FeNode) => Number(isDownOrDead(b)) - Number(isDownOrDead(a));
-  const [next] = leaving.toSorted((a, b) => deadFirst(a, b) || frontendStopOrder(view, a) - frontendStopOrder(view, b));
+  const [next] = leaving.toSorted(
+    (a, b) => deadFirst(a, b) || frontendStopOrder(view, a) - frontendStopOrder(view, b),
+  );
   if (next === undefined) return null;
 
   const decision = isDownOrDead(next) ? dropFrontend(view, next) : stopLeavingFrontend(view, next);
@@ -121,7 +130,9 @@ function postponeUnreachableFrontend(view: ClusterView, node: FeNode): PlannerDe
     'Or stop that FE by hand: a dropped FE that still runs answers from old metadata.',
     'stop-container',
   );
-  return postponeChanges([stopProblem(node, 'E_UNREACHABLE', message, anyOf(reachMachine, stopByHand))]);
+  return postponeChanges([
+    stopProblem(node, 'E_UNREACHABLE', message, anyOf(reachMachine, stopByHand)),
+  ]);
 }
 
 /**
@@ -144,7 +155,8 @@ function dropOneOfTwoFollowers(
 
   const obstacle = whyAnyGateFails(gates, view);
   if (obstacle !== null) return waitOrPostpone(view, node, obstacle, 'fe_ready', 'taken out');
-  if (restartsLeader(handover) && !view.desired.allow_outage) return postponeChanges([handoverOutageProblem(node)]);
+  if (restartsLeader(handover) && !view.desired.allow_outage)
+    return postponeChanges([handoverOutageProblem(node)]);
 
   const operations = [...handover, dropFrontendOperation(node), ...afterDrop.operations];
   const step = nodeStep(node, afterDrop.action, afterDrop.reason, operations, gates);
@@ -152,7 +164,9 @@ function dropOneOfTwoFollowers(
 }
 
 const restartsLeader = (operations: readonly Operation[]): boolean =>
-  operations.some(operation => operation.kind === 'sql' && operation.statement.kind === 'replaceLeader');
+  operations.some(
+    operation => operation.kind === 'sql' && operation.statement.kind === 'replaceLeader',
+  );
 
 const handoverOutageProblem = (leader: FeNode): Refusal =>
   stopProblem(
@@ -181,7 +195,9 @@ function handOverToLastFollower(view: ClusterView): PlannerDecision | null {
   if (whyGateFails(gate, view) !== null) return null;
 
   const reason = `${lastFollower.host.address} takes the leader role over`;
-  return runStepsDecisionOrNull('hand the leader role over', [nodeStep(leader, 'restart', reason, handover, [gate])]);
+  return runStepsDecisionOrNull('hand the leader role over', [
+    nodeStep(leader, 'restart', reason, handover, [gate]),
+  ]);
 }
 
 /**
@@ -195,10 +211,13 @@ export function stopFrontendIfQuorumHolds(
 ): PlannerDecision | null {
   const gate: SafetyGate = { kind: 'quorum-without', node: node.key };
   const obstacle = whyGateFails(gate, view);
-  if (obstacle !== null) return waitOrPostpone(view, node, obstacle, 'fe_ready', words.actionParticiple);
+  if (obstacle !== null)
+    return waitOrPostpone(view, node, obstacle, 'fe_ready', words.actionParticiple);
 
   const operations = withGracefulExit(view, node, [stopOperation(node)]);
-  return runStepsDecisionOrNull(words.waveTitle, [nodeStep(node, 'stop', words.reason, operations, [gate])]);
+  return runStepsDecisionOrNull(words.waveTitle, [
+    nodeStep(node, 'stop', words.reason, operations, [gate]),
+  ]);
 }
 
 function dropFrontend(view: ClusterView, node: FeNode): PlannerDecision | null {
@@ -207,14 +226,20 @@ function dropFrontend(view: ClusterView, node: FeNode): PlannerDecision | null {
   if (obstacle !== null) return waitOrPostpone(view, node, obstacle, 'fe_ready', 'removed');
 
   const operations = [...clearFrontendOperations(node), dropFrontendOperation(node)];
-  return runStepsDecisionOrNull('remove an FE', [nodeStep(node, 'remove', NO_LONGER_DECLARED, operations, [gate])]);
+  return runStepsDecisionOrNull('remove an FE', [
+    nodeStep(node, 'remove', NO_LONGER_DECLARED, operations, [gate]),
+  ]);
 }
 
 function clearFrontendOperations(node: FeNode): Operation[] {
   if (node.machine === null) return [];
 
   // Move the metadata aside, so that nobody starts this FE again by accident.
-  return [stopOperation(node), asideMetadataOperation(node, 'removed'), removeContainerOperation(node)];
+  return [
+    stopOperation(node),
+    asideMetadataOperation(node, 'removed'),
+    removeContainerOperation(node),
+  ];
 }
 
 const dropFrontendOperation = (node: FeNode): Operation =>
@@ -245,8 +270,11 @@ export const drainBackendsRule = (view: ClusterView): PlannerDecision | null =>
   drainBackends(view, view.leavingBackends);
 
 function drainBackends(view: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
-  const hasTabletsToMove = (node: BeNode) => !isComputeNode(node) && node.row?.system_decommissioned === false;
-  const due = nodes.filter(node => isChosenMember(node) && hasTabletsToMove(node) && !waitsForWindow(view, node));
+  const hasTabletsToMove = (node: BeNode) =>
+    !isComputeNode(node) && node.row?.system_decommissioned === false;
+  const due = nodes.filter(
+    node => isChosenMember(node) && hasTabletsToMove(node) && !waitsForWindow(view, node),
+  );
   if (due.length === 0) return null;
 
   const replicaProblems = due.flatMap(node => tableReplicasProblem(view, node) ?? []);
@@ -258,7 +286,10 @@ function drainBackends(view: ClusterView, nodes: readonly BeNode[]): PlannerDeci
 
   const steps = due.map(node => {
     const tabletCount = node.row?.tablet_num ?? null;
-    const operations = [...recordDrain(node, tabletCount), sqlOperationForNode(node, 'decommissionBackend')];
+    const operations = [
+      ...recordDrain(node, tabletCount),
+      sqlOperationForNode(node, 'decommissionBackend'),
+    ];
     return nodeStep(node, 'drain', NO_LONGER_DECLARED, operations, [gate]);
   });
   return runStepsDecisionOrNull('drain BEs that leave', steps);
@@ -266,7 +297,14 @@ function drainBackends(view: ClusterView, nodes: readonly BeNode[]): PlannerDeci
 
 function recordDrain(node: BeNode, tabletCount: number | null): Operation[] {
   if (node.machine === null) return [];
-  return [{ kind: 'writeDrain', host: node.host.address, service: node.service.name, tablet_count: tabletCount }];
+  return [
+    {
+      kind: 'writeDrain',
+      host: node.host.address,
+      service: node.service.name,
+      tablet_count: tabletCount,
+    },
+  ];
 }
 
 /**
@@ -274,13 +312,20 @@ function recordDrain(node: BeNode, tabletCount: number | null): Operation[] {
  * safer elsewhere. Also skips an empty BE that must restart, because the restart is harmless while it is empty.
  */
 export function cancelDrainsRule(view: ClusterView): PlannerDecision | null {
-  const restartsWhileEmpty = (node: BeNode) => holdsNoTablets(node) && needsNewContainerDefinition(node);
+  const restartsWhileEmpty = (node: BeNode) =>
+    holdsNoTablets(node) && needsNewContainerDefinition(node);
   const staying = view.backends.filter(
-    node => isSelectedAndReachable(node) && node.row?.system_decommissioned === true && !restartsWhileEmpty(node),
+    node =>
+      isSelectedAndReachable(node) &&
+      node.row?.system_decommissioned === true &&
+      !restartsWhileEmpty(node),
   );
 
   const steps = staying.map(node => {
-    const operations = [...recordDrain(node, null), sqlOperationForNode(node, 'cancelDecommission')];
+    const operations = [
+      ...recordDrain(node, null),
+      sqlOperationForNode(node, 'cancelDecommission'),
+    ];
     return nodeStep(node, 'undrain', 'it is in cluster.yaml', operations);
   });
   return runStepsDecisionOrNull('cancel drains', steps);
@@ -295,12 +340,20 @@ const drainedGate = (node: BeNode): SafetyGate => ({ kind: 'drained', node: node
 const removeBackendStep = (node: BeNode, reason: string, stop: readonly Operation[]): Step =>
   nodeStep(node, 'remove', reason, [...stop, dropBackendOperation(node)], [drainedGate(node)]);
 
-function removeDrainedBackends(view: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
+function removeDrainedBackends(
+  view: ClusterView,
+  nodes: readonly BeNode[],
+): PlannerDecision | null {
   const due = nodes.filter(node => isChosenMember(node) && !waitsForWindow(view, node));
   const drained = due.filter(node => whyGateFails(drainedGate(node), view) === null);
   if (drained.length === 0) {
     const needed = due.filter(isComputeNode);
-    return waitOrPostponeNodes(view, needed, node => whyGateFails(drainedGate(node), view) ?? '', 'removed');
+    return waitOrPostponeNodes(
+      view,
+      needed,
+      node => whyGateFails(drainedGate(node), view) ?? '',
+      'removed',
+    );
   }
 
   const backends = drained.filter(node => !isComputeNode(node));
@@ -315,14 +368,22 @@ function removeDrainedBackends(view: ClusterView, nodes: readonly BeNode[]): Pla
   const computeMembers = allBackends(view).filter(node => isComputeNode(node) && node.row !== null);
   const wave = drained.slice(0, maxComputeNodesDown(computeMembers.length));
   const steps = wave.map(node =>
-    removeBackendStep(node, NO_LONGER_DECLARED, whileBlacklisted(view, node, clearBackendOperations(node))),
+    removeBackendStep(
+      node,
+      NO_LONGER_DECLARED,
+      whileBlacklisted(view, node, clearBackendOperations(node)),
+    ),
   );
   return runStepsDecisionOrNull('remove compute nodes', steps);
 }
 
 function clearBackendOperations(node: BeNode): Operation[] {
   if (node.machine === null) return [];
-  return [stopOperation(node), removeContainerOperation(node), retireOperation(node, dataPathsOf(node))];
+  return [
+    stopOperation(node),
+    removeContainerOperation(node),
+    retireOperation(node, dataPathsOf(node)),
+  ];
 }
 
 /**
@@ -335,7 +396,13 @@ export function replaceLostBackendsRule(view: ClusterView): PlannerDecision | nu
     if (whyGateFails(gate, view) !== null) return [];
 
     const operations = [...stopIfPresent(node), retireOperation(node), dropBackendOperation(node)];
-    return nodeStep(node, 'remove', 'its storage is lost, and the other BEs have every replica', operations, [gate]);
+    return nodeStep(
+      node,
+      'remove',
+      'its storage is lost, and the other BEs have every replica',
+      operations,
+      [gate],
+    );
   });
   return runStepsDecisionOrNull('drop BEs whose storage is gone', steps);
 }
@@ -351,7 +418,9 @@ export function removeLeftoverContainersRule(view: ClusterView): PlannerDecision
 
   const steps = leftovers.map(node => {
     const gate: SafetyGate = { kind: 'not-a-member', node: node.key };
-    const operations = isFrontend(node) ? clearFrontendOperations(node) : clearBackendOperations(node);
+    const operations = isFrontend(node)
+      ? clearFrontendOperations(node)
+      : clearBackendOperations(node);
     return nodeStep(node, 'remove', 'it is no longer registered', operations, [gate]);
   });
   return runStepsDecisionOrNull('remove containers of nodes that left the cluster', steps);
@@ -373,7 +442,9 @@ export function drainBeforeReleaseChangeRule(view: ClusterView): PlannerDecision
   if (pendingVersionChange(view) === null) return null;
 
   // The drain may need a BE that works only with the declared release.
-  const isReleaseNeededFirst = view.backends.some(node => isCrashLooping(node) && turnOf(view, node) === 'change');
+  const isReleaseNeededFirst = view.backends.some(
+    node => isCrashLooping(node) && turnOf(view, node) === 'change',
+  );
   // In a downgrade, the successor of the dead BE joins only after the FEs.
   const awaitsFrontends = view.backends.some(node => turnOf(view, node) === 'wait');
   if (isReleaseNeededFirst || awaitsFrontends) return null;
@@ -384,7 +455,10 @@ export function drainBeforeReleaseChangeRule(view: ClusterView): PlannerDecision
   return startNodesOfOtherReleaseRule(view) ?? restoreBalancingRule(view) ?? waitForDrain;
 }
 
-export function awaitBackendsDrained(view: ClusterView, draining: readonly BeNode[]): PlannerDecision | null {
+export function awaitBackendsDrained(
+  view: ClusterView,
+  draining: readonly BeNode[],
+): PlannerDecision | null {
   if (draining.length === 0) return null;
 
   const reason = `no tablet is left on ${draining.map(node => node.key).join(', ')}`;
@@ -397,10 +471,13 @@ export function awaitBackendsDrained(view: ClusterView, draining: readonly BeNod
  */
 export function changeFrontendRolesRule(view: ClusterView): PlannerDecision | null {
   const changing = view.frontends.filter(
-    node => isSelectedAndReachable(node) && frontendRoleDiffers(node) && !waitsForWindow(view, node),
+    node =>
+      isSelectedAndReachable(node) && frontendRoleDiffers(node) && !waitsForWindow(view, node),
   );
   const downFirst = (a: FeNode, b: FeNode) => Number(isDown(b)) - Number(isDown(a));
-  const [next] = changing.toSorted((a, b) => downFirst(a, b) || roleChangeOrder(view, a) - roleChangeOrder(view, b));
+  const [next] = changing.toSorted(
+    (a, b) => downFirst(a, b) || roleChangeOrder(view, a) - roleChangeOrder(view, b),
+  );
   if (next === undefined) return null;
 
   const moveProblem = whyMoveKeepsFromRejoining(next, 'change its role');
@@ -419,7 +496,9 @@ const describeRoleChange = ({ service }: FeNode): string =>
 
 function stopToChangeRole(view: ClusterView, node: FeNode): PlannerDecision | null {
   const becomesObserver = node.service.role === 'observer';
-  const earlierDecision = becomesObserver ? handOverToLastFollower(view) : postponeIfClockIsUncompared(view, node);
+  const earlierDecision = becomesObserver
+    ? handOverToLastFollower(view)
+    : postponeIfClockIsUncompared(view, node);
   if (earlierDecision !== null) return earlierDecision;
 
   const reason = describeRoleChange(node);
@@ -437,7 +516,8 @@ function stopToChangeRole(view: ClusterView, node: FeNode): PlannerDecision | nu
 function dropToChangeRole(view: ClusterView, node: FeNode): PlannerDecision | null {
   const gate: SafetyGate = { kind: 'frontend-gone', node: node.key };
   const obstacle = whyGateFails(gate, view);
-  if (obstacle !== null) return waitOrPostpone(view, node, obstacle, 'fe_ready', 'taken out to change its role');
+  if (obstacle !== null)
+    return waitOrPostpone(view, node, obstacle, 'fe_ready', 'taken out to change its role');
 
   const stop = isRunningOrRestarting(node) ? [stopOperation(node)] : [];
   const operations = [...stop, asideMetadataOperation(node, 'role'), dropFrontendOperation(node)];
@@ -455,7 +535,9 @@ function tableReplicasProblem(view: ClusterView, node: BeNode): Refusal | null {
   if (!table_replication.known) return null;
 
   const stayingCount = view.backends.filter(backend => !isComputeNode(backend)).length;
-  const tables = table_replication.value.filter(({ most_replicas }) => most_replicas > stayingCount);
+  const tables = table_replication.value.filter(
+    ({ most_replicas }) => most_replicas > stayingCount,
+  );
   if (tables.length === 0) return null;
 
   const tableNames = tables.map(table => `${qualifiedTableName(table)} (${table.most_replicas})`);

@@ -13,7 +13,8 @@ import type { PlannerDecision } from '../../world/step.ts';
 import { limitAdvice } from '../least-repair.ts';
 import { refuseIfAnyProblems } from '../rule.ts';
 
-const isDownWithoutContainer = (node: ClusterNode): boolean => node.container === null && isDown(node);
+const isDownWithoutContainer = (node: ClusterNode): boolean =>
+  node.container === null && isDown(node);
 
 /**
  * Fails `start` for each chosen node that is down and has no container, as after `docker system prune`. A node that
@@ -28,7 +29,8 @@ export function refuseMissingContainersRule(view: ClusterView): PlannerDecision 
   if (missing.length === 0) return null;
 
   const toCreate = way`${RUN_DEPLOY}: that creates the container, and keeps the node's data.`;
-  const advice = deployedNodes.length > 0 ? limitAdvice(view, toCreate, missing.map(placeOfNode)) : toCreate;
+  const advice =
+    deployedNodes.length > 0 ? limitAdvice(view, toCreate, missing.map(placeOfNode)) : toCreate;
   const problems = missing.map(node =>
     startProblem(node, 'E_NO_CONTAINER', `${node.service.name} has no container to start.`, advice),
   );

@@ -28,7 +28,11 @@ import {
 } from '../../world/cluster-view.ts';
 import { whyNoQuorumCanDrop } from '../../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyGateFails } from '../../world/gates/gates.ts';
-import { findStopObstacle, maxBackendsDown, maxBackendsUnavailable } from '../../world/gates/stopping-backends.ts';
+import {
+  findStopObstacle,
+  maxBackendsDown,
+  maxBackendsUnavailable,
+} from '../../world/gates/stopping-backends.ts';
 import { memberEndpoint } from '../../world/nodes/member-rows.ts';
 import { isShownAlive } from '../../world/nodes/member-state.ts';
 import { adviceForUnhealthyMember, DIAGNOSE } from '../../world/nodes/node-advice.ts';
@@ -48,7 +52,10 @@ import {
 } from '../../world/nodes/other-port.ts';
 import { backendsNounOf, nodeNounOf } from '../../world/nodes/placement.ts';
 import { canSpareFrontends, quorumOf } from '../../world/nodes/quorum.ts';
-import { machineAddressOfMember, membersRegisteredByHostName } from '../../world/nodes/renamed-members.ts';
+import {
+  machineAddressOfMember,
+  membersRegisteredByHostName,
+} from '../../world/nodes/renamed-members.ts';
 import type { BackendRow, FrontendRow } from '../../world/nodes/status-rows.ts';
 import { placeOfNode, planProblem, type Refusal } from '../../world/refusal.ts';
 import { unspreadTableAdvice } from '../../world/replicas/unspread-tables.ts';
@@ -71,14 +78,17 @@ import { whyNodeCouldNotStartAgain } from './start-again.ts';
  */
 export function refuseNodesRegisteredByHostNameRule(view: ClusterView): PlannerDecision | null {
   const { request } = view;
-  const affectedMembers = membersRegisteredByHostName(view).filter(({ row, candidateNodes, mustBeDropped }) =>
-    request.intent === 'drop'
-      ? !mustBeDropped && requestIncludesHost(request, row.host)
-      : candidateNodes.some(node => node.isSelectedForRun),
+  const affectedMembers = membersRegisteredByHostName(view).filter(
+    ({ row, candidateNodes, mustBeDropped }) =>
+      request.intent === 'drop'
+        ? !mustBeDropped && requestIncludesHost(request, row.host)
+        : candidateNodes.some(node => node.isSelectedForRun),
   );
 
   return refuseIfAnyProblems(
-    affectedMembers.map(member => planProblem('E_RENAMED', machineAddressOfMember(member), member.message, member)),
+    affectedMembers.map(member =>
+      planProblem('E_RENAMED', machineAddressOfMember(member), member.message, member),
+    ),
   );
 }
 
@@ -90,7 +100,9 @@ export function registerBackendsRule(view: ClusterView): PlannerDecision | null 
 
   return runStepsDecisionOrNull(
     'register BEs',
-    unregistered.map(node => nodeStep(node, 'register', 'it runs and is not registered', [addBackendOperation(node)])),
+    unregistered.map(node =>
+      nodeStep(node, 'register', 'it runs and is not registered', [addBackendOperation(node)]),
+    ),
   );
 }
 
@@ -104,7 +116,8 @@ export function startContainerStep(view: ClusterView, node: ClusterNode): Step {
 
 /** A container that crashes is started once. */
 function needsStart(view: ClusterView, node: ClusterNode): boolean {
-  const crashesAfterOurStart = isContainerRestarting(node) && node.key in view.progress.started_nodes;
+  const crashesAfterOurStart =
+    isContainerRestarting(node) && node.key in view.progress.started_nodes;
   if (crashesAfterOurStart) return false;
   if (!isSelectedAndReachable(node) || node.container === null) return false;
 
@@ -129,7 +142,8 @@ const wouldJoin = (view: ClusterView, node: FeNode): boolean =>
 /** A BE that is to leave starts too while it has tablets, because it may have their only replica. */
 export function startExistingBeContainersRule(view: ClusterView): PlannerDecision | null {
   const leavingWithTablets = view.leavingBackends.filter(
-    node => (node.row?.tablet_num ?? 0) > 0 && node.state.data !== 'foreign' && !hasWrongData(view, node),
+    node =>
+      (node.row?.tablet_num ?? 0) > 0 && node.state.data !== 'foreign' && !hasWrongData(view, node),
   );
   const backends = [...view.backends, ...leavingWithTablets].filter(node => needsStart(view, node));
 
@@ -165,7 +179,12 @@ export function stopSelectedNodesRule(view: ClusterView): PlannerDecision | null
   );
 }
 
-const stopStep = (view: ClusterView, node: FeNode | BeNode, reason: string, gates: readonly SafetyGate[] = []): Step =>
+const stopStep = (
+  view: ClusterView,
+  node: FeNode | BeNode,
+  reason: string,
+  gates: readonly SafetyGate[] = [],
+): Step =>
   nodeStep(node, 'stop', withStartWarning(view, node, reason), [stopOperation(node)], gates);
 
 /**
@@ -187,29 +206,42 @@ function stopWholeCluster(
 ): PlannerDecision | null {
   const stopSteps = (nodes: readonly (FeNode | BeNode)[]) =>
     nodes.map(node => stopStep(view, node, 'the whole cluster is stopped'));
-  const stopAllBackends = () => runStepsDecisionOrNull(`stop the ${backendsNounOf(backends)}`, stopSteps(backends));
+  const stopAllBackends = () =>
+    runStepsDecisionOrNull(`stop the ${backendsNounOf(backends)}`, stopSteps(backends));
 
   const leader = runningLeader(view);
-  if (leader === null) return stopAllBackends() ?? runStepsDecisionOrNull('stop the FEs', stopSteps(frontends));
+  if (leader === null)
+    return stopAllBackends() ?? runStepsDecisionOrNull('stop the FEs', stopSteps(frontends));
 
   const neededFollowers = followersThatLeaderNeeds(view, leader, frontends);
   const postponement = neededFollowers.length > 0 ? postponeIfLeaderCannotStop(view, leader) : null;
   if (postponement !== null) return postponement;
 
-  const spareFrontends = frontends.filter(node => node !== leader && !neededFollowers.includes(node));
+  const spareFrontends = frontends.filter(
+    node => node !== leader && !neededFollowers.includes(node),
+  );
   const leaderAndQuorum = [...frontends.filter(node => node === leader), ...neededFollowers];
   return (
     stopAllBackends() ??
     runStepsDecisionOrNull('stop the FEs that the leader can spare', stopSteps(spareFrontends)) ??
-    runStepsDecisionOrNull('stop the leader, and then its quorum', inOrder(stopSteps(leaderAndQuorum)))
+    runStepsDecisionOrNull(
+      'stop the leader, and then its quorum',
+      inOrder(stopSteps(leaderAndQuorum)),
+    )
   );
 }
 
 /** Returns as many of these FEs as keep the leader's majority. Without the leader, they are too few to elect another. */
-function followersThatLeaderNeeds(view: ClusterView, leader: FeNode, frontends: readonly FeNode[]): FeNode[] {
+function followersThatLeaderNeeds(
+  view: ClusterView,
+  leader: FeNode,
+  frontends: readonly FeNode[],
+): FeNode[] {
   const quorum = quorumOf(view);
   const followers = frontends.filter(node => node !== leader && quorum.includes(node));
-  const fitFollowers = followers.filter(node => quorum.votersWith('fit').some(voter => voter.node === node));
+  const fitFollowers = followers.filter(node =>
+    quorum.votersWith('fit').some(voter => voter.node === node),
+  );
 
   const stayingVoters = quorum.without(leader, ...frontends).votersWith('possible');
   const missingVotes = Math.max(0, quorum.needed - 1 - stayingVoters.length);
@@ -223,7 +255,8 @@ function stopNextBackends(view: ClusterView, backends: readonly BeNode[]): Plann
   const [first] = backends;
   if (first === undefined) return null;
 
-  const causesOutage = !isDown(first) && !isComputeNode(first) && describeOutageOfRestart(view, first) !== null;
+  const causesOutage =
+    !isDown(first) && !isComputeNode(first) && describeOutageOfRestart(view, first) !== null;
   if (causesOutage) {
     return refuseWithNodeProblem(
       first,
@@ -233,23 +266,29 @@ function stopNextBackends(view: ClusterView, backends: readonly BeNode[]): Plann
     );
   }
 
-  const waveNodes = view.desired.max_unavailable === undefined ? [first] : widestBackendWave(view, first, backends);
+  const waveNodes =
+    view.desired.max_unavailable === undefined ? [first] : widestBackendWave(view, first, backends);
   const gate = gateToStopBackends(waveNodes);
   const gateFailure = whyGateFails(gate, view);
   if (gateFailure !== null)
     return (
-      awaitReplicasBeforeStop(view, gate, 'stopped') ?? waitOrPostpone(view, first, gateFailure, 'be_ready', 'stopped')
+      awaitReplicasBeforeStop(view, gate, 'stopped') ??
+      waitOrPostpone(view, first, gateFailure, 'be_ready', 'stopped')
     );
 
   const steps = waveNodes.map(node => stopStep(view, node, REQUESTED_REASON, [gate]));
   const title =
-    waveNodes.length === 1 ? `stop a ${nodeNounOf(steps[0]?.service ?? null)}` : `stop ${backendsNounOf(steps)}`;
+    waveNodes.length === 1
+      ? `stop a ${nodeNounOf(steps[0]?.service ?? null)}`
+      : `stop ${backendsNounOf(steps)}`;
   return refuseStopOfTooMany(view, backends) ?? runStepsDecisionOrNull(title, steps);
 }
 
 /** Refuses before the first stop if the chosen BEs cannot all be down, however healthy the cluster is. */
 function refuseStopOfTooMany(view: ClusterView, chosen: readonly BeNode[]): PlannerDecision | null {
-  const backends = chosen.filter(node => node.row !== null && !holdsNoTablets(node) && !isDown(node));
+  const backends = chosen.filter(
+    node => node.row !== null && !holdsNoTablets(node) && !isDown(node),
+  );
   const [first] = backends;
   const gate = gateToStopBackends(backends);
   const obstacle = findStopObstacle(view, gate);
@@ -257,9 +296,15 @@ function refuseStopOfTooMany(view: ClusterView, chosen: readonly BeNode[]): Plan
 
   const stopFewer = (hint: string) => singleWay({ run: 'stop', ...placeOfNode(first) }, hint);
   const refuse = (advice: Advice) =>
-    refuseWithNodeProblem(first, 'E_GATE', `These BEs cannot all be stopped: ${obstacle.reason}.`, advice);
+    refuseWithNodeProblem(
+      first,
+      'E_GATE',
+      `These BEs cannot all be stopped: ${obstacle.reason}.`,
+      advice,
+    );
 
-  if (obstacle.kind === 'placement') return refuse(anyOf(stopFewer('Stop fewer BEs.'), ...unspreadTableAdvice(view)));
+  if (obstacle.kind === 'placement')
+    return refuse(anyOf(stopFewer('Stop fewer BEs.'), ...unspreadTableAdvice(view)));
 
   const spansLocations = backends.some(node => node.host.location !== first.host.location);
   if (spansLocations) {
@@ -276,7 +321,9 @@ function refuseStopOfTooMany(view: ClusterView, chosen: readonly BeNode[]): Plan
 }
 
 function stopNextFrontend(view: ClusterView, frontends: readonly FeNode[]): PlannerDecision | null {
-  const [frontend] = frontends.toSorted((a, b) => frontendStopOrder(view, a) - frontendStopOrder(view, b));
+  const [frontend] = frontends.toSorted(
+    (a, b) => frontendStopOrder(view, a) - frontendStopOrder(view, b),
+  );
   if (frontend === undefined) return null;
 
   return stopFrontendIfQuorumHolds(view, frontend, {
@@ -292,8 +339,11 @@ export function dropUndeclaredMembersRule(view: ClusterView): PlannerDecision | 
   if (rows === null) return null;
 
   const declaredRows = new Set([...view.frontends, ...view.backends].map(node => node.row));
-  const isToDrop = (row: FrontendRow | BackendRow) => requestIncludesHost(request, row.host) && !declaredRows.has(row);
-  const frontendRows = requestIncludesService(request, 'starrocks-fe') ? rows.frontends.filter(isToDrop) : [];
+  const isToDrop = (row: FrontendRow | BackendRow) =>
+    requestIncludesHost(request, row.host) && !declaredRows.has(row);
+  const frontendRows = requestIncludesService(request, 'starrocks-fe')
+    ? rows.frontends.filter(isToDrop)
+    : [];
   const backendRows = request.service === 'starrocks-fe' ? [] : rows.backends.filter(isToDrop);
 
   const problems = [
@@ -304,7 +354,8 @@ export function dropUndeclaredMembersRule(view: ClusterView): PlannerDecision | 
   if (problems.length > 0) return { kind: 'blocked', problems };
 
   const [frontendRow] = frontendRows;
-  if (frontendRow !== undefined) return runStepsDecisionOrNull('drop an FE', [dropFrontendStep(frontendRow)]);
+  if (frontendRow !== undefined)
+    return runStepsDecisionOrNull('drop an FE', [dropFrontendStep(frontendRow)]);
 
   const title = backendRows.every(row => row.is_compute_node) ? 'drop compute nodes' : 'drop BEs';
   return runStepsDecisionOrNull(title, backendRows.map(dropBackendStep));
@@ -316,7 +367,11 @@ const dropStep = (host: string, service: ServiceName, statement: SqlStatement): 
 });
 
 const dropFrontendStep = ({ host, edit_log_port: port, role }: FrontendRow): Step =>
-  dropStep(host, 'starrocks-fe', { kind: role === 'OBSERVER' ? 'dropObserver' : 'dropFollower', host, port });
+  dropStep(host, 'starrocks-fe', {
+    kind: role === 'OBSERVER' ? 'dropObserver' : 'dropFollower',
+    host,
+    port,
+  });
 
 const dropBackendStep = ({ host, heartbeat_port: port, is_compute_node }: BackendRow): Step =>
   is_compute_node === true
@@ -326,17 +381,23 @@ const dropBackendStep = ({ host, heartbeat_port: port, is_compute_node }: Backen
 /**
  * Refuses `drop` for selected hosts that are still in cluster.yaml. Their nodes must be removed with a deploy instead.
  */
-function declaredHostProblems(view: ClusterView, undeclaredRows: readonly (FrontendRow | BackendRow)[]): Refusal[] {
+function declaredHostProblems(
+  view: ClusterView,
+  undeclaredRows: readonly (FrontendRow | BackendRow)[],
+): Refusal[] {
   // The request has passed this check before, and a machine's stray row may be gone since.
   if (view.progress.has_dropped_member === true) return [];
 
   const isNamedByRequest = (address: string) => view.request.hosts?.has(address) === true;
   const hasDeclaredMember = (address: string) =>
-    [...view.frontends, ...view.backends].some(node => node.host.address === address && node.row !== null);
+    [...view.frontends, ...view.backends].some(
+      node => node.host.address === address && node.row !== null,
+    );
   const hasRowToDrop = (address: string) => undeclaredRows.some(row => row.host === address);
 
   const declaredHosts = view.desired.hosts.filter(
-    ({ address }) => isNamedByRequest(address) && hasDeclaredMember(address) && !hasRowToDrop(address),
+    ({ address }) =>
+      isNamedByRequest(address) && hasDeclaredMember(address) && !hasRowToDrop(address),
   );
 
   return declaredHosts.map(({ address }) =>
@@ -353,7 +414,11 @@ const STOP_PROCESS = byHand('stop-container', 'stop its process');
 const DROP_AGAIN = worded({ run: 'again' }, 'run drop again');
 
 /** A person follows all advice of a screen, so the stops of all running FEs among `dropped` are judged together. */
-function adviceForRunningFrontend(view: ClusterView, row: FrontendRow, dropped: readonly FrontendRow[]): Advice {
+function adviceForRunningFrontend(
+  view: ClusterView,
+  row: FrontendRow,
+  dropped: readonly FrontendRow[],
+): Advice {
   const running = dropped.filter(other => isFrontendOfRowRunning(view, other));
   if (canSpareFrontends(view, running)) {
     const purpose = row.role === 'LEADER' ? ', so that another FE is elected' : ' on that machine';
@@ -371,30 +436,56 @@ function adviceForRunningFrontend(view: ClusterView, row: FrontendRow, dropped: 
   );
 }
 
-function frontendDropProblems(view: ClusterView, row: FrontendRow, dropped: readonly FrontendRow[]): Refusal[] {
+function frontendDropProblems(
+  view: ClusterView,
+  row: FrontendRow,
+  dropped: readonly FrontendRow[],
+): Refusal[] {
   const endpoint = memberEndpoint(row);
 
   if (isFrontendOfRowRunning(view, row) && frontendAtOtherPort(view, row) !== undefined)
-    return [planProblem('E_FE_PORT_MOVED', row.host, describeOtherPort(view, row), adviceForOtherPort(view))];
+    return [
+      planProblem(
+        'E_FE_PORT_MOVED',
+        row.host,
+        describeOtherPort(view, row),
+        adviceForOtherPort(view),
+      ),
+    ];
 
   if (row.role === 'LEADER') {
     const message = `The FE ${endpoint} is the leader, so it cannot be dropped.`;
-    return [planProblem('E_LEADER', row.host, message, adviceForRunningFrontend(view, row, dropped))];
+    return [
+      planProblem('E_LEADER', row.host, message, adviceForRunningFrontend(view, row, dropped)),
+    ];
   }
 
   if (isShownAlive(row)) {
     const message = `The FE ${endpoint} still runs. If it is dropped now, it keeps answering from old metadata.`;
-    return [planProblem('E_STILL_RUNS', row.host, message, adviceForRunningFrontend(view, row, dropped))];
+    return [
+      planProblem('E_STILL_RUNS', row.host, message, adviceForRunningFrontend(view, row, dropped)),
+    ];
   }
 
   const quorumObstacle = whyNoQuorumCanDrop(view, row);
   if (quorumObstacle === null) return [];
 
   const advice = adviceForUnhealthyMember(view, view.frontends) ?? DIAGNOSE;
-  return [planProblem('E_QUORUM', row.host, `The FE ${endpoint} cannot be dropped: ${quorumObstacle}.`, advice)];
+  return [
+    planProblem(
+      'E_QUORUM',
+      row.host,
+      `The FE ${endpoint} cannot be dropped: ${quorumObstacle}.`,
+      advice,
+    ),
+  ];
 }
 
-function backendDropProblems(view: ClusterView, row: BackendRow, dropped: readonly BackendRow[]): Refusal[] {
+function backendDropProblems(
+  view: ClusterView,
+  row: BackendRow,
+  dropped: readonly BackendRow[],
+): Refusal[] {
   if (row.is_compute_node === true) return [];
   const endpoint = memberEndpoint(row);
 
@@ -418,7 +509,8 @@ function backendDropProblems(view: ClusterView, row: BackendRow, dropped: readon
 
   const message = `Without ${endpoint}, ${otherLiveBackends.length} BEs are alive, but each tablet needs ${replicaCount} replicas.`;
   const advice =
-    adviceForUnhealthyMember(view, view.backends) ?? singleWay({ edit: 'add-host' }, 'Add more BEs first.');
+    adviceForUnhealthyMember(view, view.backends) ??
+    singleWay({ edit: 'add-host' }, 'Add more BEs first.');
   return [planProblem('E_REPLICAS', row.host, message, advice)];
 }
 
@@ -427,7 +519,9 @@ function adviceToDrain(view: ClusterView, row: BackendRow): Advice {
   const isLeaving = view.leavingBackends.some(node => node.row === row);
 
   const afterDrain = isLeaving ? phrase`${DEPLOY} again` : DROP_AGAIN;
-  const adviceForRunningDrain = row.system_decommissioned ? explainDrain(view, row, afterDrain) : null;
+  const adviceForRunningDrain = row.system_decommissioned
+    ? explainDrain(view, row, afterDrain)
+    : null;
   if (adviceForRunningDrain !== null) return adviceForRunningDrain;
 
   return isLeaving

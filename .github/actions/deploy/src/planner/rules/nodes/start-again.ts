@@ -1,5 +1,11 @@
 import { type Advice, anyOf, manualWay, way, yamlLine } from '#compiler/base/way-out.ts';
-import { allFrontends, type BeNode, type ClusterView, type FeNode, isFrontend } from '../../world/cluster-view.ts';
+import {
+  allFrontends,
+  type BeNode,
+  type ClusterView,
+  type FeNode,
+  isFrontend,
+} from '../../world/cluster-view.ts';
 import { describeHungMount, missingMountsOf } from '../../world/disks/missing-mounts.ts';
 import { findOlderCopy } from '../../world/disks/older-copies.ts';
 import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../../world/health/cluster-health.ts';
@@ -34,14 +40,20 @@ export function whyNodeCouldNotStartAgain(
 
   const overwritten = container === 'same' ? findOverwrittenFiles(node) : null;
   if (overwritten !== null)
-    return { message: `Its adopted container mounts the compiled ${overwritten.paths}.`, advice: overwritten.advice };
+    return {
+      message: `Its adopted container mounts the compiled ${overwritten.paths}.`,
+      advice: overwritten.advice,
+    };
 
   const [missingMount] = missingMountsOf(container === 'new' ? { ...node, container: null } : node);
   if (missingMount !== undefined && missingMount.kind !== 'scratch') return missingMount;
 
   const hungMount = describeHungMount(node);
   if (hungMount !== null)
-    return { message: `${hungMount}.`, advice: manualWay('Repair that mount, and run this again.', 'mount') };
+    return {
+      message: `${hungMount}.`,
+      advice: manualWay('Repair that mount, and run this again.', 'mount'),
+    };
 
   if (!isFrontend(node)) return findOlderCopy(node);
 
@@ -49,9 +61,15 @@ export function whyNodeCouldNotStartAgain(
   if (stranded !== null) return stranded;
 
   const currentFinding = container === 'same' ? whyNodeDoesNotCount(view, node) : null;
-  const finding = currentFinding?.check.frontendLoses === 'start' ? currentFinding : whyNodeCouldNotStart(view, node);
+  const finding =
+    currentFinding?.check.frontendLoses === 'start'
+      ? currentFinding
+      : whyNodeCouldNotStart(view, node);
   if (finding !== null)
-    return { message: `${finding.message} ${finding.check.whyItMatters}`, advice: finding.check.advice };
+    return {
+      message: `${finding.message} ${finding.check.whyItMatters}`,
+      advice: finding.check.advice,
+    };
 
   return findOlderCopy(node) ?? findUncomparedClock(view, node);
 }
@@ -92,8 +110,10 @@ export function postponeIfCouldNotStartAgain(
 }
 
 /** For an FE that will join anew. The state of its old metadata does not matter then, but its clock does. */
-export const postponeIfClockIsUncompared = (view: ClusterView, node: FeNode): PlannerDecision | null =>
-  postponeStops([node], () => findUncomparedClock(view, node));
+export const postponeIfClockIsUncompared = (
+  view: ClusterView,
+  node: FeNode,
+): PlannerDecision | null => postponeStops([node], () => findUncomparedClock(view, node));
 
 function postponeStops(
   nodes: readonly (FeNode | BeNode)[],

@@ -54,7 +54,9 @@ function startNodes(
 }
 
 export function startFrontendsThatAreDownRule(view: ClusterView): PlannerDecision | null {
-  const members = view.frontends.filter(node => !isFrontendWithoutMetadata(node) && !frontendRoleDiffers(node));
+  const members = view.frontends.filter(
+    node => !isFrontendWithoutMetadata(node) && !frontendRoleDiffers(node),
+  );
   return startNodes(view, 'FEs', members);
 }
 
@@ -66,12 +68,16 @@ function startStep(view: ClusterView, node: ClusterNode): Step[] {
 
   switch (turnOf(view, node)) {
     case 'declared':
-      return [nodeStep(node, 'start', describeWhyNodeStarts(node), moveDataAndComposeUpOperations(node))];
+      return [
+        nodeStep(node, 'start', describeWhyNodeStarts(node), moveDataAndComposeUpOperations(node)),
+      ];
     case 'keep-old':
       return startWithOldContainerDefinition(view, node);
     case 'change':
     case 'rejoin':
-      return node.container === null ? [restartStep(node, restartWithDeclaredVersion(view), [], null)] : [];
+      return node.container === null
+        ? [restartStep(node, restartWithDeclaredVersion(view), [], null)]
+        : [];
     case 'wait':
       return [];
   }
@@ -81,7 +87,8 @@ const wasStartedByThisRun = ({ progress }: ClusterView, node: ClusterNode): bool
   progress.started_nodes[node.key] !== undefined;
 
 export function startWithOldContainerDefinition(view: ClusterView, node: ClusterNode): Step[] {
-  if (node.container === null || isRunningOrRestarting(node) || wasStartedByThisRun(view, node)) return [];
+  if (node.container === null || isRunningOrRestarting(node) || wasStartedByThisRun(view, node))
+    return [];
 
   return [nodeStep(node, 'start', describeWhyNodeStarts(node), [restartOperation(node)])];
 }
@@ -96,13 +103,19 @@ export function describeWhyNodeStarts(node: ClusterNode): string {
 
 /** Whether the node has its row, its container and its data, so that it need not be added or join. */
 const isIntactMember = (node: ClusterNode): boolean =>
-  node.row !== null && node.container !== null && !lacksData(node) && !isFrontendWithoutMetadata(node);
+  node.row !== null &&
+  node.container !== null &&
+  !lacksData(node) &&
+  !isFrontendWithoutMetadata(node);
 
-export const startBackendsThatAreDownRule: Rule = view => startNodes(view, 'BEs', view.backends.filter(isIntactMember));
+export const startBackendsThatAreDownRule: Rule = view =>
+  startNodes(view, 'BEs', view.backends.filter(isIntactMember));
 
 /** Starts the members that a release change would have started in their turn, if that change cannot go on. */
 export function startNodesOfOtherReleaseRule(view: ClusterView): PlannerDecision | null {
-  const members = nodesOfOtherRelease(view, [...view.frontends, ...view.backends]).filter(isIntactMember);
+  const members = nodesOfOtherRelease(view, [...view.frontends, ...view.backends]).filter(
+    isIntactMember,
+  );
   return startNodes(view, 'nodes', members, startWithOldContainerDefinition);
 }
 
@@ -124,11 +137,19 @@ export function awaitNodes(
 export const awaitFrontendsRule = (view: ClusterView): PlannerDecision | null =>
   awaitStartingNodes(view, view.frontends);
 
-export const awaitBackendsRule = (view: ClusterView): PlannerDecision | null => awaitStartingNodes(view, view.backends);
+export const awaitBackendsRule = (view: ClusterView): PlannerDecision | null =>
+  awaitStartingNodes(view, view.backends);
 
-function awaitStartingNodes(view: ClusterView, nodes: readonly ClusterNode[]): PlannerDecision | null {
+function awaitStartingNodes(
+  view: ClusterView,
+  nodes: readonly ClusterNode[],
+): PlannerDecision | null {
   const startingNodes = nodes.filter(
-    node => !isServing(node) && node.isSelectedForRun && isRunningOrRestarting(node) && onlyNeedsTime(view, node),
+    node =>
+      !isServing(node) &&
+      node.isSelectedForRun &&
+      isRunningOrRestarting(node) &&
+      onlyNeedsTime(view, node),
   );
   return awaitNodes(view, startingNodes);
 }
@@ -140,11 +161,16 @@ function awaitStartingNodes(view: ClusterView, nodes: readonly ClusterNode[]): P
 function onlyNeedsTime(view: ClusterView, node: ClusterNode): boolean {
   if (isCrashLooping(node) && getsOtherReleaseIfCrashing(view, node)) return false;
 
-  return isContainerUpToDate(node) || node.state.data === 'joining' || wasStartedByThisRun(view, node);
+  return (
+    isContainerUpToDate(node) || node.state.data === 'joining' || wasStartedByThisRun(view, node)
+  );
 }
 
 /** Waits for the declared members that do not serve yet, and for which `isAwaited` holds. */
-function awaitMembers(view: ClusterView, isAwaited: (node: ClusterNode) => boolean): PlannerDecision | null {
+function awaitMembers(
+  view: ClusterView,
+  isAwaited: (node: ClusterNode) => boolean,
+): PlannerDecision | null {
   const awaitedNodes = [...view.frontends, ...view.backends].filter(
     node => node.row !== null && !isServing(node) && isAwaited(node),
   );

@@ -24,7 +24,11 @@ import {
 import { revertOfPendingMove } from '../../world/disks/data-moves.ts';
 import { whyNodeCouldNotStart } from '../../world/health/cluster-health.ts';
 import { formerAddress, formerVariable, movedNodes } from '../../world/machines/moved-machines.ts';
-import { adviceToFindMetadata, adviceToRestoreCluster, dockerStop } from '../../world/nodes/node-advice.ts';
+import {
+  adviceToFindMetadata,
+  adviceToRestoreCluster,
+  dockerStop,
+} from '../../world/nodes/node-advice.ts';
 import { isCrashLooping, mayHaveProcess } from '../../world/nodes/node-state.ts';
 import { oldPort } from '../../world/nodes/old-port.ts';
 import { type Quorum, quorumByMachines } from '../../world/nodes/quorum.ts';
@@ -46,7 +50,9 @@ import { setRelease } from '../../world/releases/metadata-writer.ts';
 import { isNewerThanDeclared } from '../releases/release-turns.ts';
 
 /** Returns the addresses that the person has given with `--lost`. */
-const addressesCalledLost = ({ request }: ClusterView): string[] => [...(request.recovery?.lost ?? [])];
+const addressesCalledLost = ({ request }: ClusterView): string[] => [
+  ...(request.recovery?.lost ?? []),
+];
 
 const cannotRecover = (host: string | null, reason: string, advice: Advice): Refusal[] => [
   planProblem('E_RECOVER', host, `The cluster is not recovered: ${reason}.`, advice),
@@ -58,10 +64,18 @@ export function unfinishedRecoveryProblems(view: ClusterView): Refusal[] {
   if (survivor === undefined) return [];
 
   const rival = findOtherQuorum(view, survivor);
-  if (rival !== undefined) return view.request.intent === 'rejoin' ? [] : rivalProblems(survivor, rival);
+  if (rival !== undefined)
+    return view.request.intent === 'rejoin' ? [] : rivalProblems(survivor, rival);
 
   const message = `The recovery from the FE on ${survivor.host.address} has not ended, so the cluster takes no writes.`;
-  return [planProblem('E_RECOVERING', survivor.host.address, message, adviceToEndRecovery(view, survivor))];
+  return [
+    planProblem(
+      'E_RECOVERING',
+      survivor.host.address,
+      message,
+      adviceToEndRecovery(view, survivor),
+    ),
+  ];
 }
 
 function adviceToEndRecovery(view: ClusterView, survivor: FeNode): Advice {
@@ -79,7 +93,9 @@ function adviceToEndRecovery(view: ClusterView, survivor: FeNode): Advice {
 
   const givenUp = new Set([host]);
   const isSurvivorCrashing = crashing === survivor;
-  const lostAddresses = isSurvivorCrashing ? machinesToCallLost(view, goneVoters(view, givenUp)) : unseen;
+  const lostAddresses = isSurvivorCrashing
+    ? machinesToCallLost(view, goneVoters(view, givenUp))
+    : unseen;
   const hasLastMetadata = isSurvivorCrashing && survivorsOf(view, givenUp).length === 0;
 
   return anyOf(
@@ -97,7 +113,10 @@ interface QuorumWitness {
   readonly evidence: string;
 }
 
-function findOtherQuorum({ rows, world }: ClusterView, survivor: FeNode | undefined): QuorumWitness | undefined {
+function findOtherQuorum(
+  { rows, world }: ClusterView,
+  survivor: FeNode | undefined,
+): QuorumWitness | undefined {
   const rolesByHost: Record<string, string> = { ...world.recovery?.roles_by_host };
   if (rows !== null) rolesByHost[rows.leader ?? rows.answering_fe] = 'LEADER';
 
@@ -105,7 +124,10 @@ function findOtherQuorum({ rows, world }: ClusterView, survivor: FeNode | undefi
   const host = witnesses.find(address => rolesByHost[address] === 'LEADER') ?? witnesses[0];
   if (host === undefined) return undefined;
 
-  return { host, evidence: `the FE on ${host} ${rolesByHost[host] === 'LEADER' ? 'leads' : 'has a leader'}` };
+  return {
+    host,
+    evidence: `the FE on ${host} ${rolesByHost[host] === 'LEADER' ? 'leads' : 'has a leader'}`,
+  };
 }
 
 const rivalProblems = (survivor: FeNode, rival: QuorumWitness): Refusal[] =>
@@ -152,7 +174,9 @@ function outsiderProblems(view: ClusterView): Refusal[] {
 function adviceForSecondAddresses(view: ClusterView, living: readonly Outsider[]): Advice | null {
   const isFormerAddressAlive = (node: ClusterNode) =>
     living.some(({ kind, host }) => kind === 'be' && host === formerAddress(node));
-  const suspects = allBackends(view).filter(node => mayHaveProcess(node) && isFormerAddressAlive(node));
+  const suspects = allBackends(view).filter(
+    node => mayHaveProcess(node) && isFormerAddressAlive(node),
+  );
   if (suspects.length === 0) return null;
 
   const stops = suspects.map(dockerStop);
@@ -168,7 +192,8 @@ function unseenMachines(view: ClusterView): string[] {
   const reachedBackends = allBackends(view).filter(node => node.machine !== null);
   const seenRows = new Set([...reachedBackends, ...movedNodes(view)].map(({ row }) => row));
 
-  const unseenRows = view.rows?.backends.filter(row => row.is_compute_node !== true && !seenRows.has(row)) ?? [];
+  const unseenRows =
+    view.rows?.backends.filter(row => row.is_compute_node !== true && !seenRows.has(row)) ?? [];
   const unseenAddresses = unseenRows.map(row => row.host);
   return machinesToCallLost(view, unseenAddresses);
 }
@@ -215,7 +240,10 @@ function unknownAddressProblems(view: ClusterView): Refusal[] {
   const knownAddresses = new Set([
     ...[...view.desired.hosts, ...view.world.leaving_hosts].map(({ address }) => address),
     ...(view.world.former_addresses ?? []),
-    ...allFrontends(view).flatMap(node => [formerAddress(node), ...(node.machine?.fe.state.peers ?? [])]),
+    ...allFrontends(view).flatMap(node => [
+      formerAddress(node),
+      ...(node.machine?.fe.state.peers ?? []),
+    ]),
   ]);
 
   const mistyped = addressesCalledLost(view).filter(address => !knownAddresses.has(address));
@@ -281,8 +309,14 @@ function unreadJournalProblems(view: ClusterView, { host: { address } }: FeNode)
 }
 
 /** Whether a majority of the followers has its metadata, and nothing shows that their election is stuck. */
-const canElectWithoutRecovery = (view: ClusterView, quorum: Quorum, survivors: readonly FeNode[]): boolean =>
-  quorum.holdsWith('possible') && !hasElectionFailed(view, quorum) && !isLoneFollowerStuck(view, quorum, survivors);
+const canElectWithoutRecovery = (
+  view: ClusterView,
+  quorum: Quorum,
+  survivors: readonly FeNode[],
+): boolean =>
+  quorum.holdsWith('possible') &&
+  !hasElectionFailed(view, quorum) &&
+  !isLoneFollowerStuck(view, quorum, survivors);
 
 /**
  * Whether a person has stopped the only follower, and calls its newest metadata lost. No machine shows that
@@ -290,7 +324,9 @@ const canElectWithoutRecovery = (view: ClusterView, quorum: Quorum, survivors: r
  */
 const isLoneFollowerOutdated = (view: ClusterView, { voters }: Quorum): boolean =>
   voters.length === 1 &&
-  voters.every(({ address, node }) => isCalledLost(view, address) && node !== null && !mayHaveProcess(node));
+  voters.every(
+    ({ address, node }) => isCalledLost(view, address) && node !== null && !mayHaveProcess(node),
+  );
 
 function adviceForIntactQuorum(view: ClusterView, { voters }: Quorum): Advice {
   if (voters.length > 1) return anyOf(way`${DEPLOY}: that starts them.`, IF_FROM_SNAPSHOT);
@@ -310,17 +346,25 @@ function adviceForIntactQuorum(view: ClusterView, { voters }: Quorum): Advice {
  */
 function hasElectionFailed(view: ClusterView, quorum: Quorum): boolean {
   const voterAddresses = quorum.votersWith('possible').map(({ address }) => address);
-  const isOtherMachineLost = addressesCalledLost(view).some(address => !voterAddresses.includes(address));
+  const isOtherMachineLost = addressesCalledLost(view).some(
+    address => !voterAddresses.includes(address),
+  );
   if (!isOtherMachineLost) return false;
 
-  return view.progress.has_stopped_node === true || isElectionStuck(view, view.request.recovery?.lost);
+  return (
+    view.progress.has_stopped_node === true || isElectionStuck(view, view.request.recovery?.lost)
+  );
 }
 
 /**
  * Whether the only follower runs and does not lead. Its journal counts an old FE that has returned as a voter, although
  * it refuses that FE (seen on real FEs), and no list on the machine shows that.
  */
-const isLoneFollowerStuck = (view: ClusterView, { voters }: Quorum, survivors: readonly FeNode[]): boolean =>
+const isLoneFollowerStuck = (
+  view: ClusterView,
+  { voters }: Quorum,
+  survivors: readonly FeNode[],
+): boolean =>
   voters.length === 1 &&
   addressesCalledLost(view).length > 0 &&
   survivors.some(node => votesByMetadata(node) && node.state.keepsExiting);
@@ -331,7 +375,9 @@ export function needsContainerForRecovery(node: ClusterNode): boolean {
   if (node.service.kind !== 'fe') return false;
 
   const mounts = node.container.mount_sources_by_target;
-  return node.service.folders.some(({ use, container }) => use === 'state-copy' && mounts[container] === undefined);
+  return node.service.folders.some(
+    ({ use, container }) => use === 'state-copy' && mounts[container] === undefined,
+  );
 }
 
 /** Whether BEs with the declared release work under this FE, as they do in an upgrade. */
@@ -347,16 +393,23 @@ function mayBackendsBeNewer({ desired: { version } }: ClusterView, frontend: FeN
 /** Returns the first reason why the recovery could not start this FE; [] if there is none. */
 export function whySurvivorCannotStart(view: ClusterView, survivor: FeNode): Refusal[] {
   const { address } = survivor.host;
-  const refuse = (reason: string, advice: Advice) => cannotRecover(address, `the FE on ${address} ${reason}`, advice);
+  const refuse = (reason: string, advice: Advice) =>
+    cannotRecover(address, `the FE on ${address} ${reason}`, advice);
 
   if (!view.frontends.includes(survivor)) {
     const putBack = worded({ edit: 'revert', host: address }, 'put it back');
-    return refuse('has the newest metadata, and is not in cluster.yaml', way`${putBack}, and ${RUN_AGAIN}.`);
+    return refuse(
+      'has the newest metadata, and is not in cluster.yaml',
+      way`${putBack}, and ${RUN_AGAIN}.`,
+    );
   }
 
   const revertMove = revertOfPendingMove(survivor);
   if (revertMove !== null) {
-    return refuse('has another metadata folder than cluster.yaml names', way`${revertMove}, and ${RUN_AGAIN}.`);
+    return refuse(
+      'has another metadata folder than cluster.yaml names',
+      way`${revertMove}, and ${RUN_AGAIN}.`,
+    );
   }
 
   const declaredPort = survivor.service.ports.query_port;
@@ -369,7 +422,10 @@ export function whySurvivorCannotStart(view: ClusterView, survivor: FeNode): Ref
 
   const { container } = survivor;
   const hasOtherImage = container !== null && container.image !== survivor.service.image;
-  if (hasOtherImage && nodesThatMustKeepTheirImage(view, survivor).some(needsContainerForRecovery)) {
+  if (
+    hasOtherImage &&
+    nodesThatMustKeepTheirImage(view, survivor).some(needsContainerForRecovery)
+  ) {
     return refuse(
       'or a BE needs a new container, which would have another image',
       way`${revertKey('starrocks.version', `declare ${container.image} again`)}, and ${RUN_AGAIN}.`,
@@ -385,25 +441,34 @@ export function whySurvivorCannotStart(view: ClusterView, survivor: FeNode): Ref
   }
 
   const obstacle = whyNodeCouldNotStart(view, survivor);
-  return obstacle === null ? [] : [planProblem('E_RECOVER', address, obstacle.message, obstacle.check.advice)];
+  return obstacle === null
+    ? []
+    : [planProblem('E_RECOVER', address, obstacle.message, obstacle.check.advice)];
 }
 
 /** Returns the survivor and the BEs with data, except BEs without a container that may start with the declared release. */
 function nodesThatMustKeepTheirImage(view: ClusterView, survivor: FeNode): ClusterNode[] {
-  const backendsWithData = view.backends.filter(node => !isComputeNode(node) && node.state.data === 'current');
-  const backends = backendsWithData.filter(node => node.container !== null || !mayBackendsBeNewer(view, survivor));
+  const backendsWithData = view.backends.filter(
+    node => !isComputeNode(node) && node.state.data === 'current',
+  );
+  const backends = backendsWithData.filter(
+    node => node.container !== null || !mayBackendsBeNewer(view, survivor),
+  );
   return [survivor, ...backends];
 }
 
 /** Returns a release that the nodes run, if the survivor must not be the first with the declared one; otherwise null. */
 function releaseToDeclareFirst(view: ClusterView, survivor: FeNode): string | null {
-  const releases = [...view.frontends, ...view.backends].flatMap(node => observedReleases(node).tagged ?? []);
+  const releases = [...view.frontends, ...view.backends].flatMap(
+    node => observedReleases(node).tagged ?? [],
+  );
   const [firstRelease] = releases;
   if (firstRelease === undefined || releases.includes(view.desired.version)) return null;
 
   // The FE may crash with the release that the BEs have already. A begun recovery has copied its metadata.
   const isRollback =
-    survivor === recoveringFrontend(view) && releases.every(release => isNewerThanDeclared(view, release));
+    survivor === recoveringFrontend(view) &&
+    releases.every(release => isNewerThanDeclared(view, release));
   return isRollback ? null : firstRelease;
 }
 

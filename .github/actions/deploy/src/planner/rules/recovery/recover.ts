@@ -22,7 +22,11 @@ import { backendsWithComparison } from '../../world/recovery/backend-comparison.
 import { isCalledLost, recoveringFrontend } from '../../world/recovery/lost-majority.ts';
 import { backendsYetToReport } from '../../world/recovery/recovery-facts.ts';
 import type { LaggingPartition, MetadataGap } from '../../world/recovery/recovery-types.ts';
-import { frontendsWithMetadata, survivorsOf, votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
+import {
+  frontendsWithMetadata,
+  survivorsOf,
+  votesByMetadata,
+} from '../../world/recovery/surviving-metadata.ts';
 import type { Refusal } from '../../world/refusal.ts';
 import { qualifiedTableName } from '../../world/replicas/replica-map.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
@@ -51,7 +55,12 @@ import {
   whyRecoveryCannotGoOn,
   whySurvivorCannotStart,
 } from './recover-refusals.ts';
-import { canRaiseCounters, describeLosses, describeUnusedJournals, recoveryLossProblem } from './recovery-losses.ts';
+import {
+  canRaiseCounters,
+  describeLosses,
+  describeUnusedJournals,
+  recoveryLossProblem,
+} from './recovery-losses.ts';
 import { abandonUncomparedBackendsRule, clearStorageOperations } from './uncompared-backends.ts';
 
 /*
@@ -66,7 +75,9 @@ export function recoverRule(view: ClusterView): PlannerDecision | null {
   // New addresses are no obstacle here: the recovery is their way out.
   const isSolvedByRecovery = ({ code }: Refusal): boolean =>
     code === 'E_ADDRESS_ALIVE' || (code === 'E_ADDRESS_MOVED' && view.rows === null);
-  const refusal = refuseIfAnyProblems(refusalsOfRun(view).filter(problem => !isSolvedByRecovery(problem)));
+  const refusal = refuseIfAnyProblems(
+    refusalsOfRun(view).filter(problem => !isSolvedByRecovery(problem)),
+  );
   if (refusal !== null) return refusal;
 
   const survivor = recoveringFrontend(view);
@@ -90,7 +101,8 @@ function journalEnd({ world }: ClusterView, { host }: FeNode): number {
 /** Returns the survivor with the newest journal. Of equal journals, that of a follower wins. */
 function newestSurvivor(view: ClusterView): FeNode | undefined {
   const newestFirst = (a: FeNode, b: FeNode) => journalEnd(view, b) - journalEnd(view, a);
-  const followersFirst = (a: FeNode, b: FeNode) => Number(votesByMetadata(b)) - Number(votesByMetadata(a));
+  const followersFirst = (a: FeNode, b: FeNode) =>
+    Number(votesByMetadata(b)) - Number(votesByMetadata(a));
 
   const survivors = survivorsOf(view, view.request.recovery?.lost);
   return survivors.toSorted((a, b) => newestFirst(a, b) || followersFirst(a, b))[0];
@@ -116,7 +128,12 @@ function chooseMetadataStep(view: ClusterView, survivor: FeNode): Step {
   // A start script of an older version knows no phases.
   const scripts = files.map(({ path }) => path).filter(path => path.startsWith('run/bin/'));
   const operations: Operation[] = [
-    { kind: 'copyMetadata', host: address, release: 'recover', expected_digest: survivor.container?.digest ?? '' },
+    {
+      kind: 'copyMetadata',
+      host: address,
+      release: 'recover',
+      expected_digest: survivor.container?.digest ?? '',
+    },
     uploadFilesOperation(survivor.host),
     { kind: 'refresh', host: address, digest, only_paths: scripts },
     markPhase(survivor, 'reset'),
@@ -130,7 +147,9 @@ function chooseMetadataStep(view: ClusterView, survivor: FeNode): Step {
 function describeWhyChosen(view: ClusterView, address: string): string {
   const givesUpJournal = describeUnusedJournals(view.world, address).length > 0;
   if (givesUpJournal) return 'it has the newest metadata that is not given up';
-  return frontendsWithMetadata(view).length === 1 ? 'it has the only metadata' : 'it has the newest metadata';
+  return frontendsWithMetadata(view).length === 1
+    ? 'it has the only metadata'
+    : 'it has the newest metadata';
 }
 
 /** An empty FE that waits would join at once, and one with metadata would cost the new leader its majority. */
@@ -155,7 +174,9 @@ function continueRecovery(view: ClusterView, survivor: FeNode): PlannerDecision 
   const holdsWritesBack = survivor.machine?.fe.recovery === 'hold';
   if (holdsWritesBack) return gatherBackends(view) ?? closeGap(view, survivor);
 
-  const step = nodeStep(survivor, 'conclude', 'it leads and takes writes', [markPhase(survivor, null)]);
+  const step = nodeStep(survivor, 'conclude', 'it leads and takes writes', [
+    markPhase(survivor, null),
+  ]);
   return runOneStep('end the recovery', step);
 }
 
@@ -169,7 +190,8 @@ function startOperations(node: ClusterNode): Operation[] {
   ];
 }
 
-const wasStartedByRun = ({ progress }: ClusterView, { key }: ClusterNode): boolean => key in progress.started_nodes;
+const wasStartedByRun = ({ progress }: ClusterView, { key }: ClusterNode): boolean =>
+  key in progress.started_nodes;
 
 function startSurvivor(view: ClusterView, survivor: FeNode): PlannerDecision | null {
   const phase = survivor.machine?.fe.recovery;
@@ -178,7 +200,10 @@ function startSurvivor(view: ClusterView, survivor: FeNode): PlannerDecision | n
   const mayLackLastRestart = phase === 'done' && !wasStartedByRun(view, survivor);
   if (!isRunningOrRestarting(survivor) || mayLackLastRestart) {
     const reason = phase === 'done' ? 'it leads alone' : 'it leads alone, and takes no writes yet';
-    return runOneStep('start the recovered FE', nodeStep(survivor, 'wake', reason, startOperations(survivor)));
+    return runOneStep(
+      'start the recovered FE',
+      nodeStep(survivor, 'wake', reason, startOperations(survivor)),
+    );
   }
 
   const isReady = phase !== 'reset' && isServing(survivor);
@@ -187,7 +212,9 @@ function startSurvivor(view: ClusterView, survivor: FeNode): PlannerDecision | n
 
 /** Makes new FEs of the others, once the chosen metadata has proved to work. */
 function clearOtherFrontends(view: ClusterView, survivor: FeNode): PlannerDecision | null {
-  const otherFrontends = allFrontends(view).filter(node => node !== survivor && node.machine !== null);
+  const otherFrontends = allFrontends(view).filter(
+    node => node !== survivor && node.machine !== null,
+  );
 
   const steps = otherFrontends.flatMap(node => {
     const isEmpty = hasEmptyFolders(node);
@@ -200,7 +227,9 @@ function clearOtherFrontends(view: ClusterView, survivor: FeNode): PlannerDecisi
       retireOperation(node),
     ];
     const action = isEmpty ? 'remember' : 'aside';
-    return nodeStep(node, action, 'the next deploy joins it', operations, [{ kind: 'not-a-member', node: node.key }]);
+    return nodeStep(node, action, 'the next deploy joins it', operations, [
+      { kind: 'not-a-member', node: node.key },
+    ]);
   });
   return runStepsDecisionOrNull('take the other FEs out', steps);
 }
@@ -217,7 +246,8 @@ function gatherBackends(view: ClusterView): PlannerDecision | null {
   const startSteps = backendsWithComparison(view, 'compare')
     .filter(node => node.row !== null && !wasStartedByRun(view, node))
     .flatMap(startBackendSteps);
-  if (startSteps.length > 0) return runStepsDecisionOrNull(`start ${backendsNounOf(startSteps)}`, startSteps);
+  if (startSteps.length > 0)
+    return runStepsDecisionOrNull(`start ${backendsNounOf(startSteps)}`, startSteps);
 
   const silentBackends = backendsYetToReport(view);
   if (silentBackends.length > 0) {
@@ -226,7 +256,9 @@ function gatherBackends(view: ClusterView): PlannerDecision | null {
   }
 
   const [damaged] = backendsWithComparison(view, 'forget-disks');
-  return damaged === undefined ? null : runOneStep('give up lost disks', giveUpLostDisksStep(damaged));
+  return damaged === undefined
+    ? null
+    : runOneStep('give up lost disks', giveUpLostDisksStep(damaged));
 }
 
 /** Returns the step that starts or restarts the BE for the recovered FE; [] if it can run on as it is. */
@@ -234,26 +266,34 @@ function startBackendSteps(node: BeNode): Step[] {
   if (isComputeNode(node)) {
     // With a version in its cache, a compute node reports a write of that version as done (lake::publish_version).
     const reason = 'its cache may hold versions that the metadata has missed, and moves aside';
-    return [nodeStep(node, 'wake', reason, [...clearStorageOperations(node), ...startOperations(node)])];
+    return [
+      nodeStep(node, 'wake', reason, [...clearStorageOperations(node), ...startOperations(node)]),
+    ];
   }
 
-  const canRunOn = isRunningOrRestarting(node) && !needsContainerForRecovery(node) && !refusesLeader(node);
+  const canRunOn =
+    isRunningOrRestarting(node) && !needsContainerForRecovery(node) && !refusesLeader(node);
   if (canRunOn) return [];
 
-  const reason = refusesLeader(node) ? 'it remembers an election that the metadata has missed' : 'it has data';
+  const reason = refusesLeader(node)
+    ? 'it remembers an election that the metadata has missed'
+    : 'it has data';
   return [nodeStep(node, 'wake', reason, startOperations(node))];
 }
 
 const listTablesOf = (partitions: readonly LaggingPartition[]): string =>
   abbreviateList([...new Set(partitions.map(qualifiedTableName))], 20);
 
-const partitionsInState = (gap: MetadataGap, wanted: LaggingPartition['state']): LaggingPartition[] =>
-  gap.partitions.filter(({ state }) => state === wanted);
+const partitionsInState = (
+  gap: MetadataGap,
+  wanted: LaggingPartition['state'],
+): LaggingPartition[] => gap.partitions.filter(({ state }) => state === wanted);
 
 /** Lets the FE take writes, but only when it has the versions of the BEs, and a person has seen what is lost. */
 function closeGap(view: ClusterView, survivor: FeNode): PlannerDecision | null {
   const comparison = view.world.recovery?.gap;
-  if (comparison === undefined) return waitUntil(view, 'be_ready', 'the versions of the FE and the BEs are compared');
+  if (comparison === undefined)
+    return waitUntil(view, 'be_ready', 'the versions of the FE and the BEs are compared');
   if (!comparison.known) return refuseIfAnyProblems(uncomparedProblems(view, comparison.reason));
   const gap = comparison.value;
 
@@ -282,11 +322,13 @@ function allowWritesStep(survivor: FeNode, gap: MetadataGap, losses: readonly st
   const tornPartitions = partitionsInState(gap, 'torn');
 
   const operations: Operation[] = [];
-  if (counters.length > 0) operations.push({ kind: 'sql', statement: { kind: 'raiseCounters', counters } });
+  if (counters.length > 0)
+    operations.push({ kind: 'sql', statement: { kind: 'raiseCounters', counters } });
   if (tornPartitions.length > 0) operations.push(raiseVersionsOperation(tornPartitions));
   operations.push(markPhase(survivor, 'done'), restartOperation(survivor));
 
-  if (losses.length > 0) return nodeStep(survivor, 'discard', abbreviateList(losses, 20), operations);
+  if (losses.length > 0)
+    return nodeStep(survivor, 'discard', abbreviateList(losses, 20), operations);
 
   const reason = 'once it has the versions and AUTO_INCREMENT ids of the BEs that remain';
   return nodeStep(survivor, 'reopen', reason, operations);
@@ -298,7 +340,10 @@ const raiseVersionsOperation = (partitions: readonly LaggingPartition[]): Operat
 });
 
 function raiseVersions(partitions: readonly LaggingPartition[]): PlannerDecision | null {
-  const missedWrites = partitions.reduce((sum, { be_version, fe_version }) => sum + be_version - fe_version, 0);
+  const missedWrites = partitions.reduce(
+    (sum, { be_version, fe_version }) => sum + be_version - fe_version,
+    0,
+  );
   const reason = `the metadata has missed ${plural(missedWrites, 'write')} into ${listTablesOf(partitions)}`;
 
   const step = machineStep(null, 'raise', reason, [raiseVersionsOperation(partitions)]);

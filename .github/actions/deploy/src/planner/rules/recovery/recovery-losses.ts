@@ -20,7 +20,13 @@ export const canRaiseCounters = (survivor: FeNode): boolean =>
 
 /** Something that a person must accept before the FE takes writes. */
 export interface RecoveryLoss {
-  readonly kind: 'unknown-tablets' | 'unreadable' | 'no-replica' | 'hidden-rows' | 'reused-ids' | 'uncompared-storage';
+  readonly kind:
+    | 'unknown-tablets'
+    | 'unreadable'
+    | 'no-replica'
+    | 'hidden-rows'
+    | 'reused-ids'
+    | 'uncompared-storage';
   /** One clause, which names the tables. */
   readonly text: string;
 }
@@ -34,9 +40,12 @@ export function listLosses(view: ClusterView, survivor: FeNode, gap: MetadataGap
     partition =>
       `partition ${partition.id} of ${qualifiedTableName(partition)} will be unreadable, because only some of its tablets have version ${partition.be_version}`,
   );
-  const missingReplicas = gap.tables_without_replica.map(table => `${table} has tablets that no remaining BE has`);
+  const missingReplicas = gap.tables_without_replica.map(
+    table => `${table} has tablets that no remaining BE has`,
+  );
   const hiddenRows = gap.tables_with_hidden_rows.map(
-    table => `${table} hides the rows of each partition that was empty in the metadata, until the next load into it`,
+    table =>
+      `${table} hides the rows of each partition that was empty in the metadata, until the next load into it`,
   );
   const uncomparedStorage = view.desired.shared_data === undefined ? [] : LOSSES_ON_OBJECT_STORAGE;
 
@@ -59,7 +68,11 @@ const LOSSES_ON_OBJECT_STORAGE = [
 ];
 
 /** Returns one clause for each cause that keeps the recovery from raising AUTO_INCREMENT counters. */
-function describeUnraisedCounters({ desired }: ClusterView, survivor: FeNode, gap: MetadataGap): string[] {
+function describeUnraisedCounters(
+  { desired }: ClusterView,
+  survivor: FeNode,
+  gap: MetadataGap,
+): string[] {
   const unreadTables = (wanted: UnreadCounter['cause']): string[] =>
     gap.unread_counters.filter(({ cause }) => cause === wanted).map(({ table }) => table);
   const tablesOnOldRelease = canRaiseCounters(survivor) ? [] : gap.counters.map(qualifiedTableName);
@@ -67,9 +80,18 @@ function describeUnraisedCounters({ desired }: ClusterView, survivor: FeNode, ga
   const user = desired.user ?? 'root';
   const firstRelease = FIRST_RELEASE_BY_FEATURE.alterAutoIncrement;
   return [
-    ...describeReusedIds(unreadTables('no-privilege'), `the user ${user} may not look for such a column`),
-    ...describeReusedIds(unreadTables('unreadable'), 'the highest id cannot be read, or is too high'),
-    ...describeReusedIds(tablesOnOldRelease, `StarRocks can raise the counter only from ${firstRelease} on`),
+    ...describeReusedIds(
+      unreadTables('no-privilege'),
+      `the user ${user} may not look for such a column`,
+    ),
+    ...describeReusedIds(
+      unreadTables('unreadable'),
+      'the highest id cannot be read, or is too high',
+    ),
+    ...describeReusedIds(
+      tablesOnOldRelease,
+      `StarRocks can raise the counter only from ${firstRelease} on`,
+    ),
   ];
 }
 
@@ -77,17 +99,24 @@ export function describeReusedIds(tables: readonly string[], cause: string): str
   if (tables.length === 0) return [];
 
   const names = abbreviateList(tables, MAX_NAMED_TABLES);
-  return [`new rows in ${names} may get the AUTO_INCREMENT ids of old rows, and replace them: ${cause}`];
+  return [
+    `new rows in ${names} may get the AUTO_INCREMENT ids of old rows, and replace them: ${cause}`,
+  ];
 }
 
 export const describeLosses = (view: ClusterView, survivor: FeNode, gap: MetadataGap): string[] =>
   listLosses(view, survivor, gap).map(({ text }) => text);
 
 /** Asks the person before anything is given up. */
-export function recoveryLossProblem(view: ClusterView, survivor: FeNode, gap: MetadataGap): Refusal {
+export function recoveryLossProblem(
+  view: ClusterView,
+  survivor: FeNode,
+  gap: MetadataGap,
+): Refusal {
   const { address } = survivor.host;
   const tables = gap.tables_without_replica;
-  const tablesSentence = tables.length === 0 ? '' : ` No remaining BE has all tablets of ${abbreviateList(tables, 5)}.`;
+  const tablesSentence =
+    tables.length === 0 ? '' : ` No remaining BE has all tablets of ${abbreviateList(tables, 5)}.`;
   const message = `The metadata of ${address} may lack changes that cannot be recovered.${tablesSentence} The cluster answers queries, takes no writes, and keeps all tablets.`;
 
   return {
@@ -122,7 +151,10 @@ export const RAISE_BY_HAND =
   'Before you load into that table, run `ALTER TABLE … AUTO_INCREMENT = N` with a number above its ids.';
 
 /** Asks the person before writes begin with counters that StarRocks has refused to raise. */
-export function refusedCountersProblem(lost: readonly string[], losses: readonly string[]): Refusal {
+export function refusedCountersProblem(
+  lost: readonly string[],
+  losses: readonly string[],
+): Refusal {
   const message = `StarRocks has refused to raise ${plural(losses.length, 'AUTO_INCREMENT counter')}. The cluster answers queries, and takes no writes.`;
   const advice = anyOf(
     way`${byHand('other', 'fix the cause')}, and run ${recoverCommand(lost)}.`,
@@ -138,14 +170,18 @@ export function describeUnusedJournals({ recovery }: World, chosenHost: string):
   const otherEnds = Object.entries(journalEnds).filter(([host]) => host !== chosenHost);
 
   return otherEnds.flatMap(([host, end]) => {
-    if (!end.known || chosenEnd?.known !== true) return `The journal on ${host} is given up, and may be newer.`;
+    if (!end.known || chosenEnd?.known !== true)
+      return `The journal on ${host} is given up, and may be newer.`;
     if (end.value <= chosenEnd.value) return [];
     return `The newer journal on ${host} is given up: it ends at entry ${end.value}, and that on ${chosenHost} at ${chosenEnd.value}.`;
   });
 }
 
 /** Without a leader, nothing shows whether an FE that has left cluster.yaml is still a member. */
-function describeJournalsOfFormerFrontends({ unnamed_former_frontends = [], hosts }: World): string[] {
+function describeJournalsOfFormerFrontends({
+  unnamed_former_frontends = [],
+  hosts,
+}: World): string[] {
   const unreadHosts = unnamed_former_frontends.filter(host => hosts[host]?.known !== true);
   if (unreadHosts.length === 0) return [];
 

@@ -1,5 +1,14 @@
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
-import { type Advice, anyOf, byHand, command, RUN_AGAIN, singleWay, waiting, way } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  command,
+  RUN_AGAIN,
+  singleWay,
+  waiting,
+  way,
+} from '#compiler/base/way-out.ts';
 import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { defaultHealthSetting } from '#compiler/health/health-checks.ts';
@@ -103,16 +112,22 @@ function describeChoice({ request }: ClusterView, chosen: readonly ClusterNode[]
   return `${abbreviateList(keys, 3)} are chosen`;
 }
 
-const cannotRejoin = (node: ClusterNode, code: Problem['code'], reason: string, advice: Advice): Refusal[] => [
-  startProblem(node, code, `${node.key} cannot rejoin: ${reason}.`, advice),
-];
+const cannotRejoin = (
+  node: ClusterNode,
+  code: Problem['code'],
+  reason: string,
+  advice: Advice,
+): Refusal[] => [startProblem(node, code, `${node.key} cannot rejoin: ${reason}.`, advice)];
 
 function whyNodeIsUnfit(view: ClusterView, node: FeNode | BeNode): Refusal[] {
   const refuse = (reason: string, advice: Advice) =>
     cannotRejoin(node, 'E_REJOIN', reason, limitAdvice(view, advice, [placeOfNode(node)]));
 
   if (!isFrontend(node) && isComputeNode(node)) {
-    return refuse('a compute node has only a cache', way`Restart it: ${command('restart', placeOfNode(node))}.`);
+    return refuse(
+      'a compute node has only a cache',
+      way`Restart it: ${command('restart', placeOfNode(node))}.`,
+    );
   }
 
   // The leader would hand it the very metadata that it cannot load.
@@ -121,7 +136,8 @@ function whyNodeIsUnfit(view: ClusterView, node: FeNode | BeNode): Refusal[] {
 
   if (isRejoinUnderWay(view, node)) return [];
 
-  if (node.machine === null) return refuse('its machine does not answer', adviceForAbsentMachine(node.host, view));
+  if (node.machine === null)
+    return refuse('its machine does not answer', adviceForAbsentMachine(node.host, view));
   if (view.rows === null) {
     const reason = 'no leader answers, so its data may be the newest';
     return cannotRejoin(node, 'E_NO_LEADER', reason, adviceToStartFollowers(view, node));
@@ -131,7 +147,10 @@ function whyNodeIsUnfit(view: ClusterView, node: FeNode | BeNode): Refusal[] {
 
   const revert = revertOfChangedFolders(node);
   if (revert !== null) {
-    return refuse('cluster.yaml names other data folders than it has', way`Until it works again, ${revert}.`);
+    return refuse(
+      'cluster.yaml names other data folders than it has',
+      way`Until it works again, ${revert}.`,
+    );
   }
 
   if (isRunningWithLostData(node))
@@ -147,7 +166,9 @@ function whyNodeIsUnfit(view: ClusterView, node: FeNode | BeNode): Refusal[] {
 }
 
 function adviceToStartFollowers(view: ClusterView, brokenNode: FeNode | BeNode): Advice {
-  const unusable = view.frontends.filter(frontend => frontend === brokenNode || isCrashLooping(frontend));
+  const unusable = view.frontends.filter(
+    frontend => frontend === brokenNode || isCrashLooping(frontend),
+  );
   const isOtherStopped = view.frontends.some(
     frontend => frontend !== brokenNode && frontend.state.process === 'stopped',
   );
@@ -171,11 +192,15 @@ export function rejoinNodeRule(view: ClusterView): PlannerDecision | null {
 }
 
 function refuseUnmounted(node: ClusterNode): PlannerDecision | null {
-  const unmountedFolders = dataPathsOf(node).filter(path => node.machine?.unmounted_folders?.includes(path));
+  const unmountedFolders = dataPathsOf(node).filter(path =>
+    node.machine?.unmounted_folders?.includes(path),
+  );
   if (unmountedFolders.length === 0) return null;
 
   const reason = `/etc/fstab has a disk for ${unmountedFolders.join(' and ')}, and it is not mounted`;
-  return refuseIfAnyProblems(cannotRejoin(node, 'E_NOT_MOUNTED', reason, way`${MOUNT_IT}: its data may be intact.`));
+  return refuseIfAnyProblems(
+    cannotRejoin(node, 'E_NOT_MOUNTED', reason, way`${MOUNT_IT}: its data may be intact.`),
+  );
 }
 
 function rejoinWave(
@@ -185,14 +210,18 @@ function rejoinWave(
   gates: readonly SafetyGate[],
 ): PlannerDecision | null {
   const operations = [stopOperation(node), ...whileStopped, restartOperation(node)];
-  return runStepsDecisionOrNull('rejoin a node', [nodeStep(node, 'rejoin', reason, operations, gates)]);
+  return runStepsDecisionOrNull('rejoin a node', [
+    nodeStep(node, 'rejoin', reason, operations, gates),
+  ]);
 }
 
 function rejoinFrontend(view: ClusterView, node: FeNode): PlannerDecision | null {
   const gate: SafetyGate = { kind: 'fit-majority', node: node.key };
   const obstacle = whyGateFails(gate, view);
   if (obstacle !== null) {
-    return refuseIfAnyProblems(cannotRejoin(node, 'E_QUORUM', obstacle, adviceForOtherFrontends(view, node)));
+    return refuseIfAnyProblems(
+      cannotRejoin(node, 'E_QUORUM', obstacle, adviceForOtherFrontends(view, node)),
+    );
   }
 
   const refusal = refuseUnmounted(node) ?? refuseIfAnyProblems(frontendMachineProblems(view, node));
@@ -201,7 +230,9 @@ function rejoinFrontend(view: ClusterView, node: FeNode): PlannerDecision | null
   const { address } = node.host;
   const isEmpty = hasEmptyFolders(node);
   // The list of FEs comes first: the founding FE must never find itself empty and alone.
-  const operations: Operation[] = [{ kind: 'writeState', host: address, peers: peerFrontendsFor(view, address) }];
+  const operations: Operation[] = [
+    { kind: 'writeState', host: address, peers: peerFrontendsFor(view, address) },
+  ];
   if (!isEmpty) operations.push(asideMetadataOperation(node, 'rejoin'));
   if (node.state.data === 'foreign') operations.push(retireOperation(node));
 
@@ -214,14 +245,23 @@ function frontendMachineProblems(view: ClusterView, node: FeNode): Refusal[] {
   if (machine === null) return [];
 
   const [folder] = dataPathsOf(node);
-  const isMountPoint = machine.disks.some(({ path, mount_point }) => path === folder && mount_point === folder);
+  const isMountPoint = machine.disks.some(
+    ({ path, mount_point }) => path === folder && mount_point === folder,
+  );
   if (isMountPoint && !hasEmptyFolders(node)) {
     const advice = way`${byHand('move-data-aside', 'stop the FE, move everything in that folder to another disk')}, and ${RUN_AGAIN}.`;
-    return cannotRejoin(node, 'E_REJOIN', `${folder} is a mount point, which cannot be renamed`, advice);
+    return cannotRejoin(
+      node,
+      'E_REJOIN',
+      `${folder} is a mount point, which cannot be renamed`,
+      advice,
+    );
   }
 
   const obstacle = whyNodeCouldNotStart(view, node);
-  return obstacle === null ? [] : [startProblem(node, 'E_REJOIN', obstacle.message, obstacle.check.advice)];
+  return obstacle === null
+    ? []
+    : [startProblem(node, 'E_REJOIN', obstacle.message, obstacle.check.advice)];
 }
 
 function rejoinBackend(view: ClusterView, node: BeNode): PlannerDecision | null {
@@ -230,14 +270,21 @@ function rejoinBackend(view: ClusterView, node: BeNode): PlannerDecision | null 
 
   const obstacle = whyGateFails({ kind: 'replicas-elsewhere', node: node.key }, view);
   if (obstacle !== null) {
-    return refuseIfAnyProblems(cannotRejoin(node, 'E_ONLY_REPLICA', obstacle, adviceForNeededData(view, node)));
+    return refuseIfAnyProblems(
+      cannotRejoin(node, 'E_ONLY_REPLICA', obstacle, adviceForNeededData(view, node)),
+    );
   }
 
   const diskRefusal = refuseIfAnyProblems(storageDiskProblems(view, node));
   if (diskRefusal !== null) return diskRefusal;
 
   const folders = dataPathsOf(node);
-  const moveAside: Operation = { kind: 'asideStorage', host: node.host.address, service: node.service.name, folders };
+  const moveAside: Operation = {
+    kind: 'asideStorage',
+    host: node.host.address,
+    service: node.service.name,
+    folders,
+  };
   const reason = `its data moves aside, and it copies ${plural(node.row?.tablet_num ?? 0, 'tablet')} from other BEs`;
   return rejoinWave(node, reason, [moveAside], []);
 }
@@ -257,9 +304,11 @@ function adviceForNeededData(view: ClusterView, node: BeNode): Advice {
   if (blacklisted !== undefined) {
     return (
       adviceForUnhealthyMember(view, [blacklisted]) ??
-      limitAdvice(view, way`${blacklisted.key} is on a blacklist. ${RUN_DEPLOY}, and ${RUN_AGAIN}.`, [
-        placeOfNode(blacklisted),
-      ])
+      limitAdvice(
+        view,
+        way`${blacklisted.key} is on a blacklist. ${RUN_DEPLOY}, and ${RUN_AGAIN}.`,
+        [placeOfNode(blacklisted)],
+      )
     );
   }
 
@@ -282,7 +331,9 @@ function storageDiskProblems(view: ClusterView, node: BeNode): Refusal[] {
   const folders = dataPathsOf(node);
   const disksOfFolders = node.machine?.disks.filter(({ path }) => folders.includes(path)) ?? [];
   // Several folders may be on one disk, which counts once.
-  const disksByMountPoint = new Map(disksOfFolders.map(disk => [disk.mount_point ?? disk.path, disk]));
+  const disksByMountPoint = new Map(
+    disksOfFolders.map(disk => [disk.mount_point ?? disk.path, disk]),
+  );
 
   let usableBytes = 0;
   for (const { free_bytes, total_bytes } of disksByMountPoint.values()) {
@@ -329,5 +380,8 @@ export function awaitCopiedTabletsRule(view: ClusterView): PlannerDecision | nul
     ? `${unhealthy.value} tablets are unhealthy`
     : `their state is unknown (${unhealthy.reason})`;
   // An interrupted release change has switched the copying off. The next deploy does so again.
-  return restoreBalancingRule(view) ?? awaitReplicas(view, 'StarRocks has copied the missing replicas', obstacle);
+  return (
+    restoreBalancingRule(view) ??
+    awaitReplicas(view, 'StarRocks has copied the missing replicas', obstacle)
+  );
 }

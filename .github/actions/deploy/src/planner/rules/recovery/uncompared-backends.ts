@@ -1,6 +1,11 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { DEPLOY, way } from '#compiler/base/way-out.ts';
-import { type BeNode, type ClusterView, isComputeNode, isSelectedAndReachable } from '../../world/cluster-view.ts';
+import {
+  type BeNode,
+  type ClusterView,
+  isComputeNode,
+  isSelectedAndReachable,
+} from '../../world/cluster-view.ts';
 import { memberEndpoint } from '../../world/nodes/member-rows.ts';
 import { clusterIdOf } from '../../world/nodes/node-state.ts';
 import { dataPathsOf, declaredEndpoint } from '../../world/nodes/placement.ts';
@@ -33,7 +38,11 @@ export function abandonUncomparedBackendsRule(view: ClusterView): PlannerDecisio
   const drops = rows.map(
     ({ host, heartbeat_port: port, is_compute_node }): Operation => ({
       kind: 'sql',
-      statement: { kind: is_compute_node === true ? 'dropComputeNode' : 'abandonBackend', host, port },
+      statement: {
+        kind: is_compute_node === true ? 'dropComputeNode' : 'abandonBackend',
+        host,
+        port,
+      },
     }),
   );
   const reason = `the data of ${abbreviateList(rows.map(memberEndpoint), 20)} is given up`;
@@ -60,10 +69,14 @@ export function updateRecordOfUncomparedBackendsRule(view: ClusterView): Planner
 function saveRecord(view: ClusterView, endpoints: readonly string[]): PlannerDecision | null {
   const frontendsWithOtherRecord = view.frontends
     .filter(isSelectedAndReachable)
-    .filter(({ machine }) => String(machine?.fe.state.uncompared_backends ?? []) !== String(endpoints));
+    .filter(
+      ({ machine }) => String(machine?.fe.state.uncompared_backends ?? []) !== String(endpoints),
+    );
 
   const reason =
-    endpoints.length === 0 ? 'all have joined again' : `${abbreviateList(endpoints, 20)} may only join without data`;
+    endpoints.length === 0
+      ? 'all have joined again'
+      : `${abbreviateList(endpoints, 20)} may only join without data`;
   const steps = frontendsWithOtherRecord.map(({ host: { address } }) =>
     machineStep(address, 'record', reason, [{ kind: 'writeUncompared', host: address, endpoints }]),
   );
@@ -73,7 +86,8 @@ function saveRecord(view: ClusterView, endpoints: readonly string[]): PlannerDec
 /** Returns the chosen BEs that a recovery may have dropped, and that still have their data or their old membership. */
 const backendsWithUncomparedData = (view: ClusterView): BeNode[] =>
   view.backends.filter(
-    node => mayBeUncompared(view, node) && isSelectedAndReachable(node) && clusterIdOf(node) !== null,
+    node =>
+      mayBeUncompared(view, node) && isSelectedAndReachable(node) && clusterIdOf(node) !== null,
   );
 
 const whyUncompared = (view: ClusterView, node: BeNode): string =>
@@ -84,7 +98,12 @@ const whyUncompared = (view: ClusterView, node: BeNode): string =>
 /** Stops a BE or compute node, and moves everything in its storage folders aside. */
 export const clearStorageOperations = (node: BeNode): Operation[] => [
   ...stopIfPresent(node),
-  { kind: 'asideStorage', host: node.host.address, service: node.service.name, folders: dataPathsOf(node) },
+  {
+    kind: 'asideStorage',
+    host: node.host.address,
+    service: node.service.name,
+    folders: dataPathsOf(node),
+  },
 ];
 
 /** Moves the data of such BEs aside, so that a deploy adds them as new ones. */

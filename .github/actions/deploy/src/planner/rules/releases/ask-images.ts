@@ -18,7 +18,9 @@ export const declaredImageOf = ({ service, machine }: ClusterNode): ImageOnMachi
 /** Whether a new container would have another image than the node has now. That includes a tag that has moved. */
 export function wouldGetOtherImage(node: ClusterNode): boolean {
   const { container } = node;
-  return container?.image !== node.service.image || container.image_id !== declaredImageOf(node).image_id;
+  return (
+    container?.image !== node.service.image || container.image_id !== declaredImageOf(node).image_id
+  );
 }
 
 export const isUnasked = ({ machine }: ClusterNode, image: ImageOnMachine): boolean =>
@@ -33,8 +35,13 @@ const askRelease = (node: ClusterNode, image: string, expected_release: string):
 });
 
 /** Returns the question to the declared image; [] if its release is known. */
-export const questionToDeclaredImage = ({ desired }: ClusterView, node: ClusterNode): AskRelease[] =>
-  isUnasked(node, declaredImageOf(node)) ? [askRelease(node, node.service.image, desired.version)] : [];
+export const questionToDeclaredImage = (
+  { desired }: ClusterView,
+  node: ClusterNode,
+): AskRelease[] =>
+  isUnasked(node, declaredImageOf(node))
+    ? [askRelease(node, node.service.image, desired.version)]
+    : [];
 
 function questionToContainerImage({ desired }: ClusterView, node: ClusterNode): AskRelease[] {
   const { container } = node;
@@ -58,7 +65,13 @@ export function questionsBeforeImageChange(
 
   const questions = [
     ...changing.flatMap(node => questionToDeclaredImage(view, node)),
-    ...[...changing, ...nodes.filter(node => !isAnswering(node))].flatMap(node => questionToContainerImage(view, node)),
+    ...[...changing, ...nodes.filter(node => !isAnswering(node))].flatMap(node =>
+      questionToContainerImage(view, node),
+    ),
   ];
-  return [...new Map(questions.map(question => [`${question.host} ${question.image}`, question])).values()];
+  return [
+    ...new Map(
+      questions.map(question => [`${question.host} ${question.image}`, question]),
+    ).values(),
+  ];
 }

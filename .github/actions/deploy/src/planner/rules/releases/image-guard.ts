@@ -48,10 +48,19 @@ export const guardImagesRule: Rule = view => {
   if (!needsGuard(view)) return null;
 
   const frontends = view.frontends.filter(isSelectedAndReachable);
-  const silentFrontends = frontends.filter(node => isServing(node) && liveSettingOf(view, node) === undefined);
-  const ownSetting = savedGuard(view)?.own_setting ?? view.world.leader_writes_images_by_fe?.[view.rows?.leader ?? ''];
+  const silentFrontends = frontends.filter(
+    node => isServing(node) && liveSettingOf(view, node) === undefined,
+  );
+  const ownSetting =
+    savedGuard(view)?.own_setting ??
+    view.world.leader_writes_images_by_fe?.[view.rows?.leader ?? ''];
   if (silentFrontends.length > 0 || ownSetting === undefined)
-    return waitUntil(view, 'query', 'the FEs report which of them may write metadata images', silentFrontends);
+    return waitUntil(
+      view,
+      'query',
+      'the FEs report which of them may write metadata images',
+      silentFrontends,
+    );
 
   // Save what is known of a newer writer now. The guard hides its traces, and a newer leader may not lead for long.
   const [stranded] = view.frontends.flatMap(node => findStrandedFrontend(view, node) ?? []);
@@ -64,7 +73,12 @@ export const guardImagesRule: Rule = view => {
   const steps = unguarded.map(node => saveGuardStep(node, guard));
   return (
     runStepsDecisionOrNull('save the setting for metadata images', steps) ??
-    setImageWriter(view, 'confine', true, 'an older FE may be unable to load the image of a newer one')
+    setImageWriter(
+      view,
+      'confine',
+      true,
+      'an older FE may be unable to load the image of a newer one',
+    )
   );
 };
 
@@ -78,7 +92,8 @@ function saveGuardStep(node: FeNode, guard: ImageGuard): Step {
 
 /** The start script of an earlier version of this program would ignore the guard if the FE restarted. */
 function refreshStartScript({ host, machine, container }: FeNode): Operation[] {
-  if (machine === null || container === null || !staleFiles(host, machine).includes(START_SCRIPT)) return [];
+  if (machine === null || container === null || !staleFiles(host, machine).includes(START_SCRIPT))
+    return [];
 
   return [
     ...(machine.staged_digests.includes(host.digest) ? [] : [uploadFilesOperation(host)]),
@@ -95,7 +110,9 @@ function setImageWriter(
 ): PlannerDecision | null {
   if (view.frontends.every(node => liveSettingOf(view, node) !== !only_leader)) return null;
 
-  const step = machineStep(null, action, reason, [{ kind: 'sql', statement: { kind: 'setImageWriter', only_leader } }]);
+  const step = machineStep(null, action, reason, [
+    { kind: 'sql', statement: { kind: 'setImageWriter', only_leader } },
+  ]);
   return runStepsDecisionOrNull('choose the FE that writes metadata images', [step]);
 }
 
@@ -105,17 +122,34 @@ export const endImageGuardRule: Rule = view => {
   if (guard === undefined) return null;
 
   // An unseen FE may have got another release in the moment at which its machine was cut off.
-  const hasUnseenMember = allFrontends(view).some(node => node.row !== null && node.machine === null);
-  if (pendingVersionChange(view) !== null || view.frontends.some(readsNewerJournal) || hasUnseenMember) return null;
+  const hasUnseenMember = allFrontends(view).some(
+    node => node.row !== null && node.machine === null,
+  );
+  if (
+    pendingVersionChange(view) !== null ||
+    view.frontends.some(readsNewerJournal) ||
+    hasUnseenMember
+  )
+    return null;
 
-  const restoring = setImageWriter(view, 'unconfine', guard.own_setting, 'all FEs run the same release');
+  const restoring = setImageWriter(
+    view,
+    'unconfine',
+    guard.own_setting,
+    'all FEs run the same release',
+  );
   if (restoring !== null) return restoring;
 
-  const hasSettingBack = (node: FeNode) => liveSettingOf(view, node) !== undefined || !isContainerRunning(node);
+  const hasSettingBack = (node: FeNode) =>
+    liveSettingOf(view, node) !== undefined || !isContainerRunning(node);
   const steps = view.frontends
-    .filter(node => isSelectedAndReachable(node) && guardOf(node) !== undefined && hasSettingBack(node))
+    .filter(
+      node => isSelectedAndReachable(node) && guardOf(node) !== undefined && hasSettingBack(node),
+    )
     .map(node =>
-      nodeStep(node, 'guard', 'it is restored', [{ kind: 'writeImageGuard', host: node.host.address, guard: null }]),
+      nodeStep(node, 'guard', 'it is restored', [
+        { kind: 'writeImageGuard', host: node.host.address, guard: null },
+      ]),
     );
   return runStepsDecisionOrNull('forget the saved setting for metadata images', steps);
 };

@@ -28,7 +28,12 @@ import { releaseAt } from '../../world/releases/running-release.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { refuseIfAnyProblems, runStepsDecisionOrNull } from '../rule.ts';
 import { machineStep, pullImageOperation } from '../step-builders.ts';
-import { declaredImageOf, isUnasked, questionToDeclaredImage, wouldGetOtherImage } from './ask-images.ts';
+import {
+  declaredImageOf,
+  isUnasked,
+  questionToDeclaredImage,
+  wouldGetOtherImage,
+} from './ask-images.ts';
 
 /*
  * All other rules take the declared image for the declared release. This file refuses a run for which that is not true.
@@ -49,10 +54,13 @@ export function imageProblems(view: ClusterView): Refusal[] {
     const deployed = disagreementOfContainer(view, node);
     if (deployed !== null) return mayStayAhead(view, deployed) ? [] : deployed;
 
-    return runsDeclaredContainer(node) || !node.isSelectedForRun ? [] : (disagreementOfNewImage(view, node) ?? []);
+    return runsDeclaredContainer(node) || !node.isSelectedForRun
+      ? []
+      : (disagreementOfNewImage(view, node) ?? []);
   });
 
-  const problems = disagreements.length > 0 ? problemsOf(view, disagreements) : unknownReleaseProblems(view);
+  const problems =
+    disagreements.length > 0 ? problemsOf(view, disagreements) : unknownReleaseProblems(view);
   // A lost majority must be recovered first, whatever the release.
   return problems.length === 0 || isMajorityLost(view) ? [] : problems;
 }
@@ -63,7 +71,10 @@ function unknownReleaseProblems(view: ClusterView): Refusal[] {
   if (node?.container == null) return [];
 
   const message = `${node.key} is to get another image, but neither its image ${node.container.image} nor that tag tells its release.`;
-  const retag = byHand('other', 'push the image that it has under a tag that begins with its release');
+  const retag = byHand(
+    'other',
+    'push the image that it has under a tag that begins with its release',
+  );
   const advice = way`${retag}, ${setImage(node.service.kind, 'that tag')}, write that release as ${yamlKey('starrocks.version')}, and ${DEPLOY} that first.`;
   return [planProblem('E_VERSION_IMAGE', node.host.address, message, advice)];
 }
@@ -74,7 +85,10 @@ function leavesUnknownRelease(node: ClusterNode): boolean {
 
   const newImageId = declaredImageOf(node).image_id;
   return (
-    node.isSelectedForRun && !runsDeclaredContainer(node) && newImageId !== null && newImageId !== container.image_id
+    node.isSelectedForRun &&
+    !runsDeclaredContainer(node) &&
+    newImageId !== null &&
+    newImageId !== container.image_id
   );
 }
 
@@ -86,13 +100,16 @@ function disagreementOfContainer(view: ClusterView, node: ClusterNode): Disagree
   // which it lacks after a start without a leader. After another run's restart, a name by StarRocks says more than the row.
   const start = view.progress.started_nodes[node.key];
   const isRowFresh =
-    isServing(node) && (start === undefined ? !isTaggedByStarRocks(container.image) : start.start_time !== null);
+    isServing(node) &&
+    (start === undefined ? !isTaggedByStarRocks(container.image) : start.start_time !== null);
   const release =
     releaseAnsweredBy(machine, container) ??
     (isRowFresh ? observedReleases(node).reported : null) ??
     (isUnasked(node, container) ? null : releaseInImage(machine, container));
 
-  return release === null || release === view.desired.version ? null : { node, release, isDeployed: true };
+  return release === null || release === view.desired.version
+    ? null
+    : { node, release, isDeployed: true };
 }
 
 function disagreementOfNewImage(view: ClusterView, node: ClusterNode): Disagreement | null {
@@ -110,10 +127,13 @@ function disagreementOfNewImage(view: ClusterView, node: ClusterNode): Disagreem
 function mayStayAhead(view: ClusterView, { node, release }: Disagreement): boolean {
   const comparedToDeclared = (other: string | null) =>
     compareReleases(other ?? view.desired.version, view.desired.version);
-  if (node.service.kind !== 'fe' || comparedToDeclared(release) <= 0 || wouldGetOtherImage(node)) return false;
+  if (node.service.kind !== 'fe' || comparedToDeclared(release) <= 0 || wouldGetOtherImage(node))
+    return false;
 
   const backendOrders = view.backends.map(backend => comparedToDeclared(releaseAt(backend)));
-  const hasCaughtUpInThisRun = view.backends.some(({ key }) => view.progress.redefined_nodes?.includes(key));
+  const hasCaughtUpInThisRun = view.backends.some(({ key }) =>
+    view.progress.redefined_nodes?.includes(key),
+  );
   return !backendOrders.includes(1) && (backendOrders.includes(-1) || hasCaughtUpInThisRun);
 }
 
@@ -132,13 +152,21 @@ function problemsOf(view: ClusterView, disagreements: readonly Disagreement[]): 
         ? `The image ${image} ${place} does not tell its release, and neither does its tag`
         : `The image ${image} ${place} ${isDeployed ? 'runs' : 'brings'} StarRocks ${release}`;
     const message = `${fact}, but \`starrocks.version\` is ${view.desired.version}.`;
-    return planProblem('E_VERSION_IMAGE', hosts.size === 1 ? node.host.address : null, message, adviceFor(view, first));
+    return planProblem(
+      'E_VERSION_IMAGE',
+      hosts.size === 1 ? node.host.address : null,
+      message,
+      adviceFor(view, first),
+    );
   });
 }
 
 function setImage(kind: 'fe' | 'be', what: string, value?: string): RemedyPhrase {
   const key = `images.${kind}`;
-  return worded({ edit: 'set', key, ...(value !== undefined && { value }) }, `set \`${key}\` to ${what}`);
+  return worded(
+    { edit: 'set', key, ...(value !== undefined && { value }) },
+    `set \`${key}\` to ${what}`,
+  );
 }
 
 function adviceFor(view: ClusterView, { node, release }: Disagreement): Advice {
@@ -165,7 +193,9 @@ function adviceToCatchUp(view: ClusterView, node: ClusterNode, release: string):
   const frontend = view.frontends.find(({ container }) => container !== null);
   const frontendRelease = frontend === undefined ? null : releaseAt(frontend);
   const isBehind =
-    node.service.kind === 'be' && frontendRelease !== null && compareReleases(release, frontendRelease) < 0;
+    node.service.kind === 'be' &&
+    frontendRelease !== null &&
+    compareReleases(release, frontendRelease) < 0;
   if (!isBehind || releaseAt(node) !== release || frontend?.container == null) return null;
   if (directVersionChangeObstacle('be', release, frontendRelease) === null) return null;
 
@@ -202,7 +232,10 @@ export function withCheckedImages(view: ClusterView, decision: PlannerDecision):
   const [firstQuestion] = changing.flatMap(node => askingStep(view, node) ?? []);
   return (
     refuseIfAnyProblems(problemsOf(view, disagreements)) ??
-    runStepsDecisionOrNull('ask an image for its release', firstQuestion === undefined ? [] : [firstQuestion]) ??
+    runStepsDecisionOrNull(
+      'ask an image for its release',
+      firstQuestion === undefined ? [] : [firstQuestion],
+    ) ??
     decision
   );
 }
@@ -213,7 +246,10 @@ function askingStep(view: ClusterView, node: ClusterNode): Step | null {
   if (questions.length === 0) return null;
 
   const reason = `the release of ${service.image} is unknown`;
-  return machineStep(host.address, 'prepare', reason, [pullImageOperation(host, service.image), ...questions]);
+  return machineStep(host.address, 'prepare', reason, [
+    pullImageOperation(host, service.image),
+    ...questions,
+  ]);
 }
 
 /** Warns of each tag that names another release than the declared one, while nobody has asked the image itself. */
@@ -222,7 +258,8 @@ export function doubtfulTagWarnings(view: ClusterView): string[] {
   const warnings = [...view.frontends, ...view.backends].flatMap(node => {
     const image = declaredImageOf(node);
     const claimed = releaseClaimedByTag(image.image);
-    const isDoubtful = claimed !== null && claimed !== version && wouldGetOtherImage(node) && isUnasked(node, image);
+    const isDoubtful =
+      claimed !== null && claimed !== version && wouldGetOtherImage(node) && isUnasked(node, image);
     return isDoubtful
       ? `${image.image} is tagged ${claimed}, but \`starrocks.version\` is ${version}. The deploy asks the image before any node stops, and is refused unless it brings ${version}.`
       : [];

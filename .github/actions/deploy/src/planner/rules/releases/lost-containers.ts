@@ -9,7 +9,10 @@ import {
   isFrontend,
   isSelectedAndReachable,
 } from '../../world/cluster-view.ts';
-import { earlierDefinitionOf, type InstalledDefinition } from '../../world/machines/installed-definition.ts';
+import {
+  earlierDefinitionOf,
+  type InstalledDefinition,
+} from '../../world/machines/installed-definition.ts';
 import { formerAddress } from '../../world/machines/moved-machines.ts';
 import { DIAGNOSE } from '../../world/nodes/node-advice.ts';
 import { isCrashLooping, isDown } from '../../world/nodes/node-state.ts';
@@ -18,7 +21,12 @@ import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { startProblem } from '../../world/refusal.ts';
 import { findStrandedFrontend, setRelease } from '../../world/releases/metadata-writer.ts';
-import { asFailingPostponedChange, type PlannerDecision, type PostponedChange, type Step } from '../../world/step.ts';
+import {
+  asFailingPostponedChange,
+  type PlannerDecision,
+  type PostponedChange,
+  type Step,
+} from '../../world/step.ts';
 import { IGNORE_WINDOW } from '../restarts/restart-window.ts';
 import {
   postponeChanges,
@@ -38,7 +46,8 @@ import { waitingVersionChange } from './release-turns.ts';
 type Node = FeNode | BeNode;
 
 /** Returns the release that all nodes run until the window opens; null unless a release change waits for that. */
-const releaseUntilWindow = (view: ClusterView): string | null => waitingVersionChange(view)?.fromRelease ?? null;
+const releaseUntilWindow = (view: ClusterView): string | null =>
+  waitingVersionChange(view)?.fromRelease ?? null;
 
 const nodesWithoutContainer = (view: ClusterView): Node[] =>
   [...view.frontends, ...view.backends].filter(
@@ -55,10 +64,16 @@ export const recreateLostContainersRule: Rule = view => recreateContainers(view,
 export const recreateLostFollowersRule: Rule = view => {
   if (view.rows !== null) return null;
 
-  return recreateContainers(view, node => isFrontend(node) && votesByMetadata(node) && formerAddress(node) === null);
+  return recreateContainers(
+    view,
+    node => isFrontend(node) && votesByMetadata(node) && formerAddress(node) === null,
+  );
 };
 
-function recreateContainers(view: ClusterView, isDue: (node: Node) => boolean): PlannerDecision | null {
+function recreateContainers(
+  view: ClusterView,
+  isDue: (node: Node) => boolean,
+): PlannerDecision | null {
   const release = releaseUntilWindow(view);
   if (release === null) return null;
 
@@ -80,7 +95,9 @@ function recreateContainers(view: ClusterView, isDue: (node: Node) => boolean): 
  */
 const mountsOnlyDeclaredData = (node: Node, { dataMounts }: InstalledDefinition): boolean =>
   dataMounts.every(({ source, target }) =>
-    dataFoldersOf(node.service).some(folder => folder.container === target && folder.host === source),
+    dataFoldersOf(node.service).some(
+      folder => folder.container === target && folder.host === source,
+    ),
   );
 
 /** Whether the node is a member that lacks nothing but its container. */
@@ -88,17 +105,26 @@ function canStartAsBefore(view: ClusterView, node: Node): boolean {
   if (view.rows !== null && node.row === null) return false;
   if (!isFrontend(node)) return isComputeNode(node) || node.state.data === 'current';
 
-  return node.state.data === 'current' && !frontendRoleDiffers(node) && findStrandedFrontend(view, node) === null;
+  return (
+    node.state.data === 'current' &&
+    !frontendRoleDiffers(node) &&
+    findStrandedFrontend(view, node) === null
+  );
 }
 
 /** The step has the action of the same repair in an open window, so that one approval covers both. */
 function recreateStep(node: Node, { image, digest }: InstalledDefinition, release: string): Step {
   const place = { host: node.host.address, service: node.service.name };
-  return nodeStep(node, isFrontend(node) ? 'start' : 'add', `its container is missing; it keeps release ${release}`, [
-    pullImageOperation(node.host, image),
-    { kind: 'recreate', ...place, image, digest },
-    { kind: 'restart', ...place, expected_digest: digest },
-  ]);
+  return nodeStep(
+    node,
+    isFrontend(node) ? 'start' : 'add',
+    `its container is missing; it keeps release ${release}`,
+    [
+      pullImageOperation(node.host, image),
+      { kind: 'recreate', ...place, image, digest },
+      { kind: 'restart', ...place, expected_digest: digest },
+    ],
+  );
 }
 
 /**
@@ -119,7 +145,10 @@ export const refuseLeaderlessReleaseRule: Rule = view => {
   if (release === null || view.rows !== null) return null;
 
   const stuck = view.frontends.filter(
-    node => votesByMetadata(node) && isSelectedAndReachable(node) && (node.container === null || isCrashLooping(node)),
+    node =>
+      votesByMetadata(node) &&
+      isSelectedAndReachable(node) &&
+      (node.container === null || isCrashLooping(node)),
   );
   const [node] = stuck;
   if (node === undefined || canElectLeaderWithout(view, stuck)) return null;
@@ -139,5 +168,8 @@ function impossibleRepair({ desired }: ClusterView, node: Node, release: string)
   const detail = [
     `A repair with ${release} needs the node's data, and its earlier Compose file with the same data folders and an image tag of ${release}.`,
   ];
-  return asFailingPostponedChange({ ...startProblem(node, 'E_NO_CONTAINER', message, advice), detail });
+  return asFailingPostponedChange({
+    ...startProblem(node, 'E_NO_CONTAINER', message, advice),
+    detail,
+  });
 }

@@ -7,7 +7,11 @@ import { machineStep } from '../step-builders.ts';
 import { waitUntil } from '../wait-limit.ts';
 
 /** Asks the leader for a new image of the metadata; null if this run has asked in this phase already. */
-export function askForImage(view: ClusterView, phase: MetadataCheckpointPhase, reason: string): PlannerDecision | null {
+export function askForImage(
+  view: ClusterView,
+  phase: MetadataCheckpointPhase,
+  reason: string,
+): PlannerDecision | null {
   if (view.progress.images_before_checkpoint?.[phase] !== undefined) return null;
 
   const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'createImage', phase } }];

@@ -16,7 +16,10 @@ export function mustStillReadNewerJournal(view: ClusterView): boolean {
   const frontends = view.frontends.filter(readsNewerJournal);
   if (frontends.length === 0) return false;
 
-  return pendingVersionChange(view) !== null || frontendsWithoutNewImage(view, frontends, 'after').length > 0;
+  return (
+    pendingVersionChange(view) !== null ||
+    frontendsWithoutNewImage(view, frontends, 'after').length > 0
+  );
 }
 
 /** Returns the settings that the leader runs with, except for the skipping that an earlier rollback has left on. */
@@ -29,22 +32,33 @@ export function ownSettingsOfLeader(view: ClusterView): SettingsOverriddenForUpg
 
 /** Ends the skipping once the image is there, if an earlier run has restored the other settings without one. */
 export const stopReadingNewerJournalRule: Rule = view => {
-  const frontends = view.frontends.filter(node => readsNewerJournal(node) && isSelectedAndReachable(node));
+  const frontends = view.frontends.filter(
+    node => readsNewerJournal(node) && isSelectedAndReachable(node),
+  );
   const switches = ownSettingsOfLeader(view);
-  if (frontends.length === 0 || switches === undefined || mustStillReadNewerJournal(view)) return null;
+  if (frontends.length === 0 || switches === undefined || mustStillReadNewerJournal(view))
+    return null;
 
   const reason = 'an image has replaced the journal entries of the newer release';
   const title = 'stop skipping unknown journal entries';
 
   const reportedSettings = Object.values(view.world.upgrade_overrides_by_fe);
-  if (reportedSettings.some(settings => settings.metadata_ignore_unknown_operation_type === 'true')) {
+  if (
+    reportedSettings.some(settings => settings.metadata_ignore_unknown_operation_type === 'true')
+  ) {
     const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'setSwitches', switches } }];
     return runStepsDecisionOrNull(title, [machineStep(null, 'resume', reason, operations)]);
   }
 
-  const emptyRecord = { switches: null, unhealthy_tablets_before: null, reads_newer_journal: false };
+  const emptyRecord = {
+    switches: null,
+    unhealthy_tablets_before: null,
+    reads_newer_journal: false,
+  };
   const steps = frontends.map(node =>
-    nodeStep(node, 'note', reason, [{ kind: 'writeSwitches', host: node.host.address, ...emptyRecord }]),
+    nodeStep(node, 'note', reason, [
+      { kind: 'writeSwitches', host: node.host.address, ...emptyRecord },
+    ]),
   );
   return runStepsDecisionOrNull(title, steps);
 };

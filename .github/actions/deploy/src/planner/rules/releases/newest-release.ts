@@ -13,16 +13,24 @@ import { isNewerThanDeclared, pendingVersionChange } from './release-turns.ts';
  */
 export const saveNewestReleaseRule: Rule = view => {
   const release = newestReleaseEverRun(view);
-  if (release === null || !isNewerThanDeclared(view, release) || pendingVersionChange(view) !== null) return null;
+  if (
+    release === null ||
+    !isNewerThanDeclared(view, release) ||
+    pendingVersionChange(view) !== null
+  )
+    return null;
 
   const hasRecord = ({ machine }: FeNode) => {
     const recorded = machine?.fe.newest_release_run;
     return recorded !== undefined && isAtLeast(recorded, release);
   };
-  const usesDeclaredFolder = (node: FeNode) => pendingDataMoves(node.service, node.machine).length === 0;
+  const usesDeclaredFolder = (node: FeNode) =>
+    pendingDataMoves(node.service, node.machine).length === 0;
 
   const steps = view.frontends
-    .filter(node => isSelectedAndReachable(node) && isServing(node) && node.state.data === 'current')
+    .filter(
+      node => isSelectedAndReachable(node) && isServing(node) && node.state.data === 'current',
+    )
     .filter(node => usesDeclaredFolder(node) && !hasRecord(node))
     .map(node =>
       nodeStep(node, 'memo', `the cluster has run ${release}`, [

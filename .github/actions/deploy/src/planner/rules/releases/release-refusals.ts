@@ -15,7 +15,12 @@ import {
 } from '#compiler/base/way-out.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, isOverruled } from '#compiler/releases/upgrade-path.ts';
-import { type ClusterNode, type ClusterView, type FeNode, frontendRoleDiffers } from '../../world/cluster-view.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  frontendRoleDiffers,
+} from '../../world/cluster-view.ts';
 import { foldersMovedByHand, pendingDataMoves } from '../../world/disks/data-moves.ts';
 import { adviceForAbsentMachine } from '../../world/nodes/node-advice.ts';
 import {
@@ -61,7 +66,11 @@ export function versionProblems(view: ClusterView): Refusal[] {
   if (waitingVersionChange(view) !== null)
     return [...pathProblems(view), ...otherChangeProblems(view, change, ['role', 'move'])];
 
-  return [...pathProblems(view), ...coverageProblems(view, change), ...otherChangeProblems(view, change)];
+  return [
+    ...pathProblems(view),
+    ...coverageProblems(view, change),
+    ...otherChangeProblems(view, change),
+  ];
 }
 
 const coverageProblems = (view: ClusterView, change: VersionChange): Refusal[] => [
@@ -77,7 +86,10 @@ export const postponeUncoveredReleaseChangeRule: Rule = view => {
 };
 
 /** Refuses a downgrade of the FEs while a BE needs an upgrade, because the two directions have opposite orders. */
-function mixedReleasesProblem(view: ClusterView, { direction, fromRelease }: VersionChange): Refusal | null {
+function mixedReleasesProblem(
+  view: ClusterView,
+  { direction, fromRelease }: VersionChange,
+): Refusal | null {
   const { version } = view.desired;
   const olderBackend = nodesOfOtherRelease(view, view.backends).find(
     node => !isNewerThanDeclared(view, releaseAt(node) ?? version),
@@ -92,7 +104,10 @@ function mixedReleasesProblem(view: ClusterView, { direction, fromRelease }: Ver
   );
 }
 
-function partialRunProblems({ request, desired }: ClusterView, { fromRelease }: VersionChange): Refusal[] {
+function partialRunProblems(
+  { request, desired }: ClusterView,
+  { fromRelease }: VersionChange,
+): Refusal[] {
   const coversWholeCluster = request.hosts === null && request.service === null;
   if (coversWholeCluster) return [];
 
@@ -119,10 +134,13 @@ function otherChangeProblems(
   change: VersionChange,
   kinds?: readonly OtherChange['kind'][],
 ): Refusal[] {
-  const otherChanges = otherPendingChanges(view).filter(({ kind }) => kinds?.includes(kind) ?? true);
+  const otherChanges = otherPendingChanges(view).filter(
+    ({ kind }) => kinds?.includes(kind) ?? true,
+  );
 
   // One order for all: a person who follows two opposite hints deploys neither change.
-  const isReleaseFirst = runsDeclaredRelease(view) || otherChanges.every(({ kind }) => kind === 'role');
+  const isReleaseFirst =
+    runsDeclaredRelease(view) || otherChanges.every(({ kind }) => kind === 'role');
 
   return otherChanges.map(otherChange =>
     planProblem(
@@ -136,7 +154,9 @@ function otherChangeProblems(
 
 /** A refused deploy starts nothing, although clients may need these nodes while a machine is away. null if all run. */
 function adviceForNodesLeftStopped(view: ClusterView): Advice | null {
-  const stoppedNodes = [...view.frontends, ...view.backends].filter(node => node.state.process === 'stopped');
+  const stoppedNodes = [...view.frontends, ...view.backends].filter(
+    node => node.state.process === 'stopped',
+  );
   if (stoppedNodes.length === 0) return null;
 
   const addresses = new Set(stoppedNodes.map(({ host }) => host.address));
@@ -170,7 +190,8 @@ function keepRole({ row }: ClusterNode): RemedyPhrase {
   return phrase`write ${yamlLine('fe', isObserver ? 'observer' : 'follower')} at that host for now`;
 }
 
-const stayOn = (release: string): Advice => way`To stay on ${seriesOf(release)}, ${setRelease(release)} again.`;
+const stayOn = (release: string): Advice =>
+  way`To stay on ${seriesOf(release)}, ${setRelease(release)} again.`;
 
 /** Returns how an upgrade is rolled back that has left the cluster without a leader; null in any other cluster. */
 function adviceToRollBackWithoutLeader(view: ClusterView): Advice | null {
@@ -192,7 +213,8 @@ function adviceToRollBackWithoutLeader(view: ClusterView): Advice | null {
   return way`If the FE on ${hosts} has never worked with the new release, ${restoreCopy}. Then ${DEPLOY}, and accept that older copy.`;
 }
 
-const hasNeverJoined = (node: FeNode): boolean => isFrontendWithoutMetadata(node) && awaitsFirstHeartbeat(node);
+const hasNeverJoined = (node: FeNode): boolean =>
+  isFrontendWithoutMetadata(node) && awaitsFirstHeartbeat(node);
 
 /** A reason why a running release cannot change to the declared one. */
 interface PathObstacle {
@@ -230,13 +252,23 @@ function pathProblems(view: ClusterView): Refusal[] {
 }
 
 /** Returns an obstacle for each release of these nodes that StarRocks cannot change to the declared one in one step. */
-function directChangeObstacles(view: ClusterView, kind: 'fe' | 'be', nodes: readonly ClusterNode[]): PathObstacle[] {
+function directChangeObstacles(
+  view: ClusterView,
+  kind: 'fe' | 'be',
+  nodes: readonly ClusterNode[],
+): PathObstacle[] {
   return otherReleasesOf(view, nodes).flatMap(fromRelease => {
     const obstacle = directVersionChangeObstacle(kind, fromRelease, view.desired.version);
     if (obstacle === null || isOverruled(obstacle, view.desired.accept_warnings)) return [];
 
     const rollBack = kind === 'fe' ? adviceToRollBackWithoutLeader(view) : null;
-    return [{ fromRelease, why: obstacle.why, advice: anyOf(rollBack, obstacle.advice, stayOn(fromRelease)) }];
+    return [
+      {
+        fromRelease,
+        why: obstacle.why,
+        advice: anyOf(rollBack, obstacle.advice, stayOn(fromRelease)),
+      },
+    ];
   });
 }
 
@@ -246,14 +278,21 @@ function newerMetadataObstacles(view: ClusterView): PathObstacle[] {
   if (unloadable === null) return [];
 
   const { writer, why, obstacle } = unloadable;
-  return [{ fromRelease: writer, why, advice: anyOf(adviceToFinishUpgrade(writer), obstacle.advice) }];
+  return [
+    { fromRelease: writer, why, advice: anyOf(adviceToFinishUpgrade(writer), obstacle.advice) },
+  ];
 }
 
 /** Returns an obstacle to the rollback of these FEs that comes from a release which the cluster ran before. */
 function earlierReleaseObstacles(view: ClusterView, frontends: readonly FeNode[]): PathObstacle[] {
   const fromRelease = otherReleasesOf(view, frontends).at(-1);
   const newestRelease = newestReleaseEverRun(view);
-  if (fromRelease === undefined || newestRelease === null || !isNewerThanDeclared(view, fromRelease)) return [];
+  if (
+    fromRelease === undefined ||
+    newestRelease === null ||
+    !isNewerThanDeclared(view, fromRelease)
+  )
+    return [];
 
   const obstacle = obstacleToLoading(view, newestRelease, view.desired.version);
   if (obstacle === null) return [];
@@ -312,18 +351,27 @@ interface OtherChange {
  * change that has begun, which could not end otherwise.
  */
 function otherPendingChanges(view: ClusterView): OtherChange[] {
-  const changes = (kind: OtherChange['kind'], nodes: readonly ClusterNode[]) => nodes.map(node => ({ node, kind }));
+  const changes = (kind: OtherChange['kind'], nodes: readonly ClusterNode[]) =>
+    nodes.map(node => ({ node, kind }));
   if (view.rows === null) return changes('removal', view.leavingBackends.filter(isAnswering));
 
   const declaredNodes = [...view.frontends, ...view.backends];
-  const leavingMembers = [...view.leavingFrontends, ...view.leavingBackends].filter(node => node.row !== null);
-  const mayJoin = leavingMembers.some(isDownOrDead) || runsDeclaredRelease(view) || view.rows.backends.length === 0;
+  const leavingMembers = [...view.leavingFrontends, ...view.leavingBackends].filter(
+    node => node.row !== null,
+  );
+  const mayJoin =
+    leavingMembers.some(isDownOrDead) ||
+    runsDeclaredRelease(view) ||
+    view.rows.backends.length === 0;
 
-  const added = mayJoin ? [] : declaredNodes.filter(node => node.row === null && node.container === null);
+  const added = mayJoin
+    ? []
+    : declaredNodes.filter(node => node.row === null && node.container === null);
   const removed = leavingMembers.filter(node => !isDownOrDead(node));
   const changingRole = view.frontends.filter(frontendRoleDiffers);
   const movingData = declaredNodes.filter(
-    node => pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
+    node =>
+      pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
   );
 
   return [

@@ -31,12 +31,16 @@ export function nodeNeedsVersionChange(view: ClusterView, node: ClusterNode): bo
   return release !== null && release !== view.desired.version;
 }
 
-export const nodesOfOtherRelease = <N extends ClusterNode>(view: ClusterView, nodes: readonly N[]): N[] =>
-  nodes.filter(node => nodeNeedsVersionChange(view, node));
+export const nodesOfOtherRelease = <N extends ClusterNode>(
+  view: ClusterView,
+  nodes: readonly N[],
+): N[] => nodes.filter(node => nodeNeedsVersionChange(view, node));
 
 /** Returns the releases other than the declared one that these nodes run, the oldest first. */
 export function otherReleasesOf(view: ClusterView, nodes: readonly ClusterNode[]): string[] {
-  const releases = nodesOfOtherRelease(view, nodes).map(node => releaseAt(node) ?? view.desired.version);
+  const releases = nodesOfOtherRelease(view, nodes).map(
+    node => releaseAt(node) ?? view.desired.version,
+  );
   return [...new Set(releases)].sort(compareReleases);
 }
 
@@ -52,9 +56,12 @@ export const pendingVersionChange = memoize((view: ClusterView): VersionChange |
 
   // BEs that an interrupted upgrade left newer than declared are a downgrade only if no other node is older.
   const newestOfFrontends = otherReleasesOf(view, view.frontends).at(-1);
-  const isDowngrade = isNewerThanDeclared(view, oldest) || isNewerThanDeclared(view, newestOfFrontends);
+  const isDowngrade =
+    isNewerThanDeclared(view, oldest) || isNewerThanDeclared(view, newestOfFrontends);
 
-  return isDowngrade ? { direction: 'downgrade', fromRelease: newest } : { direction: 'upgrade', fromRelease: oldest };
+  return isDowngrade
+    ? { direction: 'downgrade', fromRelease: newest }
+    : { direction: 'upgrade', fromRelease: oldest };
 });
 
 /** Returns the forbidden outage of the first node that needs the declared release; null if none would cause one. */
@@ -91,7 +98,8 @@ type Turn =
    */
   | 'wait';
 
-export const turnOf = (view: ClusterView, node: ClusterNode): Turn => turnsByKey(view).get(node.key) ?? 'declared';
+export const turnOf = (view: ClusterView, node: ClusterNode): Turn =>
+  turnsByKey(view).get(node.key) ?? 'declared';
 
 const turnsByKey = memoize((view: ClusterView): ReadonlyMap<string, Turn> => {
   const change = pendingVersionChange(view);
@@ -107,7 +115,8 @@ const turnsByKey = memoize((view: ClusterView): ReadonlyMap<string, Turn> => {
 
     if (node.container === null && (!mayChange || lacksSetting)) return 'wait';
     if (!nodeNeedsVersionChange(view, node)) return 'declared';
-    if (!mayChange) return isFrontend(node) && wouldFailInOldContainer(view, node) ? 'wait' : 'keep-old';
+    if (!mayChange)
+      return isFrontend(node) && wouldFailInOldContainer(view, node) ? 'wait' : 'keep-old';
     return isFrontend(node) && rollsBackByRejoining(view, node) ? 'rejoin' : 'change';
   };
 
@@ -119,14 +128,20 @@ const wouldFailInOldContainer = (view: ClusterView, node: FeNode): boolean =>
   view.rows !== null && isDown(node) && findStrandedFrontend(view, node) !== null;
 
 /** Tells for FEs and for BEs whether they may get the declared release now. */
-function dueKinds(view: ClusterView, { direction }: VersionChange): Readonly<Record<'fe' | 'be', boolean>> {
+function dueKinds(
+  view: ClusterView,
+  { direction }: VersionChange,
+): Readonly<Record<'fe' | 'be', boolean>> {
   if (isReleaseChangePostponed(view)) return { fe: false, be: false };
 
-  const haveChanged = (nodes: readonly ClusterNode[]) => nodesOfOtherRelease(view, nodes).length === 0;
+  const haveChanged = (nodes: readonly ClusterNode[]) =>
+    nodesOfOtherRelease(view, nodes).length === 0;
   if (direction === 'downgrade') return { fe: true, be: haveChanged(view.frontends) };
 
   // A BE that leaves could start again with its old release, as long as it is a member.
-  const oldBackendMayReturn = view.leavingBackends.some(({ row, container }) => row !== null && container !== null);
+  const oldBackendMayReturn = view.leavingBackends.some(
+    ({ row, container }) => row !== null && container !== null,
+  );
   return { fe: !oldBackendMayReturn && haveChanged(view.backends), be: true };
 }
 
@@ -136,11 +151,13 @@ function dueKinds(view: ClusterView, { direction }: VersionChange): Readonly<Rec
  */
 export function rollsBackByRejoining(view: ClusterView, node: FeNode): boolean {
   const release = releaseAt(node);
-  const needsDowngrade = release !== null && nodeNeedsVersionChange(view, node) && isNewerThanDeclared(view, release);
+  const needsDowngrade =
+    release !== null && nodeNeedsVersionChange(view, node) && isNewerThanDeclared(view, release);
   if (!needsDowngrade) return false;
 
   const leader = view.frontends.find(({ host }) => host.address === view.rows?.leader);
-  const leaderHasDeclaredRelease = leader !== undefined && releaseAt(leader) === view.desired.version;
+  const leaderHasDeclaredRelease =
+    leader !== undefined && releaseAt(leader) === view.desired.version;
   if (!leaderHasDeclaredRelease) return false;
 
   const quorum = quorumOf(view);
@@ -154,7 +171,9 @@ export function rollsBackByRejoining(view: ClusterView, node: FeNode): boolean {
  */
 export const goesBackASeries = (view: ClusterView): boolean =>
   otherReleasesOf(view, view.frontends).some(
-    release => isNewerThanDeclared(view, release) && seriesOf(release) !== seriesOf(view.desired.version),
+    release =>
+      isNewerThanDeclared(view, release) && seriesOf(release) !== seriesOf(view.desired.version),
   );
 
-export const readsNewerJournal = (node: FeNode): boolean => node.machine?.fe.state.reads_newer_journal === true;
+export const readsNewerJournal = (node: FeNode): boolean =>
+  node.machine?.fe.state.reads_newer_journal === true;

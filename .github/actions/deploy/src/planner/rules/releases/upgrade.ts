@@ -32,7 +32,10 @@ import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { startProblem, stopProblem } from '../../world/refusal.ts';
 import { findStrandedFrontend, setRelease } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
-import { areUpgradeSettingsEqual, type SettingsOverriddenForUpgrade } from '../../world/releases/upgrade-overrides.ts';
+import {
+  areUpgradeSettingsEqual,
+  type SettingsOverriddenForUpgrade,
+} from '../../world/releases/upgrade-overrides.ts';
 import { countTabletsIn } from '../../world/replicas/replica-map.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import type { World } from '../../world/world.ts';
@@ -78,7 +81,9 @@ const isReleaseChanging = (view: ClusterView): boolean =>
  * Whether the node keeps its old container, because its restart or the release change would cause a forbidden outage.
  */
 export const keepsOldContainerDefinition = (view: ClusterView, node: ClusterNode): boolean =>
-  isReleaseChangePostponed(view) ? nodeNeedsVersionChange(view, node) : nodesWhoseRestartCausesOutage(view).has(node);
+  isReleaseChangePostponed(view)
+    ? nodeNeedsVersionChange(view, node)
+    : nodesWhoseRestartCausesOutage(view).has(node);
 
 /** Postpones the release change on every node if it would cause an outage that cluster.yaml does not allow. */
 export const postponeReleaseChangeForOutageRule: Rule = view => {
@@ -87,8 +92,12 @@ export const postponeReleaseChangeForOutageRule: Rule = view => {
 
   const nodes = [...view.frontends, ...view.backends];
   const keepingRelease = nodesOfOtherRelease(view, nodes);
-  const waitingToJoin = nodes.filter(node => turnOf(view, node) === 'wait' && !nodeNeedsVersionChange(view, node));
-  const waitingToLeave = waitingToJoin.some(isFrontend) ? view.leavingFrontends.filter(node => node.row !== null) : [];
+  const waitingToJoin = nodes.filter(
+    node => turnOf(view, node) === 'wait' && !nodeNeedsVersionChange(view, node),
+  );
+  const waitingToLeave = waitingToJoin.some(isFrontend)
+    ? view.leavingFrontends.filter(node => node.row !== null)
+    : [];
 
   const { advice } = outage;
   const cause = `because the change to ${view.desired.version} causes an outage of ${outage.of}`;
@@ -99,13 +108,21 @@ export const postponeReleaseChangeForOutageRule: Rule = view => {
     ...keepingRelease.map(node =>
       stopProblem(node, 'E_OUTAGE', messageFor(node, `keeps release ${releaseAt(node)}`), advice),
     ),
-    ...waitingToJoin.map(node => startProblem(node, 'E_OUTAGE', messageFor(node, 'does not join yet'), advice)),
-    ...waitingToLeave.map(node => stopProblem(node, 'E_OUTAGE', messageFor(node, 'is not replaced yet'), advice)),
+    ...waitingToJoin.map(node =>
+      startProblem(node, 'E_OUTAGE', messageFor(node, 'does not join yet'), advice),
+    ),
+    ...waitingToLeave.map(node =>
+      stopProblem(node, 'E_OUTAGE', messageFor(node, 'is not replaced yet'), advice),
+    ),
   ]);
 };
 
 /** Returns warnings for people who approve a release change: there may be no way back. [] if there is one. */
-export function upgradeWarnings(desired: ClusterJson, world: World, progress?: 'planned' | 'begun'): string[] {
+export function upgradeWarnings(
+  desired: ClusterJson,
+  world: World,
+  progress?: 'planned' | 'begun',
+): string[] {
   const view = readOnlyView(desired, world);
   const [oldestRelease] = otherReleasesOf(view, view.frontends);
   if (oldestRelease === undefined) return [];
@@ -138,7 +155,12 @@ export const restartWithDeclaredVersion =
       };
 
     // The older release may be unable to read metadata that the newer one has written. This copy is the way back.
-    const copyMetadata: Operation = { kind: 'copyMetadata', host, expected_digest, release: fromRelease };
+    const copyMetadata: Operation = {
+      kind: 'copyMetadata',
+      host,
+      expected_digest,
+      release: fromRelease,
+    };
     const safeguards = node.service.kind === 'fe' ? [copyMetadata] : [];
     return {
       action: isNewerThanDeclared(view, fromRelease) ? 'downgrade' : 'upgrade',
@@ -155,7 +177,11 @@ export const changeReleaseOfCrashingFollowerRule: Rule = view => {
   if (view.rows !== null) return null;
 
   const follower = view.frontends.find(
-    node => votesByMetadata(node) && isCrashLooping(node) && turnOf(view, node) === 'change' && node.isSelectedForRun,
+    node =>
+      votesByMetadata(node) &&
+      isCrashLooping(node) &&
+      turnOf(view, node) === 'change' &&
+      node.isSelectedForRun,
   );
   if (follower === undefined) return null;
 
@@ -183,7 +209,13 @@ export const upgradeStrandedFollowersRule: Rule = view => {
   if (pendingVersionChange(view) === null || quorumOf(view).holdsWith('serving')) return null;
 
   const steps = view.frontends
-    .filter(node => node.isSelectedForRun && isDown(node) && node.state.data === 'current' && votesByMetadata(node))
+    .filter(
+      node =>
+        node.isSelectedForRun &&
+        isDown(node) &&
+        node.state.data === 'current' &&
+        votesByMetadata(node),
+    )
     .filter(node => turnOf(view, node) === 'change' && findStrandedFrontend(view, node) !== null)
     .map(node => restartStep(node, restartWithDeclaredVersion(view), [], null));
   return runStepsDecisionOrNull('upgrade the FEs that cannot load the metadata', steps);
@@ -194,9 +226,14 @@ export const awaitUpgradedFollowersRule: Rule = view => {
   if (view.rows === null || quorumOf(view).holdsWith('serving')) return null;
 
   const starting = view.frontends.filter(
-    node => view.progress.redefined_nodes?.includes(node.key) && isRunningOrRestarting(node) && !isServing(node),
+    node =>
+      view.progress.redefined_nodes?.includes(node.key) &&
+      isRunningOrRestarting(node) &&
+      !isServing(node),
   );
-  return starting.length === 0 ? null : waitUntil(view, 'fe_ready', 'a quorum of followers serves', starting);
+  return starting.length === 0
+    ? null
+    : waitUntil(view, 'fe_ready', 'a quorum of followers serves', starting);
 };
 
 /** Whether no BE runs the new release yet. Then one BE tries it alone. */
@@ -215,12 +252,15 @@ const BALANCING_OFF = {
 
 /** Returns the tablet balancing settings from before the release change; null if none are saved. */
 function savedBalancingSettings(view: ClusterView): SettingsOverriddenForUpgrade | null {
-  const settingsOnMachines = view.frontends.map(node => node.machine?.fe.state.settings_before_upgrade ?? null);
+  const settingsOnMachines = view.frontends.map(
+    node => node.machine?.fe.state.settings_before_upgrade ?? null,
+  );
   return settingsOnMachines.find(settings => settings !== null) ?? null;
 }
 
 /** Whether tablet balancing may still be off on an FE. */
-export const isBalancingSuspended = (view: ClusterView): boolean => savedBalancingSettings(view) !== null;
+export const isBalancingSuspended = (view: ClusterView): boolean =>
+  savedBalancingSettings(view) !== null;
 
 /** Saves the tablet balancing settings on all FE machines, so that a later run can restore them after a killed one. */
 export const saveBalancingSettingsRule: Rule = view => {
@@ -235,14 +275,18 @@ export const saveBalancingSettingsRule: Rule = view => {
   if (!lacksSavedSettings && !lacksJournalSetting) return null;
 
   const settings = savedSettings ?? ownSettingsOfLeader(view);
-  if (settings === undefined) return waitUntil(view, 'query', 'the leader reports its tablet balancing settings');
+  if (settings === undefined)
+    return waitUntil(view, 'query', 'the leader reports its tablet balancing settings');
 
   const record = {
     switches: settings,
-    unhealthy_tablets_before: savedSettings === null ? unhealthyTabletsAtRunStart(view) : unhealthyTabletBaseline(view),
+    unhealthy_tablets_before:
+      savedSettings === null ? unhealthyTabletsAtRunStart(view) : unhealthyTabletBaseline(view),
     reads_newer_journal: isSeriesRolledBack || mustStillReadNewerJournal(view),
   };
-  const steps = frontends.map(node => saveSettingsStep(node, 'they change during the release change', record));
+  const steps = frontends.map(node =>
+    saveSettingsStep(node, 'they change during the release change', record),
+  );
   return runStepsDecisionOrNull('save the tablet balancing settings', steps);
 };
 
@@ -275,11 +319,17 @@ export const suspendBalancingRule: Rule = view => {
     return waitUntil(view, 'query', reason, silentFrontends);
   }
 
-  const withoutBalancing = { ...settingsWhileReleasesDiffer(view, savedSettings), ...BALANCING_OFF };
+  const withoutBalancing = {
+    ...settingsWhileReleasesDiffer(view, savedSettings),
+    ...BALANCING_OFF,
+  };
   if (mayNeedTabletRepair(view)) {
     const { tablet_sched_max_scheduling_tablets } = savedSettings;
     const withRepair = { ...withoutBalancing, tablet_sched_max_scheduling_tablets };
-    return applySettings(view, 'hold', withRepair, { title: 'allow tablet repair', reason: 'allow tablet repair' });
+    return applySettings(view, 'hold', withRepair, {
+      title: 'allow tablet repair',
+      reason: 'allow tablet repair',
+    });
   }
 
   return applySettings(view, 'hold', withoutBalancing, {
@@ -294,7 +344,8 @@ function mayNeedTabletRepair(view: ClusterView): boolean {
 
   const { unhealthy } = replicas.value;
   const hasNewDamage = countTabletsIn(unhealthy) > unhealthyTabletBaseline(view);
-  const isNeededByUnhealthyTablet = (node: BeNode) => tabletsThatNeedBackend(view, unhealthy, node, [node]).length > 0;
+  const isNeededByUnhealthyTablet = (node: BeNode) =>
+    tabletsThatNeedBackend(view, unhealthy, node, [node]).length > 0;
   return hasNewDamage || view.backends.some(isNeededByUnhealthyTablet);
 }
 
@@ -307,7 +358,9 @@ function settingsWhileReleasesDiffer(
   savedSettings: SettingsOverriddenForUpgrade,
 ): SettingsOverriddenForUpgrade {
   const mustSkipUnknownEntries = goesBackASeries(view) || view.frontends.some(readsNewerJournal);
-  return mustSkipUnknownEntries ? { ...savedSettings, metadata_ignore_unknown_operation_type: 'true' } : savedSettings;
+  return mustSkipUnknownEntries
+    ? { ...savedSettings, metadata_ignore_unknown_operation_type: 'true' }
+    : savedSettings;
 }
 
 /** Sets these settings on all FEs; null if every FE that reports its settings has them already. */
@@ -318,9 +371,12 @@ function applySettings(
   { title, reason }: { readonly title: string; readonly reason: string },
 ): PlannerDecision | null {
   const reportedSettings = Object.values(view.world.upgrade_overrides_by_fe);
-  if (reportedSettings.every(settings => areUpgradeSettingsEqual(settings, wantedSettings))) return null;
+  if (reportedSettings.every(settings => areUpgradeSettingsEqual(settings, wantedSettings)))
+    return null;
 
-  const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'setSwitches', switches: wantedSettings } }];
+  const operations: Operation[] = [
+    { kind: 'sql', statement: { kind: 'setSwitches', switches: wantedSettings } },
+  ];
   return runStepsDecisionOrNull(title, [machineStep(null, action, reason, operations)]);
 }
 
@@ -328,7 +384,11 @@ function applySettings(
  * Whether the FE has its earlier balancing settings back. A running FE that does not report them may still have
  * balancing off; a stopped FE has forgotten the override.
  */
-function hasSettingsBack(view: ClusterView, node: FeNode, earlierSettings: SettingsOverriddenForUpgrade): boolean {
+function hasSettingsBack(
+  view: ClusterView,
+  node: FeNode,
+  earlierSettings: SettingsOverriddenForUpgrade,
+): boolean {
   const reportedSettings = view.world.upgrade_overrides_by_fe[node.host.address];
   if (reportedSettings === undefined) return !isContainerRunning(node);
 
@@ -341,7 +401,9 @@ export const restoreBalancingRule: Rule = view => {
   if (savedSettings === null) return null;
 
   const reads_newer_journal = mustStillReadNewerJournal(view);
-  const wantedSettings = reads_newer_journal ? settingsWhileReleasesDiffer(view, savedSettings) : savedSettings;
+  const wantedSettings = reads_newer_journal
+    ? settingsWhileReleasesDiffer(view, savedSettings)
+    : savedSettings;
   const restoring = applySettings(view, 'resume', wantedSettings, {
     title: 'restore tablet balancing and cloning',
     reason: 'a run has switched it off',
@@ -355,7 +417,9 @@ export const restoreBalancingRule: Rule = view => {
       hasSettingsBack(view, node, wantedSettings),
   );
   const emptyRecord = { switches: null, unhealthy_tablets_before: null, reads_newer_journal };
-  const steps = restoredFrontends.map(node => saveSettingsStep(node, 'they are restored', emptyRecord));
+  const steps = restoredFrontends.map(node =>
+    saveSettingsStep(node, 'they are restored', emptyRecord),
+  );
   return runStepsDecisionOrNull('forget the saved balancing settings', steps);
 };
 
@@ -371,11 +435,21 @@ export const restoreBalancingAfterReleaseChangeRule: Rule = view =>
  */
 export const checkpointMetadataBeforeReleaseChangeRule: Rule = view => {
   const changingFrontends = nodesOfOtherRelease(view, view.frontends);
-  if (changingFrontends.length === 0 || isReleaseChangePostponed(view) || isImageUselessOrImpossible(view)) return null;
+  if (
+    changingFrontends.length === 0 ||
+    isReleaseChangePostponed(view) ||
+    isImageUselessOrImpossible(view)
+  )
+    return null;
 
   const awaitedFrontends = mayWriteImageBesideBackends(view) ? [] : changingFrontends;
   const firstToWait = isPatchUpgrade(view) ? 'FE' : 'node';
-  return writeAndAwaitImage(view, awaitedFrontends, 'before', `before the first ${firstToWait} changes its release`);
+  return writeAndAwaitImage(
+    view,
+    awaitedFrontends,
+    'before',
+    `before the first ${firstToWait} changes its release`,
+  );
 };
 
 const isPatchUpgrade = (view: ClusterView): boolean =>
@@ -390,14 +464,20 @@ const isPatchUpgrade = (view: ClusterView): boolean =>
  */
 function mayWriteImageBesideBackends(view: ClusterView): boolean {
   const widestWave = Math.max(1, maxBackendsUnavailable(view.desired));
-  return isPatchUpgrade(view) && nodesOfOtherRelease(view, view.backends).filter(isServing).length > widestWave;
+  return (
+    isPatchUpgrade(view) &&
+    nodesOfOtherRelease(view, view.backends).filter(isServing).length > widestWave
+  );
 }
 
 /** An upgrade has had its image if an FE already runs the new release. A stranded FE fails to write one. */
 function isImageUselessOrImpossible(view: ClusterView): boolean {
   const isUpgrade = pendingVersionChange(view)?.direction === 'upgrade';
-  const hasUpgradedFrontend = isUpgrade && view.frontends.some(node => releaseAt(node) === view.desired.version);
-  return hasUpgradedFrontend || view.frontends.some(node => findStrandedFrontend(view, node) !== null);
+  const hasUpgradedFrontend =
+    isUpgrade && view.frontends.some(node => releaseAt(node) === view.desired.version);
+  return (
+    hasUpgradedFrontend || view.frontends.some(node => findStrandedFrontend(view, node) !== null)
+  );
 }
 
 /**
@@ -405,7 +485,8 @@ function isImageUselessOrImpossible(view: ClusterView): boolean {
  * so that older FEs no longer have to skip them.
  */
 export const checkpointMetadataAfterDowngradeRule: Rule = view => {
-  const hasDowngradeEnded = pendingVersionChange(view) === null && view.frontends.some(readsNewerJournal);
+  const hasDowngradeEnded =
+    pendingVersionChange(view) === null && view.frontends.some(readsNewerJournal);
   if (!hasDowngradeEnded) return null;
 
   return writeAndAwaitImage(
@@ -435,20 +516,26 @@ function writeAndAwaitImage(
   const frontendsWithoutNew = (image: number): FeNode[] =>
     frontends.filter(node => {
       const idAtRequest = imagesAtRequest[node.host.address]?.[image];
-      const idNow = node.machine === null ? -1 : (newestMetadataImages(node.machine.fe)[image] ?? -1);
+      const idNow =
+        node.machine === null ? -1 : (newestMetadataImages(node.machine.fe)[image] ?? -1);
       return idAtRequest !== undefined && isServing(node) && idNow <= idAtRequest;
     });
 
   const lackingMetadataImage = frontendsWithoutNew(METADATA_IMAGE);
   if (lackingMetadataImage.length > 0)
-    return { ...awaitImageOn(view, lackingMetadataImage, 'the metadata'), advice: adviceForMissingImage(view) };
+    return {
+      ...awaitImageOn(view, lackingMetadataImage, 'the metadata'),
+      advice: adviceForMissingImage(view),
+    };
 
   const lackingStorageImage = frontendsWithoutNew(STORAGE_IMAGE);
   if (lackingStorageImage.length === 0) return null;
 
   const wait = awaitImageOn(view, lackingStorageImage, 'the object storage');
   const wasGivenUp = view.progress.abandoned_waits_and_tools?.includes(wait.reason);
-  return wasGivenUp ? null : { ...wait, limit_seconds: STORAGE_IMAGE_SECONDS, limit_key: null, optional: true };
+  return wasGivenUp
+    ? null
+    : { ...wait, limit_seconds: STORAGE_IMAGE_SECONDS, limit_key: null, optional: true };
 }
 
 /** An old leader also fails to write an image if it cannot load the last one. No FE may go back to its release then. */

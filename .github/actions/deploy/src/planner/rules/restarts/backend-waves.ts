@@ -15,7 +15,9 @@ import { allTabletGroups } from '../../world/replicas/replica-map.ts';
 import { needsCanaryBackend } from '../releases/upgrade.ts';
 
 /** The gate for stopping these BEs together. */
-export const gateToStopBackends = (nodes: readonly BeNode[]): Extract<SafetyGate, { kind: 'replicas-without' }> => ({
+export const gateToStopBackends = (
+  nodes: readonly BeNode[],
+): Extract<SafetyGate, { kind: 'replicas-without' }> => ({
   kind: 'replicas-without',
   nodes: nodes.map(node => node.key),
 });
@@ -67,7 +69,11 @@ export const isChangeUntried = (view: ClusterView, node: BeNode): boolean =>
  * Returns `first`, and as many of the other BEs of its location as may stop with it. Labels only choose the candidates:
  * older and colocated tables ignore them, so the places of the replicas decide.
  */
-export function widestBackendWave(view: ClusterView, first: BeNode, due: readonly BeNode[]): readonly BeNode[] {
+export function widestBackendWave(
+  view: ClusterView,
+  first: BeNode,
+  due: readonly BeNode[],
+): readonly BeNode[] {
   const maxWidth = maxBackendsUnavailable(view.desired);
   if (maxWidth < 2 || needsCanaryBackend(view) || isChangeUntried(view, first)) return [first];
 
@@ -77,7 +83,8 @@ export function widestBackendWave(view: ClusterView, first: BeNode, due: readonl
   let wave = [first];
   for (const node of due) {
     if (wave.length === maxWidth) break;
-    if (node === first || node.host.location !== first.host.location || isChangeUntried(view, node)) continue;
+    if (node === first || node.host.location !== first.host.location || isChangeUntried(view, node))
+      continue;
 
     const widerWave = [...wave, node];
     const mayJoin =

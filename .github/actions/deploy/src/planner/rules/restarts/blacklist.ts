@@ -40,14 +40,18 @@ export function whyCannotBlacklist(view: ClusterView, node: BeNode): string | nu
     const hasOlderFrontend = allFrontends(view).some(
       frontend => isServing(frontend) && !runsReleaseAtLeast(frontend, firstRelease),
     );
-    return hasOlderFrontend ? `StarRocks before ${firstRelease} has no blacklist for compute nodes` : null;
+    return hasOlderFrontend
+      ? `StarRocks before ${firstRelease} has no blacklist for compute nodes`
+      : null;
   }
 
   // Tables with one or two replicas need this BE. Blacklisting it would make them fail for longer than the restart
   // takes; if the run is killed, until the next run.
   const tables = mapKnown(table_replication, allTables => tablesWithAtMostReplicas(allTables, 2));
-  if (!tables.known) return `it is unknown whether each table has three replicas (${tables.reason})`;
-  if (tables.value.length > 0) return `tables have fewer than three replicas (${abbreviateList(tables.value, 3)})`;
+  if (!tables.known)
+    return `it is unknown whether each table has three replicas (${tables.reason})`;
+  if (tables.value.length > 0)
+    return `tables have fewer than three replicas (${abbreviateList(tables.value, 3)})`;
   return null;
 }
 
@@ -57,8 +61,11 @@ function frontendsThatShouldBlacklist(view: ClusterView, node: BeNode): readonly
   if (world.blacklists_by_fe === undefined || !isServing(node)) return [];
   if (whyCannotBlacklist(view, node) !== null) return [];
 
-  const manualEntries = blacklistEntriesForBackend(world, node).filter(({ addedBy }) => addedBy === 'person');
-  const hasManualEntry = (address: string) => manualEntries.some(({ frontendAddress }) => frontendAddress === address);
+  const manualEntries = blacklistEntriesForBackend(world, node).filter(
+    ({ addedBy }) => addedBy === 'person',
+  );
+  const hasManualEntry = (address: string) =>
+    manualEntries.some(({ frontendAddress }) => frontendAddress === address);
 
   return allFrontends(view)
     .map(({ host }) => host.address)
@@ -85,7 +92,11 @@ export const prependBlacklistOperations = (view: ClusterView, node: BeNode, stop
 });
 
 /** Surrounds the stop of a node that leaves. Its entries go before its row does, because only the row has its id. */
-export function whileBlacklisted(view: ClusterView, node: BeNode, stop: readonly Operation[]): readonly Operation[] {
+export function whileBlacklisted(
+  view: ClusterView,
+  node: BeNode,
+  stop: readonly Operation[],
+): readonly Operation[] {
   const frontends = node.machine === null ? [] : frontendsThatShouldBlacklist(view, node);
   if (frontends.length === 0) return stop;
 
@@ -97,9 +108,15 @@ export function whileBlacklisted(view: ClusterView, node: BeNode, stop: readonly
   ];
 }
 
-const AWAIT_LOADS_AFTER_RETURN: Operation = { kind: 'sql', statement: { kind: 'awaitLoads', is_node_back: true } };
+const AWAIT_LOADS_AFTER_RETURN: Operation = {
+  kind: 'sql',
+  statement: { kind: 'awaitLoads', is_node_back: true },
+};
 
-const recordBlacklisting = ({ host, service }: BeNode, frontends: readonly string[]): Operation => ({
+const recordBlacklisting = (
+  { host, service }: BeNode,
+  frontends: readonly string[],
+): Operation => ({
   kind: 'writeBlacklisted',
   host: host.address,
   service: service.name,
@@ -116,9 +133,17 @@ const removeFromBlacklists = (node: BeNode, frontends: readonly string[]): Opera
  * outdated, so the step waits for these loads: only then do the tablets show whether the next BE may stop.
  * @param unreadFrontends FEs that may still have an entry, and that the run cannot ask
  */
-function readmitStep(node: BeNode, frontends: readonly string[], unreadFrontends: readonly string[] = []): Step {
+function readmitStep(
+  node: BeNode,
+  frontends: readonly string[],
+  unreadFrontends: readonly string[] = [],
+): Step {
   const removal = frontends.length === 0 ? [] : [removeFromBlacklists(node, frontends)];
-  const operations = [...removal, AWAIT_LOADS_AFTER_RETURN, recordBlacklisting(node, unreadFrontends)];
+  const operations = [
+    ...removal,
+    AWAIT_LOADS_AFTER_RETURN,
+    recordBlacklisting(node, unreadFrontends),
+  ];
   return nodeStep(node, 'readmit', 'it was taken out for a stop', operations);
 }
 
@@ -128,7 +153,10 @@ const readmitWave = (steps: readonly Step[]): PlannerDecision | null =>
 /**
  * Returns the steps that take BEs off the blacklists again after `steps` have put them there; null if there are none.
  */
-export function unblacklistWaveAfterSteps(steps: readonly Step[], nodes: readonly BeNode[]): PlannerDecision | null {
+export function unblacklistWaveAfterSteps(
+  steps: readonly Step[],
+  nodes: readonly BeNode[],
+): PlannerDecision | null {
   const frontendsByNodeKey = new Map<string, readonly string[]>();
   for (const operation of steps.flatMap(step => step.operations)) {
     if (operation.kind !== 'writeBlacklisted') continue;
@@ -150,7 +178,10 @@ export const unblacklistHealthyBackendsRule = (view: ClusterView): PlannerDecisi
 export const unblacklistAfterFailureRule = (view: ClusterView): PlannerDecision | null =>
   readmitBackends(view, () => true);
 
-function readmitBackends(view: ClusterView, isDue: (node: BeNode) => boolean): PlannerDecision | null {
+function readmitBackends(
+  view: ClusterView,
+  isDue: (node: BeNode) => boolean,
+): PlannerDecision | null {
   if (view.rows === null) return null;
 
   const steps = allBackends(view).flatMap(node => {
@@ -160,8 +191,12 @@ function readmitBackends(view: ClusterView, isDue: (node: BeNode) => boolean): P
     const frontendsWithOurEntry = blacklistEntriesForBackend(view.world, node)
       .filter(({ addedBy }) => addedBy === 'run')
       .map(({ frontendAddress }) => frontendAddress);
-    const unreadFrontends = frontendsWithOurEntry.filter(address => blacklistOfFrontend(view.world, address) === null);
-    const readFrontends = frontendsWithOurEntry.filter(address => !unreadFrontends.includes(address));
+    const unreadFrontends = frontendsWithOurEntry.filter(
+      address => blacklistOfFrontend(view.world, address) === null,
+    );
+    const readFrontends = frontendsWithOurEntry.filter(
+      address => !unreadFrontends.includes(address),
+    );
 
     const isNoFrontendRead = unreadFrontends.length === frontendsOnRecord.length;
     return isNoFrontendRead ? [] : [readmitStep(node, readFrontends.toSorted(), unreadFrontends)];

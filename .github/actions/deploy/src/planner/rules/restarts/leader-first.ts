@@ -1,7 +1,12 @@
 import { anyOf, command, singleWay, way } from '#compiler/base/way-out.ts';
 import { allFrontends, type ClusterView, type FeNode } from '../../world/cluster-view.ts';
 import { adviceForAbsentMachine } from '../../world/nodes/node-advice.ts';
-import { isBetweenExits, isCrashLooping, isDown, wasRestartedOften } from '../../world/nodes/node-state.ts';
+import {
+  isBetweenExits,
+  isCrashLooping,
+  isDown,
+  wasRestartedOften,
+} from '../../world/nodes/node-state.ts';
 import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
 import type { Operation } from '../../world/operation.ts';
 import { placeOfNode, stopProblem } from '../../world/refusal.ts';
@@ -39,12 +44,18 @@ export function leaderThatNeeds(view: ClusterView, node: FeNode): FeNode | null 
 }
 
 /** Postpones the stop of `node`, which takes the majority from this leader, if the run cannot stop the leader first. */
-export function postponeIfLeaderCannotStop(view: ClusterView, leader: FeNode, node = leader): PlannerDecision | null {
+export function postponeIfLeaderCannotStop(
+  view: ClusterView,
+  leader: FeNode,
+  node = leader,
+): PlannerDecision | null {
   if (leader.container !== null) return null;
 
   const message = `The leader on ${leader.host.address} would lose its quorum, which can cost an acknowledged write, and this run cannot stop it first.`;
   const advice = anyOf(
-    leader.machine === null ? adviceForAbsentMachine(leader.host, view) : way`Run ${command('adopt')} first.`,
+    leader.machine === null
+      ? adviceForAbsentMachine(leader.host, view)
+      : way`Run ${command('adopt')} first.`,
     singleWay({ fix: 'stop-container', ...placeOfNode(leader) }, 'Or stop that FE by hand.'),
   );
   return postponeChanges([stopProblem(node, 'E_GATE', message, advice)]);
@@ -71,8 +82,12 @@ export function withLeaderStopped(
   { operationsBeforeStop = [], finalStep }: LeaderStopOptions = {},
 ): Step[] {
   const reason = `without ${step.host} it has no quorum, and could lose a write`;
-  const stopLeader = nodeStep(leader, 'halt', reason, [...operationsBeforeStop, stopOperation(leader)]);
-  const startLeader = finalStep ?? nodeStep(leader, 'wake', 'this run has stopped it', [restartOperation(leader)]);
+  const stopLeader = nodeStep(leader, 'halt', reason, [
+    ...operationsBeforeStop,
+    stopOperation(leader),
+  ]);
+  const startLeader =
+    finalStep ?? nodeStep(leader, 'wake', 'this run has stopped it', [restartOperation(leader)]);
 
   return inOrder([stopLeader, step, startLeader]);
 }

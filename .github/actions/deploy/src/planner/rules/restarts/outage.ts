@@ -1,6 +1,14 @@
 import { mapKnown } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
-import { type Advice, anyOf, DEPLOY, manualWay, singleWay, way, yamlLine } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  DEPLOY,
+  manualWay,
+  singleWay,
+  way,
+  yamlLine,
+} from '#compiler/base/way-out.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -26,8 +34,10 @@ import { postponeChanges, type Rule } from '../rule.ts';
 
 /** Describes what is unavailable while the node is down; null if other nodes take over. */
 export function describeOutageOfRestart(view: ClusterView, node: FeNode | BeNode): string | null {
-  if (isFrontend(node)) return node.service.role === 'follower' ? describeOutageIfFollowerStops(view) : null;
-  if (isComputeNode(node)) return isOnlyComputeNode(view, node) ? 'all data: no other compute node can read it' : null;
+  if (isFrontend(node))
+    return node.service.role === 'follower' ? describeOutageIfFollowerStops(view) : null;
+  if (isComputeNode(node))
+    return isOnlyComputeNode(view, node) ? 'all data: no other compute node can read it' : null;
 
   const replicas = view.desired.default_replication_num;
   const isDataUnavailable = maxBackendsDown(replicas) === 0 && !holdsNoTablets(node);
@@ -35,11 +45,15 @@ export function describeOutageOfRestart(view: ClusterView, node: FeNode | BeNode
 }
 
 /** Names the tables with one replica; null if there are none. Any BE may have that replica, because StarRocks moves it. */
-export const describeSingleReplicas = memoize(({ world: { table_replication } }: ClusterView): string | null => {
-  // No BE stops while the tables are unread, because its gate needs them too.
-  const tables = table_replication.known ? tablesWithAtMostReplicas(table_replication.value, 1) : [];
-  return tables.length === 0 ? null : `tables with one replica: ${abbreviateList(tables, 3)}`;
-});
+export const describeSingleReplicas = memoize(
+  ({ world: { table_replication } }: ClusterView): string | null => {
+    // No BE stops while the tables are unread, because its gate needs them too.
+    const tables = table_replication.known
+      ? tablesWithAtMostReplicas(table_replication.value, 1)
+      : [];
+    return tables.length === 0 ? null : `tables with one replica: ${abbreviateList(tables, 3)}`;
+  },
+);
 
 /** With `allow_outage`, a plan warns of tables with one replica. Names them if it could not. */
 function unannouncedSingleReplicas(view: ClusterView): string | null {
@@ -47,7 +61,8 @@ function unannouncedSingleReplicas(view: ClusterView): string | null {
   return describeSingleReplicas(view);
 }
 
-export const OUTAGE_WITHOUT_MAJORITY = 'the whole cluster: without this FE no quorum of followers remains';
+export const OUTAGE_WITHOUT_MAJORITY =
+  'the whole cluster: without this FE no quorum of followers remains';
 
 /** Names the outage while one voting follower is away; null if the others are a majority. */
 export const describeOutageIfFollowerStops = (view: ClusterView): string | null =>
@@ -60,11 +75,16 @@ export const describeUnavailableData = (nodes: readonly BeNode[], replicas: numb
  * Names the single-replica tables that are unavailable while this BE's data moves; null if there are none. The BE stays
  * down until the last files are copied, which takes much longer than a restart.
  */
-function describeOutageOfMove({ world }: ClusterView, { service, machine }: ClusterNode): string | null {
+function describeOutageOfMove(
+  { world }: ClusterView,
+  { service, machine }: ClusterNode,
+): string | null {
   if (service.kind !== 'be' || pendingDataMoves(service, machine).length === 0) return null;
 
   const outage = 'tables with one replica, while its data moves';
-  const tables = mapKnown(world.table_replication, allTables => tablesWithAtMostReplicas(allTables, 1));
+  const tables = mapKnown(world.table_replication, allTables =>
+    tablesWithAtMostReplicas(allTables, 1),
+  );
   if (!tables.known) return `${outage}: it is unknown whether there are any (${tables.reason})`;
   return tables.value.length === 0 ? null : `${outage}: ${abbreviateList(tables.value, 3)}`;
 }
@@ -80,28 +100,35 @@ function forbiddenOutage(view: ClusterView, node: FeNode | BeNode): ForbiddenOut
   const { allow_outage } = view.desired;
 
   const restartOutage = describeOutageOfRestart(view, node);
-  if (restartOutage !== null) return allow_outage ? null : { of: restartOutage, advice: OUTAGE_ADVICE };
+  if (restartOutage !== null)
+    return allow_outage ? null : { of: restartOutage, advice: OUTAGE_ADVICE };
 
   const moveOutage = describeOutageOfMove(view, node);
-  if (moveOutage !== null) return allow_outage ? null : { of: moveOutage, advice: SINGLE_REPLICA_ADVICE };
+  if (moveOutage !== null)
+    return allow_outage ? null : { of: moveOutage, advice: SINGLE_REPLICA_ADVICE };
 
   if (isFrontend(node) || holdsNoTablets(node)) return null;
   const tableOutage = allow_outage ? unannouncedSingleReplicas(view) : describeSingleReplicas(view);
-  return tableOutage === null ? null : { of: tableOutage, advice: allow_outage ? PLAN_AGAIN : SINGLE_REPLICA_ADVICE };
+  return tableOutage === null
+    ? null
+    : { of: tableOutage, advice: allow_outage ? PLAN_AGAIN : SINGLE_REPLICA_ADVICE };
 }
 
 /** Returns the nodes that must not restart, each with its outage. */
-export const nodesWhoseRestartCausesOutage = memoize((view: ClusterView): ReadonlyMap<ClusterNode, ForbiddenOutage> => {
-  const isEveryOutageAllowed = view.desired.allow_outage && unannouncedSingleReplicas(view) === null;
-  if (isEveryOutageAllowed || view.rows === null) return new Map();
+export const nodesWhoseRestartCausesOutage = memoize(
+  (view: ClusterView): ReadonlyMap<ClusterNode, ForbiddenOutage> => {
+    const isEveryOutageAllowed =
+      view.desired.allow_outage && unannouncedSingleReplicas(view) === null;
+    if (isEveryOutageAllowed || view.rows === null) return new Map();
 
-  const outagesByNode = new Map<ClusterNode, ForbiddenOutage>();
-  for (const node of [...view.frontends, ...view.backends]) {
-    const outage = isDown(node) ? null : forbiddenOutage(view, node);
-    if (outage !== null) outagesByNode.set(node, outage);
-  }
-  return outagesByNode;
-});
+    const outagesByNode = new Map<ClusterNode, ForbiddenOutage>();
+    for (const node of [...view.frontends, ...view.backends]) {
+      const outage = isDown(node) ? null : forbiddenOutage(view, node);
+      if (outage !== null) outagesByNode.set(node, outage);
+    }
+    return outagesByNode;
+  },
+);
 
 /** Returns the rule that postpones each of these nodes whose restart would cause a forbidden outage. */
 export function postponeRestartsCausingOutage(nodes: readonly ClusterNode[]): Rule {
@@ -123,6 +150,12 @@ const ACCEPT_OUTAGE = way`Write ${ALLOW_OUTAGE} into cluster.yaml if that is acc
 
 const PLAN_AGAIN = way`If that is acceptable, ${DEPLOY} again. This run began without a leader, so its plan could not warn of them.`;
 
-export const SINGLE_REPLICA_ADVICE = anyOf(ACCEPT_OUTAGE, manualWay('or give these tables more replicas first.'));
+export const SINGLE_REPLICA_ADVICE = anyOf(
+  ACCEPT_OUTAGE,
+  manualWay('or give these tables more replicas first.'),
+);
 
-export const OUTAGE_ADVICE = anyOf(ACCEPT_OUTAGE, singleWay({ edit: 'add-host' }, 'or add machines first.'));
+export const OUTAGE_ADVICE = anyOf(
+  ACCEPT_OUTAGE,
+  singleWay({ edit: 'add-host' }, 'or add machines first.'),
+);

@@ -55,17 +55,27 @@ export const restartWithSameDefinition =
       reason: isReplacedAtStart(view, node) ? 'to replace its adopted container' : REQUESTED_REASON,
       operations: startAgainOperations(view, node),
     };
-    return isConfinedAtRestart(view, node) ? { ...restart, operations: newContainerOperations(node) } : restart;
+    return isConfinedAtRestart(view, node)
+      ? { ...restart, operations: newContainerOperations(node) }
+      : restart;
   };
 
 /** Returns null if the node runs with no hand edit, or if the declared files are not those of its container. */
-function restartWithoutHandEdits(view: ClusterView, node: ClusterNode): ReturnType<RestartStrategy> | null {
+function restartWithoutHandEdits(
+  view: ClusterView,
+  node: ClusterNode,
+): ReturnType<RestartStrategy> | null {
   const editedSettings = handEditsOfNode(view.world, node.key).map(({ name }) => name);
   if (editedSettings.length === 0 || !isContainerUpToDate(node)) return null;
 
   const { host } = node;
   const stalePaths = staleFilesOf(node);
-  const refresh: Operation = { kind: 'refresh', host: host.address, digest: host.digest, only_paths: stalePaths };
+  const refresh: Operation = {
+    kind: 'refresh',
+    host: host.address,
+    digest: host.digest,
+    only_paths: stalePaths,
+  };
   const restoreFiles = stalePaths.length === 0 ? [] : [uploadFilesOperation(host), refresh];
 
   return {

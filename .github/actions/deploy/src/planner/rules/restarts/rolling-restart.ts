@@ -20,18 +20,47 @@ import { canSpareOneOf } from '../../world/nodes/quorum.ts';
 import { withGracefulExit } from '../../world/operation.ts';
 import { standInBackends } from '../../world/replicas/other-replicas.ts';
 import type { PlannerDecision } from '../../world/step.ts';
-import { awaitBackendsDrained, awaitDrainsRule, drainBackendsRule, removeBackendsRule } from '../nodes/leave.ts';
+import {
+  awaitBackendsDrained,
+  awaitDrainsRule,
+  drainBackendsRule,
+  removeBackendsRule,
+} from '../nodes/leave.ts';
 import { postponeIfCouldNotStartAgain, whyNodeCouldNotStartAgain } from '../nodes/start-again.ts';
-import { isReleaseChangePostponed, pendingVersionChange, turnOf } from '../releases/release-turns.ts';
-import { postponeReleaseChangeForOutageRule, restartWithDeclaredVersion } from '../releases/upgrade.ts';
+import {
+  isReleaseChangePostponed,
+  pendingVersionChange,
+  turnOf,
+} from '../releases/release-turns.ts';
+import {
+  postponeReleaseChangeForOutageRule,
+  restartWithDeclaredVersion,
+} from '../releases/upgrade.ts';
 import { firstDecisionOfRules, type Rule, runStepsDecisionOrNull } from '../rule.ts';
 import { mustWaitForFreedMemory } from '../settings/without-restart.ts';
-import { awaitReplicasBeforeStop, waitOrPostpone, waitOrPostponeNodes } from '../wait-or-postpone.ts';
-import { gateToStopBackends, gateToStopComputeNodes, widestBackendWave, widestComputeWave } from './backend-waves.ts';
+import {
+  awaitReplicasBeforeStop,
+  waitOrPostpone,
+  waitOrPostponeNodes,
+} from '../wait-or-postpone.ts';
+import {
+  gateToStopBackends,
+  gateToStopComputeNodes,
+  widestBackendWave,
+  widestComputeWave,
+} from './backend-waves.ts';
 import { prependBlacklistOperations } from './blacklist.ts';
 import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
-import { describeOutageOfRestart, nodesWhoseRestartCausesOutage, postponeRestartsCausingOutage } from './outage.ts';
-import { type RestartStrategy, restartStep, restartWithSameDefinition } from './restart-strategies.ts';
+import {
+  describeOutageOfRestart,
+  nodesWhoseRestartCausesOutage,
+  postponeRestartsCausingOutage,
+} from './outage.ts';
+import {
+  type RestartStrategy,
+  restartStep,
+  restartWithSameDefinition,
+} from './restart-strategies.ts';
 
 /**
  * Does pending FE restarts before an FE is removed, if the quorum needs that FE during the restarts. It does while
@@ -42,7 +71,8 @@ export function restartFrontendsBeforeRemovingOneRule(view: ClusterView): Planne
   if (pendingVersionChange(view) !== null) return null;
 
   const changesFrontendMembers =
-    view.leavingFrontends.some(node => node.row !== null) || view.frontends.some(frontendRoleDiffers);
+    view.leavingFrontends.some(node => node.row !== null) ||
+    view.frontends.some(frontendRoleDiffers);
   if (!changesFrontendMembers) return null;
 
   const isFrontendAway = allFrontends(view).some(
@@ -52,7 +82,9 @@ export function restartFrontendsBeforeRemovingOneRule(view: ClusterView): Planne
   const canRestartAfterwards = !isFrontendAway && canSpareOneOf(stayingFollowers.length);
   if (canRestartAfterwards) return null;
 
-  const frontends = view.frontends.filter(node => needsNewContainerDefinition(node) && !frontendRoleDiffers(node));
+  const frontends = view.frontends.filter(
+    node => needsNewContainerDefinition(node) && !frontendRoleDiffers(node),
+  );
   const decision = restartNextFrontend(view, frontends, restartWithDeclaredVersion(view));
   return decision?.kind === 'blocked' ? null : decision;
 }
@@ -65,7 +97,8 @@ export function drainBackendsBlockingRestartsRule(view: ClusterView): PlannerDec
 
   // Drain only if a safety check (E_GATE) blocks the restarts. Draining cannot prevent a forbidden outage.
   const restart = restartNextBackends(view, dueBackends(view), restartWithDeclaredVersion(view));
-  const isBlockedByGate = restart?.kind === 'blocked' && restart.problems.some(({ code }) => code === 'E_GATE');
+  const isBlockedByGate =
+    restart?.kind === 'blocked' && restart.problems.some(({ code }) => code === 'E_GATE');
   if (!isBlockedByGate) return null;
 
   const decision = removeBackendsRule(view) ?? drainBackendsRule(view) ?? awaitDrainsRule(view);
@@ -87,7 +120,10 @@ const dueBackends = (view: ClusterView): BeNode[] =>
 /** Returns the FEs that must restart now. An FE exits if it starts in another role than that of its metadata. */
 const dueFrontends = (view: ClusterView): FeNode[] =>
   view.frontends.filter(
-    node => needsNewContainerDefinition(node) && !frontendRoleDiffers(node) && !mustWaitForFreedMemory(view, node),
+    node =>
+      needsNewContainerDefinition(node) &&
+      !frontendRoleDiffers(node) &&
+      !mustWaitForFreedMemory(view, node),
   );
 
 /** Restarts BEs before FEs. A downgrade restarts FEs first. */
@@ -103,7 +139,9 @@ export function rollingRestartRule(view: ClusterView): PlannerDecision | null {
 
   // In an upgrade, FEs also wait for the BEs that leave.
   const drainLeavingBackends = () =>
-    dueFrontends(view).some(node => turnOf(view, node) === 'keep-old') ? drainBackendsRule(view) : null;
+    dueFrontends(view).some(node => turnOf(view, node) === 'keep-old')
+      ? drainBackendsRule(view)
+      : null;
   const decision =
     change.direction === 'downgrade'
       ? (restartFrontends() ?? restartBackends())
@@ -119,7 +157,10 @@ export function restartSelectedNodesRule(view: ClusterView): PlannerDecision | n
   const wasRestarted = ({ key }: ClusterNode) =>
     started_nodes[key] !== undefined || redefined_nodes?.includes(key) === true;
   const isDue = (node: ClusterNode) =>
-    isSelectedAndReachable(node) && node.container !== null && node.row !== null && !wasRestarted(node);
+    isSelectedAndReachable(node) &&
+    node.container !== null &&
+    node.row !== null &&
+    !wasRestarted(node);
 
   const strategy = restartWithSameDefinition(view);
   return (
@@ -180,11 +221,14 @@ function restartWidestWave(
   if (first === undefined) return null;
 
   const firstAndOthers = [first, ...backends.filter(node => node !== first)];
-  if (describeOutageOfRestart(view, first) !== null) return restartWithOutage(view, firstAndOthers, strategy);
+  if (describeOutageOfRestart(view, first) !== null)
+    return restartWithOutage(view, firstAndOthers, strategy);
 
   const isCompute = isComputeNode(first);
   const gateToStop = isCompute ? gateToStopComputeNodes : gateToStopBackends;
-  const waveNodes = isCompute ? widestComputeWave(view, byUrgency) : widestBackendWave(view, first, backends);
+  const waveNodes = isCompute
+    ? widestComputeWave(view, byUrgency)
+    : widestBackendWave(view, first, backends);
   const gate = gateToStop(waveNodes);
   const gateFailure = whyGateFails(gate, view);
 
@@ -197,11 +241,16 @@ function restartWidestWave(
 
   const waitForTablets = isCompute
     ? null
-    : (awaitBackendsDrained(view, unreachableDrainingBackends(view)) ?? awaitReplicasBeforeStop(view, gate));
+    : (awaitBackendsDrained(view, unreachableDrainingBackends(view)) ??
+      awaitReplicasBeforeStop(view, gate));
   if (waitForTablets !== null) return waitForTablets;
 
   // The other nodes are healthier than the first, so stopping one of them would cost even more.
-  return waitOrPostponeNodes(view, firstAndOthers, node => whyGateFails(gateToStop([node]), view) ?? gateFailure);
+  return waitOrPostponeNodes(
+    view,
+    firstAndOthers,
+    node => whyGateFails(gateToStop([node]), view) ?? gateFailure,
+  );
 }
 
 /**
@@ -210,10 +259,15 @@ function restartWidestWave(
  */
 function unreachableDrainingBackends(view: ClusterView): BeNode[] {
   const draining = view.backends.filter(
-    node => !isSelectedAndReachable(node) && node.row?.system_decommissioned === true && node.row.tablet_num > 0,
+    node =>
+      !isSelectedAndReachable(node) &&
+      node.row?.system_decommissioned === true &&
+      node.row.tablet_num > 0,
   );
 
-  const canDrainEnd = whyGateFails({ kind: 'backends-without', nodes: draining.map(node => node.key) }, view) === null;
+  const canDrainEnd =
+    whyGateFails({ kind: 'backends-without', nodes: draining.map(node => node.key) }, view) ===
+    null;
   return canDrainEnd ? draining : [];
 }
 
@@ -229,7 +283,9 @@ function restartNextFrontend(
   const permitted = frontends.filter(
     node => !nodesWhoseRestartCausesOutage(view).has(node) && !waitsForWindow(view, node),
   );
-  const inOrder = permitted.toSorted((a, b) => frontendRestartOrder(view, a) - frontendRestartOrder(view, b));
+  const inOrder = permitted.toSorted(
+    (a, b) => frontendRestartOrder(view, a) - frontendRestartOrder(view, b),
+  );
   // While the release changes, the leader must not restart before the others.
   const candidates = pendingVersionChange(view) === null ? inOrder : inOrder.slice(0, 1);
 
@@ -244,7 +300,10 @@ function restartNextFrontend(
         : restartNeededFollower(view, node, permitted, strategy);
     };
 
-  return firstDecisionOfRules([...candidates.map(restartRuleFor), postponeRestartsCausingOutage(frontends)], view);
+  return firstDecisionOfRules(
+    [...candidates.map(restartRuleFor), postponeRestartsCausingOutage(frontends)],
+    view,
+  );
 }
 
 /** FEs restart in the order of this number, which is negative for unhealthy ones. */
@@ -259,9 +318,16 @@ function frontendRestartOrder(view: ClusterView, node: FeNode): number {
 }
 
 /** Restarts an FE that a healthy cluster can do without, if the quorum holds without it now. */
-function restartSpareFrontend(view: ClusterView, node: FeNode, strategy: RestartStrategy): PlannerDecision | null {
+function restartSpareFrontend(
+  view: ClusterView,
+  node: FeNode,
+  strategy: RestartStrategy,
+): PlannerDecision | null {
   const givesUpMetadata = isDown(node) && turnOf(view, node) === 'rejoin';
-  const quorumGate: SafetyGate = { kind: givesUpMetadata ? 'fit-majority' : 'quorum-without', node: node.key };
+  const quorumGate: SafetyGate = {
+    kind: givesUpMetadata ? 'fit-majority' : 'quorum-without',
+    node: node.key,
+  };
   const gateFailure = whyGateFails(quorumGate, view);
   if (gateFailure !== null) return waitOrPostpone(view, node, gateFailure, 'fe_ready');
 
@@ -272,7 +338,9 @@ function restartSpareFrontend(view: ClusterView, node: FeNode, strategy: Restart
   const step = restartStep(node, strategy, gates, null);
   const operations = withGracefulExit(view, node, step.operations);
 
-  return runStepsDecisionOrNull(isLeader ? 'restart the leader' : 'restart an FE', [{ ...step, operations }]);
+  return runStepsDecisionOrNull(isLeader ? 'restart the leader' : 'restart an FE', [
+    { ...step, operations },
+  ]);
 }
 
 /**
@@ -296,7 +364,9 @@ function restartNeededFollower(
   if (followerStep === undefined) return plainRestart;
 
   const isOnlyLeaderLeft = frontendsToRestart.length === 2 && frontendsToRestart.includes(leader);
-  const leaderStep = isOnlyLeaderLeft ? restartStep(leader, strategy, [], followerStep.outage) : undefined;
+  const leaderStep = isOnlyLeaderLeft
+    ? restartStep(leader, strategy, [], followerStep.outage)
+    : undefined;
   const leaderGate: SafetyGate = { kind: 'leader-elsewhere', address: follower.host.address };
   const gatedStep = { ...followerStep, gates: [...followerStep.gates, leaderGate] };
   const steps = withLeaderStopped(leader, gatedStep, { finalStep: leaderStep });
@@ -326,8 +396,14 @@ function restartWithOutage<N extends FeNode | BeNode>(
 
   const gateFailure = whyAnyGateFails(gatesOf(first), view);
   if (gateFailure !== null)
-    return waitOrPostponeNodes(view, nodes, node => whyAnyGateFails(gatesOf(node), view) ?? gateFailure);
+    return waitOrPostponeNodes(
+      view,
+      nodes,
+      node => whyAnyGateFails(gatesOf(node), view) ?? gateFailure,
+    );
 
   const outage = isDown(first) ? null : describeOutageOfRestart(view, first);
-  return runStepsDecisionOrNull('restart with an outage', [restartStep(first, strategy, gatesOf(first), outage)]);
+  return runStepsDecisionOrNull('restart with an outage', [
+    restartStep(first, strategy, gatesOf(first), outage),
+  ]);
 }

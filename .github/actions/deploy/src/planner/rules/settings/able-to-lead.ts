@@ -1,6 +1,15 @@
 /** No run gives a follower a value with which it cannot lead, or stops the leader while a follower has such a value. */
 import { joinWithAnd } from '#compiler/base/message-text.ts';
-import { type Advice, anyOf, byHand, command, DEPLOY, RUN_AGAIN, revertKey, way } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  RUN_AGAIN,
+  revertKey,
+  way,
+} from '#compiler/base/way-out.ts';
 import { isAtLeast } from '#compiler/releases/release-table.ts';
 import {
   allFrontends,
@@ -58,8 +67,10 @@ type ConfFile = keyof LeaderSettingsOfFrontend;
 
 /** The facts are from before the run's first step. */
 function presentFileOf({ world, progress, leavingFrontends }: ClusterView, node: FeNode): ConfFile {
-  const hasRunStartedIt = progress.redefined_nodes?.includes(node.key) === true || node.key in progress.started_nodes;
-  if (world.leader_settings_by_fe?.[node.host.address]?.loaded !== undefined && !hasRunStartedIt) return 'loaded';
+  const hasRunStartedIt =
+    progress.redefined_nodes?.includes(node.key) === true || node.key in progress.started_nodes;
+  if (world.leader_settings_by_fe?.[node.host.address]?.loaded !== undefined && !hasRunStartedIt)
+    return 'loaded';
   return isContainerUpToDate(node) && !leavingFrontends.includes(node) ? 'declared' : 'installed';
 }
 
@@ -70,7 +81,12 @@ function nextFileOf({ request }: ClusterView, node: FeNode): ConfFile | null {
   return request.intent === 'restart' ? 'installed' : null;
 }
 
-function valueIn({ view, setting }: Comparison, node: FeNode, file: ConfFile, secrets?: Variables): Value | undefined {
+function valueIn(
+  { view, setting }: Comparison,
+  node: FeNode,
+  file: ConfFile,
+  secrets?: Variables,
+): Value | undefined {
   const values = view.world.leader_settings_by_fe?.[node.host.address]?.[file];
   if (values === undefined) return undefined;
 
@@ -96,7 +112,8 @@ function finalValueOf(comparison: Comparison, node: FeNode): Value | undefined {
   const { view, setting, secrets } = comparison;
   const file = nextFileOf(view, node) ?? presentFileOf(view, node);
   if (file !== 'declared' && node.container === null) return undefined;
-  if (!isReadBy(setting, file === 'declared' ? view.desired.version : releaseAt(node))) return undefined;
+  if (!isReadBy(setting, file === 'declared' ? view.desired.version : releaseAt(node)))
+    return undefined;
   return valueIn(comparison, node, file, secrets.atStart(node.key) ?? secrets.stored(node.key));
 }
 
@@ -106,7 +123,8 @@ const followersOf = ({ frontends }: ClusterView): FeNode[] =>
 const isStartedByRun = ({ view, secrets }: Comparison, node: FeNode): boolean =>
   nextFileOf(view, node) !== null || secrets.atStart(node.key) !== undefined;
 
-const areDifferent = (a: Value, b: Value): boolean => (a === UNREAD || b === UNREAD ? a === '' || b === '' : a !== b);
+const areDifferent = (a: Value, b: Value): boolean =>
+  a === UNREAD || b === UNREAD ? a === '' || b === '' : a !== b;
 
 /** Returns the value of the metadata; undefined without a leader, so that nothing blocks the revert of a wrong value. */
 function fixedValueOf(comparison: Comparison): Value | undefined {
@@ -117,13 +135,17 @@ function fixedValueOf(comparison: Comparison): Value | undefined {
   const ofLeader = presentValueOf(comparison, leader);
   if (ofLeader !== undefined) return ofLeader;
 
-  const ofOthers = new Set(allFrontends(view).flatMap(node => presentValueOf(comparison, node) ?? []));
+  const ofOthers = new Set(
+    allFrontends(view).flatMap(node => presentValueOf(comparison, node) ?? []),
+  );
   return ofOthers.size === 1 ? [...ofOthers][0] : undefined;
 }
 
-const hostsOf = (nodes: readonly FeNode[]): string => joinWithAnd(nodes.map(({ host }) => host.address));
+const hostsOf = (nodes: readonly FeNode[]): string =>
+  joinWithAnd(nodes.map(({ host }) => host.address));
 
-const problemOf = (message: string, advice: Advice): Refusal => planProblem('E_CANNOT_LEAD', null, message, advice);
+const problemOf = (message: string, advice: Advice): Refusal =>
+  planProblem('E_CANNOT_LEAD', null, message, advice);
 
 function adviceToPutBack({ name, isSecret }: LeaderSetting, fixed: Value): Advice {
   const text = isSecret
@@ -151,7 +173,9 @@ function changedValueProblem(comparison: Comparison): Refusal | null {
   const fixed = fixedValueOf(comparison);
   if (fixed === undefined || (fixed === '' && setting.canBeAdded)) return null;
 
-  const unable = followersOf(view).filter(node => areDifferent(finalValueOf(comparison, node) ?? fixed, fixed));
+  const unable = followersOf(view).filter(node =>
+    areDifferent(finalValueOf(comparison, node) ?? fixed, fixed),
+  );
   const started = unable.filter(node => isStartedByRun(comparison, node));
   const advice = adviceToPutBack(setting, fixed);
   if (started.length > 0)
@@ -173,14 +197,20 @@ function stopsLeader(view: ClusterView): boolean {
   const leader = runningLeader(view);
   if (leader === null || !isSelectedAndReachable(leader)) return false;
 
-  if (intent === 'converge') return view.leavingFrontends.includes(leader) || !runsDeclaredContainer(leader);
-  return intent === 'restart' || intent === 'reboot' || (intent === 'stop' && (hosts !== null || service !== null));
+  if (intent === 'converge')
+    return view.leavingFrontends.includes(leader) || !runsDeclaredContainer(leader);
+  return (
+    intent === 'restart' ||
+    intent === 'reboot' ||
+    (intent === 'stop' && (hosts !== null || service !== null))
+  );
 }
 
 /** A start overwrites the only copy of a secret that the machine has. Without a leader, only a person knows the right one. */
 function changedSecretProblem(comparison: Comparison): Refusal | null {
   const { view, setting, secrets } = comparison;
-  if (typeof fixedValueOf(comparison) === 'string' || view.request.revertsSecrets === true) return null;
+  if (typeof fixedValueOf(comparison) === 'string' || view.request.revertsSecrets === true)
+    return null;
 
   const getsOtherSecret = (node: FeNode): boolean => {
     const [before, after] = [secrets.stored, secrets.atStart].map(of =>
@@ -209,7 +239,10 @@ function disagreementProblem(comparison: Comparison): Refusal | null {
   const followers = followersOf(view);
   const isOpen = fixed === undefined || (fixed === '' && setting.canBeAdded);
   if (!isOpen || !followers.some(node => isStartedByRun(comparison, node))) return null;
-  if (fixed === undefined && (view.request.intent !== 'converge' || !isReadBy(setting, view.desired.version)))
+  if (
+    fixed === undefined &&
+    (view.request.intent !== 'converge' || !isReadBy(setting, view.desired.version))
+  )
     return null;
 
   // Without a leader, the run may be a revert, and must not wait for a machine that is away.

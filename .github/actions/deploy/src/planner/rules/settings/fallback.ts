@@ -24,14 +24,20 @@ import { nodeStep } from '../step-builders.ts';
  */
 export function leaderDigestToKeep(view: ClusterView, node: FeNode): string | null {
   const { container, service, machine } = node;
-  if (container === null || container.is_adopted === true || container.image !== service.image) return null;
+  if (container === null || container.is_adopted === true || container.image !== service.image)
+    return null;
 
   const isMoving = pendingDataMoves(service, machine).length + foldersMovedByHand(node).length > 0;
   if (isMoving || formerAddress(node) !== null) return null;
 
   // The metadata keeps a setting that a leader has added, and every later leader needs it.
   const { declared, installed } = view.world.leader_settings_by_fe?.[node.host.address] ?? {};
-  if (LEADER_SETTINGS.some(({ name, canBeAdded }) => canBeAdded && declared?.[name] && !installed?.[name])) return null;
+  if (
+    LEADER_SETTINGS.some(
+      ({ name, canBeAdded }) => canBeAdded && declared?.[name] && !installed?.[name],
+    )
+  )
+    return null;
 
   return provenLeader(view)?.container?.digest ?? null;
 }
@@ -41,7 +47,11 @@ export function leaderDigestToKeep(view: ClusterView, node: FeNode): string | nu
  * followers at once, so the exits must prove that no leader has a quorum, not even one that this run cannot see.
  * @param led the last view in which an FE was the leader
  */
-export function fallbackSteps(view: ClusterView, led: ClusterView, lockedHosts: ReadonlySet<string>): Step[] {
+export function fallbackSteps(
+  view: ClusterView,
+  led: ClusterView,
+  lockedHosts: ReadonlySet<string>,
+): Step[] {
   const leader_digest = runningLeader(led)?.container?.digest;
   if (leader_digest === undefined || runningLeader(view) !== null) return [];
 
@@ -49,7 +59,8 @@ export function fallbackSteps(view: ClusterView, led: ClusterView, lockedHosts: 
   const stillOut = frontendsThatExited(view, led).filter(node => !isAnswering(node));
   if (quorumOf(view).source === 'roles' || canElectLeaderWithout(view, stillOut)) return [];
 
-  const isInReach = ({ host, container }: FeNode): boolean => container !== null && lockedHosts.has(host.address);
+  const isInReach = ({ host, container }: FeNode): boolean =>
+    container !== null && lockedHosts.has(host.address);
   const outOfReach = [...view.frontends.filter(node => !isInReach(node)), ...view.leavingFrontends];
   if (!canElectLeaderWithout(view, outOfReach)) return [];
 

@@ -3,7 +3,10 @@ import { type Advice, DEPLOY, type RemedyPhrase, way } from '#compiler/base/way-
 import { type ClusterView, type FeNode, isSelectedAndReachable } from '../../world/cluster-view.ts';
 import { isCrashLooping, isFrontendWithoutMetadata } from '../../world/nodes/node-state.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
-import { removedSkipSettings, stopsSkippingEntries } from '../../world/settings/journal-skipping.ts';
+import {
+  removedSkipSettings,
+  stopsSkippingEntries,
+} from '../../world/settings/journal-skipping.ts';
 import { askForImage, awaitImageOn, frontendsWithoutNewImage } from '../releases/metadata-image.ts';
 import { pendingVersionChange } from '../releases/release-turns.ts';
 import type { Rule } from '../rule.ts';
@@ -16,19 +19,30 @@ import type { Rule } from '../rule.ts';
 const frontendsThatStopSkipping = (view: ClusterView): FeNode[] =>
   view.world.journal_skipping_by_fe === undefined
     ? []
-    : view.frontends.filter(node => isSelectedAndReachable(node) && stopsSkippingEntries(view, node));
+    : view.frontends.filter(
+        node => isSelectedAndReachable(node) && stopsSkippingEntries(view, node),
+      );
 
-const settingsRemovedFrom = (view: ClusterView, frontends: readonly FeNode[]): ReadonlyMap<string, string> =>
+const settingsRemovedFrom = (
+  view: ClusterView,
+  frontends: readonly FeNode[],
+): ReadonlyMap<string, string> =>
   new Map(frontends.flatMap(node => removedSkipSettings(view, node)));
 
 const namesOf = (settings: ReadonlyMap<string, string>): string =>
   joinWithAnd([...settings.keys()].map(name => `\`${name}\``));
 
 function keepSettings(settings: ReadonlyMap<string, string>): RemedyPhrase {
-  const lines = [...settings].map(([name, value]) => `\`${name}: ${value.includes(',') ? `"${value}"` : value}\``);
+  const lines = [...settings].map(
+    ([name, value]) => `\`${name}: ${value.includes(',') ? `"${value}"` : value}\``,
+  );
   return {
     text: `keep ${joinWithAnd(lines)} in \`fe_conf\``,
-    remedies: [...settings].map(([name, value]) => ({ edit: 'set', key: `fe_conf.${name}`, value })),
+    remedies: [...settings].map(([name, value]) => ({
+      edit: 'set',
+      key: `fe_conf.${name}`,
+      value,
+    })),
   };
 }
 
@@ -38,7 +52,11 @@ export const replaceSkippedEntriesRule: Rule = view => {
   if (frontends.length === 0) return null;
 
   const settings = settingsRemovedFrom(view, frontends);
-  const request = askForImage(view, 'skipping', `it must replace the entries that are skipped by ${namesOf(settings)}`);
+  const request = askForImage(
+    view,
+    'skipping',
+    `it must replace the entries that are skipped by ${namesOf(settings)}`,
+  );
   if (request !== null) return request;
 
   const lackingImage = frontendsWithoutNewImage(view, frontends, 'skipping');
@@ -64,7 +82,14 @@ export function skippedEntriesProblems(view: ClusterView): Refusal[] {
 
   if (pendingVersionChange(view) !== null) {
     const message = `${need} At the same time, the release changes to ${view.desired.version}.`;
-    return [planProblem('E_VERSION_AND_MORE', null, message, removeLater('once all nodes have that release'))];
+    return [
+      planProblem(
+        'E_VERSION_AND_MORE',
+        null,
+        message,
+        removeLater('once all nodes have that release'),
+      ),
+    ];
   }
 
   const cannotRun = frontends.filter(node => node.container === null || isCrashLooping(node));

@@ -1,7 +1,10 @@
 import { command, type RemedyPhrase, way } from '#compiler/base/way-out.ts';
 import { APP_ENV_FILE_NAME, type CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { HIDDEN_VALUE } from '#compiler/rules/secret-detection.ts';
-import type { SqlConfigDifference, SqlConfigReconciler } from '../../world/by-sql/reconciler-types.ts';
+import type {
+  SqlConfigDifference,
+  SqlConfigReconciler,
+} from '../../world/by-sql/reconciler-types.ts';
 import {
   SQL_RECONCILERS_BY_ACTION,
   type SqlReconcilerStatement,
@@ -26,8 +29,15 @@ import { hasNoNodes } from '../../world/nodes/placement.ts';
 import type { Operation } from '../../world/operation.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
 import { isKeyValueFile } from '../../world/settings/describe-changes.ts';
-import { adviceForOutdatedSecrets, isHeldByOutdatedKeys } from '../../world/settings/outdated-secrets.ts';
-import { type DriftGroup, groupDrift, handEditsOfNode } from '../../world/settings/setting-drift.ts';
+import {
+  adviceForOutdatedSecrets,
+  isHeldByOutdatedKeys,
+} from '../../world/settings/outdated-secrets.ts';
+import {
+  type DriftGroup,
+  groupDrift,
+  handEditsOfNode,
+} from '../../world/settings/setting-drift.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { nodeKey, type SettingDrift } from '../../world/world.ts';
 import { pendingVersionChange, waitingVersionChange } from '../releases/release-turns.ts';
@@ -43,13 +53,22 @@ import { machineStep, nodeStep, observedContainerRef } from '../step-builders.ts
 export function postponeUnfixableSettingDriftRule(view: ClusterView): PlannerDecision | null {
   if (view.world.setting_drift_by_node === undefined) return null;
 
-  const needsRestart = ({ is_in_conf_file, value_to_send }: SettingDrift, node: ClusterNode): boolean =>
+  const needsRestart = (
+    { is_in_conf_file, value_to_send }: SettingDrift,
+    node: ClusterNode,
+  ): boolean =>
     is_in_conf_file &&
     isSelectedAndReachable(node) &&
     isContainerUpToDate(node) &&
     (value_to_send === undefined || !canChangeSettingsLive(view, node));
-  const liveChanges = groupDrift(view, (drift, node) => drift.is_hand_edit !== true && needsRestart(drift, node));
-  const handEdits = groupDrift(view, (drift, node) => drift.is_hand_edit === true && needsRestart(drift, node));
+  const liveChanges = groupDrift(
+    view,
+    (drift, node) => drift.is_hand_edit !== true && needsRestart(drift, node),
+  );
+  const handEdits = groupDrift(
+    view,
+    (drift, node) => drift.is_hand_edit === true && needsRestart(drift, node),
+  );
 
   const problems = [...liveChanges.map(liveChangeProblem), ...handEdits.map(handEditProblem)];
   return problems.length === 0 ? null : postponeChanges(problems);
@@ -77,7 +96,10 @@ function liveChangeProblem({
 function restartOf(nodes: DriftGroup['nodes']): RemedyPhrase {
   const host = [...new Set(nodes.map(node => node.host.address))].join(',');
   const [service, ...otherServices] = new Set(nodes.map(node => node.service.name));
-  return command('restart', { host, ...(service !== undefined && otherServices.length === 0 && { service }) });
+  return command('restart', {
+    host,
+    ...(service !== undefined && otherServices.length === 0 && { service }),
+  });
 }
 
 function handEditProblem({ name, nodes, nodesText, running_value }: DriftGroup): Refusal {
@@ -98,8 +120,11 @@ function handEditProblem({ name, nodes, nodesText, running_value }: DriftGroup):
 export function postponeVolumeWithOutdatedKeysRule({ rows }: ClusterView): PlannerDecision | null {
   if (!isHeldByOutdatedKeys(rows?.volume)) return null;
 
-  const message = 'The new properties of `shared_data` are not set, because the bucket keys of this run are outdated.';
-  return postponeChanges([planProblem('E_SECRET_OUTDATED', null, message, adviceForOutdatedSecrets('deploy'))]);
+  const message =
+    'The new properties of `shared_data` are not set, because the bucket keys of this run are outdated.';
+  return postponeChanges([
+    planProblem('E_SECRET_OUTDATED', null, message, adviceForOutdatedSecrets('deploy')),
+  ]);
 }
 
 /** Replaces files whose change needs no restart, such as identity keys and app.env. */
@@ -110,7 +135,8 @@ export function replaceFilesWithoutRestartRule(view: ClusterView): PlannerDecisi
     if (hasNoNodes(host)) return [];
 
     const paths = filesReplaceableWithoutRestart(view, host, machine);
-    const keepsOtherFiles = outdatedServicesByHost(view).has(host.address) || filesWithHandEdits(view, host).length > 0;
+    const keepsOtherFiles =
+      outdatedServicesByHost(view).has(host.address) || filesWithHandEdits(view, host).length > 0;
     return replaceFilesStep(host, paths, keepsOtherFiles);
   });
 
@@ -137,29 +163,38 @@ export function replaceFilesStep(
     ...(keepsOtherFiles && { only_paths: paths }),
   };
   const filesText = paths.length > 4 ? `${paths.length} files` : paths.join(', ');
-  return [machineStep(host.address, 'refresh', `${filesText} differ`, [...operationsBefore, refresh])];
+  return [
+    machineStep(host.address, 'refresh', `${filesText} differ`, [...operationsBefore, refresh]),
+  ];
 }
 
 /** Services that do not run as declared yet, by the address of their machine. */
-const outdatedServicesByHost = memoize((view: ClusterView): ReadonlyMap<string, ReadonlySet<string>> => {
-  const frontends = view.frontends.filter(node => !isContainerUpToDate(node) || frontendRoleDiffers(node));
-  const backends = view.backends.filter(node => !isContainerUpToDate(node));
+const outdatedServicesByHost = memoize(
+  (view: ClusterView): ReadonlyMap<string, ReadonlySet<string>> => {
+    const frontends = view.frontends.filter(
+      node => !isContainerUpToDate(node) || frontendRoleDiffers(node),
+    );
+    const backends = view.backends.filter(node => !isContainerUpToDate(node));
 
-  const servicesByHost = new Map<string, Set<string>>();
-  for (const { host, service } of [...frontends, ...backends]) {
-    const services = servicesByHost.get(host.address) ?? new Set();
-    servicesByHost.set(host.address, services.add(service.name));
-  }
+    const servicesByHost = new Map<string, Set<string>>();
+    for (const { host, service } of [...frontends, ...backends]) {
+      const services = servicesByHost.get(host.address) ?? new Set();
+      servicesByHost.set(host.address, services.add(service.name));
+    }
 
-  return servicesByHost;
-});
+    return servicesByHost;
+  },
+);
 
 /** The conf and env files of a node that runs with a hand edit stay, so that the node keeps the edit after a crash. */
 function filesWithHandEdits({ world }: ClusterView, { address, files }: CompiledHost): string[] {
-  const runsWithHandEdit = (service: string) => handEditsOfNode(world, nodeKey(address, service)).length > 0;
+  const runsWithHandEdit = (service: string) =>
+    handEditsOfNode(world, nodeKey(address, service)).length > 0;
 
   return files
-    .filter(({ path, service }) => service !== null && isKeyValueFile(path) && runsWithHandEdit(service))
+    .filter(
+      ({ path, service }) => service !== null && isKeyValueFile(path) && runsWithHandEdit(service),
+    )
     .map(({ path }) => path);
 }
 
@@ -200,7 +235,11 @@ export function saveFrontendPeerListsRule(view: ClusterView): PlannerDecision | 
     if (formerPeers.length > 0) reasons.push(`${formerPeers.join(', ')} left the cluster`);
     if (reasons.length === 0) return [];
 
-    return [nodeStep(node, 'remember', reasons.join(', '), [{ kind: 'writeState', host: node.host.address, peers }])];
+    return [
+      nodeStep(node, 'remember', reasons.join(', '), [
+        { kind: 'writeState', host: node.host.address, peers },
+      ]),
+    ];
   });
 
   return runStepsDecisionOrNull('save the list of FEs', steps);
@@ -233,7 +272,9 @@ export function mustWaitForFreedMemory(view: ClusterView, node: ClusterNode): bo
 
   return view.leavingBackends.some(
     backend =>
-      backend.host.address === node.host.address && isSelectedAndReachable(backend) && isContainerRunning(backend),
+      backend.host.address === node.host.address &&
+      isSelectedAndReachable(backend) &&
+      isContainerRunning(backend),
   );
 }
 
@@ -248,7 +289,10 @@ function limitMemoryStep(view: ClusterView, node: ClusterNode): Step[] {
   const change = view.world.memory_changes_by_node?.[node.key];
   if (change === undefined) return [];
 
-  const isDue = needsNewContainerDefinition(node) && isContainerRunning(node) && !mustWaitForFreedMemory(view, node);
+  const isDue =
+    needsNewContainerDefinition(node) &&
+    isContainerRunning(node) &&
+    !mustWaitForFreedMemory(view, node);
   if (!isDue) return [];
 
   // `docker update` cannot take a limit away.
@@ -274,10 +318,14 @@ function limitMemoryStep(view: ClusterView, node: ClusterNode): Step[] {
 export const sqlReconcileRule =
   (action: SqlStepAction): Rule =>
   view => {
-    const reconciler: SqlConfigReconciler<SqlReconcilerStatement> = SQL_RECONCILERS_BY_ACTION[action];
+    const reconciler: SqlConfigReconciler<SqlReconcilerStatement> =
+      SQL_RECONCILERS_BY_ACTION[action];
     const differences = reconciler
       .differences(view)
-      .filter(({ nodeOrHost }) => nodeOrHost === null || typeof nodeOrHost === 'string' || nodeOrHost.isSelectedForRun);
+      .filter(
+        ({ nodeOrHost }) =>
+          nodeOrHost === null || typeof nodeOrHost === 'string' || nodeOrHost.isSelectedForRun,
+      );
 
     const steps = differences.map(difference => reconcileStep(action, difference));
     return runStepsDecisionOrNull(differences[0]?.waveTitle ?? '', steps);
@@ -290,7 +338,10 @@ export const setAheadOfRestartRule: Rule = view => {
   return runStepsDecisionOrNull(differences[0]?.waveTitle ?? '', steps);
 };
 
-function reconcileStep(action: SqlStepAction, difference: SqlConfigDifference<SqlReconcilerStatement>): Step {
+function reconcileStep(
+  action: SqlStepAction,
+  difference: SqlConfigDifference<SqlReconcilerStatement>,
+): Step {
   const { nodeOrHost, reason, statement, operationsBefore = [], operationsAfter = [] } = difference;
   const operations = [...operationsBefore, { kind: 'sql', statement } as const, ...operationsAfter];
 

@@ -19,14 +19,17 @@ export const needsBackupRoles = ({ user, backup, shared_data }: ClusterJson): bo
   user !== undefined && backup !== undefined && shared_data === undefined;
 
 /** Without user_admin alone, a backup still copies all tables. */
-export const canCopyTablesWithout = (missing: readonly BackupRole[]): boolean => !missing.includes('db_admin');
+export const canCopyTablesWithout = (missing: readonly BackupRole[]): boolean =>
+  !missing.includes('db_admin');
 
 /** Says what backups lose without these roles, and gives all statements that grant them. */
 export function describeMissingBackupRoles(
   user: string,
   missing: readonly BackupRole[],
 ): { readonly message: string; readonly hint: string } {
-  const effect = canCopyTablesWithout(missing) ? 'Backups lack users and grants' : 'No backup can be made';
+  const effect = canCopyTablesWithout(missing)
+    ? 'Backups lack users and grants'
+    : 'No backup can be made';
   const roles = `${missing.length > 1 ? 'roles' : 'role'} ${joinWithAnd(missing)}`;
   return {
     message: `${effect}, because the StarRocks user ${user} lacks the ${roles}.`,

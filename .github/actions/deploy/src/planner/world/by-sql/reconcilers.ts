@@ -4,7 +4,12 @@ import { endpointPropertyOf, volumeEndpointOf } from '#compiler/contract/s3-endp
 import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
 import { normalizeSqlMode } from '#compiler/releases/variable-kinds.ts';
 import { updateBackendRow, updateClusterRows } from '../build-world.ts';
-import { type ClusterNode, type ClusterView, isComputeNode, isSelectedAndReachable } from '../cluster-view.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  isComputeNode,
+  isSelectedAndReachable,
+} from '../cluster-view.ts';
 import type { MachineOperation } from '../machine-operations.ts';
 import { nodeHostAndPort } from '../nodes/placement.ts';
 import type { ClusterStatusRows, GlobalVariable, StorageVolume } from '../nodes/status-rows.ts';
@@ -13,7 +18,11 @@ import { confValueEqualsReportedValue } from '../settings/conf-values.ts';
 import { isHeldByOutdatedKeys } from '../settings/outdated-secrets.ts';
 import { type World, wantedLocationLabel } from '../world.ts';
 import { BACKUP_ROLES, needsBackupRoles } from './backup-roles.ts';
-import type { SqlConfigDeviation, SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
+import type {
+  SqlConfigDeviation,
+  SqlConfigDifference,
+  SqlConfigReconciler,
+} from './reconciler-types.ts';
 import { isRootPasswordUndecided } from './root-password.ts';
 import { liveSettingsReconciler } from './settings.ts';
 import { tableReplicasReconciler } from './table-replicas.ts';
@@ -46,19 +55,28 @@ const rootPasswordReconciler: SqlConfigReconciler<{ readonly kind: 'setRootPassw
         reason: 'cluster.yaml asks for one',
         statement: { kind: 'setRootPassword' },
         ...(desired.password_env !== null && {
-          deviationIfUnfixed: rows.root_has_bootstrap_password ? ROOT_WITH_BOOTSTRAP_PASSWORD : ROOT_WITHOUT_PASSWORD,
+          deviationIfUnfixed: rows.root_has_bootstrap_password
+            ? ROOT_WITH_BOOTSTRAP_PASSWORD
+            : ROOT_WITHOUT_PASSWORD,
         }),
       },
     ];
   },
   worldAfter: world =>
-    updateClusterRows(world, () => ({ root_lacks_password: false, root_has_bootstrap_password: false })),
+    updateClusterRows(world, () => ({
+      root_lacks_password: false,
+      root_has_bootstrap_password: false,
+    })),
   founded: ({ password_env }) =>
     password_env === null ? {} : { root_lacks_password: true, root_has_bootstrap_password: true },
   reviewed(world, base, head) {
     // Under the default, root may or may not have a password. A review names the step that may be needed.
-    const mayHaveNone = base.password_env === null || (base.password_by_default === true && !head.password_by_default);
-    return updateClusterRows(world, () => ({ root_lacks_password: mayHaveNone && head.password_env !== null }));
+    const mayHaveNone =
+      base.password_env === null ||
+      (base.password_by_default === true && !head.password_by_default);
+    return updateClusterRows(world, () => ({
+      root_lacks_password: mayHaveNone && head.password_env !== null,
+    }));
   },
   proofKey: (_, rows) => `${rows.root_lacks_password} ${rows.root_has_bootstrap_password === true}`,
 };
@@ -73,14 +91,25 @@ const deployUserReconciler: SqlConfigReconciler<{ readonly kind: 'createUser' }>
   differences({ rows, desired }) {
     if (rows?.deploy_user_missing !== true) return [];
 
-    const roles = needsBackupRoles(desired) ? `, and for backups the roles ${joinWithAnd(BACKUP_ROLES)}` : '';
+    const roles = needsBackupRoles(desired)
+      ? `, and for backups the roles ${joinWithAnd(BACKUP_ROLES)}`
+      : '';
     const reason = `${desired.user} does not exist yet, and gets root's password${roles}`;
-    return [{ waveTitle: deployUserReconciler.stepTitle, nodeOrHost: null, reason, statement: { kind: 'createUser' } }];
+    return [
+      {
+        waveTitle: deployUserReconciler.stepTitle,
+        nodeOrHost: null,
+        reason,
+        statement: { kind: 'createUser' },
+      },
+    ];
   },
   worldAfter: world => updateClusterRows(world, () => ({ deploy_user_missing: false })),
   founded: desired => ({ deploy_user_missing: desired.user !== undefined }),
   reviewed: (world, base, head) =>
-    updateClusterRows(world, () => ({ deploy_user_missing: head.user !== undefined && head.user !== base.user })),
+    updateClusterRows(world, () => ({
+      deploy_user_missing: head.user !== undefined && head.user !== base.user,
+    })),
   proofKey: (_, { deploy_user_missing }) => String(deploy_user_missing === true),
 };
 
@@ -144,14 +173,21 @@ const storageVolumeReconciler: SqlConfigReconciler<{ readonly kind: 'setVolume' 
   },
   worldAfter: (world, _, { shared_data }) =>
     updateClusterRows(world, () => ({
-      volume: { name: 'volume', location: shared_data?.location ?? '', is_default: true, is_up_to_date: true },
+      volume: {
+        name: 'volume',
+        location: shared_data?.location ?? '',
+        is_default: true,
+        is_up_to_date: true,
+      },
     })),
   founded: ({ shared_data }) => (shared_data === undefined ? {} : { volume: null }),
   reviewed(world, base, head) {
     const endpoint = base.shared_data && volumeEndpointOf(base.shared_data);
     const isUpToDate = JSON.stringify(base.shared_data) === JSON.stringify(head.shared_data);
     return updateClusterRows(world, rows =>
-      rows.volume ? { volume: { ...rows.volume, ...(endpoint && { endpoint }), is_up_to_date: isUpToDate } } : {},
+      rows.volume
+        ? { volume: { ...rows.volume, ...(endpoint && { endpoint }), is_up_to_date: isUpToDate } }
+        : {},
     );
   },
   proofKey: (_, rows) => JSON.stringify(rows.volume) ?? '',
@@ -174,13 +210,17 @@ const locationLabelReconciler: SqlConfigReconciler<SetLocation> = {
     view.backends.flatMap((node): SqlConfigDifference<SetLocation>[] => {
       const { host, row } = node;
       const location = wantedLocationLabel(view.world, host);
-      if (isComputeNode(node) || row === null || location === null || row.location === location) return [];
+      if (isComputeNode(node) || row === null || location === null || row.location === location)
+        return [];
 
       return [
         {
           waveTitle: 'set location labels',
           nodeOrHost: node,
-          reason: location === '' ? `cluster.yaml no longer names ${row.location}` : `its location is ${location}`,
+          reason:
+            location === ''
+              ? `cluster.yaml no longer names ${row.location}`
+              : `its location is ${location}`,
           statement: { kind: 'setLocation', ...nodeHostAndPort(node), location },
           deviationIfUnfixed: {
             kind: 'wrong-location',
@@ -191,7 +231,8 @@ const locationLabelReconciler: SqlConfigReconciler<SetLocation> = {
         },
       ];
     }),
-  worldAfter: (world, { location, host, port }) => updateBackendRow(world, { host, port }, { location }),
+  worldAfter: (world, { location, host, port }) =>
+    updateBackendRow(world, { host, port }, { location }),
   // Empty, because the key by which the proof identifies a cluster state already includes each BE's label.
   proofKey: () => '',
 };
@@ -209,7 +250,11 @@ export const variablesToRead = (
 ): string[] => Object.keys({ ...variables, ...old_values_by_variable });
 
 /** Whether a global variable has the expected value. If `expected` is null, it must have StarRocks' default. */
-export function variableHasValue(name: string, variable: GlobalVariable | undefined, expected: string | null): boolean {
+export function variableHasValue(
+  name: string,
+  variable: GlobalVariable | undefined,
+  expected: string | null,
+): boolean {
   if (variable === undefined) return false;
   if (expected === null) return variable.isDefault;
 
@@ -235,11 +280,16 @@ const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
     if (variables === undefined) return [];
 
     // While an upgrade waits, so does a variable that only the new release has.
-    const hasOtherRelease = frontends.some(node => (releaseAt(node) ?? desired.version) !== desired.version);
+    const hasOtherRelease = frontends.some(
+      node => (releaseAt(node) ?? desired.version) !== desired.version,
+    );
     const exists = (name: string): boolean => variables[name] !== undefined || !hasOtherRelease;
 
-    const resets = Object.entries(world.old_values_by_variable ?? {}).flatMap(([name, oldValues]) =>
-      oldValues.some(value => variableHasValue(name, variables[name], value)) ? [[name, null] as const] : [],
+    const resets = Object.entries(world.old_values_by_variable ?? {}).flatMap(
+      ([name, oldValues]) =>
+        oldValues.some(value => variableHasValue(name, variables[name], value))
+          ? [[name, null] as const]
+          : [],
     );
     const changes = [...Object.entries(desired.variables ?? {}), ...resets].filter(
       ([name, newValue]) => exists(name) && !variableHasValue(name, variables[name], newValue),
@@ -265,16 +315,24 @@ const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
     ];
   },
   worldAfter: (world, { valuesByName }) =>
-    updateClusterRows(world, rows => ({ variables: { ...rows.variables, ...asShown(valuesByName) } })),
+    updateClusterRows(world, rows => ({
+      variables: { ...rows.variables, ...asShown(valuesByName) },
+    })),
   founded: desired => (desired.variables === undefined ? {} : { variables: {} }),
   reviewed(world, base, head) {
-    const removed = Object.entries(base.variables ?? {}).filter(([name]) => head.variables?.[name] === undefined);
-    const old_values_by_variable = Object.fromEntries(removed.map(([name, value]) => [name, [value]]));
+    const removed = Object.entries(base.variables ?? {}).filter(
+      ([name]) => head.variables?.[name] === undefined,
+    );
+    const old_values_by_variable = Object.fromEntries(
+      removed.map(([name, value]) => [name, [value]]),
+    );
 
     const variablesAtBase = variablesToRead(head, { old_values_by_variable }).flatMap(name => {
       const byDefault = sqlVariableDefault(name, base.version);
       const value = base.variables?.[name] ?? byDefault;
-      return value === undefined ? [] : [[name, { value, isDefault: value === byDefault }] as const];
+      return value === undefined
+        ? []
+        : [[name, { value, isDefault: value === byDefault }] as const];
     });
 
     if (removed.length === 0 && head.variables === undefined) return world;
@@ -287,7 +345,10 @@ const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
 
 const asShown = (values: SetVariablesStatement['valuesByName']): Record<string, GlobalVariable> =>
   Object.fromEntries(
-    Object.entries(values).map(([name, value]) => [name, { value: value ?? '', isDefault: value === null }]),
+    Object.entries(values).map(([name, value]) => [
+      name,
+      { value: value ?? '', isDefault: value === null },
+    ]),
   );
 
 /** The reconciler for each part of cluster.yaml that is applied with SQL. The key is the action of its plan steps. */
@@ -304,7 +365,9 @@ export const SQL_RECONCILERS_BY_ACTION = {
 export type SqlStepAction = keyof typeof SQL_RECONCILERS_BY_ACTION;
 
 /** Any SQL statement that one of the reconcilers sends. */
-export type SqlReconcilerStatement = Parameters<(typeof SQL_RECONCILERS_BY_ACTION)[SqlStepAction]['worldAfter']>[1];
+export type SqlReconcilerStatement = Parameters<
+  (typeof SQL_RECONCILERS_BY_ACTION)[SqlStepAction]['worldAfter']
+>[1];
 
 export const sqlReconcilers = Object.entries(SQL_RECONCILERS_BY_ACTION) as readonly (readonly [
   SqlStepAction,
@@ -318,7 +381,11 @@ export const SQL_STEP_TITLES = Object.fromEntries(
 export const sqlStateOfNewCluster = (desired: ClusterJson): Partial<ClusterStatusRows> =>
   Object.assign({}, ...sqlReconcilers.map(([, reconciler]) => reconciler.founded?.(desired)));
 
-export const withSqlStateOfBaseCommit = (world: World, base: ClusterJson, head: ClusterJson): World =>
+export const withSqlStateOfBaseCommit = (
+  world: World,
+  base: ClusterJson,
+  head: ClusterJson,
+): World =>
   sqlReconcilers.reduce(
     (worldSoFar, [, reconciler]) => reconciler.reviewed?.(worldSoFar, base, head) ?? worldSoFar,
     world,

@@ -11,7 +11,11 @@ import { blacklistedIds } from '../nodes/blacklists.ts';
 import { isServing } from '../nodes/node-state.ts';
 import { nodeHostAndPort } from '../nodes/placement.ts';
 import { confPath } from '../settings/live-changes.ts';
-import { lackingLiveSettings, settingDriftOfNode, withSettingDriftCleared } from '../settings/setting-drift.ts';
+import {
+  lackingLiveSettings,
+  settingDriftOfNode,
+  withSettingDriftCleared,
+} from '../settings/setting-drift.ts';
 import { type LiveSettingChange, nodeKey, type SettingDrift, type World } from '../world.ts';
 import type { SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 
@@ -53,13 +57,22 @@ export const liveSettingsReconciler: SqlConfigReconciler<SetSettingsStatement> =
 
 type SettingsDifference = SqlConfigDifference<SetSettingsStatement>;
 
-function withTrialFirst({ progress }: ClusterView, differences: SettingsDifference[]): SettingsDifference[] {
+function withTrialFirst(
+  { progress }: ClusterView,
+  differences: SettingsDifference[],
+): SettingsDifference[] {
   const isUntried = (key: string): boolean => !progress.tried_setting_assignments?.includes(key);
-  const trial = differences.find(({ statement }) => settingAssignmentKeys(statement).some(isUntried));
+  const trial = differences.find(({ statement }) =>
+    settingAssignmentKeys(statement).some(isUntried),
+  );
   if (trial === undefined) return differences;
 
   return [
-    { ...trial, waveTitle: 'try settings on one node first', statement: { ...trial.statement, is_first_trial: true } },
+    {
+      ...trial,
+      waveTitle: 'try settings on one node first',
+      statement: { ...trial.statement, is_first_trial: true },
+    },
   ];
 }
 
@@ -71,10 +84,13 @@ export function settingsAheadOfRestart(view: ClusterView): SettingsDifference[] 
   const differences = inTrialOrder(view).flatMap((node): SettingsDifference[] => {
     const { key, host, service, container } = node;
     const lacking = lackingLiveSettings(view.world, key);
-    const isDue = lacking.length > 0 && !isContainerUpToDate(node) && canChangeSettingsLive(view, node);
+    const isDue =
+      lacking.length > 0 && !isContainerUpToDate(node) && canChangeSettingsLive(view, node);
     if (container === null || !isDue) return [];
 
-    const settings = Object.fromEntries(lacking.map(({ name, expected_value }) => [name, expected_value]));
+    const settings = Object.fromEntries(
+      lacking.map(({ name, expected_value }) => [name, expected_value]),
+    );
     const { digest: expected_digest, started_at, settings_being_changed = [] } = container;
     const setting_names = [...new Set([...settings_being_changed, ...Object.keys(settings)])];
     const place = { service: service.name, expected_digest };
@@ -83,8 +99,16 @@ export function settingsAheadOfRestart(view: ClusterView): SettingsDifference[] 
         waveTitle: 'change settings without a restart',
         nodeOrHost: node,
         reason: lacking.map(describeDrift).join(', '),
-        operationsBefore: [{ kind: 'announce', host: host.address, ...place, started_at, setting_names }],
-        statement: { kind: 'setSettings', ...place, node: nodeHostAndPort(node), settings, digest: service.digest },
+        operationsBefore: [
+          { kind: 'announce', host: host.address, ...place, started_at, setting_names },
+        ],
+        statement: {
+          kind: 'setSettings',
+          ...place,
+          node: nodeHostAndPort(node),
+          settings,
+          digest: service.digest,
+        },
       },
     ];
   });
@@ -108,22 +132,30 @@ export function worldAfterSettingsChange(
 /**
  * Returns one key for each value of the statement, such as `fe NAME = VALUE`. All FEs share a key, and so do all BEs.
  */
-export const settingAssignmentKeys = ({ service, settings: values }: SetSettingsStatement): string[] =>
-  Object.entries(values).map(([name, value]) => `${service === 'starrocks-fe' ? 'fe' : 'be'} ${name} = ${value}`);
+export const settingAssignmentKeys = ({
+  service,
+  settings: values,
+}: SetSettingsStatement): string[] =>
+  Object.entries(values).map(
+    ([name, value]) => `${service === 'starrocks-fe' ? 'fe' : 'be'} ${name} = ${value}`,
+  );
 
 /**
  * Orders the nodes for the trial: the leader first, compute nodes last. Many settings act only on the leader, or only
  * on a BE with tablets, so another node would stay healthy with any value.
  */
 const inTrialOrder = ({ frontends, backends, rows }: ClusterView): ClusterNode[] => [
-  ...frontends.toSorted((a, b) => Number(b.host.address === rows?.leader) - Number(a.host.address === rows?.leader)),
+  ...frontends.toSorted(
+    (a, b) => Number(b.host.address === rows?.leader) - Number(a.host.address === rows?.leader),
+  ),
   ...backends.toSorted((a, b) => Number(isComputeNode(a)) - Number(isComputeNode(b))),
 ];
 
 /** Whether this run can change settings of the running node by SQL. */
 export function canChangeSettingsLive(view: ClusterView, node: ClusterNode): boolean {
   const { service, container, row } = node;
-  if (!isSelectedAndReachable(node) || !isServing(node) || container === null || row === null) return false;
+  if (!isSelectedAndReachable(node) || !isServing(node) || container === null || row === null)
+    return false;
   if (container.digest_needing_restart === service.digest) return false;
   // An FE sends no statement to a BE on its blacklist.
   if ('id' in row && blacklistedIds(view.world).has(row.id)) return false;
@@ -155,7 +187,8 @@ function differenceOf(view: ClusterView, node: ClusterNode): SettingsDifference 
 
   const { digest } = service;
   const path = change?.conf_path ?? confPath(host, service.name);
-  const envPaths = change?.env_path === undefined || isContainerUpToDate(node) ? [] : [change.env_path];
+  const envPaths =
+    change?.env_path === undefined || isContainerUpToDate(node) ? [] : [change.env_path];
   const reasons = [
     ...(isContainerUpToDate(node)
       ? describeRepeatedSettings(change, drift)
@@ -186,7 +219,13 @@ function differenceOf(view: ClusterView, node: ClusterNode): SettingsDifference 
     operationsAfter: [
       // A container must not count for the new digest while a restart would bring the old value back.
       ...envPaths.map(
-        envPath => ({ kind: 'refresh', host: host.address, digest: host.digest, only_paths: [envPath] }) as const,
+        envPath =>
+          ({
+            kind: 'refresh',
+            host: host.address,
+            digest: host.digest,
+            only_paths: [envPath],
+          }) as const,
       ),
       { kind: 'settle', ...process, digest, conf_path: path },
     ],
@@ -194,7 +233,10 @@ function differenceOf(view: ClusterView, node: ClusterNode): SettingsDifference 
 }
 
 /** Names the settings that a killed run may have changed, and that are sent again although they show no drift. */
-const describeRepeatedSettings = (change: LiveSettingChange | null, drift: readonly SettingDrift[]): string[] =>
+const describeRepeatedSettings = (
+  change: LiveSettingChange | null,
+  drift: readonly SettingDrift[],
+): string[] =>
   Object.entries(change?.settings ?? {})
     .filter(([name]) => drift.every(drifted => drifted.name !== name))
     .map(([name, value]) => `${name} = ${value} again`);
@@ -206,7 +248,9 @@ function describeFiles(
   path: string,
   envPaths: readonly string[],
 ): string {
-  const texts = [path, ...envPaths].flatMap(file => world.change_texts_by_conf?.[`${host.address}/${file}`] ?? []);
+  const texts = [path, ...envPaths].flatMap(
+    file => world.change_texts_by_conf?.[`${host.address}/${file}`] ?? [],
+  );
   return texts.join(', ') || `${path} differs`;
 }
 
@@ -219,14 +263,20 @@ function pendingLiveChange({ world }: ClusterView, node: ClusterNode): LiveSetti
   const change = world.live_changes_by_node?.[node.key];
   if (container === null || (isContainerUpToDate(node) && !isChanging(container))) return null;
 
-  return change?.from_digest === container.digest && change.to_digest === service.digest ? change : null;
+  return change?.from_digest === container.digest && change.to_digest === service.digest
+    ? change
+    : null;
 }
 
-const isChanging = ({ settings_being_changed = [] }: Container): boolean => settings_being_changed.length > 0;
+const isChanging = ({ settings_being_changed = [] }: Container): boolean =>
+  settings_being_changed.length > 0;
 
 /**
  * Whether the deploy's SQL user can change the settings of this BE. Only root may do so without an extra grant
  * (ColumnPrivilege.java), and a session reaches only the nodes of its own warehouse.
  */
-const mayUpdate = ({ desired }: ClusterView, { raw_columns }: NonNullable<ClusterNode['row']>): boolean =>
+const mayUpdate = (
+  { desired }: ClusterView,
+  { raw_columns }: NonNullable<ClusterNode['row']>,
+): boolean =>
   desired.user === undefined && /^(default_warehouse)?$/.test(raw_columns['WarehouseName'] ?? '');

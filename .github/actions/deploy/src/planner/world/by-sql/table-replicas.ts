@@ -33,7 +33,8 @@ function capacityOf(backends: readonly BeNode[]): number {
   return sum(room) + storedBytes(backends);
 }
 
-const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0);
+const sum = (numbers: readonly number[]): number =>
+  numbers.reduce((total, number) => total + number, 0);
 
 const storedBytes = (backends: readonly BeNode[]): number =>
   sum(backends.map(({ row }) => (row === null ? 0 : (backendDataBytes(row) ?? 0))));
@@ -62,20 +63,28 @@ function tablesToRaise({ desired, world, backends }: ClusterView): TableReplicat
     .toSorted((a, b) => (a.bytes ?? 0) - (b.bytes ?? 0));
 
   // StarRocks spreads the tablets evenly, so the smallest machine decides.
-  let roomLeft = Math.max(0, Math.min(...machines.map(capacityOf)) * machines.length - storedBytes(serving));
+  let roomLeft = Math.max(
+    0,
+    Math.min(...machines.map(capacityOf)) * machines.length - storedBytes(serving),
+  );
   return candidates.filter(({ bytes = 0, fewest_replicas, most_replicas }) => {
     roomLeft -= bytes * (Math.max(replicas, most_replicas) - fewest_replicas);
     return roomLeft >= 0;
   });
 }
 
-function withRaisedTables(world: World, { tables, replicas }: RaiseReplicasStatement): World['table_replication'] {
+function withRaisedTables(
+  world: World,
+  { tables, replicas }: RaiseReplicasStatement,
+): World['table_replication'] {
   if (!world.table_replication.known) return world.table_replication;
 
   const names = new Set(tables.map(qualifiedTableName));
   const value = world.table_replication.value.map(table => {
     const count = Math.max(replicas, table.most_replicas);
-    return names.has(qualifiedTableName(table)) ? { ...table, fewest_replicas: count, most_replicas: count } : table;
+    return names.has(qualifiedTableName(table))
+      ? { ...table, fewest_replicas: count, most_replicas: count }
+      : table;
   });
   return { known: true, value };
 }

@@ -19,12 +19,16 @@ const mountsOf = (service: FeService | BeService, machine: ObservedMachine) =>
  * Returns a move for each data folder that the container mounts from another path than cluster.yaml names. If the
  * container is gone, the started copies show where the data came from.
  */
-export function pendingDataMoves(service: FeService | BeService, machine: ObservedMachine | null): readonly DataMove[] {
+export function pendingDataMoves(
+  service: FeService | BeService,
+  machine: ObservedMachine | null,
+): readonly DataMove[] {
   if (machine === null) return [];
 
   const mounts = mountsOf(service, machine);
   return dataFoldersOf(service).flatMap(({ container, host: newFolder }) => {
-    const oldFolder = mounts === undefined ? findDataCopyByPath(machine, newFolder)?.old_folder : mounts[container];
+    const oldFolder =
+      mounts === undefined ? findDataCopyByPath(machine, newFolder)?.old_folder : mounts[container];
     if (oldFolder === undefined || oldFolder === newFolder) return [];
 
     const isMovedByHand = machine.folders_moved_by_hand?.includes(newFolder) === true;
@@ -55,21 +59,30 @@ export function revertOfChangedFolders(node: ClusterNode): RemedyPhrase | null {
   const { service, container } = node;
   const differs =
     container !== null &&
-    (dataFoldersOf(service).some(folder => container.mount_sources_by_target[folder.container] !== folder.host) ||
+    (dataFoldersOf(service).some(
+      folder => container.mount_sources_by_target[folder.container] !== folder.host,
+    ) ||
       undeclaredStorageFolders(service, container).length > 0);
-  return revertOfPendingMove(node) ?? (differs ? revertKey('folders', 'put the old folders back') : null);
+  return (
+    revertOfPendingMove(node) ?? (differs ? revertKey('folders', 'put the old folders back') : null)
+  );
 }
 
 /**
  * Returns the new folders into which a person has moved the data of the node, and which its container does not mount
  * yet.
  */
-export function foldersMovedByHand({ service, machine }: Pick<ClusterNode, 'service' | 'machine'>): readonly string[] {
+export function foldersMovedByHand({
+  service,
+  machine,
+}: Pick<ClusterNode, 'service' | 'machine'>): readonly string[] {
   if (machine?.folders_moved_by_hand === undefined) return [];
 
   const mounts = mountsOf(service, machine);
   return dataFoldersOf(service).flatMap(({ container, host: newFolder }) =>
-    machine.folders_moved_by_hand?.includes(newFolder) === true && mounts?.[container] !== newFolder ? [newFolder] : [],
+    machine.folders_moved_by_hand?.includes(newFolder) === true && mounts?.[container] !== newFolder
+      ? [newFolder]
+      : [],
   );
 }
 
@@ -90,12 +103,17 @@ export function mountedDataCopies(
  * Whether most of the BE's data has yet to be copied to a new folder, which is done while the BE still runs. False for
  * an FE, whose metadata is always small.
  */
-export const needsDataCopyBeforeRestart = ({ service, machine }: Pick<ClusterNode, 'service' | 'machine'>): boolean =>
+export const needsDataCopyBeforeRestart = ({
+  service,
+  machine,
+}: Pick<ClusterNode, 'service' | 'machine'>): boolean =>
   service.kind === 'be' &&
   machine !== null &&
   pendingDataMoves(service, machine).some(
     ({ newFolder }) => (findDataCopyByPath(machine, newFolder)?.state ?? 'begun') === 'begun',
   );
 
-export const findDataCopyByPath = ({ data_copies = [] }: ObservedMachine, path: string): DataFolderCopy | undefined =>
-  data_copies.find(copy => copy.path === path);
+export const findDataCopyByPath = (
+  { data_copies = [] }: ObservedMachine,
+  path: string,
+): DataFolderCopy | undefined => data_copies.find(copy => copy.path === path);

@@ -1,4 +1,8 @@
-import type { AuxiliaryServiceKind, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type {
+  AuxiliaryServiceKind,
+  CompiledHost,
+  ServiceName,
+} from '#compiler/contract/cluster-json.ts';
 import { beStateFolderName } from '#compiler/emit/service-folders.ts';
 import { nodeServicesOf, serviceStateFolder } from '../nodes/placement.ts';
 import { type WrittenUse, writtenFoldersOf } from './written-folders.ts';
@@ -19,11 +23,21 @@ export const filledFoldersOf = (host: CompiledHost): FilledFolder[] => [
     }),
   ),
   ...nodeServicesOf(host).flatMap(({ name: service, kind, folders }): FilledFolder[] => [
-    ...folders.flatMap(({ use, host: path }) => (use === 'state-copy' ? { service, use, path } : [])),
-    ...(kind === 'fe' ? [{ service, use: 'plugins', path: `${host.deploy_dir}/data/fe/plugins` } as const] : []),
+    ...folders.flatMap(({ use, host: path }) =>
+      use === 'state-copy' ? { service, use, path } : [],
+    ),
+    ...(kind === 'fe'
+      ? [{ service, use: 'plugins', path: `${host.deploy_dir}/data/fe/plugins` } as const]
+      : []),
     { service, use: 'state', path: serviceStateFolder(host, service) },
     ...(service === 'starrocks-cn'
-      ? [{ service, use: 'state', path: `${host.deploy_dir}/state/${beStateFolderName('cn')}` } as const]
+      ? [
+          {
+            service,
+            use: 'state',
+            path: `${host.deploy_dir}/state/${beStateFolderName('cn')}`,
+          } as const,
+        ]
       : []),
   ]),
   ...(host.tools ?? []).map(({ name, kind, data }) => ({ service: name, use: kind, path: data })),

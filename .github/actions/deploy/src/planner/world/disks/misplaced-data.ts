@@ -6,7 +6,9 @@ import { serviceStateFolder } from '../nodes/placement.ts';
 import { placeOfNode } from '../refusal.ts';
 
 /** Describes a data folder whose disk has changed places with another one; null if the node has none. */
-export function findMisplacedData(node: ClusterNode): { readonly message: string; readonly advice: Advice } | null {
+export function findMisplacedData(
+  node: ClusterNode,
+): { readonly message: string; readonly advice: Advice } | null {
   const [misplaced] = misplacedFoldersOf(node);
   if (misplaced === undefined) return null;
 

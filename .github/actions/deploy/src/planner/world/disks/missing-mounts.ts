@@ -8,7 +8,8 @@ import { isInDeployDir } from './written-folders.ts';
 
 type NodeOnMachine = Pick<ClusterNode, 'host' | 'service' | 'machine' | 'container'>;
 
-export const PUT_FILE_THERE = 'Put the file there, or correct `fe_files` and `be_files` in cluster.yaml';
+export const PUT_FILE_THERE =
+  'Put the file there, or correct `fe_files` and `be_files` in cluster.yaml';
 
 export const describeUnmountedFolders = (address: string, folders: readonly string[]): string =>
   `/etc/fstab on ${address} has a disk for ${folders.join(' and ')} that is not mounted.`;
@@ -17,7 +18,12 @@ export const describeUnmountedFolders = (address: string, folders: readonly stri
  * Goes through the mounts of the compiled service, and returns the missing ones, the worst first. If the node has a
  * container, only its mounts count; pass `container: null` to ask for a new one.
  */
-export function missingMountsOf({ host, service, machine, container }: NodeOnMachine): MissingMount[] {
+export function missingMountsOf({
+  host,
+  service,
+  machine,
+  container,
+}: NodeOnMachine): MissingMount[] {
   if (machine === null) return [];
   const { unmounted_folders = [], unmounted_scratch_folders = [], missing_files = [] } = machine;
   const unmounted = [...unmounted_folders, ...unmounted_scratch_folders];
@@ -27,11 +33,17 @@ export function missingMountsOf({ host, service, machine, container }: NodeOnMac
     container === null || Object.values(container.mount_sources_by_target).includes(path);
   const lacksDeployDir = unmounted.includes(host.deploy_dir);
   const folders = service.folders.filter(
-    ({ host: path }) => unmounted.includes(path) && isUsed(path) && !(lacksDeployDir && isInDeployDir(host, path)),
+    ({ host: path }) =>
+      unmounted.includes(path) && isUsed(path) && !(lacksDeployDir && isInDeployDir(host, path)),
   );
 
-  const dataFolders = folders.filter(({ use }) => use === 'meta' || (use === 'storage' && !isComputeService(service)));
-  const dataPaths = [...(lacksDeployDir ? [host.deploy_dir] : []), ...dataFolders.map(folder => folder.host)];
+  const dataFolders = folders.filter(
+    ({ use }) => use === 'meta' || (use === 'storage' && !isComputeService(service)),
+  );
+  const dataPaths = [
+    ...(lacksDeployDir ? [host.deploy_dir] : []),
+    ...dataFolders.map(folder => folder.host),
+  ];
   const scratchPaths = folders.flatMap(folder => (dataFolders.includes(folder) ? [] : folder.host));
   const files = (service.machine_files ?? [])
     .map(file => file.host)
@@ -63,10 +75,17 @@ export function missingMountsOf({ host, service, machine, container }: NodeOnMac
 }
 
 /** Names the files of a node that did not answer, as a clause; null if all did. A start would hang at such a file. */
-export function describeHungMount({ service, machine }: Pick<NodeOnMachine, 'service' | 'machine'>): string | null {
+export function describeHungMount({
+  service,
+  machine,
+}: Pick<NodeOnMachine, 'service' | 'machine'>): string | null {
   const paths =
-    machine?.unanswered_files?.filter(path => service.machine_files?.some(file => file.host === path)) ?? [];
-  return paths.length === 0 ? null : `${joinWithAnd(paths)} did not answer in time, so a mount may hang`;
+    machine?.unanswered_files?.filter(path =>
+      service.machine_files?.some(file => file.host === path),
+    ) ?? [];
+  return paths.length === 0
+    ? null
+    : `${joinWithAnd(paths)} did not answer in time, so a mount may hang`;
 }
 
 /** The unmounted disk of a node's data or of `deploy_dir`. It hides the traces of earlier deploys too. */

@@ -88,7 +88,11 @@ export interface PossiblyOlderFolder {
  * name, and it never becomes ready with the old metadata (seen on a real FE). False for an FE that has joined.
  */
 export const hasMetadataOfDroppedFe = (fe: FeData | undefined, row: FrontendRow | null): boolean =>
-  fe?.metadata === 'whole' && fe.node_name !== undefined && row !== null && !row.join && row.name !== fe.node_name;
+  fe?.metadata === 'whole' &&
+  fe.node_name !== undefined &&
+  row !== null &&
+  !row.join &&
+  row.name !== fe.node_name;
 
 /**
  * The facts about an FE that are saved in its machine's `state/` folder. Each is stored twice, and one copy suffices.
@@ -122,7 +126,9 @@ export interface FeState {
 
 /** Whether a release change has overridden settings of this FE, and has not restored them yet. */
 export const hasUpgradeOverrides = (state: FeState): boolean =>
-  state.settings_before_upgrade != null || state.reads_newer_journal === true || state.image_guard !== undefined;
+  state.settings_before_upgrade != null ||
+  state.reads_newer_journal === true ||
+  state.image_guard !== undefined;
 
 /** The state of a BE's storage folders. `storage` is `partial` if only some of them have a cluster id. */
 export interface BeData {

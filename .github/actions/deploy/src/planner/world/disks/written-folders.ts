@@ -1,6 +1,11 @@
 /** The folders to which the nodes of a machine write. Observations, the checks of disks and `destroy` all read this list. */
 
-import type { BeService, CompiledHost, FeService, MountedFolder } from '#compiler/contract/cluster-json.ts';
+import type {
+  BeService,
+  CompiledHost,
+  FeService,
+  MountedFolder,
+} from '#compiler/contract/cluster-json.ts';
 import type { ObservedMachine } from '../machines/observed-machine.ts';
 import { hasWholeFolders } from '../nodes/node-state.ts';
 import { nodeServicesOf } from '../nodes/placement.ts';
@@ -20,18 +25,23 @@ export const writtenFoldersOf = (host: CompiledHost): WrittenFolder[] =>
     ),
   );
 
-export const isInDeployDir = ({ deploy_dir }: CompiledHost, path: string): boolean => path.startsWith(`${deploy_dir}/`);
+export const isInDeployDir = ({ deploy_dir }: CompiledHost, path: string): boolean =>
+  path.startsWith(`${deploy_dir}/`);
 
 /** Returns the small folders beside data on other disks, in which nodes keep a second copy of their state. */
 export const outerStateCopiesOf = (host: CompiledHost): string[] =>
   nodeServicesOf(host).flatMap(({ folders }) =>
-    folders.flatMap(({ use, host: path }) => (use === 'state-copy' && !isInDeployDir(host, path) ? path : [])),
+    folders.flatMap(({ use, host: path }) =>
+      use === 'state-copy' && !isInDeployDir(host, path) ? path : [],
+    ),
   );
 
 /** Returns the folders whose disks are examined, `deploy_dir` first. It stands for the logs in it. */
 export const examinedFoldersOf = (host: CompiledHost): string[] => [
   host.deploy_dir,
-  ...writtenFoldersOf(host).flatMap(({ use, host: path }) => (use === 'log' && isInDeployDir(host, path) ? [] : path)),
+  ...writtenFoldersOf(host).flatMap(({ use, host: path }) =>
+    use === 'log' && isInDeployDir(host, path) ? [] : path,
+  ),
 ];
 
 /** Returns the folders that a deploy is about to give to a node: added or moved ones, and all those of a new node. */

@@ -14,9 +14,17 @@ export const LOAD_FILTER_LINE = `[ ! -e ${FILTER_SCRIPT} ] || sh ${FILTER_SCRIPT
 export const REMOVE_FILTER_LINE = `[ ! -e ${FILTER_SCRIPT} ] || sh ${FILTER_SCRIPT} remove`;
 
 /** For each obstacle: what follows the machine's address in a sentence, and what removes the obstacle. */
-export const FILTER_OBSTACLES: Readonly<Record<FilterObstacle, { readonly fault: string; readonly todo: string }>> = {
-  'no-program': { fault: 'has neither nft nor iptables', todo: 'Install the package nftables there' },
-  'no-iproute': { fault: 'lacks the programs ip and ss', todo: 'Install the package iproute2 or iproute there' },
+export const FILTER_OBSTACLES: Readonly<
+  Record<FilterObstacle, { readonly fault: string; readonly todo: string }>
+> = {
+  'no-program': {
+    fault: 'has neither nft nor iptables',
+    todo: 'Install the package nftables there',
+  },
+  'no-iproute': {
+    fault: 'lacks the programs ip and ss',
+    todo: 'Install the package iproute2 or iproute there',
+  },
   'no-boot': {
     fault: 'has no systemd, so nothing would load a packet filter at a boot',
     todo: `Add the line \`${LOAD_FILTER_LINE}\` to /etc/default/docker or /etc/conf.d/docker there`,
@@ -27,7 +35,8 @@ export const FILTER_OBSTACLES: Readonly<Record<FilterObstacle, { readonly fault:
   },
 };
 
-export const OPEN_ALL_PORTS_TEXT = 'write `firewall: false` in cluster.yaml, which leaves the ports open';
+export const OPEN_ALL_PORTS_TEXT =
+  'write `firewall: false` in cluster.yaml, which leaves the ports open';
 
 const MAX_NAMED_CALLERS = 20;
 
@@ -45,7 +54,10 @@ export function callersText(callers: readonly PortCaller[]): string {
 }
 
 /** Returns the value of `firewall` that admits these callers beside those that are allowed already. */
-export function firewallValueAdmitting(allow: readonly string[], callers: readonly PortCaller[]): string {
+export function firewallValueAdmitting(
+  allow: readonly string[],
+  callers: readonly PortCaller[],
+): string {
   const ranges = [...allow, ...sortedAddressesOf(callers)];
   // YAML takes a colon at the end of a plain text for the sign of a key.
   const entries = ranges.map(range => (range.includes(':') ? `"${range}"` : range));

@@ -14,7 +14,8 @@ export interface PacketFilter extends Omit<FilterRules, 'members'> {
 }
 
 /** A record that cannot be read stands for a filter without ports. The kernel may still have the rules. */
-export const isRecordLost = ({ closed, watched }: PacketFilter): boolean => closed.length + watched.length === 0;
+export const isRecordLost = ({ closed, watched }: PacketFilter): boolean =>
+  closed.length + watched.length === 0;
 
 /** A computer that has connected to a port of a node, or has tried to. */
 export interface PortCaller {

@@ -4,7 +4,11 @@ import { abbreviateList } from '#compiler/base/message-text.ts';
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { isInRange } from '#compiler/contract/network.ts';
-import { declaredMemberAddresses, type PortWithoutLogin, portsWithoutLogin } from '#compiler/firewall/filter-rules.ts';
+import {
+  declaredMemberAddresses,
+  type PortWithoutLogin,
+  portsWithoutLogin,
+} from '#compiler/firewall/filter-rules.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import {
   allBackends,
@@ -26,12 +30,14 @@ import {
 } from './packet-filter.ts';
 
 /** Returns the filters of this cluster by the address of their machine. A machine without nodes may have another's. */
-export const installedFilters = memoize(({ machines, desired }: ClusterView): ReadonlyMap<string, InstalledFilter> => {
-  const filters = new Map<string, InstalledFilter>();
-  for (const [address, { packet_filter }] of machines)
-    if (packet_filter?.filter.cluster === desired.cluster) filters.set(address, packet_filter);
-  return filters;
-});
+export const installedFilters = memoize(
+  ({ machines, desired }: ClusterView): ReadonlyMap<string, InstalledFilter> => {
+    const filters = new Map<string, InstalledFilter>();
+    for (const [address, { packet_filter }] of machines)
+      if (packet_filter?.filter.cluster === desired.cluster) filters.set(address, packet_filter);
+    return filters;
+  },
+);
 
 /** Returns the declared nodes and those that are leaving, by the address of their machine. */
 export const nodesByMachine = memoize(
@@ -49,13 +55,16 @@ const deployedMachines = memoize((view: ClusterView): readonly string[] =>
   ),
 );
 
-const isNewCluster = (view: ClusterView): boolean => view.rows === null && deployedMachines(view).length === 0;
+const isNewCluster = (view: ClusterView): boolean =>
+  view.rows === null && deployedMachines(view).length === 0;
 
 /** Whether the cluster has run without a filter, and cluster.yaml does not say yet whether its loaders may stay. */
 export const isFirewallUndecided = memoize((view: ClusterView): boolean => {
   if (view.desired.firewall?.by_default !== true || isNewCluster(view)) return false;
 
-  const filters = deployedMachines(view).flatMap(address => installedFilters(view).get(address)?.filter ?? []);
+  const filters = deployedMachines(view).flatMap(
+    address => installedFilters(view).get(address)?.filter ?? [],
+  );
   return filters.every(isRecordLost) || filters.some(({ is_undecided }) => is_undecided);
 });
 
@@ -69,17 +78,26 @@ function memberMachines(view: ClusterView): Set<string> {
 
   const otherMembers =
     rows === null
-      ? [...leavingNodes.map(({ host }) => host.address), ...(isNewCluster(view) ? [] : recordedMachines(view).keys())]
+      ? [
+          ...leavingNodes.map(({ host }) => host.address),
+          ...(isNewCluster(view) ? [] : recordedMachines(view).keys()),
+        ]
       : [...rows.frontends, ...rows.backends].map(({ host }) => host);
   const withTools = view.world.leaving_hosts.flatMap(({ address }) =>
-    view.machines.get(address)?.containers.some(({ service }) => isProxyOrMonitoringService(service)) ? address : [],
+    view.machines
+      .get(address)
+      ?.containers.some(({ service }) => isProxyOrMonitoringService(service))
+      ? address
+      : [],
   );
   return new Set([...declaredMemberAddresses(desired), ...otherMembers, ...withTools]);
 }
 
 /** Returns the addresses that the filters have for each machine. A filter that was away may have other ones. */
 const recordedMachines = memoize((view: ClusterView): ReadonlyMap<string, ReadonlySet<string>> => {
-  const records = new Set([...installedFilters(view).values()].map(({ filter }) => filter.machines));
+  const records = new Set(
+    [...installedFilters(view).values()].map(({ filter }) => filter.machines),
+  );
 
   const addressesByMachine = new Map<string, Set<string>>();
   for (const [machine, addresses] of [...records].flatMap(record => Object.entries(record))) {
@@ -98,7 +116,9 @@ export const admittedMachines = memoize((view: ClusterView): AddressesByMachine 
     return [...new Set([...(isHostNameRatherThanIp(machine) ? [] : [machine]), ...further])];
   };
 
-  const machines = Object.fromEntries([...memberMachines(view)].map(machine => [machine, addressesOf(machine)]));
+  const machines = Object.fromEntries(
+    [...memberMachines(view)].map(machine => [machine, addressesOf(machine)]),
+  );
   return sharedMachines(view.desired, machines);
 });
 
@@ -123,7 +143,8 @@ export const machinesWithUnknownAddresses = memoize((view: ClusterView): readonl
   return [...nodesByMachine(view)].flatMap(([address, nodes]) => {
     const machine = view.machines.get(address);
     const { obstacle } = machine?.network ?? {};
-    const isUnknown = machine === undefined || obstacle === 'no-iproute' || obstacle === 'temporary-address';
+    const isUnknown =
+      machine === undefined || obstacle === 'no-iproute' || obstacle === 'temporary-address';
     const mayBeMember = view.rows === null || nodes.some(({ row }) => row !== null);
     return isUnknown && mayBeMember ? address : [];
   });
@@ -135,7 +156,9 @@ export function outsidersAmong(view: ClusterView, callers: readonly PortCaller[]
 
   const members = new Set(memberAddressesOf(admittedMachines(view)));
   const { allow = [] } = view.desired.firewall ?? {};
-  return callers.filter(({ address }) => !members.has(address) && !allow.some(range => isInRange(address, range)));
+  return callers.filter(
+    ({ address }) => !members.has(address) && !allow.some(range => isInRange(address, range)),
+  );
 }
 
 /** Returns the ports that an outsider was using when the filter came. It may change to another node at any time. */
@@ -157,22 +180,31 @@ export function wantedFilterOf(view: ClusterView, address: string): PacketFilter
   const { desired } = view;
   if (desired.firewall === undefined) return null;
 
-  const isLeaving = (node: ClusterNode) => [...view.leavingFrontends, ...view.leavingBackends].some(n => n === node);
-  const hasLeft = (node: ClusterNode) => node.row === null && node.container === null && isLeaving(node);
+  const isLeaving = (node: ClusterNode) =>
+    [...view.leavingFrontends, ...view.leavingBackends].some(n => n === node);
+  const hasLeft = (node: ClusterNode) =>
+    node.row === null && node.container === null && isLeaving(node);
   const nodes = (nodesByMachine(view).get(address) ?? []).filter(node => !hasLeft(node));
   if (nodes.length === 0) return null;
 
   // A node keeps its old ports until its restart, which may wait for weeks.
   const installed = installedFilters(view).get(address)?.filter;
   const mayHaveOldPorts = nodes.some(node => node.container !== null && !isContainerUpToDate(node));
-  const oldPorts = mayHaveOldPorts ? [...(installed?.closed ?? []), ...(installed?.watched ?? [])] : [];
+  const oldPorts = mayHaveOldPorts
+    ? [...(installed?.closed ?? []), ...(installed?.watched ?? [])]
+    : [];
   const declared = nodes.flatMap(({ host }) => portsByHost(desired)(host));
-  const ports = [...new Set([...declared.map(({ port }) => port), ...oldPorts])].sort((a, b) => a - b);
+  const ports = [...new Set([...declared.map(({ port }) => port), ...oldPorts])].sort(
+    (a, b) => a - b,
+  );
 
   const isUndecided = isFirewallUndecided(view);
-  const isForLoaders = (port: number) => declared.some(own => own.port === port && own.isForLoaders);
+  const isForLoaders = (port: number) =>
+    declared.some(own => own.port === port && own.isForLoaders);
   const staysOpen = (port: number): boolean =>
-    isUndecided && !installed?.closed.includes(port) && (isForLoaders(port) || portsOfOutsiders(view).has(port));
+    isUndecided &&
+    !installed?.closed.includes(port) &&
+    (isForLoaders(port) || portsOfOutsiders(view).has(port));
 
   return {
     cluster: desired.cluster,
@@ -207,11 +239,16 @@ const memberDifferences = memoize((wanted: AddressesByMachine) =>
 );
 
 /** Compares the machines that a filter admits with the members of the cluster. */
-export const memberDifferenceOf = (view: ClusterView, { machines }: PacketFilter): MemberDifference =>
-  memberDifferences(admittedMachines(view))(machines);
+export const memberDifferenceOf = (
+  view: ClusterView,
+  { machines }: PacketFilter,
+): MemberDifference => memberDifferences(admittedMachines(view))(machines);
 
 /** Returns a clause for each reason why a filter does not do its work: it lets outsiders in, or keeps members out. */
-export function faultsOfFilter(view: ClusterView, { filter, is_intact }: InstalledFilter): string[] {
+export function faultsOfFilter(
+  view: ClusterView,
+  { filter, is_intact }: InstalledFilter,
+): string[] {
   const { refusedMachines } = memberDifferenceOf(view, filter);
   return [
     ...(is_intact ? [] : ['it is missing or was changed']),

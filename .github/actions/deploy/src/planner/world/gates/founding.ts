@@ -20,8 +20,12 @@ export function whyFoundingIsForbidden(
     }
 
     const { hand_made_containers, foreign_starrocks } = answer.value;
-    const [foreign] = [...foreign_starrocks, ...hand_made_containers.map(({ service }) => `the container ${service}`)];
-    if (foreign !== undefined) return `${host.address} has StarRocks that this tool did not start: ${foreign}`;
+    const [foreign] = [
+      ...foreign_starrocks,
+      ...hand_made_containers.map(({ service }) => `the container ${service}`),
+    ];
+    if (foreign !== undefined)
+      return `${host.address} has StarRocks that this tool did not start: ${foreign}`;
 
     const trace = findTraceOfCluster(host.address, answer.value, founderAddress);
     if (trace !== null) return trace;

@@ -23,7 +23,9 @@ function voteToStandIn(view: ClusterView, node: FeNode): Vote {
 /** Returns the other voters whose vote is not reliable enough to make up for this FE. */
 function unreliableVoters(view: ClusterView, node: FeNode): Voter[] {
   const reliable = quorumOf(view).votersWith(voteToStandIn(view, node));
-  return quorumOf(view).voters.filter(voter => voter.address !== node.host.address && !reliable.includes(voter));
+  return quorumOf(view).voters.filter(
+    voter => voter.address !== node.host.address && !reliable.includes(voter),
+  );
 }
 
 /** Names the voter, and the health check that it does not pass, if there is one. */
@@ -40,12 +42,16 @@ export function whyMajorityNeedsFrontend(
 ): string | null {
   const node = frontendWithKey(view, key);
   if (node === undefined) return `${key} is not an FE of this cluster`;
-  if (view.rows === null) return 'no leader answers, so it is unknown whether the other followers have a quorum';
+  if (view.rows === null)
+    return 'no leader answers, so it is unknown whether the other followers have a quorum';
 
   // An FE without a row may vote under another name.
   if (isDown(node) || (node.row !== null && !quorumOf(view).includes(node))) return null;
 
-  const rest = quorumOf(view).without(node, ...allFrontends(view).filter(frontend => alongside.includes(frontend.key)));
+  const rest = quorumOf(view).without(
+    node,
+    ...allFrontends(view).filter(frontend => alongside.includes(frontend.key)),
+  );
   const left = rest.votersWith(voteToStandIn(view, node)).length;
   if (left >= rest.needed) return null;
 
@@ -54,9 +60,14 @@ export function whyMajorityNeedsFrontend(
   return `without ${node.host.address}, ${left} of ${rest.voters.length} followers remain, but a quorum needs ${rest.needed}${unhealthyNote}`;
 }
 
-export function whyMajorityByRolesNeedsFrontend(view: ClusterView, { node: key }: GateNode): string | null {
+export function whyMajorityByRolesNeedsFrontend(
+  view: ClusterView,
+  { node: key }: GateNode,
+): string | null {
   // A leader that is cut off still calls itself leader for some seconds.
-  const leaderCount = allFrontends(view).filter(node => namedRoleOf(view, node) === 'LEADER').length;
+  const leaderCount = allFrontends(view).filter(
+    node => namedRoleOf(view, node) === 'LEADER',
+  ).length;
   if (leaderCount !== 1) return `${leaderCount} FEs say that they lead`;
 
   const rest = quorumOf(view).without(...allFrontends(view).filter(node => node.key === key));
@@ -64,24 +75,33 @@ export function whyMajorityByRolesNeedsFrontend(view: ClusterView, { node: key }
   return `${rest.votersWith('fit').length} of ${rest.voters.length} followers would remain, but a quorum needs ${rest.needed}`;
 }
 
-export function whyOneOfTwoCannotBeDropped(view: ClusterView, { node: key }: GateNode): string | null {
+export function whyOneOfTwoCannotBeDropped(
+  view: ClusterView,
+  { node: key }: GateNode,
+): string | null {
   const node = frontendWithKey(view, key);
   const quorum = quorumOf(view);
-  if (node === undefined || view.rows === null) return `${key} is not an FE of this cluster, or no leader answers`;
-  if (quorum.voters.length !== 2) return `the cluster has ${plural(quorum.voters.length, 'follower')}`;
+  if (node === undefined || view.rows === null)
+    return `${key} is not an FE of this cluster, or no leader answers`;
+  if (quorum.voters.length !== 2)
+    return `the cluster has ${plural(quorum.voters.length, 'follower')}`;
 
   const missing = quorum.voters.find(voter => !quorum.votersWith('serving').includes(voter));
-  if (missing !== undefined) return `the drop needs the votes of both followers, and ${missing.address} is not healthy`;
+  if (missing !== undefined)
+    return `the drop needs the votes of both followers, and ${missing.address} is not healthy`;
 
   const [unfit] = unreliableVoters(view, node);
-  return unfit === undefined ? null : `the other follower would be the only one, and ${describeVoter(view, unfit)}`;
+  return unfit === undefined
+    ? null
+    : `the other follower would be the only one, and ${describeVoter(view, unfit)}`;
 }
 
 export function whyOtherNodesAreUnhealthy(
   view: ClusterView,
   { nodes: keys, only }: GateNodes & { readonly only?: 'fe' | 'be' },
 ): string | null {
-  if (view.rows === null) return 'no leader answers, so it is unknown whether the other nodes are healthy';
+  if (view.rows === null)
+    return 'no leader answers, so it is unknown whether the other nodes are healthy';
 
   const unhealthyNode = [...allFrontends(view), ...allBackends(view)].find(
     node =>
@@ -97,9 +117,13 @@ export function whyOtherNodesAreUnhealthy(
   return unfit === undefined ? null : describeVoter(view, unfit);
 }
 
-export function whyFrontendCannotBeDropped(view: ClusterView, { node: key }: GateNode): string | null {
+export function whyFrontendCannotBeDropped(
+  view: ClusterView,
+  { node: key }: GateNode,
+): string | null {
   const node = frontendWithKey(view, key);
-  if (node?.row == null || view.rows === null) return `${key} is not registered, or no leader answers`;
+  if (node?.row == null || view.rows === null)
+    return `${key} is not registered, or no leader answers`;
   if (view.rows.leader === node.host.address) return `${node.host.address} is the leader`;
   if (!isDownOrDead(node)) return `${key} runs, or its state is unknown`;
   return whyNoQuorumCanDrop(view, node.row);
@@ -114,7 +138,10 @@ export function whyNoQuorumCanDrop(view: ClusterView, row: FrontendRow): string 
   return `${quorum.votersWith('serving').length} of the other ${otherVoters.length} followers are up, but a quorum needs ${quorum.needed}`;
 }
 
-export function whyIntactFollowersAreNoMajority(view: ClusterView, { node: key }: GateNode): string | null {
+export function whyIntactFollowersAreNoMajority(
+  view: ClusterView,
+  { node: key }: GateNode,
+): string | null {
   const node = frontendWithKey(view, key);
   if (node?.row == null || !quorumOf(view).includes(node)) return null;
 
@@ -125,11 +152,15 @@ export function whyIntactFollowersAreNoMajority(view: ClusterView, { node: key }
 
 export function whyMetadataCannotBeGivenUp(view: ClusterView, gate: GateNode): string | null {
   const quorum = quorumOf(view);
-  const unfit = quorum.voters.filter(({ vote }) => vote === 'serving').map(voter => describeVoter(view, voter));
+  const unfit = quorum.voters
+    .filter(({ vote }) => vote === 'serving')
+    .map(voter => describeVoter(view, voter));
   const isFragile = unfit.length > 0 && !quorum.holdsWith('fit');
 
   return (
     whyIntactFollowersAreNoMajority(view, gate) ??
-    (isFragile ? `the other followers have no healthy quorum, because ${abbreviateList(unfit, 3)}` : null)
+    (isFragile
+      ? `the other followers have no healthy quorum, because ${abbreviateList(unfit, 3)}`
+      : null)
   );
 }

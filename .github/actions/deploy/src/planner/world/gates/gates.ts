@@ -92,7 +92,9 @@ const gates = {
 type Gates = typeof gates;
 
 export type SafetyGate = {
-  [Kind in keyof Gates]: { readonly kind: Kind } & (Gates[Kind] extends Check<infer Fields> ? Fields : never);
+  [Kind in keyof Gates]: { readonly kind: Kind } & (Gates[Kind] extends Check<infer Fields>
+    ? Fields
+    : never);
 }[keyof Gates];
 
 /** Returns null if the gate holds, and otherwise the reason why it does not, as one clause. */
@@ -100,5 +102,9 @@ export const whyGateFails = (safetyGate: SafetyGate, view: ClusterView): string 
   (gates[safetyGate.kind] as Check<SafetyGate>)(view, safetyGate);
 
 /** Returns null if all gates hold, and otherwise the reason of the first one that does not. */
-export const whyAnyGateFails = (safetyGates: readonly SafetyGate[], view: ClusterView): string | null =>
-  safetyGates.map(safetyGate => whyGateFails(safetyGate, view)).find(reason => reason !== null) ?? null;
+export const whyAnyGateFails = (
+  safetyGates: readonly SafetyGate[],
+  view: ClusterView,
+): string | null =>
+  safetyGates.map(safetyGate => whyGateFails(safetyGate, view)).find(reason => reason !== null) ??
+  null;

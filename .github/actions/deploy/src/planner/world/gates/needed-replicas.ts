@@ -1,10 +1,20 @@
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
-import { allBackends, type BeNode, type ClusterView, unhealthyTabletBaseline } from '../cluster-view.ts';
+import {
+  allBackends,
+  type BeNode,
+  type ClusterView,
+  unhealthyTabletBaseline,
+} from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
 import { isShownAlive } from '../nodes/member-state.ts';
 import { isDown } from '../nodes/node-state.ts';
 import { countReplicasLeft } from '../replicas/other-replicas.ts';
-import { countTabletsIn, replicasToKeepUp, type TabletGroup, tablesOfGroups } from '../replicas/replica-map.ts';
+import {
+  countTabletsIn,
+  replicasToKeepUp,
+  type TabletGroup,
+  tablesOfGroups,
+} from '../replicas/replica-map.ts';
 
 /** Why the tablets do not let BEs stop. */
 export interface ReplicaObstacle {
@@ -16,18 +26,20 @@ export interface ReplicaObstacle {
 
 const TABLES_SHOWN = 3;
 
-const groupsByBackendId = memoize((groups: readonly TabletGroup[]): ReadonlyMap<string, readonly TabletGroup[]> => {
-  const groupsById = new Map<string, TabletGroup[]>();
+const groupsByBackendId = memoize(
+  (groups: readonly TabletGroup[]): ReadonlyMap<string, readonly TabletGroup[]> => {
+    const groupsById = new Map<string, TabletGroup[]>();
 
-  for (const group of groups) {
-    for (const id of group.complete_backend_ids) {
-      if (!groupsById.has(id)) groupsById.set(id, []);
-      groupsById.get(id)?.push(group);
+    for (const group of groups) {
+      for (const id of group.complete_backend_ids) {
+        if (!groupsById.has(id)) groupsById.set(id, []);
+        groupsById.get(id)?.push(group);
+      }
     }
-  }
 
-  return groupsById;
-});
+    return groupsById;
+  },
+);
 
 /**
  * Returns those tablets with a complete replica on `node` that would have too few without all of `stopping`. A tablet
@@ -39,9 +51,12 @@ export function tabletsThatNeedBackend(
   node: BeNode,
   stopping: readonly BeNode[],
 ): TabletGroup[] {
-  const ownGroups = node.row === null || isDown(node) ? undefined : groupsByBackendId(groups).get(node.row.id);
+  const ownGroups =
+    node.row === null || isDown(node) ? undefined : groupsByBackendId(groups).get(node.row.id);
   if (ownGroups === undefined) return [];
-  return ownGroups.filter(group => countReplicasLeft(view, group, stopping) < replicasToKeepUp(group));
+  return ownGroups.filter(
+    group => countReplicasLeft(view, group, stopping) < replicasToKeepUp(group),
+  );
 }
 
 /**
@@ -54,11 +69,17 @@ export function findReplicaObstacle(
   awayCount: number,
 ): ReplicaObstacle | null {
   const { replicas } = view.world;
-  if (!replicas.known) return { kind: 'unread', reason: `the state of the replicas is unknown (${replicas.reason})` };
+  if (!replicas.known)
+    return { kind: 'unread', reason: `the state of the replicas is unknown (${replicas.reason})` };
 
   const { unhealthy, healthy } = replicas.value;
-  const obstacleIn = (groups: readonly TabletGroup[], kind: ReplicaObstacle['kind']): ReplicaObstacle | null => {
-    const endangered = [...new Set(wave.flatMap(node => tabletsThatNeedBackend(view, groups, node, wave)))];
+  const obstacleIn = (
+    groups: readonly TabletGroup[],
+    kind: ReplicaObstacle['kind'],
+  ): ReplicaObstacle | null => {
+    const endangered = [
+      ...new Set(wave.flatMap(node => tabletsThatNeedBackend(view, groups, node, wave))),
+    ];
     if (endangered.length === 0) return null;
 
     const tablets = `${plural(countTabletsIn(endangered), 'tablet')} of ${abbreviateList(tablesOfGroups(endangered), TABLES_SHOWN)}`;
@@ -87,8 +108,13 @@ export function findReplicaObstacle(
 /** Returns the tablets that would be left without a quorum only because `allow_outage` lets these BEs stop. */
 export function tabletsLosingQuorum(view: ClusterView, keys: ReadonlySet<string>): TabletGroup[] {
   const { replicas } = view.world;
-  if (!view.desired.allow_outage || !replicas.known || replicas.value.unhealthy.length === 0) return [];
+  if (!view.desired.allow_outage || !replicas.known || replicas.value.unhealthy.length === 0)
+    return [];
 
   const wave = allBackends(view).filter(node => keys.has(node.key));
-  return [...new Set(wave.flatMap(node => tabletsThatNeedBackend(view, replicas.value.unhealthy, node, wave)))];
+  return [
+    ...new Set(
+      wave.flatMap(node => tabletsThatNeedBackend(view, replicas.value.unhealthy, node, wave)),
+    ),
+  ];
 }

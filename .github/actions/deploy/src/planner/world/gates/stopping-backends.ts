@@ -21,7 +21,10 @@ import { findReplicaObstacle, type ReplicaObstacle } from './needed-replicas.ts'
 export const maxBackendsDown = (replication: number): number => Math.floor((replication - 1) / 2);
 
 /** How many BEs of one location may be down together, if the places of the replicas allow it. */
-export function maxBackendsUnavailable({ default_replication_num, max_unavailable }: ClusterJson): number {
+export function maxBackendsUnavailable({
+  default_replication_num,
+  max_unavailable,
+}: ClusterJson): number {
   const anywhere = maxBackendsDown(default_replication_num);
   return anywhere === 0 ? 0 : (max_unavailable ?? anywhere);
 }
@@ -45,7 +48,9 @@ function obstacleOf(view: ClusterView, { nodes: keys }: GateNodes): StopObstacle
   const wave = waveOf(view, keys);
   if (view.rows !== null && wave.every(node => isDown(node) || holdsNoTablets(node))) return null;
 
-  const reason = whyTooManyWouldBeDown(view, keys, maxBackendsUnavailable(view.desired)) ?? whyBlacklistIsUnknown(view);
+  const reason =
+    whyTooManyWouldBeDown(view, keys, maxBackendsUnavailable(view.desired)) ??
+    whyBlacklistIsUnknown(view);
   return reason === null
     ? findReplicaObstacle(view, wave, locationsOfAbsentBackends(view, keys).size)
     : { kind: 'nodes', reason };
@@ -54,24 +59,34 @@ function obstacleOf(view: ClusterView, { nodes: keys }: GateNodes): StopObstacle
 export const whyReplicasNeedBackends = (view: ClusterView, gate: GateNodes): string | null =>
   findStopObstacle(view, gate)?.reason ?? null;
 
-export const whyOtherBackendsCannotStandIn = (view: ClusterView, { nodes: keys }: GateNodes): string | null =>
+export const whyOtherBackendsCannotStandIn = (
+  view: ClusterView,
+  { nodes: keys }: GateNodes,
+): string | null =>
   whyTooManyWouldBeDown(view, keys, maxBackendsDown(view.desired.default_replication_num)) ??
   whyBlacklistIsUnknown(view);
 
 /** The name and the location of each BE that is down. */
-const locationsOfDownBackends = memoize((view: ClusterView): readonly (readonly [string, string | null])[] => {
-  const absent = allBackends(view).filter(
-    node => !standInBackends(view).has(node) && node.row !== null && !holdsNoTablets(node),
-  );
-  const undeclared = undeclaredBackendMembers(view).filter(row => !isShownAlive(row) && row.is_compute_node !== true);
-  return [
-    ...absent.map(node => [node.key, node.host.location] as const),
-    ...undeclared.map(row => [row.host, row.location || null] as const),
-  ];
-});
+const locationsOfDownBackends = memoize(
+  (view: ClusterView): readonly (readonly [string, string | null])[] => {
+    const absent = allBackends(view).filter(
+      node => !standInBackends(view).has(node) && node.row !== null && !holdsNoTablets(node),
+    );
+    const undeclared = undeclaredBackendMembers(view).filter(
+      row => !isShownAlive(row) && row.is_compute_node !== true,
+    );
+    return [
+      ...absent.map(node => [node.key, node.host.location] as const),
+      ...undeclared.map(row => [row.host, row.location || null] as const),
+    ];
+  },
+);
 
 /** Returns the location of each BE that is down or has one of these keys, by its name. */
-const locationsOfAbsentBackends = (view: ClusterView, keys: readonly string[]): ReadonlyMap<string, string | null> =>
+const locationsOfAbsentBackends = (
+  view: ClusterView,
+  keys: readonly string[],
+): ReadonlyMap<string, string | null> =>
   new Map([
     ...locationsOfDownBackends(view),
     ...waveOf(view, keys).map(node => [node.key, node.host.location] as const),
@@ -96,14 +111,19 @@ export function whyTooManyWouldBeDown(
   const away = locationsOfAbsentBackends(view, keys);
   const replicas = view.desired.default_replication_num;
   const anywhere = maxBackendsDown(replicas);
-  const allowed = new Set(away.values()).size > 1 ? Math.min(anywhere, inOneLocation) : inOneLocation;
+  const allowed =
+    new Set(away.values()).size > 1 ? Math.min(anywhere, inOneLocation) : inOneLocation;
   if (away.size <= allowed) return null;
 
   const limit =
-    allowed === anywhere ? plural(replicas, 'replica allows', 'replicas allow') : '`max_unavailable` allows';
+    allowed === anywhere
+      ? plural(replicas, 'replica allows', 'replicas allow')
+      : '`max_unavailable` allows';
   const where = allowed < inOneLocation ? ' across locations' : '';
   const names =
-    away.size > BACKENDS_SHOWN ? abbreviateList([...away.keys()], BACKENDS_SHOWN) : [...away.keys()].join(', ');
+    away.size > BACKENDS_SHOWN
+      ? abbreviateList([...away.keys()], BACKENDS_SHOWN)
+      : [...away.keys()].join(', ');
   return `${plural(away.size, 'BE')} would be down (${names}), but ${limit} only ${allowed}${where}${runningButAbsentClauses(view, keys)}`;
 }
 
@@ -113,7 +133,9 @@ const runningButAbsentClauses = (view: ClusterView, keys: readonly string[]): st
     .filter(node => !keys.includes(node.key) && isServing(node) && !standInBackends(view).has(node))
     .map(node => {
       if (awaitsTabletReport(node)) return `; ${node.key} has yet to confirm its tablets`;
-      const frontends = blacklistEntriesForBackend(view.world, node).map(({ frontendAddress }) => frontendAddress);
+      const frontends = blacklistEntriesForBackend(view.world, node).map(
+        ({ frontendAddress }) => frontendAddress,
+      );
       return `; ${node.key} is on the blacklist of ${joinWithAnd(frontends)}`;
     })
     .join('');
@@ -124,11 +146,14 @@ function whyBlacklistIsUnknown(view: ClusterView): string | null {
     node => !node.host.maintenance,
   );
   const [frontend = unasked?.host.address] = frontendsWithUnknownBlacklist(view.world);
-  return frontend === undefined ? null : `it is unknown which BEs the FE ${frontend} has on its blacklist`;
+  return frontend === undefined
+    ? null
+    : `it is unknown which BEs the FE ${frontend} has on its blacklist`;
 }
 
 /** How many compute nodes may be down together: a third of them, or one. */
-export const maxComputeNodesDown = (nodeCount: number): number => Math.max(1, Math.floor(nodeCount / 3));
+export const maxComputeNodesDown = (nodeCount: number): number =>
+  Math.max(1, Math.floor(nodeCount / 3));
 
 /**
  * Whether cluster.yaml declares no other node that could read the data on object storage. A node in maintenance that is
@@ -138,16 +163,25 @@ export const isOnlyComputeNode = ({ desired, backends }: ClusterView, node: BeNo
   desired.shared_data !== undefined &&
   backends.every(backend => backend === node || (backend.host.maintenance && backend.row === null));
 
-export function whyQueriesNeedComputeNodes(view: ClusterView, { nodes: keys }: GateNodes): string | null {
+export function whyQueriesNeedComputeNodes(
+  view: ClusterView,
+  { nodes: keys }: GateNodes,
+): string | null {
   const computeNodes = view.backends.filter(node => isComputeNode(node) && node.row !== null);
   if (computeNodes.every(node => !keys.includes(node.key) || isDown(node))) return null;
 
   // The restart of the only declared node is an outage, which has its own rule.
   const onlyMember = computeNodes.length === 1 ? computeNodes[0] : undefined;
-  if (onlyMember !== undefined && view.desired.shared_data !== undefined && !isOnlyComputeNode(view, onlyMember))
+  if (
+    onlyMember !== undefined &&
+    view.desired.shared_data !== undefined &&
+    !isOnlyComputeNode(view, onlyMember)
+  )
     return 'no other compute node has joined, so no query could read data';
 
-  const away = computeNodes.filter(node => keys.includes(node.key) || !standInBackends(view).has(node));
+  const away = computeNodes.filter(
+    node => keys.includes(node.key) || !standInBackends(view).has(node),
+  );
   const allowed = maxComputeNodesDown(computeNodes.length);
   if (away.length <= allowed) return whyBlacklistIsUnknown(view);
 

@@ -1,5 +1,10 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { type JudgedCheck, judgeHealth, judgeLoads, judgeViews } from '#compiler/health/health-checks.ts';
+import {
+  type JudgedCheck,
+  judgeHealth,
+  judgeLoads,
+  judgeViews,
+} from '#compiler/health/health-checks.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
 import {
@@ -27,11 +32,17 @@ export function healthFindingsOf(view: ClusterView): HealthFinding[] {
   const accepted = desired.accept_warnings ?? [];
 
   const findings = [
-    ...view.frontends.flatMap(node => findingsFor(node.key, judgeHealth('fe', frontendFactsOf(view, node), desired))),
-    ...view.backends.flatMap(node => findingsFor(node.key, judgeHealth('be', nodeFactsOf(view, node), desired))),
+    ...view.frontends.flatMap(node =>
+      findingsFor(node.key, judgeHealth('fe', frontendFactsOf(view, node), desired)),
+    ),
+    ...view.backends.flatMap(node =>
+      findingsFor(node.key, judgeHealth('be', nodeFactsOf(view, node), desired)),
+    ),
     ...desired.hosts.flatMap(host => findingsFor(host.address, judgeMachine(view, host))),
     ...findingsFor(null, [
-      ...(tablet_health === undefined ? [] : judgeHealth('cluster', clusterFactsOf(view, tablet_health), desired)),
+      ...(tablet_health === undefined
+        ? []
+        : judgeHealth('cluster', clusterFactsOf(view, tablet_health), desired)),
       ...(bucket === undefined ? [] : judgeHealth('bucket', bucket, desired)),
       ...(stopped_loads === undefined ? [] : judgeLoads(stopped_loads, accepted)),
       ...(stopped_views === undefined ? [] : judgeViews(stopped_views, accepted)),
@@ -39,7 +50,8 @@ export function healthFindingsOf(view: ClusterView): HealthFinding[] {
   ];
 
   return findings.filter(
-    ({ check, level, wasNotAsked }) => !wasNotAsked && (level === 'fail' || !accepted.includes(check.name)),
+    ({ check, level, wasNotAsked }) =>
+      !wasNotAsked && (level === 'fail' || !accepted.includes(check.name)),
   );
 }
 
@@ -78,4 +90,6 @@ export function whyNodeDoesNotCount(view: ClusterView, node: FeNode): HealthFind
  * of cluster.yaml, so their disks count, and not those that the FE uses now.
  */
 export const whyNodeCouldNotStart = (view: ClusterView, node: FeNode): HealthFinding | null =>
-  failuresOfFrontend(view, { ...node, container: null }).find(({ check }) => check.frontendLoses === 'start') ?? null;
+  failuresOfFrontend(view, { ...node, container: null }).find(
+    ({ check }) => check.frontendLoses === 'start',
+  ) ?? null;

@@ -1,6 +1,11 @@
 /** Picks from the observed world the facts that the health checks read. */
 
-import { knownValue, mapKnown, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  knownValue,
+  mapKnown,
+  NOT_READ,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import {
   type ClusterFacts,
@@ -33,7 +38,8 @@ export function dataDisksOf({ service, machine, container }: NodeOnMachine): Nod
   if (machine === null) return NOT_READ;
 
   const diskAt = (path: string | undefined) =>
-    machine.disks.find(disk => disk.path === path) ?? machine.disks_of_old_folders?.find(disk => disk.path === path);
+    machine.disks.find(disk => disk.path === path) ??
+    machine.disks_of_old_folders?.find(disk => disk.path === path);
   const disks = service.folders.flatMap(folder =>
     folder.use === 'meta' || folder.use === 'storage'
       ? (diskAt(container?.mount_sources_by_target[folder.container]) ?? diskAt(folder.host) ?? [])
@@ -41,13 +47,16 @@ export function dataDisksOf({ service, machine, container }: NodeOnMachine): Nod
   );
 
   const unread = disks.find(({ total_bytes }) => total_bytes === 0);
-  return unread === undefined ? knownValue(disks) : unknownWithReason(`df shows no size for ${unread.path}`);
+  return unread === undefined
+    ? knownValue(disks)
+    : unknownWithReason(`df shows no size for ${unread.path}`);
 }
 
 function crashesOf({ service, machine, container }: NodeOnMachine): NodeFacts['crashes'] {
   const exit = machine?.recent_exits?.[service.name];
   // A node that does not run is reported as down.
-  if (exit === undefined || container?.state !== 'running') return machine === null ? NOT_READ : knownValue(null);
+  if (exit === undefined || container?.state !== 'running')
+    return machine === null ? NOT_READ : knownValue(null);
 
   const backendNoun = isComputeService(service) ? 'compute node' : 'BE';
   return knownValue({
@@ -60,7 +69,8 @@ function crashesOf({ service, machine, container }: NodeOnMachine): NodeFacts['c
 
 export function nodeFactsOf({ world, rows }: ClusterView, node: ClusterNode): NodeFacts {
   const vitals = world.vitals_by_node?.[node.key];
-  const leaderVitals = rows?.leader == null ? undefined : world.vitals_by_node?.[nodeKey(rows.leader, 'starrocks-fe')];
+  const leaderVitals =
+    rows?.leader == null ? undefined : world.vitals_by_node?.[nodeKey(rows.leader, 'starrocks-fe')];
   const isCompute = isComputeService(node.service);
 
   return {
@@ -75,22 +85,34 @@ export function nodeFactsOf({ world, rows }: ClusterView, node: ClusterNode): No
 }
 
 /** Returns an FE's place in the journal, which only a leader can tell. */
-export function journalOf(row: FrontendRow | null, leader: FrontendRow | undefined): FrontendFacts['journal'] {
+export function journalOf(
+  row: FrontendRow | null,
+  leader: FrontendRow | undefined,
+): FrontendFacts['journal'] {
   if (leader === undefined) return NOT_READ;
   if (row === null || !row.join) return DOES_NOT_APPLY;
-  return knownValue({ isAlive: row.alive, entriesBehindLeader: leader.replayed_journal_id - row.replayed_journal_id });
+  return knownValue({
+    isAlive: row.alive,
+    entriesBehindLeader: leader.replayed_journal_id - row.replayed_journal_id,
+  });
 }
 
-function sinceImageOf({ row, machine }: FeNode, leader: FrontendRow | undefined): FrontendFacts['sinceImage'] {
+function sinceImageOf(
+  { row, machine }: FeNode,
+  leader: FrontendRow | undefined,
+): FrontendFacts['sinceImage'] {
   if (leader === undefined || machine === null) return NOT_READ;
   if (row !== leader) return DOES_NOT_APPLY;
 
   const { image_journal_id, image_file } = machine.fe;
-  if (image_journal_id === null) return knownValue({ entries: leader.replayed_journal_id, seconds: DOES_NOT_APPLY });
+  if (image_journal_id === null)
+    return knownValue({ entries: leader.replayed_journal_id, seconds: DOES_NOT_APPLY });
   return knownValue({
     entries: leader.replayed_journal_id - image_journal_id,
     seconds:
-      image_file === undefined ? unknownWithReason('its file shows no time') : knownValue(image_file.age_seconds),
+      image_file === undefined
+        ? unknownWithReason('its file shows no time')
+        : knownValue(image_file.age_seconds),
   });
 }
 
@@ -118,15 +140,20 @@ export function frontendFactsOf(view: ClusterView, node: FeNode): FrontendFacts 
     userConnections: vitals?.user_connections ?? NOT_READ,
     loginRefusal: loginRefusalOf(view, node),
     settingTexts: vitals?.settings === undefined ? NOT_READ : knownValue(vitals.settings),
-    leaderAddresses: vitals?.metrics?.known === true ? knownValue(leadersByMetrics(view)) : NOT_READ,
+    leaderAddresses:
+      vitals?.metrics?.known === true ? knownValue(leadersByMetrics(view)) : NOT_READ,
   };
 }
 
-function backendsDown(rows: readonly BackendRow[], nodes: ClusterView['backends']): ClusterFacts['backendsDown'] {
+function backendsDown(
+  rows: readonly BackendRow[],
+  nodes: ClusterView['backends'],
+): ClusterFacts['backendsDown'] {
   const down = rows.filter(({ alive, tablet_num }) => !alive && tablet_num > 0);
   if (down.length === 0) return 'none';
 
-  const isInMaintenance = (row: BackendRow): boolean => nodes.some(node => node.row === row && node.host.maintenance);
+  const isInMaintenance = (row: BackendRow): boolean =>
+    nodes.some(node => node.row === row && node.host.maintenance);
   return down.every(isInMaintenance) ? 'only-in-maintenance' : 'others';
 }
 
@@ -146,16 +173,23 @@ export const clusterFactsOf = (
 export const machineFactsOf = (fleet: Fleet, { address, fe }: CompiledHost): MachineFacts => ({
   address,
   hasFrontend: fe !== null,
-  clockOffset: fleet.machines.has(address) ? knownValue(clockOffsetFromFrontends(address, fleet)) : NOT_READ,
+  clockOffset: fleet.machines.has(address)
+    ? knownValue(clockOffsetFromFrontends(address, fleet))
+    : NOT_READ,
   olderCopyMessages: NOT_READ,
   mounts: NOT_READ,
 });
 
 /** Leaves out nodes that are down: they are reported as down, and their diagnosis names the older copy. */
-export function olderCopiesOn(view: ClusterView, host: CompiledHost): MachineFacts['olderCopyMessages'] {
+export function olderCopiesOn(
+  view: ClusterView,
+  host: CompiledHost,
+): MachineFacts['olderCopyMessages'] {
   if (!view.machines.has(host.address)) return NOT_READ;
 
-  const nodes = [...view.frontends, ...view.backends].filter(node => node.host === host && isAnswering(node));
+  const nodes = [...view.frontends, ...view.backends].filter(
+    node => node.host === host && isAnswering(node),
+  );
   return knownValue(nodes.flatMap(node => findOlderCopy(node)?.message ?? []));
 }
 
@@ -163,7 +197,9 @@ export function olderCopiesOn(view: ClusterView, host: CompiledHost): MachineFac
 export function mountsOn(view: ClusterView, host: CompiledHost): MachineFacts['mounts'] {
   if (!view.machines.has(host.address)) return NOT_READ;
 
-  const nodes = [...view.frontends, ...view.backends].filter(node => node.host === host && isAnswering(node));
+  const nodes = [...view.frontends, ...view.backends].filter(
+    node => node.host === host && isAnswering(node),
+  );
   const missing = nodes.flatMap(missingMountsOf);
   const [hungMount = null] = nodes.flatMap(node => describeHungMount(node) ?? []);
   if (hungMount !== null && missing.length === 0) return unknownWithReason(hungMount);

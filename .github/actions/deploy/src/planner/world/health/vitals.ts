@@ -16,7 +16,11 @@ import { isAtConnectionLimit, type NodeVitals, type World } from '../world.ts';
  * Returns the keys of `fe_conf` or `be_conf` that this node should know. Keys in capitals are for its start script. A
  * node that still runs another release cannot tell which keys the declared one has.
  */
-export function declaredConfKeys({ desired }: ClusterView, node: ClusterNode, { declaredText }: ConfTexts): string[] {
+export function declaredConfKeys(
+  { desired }: ClusterView,
+  node: ClusterNode,
+  { declaredText }: ConfTexts,
+): string[] {
   if (observedReleases(node).reported !== desired.version) return [];
 
   const lines = confOf(node, declaredText).split(USER_CONF_SECTION_HEADING)[1] ?? '';
@@ -30,11 +34,16 @@ export const servesTls = (node: ClusterNode, { deployedText }: ConfTexts): boole
  * Whether to ask this FE for its connections. It collects those of all FEs, and waits 10 s for one that is cut off. So
  * while an FE is away, only an FE with enough connections to reach a user's default limit is asked.
  */
-export function shouldListConnections(view: ClusterView, { key }: ClusterNode, metrics: NodeFacts['metrics']): boolean {
+export function shouldListConnections(
+  view: ClusterView,
+  { key }: ClusterNode,
+  metrics: NodeFacts['metrics'],
+): boolean {
   if (view.rows === null || isAtConnectionLimit(view.world, key)) return false;
 
   const areAllUp =
-    view.rows.frontends.every(row => row.alive) && view.frontends.every(node => node.row === null || isAnswering(node));
+    view.rows.frontends.every(row => row.alive) &&
+    view.frontends.every(node => node.row === null || isAnswering(node));
   if (areAllUp) return true;
 
   const total = sampleValue(metrics, 'starrocks_fe_connection_total');
@@ -58,12 +67,16 @@ export function vitalsFromSettings(
       const value = listed?.find(setting => setting.name === name)?.value ?? conf.get(name);
       return value === undefined ? [] : [[name, value] as const];
     });
-    if (listed === undefined || node.service.kind === 'be') return { settings: Object.fromEntries(settings) };
+    if (listed === undefined || node.service.kind === 'be')
+      return { settings: Object.fromEntries(settings) };
 
-    const isListed = (key: string) => listed.some(({ name, aliases }) => name === key || aliases.includes(key));
+    const isListed = (key: string) =>
+      listed.some(({ name, aliases }) => name === key || aliases.includes(key));
     const unknownKeys = declaredConfKeys(view, node, files).filter(key => !isListed(key));
     return { settings: Object.fromEntries(settings), unknown_conf_keys: knownValue(unknownKeys) };
   };
 
-  return Object.fromEntries([...view.frontends, ...view.backends].map(node => [node.key, vitalsOf(node)]));
+  return Object.fromEntries(
+    [...view.frontends, ...view.backends].map(node => [node.key, vitalsOf(node)]),
+  );
 }

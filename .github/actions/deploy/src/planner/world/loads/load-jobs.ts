@@ -25,7 +25,14 @@ export interface LoadJob extends LoadIdentity {
    * - `failed`: the job has halted for any other reason, such as bad data.
    * - `ended`: the job can never run again.
    */
-  readonly state: 'running' | 'starting' | 'outage' | 'by-hand' | 'unknown-reason' | 'failed' | 'ended';
+  readonly state:
+    | 'running'
+    | 'starting'
+    | 'outage'
+    | 'by-hand'
+    | 'unknown-reason'
+    | 'failed'
+    | 'ended';
   /** StarRocks' words for why it has halted; '' if there are none. */
   readonly reason: string;
   readonly resume_statement: string;
@@ -63,7 +70,8 @@ interface LoadWorld {
 export const resumesLoads = (intent: PlannerIntent): boolean =>
   ['converge', 'restart', 'reboot', 'rejoin', 'start', 'drop', 'loads'].includes(intent);
 
-export const isLoading = ({ state }: LoadJob): boolean => state === 'running' || state === 'starting';
+export const isLoading = ({ state }: LoadJob): boolean =>
+  state === 'running' || state === 'starting';
 
 export const isSameLoad = (first: LoadIdentity, second: LoadIdentity): boolean =>
   first.kind === second.kind && first.id === second.id;
@@ -79,7 +87,9 @@ export const listedLoads = ({ loads }: LoadWorld): LoadJob[] =>
 
 /** A listing is a query, so it needs a leader and a BE. */
 export const canListLoads = ({ cluster }: LoadWorld): boolean =>
-  cluster.known && cluster.value.leader !== null && cluster.value.backends.some(({ alive }) => alive);
+  cluster.known &&
+  cluster.value.leader !== null &&
+  cluster.value.backends.some(({ alive }) => alive);
 
 export const loadNames = (jobs: readonly LoadIdentity[], most = 5): string =>
   abbreviateList(
@@ -88,7 +98,10 @@ export const loadNames = (jobs: readonly LoadIdentity[], most = 5): string =>
   );
 
 /** Returns the world with these listings in place of the earlier ones. A run's first call notes whether it has a leader. */
-export const withLoadListings = <W extends LoadWorld>(world: W, listings: LoadFacts['jobs_by_kind']): W => ({
+export const withLoadListings = <W extends LoadWorld>(
+  world: W,
+  listings: LoadFacts['jobs_by_kind'],
+): W => ({
   ...world,
   loads: {
     jobs_by_kind: { ...world.loads?.jobs_by_kind, ...listings },
@@ -104,8 +117,15 @@ export function withLoadState<W extends LoadWorld>(
 ): W {
   const change = (job: LoadJob): LoadJob =>
     jobs.some(changed => isSameLoad(changed, job))
-      ? { ...job, state, reason: '', ...(job.source && { source: { ...job.source, was_idle: true } }) }
+      ? {
+          ...job,
+          state,
+          reason: '',
+          ...(job.source && { source: { ...job.source, was_idle: true } }),
+        }
       : job;
   const listing = world.loads?.jobs_by_kind['routine load'] ?? knownValue([]);
-  return withLoadListings(world, { 'routine load': mapKnown(listing, listedJobs => listedJobs.map(change)) });
+  return withLoadListings(world, {
+    'routine load': mapKnown(listing, listedJobs => listedJobs.map(change)),
+  });
 }

@@ -48,32 +48,48 @@ export interface StoredLoadRecord extends LoadRecord {
 
 /** Returns one line of ASCII, so that no name can pass for another line of an observation. */
 export const loadRecordText = (record: StoredLoadRecord): string =>
-  JSON.stringify(record).replace(/[^ -~]/g, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  JSON.stringify(record).replace(
+    /[^ -~]/g,
+    character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
 
 const parseCopy = memoize(({ load_record = '' }: FeState): StoredLoadRecord[] => {
   const record = parseJson(load_record) as StoredLoadRecord | null | undefined;
   if (record?.format !== 1 && record?.format !== 2) return [];
 
-  const hasJobs = Array.isArray(record.jobs) && record.jobs.every(job => LOAD_KINDS.includes(job?.kind));
-  return hasJobs && Array.isArray(record.raised_tables) && Number.isInteger(record.revision) ? [record] : [];
+  const hasJobs =
+    Array.isArray(record.jobs) && record.jobs.every(job => LOAD_KINDS.includes(job?.kind));
+  return hasJobs && Array.isArray(record.raised_tables) && Number.isInteger(record.revision)
+    ? [record]
+    : [];
 });
 
 /**
  * Returns the newest record of this cluster. A copy counts only while its FE is a member under the same name: a machine
  * that returns after a recovery may have the highest revision, and jobs that must not be resumed any more.
  */
-export function loadRecordOf({ hosts, cluster, loads }: Pick<World, 'hosts' | 'cluster' | 'loads'>): LoadRecord {
+export function loadRecordOf({
+  hosts,
+  cluster,
+  loads,
+}: Pick<World, 'hosts' | 'cluster' | 'loads'>): LoadRecord {
   const copies = [...reachedMachines(hosts).values()].flatMap(({ fe }) => {
     const belongsToMember = ({ cluster_id, fe_name = fe.node_name }: StoredLoadRecord): boolean =>
       cluster.known
-        ? cluster.value.frontends.some(row => row.cluster_id === cluster_id && row.name === (fe_name ?? row.name))
+        ? cluster.value.frontends.some(
+            row => row.cluster_id === cluster_id && row.name === (fe_name ?? row.name),
+          )
         : fe.cluster_id === cluster_id;
     return fe.state.load_record === undefined ? [] : parseCopy(fe.state).filter(belongsToMember);
   });
 
   const [newest] = copies.toSorted((a, b) => b.format - a.format || b.revision - a.revision);
   const { revision = 0, jobs = [], raised_tables = [], format } = newest ?? {};
-  return { revision, jobs: format === 1 ? jobs.map(job => fromFormat1(job, loads)) : jobs, raised_tables };
+  return {
+    revision,
+    jobs: format === 1 ? jobs.map(job => fromFormat1(job, loads)) : jobs,
+    raised_tables,
+  };
 }
 
 /** Format 1 has the progress of a backup's pause in `paused_at`. Only a cluster that is still down tells of its shutdown. */
@@ -81,7 +97,8 @@ function fromFormat1(
   { paused_at, ...job }: LoadIdentity & { paused_at?: string },
   loads: World['loads'],
 ): RecordedLoad {
-  if (paused_at !== undefined) return { ...job, pause: { cause: 'backup', progress: paused_at || undefined } };
+  if (paused_at !== undefined)
+    return { ...job, pause: { cause: 'backup', progress: paused_at || undefined } };
   return loads?.is_cold_start === true ? { ...job, pause: { cause: 'shutdown' } } : job;
 }
 
@@ -89,7 +106,10 @@ function fromFormat1(
  * Says who has halted a recorded job that does not run. `others` means a person, or bad data in a routine load: neither
  * concerns a run. A run resumes a job only after `run`.
  */
-export function whoHalted({ kind, state, source }: LoadJob, { pause }: RecordedLoad): 'run' | 'others' | 'unknown' {
+export function whoHalted(
+  { kind, state, source }: LoadJob,
+  { pause }: RecordedLoad,
+): 'run' | 'others' | 'unknown' {
   // If the job has loaded more since, somebody has resumed it, and this pause is another one.
   const isSamePause = pause?.progress !== undefined && pause.progress === source?.progress;
 
@@ -110,8 +130,13 @@ export function whoHalted({ kind, state, source }: LoadJob, { pause }: RecordedL
 }
 
 /** Whether the job would load rows twice, because a recovery has found writes that its offsets do not include. */
-export const hasOutdatedOffsets = ({ source, state }: LoadJob, raisedTables: readonly string[]): boolean =>
-  state !== 'ended' && source?.has_offsets === true && raisedTables.includes(qualifiedTableName(source));
+export const hasOutdatedOffsets = (
+  { source, state }: LoadJob,
+  raisedTables: readonly string[],
+): boolean =>
+  state !== 'ended' &&
+  source?.has_offsets === true &&
+  raisedTables.includes(qualifiedTableName(source));
 
 /** Predicts the end of a wait: StarRocks schedules the jobs, and an outage has paused the routine loads that nobody could list. */
 export function withLoadsAfterWait(world: World): World {

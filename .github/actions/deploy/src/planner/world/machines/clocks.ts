@@ -24,7 +24,9 @@ function offsetsOf(address: string, fleet: Fleet): ClockOffset[] {
   const machine = fleet.machines.get(address);
   return timekeepersOf(fleet).flatMap(comparedWith => {
     const timekeeper = fleet.machines.get(comparedWith);
-    return machine && timekeeper ? { ms: machine.clock_skew_ms - timekeeper.clock_skew_ms, comparedWith } : [];
+    return machine && timekeeper
+      ? { ms: machine.clock_skew_ms - timekeeper.clock_skew_ms, comparedWith }
+      : [];
   });
 }
 
@@ -41,11 +43,13 @@ export function clockOffsetFromFrontends(address: string, fleet: Fleet): ClockOf
   const isRight =
     offsets.length - largeOffsets.length >= majority(offsets.length) &&
     largeOffsets.every(
-      ({ comparedWith }) => offsetsOf(comparedWith, fleet).filter(isTooFar).length > largeOffsets.length,
+      ({ comparedWith }) =>
+        offsetsOf(comparedWith, fleet).filter(isTooFar).length > largeOffsets.length,
     );
   return isRight ? null : (largeOffsets[0] ?? null);
 }
 
 /** Whether so many timekeepers agree with a machine's clock that those which do not answer cannot outvote them. */
 export const isClockConfirmed = (address: string, fleet: Fleet): boolean =>
-  offsetsOf(address, fleet).filter(offset => !isTooFar(offset)).length >= majority(timekeepersOf(fleet).length);
+  offsetsOf(address, fleet).filter(offset => !isTooFar(offset)).length >=
+  majority(timekeepersOf(fleet).length);

@@ -24,8 +24,13 @@ export const clonedMachines = memoize((view: ClusterView): readonly ClonedMachin
     const machine = view.machines.get(host.address);
     if (machine?.differing_file_texts === undefined) return [];
 
-    const nodes = [view.frontends, view.backends, view.leavingFrontends, view.leavingBackends].flatMap(
-      (nodesOfKind: readonly (FeNode | BeNode)[]) => nodesOfKind.filter(node => node.machine === machine),
+    const nodes = [
+      view.frontends,
+      view.backends,
+      view.leavingFrontends,
+      view.leavingBackends,
+    ].flatMap((nodesOfKind: readonly (FeNode | BeNode)[]) =>
+      nodesOfKind.filter(node => node.machine === machine),
     );
     const ownNodes = nodes.filter(node => isOwnNode(view, node));
 
@@ -33,7 +38,9 @@ export const clonedMachines = memoize((view: ClusterView): readonly ClonedMachin
     const [originalOfNodes] = copiedNodes.flatMap(node => findOriginal(view, node)?.host ?? []);
     const original =
       originalOfNodes ??
-      (ownNodes.length === 0 ? originalOfUndeclaredNodes(view, { host, machine }, nodes) : undefined);
+      (ownNodes.length === 0
+        ? originalOfUndeclaredNodes(view, { host, machine }, nodes)
+        : undefined);
     return original === undefined ? [] : { host, machine, original, ownNodes };
   }),
 );
@@ -42,8 +49,10 @@ export const clonedMachines = memoize((view: ClusterView): readonly ClonedMachin
 export const replacesOriginal = ({ desired }: ClusterView, { original }: ClonedMachine): boolean =>
   desired.hosts.every(({ address }) => address !== original.address);
 
-export const findClone = (view: ClusterView, { address }: CompiledHost): ClonedMachine | undefined =>
-  clonedMachines(view).find(({ host }) => host.address === address);
+export const findClone = (
+  view: ClusterView,
+  { address }: CompiledHost,
+): ClonedMachine | undefined => clonedMachines(view).find(({ host }) => host.address === address);
 
 /** A clone may have an FE's metadata although it declares no FE, so no node of the view tells this. */
 export const hasAnyFeMetadata = ({ machine }: Pick<ReachedMachine, 'machine'>): boolean =>
@@ -57,7 +66,8 @@ const isOwnNode = (view: ClusterView, node: ClusterNode): boolean =>
 const hasCopiedData = (view: ClusterView, node: FeNode | BeNode): boolean =>
   isFrontend(node)
     ? !hasEmptyFolders(node)
-    : mustKeepTabletsOnReaddress(view, node) && (!hasEmptyFolders(node) || hasMembershipRecord(node));
+    : mustKeepTabletsOnReaddress(view, node) &&
+      (!hasEmptyFolders(node) || hasMembershipRecord(node));
 
 /** No run reads the env file of an undeclared node. But that file has the address, so its hash tells the original. */
 function originalOfUndeclaredNodes(
@@ -69,12 +79,17 @@ function originalOfUndeclaredNodes(
   if (hasAnyFeMetadata({ machine })) serviceNames.push('starrocks-fe');
 
   const paths = serviceNames
-    .filter(name => !isProxyOrMonitoringService(name) && declared.every(({ service }) => service.name !== name))
+    .filter(
+      name =>
+        !isProxyOrMonitoringService(name) && declared.every(({ service }) => service.name !== name),
+    )
     .map(name => `${name}.env`)
     .filter(path => path in machine.file_hashes);
 
   const hasSameFile = (candidate: CompiledHost, path: string): boolean =>
     view.machines.get(candidate.address)?.file_hashes[path] === machine.file_hashes[path] &&
     candidate.files.some(file => file.path === path);
-  return view.desired.hosts.find(candidate => candidate !== host && paths.some(path => hasSameFile(candidate, path)));
+  return view.desired.hosts.find(
+    candidate => candidate !== host && paths.some(path => hasSameFile(candidate, path)),
+  );
 }

@@ -21,9 +21,14 @@ interface Mount {
  * Returns the definition that an earlier deploy has left on the machine; null if there is none, or if it is the declared
  * one. The Compose file takes its values from `.env`, unless definitions.sh has written them into it.
  */
-export function earlierDefinitionOf({ host, machine, service }: ObservedNode): InstalledDefinition | null {
+export function earlierDefinitionOf({
+  host,
+  machine,
+  service,
+}: ObservedNode): InstalledDefinition | null {
   if (machine?.file_hashes['docker-compose.yml'] === undefined) return null;
-  const { 'docker-compose.yml': composeText, '.env': envText = '' } = machine.differing_file_texts ?? {};
+  const { 'docker-compose.yml': composeText, '.env': envText = '' } =
+    machine.differing_file_texts ?? {};
 
   const prefix = service.kind === 'fe' ? 'FE' : beEnvPrefix(service.index);
   const compiled = {
@@ -34,7 +39,8 @@ export function earlierDefinitionOf({ host, machine, service }: ObservedNode): I
       target: folder.container,
     })),
   };
-  const written = composeText === undefined ? compiled : keysOf(servicesIn(composeText)[service.name]);
+  const written =
+    composeText === undefined ? compiled : keysOf(servicesIn(composeText)[service.name]);
 
   const variables = parseCompiledConf(envText, {});
   const filledIn = (value: unknown): string | undefined => {
@@ -48,16 +54,24 @@ export function earlierDefinitionOf({ host, machine, service }: ObservedNode): I
   if (!image || !digest || digest === service.digest) return null;
 
   // A compute node has only a cache.
-  const mounts = isComputeService(service) || !Array.isArray(written.volumes) ? [] : written.volumes.map(parseMount);
+  const mounts =
+    isComputeService(service) || !Array.isArray(written.volumes)
+      ? []
+      : written.volumes.map(parseMount);
   const dataMounts = mounts
     .filter(({ target }) => isStoragePath(target) || target.endsWith('/fe/meta'))
-    .map(({ source, target }) => ({ source: (filledIn(source) ?? '').replace(/^\.(?=\/)/, host.deploy_dir), target }));
+    .map(({ source, target }) => ({
+      source: (filledIn(source) ?? '').replace(/^\.(?=\/)/, host.deploy_dir),
+      target,
+    }));
   return { image, digest, dataMounts };
 }
 
 /** The compiler writes a mount as `source:target`, and `docker compose config` as a mapping. */
 function parseMount(volume: unknown): Mount {
   const [source, target] =
-    typeof volume === 'string' ? volume.split(':') : [keysOf(volume)['source'], keysOf(volume)['target']];
+    typeof volume === 'string'
+      ? volume.split(':')
+      : [keysOf(volume)['source'], keysOf(volume)['target']];
   return { source: String(source), target: String(target) };
 }

@@ -5,16 +5,27 @@ import { adviceForAbsentMachine } from '../nodes/node-advice.ts';
 import { planProblem, type Refusal } from '../refusal.ts';
 import type { World } from '../world.ts';
 
-const isReached = ({ hosts }: World, { address }: CompiledHost): boolean => hosts[address]?.known === true;
+const isReached = ({ hosts }: World, { address }: CompiledHost): boolean =>
+  hosts[address]?.known === true;
 
 /** Returns the FE hosts whose locks count toward a majority. A recovery does without the machines that are gone. */
-export const feHostsOfLock = ({ hosts }: ClusterJson, world: World, request?: RunRequest): CompiledHost[] =>
+export const feHostsOfLock = (
+  { hosts }: ClusterJson,
+  world: World,
+  request?: RunRequest,
+): CompiledHost[] =>
   hosts.filter(
-    host => host.fe !== null && (request?.recovery?.lost.has(host.address) !== true || isReached(world, host)),
+    host =>
+      host.fe !== null &&
+      (request?.recovery?.lost.has(host.address) !== true || isReached(world, host)),
   );
 
 /** A run that changes anything needs the locks of a majority of the FE hosts. Returns null if it reaches that many. */
-export function whyClusterCannotBeLocked(desired: ClusterJson, world: World, request?: RunRequest): Refusal | null {
+export function whyClusterCannotBeLocked(
+  desired: ClusterJson,
+  world: World,
+  request?: RunRequest,
+): Refusal | null {
   const frontends = feHostsOfLock(desired, world, request);
   const reached = frontends.filter(host => isReached(world, host));
   if (reached.length >= majority(frontends.length)) return null;

@@ -5,7 +5,11 @@
 
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { findDataCopyByPath, pendingDataMoves } from '../disks/data-moves.ts';
-import { declaredHostAt, type MachineOperation, machineOperationDefinition } from '../machine-operations.ts';
+import {
+  declaredHostAt,
+  type MachineOperation,
+  machineOperationDefinition,
+} from '../machine-operations.ts';
 import { mayHaveProcess } from '../nodes/node-state.ts';
 import { allServicesOf, nodeServicesOf } from '../nodes/placement.ts';
 import { type Operation, operationText } from '../operation.ts';
@@ -22,14 +26,18 @@ export function firstRefusedOperation(
 
   for (const operation of operations) {
     if (operation.kind === 'sql') continue;
-    const refused = (reason: string): string => `${operation.host} would refuse ${operationText(operation)}: ${reason}`;
+    const refused = (reason: string): string =>
+      `${operation.host} would refuse ${operationText(operation)}: ${reason}`;
 
     const machine = changed.get(operation.host) ?? findReachedMachine(world.hosts, operation.host);
     if (machine === undefined) return refused('it cannot be reached');
     const reason = whyRefused(machine, operation, desired);
     if (reason !== null) return refused(reason);
 
-    changed.set(operation.host, machineOperationDefinition(operation).machineAfter(machine, operation, desired));
+    changed.set(
+      operation.host,
+      machineOperationDefinition(operation).machineAfter(machine, operation, desired),
+    );
   }
 
   return null;
@@ -37,8 +45,15 @@ export function firstRefusedOperation(
 
 type OperationOf<Kind> = Extract<MachineOperation, { readonly kind: Kind }>;
 
-function whyRefused(machine: ObservedMachine, operation: MachineOperation, desired: ClusterJson): string | null {
-  const container = containerOf(machine, 'service' in operation ? operation.service : 'starrocks-fe');
+function whyRefused(
+  machine: ObservedMachine,
+  operation: MachineOperation,
+  desired: ClusterJson,
+): string | null {
+  const container = containerOf(
+    machine,
+    'service' in operation ? operation.service : 'starrocks-fe',
+  );
 
   switch (operation.kind) {
     case 'activate':
@@ -48,13 +63,18 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
     case 'refresh':
       return whyUploadIsMissing(machine, operation, desired);
     case 'adopt':
-      return whyHandMadeContainerDiffers(machine, operation) ?? whyUploadIsMissing(machine, operation, desired);
+      return (
+        whyHandMadeContainerDiffers(machine, operation) ??
+        whyUploadIsMissing(machine, operation, desired)
+      );
     case 'announce':
       return whyProcessDiffers(container, operation);
     case 'settle':
       return (
         whyProcessDiffers(container, operation) ??
-        (operation.expected_digest === operation.digest ? null : whyUploadIsMissing(machine, operation, desired))
+        (operation.expected_digest === operation.digest
+          ? null
+          : whyUploadIsMissing(machine, operation, desired))
       );
     case 'decline':
     case 'limitMemory':
@@ -65,7 +85,10 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
     case 'copyMetadata':
       return whyRunningContainerDiffers(container, operation);
     case 'moveData':
-      return whyRunningContainerDiffers(container, operation) ?? whyFirstCopyIsMissing(machine, operation);
+      return (
+        whyRunningContainerDiffers(container, operation) ??
+        whyFirstCopyIsMissing(machine, operation)
+      );
     case 'leaveData':
       return whyOldFolderIsNeeded(machine, operation);
     case 'removeContainer':
@@ -115,7 +138,8 @@ function whyNotActivated(
   const { service, digest } = operation;
   const host = declaredHostAt(desired, operation.host);
   const container = containerOf(machine, service);
-  const isActiveAlready = container?.digest === digest && runs(container) && container.is_adopted !== true;
+  const isActiveAlready =
+    container?.digest === digest && runs(container) && container.is_adopted !== true;
   if (isActiveAlready) return null;
   if (handMadeContainerOf(machine, service) !== null) return 'a person has made its container';
 
@@ -133,10 +157,13 @@ function whyNotActivated(
   );
 }
 
-const containerOf = ({ containers }: ObservedMachine, service: ServiceName): Container | undefined =>
-  containers.find(container => container.service === service);
+const containerOf = (
+  { containers }: ObservedMachine,
+  service: ServiceName,
+): Container | undefined => containers.find(container => container.service === service);
 
-const runs = (container: Container | undefined): boolean => mayHaveProcess({ container: container ?? null });
+const runs = (container: Container | undefined): boolean =>
+  mayHaveProcess({ container: container ?? null });
 
 const whyContainerMustStop = (container: Container | undefined): string | null =>
   runs(container) ? 'its container runs' : null;
@@ -146,7 +173,9 @@ const whyUploadIsMissing = (
   { host }: MachineOperation,
   desired: ClusterJson,
 ): string | null =>
-  machine.staged_digests.includes(declaredHostAt(desired, host).digest) ? null : 'the files were not uploaded';
+  machine.staged_digests.includes(declaredHostAt(desired, host).digest)
+    ? null
+    : 'the files were not uploaded';
 
 const OTHER_CONTAINER = 'its container is not the expected one';
 
@@ -159,13 +188,16 @@ const whyContainerDiffers = (
   { expected_digest }: ExpectedContainer,
 ): string | null => ((container?.digest ?? null) === expected_digest ? null : OTHER_CONTAINER);
 
-const whyRunningContainerDiffers = (container: Container | undefined, expected: ExpectedContainer): string | null =>
-  runs(container) ? whyContainerDiffers(container, expected) : null;
+const whyRunningContainerDiffers = (
+  container: Container | undefined,
+  expected: ExpectedContainer,
+): string | null => (runs(container) ? whyContainerDiffers(container, expected) : null);
 
 const whyHandMadeContainerDiffers = (
   machine: ObservedMachine,
   { container_id }: OperationOf<'adopt'>,
-): string | null => (machine.hand_made_containers.some(({ id }) => id === container_id) ? null : OTHER_CONTAINER);
+): string | null =>
+  machine.hand_made_containers.some(({ id }) => id === container_id) ? null : OTHER_CONTAINER;
 
 const whyProcessDiffers = (
   container: Container | undefined,
@@ -178,15 +210,21 @@ const whyFirstCopyIsMissing = (
   machine: ObservedMachine,
   { service, folders }: OperationOf<'moveData'>,
 ): string | null =>
-  service !== 'starrocks-fe' && folders.some(({ newFolder }) => findDataCopyByPath(machine, newFolder) === undefined)
+  service !== 'starrocks-fe' &&
+  folders.some(({ newFolder }) => findDataCopyByPath(machine, newFolder) === undefined)
     ? 'its data was not copied first'
     : null;
 
-function whyOldFolderIsNeeded(machine: ObservedMachine, { service, copies }: OperationOf<'leaveData'>): string | null {
+function whyOldFolderIsNeeded(
+  machine: ObservedMachine,
+  { service, copies }: OperationOf<'leaveData'>,
+): string | null {
   const container = containerOf(machine, service);
   if (container === undefined) return OTHER_CONTAINER;
 
   const oldFolders = copies.map(({ path }) => findDataCopyByPath(machine, path)?.old_folder);
-  const usedFolder = Object.values(container.mount_sources_by_target).find(folder => oldFolders.includes(folder));
+  const usedFolder = Object.values(container.mount_sources_by_target).find(folder =>
+    oldFolders.includes(folder),
+  );
   return usedFolder === undefined ? null : `${usedFolder} is still in use`;
 }

@@ -29,7 +29,8 @@ export function formerAddress({
 }: Pick<ClusterNode, 'machine' | 'service' | 'host'>): string | null {
   // An FE whose name has the declared address has not moved, or was recovered there: StarRocks' metadata recovery names
   // an FE after its current address (NodeMgr.isFeNodeNameValid).
-  if (service.kind === 'fe' && machine?.fe.node_name?.startsWith(`${host.address}_`) === true) return null;
+  if (service.kind === 'fe' && machine?.fe.node_name?.startsWith(`${host.address}_`) === true)
+    return null;
 
   const lastAddress = formerVariable({ machine, service, host }, 'HOST_IP');
   return lastAddress === host.address ? null : lastAddress;
@@ -41,9 +42,13 @@ export function formerVariable(
   name: string,
 ): string | null {
   const path = `${service.name}.env`;
-  if (host.files.some(file => file.path === path && file.sha256 === machine?.file_hashes[path])) return null;
+  if (host.files.some(file => file.path === path && file.sha256 === machine?.file_hashes[path]))
+    return null;
 
-  return new RegExp(`^${name}=(\\S+)$`, 'm').exec(machine?.differing_file_texts?.[path] ?? '')?.[1] ?? null;
+  return (
+    new RegExp(`^${name}=(\\S+)$`, 'm').exec(machine?.differing_file_texts?.[path] ?? '')?.[1] ??
+    null
+  );
 }
 
 /**
@@ -54,7 +59,8 @@ export function findOriginal(view: ClusterView, node: ClusterNode): ClusterNode 
   const from = formerAddress(node);
   if (from === null) return null;
 
-  const isKnownMachine = view.machines.has(from) || view.desired.hosts.some(({ address }) => address === from);
+  const isKnownMachine =
+    view.machines.has(from) || view.desired.hosts.some(({ address }) => address === from);
   if (!isKnownMachine) return null;
 
   const original = [...allFrontends(view), ...allBackends(view)].find(
@@ -64,13 +70,21 @@ export function findOriginal(view: ClusterView, node: ClusterNode): ClusterNode 
 }
 
 function isOriginalOf(view: ClusterView, original: ClusterNode, node: ClusterNode): boolean {
-  if (original.machine === null) return view.request.recovery?.lost.has(original.host.address) !== true;
-  if (formerAddress(original) !== null || (hasEmptyFolders(original) && !hasMembershipRecord(original))) return false;
+  if (original.machine === null)
+    return view.request.recovery?.lost.has(original.host.address) !== true;
+  if (
+    formerAddress(original) !== null ||
+    (hasEmptyFolders(original) && !hasMembershipRecord(original))
+  )
+    return false;
 
   // If machines have swapped addresses, and a run has started only one of them, both have files with its address. The
   // other one is then a member under its own address, or a recovery is about to take it out.
-  const mayHaveSwapped = view.rows === null || node.row !== null || original.machine.fe.recovery !== undefined;
-  return !mayHaveSwapped || (identityOf(node) !== undefined && identityOf(node) === identityOf(original));
+  const mayHaveSwapped =
+    view.rows === null || node.row !== null || original.machine.fe.recovery !== undefined;
+  return (
+    !mayHaveSwapped || (identityOf(node) !== undefined && identityOf(node) === identityOf(original))
+  );
 }
 
 const identityOf = ({ machine, service }: ClusterNode): string | undefined =>
@@ -81,7 +95,11 @@ export const movedFrom = (view: ClusterView, node: ClusterNode): string | null =
   findOriginal(view, node) === null ? formerAddress(node) : null;
 
 /** Whether the machine that had this address has another one now. */
-export const hasNewAddress = (hosts: readonly CompiledHost[], world: Pick<World, 'hosts'>, from: string): boolean =>
+export const hasNewAddress = (
+  hosts: readonly CompiledHost[],
+  world: Pick<World, 'hosts'>,
+  from: string,
+): boolean =>
   hosts.some(host => {
     const machine = findReachedMachine(world.hosts, host.address) ?? null;
     return nodeServicesOf(host).some(service => formerAddress({ machine, service, host }) === from);
@@ -105,7 +123,9 @@ export const movedNodes = memoize((view: ClusterView): readonly NodeWithNewAddre
       service.kind === 'fe'
         ? frontends.find(frontend => frontend.host === from)
         : backends.find(
-            backend => backend.host === from && backend.heartbeat_port === service.ports.heartbeat_service_port,
+            backend =>
+              backend.host === from &&
+              backend.heartbeat_port === service.ports.heartbeat_service_port,
           );
     return row === undefined ? [] : [{ node, row }];
   });
@@ -130,18 +150,23 @@ export const movedBackends = memoize((view: ClusterView): readonly MovedBackend[
 
   // A run was killed between the two statements that change the address.
   const halfway = view.backends.flatMap(node =>
-    isSelectedAndReachable(node) && node.row?.registered_host?.startsWith(IPV4_MAPPED_PREFIX) === true
+    isSelectedAndReachable(node) &&
+    node.row?.registered_host?.startsWith(IPV4_MAPPED_PREFIX) === true
       ? [{ node, oldAddress: node.host.address }]
       : [],
   );
 
   const movesAllOf = (address: string): boolean =>
-    moved.filter(({ oldAddress }) => oldAddress === address).length === backendRowsAt(view, address).length;
+    moved.filter(({ oldAddress }) => oldAddress === address).length ===
+    backendRowsAt(view, address).length;
   return [...halfway, ...moved.filter(({ oldAddress }) => movesAllOf(oldAddress))];
 });
 
 /** Returns the BEs that stay at an old address. StarRocks could mistake any of them for the BE that moves. */
-export const backendsStayingAtOldAddress = (view: ClusterView, from: string): readonly BackendRow[] =>
+export const backendsStayingAtOldAddress = (
+  view: ClusterView,
+  from: string,
+): readonly BackendRow[] =>
   backendRowsAt(view, from).filter(row =>
     movedNodes(view).every(moved => moved.row !== row || !isSelectedAndReachable(moved.node)),
   );
@@ -154,11 +179,14 @@ const backendRowsAt = ({ rows }: ClusterView, host: string): readonly BackendRow
  * Returns [] unless the BE has data of this cluster, is not registered, and has no old address in its files.
  */
 export function possibleOldBackendRows(view: ClusterView, node: BeNode): readonly BackendRow[] {
-  if (node.row !== null || formerAddress(node) !== null || !mustKeepTabletsOnReaddress(view, node)) return [];
+  if (node.row !== null || formerAddress(node) !== null || !mustKeepTabletsOnReaddress(view, node))
+    return [];
   if (hasEmptyFolders(node) || !hasMembershipRecord(node)) return [];
 
   const declared = servicePlacementsOf(view.desired.hosts);
-  const rowsWithHostName = new Set<BackendRow | FrontendRow>(membersRegisteredByHostName(view).map(({ row }) => row));
+  const rowsWithHostName = new Set<BackendRow | FrontendRow>(
+    membersRegisteredByHostName(view).map(({ row }) => row),
+  );
   return (view.rows?.backends ?? []).filter(
     row =>
       !rowsWithHostName.has(row) &&
@@ -185,6 +213,7 @@ export const unreachableLeavingHosts = (
 ): { readonly host: CompiledHost; readonly reason: string }[] =>
   world.leaving_hosts.flatMap(host => {
     const answer = world.hosts[host.address];
-    if (answer?.known !== false || declared.some(({ address }) => address === host.address)) return [];
+    if (answer?.known !== false || declared.some(({ address }) => address === host.address))
+      return [];
     return hasNewAddress(declared, world, host.address) ? [] : [{ host, reason: answer.reason }];
   });

@@ -6,8 +6,16 @@ import type { OpenRuns } from '../runs/open-runs.ts';
 
 /** The versions of Docker and Compose on a machine, or why Docker is unusable there, with advice in `fix` if needed. */
 type Docker =
-  | { readonly known: true; readonly value: { readonly engine_version: string; readonly compose_version: string } }
-  | { readonly known: false; readonly reason: string; readonly cause?: DockerFault; readonly fix?: string };
+  | {
+      readonly known: true;
+      readonly value: { readonly engine_version: string; readonly compose_version: string };
+    }
+  | {
+      readonly known: false;
+      readonly reason: string;
+      readonly cause?: DockerFault;
+      readonly fix?: string;
+    };
 
 export type DockerFault = 'not-installed' | 'podman' | 'no-compose' | 'forbidden';
 
@@ -268,7 +276,10 @@ export interface Disk {
   readonly mount_point?: string;
 }
 
-export const handMadeContainerOf = (machine: ObservedMachine | null, service: ServiceName): HandMadeContainer | null =>
+export const handMadeContainerOf = (
+  machine: ObservedMachine | null,
+  service: ServiceName,
+): HandMadeContainer | null =>
   machine?.hand_made_containers.find(container => container.service === service) ?? null;
 
 const CONTAINER_STATE_PHRASES: Readonly<Record<Container['state'], string>> = {

@@ -12,5 +12,9 @@ export const REFUSED_SSH_PORT = {
 export function isMachineSilent(answer: World['hosts'][string] | undefined): boolean {
   if (answer === undefined) return true;
   if (answer.known || REFUSED_SSH_PORT.sign.test(answer.reason)) return false;
-  return answer.cause === undefined || answer.cause === 'E_UNREACHABLE' || answer.cause === 'E_SSH_TIMEOUT';
+  return (
+    answer.cause === undefined ||
+    answer.cause === 'E_UNREACHABLE' ||
+    answer.cause === 'E_SSH_TIMEOUT'
+  );
 }

@@ -7,8 +7,9 @@ import type { ObservedMachine } from './observed-machine.ts';
 export function virtualIpOf(
   hosts: readonly CompiledHost[],
 ): { readonly address: string; readonly port: number } | null {
-  const [first] = servicePlacementsOf(hosts).tools.flatMap(({ service: { moving_address: address, port } }) =>
-    address === undefined ? [] : { address, port },
+  const [first] = servicePlacementsOf(hosts).tools.flatMap(
+    ({ service: { moving_address: address, port } }) =>
+      address === undefined ? [] : { address, port },
   );
   return first ?? null;
 }
@@ -18,7 +19,10 @@ export function proxyEndpointOf(hosts: readonly CompiledHost[]): ReturnType<type
   const proxy = servicePlacementsOf(hosts).tools.find(
     ({ host, service }) => service.kind === 'haproxy' && !host.maintenance,
   );
-  return virtualIpOf(hosts) ?? (proxy === undefined ? null : { address: proxy.host.address, port: proxy.service.port });
+  return (
+    virtualIpOf(hosts) ??
+    (proxy === undefined ? null : { address: proxy.host.address, port: proxy.service.port })
+  );
 }
 
 /** Returns the machines that answered and have this address from keepalived. More than one is a fault. */

@@ -30,10 +30,14 @@ export const frontendsAskedToBlacklist = ({ machine, service }: Backend): readon
   machine?.be[service.name]?.blacklisted_on_fes ?? [];
 
 const answersAsMember = (world: World, frontend: string): boolean =>
-  isNodeResponding(world.node_answers, nodeKey(frontend, 'starrocks-fe')) && mayFrontendBeMember(world, frontend);
+  isNodeResponding(world.node_answers, nodeKey(frontend, 'starrocks-fe')) &&
+  mayFrontendBeMember(world, frontend);
 
 /** Returns the BE blacklist of this FE; null if it was not read, or if the FE does not answer or is no member. */
-export function blacklistOfFrontend(world: World, frontend: string): readonly BlacklistEntry[] | null {
+export function blacklistOfFrontend(
+  world: World,
+  frontend: string,
+): readonly BlacklistEntry[] | null {
   const list = world.blacklists_by_fe?.[frontend];
   return list?.known === true && answersAsMember(world, frontend) ? list.value : null;
 }
@@ -53,7 +57,8 @@ export function blacklistEntriesForBackend(world: World, node: Backend): Backend
     const wasAsked = askedFrontends.includes(frontend);
     const list = blacklistOfFrontend(world, frontend);
     if (list === null) {
-      const mayHaveEntry = wasAsked && mayFrontendRun(world, frontend) && mayFrontendBeMember(world, frontend);
+      const mayHaveEntry =
+        wasAsked && mayFrontendRun(world, frontend) && mayFrontendBeMember(world, frontend);
       return mayHaveEntry ? [{ frontendAddress: frontend, addedBy: 'run' }] : [];
     }
 
@@ -72,7 +77,9 @@ export const frontendsWithUnknownBlacklist = (world: World): string[] =>
 
 /** Whether the next observation may show different blacklists although nobody has changed them. */
 export const hasUnreadOrAutomaticBlacklists = ({ blacklists_by_fe = {} }: World): boolean =>
-  Object.values(blacklists_by_fe).some(list => !list.known || list.value.some(({ automatic }) => automatic));
+  Object.values(blacklists_by_fe).some(
+    list => !list.known || list.value.some(({ automatic }) => automatic),
+  );
 
 /** Returns the BackendIds on the list of any FE. */
 export const blacklistedIds = (world: World): ReadonlySet<string> =>
@@ -90,11 +97,18 @@ export function withBlacklistEntry(
   entry: BlacklistEntry | null,
 ): World {
   const changedLists = frontends.flatMap(frontend => {
-    const otherEntries = blacklistOfFrontend(world, frontend)?.filter(({ backend_id }) => backend_id !== id);
+    const otherEntries = blacklistOfFrontend(world, frontend)?.filter(
+      ({ backend_id }) => backend_id !== id,
+    );
     if (otherEntries === undefined) return [];
-    return [[frontend, knownValue(entry === null ? otherEntries : [...otherEntries, entry])] as const];
+    return [
+      [frontend, knownValue(entry === null ? otherEntries : [...otherEntries, entry])] as const,
+    ];
   });
   if (changedLists.length === 0) return world;
 
-  return { ...world, blacklists_by_fe: { ...world.blacklists_by_fe, ...Object.fromEntries(changedLists) } };
+  return {
+    ...world,
+    blacklists_by_fe: { ...world.blacklists_by_fe, ...Object.fromEntries(changedLists) },
+  };
 }

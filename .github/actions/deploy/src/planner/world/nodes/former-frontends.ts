@@ -28,7 +28,9 @@ export function factsOfFormerMachines(
 
   return {
     metadata_by_former_frontend: Object.fromEntries(
-      formerHosts.flatMap(({ address, fe }) => (fe === null ? [] : [[address, metadataOn(address)]])),
+      formerHosts.flatMap(({ address, fe }) =>
+        fe === null ? [] : [[address, metadataOn(address)]],
+      ),
     ),
     former_members: formerHosts.flatMap(({ address }) =>
       hasNodes(findReachedMachine(machines, address)) ? address : [],
@@ -36,7 +38,9 @@ export function factsOfFormerMachines(
   };
 }
 
-export const formerFrontendsWithMetadata = ({ metadata_by_former_frontend = {} }: World): string[] =>
+export const formerFrontendsWithMetadata = ({
+  metadata_by_former_frontend = {},
+}: World): string[] =>
   Object.entries(metadata_by_former_frontend).flatMap(([address, metadata]) =>
     metadata.known && metadata.value === 'whole' ? address : [],
   );

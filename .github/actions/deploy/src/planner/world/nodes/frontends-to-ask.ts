@@ -15,7 +15,9 @@ import { isProxyOrMonitoringService } from './placement.ts';
 export function frontendsToAsk(desired: ClusterJson, hosts: World['hosts']): string[] {
   const declared = declaredFrontends(desired);
   const leaving = [...reachedMachines(hosts)].flatMap(([address, machine]) =>
-    !declared.includes(address) && hasFrontend(machine) && mayStillBeMember(desired, hosts, address) ? address : [],
+    !declared.includes(address) && hasFrontend(machine) && mayStillBeMember(desired, hosts, address)
+      ? address
+      : [],
   );
   return [...declared, ...leaving.sort(compareAddresses)];
 }
@@ -24,10 +26,16 @@ export function frontendsToAsk(desired: ClusterJson, hosts: World['hosts']): str
  * Whether an FE that cluster.yaml no longer has may be a member, by what the declared machines show. A file that keeps no
  * machine with a node may just as well describe another cluster, so the old machines are then left alone.
  */
-export function mayStillBeMember(desired: ClusterJson, hosts: World['hosts'], address: string): boolean {
+export function mayStillBeMember(
+  desired: ClusterJson,
+  hosts: World['hosts'],
+  address: string,
+): boolean {
   const frontends = declaredFrontends(desired).map(frontend => findReachedMachine(hosts, frontend));
   // A machine keeps its records when its FE is removed, and may get a new FE later.
-  const inUse = frontends.filter(machine => hasFrontend(machine) || machine?.fe.metadata === 'whole');
+  const inUse = frontends.filter(
+    machine => hasFrontend(machine) || machine?.fe.metadata === 'whole',
+  );
   if (inUse.some(machine => machine?.fe.state.peers.includes(address))) return true;
 
   const areAllNew = inUse.length === 0 && !frontends.includes(undefined);

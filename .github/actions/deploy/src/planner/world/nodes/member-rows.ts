@@ -30,13 +30,19 @@ const SECOND_REPORT_MS = 50_000;
  * Whether the leader knows which tablets the BE has. After a start with empty storage, the leader shows the old
  * replicas as healthy until two reports have lacked them (Replica.deferReplicaDeleteToNextReport).
  */
-export function hasReportedTwice({ last_tablet_report: report, last_start_time: start }: BackendRow): boolean {
+export function hasReportedTwice({
+  last_tablet_report: report,
+  last_start_time: start,
+}: BackendRow): boolean {
   if (report === undefined || start === null) return false;
   // A simulated BE has no times, and has reported.
-  return report === 'now' || parseStarRocksTime(report) - parseStarRocksTime(start) >= SECOND_REPORT_MS;
+  return (
+    report === 'now' || parseStarRocksTime(report) - parseStarRocksTime(start) >= SECOND_REPORT_MS
+  );
 }
 
-export const hasTabletsToDrain = (row: BackendRow): boolean => row.system_decommissioned && row.tablet_num > 0;
+export const hasTabletsToDrain = (row: BackendRow): boolean =>
+  row.system_decommissioned && row.tablet_num > 0;
 
 export const leaderRow = (frontends: readonly FrontendRow[]): FrontendRow | undefined =>
   frontends.find(({ role }) => role === 'LEADER');
@@ -66,7 +72,13 @@ export function expectedMemberChanges(before: World, after: World): ExpectedMemb
   const textsAfter = memberTextsOf(after);
 
   const changes = [...new Set([...textsBefore.keys(), ...textsAfter.keys()])]
-    .map((row): MemberChange => ({ row, before: textsBefore.get(row) ?? null, after: textsAfter.get(row) ?? null }))
+    .map(
+      (row): MemberChange => ({
+        row,
+        before: textsBefore.get(row) ?? null,
+        after: textsAfter.get(row) ?? null,
+      }),
+    )
     .filter(change => change.before !== change.after);
   const unchangedRows = [...textsAfter].filter(([row, text]) => textsBefore.get(row) === text);
   return { changes, unchanged: unchangedRows.length };
@@ -79,7 +91,9 @@ function memberTextsOf({ cluster }: World): ReadonlyMap<string, string> {
   const { frontends, backends } = cluster.value;
   return new Map([
     ...frontends.map(row => [`FE ${memberEndpoint(row)}`, describeFrontendRow(row)] as const),
-    ...backends.map(row => [`${nodeKindOfMember(row)} ${memberEndpoint(row)}`, describeBackendRow(row)] as const),
+    ...backends.map(
+      row => [`${nodeKindOfMember(row)} ${memberEndpoint(row)}`, describeBackendRow(row)] as const,
+    ),
   ]);
 }
 
@@ -89,7 +103,12 @@ function memberTextsOf({ cluster }: World): ReadonlyMap<string, string> {
 const describeFrontendRow = ({ role, version }: FrontendRow): string =>
   joinParts([role === 'OBSERVER' ? 'observer' : 'follower', releaseOf(version)]);
 
-const describeBackendRow = ({ version, location, system_decommissioned, is_compute_node }: BackendRow): string =>
+const describeBackendRow = ({
+  version,
+  location,
+  system_decommissioned,
+  is_compute_node,
+}: BackendRow): string =>
   joinParts([
     is_compute_node === true ? null : 'backend',
     releaseOf(version),
@@ -98,7 +117,8 @@ const describeBackendRow = ({ version, location, system_decommissioned, is_compu
   ]);
 
 /** Strips the build's commit from the version that StarRocks shows, because a plan knows only the release. */
-const releaseOf = (version: string | null): string | null => (version === null ? null : releaseWithoutBuild(version));
+const releaseOf = (version: string | null): string | null =>
+  version === null ? null : releaseWithoutBuild(version);
 
 const joinParts = (parts: readonly (string | null)[]): string =>
   parts.filter(part => part !== null && part !== '').join(', ');
@@ -123,7 +143,8 @@ const MISSED_HEARTBEATS_MS = 12_000;
 export const newestHeartbeat = memoize((rows: readonly HeartbeatColumns[]): string | null => {
   let newest: string | null = null;
   for (const { alive, last_heartbeat } of rows) {
-    if (alive && last_heartbeat !== null && (newest === null || last_heartbeat > newest)) newest = last_heartbeat;
+    if (alive && last_heartbeat !== null && (newest === null || last_heartbeat > newest))
+      newest = last_heartbeat;
   }
   return newest;
 });
@@ -133,7 +154,10 @@ export const newestHeartbeat = memoize((rows: readonly HeartbeatColumns[]): stri
  * stays Alive for about 20 s and still answers SELECT 1 (seen on a real FE). Both times are by the leader's clock.
  * @param newest `newestHeartbeat` of all rows of the same kind
  */
-export function missesHeartbeats({ last_heartbeat }: HeartbeatColumns, newest: string | null): boolean {
+export function missesHeartbeats(
+  { last_heartbeat }: HeartbeatColumns,
+  newest: string | null,
+): boolean {
   // Most rows have the same time. This saves slow parsing, because a plan for many machines compares very often.
   if (last_heartbeat === null || newest === null || last_heartbeat === newest) return false;
   return parseStarRocksTime(newest) - parseStarRocksTime(last_heartbeat) > MISSED_HEARTBEATS_MS;
@@ -172,7 +196,8 @@ export const isRestartUnseenByLeader = (started: string, shown: string | null): 
  * Parses a UTC time from a SHOW statement into milliseconds. Returns NaN for NULL and for `now`, the time in simulated
  * rows, so that these never compare as older.
  */
-export const parseStarRocksTime = (time: string): number => Date.parse(`${time.replace(' ', 'T')}Z`);
+export const parseStarRocksTime = (time: string): number =>
+  Date.parse(`${time.replace(' ', 'T')}Z`);
 
 /**
  * The node gave no answer within the time limit. That does not prove that it is down: while a machine is off, running
@@ -186,5 +211,6 @@ export const timedOutAnswer = (limitMs: number): TimedOutAnswer => ({
   timed_out: true,
 });
 
-export const isTimedOutAnswer = (answer: KnownOrUnknown<unknown> | undefined): answer is TimedOutAnswer =>
-  answer !== undefined && 'timed_out' in answer;
+export const isTimedOutAnswer = (
+  answer: KnownOrUnknown<unknown> | undefined,
+): answer is TimedOutAnswer => answer !== undefined && 'timed_out' in answer;

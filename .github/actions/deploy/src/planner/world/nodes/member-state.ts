@@ -1,7 +1,13 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { ObservedMachine } from '../machines/observed-machine.ts';
 import type { World } from '../world.ts';
-import { findNodeContainer, findReachedMachine, IN_MAINTENANCE, nodeKey, reachedMachines } from '../world.ts';
+import {
+  findNodeContainer,
+  findReachedMachine,
+  IN_MAINTENANCE,
+  nodeKey,
+  reachedMachines,
+} from '../world.ts';
 import { missesHeartbeats, newestHeartbeat } from './member-rows.ts';
 import type { JudgedNode } from './node-state.ts';
 import { isDown } from './node-state.ts';
@@ -19,7 +25,10 @@ import type { BackendRow, ClusterStatusRows, FrontendRow } from './status-rows.t
 export const isShownAlive = (row: FrontendRow | BackendRow | null): boolean => row?.alive === true;
 
 /** Whether the leader shows the member alive, and has missed none of its recent heartbeats. */
-export function hasRecentHeartbeat(rows: ClusterStatusRows | null, row: FrontendRow | BackendRow): boolean {
+export function hasRecentHeartbeat(
+  rows: ClusterStatusRows | null,
+  row: FrontendRow | BackendRow,
+): boolean {
   const rowsOfKind = 'edit_log_port' in row ? rows?.frontends : rows?.backends;
   return row.alive && !missesHeartbeats(row, newestHeartbeat(rowsOfKind ?? []));
 }
@@ -32,8 +41,10 @@ export function mayFrontendRun({ cluster, hosts }: World, frontend: string): boo
 }
 
 /** An FE without a row is no member, unless a living FE has none of the known addresses: that may be its other name. */
-const hasRowOfOtherName = (rows: readonly FrontendRow[], isKnown: (address: string) => boolean): boolean =>
-  rows.some(({ host, alive }) => alive && !isKnown(host));
+const hasRowOfOtherName = (
+  rows: readonly FrontendRow[],
+  isKnown: (address: string) => boolean,
+): boolean => rows.some(({ host, alive }) => alive && !isKnown(host));
 
 /** False only if the leader lists this FE under no name, as after a drop. Such an FE may run on, but takes no writes. */
 export const mayFrontendBeMember = ({ cluster, hosts }: World, frontend: string): boolean =>
@@ -42,11 +53,15 @@ export const mayFrontendBeMember = ({ cluster, hosts }: World, frontend: string)
   hasRowOfOtherName(cluster.value.frontends, address => address in hosts);
 
 /** Returns the FEs that the run could not ask, although they may serve clients. */
-export function unaskedLivingFrontends(frontends: readonly JudgedNode[], rows: readonly FrontendRow[]): JudgedNode[] {
+export function unaskedLivingFrontends(
+  frontends: readonly JudgedNode[],
+  rows: readonly FrontendRow[],
+): JudgedNode[] {
   const mayHaveOtherName = () =>
     hasRowOfOtherName(rows, address => frontends.some(({ host }) => host.address === address));
   const seemsAlive = (node: JudgedNode): boolean =>
-    rows.find(row => row.host === node.host.address)?.alive ?? (mayHaveOtherName() && !isDown(node));
+    rows.find(row => row.host === node.host.address)?.alive ??
+    (mayHaveOtherName() && !isDown(node));
 
   return frontends.filter(node => node.answersRequests === null && seemsAlive(node));
 }
@@ -66,7 +81,8 @@ export function mayLackReplicasForAWhile(world: World): boolean {
 
     const backends = Object.values(machine.value.be);
     // A reinstalled machine has lost the record of its folders too.
-    const seemsReinstalled = !alive && tablet_num > 0 && backends.every(data => data?.storage === 'empty');
+    const seemsReinstalled =
+      !alive && tablet_num > 0 && backends.every(data => data?.storage === 'empty');
     return seemsReinstalled || backends.some(data => data?.blacklisted_on_fes !== undefined);
   });
 }
@@ -82,10 +98,15 @@ export const backendsWithEmptiedFolder = ({ hosts }: World): string[] =>
  * Returns what shows that the machine is or was part of a cluster, as one clause; null if nothing does. The founder's
  * own unfinished bootstrap does not count.
  */
-export function findTraceOfCluster(address: string, machine: ObservedMachine, founderAddress: string): string | null {
+export function findTraceOfCluster(
+  address: string,
+  machine: ObservedMachine,
+  founderAddress: string,
+): string | null {
   const { fe, be, containers } = machine;
 
-  const isOwnBootstrap = address === founderAddress && fe.state.founding && fe.state.joined_cluster_id === null;
+  const isOwnBootstrap =
+    address === founderAddress && fe.state.founding && fe.state.joined_cluster_id === null;
   if (!isOwnBootstrap) {
     if (fe.metadata !== 'empty') return `${address} has FE metadata`;
     if (fe.state.joined_cluster_id !== null)

@@ -59,7 +59,10 @@ export const adviceForUnmountedDisks = (node: BeNode): Advice =>
     way`If the disk is lost, ${byHand('other', 'take it out of /etc/fstab', placeOfNode(node))}, and ${RUN_AGAIN}.`,
   );
 
-export const USE_SUDO = worded({ edit: 'set', key: 'ssh.sudo', value: true }, '`ssh: { sudo: true }`');
+export const USE_SUDO = worded(
+  { edit: 'set', key: 'ssh.sudo', value: true },
+  '`ssh: { sudo: true }`',
+);
 
 export const DIAGNOSE = way`Find the cause with ${command('diagnose')} and \`logs\`, fix it, and deploy again.`;
 
@@ -91,7 +94,10 @@ export const replaceGoneMachine = (host: string): Advice =>
  * Returns the ways out for a declared machine that is unreachable or in maintenance.
  * @param view shows whether the machine has answered; not needed for one in maintenance
  */
-export function adviceForAbsentMachine({ address: host, maintenance }: CompiledHost, view?: ClusterView): Advice {
+export function adviceForAbsentMachine(
+  { address: host, maintenance }: CompiledHost,
+  view?: ClusterView,
+): Advice {
   const bringBack = byHand('reconnect', `bring ${host} back`, { host });
   const endMaintenance = worded(
     { edit: 'set', key: 'maintenance', value: false, host },
@@ -99,7 +105,9 @@ export function adviceForAbsentMachine({ address: host, maintenance }: CompiledH
   );
 
   return anyOf(
-    maintenance ? way`${bringBack}, ${endMaintenance}, and ${DEPLOY}.` : way`${bringBack}, and ${RUN_AGAIN}.`,
+    maintenance
+      ? way`${bringBack}, ${endMaintenance}, and ${DEPLOY}.`
+      : way`${bringBack}, and ${RUN_AGAIN}.`,
     maintenance || isMachineSilent(view?.world.hosts[host]) ? replaceGoneMachine(host) : null,
   );
 }
@@ -112,7 +120,10 @@ export const unblacklistStatement = (node: BeNode): RemedyPhrase =>
   );
 
 /** Returns the ways out for the first of these members that does not do its work; null if all do. */
-export function adviceForUnhealthyMember(view: ClusterView, nodes: readonly (FeNode | BeNode)[]): Advice | null {
+export function adviceForUnhealthyMember(
+  view: ClusterView,
+  nodes: readonly (FeNode | BeNode)[],
+): Advice | null {
   for (const node of nodes) {
     const advice = node.row === null ? null : adviceForMember(view, node);
     if (advice !== null) return advice;
@@ -183,7 +194,8 @@ export const ADD_MACHINE_FOR_DRAIN = way`If the other BEs are too few for a tabl
 
 /** For a run that has not examined why the drain is stuck. A run that has examined it uses `explainDrain`. */
 export function adviceForDrain(node: BeNode): Advice {
-  if (holdsNoTablets(node)) return way`${DEPLOY} again: that removes the ${nodeNounOf(node.service.name)}.`;
+  if (holdsNoTablets(node))
+    return way`${DEPLOY} again: that removes the ${nodeNounOf(node.service.name)}.`;
 
   const works = seemsToServe(node);
   return anyOf(

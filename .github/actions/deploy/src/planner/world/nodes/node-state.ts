@@ -105,7 +105,8 @@ export function nodeStateOf(node: ObservedNode, surroundings: Surroundings): Nod
   const { row } = node;
   const mustReport = row !== null && 'tablet_num' in row && !surroundings.needsNoTabletReport;
   const process = processStateOf(node, surroundings);
-  const wasStoppedInLoop = surroundings.hasRunStoppedNodes && PROVES[process] === 'down' && wasRestartedOften(node);
+  const wasStoppedInLoop =
+    surroundings.hasRunStoppedNodes && PROVES[process] === 'down' && wasRestartedOften(node);
 
   return {
     process,
@@ -134,7 +135,8 @@ const PROVES: Readonly<Record<ProcessState, 'answers' | 'down' | 'dead' | 'nothi
 export const isServing = ({ state }: Judged): boolean => state.process === 'serving';
 
 /** For advice and diagnoses, which may believe the leader about a node whose machine is unseen. No gate may. */
-export const seemsToServe = (node: Judged): boolean => isServing(node) || node.state.process === 'serving-unseen';
+export const seemsToServe = (node: Judged): boolean =>
+  isServing(node) || node.state.process === 'serving-unseen';
 
 export const isAnswering = ({ state }: Judged): boolean => PROVES[state.process] === 'answers';
 
@@ -142,13 +144,15 @@ export const isAnswering = ({ state }: Judged): boolean => PROVES[state.process]
 export const isDown = ({ state }: Judged): boolean => PROVES[state.process] === 'down';
 
 /** Like `isDown`, but the leader's word suffices for a node whose machine is unseen. */
-export const isDownOrDead = (node: Judged): boolean => isDown(node) || PROVES[node.state.process] === 'dead';
+export const isDownOrDead = (node: Judged): boolean =>
+  isDown(node) || PROVES[node.state.process] === 'dead';
 
 export const isCrashLooping = ({ state }: Judged): boolean => state.process === 'crash-looping';
 
 /** Whether the node has run for longer than a start takes, and still does not work. */
 export const isStuck = (node: JudgedNode): boolean =>
-  isContainerRunning(node) && ((isDown(node) && node.container?.health === 'unhealthy') || hasNeverComeUp(node));
+  isContainerRunning(node) &&
+  ((isDown(node) && node.container?.health === 'unhealthy') || hasNeverComeUp(node));
 
 /** For a container without a health check. An FE that has come up keeps both ports open, also without a leader. */
 const hasNeverComeUp = ({ container, machine, service, answersRequests }: ObservedNode): boolean =>
@@ -156,11 +160,13 @@ const hasNeverComeUp = ({ container, machine, service, answersRequests }: Observ
   container?.health === 'none' &&
   container.has_outlasted_start === true &&
   service.kind === 'fe' &&
-  machine?.listeners.every(({ port }) => port !== service.ports.query_port && port !== service.ports.http_port) ===
-    true;
+  machine?.listeners.every(
+    ({ port }) => port !== service.ports.query_port && port !== service.ports.http_port,
+  ) === true;
 
 /** Whether the node is registered, and the leader has never heard from it. */
-export const awaitsFirstHeartbeat = ({ row }: ObservedNode): boolean => row?.last_heartbeat === null;
+export const awaitsFirstHeartbeat = ({ row }: ObservedNode): boolean =>
+  row?.last_heartbeat === null;
 
 /**
  * Returns the FEs that work by Docker's account, but not at the declared query port. Returns [] if any running FE may
@@ -178,7 +184,9 @@ export function frontendsAtOtherQueryPort<Node extends ObservedNode & { service:
       machine?.listeners.some(listener => listener.port === port && listener.service === name);
 
     // Without Docker's health check, the HTTP port is the witness: an FE opens it together with the query port.
-    const works = container?.health === 'healthy' || (container?.health === 'none' && listensOn(ports.http_port));
+    const works =
+      container?.health === 'healthy' ||
+      (container?.health === 'none' && listensOn(ports.http_port));
     // An FE that listens on the declared port may be silent because the majority was just lost.
     return works && !listensOn(ports.query_port);
   });
@@ -191,10 +199,12 @@ export const lacksData = ({ state: { data } }: Judged): boolean =>
 /** Whether the BE has none of its storage, be it lost or on disks that are not mounted. */
 export const lacksAllStorage = (node: JudgedNode): boolean =>
   node.state.data === 'lost' ||
-  (node.state.data === 'unmounted' && emptiedStorageFolders(node).length >= dataFoldersOf(node.service).length);
+  (node.state.data === 'unmounted' &&
+    emptiedStorageFolders(node).length >= dataFoldersOf(node.service).length);
 
 /** A running BE does not notice an emptied folder, and stays alive (seen on a real BE). */
-export const isRunningWithLostData = (node: Judged): boolean => isAnswering(node) && lacksData(node);
+export const isRunningWithLostData = (node: Judged): boolean =>
+  isAnswering(node) && lacksData(node);
 
 export const isFrontendWithoutMetadata = ({ service, state }: JudgedNode): boolean =>
   service.kind === 'fe' && state.data === 'empty';
@@ -246,8 +256,10 @@ export const isRunningOrRestarting = (node: Pick<ObservedNode, 'container'>): bo
 export const mayHaveProcess = (node: Pick<ObservedNode, 'container'>): boolean =>
   isRunningOrRestarting(node) || node.container?.state === 'paused';
 
-export const describeContainer = ({ container }: Pick<ObservedNode, 'container'>, noun = 'container'): string =>
-  `its ${noun} ${containerStatePhrase(container)}`;
+export const describeContainer = (
+  { container }: Pick<ObservedNode, 'container'>,
+  noun = 'container',
+): string => `its ${noun} ${containerStatePhrase(container)}`;
 
 export const wasRestartedOften = ({ container }: Pick<ObservedNode, 'container'>): boolean =>
   (container?.restarts ?? 0) >= MANY_RESTARTS;
@@ -263,7 +275,8 @@ export const isBetweenExits = (node: Pick<ObservedNode, 'container'>): boolean =
 function processStateOf(node: ObservedNode, surroundings: Surroundings): ProcessState {
   const { machine, container, row, answersRequests } = node;
   if (answersRequests === true) {
-    if (!isConfirmedByLeader(node, surroundings) || emptiedStorageFolders(node).length > 0) return 'answering';
+    if (!isConfirmedByLeader(node, surroundings) || emptiedStorageFolders(node).length > 0)
+      return 'answering';
     return machine === null ? 'serving-unseen' : 'serving';
   }
 
@@ -271,7 +284,9 @@ function processStateOf(node: ObservedNode, surroundings: Surroundings): Process
   if (container === null) return 'absent';
   if (!isRunningOrRestarting(node)) return 'stopped';
 
-  const mayWork = isContainerRunning(node) && (answersRequests === null || !isFailureConfirmed(node, surroundings));
+  const mayWork =
+    isContainerRunning(node) &&
+    (answersRequests === null || !isFailureConfirmed(node, surroundings));
   if (mayWork) return 'unknown';
   return wasRestartedOften(node) ? 'crash-looping' : 'not-ready';
 }
@@ -295,8 +310,12 @@ function isConfirmedByLeader(node: ObservedNode, surroundings: Surroundings): bo
  * Whether the leader has had a heartbeat since the container started. The reported start time cannot always show that:
  * a BE whose clock was set back keeps its old one until the clock catches up (ComputeNode.handleHbResponse).
  */
-function hasHeartbeatSinceStart({ container, machine, row }: ObservedNode, { leaderMachine }: Surroundings): boolean {
-  if (container === null || machine === null || row === null || leaderMachine === null) return false;
+function hasHeartbeatSinceStart(
+  { container, machine, row }: ObservedNode,
+  { leaderMachine }: Surroundings,
+): boolean {
+  if (container === null || machine === null || row === null || leaderMachine === null)
+    return false;
   const skews = { nodeSkewMs: machine.clock_skew_ms, leaderSkewMs: leaderMachine.clock_skew_ms };
 
   return hasHeartbeatSince(row, container.started_at, skews);
@@ -311,11 +330,14 @@ function isFailureConfirmed(node: ObservedNode, { hasRecentHeartbeat }: Surround
   const { container, row, machine, service } = node;
   if (container === null || container.health === 'healthy') return false;
 
-  const isUnheard = row === null || isRestartUnseenByLeader(container.started_at, reportedStartTime(row));
+  const isUnheard =
+    row === null || isRestartUnseenByLeader(container.started_at, reportedStartTime(row));
   if (container.health !== 'none') return isUnheard || !hasRecentHeartbeat;
   if (row?.alive === false) return true;
   return (
-    isUnheard && wasRestartedOften(node) && !machine?.listeners.some(listener => listener.service === service.name)
+    isUnheard &&
+    wasRestartedOften(node) &&
+    !machine?.listeners.some(listener => listener.service === service.name)
   );
 }
 
@@ -329,14 +351,16 @@ function dataStateOf(node: ObservedNode, { clusterId }: Surroundings): DataState
   const acceptedIds = [null, '', clusterId ?? memberClusterIdOf(node)];
   if (!acceptedIds.includes(clusterIdOf(node))) return 'foreign';
 
-  const incomplete = service.kind === 'fe' ? incompleteMetadata(node, machine) : incompleteStorage(node, machine);
+  const incomplete =
+    service.kind === 'fe' ? incompleteMetadata(node, machine) : incompleteStorage(node, machine);
   return incomplete ?? (olderFolderOf(node) === null ? 'current' : 'older');
 }
 
 function incompleteMetadata(node: ObservedNode, { fe }: ObservedMachine): DataState | null {
   if (fe.metadata === 'empty') return 'empty';
 
-  const isUnfinished = node.answersRequests !== true && (fe.metadata === 'partial' || fe.state.joining);
+  const isUnfinished =
+    node.answersRequests !== true && (fe.metadata === 'partial' || fe.state.joining);
   if (!isUnfinished) return null;
   // The start script refuses the metadata of an interrupted attempt, and then waits.
   return isRunningOrRestarting(node) && !fe.state.metadata_refused ? 'joining' : 'half-joined';
@@ -353,7 +377,10 @@ function incompleteStorage(node: ObservedNode, { be }: ObservedMachine): DataSta
   return isEmpty ? 'empty' : null;
 }
 
-export const misplacedFoldersOf = ({ machine, service }: NodeOnMachine): readonly MisplacedFolder[] =>
+export const misplacedFoldersOf = ({
+  machine,
+  service,
+}: NodeOnMachine): readonly MisplacedFolder[] =>
   machine?.misplaced_folders?.filter(folder => folder.service === service.name) ?? [];
 
 /** Whether the BE works with its folders, and they do not have its id yet. */
@@ -370,11 +397,15 @@ export function emptiedStorageFolders({ machine, service }: ObservedNode): reado
 
   // If the machine has recorded only that the BE was a member, and all storage is empty, every folder counts as lost.
   const isEmptied = data?.storage === 'empty' && data.joined_cluster_id !== null;
-  return isEmptied ? service.folders.filter(({ use }) => use === 'storage').map(({ host }) => host) : [];
+  return isEmptied
+    ? service.folders.filter(({ use }) => use === 'storage').map(({ host }) => host)
+    : [];
 }
 
 export const unmountedStorageFolders = ({ machine, service }: ObservedNode): readonly string[] =>
-  machine?.be[service.name]?.lost_folders?.flatMap(({ path, unmounted }) => (unmounted ? path : [])) ?? [];
+  machine?.be[service.name]?.lost_folders?.flatMap(({ path, unmounted }) =>
+    unmounted ? path : [],
+  ) ?? [];
 
 /**
  * Whether the leader counts tablets on a BE that has an empty storage folder, and whose machine has no record of it, as
@@ -427,16 +458,20 @@ export function olderFolderOf(node: ObservedNode): Omit<PossiblyOlderFolder, 'ev
 
 /** Returns the id of the cluster that the node's data belongs to; null or '' if it has none. */
 export function clusterIdOf({ machine, service }: ObservedNode): string | null {
-  if (service.kind === 'fe') return machine?.fe.cluster_id ?? machine?.fe.state.joined_cluster_id ?? null;
+  if (service.kind === 'fe')
+    return machine?.fe.cluster_id ?? machine?.fe.state.joined_cluster_id ?? null;
   const data = machine?.be[service.name];
   return data?.cluster_id ?? data?.joined_cluster_id ?? null;
 }
 
 /** Returns the cluster id in the machine's record of the node: '' if it never learnt the id, null without a record. */
 const recordedClusterIdOf = ({ machine, service }: NodeOnMachine): string | null =>
-  (service.kind === 'fe' ? machine?.fe.state : machine?.be[service.name])?.joined_cluster_id ?? null;
+  (service.kind === 'fe' ? machine?.fe.state : machine?.be[service.name])?.joined_cluster_id ??
+  null;
 
-export const hasMembershipRecord = (node: NodeOnMachine): boolean => recordedClusterIdOf(node) !== null;
+export const hasMembershipRecord = (node: NodeOnMachine): boolean =>
+  recordedClusterIdOf(node) !== null;
 
 /** Returns the id of the cluster that the node last ran in, by the machine's record. The data may have been swapped. */
-export const memberClusterIdOf = (node: ObservedNode): string | null => recordedClusterIdOf(node) || clusterIdOf(node);
+export const memberClusterIdOf = (node: ObservedNode): string | null =>
+  recordedClusterIdOf(node) || clusterIdOf(node);

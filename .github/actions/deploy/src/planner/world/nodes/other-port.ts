@@ -21,7 +21,10 @@ export const describeOtherPort = ({ desired }: ClusterView, row: FrontendRow): s
   `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${desired.fe_ports.edit_log_port}.`;
 
 /** Returns the declared FE that this row stands for, although it has another port; undefined if there is none. */
-export const frontendAtOtherPort = ({ frontends }: ClusterView, row: FrontendRow): FeNode | undefined =>
+export const frontendAtOtherPort = (
+  { frontends }: ClusterView,
+  row: FrontendRow,
+): FeNode | undefined =>
   frontends.find(node => node.row === null && node.host.address === row.host);
 
 export const hasRowWithOtherPort = (view: ClusterView, node: ClusterNode): boolean =>

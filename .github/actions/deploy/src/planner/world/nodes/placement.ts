@@ -16,7 +16,9 @@ import { nodeKey } from '../world.ts';
 import type { BackendRow } from './status-rows.ts';
 
 /** A declared service and its host, whether or not the service exists yet. */
-export interface ServicePlacement<S extends FeService | BeService | AuxiliaryService = FeService | BeService> {
+export interface ServicePlacement<
+  S extends FeService | BeService | AuxiliaryService = FeService | BeService,
+> {
   readonly host: CompiledHost;
   readonly service: S;
   readonly key: string;
@@ -42,22 +44,28 @@ export const nodeServicesOf = ({ fe, be }: CompiledHost): readonly (FeService | 
 export const hasNoNodes = (host: CompiledHost): boolean => nodeServicesOf(host).length === 0;
 
 /** Returns the host's FE and BEs, followed by its proxy and monitoring services. */
-export const allServicesOf = (host: CompiledHost): readonly (FeService | BeService | AuxiliaryService)[] => [
+export const allServicesOf = (
+  host: CompiledHost,
+): readonly (FeService | BeService | AuxiliaryService)[] => [
   ...nodeServicesOf(host),
   ...(host.tools ?? []),
 ];
 
 const TOOLS: ReadonlySet<string> = new Set(auxiliaryServiceKinds.map(auxiliaryServiceName));
 
-export const isProxyOrMonitoringService = (service: string): service is AuxiliaryServiceName => TOOLS.has(service);
+export const isProxyOrMonitoringService = (service: string): service is AuxiliaryServiceName =>
+  TOOLS.has(service);
 
 /** Whether the service is HAProxy or keepalived, through which clients reach the cluster. */
-export const isProxy = (service: string): boolean => service === 'starrocks-haproxy' || service === KEEPALIVED;
+export const isProxy = (service: string): boolean =>
+  service === 'starrocks-haproxy' || service === KEEPALIVED;
 
 export const KEEPALIVED = auxiliaryServiceName('keepalived');
 
 /** Returns every port that a service opens, by StarRocks' name for it. */
-export const openedPorts = (service: FeService | BeService | AuxiliaryService): Readonly<Record<string, number>> =>
+export const openedPorts = (
+  service: FeService | BeService | AuxiliaryService,
+): Readonly<Record<string, number>> =>
   'ports' in service
     ? { ...service.ports, ...service.conf_ports }
     : {
@@ -67,7 +75,9 @@ export const openedPorts = (service: FeService | BeService | AuxiliaryService): 
 
 /** Returns the ports of all services of a host, the lowest first. */
 export const portsOfHost = (host: CompiledHost): number[] =>
-  [...new Set(allServicesOf(host).flatMap(service => Object.values(openedPorts(service))))].sort((a, b) => a - b);
+  [...new Set(allServicesOf(host).flatMap(service => Object.values(openedPorts(service))))].sort(
+    (a, b) => a - b,
+  );
 
 /** The address and port by which the cluster knows the node. */
 export const nodeHostAndPort = ({ host, service }: Pick<ServicePlacement, 'host' | 'service'>) => ({
@@ -98,18 +108,24 @@ export const isComputeService = (service: FeService | BeService): boolean =>
 
 /** Returns the metadata and storage folders of a service; [] for a compute node, which has only a cache. */
 export const dataFoldersOf = (service: FeService | BeService) =>
-  isComputeService(service) ? [] : service.folders.filter(({ use }) => use === 'meta' || use === 'storage');
+  isComputeService(service)
+    ? []
+    : service.folders.filter(({ use }) => use === 'meta' || use === 'storage');
 
 export const dataPathsOf = ({ service }: Pick<ServicePlacement, 'service'>): string[] =>
   dataFoldersOf(service).map(({ host }) => host);
 
 /** Returns where the machine has the metadata and the state copy of an FE, or would have them if it had an FE. */
-export function frontendFoldersOf({ fe, fe_meta, deploy_dir }: CompiledHost): { meta: string; stateCopy: string } {
+export function frontendFoldersOf({ fe, fe_meta, deploy_dir }: CompiledHost): {
+  meta: string;
+  stateCopy: string;
+} {
   const declaredFolder = (use: string) => fe?.folders.find(folder => folder.use === use)?.host;
   return {
     meta: declaredFolder('meta') ?? fe_meta ?? `${deploy_dir}/data/fe/meta`,
     stateCopy:
-      declaredFolder('state-copy') ?? (fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`),
+      declaredFolder('state-copy') ??
+      (fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`),
   };
 }
 
@@ -121,7 +137,10 @@ export const undeclaredStorageFolders = (
   isComputeService(service)
     ? []
     : Object.entries(mount_sources_by_target)
-        .filter(([path]) => isStoragePath(path) && !service.folders.some(folder => folder.container === path))
+        .filter(
+          ([path]) =>
+            isStoragePath(path) && !service.folders.some(folder => folder.container === path),
+        )
         .map(([, folder]) => folder);
 
 export const servicePlacementsOf = memoize((hosts: readonly CompiledHost[]): ServicePlacements => {
@@ -152,7 +171,9 @@ export const backendPlacementOf = (
   { backendsByHost }: ServicePlacements,
   row: BackendRow,
 ): ServicePlacement<BeService> | undefined =>
-  backendsByHost.get(row.host)?.find(place => place.service.ports.heartbeat_service_port === row.heartbeat_port);
+  backendsByHost
+    .get(row.host)
+    ?.find(place => place.service.ports.heartbeat_service_port === row.heartbeat_port);
 
 export const ROOT_USER = 'root';
 
@@ -185,7 +206,9 @@ export function nodeNounOf(service: string | null): 'FE' | 'BE' | 'compute node'
 export function backendsNounOf(
   nodes: readonly { readonly service: string | { readonly name: string } | null }[],
 ): string {
-  const serviceNames = nodes.map(({ service }) => (typeof service === 'string' ? service : (service?.name ?? null)));
+  const serviceNames = nodes.map(({ service }) =>
+    typeof service === 'string' ? service : (service?.name ?? null),
+  );
   const nouns = new Set(serviceNames.map(name => `${nodeNounOf(name)}s`));
   return [...nouns].sort().join(' and ');
 }

@@ -58,7 +58,8 @@ export class Quorum {
 
   /** Returns the quorum while these FEs are down. They remain voters. */
   without(...nodes: readonly FeNode[]): Quorum {
-    const isAway = ({ address }: Voter): boolean => nodes.some(({ host }) => host.address === address);
+    const isAway = ({ address }: Voter): boolean =>
+      nodes.some(({ host }) => host.address === address);
     return new Quorum(
       this.source,
       this.voters.map(voter => (isAway(voter) ? { ...voter, vote: 'none' } : voter)),
@@ -104,15 +105,22 @@ export function canSpareFrontends(view: ClusterView, rows: readonly FrontendRow[
 }
 
 /** Returns the quorum by a leader's rows alone, for code that has no view. `isUp` says which voters may vote. */
-export const quorumOfRows = (rows: readonly FrontendRow[], isUp: (row: FrontendRow) => boolean): Quorum =>
+export const quorumOfRows = (
+  rows: readonly FrontendRow[],
+  isUp: (row: FrontendRow) => boolean,
+): Quorum =>
   new Quorum(
     'leader',
-    rows.filter(isVoter).map(row => ({ address: row.host, node: null, vote: isUp(row) ? 'possible' : 'none' })),
+    rows
+      .filter(isVoter)
+      .map(row => ({ address: row.host, node: null, vote: isUp(row) ? 'possible' : 'none' })),
   );
 
 /** An FE without a free connection shows no rows. It names its role over HTTP, but only while it has a leader. */
-export const namedRoleOf = ({ world }: ClusterView, { key }: FeNode): FrontendRow['role'] | undefined =>
-  errorAnswerOf(world, key)?.role;
+export const namedRoleOf = (
+  { world }: ClusterView,
+  { key }: FeNode,
+): FrontendRow['role'] | undefined => errorAnswerOf(world, key)?.role;
 
 const voteOfServing = (view: ClusterView, node: FeNode): Vote =>
   whyNodeDoesNotCount(view, node) === null ? 'fit' : 'serving';
@@ -120,7 +128,8 @@ const voteOfServing = (view: ClusterView, node: FeNode): Vote =>
 function quorumByLeader(view: ClusterView, rows: readonly FrontendRow[]): Quorum {
   const voters = rows.filter(isVoter).map((row): Voter => {
     const node = allFrontends(view).find(frontend => frontend.row === row) ?? null;
-    if (node !== null && isServing(node)) return { address: row.host, node, vote: voteOfServing(view, node) };
+    if (node !== null && isServing(node))
+      return { address: row.host, node, vote: voteOfServing(view, node) };
 
     const isSilent = node === null ? !row.alive : isDownOrDead(node);
     return { address: row.host, node, vote: isSilent ? 'none' : 'possible' };
@@ -131,7 +140,9 @@ function quorumByLeader(view: ClusterView, rows: readonly FrontendRow[]): Quorum
 /** Every FE that may be a follower counts as a voter. One too many only makes the quorum larger. */
 function quorumByRoles(view: ClusterView): Quorum {
   const followers = allFrontends(view).filter(
-    node => (namedRoleOf(view, node) ?? node.machine?.fe.role) !== 'OBSERVER' && !wasNodeNeverDeployed(node),
+    node =>
+      (namedRoleOf(view, node) ?? node.machine?.fe.role) !== 'OBSERVER' &&
+      !wasNodeNeverDeployed(node),
   );
   const listedPeers = allFrontends(view).flatMap(node => node.machine?.fe.state.peers ?? []);
   const addresses = new Set([...followers.map(({ host }) => host.address), ...listedPeers]);
@@ -166,14 +177,25 @@ export function quorumByMachines(view: ClusterView, calledLost = NOBODY): Quorum
     return listed.has(node.host.address) || (hasMembershipRecord(node) && !seemsRemoved);
   };
 
-  const hasMovedAway = ({ host }: FeNode): boolean => frontends.some(node => movedFrom(view, node) === host.address);
-  const ready = survivorsOf(view, calledLost).filter(node => current.includes(node) && formerAddress(node) === null);
-  const members = frontends.filter(node => votesByMetadata(node) && wasMember(node) && !hasMovedAway(node));
-  const undeclared = [...listed].filter(address => frontends.every(({ host }) => host.address !== address));
+  const hasMovedAway = ({ host }: FeNode): boolean =>
+    frontends.some(node => movedFrom(view, node) === host.address);
+  const ready = survivorsOf(view, calledLost).filter(
+    node => current.includes(node) && formerAddress(node) === null,
+  );
+  const members = frontends.filter(
+    node => votesByMetadata(node) && wasMember(node) && !hasMovedAway(node),
+  );
+  const undeclared = [...listed].filter(address =>
+    frontends.every(({ host }) => host.address !== address),
+  );
 
   return new Quorum('machines', [
     ...members.map(
-      (node): Voter => ({ address: node.host.address, node, vote: ready.includes(node) ? 'possible' : 'none' }),
+      (node): Voter => ({
+        address: node.host.address,
+        node,
+        vote: ready.includes(node) ? 'possible' : 'none',
+      }),
     ),
     ...undeclared.map((address): Voter => ({ address, node: null, vote: 'none' })),
   ]);

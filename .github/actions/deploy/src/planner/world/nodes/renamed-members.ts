@@ -41,7 +41,9 @@ const resolvedIpOf = (
   { ip_by_host_name = {} }: Pick<ClusterStatusRows, 'ip_by_host_name'>,
   address: string,
 ): string | undefined =>
-  isHostNameRatherThanIp(address) ? ip_by_host_name[address] : address.replace(IPV4_MAPPED_PREFIX, '');
+  isHostNameRatherThanIp(address)
+    ? ip_by_host_name[address]
+    : address.replace(IPV4_MAPPED_PREFIX, '');
 
 /**
  * Rewrites the rows of BEs to the addresses that cluster.yaml has for their machines. StarRocks lets people register a
@@ -53,7 +55,8 @@ export function withBackendAddressesFromConfig(
   hosts: readonly CompiledHost[],
 ): ClusterStatusRows {
   const places = servicePlacementsOf(hosts);
-  const isTaken = (host: string, port: number) => rows.backends.some(row => isBackendAt(row, { host, port }));
+  const isTaken = (host: string, port: number) =>
+    rows.backends.some(row => isBackendAt(row, { host, port }));
 
   const backends = rows.backends.map((row): BackendRow => {
     const { host: registered, heartbeat_port: port } = row;
@@ -88,7 +91,9 @@ export function statementWithRegisteredAddress<
   const { node, host, port } = statement;
 
   if (node !== undefined) return { ...statement, node: { ...node, host: nameOf(node) } };
-  return host === undefined || port === undefined ? statement : { ...statement, host: nameOf({ host, port }) };
+  return host === undefined || port === undefined
+    ? statement
+    : { ...statement, host: nameOf({ host, port }) };
 }
 
 /**
@@ -105,46 +110,51 @@ export interface MemberRegisteredByHostName extends Advice {
 }
 
 /** Returns the rows of declared nodes that are registered under a host name. */
-export const membersRegisteredByHostName = memoize((view: ClusterView): readonly MemberRegisteredByHostName[] => {
-  const { rows } = view;
-  if (rows === null) return [];
+export const membersRegisteredByHostName = memoize(
+  (view: ClusterView): readonly MemberRegisteredByHostName[] => {
+    const { rows } = view;
+    if (rows === null) return [];
 
-  const declaredRows = new Set<object | null>(allFrontends(view).map(node => node.row));
-  const frontends = rows.frontends
-    .filter(row => usesHostNames(view, row) && !declaredRows.has(row))
-    .map(row => ({
-      row,
-      candidateNodes: view.frontends.filter(
-        node => node.service.ports.edit_log_port === row.edit_log_port && mayBeRowOf(view, node, row),
-      ),
-    }));
+    const declaredRows = new Set<object | null>(allFrontends(view).map(node => node.row));
+    const frontends = rows.frontends
+      .filter(row => usesHostNames(view, row) && !declaredRows.has(row))
+      .map(row => ({
+        row,
+        candidateNodes: view.frontends.filter(
+          node =>
+            node.service.ports.edit_log_port === row.edit_log_port && mayBeRowOf(view, node, row),
+        ),
+      }));
 
-  const backends = undeclaredBackendMembers(view)
-    .filter(row => usesHostNames(view, row))
-    .map(row => ({
-      row,
-      candidateNodes: view.backends.filter(
-        node =>
-          node.service.ports.heartbeat_service_port === row.heartbeat_port &&
-          isComputeNode(node) === (row.is_compute_node === true) &&
-          mayBeRowOf(view, node, row),
-      ),
-    }));
+    const backends = undeclaredBackendMembers(view)
+      .filter(row => usesHostNames(view, row))
+      .map(row => ({
+        row,
+        candidateNodes: view.backends.filter(
+          node =>
+            node.service.ports.heartbeat_service_port === row.heartbeat_port &&
+            isComputeNode(node) === (row.is_compute_node === true) &&
+            mayBeRowOf(view, node, row),
+        ),
+      }));
 
-  const claims: readonly Claim[] = [...frontends, ...backends].filter(
-    ({ candidateNodes }) => candidateNodes.length > 0,
-  );
-  return claims.map(claim => {
-    const isCertain =
-      claim.candidateNodes.length === 1 &&
-      claims.filter(rival => rival.candidateNodes.some(node => claim.candidateNodes.includes(node))).length === 1;
-    return {
-      ...claim,
-      mustBeDropped: !mayBeRunning(claim) && !canRename(view, claim.row),
-      ...describeClaim(view, claim, isCertain),
-    };
-  });
-});
+    const claims: readonly Claim[] = [...frontends, ...backends].filter(
+      ({ candidateNodes }) => candidateNodes.length > 0,
+    );
+    return claims.map(claim => {
+      const isCertain =
+        claim.candidateNodes.length === 1 &&
+        claims.filter(rival =>
+          rival.candidateNodes.some(node => claim.candidateNodes.includes(node)),
+        ).length === 1;
+      return {
+        ...claim,
+        mustBeDropped: !mayBeRunning(claim) && !canRename(view, claim.row),
+        ...describeClaim(view, claim, isCertain),
+      };
+    });
+  },
+);
 
 /** Whether the row or cluster.yaml uses host names. Only then can two different addresses mean the same machine. */
 const usesHostNames = ({ desired }: ClusterView, { host }: FrontendRow | BackendRow): boolean =>
@@ -153,19 +163,26 @@ const usesHostNames = ({ desired }: ClusterView, { host }: FrontendRow | Backend
 type Claim = Pick<MemberRegisteredByHostName, 'row' | 'candidateNodes'>;
 
 /** Returns the address of the row's machine: the one in cluster.yaml if exactly one node fits, else the row's own. */
-export const machineAddressOfMember = ({ row, candidateNodes: [first, ...otherNodes] }: Claim): string =>
-  first === undefined || otherNodes.length > 0 ? row.host : first.host.address;
+export const machineAddressOfMember = ({
+  row,
+  candidateNodes: [first, ...otherNodes],
+}: Claim): string => (first === undefined || otherNodes.length > 0 ? row.host : first.host.address);
 
 /**
  * Whether the node is alive or answers directly. A running node looks dead if the leader cannot reach it by its name.
  */
-const mayBeRunning = ({ row, candidateNodes }: Claim): boolean => isShownAlive(row) || candidateNodes.some(isAnswering);
+const mayBeRunning = ({ row, candidateNodes }: Claim): boolean =>
+  isShownAlive(row) || candidateNodes.some(isAnswering);
 
 /**
  * Whether the row may belong to this node. Compares their IPs if the row's name resolves on the leader's machine.
  * Otherwise checks that the node's machine has a container, and no data of another cluster.
  */
-function mayBeRowOf(view: ClusterView, node: FeNode | BeNode, row: FrontendRow | BackendRow): boolean {
+function mayBeRowOf(
+  view: ClusterView,
+  node: FeNode | BeNode,
+  row: FrontendRow | BackendRow,
+): boolean {
   if (node.row !== null) return false;
 
   const address = resolvedIpOf(view.rows ?? {}, row.host);
@@ -173,8 +190,11 @@ function mayBeRowOf(view: ClusterView, node: FeNode | BeNode, row: FrontendRow |
 
   const { machine, service } = node;
   if (machine === null) return true;
-  const hasContainer = node.container !== null || handMadeContainerOf(machine, service.name) !== null;
-  return hasContainer && node.state.data !== 'foreign' && !(row.alive && node.answersRequests === false);
+  const hasContainer =
+    node.container !== null || handMadeContainerOf(machine, service.name) !== null;
+  return (
+    hasContainer && node.state.data !== 'foreign' && !(row.alive && node.answersRequests === false)
+  );
 }
 
 const addressFormOf = ({ host }: FrontendRow | BackendRow): string =>
@@ -185,7 +205,9 @@ const addressFormOf = ({ host }: FrontendRow | BackendRow): string =>
  * cluster on object storage. These hold no data of their own.
  */
 const canRename = ({ desired }: ClusterView, row: FrontendRow | BackendRow): boolean =>
-  'edit_log_port' in row ? row.role !== 'OBSERVER' : row.is_compute_node !== true && desired.shared_data === undefined;
+  'edit_log_port' in row
+    ? row.role !== 'OBSERVER'
+    : row.is_compute_node !== true && desired.shared_data === undefined;
 
 function describeClaim(
   view: ClusterView,
@@ -210,7 +232,10 @@ function describeClaim(
 function renameBackAdvice(view: ClusterView, claim: Claim, address: string): Advice {
   const { row, candidateNodes } = claim;
   const isFrontend = 'edit_log_port' in row;
-  const rename = byHand('other', `\`${renameHostSql(isFrontend ? 'FRONTEND' : 'BACKEND', row.host, address)}\``);
+  const rename = byHand(
+    'other',
+    `\`${renameHostSql(isFrontend ? 'FRONTEND' : 'BACKEND', row.host, address)}\``,
+  );
   if (canRename(view, row) && !isFrontend)
     return way`Give it back the address that cluster.yaml has: ${rename}. It keeps its data and does not restart.`;
 

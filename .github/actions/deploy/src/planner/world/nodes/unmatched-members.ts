@@ -1,5 +1,13 @@
 import { plural } from '#compiler/base/message-text.ts';
-import { type Advice, anyOf, byHand, DEPLOY, singleWay, way, yamlLine } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  DEPLOY,
+  singleWay,
+  way,
+  yamlLine,
+} from '#compiler/base/way-out.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import {
   allFrontends,
@@ -21,7 +29,8 @@ export function deployMarkerOfOtherCluster(
   { last_deploy, neighbour_cluster }: ObservedMachine,
   { cluster }: ClusterJson,
 ): Pick<DeployMarker, 'cluster' | 'repository'> | null {
-  if (neighbour_cluster !== undefined) return { cluster: neighbour_cluster, repository: 'in another deploy_dir' };
+  if (neighbour_cluster !== undefined)
+    return { cluster: neighbour_cluster, repository: 'in another deploy_dir' };
   return last_deploy === null || last_deploy.cluster === cluster ? null : last_deploy;
 }
 
@@ -37,7 +46,12 @@ export const didForeignStarRocksAnswer = ({ rows, machines }: ClusterView): bool
  * advice never suggests dropping a live node, which may be somebody else's or have another name.
  */
 export interface UndeclaredMember extends Advice {
-  readonly code: 'E_RENAMED' | 'E_FE_PORT_MOVED' | 'E_BE_PORT_MOVED' | 'E_COMPUTE_NODES' | 'E_UNKNOWN_MEMBER';
+  readonly code:
+    | 'E_RENAMED'
+    | 'E_FE_PORT_MOVED'
+    | 'E_BE_PORT_MOVED'
+    | 'E_COMPUTE_NODES'
+    | 'E_UNKNOWN_MEMBER';
   readonly row: FrontendRow | BackendRow;
   /** The declared nodes that the row may belong to; [] if it belongs to none of them. */
   readonly candidateNodes: readonly ClusterNode[];
@@ -49,13 +63,20 @@ export const undeclaredMembers = memoize((view: ClusterView): readonly Undeclare
   if (rows === null) return [];
 
   const declaredRows = new Set<object | null>(allFrontends(view).map(node => node.row));
-  const renamedByRow = new Map(membersRegisteredByHostName(view).map(member => [member.row, member]));
-  const undeclaredRows = [...rows.frontends.filter(row => !declaredRows.has(row)), ...undeclaredBackendMembers(view)];
+  const renamedByRow = new Map(
+    membersRegisteredByHostName(view).map(member => [member.row, member]),
+  );
+  const undeclaredRows = [
+    ...rows.frontends.filter(row => !declaredRows.has(row)),
+    ...undeclaredBackendMembers(view),
+  ];
 
   return undeclaredRows.map((row): UndeclaredMember => {
     const renamed = renamedByRow.get(row);
     if (renamed !== undefined) return { code: 'E_RENAMED', ...renamed };
-    return 'edit_log_port' in row ? explainUndeclaredFrontend(view, row) : explainUndeclaredBackend(view, row);
+    return 'edit_log_port' in row
+      ? explainUndeclaredFrontend(view, row)
+      : explainUndeclaredBackend(view, row);
   });
 });
 
@@ -80,7 +101,13 @@ function explainUndeclaredFrontend(view: ClusterView, row: FrontendRow): Undecla
   const node = view.frontends.find(frontend => frontend.host.address === row.host);
   if (node !== undefined) {
     const message = describeOtherPort(view, row);
-    return { code: 'E_FE_PORT_MOVED', row, candidateNodes: [node], message, ...adviceForOtherPort(view) };
+    return {
+      code: 'E_FE_PORT_MOVED',
+      row,
+      candidateNodes: [node],
+      message,
+      ...adviceForOtherPort(view),
+    };
   }
 
   return {
@@ -101,7 +128,8 @@ function explainUndeclaredBackend(view: ClusterView, row: BackendRow): Undeclare
   const isCompute = row.is_compute_node === true;
   const noun = nodeKindOfMember(row);
   const node = view.backends.find(
-    backend => backend.host.address === host && backend.row === null && isComputeNode(backend) === isCompute,
+    backend =>
+      backend.host.address === host && backend.row === null && isComputeNode(backend) === isCompute,
   );
 
   if (node !== undefined) {

@@ -5,7 +5,11 @@ import { findMisplacedData } from '../disks/misplaced-data.ts';
 import { findOlderCopy } from '../disks/older-copies.ts';
 import { movedNodes } from '../machines/moved-machines.ts';
 import { memoize } from '../memoize.ts';
-import { adviceForUnmountedDisks, describeUnmountedDisks, mountAdvice } from '../nodes/node-advice.ts';
+import {
+  adviceForUnmountedDisks,
+  describeUnmountedDisks,
+  mountAdvice,
+} from '../nodes/node-advice.ts';
 import { emptiedStorageFolders } from '../nodes/node-state.ts';
 import type { BackendRow } from '../nodes/status-rows.ts';
 import { isCalledLost, recoverCommand } from './lost-majority.ts';
@@ -33,11 +37,13 @@ export const hasReportedTablets = (row: BackendRow | null): boolean =>
 
 export function comparisonOf(view: ClusterView, node: BeNode): Comparison {
   const { machine, row, host } = node;
-  if (machine === null) return { kind: hasReportedTablets(row) && !isComputeNode(node) ? 'none' : 'abandon' };
+  if (machine === null)
+    return { kind: hasReportedTablets(row) && !isComputeNode(node) ? 'none' : 'abandon' };
   if (wasDroppedUncompared(view, node)) return { kind: 'abandon' };
 
   const isLeaving = view.leavingBackends.includes(node);
-  const isMember = row !== null || view.rows === null || movedNodes(view).some(moved => moved.node === node);
+  const isMember =
+    row !== null || view.rows === null || movedNodes(view).some(moved => moved.node === node);
   if (isLeaving && !isMember) return { kind: 'none' };
 
   const isBroken = isCalledLost(view, host.address) && node.state.keepsExiting;
@@ -51,10 +57,16 @@ export function comparisonOf(view: ClusterView, node: BeNode): Comparison {
   if (withoutUsableData !== null) return withoutUsableData;
 
   // The FE would make a newly registered BE delete its tablets at once (ReportHandler.deleteFromBackend).
-  if (!isMember) return abandonIfCalledLost(view, node, 'it has data, but the metadata does not know it', null);
+  if (!isMember)
+    return abandonIfCalledLost(view, node, 'it has data, but the metadata does not know it', null);
   if (hasNoDefinition && (row?.tablet_num ?? 0) > 0) {
     const putBack = worded({ edit: 'revert', host: host.address }, 'put it back into cluster.yaml');
-    return abandonIfCalledLost(view, node, 'it has no container', way`${putBack}, and ${RUN_AGAIN}.`);
+    return abandonIfCalledLost(
+      view,
+      node,
+      'it has no container',
+      way`${putBack}, and ${RUN_AGAIN}.`,
+    );
   }
 
   return { kind: isBroken || hasNoDefinition ? 'abandon' : 'compare' };
@@ -64,11 +76,20 @@ export function comparisonOf(view: ClusterView, node: BeNode): Comparison {
 function comparisonByData(view: ClusterView, node: BeNode): Comparison | null {
   const { row, host } = node;
   const emptyStorage = () =>
-    abandonIfCalledLost(view, node, 'the metadata has tablets on it, but its storage is empty', mountAdvice(node));
+    abandonIfCalledLost(
+      view,
+      node,
+      'the metadata has tablets on it, but its storage is empty',
+      mountAdvice(node),
+    );
 
   switch (node.state.data) {
     case 'unmounted':
-      return { kind: 'refuse', why: describeUnmountedDisks(node), advice: adviceForUnmountedDisks(node) };
+      return {
+        kind: 'refuse',
+        why: describeUnmountedDisks(node),
+        advice: adviceForUnmountedDisks(node),
+      };
     case 'misplaced':
       return {
         kind: 'refuse',
@@ -77,10 +98,14 @@ function comparisonByData(view: ClusterView, node: BeNode): Comparison | null {
       };
     case 'lost':
     case 'partly-lost':
-      return emptiedStorageFolders(node).length > 0 ? comparisonWithoutDisks(view, node) : emptyStorage();
+      return emptiedStorageFolders(node).length > 0
+        ? comparisonWithoutDisks(view, node)
+        : emptyStorage();
     case 'empty':
       if (row === null) return { kind: 'none' };
-      return row.tablet_num === 0 || host.disks_lost === true ? { kind: 'abandon' } : emptyStorage();
+      return row.tablet_num === 0 || host.disks_lost === true
+        ? { kind: 'abandon' }
+        : emptyStorage();
     case 'older':
       return abandonIfCalledLost(
         view,
@@ -101,7 +126,12 @@ function comparisonByData(view: ClusterView, node: BeNode): Comparison | null {
   }
 }
 
-function abandonIfCalledLost(view: ClusterView, { host }: BeNode, why: string, keepData: Advice | null): Comparison {
+function abandonIfCalledLost(
+  view: ClusterView,
+  { host }: BeNode,
+  why: string,
+  keepData: Advice | null,
+): Comparison {
   if (isCalledLost(view, host.address)) return { kind: 'abandon' };
 
   const giveUp = way`To give its data up, run ${recoverCommand([...(view.request.recovery?.lost ?? []), host.address])}.`;
@@ -111,8 +141,10 @@ function abandonIfCalledLost(view: ClusterView, { host }: BeNode, why: string, k
 /** `--lost` does not give up an emptied folder: it may name the machine only for an FE on the same missing disk. */
 function comparisonWithoutDisks(view: ClusterView, node: BeNode): Comparison {
   const why = `it had data in ${joinWithAnd(emptiedStorageFolders(node))}, which is empty now`;
-  if (view.leavingBackends.includes(node)) return abandonIfCalledLost(view, node, why, mountAdvice(node));
-  if (node.host.disks_lost === true) return { kind: node.state.data === 'lost' ? 'abandon' : 'forget-disks' };
+  if (view.leavingBackends.includes(node))
+    return abandonIfCalledLost(view, node, why, mountAdvice(node));
+  if (node.host.disks_lost === true)
+    return { kind: node.state.data === 'lost' ? 'abandon' : 'forget-disks' };
 
   const { address: host } = node.host;
   const giveUp = way`If the data is lost, write ${yamlLine('disks_lost', true, { host })} at ${host} in cluster.yaml, and ${RUN_AGAIN}. That gives up the tablets that no other BE has.`;

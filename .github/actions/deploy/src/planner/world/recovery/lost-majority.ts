@@ -15,11 +15,25 @@ import { compareAddresses } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { describeMissingLeader } from '../nodes/frontends-to-ask.ts';
-import { adviceToFindMetadata, adviceToRestoreCluster, replaceGoneMachine } from '../nodes/node-advice.ts';
-import { hasWholeFolders, isContainerRunning, isStuck, memberClusterIdOf } from '../nodes/node-state.ts';
+import {
+  adviceToFindMetadata,
+  adviceToRestoreCluster,
+  replaceGoneMachine,
+} from '../nodes/node-advice.ts';
+import {
+  hasWholeFolders,
+  isContainerRunning,
+  isStuck,
+  memberClusterIdOf,
+} from '../nodes/node-state.ts';
 import { type Quorum, quorumByMachines, quorumOf } from '../nodes/quorum.ts';
 import { placeOfNode, planProblem, type Refusal } from '../refusal.ts';
-import { frontendsWithCurrentMetadata, NOBODY, survivorsOf, votesByMetadata } from './surviving-metadata.ts';
+import {
+  frontendsWithCurrentMetadata,
+  NOBODY,
+  survivorsOf,
+  votesByMetadata,
+} from './surviving-metadata.ts';
 
 const addressOf = ({ host }: FeNode): string => host.address;
 
@@ -30,7 +44,9 @@ export const isCalledLost = ({ request }: ClusterView, address: string): boolean
 export function goneVoters(view: ClusterView, calledLost = NOBODY): string[] {
   const survivors = survivorsOf(view, calledLost).filter(node => node.state.data !== 'older');
   const { voters } = quorumByMachines(view, calledLost);
-  return voters.flatMap(({ address, node }) => (node !== null && survivors.includes(node) ? [] : address));
+  return voters.flatMap(({ address, node }) =>
+    node !== null && survivors.includes(node) ? [] : address,
+  );
 }
 
 /** Whether too few followers are left to elect a leader. False if nobody can tell. */
@@ -38,7 +54,8 @@ export function isMajorityLost(view: ClusterView): boolean {
   if (view.rows !== null || recoveringFrontend(view) !== undefined) return false;
 
   const quorum = quorumOf(view);
-  if (quorum.source !== 'machines' || quorum.voters.length === 0 || quorum.holdsWith('possible')) return false;
+  if (quorum.source !== 'machines' || quorum.voters.length === 0 || quorum.holdsWith('possible'))
+    return false;
 
   // Without a survivor, the voters are only a guess, and the unseen machines may have a quorum among them.
   const unseen = quorum.voters.filter(({ address }) => !view.machines.has(address));
@@ -63,25 +80,40 @@ export function machinesToCallLost(view: ClusterView, lostVoters: readonly strin
   const unreached = [...view.frontends, ...view.backends].flatMap(({ machine, host }) =>
     machine === null ? host.address : [],
   );
-  return [...new Set([...lostVoters, ...machinesMissingMetadata(view), ...unreached])].sort(compareAddresses);
+  return [...new Set([...lostVoters, ...machinesMissingMetadata(view), ...unreached])].sort(
+    compareAddresses,
+  );
 }
 
 /** Returns the FE on which a recovery has begun and not ended. */
 export function recoveringFrontend(view: ClusterView): FeNode | undefined {
-  const marked = view.frontends.filter(node => hasWholeFolders(node) && node.machine?.fe.recovery !== undefined);
+  const marked = view.frontends.filter(
+    node => hasWholeFolders(node) && node.machine?.fe.recovery !== undefined,
+  );
   // A person gives up an FE that crashes before its reset by calling it lost. The recovery then takes another one.
-  const hasFailed = (node: FeNode): boolean => node.machine?.fe.recovery === 'reset' && node.state.keepsExiting;
-  return marked.find(node => !hasFailed(node)) ?? marked.find(node => !isCalledLost(view, addressOf(node)));
+  const hasFailed = (node: FeNode): boolean =>
+    node.machine?.fe.recovery === 'reset' && node.state.keepsExiting;
+  return (
+    marked.find(node => !hasFailed(node)) ??
+    marked.find(node => !isCalledLost(view, addressOf(node)))
+  );
 }
 
-function lostMajorityText(view: ClusterView, { voters }: Quorum, lostVoters: readonly string[]): string {
+function lostMajorityText(
+  view: ClusterView,
+  { voters }: Quorum,
+  lostVoters: readonly string[],
+): string {
   const whyCannotVote = (address: string): string => {
     if (!lostVoters.includes(address)) return 'has a new address';
-    if (view.frontends.every(node => addressOf(node) !== address)) return 'has no FE in cluster.yaml';
+    if (view.frontends.every(node => addressOf(node) !== address))
+      return 'has no FE in cluster.yaml';
     return view.machines.has(address) ? 'has lost its metadata' : 'does not answer';
   };
 
-  const nonVoters = voters.flatMap(({ address, vote }) => (vote === 'none' ? address : [])).sort(compareAddresses);
+  const nonVoters = voters
+    .flatMap(({ address, vote }) => (vote === 'none' ? address : []))
+    .sort(compareAddresses);
   const causes = nonVoters.map(address => `${address} ${whyCannotVote(address)}`).join(', ');
   return `${describeMissingLeader(view.world)}, and only ${voters.length - nonVoters.length} of ${plural(voters.length, 'follower')} can vote: ${causes}.`;
 }
@@ -90,7 +122,11 @@ export const recoverCommand = (
   lost: readonly string[],
   otherFlags: Readonly<Record<string, string>> = {},
 ): RemedyPhrase =>
-  command('recover', {}, { ...(lost.length > 0 && { lost: lost.join(',') }), ...otherFlags, reason: 'disaster' });
+  command(
+    'recover',
+    {},
+    { ...(lost.length > 0 && { lost: lost.join(',') }), ...otherFlags, reason: 'disaster' },
+  );
 
 /** Follows each advice to begin a recovery. */
 export const RECOVERY_COST = 'That gives up the changes that only those machines have.';
@@ -104,8 +140,11 @@ function bringBack(view: ClusterView, host: string): RemedyPhrase {
 
   if (declared === undefined)
     return phrase`${reconnect} ${worded({ edit: 'revert', host }, '(also into cluster.yaml)')}`;
-  if (declared.host.maintenance) return phrase`${reconnect} with ${yamlLine('maintenance', false, { host })}`;
-  return declared.machine === null ? reconnect : byHand('mount', `mount the disk of ${host}`, placeOfNode(declared));
+  if (declared.host.maintenance)
+    return phrase`${reconnect} with ${yamlLine('maintenance', false, { host })}`;
+  return declared.machine === null
+    ? reconnect
+    : byHand('mount', `mount the disk of ${host}`, placeOfNode(declared));
 }
 
 export function lostMajorityProblem(view: ClusterView, calledLost = NOBODY): Refusal {
@@ -113,7 +152,10 @@ export function lostMajorityProblem(view: ClusterView, calledLost = NOBODY): Ref
   const hasSurvivor = survivorsOf(view, calledLost).length > 0;
 
   // An observer does not vote, but a recovery may need its metadata.
-  const away = new Set([...lostVoters, ...(hasSurvivor ? machinesMissingMetadata(view) : absentFrontends(view))]);
+  const away = new Set([
+    ...lostVoters,
+    ...(hasSurvivor ? machinesMissingMetadata(view) : absentFrontends(view)),
+  ]);
   const waysBack = [...away].sort(compareAddresses).map(host => bringBack(view, host));
   const ifAway: Advice = {
     hint: `If you can, ${waysBack.map(({ text }) => text).join(' or ')}, and deploy.`,
@@ -123,7 +165,9 @@ export function lostMajorityProblem(view: ClusterView, calledLost = NOBODY): Ref
   const ifGone = hasSurvivor
     ? way`If the loss is for good, run ${recoverCommand(machinesToCallLost(view, lostVoters))}. ${RECOVERY_COST}`
     : anyOf(
-        adviceToFindMetadata({ frontends: view.frontends.filter(node => !away.has(addressOf(node))) }),
+        adviceToFindMetadata({
+          frontends: view.frontends.filter(node => !away.has(addressOf(node))),
+        }),
         adviceToRestoreCluster(view),
       );
 
@@ -142,7 +186,11 @@ export const mayHoldLastMetadata = (view: ClusterView, { fe }: CompiledHost): bo
 /** Returns what to do if this silent machine never returns. */
 export const adviceForGoneMachine = (view: ClusterView, host: CompiledHost): Advice =>
   mayHoldLastMetadata(view, host)
-    ? anyOf(adviceToFindMetadata(view), replaceGoneMachine(host.address), adviceToRestoreCluster(view))
+    ? anyOf(
+        adviceToFindMetadata(view),
+        replaceGoneMachine(host.address),
+        adviceToRestoreCluster(view),
+      )
     : replaceGoneMachine(host.address);
 
 /**
@@ -163,7 +211,8 @@ export function adviceForFailedElection(view: ClusterView): Advice | null {
   const mayBeLost =
     survivorsOf(view).length === 0 &&
     view.frontends.some(
-      node => node.machine === null || node.machine.fe.state.peers.length > 0 || memberClusterIdOf(node),
+      node =>
+        node.machine === null || node.machine.fe.state.peers.length > 0 || memberClusterIdOf(node),
     );
   if (!mayBeLost && !isElectionStuck(view)) return null;
 

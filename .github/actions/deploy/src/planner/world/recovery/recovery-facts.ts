@@ -1,6 +1,12 @@
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { hostPort } from '#compiler/contract/address.ts';
-import { allBackends, allFrontends, type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
+import {
+  allBackends,
+  allFrontends,
+  type BeNode,
+  type ClusterView,
+  isComputeNode,
+} from '../cluster-view.ts';
 import { formerAddress, formerVariable } from '../machines/moved-machines.ts';
 import { isServing } from '../nodes/node-state.ts';
 import { quorumByMachines } from '../nodes/quorum.ts';
@@ -24,7 +30,9 @@ export const NO_METADATA_GAP: MetadataGap = {
  */
 export function possibleQuorumWitnesses(view: ClusterView): string[] {
   const { voters } = quorumByMachines(view, view.request.recovery?.lost);
-  const lostFormerMachines = (view.world.former_addresses ?? []).filter(address => isCalledLost(view, address));
+  const lostFormerMachines = (view.world.former_addresses ?? []).filter(address =>
+    isCalledLost(view, address),
+  );
 
   const addresses = [
     ...voters.map(({ address }) => address),
@@ -46,7 +54,9 @@ export function endpointsOutsideRun(view: ClusterView): RecordedEndpoint[] {
     // The name is `HOST_PORT` or `HOST_PORT_TIME`.
     const [, hostInName] = /^(.+?)_\d{1,5}(?:_\d+)?$/.exec(node_name) ?? [];
     const hosts = [node.host.address, formerAddress(node), hostInName, ...(state?.peers ?? [])];
-    return hosts.flatMap((host): RecordedEndpoint[] => (host == null ? [] : [{ kind: 'fe', host, port }]));
+    return hosts.flatMap((host): RecordedEndpoint[] =>
+      host == null ? [] : [{ kind: 'fe', host, port }],
+    );
   });
 
   const backends = allBackends(view).flatMap((node): RecordedEndpoint[] => {
@@ -56,7 +66,11 @@ export function endpointsOutsideRun(view: ClusterView): RecordedEndpoint[] {
   });
 
   const outside = [...frontends, ...backends].filter(({ host }) => !view.machines.has(host));
-  return [...new Map(outside.map(endpoint => [hostPort(endpoint.host, endpoint.port), endpoint])).values()];
+  return [
+    ...new Map(
+      outside.map(endpoint => [hostPort(endpoint.host, endpoint.port), endpoint]),
+    ).values(),
+  ];
 }
 
 /** Returns the nodes that the comparison still waits for. Only its second report shows which tablets a BE has lost. */
@@ -64,13 +78,15 @@ export const backendsYetToReport = (view: ClusterView): BeNode[] =>
   backendsWithComparison(view, 'compare').filter(node =>
     isComputeNode(node)
       ? !isServing(node)
-      : !hasReportedTablets(node.row) || (node.host.disks_lost === true && node.state.hasUnconfirmedTablets),
+      : !hasReportedTablets(node.row) ||
+        (node.host.disks_lost === true && node.state.hasUnconfirmedTablets),
   );
 
 /** Whether the recovered FE leads without taking writes, and has the reports of all BEs. */
 export function canCompareVersions(view: ClusterView): boolean {
   const survivor = recoveringFrontend(view);
-  if (survivor?.machine?.fe.recovery !== 'hold' || view.rows?.leader !== survivor.host.address) return false;
+  if (survivor?.machine?.fe.recovery !== 'hold' || view.rows?.leader !== survivor.host.address)
+    return false;
 
   // A lost BE stays alive for three heartbeats, and queries fail meanwhile.
   const hasSilentMember = view.rows.backends.some(
@@ -86,12 +102,17 @@ export function withRaisedVersions(world: World, raised: readonly LaggingPartiti
 
   const ids = new Set(raised.map(({ id }) => id));
   const partitions = gap.value.partitions.filter(({ id }) => !ids.has(id));
-  return { ...world, recovery: { ...world.recovery, gap: knownValue({ ...gap.value, partitions }) } };
+  return {
+    ...world,
+    recovery: { ...world.recovery, gap: knownValue({ ...gap.value, partitions }) },
+  };
 }
 
 /** Simulates the comparison of a recovery. A plan cannot foresee a gap, so it assumes none. */
 export function withComparedVersions(world: World): World {
-  const leader = world.cluster.known ? findReachedMachine(world.hosts, world.cluster.value.leader ?? '') : undefined;
+  const leader = world.cluster.known
+    ? findReachedMachine(world.hosts, world.cluster.value.leader ?? '')
+    : undefined;
   if (leader?.fe.recovery !== 'hold' || world.recovery?.gap !== undefined) return world;
 
   return { ...world, recovery: { ...world.recovery, gap: knownValue(NO_METADATA_GAP) } };

@@ -47,7 +47,9 @@ export const frontendsWithCurrentMetadata = (view: ClusterView): readonly FeNode
 export function listedFollowers(view: ClusterView, calledLost: CalledLost): ReadonlySet<string> {
   const current = frontendsWithCurrentMetadata(view);
   const kept = current.filter(({ host }) => !calledLost.has(host.address));
-  const listed = (kept.length > 0 ? kept : current).flatMap(node => node.machine?.fe.state.peers ?? []);
+  const listed = (kept.length > 0 ? kept : current).flatMap(
+    node => node.machine?.fe.state.peers ?? [],
+  );
 
   const currentAddressOf = (peer: string): string =>
     allFrontends(view).find(node => movedFrom(view, node) === peer)?.host.address ?? peer;

@@ -10,7 +10,9 @@ import { declaredEndpoint } from '../nodes/placement.ts';
 
 /** Returns the endpoints that any reached machine has on record, sorted. */
 export const recordedUncomparedEndpoints = ({ machines }: ClusterView): string[] =>
-  [...new Set([...machines.values()].flatMap(({ fe }) => fe.state.uncompared_backends ?? []))].sort();
+  [
+    ...new Set([...machines.values()].flatMap(({ fe }) => fe.state.uncompared_backends ?? [])),
+  ].sort();
 
 /**
  * Whether this may be a BE that a recovery has dropped without comparing it. Addresses and ports change after a disaster,

@@ -21,13 +21,19 @@ export const releaseInVersion = (version: string): string | null =>
   /^v?(\d+\.\d+\.\d+(?:-rc\d+)?)(?!\w)/.exec(version)?.[1] ?? null;
 
 /** Returns the version that the image has printed, '' if it has printed none, and null if nobody has asked it. */
-export const versionAnsweredBy = (machine: ObservedMachine | null | undefined, { image_id }: ImageOnMachine) =>
-  (image_id === null ? undefined : machine?.versions_by_image_id?.[image_id]) ?? null;
+export const versionAnsweredBy = (
+  machine: ObservedMachine | null | undefined,
+  { image_id }: ImageOnMachine,
+) => (image_id === null ? undefined : machine?.versions_by_image_id?.[image_id]) ?? null;
 
 /** Returns the release that the image itself has named; null if nobody has asked it, or it has named none. */
-export const releaseAnsweredBy = (machine: ObservedMachine | null | undefined, image: ImageOnMachine): string | null =>
-  releaseInVersion(versionAnsweredBy(machine, image) ?? '');
+export const releaseAnsweredBy = (
+  machine: ObservedMachine | null | undefined,
+  image: ImageOnMachine,
+): string | null => releaseInVersion(versionAnsweredBy(machine, image) ?? '');
 
 /** Returns the release that the image has named, or else the one in its tag; null if neither tells. */
-export const releaseInImage = (machine: ObservedMachine | null | undefined, image: ImageOnMachine): string | null =>
-  releaseAnsweredBy(machine, image) ?? releaseClaimedByTag(image.image);
+export const releaseInImage = (
+  machine: ObservedMachine | null | undefined,
+  image: ImageOnMachine,
+): string | null => releaseAnsweredBy(machine, image) ?? releaseClaimedByTag(image.image);

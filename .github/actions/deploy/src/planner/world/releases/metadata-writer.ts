@@ -4,9 +4,20 @@
  * The leader writes the journal, and any FE may write an image. StarRocks records neither release, so we work it out
  * from the leader's release, from the records of earlier runs, and from the metadata copies of earlier release changes.
  */
-import { type Advice, anyOf, DEPLOY, type RemedyPhrase, way, worded } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  DEPLOY,
+  type RemedyPhrase,
+  way,
+  worded,
+} from '#compiler/base/way-out.ts';
 import { compareReleases, isAtLeast } from '#compiler/releases/release-table.ts';
-import { isOverruled, metadataObstacle, type VersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
+import {
+  isOverruled,
+  metadataObstacle,
+  type VersionChangeObstacle,
+} from '#compiler/releases/upgrade-path.ts';
 import type { ClusterNode, ClusterView, FeNode } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
 import { isServing } from '../nodes/node-state.ts';
@@ -14,17 +25,26 @@ import { releaseAt } from './running-release.ts';
 import { letsFollowersWriteImages } from './upgrade-overrides.ts';
 
 export const setRelease = (release: string): RemedyPhrase =>
-  worded({ edit: 'set', key: 'starrocks.version', value: release }, `set \`starrocks.version\` to ${release}`);
+  worded(
+    { edit: 'set', key: 'starrocks.version', value: release },
+    `set \`starrocks.version\` to ${release}`,
+  );
 
 export const adviceToFinishUpgrade = (writer: string): Advice =>
   way`To go on with the upgrade, ${setRelease(writer)}, and ${DEPLOY}.`;
 
-const releasesOf = (nodes: readonly ClusterNode[]): string[] => nodes.flatMap(node => releaseAt(node) ?? []);
+const releasesOf = (nodes: readonly ClusterNode[]): string[] =>
+  nodes.flatMap(node => releaseAt(node) ?? []);
 
-const newestOf = (releases: readonly string[]): string | null => releases.toSorted(compareReleases).at(-1) ?? null;
+const newestOf = (releases: readonly string[]): string | null =>
+  releases.toSorted(compareReleases).at(-1) ?? null;
 
 /** Returns why `reader` cannot load what `writer` has written; null if it can, or if a person has accepted the risk. */
-export function obstacleToLoading(view: ClusterView, writer: string, reader: string): VersionChangeObstacle | null {
+export function obstacleToLoading(
+  view: ClusterView,
+  writer: string,
+  reader: string,
+): VersionChangeObstacle | null {
   const obstacle = metadataObstacle(writer, reader);
   return obstacle === null || isOverruled(obstacle, view.desired.accept_warnings) ? null : obstacle;
 }
@@ -63,11 +83,14 @@ function unguardedImageWriters({ frontends, backends }: ClusterView): string[] {
   return releasesOf([
     ...frontends.filter(hasImageSinceItsReleaseChange),
     ...(hasRollbackFailed ? backends : []),
-  ]).filter(release => !frontendReleases.every(frontendRelease => isAtLeast(frontendRelease, release)));
+  ]).filter(
+    release => !frontendReleases.every(frontendRelease => isAtLeast(frontendRelease, release)),
+  );
 }
 
 const failsToStart = (node: FeNode): boolean =>
-  !isServing(node) && (node.state.keepsExiting || ['joining', 'half-joined', 'empty'].includes(node.state.data));
+  !isServing(node) &&
+  (node.state.keepsExiting || ['joining', 'half-joined', 'empty'].includes(node.state.data));
 
 /** The copy from before an FE's release change has the image of that moment. Without a copy, any image may be newer. */
 function hasImageSinceItsReleaseChange(node: FeNode): boolean {
@@ -85,13 +108,20 @@ export interface UnloadableMetadata {
 }
 
 /** Returns why an FE of this release could not start with the cluster's metadata; null if nothing speaks against it. */
-export function whyReleaseCannotLoadMetadata(view: ClusterView, reader: string): UnloadableMetadata | null {
+export function whyReleaseCannotLoadMetadata(
+  view: ClusterView,
+  reader: string,
+): UnloadableMetadata | null {
   const writer = newestWriter(view);
   const obstacle = writer === null ? null : obstacleToLoading(view, writer, reader);
   if (writer === null || obstacle === null) return null;
 
   const hasWritten = writer === leaderReleaseOf(view) ? 'has written' : 'may have written';
-  return { writer, obstacle, why: `an FE of ${writer} ${hasWritten} the metadata, and ${obstacle.why}` };
+  return {
+    writer,
+    obstacle,
+    why: `an FE of ${writer} ${hasWritten} the metadata, and ${obstacle.why}`,
+  };
 }
 
 /** An FE whose own release cannot load the metadata. It may run on for a while, with the metadata in its memory. */
@@ -127,11 +157,16 @@ export function findStrandedFrontend(view: ClusterView, node: FeNode): StrandedF
 export const newestReleaseEverRun = memoize((view: ClusterView): string | null => {
   const earlierReleases = view.frontends.flatMap(({ machine }) => {
     const { newest_release_run, metadata_copies = [] } = machine?.fe ?? {};
-    return [...metadata_copies.map(({ release }) => release), ...(newest_release_run ? [newest_release_run] : [])];
+    return [
+      ...metadata_copies.map(({ release }) => release),
+      ...(newest_release_run ? [newest_release_run] : []),
+    ];
   });
 
   const presentReleases = releasesOf(view.frontends);
   return newestOf(
-    earlierReleases.filter(earlier => presentReleases.every(present => metadataObstacle(earlier, present) === null)),
+    earlierReleases.filter(earlier =>
+      presentReleases.every(present => metadataObstacle(earlier, present) === null),
+    ),
   );
 });

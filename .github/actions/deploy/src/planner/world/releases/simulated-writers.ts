@@ -15,7 +15,11 @@ export function writersUnderLeader(
   rows: readonly FrontendRow[],
 ): MetadataWriters | undefined {
   const leaderRelease = releaseOfRow(leaderRow(rows));
-  if (leaderRelease === null || rows.every(row => [null, leaderRelease].includes(releaseOfRow(row)))) return writers;
+  if (
+    leaderRelease === null ||
+    rows.every(row => [null, leaderRelease].includes(releaseOfRow(row)))
+  )
+    return writers;
 
   const isKnown = writers?.journal !== undefined && isAtLeast(writers.journal, leaderRelease);
   return isKnown ? writers : { ...writers, journal: leaderRelease };
@@ -32,8 +36,11 @@ export function withWriterOfNewImage(world: World): World {
   if (leader === undefined || leaderRelease === null) return world;
 
   const writesItself =
-    !letsFollowersWriteImages(leaderRelease) || world.leader_writes_images_by_fe?.[leader.host] === true;
-  const candidates = writesItself ? [] : rows.flatMap(row => (row.alive ? (releaseOfRow(row) ?? []) : []));
+    !letsFollowersWriteImages(leaderRelease) ||
+    world.leader_writes_images_by_fe?.[leader.host] === true;
+  const candidates = writesItself
+    ? []
+    : rows.flatMap(row => (row.alive ? (releaseOfRow(row) ?? []) : []));
   const image = [leaderRelease, ...candidates].sort(compareReleases).at(-1) ?? leaderRelease;
 
   return { ...world, simulated_writers: { image } };

@@ -19,7 +19,8 @@ export const haveBackendsReachedSeries = ({ backends, desired }: ClusterView): b
 export function followersStuckWithOtherPatch(view: ClusterView): FeNode[] {
   if (view.rows !== null || !haveBackendsReachedSeries(view)) return [];
 
-  const crashesWithOtherImage = (node: FeNode) => isCrashLooping(node) && node.container?.image !== node.service.image;
+  const crashesWithOtherImage = (node: FeNode) =>
+    isCrashLooping(node) && node.container?.image !== node.service.image;
   const stuckFollowers = view.frontends.filter(
     node =>
       votesByMetadata(node) &&

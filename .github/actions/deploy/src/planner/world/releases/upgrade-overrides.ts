@@ -13,10 +13,14 @@ export const UPGRADE_SETTING_NAMES = [
   'metadata_ignore_unknown_operation_type',
 ] as const;
 
-export type SettingsOverriddenForUpgrade = Readonly<Record<(typeof UPGRADE_SETTING_NAMES)[number], string>>;
+export type SettingsOverriddenForUpgrade = Readonly<
+  Record<(typeof UPGRADE_SETTING_NAMES)[number], string>
+>;
 
-export const areUpgradeSettingsEqual = (a: SettingsOverriddenForUpgrade, b: SettingsOverriddenForUpgrade): boolean =>
-  UPGRADE_SETTING_NAMES.every(key => a[key] === b[key]);
+export const areUpgradeSettingsEqual = (
+  a: SettingsOverriddenForUpgrade,
+  b: SettingsOverriddenForUpgrade,
+): boolean => UPGRADE_SETTING_NAMES.every(key => a[key] === b[key]);
 
 /** With this setting, the leader writes each image of the metadata itself. It is on while the FEs' releases differ. */
 export const IMAGE_WRITER_SETTING = 'checkpoint_only_on_leader';

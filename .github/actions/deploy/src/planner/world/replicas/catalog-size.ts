@@ -9,7 +9,9 @@ const IMAGE_BYTES_PER_REPLICA = 237;
  * Without a leader, as in a cold start, the size of the metadata images tells their number.
  */
 export function catalogLoadSeconds({ cluster, hosts }: World): number {
-  const counted = cluster.known ? [cluster.value.backends.reduce((sum, row) => sum + row.tablet_num, 0)] : [];
+  const counted = cluster.known
+    ? [cluster.value.backends.reduce((sum, row) => sum + row.tablet_num, 0)]
+    : [];
   const inImages = [...reachedMachines(hosts).values()].flatMap(({ fe }) =>
     fe.image_file === undefined ? [] : fe.image_file.bytes / IMAGE_BYTES_PER_REPLICA,
   );

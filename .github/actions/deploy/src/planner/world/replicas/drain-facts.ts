@@ -17,7 +17,10 @@ export type TableInDatabase = Pick<TableReplication, 'database' | 'table'>;
 /** A reason why tablets stay on a BE that drains. */
 export type DrainHold =
   /** StarRocks deletes a copied replica only after all older transactions of its table. The oldest comes first. */
-  | { readonly kind: 'transactions'; readonly transactions: readonly [OpenTransaction, ...OpenTransaction[]] }
+  | {
+      readonly kind: 'transactions';
+      readonly transactions: readonly [OpenTransaction, ...OpenTransaction[]];
+    }
   | {
       /** Colocation groups still place buckets on the BE. */
       readonly kind: 'colocated';
@@ -27,7 +30,10 @@ export type DrainHold =
       readonly quiet_seconds: number | null;
     }
   /** The BE is alive, and no table has a replica on it. A time is null if the release has no such setting. */
-  | { readonly kind: 'expiry'; readonly kept_seconds: Readonly<Record<keyof typeof RECYCLE_SETTINGS, number | null>> }
+  | {
+      readonly kind: 'expiry';
+      readonly kept_seconds: Readonly<Record<keyof typeof RECYCLE_SETTINGS, number | null>>;
+    }
   /** The BE is dead, and no BE that is alive or stays has a complete replica of some tablets of these tables. */
   | { readonly kind: 'last-replicas'; readonly tables: readonly TableInDatabase[] }
   /** The BE is dead, and nothing that StarRocks could move is left, except maybe these tablets of no table. */

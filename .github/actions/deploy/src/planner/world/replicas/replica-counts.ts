@@ -13,7 +13,9 @@ import { type TableReplication, tableNameForSql } from './replica-map.ts';
 
 /** Returns `default_replication_num` of the FE on this machine; undefined if its env file does not tell. */
 export function defaultReplicasOn(address: string, texts: MachineFileReader): number | undefined {
-  const value = parseCompiledConf(texts(address, 'starrocks-fe.env') ?? '', {}).get('DEFAULT_REPLICATION_NUM');
+  const value = parseCompiledConf(texts(address, 'starrocks-fe.env') ?? '', {}).get(
+    'DEFAULT_REPLICATION_NUM',
+  );
   return /^\d+$/.test(value ?? '') ? Number(value) : undefined;
 }
 
@@ -29,13 +31,21 @@ export function growsToMoreReplicas(
 ): boolean {
   const { shared_data, accept_warnings = [], default_replication_num: replicas } = desired;
   if (shared_data !== undefined || accept_warnings.includes(FEW_REPLICAS.name)) return false;
-  if (desired.hosts.some(({ address }) => (defaultReplicasOn(address, deployedText) ?? Number.NaN) < replicas))
+  if (
+    desired.hosts.some(
+      ({ address }) => (defaultReplicasOn(address, deployedText) ?? Number.NaN) < replicas,
+    )
+  )
     return true;
 
   // The FEs may have got the new default in a run that could not add the BEs.
-  const rows = cluster.known ? cluster.value.backends.filter(row => row.is_compute_node !== true) : [];
+  const rows = cluster.known
+    ? cluster.value.backends.filter(row => row.is_compute_node !== true)
+    : [];
   const machineCount = new Set(rows.map(({ host }) => host)).size;
-  const declaredCount = desired.hosts.filter(({ be }) => be.some(({ index }) => index !== 'cn')).length;
+  const declaredCount = desired.hosts.filter(({ be }) =>
+    be.some(({ index }) => index !== 'cn'),
+  ).length;
   if (machineCount === 0 || machineCount >= replicas || declaredCount < replicas) return false;
   if (!table_replication.known) return table_replication === NOT_READ;
 
@@ -52,17 +62,24 @@ export const tablesBelowDefaultReplicas = (
   { shared_data, default_replication_num }: ClusterJson,
   tables: readonly TableReplication[],
 ): TableReplication[] =>
-  shared_data === undefined ? tables.filter(({ fewest_replicas }) => fewest_replicas < default_replication_num) : [];
+  shared_data === undefined
+    ? tables.filter(({ fewest_replicas }) => fewest_replicas < default_replication_num)
+    : [];
 
 /** Returns the lines of a script that raises these tables. A table is raised to its highest count, if that is higher. */
-export const statementsToRaiseReplicas = (tables: readonly TableReplication[], replicas: number): string[] =>
+export const statementsToRaiseReplicas = (
+  tables: readonly TableReplication[],
+  replicas: number,
+): string[] =>
   replicaScript(tables, ({ most_replicas }) => Math.max(replicas, most_replicas), [
     `-- Wait until ${quoteCommand('status')} no longer reports missing-replicas. Then colocate the tables again:`,
   ]);
 
 /** Returns the lines of a script that gives all partitions of these tables this many replicas. */
-export const statementsToLowerReplicas = (tables: readonly TableReplication[], replicas: number): string[] =>
-  replicaScript(tables, () => replicas, []);
+export const statementsToLowerReplicas = (
+  tables: readonly TableReplication[],
+  replicas: number,
+): string[] => replicaScript(tables, () => replicas, []);
 
 type ReplicasOfTable = (table: TableReplication) => number;
 
@@ -105,12 +122,17 @@ export function replicaCountStatements(table: TableReplication, replicas: number
   ];
 }
 
-function regroupStatements(members: readonly [TableReplication, ...TableReplication[]], replicas: number): string[] {
+function regroupStatements(
+  members: readonly [TableReplication, ...TableReplication[]],
+  replicas: number,
+): string[] {
   const { name = '', table_count = 0 } = members[0].colocation_group ?? {};
   if (members.length >= table_count) return members.map(table => colocateStatement(table, name));
 
   return [
-    comment(`Other tables, such as dropped or empty ones, keep the group ${name} as it is. These get a new group.`),
+    comment(
+      `Other tables, such as dropped or empty ones, keep the group ${name} as it is. These get a new group.`,
+    ),
     ...members.map(table => colocateStatement(table, `${name}_${replicas}`)),
   ];
 }

@@ -69,8 +69,10 @@ export const FLAWLESS_REPLICAS: KnownOrUnknown<ReplicaMap> = knownValue({
   versions_behind_by_table: {},
 });
 
-export const qualifiedTableName = ({ database, table }: Pick<TableReplication, 'database' | 'table'>): string =>
-  `${database}.${table}`;
+export const qualifiedTableName = ({
+  database,
+  table,
+}: Pick<TableReplication, 'database' | 'table'>): string => `${database}.${table}`;
 
 export const countTabletsIn = (groups: readonly TabletGroup[]): number =>
   groups.reduce((sum, group) => sum + group.tablet_count, 0);
@@ -78,19 +80,27 @@ export const countTabletsIn = (groups: readonly TabletGroup[]): number =>
 export const tablesOfGroups = (groups: readonly TabletGroup[]): string[] =>
   [...new Set(groups.flatMap(group => group.tables))].sort();
 
-export const countUnhealthyTablets = (replicas: KnownOrUnknown<ReplicaMap>): KnownOrUnknown<number> =>
-  mapKnown(replicas, ({ unhealthy }) => countTabletsIn(unhealthy));
+export const countUnhealthyTablets = (
+  replicas: KnownOrUnknown<ReplicaMap>,
+): KnownOrUnknown<number> => mapKnown(replicas, ({ unhealthy }) => countTabletsIn(unhealthy));
 
 /** Returns the healthy and the unhealthy tablets together. */
 export const allTabletGroups = memoize(
   (replicas: KnownOrUnknown<ReplicaMap>): KnownOrUnknown<readonly TabletGroup[]> =>
-    replicas.known ? mapKnown(replicas.value.healthy, healthy => [...replicas.value.unhealthy, ...healthy]) : replicas,
+    replicas.known
+      ? mapKnown(replicas.value.healthy, healthy => [...replicas.value.unhealthy, ...healthy])
+      : replicas,
 );
 
 /** Returns the tablets that have a replica on the BE with this BackendId, in any state. */
-export const tabletsOnBackend = (replicas: KnownOrUnknown<ReplicaMap>, id: string): KnownOrUnknown<TabletGroup[]> =>
+export const tabletsOnBackend = (
+  replicas: KnownOrUnknown<ReplicaMap>,
+  id: string,
+): KnownOrUnknown<TabletGroup[]> =>
   mapKnown(allTabletGroups(replicas), groups =>
-    groups.filter(group => group.complete_backend_ids.includes(id) || group.flawed_backend_ids.includes(id)),
+    groups.filter(
+      group => group.complete_backend_ids.includes(id) || group.flawed_backend_ids.includes(id),
+    ),
   );
 
 /**
@@ -104,9 +114,14 @@ export const replicasToKeepUp = ({
   is_internal ? 0 : Math.min(wanted_replicas - 1, Math.floor(wanted_replicas / 2) + 1);
 
 /** Names the tables that have a partition with at most this many replicas. */
-export const tablesWithAtMostReplicas = (tables: readonly TableReplication[], replicas: number): string[] =>
+export const tablesWithAtMostReplicas = (
+  tables: readonly TableReplication[],
+  replicas: number,
+): string[] =>
   tables.filter(({ fewest_replicas }) => fewest_replicas <= replicas).map(qualifiedTableName);
 
 /** Returns the name for a statement that a person copies. It is always quoted, because it may be a reserved word. */
-export const tableNameForSql = ({ database, table }: Pick<TableReplication, 'database' | 'table'>): string =>
-  sqlName(database, table);
+export const tableNameForSql = ({
+  database,
+  table,
+}: Pick<TableReplication, 'database' | 'table'>): string => sqlName(database, table);

@@ -29,7 +29,9 @@ export function unspreadTableAdvice(view: ClusterView): string[] {
   const locationById = new Map(storingBackends.map(({ row, host }) => [row?.id, host.location]));
   const needsOneLocation = (group: TabletGroup): boolean => {
     const places = group.complete_backend_ids.map(id => locationById.get(id));
-    return places.some(place => places.filter(otherPlace => otherPlace !== place).length < replicasToKeepUp(group));
+    return places.some(
+      place => places.filter(otherPlace => otherPlace !== place).length < replicasToKeepUp(group),
+    );
   };
 
   const names = new Set(tablesOfGroups(replicas.value.healthy.value.filter(needsOneLocation)));
@@ -45,7 +47,11 @@ export function unspreadTableAdvice(view: ClusterView): string[] {
       : [`StarRocks cannot spread colocated tables: ${abbreviateList(colocated, TABLES_SHOWN)}.`];
 
   if (locations.length < 3 && colocated.length < names.size)
-    return [finding, 'To spread them, give the BEs at least three values of `labels.location`.', ...colocationNotes];
+    return [
+      finding,
+      'To spread them, give the BEs at least three values of `labels.location`.',
+      ...colocationNotes,
+    ];
 
   const movable = groupBy(
     tables.filter(table => table.colocation_group === null),
@@ -54,7 +60,9 @@ export function unspreadTableAdvice(view: ClusterView): string[] {
   const statements = [...movable].flatMap(([kind, [first, ...otherTables]]) => {
     if (first === undefined) return [];
     const otherTablesNote =
-      otherTables.length === 0 ? '' : `, and the same for ${plural(otherTables.length, `other ${kind.toLowerCase()}`)}`;
+      otherTables.length === 0
+        ? ''
+        : `, and the same for ${plural(otherTables.length, `other ${kind.toLowerCase()}`)}`;
     return `Run ALTER ${kind} ${tableNameForSql(first)} SET ${spreadingProperty(locations)}${otherTablesNote}.`;
   });
 

@@ -62,7 +62,10 @@ export interface OpenRun extends RunOrigin {
   readonly cluster_json: string;
   readonly scope: RunScope;
   /** Absent unless it bootstraps the cluster or changes the release. */
-  readonly goal?: { readonly kind: 'bootstrap' | 'upgrade' | 'downgrade'; readonly release: string };
+  readonly goal?: {
+    readonly kind: 'bootstrap' | 'upgrade' | 'downgrade';
+    readonly release: string;
+  };
   /** The machines that its plan changes. */
   readonly planned_hosts: readonly string[];
   /** The machines on which it has begun a step. */

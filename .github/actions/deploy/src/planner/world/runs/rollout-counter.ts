@@ -23,7 +23,12 @@ export class RolloutCounter {
   }
 
   get position(): RolloutPosition {
-    return { noun: this.#noun, first: this.#firstOfWave, last: this.#begun.size, total: this.#all.size };
+    return {
+      noun: this.#noun,
+      first: this.#firstOfWave,
+      last: this.#begun.size,
+      total: this.#all.size,
+    };
   }
 
   /**
@@ -45,7 +50,9 @@ export class RolloutCounter {
 
   #targetsOf(steps: readonly CountedStep[]): string[] {
     return steps
-      .filter(({ action }) => (this.#noun === 'machine' ? action === 'reboot' : NODE_ACTIONS.has(action)))
+      .filter(({ action }) =>
+        this.#noun === 'machine' ? action === 'reboot' : NODE_ACTIONS.has(action),
+      )
       .map(({ host, service }) => nodeKey(host ?? '', service ?? ''));
   }
 }

@@ -23,7 +23,12 @@ export const describeSettingChanges = (before: string, after: string): string =>
   describeValueChanges(parseCompiledConf(before, {}), parseCompiledConf(after, {}));
 
 /** Like `describeSettingChanges`, for a machine's file. If only some lines need a restart, it says which. */
-export function describeFileChanges(path: string, release: string, before: string, after: string): string {
+export function describeFileChanges(
+  path: string,
+  release: string,
+  before: string,
+  after: string,
+): string {
   if (path.endsWith('.env')) {
     const unread = envKeysOutsideDigest(path);
     return describeSettingChanges(withoutEnvKeys(before, unread), withoutEnvKeys(after, unread));
@@ -37,7 +42,8 @@ export function describeFileChanges(path: string, release: string, before: strin
   });
 
   const describeChangesOf = (isIncluded: (name: string) => boolean): string => {
-    const valuesIn = (text: string) => new Map([...parseCompiledConf(text, {})].filter(([name]) => isIncluded(name)));
+    const valuesIn = (text: string) =>
+      new Map([...parseCompiledConf(text, {})].filter(([name]) => isIncluded(name)));
     return describeValueChanges(valuesIn(before), valuesIn(after));
   };
   const liveChanges = describeChangesOf(name => name in live);
@@ -49,11 +55,19 @@ export function describeFileChanges(path: string, release: string, before: strin
 }
 
 /** Names the values that differ between two maps, such as `qe_max_connection 4096 → 4097`; '' if none does. */
-export function describeValueChanges(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): string {
-  const names = [...new Set([...before.keys(), ...after.keys()])].filter(name => before.get(name) !== after.get(name));
-  const changes = [...new Set(names.map(name => describeChange(name, before.get(name), after.get(name))))];
+export function describeValueChanges(
+  before: ReadonlyMap<string, string>,
+  after: ReadonlyMap<string, string>,
+): string {
+  const names = [...new Set([...before.keys(), ...after.keys()])].filter(
+    name => before.get(name) !== after.get(name),
+  );
+  const changes = [
+    ...new Set(names.map(name => describeChange(name, before.get(name), after.get(name)))),
+  ];
 
-  const moreNote = changes.length > CHANGES_SHOWN ? ` and ${changes.length - CHANGES_SHOWN} more settings` : '';
+  const moreNote =
+    changes.length > CHANGES_SHOWN ? ` and ${changes.length - CHANGES_SHOWN} more settings` : '';
   return `${changes.slice(0, CHANGES_SHOWN).join(', ')}${moreNote}`;
 }
 
@@ -67,7 +81,10 @@ const KEYS_BY_VARIABLE: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Bytes in the unit of the variables that hold a size as a bare number. */
-const UNITS_BY_VARIABLE: Readonly<Record<string, number>> = { FE_HEAP_MIB: 2 ** 20, BE_MEM_LIMIT: 1 };
+const UNITS_BY_VARIABLE: Readonly<Record<string, number>> = {
+  FE_HEAP_MIB: 2 ** 20,
+  BE_MEM_LIMIT: 1,
+};
 
 /** Returns a size as cluster.yaml would have it. It is not rounded to G, so that a small change still shows. */
 function withUnit(variable: string, value: string | undefined): string | undefined {
@@ -76,7 +93,11 @@ function withUnit(variable: string, value: string | undefined): string | undefin
   return mib % 1024 === 0 ? `${mib / 1024}G` : `${mib}M`;
 }
 
-function describeChange(variable: string, before: string | undefined, after: string | undefined): string {
+function describeChange(
+  variable: string,
+  before: string | undefined,
+  after: string | undefined,
+): string {
   const oldValue = withUnit(variable, before);
   const newValue = withUnit(variable, after);
   const name = KEYS_BY_VARIABLE.get(variable) ?? variable;
@@ -136,7 +157,8 @@ export function describeContainerDefinitionChanges(
   return Object.fromEntries(changes);
 }
 
-export const keysOf = (value: unknown): Keys => (typeof value === 'object' && value !== null ? (value as Keys) : {});
+export const keysOf = (value: unknown): Keys =>
+  typeof value === 'object' && value !== null ? (value as Keys) : {};
 
 /** Returns the `services` mapping of a Compose file; {} if the file is damaged and cannot be parsed. */
 export function servicesIn(compose: string): Keys {
@@ -153,7 +175,14 @@ export function servicesIn(compose: string): Keys {
  * limit, because a plan describes those separately.
  */
 function valuesOf(service: Keys, env: ReadonlyMap<string, string>): Map<string, string> {
-  const { environment, ulimits, command, cpuset, cpu_quota, 'x-memory-nodes': memory_nodes } = service;
+  const {
+    environment,
+    ulimits,
+    command,
+    cpuset,
+    cpu_quota,
+    'x-memory-nodes': memory_nodes,
+  } = service;
 
   // `environment` is a list in a compiled file, but a mapping in one that `docker compose config` saved on a machine.
   const variables = Array.isArray(environment)
@@ -163,8 +192,12 @@ function valuesOf(service: Keys, env: ReadonlyMap<string, string>): Map<string, 
   const words = Array.isArray(command) ? command.map(String) : [];
   const run_as = words.find((_, index) => words[index - 1]?.endsWith('/as-user.sh'));
   const namesIndex = words.findIndex(word => word.endsWith('/with-names.sh'));
-  const extra_hosts = namesIndex < 0 ? undefined : words.slice(namesIndex + 1, words.indexOf('--')).join(', ');
-  const limits = Object.entries(keysOf(ulimits)).map(([name, limit]) => [name, keysOf(limit)['hard'] ?? limit]);
+  const extra_hosts =
+    namesIndex < 0 ? undefined : words.slice(namesIndex + 1, words.indexOf('--')).join(', ');
+  const limits = Object.entries(keysOf(ulimits)).map(([name, limit]) => [
+    name,
+    keysOf(limit)['hard'] ?? limit,
+  ]);
 
   const filledIn = (value: unknown): string =>
     String(value).replace(/\$\$|\$\{(\w+)\}/g, (whole, name?: string) =>

@@ -8,12 +8,22 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { envKeysOutsideDigest, withoutEnvKeys } from '#compiler/emit/env-files.ts';
 import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { hideIfSecret } from '#compiler/rules/secret-detection.ts';
-import { type ClusterNode, isContainerUpToDate, observedReleases, readOnlyView, staleFiles } from '../cluster-view.ts';
+import {
+  type ClusterNode,
+  isContainerUpToDate,
+  observedReleases,
+  readOnlyView,
+  staleFiles,
+} from '../cluster-view.ts';
 import type { EditedFile } from '../machines/observed-machine.ts';
 import { isContainerRunning } from '../nodes/node-state.ts';
 import { reachedMachines, type SettingDrift, type World } from '../world.ts';
 import type { ConfTexts, RunningSetting } from './conf-sources.ts';
-import { confValueEqualsReportedValue, parseCompiledConf, parseHandWrittenConf } from './conf-values.ts';
+import {
+  confValueEqualsReportedValue,
+  parseCompiledConf,
+  parseHandWrittenConf,
+} from './conf-values.ts';
 import { describeValueChanges } from './describe-changes.ts';
 import { valueForLiveSettingChange } from './live-changes.ts';
 
@@ -28,7 +38,9 @@ export function staleFilesOf({ host, service, machine, container }: ClusterNode)
   if (machine === null || container === null || container.is_adopted === true) return [];
 
   const stale = staleFiles(host, machine);
-  return host.files.flatMap(file => (file.service === service.name && stale.includes(file.path) ? file.path : []));
+  return host.files.flatMap(file =>
+    file.service === service.name && stale.includes(file.path) ? file.path : [],
+  );
 }
 
 interface EditedLine {
@@ -42,7 +54,12 @@ interface EditedLine {
  * Returns the lines in which one text of the file differs from cluster.yaml and from our last upload. Leaves out the
  * variables that a node reads only to join the cluster.
  */
-function editedLines(node: ClusterNode, file: EditedFile, text: string | null, texts: ConfTexts): EditedLine[] {
+function editedLines(
+  node: ClusterNode,
+  file: EditedFile,
+  text: string | null,
+  texts: ConfTexts,
+): EditedLine[] {
   const { path, uploaded_text } = file;
   // Without the upload, a hand edit looks like a change of cluster.yaml.
   if (text === null || (uploaded_text === null && !isContainerUpToDate(node))) return [];
@@ -61,14 +78,24 @@ function editedLines(node: ClusterNode, file: EditedFile, text: string | null, t
 }
 
 /** Returns the node's files that have edited lines now, each with a text such as `qe_slow_log_ms 5000 → 3000`. */
-export const changesByHand = (node: ClusterNode, texts: ConfTexts): { path: string; changes: string }[] =>
+export const changesByHand = (
+  node: ClusterNode,
+  texts: ConfTexts,
+): { path: string; changes: string }[] =>
   editedFilesOf(node).flatMap(file => {
     const lines = editedLines(node, file, file.current_text, texts);
     if (lines.length === 0) return [];
 
     const valuesOf = (side: 'declared' | 'edited') =>
-      new Map(lines.flatMap(({ name, [side]: value }) => (value === undefined ? [] : [[name, value] as const])));
-    return { path: file.path, changes: describeValueChanges(valuesOf('declared'), valuesOf('edited')) };
+      new Map(
+        lines.flatMap(({ name, [side]: value }) =>
+          value === undefined ? [] : [[name, value] as const],
+        ),
+      );
+    return {
+      path: file.path,
+      changes: describeValueChanges(valuesOf('declared'), valuesOf('edited')),
+    };
   });
 
 /** Returns one sentence for each edited file, with its lines and the place of its copy. */
@@ -77,7 +104,9 @@ export function describeHandEdits(desired: ClusterJson, world: World, texts: Con
   return [...frontends, ...backends].flatMap(node =>
     changesByHand(node, texts).map(({ path, changes }) => {
       const { address, deploy_dir } = node.host;
-      const isStartUnknown = editedFilesOf(node).some(file => file.path === path && file.is_start_unknown);
+      const isStartUnknown = editedFilesOf(node).some(
+        file => file.path === path && file.is_start_unknown,
+      );
       const doubt = isStartUnknown
         ? ' The file is newer than the start of its node, which may run with an earlier edit until it restarts.'
         : '';
@@ -90,7 +119,9 @@ export function describeHandEdits(desired: ClusterJson, world: World, texts: Con
 export const editedSettingNames = (node: ClusterNode, texts: ConfTexts): string[] =>
   editedFilesOf(node)
     .filter(({ path }) => path.endsWith('.conf'))
-    .flatMap(file => [file.current_text, file.loaded_text].flatMap(text => editedLines(node, file, text, texts)))
+    .flatMap(file =>
+      [file.current_text, file.loaded_text].flatMap(text => editedLines(node, file, text, texts)),
+    )
     .flatMap(({ name }) => name.match(/^\w+$/) ?? []);
 
 /**
@@ -116,13 +147,17 @@ export function handEditsInForce(
       const { declared, edited } = line;
       // A variable has the name of its setting in capitals.
       const name = file.path.endsWith('.env') ? line.name.toLowerCase() : line.name;
-      const setting = shown.find(running => running.name === name || running.aliases.includes(name));
+      const setting = shown.find(
+        running => running.name === name || running.aliases.includes(name),
+      );
       const byDefault = setting?.defaultValue ?? settingDefault(kind, name, release) ?? undefined;
       if (runsWith(setting, declared ?? byDefault)) return [];
 
       const live = valueForLiveSettingChange(kind, name, declared, release);
-      const mayBeUndoneBySql = live !== null && current.every(currentLine => currentLine.name !== line.name);
-      const isInForce = runsWith(setting, edited ?? byDefault) || (loaded.includes(line) && !mayBeUndoneBySql);
+      const mayBeUndoneBySql =
+        live !== null && current.every(currentLine => currentLine.name !== line.name);
+      const isInForce =
+        runsWith(setting, edited ?? byDefault) || (loaded.includes(line) && !mayBeUndoneBySql);
       if (!isInForce) return [];
 
       return [
@@ -142,4 +177,6 @@ export function handEditsInForce(
 }
 
 const runsWith = (setting: RunningSetting | undefined, written: string | undefined): boolean =>
-  setting !== undefined && written !== undefined && confValueEqualsReportedValue(setting.value, written);
+  setting !== undefined &&
+  written !== undefined &&
+  confValueEqualsReportedValue(setting.value, written);

@@ -1,6 +1,11 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { settingDefault } from '#compiler/releases/live-settings.ts';
-import { type ClusterNode, type ClusterView, isContainerUpToDate, staleFiles } from '../cluster-view.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  isContainerUpToDate,
+  staleFiles,
+} from '../cluster-view.ts';
 import { isCrashLooping } from '../nodes/node-state.ts';
 import { findReachedMachine, type JournalSkippingChange, type World } from '../world.ts';
 import { parseCompiledConf, parseConfBoolean } from './conf-values.ts';
@@ -64,7 +69,8 @@ export function findJournalSkippingChanges(
     const conf_path = confPath(host, 'starrocks-fe');
     const deployedText = texts.deployedText(host.address, conf_path);
     const declaredText = texts.declaredText(host.address, conf_path);
-    if (deployedText === undefined || declaredText === undefined || deployedText === declaredText) continue;
+    if (deployedText === undefined || declaredText === undefined || deployedText === declaredText)
+      continue;
 
     const deployed = skippingOf(deployedText, version);
     const declared = skippingOf(declaredText, version);
@@ -72,7 +78,8 @@ export function findJournalSkippingChanges(
     const skips_more = Object.keys(skippedOnlyBy(declared, deployed)).length > 0;
     if (Object.keys(removed_values).length === 0 && !skips_more) continue;
 
-    const image_journal_id = findReachedMachine(world.hosts, host.address)?.fe.image_journal_id ?? null;
+    const image_journal_id =
+      findReachedMachine(world.hosts, host.address)?.fe.image_journal_id ?? null;
     changesByAddress[host.address] = { conf_path, removed_values, skips_more, image_journal_id };
   }
 
@@ -83,19 +90,26 @@ export function findJournalSkippingChanges(
 function pendingChangeOf(view: ClusterView, node: ClusterNode): JournalSkippingChange | null {
   const { host, machine, service, state } = node;
   const change = view.world.journal_skipping_by_fe?.[host.address];
-  if (change === undefined || machine === null || service.kind !== 'fe' || state.data !== 'current') return null;
+  if (change === undefined || machine === null || service.kind !== 'fe' || state.data !== 'current')
+    return null;
 
-  return getsDeclaredConf(view, node) && staleFiles(host, machine).includes(change.conf_path) ? change : null;
+  return getsDeclaredConf(view, node) && staleFiles(host, machine).includes(change.conf_path)
+    ? change
+    : null;
 }
 
 /** A deploy keeps the hand edits with which a node runs, unless it restarts the node. `restart` only undoes those. */
 function getsDeclaredConf({ world, request }: ClusterView, node: ClusterNode): boolean {
-  const differsOnlyByHand = isContainerUpToDate(node) && handEditsOfNode(world, node.key).length > 0;
+  const differsOnlyByHand =
+    isContainerUpToDate(node) && handEditsOfNode(world, node.key).length > 0;
   return request.intent === 'restart' ? differsOnlyByHand : !differsOnlyByHand;
 }
 
 /** Returns the settings with which this FE skips entries that its declared definition would not, with their values. */
-export function removedSkipSettings(view: ClusterView, node: ClusterNode): [name: string, value: string][] {
+export function removedSkipSettings(
+  view: ClusterView,
+  node: ClusterNode,
+): [name: string, value: string][] {
   const change = pendingChangeOf(view, node);
 
   // A setting with which the FE crashes has not helped, so a person may correct it. Keeping it would skip a good entry.

@@ -36,14 +36,19 @@ export const LEADER_SETTINGS: readonly LeaderSetting[] = [
     name: 'default_master_key',
     normalize: written => written.replace(/^plain:aes_128:/i, 'plain:aes_128:').replace(/==$/, ''),
     canBeAdded: true,
-    form: { pattern: /^plain:aes_128:[A-Za-z0-9+/]{22}$/, text: '`plain:aes_128:` and 16 bytes in Base64' },
+    form: {
+      pattern: /^plain:aes_128:[A-Za-z0-9+/]{22}$/,
+      text: '`plain:aes_128:` and 16 bytes in Base64',
+    },
     isSecret: true,
   },
 ];
 
 function valuesIn(confText: string): Record<string, string> {
   const conf = parseCompiledConf(confText, {});
-  return Object.fromEntries([...conf].filter(([name]) => LEADER_SETTINGS.some(setting => setting.name === name)));
+  return Object.fromEntries(
+    [...conf].filter(([name]) => LEADER_SETTINGS.some(setting => setting.name === name)),
+  );
 }
 
 /** Returns these settings for each machine that has or gets an fe.conf, by address; {} if no file has any of them. */
@@ -57,7 +62,9 @@ export function findLeaderSettings(
 
   const addresses = new Set([...hosts.map(({ address }) => address), ...Object.keys(world.hosts)]);
   const entries = [...addresses].map((address): [string, LeaderSettingsOfFrontend] => {
-    const edited = findReachedMachine(world.hosts, address)?.edited_files?.find(file => file.path === path);
+    const edited = findReachedMachine(world.hosts, address)?.edited_files?.find(
+      file => file.path === path,
+    );
     const declared = texts.declaredText(address, path);
     const installed = edited?.uploaded_text ?? texts.deployedText(address, path);
     const loaded = edited?.loaded_text ?? undefined;
@@ -71,6 +78,8 @@ export function findLeaderSettings(
     ];
   });
 
-  const isAnySet = entries.some(([, files]) => Object.values(files).some(values => Object.keys(values).length > 0));
+  const isAnySet = entries.some(([, files]) =>
+    Object.values(files).some(values => Object.keys(values).length > 0),
+  );
   return isAnySet ? Object.fromEntries(entries) : {};
 }

@@ -1,14 +1,32 @@
-import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import type {
+  BeService,
+  ClusterJson,
+  CompiledHost,
+  FeService,
+} from '#compiler/contract/cluster-json.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
-import { isContainerDigestCurrent, type RecordedDigestsByService } from '#compiler/emit/kept-digests.ts';
+import {
+  isContainerDigestCurrent,
+  type RecordedDigestsByService,
+} from '#compiler/emit/kept-digests.ts';
 import { digestInputsFromHostFolder } from '#compiler/emit/service-digest.ts';
 import { beEnvPrefix } from '#compiler/emit/service-folders.ts';
 import { confValueKind } from '#compiler/releases/known-settings.ts';
-import { type FeOrBe, settingDefault, takesEffectWithoutRestart } from '#compiler/releases/live-settings.ts';
+import {
+  type FeOrBe,
+  settingDefault,
+  takesEffectWithoutRestart,
+} from '#compiler/releases/live-settings.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import type { Container } from '../machines/observed-machine.ts';
 import { nodeServicesOf, type ServicePlacement, servicePlacementsOf } from '../nodes/placement.ts';
-import { findNodeContainer, type LiveSettingChange, type MemoryChange, nodeKey, type World } from '../world.ts';
+import {
+  findNodeContainer,
+  type LiveSettingChange,
+  type MemoryChange,
+  nodeKey,
+  type World,
+} from '../world.ts';
 import { parseCompiledConf, parseConfBoolean, toConfSyntax } from './conf-values.ts';
 
 /** Returns the text of a machine's file; undefined if there is none or it is not known. */
@@ -32,10 +50,12 @@ export function findLiveSettingChanges(
     for (const service of nodeServicesOf(host)) {
       const key = nodeKey(host.address, service.name);
       const container = findNodeContainer(world.hosts, key);
-      const change = container === undefined ? null : liveChangeOf(sources, { host, service }, container);
+      const change =
+        container === undefined ? null : liveChangeOf(sources, { host, service }, container);
       if (change === null) continue;
 
-      const suitsOtherNodes = service.kind !== 'fe' || Object.entries(change.settings).every(isSameOnAllFrontends);
+      const suitsOtherNodes =
+        service.kind !== 'fe' || Object.entries(change.settings).every(isSameOnAllFrontends);
       if (suitsOtherNodes) changesByKey[key] = change;
     }
   }
@@ -59,15 +79,26 @@ function givesDigest(
   digest: string,
   replacedTexts: Readonly<Record<string, string>>,
 ): boolean {
-  const texts = new Map(host.files.map(({ path }) => [path, declaredText(host.address, path) ?? '']));
+  const texts = new Map(
+    host.files.map(({ path }) => [path, declaredText(host.address, path) ?? '']),
+  );
   for (const [path, text] of Object.entries(replacedTexts)) texts.set(path, text);
 
   const inputs = digestInputsFromHostFolder(host, name, texts);
-  return isContainerDigestCurrent(digest, inputs, version, recordedDigests.get(`${host.address} ${name}`) ?? []);
+  return isContainerDigestCurrent(
+    digest,
+    inputs,
+    version,
+    recordedDigests.get(`${host.address} ${name}`) ?? [],
+  );
 }
 
 /** Returns null if the container lacks no live setting, or differs from its definition in anything else too. */
-function liveChangeOf(sources: DigestSources, node: DeclaredNode, container: Container): LiveSettingChange | null {
+function liveChangeOf(
+  sources: DigestSources,
+  node: DeclaredNode,
+  container: Container,
+): LiveSettingChange | null {
   const { declaredText, deployedText, version } = sources;
   const { host, service } = node;
   const { settings_being_changed: settingsBeingChanged = [] } = container;
@@ -84,7 +115,11 @@ function liveChangeOf(sources: DigestSources, node: DeclaredNode, container: Con
   const oldValues = withVariables(oldConf, oldEnv);
   const newValues = withVariables(newConf, newEnv);
   const diff = (deployedConfText: string, declaredConfText: string) =>
-    diffLiveSettings(service.kind, version, { deployedConfText, declaredConfText, settingsBeingChanged });
+    diffLiveSettings(service.kind, version, {
+      deployedConfText,
+      declaredConfText,
+      settingsBeingChanged,
+    });
 
   const settings = diff(oldValues, newValues);
   const names = Object.keys(settings);
@@ -146,25 +181,37 @@ export function liveValuesOfOutdatedNode(
   const deployedConfText = confBy(deployedText);
   const declaredConfText = confBy(declaredText);
   const settingsBeingChanged = container.settings_being_changed ?? [];
-  const live = diffLiveSettings(service.kind, release, { deployedConfText, declaredConfText, settingsBeingChanged });
+  const live = diffLiveSettings(service.kind, release, {
+    deployedConfText,
+    declaredConfText,
+    settingsBeingChanged,
+  });
 
-  const waiting = differingNames(deployedConfText, declaredConfText).filter(name => live[name] === undefined);
+  const waiting = differingNames(deployedConfText, declaredConfText).filter(
+    name => live[name] === undefined,
+  );
   const isUnrelated = (name: string): boolean =>
-    !belongsToSecret(service, name) && waiting.every(other => topicOf(other, 2) !== topicOf(name, 2));
+    !belongsToSecret(service, name) &&
+    waiting.every(other => topicOf(other, 2) !== topicOf(name, 2));
   return Object.fromEntries(Object.entries(live).filter(([name]) => isUnrelated(name)));
 }
 
 function differingNames(deployedConfText: string, declaredConfText: string): string[] {
   const deployed = parseCompiledConf(deployedConfText, {});
   const declared = parseCompiledConf(declaredConfText, {});
-  return [...deployed.keys(), ...declared.keys()].filter(name => deployed.get(name) !== declared.get(name));
+  return [...deployed.keys(), ...declared.keys()].filter(
+    name => deployed.get(name) !== declared.get(name),
+  );
 }
 
-const variablesIn = (env: string): Record<string, string> => Object.fromEntries(parseCompiledConf(env, {}));
+const variablesIn = (env: string): Record<string, string> =>
+  Object.fromEntries(parseCompiledConf(env, {}));
 
 /** Returns the lines of a conf file with the values that StarRocks fills in from the node's env file. */
 const withVariables = (conf: string, env: string): string =>
-  [...parseCompiledConf(conf, variablesIn(env))].map(([name, value]) => `${name} = ${value}`).join('\n');
+  [...parseCompiledConf(conf, variablesIn(env))]
+    .map(([name, value]) => `${name} = ${value}`)
+    .join('\n');
 
 /** Returns the env file `text` with the named variables put back to their values in `old`. */
 function withOldVariables(text: string, old: string, names: readonly string[]): string {
@@ -192,7 +239,8 @@ export function sameOnAllFrontendsPredicate(
       variablesIn(declaredText(host.address, 'starrocks-fe.env') ?? ''),
     ),
   );
-  return ([name, value]) => confs.every(conf => shownAs('fe', name, conf.get(name), version) === value);
+  return ([name, value]) =>
+    confs.every(conf => shownAs('fe', name, conf.get(name), version) === value);
 }
 
 /**
@@ -215,7 +263,9 @@ export function diffLiveSettings(
 ): Readonly<Record<string, string>> {
   const deployed = parseCompiledConf(deployedConfText, {});
   const declared = parseCompiledConf(declaredConfText, {});
-  const names = [...new Set([...differingNames(deployedConfText, declaredConfText), ...settingsBeingChanged])];
+  const names = [
+    ...new Set([...differingNames(deployedConfText, declaredConfText), ...settingsBeingChanged]),
+  ];
 
   return Object.fromEntries(
     names.flatMap(name => {
@@ -243,14 +293,24 @@ export const valueForLiveSettingChange = (
 
 /** Matches values that mean the same in SQL and in a conf file: no quotes, variables, escapes or surrounding spaces. */
 const PLAIN = /^[\w.,:;/@%+=~*()-]+( [\w.,:;/@%+=~*()-]+)*$/;
-const FORMS = { truth: /^(true|false)$/, whole: /^(0|-?[1-9]\d*)$/, number: /^-?(0|[1-9]\d*)(\.\d+)?$/, memory: PLAIN };
+const FORMS = {
+  truth: /^(true|false)$/,
+  whole: /^(0|-?[1-9]\d*)$/,
+  number: /^-?(0|[1-9]\d*)(\.\d+)?$/,
+  memory: PLAIN,
+};
 
 /**
  * Returns a value in the form in which StarRocks shows it.
  * @param written in the conf file; undefined without a line, which means the default
  * @returns null if a running node might read it in another way than one that starts
  */
-function shownAs(node: FeOrBe, name: string, written: string | undefined, release: string): string | null {
+function shownAs(
+  node: FeOrBe,
+  name: string,
+  written: string | undefined,
+  release: string,
+): string | null {
   const byDefault = settingDefault(node, name, release);
   const value = written ?? (byDefault == null ? null : toConfSyntax(byDefault));
   if (value === null) return null;
@@ -320,13 +380,18 @@ export function findMemoryChanges(
     const oldLimit = runningMemoryLimitBytes(host.address, service);
     const newLimit = memoryLimitInEnv(env, service);
     const envPath = `${service.name}.env`;
-    const keepsShare = shareIn(deployedText(host.address, envPath)) === shareIn(declaredText(host.address, envPath));
+    const keepsShare =
+      shareIn(deployedText(host.address, envPath)) === shareIn(declaredText(host.address, envPath));
     if (oldLimit === newLimit && keepsShare) continue;
 
     const limitGivesDigest = (limit: number, digest: string): boolean =>
-      givesDigest(sources, node, digest, { '.env': env.replace(lineOf(service), `${variableOf(service)}=${limit}`) });
+      givesDigest(sources, node, digest, {
+        '.env': env.replace(lineOf(service), `${variableOf(service)}=${limit}`),
+      });
     const isOnlyDifference =
-      keepsShare && limitGivesDigest(oldLimit, runningDigest) && limitGivesDigest(newLimit, service.digest);
+      keepsShare &&
+      limitGivesDigest(oldLimit, runningDigest) &&
+      limitGivesDigest(newLimit, service.digest);
     changesByKey[key] = {
       old_limit_bytes: oldLimit,
       new_limit_bytes: newLimit,

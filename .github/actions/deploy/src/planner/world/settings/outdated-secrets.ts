@@ -1,13 +1,21 @@
 /** A secret is outdated if an earlier run has replaced the value that this run finds in its environment. */
 import { adviceForGitHub } from '#compiler/base/command-text.ts';
 import { joinWithAnd } from '#compiler/base/message-text.ts';
-import { type Advice, anyOf, byHand, command, type RemedyPlace, RUN_AGAIN, way } from '#compiler/base/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  command,
+  type RemedyPlace,
+  RUN_AGAIN,
+  way,
+} from '#compiler/base/way-out.ts';
 import type { StorageVolume } from '../nodes/status-rows.ts';
 
 /** Returns each environment variable that holds a key of a bucket once, from that bucket's `secrets` in cluster.yaml. */
-export const bucketKeyVariables = (variablesByProperty: Readonly<Record<string, string>> = {}): string[] => [
-  ...new Set(Object.values(variablesByProperty)),
-];
+export const bucketKeyVariables = (
+  variablesByProperty: Readonly<Record<string, string>> = {},
+): string[] => [...new Set(Object.values(variablesByProperty))];
 
 /** New properties wait for current keys, because no run can test them with the keys that the volume keeps. */
 export const isHeldByOutdatedKeys = (volume: StorageVolume | null | undefined): boolean =>

@@ -7,7 +7,9 @@ import { isDown } from '../nodes/node-state.ts';
 export const REPLACE_ADOPTED_CONTAINER = way`${RUN_DEPLOY}: that replaces the container, and keeps its data.`;
 
 /** Names the compiled files that keep an adopted container from starting, and says what to do; null if none does. */
-export function findOverwrittenFiles(node: ClusterNode): { readonly paths: string; readonly advice: Advice } | null {
+export function findOverwrittenFiles(
+  node: ClusterNode,
+): { readonly paths: string; readonly advice: Advice } | null {
   const files = node.container?.overwritten_files;
   if (files === undefined) return null;
 

@@ -2,7 +2,10 @@ import { type KnownOrUnknown, knownValue } from '#compiler/base/known-or-unknown
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
-import { SETTINGS_NODES_CHANGE_THEMSELVES, settingDefault } from '#compiler/releases/live-settings.ts';
+import {
+  SETTINGS_NODES_CHANGE_THEMSELVES,
+  settingDefault,
+} from '#compiler/releases/live-settings.ts';
 import { isCompilerOwnedKey } from '#compiler/rules/conf.ts';
 import { HIDDEN_VALUE, hideIfSecret, suggestEnvName } from '#compiler/rules/secret-detection.ts';
 import { groupBy } from '../../../base/group-by.ts';
@@ -29,7 +32,10 @@ import {
   valueForLiveSettingChange,
 } from './live-changes.ts';
 
-function differingSettingsOf({ setting_drift_by_node }: World, key: string): readonly SettingDrift[] {
+function differingSettingsOf(
+  { setting_drift_by_node }: World,
+  key: string,
+): readonly SettingDrift[] {
   const drift = setting_drift_by_node?.[key];
   return drift?.known === true ? drift.value : [];
 }
@@ -47,7 +53,11 @@ export const handEditsOfNode = (world: World, key: string): readonly SettingDrif
   settingDriftOfNode(world, key).filter(({ is_hand_edit }) => is_hand_edit === true);
 
 /** Returns the world in which the node with this key has these settings as declared. */
-export function withSettingDriftCleared(world: World, key: string, names: readonly string[]): World {
+export function withSettingDriftCleared(
+  world: World,
+  key: string,
+  names: readonly string[],
+): World {
   const drift = differingSettingsOf(world, key);
   if (drift.length === 0) return world;
 
@@ -59,11 +69,17 @@ export function withSettingDriftCleared(world: World, key: string, names: readon
 export function forgetDriftOfStoppedNodes(world: World, hasEnded: (key: string) => boolean): World {
   const entries = Object.entries(world.setting_drift_by_node ?? {});
   const left = entries.filter(([key]) => !hasEnded(key));
-  return left.length === entries.length ? world : { ...world, setting_drift_by_node: Object.fromEntries(left) };
+  return left.length === entries.length
+    ? world
+    : { ...world, setting_drift_by_node: Object.fromEntries(left) };
 }
 
 /** Whether the node's container has stopped or restarted between two observations of its machine. */
-export function hasProcessEndedBetween(before: World['hosts'], after: World['hosts'], key: string): boolean {
+export function hasProcessEndedBetween(
+  before: World['hosts'],
+  after: World['hosts'],
+  key: string,
+): boolean {
   const earlier = findNodeContainer(before, key);
   const later = findNodeContainer(after, key);
   return later?.state !== 'running' || later.started_at !== earlier?.started_at;
@@ -88,19 +104,30 @@ export function groupDrift(
   counts: (drift: SettingDrift, node: ClusterNode) => boolean,
 ): DriftGroup[] {
   const drifts = [...view.frontends, ...view.backends].flatMap(node =>
-    settingDriftOfNode(view.world, node.key).flatMap(drift => (counts(drift, node) ? [{ node, drift }] : [])),
+    settingDriftOfNode(view.world, node.key).flatMap(drift =>
+      counts(drift, node) ? [{ node, drift }] : [],
+    ),
   );
   const groups = groupBy(drifts, ({ node, drift }) => JSON.stringify([node.service.kind, drift]));
 
   return [...groups.values()].map(group => {
     const [{ node, drift }] = group;
     const nodes = group.map(member => member.node);
-    return { ...drift, nodes, nodesText: describeNodes(nodes), howToKeepValue: howToKeep(drift, node.service.kind) };
+    return {
+      ...drift,
+      nodes,
+      nodesText: describeNodes(nodes),
+      howToKeepValue: howToKeep(drift, node.service.kind),
+    };
   });
 }
 
-function howToKeep({ name, running_value, may_be_default }: SettingDrift, kind: 'fe' | 'be'): string {
-  if (isCompilerOwnedKey(name)) return `The compiler writes this setting, so \`${kind}_conf\` cannot keep it.`;
+function howToKeep(
+  { name, running_value, may_be_default }: SettingDrift,
+  kind: 'fe' | 'be',
+): string {
+  if (isCompilerOwnedKey(name))
+    return `The compiler writes this setting, so \`${kind}_conf\` cannot keep it.`;
 
   const when = may_be_default ? 'Unless that is the default of its release' : 'To keep it';
   if (running_value === HIDDEN_VALUE) {
@@ -129,7 +156,11 @@ export const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader)
   texts(host.address, confPath(host, service.name)) ?? '';
 
 /** Returns the names of the settings in the compiled conf files of all BEs, and of the edited ones. */
-export const declaredBeSettingNames = (desired: ClusterJson, world: World, texts: ConfTexts): string[] => {
+export const declaredBeSettingNames = (
+  desired: ClusterJson,
+  world: World,
+  texts: ConfTexts,
+): string[] => {
   const { backends } = readOnlyView(desired, world);
   const confTexts = new Set(backends.map(node => confOf(node, texts.declaredText)));
   const declaredNames = [...confTexts].flatMap(text => [...parseCompiledConf(text, {}).keys()]);
@@ -147,33 +178,49 @@ export function findSettingDrift(
   const { frontends, backends } = readOnlyView(desired, world);
   const isSameOnAllFrontends = sameOnAllFrontendsPredicate(desired, texts.declaredText);
   // While the release changes, a deploy overrides these settings on purpose.
-  const isReleaseChanging = frontends.some(({ machine }) => machine !== null && hasUpgradeOverrides(machine.fe.state));
-  const overriddenNames: readonly string[] = isReleaseChanging ? [...UPGRADE_SETTING_NAMES, IMAGE_WRITER_SETTING] : [];
+  const isReleaseChanging = frontends.some(
+    ({ machine }) => machine !== null && hasUpgradeOverrides(machine.fe.state),
+  );
+  const overriddenNames: readonly string[] = isReleaseChanging
+    ? [...UPGRADE_SETTING_NAMES, IMAGE_WRITER_SETTING]
+    : [];
 
-  const entries = [...frontends, ...backends].flatMap((node): [string, KnownOrUnknown<readonly SettingDrift[]>][] => {
-    if (node.container === null) return [];
+  const entries = [...frontends, ...backends].flatMap(
+    (node): [string, KnownOrUnknown<readonly SettingDrift[]>][] => {
+      if (node.container === null) return [];
 
-    const shown = running[node.key];
-    const settings = shown?.known === true ? shown.value : [];
-    const edits = handEditsInForce({ desired, texts }, node, settings);
-    if (edits.length === 0 && shown?.known !== true) return shown === undefined ? [] : [[node.key, shown]];
+      const shown = running[node.key];
+      const settings = shown?.known === true ? shown.value : [];
+      const edits = handEditsInForce({ desired, texts }, node, settings);
+      if (edits.length === 0 && shown?.known !== true)
+        return shown === undefined ? [] : [[node.key, shown]];
 
-    const driftOf = driftFinder(desired, node, texts);
-    const skippedNames = [...overriddenNames, ...edits.map(({ name }) => name)];
-    const comparedSettings = settings.filter(({ isImmutable, name }) => !isImmutable && !skippedNames.includes(name));
-    const ahead = liveValuesOfOutdatedNode(node, observedReleases(node).reported ?? desired.version, texts);
-    const differenceOf = (setting: RunningSetting): SettingDrift[] => {
-      const value = ahead[setting.name];
-      return value === undefined ? driftOf(setting) : undeployedValue(setting, value);
-    };
-    const drifts = [...comparedSettings.flatMap(differenceOf), ...edits].map(({ value_to_send, ...drift }) => {
-      if (value_to_send === undefined) return drift;
+      const driftOf = driftFinder(desired, node, texts);
+      const skippedNames = [...overriddenNames, ...edits.map(({ name }) => name)];
+      const comparedSettings = settings.filter(
+        ({ isImmutable, name }) => !isImmutable && !skippedNames.includes(name),
+      );
+      const ahead = liveValuesOfOutdatedNode(
+        node,
+        observedReleases(node).reported ?? desired.version,
+        texts,
+      );
+      const differenceOf = (setting: RunningSetting): SettingDrift[] => {
+        const value = ahead[setting.name];
+        return value === undefined ? driftOf(setting) : undeployedValue(setting, value);
+      };
+      const drifts = [...comparedSettings.flatMap(differenceOf), ...edits].map(
+        ({ value_to_send, ...drift }) => {
+          if (value_to_send === undefined) return drift;
 
-      const maySend = node.service.kind !== 'fe' || isSameOnAllFrontends([drift.name, value_to_send]);
-      return maySend ? { ...drift, value_to_send } : drift;
-    });
-    return drifts.length === 0 ? [] : [[node.key, knownValue(drifts)]];
-  });
+          const maySend =
+            node.service.kind !== 'fe' || isSameOnAllFrontends([drift.name, value_to_send]);
+          return maySend ? { ...drift, value_to_send } : drift;
+        },
+      );
+      return drifts.length === 0 ? [] : [[node.key, knownValue(drifts)]];
+    },
+  );
 
   return Object.fromEntries(entries);
 }
@@ -181,7 +228,11 @@ export function findSettingDrift(
 function undeployedValue({ name, value: shown }: RunningSetting, value: string): SettingDrift[] {
   if (confValueEqualsReportedValue(shown, value)) return [];
 
-  const values = { running_value: toConfSyntax(shown), expected_value: value, value_to_send: value };
+  const values = {
+    running_value: toConfSyntax(shown),
+    expected_value: value,
+    value_to_send: value,
+  };
   return [{ name, ...values, is_in_conf_file: true, is_undeployed: true }];
 }
 
@@ -189,8 +240,13 @@ function undeployedValue({ name, value: shown }: RunningSetting, value: string):
  * Returns the names of the settings that were changed since this FE started. Returns null if that is not known: its
  * container is adopted or older than the list, or its conf file keeps such changes out of fe.log.
  */
-function changedSinceStart({ machine }: ClusterNode, conf: ReadonlyMap<string, string>): readonly string[] | null {
-  const isLogged = /^info$/i.test(conf.get('sys_log_level') ?? 'INFO') && conf.get('sys_log_to_console') !== 'true';
+function changedSinceStart(
+  { machine }: ClusterNode,
+  conf: ReadonlyMap<string, string>,
+): readonly string[] | null {
+  const isLogged =
+    /^info$/i.test(conf.get('sys_log_level') ?? 'INFO') &&
+    conf.get('sys_log_to_console') !== 'true';
   return isLogged ? (machine?.fe.state.changed_settings ?? null) : null;
 }
 
@@ -202,12 +258,17 @@ function driftFinder(
 ): (setting: RunningSetting) => SettingDrift[] {
   const { kind } = node.service;
   const release = observedReleases(node).reported ?? desired.version;
-  const withReplicas = (count = desired.default_replication_num) => ({ DEFAULT_REPLICATION_NUM: String(count) });
+  const withReplicas = (count = desired.default_replication_num) => ({
+    DEFAULT_REPLICATION_NUM: String(count),
+  });
 
   const text = confOf(node, texts.declaredText);
   const declaredConf = parseCompiledConf(text, withReplicas());
   const deployedReplicas = defaultReplicasOn(node.host.address, texts.deployedText);
-  const deployedConf = parseCompiledConf(confOf(node, texts.deployedText), withReplicas(deployedReplicas));
+  const deployedConf = parseCompiledConf(
+    confOf(node, texts.deployedText),
+    withReplicas(deployedReplicas),
+  );
   const userConf = parseCompiledConf(text.split(USER_CONF_SECTION_HEADING)[1] ?? '', {});
   const changed = kind === 'fe' ? changedSinceStart(node, deployedConf) : null;
 
@@ -220,7 +281,8 @@ function driftFinder(
     // The next deploy changes this line, and its plan says so.
     if (!isContainerUpToDate(node) && line !== lineIn(deployedConf)) return [];
     // Without a line and without a change, the value is the FE's default, whatever our table says.
-    if (line === undefined && changed !== null && !names.some(key => changed.includes(key))) return [];
+    if (line === undefined && changed !== null && !names.some(key => changed.includes(key)))
+      return [];
 
     const byDefault = shownDefault ?? settingDefault(kind, name, release);
     const expected = line ?? (SETTINGS_NODES_CHANGE_THEMSELVES[kind].has(name) ? null : byDefault);
@@ -230,7 +292,11 @@ function driftFinder(
 
     // A line that the compiler adds, not the user, is no drift while the node has the default: an adopted or older
     // container reads that line at its next restart.
-    if (lineIn(userConf) === undefined && byDefault !== null && confValueEqualsReportedValue(value, byDefault))
+    if (
+      lineIn(userConf) === undefined &&
+      byDefault !== null &&
+      confValueEqualsReportedValue(value, byDefault)
+    )
       return [];
 
     const live = line === undefined ? null : valueForLiveSettingChange(kind, name, line, release);
@@ -241,7 +307,9 @@ function driftFinder(
         expected_value: hideIfSecret(name, toConfSyntax(expected)),
         is_in_conf_file: line !== undefined,
         ...(live !== null && { value_to_send: live }),
-        ...(line === undefined && shownDefault === undefined && changed === null && { may_be_default: true as const }),
+        ...(line === undefined &&
+          shownDefault === undefined &&
+          changed === null && { may_be_default: true as const }),
       },
     ];
   };

@@ -16,7 +16,10 @@ interface Backend {
 const parseBackend = (text: string): Backend => ({
   service: (/^name (.+)$/m.exec(text)?.[1] ?? 'starrocks-be') as ServiceName,
   recordedId: /^owner (\S+)$/m.exec(text)?.[1],
-  folders: [...text.matchAll(/^owned (\S+) (.+)$/gm)].map(([, id = NO_ID, path = '']) => ({ id, path })),
+  folders: [...text.matchAll(/^owned (\S+) (.+)$/gm)].map(([, id = NO_ID, path = '']) => ({
+    id,
+    path,
+  })),
 });
 
 /**
@@ -31,16 +34,21 @@ export function parseMisplacedFolders(
 ): Pick<ObservedMachine, 'misplaced_folders'> {
   const backends = backendFacts.map(parseBackend);
 
-  const dataElsewhere = splitIntoLineGroups(elsewhere, 3).flatMap(([path = '', found_in = '', id = NO_ID]) => {
-    const backend = backends.find(({ folders }) => folders.some(folder => folder.path === path));
-    if (backend === undefined) return { service: 'starrocks-fe' as const, path, found_in };
+  const dataElsewhere = splitIntoLineGroups(elsewhere, 3).flatMap(
+    ([path = '', found_in = '', id = NO_ID]) => {
+      const backend = backends.find(({ folders }) => folders.some(folder => folder.path === path));
+      if (backend === undefined) return { service: 'starrocks-fe' as const, path, found_in };
 
-    const userOfData = backends.find(({ folders }) => folders.some(folder => folder.path === found_in));
-    // A BE finds its tablets in any of its folders. Without ids, the folder of another BE counts as that BE's.
-    const hasItsId = id === (backend.recordedId ?? NO_ID);
-    const isItsData = userOfData !== backend && hasItsId && (id !== NO_ID || userOfData === undefined);
-    return isItsData ? { service: backend.service, path, found_in } : [];
-  });
+      const userOfData = backends.find(({ folders }) =>
+        folders.some(folder => folder.path === found_in),
+      );
+      // A BE finds its tablets in any of its folders. Without ids, the folder of another BE counts as that BE's.
+      const hasItsId = id === (backend.recordedId ?? NO_ID);
+      const isItsData =
+        userOfData !== backend && hasItsId && (id !== NO_ID || userOfData === undefined);
+      return isItsData ? { service: backend.service, path, found_in } : [];
+    },
+  );
 
   const misplaced: MisplacedFolder[] = [
     ...backends.flatMap(backend => foldersOfOthers(backend, backends)),
@@ -49,12 +57,17 @@ export function parseMisplacedFolders(
   return misplaced.length === 0 ? {} : { misplaced_folders: misplaced };
 }
 
-function foldersOfOthers({ service, recordedId, folders }: Backend, backends: readonly Backend[]): MisplacedFolder[] {
+function foldersOfOthers(
+  { service, recordedId, folders }: Backend,
+  backends: readonly Backend[],
+): MisplacedFolder[] {
   const foldersWithId = folders.filter(({ id }) => id !== NO_ID);
   const ownId = recordedId ?? foldersWithId[0]?.id;
   const isOfNeighbour = (id: string): boolean =>
     backends.some(backend => backend.service !== service && backend.recordedId === id);
-  const doAgree = foldersWithId.every(({ id }) => id === foldersWithId[0]?.id && !isOfNeighbour(id));
+  const doAgree = foldersWithId.every(
+    ({ id }) => id === foldersWithId[0]?.id && !isOfNeighbour(id),
+  );
 
   return foldersWithId
     .filter(({ id }) => id !== ownId || isOfNeighbour(id))

@@ -9,7 +9,11 @@ import type {
   PossiblyOlderFolder,
 } from '../../../planner/world/disks/node-data.ts';
 import { RECOVERY_PHASES } from '../../../planner/world/disks/node-data.ts';
-import type { Container, Disk, ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
+import type {
+  Container,
+  Disk,
+  ObservedMachine,
+} from '../../../planner/world/machines/observed-machine.ts';
 import {
   type SettingsOverriddenForUpgrade,
   UPGRADE_SETTING_NAMES,
@@ -29,12 +33,15 @@ export function parseFeData(text: string, clock: number): FeData {
   return {
     metadata: meta === 'whole' || meta === 'partial' ? meta : 'empty',
     image_journal_id,
-    ...(bytes !== undefined && { image_file: { bytes: Number(bytes), age_seconds: clock - Number(written) } }),
+    ...(bytes !== undefined && {
+      image_file: { bytes: Number(bytes), age_seconds: clock - Number(written) },
+    }),
     cluster_id,
     ...parseReleaseHistory(text, { cluster_id, image_journal_id }),
     ...(/^version runMode=shared_data$/m.test(text) && {
       shared_data: true,
-      storage_image_journal_id: value('storage-image') === null ? null : Number(value('storage-image')),
+      storage_image_journal_id:
+        value('storage-image') === null ? null : Number(value('storage-image')),
     }),
     ...roleOf(text),
     ...(recovery !== undefined && { recovery }),
@@ -86,7 +93,9 @@ function possiblyOlderFoldersOf(
     const [ownStamp = 0, stateStamp = 0, lastWrite = 0] = seconds;
 
     if (lastWrite > 0) return [{ path, evidence: 'write', epoch_seconds: lastWrite }];
-    return ownStamp < stateStamp && wasUsed(nth) ? [{ path, evidence: 'stamp', epoch_seconds: stateStamp }] : [];
+    return ownStamp < stateStamp && wasUsed(nth)
+      ? [{ path, evidence: 'stamp', epoch_seconds: stateStamp }]
+      : [];
   });
 
   return folders.length === 0 ? {} : { possibly_older_folders: folders };
@@ -107,7 +116,9 @@ function roleOf(text: string): Pick<FeData, 'node_name' | 'role'> {
 
 /** Parses the FE settings, such as tablet balancing, that were saved before an upgrade; null if one is missing. */
 function switchesOf(text: string): SettingsOverriddenForUpgrade | null {
-  const lines = [...text.matchAll(/^switch ([a-z_]+) ([a-z0-9]+)$/gm)].map(([, key, value]) => [key, value] as const);
+  const lines = [...text.matchAll(/^switch ([a-z_]+) ([a-z0-9]+)$/gm)].map(
+    ([, key, value]) => [key, value] as const,
+  );
   // Default this setting to false, because files from older releases of this program lack it.
   const written = new Map([['metadata_ignore_unknown_operation_type', 'false'], ...lines]);
 
@@ -156,7 +167,10 @@ export function parseBeData(
   );
 
   const [, tablets, since, now] = /^drain (\d+) (\d+) (\d+)$/m.exec(text) ?? [];
-  const drain = { initial_tablet_count: Number(tablets), elapsed_seconds: Math.max(0, Number(now) - Number(since)) };
+  const drain = {
+    initial_tablet_count: Number(tablets),
+    elapsed_seconds: Math.max(0, Number(now) - Number(since)),
+  };
   const owner_id = /^owner (.*)$/m.exec(text)?.[1];
   const blacklisted_on_fes = /^blacklisted (.+)$/m.exec(text)?.[1]?.split(' ');
 
@@ -167,7 +181,10 @@ export function parseBeData(
       cluster_id: clusterIds[0] ?? null,
       joined_cluster_id: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
       ...(lost.length === 0 ? {} : { lost_folders: lost }),
-      ...possiblyOlderFoldersOf(text, nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true),
+      ...possiblyOlderFoldersOf(
+        text,
+        nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true,
+      ),
       ...(owner_id !== undefined && (owner_id === '' ? { is_unclaimed: true } : { owner_id })),
       ...(tablets === undefined ? {} : { drain }),
       ...(blacklisted_on_fes === undefined ? {} : { blacklisted_on_fes }),
@@ -185,17 +202,24 @@ interface StorageFolder extends LostFolder {
  * Returns the storage folders of a BE.
  * @param ids the cluster id in each storage folder, in the service's order; `-` for a folder without one
  */
-function storageFolders(text: string, ids: readonly string[], be: BeService | undefined): StorageFolder[] {
-  const lines = (word: string) => [...text.matchAll(new RegExp(`^${word} (/.+)$`, 'gm'))].map(([, path = '']) => path);
+function storageFolders(
+  text: string,
+  ids: readonly string[],
+  be: BeService | undefined,
+): StorageFolder[] {
+  const lines = (word: string) =>
+    [...text.matchAll(new RegExp(`^${word} (/.+)$`, 'gm'))].map(([, path = '']) => path);
   const carried = new Set(lines('carried').map(path => basename(path)));
   const unmounted = lines('unmounted');
 
-  return (be?.folders.filter(folder => folder.use === 'storage') ?? []).map(({ host: path, container }, index) => ({
-    path,
-    unmounted: unmounted.includes(path),
-    hadData: carried.has(basename(container)),
-    hasData: ids[index] !== '-',
-  }));
+  return (be?.folders.filter(folder => folder.use === 'storage') ?? []).map(
+    ({ host: path, container }, index) => ({
+      path,
+      unmounted: unmounted.includes(path),
+      hadData: carried.has(basename(container)),
+      hasData: ids[index] !== '-',
+    }),
+  );
 }
 
 /**
@@ -208,10 +232,14 @@ const NEAR_SECONDS = 3600;
  * @param text for each folder, a line `copy <folder>` followed by that folder's progress file (move-data.sh)
  * @param clock the machine's time, in seconds
  */
-export function parseDataMoveProgress(text: string, clock: number): Pick<ObservedMachine, 'data_copies'> {
+export function parseDataMoveProgress(
+  text: string,
+  clock: number,
+): Pick<ObservedMachine, 'data_copies'> {
   const copies = text.split(/^copy /m).flatMap((part): DataFolderCopy[] => {
     const path = part.split('\n', 1)[0] ?? '';
-    const word = (name: string): string | undefined => new RegExp(`^${name} (.+)$`, 'm').exec(part)?.[1];
+    const word = (name: string): string | undefined =>
+      new RegExp(`^${name} (.+)$`, 'm').exec(part)?.[1];
     const from = word('from');
     const aside = word('aside');
     const tablets = word('tablets');
@@ -250,12 +278,16 @@ export function parseDisks(folders: string, table: string): Disk[] {
 /** @param table one row of `df -Pk` for each line of `folders`, without a heading */
 export function parseFormerDisks(folders: string, table: string): FolderDisk[] {
   const rows = table.split('\n');
-  return splitIntoLineGroups(folders, 1).map(([path = ''], index) => ({ path, ...parseDfRow(rows[index] ?? '') }));
+  return splitIntoLineGroups(folders, 1).map(([path = ''], index) => ({
+    path,
+    ...parseDfRow(rows[index] ?? ''),
+  }));
 }
 
 function parseDfRow(row: string): Pick<Disk, 'free_bytes' | 'total_bytes' | 'mount_point'> {
   // Match from the right: the name of a network share may contain blanks.
-  const [, total = '0', free = '0', mount] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%\s+(\/.*)/.exec(row) ?? [];
+  const [, total = '0', free = '0', mount] =
+    /\s(\d+)\s+\d+\s+(\d+)\s+\d+%\s+(\/.*)/.exec(row) ?? [];
   return {
     free_bytes: Number(free) * 1024,
     total_bytes: Number(total) * 1024,

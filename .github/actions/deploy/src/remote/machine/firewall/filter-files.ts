@@ -8,7 +8,9 @@ import filterScript from './filter.sh';
 export const FILTER_RECORD_FORMAT = 1;
 
 /** The texts of the files in a machine's folder for the filter, by the names that write-filter.sh has for them. */
-type FilterFiles = Readonly<Record<'script' | 'record' | 'nftables' | 'iptables' | 'iptables_six', string>>;
+type FilterFiles = Readonly<
+  Record<'script' | 'record' | 'nftables' | 'iptables' | 'iptables_six', string>
+>;
 
 /** Returns the files of a filter, each without its last line break. Without a filter, only the script has a text. */
 export function filterFiles(filter: PacketFilter | null): FilterFiles {
@@ -43,7 +45,10 @@ function renderIptables(
     `-p tcp ! --dport ${Math.min(...ports)}:${Math.max(...ports)} -j RETURN`,
     ...[...members, ...allow].filter(isOfFamily).map(range => `-s ${range} -j RETURN`),
     ...watched.map(port => remember('seen', port)),
-    ...closed.flatMap(port => [remember('refused', port), `-p tcp --dport ${port} -j REJECT --reject-with tcp-reset`]),
+    ...closed.flatMap(port => [
+      remember('refused', port),
+      `-p tcp --dport ${port} -j REJECT --reject-with tcp-reset`,
+    ]),
   ];
   return rules.map(rule => `-A STARROCKS-HA ${rule}`).join('\n');
 }

@@ -46,7 +46,8 @@ function parseInstalledFilter({ cluster }: ClusterJson, text: string): Installed
   }
 
   const { script, iptables_six, iptables, nftables } = filterFiles(filter);
-  const hasOwnFiles = lines[0]?.startsWith(sha256(`${script}\n${iptables_six}\n${iptables}\n${nftables}\n`)) === true;
+  const hasOwnFiles =
+    lines[0]?.startsWith(sha256(`${script}\n${iptables_six}\n${iptables}\n${nftables}\n`)) === true;
   const callersOf = (kind: string): PortCaller[] =>
     lines.flatMap(line => {
       const [word, address = '', port = ''] = line.split(' ');
@@ -67,14 +68,18 @@ function parseRecord(text: string): PacketFilter | null {
   if (record === null || jsonField(record, 'format') !== FILTER_RECORD_FORMAT) return null;
 
   const { cluster, closed, watched, machines, allow, is_undecided } = record;
-  const isListOf = (list: unknown, isValid: (entry: unknown) => boolean) => Array.isArray(list) && list.every(isValid);
-  const isRange = (entry: unknown) => typeof entry === 'string' && parseNetwork(entry) !== undefined;
+  const isListOf = (list: unknown, isValid: (entry: unknown) => boolean) =>
+    Array.isArray(list) && list.every(isValid);
+  const isRange = (entry: unknown) =>
+    typeof entry === 'string' && parseNetwork(entry) !== undefined;
 
   const isValid =
     typeof cluster === 'string' &&
     [closed, watched].every(ports => isListOf(ports, Number.isInteger)) &&
     [allow, ...Object.values(machines ?? [null])].every(ranges => isListOf(ranges, isRange));
-  return isValid ? { cluster, closed, watched, machines, allow, ...(is_undecided && { is_undecided }) } : null;
+  return isValid
+    ? { cluster, closed, watched, machines, allow, ...(is_undecided && { is_undecided }) }
+    : null;
 }
 
 function callerOf(address: string, port: string): PortCaller[] {
@@ -88,10 +93,18 @@ function callerOf(address: string, port: string): PortCaller[] {
 /** The bridges of containers and virtual machines lead to no other machine, and come and go. */
 const LOCAL_BRIDGE = /^(docker\d|docker_gwbridge|br-[0-9a-f]{12}|virbr\d+|podman\d+|lx[cd]br\d+)$/;
 
-function parseMachineNetwork({ address: declared }: CompiledHost, facts: FilterFacts): MachineNetwork {
-  const isUsedByNodes = (address: string) => isHostNameRatherThanIp(declared) || isIpv6(address) === isIpv6(declared);
+function parseMachineNetwork(
+  { address: declared }: CompiledHost,
+  facts: FilterFacts,
+): MachineNetwork {
+  const isUsedByNodes = (address: string) =>
+    isHostNameRatherThanIp(declared) || isIpv6(address) === isIpv6(declared);
   const own = [...facts.addresses.matchAll(/^\d+: (\S+)\s+inet6? ([\da-f.:]+)(.*)$/gm)]
-    .map(([, device = '', address = '', flags = '']) => ({ device, address, isTemporary: /\btemporary\b/.test(flags) }))
+    .map(([, device = '', address = '', flags = '']) => ({
+      device,
+      address,
+      isTemporary: /\btemporary\b/.test(flags),
+    }))
     .filter(({ device, address }) => !LOCAL_BRIDGE.test(device) && isUsedByNodes(address));
 
   const connected = facts.connected.split('\n').flatMap(line => {
@@ -100,7 +113,9 @@ function parseMachineNetwork({ address: declared }: CompiledHost, facts: FilterF
   });
 
   const hasChangingAddress = isIpv6(declared) && own.some(({ isTemporary }) => isTemporary);
-  const obstacle = hasChangingAddress ? 'temporary-address' : (facts.obstacle as FilterObstacle | null);
+  const obstacle = hasChangingAddress
+    ? 'temporary-address'
+    : (facts.obstacle as FilterObstacle | null);
   return {
     addresses: own.flatMap(({ address, isTemporary }) => (isTemporary ? [] : address)),
     connected,

@@ -6,10 +6,21 @@ import type {
   HandMadeContainer,
   OverwrittenFile,
 } from '../../../planner/world/machines/observed-machine.ts';
-import { dataFoldersOf, isComputeService, nodeServicesOf } from '../../../planner/world/nodes/placement.ts';
-import { parseCompiledConf, parseHandWrittenConf } from '../../../planner/world/settings/conf-values.ts';
+import {
+  dataFoldersOf,
+  isComputeService,
+  nodeServicesOf,
+} from '../../../planner/world/nodes/placement.ts';
+import {
+  parseCompiledConf,
+  parseHandWrittenConf,
+} from '../../../planner/world/settings/conf-values.ts';
 import { confPath } from '../../../planner/world/settings/live-changes.ts';
-import { containerDataFoldersOnHost, hostPathOf, type InspectedContainer } from './docker-inspect.ts';
+import {
+  containerDataFoldersOnHost,
+  hostPathOf,
+  type InspectedContainer,
+} from './docker-inspect.ts';
 
 type ByPath = Readonly<Record<string, string>>;
 type NodeService = FeService | BeService;
@@ -32,7 +43,8 @@ export function withHeldFiles(byPath: ByPath, containers: readonly InspectedCont
 
 /** An adopted container may lack the health check with which Docker tells a slow start from a failed one. */
 export const withAgeOfAdopted = (container: Container, nowMs: number): Container =>
-  container.is_adopted === true && nowMs - Date.parse(container.started_at) > LONGEST_FE_START_SECONDS * 1000
+  container.is_adopted === true &&
+  nowMs - Date.parse(container.started_at) > LONGEST_FE_START_SECONDS * 1000
     ? { ...container, has_outlasted_start: true }
     : container;
 
@@ -56,14 +68,19 @@ export const withOverwrittenFiles = (
   containers.map(inspected => {
     const { container, handMadeContainer: handMade } = inspected;
     const service = nodeServicesOf(host).find(({ name }) => name === container.service);
-    if (container.is_adopted !== true || handMade === null || service === undefined) return container;
+    if (container.is_adopted !== true || handMade === null || service === undefined)
+      return container;
 
     const files = [
       ...overwrittenConf(host, service, handMade, placed),
       ...overwrittenEntrypoints(host, inspected, containers, placed),
     ];
     const is_read_by_root = /^(root|0)?(:|$)/.test(handMade.user ?? '');
-    const overwritten_files = files.map(file => ({ ...file, sha256: placed.hashes[file.path] ?? '', is_read_by_root }));
+    const overwritten_files = files.map(file => ({
+      ...file,
+      sha256: placed.hashes[file.path] ?? '',
+      is_read_by_root,
+    }));
     return files.length === 0 ? container : { ...container, overwritten_files };
   });
 
@@ -85,11 +102,15 @@ function overwrittenConf(
     .find(candidate => hostPathOf(candidate, mounts) === `${host.deploy_dir}/${path}`);
   if (container_path === undefined || !text.startsWith(`# ${GENERATED_NOTICE}`)) return [];
 
-  const values = parseHandWrittenConf(kind, text, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...handMade.env });
+  const values = parseHandWrittenConf(kind, text, {
+    STARROCKS_HOME: `/opt/starrocks/${kind}`,
+    ...handMade.env,
+  });
   const lacksVariable = [...values.values()].some(value =>
     [...value.matchAll(VARIABLE)].some(([, name = '']) => !values.has(name)),
   );
-  const lacksData = !isComputeService(service) && containerDataFoldersOnHost(kind, values, mounts).includes(null);
+  const lacksData =
+    !isComputeService(service) && containerDataFoldersOnHost(kind, values, mounts).includes(null);
   if (!lacksVariable && !lacksData) return [];
 
   const substitute = standaloneConf(service, mounts, text, texts.get(`${service.name}.env`));
@@ -97,7 +118,8 @@ function overwrittenConf(
 }
 
 const VARIABLE = /\$\{(\w+)\}/g;
-const DATA_FOLDER = /(?:\$\{STARROCKS_HOME\}|\/opt\/starrocks\/[fb]e)\/(meta|storage(?:-\d+)?)(?![\w-])/g;
+const DATA_FOLDER =
+  /(?:\$\{STARROCKS_HOME\}|\/opt\/starrocks\/[fb]e)\/(meta|storage(?:-\d+)?)(?![\w-])/g;
 
 /**
  * Returns a compiled conf with the values of its env file, and with the data folders where this container mounts them.
@@ -117,15 +139,24 @@ function standaloneConf(
     .replace(VARIABLE, (whole, name: string) => env.get(name) ?? whole);
 
   const places = new Map(
-    dataFoldersOf(service).map(({ container, host }) => [container.split('/').at(-1), containerPathOf(host, mounts)]),
+    dataFoldersOf(service).map(({ container, host }) => [
+      container.split('/').at(-1),
+      containerPathOf(host, mounts),
+    ]),
   );
   const moved = text.replace(DATA_FOLDER, (whole, name: string) => places.get(name) ?? whole);
 
-  const values = parseHandWrittenConf(service.kind, moved, { STARROCKS_HOME: `/opt/starrocks/${service.kind}` });
+  const values = parseHandWrittenConf(service.kind, moved, {
+    STARROCKS_HOME: `/opt/starrocks/${service.kind}`,
+  });
   const isWhole = [...values.values()].every(value =>
-    [...value.matchAll(VARIABLE)].every(([, name = '']) => values.has(name) || name in (service.secrets ?? {})),
+    [...value.matchAll(VARIABLE)].every(
+      ([, name = '']) => values.has(name) || name in (service.secrets ?? {}),
+    ),
   );
-  const hasData = isComputeService(service) || !containerDataFoldersOnHost(service.kind, values, mounts).includes(null);
+  const hasData =
+    isComputeService(service) ||
+    !containerDataFoldersOnHost(service.kind, values, mounts).includes(null);
   return isWhole && hasData ? moved : null;
 }
 
@@ -147,7 +178,8 @@ function overwrittenEntrypoints(
   { entrypoints }: FilesInPlace,
 ): MountedFile[] {
   const mounts = container.mount_sources_by_target;
-  if (Object.keys(mounts).some(target => /^\/opt\/starrocks\/run(\/[\w-]+\.env)?$/.test(target))) return [];
+  if (Object.keys(mounts).some(target => /^\/opt\/starrocks\/run(\/[\w-]+\.env)?$/.test(target)))
+    return [];
 
   return entrypoints.flatMap(path => {
     const container_path = containerPathOf(`${deploy_dir}/${path}`, mounts);
@@ -155,7 +187,8 @@ function overwrittenEntrypoints(
     if (container_path === undefined || !commandLine.includes(name)) return [];
 
     const isShared = containers.some(
-      inspected => inspected.container.is_adopted !== true && inspected.commandLine.includes(`/${path}`),
+      inspected =>
+        inspected.container.is_adopted !== true && inspected.commandLine.includes(`/${path}`),
     );
     return [{ path, container_path, ...(isShared && { is_shared: true as const }) }];
   });

@@ -1,4 +1,8 @@
-import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  knownValue,
+  unknownWithCause,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import {
   type Container,
   type DockerFault,
@@ -23,7 +27,10 @@ export function parseDockerStatus(
   const [engine = '', compose = ''] = versions.split('\n');
   // Compose has `up --pull` since 2.6.
   if (/^v?2\.[0-5]\./.test(compose)) {
-    return unknownWithCause('no-compose', `the Compose plugin is ${compose}, but a deploy needs 2.6 or later`);
+    return unknownWithCause(
+      'no-compose',
+      `the Compose plugin is ${compose}, but a deploy needs 2.6 or later`,
+    );
   }
   return knownValue({ engine_version: engine, compose_version: compose });
 }
@@ -46,10 +53,15 @@ function unusableDocker(error: string): ObservedMachine['docker'] {
 
   if (error === 'no-answer') return unknownWithReason('its daemon does not answer');
   if (/permission denied/i.test(error)) {
-    return unknownWithCause('forbidden', 'the SSH user may not use it (permission denied on its socket)');
+    return unknownWithCause(
+      'forbidden',
+      'the SSH user may not use it (permission denied on its socket)',
+    );
   }
   if (DOCKER_DAEMON_DOWN.test(error)) return unknownWithReason('its daemon is not running');
-  return unknownWithReason(error.trim().replace(/\s+/g, ' ').replace(/\.$/, '') || 'its daemon does not answer');
+  return unknownWithReason(
+    error.trim().replace(/\s+/g, ' ').replace(/\.$/, '') || 'its daemon does not answer',
+  );
 }
 
 /** The fields of `docker inspect` that this file reads. */
@@ -101,7 +113,10 @@ interface AdoptionRecord {
   readonly clusterName: string;
 }
 
-export const parseAdoptedContainers = (text: string, cluster: string): Map<string, AdoptionRecord> =>
+export const parseAdoptedContainers = (
+  text: string,
+  cluster: string,
+): Map<string, AdoptionRecord> =>
   new Map(
     text.split('\n').flatMap(line => {
       const match = /^(starrocks-[a-z0-9-]+) ([0-9a-f]{64}) ([0-9a-f]{64})$/.exec(line);
@@ -150,11 +165,17 @@ export const parseObservedConfFile = (text: string): [string, string | null] => 
 /**
  * Returns a manually started container with its fe.conf or be.conf added, and the data folders that this file names.
  */
-export function addConfFileToContainer(handMade: HandMadeContainer, conf: string | null): HandMadeContainer {
+export function addConfFileToContainer(
+  handMade: HandMadeContainer,
+  conf: string | null,
+): HandMadeContainer {
   if (conf === null) return handMade;
 
   const kind = handMade.service === 'starrocks-fe' ? 'fe' : 'be';
-  const values = parseHandWrittenConf(kind, conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...handMade.env });
+  const values = parseHandWrittenConf(kind, conf, {
+    STARROCKS_HOME: `/opt/starrocks/${kind}`,
+    ...handMade.env,
+  });
   return {
     ...handMade,
     conf_text: conf,
@@ -205,7 +226,11 @@ export function parseInspectedContainers(
       container,
       createdAt: output.Created ?? '',
       commandLine: [...(output.Config.Entrypoint ?? []), ...(output.Config.Cmd ?? [])].join(' '),
-      handMadeContainer: handMadeContainerOf(output, container.mount_sources_by_target, envByImage.get(output.Image)),
+      handMadeContainer: handMadeContainerOf(
+        output,
+        container.mount_sources_by_target,
+        envByImage.get(output.Image),
+      ),
     };
   });
 }
@@ -221,9 +246,13 @@ function containerOf(
   const memoryLimit = output.HostConfig?.Memory ?? 0;
 
   const digestIn = (records: readonly RuntimeConfigChangeRecord[]) =>
-    records.find(record => record.service === service && record.labelDigest === labelDigest)?.liveDigest;
+    records.find(record => record.service === service && record.labelDigest === labelDigest)
+      ?.liveDigest;
   const declinedDigest = digestIn(declinedChanges);
-  const changingSettings = settingsBeingChanged(changingFileText, `${service} ${output.State.StartedAt}`);
+  const changingSettings = settingsBeingChanged(
+    changingFileText,
+    `${service} ${output.State.StartedAt}`,
+  );
 
   return {
     service,
@@ -238,7 +267,9 @@ function containerOf(
     restarts: output.RestartCount,
     ...(memoryLimit > 0 && { memory_limit_bytes: memoryLimit }),
     ...exitOf(output.State),
-    mount_sources_by_target: Object.fromEntries(output.Mounts.map(mount => [mount.Destination, mount.Source])),
+    mount_sources_by_target: Object.fromEntries(
+      output.Mounts.map(mount => [mount.Destination, mount.Source]),
+    ),
     ...(adoption !== undefined && { is_adopted: true }),
   };
 }
@@ -264,7 +295,8 @@ function handMadeContainerOf(
     const [name = '', ...value] = entry.split('=');
     return [name, value.join('=')] as const;
   });
-  const composeFile = output.Config.Labels?.['com.docker.compose.project.config_files']?.split(',')[0];
+  const composeFile =
+    output.Config.Labels?.['com.docker.compose.project.config_files']?.split(',')[0];
 
   return {
     service,
@@ -276,7 +308,9 @@ function handMadeContainerOf(
     network: output.HostConfig?.NetworkMode ?? '?',
     restart_policy: output.HostConfig?.RestartPolicy?.Name || 'no',
     env: Object.fromEntries(env),
-    image_env_names: env.flatMap(([name, value]) => (imageEnv.has(`${name}=${value}`) ? [name] : [])),
+    image_env_names: env.flatMap(([name, value]) =>
+      imageEnv.has(`${name}=${value}`) ? [name] : [],
+    ),
     ...limitsOf(output.HostConfig),
     ...(output.Config.User && { user: output.Config.User }),
     ...(output.HostConfig?.ExtraHosts?.length && { extra_hosts: output.HostConfig.ExtraHosts }),
@@ -289,8 +323,19 @@ function handMadeContainerOf(
 /** Docker has two forms of a CPU limit: billionths of a CPU, or microseconds of each period (0.1 s by default). */
 function limitsOf(
   config: DockerInspectOutput['HostConfig'] = {},
-): Pick<HandMadeContainer, 'memory_limit_bytes' | 'cpu_limit' | 'cpuset' | 'memory_nodes' | 'ulimits_by_name'> {
-  const { Memory = 0, NanoCpus = 0, CpuQuota = 0, CpuPeriod = 0, CpusetCpus = '', CpusetMems = '', Ulimits } = config;
+): Pick<
+  HandMadeContainer,
+  'memory_limit_bytes' | 'cpu_limit' | 'cpuset' | 'memory_nodes' | 'ulimits_by_name'
+> {
+  const {
+    Memory = 0,
+    NanoCpus = 0,
+    CpuQuota = 0,
+    CpuPeriod = 0,
+    CpusetCpus = '',
+    CpusetMems = '',
+    Ulimits,
+  } = config;
   const cpus = NanoCpus > 0 ? NanoCpus / 1e9 : CpuQuota / (CpuPeriod || 100_000);
   const limits = (Ulimits ?? []).flatMap(({ Name, Hard }) =>
     ['core', 'memlock', 'stack'].includes(Name) ? [[Name, Hard] as const] : [],
@@ -316,9 +361,14 @@ interface DockerPsRow {
 
 /** Whether a line of `docker ps` has all expected fields. A program that stands in for `docker` may print anything. */
 const isListed = (row: Partial<DockerPsRow> | null): row is DockerPsRow =>
-  row !== null && [row.ID, row.Names, row.Image, row.Command, row.Labels].every(value => typeof value === 'string');
+  row !== null &&
+  [row.ID, row.Names, row.Image, row.Command, row.Labels].every(value => typeof value === 'string');
 
-export function unmanagedStarRocksContainers(text: string, cluster: string, ownIds: ReadonlySet<string>): string[] {
+export function unmanagedStarRocksContainers(
+  text: string,
+  cluster: string,
+  ownIds: ReadonlySet<string>,
+): string[] {
   return text.split('\n').flatMap(line => {
     const row = parseJsonOrNull<Partial<DockerPsRow>>(line);
     if (!isListed(row) || ownIds.has(row.ID)) return [];
@@ -360,7 +410,9 @@ export function containerDataFoldersOnHost(
   if (kind === 'fe') return [hostPathOf(conf.get('meta_dir') || `${home}/meta`, mounts)];
 
   // The value looks like `/d1,medium:HDD;/d2,medium:SSD`.
-  const entries = (conf.get('storage_root_path') || `${home}/storage`).split(';').filter(entry => entry.trim() !== '');
+  const entries = (conf.get('storage_root_path') || `${home}/storage`)
+    .split(';')
+    .filter(entry => entry.trim() !== '');
   return entries.map(entry => {
     const [path = ''] = entry.split(',');
     return hostPathOf(path.trim().replace(/(?<=.)\/+$/, ''), mounts);

@@ -1,6 +1,9 @@
 /** Tells which nodes have exited by themselves lately, and whether the kernel killed them. */
 import { RECENT_EXIT_MS } from '#compiler/health/crash-checks.ts';
-import type { Container, ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
+import type {
+  Container,
+  ObservedMachine,
+} from '../../../planner/world/machines/observed-machine.ts';
 
 /** After a boot, nodes exit until their disks, their names and the other FEs are there. */
 export const BOOT_MS = 15 * 60_000;
@@ -24,7 +27,8 @@ interface ExitFacts {
 export function bootTimeMs(uptime: string, nowMs: number): number {
   const kernelStartMs = nowMs - Number.parseFloat(uptime) * 1000;
   // A machine that is itself a container boots later than its kernel.
-  const firstProcessMs = kernelStartMs + Number(uptime.split(') ').at(-1)?.split(' ')[19]) * TICK_MS;
+  const firstProcessMs =
+    kernelStartMs + Number(uptime.split(') ').at(-1)?.split(' ')[19]) * TICK_MS;
   return firstProcessMs <= nowMs ? firstProcessMs : kernelStartMs;
 }
 
@@ -37,18 +41,21 @@ export function parseRecentExits(
   const kernelStartMs = nowMs - Number.parseFloat(uptime) * 1000;
   const bootMs = bootTimeMs(uptime, nowMs);
 
-  const exits = containers.flatMap(({ container: { service, restarts, started_at }, createdAt }) => {
-    const startMs = Date.parse(started_at);
-    const isOfBoot = Date.parse(createdAt) < bootMs && startMs < bootMs + BOOT_MS;
-    if (restarts === 0 || isOfBoot || nowMs - startMs >= RECENT_EXIT_MS) return [];
+  const exits = containers.flatMap(
+    ({ container: { service, restarts, started_at }, createdAt }) => {
+      const startMs = Date.parse(started_at);
+      const isOfBoot = Date.parse(createdAt) < bootMs && startMs < bootMs + BOOT_MS;
+      if (restarts === 0 || isOfBoot || nowMs - startMs >= RECENT_EXIT_MS) return [];
 
-    const processName = service === 'starrocks-fe' ? 'java' : 'starrocks_be';
-    const kill = [...kills.matchAll(/^\[ *([\d.]+)\] (.*?\((\S+)\))/gm)].findLast(
-      ([, seconds, , name]) =>
-        name === processName && Math.abs(kernelStartMs + Number(seconds) * 1000 - startMs) < KILL_TOLERANCE_MS,
-    );
-    return [[service, { kernel_line: kill?.[2] ?? null }] as const];
-  });
+      const processName = service === 'starrocks-fe' ? 'java' : 'starrocks_be';
+      const kill = [...kills.matchAll(/^\[ *([\d.]+)\] (.*?\((\S+)\))/gm)].findLast(
+        ([, seconds, , name]) =>
+          name === processName &&
+          Math.abs(kernelStartMs + Number(seconds) * 1000 - startMs) < KILL_TOLERANCE_MS,
+      );
+      return [[service, { kernel_line: kill?.[2] ?? null }] as const];
+    },
+  );
 
   return exits.length === 0 ? {} : { recent_exits: Object.fromEntries(exits) };
 }

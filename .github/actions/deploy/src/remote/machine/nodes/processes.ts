@@ -19,13 +19,22 @@ export function parsePortListeners(
 
   return text.split('\n').flatMap(line => {
     const [socketAddress = '', port, inode = ''] = line.split(' ');
-    if (port === undefined || !socketConflictsWithHostAddress(socketAddress, hostAddress)) return [];
+    if (port === undefined || !socketConflictsWithHostAddress(socketAddress, hostAddress))
+      return [];
 
-    return [{ port: Number(port), ...(holdersByInode.get(inode) ?? { owner_process: '?', service: null }) }];
+    return [
+      {
+        port: Number(port),
+        ...(holdersByInode.get(inode) ?? { owner_process: '?', service: null }),
+      },
+    ];
   });
 }
 
-export const unmanagedStarRocksProcesses = (chains: string, pids: ReadonlyMap<string, string>): string[] =>
+export const unmanagedStarRocksProcesses = (
+  chains: string,
+  pids: ReadonlyMap<string, string>,
+): string[] =>
   splitIntoLineGroups(chains, 3).flatMap(([ancestors = '', cgroup = '', name = '']) => {
     // Skip processes of our services, and all processes in containers: the list of containers reports those.
     const isOurs = serviceOfProcess(ancestors, cgroup, pids) !== null;
@@ -36,7 +45,11 @@ export const unmanagedStarRocksProcesses = (chains: string, pids: ReadonlyMap<st
   });
 
 /** Finds the service that a process belongs to, from its ancestors and cgroups (`chain` in observe.sh). */
-function serviceOfProcess(ancestors: string, cgroup: string, pids: ReadonlyMap<string, string>): string | null {
+function serviceOfProcess(
+  ancestors: string,
+  cgroup: string,
+  pids: ReadonlyMap<string, string>,
+): string | null {
   for (const pid of ancestors.split(' ')) {
     const service = pids.get(pid);
     if (service !== undefined) return service;
@@ -58,7 +71,9 @@ function serviceOfProcess(ancestors: string, cgroup: string, pids: ReadonlyMap<s
 export function socketConflictsWithHostAddress(hexadecimal: string, address: string): boolean {
   if (!address.startsWith('127.') || /^0+$/.test(hexadecimal)) return true;
 
-  const hexBytes = address.split('.').map(part => Number(part).toString(16).padStart(2, '0').toUpperCase());
+  const hexBytes = address
+    .split('.')
+    .map(part => Number(part).toString(16).padStart(2, '0').toUpperCase());
   return hexadecimal.endsWith(hexBytes.reverse().join(''));
 }
 
@@ -66,4 +81,5 @@ export function socketConflictsWithHostAddress(hexadecimal: string, address: str
  * Returns the container ids in the cgroup paths of a process. Docker, podman and containerd all put the 64 hex digits
  * into the path; the rest of the path depends on settings such as Docker's `cgroup-parent`.
  */
-export const containerIdsInCgroups = (cgroups: string): readonly string[] => cgroups.match(/[0-9a-f]{64}/g) ?? [];
+export const containerIdsInCgroups = (cgroups: string): readonly string[] =>
+  cgroups.match(/[0-9a-f]{64}/g) ?? [];

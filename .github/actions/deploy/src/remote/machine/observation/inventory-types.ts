@@ -34,7 +34,11 @@ export interface RunningNode {
   readonly cpuset: string;
   readonly memory_nodes: string;
   /** The metadata folder of an FE as the process sees it, with the free and total bytes of its disk. */
-  readonly metadataFolder: { readonly path: string; readonly free_bytes: number; readonly total_bytes: number } | null;
+  readonly metadataFolder: {
+    readonly path: string;
+    readonly free_bytes: number;
+    readonly total_bytes: number;
+  } | null;
 }
 
 export interface InventoryContainer {

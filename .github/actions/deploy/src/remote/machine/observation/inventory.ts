@@ -1,4 +1,8 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
 import { DeployError } from '../../../base/error.ts';
@@ -10,7 +14,12 @@ import { BastionError, StalledLoginError } from '../../ssh/route-failure.ts';
 import { containerIdsInCgroups } from '../nodes/processes.ts';
 import { parseImageEnv, parseJsonOrNull } from '../session/command-output.ts';
 import inventoryScript from './inventory.sh';
-import type { InventoryByAddress, InventoryContainer, MachineInventory, RunningNode } from './inventory-types.ts';
+import type {
+  InventoryByAddress,
+  InventoryContainer,
+  MachineInventory,
+  RunningNode,
+} from './inventory-types.ts';
 import { type ProbeQuestion, parseProbeAnswer, probeCommand } from './probe.ts';
 
 export interface InventorySshOptions {
@@ -32,7 +41,10 @@ export async function inventoryMachines(
   ssh: InventorySshOptions,
 ): Promise<InventoryByAddress> {
   const slots = new Semaphore(LIMITS.atOnce);
-  const ask = async (address: string, index: number): Promise<[string, KnownOrUnknown<MachineInventory>]> => [
+  const ask = async (
+    address: string,
+    index: number,
+  ): Promise<[string, KnownOrUnknown<MachineInventory>]> => [
     address,
     index < LIMITS.machines
       ? await slots.run(() => inventoryOf(address, ssh))
@@ -58,7 +70,8 @@ async function inventoryOf(
       timeoutMs: LIMITS.answer * 1000,
       maxBytes: 8_000_000,
     });
-    if (stdout.endsWith('\ndocker-timed-out\n')) return unknownWithReason('its Docker did not answer in time');
+    if (stdout.endsWith('\ndocker-timed-out\n'))
+      return unknownWithReason('its Docker did not answer in time');
 
     const inventory = parseInventory(address, stdout);
     return inventory === null ? unknownWithReason('its answer was cut off') : knownValue(inventory);
@@ -82,13 +95,17 @@ function sshFailureReason(error: DeployError, user: string): string {
       return `SSH does not let ${user} in with this key: --ssh-user and --identity choose others`;
     case 'E_UNREACHABLE':
     case 'E_SSH_TIMEOUT':
-      return error instanceof BastionError || error instanceof StalledLoginError ? message : 'SSH does not answer';
+      return error instanceof BastionError || error instanceof StalledLoginError
+        ? message
+        : 'SSH does not answer';
     default:
       return message;
   }
 }
 
-const machineQuestions = (address: string): ProbeQuestion[] => [{ kind: 'machine', address, deployFolder: '/' }];
+const machineQuestions = (address: string): ProbeQuestion[] => [
+  { kind: 'machine', address, deployFolder: '/' },
+];
 
 /**
  * A shell wrapper that runs the script in `$0` with sudo if that needs no password, because only root sees the
@@ -113,7 +130,8 @@ export function parseInventory(address: string, stdout: string): MachineInventor
   const facts = decodeFacts(stdout.slice(start + 1));
   if (start < 0 || facts.at(-1)?.name !== 'end') return null;
 
-  const textOf = (name: string): string => facts.find(fact => fact.name === name)?.text.trim() ?? '';
+  const textOf = (name: string): string =>
+    facts.find(fact => fact.name === name)?.text.trim() ?? '';
   const containers = containersOf(textOf('inspected'), parseImageEnv(textOf('images')));
 
   const nodes = facts.flatMap(({ name, text }, index) => {
@@ -127,7 +145,8 @@ export function parseInventory(address: string, stdout: string): MachineInventor
   });
 
   return {
-    probeFactsByName: parseProbeAnswer(machineQuestions(address), stdout.slice(0, start)).machineFacts,
+    probeFactsByName: parseProbeAnswer(machineQuestions(address), stdout.slice(0, start))
+      .machineFacts,
     nodes,
     ...(textOf('memory') !== '' && { memory_bytes: Number(textOf('memory')) * 1024 }),
     ranAsRoot: textOf('user') === '0',
@@ -143,7 +162,9 @@ interface InventoryFact {
 const decodeFacts = (output: string): InventoryFact[] =>
   output.split('\n').flatMap(line => {
     const [, name, base64 = ''] = /^([a-z]+) ([A-Za-z0-9+/=]*)$/.exec(line) ?? [];
-    return name === undefined ? [] : [{ name, text: Buffer.from(base64, 'base64').toString('utf8') }];
+    return name === undefined
+      ? []
+      : [{ name, text: Buffer.from(base64, 'base64').toString('utf8') }];
   });
 
 function nodeOf(
@@ -151,7 +172,8 @@ function nodeOf(
   factsOfNode: readonly InventoryFact[],
   containers: ReadonlyMap<string, InventoryContainer>,
 ): RunningNode {
-  const value = (key: string): string => new RegExp(`^${key}\\s(.*)$`, 'm').exec(text)?.[1]?.trim() ?? '';
+  const value = (key: string): string =>
+    new RegExp(`^${key}\\s(.*)$`, 'm').exec(text)?.[1]?.trim() ?? '';
   const [free = Number.NaN, total = Number.NaN] = value('meta_space').split(' ').map(Number);
   const kind = value('kind');
   const environ = factsOfNode.find(({ name }) => name === 'environ')?.text ?? '';
@@ -169,7 +191,9 @@ function nodeOf(
     cpuset: value('cpus') === value('all_cpus') ? '' : value('cpus'),
     memory_nodes: value('bound') || (value('mems') === value('all_mems') ? '' : value('mems')),
     metadataFolder:
-      value('meta') === '' || !(total > 0) ? null : { path: value('meta'), free_bytes: free, total_bytes: total },
+      value('meta') === '' || !(total > 0)
+        ? null
+        : { path: value('meta'), free_bytes: free, total_bytes: total },
   };
 }
 
@@ -201,7 +225,9 @@ function containersOf(
   envByImage: ReadonlyMap<string, ReadonlySet<string>>,
 ): Map<string, InventoryContainer> {
   const inspected = parseJsonOrNull<readonly DockerInspectOutput[]>(text) ?? [];
-  return new Map(inspected.map(output => [output.Id, containerOf(output, envByImage.get(output.Image))]));
+  return new Map(
+    inspected.map(output => [output.Id, containerOf(output, envByImage.get(output.Image))]),
+  );
 }
 
 function containerOf(
@@ -212,7 +238,9 @@ function containerOf(
     name: Name.replace(/^\//, ''),
     image: Config.Image,
     network: HostConfig?.NetworkMode ?? '?',
-    mount_sources_by_target: Object.fromEntries(Mounts.map(({ Source, Destination }) => [Destination, Source])),
+    mount_sources_by_target: Object.fromEntries(
+      Mounts.map(({ Source, Destination }) => [Destination, Source]),
+    ),
     env: parseEnvLines((Config.Env ?? []).filter(entry => !imageEnv?.has(entry))),
     ...(HostConfig?.Memory ? { memory_limit_bytes: HostConfig.Memory } : {}),
     extra_hosts: (HostConfig?.ExtraHosts ?? []).flatMap(entry => {

@@ -2,7 +2,10 @@ import type { ClusterNode } from '../../../planner/world/cluster-view.ts';
 import type { ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
 
 /** Returns the folder on the machine into which a node logs now. cluster.yaml may name another that is not deployed yet. */
-export function logFolderOf({ name, folders }: ClusterNode['service'], { containers }: ObservedMachine): string | null {
+export function logFolderOf(
+  { name, folders }: ClusterNode['service'],
+  { containers }: ObservedMachine,
+): string | null {
   const declared = folders.find(({ use }) => use === 'log');
   if (declared === undefined) return null;
 

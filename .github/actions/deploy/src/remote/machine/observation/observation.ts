@@ -7,7 +7,10 @@ import { minifyScript } from '../../../base/shell-text.ts';
 import { sudoersLine } from '../../../base/user-name-text.ts';
 import { becomeRootHint } from '../../../planner/conditions/access.ts';
 import { parseOpenFolders, privateFoldersOf } from '../../../planner/conditions/open-folders.ts';
-import { examinedFoldersOf, writtenFoldersOf } from '../../../planner/world/disks/written-folders.ts';
+import {
+  examinedFoldersOf,
+  writtenFoldersOf,
+} from '../../../planner/world/disks/written-folders.ts';
 import type {
   Container,
   DeployMarker,
@@ -22,11 +25,20 @@ import {
   openedPorts,
   serviceStateFolder,
 } from '../../../planner/world/nodes/placement.ts';
-import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../../planner/world/settings/describe-changes.ts';
+import {
+  CONTAINER_DEFINITION_FILES,
+  isKeyValueFile,
+} from '../../../planner/world/settings/describe-changes.ts';
 import { lastWordsOf } from '../../ssh/last-words.ts';
 import { parseMisplacedFolders } from '../disks/folder-owners.ts';
 import openFoldersScript from '../disks/open-folders.sh';
-import { parseBeData, parseDataMoveProgress, parseDisks, parseFeData, parseFormerDisks } from '../disks/stored-data.ts';
+import {
+  parseBeData,
+  parseDataMoveProgress,
+  parseDisks,
+  parseFeData,
+  parseFormerDisks,
+} from '../disks/stored-data.ts';
 import { parseFilterFacts } from '../firewall/observed-filter.ts';
 import { whyDockerIsUnfit } from '../machines/unfit-docker.ts';
 import { withAgeOfAdopted, withHeldFiles, withOverwrittenFiles } from '../nodes/adopted-files.ts';
@@ -50,8 +62,10 @@ import observeScript from './observe.sh';
 /** The whole script that observes a machine. */
 export const OBSERVE_SCRIPT = openFoldersScript + observeScript;
 
-const foldersFor = (folders: readonly { readonly use: string; readonly host: string }[], use: string): string[] =>
-  folders.filter(folder => folder.use === use).map(folder => folder.host);
+const foldersFor = (
+  folders: readonly { readonly use: string; readonly host: string }[],
+  use: string,
+): string[] => folders.filter(folder => folder.use === use).map(folder => folder.host);
 
 /** Facts that do not change within a run, so that later observations need not ask again. */
 export type CachedMachineFacts = Pick<ObservedMachine, 'docker' | 'image_ids_by_reference'>;
@@ -64,16 +78,22 @@ export const NO_CACHED_FACTS: CachedMachineFacts = {
 type Timeouts = Pick<ClusterJson['timeouts'], 'query'>;
 
 /** An observation must end within `timeouts.query`. Docker gets a part of that, so that the other facts still arrive. */
-export const dockerLimitSeconds = ({ query }: Timeouts): number => Math.max(8, Math.floor(query * 0.4));
+export const dockerLimitSeconds = ({ query }: Timeouts): number =>
+  Math.max(8, Math.floor(query * 0.4));
 
 /** Arguments of observe.sh for one host. */
-export function observeScriptArguments(host: CompiledHost, before: CachedMachineFacts, timeouts?: Timeouts): string[] {
+export function observeScriptArguments(
+  host: CompiledHost,
+  before: CachedMachineFacts,
+  timeouts?: Timeouts,
+): string[] {
   const services = allServicesOf(host);
   const ports = services.flatMap(service => Object.values(openedPorts(service)));
   const images = new Set(services.map(({ image }) => image));
   const unknownImages = [...images].filter(image => !before.image_ids_by_reference[image]);
   const comparedFiles = host.files.filter(
-    ({ path, service }) => (service !== null && isKeyValueFile(path)) || CONTAINER_DEFINITION_FILES.includes(path),
+    ({ path, service }) =>
+      (service !== null && isKeyValueFile(path)) || CONTAINER_DEFINITION_FILES.includes(path),
   );
 
   return [
@@ -110,7 +130,14 @@ function backendArguments(host: CompiledHost, { name, folders }: BeService): str
   const storage = foldersFor(folders, 'storage');
   const [stateCopy = ''] = foldersFor(folders, 'state-copy');
 
-  return ['be', name, serviceStateFolder(host, name), stateCopy, String(storage.length), ...storage];
+  return [
+    'be',
+    name,
+    serviceStateFolder(host, name),
+    stateCopy,
+    String(storage.length),
+    ...storage,
+  ];
 }
 
 /** Returns the read-only shell command that prints a machine's state: its containers, files, data folders and ports. */
@@ -151,7 +178,15 @@ export function parseObservedMachine(
   const ownInspected = inspected.filter(({ clusterName }) => clusterName === cluster.cluster);
   const containers = withFileStates(facts, host, ownInspected, nowMs);
   const servicesByProcess = servicesByPidOrId(inspected, cluster.cluster);
-  const context = { host, clusterName: cluster.cluster, inspected, ownInspected, containers, servicesByProcess, nowMs };
+  const context = {
+    host,
+    clusterName: cluster.cluster,
+    inspected,
+    ownInspected,
+    containers,
+    servicesByProcess,
+    nowMs,
+  };
 
   return {
     clock_skew_ms: skew(nowMs, askedAtMs, Date.now()),
@@ -160,7 +195,12 @@ export function parseObservedMachine(
     ...deployedFileFields(facts, context),
     ...containerFields(facts, context),
     ...folderFields(facts, context),
-    listeners: parsePortListeners(host, facts.text('listening'), facts.text('holders'), servicesByProcess),
+    listeners: parsePortListeners(
+      host,
+      facts.text('listening'),
+      facts.text('holders'),
+      servicesByProcess,
+    ),
     ...parseFilterFacts(host, cluster, {
       filter: facts.find('filter'),
       addresses: facts.text('addresses'),
@@ -171,7 +211,9 @@ export function parseObservedMachine(
     ...diskFields(facts, host),
     memory_bytes: Number(memoryKib) * 1024,
     image_ids_by_reference: { ...before.image_ids_by_reference, ...imagesOf(facts.text('images')) },
-    ...(facts.has('image-versions') && { versions_by_image_id: versionsOf(facts.text('image-versions')) }),
+    ...(facts.has('image-versions') && {
+      versions_by_image_id: versionsOf(facts.text('image-versions')),
+    }),
     lock: facts.has('lock') ? lockOf(facts.text('lock')) : null,
     ...parseOpenRuns(facts.find('open-runs')),
     ...rebootOf(facts.text('reboot'), nowSeconds),
@@ -236,11 +278,16 @@ interface ObservationContext {
 function inspectedContainersOf(facts: Facts, clusterName: string): InspectedContainer[] {
   const adopted = parseAdoptedContainers(facts.text('adopted'), clusterName);
 
-  return parseInspectedContainers(facts.find('inspected'), adopted, parseImageEnv(facts.text('image-env')), {
-    settledChanges: parseRuntimeConfigChangeRecords(facts.text('live')),
-    declinedChanges: parseRuntimeConfigChangeRecords(facts.text('declined')),
-    changingFileText: facts.text('changing'),
-  });
+  return parseInspectedContainers(
+    facts.find('inspected'),
+    adopted,
+    parseImageEnv(facts.text('image-env')),
+    {
+      settledChanges: parseRuntimeConfigChangeRecords(facts.text('live')),
+      declinedChanges: parseRuntimeConfigChangeRecords(facts.text('declined')),
+      changingFileText: facts.text('changing'),
+    },
+  );
 }
 
 /** Returns the containers, each with the mounted files that were overwritten or changed under it. */
@@ -265,7 +312,10 @@ function withFileStates(
  * Returns our services by the process id and by the id of their container. A hand-made container with the name of one of
  * our services counts as that service, so its ports are not reported as taken by another program.
  */
-function servicesByPidOrId(inspected: readonly InspectedContainer[], ownCluster: string): Map<string, string> {
+function servicesByPidOrId(
+  inspected: readonly InspectedContainer[],
+  ownCluster: string,
+): Map<string, string> {
   const services = new Map<string, string>();
 
   for (const { pid, id, clusterName, container, handMadeContainer } of inspected) {
@@ -298,7 +348,10 @@ function deployedFileFields(facts: Facts, { host, ownInspected, containers }: Ob
   return {
     file_hashes: asCompiled(hashes, facts.text('definitions')),
     ...(facts.has('text') && {
-      differing_file_texts: withHeldFiles(Object.fromEntries(facts.all('text').map(splitNamedFact)), ownInspected),
+      differing_file_texts: withHeldFiles(
+        Object.fromEntries(facts.all('text').map(splitNamedFact)),
+        ownInspected,
+      ),
     }),
     ...parseEditedFiles(host, containers, {
       edited: new Map(facts.all('edited').map(splitNamedFact)),
@@ -313,11 +366,21 @@ function deployedFileFields(facts: Facts, { host, ownInspected, containers }: Ob
 }
 
 function containerFields(facts: Facts, context: ObservationContext) {
-  const { host, clusterName: ownCluster, inspected, ownInspected, containers, servicesByProcess, nowMs } = context;
+  const {
+    host,
+    clusterName: ownCluster,
+    inspected,
+    ownInspected,
+    containers,
+    servicesByProcess,
+    nowMs,
+  } = context;
   const confsByService = new Map(facts.all('conf').map(parseObservedConfFile));
   const ownIds = new Set(ownInspected.map(({ id }) => id));
 
-  const otherCluster = inspected.find(({ clusterName }) => clusterName !== '' && clusterName !== ownCluster);
+  const otherCluster = inspected.find(
+    ({ clusterName }) => clusterName !== '' && clusterName !== ownCluster,
+  );
   const isNewNodeHost = !facts.has('marker') && !hasNoNodes(host);
 
   return {
@@ -325,17 +388,27 @@ function containerFields(facts: Facts, context: ObservationContext) {
     ...(!facts.has('containers') && {
       unlisted_containers: facts.find('docker-error') === 'no-answer' ? 'no-answer' : 'error',
     }),
-    ...parseRecentExits(ownInspected, { uptime: facts.text('uptime'), kills: facts.text('kills'), nowMs }),
+    ...parseRecentExits(ownInspected, {
+      uptime: facts.text('uptime'),
+      kills: facts.text('kills'),
+      nowMs,
+    }),
     hand_made_containers: inspected.flatMap(({ clusterName, handMadeContainer }) =>
       clusterName === '' && handMadeContainer !== null
-        ? [addConfFileToContainer(handMadeContainer, confsByService.get(handMadeContainer.service) ?? null)]
+        ? [
+            addConfFileToContainer(
+              handMadeContainer,
+              confsByService.get(handMadeContainer.service) ?? null,
+            ),
+          ]
         : [],
     ),
     foreign_starrocks: [
       ...unmanagedStarRocksContainers(facts.text('containers'), ownCluster, ownIds),
       ...unmanagedStarRocksProcesses(facts.text('starrocks'), servicesByProcess),
     ],
-    ...(otherCluster !== undefined && isNewNodeHost && { neighbour_cluster: otherCluster.clusterName }),
+    ...(otherCluster !== undefined &&
+      isNewNodeHost && { neighbour_cluster: otherCluster.clusterName }),
   } satisfies Partial<ObservedMachine>;
 }
 
@@ -344,12 +417,17 @@ function containerFields(facts: Facts, context: ObservationContext) {
  * keeps its own.
  */
 const scratchFoldersOf = (host: CompiledHost): string[] =>
-  writtenFoldersOf(host).flatMap(folder => (folder.use === 'log' || folder.use === 'spill' ? folder.host : []));
+  writtenFoldersOf(host).flatMap(folder =>
+    folder.use === 'log' || folder.use === 'spill' ? folder.host : [],
+  );
 
 function folderFields(facts: Facts, { host, ownInspected, containers, nowMs }: ObservationContext) {
   const scratchFolders = scratchFoldersOf(host);
-  const foldersInUse = ownInspected.flatMap(({ container }) => Object.values(container.mount_sources_by_target));
-  const isScratchInUse = (path: string): boolean => scratchFolders.includes(path) && foldersInUse.includes(path);
+  const foldersInUse = ownInspected.flatMap(({ container }) =>
+    Object.values(container.mount_sources_by_target),
+  );
+  const isScratchInUse = (path: string): boolean =>
+    scratchFolders.includes(path) && foldersInUse.includes(path);
 
   const unmounted = facts.lines('unmounted').filter(path => !isScratchInUse(path));
   const unmountedScratch = facts.lines('unmounted').filter(isScratchInUse);
@@ -364,22 +442,33 @@ function folderFields(facts: Facts, { host, ownInspected, containers, nowMs }: O
     ...(unmounted.length > 0 && { unmounted_folders: unmounted }),
     ...(unmountedScratch.length > 0 && { unmounted_scratch_folders: unmountedScratch }),
     ...(facts.has('missing-file') && { missing_files: [...new Set(facts.all('missing-file'))] }),
-    ...(facts.has('unanswered-file') && { unanswered_files: [...new Set(facts.all('unanswered-file'))] }),
+    ...(facts.has('unanswered-file') && {
+      unanswered_files: [...new Set(facts.all('unanswered-file'))],
+    }),
     ...parseMisplacedFolders(facts.all('be'), facts.text('elsewhere')),
     fe: parseFeData(facts.text('fe'), nowMs / 1000),
-    be: Object.fromEntries(facts.all('be').map(fact => parseBeData(fact, host, { containers, nowMs }))),
+    be: Object.fromEntries(
+      facts.all('be').map(fact => parseBeData(fact, host, { containers, nowMs })),
+    ),
   } satisfies Partial<ObservedMachine>;
 }
 
-function diskFields(facts: Facts, host: CompiledHost): Pick<ObservedMachine, 'disks' | 'disks_of_old_folders'> {
+function diskFields(
+  facts: Facts,
+  host: CompiledHost,
+): Pick<ObservedMachine, 'disks' | 'disks_of_old_folders'> {
   const scratchFolders = scratchFoldersOf(host);
   const oldFolders = facts.text('former');
 
   return {
     disks: parseDisks(facts.text('disks'), facts.text('df')).map(disk =>
-      disk.access === 'forbidden' && scratchFolders.includes(disk.path) ? { ...disk, access: 'writable' } : disk,
+      disk.access === 'forbidden' && scratchFolders.includes(disk.path)
+        ? { ...disk, access: 'writable' }
+        : disk,
     ),
-    ...(oldFolders !== '' && { disks_of_old_folders: parseFormerDisks(oldFolders, facts.text('former-df')) }),
+    ...(oldFolders !== '' && {
+      disks_of_old_folders: parseFormerDisks(oldFolders, facts.text('former-df')),
+    }),
   };
 }
 
@@ -391,7 +480,13 @@ function keepalivedOf(text: string): Pick<ObservedMachine, 'keepalived'> {
   const [address = '', state, holds] = text.split(' ');
   return address === ''
     ? {}
-    : { keepalived: { virtual_ip: address, ready: state === 'ready', holds_virtual_ip: holds === 'holds' } };
+    : {
+        keepalived: {
+          virtual_ip: address,
+          ready: state === 'ready',
+          holds_virtual_ip: holds === 'holds',
+        },
+      };
 }
 
 const DAY_SECONDS = 86_400;
@@ -427,12 +522,16 @@ function decodeAnswer(stdout: string): Buffer {
 
 /** Splits the output of observe.sh into named facts. Stops at the first fact that is cut off. */
 function splitFacts(stdout: string | Buffer): { name: string; text: string }[] {
-  const bytes = typeof stdout === 'string' ? decodeAnswer(stdout) : stdout.subarray(stdout.indexOf(SEEN) + SEEN.length);
+  const bytes =
+    typeof stdout === 'string'
+      ? decodeAnswer(stdout)
+      : stdout.subarray(stdout.indexOf(SEEN) + SEEN.length);
 
   const facts: { name: string; text: string }[] = [];
   for (let offset = 0; offset < bytes.length; ) {
     const headerEnd = bytes.indexOf(NEWLINE, offset);
-    const [, name, length] = /^([a-z-]+) (\d+)$/.exec(bytes.toString('latin1', offset, headerEnd)) ?? [];
+    const [, name, length] =
+      /^([a-z-]+) (\d+)$/.exec(bytes.toString('latin1', offset, headerEnd)) ?? [];
     const end = headerEnd + 1 + Number(length);
     if (headerEnd < 0 || name === undefined || bytes[end] !== NEWLINE) break;
 
@@ -448,7 +547,8 @@ function markerOf(text: string | null): DeployMarker | null {
   const marker = parseJsonOrNull<Record<string, unknown>>(text);
   if (marker === null || typeof marker !== 'object') return null;
 
-  const value = (key: keyof DeployMarker): string => (typeof marker[key] === 'string' ? marker[key] : '');
+  const value = (key: keyof DeployMarker): string =>
+    typeof marker[key] === 'string' ? marker[key] : '';
   return {
     ...(marker['format'] !== undefined && { format: 2 }),
     cluster: value('cluster'),
@@ -500,7 +600,9 @@ const imagesOf = (text: string): Record<string, string | null> =>
 
 /** Parses state/image-versions, whose lines are `<image id> <version>`. */
 const versionsOf = (text: string): Record<string, string> =>
-  Object.fromEntries([...text.matchAll(/^(sha256:\S+) ([\w.-]*)$/gm)].map(([, id, version]) => [id, version]));
+  Object.fromEntries(
+    [...text.matchAll(/^(sha256:\S+) ([\w.-]*)$/gm)].map(([, id, version]) => [id, version]),
+  );
 
 const lockOf = (text: string): LockOwner => ({
   run: '',
@@ -552,7 +654,11 @@ function sudoHint(stderr: string, user: string): string {
   return `${fix}, or take \`sudo: true\` out of cluster.yaml.`;
 }
 
-function refusedCommandHint(printed: string, { ssh }: CompiledHost, exitCode: number | null): string {
+function refusedCommandHint(
+  printed: string,
+  { ssh }: CompiledHost,
+  exitCode: number | null,
+): string {
   if (HAS_EXPIRED.test(printed)) return expiredAccountHint(ssh.user);
   // A shell ends with 127 if it does not find a program.
   return exitCode === 127 || /not found/.test(printed)
@@ -560,7 +666,10 @@ function refusedCommandHint(printed: string, { ssh }: CompiledHost, exitCode: nu
     : `Log in there as ${ssh.user}, and check that it may run commands: see its login shell, ForceCommand in sshd_config, and \`command=\` in authorized_keys. Or set another \`ssh.user\`.`;
 }
 
-function incompleteObservationError(host: CompiledHost, { stdout, stderr, exitCode }: ObserveOutput): DeployError {
+function incompleteObservationError(
+  host: CompiledHost,
+  { stdout, stderr, exitCode }: ObserveOutput,
+): DeployError {
   // nologin and forced commands refuse on standard output. The script's own answer is no text for people.
   const beforeAnswer = typeof stdout === 'string' ? stdout.replace(/^seen .*/ms, '') : '';
   const lastWords = lastWordsOf(`${beforeAnswer}\n${stderr.trim().split('\n').at(-1)}`);
@@ -630,7 +739,9 @@ function isThisMachine(bootId: string): boolean {
 function withChangedFiles(container: Container, facts: readonly string[]): Container {
   const changed_files = facts.flatMap(fact => {
     const [service, path = '', seconds] = fact.split(' ');
-    const isMounted = service === container.service && Object.values(container.mount_sources_by_target).includes(path);
+    const isMounted =
+      service === container.service &&
+      Object.values(container.mount_sources_by_target).includes(path);
     return isMounted && Number(seconds) * 1000 > Date.parse(container.started_at) ? path : [];
   });
 

@@ -21,9 +21,19 @@ export type ProbeQuestion =
   | { readonly kind: 'container'; readonly service: ServiceName }
   | { readonly kind: 'log'; readonly service: ServiceName; readonly lineCount: number }
   /** The container's log between two times of the machine's clock. */
-  | { readonly kind: 'period'; readonly service: ServiceName; readonly since: Date; readonly until: Date }
+  | {
+      readonly kind: 'period';
+      readonly service: ServiceName;
+      readonly since: Date;
+      readonly until: Date;
+    }
   /** `logName` is the path below the machine's log folder, such as `starrocks-fe/fe.log`. */
-  | { readonly kind: 'file'; readonly logName: string; readonly path: string; readonly lineCount: number }
+  | {
+      readonly kind: 'file';
+      readonly logName: string;
+      readonly path: string;
+      readonly lineCount: number;
+    }
   /** Can this machine reach that port? */
   | { readonly kind: 'tcp'; readonly address: string; readonly port: number }
   /** Can this machine reach the registry of the image? */
@@ -68,7 +78,12 @@ const argumentsOf = (question: ProbeQuestion): string[] => {
     case 'log':
       return ['log', question.service, String(question.lineCount)];
     case 'period':
-      return ['period', question.service, question.since.toISOString(), question.until.toISOString()];
+      return [
+        'period',
+        question.service,
+        question.since.toISOString(),
+        question.until.toISOString(),
+      ];
     case 'file':
       return ['file', question.logName, question.path, String(question.lineCount)];
     case 'tcp':
@@ -94,7 +109,9 @@ const argumentsOf = (question: ProbeQuestion): string[] => {
  */
 function factsBefore(task?: DeployTaskOnMachine): string[] {
   const conditions = MACHINE_CONDITIONS.filter(
-    condition => task === undefined || (condition.factCommands !== null && taskNeedsCondition(task, condition)),
+    condition =>
+      task === undefined ||
+      (condition.factCommands !== null && taskNeedsCondition(task, condition)),
   );
   return [...commandsOf(conditions).keys()];
 }
@@ -118,7 +135,13 @@ ${[...commandsOf(MACHINE_CONDITIONS)].map(([name, command]) => `    ${name}) ${c
 `;
 
 /** The whole script that probes a machine. */
-export const PROBE_SCRIPT = [networkScript, openFoldersScript, factsScript, FACT_OF, probeScript].join('');
+export const PROBE_SCRIPT = [
+  networkScript,
+  openFoldersScript,
+  factsScript,
+  FACT_OF,
+  probeScript,
+].join('');
 
 const QUOTED_SCRIPT = shellQuote(minifyScript(PROBE_SCRIPT));
 
@@ -193,7 +216,8 @@ interface AnswerLine {
 /** Only the last so many bytes of an answer count. probe.sh cuts it too, but the `tail` of uutils may keep more. */
 const ANSWER_BYTES = 200_000;
 
-const textOf = (word: string): string => Buffer.from(word, 'base64').subarray(-ANSWER_BYTES).toString('utf8');
+const textOf = (word: string): string =>
+  Buffer.from(word, 'base64').subarray(-ANSWER_BYTES).toString('utf8');
 
 /** Returns the lines after `begin`. @throws DeployError E_PROBE unless they are `count` answers and `end` */
 function splitAnswers(stdout: string, count: number): AnswerLine[] {
@@ -215,12 +239,18 @@ function splitAnswers(stdout: string, count: number): AnswerLine[] {
   });
 }
 
-const connectResultOf = (word: string): ConnectResult => CONNECT_RESULTS.find(result => result === word) ?? 'unknown';
+const connectResultOf = (word: string): ConnectResult =>
+  CONNECT_RESULTS.find(result => result === word) ?? 'unknown';
 
 /** A line that has lost its start may have lost the name of a secret. */
-const wholeLines = (log: string): string => (Buffer.byteLength(log) < ANSWER_BYTES ? log : log.replace(/^[^\n]*/, '…'));
+const wholeLines = (log: string): string =>
+  Buffer.byteLength(log) < ANSWER_BYTES ? log : log.replace(/^[^\n]*/, '…');
 
-function containerState(service: string, text: string, mask: LogMasker): Record<string, ContainerState> {
+function containerState(
+  service: string,
+  text: string,
+  mask: LogMasker,
+): Record<string, ContainerState> {
   const match = /^(\S+) (-?\d+) (true|false) (\d+) ?(.*)/s.exec(text.trim());
   if (match === null) return {};
 

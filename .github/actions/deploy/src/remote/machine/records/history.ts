@@ -14,7 +14,9 @@ export const readAuditRecordsCommand = (host: CompiledHost): string =>
 /** Returns the text of each run record. Skips any output of the login shell. */
 export function splitAuditRecords(stdout: string): string[] {
   const output = stdout.split('\nstarrocks-ha history\n')[1]?.split('\nend\n')[0] ?? '';
-  const encodedRecords = output.split('\n').filter(line => /^[A-Za-z0-9+/=]+$/.test(line) && line !== 'end');
+  const encodedRecords = output
+    .split('\n')
+    .filter(line => /^[A-Za-z0-9+/=]+$/.test(line) && line !== 'end');
 
   return encodedRecords.map(line => Buffer.from(line, 'base64').toString('utf8'));
 }
@@ -43,15 +45,32 @@ export async function writeTaskRecord(
   { kind, name, text, onNewMachine }: TaskRecordFile,
 ): Promise<boolean> {
   const byteCount = String(Buffer.byteLength(text));
-  const words = ['sh', '-c', taskRecordScript, 'sh', deploy_dir, kind, name, byteCount, onNewMachine];
+  const words = [
+    'sh',
+    '-c',
+    taskRecordScript,
+    'sh',
+    deploy_dir,
+    kind,
+    name,
+    byteCount,
+    onNewMachine,
+  ];
   const command = `${ssh.sudo ? 'sudo -n ' : ''}${words.map(shellQuote).join(' ')}`;
 
   const ignored = new PassThrough().resume();
-  const { input, exitCode } = await connection.attach(command, { stdout: ignored, stderr: ignored });
+  const { input, exitCode } = await connection.attach(command, {
+    stdout: ignored,
+    stderr: ignored,
+  });
   input.end(text);
 
   const timeoutError = () =>
-    new DeployError({ code: 'E_SSH_TIMEOUT', message: `${address} did not write the record in time.`, hint: '' });
+    new DeployError({
+      code: 'E_SSH_TIMEOUT',
+      message: `${address} did not write the record in time.`,
+      hint: '',
+    });
   return (await withDeadline(exitCode, { limitMs: WRITE_LIMIT_MS, timeoutError })) === 0;
 }
 

@@ -6,7 +6,8 @@ import { parseJsonOrNull } from '../session/command-output.ts';
 /** Parses state/history/open-runs. A damaged file counts as none, because other machines have copies. */
 export function parseOpenRuns(text: string | null): Pick<ObservedMachine, 'open_runs'> {
   const list = parseJsonOrNull<OpenRuns>(text);
-  const isList = list?.format === 1 && areCounts(list.generation, list.revision) && Array.isArray(list.runs);
+  const isList =
+    list?.format === 1 && areCounts(list.generation, list.revision) && Array.isArray(list.runs);
   return isList ? { open_runs: { ...list, runs: list.runs.filter(isOpenRun) } } : {};
 }
 
@@ -17,10 +18,16 @@ const areTexts = (values: unknown): boolean =>
 
 /** A later version may add fields, and verbs that this one cannot advise. */
 function isOpenRun(record: OpenRun | null): boolean {
-  if (record?.scope == null || record.stopped_nodes == null || !VERB_NAMES.includes(record.mode)) return false;
+  if (record?.scope == null || record.stopped_nodes == null || !VERB_NAMES.includes(record.mode))
+    return false;
 
   const { run, actor, commit, started, updated, scope, position } = record;
-  const lists = [record.planned_hosts, record.changed_hosts, record.last_steps, record.joining_nodes];
+  const lists = [
+    record.planned_hosts,
+    record.changed_hosts,
+    record.last_steps,
+    record.joining_nodes,
+  ];
 
   return (
     [

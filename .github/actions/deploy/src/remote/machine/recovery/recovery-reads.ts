@@ -1,4 +1,8 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { BeNode, ClusterNode, FeNode } from '../../../planner/world/cluster-view.ts';
 import { dataFoldersOf } from '../../../planner/world/nodes/placement.ts';
@@ -10,7 +14,9 @@ const PRINT_JOURNAL =
 
 /** Returns the folders on the machine that the node's container uses for its data, or else the declared ones. */
 const foldersInUse = ({ service, container }: ClusterNode): string[] =>
-  dataFoldersOf(service).map(folder => container?.mount_sources_by_target[folder.container] ?? folder.host);
+  dataFoldersOf(service).map(
+    folder => container?.mount_sources_by_target[folder.container] ?? folder.host,
+  );
 
 /** Returns the command that reads an FE's journal, in a container of its own that can change nothing. */
 export function journalEndCommand(node: FeNode): string {
@@ -26,7 +32,9 @@ export const clusterTokenCommand = (node: FeNode): string =>
   ['sed', '-n', 's/^token=//p', `${foldersInUse(node)[0]}/image/VERSION`].map(shellQuote).join(' ');
 
 export const parseClusterToken = (result: ExecResult): KnownOrUnknown<string> =>
-  result.exitCode === 0 && result.stdout.trim() !== '' ? knownValue(result.stdout.trim()) : failureOf(result);
+  result.exitCode === 0 && result.stdout.trim() !== ''
+    ? knownValue(result.stdout.trim())
+    : failureOf(result);
 
 const failureOf = ({ exitCode, stderr }: ExecResult): KnownOrUnknown<never> =>
   unknownWithReason(stderr.trim().split('\n')[0]?.slice(0, 200) || `exit code ${exitCode}`);
@@ -37,7 +45,9 @@ export function parseJournalEnd(result: ExecResult): KnownOrUnknown<number> {
   const matches = [...`${result.stdout}\n${result.stderr}`.matchAll(/lastVLSN = (\d[\d,.]*)/g)];
   const ends = matches.map(([, end = '']) => Number(end.replace(/\D/g, '')));
 
-  return result.exitCode === 0 && ends.length > 0 ? knownValue(Math.max(...ends)) : failureOf(result);
+  return result.exitCode === 0 && ends.length > 0
+    ? knownValue(Math.max(...ends))
+    : failureOf(result);
 }
 
 /** A BE keeps each tablet in `data/<shard>/<tablet>`. A lost disk has no such folder. */

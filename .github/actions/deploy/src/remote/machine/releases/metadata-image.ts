@@ -21,7 +21,10 @@ const FIRST_LINE = Buffer.from('\nstarrocks-ha image\n');
  * @param number the image's number, from an observation
  * @throws DeployError, at the latest after the last byte, if the archive is incomplete
  */
-export async function* readMetadataImage(machine: FeHostWithConnection, number: number): AsyncGenerator<Buffer> {
+export async function* readMetadataImage(
+  machine: FeHostWithConnection,
+  number: number,
+): AsyncGenerator<Buffer> {
   const output = new PassThrough();
   const { input, succeeded } = await startScript(
     machine,
@@ -67,7 +70,11 @@ export async function writeMetadataImage(
   folder: string,
   archive: AsyncIterable<Buffer>,
 ): Promise<void> {
-  const { input, succeeded } = await startScript(machine, ['write', folder], new PassThrough().resume());
+  const { input, succeeded } = await startScript(
+    machine,
+    ['write', folder],
+    new PassThrough().resume(),
+  );
   const source = Readable.from(archive);
 
   try {
@@ -95,11 +102,20 @@ async function startScript(
     },
   });
 
-  const command = ['sh', '-c', shellQuote(minifyScript(script)), 'sh', ...words.map(shellQuote)].join(' ');
-  const { input, exitCode } = await connection.attach(`${host.ssh.sudo ? 'sudo -n ' : ''}${command}`, {
-    stdout,
-    stderr,
-  });
+  const command = [
+    'sh',
+    '-c',
+    shellQuote(minifyScript(script)),
+    'sh',
+    ...words.map(shellQuote),
+  ].join(' ');
+  const { input, exitCode } = await connection.attach(
+    `${host.ssh.sudo ? 'sudo -n ' : ''}${command}`,
+    {
+      stdout,
+      stderr,
+    },
+  );
 
   const succeeded = exitCode.then(code => {
     if (code === 0) return;

@@ -4,7 +4,12 @@
  *   state/fe/image-guard              format 1, own true|false, and perhaps: writer RELEASE
  *   META/image/starrocks-ha.release   format 1, newest RELEASE
  */
-import type { FeData, FeState, ImageGuard, MetadataCopy } from '../../../planner/world/disks/node-data.ts';
+import type {
+  FeData,
+  FeState,
+  ImageGuard,
+  MetadataCopy,
+} from '../../../planner/world/disks/node-data.ts';
 
 const RELEASE = String.raw`\d+\.\d+\.\d+(?:-rc\d+)?`;
 
@@ -20,7 +25,9 @@ const releaseAfter = (words: string, text: string): string | undefined =>
   new RegExp(`^${words} (${RELEASE})$`, 'm').exec(text)?.[1];
 
 /** @param text the FE's facts from observe.sh. The start script obeys the file whatever it holds, so any file counts. */
-export function parseImageGuard(text: string): Pick<FeState, 'image_guard' | 'has_written_under_guard'> {
+export function parseImageGuard(
+  text: string,
+): Pick<FeState, 'image_guard' | 'has_written_under_guard'> {
   if (!/^guarded$/m.test(text)) return {};
 
   const newer_writer = releaseAfter('guard writer', text);

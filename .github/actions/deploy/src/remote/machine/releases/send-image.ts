@@ -30,19 +30,23 @@ export class ImageSender {
   async send(image: string, target: Target): Promise<void> {
     const platform = await askDocker(target, ['version', '--format', PLATFORM]);
 
-    await this.#localImages.use(image, /^\w+\/\w+$/.test(platform) ? platform : null, async localImage => {
-      if ((await remoteLayers(image, target)) === localImage.layerDigestsJson) return;
+    await this.#localImages.use(
+      image,
+      /^\w+\/\w+$/.test(platform) ? platform : null,
+      async localImage => {
+        if ((await remoteLayers(image, target)) === localImage.layerDigestsJson) return;
 
-      await this.#parallelismLimit.run(() => transferImage(localImage, target));
-      if ((await remoteLayers(image, target)) === localImage.layerDigestsJson) return;
+        await this.#parallelismLimit.run(() => transferImage(localImage, target));
+        if ((await remoteLayers(image, target)) === localImage.layerDigestsJson) return;
 
-      throw notSentError(
-        image,
-        target.connection.address,
-        'other layers arrived',
-        'Deploy again. If it fails again, update Docker on the machine that runs this deploy to 28 or later.',
-      );
-    });
+        throw notSentError(
+          image,
+          target.connection.address,
+          'other layers arrived',
+          'Deploy again. If it fails again, update Docker on the machine that runs this deploy to 28 or later.',
+        );
+      },
+    );
   }
 }
 
@@ -81,7 +85,8 @@ async function transferImage({ image, dockerSaveArgs }: LocalImage, target: Targ
     await pipeline(saving.stdout, createGzip({ level: 1 }), stream, { signal: limit });
     const exitCode = await loadCode;
     await closed;
-    if (exitCode !== 0) throw new Error(lastLineOf(loadErrors()) || `docker load exited with ${exitCode}`);
+    if (exitCode !== 0)
+      throw new Error(lastLineOf(loadErrors()) || `docker load exited with ${exitCode}`);
     if ((await saveCode) !== 0) throw new Error('docker save failed');
 
     // The containerd image store reports this on standard output, succeeds, and keeps an image that cannot start.
@@ -101,7 +106,9 @@ async function transferImage({ image, dockerSaveArgs }: LocalImage, target: Targ
       );
     }
 
-    const reason = limit.aborted ? `it took longer than ${limitSeconds} s` : (error as Error).message;
+    const reason = limit.aborted
+      ? `it took longer than ${limitSeconds} s`
+      : (error as Error).message;
     const hint = limit.aborted
       ? '`timeouts.pull` sets the limit.'
       : 'Check the disk and Docker there, then deploy again.';
@@ -161,7 +168,11 @@ class LocalImages {
    * @param platform such as `linux/amd64`; null for that of this machine
    * @throws DeployError E_IMAGE_SENT
    */
-  async use<T>(image: string, platform: string | null, work: (localImage: LocalImage) => Promise<T>): Promise<T> {
+  async use<T>(
+    image: string,
+    platform: string | null,
+    work: (localImage: LocalImage) => Promise<T>,
+  ): Promise<T> {
     let lease = this.#leases.get(image);
     while (lease !== undefined && lease.platform !== platform) {
       await lease.released;
@@ -170,7 +181,13 @@ class LocalImages {
 
     if (lease === undefined) {
       const { promise: released, resolve: release } = withResolvers();
-      lease = { platform, localImage: findOrPull(image, platform), released, release, userCount: 0 };
+      lease = {
+        platform,
+        localImage: findOrPull(image, platform),
+        released,
+        release,
+        userCount: 0,
+      };
       this.#leases.set(image, lease);
     }
 
@@ -196,7 +213,9 @@ function withResolvers(): { readonly promise: Promise<void>; readonly resolve: (
   return { promise, resolve };
 }
 
-async function docker(...args: string[]): Promise<{ readonly ok: boolean; readonly outputOrError: string }> {
+async function docker(
+  ...args: string[]
+): Promise<{ readonly ok: boolean; readonly outputOrError: string }> {
   const { exitCode, stdout, stderr } = await runProgram('docker', args).catch((error: Error) => ({
     exitCode: 127,
     stdout: '',
@@ -217,8 +236,12 @@ async function findOrPull(image: string, platform: string | null): Promise<Local
 
   const forPlatform = platform === null ? '' : ` for ${platform}`;
   const availability =
-    after.availablePlatform === null ? 'does not have it' : `has it for ${after.availablePlatform} only`;
-  const pullFailure = pulled.ok ? '' : `, and cannot pull it: ${pulled.outputOrError.replace(/\.$/, '')}`;
+    after.availablePlatform === null
+      ? 'does not have it'
+      : `has it for ${after.availablePlatform} only`;
+  const pullFailure = pulled.ok
+    ? ''
+    : `, and cannot pull it: ${pulled.outputOrError.replace(/\.$/, '')}`;
   throw new DeployError({
     code: 'E_IMAGE_SENT',
     message: `The image ${image} cannot be sent${forPlatform}: the machine that runs this deploy ${availability}${pullFailure}.`,
@@ -243,10 +266,19 @@ async function inspectLocalImage(
   if (!ok) return { availablePlatform: null };
 
   const [defaultPlatform = '', layers = ''] = outputOrError.split(' ');
-  if (platform === null) return { image, layerDigestsJson: layers, dockerSaveArgs: ['save', image] };
+  if (platform === null)
+    return { image, layerDigestsJson: layers, dockerSaveArgs: ['save', image] };
 
   // Without `--platform`, a Docker that keeps several platforms shows this machine's and saves all of them.
-  const chosen = await docker('image', 'inspect', '--platform', platform, '--format', FORMAT, image);
+  const chosen = await docker(
+    'image',
+    'inspect',
+    '--platform',
+    platform,
+    '--format',
+    FORMAT,
+    image,
+  );
   if (chosen.ok && chosen.outputOrError.startsWith(`${platform} `)) {
     return {
       image,

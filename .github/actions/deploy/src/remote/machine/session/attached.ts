@@ -41,7 +41,10 @@ export async function runStreamedCommand(
   const mark = `${randomUUID()}:`;
   const { output, group } = withoutMarkedLine(mark);
   output.pipe(to.stdout, { end: false });
-  const { input, exitCode } = await connection.attach(`${commandLine} ${mark}`, { ...to, stdout: output });
+  const { input, exitCode } = await connection.attach(`${commandLine} ${mark}`, {
+    ...to,
+    stdout: output,
+  });
 
   // The request takes a channel of its own. In the command's channel, it would wait behind input that nobody reads.
   const requestStop = async (): Promise<void> => {
@@ -53,7 +56,9 @@ export async function runStreamedCommand(
   return {
     input,
     // The command may end before the request is answered. Closing the connection then would make the request fail.
-    exitCode: exitCode.finally(() => finished(output.end())).finally(() => Promise.allSettled([stopRequest])),
+    exitCode: exitCode
+      .finally(() => finished(output.end()))
+      .finally(() => Promise.allSettled([stopRequest])),
     stop: () => {
       stopRequest ??= requestStop();
       return stopRequest;
@@ -65,7 +70,10 @@ export async function runStreamedCommand(
  * Returns a stream that takes the line with the command's process group out of the output. A login script may print
  * something before that line. `group` is null if the command never started.
  */
-function withoutMarkedLine(mark: string): { readonly output: Transform; readonly group: Promise<number | null> } {
+function withoutMarkedLine(mark: string): {
+  readonly output: Transform;
+  readonly group: Promise<number | null>;
+} {
   let resolveGroup: (id: number | null) => void = () => undefined;
   const group = new Promise<number | null>(resolve => {
     resolveGroup = resolve;

@@ -19,7 +19,9 @@ export const parseImageEnv = (text: string): Map<string, ReadonlySet<string>> =>
   new Map(
     text.split('\n').flatMap(line => {
       const [, id, entries] = /^(\S+) (\[.*\])$/.exec(line) ?? [];
-      return id === undefined || entries === undefined ? [] : [[id, new Set(parseJsonOrNull<string[]>(entries))]];
+      return id === undefined || entries === undefined
+        ? []
+        : [[id, new Set(parseJsonOrNull<string[]>(entries))]];
     }),
   );
 

@@ -1,15 +1,26 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type KnownOrUnknown, knownValue, unknownWithCause } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithCause,
+} from '#compiler/base/known-or-unknown.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import { isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { Semaphore, withDeadline } from '../../../base/async-limits.ts';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import { sshForwardingDisabledError } from '../../../planner/conditions/network.ts';
-import type { ObservedMachine, UnobservedCause } from '../../../planner/world/machines/observed-machine.ts';
+import type {
+  ObservedMachine,
+  UnobservedCause,
+} from '../../../planner/world/machines/observed-machine.ts';
 import { IN_MAINTENANCE, type World } from '../../../planner/world/world.ts';
 import { type ChangeGuard, withChangeGuard } from '../../ssh/change-guard.ts';
-import { type ExecResult, isForwardingForbidden, type StreamingConnection } from '../../ssh/connection.ts';
+import {
+  type ExecResult,
+  isForwardingForbidden,
+  type StreamingConnection,
+} from '../../ssh/connection.ts';
 import { ConnectionPool } from '../../ssh/connection-pool.ts';
 import type { SshLoginOptions } from '../../ssh/login.ts';
 import { BastionError, StalledLoginError } from '../../ssh/route-failure.ts';
@@ -74,7 +85,8 @@ export class MachineConnections {
     return this.parallelismLimit.run(async () => {
       try {
         const { address, ssh } = host;
-        const connection = this.#pool.get(address) ?? (await this.#pool.connect({ ...ssh, address }));
+        const connection =
+          this.#pool.get(address) ?? (await this.#pool.connect({ ...ssh, address }));
 
         const askedAtMs = Date.now();
         const answer = await connection.exec(
@@ -97,7 +109,10 @@ export class MachineConnections {
     if (!(error instanceof DeployError)) throw error;
 
     this.errorsByAddress.set(address, error);
-    return unknownWithCause(this.#causeOf(address, error), error.problem.message.replace(/\.$/, ''));
+    return unknownWithCause(
+      this.#causeOf(address, error),
+      error.problem.message.replace(/\.$/, ''),
+    );
   }
 
   #causeOf(address: string, error: DeployError): UnobservedCause {
@@ -133,14 +148,20 @@ export class MachineConnections {
     const forward: MachineRoute['forward'] = async (host, port) => {
       try {
         if (this.#pool.get(address)?.closedSignal.aborted) await this.#options.reconnect?.();
-        return withChangeGuard(await this.reached(address).forward(host, port), () => this.confirmChange());
+        return withChangeGuard(await this.reached(address).forward(host, port), () =>
+          this.confirmChange(),
+        );
       } catch (error) {
         if (isForwardingForbidden(error)) this.#hostsWithoutForwarding.add(address);
         throw error;
       }
     };
 
-    return { address, clock_skew_ms: this.#lastObservedByAddress.get(address)?.clock_skew_ms ?? 0, forward };
+    return {
+      address,
+      clock_skew_ms: this.#lastObservedByAddress.get(address)?.clock_skew_ms ?? 0,
+      forward,
+    };
   }
 
   /** @throws DeployError if the run must change nothing more */
@@ -150,7 +171,8 @@ export class MachineConnections {
 
   /** Returns whether the machine's SSH server forwards to the ports of its nodes; null if that cannot be tested. */
   async forwards(host: CompiledHost): Promise<boolean | null> {
-    const port = host.fe?.ports.query_port ?? host.be[0]?.ports.be_http_port ?? host.tools?.[0]?.port;
+    const port =
+      host.fe?.ports.query_port ?? host.be[0]?.ports.be_http_port ?? host.tools?.[0]?.port;
     const route = this.findRoute(host.address);
     if (port === undefined || route === undefined) return null;
 
@@ -176,7 +198,9 @@ export class MachineConnections {
     // Keep an earlier reason: sshd also forwards nothing for a user whose password has expired.
     const unknownHosts = [...this.#hostsWithoutForwarding]
       .filter(address => hosts[address]?.known !== false)
-      .map(address => [address, this.failed(address, sshForwardingDisabledError(address))] as const);
+      .map(
+        address => [address, this.failed(address, sshForwardingDisabledError(address))] as const,
+      );
 
     return { ...hosts, ...Object.fromEntries(unknownHosts) };
   }
@@ -196,23 +220,33 @@ export class MachineConnections {
         return [address, { ...this.failed(address, error), run_notes }] as const;
       }
 
-      if (this.errorsByAddress.get(address)?.problem.code === 'E_DOCKER') this.errorsByAddress.delete(address);
+      if (this.errorsByAddress.get(address)?.problem.code === 'E_DOCKER')
+        this.errorsByAddress.delete(address);
       return [address, answer] as const;
     });
     return Object.fromEntries(judged);
   }
 
   /** Returns the addresses of those names that this machine can resolve; undefined if it was not reached. */
-  async lookUp(names: readonly string[], address: string): Promise<ReadonlyMap<string, string> | undefined> {
+  async lookUp(
+    names: readonly string[],
+    address: string,
+  ): Promise<ReadonlyMap<string, string> | undefined> {
     const connection = this.#pool.get(address);
     if (connection === undefined) return undefined;
 
-    const answer = await connection.exec(resolveNamesCommand(names, address), this.#limits).catch(() => null);
+    const answer = await connection
+      .exec(resolveNamesCommand(names, address), this.#limits)
+      .catch(() => null);
     return parseResolvedNames(answer?.stdout ?? '', address);
   }
 
   /** Runs a command that does not change the cluster, under sudo if the machine needs that. */
-  async exec(host: CompiledHost, command: string, timeoutMs = this.#limits.timeoutMs): Promise<ExecResult> {
+  async exec(
+    host: CompiledHost,
+    command: string,
+    timeoutMs = this.#limits.timeoutMs,
+  ): Promise<ExecResult> {
     const sudo = host.ssh.sudo && !command.startsWith('sudo ') ? 'sudo -n ' : '';
     return this.reached(host.address).exec(`${sudo}${command}`, { ...this.#limits, timeoutMs });
   }
@@ -227,11 +261,16 @@ export class MachineConnections {
     const hasTimedOut = ({ address }: StreamingConnection) =>
       this.errorsByAddress.get(address)?.problem.code === 'E_SSH_TIMEOUT';
 
-    if (connections.length < 2 || !connections.some(connection => hasEnded(connection) || hasTimedOut(connection)))
+    if (
+      connections.length < 2 ||
+      !connections.some(connection => hasEnded(connection) || hasTimedOut(connection))
+    )
       return false;
 
     const limits = { ...this.#limits, timeoutMs: 3 * this.#options.cluster.timeouts.ssh * 1000 };
-    await Promise.any(connections.map(connection => connection.exec('true', limits))).catch(() => undefined);
+    await Promise.any(connections.map(connection => connection.exec('true', limits))).catch(
+      () => undefined,
+    );
 
     // A connection signals its end one turn after its commands fail.
     await nextTurn();
@@ -275,17 +314,26 @@ const unreachableError = (address: string): DeployError =>
 export const resolveNamesCommand = (names: readonly string[], machineAddress: string): string =>
   `sh -c ${shellQuote(RESOLVE_SCRIPT)} ${isIpv6(machineAddress) ? 'ahostsv6' : 'ahostsv4'} ${names.map(shellQuote).join(' ')}`;
 
-const RESOLVE_SCRIPT = 'for name; do echo "$name $(timeout 4 getent "$0" -- "$name" | head -n 1)" & done; wait';
+const RESOLVE_SCRIPT =
+  'for name; do echo "$name $(timeout 4 getent "$0" -- "$name" | head -n 1)" & done; wait';
 
 /**
  * Returns the address of each name that was resolved.
  * @param machineAddress replaces a loopback answer: some machines map their own name to 127.0.1.1
  */
-export const parseResolvedNames = (text: string, machineAddress: string): ReadonlyMap<string, string> =>
+export const parseResolvedNames = (
+  text: string,
+  machineAddress: string,
+): ReadonlyMap<string, string> =>
   new Map(
     text.split('\n').flatMap(line => {
       const [, name, address] = /^(\S+) (\d+\.\d+\.\d+\.\d+|[\da-f]+:[\da-f:]+)\s/.exec(line) ?? [];
       if (name === undefined || address === undefined) return [];
-      return [[name, address === '127.0.1.1' || address === '127.0.0.1' ? machineAddress : address] as const];
+      return [
+        [
+          name,
+          address === '127.0.1.1' || address === '127.0.0.1' ? machineAddress : address,
+        ] as const,
+      ];
     }),
   );

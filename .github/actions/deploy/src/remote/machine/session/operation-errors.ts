@@ -71,13 +71,15 @@ const PULL_CAUSES: readonly Cause[] = [
   {
     errorPattern: /\bx509: |failed to verify certificate|HTTP response to HTTPS client/i,
     code: 'E_REGISTRY',
-    message: host => `Docker on ${host.address} does not trust the registry of the image, or a proxy in front of it`,
+    message: host =>
+      `Docker on ${host.address} does not trust the registry of the image, or a proxy in front of it`,
     hint: `Put the certificate of its CA into /etc/docker/certs.d/REGISTRY/ca.crt there, and check the machine's clock. A registry without TLS belongs into \`insecure-registries\` of /etc/docker/daemon.json. Or ${SEND_OVER_SSH}. Then deploy again.`,
   },
   {
     errorPattern: /proxyconnect|proxy authentication required/i,
     code: 'E_REGISTRY',
-    message: host => `Docker on ${host.address} does not get through its proxy to the registry of the image`,
+    message: host =>
+      `Docker on ${host.address} does not get through its proxy to the registry of the image`,
     hint: `Check the proxy that \`docker info\` shows there, and its login. Or ${SEND_OVER_SSH}. Then deploy again.`,
   },
   {
@@ -144,7 +146,8 @@ const CAUSES: readonly Cause[] = [
   {
     errorPattern: NO_SPACE,
     code: 'E_DISK_FULL',
-    message: (host, output) => `The disk of ${dockerFolderIn(output) ?? host.deploy_dir} on ${host.address} is full`,
+    message: (host, output) =>
+      `The disk of ${dockerFolderIn(output) ?? host.deploy_dir} on ${host.address} is full`,
     hint: 'Free some space there and deploy again. The running services were not changed.',
   },
   {
@@ -156,7 +159,8 @@ const CAUSES: readonly Cause[] = [
   {
     errorPattern: /read-only file system/i,
     code: 'E_READ_ONLY',
-    message: host => `${host.deploy_dir} on ${host.address} is on a file system that is mounted read-only`,
+    message: host =>
+      `${host.deploy_dir} on ${host.address} is on a file system that is mounted read-only`,
     hint: 'See `dmesg` there for disk errors, and mount it read-write.',
   },
   ...DOCKER_CAUSES,
@@ -176,13 +180,15 @@ const CAUSES: readonly Cause[] = [
   {
     errorPattern: /error setting rlimit|rlimit/i,
     code: 'E_ULIMIT',
-    message: host => `Docker on ${host.address} may not raise the limits that the container asks for`,
+    message: host =>
+      `Docker on ${host.address} may not raise the limits that the container asks for`,
     hint: 'Lower `ulimits` in cluster.yaml, or raise the limits of the Docker service.',
   },
   {
     errorPattern: /permission denied|operation not permitted/i,
     code: 'E_PERMISSION',
-    message: host => `The user ${host.ssh.user} may not write ${host.deploy_dir} on ${host.address}`,
+    message: host =>
+      `The user ${host.ssh.user} may not write ${host.deploy_dir} on ${host.address}`,
     hint: 'Log in as root, or set `ssh: { sudo: true }` in cluster.yaml: what containers write belongs to root.',
   },
 ];
@@ -193,7 +199,11 @@ const DETAIL_LINES = 12;
  * Returns the error for a failure of the command that the user asked to run before a reboot. That command may print
  * anything, so its output is not searched for known causes.
  */
-export const preRebootCommandError = ({ address }: CompiledHost, code: number, output: string): DeployError =>
+export const preRebootCommandError = (
+  { address }: CompiledHost,
+  code: number,
+  output: string,
+): DeployError =>
   new DeployError({
     code: 'E_COMMAND',
     host: address,
@@ -228,7 +238,11 @@ interface Failure {
   readonly output: string;
 }
 
-function explainFailure({ host, step, output }: Failure, causes: readonly Cause[], generalHint: string): DeployError {
+function explainFailure(
+  { host, step, output }: Failure,
+  causes: readonly Cause[],
+  generalHint: string,
+): DeployError {
   const lines = output
     .trim()
     .split('\n')

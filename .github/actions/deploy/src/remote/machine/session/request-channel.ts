@@ -44,7 +44,8 @@ function frame({ operationName, args = {}, payload = Buffer.alloc(0) }: SessionR
 }
 
 function argumentLines(name: string, value: RequestArguments[string]): string {
-  if (typeof value === 'object') return value.map(item => `${name}+=${escapeValue(item)}\n`).join('');
+  if (typeof value === 'object')
+    return value.map(item => `${name}+=${escapeValue(item)}\n`).join('');
   return `${name}=${escapeValue(String(value))}\n`;
 }
 
@@ -116,7 +117,11 @@ export class ShellRequestChannel {
     if (!this.#isClosed) this.#stream.write(frame(request));
   }
 
-  ask(request: SessionRequest, description: string, limitSeconds: number): Promise<SessionResponse> {
+  ask(
+    request: SessionRequest,
+    description: string,
+    limitSeconds: number,
+  ): Promise<SessionResponse> {
     if (this.#isClosed) return Promise.reject(this.#lostError(description));
     this.#stream.write(frame(request));
     return this.answer(description, limitSeconds);
@@ -138,7 +143,9 @@ export class ShellRequestChannel {
   async isAlive(limitSeconds: number): Promise<boolean> {
     if (Date.now() - this.#lastPingAtMs > PAUSE_MS) this.#ping();
     if (this.#wasPaused) {
-      await nullOnDeployError(this.ask({ operationName: 'observe' }, 'its lock was checked', limitSeconds));
+      await nullOnDeployError(
+        this.ask({ operationName: 'observe' }, 'its lock was checked', limitSeconds),
+      );
       this.#wasPaused = false;
     }
 
@@ -154,7 +161,8 @@ export class ShellRequestChannel {
   /** Tells the shell to end after the requests that it already has. */
   release(): void {
     clearInterval(this.#pingTimer);
-    if (!this.#isClosed && !this.#stream.writableEnded) this.#stream.end(frame({ operationName: 'release' }));
+    if (!this.#isClosed && !this.#stream.writableEnded)
+      this.#stream.end(frame({ operationName: 'release' }));
   }
 
   async close(): Promise<void> {
@@ -190,14 +198,17 @@ export class ShellRequestChannel {
     this.#isClosed = true;
     clearInterval(this.#pingTimer);
     clearTimeout(this.#answerTimer);
-    for (const { reject, description } of this.#pendingRequests.splice(0)) reject(this.#lostError(description));
+    for (const { reject, description } of this.#pendingRequests.splice(0))
+      reject(this.#lostError(description));
     this.#resolveEnded();
   }
 
   #receive(chunk: Buffer): void {
     let rest = chunk;
     for (let lineEnd = rest.indexOf(NEWLINE); lineEnd >= 0; lineEnd = rest.indexOf(NEWLINE)) {
-      this.#handleAnswerLine(Buffer.concat([...this.#partialLine, rest.subarray(0, lineEnd)]).toString('latin1'));
+      this.#handleAnswerLine(
+        Buffer.concat([...this.#partialLine, rest.subarray(0, lineEnd)]).toString('latin1'),
+      );
       this.#partialLine = [];
       rest = rest.subarray(lineEnd + 1);
     }
@@ -211,13 +222,17 @@ export class ShellRequestChannel {
     // Skip lines that lack this session's random id (the nonce), such as output of the login shell.
     if (nonce !== this.#nonce) return;
 
-    this.#pendingRequests.shift()?.resolve({ exitCode: Number(code), output: bytes.subarray(ANSWER_HEADER_BYTES) });
+    this.#pendingRequests
+      .shift()
+      ?.resolve({ exitCode: Number(code), output: bytes.subarray(ANSWER_HEADER_BYTES) });
     this.#restartAnswerTimer();
   }
 
   #lostError(description: string): DeployError {
     const stderr = this.#stderrText.trim();
     const error = connectionLostError(this.#address, description);
-    return stderr === '' ? error : new DeployError({ ...error.problem, detail: stderr.split('\n') });
+    return stderr === ''
+      ? error
+      : new DeployError({ ...error.problem, detail: stderr.split('\n') });
   }
 }

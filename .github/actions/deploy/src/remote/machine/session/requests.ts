@@ -70,8 +70,9 @@ export const isDataMoveOperation = ({ kind }: SessionOperation): boolean =>
  * Returns how long a BE may stay stopped: 70 % of the time after which StarRocks copies its tablets to other BEs. The
  * rest is left for the BE to start.
  */
-const downSeconds = ({ be_awaited_seconds: awaited = DEFAULT_BE_DOWN_TOLERANCE_SECONDS }: ClusterJson): number =>
-  Math.round(awaited * 0.7);
+const downSeconds = ({
+  be_awaited_seconds: awaited = DEFAULT_BE_DOWN_TOLERANCE_SECONDS,
+}: ClusterJson): number => Math.round(awaited * 0.7);
 
 const fromToPairs = (folders: readonly DataMove[]): string[] =>
   folders.flatMap(({ oldFolder, newFolder }) => [oldFolder, newFolder]);
@@ -119,7 +120,11 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
     leader_digest,
     memory_nodes: nodeServiceNamed(host, service)?.memory_nodes ?? '',
     // The other shared files stay, because the machine's BEs may have restarted with them.
-    paths: ['docker-compose.yml', '.env', ...host.files.flatMap(file => (file.service === service ? file.path : []))],
+    paths: [
+      'docker-compose.yml',
+      '.env',
+      ...host.files.flatMap(file => (file.service === service ? file.path : [])),
+    ],
   }),
   refresh: ({ only_paths }, host, context) => ({
     upload: host.digest,
@@ -144,7 +149,10 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
     state_folder: serviceStateFolder(host, service),
     tablets: tablet_count ?? '',
   }),
-  writeBlacklisted: ({ service, frontends }, host) => ({ state_folder: serviceStateFolder(host, service), frontends }),
+  writeBlacklisted: ({ service, frontends }, host) => ({
+    state_folder: serviceStateFolder(host, service),
+    frontends,
+  }),
   copyMetadata: (operation, host) => ({
     meta: feFolderOnHost(host, 'meta'),
     release: operation.release,
@@ -156,7 +164,11 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
     state_copy: feFolderOnHost(host, 'state-copy'),
     phase: phase ?? '',
   }),
-  claimFolders: ({ service, folders }, host) => ({ service, state_folder: serviceStateFolder(host, service), folders }),
+  claimFolders: ({ service, folders }, host) => ({
+    service,
+    state_folder: serviceStateFolder(host, service),
+    folders,
+  }),
   closeFolders: ({ folders }) => ({ folders }),
   writeLoads: () => ({}),
   writeUncompared: ({ endpoints }) => ({ endpoints }),
@@ -197,7 +209,11 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
     marker: deployMarkerText(context),
     conf: conf_path,
   }),
-  decline: ({ service, expected_digest, digest }) => ({ service, seen_digest: expected_digest, new_digest: digest }),
+  decline: ({ service, expected_digest, digest }) => ({
+    service,
+    seen_digest: expected_digest,
+    new_digest: digest,
+  }),
   limitMemory: ({ service, expected_digest, digest, bytes }, _, context) => ({
     service,
     seen_digest: expected_digest,
@@ -358,7 +374,8 @@ function secretValuesAtRestart(
   context: SessionRequestContext,
 ): SecretsFile {
   const hasDeclaredDefinition = nodeServiceNamed(host, service)?.digest === expected_digest;
-  if (hasDeclaredDefinition || context.nodeSecrets === undefined) return secretValuesOf(service, host, context);
+  if (hasDeclaredDefinition || context.nodeSecrets === undefined)
+    return secretValuesOf(service, host, context);
 
   const { nodeSecrets } = context;
   const node = nodeKey(host.address, service);
@@ -371,13 +388,20 @@ function secretValuesAtRestart(
 function secretValuesOf(
   name: ServiceName,
   host: CompiledHost,
-  { service_secrets = {}, nodeSecrets = new NodeSecrets([host], service_secrets, 'revert') }: SessionRequestContext,
+  {
+    service_secrets = {},
+    nodeSecrets = new NodeSecrets([host], service_secrets, 'revert'),
+  }: SessionRequestContext,
 ): SecretsFile {
   return nodeSecrets.fileFor(nodeKey(host.address, name));
 }
 
 /** Writes the secrets into a conf file. An FE reads it as Java properties, where a backslash escapes. */
-const withSecrets = (conf: string, name: ServiceName, secrets: ReadonlyMap<string, string>): string =>
+const withSecrets = (
+  conf: string,
+  name: ServiceName,
+  secrets: ReadonlyMap<string, string>,
+): string =>
   conf.replace(/\$\{(SECRET_\w+)\}/g, (_, variable: string) => {
     const value = secrets.get(variable) ?? '';
     return name === 'starrocks-fe' ? value.replaceAll('\\', '\\\\') : value;
@@ -394,7 +418,9 @@ export function dockerLoginConfig(
   const registry = namesRegistry ? firstPart : 'docker.io';
   if (login === undefined || login.registry !== registry) return Buffer.alloc(0);
 
-  const auth = Buffer.from(`${login.user}:${service_secrets[login.password_env] ?? ''}`).toString('base64');
+  const auth = Buffer.from(`${login.user}:${service_secrets[login.password_env] ?? ''}`).toString(
+    'base64',
+  );
   const name = registry === 'docker.io' ? 'https://index.docker.io/v1/' : registry;
   return Buffer.from(JSON.stringify({ auths: { [name]: { auth } } }));
 }
@@ -406,7 +432,8 @@ const installedPaths = ({ files }: CompiledHost, service: ServiceName): string[]
 const nodeServiceNamed = (host: CompiledHost, name: ServiceName) =>
   nodeServicesOf(host).find(service => service.name === name);
 
-const foldersOf = (host: CompiledHost, name: ServiceName) => nodeServiceNamed(host, name)?.folders ?? [];
+const foldersOf = (host: CompiledHost, name: ServiceName) =>
+  nodeServiceNamed(host, name)?.folders ?? [];
 
 export const feFolderOnHost = ({ fe }: CompiledHost, use: 'meta' | 'state-copy'): string =>
   fe?.folders.find(folder => folder.use === use)?.host ?? '';
@@ -424,7 +451,9 @@ function dataMountLines(host: CompiledHost, name: ServiceName): string[] {
 
 /** Returns `<use> <folder on the machine>` for each folder in which the service creates files. */
 const filledFolderLines = (host: CompiledHost, name: ServiceName): string[] =>
-  filledFoldersOf(host).flatMap(({ service, use, path }) => (service === name ? `${use} ${path}` : []));
+  filledFoldersOf(host).flatMap(({ service, use, path }) =>
+    service === name ? `${use} ${path}` : [],
+  );
 
 /**
  * Returns the folders in which a machine keeps a second copy of its list of the cluster's FEs. They are next to its
@@ -436,9 +465,14 @@ const peerListCopies = ({ fe, be }: CompiledHost): string[] =>
   );
 
 const stateCopyFolder = (host: CompiledHost, service: ServiceName): string =>
-  foldersOf(host, service).find(folder => folder.use === 'state-copy')?.host ?? serviceStateFolder(host, service);
+  foldersOf(host, service).find(folder => folder.use === 'state-copy')?.host ??
+  serviceStateFolder(host, service);
 
-export function deployMarkerText({ cluster, lockOwner, repository }: SessionRequestContext): string {
+export function deployMarkerText({
+  cluster,
+  lockOwner,
+  repository,
+}: SessionRequestContext): string {
   const { commit, run } = lockOwner;
 
   return JSON.stringify({
@@ -456,7 +490,10 @@ export function deployMarkerText({ cluster, lockOwner, repository }: SessionRequ
 async function packFiles(host: CompiledHost, files: ReadonlyMap<string, Buffer>): Promise<Buffer> {
   const tar = pack();
   for (const { path, mode } of host.files) {
-    tar.entry({ name: path, mode: Number.parseInt(mode, 8), mtime: new Date(0) }, files.get(path) ?? Buffer.alloc(0));
+    tar.entry(
+      { name: path, mode: Number.parseInt(mode, 8), mtime: new Date(0) },
+      files.get(path) ?? Buffer.alloc(0),
+    );
   }
   tar.finalize();
 

@@ -3,7 +3,10 @@ import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { createLogMasker } from '../../../base/safe-text/mask-logs.ts';
 import { minifyScript } from '../../../base/shell-text.ts';
-import type { LockOwner, ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
+import type {
+  LockOwner,
+  ObservedMachine,
+} from '../../../planner/world/machines/observed-machine.ts';
 import { operationText } from '../../../planner/world/operation.ts';
 import type { SshConnection } from '../../ssh/connection.ts';
 import type { SshCounters } from '../../ssh/counters.ts';
@@ -19,7 +22,11 @@ import {
 import filesScript from '../settings/files.sh';
 import { parseJsonOrNull } from './command-output.ts';
 import { operationError, preRebootCommandError, pullError } from './operation-errors.ts';
-import { type SessionRequest, type SessionResponse, ShellRequestChannel } from './request-channel.ts';
+import {
+  type SessionRequest,
+  type SessionResponse,
+  ShellRequestChannel,
+} from './request-channel.ts';
 import {
   deployMarkerText,
   gracefulExitSeconds,
@@ -57,7 +64,10 @@ export interface MachineSession {
   observe(): Promise<ObservedMachine>;
   run(operation: SessionOperation, onProgress?: ProgressListener): Promise<void>;
   /** Runs the operation and observes the machine without another round trip; null if the observation did not arrive. */
-  runAndObserve(operation: SessionOperation, onProgress?: ProgressListener): Promise<ObservedMachine | null>;
+  runAndObserve(
+    operation: SessionOperation,
+    onProgress?: ProgressListener,
+  ): Promise<ObservedMachine | null>;
   logs(service: ServiceName, lines: number): Promise<string>;
   /** Stores a run's audit record on the machine, which keeps the newest fifty, and ends the session. */
   record(text: string): Promise<void>;
@@ -89,7 +99,8 @@ export const SESSION_SCRIPT = `# session.sh NONCE\n${minifyScript(PARTS.join('')
  * How long the shell keeps its lock without a ping. The run must notice a dead connection before that, which takes
  * twice `timeouts.ssh`.
  */
-const silenceSeconds = ({ timeouts }: MachineSessionContext['cluster']): number => Math.max(60, 2 * timeouts.ssh + 20);
+const silenceSeconds = ({ timeouts }: MachineSessionContext['cluster']): number =>
+  Math.max(60, 2 * timeouts.ssh + 20);
 /**
  * The timeout of one operation on a machine, in seconds. It is longer than any graceful stop of a container, so that
  * the timeouts of Compose and Docker end first.
@@ -112,7 +123,8 @@ export async function openMachineSession(
   const channel = new ShellRequestChannel(stream, stderr, nonce, host.address);
   channel.send({ operationName: 'load', payload: Buffer.from(minifyScript(OBSERVE_SCRIPT)) });
   const ready = await channel.answer('the session was started', context.cluster.timeouts.query);
-  if (ready.exitCode !== 0) throw operationError(host, 'starting the session', ready.output.toString());
+  if (ready.exitCode !== 0)
+    throw operationError(host, 'starting the session', ready.output.toString());
 
   return new ShellSession(channel, nonce, host, context);
 }
@@ -126,7 +138,14 @@ function sessionCommand(nonce: string, host: CompiledHost, context: MachineSessi
   ];
 
   const sudo = host.ssh.sudo ? ['sudo', '-n'] : [];
-  return [...sudo, 'sh', '-c', shellQuote(SESSION_SCRIPT), 'sh', ...scriptArguments.map(shellQuote)].join(' ');
+  return [
+    ...sudo,
+    'sh',
+    '-c',
+    shellQuote(SESSION_SCRIPT),
+    'sh',
+    ...scriptArguments.map(shellQuote),
+  ].join(' ');
 }
 
 /** The exit code with which session.sh says that another run holds the lock. */
@@ -138,7 +157,12 @@ class ShellSession implements MachineSession {
   readonly #host: CompiledHost;
   readonly #context: MachineSessionContext;
 
-  constructor(channel: ShellRequestChannel, nonce: string, host: CompiledHost, context: MachineSessionContext) {
+  constructor(
+    channel: ShellRequestChannel,
+    nonce: string,
+    host: CompiledHost,
+    context: MachineSessionContext,
+  ) {
     this.#channel = channel;
     this.#nonce = nonce;
     this.#host = host;
@@ -147,13 +171,17 @@ class ShellSession implements MachineSession {
 
   async lock(): ReturnType<MachineSession['lock']> {
     const askedAtMs = Date.now();
-    const owner: LockOwner = { ...this.#context.lockOwner, since: new Date(askedAtMs).toISOString() };
+    const owner: LockOwner = {
+      ...this.#context.lockOwner,
+      since: new Date(askedAtMs).toISOString(),
+    };
     const request = { operationName: 'lock', args: { owner: JSON.stringify(owner) } };
     const response = await this.#ask(request, 'the lock was taken');
 
     const { exitCode, output } = response;
     if (exitCode === 0) return { locked: true, machine: this.#parseMachine(response, askedAtMs) };
-    if (exitCode === LOCK_IS_TAKEN) return { locked: false, owner: parseJsonOrNull<LockOwner>(output.toString()) };
+    if (exitCode === LOCK_IS_TAKEN)
+      return { locked: false, owner: parseJsonOrNull<LockOwner>(output.toString()) };
     throw operationError(this.#host, 'lock', this.#maskedText(output));
   }
 
@@ -172,7 +200,10 @@ class ShellSession implements MachineSession {
     await this.#runToEnd(request, operation, onProgress);
   }
 
-  async runAndObserve(operation: SessionOperation, onProgress?: ProgressListener): Promise<ObservedMachine | null> {
+  async runAndObserve(
+    operation: SessionOperation,
+    onProgress?: ProgressListener,
+  ): Promise<ObservedMachine | null> {
     const request = await sessionRequestFor(operation, this.#host, this.#context);
     const done = this.#runToEnd(request, operation, onProgress);
 
@@ -186,12 +217,19 @@ class ShellSession implements MachineSession {
   }
 
   async logs(service: ServiceName, lines: number): Promise<string> {
-    const { output } = await this.#ask({ operationName: 'logs', args: { service, lines } }, 'logs were read');
+    const { output } = await this.#ask(
+      { operationName: 'logs', args: { service, lines } },
+      'logs were read',
+    );
     return this.#maskedText(output);
   }
 
   async record(text: string): Promise<void> {
-    const request = { operationName: 'record', args: { suffix: this.#nonce }, payload: Buffer.from(text) };
+    const request = {
+      operationName: 'record',
+      args: { suffix: this.#nonce },
+      payload: Buffer.from(text),
+    };
     const response = this.#ask(request, 'the record was kept');
     this.#channel.release();
     this.#assertSuccess(await response, 'record');
@@ -202,18 +240,30 @@ class ShellSession implements MachineSession {
   }
 
   async markDeploy(): Promise<void> {
-    const request = { operationName: 'markDeploy', args: { marker: deployMarkerText(this.#context) } };
-    this.#assertSuccess(await this.#ask(request, 'the commit was recorded'), 'recording the commit');
+    const request = {
+      operationName: 'markDeploy',
+      args: { marker: deployMarkerText(this.#context) },
+    };
+    this.#assertSuccess(
+      await this.#ask(request, 'the commit was recorded'),
+      'recording the commit',
+    );
   }
 
   async writeBackups(text: string): Promise<void> {
     const request = { operationName: 'writeBackups', args: { text: text.trimEnd() } };
-    this.#assertSuccess(await this.#ask(request, 'the backup metrics were written'), 'writeBackups');
+    this.#assertSuccess(
+      await this.#ask(request, 'the backup metrics were written'),
+      'writeBackups',
+    );
   }
 
   async writeRestores(text: string): Promise<void> {
     const request = { operationName: 'writeRestores', payload: Buffer.from(text) };
-    this.#assertSuccess(await this.#ask(request, 'the restore was recorded'), 'recording the restore');
+    this.#assertSuccess(
+      await this.#ask(request, 'the restore was recorded'),
+      'recording the restore',
+    );
   }
 
   close(): Promise<void> {
@@ -221,20 +271,31 @@ class ShellSession implements MachineSession {
   }
 
   /** Sends the request of an operation, and sends it again for as long as a data move answers `more`. */
-  async #runToEnd(request: SessionRequest, operation: SessionOperation, onProgress?: ProgressListener): Promise<void> {
+  async #runToEnd(
+    request: SessionRequest,
+    operation: SessionOperation,
+    onProgress?: ProgressListener,
+  ): Promise<void> {
     const title = operationText(operation);
     const limitSeconds = operationLimitSeconds(operation, this.#context.cluster);
 
     for (;;) {
-      const { exitCode, output } = await this.#ask(request, `it was busy with ${title}`, limitSeconds);
+      const { exitCode, output } = await this.#ask(
+        request,
+        `it was busy with ${title}`,
+        limitSeconds,
+      );
       if (exitCode !== 0) {
         const text = this.#maskedText(output);
-        if (operation.kind === 'runCommand') throw preRebootCommandError(this.#host, exitCode, text);
+        if (operation.kind === 'runCommand')
+          throw preRebootCommandError(this.#host, exitCode, text);
         if (operation.kind === 'pull') throw pullError(this.#host, title, text);
         throw operationError(this.#host, title, text);
       }
 
-      const progress = isDataMoveOperation(operation) ? /^more (\d+) (\d+)$/m.exec(output.toString()) : null;
+      const progress = isDataMoveOperation(operation)
+        ? /^more (\d+) (\d+)$/m.exec(output.toString())
+        : null;
       if (progress === null) return;
 
       const [, percent, gigabytes] = progress;
@@ -251,7 +312,8 @@ class ShellSession implements MachineSession {
     const { counters } = this.#context;
     const { operationName } = request;
     counters.exchanges += 1;
-    counters.requestsByOperation[operationName] = (counters.requestsByOperation[operationName] ?? 0) + 1;
+    counters.requestsByOperation[operationName] =
+      (counters.requestsByOperation[operationName] ?? 0) + 1;
 
     return this.#channel.ask(request, description, limitSeconds);
   }
@@ -262,7 +324,13 @@ class ShellSession implements MachineSession {
 
   #parseMachine({ exitCode, output }: SessionResponse, askedAtMs: number): ObservedMachine {
     const { cluster, cachedFacts } = this.#context;
-    return parseObservedMachine(this.#host, cluster, { stdout: output, stderr: '', exitCode }, askedAtMs, cachedFacts);
+    return parseObservedMachine(
+      this.#host,
+      cluster,
+      { stdout: output, stderr: '', exitCode },
+      askedAtMs,
+      cachedFacts,
+    );
   }
 
   #maskedText(output: Buffer): string {
@@ -270,9 +338,16 @@ class ShellSession implements MachineSession {
   }
 }
 
-function operationLimitSeconds(operation: SessionOperation, { timeouts }: MachineSessionContext['cluster']): number {
+function operationLimitSeconds(
+  operation: SessionOperation,
+  { timeouts }: MachineSessionContext['cluster'],
+): number {
   if (operation.kind === 'pull') return timeouts.pull + 60;
 
   const mayTakeLong = operation.kind === 'runCommand' || isDataMoveOperation(operation);
-  return OPERATION_SECONDS + gracefulExitSeconds(operation) + (mayTakeLong ? PRE_REBOOT_COMMAND_TIMEOUT_SECONDS : 0);
+  return (
+    OPERATION_SECONDS +
+    gracefulExitSeconds(operation) +
+    (mayTakeLong ? PRE_REBOOT_COMMAND_TIMEOUT_SECONDS : 0)
+  );
 }

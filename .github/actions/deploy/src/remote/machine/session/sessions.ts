@@ -43,7 +43,10 @@ export interface ClusterLock {
 export class MachineSessions {
   readonly #connections: MachineConnections;
   readonly #context: Context;
-  readonly #openSessions = new Map<string, { readonly host: CompiledHost; readonly session: MachineSession }>();
+  readonly #openSessions = new Map<
+    string,
+    { readonly host: CompiledHost; readonly session: MachineSession }
+  >();
   readonly #lastOperationByAddress = new Map<string, AfterOperation>();
   readonly #imageSender = new ImageSender();
   /** The machines that the run reboots now. Their locks end on purpose, and `#reboot` takes them again. */
@@ -70,7 +73,9 @@ export class MachineSessions {
     if (this.#clusterLock === null) return null;
 
     const { feAddresses, needed } = this.#clusterLock;
-    const taken = feAddresses.filter(address => this.#openSessions.has(address) || this.#rebooting.has(address));
+    const taken = feAddresses.filter(
+      address => this.#openSessions.has(address) || this.#rebooting.has(address),
+    );
     const held = await Promise.all(taken.map(address => this.#holdsLock(address)));
     const lost = taken.filter((_, index) => !held[index]);
 
@@ -78,7 +83,10 @@ export class MachineSessions {
   }
 
   async #holdsLock(address: string): Promise<boolean> {
-    return this.#rebooting.has(address) || (await this.#openSessions.get(address)?.session.isAlive()) === true;
+    return (
+      this.#rebooting.has(address) ||
+      (await this.#openSessions.get(address)?.session.isAlive()) === true
+    );
   }
 
   /**
@@ -112,8 +120,14 @@ export class MachineSessions {
   #newSession(host: CompiledHost): Promise<MachineSession> {
     const connection = this.#connections.reached(host.address);
     const filesByPath = this.#context.filesByHost.get(host.address) ?? new Map();
-    const context = { ...this.#context, filesByPath, cachedFacts: this.#connections.cachedFacts(host.address) };
-    return this.#connections.parallelismLimit.run(() => openMachineSession(connection, host, context));
+    const context = {
+      ...this.#context,
+      filesByPath,
+      cachedFacts: this.#connections.cachedFacts(host.address),
+    };
+    return this.#connections.parallelismLimit.run(() =>
+      openMachineSession(connection, host, context),
+    );
   }
 
   /** Releases the lock of a machine and ends its session. */
@@ -130,7 +144,8 @@ export class MachineSessions {
 
     const lastOperation = this.#lastOperationByAddress.get(address);
     this.#lastOperationByAddress.delete(address);
-    const isFresh = lastOperation !== undefined && performance.now() - lastOperation.observedAtMs < FRESH_MS;
+    const isFresh =
+      lastOperation !== undefined && performance.now() - lastOperation.observedAtMs < FRESH_MS;
     if (isFresh && lastOperation.machine !== null) return knownValue(lastOperation.machine);
 
     try {
@@ -138,7 +153,9 @@ export class MachineSessions {
     } catch (error) {
       // If only the shell has ended, the machine can still be read without its lock.
       const hasEnded = error instanceof DeployError && error.problem.code === 'E_CONNECTION_LOST';
-      return hasEnded ? this.#connections.observe(open.host) : this.#connections.failed(address, error);
+      return hasEnded
+        ? this.#connections.observe(open.host)
+        : this.#connections.failed(address, error);
     }
   }
 
@@ -167,13 +184,20 @@ export class MachineSessions {
 
     this.#lastOperationByAddress.set(address, { operation, machine: null, observedAtMs: 0 });
     const send = async () =>
-      then === 'observe' ? session.runAndObserve(operation, onProgress) : session.run(operation, onProgress);
+      then === 'observe'
+        ? session.runAndObserve(operation, onProgress)
+        : session.run(operation, onProgress);
     const isUpload = operation.kind === 'stage';
-    const machine = (await (isUpload ? this.#connections.parallelismLimit.run(send) : send())) ?? null;
+    const machine =
+      (await (isUpload ? this.#connections.parallelismLimit.run(send) : send())) ?? null;
 
     // If another operation has begun meanwhile, this observation is out of date.
     if (this.#lastOperationByAddress.get(address)?.operation === operation) {
-      this.#lastOperationByAddress.set(address, { operation, machine, observedAtMs: performance.now() });
+      this.#lastOperationByAddress.set(address, {
+        operation,
+        machine,
+        observedAtMs: performance.now(),
+      });
     }
   }
 
@@ -185,7 +209,11 @@ export class MachineSessions {
   }
 
   /** Reboots the machine, waits until it and its Docker are back, and takes its lock again. */
-  async #reboot(operation: SessionOperation, host: CompiledHost, session: MachineSession): Promise<void> {
+  async #reboot(
+    operation: SessionOperation,
+    host: CompiledHost,
+    session: MachineSession,
+  ): Promise<void> {
     const { address } = host;
     try {
       await session.run(operation);
@@ -200,8 +228,10 @@ export class MachineSessions {
       // Drop the connection from before the reboot, so that `observe` logs in again.
       this.#connections.disconnect(address);
       const machine = await this.#connections.observe(host);
-      if (machine.known && machine.value.reboot_phase !== 'due' && machine.value.docker.known) break;
-      if (performance.now() > deadline || this.#context.signal.aborted) throw notBackError(address, machine);
+      if (machine.known && machine.value.reboot_phase !== 'due' && machine.value.docker.known)
+        break;
+      if (performance.now() > deadline || this.#context.signal.aborted)
+        throw notBackError(address, machine);
       await sleep(REBOOT_POLL_MS);
     }
 

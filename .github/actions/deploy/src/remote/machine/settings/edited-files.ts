@@ -1,5 +1,9 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { Container, EditedFile, ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
+import type {
+  Container,
+  EditedFile,
+  ObservedMachine,
+} from '../../../planner/world/machines/observed-machine.ts';
 import { confPath } from '../../../planner/world/settings/live-changes.ts';
 import { splitIntoLineGroups } from '../session/command-output.ts';
 
@@ -22,7 +26,9 @@ export function parseEditedFiles(
   containers: readonly Container[],
   { edited, uploaded, written }: EditFacts,
 ): Pick<ObservedMachine, 'edited_files'> {
-  const times = new Map(splitIntoLineGroups(written, 2).map(([path = '', seconds]) => [path, Number(seconds) * 1000]));
+  const times = new Map(
+    splitIntoLineGroups(written, 2).map(([path = '', seconds]) => [path, Number(seconds) * 1000]),
+  );
   const newestFirst = [...times].sort(([, a], [, b]) => b - a).map(([path]) => path);
 
   const files = containers.flatMap(({ service, digest, started_at, is_adopted }) => {
@@ -40,12 +46,21 @@ export function parseEditedFiles(
       const is_start_unknown = !isOfThisStart && (times.get(path) ?? 0) > Date.parse(started_at);
 
       const current_text = edited.get(path) ?? null;
-      const loaded_text = is_start_unknown ? null : (edited.get(isOfThisStart ? copy : path) ?? null);
+      const loaded_text = is_start_unknown
+        ? null
+        : (edited.get(isOfThisStart ? copy : path) ?? null);
       if (current_text === null && loaded_text === null) return [];
 
       const uploaded_text = uploaded.get(`${upload}/${path}`) ?? null;
       return [
-        { service, path, current_text, loaded_text, uploaded_text, ...(is_start_unknown && { is_start_unknown }) },
+        {
+          service,
+          path,
+          current_text,
+          loaded_text,
+          uploaded_text,
+          ...(is_start_unknown && { is_start_unknown }),
+        },
       ];
     });
   });

@@ -30,7 +30,11 @@ interface DeclaredSecret {
 
 export const declaredSecretsOf = (host: CompiledHost): DeclaredSecret[] =>
   nodeServicesOf(host).flatMap(({ name: service, secrets = {} }) =>
-    Object.entries(secrets).map(([name, variable]) => ({ node: nodeKey(host.address, service), name, variable })),
+    Object.entries(secrets).map(([name, variable]) => ({
+      node: nodeKey(host.address, service),
+      name,
+      variable,
+    })),
   );
 
 /** Prints one line for each service. A node that is new has no file yet. */
@@ -48,7 +52,9 @@ export async function readSecretsFiles(
   host: CompiledHost,
 ): Promise<Map<string, SecretsFile>> {
   const services = nodeServicesOf(host).map(({ name }) => name);
-  const command = ['sh', '-c', READ_SCRIPT, 'sh', host.deploy_dir, ...services].map(shellQuote).join(' ');
+  const command = ['sh', '-c', READ_SCRIPT, 'sh', host.deploy_dir, ...services]
+    .map(shellQuote)
+    .join(' ');
   const { stdout, exitCode } = await connections.exec(host, command);
 
   const fileOf = (service: ServiceName): SecretsFile => {
@@ -131,7 +137,9 @@ export class NodeSecrets {
     const file = new Map(secrets.map(secret => [secret.name, this.#chosenValue(secret)]));
 
     const byVariable = groupBy(secrets, ({ variable }) => variable);
-    const replaced = [...byVariable.values()].flatMap(([secret]) => this.#replacedAfterStart(secret));
+    const replaced = [...byVariable.values()].flatMap(([secret]) =>
+      this.#replacedAfterStart(secret),
+    );
     return replaced.length === 0 ? file : file.set(REPLACED, replaced.join(' '));
   }
 
@@ -148,10 +156,14 @@ export class NodeSecrets {
       this.#ofSameVariable(secret).some(peer => this.#storedValue(peer) !== undefined);
 
     return {
-      changed: variablesOf(secret => secret.variable in this.#given && this.#valuesReplacedAtStart(secret).length > 0),
+      changed: variablesOf(
+        secret => secret.variable in this.#given && this.#valuesReplacedAtStart(secret).length > 0,
+      ),
       outdated: variablesOf(secret => this.#isOutdated(secret)),
       fresh: variablesOf(secret => this.#isFresh(secret)),
-      unknown: variablesOf(secret => hasValue(secret) && this.#given[secret.variable] === undefined),
+      unknown: variablesOf(
+        secret => hasValue(secret) && this.#given[secret.variable] === undefined,
+      ),
     };
   }
 
@@ -176,14 +188,16 @@ export class NodeSecrets {
   #holderOfNewerValue(secret: DeclaredSecret, value: string): DeclaredSecret | undefined {
     return this.#ofSameVariable(secret).find(
       peer =>
-        this.#storedValue(peer) !== undefined && this.#replacedValues(peer).some(entry => standsFor(entry, value)),
+        this.#storedValue(peer) !== undefined &&
+        this.#replacedValues(peer).some(entry => standsFor(entry, value)),
     );
   }
 
   /** Whether the run would give the node a value that it does not have, and that an earlier run has replaced. */
   #isOutdated(secret: DeclaredSecret): boolean {
     const given = this.#given[secret.variable];
-    if (given === undefined || given === this.#storedValue(secret) || this.#policy === 'revert') return false;
+    if (given === undefined || given === this.#storedValue(secret) || this.#policy === 'revert')
+      return false;
 
     return this.#holderOfNewerValue(secret, given) !== undefined;
   }
@@ -195,7 +209,9 @@ export class NodeSecrets {
 
   /** Returns the values that the node's start replaces; [] if a predecessor already has the chosen value. */
   #valuesReplacedAtStart(secret: DeclaredSecret): string[] {
-    const values = new Set(this.#predecessorsOf(secret).flatMap(peer => this.#storedValue(peer) ?? []));
+    const values = new Set(
+      this.#predecessorsOf(secret).flatMap(peer => this.#storedValue(peer) ?? []),
+    );
     return values.size === 0 || values.has(this.#chosenValue(secret)) ? [] : [...values];
   }
 
@@ -217,7 +233,11 @@ export class NodeSecrets {
     const sources = [secret, ofHolder, this.#holderOfNewerValue(secret, given ?? '')].filter(
       source => source !== undefined,
     );
-    return sources.map(source => this.#storedValue(source)).find(value => value !== undefined) ?? given ?? '';
+    return (
+      sources.map(source => this.#storedValue(source)).find(value => value !== undefined) ??
+      given ??
+      ''
+    );
   }
 
   /** Returns the list of replaced values for a node's new file. */
@@ -234,7 +254,9 @@ export class NodeSecrets {
       ...this.#valuesReplacedAtStart(secret).map(
         value => `${secret.variable}:${this.#salt}:${slowHash(value, this.#salt)}`,
       ),
-      ...predecessors.flatMap(peer => this.#replacedValues(peer)).filter(entry => !standsFor(entry, chosen)),
+      ...predecessors
+        .flatMap(peer => this.#replacedValues(peer))
+        .filter(entry => !standsFor(entry, chosen)),
     ];
     return [...new Set(entries)].slice(0, REMEMBERED_SECRETS);
   }

@@ -1,10 +1,24 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../../base/error.ts';
 import { allBackends, readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { deployMarkerOfOtherCluster } from '../../../planner/world/nodes/unmatched-members.ts';
-import { isAtConnectionLimit, isNodeResponding, nodeKey, type World } from '../../../planner/world/world.ts';
-import { type FeQueryOptions, type MachineRoute, queryFeOrFailureReason, sqlAccessToFe } from '../cluster-state.ts';
+import {
+  isAtConnectionLimit,
+  isNodeResponding,
+  nodeKey,
+  type World,
+} from '../../../planner/world/world.ts';
+import {
+  type FeQueryOptions,
+  type MachineRoute,
+  queryFeOrFailureReason,
+  sqlAccessToFe,
+} from '../cluster-state.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { FeChoice } from '../session/fe-choice.ts';
 import { KeptSessions } from '../session/kept-sessions.ts';
@@ -64,7 +78,10 @@ export class ClusterAccess {
   }
 
   /** Runs `work` on the leader. If the leader's machine was not reached, another FE forwards the statements. */
-  async askLeader<T>(leader: string | null, work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
+  async askLeader<T>(
+    leader: string | null,
+    work: (sql: SqlConnection) => Promise<T>,
+  ): Promise<KnownOrUnknown<T>> {
     const route = this.#routeToLeader(leader);
     if (route === undefined) return unknownWithReason('no FE was reached');
     return queryFeOrFailureReason(route, { ...this.options, session: ANSWERED_BY_LEADER }, work);
@@ -83,7 +100,11 @@ export class ClusterAccess {
     if (route === undefined) return unknownWithReason('no FE was reached');
 
     const timeoutMs = this.options.timeoutMs * limitFactor;
-    const access = sqlAccessToFe(route, { ...this.options, timeoutMs, session: ANSWERED_BY_LEADER });
+    const access = sqlAccessToFe(route, {
+      ...this.options,
+      timeoutMs,
+      session: ANSWERED_BY_LEADER,
+    });
     const open = async () => (await this.sessions.lend(route.address, access)).sql;
 
     try {
@@ -111,7 +132,8 @@ export class ClusterAccess {
    */
   routeForBackendQuery(world: World): KnownOrUnknown<MachineRoute> {
     const silent = allBackends(readOnlyView(this.desired, world)).find(
-      ({ host, row, answersRequests }) => !host.maintenance && row?.alive === true && answersRequests === null,
+      ({ host, row, answersRequests }) =>
+        !host.maintenance && row?.alive === true && answersRequests === null,
     );
     if (silent !== undefined) return unknownWithReason(`${silent.key} does not answer`);
 

@@ -28,8 +28,17 @@ export class FrontendRoster {
     if (this.#rows === null) return frontendsToAsk(this.#desired, this.#machines);
 
     const { leader, answering_fe, frontends } = this.#rows;
-    const members = frontends.toSorted((a, b) => Number(b.alive) - Number(a.alive) || compareAddresses(a.host, b.host));
+    const members = frontends.toSorted(
+      (a, b) => Number(b.alive) - Number(a.alive) || compareAddresses(a.host, b.host),
+    );
     const declared = frontendsToAsk(this.#desired, {});
-    return [...new Set([leader ?? answering_fe, answering_fe, ...members.map(({ host }) => host), ...declared])];
+    return [
+      ...new Set([
+        leader ?? answering_fe,
+        answering_fe,
+        ...members.map(({ host }) => host),
+        ...declared,
+      ]),
+    ];
   }
 }

@@ -1,4 +1,9 @@
-import { type KnownOrUnknown, mapKnown, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  mapKnown,
+  NOT_READ,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import {
   canListLoads,
@@ -29,7 +34,10 @@ export class LiveLoads {
   /** Returns the world with a new listing of these kinds. The rows of routine loads also feed their health check. */
   async withListed(world: World, kinds: readonly LoadKind[]): Promise<World> {
     const answers = await Promise.all(
-      kinds.map(async kind => ({ kind, rows: await this.#list(world, LOAD_LISTINGS[kind].statement) })),
+      kinds.map(async kind => ({
+        kind,
+        rows: await this.#list(world, LOAD_LISTINGS[kind].statement),
+      })),
     );
 
     const listings = answers.map(({ kind, rows }) => [
@@ -39,12 +47,16 @@ export class LiveLoads {
     const routine = answers.find(({ kind }) => kind === 'routine load');
     return {
       ...withLoadListings(world, Object.fromEntries(listings)),
-      ...(routine && { stopped_loads: mapKnown(routine.rows, rows => parseStoppedLoads(rows, Date.now())) }),
+      ...(routine && {
+        stopped_loads: mapKnown(routine.rows, rows => parseStoppedLoads(rows, Date.now())),
+      }),
     };
   }
 
   async viewHealth(world: World): Promise<Pick<World, 'stopped_views'>> {
-    return { stopped_views: mapKnown(await this.#list(world, LIST_VIEW_REFRESHES), parseStoppedViews) };
+    return {
+      stopped_views: mapKnown(await this.#list(world, LIST_VIEW_REFRESHES), parseStoppedViews),
+    };
   }
 
   /** Tries every job. The next listing has the error of each. @throws DeployError E_LOADS if any has failed */
@@ -57,11 +69,17 @@ export class LiveLoads {
 
     const failed = jobs.filter(({ id }) => this.#errorsById.get(id) !== undefined);
     if (failed.length > 0)
-      throw new DeployError({ code: 'E_LOADS', message: `StarRocks did not change ${loadNames(failed)}.`, hint: '' });
+      throw new DeployError({
+        code: 'E_LOADS',
+        message: `StarRocks did not change ${loadNames(failed)}.`,
+        hint: '',
+      });
   }
 
   #jobsIn(rows: readonly SqlRow[], kind: LoadKind): LoadJob[] {
-    const jobs = rows.map(LOAD_LISTINGS[kind].parse).toSorted((a, b) => Number(a.id) - Number(b.id));
+    const jobs = rows
+      .map(LOAD_LISTINGS[kind].parse)
+      .toSorted((a, b) => Number(a.id) - Number(b.id));
     return jobs.map(job => {
       const statement_error = this.#errorsById.get(job.id);
       return { ...job, ...(statement_error && { statement_error }) };
@@ -69,10 +87,16 @@ export class LiveLoads {
   }
 
   async #list(world: World, statement: string): Promise<KnownOrUnknown<readonly SqlRow[]>> {
-    if (!world.cluster.known || !canListLoads(world) || !this.#access.routeForBackendQuery(world).known)
+    if (
+      !world.cluster.known ||
+      !canListLoads(world) ||
+      !this.#access.routeForBackendQuery(world).known
+    )
       return NOT_READ;
 
-    const rows = await this.#access.askLeader(world.cluster.value.leader, sql => sql.query(statement));
+    const rows = await this.#access.askLeader(world.cluster.value.leader, sql =>
+      sql.query(statement),
+    );
     return rows.known ? rows : unknownWithReason(bareStarRocksErrorText(rows.reason));
   }
 }

@@ -1,4 +1,8 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { variablesToRead } from '../../../planner/world/by-sql/reconcilers.ts';
@@ -31,10 +35,13 @@ export class LiveMembers {
   }
 
   /** Reads the cluster's members as the leader lists them. Begins with the FE that answered last time. */
-  async readRows(before: Pick<World, 'hosts' | 'cluster' | 'old_values_by_variable'>): Promise<World['cluster']> {
+  async readRows(
+    before: Pick<World, 'hosts' | 'cluster' | 'old_values_by_variable'>,
+  ): Promise<World['cluster']> {
     this.#access.roster.noteMachines(before.hosts);
     const lastFe = before.cluster.known ? before.cluster.value.answering_fe : null;
-    const mayAnswer = ({ address }: MachineRoute) => this.#access.mayAnswer(before.hosts, address, 'starrocks-fe');
+    const mayAnswer = ({ address }: MachineRoute) =>
+      this.#access.mayAnswer(before.hosts, address, 'starrocks-fe');
     const routes = new FeChoice(() => this.#access.frontends().filter(mayAnswer), lastFe).inOrder();
 
     const { desired, options } = this.#access;
@@ -74,13 +81,18 @@ export class LiveMembers {
     routes: readonly MachineRoute[],
     { frontends }: ClusterStatusRows,
   ): Promise<readonly string[]> {
-    if (this.#rootClients !== undefined || !frontends.every(({ alive }) => alive)) return this.#rootClients ?? [];
+    if (this.#rootClients !== undefined || !frontends.every(({ alive }) => alive))
+      return this.#rootClients ?? [];
 
     const { desired, options } = this.#access;
-    const answers = await Promise.all(routes.map(route => queryFeOrNull(route, options, readClientsOfRoot)));
+    const answers = await Promise.all(
+      routes.map(route => queryFeOrNull(route, options, readClientsOfRoot)),
+    );
     const isOutside = (client: string): boolean =>
       client !== '127.0.0.1' && desired.hosts.every(({ address }) => address !== client);
-    this.#rootClients = [...new Set(answers.flatMap(clients => clients ?? []))].filter(isOutside).sort();
+    this.#rootClients = [...new Set(answers.flatMap(clients => clients ?? []))]
+      .filter(isOutside)
+      .sort();
     return this.#rootClients;
   }
 
@@ -94,12 +106,17 @@ export class LiveMembers {
     backends,
   }: ClusterStatusRows): Promise<Pick<ClusterStatusRows, 'ip_by_host_name'>> {
     const declared = new Set(this.#access.desired.hosts.map(({ address }) => address));
-    const undeclared = [...frontends, ...backends].map(row => row.host).filter(host => !declared.has(host));
-    const names = new Set(undeclared.length === 0 ? [] : [...undeclared, ...declared].filter(isHostNameRatherThanIp));
+    const undeclared = [...frontends, ...backends]
+      .map(row => row.host)
+      .filter(host => !declared.has(host));
+    const names = new Set(
+      undeclared.length === 0 ? [] : [...undeclared, ...declared].filter(isHostNameRatherThanIp),
+    );
     if (names.size === 0) return {};
 
     const newNames = [...names].filter(name => !this.#addressByHostName.has(name));
-    const addresses = newNames.length === 0 ? undefined : await this.#access.routes.lookUp(newNames, answering_fe);
+    const addresses =
+      newNames.length === 0 ? undefined : await this.#access.routes.lookUp(newNames, answering_fe);
     if (addresses !== undefined) {
       for (const name of newNames) this.#addressByHostName.set(name, addresses.get(name) ?? null);
     }
@@ -112,7 +129,9 @@ export class LiveMembers {
   }
 
   /** Reads the blacklist of every FE that answers. */
-  async blacklists(world: World): Promise<Pick<World, 'blacklists_by_fe' | 'lacks_blacklist_privilege'>> {
+  async blacklists(
+    world: World,
+  ): Promise<Pick<World, 'blacklists_by_fe' | 'lacks_blacklist_privilege'>> {
     const { desired, routes, options } = this.#access;
     const view = readOnlyView(desired, world);
     const hasComputeNodes = view.rows?.backends.some(row => row.is_compute_node === true) === true;
@@ -124,13 +143,17 @@ export class LiveMembers {
         const route = routes.findRoute(address);
         if (route === undefined) return [address, unknownWithReason('not reached')] as const;
 
-        const hasCnList = hasComputeNodes && runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist);
+        const hasCnList =
+          hasComputeNodes &&
+          runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist);
         const kinds: BlacklistKind[] = hasCnList ? ['be', 'cn'] : ['be'];
         return [address, await observeBlacklist(route, kinds, options)] as const;
       }),
     );
 
-    const permitted = lists.flatMap(([address, list]) => (list === 'denied' ? [] : [[address, list] as const]));
+    const permitted = lists.flatMap(([address, list]) =>
+      list === 'denied' ? [] : [[address, list] as const],
+    );
     return {
       blacklists_by_fe: Object.fromEntries(permitted),
       ...(permitted.length < lists.length && { lacks_blacklist_privilege: true }),

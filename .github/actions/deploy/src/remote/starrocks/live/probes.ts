@@ -1,16 +1,32 @@
 import { type KnownOrUnknown, knownValue } from '#compiler/base/known-or-unknown.ts';
-import type { AuxiliaryService, BeService, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type {
+  AuxiliaryService,
+  BeService,
+  CompiledHost,
+  ServiceName,
+} from '#compiler/contract/cluster-json.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
-import { isVirtualIpHeldByCluster, virtualIpOf } from '../../../planner/world/machines/virtual-ip.ts';
+import {
+  isVirtualIpHeldByCluster,
+  virtualIpOf,
+} from '../../../planner/world/machines/virtual-ip.ts';
 import { servicePlacementsOf } from '../../../planner/world/nodes/placement.ts';
 import { isBackendAt } from '../../../planner/world/nodes/status-rows.ts';
-import { type NodeAnswer, nodeKey, reachedMachines, type World } from '../../../planner/world/world.ts';
+import {
+  type NodeAnswer,
+  nodeKey,
+  reachedMachines,
+  type World,
+} from '../../../planner/world/world.ts';
 import { isPortClosed } from '../../ssh/tcp.ts';
 import { type MachineRoute, probeNode, queryFeOrFailureReason } from '../cluster-state.ts';
 import { isUserDatabase, readExistingTables } from '../databases.ts';
 import { readOwnRole } from '../nodes/fe-role.ts';
 import { readBucketHealth } from '../object-storage/bucket-health.ts';
-import { checkDataIsAtEndpoint, checkEndpointHasScheme } from '../object-storage/endpoint-change.ts';
+import {
+  checkDataIsAtEndpoint,
+  checkEndpointHasScheme,
+} from '../object-storage/endpoint-change.ts';
 import { checkStorage } from '../object-storage/storage-check.ts';
 import type { TestedStyle, VolumeSettings } from '../object-storage/storage-volume.ts';
 import type { FeConnectionSettings } from '../session/login.ts';
@@ -42,21 +58,32 @@ export class LiveProbes {
    */
   proxies(machines: World['hosts']): ClientEndpoint[] {
     const { desired, routes } = this.#access;
-    const proxies = servicePlacementsOf(desired.hosts).tools.flatMap(({ host, service: { kind, port } }) => {
-      const route = kind === 'haproxy' ? routes.findRoute(host.address) : undefined;
-      return route === undefined ? [] : { route, port };
-    });
+    const proxies = servicePlacementsOf(desired.hosts).tools.flatMap(
+      ({ host, service: { kind, port } }) => {
+        const route = kind === 'haproxy' ? routes.findRoute(host.address) : undefined;
+        return route === undefined ? [] : { route, port };
+      },
+    );
 
     const virtualIp = virtualIpOf(desired.hosts);
     const isHeld =
       virtualIp !== null &&
-      [...reachedMachines(machines).values()].some(machine => isVirtualIpHeldByCluster(virtualIp.address, machine));
-    if (!isHeld) return proxies.map(({ route, port }) => ({ connect: () => route.forward(route.address, port) }));
+      [...reachedMachines(machines).values()].some(machine =>
+        isVirtualIpHeldByCluster(virtualIp.address, machine),
+      );
+    if (!isHeld)
+      return proxies.map(({ route, port }) => ({
+        connect: () => route.forward(route.address, port),
+      }));
 
     // Stop at a closed port, as a real client would. Tunnel through another machine only if the SSH route itself fails,
     // which a reboot can cause.
     const connect = () =>
-      connectToFirstReachable(proxies, ({ route }) => route.forward(virtualIp.address, virtualIp.port), isPortClosed);
+      connectToFirstReachable(
+        proxies,
+        ({ route }) => route.forward(virtualIp.address, virtualIp.port),
+        isPortClosed,
+      );
     return proxies.length === 0 ? [] : [{ connect }];
   }
 
@@ -72,8 +99,14 @@ export class LiveProbes {
       if (route === undefined) return [];
 
       const nodes: readonly ProbedService[] = [
-        ...(host.fe === null ? [] : [{ name: host.fe.name, kind: 'fe' as const, port: host.fe.ports.query_port }]),
-        ...host.be.map(be => ({ name: be.name, kind: 'be' as const, port: httpPort(host, be, cluster) })),
+        ...(host.fe === null
+          ? []
+          : [{ name: host.fe.name, kind: 'fe' as const, port: host.fe.ports.query_port }]),
+        ...host.be.map(be => ({
+          name: be.name,
+          kind: 'be' as const,
+          port: httpPort(host, be, cluster),
+        })),
         ...(host.tools ?? []).filter(({ kind }) => kind !== 'keepalived'),
       ];
       return nodes.map(async ({ name, kind, port, local_address: address = route.address }) => {
@@ -81,7 +114,10 @@ export class LiveProbes {
         const answer = mayAnswer
           ? await gate.run(() => probeNode(kind, { ...route, address }, port, this.#access.options))
           : knownValue(false);
-        return [nodeKey(host.address, name), kind === 'fe' ? await this.#withRole(route, answer) : answer] as const;
+        return [
+          nodeKey(host.address, name),
+          kind === 'fe' ? await this.#withRole(route, answer) : answer,
+        ] as const;
       });
     });
 
@@ -102,7 +138,10 @@ export class LiveProbes {
    * the cluster at that address. The second check fails in networks that do not let an address move between machines.
    * @param machines the current state of the machines
    */
-  async probeKeepalived(hosts: readonly CompiledHost[], machines: World['hosts']): Promise<World['node_answers']> {
+  async probeKeepalived(
+    hosts: readonly CompiledHost[],
+    machines: World['hosts'],
+  ): Promise<World['node_answers']> {
     const { routes, options } = this.#access;
     const probes = servicePlacementsOf(hosts).tools.flatMap(
       ({ host, service: { moving_address: address, port }, key }) => {
@@ -130,32 +169,52 @@ export class LiveProbes {
     const { volume, timeoutMs } = this.#access.options;
     if (volume === undefined) return [];
 
-    const warnings = checkEndpointHasScheme(volume, rows.known ? rows.value.volume?.endpoint : undefined);
+    const warnings = checkEndpointHasScheme(
+      volume,
+      rows.known ? rows.value.volume?.endpoint : undefined,
+    );
     this.#testedStyle = await checkStorage(route, volume, { key: 'shared_data', timeoutMs });
     if (!rows.known || !rows.value.volume) return warnings;
 
     const mayHaveTables = async (): Promise<boolean> => {
       const frontend = this.#access.routes.findRoute(rows.value.answering_fe) ?? route;
-      const tables = await queryFeOrFailureReason(frontend, this.#access.options, sql => readExistingTables(sql));
-      return !tables.known || [...tables.value].some(([database, { size }]) => isUserDatabase(database) && size > 0);
+      const tables = await queryFeOrFailureReason(frontend, this.#access.options, sql =>
+        readExistingTables(sql),
+      );
+      return (
+        !tables.known ||
+        [...tables.value].some(([database, { size }]) => isUserDatabase(database) && size > 0)
+      );
     };
     const running = { volume: rows.value.volume, mayHaveTables };
     return [...warnings, ...(await checkDataIsAtEndpoint(route, volume, running, timeoutMs))];
   }
 
   /** Asks the bucket from one machine, if possible from that of a compute node. */
-  async bucketHealth({ cluster, hosts }: World, access: 'read' | 'write'): Promise<Pick<World, 'bucket'>> {
+  async bucketHealth(
+    { cluster, hosts }: World,
+    access: 'read' | 'write',
+  ): Promise<Pick<World, 'bucket'>> {
     const { desired, routes, options } = this.#access;
     if (options.volume === undefined) return {};
 
     const [route] = desired.hosts
       .toSorted((a, b) => b.be.length - a.be.length)
-      .flatMap(({ address }) => (hosts[address]?.known === true ? (routes.findRoute(address) ?? []) : []));
+      .flatMap(({ address }) =>
+        hosts[address]?.known === true ? (routes.findRoute(address) ?? []) : [],
+      );
     if (route === undefined)
-      return { bucket: { failure: null, untested: 'The bucket was not tested: no machine answers.' } };
+      return {
+        bucket: { failure: null, untested: 'The bucket was not tested: no machine answers.' },
+      };
 
     const volume = cluster.known ? cluster.value.volume : undefined;
-    return { bucket: await readBucketHealth(route, options.volume, volume, { access, timeoutMs: options.timeoutMs }) };
+    return {
+      bucket: await readBucketHealth(route, options.volume, volume, {
+        access,
+        timeoutMs: options.timeoutMs,
+      }),
+    };
   }
 
   /** The settings of the storage volume, with what `checkVolume` has found. */
@@ -166,8 +225,11 @@ export class LiveProbes {
 }
 
 /** Returns whether a BE of this machine listens at another port than was known before. */
-export const hasBePortChanged = (host: CompiledHost, before: World['cluster'], now: World['cluster']): boolean =>
-  host.be.some(be => httpPort(host, be, before) !== httpPort(host, be, now));
+export const hasBePortChanged = (
+  host: CompiledHost,
+  before: World['cluster'],
+  now: World['cluster'],
+): boolean => host.be.some(be => httpPort(host, be, before) !== httpPort(host, be, now));
 
 /** Returns the HTTP port that the leader knows, because cluster.yaml may already declare another one. */
 function httpPort({ address }: CompiledHost, be: BeService, cluster: World['cluster']): number {

@@ -1,4 +1,9 @@
-import { type KnownOrUnknown, knownValue, mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  mapKnown,
+  NOT_READ,
+} from '#compiler/base/known-or-unknown.ts';
 import { hasTabletsToDrain } from '../../../planner/world/nodes/member-rows.ts';
 import type { ClusterStatusRows } from '../../../planner/world/nodes/status-rows.ts';
 import type { MetadataGap } from '../../../planner/world/recovery/recovery-types.ts';
@@ -8,13 +13,21 @@ import type { World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason } from '../cluster-state.ts';
 import { readWriteRules } from '../replicas/read-write-rules.ts';
 import type { ListedDataTable } from '../replicas/replicas.ts';
-import { readTableReplication, readTabletCloneError, surveyTableReplication } from '../replicas/table-replicas.ts';
+import {
+  readTableReplication,
+  readTabletCloneError,
+  surveyTableReplication,
+} from '../replicas/table-replicas.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { type LeaderConnections, listDataTables } from '../tablets/each-table.ts';
 import { type BackendHoldings, readMetadataGap } from '../tablets/metadata-gap.ts';
 import { readDrains } from '../tablets/read-drains.ts';
 import { type ReplicaDepth, readReplicaMap } from '../tablets/read-replica-map.ts';
-import { mayHaveTabletTroubles, NO_TABLET_TROUBLES, readTabletTroubles } from '../tablets/read-tablet-troubles.ts';
+import {
+  mayHaveTabletTroubles,
+  NO_TABLET_TROUBLES,
+  readTabletTroubles,
+} from '../tablets/read-tablet-troubles.ts';
 import { readTabletStatistic } from '../tablets/statistic.ts';
 import { readSweepContext, type SweepContext } from '../tablets/table-tablets.ts';
 import type { ClusterAccess } from './cluster-access.ts';
@@ -42,7 +55,10 @@ const hasViews = (tables: readonly ListedDataTable[], name: string): boolean =>
 export class LiveReplicas {
   readonly #access: ClusterAccess;
   /** Tablets that the count has ever pointed at. They stay suspect, because a second reader can hide them from it. */
-  readonly #suspects = { errorStateTabletIds: new Set<string>(), unhealthyTabletIds: new Set<string>() };
+  readonly #suspects = {
+    errorStateTabletIds: new Set<string>(),
+    unhealthyTabletIds: new Set<string>(),
+  };
   #tables: readonly ListedDataTable[] = [];
   #hasCounted = false;
   #nextPollAtMs = 0;
@@ -52,12 +68,18 @@ export class LiveReplicas {
   }
 
   /** Compares the metadata of a recovered leader with what the BEs hold. */
-  metadataGap(leader: string | null, holdings: BackendHoldings): Promise<KnownOrUnknown<MetadataGap>> {
+  metadataGap(
+    leader: string | null,
+    holdings: BackendHoldings,
+  ): Promise<KnownOrUnknown<MetadataGap>> {
     return this.#access.sweepLeader(leader, connections => readMetadataGap(connections, holdings));
   }
 
   /** Reads the replicas of every table, as a gate needs them. */
-  async read({ cluster, table_replication: before }: World, depth: ReplicaDepth): Promise<ReplicaFacts> {
+  async read(
+    { cluster, table_replication: before }: World,
+    depth: ReplicaDepth,
+  ): Promise<ReplicaFacts> {
     if (!cluster.known) return { replicas: NOT_READ, table_replication: before };
 
     const rows = cluster.value;
@@ -86,14 +108,18 @@ export class LiveReplicas {
     const { cluster, replicas: before, table_replication } = world;
     const beganAtMs = performance.now();
     const isIdle = before === NOT_READ || (before.known && before.value.unhealthy.length === 0);
-    if (isIdle || !cluster.known || beganAtMs < this.#nextPollAtMs) return { replicas: before, table_replication };
+    if (isIdle || !cluster.known || beganAtMs < this.#nextPollAtMs)
+      return { replicas: before, table_replication };
     if (!before.known) return this.read(world, depth);
 
     const names = new Set(tablesOfGroups(before.value.unhealthy));
     const tables = this.#tables.filter(table => names.has(qualifiedTableName(table)));
     const replicas = await this.#sweep(cluster.value, async leader => {
       const context = await this.#sweepContext(leader.sql, cluster.value);
-      return { ...(await readReplicaMap(leader, tables, context, 'unhealthy')), healthy: before.value.healthy };
+      return {
+        ...(await readReplicaMap(leader, tables, context, 'unhealthy')),
+        healthy: before.value.healthy,
+      };
     });
 
     this.#pauseAfter(beganAtMs);
@@ -103,7 +129,10 @@ export class LiveReplicas {
   /** Whether the catalog is so large that the count holds up writers, and the views are small enough to do without it. */
   #readsViewsByTablet(rows: ClusterStatusRows): boolean {
     const views = this.#tables.filter(table => table.isMaterializedView);
-    return limitFactorOf(rows) > 1 && views.reduce((sum, view) => sum + view.replicaCount, 0) <= FEW_VIEW_REPLICAS;
+    return (
+      limitFactorOf(rows) > 1 &&
+      views.reduce((sum, view) => sum + view.replicaCount, 0) <= FEW_VIEW_REPLICAS
+    );
   }
 
   /** The first reading always counts: the leader keeps an error state for a while after its BE has restarted. */
@@ -130,7 +159,10 @@ export class LiveReplicas {
     this.#nextPollAtMs = now + Math.min(PAUSE_MS.most, Math.max(PAUSE_MS.least, pauseMs));
   }
 
-  #sweep<T>(rows: ClusterStatusRows, work: (leader: LeaderConnections) => Promise<T>): Promise<KnownOrUnknown<T>> {
+  #sweep<T>(
+    rows: ClusterStatusRows,
+    work: (leader: LeaderConnections) => Promise<T>,
+  ): Promise<KnownOrUnknown<T>> {
     return this.#access.sweepLeader(rows.leader, work, limitFactorOf(rows));
   }
 
@@ -141,7 +173,9 @@ export class LiveReplicas {
   ): Promise<Required<Pick<World, 'tablet_health' | 'table_replication'>>> {
     const [tablet_health, table_replication] = await Promise.all([
       this.tabletHealth(rows),
-      world.table_replication.known ? world.table_replication : this.#sweep(rows, surveyTableReplication),
+      world.table_replication.known
+        ? world.table_replication
+        : this.#sweep(rows, surveyTableReplication),
     ]);
     return { tablet_health, table_replication };
   }
@@ -152,7 +186,8 @@ export class LiveReplicas {
     const route = access.routeForBackendQuery(world);
     return readWriteRules(world.table_replication.known ? world.table_replication.value : [], {
       leader: work => access.askLeader(leader, work),
-      backends: async work => (route.known ? queryFeOrFailureReason(route.value, access.options, work) : route),
+      backends: async work =>
+        route.known ? queryFeOrFailureReason(route.value, access.options, work) : route,
     });
   }
 
@@ -162,14 +197,19 @@ export class LiveReplicas {
       let listed: Promise<ListedDataTable[]> | undefined;
       const tables = () => (listed ??= listDataTables(leader.sql));
 
-      const statistic = await readTabletStatistic(leader.sql, async name => hasViews(await tables(), name));
+      const statistic = await readTabletStatistic(leader.sql, async name =>
+        hasViews(await tables(), name),
+      );
       const troubles = mayHaveTabletTroubles(statistic, rows.backends)
         ? await readTabletTroubles(leader, await tables(), rows.backends, statistic)
         : NO_TABLET_TROUBLES;
       return { totals: statistic.totals, troubles };
     });
 
-    return { totals: mapKnown(health, ({ totals }) => totals), troubles: mapKnown(health, ({ troubles }) => troubles) };
+    return {
+      totals: mapKnown(health, ({ totals }) => totals),
+      troubles: mapKnown(health, ({ troubles }) => troubles),
+    };
   }
 
   /** Adds to the cluster's state whether drains move, and what holds them. Sends nothing if no BE drains. */
@@ -177,7 +217,10 @@ export class LiveReplicas {
     if (!cluster.known || !cluster.value.backends.some(hasTabletsToDrain)) return cluster;
 
     const rows = cluster.value;
-    return knownValue({ ...rows, drains: await this.#sweep(rows, leader => readDrains(leader, rows.backends)) });
+    return knownValue({
+      ...rows,
+      drains: await this.#sweep(rows, leader => readDrains(leader, rows.backends)),
+    });
   }
 
   /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */

@@ -1,8 +1,15 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type ClusterView, readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { hasUpgradeOverrides } from '../../../planner/world/disks/node-data.ts';
-import { isProxyOrMonitoringService, nodeServicesOf } from '../../../planner/world/nodes/placement.ts';
+import {
+  isProxyOrMonitoringService,
+  nodeServicesOf,
+} from '../../../planner/world/nodes/placement.ts';
 import type { RunningSettings } from '../../../planner/world/settings/setting-drift.ts';
 import type { World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason, queryFeOrNull } from '../cluster-state.ts';
@@ -50,7 +57,9 @@ export class LiveSettings {
 
     const readings = answers.filter(answer => answer !== null);
     return {
-      upgrade_overrides_by_fe: Object.fromEntries(readings.map(({ address, overrides }) => [address, overrides])),
+      upgrade_overrides_by_fe: Object.fromEntries(
+        readings.map(({ address, overrides }) => [address, overrides]),
+      ),
       leader_writes_images_by_fe: Object.fromEntries(
         readings.flatMap(({ address, leaderWritesImages }) =>
           leaderWritesImages === null ? [] : [[address, leaderWritesImages]],
@@ -77,18 +86,27 @@ export class LiveSettings {
     const readings = view.frontends.flatMap(({ key, host, answersRequests }) => {
       const route = answersRequests === true ? routes.findRoute(host.address) : undefined;
       if (route === undefined) return [];
-      return queryFeOrFailureReason(route, options, readFeSettings).then(settings => [key, settings] as const);
+      return queryFeOrFailureReason(route, options, readFeSettings).then(
+        settings => [key, settings] as const,
+      );
     });
     return Promise.all(readings);
   }
 
-  async #readBackendSettings({ backends, world }: ClusterView, names: readonly string[]): Promise<SettingsOfNode[]> {
-    const nodes = backends.filter(({ row, answersRequests }) => row?.alive === true && answersRequests === true);
+  async #readBackendSettings(
+    { backends, world }: ClusterView,
+    names: readonly string[],
+  ): Promise<SettingsOfNode[]> {
+    const nodes = backends.filter(
+      ({ row, answersRequests }) => row?.alive === true && answersRequests === true,
+    );
     if (nodes.length === 0) return [];
 
     const route = this.#access.routeForBackendQuery(world);
     const settingsById = route.known
-      ? await queryFeOrFailureReason(route.value, this.#access.options, sql => readMutableBeSettings(sql, names))
+      ? await queryFeOrFailureReason(route.value, this.#access.options, sql =>
+          readMutableBeSettings(sql, names),
+        )
       : route;
 
     return nodes.map(({ key, row }): SettingsOfNode => {
@@ -97,7 +115,9 @@ export class LiveSettings {
       const settings = settingsById.value.get(row?.id ?? '');
       return [
         key,
-        settings === undefined ? unknownWithReason('be_configs has no rows for them') : knownValue(settings),
+        settings === undefined
+          ? unknownWithReason('be_configs has no rows for them')
+          : knownValue(settings),
       ];
     });
   }
@@ -109,7 +129,9 @@ export class LiveSettings {
   ): Promise<KnownOrUnknown<Awaited<ReturnType<typeof readBeSettings>>>> {
     const route = this.#access.routeForBackendQuery(world);
     if (!route.known) return route;
-    return queryFeOrFailureReason(route.value, this.#access.options, sql => readBeSettings(sql, names));
+    return queryFeOrFailureReason(route.value, this.#access.options, sql =>
+      readBeSettings(sql, names),
+    );
   }
 }
 
@@ -119,9 +141,12 @@ function isChangingVersion(host: CompiledHost, machines: World['hosts']): boolea
   if (machine?.known !== true) return false;
 
   const { containers, fe } = machine.value;
-  const declaredImages = new Map<string, string>(nodeServicesOf(host).map(service => [service.name, service.image]));
+  const declaredImages = new Map<string, string>(
+    nodeServicesOf(host).map(service => [service.name, service.image]),
+  );
   const runsOtherImage = containers.some(
-    ({ service, image }) => !isProxyOrMonitoringService(service) && declaredImages.get(service) !== image,
+    ({ service, image }) =>
+      !isProxyOrMonitoringService(service) && declaredImages.get(service) !== image,
   );
   return hasUpgradeOverrides(fe.state) || runsOtherImage;
 }

@@ -6,7 +6,11 @@ import { readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { statementWithRegisteredAddress } from '../../../planner/world/nodes/renamed-members.ts';
 import { isBackendAt } from '../../../planner/world/nodes/status-rows.ts';
 import { replicaCountStatements } from '../../../planner/world/replicas/replica-counts.ts';
-import type { BlacklistStatement, LoadStatement, SqlStatement } from '../../../planner/world/sql-operations.ts';
+import type {
+  BlacklistStatement,
+  LoadStatement,
+  SqlStatement,
+} from '../../../planner/world/sql-operations.ts';
 import type { World } from '../../../planner/world/world.ts';
 import { applyStatement, handLeadershipOver } from '../apply-statement.ts';
 import { sqlAccessToFe } from '../cluster-state.ts';
@@ -52,7 +56,9 @@ export class LiveStatements {
     watcher?: ProgressAndAbortOptions,
     freshRows: World['cluster'] = NOT_READ,
   ): Promise<void> {
-    const rows = freshRows.known ? freshRows : await this.#members.readRows({ hosts: {}, cluster: NOT_READ });
+    const rows = freshRows.known
+      ? freshRows
+      : await this.#members.readRows({ hosts: {}, cluster: NOT_READ });
     const leader = rows.known ? (rows.value.leader ?? rows.value.answering_fe) : null;
 
     if ('frontends' in statement) return this.#changeBlacklists(statement, rows);
@@ -71,12 +77,14 @@ export class LiveStatements {
     const asRegistered = <S extends SqlStatement>(planned: S): S =>
       rows.known ? statementWithRegisteredAddress(planned, rows.value) : planned;
 
-    if (statement.kind === 'transferLeader') return handLeadershipOver(access, asRegistered(statement));
+    if (statement.kind === 'transferLeader')
+      return handLeadershipOver(access, asRegistered(statement));
     if (statement.kind !== 'setSettings') {
       await applyStatement(access, asRegistered(statement));
       return;
     }
-    if (statement.is_first_trial !== true) return applyLiveSettings(access, asRegistered(statement));
+    if (statement.is_first_trial !== true)
+      return applyLiveSettings(access, asRegistered(statement));
 
     const { fe_ready, be_ready } = desired.timeouts;
     await applySettingsWithRollback(asRegistered(statement), {
@@ -108,7 +116,10 @@ export class LiveStatements {
       if (watcher?.signal?.aborted === true) return;
 
       // The default for new partitions comes first, because only the existing partitions show that a table is left.
-      const statements = replicaCountStatements(table, Math.max(replicas, table.most_replicas)).toReversed();
+      const statements = replicaCountStatements(
+        table,
+        Math.max(replicas, table.most_replicas),
+      ).toReversed();
       await this.#access.askLeader(leader, async sql => {
         for (const statement of statements) await sql.query(statement.replace(/;$/, ''));
       });
@@ -121,13 +132,19 @@ export class LiveStatements {
     watcher?: ProgressAndAbortOptions,
   ): Promise<void> {
     const readLoads = async (databases: readonly Database[] | null) => {
-      const answer = await this.#access.askLeader(leader, sql => readOpenTransactions(sql, databases));
+      const answer = await this.#access.askLeader(leader, sql =>
+        readOpenTransactions(sql, databases),
+      );
       return answer.known ? answer.value : null;
     };
 
     const { interrupt_jobs, timeouts } = this.#access.desired;
     const protectsLoads = is_node_back !== true && interrupt_jobs !== true;
-    return this.runningLoadsWaiter.wait(readLoads, watcher, protectsLoads ? timeouts.jobs * 1000 : undefined);
+    return this.runningLoadsWaiter.wait(
+      readLoads,
+      watcher,
+      protectsLoads ? timeouts.jobs * 1000 : undefined,
+    );
   }
 
   async #replaceLeader(
@@ -147,11 +164,18 @@ export class LiveStatements {
     const to = frontendAt(successor.host);
     if (from === undefined || to === undefined) throw noFeError();
 
-    await replaceLeader(from, to, { ...options, limitMs: desired.timeouts.fe_ready * 1000, signal: watcher?.signal });
+    await replaceLeader(from, to, {
+      ...options,
+      limitMs: desired.timeouts.fe_ready * 1000,
+      signal: watcher?.signal,
+    });
   }
 
   /** Returns the health of the node whose settings are being changed: whether it responds, and its row in SHOW. */
-  async #healthOf({ node, service }: SetSettingsStatement, before: World['cluster']): Promise<NodeHealth> {
+  async #healthOf(
+    { node, service }: SetSettingsStatement,
+    before: World['cluster'],
+  ): Promise<NodeHealth> {
     const hosts = this.#access.desired.hosts.filter(({ address }) => address === node.host);
     const [cluster, answers] = await Promise.all([
       this.#members.readRows({ hosts: {}, cluster: before }),
@@ -170,11 +194,16 @@ export class LiveStatements {
         upgrade_overrides_by_fe: {},
       },
     );
-    const changedNode = [...view.frontends, ...view.backends].find(candidate => candidate.service.name === service);
+    const changedNode = [...view.frontends, ...view.backends].find(
+      candidate => candidate.service.name === service,
+    );
     return changedNode ?? { row: null, answersRequests: null };
   }
 
-  async #changeBlacklists({ kind, frontends, ...node }: BlacklistStatement, rows: World['cluster']): Promise<void> {
+  async #changeBlacklists(
+    { kind, frontends, ...node }: BlacklistStatement,
+    rows: World['cluster'],
+  ): Promise<void> {
     if (!rows.known) throw noFeError();
 
     const row = rows.value.backends.find(backend => isBackendAt(backend, node));
@@ -184,7 +213,12 @@ export class LiveStatements {
     const changes = frontends.map(address => {
       const route = this.#access.routes.findRoute(address);
       if (route === undefined) return Promise.reject(noFeError());
-      return changeBlacklist(route, row, kind === 'addToBlacklist' ? 'add' : 'remove', this.#access.options);
+      return changeBlacklist(
+        route,
+        row,
+        kind === 'addToBlacklist' ? 'add' : 'remove',
+        this.#access.options,
+      );
     });
 
     // Wait for all FEs before throwing the first failure, so that no FE adds a blacklist entry after this step has

@@ -1,8 +1,21 @@
-import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  NOT_READ,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { DOES_NOT_APPLY } from '#compiler/health/health-check.ts';
 import { healthMetricNames } from '#compiler/health/health-checks.ts';
-import { type BeNode, type ClusterView, readOnlyView } from '../../../planner/world/cluster-view.ts';
-import { declaredConfKeys, servesTls, shouldListConnections } from '../../../planner/world/health/vitals.ts';
+import {
+  type BeNode,
+  type ClusterView,
+  readOnlyView,
+} from '../../../planner/world/cluster-view.ts';
+import {
+  declaredConfKeys,
+  servesTls,
+  shouldListConnections,
+} from '../../../planner/world/health/vitals.ts';
 import { isContainerRunning } from '../../../planner/world/nodes/node-state.ts';
 import type { ConfTexts } from '../../../planner/world/settings/conf-sources.ts';
 import type { NodeVitals, World } from '../../../planner/world/world.ts';
@@ -61,7 +74,10 @@ export class LiveVitals {
         name !== undefined && shouldListConnections(view, node, metrics)
           ? await queryFeOrFailureReason(route, options, sql => readUserConnections(sql, name))
           : NOT_READ;
-      return [node.key, { metrics, certificate_days_left: certificate ?? DOES_NOT_APPLY, user_connections }];
+      return [
+        node.key,
+        { metrics, certificate_days_left: certificate ?? DOES_NOT_APPLY, user_connections },
+      ];
     });
     return Promise.all(readings);
   }
@@ -74,7 +90,9 @@ export class LiveVitals {
 
   async #readBackends(view: ClusterView, files: ConfTexts): Promise<VitalsOfNode[]> {
     const { backends, world } = view;
-    const nodes = backends.filter(({ row, answersRequests }) => row?.alive === true && answersRequests === true);
+    const nodes = backends.filter(
+      ({ row, answersRequests }) => row?.alive === true && answersRequests === true,
+    );
     if (nodes.length === 0) return [];
 
     const keysOf = (node: BeNode) => declaredConfKeys(view, node, files);
@@ -83,7 +101,11 @@ export class LiveVitals {
     const answer = route.known
       ? await queryFeOrFailureReason(route.value, this.#access.options, async sql => ({
           metrics: await readBeMetrics(sql, healthMetricNames('be')),
-          listed: new Set(declared.length === 0 ? [] : (await readBeSettings(sql, declared)).map(([name]) => name)),
+          listed: new Set(
+            declared.length === 0
+              ? []
+              : (await readBeSettings(sql, declared)).map(([name]) => name),
+          ),
         }))
       : route;
 
@@ -92,10 +114,14 @@ export class LiveVitals {
 
       const { metrics, listed } = answer.value;
       const samples = metrics.get(node.row?.id ?? '');
-      if (samples === undefined) return [node.key, { metrics: unknownWithReason('be_metrics has no rows for it') }];
+      if (samples === undefined)
+        return [node.key, { metrics: unknownWithReason('be_metrics has no rows for it') }];
 
       const unknownKeys = keysOf(node).filter(key => !listed.has(key));
-      return [node.key, { metrics: knownValue(samples), unknown_conf_keys: knownValue(unknownKeys) }];
+      return [
+        node.key,
+        { metrics: knownValue(samples), unknown_conf_keys: knownValue(unknownKeys) },
+      ];
     });
   }
 }

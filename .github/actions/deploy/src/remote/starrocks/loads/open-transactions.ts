@@ -28,7 +28,9 @@ export async function readOpenTransactions(
   const open: { readonly database: Database; readonly row: SqlRow }[] = [];
   for (const database of databases ?? (await listDatabasesWithTransactions(sql))) {
     // The database may have been dropped in the meantime.
-    const rows = await sql.query(showRunningTransactionsStatement(database)).catch(emptyRowsOnNotFoundError);
+    const rows = await sql
+      .query(showRunningTransactionsStatement(database))
+      .catch(emptyRowsOnNotFoundError);
     for (const row of rows) if (isOpenLoad(row)) open.push({ database, row });
   }
   if (open.length === 0) return [];
@@ -45,17 +47,23 @@ export const databasesOf = (items: readonly { readonly database: Database }[]): 
 ];
 
 const listDatabasesWithTransactions = async (sql: SqlConnection): Promise<Database[]> =>
-  (await sql.query("SHOW PROC '/transactions'")).map(({ DbId: id = '', DbName: name = '' }) => ({ id, name }));
+  (await sql.query("SHOW PROC '/transactions'")).map(({ DbId: id = '', DbName: name = '' }) => ({
+    id,
+    name,
+  }));
 
 /** The zone in which SHOW prints times differs by release. The newest heartbeat has that zone, and is seconds old. */
 async function readLeadersTime(sql: SqlConnection): Promise<number> {
-  const beats = parseFrontendRows(await sql.query('SHOW FRONTENDS')).flatMap(row => row.last_heartbeat ?? []);
+  const beats = parseFrontendRows(await sql.query('SHOW FRONTENDS')).flatMap(
+    row => row.last_heartbeat ?? [],
+  );
   return Math.max(...beats.map(parseStarRocksTime));
 }
 
 function parseTransaction(database: Database, row: SqlRow, now: number): OpenTransaction {
   const columns = new SqlRowReader("SHOW PROC '/transactions/…/running'", row);
-  const secondsSince = (column: string): number => Math.max(0, (now - parseStarRocksTime(row[column] ?? '')) / 1000);
+  const secondsSince = (column: string): number =>
+    Math.max(0, (now - parseStarRocksTime(row[column] ?? '')) / 1000);
   const is_prepared = columns.text('TransactionStatus') === 'PREPARED';
 
   // A prepared transaction gets a new time limit (TransactionState.isTimeout), which older releases do not show.
@@ -79,7 +87,9 @@ export async function readTableIdsOfTransaction(
   { id, database }: OpenTransaction,
 ): Promise<string[]> {
   const rows = await sql
-    .query(`SHOW PROC '/transactions/${sanitizeNumericId(database.id)}/running/${sanitizeNumericId(id)}'`)
+    .query(
+      `SHOW PROC '/transactions/${sanitizeNumericId(database.id)}/running/${sanitizeNumericId(id)}'`,
+    )
     .catch(emptyRowsOnNotFoundError);
   return rows.map(row => row['TableId'] ?? '');
 }

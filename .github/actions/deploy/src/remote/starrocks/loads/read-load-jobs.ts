@@ -11,7 +11,12 @@ const PIPE_STATES: Readonly<Record<string, LoadJob['state']>> = {
 };
 
 function parsePipe(row: SqlRow): LoadJob {
-  const { PIPE_ID: id = '', DATABASE_NAME: database = '', PIPE_NAME: name = '', STATE: state = '' } = row;
+  const {
+    PIPE_ID: id = '',
+    DATABASE_NAME: database = '',
+    PIPE_NAME: name = '',
+    STATE: state = '',
+  } = row;
   return {
     kind: 'pipe',
     id,
@@ -25,7 +30,8 @@ function parsePipe(row: SqlRow): LoadJob {
 /** The reason after ALTER MATERIALIZED VIEW … INACTIVE (AlterJobMgr.MANUAL_INACTIVE_MV_REASON). */
 const DEACTIVATED_BY_HAND = 'user use alter materialized view set status to inactive';
 
-const causeOrNone = (text = ''): string => (text !== 'NULL' && causeIn(text)) || 'StarRocks shows no reason';
+const causeOrNone = (text = ''): string =>
+  (text !== 'NULL' && causeIn(text)) || 'StarRocks shows no reason';
 
 function parseView(row: SqlRow): LoadJob {
   const { MATERIALIZED_VIEW_ID: id = '', TABLE_SCHEMA: database = '', TABLE_NAME: name = '' } = row;

@@ -35,7 +35,10 @@ const PAUSES_BY_CODE: Readonly<Record<string, LoadJob['state']>> = {
   100: 'by-hand',
 };
 
-function stateOf({ STATE: state, REASONS_OF_STATE_CHANGED: reason = '' }: SqlRow): LoadJob['state'] {
+function stateOf({
+  STATE: state,
+  REASONS_OF_STATE_CHANGED: reason = '',
+}: SqlRow): LoadJob['state'] {
   if (state === 'STOPPED' || state === 'CANCELLED') return 'ended';
   if (state !== 'PAUSED') return state === 'NEED_SCHEDULE' ? 'starting' : 'running';
   if (reason === '') return 'unknown-reason';
@@ -56,13 +59,20 @@ export function causeIn(text = ''): string {
 const nameOf = (row: SqlRow): string => `${row['DB_NAME']}.${row['NAME']}`;
 
 /** RoutineLoadTaskScheduler.java writes this, and every other message is an error. No success clears a message. */
-const wasIdle = (row: SqlRow): boolean => row['OTHER_MSG']?.includes('there is no new data in') === true;
+const wasIdle = (row: SqlRow): boolean =>
+  row['OTHER_MSG']?.includes('there is no new data in') === true;
 
 /** A job that reads Pulsar shows a backlog as its progress, and neither a lag nor the times of its messages. */
 const hasOffsets = (row: SqlRow): boolean => row['DATA_SOURCE_TYPE'] !== 'PULSAR';
 
 export function parseRoutineLoad(row: SqlRow): LoadJob {
-  const { ID: id = '', DB_NAME: database = '', NAME: job = '', TABLE_NAME: table = '', PROGRESS: progress = '' } = row;
+  const {
+    ID: id = '',
+    DB_NAME: database = '',
+    NAME: job = '',
+    TABLE_NAME: table = '',
+    PROGRESS: progress = '',
+  } = row;
   return {
     kind: 'routine load',
     id,
@@ -93,7 +103,11 @@ function isRecentlyCancelled(row: SqlRow, allRows: readonly SqlRow[], nowMs: num
     later['NAME'] === row['NAME'] &&
     (later['DB_NAME'] === row['DB_NAME'] || /^\d+$/.test(row['DB_NAME'] ?? ''));
 
-  return row['STATE'] === 'CANCELLED' && nowMs - asUtc(row['END_TIME']) < DAY_MS && !allRows.some(isSuccessor);
+  return (
+    row['STATE'] === 'CANCELLED' &&
+    nowMs - asUtc(row['END_TIME']) < DAY_MS &&
+    !allRows.some(isSuccessor)
+  );
 }
 
 /** Returns how far a zone of Java, such as `Asia/Shanghai` or `GMT+08:00`, is ahead of UTC; null for an unknown zone. */
@@ -124,7 +138,9 @@ function hasRecentMessage(row: SqlRow, nowMs: number, limitMs: number): boolean 
 
   const offset = zoneOffsetMs(zone, nowMs);
   const offsets = offset !== null || wasIdle(row) ? [offset ?? 0] : ALL_ZONE_OFFSETS_MS;
-  return offsets.map(offsetMs => nowMs + offsetMs - asUtc(time)).some(ageMs => Math.abs(ageMs) < limitMs);
+  return offsets
+    .map(offsetMs => nowMs + offsetMs - asUtc(time))
+    .some(ageMs => Math.abs(ageMs) < limitMs);
 }
 
 /** Returns why a running job loads no new messages; null if it does, or if there are none. */
@@ -151,7 +167,8 @@ export const parseStoppedLoads = (rows: readonly SqlRow[], nowMs: number): Stopp
     .flatMap((row): StoppedLoad[] => {
       const { name, state, reason } = parseRoutineLoad(row);
       if (row['STATE'] === 'PAUSED') return [{ name, state: 'paused', reason }];
-      if (state === 'ended') return isRecentlyCancelled(row, rows, nowMs) ? [{ name, state: 'cancelled', reason }] : [];
+      if (state === 'ended')
+        return isRecentlyCancelled(row, rows, nowMs) ? [{ name, state: 'cancelled', reason }] : [];
 
       const why = whyStalled(row, nowMs);
       return why === null ? [] : [{ name, state: 'stalled', reason: why }];

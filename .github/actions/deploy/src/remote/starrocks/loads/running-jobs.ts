@@ -1,5 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type KnownOrUnknown, knownValue, mapKnown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  mapKnown,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import { DeployError } from '../../../base/error.ts';
@@ -29,7 +34,10 @@ export type RunningJobs = ReadonlyMap<string, number>;
 const JOB_METRICS: readonly (readonly [kind: string, sample: RegExp])[] = [
   ['schema change', /^starrocks_fe_job\{(?=.*job="alter")(?=.*type="SCHEMA_CHANGE").*\} (\d+)/],
   ['rollup', /^starrocks_fe_job\{(?=.*job="alter")(?=.*type="ROLLUP").*\} (\d+)/],
-  ['load', /^starrocks_fe_job\{(?=.*type="(?:BROKER|SPARK)")(?=.*state="(?:ETL|LOADING)").*\} (\d+)/],
+  [
+    'load',
+    /^starrocks_fe_job\{(?=.*type="(?:BROKER|SPARK)")(?=.*state="(?:ETL|LOADING)").*\} (\d+)/,
+  ],
 ];
 
 const METRICS_BYTES = 16 * 2 ** 20;
@@ -70,7 +78,9 @@ export function countJobsInMetrics(metrics: string): RunningJobs {
 /** Counts the loads that have already run for longer than a node takes to stop, such as a large INSERT or Stream Load. */
 export async function countLongLoads(sql: SqlConnection): Promise<RunningJobs> {
   const open = await readOpenTransactions(sql, null);
-  const count = open.filter(({ is_prepared, age_seconds }) => !is_prepared && age_seconds > BE_STOP_SECONDS).length;
+  const count = open.filter(
+    ({ is_prepared, age_seconds }) => !is_prepared && age_seconds > BE_STOP_SECONDS,
+  ).length;
   return new Map(count === 0 ? [] : [['long load', count]]);
 }
 
@@ -90,7 +100,9 @@ const JOB_KIND_BY_TASK: Readonly<Record<string, string>> = {
  * until that FE restarts, and a job that began under another leader may not count at all.
  * @param sql a connection to the leader, because each FE answers SHOW RESTORE only with its own work
  */
-export async function countRunningBackups(sql: SqlConnection): Promise<ReadonlyMap<string, number>> {
+export async function countRunningBackups(
+  sql: SqlConnection,
+): Promise<ReadonlyMap<string, number>> {
   const backups = await lastJobs(sql, 'SHOW BACKUP');
   const restores = await lastJobs(sql, 'SHOW RESTORE');
   const running = new Map([
@@ -100,7 +112,8 @@ export async function countRunningBackups(sql: SqlConnection): Promise<ReadonlyM
 
   // Fall back to the BEs' task counts if a list could not be read. A user without REPOSITORY on SYSTEM or EXPORT on a
   // table also sees tasks, but no jobs.
-  const mayMissJobs = backups === null || restores === null || (backups.length === 0 && running.get('restore') === 0);
+  const mayMissJobs =
+    backups === null || restores === null || (backups.length === 0 && running.get('restore') === 0);
   if (mayMissJobs) {
     const tasks = await sql.query("SHOW PROC '/tasks'");
     for (const { TaskType: type = '', TotalNum: count } of tasks) {
@@ -113,7 +126,8 @@ export async function countRunningBackups(sql: SqlConnection): Promise<ReadonlyM
 }
 
 /** Whether a row of SHOW BACKUP or SHOW RESTORE describes a job that has not ended. */
-export const isJobRunning = (job: SqlRow): boolean => job['State'] !== 'FINISHED' && job['State'] !== 'CANCELLED';
+export const isJobRunning = (job: SqlRow): boolean =>
+  job['State'] !== 'FINISHED' && job['State'] !== 'CANCELLED';
 
 /** Returns the last job of each database; null if the statement fails. */
 async function lastJobs(sql: SqlConnection, statement: string): Promise<readonly SqlRow[] | null> {
@@ -147,7 +161,9 @@ export class RunningLoadsWaiter {
   /** Transactions that were still open when an earlier wait timed out, by id. Waits for other BEs ignore them. */
   readonly #overdue = new Map<string, OpenTransaction>();
 
-  constructor(timing: Timing = { limitMs: BE_STOP_SECONDS * 1000, minimumWaitMs: 1000, pollMs: 250 }) {
+  constructor(
+    timing: Timing = { limitMs: BE_STOP_SECONDS * 1000, minimumWaitMs: 1000, pollMs: 250 },
+  ) {
     this.#timing = timing;
   }
 
@@ -176,20 +192,26 @@ export class RunningLoadsWaiter {
     let initial = await read(null);
     while (initial === null && !isOver()) initial = await sleep(pollMs).then(() => read(null));
 
-    const isProtected = ({ is_prepared }: OpenTransaction): boolean => protectedMs !== undefined && !is_prepared;
+    const isProtected = ({ is_prepared }: OpenTransaction): boolean =>
+      protectedMs !== undefined && !is_prepared;
     const isAwaited = (load: OpenTransaction): boolean =>
-      !isOver() || (isProtected(load) && elapsedMs() < (protectedMs ?? 0) && signal?.aborted !== true);
+      !isOver() ||
+      (isProtected(load) && elapsedMs() < (protectedMs ?? 0) && signal?.aborted !== true);
 
     let pending = (initial ?? []).filter(load => isProtected(load) || !this.#overdue.has(load.id));
     while (pending.some(isAwaited)) {
       // A load that has lasted long is not asked about as often.
       await sleep(Math.min(Math.max(pollMs, elapsedMs() / 4), 8 * pollMs));
       const pendingIds = new Set(pending.map(({ id }) => id));
-      pending = ((await read(databasesOf(pending))) ?? pending).filter(({ id }) => pendingIds.has(id));
+      pending = ((await read(databasesOf(pending))) ?? pending).filter(({ id }) =>
+        pendingIds.has(id),
+      );
 
       const [oldest] = pending;
       if (oldest !== undefined && elapsedMs() >= minimumWaitMs)
-        onProgress?.(`${plural(pending.length, 'load')} left, the oldest ${oldest.label} in ${oldest.database.name}`);
+        onProgress?.(
+          `${plural(pending.length, 'load')} left, the oldest ${oldest.label} in ${oldest.database.name}`,
+        );
     }
     if (signal?.aborted === true) return;
 
@@ -197,7 +219,9 @@ export class RunningLoadsWaiter {
       .filter(isProtected)
       .map(({ label, database }) => `the load ${label} in ${database.name}`);
     if (unfinished.length > 0)
-      throw new DeployError(jobsRunningProblem(abbreviateList(unfinished, 3), Math.round(elapsedMs() / 1000)));
+      throw new DeployError(
+        jobsRunningProblem(abbreviateList(unfinished, 3), Math.round(elapsedMs() / 1000)),
+      );
 
     for (const load of pending) this.#overdue.set(load.id, load);
     await sleep(Math.max(0, minimumWaitMs - elapsedMs()));

@@ -1,4 +1,8 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { BackendRow } from '../../../planner/world/nodes/status-rows.ts';
 import type { BlacklistEntry } from '../../../planner/world/world.ts';
@@ -27,7 +31,10 @@ const LISTS = {
 
 export type BlacklistKind = keyof typeof LISTS;
 
-export async function readBlacklist(sql: SqlConnection, kind: BlacklistKind): Promise<BlacklistEntry[]> {
+export async function readBlacklist(
+  sql: SqlConnection,
+  kind: BlacklistKind,
+): Promise<BlacklistEntry[]> {
   const { show, id } = LISTS[kind];
   return (await sql.query(show)).map(row => {
     const columns = new SqlRowReader(show, row);
@@ -49,7 +56,9 @@ export async function observeBlacklist(
     });
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    return error instanceof SqlFailure && error.kind === 'no-privilege' ? 'denied' : unknownWithReason(error.message);
+    return error instanceof SqlFailure && error.kind === 'no-privilege'
+      ? 'denied'
+      : unknownWithReason(error.message);
   }
 }
 
@@ -87,7 +96,9 @@ export async function changeBlacklist(
   await withRetries(BUSY_FE_RETRY, () =>
     withFeConnection({ ...fe, forward }, options, attempt).catch(error => {
       if (isPortClosed(routeError)) return;
-      throw error instanceof DeployError ? error : new SqlFailure('timeout', `${fe.address}: ${String(error)}`);
+      throw error instanceof DeployError
+        ? error
+        : new SqlFailure('timeout', `${fe.address}: ${String(error)}`);
     }),
   ).catch(error => {
     // If SSH has failed, advice about the leader would mislead.

@@ -75,11 +75,16 @@ export async function streamLoad(
     answer = await put({ host, port, stream: await forward(host, port) }, load);
   }
 
-  const { Status, Message = `The answer to the load has the HTTP status ${answer.status}` } = fieldsOf(answer.body);
-  if (!ACKNOWLEDGED_STATUSES.includes(Status)) throw new Error(createLogMasker([])(String(Message)));
+  const { Status, Message = `The answer to the load has the HTTP status ${answer.status}` } =
+    fieldsOf(answer.body);
+  if (!ACKNOWLEDGED_STATUSES.includes(Status))
+    throw new Error(createLogMasker([])(String(Message)));
 }
 
-async function put({ host, port, stream }: HttpStream, { database, table, csv, user, password, signal }: StreamLoad) {
+async function put(
+  { host, port, stream }: HttpStream,
+  { database, table, csv, user, password, signal }: StreamLoad,
+) {
   const outgoing = request({
     host,
     port,
@@ -96,7 +101,11 @@ async function put({ host, port, stream }: HttpStream, { database, table, csv, u
 
   try {
     const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
-    return { status: response.statusCode, location: response.headers.location, body: await text(response) };
+    return {
+      status: response.statusCode,
+      location: response.headers.location,
+      body: await text(response),
+    };
   } finally {
     stream.destroy();
   }

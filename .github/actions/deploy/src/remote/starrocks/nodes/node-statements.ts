@@ -51,7 +51,9 @@ export const sqlToSetUpgradeSettings = (switches: SettingsOverriddenForUpgrade):
     return `ADMIN SET FRONTEND CONFIG ("${key}" = "${value}")`;
   });
 
-const COMMANDS: Readonly<Record<Exclude<NodeStatement['kind'], 'setLocation' | 'abandonBackend'>, string>> = {
+const COMMANDS: Readonly<
+  Record<Exclude<NodeStatement['kind'], 'setLocation' | 'abandonBackend'>, string>
+> = {
   addFollower: 'ALTER SYSTEM ADD FOLLOWER',
   addObserver: 'ALTER SYSTEM ADD OBSERVER',
   addBackend: 'ALTER SYSTEM ADD BACKEND',
@@ -77,7 +79,8 @@ export function nodeStatementText(statement: NodeStatement): string {
 
   const { location } = statement;
   // An empty label takes the old one away.
-  if (location !== '' && !LOCATION_LABEL.test(location)) refuseValue('a location label like rack:r1', location);
+  if (location !== '' && !LOCATION_LABEL.test(location))
+    refuseValue('a location label like rack:r1', location);
   return `ALTER SYSTEM MODIFY BACKEND ${node} SET ("labels.location" = "${location}")`;
 }
 

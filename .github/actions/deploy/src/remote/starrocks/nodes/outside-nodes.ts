@@ -23,14 +23,18 @@ export async function findOutsiders(
   question: Question,
 ): Promise<Outsider[]> {
   const probes = await Promise.all(
-    endpoints.map(async endpoint => ({ endpoint, answer: await probeEndpoint(from, endpoint, question) })),
+    endpoints.map(async endpoint => ({
+      endpoint,
+      answer: await probeEndpoint(from, endpoint, question),
+    })),
   );
   const foreignHosts = new Set(
     probes.flatMap(({ endpoint, answer }) => (answer === 'other-cluster' ? endpoint.host : [])),
   );
 
   return probes.flatMap(({ endpoint, answer }) => {
-    if (answer === 'none' || answer === 'other-cluster' || foreignHosts.has(endpoint.host)) return [];
+    if (answer === 'none' || answer === 'other-cluster' || foreignHosts.has(endpoint.host))
+      return [];
     return { ...endpoint, asked_from: from.address, state: answer };
   });
 }
@@ -51,8 +55,11 @@ async function probeEndpoint(
       throw error;
     });
 
-  const answer = await withStreamsToNodePort({ ...from, address: host, forward }, port, question, async connect =>
-    httpGet(await connect(), target, ANSWER_BYTES),
+  const answer = await withStreamsToNodePort(
+    { ...from, address: host, forward },
+    port,
+    question,
+    async connect => httpGet(await connect(), target, ANSWER_BYTES),
   ).catch(() => null);
 
   if (answer === null) return isForbidden ? 'unasked' : 'none';

@@ -14,14 +14,20 @@ const PROTOCOL_VERSION = 10;
  * Returns when the certificate that an FE shows its clients expires; null if the FE offers no TLS. Ends after the TLS
  * handshake, so it needs no login.
  */
-export const readCertificateExpiry = (route: MachineRoute, options: FeQueryOptions): Promise<Date | null> =>
+export const readCertificateExpiry = (
+  route: MachineRoute,
+  options: FeQueryOptions,
+): Promise<Date | null> =>
   withStreamsToNodePort(route, options.query_port, options, async connect => {
     const stream = await connect();
     if (!offersTls(await readPacket(stream))) return null;
 
     stream.write(tlsRequest());
     // The certificate is only read, and nothing is sent over this connection.
-    const socket = connectTls({ socket: stream, rejectUnauthorized: false }).on('error', () => undefined);
+    const socket = connectTls({ socket: stream, rejectUnauthorized: false }).on(
+      'error',
+      () => undefined,
+    );
     try {
       await once(socket, 'secureConnect');
       return new Date(socket.getPeerCertificate().valid_to);
@@ -42,7 +48,8 @@ async function readPacket(stream: Duplex): Promise<Buffer> {
 
 /** The greeting has the server's version, then 13 bytes of id and salt, then the capabilities. */
 function offersTls(greeting: Buffer): boolean {
-  if (greeting[0] !== PROTOCOL_VERSION) throw new Error('the FE answered with an error instead of its greeting');
+  if (greeting[0] !== PROTOCOL_VERSION)
+    throw new Error('the FE answered with an error instead of its greeting');
   return (greeting.readUInt16LE(greeting.indexOf(0, 1) + 14) & CLIENT_SSL) !== 0;
 }
 

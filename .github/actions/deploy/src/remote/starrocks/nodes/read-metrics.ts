@@ -1,6 +1,10 @@
 import type { MetricSample } from '#compiler/health/health-check.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { type MachineRoute, type NodeQueryOptions, withStreamsToNodePort } from '../cluster-state.ts';
+import {
+  type MachineRoute,
+  type NodeQueryOptions,
+  withStreamsToNodePort,
+} from '../cluster-state.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { httpGet } from './node-http.ts';
 
@@ -44,7 +48,11 @@ export async function readBeMetrics(
   names: readonly string[],
 ): Promise<ReadonlyMap<string, readonly MetricSample[]>> {
   const rowsById = groupBy(await sql.query(beMetricsStatement(names)), row => row['BE_ID'] ?? '');
-  const toSample = ({ NAME, LABELS = '', VALUE }: Readonly<Record<string, string>>): MetricSample => ({
+  const toSample = ({
+    NAME,
+    LABELS = '',
+    VALUE,
+  }: Readonly<Record<string, string>>): MetricSample => ({
     name: `${BE_PREFIX}${NAME}`,
     labels: Object.fromEntries(
       [...LABELS.matchAll(/(\w+)=([^,]*)/g)].map(([, label, labelValue]) => [label, labelValue]),

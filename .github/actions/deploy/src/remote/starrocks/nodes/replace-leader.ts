@@ -16,7 +16,12 @@ import { DeployError } from '../../../base/error.ts';
 import { leaderRow } from '../../../planner/world/nodes/member-rows.ts';
 import type { FrontendRow } from '../../../planner/world/nodes/status-rows.ts';
 import { confirmChangeOver } from '../../ssh/change-guard.ts';
-import { type FeQueryOptions, type MachineRoute, queryFeOrNull, withStreamsToNodePort } from '../cluster-state.ts';
+import {
+  type FeQueryOptions,
+  type MachineRoute,
+  queryFeOrNull,
+  withStreamsToNodePort,
+} from '../cluster-state.ts';
 import { parseFrontendRows } from '../session/rows.ts';
 import { errorMessageWithoutPeriod } from '../session/sql-failure.ts';
 
@@ -41,7 +46,11 @@ const MOST_REQUESTS = 3;
  * Makes `successor` the leader, and waits until both FEs work again.
  * @throws DeployError E_LEADER if they do not agree on the new leader in time; E_LOCK_LOST
  */
-export async function replaceLeader(leader: Frontend, successor: Frontend, options: Options): Promise<void> {
+export async function replaceLeader(
+  leader: Frontend,
+  successor: Frontend,
+  options: Options,
+): Promise<void> {
   const { limitMs, signal, pauseMs = 1000 } = options;
   const deadlineMs = performance.now() + limitMs;
   let requests = 0;
@@ -75,8 +84,15 @@ function asRefusal(error: unknown): string {
   return errorMessageWithoutPeriod(error);
 }
 
-const leaderShownBy = ({ route }: Frontend, options: FeQueryOptions): Promise<string | null | undefined> =>
-  queryFeOrNull(route, options, async sql => leaderRow(parseFrontendRows(await sql.query('SHOW FRONTENDS')))?.name);
+const leaderShownBy = (
+  { route }: Frontend,
+  options: FeQueryOptions,
+): Promise<string | null | undefined> =>
+  queryFeOrNull(
+    route,
+    options,
+    async sql => leaderRow(parseFrontendRows(await sql.query('SHOW FRONTENDS')))?.name,
+  );
 
 /** Selects JE's group service: the prefix, the length of the service's name, and that name. JE accepts with a zero byte. */
 const HANDSHAKE = 'Service:\x05Group';
@@ -84,13 +100,18 @@ const HANDSHAKE = 'Service:\x05Group';
 const HEADER = '4|PALO_JOURNAL_GROUP|-2147483648';
 
 /** @returns the reason if JE refuses; otherwise null */
-function requestTransfer({ route, row }: Frontend, name: string, options: FeQueryOptions): Promise<string | null> {
+function requestTransfer(
+  { route, row }: Frontend,
+  name: string,
+  options: FeQueryOptions,
+): Promise<string | null> {
   return withStreamsToNodePort(route, row.edit_log_port, options, async connect => {
     const stream = await connect();
     await confirmChangeOver(stream);
 
     stream.write(HANDSHAKE);
-    if ((await firstByte(stream)) !== 0) return `port ${row.edit_log_port} does not take the request`;
+    if ((await firstByte(stream)) !== 0)
+      return `port ${row.edit_log_port} does not take the request`;
 
     stream.write(`${HEADER}|TMASTER|${name}|${Math.round(options.timeoutMs / 2)}|false\n`);
     const [, , , result, message] = (await text(stream)).trim().split('|');

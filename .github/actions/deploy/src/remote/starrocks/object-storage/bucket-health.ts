@@ -24,7 +24,9 @@ export function whyRunCannotLogIn(settings: VolumeSettings): string | null {
 
 function whyKeysProveNothing(volume: StorageVolume | null | undefined): string | null {
   if (!volume) return 'no leader has told which keys the cluster uses';
-  return volume.keys_of_run === undefined ? null : 'the keys of this run are not those of the last deploy';
+  return volume.keys_of_run === undefined
+    ? null
+    : 'the keys of this run are not those of the last deploy';
 }
 
 /** Asks the bucket that the cluster uses now. Other keys than the cluster's prove nothing, so it then asks without any. */
@@ -34,7 +36,9 @@ export async function readBucketHealth(
   volume: StorageVolume | null | undefined,
   { access, timeoutMs }: { readonly access: 'read' | 'write'; readonly timeoutMs: number },
 ): Promise<BucketFacts> {
-  const settings = volume ? { ...atEndpointOf(volume, declared), location: volume.location } : declared;
+  const settings = volume
+    ? { ...atEndpointOf(volume, declared), location: volume.location }
+    : declared;
   const options = { key: 'shared_data', timeoutMs } as const;
   const whyNoLogin = whyRunCannotLogIn(settings) ?? whyKeysProveNothing(volume);
 
@@ -48,8 +52,14 @@ export async function readBucketHealth(
     const { problem } = error;
     if (problem.code === 'E_STORAGE' && !(error instanceof RunnerLimitError))
       return { failure: problem, untested: null };
-    return { failure: null, untested: `The bucket was not tested. ${problem.message} ${problem.hint}` };
+    return {
+      failure: null,
+      untested: `The bucket was not tested. ${problem.message} ${problem.hint}`,
+    };
   }
 
-  return { failure: null, untested: whyNoLogin && `The cluster's login to its bucket was not tested: ${whyNoLogin}.` };
+  return {
+    failure: null,
+    untested: whyNoLogin && `The cluster's login to its bucket was not tested: ${whyNoLogin}.`,
+  };
 }

@@ -25,5 +25,7 @@ export function continuationOf({ url, status, body }: StorageAnswer): Continuati
 
   // A service without ListObjectsV2 answers with the first version, which continues after a name.
   const marker = lastValueOf('NextMarker') ?? lastValueOf('Key');
-  return marker === undefined || marker === url.searchParams.get('marker') ? null : { next: { marker } };
+  return marker === undefined || marker === url.searchParams.get('marker')
+    ? null
+    : { next: { marker } };
 }

@@ -20,13 +20,19 @@ interface RunningCluster {
  * @returns a warning if the cluster already uses this endpoint
  * @throws DeployError E_STORAGE
  */
-export function checkEndpointHasScheme(declared: VolumeSettings, endpointInUse: string | undefined): string[] {
+export function checkEndpointHasScheme(
+  declared: VolumeSettings,
+  endpointInUse: string | undefined,
+): string[] {
   const properties = { ...declared.properties, ...declared.secrets };
   if (!lacksScheme(properties)) return [];
 
-  const hint = 'Begin `aws.s3.endpoint` with `https://`, or with `http://` for a server without TLS.';
+  const hint =
+    'Begin `aws.s3.endpoint` with `https://`, or with `http://` for a server without TLS.';
   if (volumeEndpointOf({ ...declared, properties }) === endpointInUse)
-    return [`The endpoint of ${declared.location} has no scheme, so the tables travel in plain HTTP. ${hint}`];
+    return [
+      `The endpoint of ${declared.location} has no scheme, so the tables travel in plain HTTP. ${hint}`,
+    ];
 
   const message = `The endpoint of ${declared.location} does not say whether the tables are encrypted on their way there.`;
   throw new DeployError({ code: 'E_STORAGE', message, hint });
@@ -44,11 +50,15 @@ export async function checkDataIsAtEndpoint(
   { volume, mayHaveTables }: RunningCluster,
   timeoutMs: number,
 ): Promise<string[]> {
-  const endpoint = volumeEndpointOf({ ...declared, properties: { ...declared.properties, ...declared.secrets } });
+  const endpoint = volumeEndpointOf({
+    ...declared,
+    properties: { ...declared.properties, ...declared.secrets },
+  });
   if (endpoint === (volume.endpoint ?? '')) return [];
 
   const whyNoLogin = whyRunCannotLogIn(declared);
-  if (whyNoLogin !== null) return [`The deploy did not check that the data is at the new endpoint: ${whyNoLogin}.`];
+  if (whyNoLogin !== null)
+    return [`The deploy did not check that the data is at the new endpoint: ${whyNoLogin}.`];
 
   const options = { key: 'shared_data', timeoutMs } as const;
   const old = atEndpointOf(volume, declared);

@@ -104,7 +104,11 @@ export async function withStorageService<T>(
   }
 }
 
-function unreachableError(error: unknown, { endpoint, machine }: StorageService, key: BucketKey): DeployError {
+function unreachableError(
+  error: unknown,
+  { endpoint, machine }: StorageService,
+  key: BucketKey,
+): DeployError {
   const place = endpoint.origin === 'null' ? endpoint.host : endpoint.origin;
   const limit = limitOfConnection(error, machine);
   if (limit !== null) return runnerLimitError(place, limit);
@@ -122,7 +126,8 @@ function endpointOf(settings: VolumeSettings, key: BucketKey): URL | null {
   const { location } = settings;
   const properties = resolveS3Endpoint(allProperties(settings), key);
   const [, scheme = '', authority = ''] = /^([a-z0-9]+):\/\/([^/]*)/.exec(location) ?? [];
-  if (!(scheme in ENDPOINT_PROPERTIES)) return /:\d+$/.test(authority) ? new URL(`tcp://${authority}`) : null;
+  if (!(scheme in ENDPOINT_PROPERTIES))
+    return /:\d+$/.test(authority) ? new URL(`tcp://${authority}`) : null;
 
   const region = properties['aws.s3.region'] ?? 'us-east-1';
   const aws = `https://s3.${awsDomainOf(region)}`;
@@ -135,7 +140,10 @@ function endpointOf(settings: VolumeSettings, key: BucketKey): URL | null {
 }
 
 /** Returns the bucket and the folder of a location such as `s3://bucket/a/folder`. */
-export function parseS3Location(location: string): { readonly bucket: string; readonly folder: string } {
+export function parseS3Location(location: string): {
+  readonly bucket: string;
+  readonly folder: string;
+} {
   const [, bucket = '', folder = ''] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/.exec(location) ?? [];
   return { bucket, folder };
 }
@@ -148,7 +156,8 @@ export function bucketUrls(endpoint: URL, bucket: string): string[] {
 }
 
 /** Returns the name of an object as the path of a URL. */
-export const objectUrlPath = (name: string): string => `/${name.split('/').map(encodeURIComponent).join('/')}`;
+export const objectUrlPath = (name: string): string =>
+  `/${name.split('/').map(encodeURIComponent).join('/')}`;
 
 /**
  * Returns the S3 access keys that cluster.yaml names; null if it names none. If it also names an IAM role, these keys
@@ -156,11 +165,20 @@ export const objectUrlPath = (name: string): string => `/${name.split('/').map(e
  */
 export function storageKeysOf(settings: VolumeSettings): StorageKeys | null {
   const properties = allProperties(settings);
-  const { 'aws.s3.access_key': id, 'aws.s3.secret_key': secret, 'aws.s3.session_token': token } = properties;
+  const {
+    'aws.s3.access_key': id,
+    'aws.s3.secret_key': secret,
+    'aws.s3.session_token': token,
+  } = properties;
   if (id === undefined || secret === undefined) return null;
 
   const region = s3RegionOf(properties) ?? 'us-east-1';
-  return { accessKeyId: id, secretAccessKey: secret, region, ...(token && { sessionToken: token }) };
+  return {
+    accessKeyId: id,
+    secretAccessKey: secret,
+    region,
+    ...(token && { sessionToken: token }),
+  };
 }
 
 const MAX_RESPONSE_BYTES = 64 * 2 ** 20;
@@ -176,10 +194,13 @@ function httpOptionsOf(request: StorageRequest) {
   const hasDigest = hasS3Body && request.withoutChecksum === undefined;
   const digest = hasDigest && { 'Content-MD5': createHash('md5').update(body).digest('base64') };
   // aws4 would call the body a form, and a server that parses forms then finds it empty.
-  const type = hasS3Body && { 'Content-Type': method === 'PUT' ? 'application/octet-stream' : 'application/xml' };
+  const type = hasS3Body && {
+    'Content-Type': method === 'PUT' ? 'application/octet-stream' : 'application/xml',
+  };
 
   const unsigned = { service, method, host, path, body, headers: { ...digest, ...type } };
-  const { headers } = keys === null ? unsigned : aws4.sign({ ...unsigned, region: keys.region }, keys);
+  const { headers } =
+    keys === null ? unsigned : aws4.sign({ ...unsigned, region: keys.region }, keys);
   return { method, path, headers: { host, ...headers } };
 }
 
@@ -188,7 +209,11 @@ function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageRe
   const { hostname } = url;
   const options = httpOptionsOf(request);
   const secure = () =>
-    connectTls({ socket: stream, host: hostname, ...(isIP(hostname) === 0 && { servername: hostname }) });
+    connectTls({
+      socket: stream,
+      host: hostname,
+      ...(isIP(hostname) === 0 && { servername: hostname }),
+    });
 
   return new Promise((resolve, reject) => {
     const outgoing =
@@ -219,7 +244,10 @@ function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageRe
 /** The pauses between retries of a storage request, in milliseconds. They are short because a user is waiting. */
 export const SHORT_RETRY_PAUSES_MS: readonly number[] = [100, 300, 900];
 
-const allProperties = ({ properties, secrets }: VolumeSettings): Readonly<Record<string, string>> => ({
+const allProperties = ({
+  properties,
+  secrets,
+}: VolumeSettings): Readonly<Record<string, string>> => ({
   ...properties,
   ...secrets,
 });
@@ -256,7 +284,8 @@ export class BucketCredentialsProvider {
   async keys(service: StorageService): Promise<StorageKeys | null> {
     const accessKeys = storageKeysOf(this.#settings);
     const role = iamRoleOf(this.#settings);
-    if (accessKeys === null || role === undefined || usesMachineCredentials(this.#settings)) return accessKeys;
+    if (accessKeys === null || role === undefined || usesMachineCredentials(this.#settings))
+      return accessKeys;
 
     if (this.#cachedKeys === null || Date.now() - this.#cachedKeys.fetchedAtMs > RENEWED_AFTER_MS) {
       const keys = await assumeRole(service, role, accessKeys, allProperties(this.#settings));
@@ -294,9 +323,11 @@ async function assumeRole(
     url: new URL(endpoint.replace(/^(?!https?:\/\/)/i, 'https://')),
   });
 
-  const [accessKeyId, secretAccessKey, sessionToken] = ['AccessKeyId', 'SecretAccessKey', 'SessionToken'].map(
-    name => new RegExp(`<${name}>([^<]+)<`).exec(answer.body)?.[1],
-  );
+  const [accessKeyId, secretAccessKey, sessionToken] = [
+    'AccessKeyId',
+    'SecretAccessKey',
+    'SessionToken',
+  ].map(name => new RegExp(`<${name}>([^<]+)<`).exec(answer.body)?.[1]);
   if (accessKeyId && secretAccessKey && sessionToken)
     return { accessKeyId, secretAccessKey, sessionToken, region: accessKeys.region };
 

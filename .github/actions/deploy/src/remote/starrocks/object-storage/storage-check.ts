@@ -62,12 +62,17 @@ export async function checkStorage(
 
   const { url, keys, isPathStyle, demandsChecksums } = probe;
   // Without keys, a service that refuses path-style addresses answers like one that wants a login.
-  const passed = { isByPath: isPathStyle && keys !== null, ...(!isPathStyle && keys !== null && { isByName: true }) };
+  const passed = {
+    isByPath: isPathStyle && keys !== null,
+    ...(!isPathStyle && keys !== null && { isByName: true }),
+  };
   if (upload === undefined || !demandsChecksums) return passed;
 
   const uploadedName = await upload(location.replace(/\/*$/, `/${name}`), isPathStyle);
   const uploaded = new URL(`${url}${objectUrlPath(uploadedName)}`);
-  const refusal = await withService(service => firstRefusal(service, ['GET', 'DELETE'], { url: uploaded, keys }));
+  const refusal = await withService(service =>
+    firstRefusal(service, ['GET', 'DELETE'], { url: uploaded, keys }),
+  );
   if (refusal === null) return passed;
   if (refusal.status !== 404) throw refusedError(location, refusal, options.key);
   throw new DeployError({
@@ -129,12 +134,21 @@ async function checkBucket(
     const passed = { url, keys, isPathStyle: address === byPath, demandsChecksums: false };
     if (keys === null) return (await missingBucket(service, address)) ?? passed;
 
-    const plainRefusal = await firstRefusal(service, ROUND_TRIP, { url, keys, withoutChecksum: true });
+    const plainRefusal = await firstRefusal(service, ROUND_TRIP, {
+      url,
+      keys,
+      withoutChecksum: true,
+    });
     if (plainRefusal === null) return passed;
 
     const isAboutChecksum = /Content-MD5|checksum/i.test(storageErrorText(plainRefusal));
     if (!isAboutChecksum) return plainRefusal;
-    return (await firstRefusal(service, ROUND_TRIP, { url, keys })) ?? { ...passed, demandsChecksums: true };
+    return (
+      (await firstRefusal(service, ROUND_TRIP, { url, keys })) ?? {
+        ...passed,
+        demandsChecksums: true,
+      }
+    );
   };
   return atEitherAddress(service, settings, key, attempt);
 }
@@ -181,7 +195,9 @@ function errorOfRefusal(
   refusal: Refusal,
 ): Error {
   const limit = limitOfRefusal(refusal, service.machine);
-  return limit === null ? refusedError(location, refusal, key) : runnerLimitError(service.endpoint.origin, limit);
+  return limit === null
+    ? refusedError(location, refusal, key)
+    : runnerLimitError(service.endpoint.origin, limit);
 }
 
 interface DeclaredStyle extends Readonly<Record<'byPath' | 'byName' | 'declaredStyle', string>> {
@@ -230,15 +246,22 @@ export async function* objectsInStorage(
   const readPage = (from?: Continuation['next']) =>
     withStorageService(route, settings, options, async service => {
       const keys = await new BucketCredentialsProvider(settings).keys(service);
-      return atEitherAddress<Continuation & { body: string }>(service, settings, options.key, async address => {
-        const answer = await sendWithRetries(service, {
-          method: 'GET',
-          url: new URL(`${address}${listingQuery({ ...parameters, ...from })}`),
-          keys,
-        });
-        const continuation = continuationOf(answer);
-        return continuation === null ? { ...answer, method: 'GET' } : { ...continuation, body: answer.body };
-      });
+      return atEitherAddress<Continuation & { body: string }>(
+        service,
+        settings,
+        options.key,
+        async address => {
+          const answer = await sendWithRetries(service, {
+            method: 'GET',
+            url: new URL(`${address}${listingQuery({ ...parameters, ...from })}`),
+            keys,
+          });
+          const continuation = continuationOf(answer);
+          return continuation === null
+            ? { ...answer, method: 'GET' }
+            : { ...continuation, body: answer.body };
+        },
+      );
     });
 
   let page = await readPage();
@@ -248,7 +271,10 @@ export async function* objectsInStorage(
   }
 }
 
-async function sendWithRetries(service: StorageService, request: StorageRequest): Promise<StorageAnswer> {
+async function sendWithRetries(
+  service: StorageService,
+  request: StorageRequest,
+): Promise<StorageAnswer> {
   let answer = await service.send(request);
   for (const ms of SHORT_RETRY_PAUSES_MS)
     if (isTransientResponse(answer)) answer = await sleep(ms).then(() => service.send(request));
@@ -302,10 +328,16 @@ async function firstRefusal(
 
 /** Without keys no object can be written, but the service still says if the bucket does not exist. */
 async function missingBucket(service: StorageService, address: string): Promise<Refusal | null> {
-  const answer = await sendWithRetries(service, { method: 'HEAD', url: new URL(`${address}/`), keys: null });
+  const answer = await sendWithRetries(service, {
+    method: 'HEAD',
+    url: new URL(`${address}/`),
+    keys: null,
+  });
   if (answer.status >= 502) return { ...answer, method: 'HEAD' };
   // The answer to HEAD has no body to hold the code.
-  return answer.status === 404 ? { ...answer, method: 'HEAD', body: '<Code>NoSuchBucket</Code>' } : null;
+  return answer.status === 404
+    ? { ...answer, method: 'HEAD', body: '<Code>NoSuchBucket</Code>' }
+    : null;
 }
 
 const refusedError = (location: string, refusal: Refusal, key: BucketKey): DeployError =>

@@ -10,7 +10,13 @@ export interface StorageAnswer {
   readonly body: string;
 }
 
-const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
+const ENTITIES: Readonly<Record<string, string>> = {
+  amp: '&',
+  lt: '<',
+  gt: '>',
+  quot: '"',
+  apos: "'",
+};
 
 export const unescapeXml = (xml: string): string =>
   xml.replace(/&(?:#(x?[\da-f]+)|(\w+));/gi, (entity, code?: string, name = '') =>
@@ -36,7 +42,8 @@ export const storageErrorText = (answer: StorageAnswer): string =>
 /** Returns true if a retry may succeed: the service is busy, or has an internal error. */
 export const isTransientResponse = (answer: StorageAnswer): boolean =>
   [408, 429, 500, 502, 503, 504].includes(answer.status) ||
-  (answer.status >= 400 && /^(RequestTimeout|Throttling|OperationAborted)$/.test(storageErrorCode(answer)));
+  (answer.status >= 400 &&
+    /^(RequestTimeout|Throttling|OperationAborted)$/.test(storageErrorCode(answer)));
 
 /** Names the place of a setting. A restore from another cluster can take it from a variable instead of cluster.yaml. */
 const placeOf = (key: BucketKey, property: 'properties' | 'secrets', variable: string): string =>
@@ -47,7 +54,8 @@ const NEEDED_RIGHTS: Readonly<Record<BucketKey, string>> = {
   shared_data: 'The cluster needs to list, read, write and delete there.',
 };
 
-const WRONG_REGION = /^(AuthorizationHeaderMalformed: .*region|PermanentRedirect|IllegalLocationConstraint)/;
+const WRONG_REGION =
+  /^(AuthorizationHeaderMalformed: .*region|PermanentRedirect|IllegalLocationConstraint)/;
 
 /** Returns what to do about a refused request. It names the keys only if the answer is about them. */
 export function storageRefusalHint(answer: StorageAnswer, key: BucketKey): string {
@@ -56,8 +64,10 @@ export function storageRefusalHint(answer: StorageAnswer, key: BucketKey): strin
   const isPlain = url.protocol === 'http:';
   const useTls = `write \`https://\` before the endpoint ${placeOf(key, 'properties', 'RESTORE_ENDPOINT')}`;
 
-  if (isTransientResponse(answer)) return 'It was asked several times. Run this again when the service works.';
-  if (isPlain && /HTTP request.* HTTPS (server|port)/.test(body)) return `This port takes only TLS: ${useTls}.`;
+  if (isTransientResponse(answer))
+    return 'It was asked several times. Run this again when the service works.';
+  if (isPlain && /HTTP request.* HTTPS (server|port)/.test(body))
+    return `This port takes only TLS: ${useTls}.`;
   if (code === 'NoSuchBucket') return `Create the bucket, or correct \`${key}.location\`.`;
 
   if (WRONG_REGION.test(storageErrorText(answer))) {
@@ -69,7 +79,8 @@ export function storageRefusalHint(answer: StorageAnswer, key: BucketKey): strin
     return 'Set the clock of the machine that runs this command, or that of the object storage.';
   if (code === 'InvalidObjectState')
     return 'The object is archived. Bring it back, and remove the lifecycle rule that archives objects.';
-  if (/Quota|StorageFull/.test(code)) return 'Free space in the object storage, or raise the quota of the bucket.';
+  if (/Quota|StorageFull/.test(code))
+    return 'Free space in the object storage, or raise the quota of the bucket.';
 
   if (/^(InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken|InvalidToken(Id)?)$/.test(code))
     return `Check the keys ${placeOf(key, 'secrets', 'RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY')}.`;
@@ -99,11 +110,15 @@ export function describeConnectionFailure(
       reason: 'the server does not speak TLS on this port',
       hint: `Give it a certificate. Or let the data travel unencrypted: write \`aws.s3.endpoint: http://${endpoint.host}\` ${place}.`,
     };
-  if (/CERT/.test(code)) return { reason, hint: `Renew its certificate, or correct the endpoint ${place}.` };
+  if (/CERT/.test(code))
+    return { reason, hint: `Renew its certificate, or correct the endpoint ${place}.` };
 
   const otherScheme = {
     'http:': ' If it takes only TLS, write `https://` before it.',
     'https:': ' If it has no TLS, write `http://` before it.',
   }[endpoint.protocol];
-  return { reason, hint: `Check the endpoint ${place}, and that this machine may connect there.${otherScheme ?? ''}` };
+  return {
+    reason,
+    hint: `Check the endpoint ${place}, and that this machine may connect there.${otherScheme ?? ''}`,
+  };
 }

@@ -21,13 +21,19 @@ export interface TestedStyle {
 }
 
 /** The location of a bucket, with its properties and credentials. */
-export interface VolumeSettings extends VolumeValues, Pick<BucketSettings, 'location'>, Partial<TestedStyle> {}
+export interface VolumeSettings
+  extends VolumeValues,
+    Pick<BucketSettings, 'location'>,
+    Partial<TestedStyle> {}
 
 /**
  * Returns a bucket's settings from cluster.yaml with its secrets filled in.
  * @param values the values of environment variables, by name
  */
-export function volumeSettings(bucket: BucketSettings, values: Readonly<Record<string, string>>): VolumeSettings {
+export function volumeSettings(
+  bucket: BucketSettings,
+  values: Readonly<Record<string, string>>,
+): VolumeSettings {
   const { location, properties, secrets } = bucket;
   const given = Object.entries(secrets).flatMap(([name, variable]) => {
     const value = values[variable];
@@ -35,14 +41,23 @@ export function volumeSettings(bucket: BucketSettings, values: Readonly<Record<s
   });
 
   const isComplete = given.length === Object.keys(secrets).length;
-  return { location, properties, variables: secrets, secrets: isComplete ? Object.fromEntries(given) : null };
+  return {
+    location,
+    properties,
+    variables: secrets,
+    secrets: isComplete ? Object.fromEntries(given) : null,
+  };
 }
 
 /** Returns the settings with the endpoint that the cluster uses now. */
-export function atEndpointOf({ endpoint = '' }: StorageVolume, settings: VolumeSettings): VolumeSettings {
+export function atEndpointOf(
+  { endpoint = '' }: StorageVolume,
+  settings: VolumeSettings,
+): VolumeSettings {
   const name = endpointPropertyOf(settings.location);
   const secrets =
-    settings.secrets && Object.fromEntries(Object.entries(settings.secrets).filter(([key]) => key !== name));
+    settings.secrets &&
+    Object.fromEntries(Object.entries(settings.secrets).filter(([key]) => key !== name));
 
   // The declared style is that of the declared server.
   const { [PATH_STYLE]: _, ...withoutStyle } = settings.properties;
@@ -57,7 +72,12 @@ export function atEndpointOf({ endpoint = '' }: StorageVolume, settings: VolumeS
 /** The name of a volume that this tool creates. */
 const VOLUME_NAME = 'default_volume';
 
-const VOLUME_TYPES: Readonly<Record<string, string>> = { s3: 'S3', azblob: 'AZBLOB', adls2: 'ADLS2', gs: 'GS' };
+const VOLUME_TYPES: Readonly<Record<string, string>> = {
+  s3: 'S3',
+  azblob: 'AZBLOB',
+  adls2: 'ADLS2',
+  gs: 'GS',
+};
 
 /** A volume, with the properties that StarRocks shows. */
 interface VolumeShown extends StorageVolume {
@@ -115,7 +135,10 @@ async function describeVolume(
   };
 }
 
-async function findVolume(sql: Pick<SqlConnection, 'query'>, settings: VolumeSettings): Promise<VolumeShown | null> {
+async function findVolume(
+  sql: Pick<SqlConnection, 'query'>,
+  settings: VolumeSettings,
+): Promise<VolumeShown | null> {
   const volumes: VolumeShown[] = [];
   for (const name of await volumeNames(sql)) {
     const volume = await describeVolume(sql, name, settings);
@@ -163,28 +186,45 @@ const clearedProperties = (shown: VolumeShown['shownProperties']): Record<string
  * Whether the volume still uses the instance profile although cluster.yaml gives access keys. StarRocks shows keys only
  * while it uses them. Up to version 0.2.0, this tool set keys but left the profile on, which overrides them.
  */
-const ignoresKeys = (shown: VolumeShown['shownProperties'], { properties, secrets }: VolumeSettings): boolean =>
+const ignoresKeys = (
+  shown: VolumeShown['shownProperties'],
+  { properties, secrets }: VolumeSettings,
+): boolean =>
   'aws.s3.use_instance_profile' in shown &&
   !('aws.s3.access_key' in shown) &&
   'aws.s3.access_key' in (secrets ?? {}) &&
-  !Object.entries(properties).some(([key, value]) => key.startsWith('aws.s3.use_') && value !== 'false');
+  !Object.entries(properties).some(
+    ([key, value]) => key.startsWith('aws.s3.use_') && value !== 'false',
+  );
 
 /**
  * Creates the volume of the tables, or gives it other properties, and makes it the default.
  * @throws SqlFailure without the secrets
  */
-export async function createOrUpdateStorageVolume(sql: SqlConnection, settings: VolumeSettings): Promise<void> {
+export async function createOrUpdateStorageVolume(
+  sql: SqlConnection,
+  settings: VolumeSettings,
+): Promise<void> {
   const { properties, secrets, isByPath, isByName } = settings;
   const existing = await findVolume(sql, settings);
   const name = existing?.name ?? VOLUME_NAME;
 
   // From 4.1.2 on, the FE writes a test file at these statements, and by default asks BUCKET.HOST for it.
-  const addressed = resolveS3Endpoint(isByPath ? withPathStyle(properties) : properties, 'shared_data');
+  const addressed = resolveS3Endpoint(
+    isByPath ? withPathStyle(properties) : properties,
+    'shared_data',
+  );
   // The volume may have kept the path style of an earlier server.
-  const undoneStyle = isByName && existing?.shownProperties[PATH_STYLE] === 'true' && { [PATH_STYLE]: 'false' };
+  const undoneStyle = isByName &&
+    existing?.shownProperties[PATH_STYLE] === 'true' && { [PATH_STYLE]: 'false' };
   if (existing?.is_up_to_date !== true)
-    await writeStorageVolume(sql, { name, existing }, settings, { ...undoneStyle, ...addressed, ...secrets });
-  if (existing?.is_default !== true) await sql.query(`SET ${sqlName(name)} AS DEFAULT STORAGE VOLUME`);
+    await writeStorageVolume(sql, { name, existing }, settings, {
+      ...undoneStyle,
+      ...addressed,
+      ...secrets,
+    });
+  if (existing?.is_default !== true)
+    await sql.query(`SET ${sqlName(name)} AS DEFAULT STORAGE VOLUME`);
 }
 
 /**
@@ -210,7 +250,9 @@ export async function writeStorageVolume(
     ...(type === 'S3' && S3_INSTANCE_CREDENTIALS_OFF),
     ...properties,
   };
-  const changeable = Object.fromEntries(Object.entries(allProperties).filter(([key]) => !IMMUTABLE_PROPERTY.test(key)));
+  const changeable = Object.fromEntries(
+    Object.entries(allProperties).filter(([key]) => !IMMUTABLE_PROPERTY.test(key)),
+  );
 
   const statement =
     existing === null

@@ -53,7 +53,8 @@ export function compareWithComment(
     return { is_up_to_date: hasProperties };
   if (Object.keys(values.secrets).length === 0) return { is_up_to_date: false };
 
-  const isOutdated = values.revertsSecrets !== true && replaced.some(word => standsForKeys(word, values));
+  const isOutdated =
+    values.revertsSecrets !== true && replaced.some(word => standsForKeys(word, values));
   return isOutdated
     ? { is_up_to_date: hasProperties, keys_of_run: 'outdated' }
     : { is_up_to_date: false, keys_of_run: 'new' };

@@ -1,5 +1,9 @@
 import { sqlName } from '../../../base/sql-name.ts';
-import type { IdCounter, MetadataGap, UnreadCounter } from '../../../planner/world/recovery/recovery-types.ts';
+import type {
+  IdCounter,
+  MetadataGap,
+  UnreadCounter,
+} from '../../../planner/world/recovery/recovery-types.ts';
 import { qualifiedTableName } from '../../../planner/world/replicas/replica-map.ts';
 import type { ListedDataTable } from '../replicas/replicas.ts';
 import type { SqlConnection } from '../session/client.ts';
@@ -24,7 +28,9 @@ export async function readIdCounters(
   withHiddenRows: ReadonlySet<string>,
 ): Promise<Pick<MetadataGap, 'counters' | 'unread_counters'>> {
   const userTables = tables.filter(table => isTableOfUser(table) && !table.isMaterializedView);
-  const readings = (await queryEachTable(leader, userTables, readIdCounter)).filter(reading => reading !== null);
+  const readings = (await queryEachTable(leader, userTables, readIdCounter)).filter(
+    reading => reading !== null,
+  );
 
   const counters = readings.filter(reading => 'highest_id' in reading);
   const unread = readings.filter(reading => 'cause' in reading);
@@ -32,12 +38,21 @@ export async function readIdCounters(
     .map(qualifiedTableName)
     .filter(table => withHiddenRows.has(table))
     .map((table): UnreadCounter => ({ table, cause: 'unreadable' }));
-  return { counters, unread_counters: [...unread, ...doubtful].sort((a, b) => a.table.localeCompare(b.table)) };
+  return {
+    counters,
+    unread_counters: [...unread, ...doubtful].sort((a, b) => a.table.localeCompare(b.table)),
+  };
 }
 
-async function readIdCounter(sql: SqlConnection, listed: ListedDataTable): Promise<IdCounter | UnreadCounter | null> {
+async function readIdCounter(
+  sql: SqlConnection,
+  listed: ListedDataTable,
+): Promise<IdCounter | UnreadCounter | null> {
   const { database, table } = listed;
-  const unread = (cause: UnreadCounter['cause']): UnreadCounter => ({ table: qualifiedTableName(listed), cause });
+  const unread = (cause: UnreadCounter['cause']): UnreadCounter => ({
+    table: qualifiedTableName(listed),
+    cause,
+  });
 
   try {
     const [definition = {}] = await sql.query(`SHOW CREATE TABLE ${sqlName(database, table)}`);
@@ -61,14 +76,18 @@ async function readIdCounter(sql: SqlConnection, listed: ListedDataTable): Promi
  * Lifts the counter above the highest id. If the counter is higher already, lifts it by one all the same: only a change
  * makes the BEs forget their blocks of ids, which the FE may have missed (LocalMetastore.alterTableAutoIncrement).
  */
-export async function raiseCounter(sql: SqlConnection, { database, table, highest_id }: IdCounter): Promise<void> {
+export async function raiseCounter(
+  sql: SqlConnection,
+  { database, table, highest_id }: IdCounter,
+): Promise<void> {
   const liftAbove = (id: string) =>
     sql.query(`ALTER TABLE ${sqlName(database, table)} AUTO_INCREMENT = ${BigInt(id) + 1n}`);
 
   try {
     await liftAbove(highest_id);
   } catch (error) {
-    const current = error instanceof SqlFailure ? /greater than current value: (\d+)/.exec(error.message) : null;
+    const current =
+      error instanceof SqlFailure ? /greater than current value: (\d+)/.exec(error.message) : null;
     if (current?.[1] === undefined) throw error;
     await liftAbove(current[1]);
   }

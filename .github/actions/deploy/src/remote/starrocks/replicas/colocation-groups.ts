@@ -17,7 +17,10 @@ interface ListedColocationGroup {
 export async function listColocationGroups(sql: SqlConnection): Promise<ListedColocationGroup[]> {
   return (await sql.query(STATEMENT)).map(row => {
     const columns = new SqlRowReader(STATEMENT, row);
-    const [databaseId = '', groupId = ''] = columns.text('GroupId').split('.').map(sanitizeNumericId);
+    const [databaseId = '', groupId = ''] = columns
+      .text('GroupId')
+      .split('.')
+      .map(sanitizeNumericId);
     return {
       databaseId,
       groupId,

@@ -1,7 +1,8 @@
 import type { SqlRow } from '../session/rows.ts';
 
 /** The column Range of a table that has one partition column, with dates or times (PartitionKey.toString). */
-const RANGE_OF_TIMES = /^\[types: \[DATE(?:TIME)?\]; keys: \[([^\]]+)\]; \.\.types: \[\w+\]; keys: \[([^\]]+)\]; \)$/;
+const RANGE_OF_TIMES =
+  /^\[types: \[DATE(?:TIME)?\]; keys: \[([^\]]+)\]; \.\.types: \[\w+\]; keys: \[([^\]]+)\]; \)$/;
 
 /** The times in a table have no zone, and a nightly job loads the rows of yesterday. */
 const LATE_ROWS_MS = 24 * 3_600_000;
@@ -18,7 +19,10 @@ export function startOfNextPartition(rows: readonly SqlRow[], nowMs: number): st
   });
 
   const starts = new Set(ranges.map(({ start }) => start));
-  const oldestOfInterest = new Date(nowMs - LATE_ROWS_MS).toISOString().slice(0, 19).replace('T', ' ');
+  const oldestOfInterest = new Date(nowMs - LATE_ROWS_MS)
+    .toISOString()
+    .slice(0, 19)
+    .replace('T', ' ');
   const [first] = ranges
     .map(({ end }) => end)
     .filter(end => /^\d{4}-/.test(end) && end > oldestOfInterest && !starts.has(end))

@@ -1,7 +1,14 @@
 import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { qualifiedTableName, type TableReplication } from '../../../planner/world/replicas/replica-map.ts';
-import { UNSEEN_WRITE_RULES, WRITE_QUORUMS, type WriteRules } from '../../../planner/world/replicas/write-rules.ts';
+import {
+  qualifiedTableName,
+  type TableReplication,
+} from '../../../planner/world/replicas/replica-map.ts';
+import {
+  UNSEEN_WRITE_RULES,
+  WRITE_QUORUMS,
+  type WriteRules,
+} from '../../../planner/world/replicas/write-rules.ts';
 import { withBatchedReads } from '../session/batched-reads.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { SqlRowReader } from '../session/rows.ts';
@@ -20,7 +27,10 @@ interface Askers {
 }
 
 /** Reads the rules of these tables with one statement, and one more for each colocation group. */
-export async function readWriteRules(tables: readonly TableReplication[], ask: Askers): Promise<WriteRules> {
+export async function readWriteRules(
+  tables: readonly TableReplication[],
+  ask: Askers,
+): Promise<WriteRules> {
   if (tables.length === 0) return UNSEEN_WRITE_RULES;
 
   const quorums = await ask.backends(readWriteQuorums);
@@ -36,14 +46,19 @@ export async function readWriteRules(tables: readonly TableReplication[], ask: A
 async function readWriteQuorums(sql: SqlConnection): Promise<WriteRules['quorum_by_table']> {
   const entries = (await sql.query(LIST_WRITE_QUORUMS)).flatMap(row => {
     const columns = new SqlRowReader(LIST_WRITE_QUORUMS, row);
-    const name = qualifiedTableName({ database: columns.text('TABLE_SCHEMA'), table: columns.text('TABLE_NAME') });
+    const name = qualifiedTableName({
+      database: columns.text('TABLE_SCHEMA'),
+      table: columns.text('TABLE_NAME'),
+    });
     const quorum = WRITE_QUORUMS.find(known => known === columns.text('QUORUM'));
     return quorum === undefined ? [] : [[name, quorum] as const];
   });
   return Object.fromEntries(entries);
 }
 
-async function readBackendsOfGroups(sql: SqlConnection): Promise<WriteRules['backend_ids_by_group']> {
+async function readBackendsOfGroups(
+  sql: SqlConnection,
+): Promise<WriteRules['backend_ids_by_group']> {
   const batched = withBatchedReads(sql);
   const partsByName = groupBy(await listColocationGroups(sql), ({ name }) => name);
 

@@ -23,10 +23,15 @@ export const SHOW_PROC_DBS = "SHOW PROC '/dbs'";
 /** Keeps only the digits of an id, so that no value can leave the quotes of a statement. */
 export const sanitizeNumericId = (id: string): string => id.replace(/\D/g, '');
 
-export const showTablesStatement = (databaseId: string): string => `SHOW PROC '/dbs/${sanitizeNumericId(databaseId)}'`;
+export const showTablesStatement = (databaseId: string): string =>
+  `SHOW PROC '/dbs/${sanitizeNumericId(databaseId)}'`;
 
 /** Parses the tables of one database from SHOW PROC. Leaves out views and external tables, which have no tablets. */
-export const parseDataTables = (database: string, databaseId: string, rows: readonly SqlRow[]): ListedDataTable[] =>
+export const parseDataTables = (
+  database: string,
+  databaseId: string,
+  rows: readonly SqlRow[],
+): ListedDataTable[] =>
   rows
     .filter(({ Type: type }) => type === 'OLAP' || type === 'MATERIALIZED_VIEW')
     .map(({ TableName: table = '', TableId: id = '', Type: type, ReplicaCount: replicas }) => ({
@@ -69,5 +74,9 @@ export const parseTablePartitions = (rows: readonly SqlRow[]): TablePartition[] 
  * @param rows of `showPartitionsStatement`
  */
 export const wantedReplicaCounts = (rows: readonly SqlRow[]): number[] => [
-  ...new Set(rows.map(row => new SqlRowReader("SHOW PROC '/dbs/…/partitions'", row).number('ReplicationNum'))),
+  ...new Set(
+    rows.map(row =>
+      new SqlRowReader("SHOW PROC '/dbs/…/partitions'", row).number('ReplicationNum'),
+    ),
+  ),
 ];

@@ -32,14 +32,20 @@ export async function readTableReplication(
 ): Promise<TableReplication[]> {
   const groups = await readColocationGroups(leader.sql);
 
-  const readTable = async (sql: SqlConnection, listed: ListedDataTable): Promise<TableReplication[]> => {
+  const readTable = async (
+    sql: SqlConnection,
+    listed: ListedDataTable,
+  ): Promise<TableReplication[]> => {
     const rows = await sql.query(showPartitionsStatement(listed)).catch(emptyRowsOnNotFoundError);
     const counts = wantedReplicaCounts(rows);
     if (counts.length === 0) return [];
 
     const tableKind = rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole';
     const tableId = listed.procPath.replace(/.*\//, '');
-    const bytes = rows.reduce((sum, row) => sum + (parseStarRocksByteSize(row['DataSize'] ?? '') ?? 0), 0);
+    const bytes = rows.reduce(
+      (sum, row) => sum + (parseStarRocksByteSize(row['DataSize'] ?? '') ?? 0),
+      0,
+    );
     const nextPartition = listed.isMaterializedView ? null : startOfNextPartition(rows, Date.now());
     return [
       {
@@ -63,7 +69,9 @@ export async function readTableReplication(
 const FOR_A_REPORT: SweepPace = { statementsAtOnce: 1, tablesPerBatch: 16 };
 
 /** Reads the replica counts of all tables, for a command that only reports. */
-export const surveyTableReplication = async (leader: LeaderConnections): Promise<TableReplication[]> =>
+export const surveyTableReplication = async (
+  leader: LeaderConnections,
+): Promise<TableReplication[]> =>
   readTableReplication(leader, await listDataTables(leader.sql), FOR_A_REPORT);
 
 const byName = (a: TableReplication, b: TableReplication): number =>

@@ -51,14 +51,20 @@ interface ErrorContext {
 }
 
 /** mysql2 ends a login with one of these codes if the FE asks for an authentication plugin that mysql2 does not use. */
-const LOGIN_METHOD_CODES: readonly unknown[] = ['AUTH_SWITCH_PLUGIN_ERROR', 'MYSQL_CLEAR_PASSWORD_NOT_ENABLED'];
+const LOGIN_METHOD_CODES: readonly unknown[] = [
+  'AUTH_SWITCH_PLUGIN_ERROR',
+  'MYSQL_CLEAR_PASSWORD_NOT_ENABLED',
+];
 
 /**
  * Converts a mysql2 error and masks its secrets. Errors with `sqlMessage` come from the FE, others from the connection.
  */
 function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure {
   if ('code' in error && LOGIN_METHOD_CODES.includes(error.code))
-    return new SqlFailure('login-method', `The FE asks ${user} for a login method that this program does not support.`);
+    return new SqlFailure(
+      'login-method',
+      `The FE asks ${user} for a login method that this program does not support.`,
+    );
 
   const message = createLogMasker(secrets)(error.message);
   return 'sqlMessage' in error
@@ -73,7 +79,11 @@ const STATEMENT_WITH_SHORT_ROWS = 'ADMIN SHOW REPLICA STATUS ';
 const CHANGES_NOTHING = /^(?:(?:ADMIN )?SHOW |SELECT |DESC |USE |SET CATALOG |SET [a-z_]+ = )/;
 
 /** Sends the statements in one packet, and returns the rows of each. */
-function queryRows(connection: Connection, statements: readonly string[], context: ErrorContext): Promise<SqlRow[][]> {
+function queryRows(
+  connection: Connection,
+  statements: readonly string[],
+  context: ErrorContext,
+): Promise<SqlRow[][]> {
   return new Promise((resolve, reject) => {
     // Do not quote the text: it may hold a secret that only the caller knows.
     if (!statements.every(statements.length === 1 ? isSingleStatement : isSelfContained))
@@ -83,14 +93,18 @@ function queryRows(connection: Connection, statements: readonly string[], contex
       );
 
     const sql = statements.join('\n;');
-    const unreadable = (what: string) => reject(unreadableAnswerError(redactText(sql, context.secrets), what));
+    const unreadable = (what: string) =>
+      reject(unreadableAnswerError(redactText(sql, context.secrets), what));
     const query = connection.query(sql, error => {
       if (error !== null) return reject(toSqlFailure(error, context));
       if (answers.length !== statements.length)
-        return unreadable(answers.length > statements.length ? 'has several results' : 'has too few results');
+        return unreadable(
+          answers.length > statements.length ? 'has several results' : 'has too few results',
+        );
 
       const hasCutRow = answers.some(
-        ({ hasShortRow }, index) => hasShortRow && !statements[index]?.startsWith(STATEMENT_WITH_SHORT_ROWS),
+        ({ hasShortRow }, index) =>
+          hasShortRow && !statements[index]?.startsWith(STATEMENT_WITH_SHORT_ROWS),
       );
       if (hasCutRow) return unreadable('has a row with fewer values than columns');
       resolve(answers.map(({ rows }) => rows));
@@ -141,9 +155,17 @@ export async function logInOverStream(
       limitMs: queryTimeoutMs,
       timeoutError: () => {
         close();
-        return new SqlFailure('timeout', `The FE did not answer ${what} within ${queryTimeoutMs / 1000} s.`);
+        return new SqlFailure(
+          'timeout',
+          `The FE did not answer ${what} within ${queryTimeoutMs / 1000} s.`,
+        );
       },
-      abortSignals: [[closed.signal, () => new SqlFailure('closed', `This run closed the connection before ${what}.`)]],
+      abortSignals: [
+        [
+          closed.signal,
+          () => new SqlFailure('closed', `This run closed the connection before ${what}.`),
+        ],
+      ],
     });
 
   try {
@@ -153,7 +175,8 @@ export async function logInOverStream(
     throw error;
   }
 
-  const maskedText = (sql: string) => redactText(sql.startsWith('SET PASSWORD') ? 'SET PASSWORD' : sql, secrets);
+  const maskedText = (sql: string) =>
+    redactText(sql.startsWith('SET PASSWORD') ? 'SET PASSWORD' : sql, secrets);
   const send = async (statements: readonly string[], what: string): Promise<SqlRow[][]> => {
     if (!statements.every(sql => CHANGES_NOTHING.test(sql))) await confirmChangeOver(stream);
     return withTimeLimit(queryRows(connection, statements, context), what);
@@ -265,8 +288,15 @@ function streamStatement(
     rows.once('error', error => reject(toStatementError(error)));
     rows.once('fields', (fields?: readonly { readonly name: string }[]) => {
       if (fields !== undefined)
-        resolve({ columns: fields.map(({ name }) => name), affectedRows: 0, rows: withStatementErrors(rows) });
-      else rows.once('data', ({ affectedRows }) => resolve({ columns: null, affectedRows, rows: noRows() }));
+        resolve({
+          columns: fields.map(({ name }) => name),
+          affectedRows: 0,
+          rows: withStatementErrors(rows),
+        });
+      else
+        rows.once('data', ({ affectedRows }) =>
+          resolve({ columns: null, affectedRows, rows: noRows() }),
+        );
     });
   });
 }

@@ -43,7 +43,10 @@ export class ClusterSql {
    */
   query(statement: string, extraMs = 0): Promise<SqlRow[]> {
     this.#setTimeLimit(extraMs);
-    const policy: RetryPolicy = { ...this.#options.retry, shouldRetry: error => this.#recoverFrom(error) };
+    const policy: RetryPolicy = {
+      ...this.#options.retry,
+      shouldRetry: error => this.#recoverFrom(error),
+    };
     return this.#session.retrying(policy, sql => sql.query(statement));
   }
 

@@ -35,7 +35,11 @@ export class FeChoice {
   /** Connects to the first FE that accepts. @throws the error of the last FE, or the first that is about the password */
   async open<T>(connect: (fe: MachineRoute) => Promise<T>): Promise<T> {
     const attempt = async (fe: MachineRoute) => [fe, await connect(fe)] as const;
-    const [fe, connection] = await connectToFirstReachable(this.inOrder(), attempt, isPasswordError);
+    const [fe, connection] = await connectToFirstReachable(
+      this.inOrder(),
+      attempt,
+      isPasswordError,
+    );
 
     this.#currentFe = fe;
     this.#hasLeftCurrentFe = false;

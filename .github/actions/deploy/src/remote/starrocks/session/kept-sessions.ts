@@ -4,7 +4,8 @@ import { type SessionSettings, sessionStatement } from './session-variables.ts';
 import { SqlFailure } from './sql-failure.ts';
 
 /** Statements that leave nothing behind in their session. */
-const LEAVES_NO_TRACE = /^(?:ADMIN |SHOW |SELECT |(?:ADD|DELETE) (?:BACKEND|COMPUTE NODE) BLACKLIST )/;
+const LEAVES_NO_TRACE =
+  /^(?:ADMIN |SHOW |SELECT |(?:ADD|DELETE) (?:BACKEND|COMPUTE NODE) BLACKLIST )/;
 
 /** An observation asks each FE two questions at the same time, and a wait a third. More would only use up its connections. */
 const MOST_IDLE_PER_FE = 3;
@@ -28,7 +29,11 @@ export class KeptSessions {
    * @param signal hands it back too. The caller ends a login that is still running then
    * @throws as `logInToFe` does; SqlFailure also if the FE does not answer the ping in time
    */
-  async lend(address: string, access: FeConnectionSettings, signal?: AbortSignal): Promise<FeLoginResult> {
+  async lend(
+    address: string,
+    access: FeConnectionSettings,
+    signal?: AbortSignal,
+  ): Promise<FeLoginResult> {
     const kept = this.#takeIdle(address, access);
     if (kept !== undefined) {
       const lent = this.#wrapForLending(address, access, kept, signal);
@@ -57,7 +62,10 @@ export class KeptSessions {
   }
 
   #keep(address: string, settings: SessionSettings, session: FeLoginResult): void {
-    const idle = [...(this.#idleByAddress.get(address) ?? []), { variables: sessionStatement(settings), session }];
+    const idle = [
+      ...(this.#idleByAddress.get(address) ?? []),
+      { variables: sessionStatement(settings), session },
+    ];
 
     for (const oldest of idle.slice(0, -MOST_IDLE_PER_FE)) oldest.session.sql.close();
     this.#idleByAddress.set(address, idle.slice(-MOST_IDLE_PER_FE));
@@ -77,7 +85,8 @@ export class KeptSessions {
     let isHandedBack = false;
 
     const send = async <T>(statements: readonly string[], work: () => Promise<T>): Promise<T> => {
-      if (isHandedBack) throw new SqlFailure('closed', 'This run has closed its session with StarRocks.');
+      if (isHandedBack)
+        throw new SqlFailure('closed', 'This run has closed its session with StarRocks.');
       isAsGoodAsNew &&= statements.every(statement => LEAVES_NO_TRACE.test(statement));
       // A failed statement stays counted.
       unanswered += 1;
@@ -96,7 +105,9 @@ export class KeptSessions {
     const { queryTogether, ping } = sql;
     const lentSql: SqlConnection = {
       query: statement => send([statement], () => sql.query(statement)),
-      ...(queryTogether && { queryTogether: statements => send(statements, () => queryTogether(statements)) }),
+      ...(queryTogether && {
+        queryTogether: statements => send(statements, () => queryTogether(statements)),
+      }),
       ...(ping && { ping: () => send([], ping) }),
       close,
     };

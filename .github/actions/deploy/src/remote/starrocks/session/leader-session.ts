@@ -5,7 +5,12 @@ import { connectSql, type InteractiveSqlConnection, type StatementResult } from 
 import { FeChoice } from './fe-choice.ts';
 import type { SqlAccount } from './login.ts';
 import { RETRY_SENTINEL, withRetries } from './retry.ts';
-import { errorHeadline, errorMessageWithoutPeriod, isTransientFailure, SqlFailure } from './sql-failure.ts';
+import {
+  errorHeadline,
+  errorMessageWithoutPeriod,
+  isTransientFailure,
+  SqlFailure,
+} from './sql-failure.ts';
 import { SqlSession } from './sql-session.ts';
 
 /** The addresses of a cluster's FEs, with a function that opens a route to the machine of each. */
@@ -39,7 +44,8 @@ const CANCEL_MS = 5000;
 
 const LEADING_COMMENTS = /^(?:\s|--[^\r\n]*|\/\*[\s\S]*?\*\/)*/;
 /** Matches statements that change only the session, such as USE and SET. They are replayed after a reconnect. */
-const SESSION_SETTING = /^(use\b|set\s+(?!global\b|persist\b|password\b|property\b|default\b|@@global))/i;
+const SESSION_SETTING =
+  /^(use\b|set\s+(?!global\b|persist\b|password\b|property\b|default\b|@@global))/i;
 /** Matches USE of a database, and captures the catalog if it names one. `USE 'CATALOG name'` chooses no database. */
 const USE_DATABASE = /^use\b(?!\s*['"])\s*(?:(`[^`]+`|[^\s.`]+)\s*\.)?/i;
 
@@ -110,7 +116,10 @@ export class LeaderSession {
       .then(killer => killer.query(`KILL QUERY ${sql.id}`).finally(() => killer.close()))
       .then(() => isOver)
       .then(() => true);
-    const hasEnded = await Promise.race([killed.catch(() => false), sleep(CANCEL_MS, false, { ref: false })]);
+    const hasEnded = await Promise.race([
+      killed.catch(() => false),
+      sleep(CANCEL_MS, false, { ref: false }),
+    ]);
     if (!hasEnded) sql.close();
   }
 
@@ -128,7 +137,9 @@ export class LeaderSession {
     for (const setting of this.#statementsToReplay)
       await sql
         .query(setting)
-        .catch(error => printNotice(`The new connection is without \`${setting}\`. ${errorHeadline(error)}.`));
+        .catch(error =>
+          printNotice(`The new connection is without \`${setting}\`. ${errorHeadline(error)}.`),
+        );
     return sql;
   }
 
@@ -143,17 +154,23 @@ export class LeaderSession {
       if (leader === 'no-privilege') return this.#logInToAny(routes);
 
       const connectionOrReason =
-        leader.address === null ? leader.noLeaderReason : await this.#logInToLeader(leader.address, routes);
+        leader.address === null
+          ? leader.noLeaderReason
+          : await this.#logInToLeader(leader.address, routes);
       if (typeof connectionOrReason !== 'string') return connectionOrReason;
 
       if (isLate()) {
-        if (!acceptsNonLeader) throw new SqlFailure('no-leader', `No FE leads: ${connectionOrReason}.`);
+        if (!acceptsNonLeader)
+          throw new SqlFailure('no-leader', `No FE leads: ${connectionOrReason}.`);
         const connection = await this.#logInToAny(routes);
-        printNotice(`No FE leads. ${this.address} answers, but only from its memory: try SHOW PROC '/frontends'.`);
+        printNotice(
+          `No FE leads. ${this.address} answers, but only from its memory: try SHOW PROC '/frontends'.`,
+        );
         return connection;
       }
 
-      if (!hasAnnouncedWait) printNotice(`No FE leads now. Waiting for at most ${electionWaitMs / 1000} s …`);
+      if (!hasAnnouncedWait)
+        printNotice(`No FE leads now. Waiting for at most ${electionWaitMs / 1000} s …`);
       hasAnnouncedWait = true;
       return RETRY_SENTINEL;
     });
@@ -164,7 +181,10 @@ export class LeaderSession {
    * @returns the reason if it does not answer, which the other FEs may not have noticed yet
    * @throws SqlFailure if it refuses the login
    */
-  async #logInToLeader(address: string, routes: readonly MachineRoute[]): Promise<InteractiveSqlConnection | string> {
+  async #logInToLeader(
+    address: string,
+    routes: readonly MachineRoute[],
+  ): Promise<InteractiveSqlConnection | string> {
     // If the leader's machine was not reached under this address, which may be a host name, tunnel through another
     // machine.
     const [tunnel] = routes;
@@ -186,7 +206,12 @@ export class LeaderSession {
   ): Promise<{ address: string | null; noLeaderReason: string } | 'no-privilege'> {
     const { frontends, user, password, timeoutMs } = this.#options;
     try {
-      const rows = await observeCluster(routes, { query_port: frontends.query_port, user, password, timeoutMs });
+      const rows = await observeCluster(routes, {
+        query_port: frontends.query_port,
+        user,
+        password,
+        timeoutMs,
+      });
       return rows.known
         ? { address: rows.value.leader ?? rows.value.answering_fe, noLeaderReason: '' }
         : { address: null, noLeaderReason: rows.reason };
@@ -204,7 +229,12 @@ export class LeaderSession {
   /** Logs in as the user alone, and leaves the session's variables as the cluster has them. */
   async #logIn(route: MachineRoute): Promise<InteractiveSqlConnection> {
     const { frontends, user, password, timeoutMs } = this.#options;
-    const { connect } = sqlAccessToFe(route, { query_port: frontends.query_port, user, password, timeoutMs });
+    const { connect } = sqlAccessToFe(route, {
+      query_port: frontends.query_port,
+      user,
+      password,
+      timeoutMs,
+    });
     const logInWith = (given: string | null) =>
       connectSql(connect, { user, password: given, queryTimeoutMs: timeoutMs });
 
@@ -212,7 +242,8 @@ export class LeaderSession {
       return await logInWith(password);
     } catch (error) {
       // If access is denied, try again without a password, because the user may not have one yet.
-      if (!(error instanceof SqlFailure && error.kind === 'access-denied') || password === null) throw error;
+      if (!(error instanceof SqlFailure && error.kind === 'access-denied') || password === null)
+        throw error;
       return logInWith(null).catch(() => {
         throw error;
       });
@@ -224,7 +255,10 @@ export class LeaderSession {
  * Connects to the machines of all FEs, and returns routes to those that answer within a second of the first.
  * @throws DeployError if none is reached
  */
-export async function reachableFes({ addresses, routeTo }: FeAddressesAndConnector): Promise<readonly MachineRoute[]> {
+export async function reachableFes({
+  addresses,
+  routeTo,
+}: FeAddressesAndConnector): Promise<readonly MachineRoute[]> {
   const routes: MachineRoute[] = [];
   const failures: DeployError[] = [];
   const attempts = addresses.map(address =>
@@ -238,8 +272,13 @@ export async function reachableFes({ addresses, routeTo }: FeAddressesAndConnect
   );
 
   const allEnded = Promise.all(attempts);
-  const firstReached = Promise.race(attempts.map(attempt => attempt.then(() => (routes.length > 0 ? null : allEnded))));
-  await Promise.race([allEnded, firstReached.then(() => sleep(OTHER_MACHINES_WAIT_MS, null, { ref: false }))]);
+  const firstReached = Promise.race(
+    attempts.map(attempt => attempt.then(() => (routes.length > 0 ? null : allEnded))),
+  );
+  await Promise.race([
+    allEnded,
+    firstReached.then(() => sleep(OTHER_MACHINES_WAIT_MS, null, { ref: false })),
+  ]);
 
   if (routes.length > 0 || failures[0] === undefined) return routes;
   throw failures[0];

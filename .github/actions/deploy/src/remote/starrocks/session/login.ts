@@ -18,7 +18,10 @@ export interface SqlAccount {
   readonly password: string | null;
 }
 
-export const sqlAccountOf = ({ user = ROOT_USER }: Pick<ClusterJson, 'user'>, password: string | null): SqlAccount => ({
+export const sqlAccountOf = (
+  { user = ROOT_USER }: Pick<ClusterJson, 'user'>,
+  password: string | null,
+): SqlAccount => ({
   user,
   password,
 });
@@ -65,7 +68,8 @@ export async function authenticateAtFe(access: FeConnectionSettings): Promise<Fe
   const password = access.password || null;
 
   const asUser = await tryLogin(access, { user, password });
-  if (asUser !== null) return { sql: asUser, root_lacks_password: false, deploy_user_missing: false };
+  if (asUser !== null)
+    return { sql: asUser, root_lacks_password: false, deploy_user_missing: false };
   if (password === null) throw passwordMissingError(user);
 
   const deploy_user_missing = user !== ROOT_USER;
@@ -73,7 +77,8 @@ export async function authenticateAtFe(access: FeConnectionSettings): Promise<Fe
   if (asRoot !== null) return { sql: asRoot, root_lacks_password: false, deploy_user_missing };
 
   const withoutPassword = await tryLogin(access, { user: ROOT_USER, password: null });
-  if (withoutPassword !== null) return { sql: withoutPassword, root_lacks_password: true, deploy_user_missing };
+  if (withoutPassword !== null)
+    return { sql: withoutPassword, root_lacks_password: true, deploy_user_missing };
 
   const sql = await tryLogin(access, { user: ROOT_USER, password: bootstrapPasswordOf(password) });
   if (sql === null) throw passwordWrongError(user);
@@ -148,7 +153,9 @@ const passwordMissingError = (user: string) =>
     code: 'E_PASSWORD_MISSING',
     message: `The StarRocks user ${user} has a password, but this run was given none.`,
     hint: `Put it into STARROCKS_PASSWORD, or into the variable that starrocks.password names. Delete \`password: false\` if cluster.yaml says so.${
-      user === ROOT_USER ? ` If root should have no password, run \`${REMOVE_ROOT_PASSWORD}\` as root.` : ''
+      user === ROOT_USER
+        ? ` If root should have no password, run \`${REMOVE_ROOT_PASSWORD}\` as root.`
+        : ''
     }`,
   });
 
@@ -163,7 +170,8 @@ const passwordWrongError = (user: string) =>
     }`,
   });
 
-export const LOST_PASSWORD_HINT = ' If nobody knows it, follow the manual’s page "Reset a lost root password".';
+export const LOST_PASSWORD_HINT =
+  ' If nobody knows it, follow the manual’s page "Reset a lost root password".';
 
 /** Whether a login failed because the password is wrong or missing. Trying another FE of the cluster would not help. */
 export const isPasswordError = (error: unknown): error is DeployError =>

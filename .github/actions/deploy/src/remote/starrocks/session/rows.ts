@@ -1,7 +1,11 @@
 import { shortIpv6 } from '#compiler/contract/address.ts';
 import { DeployError } from '../../../base/error.ts';
 import { parseStarRocksTime } from '../../../planner/world/nodes/member-rows.ts';
-import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX } from '../../../planner/world/nodes/status-rows.ts';
+import {
+  type BackendRow,
+  type FrontendRow,
+  IPV4_MAPPED_PREFIX,
+} from '../../../planner/world/nodes/status-rows.ts';
 
 /** A row as text, with the columns in the order of the answer. */
 export type SqlRow = Readonly<Record<string, string>>;
@@ -19,14 +23,17 @@ export class SqlRowReader {
   /** Releases differ in the case of some names. The exact name comes first, because a million rows may be read. */
   #valueOf(name: string): string | undefined {
     return (
-      this.#row[name] ?? Object.entries(this.#row).find(([column]) => column.toLowerCase() === name.toLowerCase())?.[1]
+      this.#row[name] ??
+      Object.entries(this.#row).find(([column]) => column.toLowerCase() === name.toLowerCase())?.[1]
     );
   }
 
   text(name: string): string {
     const value = this.#valueOf(name);
     if (value === undefined)
-      this.#unreadable(`has no column ${name}; it has ${Object.keys(this.#row).join(', ').toLowerCase()}`);
+      this.#unreadable(
+        `has no column ${name}; it has ${Object.keys(this.#row).join(', ').toLowerCase()}`,
+      );
     return value;
   }
 
@@ -52,7 +59,9 @@ export class SqlRowReader {
     const value = this.text(name).toLowerCase();
     // Reject any other word: reading it as false could make a living node look dead.
     if (value !== 'true' && value !== 'false') {
-      this.#unreadable(`has ${JSON.stringify(value)} in column ${name}, which is neither true nor false`);
+      this.#unreadable(
+        `has ${JSON.stringify(value)} in column ${name}, which is neither true nor false`,
+      );
     }
     return value === 'true';
   }
@@ -138,7 +147,9 @@ function parseComputeNode(raw: SqlRow): BackendRow {
 }
 
 /** Reads the columns that BEs and compute nodes share. */
-const sharedColumns = (row: SqlRowReader): Omit<BackendRow, 'id' | 'tablet_num' | 'location' | 'raw_columns'> => ({
+const sharedColumns = (
+  row: SqlRowReader,
+): Omit<BackendRow, 'id' | 'tablet_num' | 'location' | 'raw_columns'> => ({
   host: hostOf(row),
   heartbeat_port: row.number('HeartbeatPort'),
   be_port: row.number('BePort'),
@@ -157,7 +168,8 @@ const sharedColumns = (row: SqlRowReader): Omit<BackendRow, 'id' | 'tablet_num' 
  * Reads the rows of SHOW FRONTENDS, of any release from 2.5 on.
  * @throws DeployError E_SQL_COLUMNS with the column that is missing or cannot be read
  */
-export const parseFrontendRows = (rows: readonly SqlRow[]): FrontendRow[] => rows.map(parseFrontend);
+export const parseFrontendRows = (rows: readonly SqlRow[]): FrontendRow[] =>
+  rows.map(parseFrontend);
 
 /**
  * Reads the rows of SHOW BACKENDS, of any release from 2.5 on.
@@ -169,10 +181,12 @@ export const parseBackendRows = (rows: readonly SqlRow[]): BackendRow[] => rows.
  * Reads the rows of SHOW COMPUTE NODES, of any release from 2.5 on.
  * @throws DeployError E_SQL_COLUMNS with the column that is missing or cannot be read
  */
-export const parseComputeNodeRows = (rows: readonly SqlRow[]): BackendRow[] => rows.map(parseComputeNode);
+export const parseComputeNodeRows = (rows: readonly SqlRow[]): BackendRow[] =>
+  rows.map(parseComputeNode);
 
 /** Reads the answer to `SELECT is_role_in_session(…), …`: whether the session has one of these roles. */
-export const sessionHasRole = (rows: readonly SqlRow[]): boolean => rows.some(row => Object.values(row).includes('1'));
+export const sessionHasRole = (rows: readonly SqlRow[]): boolean =>
+  rows.some(row => Object.values(row).includes('1'));
 
 /** Time zones differ by multiples of a quarter of an hour. */
 const QUARTER_MS = 15 * 60_000;
@@ -201,7 +215,9 @@ export function zoneOffsetOf(rows: readonly SqlRow[], now: number): number | nul
 }
 
 function withLowerCaseColumns(row: SqlRow): SqlRow {
-  return Object.fromEntries(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value]));
+  return Object.fromEntries(
+    Object.entries(row).map(([name, value]) => [name.toLowerCase(), value]),
+  );
 }
 
 /** Converts the times of the rows to UTC, so that rows from another leader, release or time zone can be compared. */
@@ -209,7 +225,9 @@ export const rowsInUtc = (rows: readonly SqlRow[], zone: number): SqlRow[] =>
   rows.map(row =>
     Object.fromEntries(
       Object.entries(row).map(([name, value]) => {
-        const time = /^(?:LastHeartbeat|(?:Last)?StartTime)$/i.test(name) ? parseStarRocksTime(value) : Number.NaN;
+        const time = /^(?:LastHeartbeat|(?:Last)?StartTime)$/i.test(name)
+          ? parseStarRocksTime(value)
+          : Number.NaN;
         return [name, Number.isNaN(time) ? value : formatTime(time - zone)];
       }),
     ),
@@ -220,7 +238,12 @@ export const rowsInUtc = (rows: readonly SqlRow[], zone: number): SqlRow[] =>
  * its own zone, because another FE, of another release, may have become leader between them.
  * @param now milliseconds since the epoch, by the cluster's clocks
  */
-export function parseMembersInUtc(fes: readonly SqlRow[], bes: readonly SqlRow[], cns: readonly SqlRow[], now: number) {
+export function parseMembersInUtc(
+  fes: readonly SqlRow[],
+  bes: readonly SqlRow[],
+  cns: readonly SqlRow[],
+  now: number,
+) {
   const zone = zoneOffsetOf(fes, now) ?? 0;
   return {
     frontends: parseFrontendRows(rowsInUtc(fes, zone)),
@@ -229,7 +252,8 @@ export function parseMembersInUtc(fes: readonly SqlRow[], bes: readonly SqlRow[]
   };
 }
 
-const formatTime = (time: number): string => new Date(time).toISOString().slice(0, 19).replace('T', ' ');
+const formatTime = (time: number): string =>
+  new Date(time).toISOString().slice(0, 19).replace('T', ' ');
 
 const REPORT_TIME = /"lastSuccessReportTabletsTime":"(\d[^"]+)"/;
 

@@ -54,7 +54,10 @@ const usualVariables = (timeoutMs: number): SessionVariables => ({
 });
 
 /** Returns the one statement that gives a connection its variables. */
-export function sessionStatement({ timeoutMs, session }: SessionSettings, without: readonly string[] = []): string {
+export function sessionStatement(
+  { timeoutMs, session }: SessionSettings,
+  without: readonly string[] = [],
+): string {
   const assignments = Object.entries({ ...usualVariables(timeoutMs), ...session })
     .filter(([name]) => !without.includes(name))
     .map(([name, value]) => `${name} = ${value}`);
@@ -67,14 +70,19 @@ export function sessionStatement({ timeoutMs, session }: SessionSettings, withou
  * @returns a connection that keeps these values even if it sends SET GLOBAL itself, which changes its own session too
  * @throws SqlFailure, and closes the connection
  */
-export async function withOwnVariables(sql: SqlConnection, settings: SessionSettings): Promise<SqlConnection> {
+export async function withOwnVariables(
+  sql: SqlConnection,
+  settings: SessionSettings,
+): Promise<SqlConnection> {
   const unknownNames: string[] = [];
   const setAll = async (): Promise<void> => {
     try {
       await sql.query(sessionStatement(settings, unknownNames));
     } catch (error) {
       const name =
-        error instanceof SqlFailure ? /unknown system variable '(\w+)'/i.exec(error.message)?.[1] : undefined;
+        error instanceof SqlFailure
+          ? /unknown system variable '(\w+)'/i.exec(error.message)?.[1]
+          : undefined;
       if (name === undefined || unknownNames.includes(name)) {
         sql.close();
         throw error;

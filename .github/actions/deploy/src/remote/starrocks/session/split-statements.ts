@@ -23,7 +23,8 @@ const PART = new RegExp(
   [
     /(?<comment>--[^\r\n]*|\/\*[\s\S]*?(?:\*\/|$))/.source,
     /(?<clientComment>#[^\r\n]*)/.source,
-    /'[^'\\]*(?:(?:\\[\s\S]|'')[^'\\]*)*(?:'|\\?$)|"[^"\\]*(?:(?:\\[\s\S]|"")[^"\\]*)*(?:"|\\?$)|`[^`]*(?:`|$)/.source,
+    /'[^'\\]*(?:(?:\\[\s\S]|'')[^'\\]*)*(?:'|\\?$)|"[^"\\]*(?:(?:\\[\s\S]|"")[^"\\]*)*(?:"|\\?$)|`[^`]*(?:`|$)/
+      .source,
     // `$$a$$b` is one name and not a function body, because StarRocks' lexer takes the longer match.
     `\\$\\$${LETTER}*?\\$\\$${LETTER}*`,
     /\$\$[\s\S]*?(?:\$\$|$)/.source,
@@ -36,7 +37,9 @@ const PART = new RegExp(
 
 /** Returns the tokens of a text, with its comments and without its white space. */
 export const sqlTokens = (text: string): { readonly text: string; readonly index: number }[] =>
-  [...text.matchAll(PART)].flatMap(({ 0: part, index }) => (part.trim() === '' ? [] : { text: part, index }));
+  [...text.matchAll(PART)].flatMap(({ 0: part, index }) =>
+    part.trim() === '' ? [] : { text: part, index },
+  );
 
 /**
  * Splits what a person has typed into statements. StarRocks knows no `#` comments, so they are left out, as `mysql`
@@ -55,7 +58,10 @@ export function splitStatements(text: string): SplitSqlResult {
     if (end === undefined && clientComment === undefined) {
       if (isEmpty && comment === undefined && part.trim() !== '') {
         isEmpty = false;
-        firstWord = { index, line: firstWord.line + text.slice(firstWord.index, index).split('\n').length - 1 };
+        firstWord = {
+          index,
+          line: firstWord.line + text.slice(firstWord.index, index).split('\n').length - 1,
+        };
       }
       continue;
     }
@@ -64,7 +70,8 @@ export function splitStatements(text: string): SplitSqlResult {
     kept = { sql: end === undefined ? sql : '', until: index + part.length };
     if (end === undefined) continue;
 
-    if (!isEmpty) statements.push({ sql: sql.trim(), hasVerticalOutput: part !== ';', line: firstWord.line });
+    if (!isEmpty)
+      statements.push({ sql: sql.trim(), hasVerticalOutput: part !== ';', line: firstWord.line });
     begin = kept.until;
     isEmpty = true;
   }
@@ -92,7 +99,9 @@ export function isSelfContained(body: string): boolean {
   const parts = Array.from(`${body}\n.`.matchAll(PART), ([part]) => part);
   const isQuoteOrComment = (part: string): boolean => /^(['"`]|--|\/\*)/.test(part);
   const mayEndStatement = (part: string): boolean => /[;#\\]|\$\$/.test(part);
-  return parts.at(-1) === '.' && parts.every(part => isQuoteOrComment(part) || !mayEndStatement(part));
+  return (
+    parts.at(-1) === '.' && parts.every(part => isQuoteOrComment(part) || !mayEndStatement(part))
+  );
 }
 
 /** Returns the first character of this kind outside quotes, comments and function bodies, with its offset. */

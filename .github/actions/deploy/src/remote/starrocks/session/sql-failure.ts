@@ -84,10 +84,16 @@ const ADVICE_BY_FAULT: Record<SqlFailureKind, Pick<Problem, 'code' | 'hint'>> = 
     code: 'E_SQL_CONFLICT',
     hint: 'Check SHOW FRONTENDS and SHOW BACKENDS for the node that uses the name.',
   },
-  'does-not-exist': { code: 'E_SQL_REFUSED', hint: 'Check SHOW FRONTENDS and SHOW BACKENDS, then run again.' },
+  'does-not-exist': {
+    code: 'E_SQL_REFUSED',
+    hint: 'Check SHOW FRONTENDS and SHOW BACKENDS, then run again.',
+  },
   'leader-protected': { code: 'E_SQL_REFUSED', hint: 'Let another FE become leader first.' },
   partly: { code: 'E_SQL_REFUSED', hint: 'Start the FE that StarRocks names, then run again.' },
-  busy: { code: 'E_SQL_BUSY', hint: 'Another statement holds the metadata lock: wait and run again.' },
+  busy: {
+    code: 'E_SQL_BUSY',
+    hint: 'Another statement holds the metadata lock: wait and run again.',
+  },
   'no-leader': {
     code: 'E_NO_LEADER',
     hint: 'Start the follower FEs that are down: more than half of them must run before one can lead.',
@@ -112,7 +118,11 @@ export class SqlFailure extends DeployError {
   /** @param user the StarRocks user who sent the statement; the hint for a missing privilege names this user */
   constructor(fault: SqlFailureKind, message: string, user = 'root') {
     const { code, hint } = ADVICE_BY_FAULT[fault];
-    super({ code, hint: fault === 'no-privilege' ? `${hint}${grantStatementsFor(message, user)}` : hint, message });
+    super({
+      code,
+      hint: fault === 'no-privilege' ? `${hint}${grantStatementsFor(message, user)}` : hint,
+      message,
+    });
     this.name = 'SqlFailure';
     this.kind = fault;
     this.#user = user;
@@ -130,7 +140,8 @@ export const isTransientFailure = (error: unknown): boolean =>
 
 /** Returns the statements that give the user the privilege that StarRocks names; NODE comes only with a role. */
 function grantStatementsFor(message: string, user: string): string {
-  const [, privilege = 'NODE', target] = /the ([A-Z ]+)\b.* privilege\(s\) on (.+?) for this/.exec(message) ?? [];
+  const [, privilege = 'NODE', target] =
+    /the ([A-Z ]+)\b.* privilege\(s\) on (.+?) for this/.exec(message) ?? [];
   return privilege === 'NODE'
     ? `\`GRANT cluster_admin TO '${user}'\`, then \`SET DEFAULT ROLE ALL TO '${user}'\`.`
     : `\`GRANT ${privilege} ON ${target} TO USER '${user}'\`.`;

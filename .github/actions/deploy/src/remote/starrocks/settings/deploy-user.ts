@@ -28,12 +28,20 @@ interface NewUser {
  * Returns the statements with which root creates a user that has only the privileges that its runs need. CREATE USER
  * comes last, so that a run that was killed halfway can safely send all of them again.
  */
-export const createUserStatements = ({ user, identifiedClause, isSharedData, makesBackups }: NewUser): string[] => [
+export const createUserStatements = ({
+  user,
+  identifiedClause,
+  isSharedData,
+  makesBackups,
+}: NewUser): string[] => [
   `CREATE ROLE IF NOT EXISTS ${ROLE}`,
   `GRANT OPERATE ON SYSTEM TO ROLE ${ROLE}`,
   `GRANT BLACKLIST ON SYSTEM TO ROLE ${ROLE}`,
   ...(isSharedData
-    ? [`GRANT CREATE STORAGE VOLUME ON SYSTEM TO ROLE ${ROLE}`, `GRANT ALTER ON ALL STORAGE VOLUMES TO ROLE ${ROLE}`]
+    ? [
+        `GRANT CREATE STORAGE VOLUME ON SYSTEM TO ROLE ${ROLE}`,
+        `GRANT ALTER ON ALL STORAGE VOLUMES TO ROLE ${ROLE}`,
+      ]
     : []),
   `CREATE DATABASE IF NOT EXISTS ${WRITE_CHECK_DATABASE}`,
   `GRANT CREATE TABLE ON DATABASE ${WRITE_CHECK_DATABASE} TO ROLE ${ROLE}`,
@@ -51,7 +59,8 @@ export async function createDeployUser(
 ): Promise<void> {
   const identifiedClause = `WITH mysql_native_password AS '${passwordHash(password)}'`;
   try {
-    for (const statement of createUserStatements({ ...newUser, identifiedClause })) await sql.query(statement);
+    for (const statement of createUserStatements({ ...newUser, identifiedClause }))
+      await sql.query(statement);
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;
     if (error.kind === 'already-exists') throw otherPasswordError(newUser.user);
@@ -69,9 +78,15 @@ export async function checkDeployRights(sql: SqlConnection, user: string): Promi
 
   // Test the privilege NODE by the only two roles that have it, because every statement that needs it changes
   // something.
-  const roles = await sql.query("SELECT is_role_in_session('cluster_admin'), is_role_in_session('root')");
+  const roles = await sql.query(
+    "SELECT is_role_in_session('cluster_admin'), is_role_in_session('root')",
+  );
   if (sessionHasRole(roles)) return;
-  throw new SqlFailure('no-privilege', `The StarRocks user ${user} may not add or remove nodes.`, user);
+  throw new SqlFailure(
+    'no-privilege',
+    `The StarRocks user ${user} may not add or remove nodes.`,
+    user,
+  );
 }
 
 /** Returns the roles for backups that the session lacks. A role that is granted but not active is missing too. */

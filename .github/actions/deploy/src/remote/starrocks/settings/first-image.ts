@@ -64,4 +64,6 @@ export function firstImageFiles(password: string): ReadonlyMap<string, Buffer> {
 
 /** Returns the first image as fe-entrypoint.sh reads it: for each file, a line with its path and its bytes in base64. */
 export const firstImageText = (password: string): string =>
-  [...firstImageFiles(password)].map(([path, bytes]) => `${path} ${bytes.toString('base64')}`).join('\n');
+  [...firstImageFiles(password)]
+    .map(([path, bytes]) => `${path} ${bytes.toString('base64')}`)
+    .join('\n');

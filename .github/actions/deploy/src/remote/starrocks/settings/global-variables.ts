@@ -1,8 +1,14 @@
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
-import { TEXTS_FOR_EMPTY_DEFAULTS, VARIABLES_SET_BY_NEW_CLUSTER } from '#compiler/releases/known-settings.ts';
+import {
+  TEXTS_FOR_EMPTY_DEFAULTS,
+  VARIABLES_SET_BY_NEW_CLUSTER,
+} from '#compiler/releases/known-settings.ts';
 import { DeployError } from '../../../base/error.ts';
 import { sqlName } from '../../../base/sql-name.ts';
-import { type SetVariablesStatement, variableHasValue } from '../../../planner/world/by-sql/reconcilers.ts';
+import {
+  type SetVariablesStatement,
+  variableHasValue,
+} from '../../../planner/world/by-sql/reconcilers.ts';
 import type { GlobalVariable } from '../../../planner/world/nodes/status-rows.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { sqlLiteral } from '../session/quoting.ts';
@@ -17,7 +23,10 @@ export const SHOW_VERBOSE_VARIABLES = 'SHOW VERBOSE VARIABLES';
  * Returns true if a global value is the default, by its row of SHOW VERBOSE VARIABLES. Comparing texts is not enough:
  * the default of sql_mode is shown as a number, and its value as a list of words.
  */
-const isVariableDefault = ({ Variable_name = '', Value, Default_value, Is_changed }: SqlRow, value: string): boolean =>
+const isVariableDefault = (
+  { Variable_name = '', Value, Default_value, Is_changed }: SqlRow,
+  value: string,
+): boolean =>
   value === Default_value ||
   (value === Value && Is_changed === '0') ||
   value.toUpperCase() === TEXTS_FOR_EMPTY_DEFAULTS.get(Variable_name);
@@ -32,7 +41,9 @@ export function parseGlobalVariables(
     global.map(({ Variable_name: name = '', Value: value = '' }) => {
       const initialValue = VARIABLES_SET_BY_NEW_CLUSTER.get(name);
       const isDefault =
-        initialValue === undefined ? isVariableDefault(defaults.get(name) ?? {}, value) : value === initialValue;
+        initialValue === undefined
+          ? isVariableDefault(defaults.get(name) ?? {}, value)
+          : value === initialValue;
       return [name.toLowerCase(), { value, isDefault }];
     }),
   );
@@ -42,7 +53,10 @@ export function parseGlobalVariables(
 export async function readGlobalVariables(
   sql: Pick<SqlConnection, 'query'>,
 ): Promise<ReadonlyMap<string, GlobalVariable>> {
-  return parseGlobalVariables(await sql.query(SHOW_GLOBAL_VARIABLES), await sql.query(SHOW_VERBOSE_VARIABLES));
+  return parseGlobalVariables(
+    await sql.query(SHOW_GLOBAL_VARIABLES),
+    await sql.query(SHOW_VERBOSE_VARIABLES),
+  );
 }
 
 /** Returns the SET GLOBAL statement for a variable. @param value null to restore the default */
@@ -57,7 +71,10 @@ export function setGlobalStatement(name: string, value: string | null): string {
  * statement, because StarRocks may apply only part of a statement that sets several.
  * @throws DeployError E_VARIABLE
  */
-export async function setGlobalVariables(sql: SqlConnection, { valuesByName }: SetVariablesStatement): Promise<void> {
+export async function setGlobalVariables(
+  sql: SqlConnection,
+  { valuesByName }: SetVariablesStatement,
+): Promise<void> {
   const before = await readGlobalVariables(sql);
   const unknownName = Object.keys(valuesByName).find(name => !before.has(name));
   if (unknownName !== undefined) throw unknownVariableError(unknownName, [...before.keys()]);
@@ -79,7 +96,8 @@ export async function setGlobalVariables(sql: SqlConnection, { valuesByName }: S
     // Do not roll back after a connection or privilege error: the values may be fine, and the caller decides whether to
     // retry.
     if (error instanceof SqlFailure) throw error;
-    for (const name of changed) await sql.query(setGlobalStatement(name, before.get(name)?.value ?? null));
+    for (const name of changed)
+      await sql.query(setGlobalStatement(name, before.get(name)?.value ?? null));
     throw error;
   }
 }
@@ -88,9 +106,17 @@ async function setGlobal(sql: SqlConnection, name: string, value: string | null)
   try {
     await sql.query(setGlobalStatement(name, value));
   } catch (error) {
-    if (!(error instanceof SqlFailure) || isTransientFault(error.kind) || error.kind === 'no-privilege') throw error;
+    if (
+      !(error instanceof SqlFailure) ||
+      isTransientFault(error.kind) ||
+      error.kind === 'no-privilege'
+    )
+      throw error;
 
-    const why = bareStarRocksErrorText(error.message).replace('Getting analyzing error. Detail message: ', '');
+    const why = bareStarRocksErrorText(error.message).replace(
+      'Getting analyzing error. Detail message: ',
+      '',
+    );
     throw variableError(
       `StarRocks refuses ${name} = ${value ?? 'DEFAULT'}: ${why}.`,
       'Write another value into cluster.yaml.',
@@ -100,7 +126,8 @@ async function setGlobal(sql: SqlConnection, name: string, value: string | null)
 
 function unknownVariableError(name: string, names: readonly string[]): DeployError {
   const near = nearestMatch(name, names);
-  const hint = near === undefined ? 'Take the line out of cluster.yaml.' : `Did you mean \`${near}\`?`;
+  const hint =
+    near === undefined ? 'Take the line out of cluster.yaml.' : `Did you mean \`${near}\`?`;
   return variableError(`This release of StarRocks shows no variable ${name}.`, hint);
 }
 
@@ -111,4 +138,8 @@ const shownDifferentlyError = (name: string, value: string, shown: string): Depl
   );
 
 const variableError = (message: string, hint: string): DeployError =>
-  new DeployError({ code: 'E_VARIABLE', message: `${message} All variables have their old values.`, hint });
+  new DeployError({
+    code: 'E_VARIABLE',
+    message: `${message} All variables have their old values.`,
+    hint,
+  });

@@ -6,9 +6,16 @@ import type { ClusterNode } from '../../../planner/world/cluster-view.ts';
 import { reportedStartTime } from '../../../planner/world/nodes/member-rows.ts';
 import { ROOT_USER } from '../../../planner/world/nodes/placement.ts';
 import { isBackendAt } from '../../../planner/world/nodes/status-rows.ts';
-import { confValueEqualsReportedValue, toConfSyntax } from '../../../planner/world/settings/conf-values.ts';
+import {
+  confValueEqualsReportedValue,
+  toConfSyntax,
+} from '../../../planner/world/settings/conf-values.ts';
 import { confirmChangeOver } from '../../ssh/change-guard.ts';
-import { type MachineRoute, type NodeQueryOptions, withStreamsToNodePort } from '../cluster-state.ts';
+import {
+  type MachineRoute,
+  type NodeQueryOptions,
+  withStreamsToNodePort,
+} from '../cluster-state.ts';
 import { httpGet } from '../nodes/node-http.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { type FeConnectionSettings, withFeLogin } from '../session/login.ts';
@@ -59,7 +66,10 @@ export async function applyLiveSettings(
         if (old !== undefined && QUOTABLE.test(old)) applied.oldValues[name] ??= toConfSyntax(old);
       }
 
-      if (access.setOnThisFeOnly !== undefined && differingSettings(current, statement).length > 0) {
+      if (
+        access.setOnThisFeOnly !== undefined &&
+        differingSettings(current, statement).length > 0
+      ) {
         await access.setOnThisFeOnly(statement.settings);
         current = await nodeSql.read(names);
       }
@@ -72,7 +82,11 @@ export async function applyLiveSettings(
       current = await nodeSql.read(names);
       const [name] = differingSettings(current, statement);
       if (name !== undefined)
-        throw settingRefusedError(statement, name, `it still has ${current.get(name) ?? 'no such setting'}`);
+        throw settingRefusedError(
+          statement,
+          name,
+          `it still has ${current.get(name) ?? 'no such setting'}`,
+        );
     }),
   );
 }
@@ -97,7 +111,8 @@ async function settingStatementsFor(
         );
         return valuesOf(rows.flat(), 'Key', 'Value');
       },
-      statementToSet: (name, value) => `ADMIN SET FRONTEND CONFIG (${quoteSetting(name)} = ${quoteSetting(value)})`,
+      statementToSet: (name, value) =>
+        `ADMIN SET FRONTEND CONFIG (${quoteSetting(name)} = ${quoteSetting(value)})`,
     };
   }
 
@@ -137,7 +152,8 @@ async function applySetting(
   } catch (error) {
     // Ignore a partial failure: another FE is down, but all running FEs have the value. It is read back afterwards.
     if (error instanceof SqlFailure && error.kind === 'partly') return;
-    if (!(error instanceof SqlFailure) || !['refused', 'does-not-exist'].includes(error.kind)) throw error;
+    if (!(error instanceof SqlFailure) || !['refused', 'does-not-exist'].includes(error.kind))
+      throw error;
     throw BAD_VALUE.test(error.message)
       ? badValueError(statement, name, error.message)
       : settingRefusedError(statement, name, error.message);
@@ -169,7 +185,11 @@ const settingRefusedError = (
     hint: 'Deploy again: the node restarts then.',
   });
 
-const badValueError = ({ service, node, settings }: SetSettingsStatement, name: string, why: string): DeployError =>
+const badValueError = (
+  { service, node, settings }: SetSettingsStatement,
+  name: string,
+  why: string,
+): DeployError =>
   new DeployError({
     code: 'E_SETTING_VALUE',
     host: node.host,
@@ -244,12 +264,20 @@ export async function applySettingsWithRollback(
   trial.onProgress?.(`it ${harm}, and gets the old values back`);
   const rollback = { ...statement, settings: valuesToRestore(statement, applied) };
   // If the FE had a value already, a killed run has sent it, perhaps to all FEs.
-  const hadValueAlready = Object.keys(rollback.settings).some(name => applied.oldValues[name] === undefined);
+  const hadValueAlready = Object.keys(rollback.settings).some(
+    name => applied.oldValues[name] === undefined,
+  );
   if (applied.wasSetBySql || hadValueAlready)
-    await Promise.all(trial.otherFes.map(access => nullOnDeployError(applyLiveSettings(access, rollback, NO_RETRY))));
+    await Promise.all(
+      trial.otherFes.map(access =>
+        nullOnDeployError(applyLiveSettings(access, rollback, NO_RETRY)),
+      ),
+    );
 
   const hasRecovered = await restoreOldValues(rollback, trial);
-  const unrevertedSettingNames = Object.keys(statement.settings).filter(name => rollback.settings[name] === undefined);
+  const unrevertedSettingNames = Object.keys(statement.settings).filter(
+    name => rollback.settings[name] === undefined,
+  );
   throw harmError(statement, harm, { hasRecovered, unrevertedSettingNames });
 }
 
@@ -261,7 +289,9 @@ function valuesToRestore(
   { settings, rollback_values = {} }: SetSettingsStatement,
   { oldValues }: AppliedSettings,
 ): SetSettingsStatement['settings'] {
-  const changed = Object.entries(rollback_values).filter(([name, value]) => value !== settings[name]);
+  const changed = Object.entries(rollback_values).filter(
+    ([name, value]) => value !== settings[name],
+  );
   return { ...rollback_values, ...oldValues, ...Object.fromEntries(changed) };
 }
 
@@ -284,7 +314,10 @@ async function applyOnce(
 }
 
 /** Polls the node until the time limit. The timer does not keep a cancelled run alive. */
-async function* pollHealth({ readHealth, watchPolicy }: SettingsRollbackOptions): AsyncGenerator<NodeHealth> {
+async function* pollHealth({
+  readHealth,
+  watchPolicy,
+}: SettingsRollbackOptions): AsyncGenerator<NodeHealth> {
   const deadlineMs = performance.now() + watchPolicy.limitMs;
   do {
     yield await readHealth();
@@ -296,7 +329,10 @@ async function* pollHealth({ readHealth, watchPolicy }: SettingsRollbackOptions)
  * Watches a node after a change of settings. Returns what went wrong, as a phrase such as `stopped answering`; null if
  * the node has stayed healthy.
  */
-async function watchForHarm(before: NodeHealth, trial: SettingsRollbackOptions): Promise<string | null> {
+async function watchForHarm(
+  before: NodeHealth,
+  trial: SettingsRollbackOptions,
+): Promise<string | null> {
   const heartbeats = new Set<string | null>();
   let startTime = before.row && reportedStartTime(before.row);
 
@@ -318,15 +354,20 @@ async function watchForHarm(before: NodeHealth, trial: SettingsRollbackOptions):
 }
 
 /** Gives a node its old settings back as soon as it responds, and returns whether it is healthy again. */
-async function restoreOldValues(rollback: SetSettingsStatement, trial: SettingsRollbackOptions): Promise<boolean> {
+async function restoreOldValues(
+  rollback: SetSettingsStatement,
+  trial: SettingsRollbackOptions,
+): Promise<boolean> {
   const heartbeats = new Set<string | null>();
   let hasOldValues = false;
 
   for await (const { row, answersRequests } of pollHealth(trial)) {
     if (answersRequests !== true) continue;
-    hasOldValues ||= (await nullOnDeployError(applyLiveSettings(trial.access, rollback, NO_RETRY))) !== null;
+    hasOldValues ||=
+      (await nullOnDeployError(applyLiveSettings(trial.access, rollback, NO_RETRY))) !== null;
     // Wait for a new heartbeat, because the leader shows a node as alive for some time after it has died.
-    if (hasOldValues && row?.alive === true && heartbeats.add(row.last_heartbeat).size > 1) return true;
+    if (hasOldValues && row?.alive === true && heartbeats.add(row.last_heartbeat).size > 1)
+      return true;
   }
   return false;
 }
@@ -349,7 +390,9 @@ function harmError(
     : `It works again, but this run could not set ${joinWithAnd(unrevertedSettingNames)} back`;
   const state = hasRecovered ? works : 'It has not recovered yet';
   const restart =
-    hasRecovered && isReverted ? '' : ' Then restart the node if it still fails: its conf file has the old settings.';
+    hasRecovered && isReverted
+      ? ''
+      : ' Then restart the node if it still fails: its conf file has the old settings.';
 
   return new DeployError({
     code: 'E_SETTING_HARMS',

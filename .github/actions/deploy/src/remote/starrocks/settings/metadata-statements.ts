@@ -1,8 +1,14 @@
 import { hostPort } from '#compiler/contract/address.ts';
-import { type SqlReconcilerStatement, variableHasValue } from '../../../planner/world/by-sql/reconcilers.ts';
+import {
+  type SqlReconcilerStatement,
+  variableHasValue,
+} from '../../../planner/world/by-sql/reconcilers.ts';
 import { type ClusterStatusRows, isBackendAt } from '../../../planner/world/nodes/status-rows.ts';
 import { nodeStatementText, sqlConflictError } from '../nodes/node-statements.ts';
-import { createOrUpdateStorageVolume, readStorageVolume } from '../object-storage/storage-volume.ts';
+import {
+  createOrUpdateStorageVolume,
+  readStorageVolume,
+} from '../object-storage/storage-volume.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { type FeConnectionSettings, type FeLoginResult, setPassword } from '../session/login.ts';
 import { parseBackendRows } from '../session/rows.ts';
@@ -15,7 +21,10 @@ import { readGlobalVariables, setGlobalVariables } from './global-variables.ts';
  * Settings of running nodes are not stored, and go through `applyLiveSettings` instead. Each table gets
  * statements of its own for its replicas.
  */
-type StoredStatement = Exclude<SqlReconcilerStatement, { readonly kind: 'setSettings' | 'raiseReplicas' }>;
+type StoredStatement = Exclude<
+  SqlReconcilerStatement,
+  { readonly kind: 'setSettings' | 'raiseReplicas' }
+>;
 
 /**
  * Names the storage volume and the global variables to read from a cluster, in addition to its lists of FEs and BEs.
@@ -28,9 +37,16 @@ export interface VolumeAndVariablesToRead extends Pick<FeConnectionSettings, 'vo
 /** How one kind of SQL-managed state is read, checked and set. planner/world/by-sql/reconcilers.ts lists the kinds. */
 interface StatementHandler<S> {
   /** Reads the current state from StarRocks. Absent if the login, SHOW FRONTENDS or SHOW BACKENDS already shows it. */
-  read?(session: FeLoginResult, toRead: VolumeAndVariablesToRead): Promise<Partial<ClusterStatusRows>>;
+  read?(
+    session: FeLoginResult,
+    toRead: VolumeAndVariablesToRead,
+  ): Promise<Partial<ClusterStatusRows>>;
   /** Whether StarRocks shows the effect of the statement. @throws DeployError E_SQL_CONFLICT if it contradicts it */
-  isDone(session: FeLoginResult, access: FeConnectionSettings, statement: S): boolean | Promise<boolean>;
+  isDone(
+    session: FeLoginResult,
+    access: FeConnectionSettings,
+    statement: S,
+  ): boolean | Promise<boolean>;
   send(sql: SqlConnection, access: FeConnectionSettings, statement: S): Promise<unknown>;
 }
 
@@ -42,10 +58,12 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
   createUser: {
     isDone: ({ deploy_user_missing }) => !deploy_user_missing,
     send: async (sql, { user, password, volume, makesBackups }) =>
-      password && createDeployUser(sql, { user, password, isSharedData: volume !== undefined, makesBackups }),
+      password &&
+      createDeployUser(sql, { user, password, isSharedData: volume !== undefined, makesBackups }),
   },
   setVolume: {
-    read: async ({ sql }, { volume }) => (volume === undefined ? {} : { volume: await readStorageVolume(sql, volume) }),
+    read: async ({ sql }, { volume }) =>
+      volume === undefined ? {} : { volume: await readStorageVolume(sql, volume) },
     async isDone({ sql }, { volume }) {
       if (volume === undefined) return true;
 
@@ -58,9 +76,13 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
   },
   setLocation: {
     async isDone({ sql }, _, statement) {
-      const row = parseBackendRows(await sql.query('SHOW BACKENDS')).find(backend => isBackendAt(backend, statement));
+      const row = parseBackendRows(await sql.query('SHOW BACKENDS')).find(backend =>
+        isBackendAt(backend, statement),
+      );
       if (row === undefined)
-        throw sqlConflictError(`the BE ${hostPort(statement.host, statement.port)} is not registered`);
+        throw sqlConflictError(
+          `the BE ${hostPort(statement.host, statement.port)} is not registered`,
+        );
       return row.location === statement.location;
     },
     send: (sql, _, statement) => sql.query(nodeStatementText(statement)),
@@ -74,17 +96,21 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
     },
     async isDone({ sql }, _, { valuesByName }) {
       const variables = await readGlobalVariables(sql);
-      return Object.entries(valuesByName).every(([name, value]) => variableHasValue(name, variables.get(name), value));
+      return Object.entries(valuesByName).every(([name, value]) =>
+        variableHasValue(name, variables.get(name), value),
+      );
     },
     send: (sql, _, statement) => setGlobalVariables(sql, statement),
   },
 };
 
-export const changesClusterMetadata = (statement: { readonly kind: string }): statement is StoredStatement =>
-  statement.kind in HANDLERS;
+export const changesClusterMetadata = (statement: {
+  readonly kind: string;
+}): statement is StoredStatement => statement.kind in HANDLERS;
 
-export const metadataStatementHandlerFor = ({ kind }: StoredStatement): StatementHandler<StoredStatement> =>
-  HANDLERS[kind];
+export const metadataStatementHandlerFor = ({
+  kind,
+}: StoredStatement): StatementHandler<StoredStatement> => HANDLERS[kind];
 
 /** Reads the state that is managed by SQL, such as global variables. Leaves out any part whose query fails. */
 export async function readVolumeAndGlobalVariables(

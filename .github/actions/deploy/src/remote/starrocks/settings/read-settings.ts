@@ -34,7 +34,9 @@ const SETTING_OF_EVERY_BE = 'tablet_max_versions';
  * differ from their defaults, and those in `names`.
  */
 export function mutableBeSettingsStatement(names: readonly string[]): string {
-  const list = [SETTING_OF_EVERY_BE, ...names].map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
+  const list = [SETTING_OF_EVERY_BE, ...names]
+    .map(name => `'${name.replace(/\W/g, '')}'`)
+    .join(', ');
   return `SELECT BE_ID, NAME, VALUE, \`DEFAULT\` FROM information_schema.be_configs WHERE MUTABLE AND (VALUE <> \`DEFAULT\` OR NAME IN (${list}))`;
 }
 
@@ -47,7 +49,9 @@ export async function readMutableBeSettings(
   sql: SqlConnection,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, readonly RunningSetting[]>> {
-  const currentNames = names.map(name => (name === RENAMED_BE_SETTING.was ? RENAMED_BE_SETTING.name : name));
+  const currentNames = names.map(name =>
+    name === RENAMED_BE_SETTING.was ? RENAMED_BE_SETTING.name : name,
+  );
   const rows = await sql.query(mutableBeSettingsStatement(currentNames));
 
   const currentRows = rows.filter(row => row['NAME'] !== RENAMED_BE_SETTING.was);
@@ -55,7 +59,11 @@ export async function readMutableBeSettings(
   return new Map([...rowsById].map(([id, backendRows]) => [id, backendRows.map(parseBeSetting)]));
 }
 
-function parseBeSetting({ NAME: name = '', VALUE: value = '', DEFAULT: defaultValue = '' }: SqlRow): RunningSetting {
+function parseBeSetting({
+  NAME: name = '',
+  VALUE: value = '',
+  DEFAULT: defaultValue = '',
+}: SqlRow): RunningSetting {
   const aliases = name === RENAMED_BE_SETTING.name ? [RENAMED_BE_SETTING.was] : [];
   return { name, aliases, value, defaultValue };
 }
@@ -66,7 +74,9 @@ export async function readBeSettings(
   names: readonly string[],
 ): Promise<readonly (readonly [name: string, value: string])[]> {
   const list = names.map(name => `'${name.replace(/\W/g, '')}'`).join(', ');
-  const rows = await sql.query(`SELECT NAME, VALUE FROM information_schema.be_configs WHERE NAME IN (${list})`);
+  const rows = await sql.query(
+    `SELECT NAME, VALUE FROM information_schema.be_configs WHERE NAME IN (${list})`,
+  );
   return rows.map(row => [row['NAME'] ?? '', row['VALUE'] ?? '']);
 }
 
@@ -74,13 +84,18 @@ export async function readBeSettings(
  * Reads the settings that an upgrade changes temporarily, such as tablet balancing. Each FE has its own values.
  * @throws DeployError E_SQL_COLUMNS if a value is missing
  */
-export const readUpgradeSettings = async (sql: SqlConnection): Promise<SettingsOverriddenForUpgrade> =>
-  upgradeSettingsIn(await readFeSettingsLike(sql, 'tablet_sched%', 'metadata_ignore_unknown_operation_type'));
+export const readUpgradeSettings = async (
+  sql: SqlConnection,
+): Promise<SettingsOverriddenForUpgrade> =>
+  upgradeSettingsIn(
+    await readFeSettingsLike(sql, 'tablet_sched%', 'metadata_ignore_unknown_operation_type'),
+  );
 
 /** Returns the results of `readUpgradeSettings` and `readLeaderWritesImages`, with one statement. */
-export async function readReleaseChangeSettings(
-  sql: SqlConnection,
-): Promise<{ readonly overrides: SettingsOverriddenForUpgrade; readonly leaderWritesImages: boolean | null }> {
+export async function readReleaseChangeSettings(sql: SqlConnection): Promise<{
+  readonly overrides: SettingsOverriddenForUpgrade;
+  readonly leaderWritesImages: boolean | null;
+}> {
   const values = new Map((await readFeSettings(sql)).map(({ name, value }) => [name, value]));
   return { overrides: upgradeSettingsIn(values), leaderWritesImages: leaderWritesImagesIn(values) };
 }

@@ -64,12 +64,16 @@ const GENTLE: SweepPace = { statementsAtOnce: 1, tablesPerBatch: 1 };
 export const HURRIED: SweepPace = { statementsAtOnce: 3, tablesPerBatch: 16 };
 
 /** A batch of several tables has no more replicas than one statement may list, so it needs no more memory. */
-function* batchesOf(tables: readonly ListedDataTable[], maxTables: number): Generator<ListedDataTable[]> {
+function* batchesOf(
+  tables: readonly ListedDataTable[],
+  maxTables: number,
+): Generator<ListedDataTable[]> {
   let batch: ListedDataTable[] = [];
   let replicas = 0;
 
   for (const table of tables) {
-    const fits = batch.length < maxTables && replicas + table.replicaCount <= REPLICAS_PER_STATEMENT;
+    const fits =
+      batch.length < maxTables && replicas + table.replicaCount <= REPLICAS_PER_STATEMENT;
     if (batch.length > 0 && !fits) {
       yield batch;
       batch = [];
@@ -101,11 +105,16 @@ export async function queryEachTable<T>(
 
   const usefulCount = Math.min(MOST_CONNECTIONS, Math.ceil(tables.length / TABLES_PER_CONNECTION));
   const connectionCount =
-    usefulCount > 1 ? Math.min(usefulCount, statementsAtOnce * (await connectionsForDistance(sql))) : 1;
+    usefulCount > 1
+      ? Math.min(usefulCount, statementsAtOnce * (await connectionsForDistance(sql)))
+      : 1;
   const workOnNewConnection = () => open().then(work, () => undefined);
 
   // If an FE has no further connection to give, the first one asks for all tables.
-  await Promise.all([work(sql), ...Array.from({ length: connectionCount - 1 }, workOnNewConnection)]);
+  await Promise.all([
+    work(sql),
+    ...Array.from({ length: connectionCount - 1 }, workOnNewConnection),
+  ]);
   return answers;
 }
 

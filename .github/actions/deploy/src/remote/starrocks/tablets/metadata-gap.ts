@@ -1,13 +1,26 @@
 import { groupBy } from '../../../base/group-by.ts';
 import { sqlName } from '../../../base/sql-name.ts';
-import type { LaggingPartition, MetadataGap, UnknownTablets } from '../../../planner/world/recovery/recovery-types.ts';
+import type {
+  LaggingPartition,
+  MetadataGap,
+  UnknownTablets,
+} from '../../../planner/world/recovery/recovery-types.ts';
 import { qualifiedTableName } from '../../../planner/world/replicas/replica-map.ts';
 import { readIdCounters } from '../recovery/id-counters.ts';
-import { type ListedDataTable, parseTablePartitions, sanitizeNumericId } from '../replicas/replicas.ts';
+import {
+  type ListedDataTable,
+  parseTablePartitions,
+  sanitizeNumericId,
+} from '../replicas/replicas.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { type SqlRow, SqlRowReader } from '../session/rows.ts';
 import { emptyRowsOnNotFoundError } from '../session/sql-failure.ts';
-import { isTableOfUser, type LeaderConnections, listDataTables, queryEachTable } from './each-table.ts';
+import {
+  isTableOfUser,
+  type LeaderConnections,
+  listDataTables,
+  queryEachTable,
+} from './each-table.ts';
 
 /*
  * Compares recovered metadata with the BEs. An FE takes the version of each replica from the reports of the BEs, but
@@ -27,7 +40,10 @@ export interface BackendHoldings {
 }
 
 /** @throws DeployError if any statement fails, because a part of the gap must not pass for all of it */
-export async function readMetadataGap(leader: LeaderConnections, holdings: BackendHoldings): Promise<MetadataGap> {
+export async function readMetadataGap(
+  leader: LeaderConnections,
+  holdings: BackendHoldings,
+): Promise<MetadataGap> {
   const tables = await listDataTables(leader.sql);
   // These come first: a write that is published in the meantime must not count as missed.
   const committedVersions = await readCommittedVersions(leader.sql);
@@ -39,7 +55,9 @@ export async function readMetadataGap(leader: LeaderConnections, holdings: Backe
     withoutReplica: new Set(),
     withHiddenRows: new Set(),
   };
-  const lagging = await queryEachTable(leader, tables, (sql, table) => readLaggingPartitions(sql, table, sweep));
+  const lagging = await queryEachTable(leader, tables, (sql, table) =>
+    readLaggingPartitions(sql, table, sweep),
+  );
   const { unlistedTabletIds, withoutReplica, withHiddenRows } = sweep;
 
   const partitions = lagging.flat().sort((a, b) => Number(a.id) - Number(b.id));
@@ -49,7 +67,11 @@ export async function readMetadataGap(leader: LeaderConnections, holdings: Backe
     tables_without_replica: [...withoutReplica].sort(),
     tables_with_hidden_rows: [...withHiddenRows].sort(),
     ...(await readIdCounters(leader, showsAllRows ? tables : [], withHiddenRows)),
-    unknown_tablets: await describeUnknownTablets(leader.sql, [...unlistedTabletIds].sort(), tables),
+    unknown_tablets: await describeUnknownTablets(
+      leader.sql,
+      [...unlistedTabletIds].sort(),
+      tables,
+    ),
   };
 }
 
@@ -80,7 +102,8 @@ async function readLaggingPartitions(
     for (const { id, visibleVersion: fe_version } of parseTablePartitions(rows)) {
       const tablets = await readTabletVersions(sql, `${folder}/${id}`, sweep.holdings);
       for (const tabletId of tablets.keys()) sweep.unlistedTabletIds.delete(tabletId);
-      if (isTableOfUser(listed) && [...tablets.values()].includes(NO_REPLICA)) sweep.withoutReplica.add(name);
+      if (isTableOfUser(listed) && [...tablets.values()].includes(NO_REPLICA))
+        sweep.withoutReplica.add(name);
 
       const versions = [...new Set(tablets.values())].filter(version => version > 0);
       const be_version = Math.max(0, ...versions);
@@ -141,7 +164,10 @@ async function readCommittedVersions(sql: SqlConnection): Promise<Map<string, nu
         for (const row of await list(`${transaction}/${sanitizeNumericId(table)}`)) {
           const columns = new SqlRowReader("SHOW PROC '/transactions/…'", row);
           const partition = columns.text('PartitionId');
-          versions.set(partition, Math.max(columns.number('CommittedVersion'), versions.get(partition) ?? 0));
+          versions.set(
+            partition,
+            Math.max(columns.number('CommittedVersion'), versions.get(partition) ?? 0),
+          );
         }
       }
     }
@@ -168,7 +194,8 @@ async function describeUnknownTablets(
     const [place = {}] = await sql.query(`SHOW TABLET ${sanitizeNumericId(id)}`);
     if (new SqlRowReader('SHOW TABLET', place).number('IndexId') !== -1) continue;
 
-    const replicas = unknown.length < MOST_DESCRIBED_TABLETS ? await sql.query(storedTabletStatement(id)) : [];
+    const replicas =
+      unknown.length < MOST_DESCRIBED_TABLETS ? await sql.query(storedTabletStatement(id)) : [];
     // The folder of a dropped tablet stays for some minutes.
     if (replicas.length > 0 && replicas.every(row => row['STATE'] === 'SHUTDOWN')) continue;
 
@@ -184,13 +211,18 @@ async function describeUnknownTablets(
   return [...groupBy(unknown, tablet => tablet.owner)].map(([owner, tablets]) => ({
     owner,
     tablet_ids: tablets.map(({ id }) => id),
-    row_count: tablets[0]?.rows === null ? null : tablets.reduce((sum, { rows }) => sum + (rows ?? 0), 0),
+    row_count:
+      tablets[0]?.rows === null ? null : tablets.reduce((sum, { rows }) => sum + (rows ?? 0), 0),
   }));
 }
 
 /** Returns the statement that sets a partition's visible version. The next load then gets the version after it. */
 export const setVersionStatement = (
-  { database, table, id }: { readonly database: string; readonly table: string; readonly id: string | number },
+  {
+    database,
+    table,
+    id,
+  }: { readonly database: string; readonly table: string; readonly id: string | number },
   version: number,
 ): string =>
   `ADMIN SET TABLE ${sqlName(database, table)} PARTITION (${sanitizeNumericId(String(id))}) VERSION TO ${version}`;

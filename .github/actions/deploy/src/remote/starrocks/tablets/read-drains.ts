@@ -8,7 +8,11 @@ import {
 } from '../../../planner/world/replicas/drain-facts.ts';
 import { qualifiedTableName } from '../../../planner/world/replicas/replica-map.ts';
 import { type Database, listDatabases } from '../databases.ts';
-import { databasesOf, readOpenTransactions, readTableIdsOfTransaction } from '../loads/open-transactions.ts';
+import {
+  databasesOf,
+  readOpenTransactions,
+  readTableIdsOfTransaction,
+} from '../loads/open-transactions.ts';
 import { listColocationGroups, readBackendIdsOfGroup } from '../replicas/colocation-groups.ts';
 import { readTabletCloneError } from '../replicas/table-replicas.ts';
 import type { SqlConnection } from '../session/client.ts';
@@ -26,11 +30,16 @@ type HoldsOfBackend = (backendId: string) => readonly DrainHold[];
  * is copied, and a dead BE drains or nothing else explains the wait: then each table may get a statement.
  * @throws SqlFailure
  */
-export async function readDrains(leader: LeaderConnections, backends: readonly BackendRow[]): Promise<DrainFacts> {
+export async function readDrains(
+  leader: LeaderConnections,
+  backends: readonly BackendRow[],
+): Promise<DrainFacts> {
   const { sql } = leader;
   const draining = backends.filter(hasTabletsToDrain);
   const tasks = await sql.query("SHOW PROC '/tasks'");
-  const is_copying = tasks.some(({ TaskType: type, TotalNum: count }) => type === 'CLONE' && Number(count) > 0);
+  const is_copying = tasks.some(
+    ({ TaskType: type, TotalNum: count }) => type === 'CLONE' && Number(count) > 0,
+  );
 
   const mayBeStranded = !is_copying && draining.some(row => !row.alive);
   const readings: HoldsOfBackend[] = [
@@ -39,11 +48,17 @@ export async function readDrains(leader: LeaderConnections, backends: readonly B
     await readColocationHolds(sql),
   ];
 
-  const isExplained = draining.some(({ id, alive }) => alive && readings.some(holdsOf => holdsOf(id).length > 0));
+  const isExplained = draining.some(
+    ({ id, alive }) => alive && readings.some(holdsOf => holdsOf(id).length > 0),
+  );
   if (!is_copying && !isExplained) readings.push(await readRecycledTablets(leader, backends));
 
   const holds = draining.map(({ id }) => [id, readings.flatMap(holdsOf => holdsOf(id))] as const);
-  return { is_copying, holds_by_backend_id: Object.fromEntries(holds), clone_error: await readTabletCloneError(sql) };
+  return {
+    is_copying,
+    holds_by_backend_id: Object.fromEntries(holds),
+    clone_error: await readTabletCloneError(sql),
+  };
 }
 
 /** The words of TabletScheduler.deleteReplicaInternal. Nothing else shows which transactions a replica waits for. */
@@ -76,23 +91,36 @@ async function readWaitingTablets(sql: SqlConnection): Promise<WaitingTablet[]> 
   for (const { id, lastTransactionId } of waiting.slice(0, MOST_TABLETS_LOOKED_UP)) {
     const tablet = await findTablet(sql, id);
     if (tablet === null) continue;
-    const replicas = await sql.query(`SHOW PROC '/dbs/${tablet.path}'`).catch(emptyRowsOnNotFoundError);
-    tablets.push({ ...tablet, lastTransactionId, backendIds: replicas.map(row => row['BackendId'] ?? '') });
+    const replicas = await sql
+      .query(`SHOW PROC '/dbs/${tablet.path}'`)
+      .catch(emptyRowsOnNotFoundError);
+    tablets.push({
+      ...tablet,
+      lastTransactionId,
+      backendIds: replicas.map(row => row['BackendId'] ?? ''),
+    });
   }
   return tablets;
 }
 
 async function readTransactionHolds(sql: SqlConnection): Promise<HoldsOfBackend> {
   const waiting = await readWaitingTablets(sql);
-  const oldTransactions: { readonly transaction: OpenTransaction; readonly tableIds: readonly string[] }[] = [];
+  const oldTransactions: {
+    readonly transaction: OpenTransaction;
+    readonly tableIds: readonly string[];
+  }[] = [];
   for (const transaction of await readOpenTransactions(sql, databasesOf(waiting))) {
     if (transaction.age_seconds >= OLD_TRANSACTION_SECONDS)
-      oldTransactions.push({ transaction, tableIds: await readTableIdsOfTransaction(sql, transaction) });
+      oldTransactions.push({
+        transaction,
+        tableIds: await readTableIdsOfTransaction(sql, transaction),
+      });
   }
 
   const holdersOf = ({ database, tableId, lastTransactionId }: WaitingTablet) => {
     const older = oldTransactions.filter(
-      ({ transaction }) => transaction.database.id === database.id && Number(transaction.id) <= lastTransactionId,
+      ({ transaction }) =>
+        transaction.database.id === database.id && Number(transaction.id) <= lastTransactionId,
     );
     const writers = older.filter(({ tableIds }) => tableIds.includes(tableId));
     // A transaction that still loads shows no table, so it is the cause only if no other one is.
@@ -100,9 +128,15 @@ async function readTransactionHolds(sql: SqlConnection): Promise<HoldsOfBackend>
   };
 
   return backendId => {
-    const holders = new Set(waiting.filter(({ backendIds }) => backendIds.includes(backendId)).flatMap(holdersOf));
-    const [oldest, ...others] = oldTransactions.filter(old => holders.has(old)).map(({ transaction }) => transaction);
-    return oldest === undefined ? [] : [{ kind: 'transactions', transactions: [oldest, ...others] }];
+    const holders = new Set(
+      waiting.filter(({ backendIds }) => backendIds.includes(backendId)).flatMap(holdersOf),
+    );
+    const [oldest, ...others] = oldTransactions
+      .filter(old => holders.has(old))
+      .map(({ transaction }) => transaction);
+    return oldest === undefined
+      ? []
+      : [{ kind: 'transactions', transactions: [oldest, ...others] }];
   };
 }
 
@@ -111,7 +145,8 @@ async function readColocationHolds(sql: SqlConnection): Promise<HoldsOfBackend> 
   if (listed.length === 0) return () => [];
 
   const databases = new Map((await listDatabases(sql)).map(({ id, name }) => [id, name]));
-  const groups: { readonly tables: readonly string[]; readonly backendIds: ReadonlySet<string> }[] = [];
+  const groups: { readonly tables: readonly string[]; readonly backendIds: ReadonlySet<string> }[] =
+    [];
   for (const { databaseId, groupId, tableNames } of listed) {
     const database = databases.get(databaseId) ?? DROPPED;
     groups.push({
@@ -123,11 +158,17 @@ async function readColocationHolds(sql: SqlConnection): Promise<HoldsOfBackend> 
   const settings = await readFeSettingsLike(sql, 'tablet_sched%');
   // A release without the wait moves buckets at once.
   const quiet_seconds =
-    settings.get(COLOCATE_SETTINGS.isOff) === 'true' ? null : Number(settings.get(COLOCATE_SETTINGS.quietSeconds) ?? 0);
+    settings.get(COLOCATE_SETTINGS.isOff) === 'true'
+      ? null
+      : Number(settings.get(COLOCATE_SETTINGS.quietSeconds) ?? 0);
 
   return backendId => {
-    const tables = new Set(groups.flatMap(group => (group.backendIds.has(backendId) ? group.tables : [])));
-    return tables.size === 0 ? [] : [{ kind: 'colocated', tables: [...tables].sort(), quiet_seconds }];
+    const tables = new Set(
+      groups.flatMap(group => (group.backendIds.has(backendId) ? group.tables : [])),
+    );
+    return tables.size === 0
+      ? []
+      : [{ kind: 'colocated', tables: [...tables].sort(), quiet_seconds }];
   };
 }
 

@@ -1,5 +1,9 @@
 import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
-import { qualifiedTableName, type ReplicaMap, type TabletGroup } from '../../../planner/world/replicas/replica-map.ts';
+import {
+  qualifiedTableName,
+  type ReplicaMap,
+  type TabletGroup,
+} from '../../../planner/world/replicas/replica-map.ts';
 import type { ListedDataTable } from '../replicas/replicas.ts';
 import { isTableOfUser, type LeaderConnections, queryEachTable } from './each-table.ts';
 import { type SweepContext, TableTablets, type TabletWithReplicas } from './table-tablets.ts';
@@ -9,8 +13,14 @@ class TabletGrouper {
   readonly #groups = new Map<string, TabletGroup & { tablet_count: number; tables: string[] }>();
 
   /** All tablets of one table must be added in a row. */
-  add(name: string, is_internal: boolean, { wantedReplicas: wanted_replicas, replicas }: TabletWithReplicas): void {
-    const complete_backend_ids = replicas.flatMap(({ flaw, backendId }) => (flaw === null ? backendId : [])).sort();
+  add(
+    name: string,
+    is_internal: boolean,
+    { wantedReplicas: wanted_replicas, replicas }: TabletWithReplicas,
+  ): void {
+    const complete_backend_ids = replicas
+      .flatMap(({ flaw, backendId }) => (flaw === null ? backendId : []))
+      .sort();
     const flawed_backend_ids = replicas
       .flatMap(({ flaw, backendId }) => (flaw === null || flaw === 'missing' ? [] : backendId))
       .sort();
@@ -54,12 +64,14 @@ export async function readReplicaMap(
 
   await queryEachTable(leader, tables, async (sql, table) => {
     const reader = new TableTablets(sql, table, context);
-    if (depth === 'unhealthy' && (await reader.oddReplicas())?.every(({ flaw }) => flaw === null)) return;
+    if (depth === 'unhealthy' && (await reader.oddReplicas())?.every(({ flaw }) => flaw === null))
+      return;
 
     const name = qualifiedTableName(table);
     const isInternal = !isTableOfUser(table);
     for (const tablet of await reader.all()) {
-      const isWhole = tablet.replicas.filter(({ flaw }) => flaw === null).length >= tablet.wantedReplicas;
+      const isWhole =
+        tablet.replicas.filter(({ flaw }) => flaw === null).length >= tablet.wantedReplicas;
       if (isWhole && depth === 'all') healthy.add(name, isInternal, tablet);
       if (isWhole) continue;
 

@@ -47,7 +47,9 @@ export async function readTabletTroubles(
   const counts = await queryEachTable(leader, tables.filter(isTableOfUser), count, HURRIED);
 
   const byTable = (kind: keyof TabletTroubles): TabletsByTable =>
-    Object.fromEntries(counts.filter(table => table[kind] > 0).map(table => [table.name, table[kind]]));
+    Object.fromEntries(
+      counts.filter(table => table[kind] > 0).map(table => [table.name, table[kind]]),
+    );
   return {
     unreadable: byTable('unreadable'),
     lacking_replica: byTable('lacking_replica'),
@@ -62,19 +64,24 @@ async function countTroubles(
   alive: ReadonlySet<string>,
 ): Promise<Record<keyof TabletTroubles, number>> {
   const isReadable = ({ flaw, backendId }: TabletReplica) => flaw === null && alive.has(backendId);
-  const isLost = ({ flaw, backendId }: TabletReplica) => flaw === 'bad' || flaw === 'cloning' || !alive.has(backendId);
+  const isLost = ({ flaw, backendId }: TabletReplica) =>
+    flaw === 'bad' || flaw === 'cloning' || !alive.has(backendId);
 
   const odd = await reader.oddReplicas();
   if (odd !== null) {
     const unreadable = odd.filter(replica => !isReadable(replica));
     const unreadableByTablet = [...groupBy(unreadable, ({ tabletId }) => tabletId).values()];
-    const mostUnreadable = unreadableByTablet.reduce((count, replicas) => Math.max(count, replicas.length), 0);
+    const mostUnreadable = unreadableByTablet.reduce(
+      (count, replicas) => Math.max(count, replicas.length),
+      0,
+    );
 
     // Only all replicas tell whether a clone replaces a lost one, or just moves one for balance.
     const hasNoClone = odd.every(({ flaw }) => flaw !== 'cloning');
     const isEachTabletReadable =
       mostUnreadable === 0 ||
-      (hasNoClone && (await reader.partitions()).every(({ wantedReplicas }) => wantedReplicas > mostUnreadable));
+      (hasNoClone &&
+        (await reader.partitions()).every(({ wantedReplicas }) => wantedReplicas > mostUnreadable));
     if (isEachTabletReadable)
       return {
         unreadable: 0,
@@ -87,12 +94,17 @@ async function countTroubles(
   const tablets = await reader.all();
   const readable = tablets.filter(({ replicas }) => replicas.some(isReadable));
   const missing = readable
-    .map(({ wantedReplicas, replicas }) => wantedReplicas - replicas.filter(replica => !isLost(replica)).length)
+    .map(
+      ({ wantedReplicas, replicas }) =>
+        wantedReplicas - replicas.filter(replica => !isLost(replica)).length,
+    )
     .filter(count => count > 0);
   return {
     unreadable: tablets.length - readable.length,
     lacking_replica: missing.length,
     missing_replicas: missing.reduce((sum, count) => sum + count, 0),
-    in_error_state: tablets.filter(({ replicas }) => replicas.some(({ flaw }) => flaw === 'error-state')).length,
+    in_error_state: tablets.filter(({ replicas }) =>
+      replicas.some(({ flaw }) => flaw === 'error-state'),
+    ).length,
   };
 }

@@ -17,23 +17,34 @@ export async function readRecycledTablets(
   leader: LeaderConnections,
   backends: readonly BackendRow[],
 ): Promise<(backendId: string) => DrainHold[]> {
-  const unused = new Set(backends.flatMap(row => (row.alive && hasTabletsToDrain(row) ? row.id : [])));
+  const unused = new Set(
+    backends.flatMap(row => (row.alive && hasTabletsToDrain(row) ? row.id : [])),
+  );
   if (unused.size === 0) return () => [];
 
   const context = plainSweepContext(backends);
   await queryEachTable(leader, await listDataTables(leader.sql), async (sql, table) => {
     if (unused.size === 0) return;
     const reader = new TableTablets(sql, table, context);
-    for (const { backendId } of (await reader.oddReplicas()) ?? (await reader.everyReplica())) unused.delete(backendId);
+    for (const { backendId } of (await reader.oddReplicas()) ?? (await reader.everyReplica()))
+      unused.delete(backendId);
   });
   if (unused.size === 0) return () => [];
 
   const settings = await readFeSettingsLike(leader.sql, ...Object.values(RECYCLE_SETTINGS));
-  const seconds = (name: string): number | null => (settings.has(name) ? Number(settings.get(name)) : null);
-  const kept_seconds = { replaced: seconds(RECYCLE_SETTINGS.replaced), dropped: seconds(RECYCLE_SETTINGS.dropped) };
+  const seconds = (name: string): number | null =>
+    settings.has(name) ? Number(settings.get(name)) : null;
+  const kept_seconds = {
+    replaced: seconds(RECYCLE_SETTINGS.replaced),
+    dropped: seconds(RECYCLE_SETTINGS.dropped),
+  };
 
   // The last tablets may have left during the sweep.
-  const stillDraining = parseBackendRows(await leader.sql.query('SHOW BACKENDS')).filter(hasTabletsToDrain);
+  const stillDraining = parseBackendRows(await leader.sql.query('SHOW BACKENDS')).filter(
+    hasTabletsToDrain,
+  );
   return backendId =>
-    unused.has(backendId) && stillDraining.some(({ id }) => id === backendId) ? [{ kind: 'expiry', kept_seconds }] : [];
+    unused.has(backendId) && stillDraining.some(({ id }) => id === backendId)
+      ? [{ kind: 'expiry', kept_seconds }]
+      : [];
 }

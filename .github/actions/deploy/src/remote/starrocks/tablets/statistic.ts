@@ -1,4 +1,8 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithReason,
+} from '#compiler/base/known-or-unknown.ts';
 import type { TabletTotals } from '../../../planner/world/replicas/replica-map.ts';
 import { sanitizeNumericId } from '../replicas/replicas.ts';
 import type { SqlConnection } from '../session/client.ts';
@@ -84,7 +88,8 @@ export async function readTabletStatistic(
     try {
       return await readOnce(sql, hasViews);
     } catch (error) {
-      if (attempt === ATTEMPTS || !(error instanceof SqlFailure && error.kind === 'busy')) throw error;
+      if (attempt === ATTEMPTS || !(error instanceof SqlFailure && error.kind === 'busy'))
+        throw error;
     }
   }
 }
@@ -112,12 +117,15 @@ async function readOnce(
     const mayHideBadReplicas = unhealthy > 0 && (await hasViews(database));
     if (inErrorState === 0 && !mayHideBadReplicas) continue;
 
-    const [row] = await sql.query(`SHOW PROC '/statistic/${sanitizeNumericId(id)}'`).catch(emptyRowsOnNotFoundError);
+    const [row] = await sql
+      .query(`SHOW PROC '/statistic/${sanitizeNumericId(id)}'`)
+      .catch(emptyRowsOnNotFoundError);
     // The database was dropped in the meantime.
     if (row === undefined) continue;
 
     const collect = (column: string, expected: number, into: Set<string>): void => {
-      const listed = new SqlRowReader("SHOW PROC '/statistic/…'", row).text(column).match(/\d+/g) ?? [];
+      const listed =
+        new SqlRowReader("SHOW PROC '/statistic/…'", row).text(column).match(/\d+/g) ?? [];
       if (listed.length < expected) throw disturbedError();
       for (const tablet of listed) into.add(tablet);
     };
@@ -125,6 +133,8 @@ async function readOnce(
     if (mayHideBadReplicas) collect('UnhealthyTablets', unhealthy, unhealthyTabletIds);
   }
 
-  const unhealthyDatabases = new Set(databases.flatMap(row => (row.unhealthy > 0 ? row.database : [])));
+  const unhealthyDatabases = new Set(
+    databases.flatMap(row => (row.unhealthy > 0 ? row.database : [])),
+  );
   return { totals: totals.value, unhealthyDatabases, errorStateTabletIds, unhealthyTabletIds };
 }

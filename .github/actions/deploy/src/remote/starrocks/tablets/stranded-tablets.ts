@@ -30,7 +30,9 @@ export async function readStrandedTablets(
   leader: LeaderConnections,
   backends: readonly BackendRow[],
 ): Promise<(backendId: string) => DrainHold[]> {
-  const dead = new Set(backends.flatMap(row => (!row.alive && hasTabletsToDrain(row) ? row.id : [])));
+  const dead = new Set(
+    backends.flatMap(row => (!row.alive && hasTabletsToDrain(row) ? row.id : [])),
+  );
   const context = plainSweepContext(backends);
   const isNearEnd = backends.every(row => !dead.has(row.id) || row.tablet_num <= FEW_TABLETS);
 
@@ -43,12 +45,16 @@ export async function readStrandedTablets(
 
     const replicas = await reader.everyReplica();
     // A BE that is down and stays may come back with its replica, so nobody is told to give that table up.
-    const keptReplicas = replicas.filter(({ flaw, backendId }) => flaw === null && !dead.has(backendId));
+    const keptReplicas = replicas.filter(
+      ({ flaw, backendId }) => flaw === null && !dead.has(backendId),
+    );
     const keptTabletIds = new Set(keptReplicas.map(({ tabletId }) => tabletId));
     return sharesOf(table, replicas, dead, id => keptTabletIds.has(id));
   };
 
-  const shares = (await queryEachTable(leader, await listDataTables(leader.sql), readShares, HURRIED)).flat();
+  const shares = (
+    await queryEachTable(leader, await listDataTables(leader.sql), readShares, HURRIED)
+  ).flat();
   // Count last: a tablet that left during the sweep would otherwise seem to belong to no table.
   const rowsAfterSweep = parseBackendRows(await leader.sql.query('SHOW BACKENDS'));
 
@@ -56,7 +62,10 @@ export async function readStrandedTablets(
     if (!dead.has(backendId)) return [];
 
     const sharesOfBackend = shares.filter(share => share.backendId === backendId);
-    return holdsOfDeadBackend(sharesOfBackend, rowsAfterSweep.find(row => row.id === backendId)?.tablet_num ?? 0);
+    return holdsOfDeadBackend(
+      sharesOfBackend,
+      rowsAfterSweep.find(row => row.id === backendId)?.tablet_num ?? 0,
+    );
   };
 }
 
@@ -77,7 +86,10 @@ function holdsOfDeadBackend(shares: readonly Share[], tabletNum: number): DrainH
 }
 
 /** Tells without a row for each healthy replica. It may miss the hidden partition, whose replica count nothing shows. */
-async function keepsReplicaOfEach(reader: TableTablets, odd: readonly TabletReplica[]): Promise<boolean> {
+async function keepsReplicaOfEach(
+  reader: TableTablets,
+  odd: readonly TabletReplica[],
+): Promise<boolean> {
   const oddByTablet = [...groupBy(odd, ({ tabletId }) => tabletId).values()];
   const mostOdd = oddByTablet.reduce((count, { length }) => Math.max(count, length), 0);
   return (await reader.partitions()).every(({ wantedReplicas }) => wantedReplicas > mostOdd);

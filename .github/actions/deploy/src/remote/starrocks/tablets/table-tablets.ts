@@ -50,16 +50,23 @@ export const plainSweepContext = (backends: readonly Pick<BackendRow, 'id'>[]): 
 });
 
 /** Returns the statement that lists the replicas of a table. @param partitions null for all */
-export function showReplicaStatusStatement(table: DataTable, partitions: readonly string[] | null): string {
-  const clause = partitions === null ? '' : ` PARTITION (${partitions.map(name => sqlName(name)).join(', ')})`;
+export function showReplicaStatusStatement(
+  table: DataTable,
+  partitions: readonly string[] | null,
+): string {
+  const clause =
+    partitions === null ? '' : ` PARTITION (${partitions.map(name => sqlName(name)).join(', ')})`;
   return `ADMIN SHOW REPLICA STATUS FROM ${quotedTableName(table)}${clause}`;
 }
 
 /** Lists the replicas that are bad, lag or are missing, and those on dead and on decommissioned BEs. */
-export const showOddReplicasStatement = (table: DataTable, partitions: readonly string[] | null): string =>
-  `${showReplicaStatusStatement(table, partitions)} WHERE STATUS != "OK"`;
+export const showOddReplicasStatement = (
+  table: DataTable,
+  partitions: readonly string[] | null,
+): string => `${showReplicaStatusStatement(table, partitions)} WHERE STATUS != "OK"`;
 
-const isNotFoundError = (error: unknown): boolean => error instanceof SqlFailure && error.kind === 'does-not-exist';
+const isNotFoundError = (error: unknown): boolean =>
+  error instanceof SqlFailure && error.kind === 'does-not-exist';
 
 /** Reads the replicas of one table or materialized view, with statements that share no state with other callers. */
 export class TableTablets {
@@ -76,7 +83,9 @@ export class TableTablets {
 
   /** Returns [] if the table was dropped. */
   async partitions(): Promise<readonly TablePartition[]> {
-    this.#partitions ??= parseTablePartitions(await this.#showProc(`${this.#table.procPath}/partitions`));
+    this.#partitions ??= parseTablePartitions(
+      await this.#showProc(`${this.#table.procPath}/partitions`),
+    );
     return this.#partitions;
   }
 
@@ -88,11 +97,15 @@ export class TableTablets {
     const table = this.#table;
     if (table.isMaterializedView || this.#context.errorStatePaths.has(table.procPath)) return null;
 
-    const batches = table.replicaCount <= REPLICAS_PER_STATEMENT ? [{ names: null }] : await this.#partitionBatches();
+    const batches =
+      table.replicaCount <= REPLICAS_PER_STATEMENT
+        ? [{ names: null }]
+        : await this.#partitionBatches();
     const replicas: TabletReplica[] = [];
     try {
       for (const { names } of batches)
-        for (const replica of await this.#replicaStatus(showOddReplicasStatement(table, names))) replicas.push(replica);
+        for (const replica of await this.#replicaStatus(showOddReplicasStatement(table, names)))
+          replicas.push(replica);
     } catch (error) {
       if (isNotFoundError(error)) return null;
       throw error;
@@ -119,7 +132,9 @@ export class TableTablets {
   async everyReplica(): Promise<TabletReplica[]> {
     const table = this.#table;
     if (!table.isMaterializedView && table.replicaCount <= REPLICAS_PER_STATEMENT) {
-      const listed = await this.#replicaStatus(showReplicaStatusStatement(table, null)).catch(emptyRowsOnNotFoundError);
+      const listed = await this.#replicaStatus(showReplicaStatusStatement(table, null)).catch(
+        emptyRowsOnNotFoundError,
+      );
       if (listed.length > 0) return listed;
     }
     return (await this.all()).flatMap(({ replicas }) => replicas);
@@ -130,7 +145,10 @@ export class TableTablets {
     for (const { names, wantedReplicas } of await this.#partitionBatches()) {
       const rows = await this.#replicaStatus(showReplicaStatusStatement(this.#table, names));
       for (const [id, listed] of groupBy(rows, replica => replica.tabletId))
-        tablets.push({ wantedReplicas, replicas: await this.#withHiddenFlaws(listed, this.#errorStatePath(id)) });
+        tablets.push({
+          wantedReplicas,
+          replicas: await this.#withHiddenFlaws(listed, this.#errorStatePath(id)),
+        });
     }
     return tablets;
   }
@@ -151,7 +169,9 @@ export class TableTablets {
         });
 
         for (const [id, listed] of groupBy(rows, replica => replica.tabletId)) {
-          const path = mayBeBad(id) ? `${index}/${sanitizeNumericId(id)}` : this.#errorStatePath(id);
+          const path = mayBeBad(id)
+            ? `${index}/${sanitizeNumericId(id)}`
+            : this.#errorStatePath(id);
           tablets.push({ wantedReplicas, replicas: await this.#withHiddenFlaws(listed, path) });
         }
       }
@@ -163,9 +183,14 @@ export class TableTablets {
    * Divides the partitions into batches of a limited size, each with one number of replicas. Naming them leaves out the
    * hidden, empty partition of a table that is partitioned by an expression, whose number nothing shows.
    */
-  async #partitionBatches(): Promise<{ readonly names: string[]; readonly wantedReplicas: number }[]> {
+  async #partitionBatches(): Promise<
+    { readonly names: string[]; readonly wantedReplicas: number }[]
+  > {
     const batches: { names: string[]; wantedReplicas: number; size: number }[] = [];
-    for (const [wantedReplicas, alike] of groupBy(await this.partitions(), partition => partition.wantedReplicas)) {
+    for (const [wantedReplicas, alike] of groupBy(
+      await this.partitions(),
+      partition => partition.wantedReplicas,
+    )) {
       for (const [name, physical] of groupBy(alike, partition => partition.name)) {
         const size = physical.reduce((sum, { buckets }) => sum + buckets * wantedReplicas, 0);
         const last = batches.at(-1);
@@ -184,8 +209,14 @@ export class TableTablets {
   async #replicaStatus(statement: string): Promise<TabletReplica[]> {
     return (await this.#sql.query(statement)).map(row => {
       const columns = new SqlRowReader('ADMIN SHOW REPLICA STATUS', row);
-      const replica = this.#replicaOf(columns, columns.number('CommittedVersion'), columns.number('LastFailedVersion'));
-      const isBad = replica.flaw !== 'missing' && (columns.flag('IsBad') || columns.text('Status') === 'SCHEMA_ERROR');
+      const replica = this.#replicaOf(
+        columns,
+        columns.number('CommittedVersion'),
+        columns.number('LastFailedVersion'),
+      );
+      const isBad =
+        replica.flaw !== 'missing' &&
+        (columns.flag('IsBad') || columns.text('Status') === 'SCHEMA_ERROR');
       return isBad ? { ...replica, flaw: 'bad' } : replica;
     });
   }
@@ -195,10 +226,14 @@ export class TableTablets {
     const backendId = columns.text('BackendId');
     if (!this.#context.registeredBackendIds.has(backendId))
       return { tabletId, backendId, flaw: 'missing', versionsBehind: 0 };
-    if (columns.text('State') === 'CLONE') return { tabletId, backendId, flaw: 'cloning', versionsBehind: 0 };
+    if (columns.text('State') === 'CLONE')
+      return { tabletId, backendId, flaw: 'cloning', versionsBehind: 0 };
 
     // A replica that has missed a write does not count for later ones (OlapTableTxnStateListener.preCommit).
-    const versionsBehind = Math.max(visibleVersion - columns.number('Version'), failedVersion > 0 ? 1 : 0);
+    const versionsBehind = Math.max(
+      visibleVersion - columns.number('Version'),
+      failedVersion > 0 ? 1 : 0,
+    );
     return { tabletId, backendId, flaw: versionsBehind > 0 ? 'lagging' : null, versionsBehind };
   }
 
@@ -219,7 +254,10 @@ export class TableTablets {
       if (columns.flag('IsBad')) flaws.set(columns.text('BackendId'), 'bad');
       else if (columns.flag('IsErrorState')) flaws.set(columns.text('BackendId'), 'error-state');
     }
-    return replicas.map(replica => ({ ...replica, flaw: flaws.get(replica.backendId) ?? replica.flaw }));
+    return replicas.map(replica => ({
+      ...replica,
+      flaw: flaws.get(replica.backendId) ?? replica.flaw,
+    }));
   }
 
   /** A path consists of ids, so one that does not exist belongs to something that was dropped. */
@@ -236,7 +274,10 @@ interface TabletPlace {
 }
 
 /** Returns null if the tablet is in no table any more: it is gone, or in the recycle bin. */
-export async function findTablet(sql: SqlConnection, tabletId: string): Promise<TabletPlace | null> {
+export async function findTablet(
+  sql: SqlConnection,
+  tabletId: string,
+): Promise<TabletPlace | null> {
   const id = sanitizeNumericId(tabletId);
   const [row = {}] = await sql.query(`SHOW TABLET ${id}`);
   const place = new SqlRowReader('SHOW TABLET', row);
@@ -255,7 +296,10 @@ export async function findTablet(sql: SqlConnection, tabletId: string): Promise<
 export async function readSweepContext(
   sql: SqlConnection,
   backends: readonly Pick<BackendRow, 'id'>[],
-  { errorStateTabletIds, unhealthyTabletIds }: Pick<TabletStatistic, 'errorStateTabletIds' | 'unhealthyTabletIds'>,
+  {
+    errorStateTabletIds,
+    unhealthyTabletIds,
+  }: Pick<TabletStatistic, 'errorStateTabletIds' | 'unhealthyTabletIds'>,
 ): Promise<SweepContext> {
   const errorStatePaths = new Map<string, Map<string, string>>();
   for (const id of errorStateTabletIds) {
