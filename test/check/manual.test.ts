@@ -1,11 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { lexer } from 'marked';
-import { describe, expect, it } from 'vitest';
-import {
-  MANUAL_INDEX_PATH,
-  MANUAL_PAGES,
-  withMovedPageRedirects,
-} from '#deploy/features/install/manual.ts';
+import { expect, it } from 'vitest';
+import { MANUAL_INDEX_PATH, MANUAL_PAGES } from '#deploy/features/install/manual.ts';
 import { bundledReleaseFiles } from '#deploy/features/install/program-files.ts';
 import { planUpdate } from '#deploy/features/install/repository-update.ts';
 import { headingSlugs } from './heading-slugs.ts';
@@ -52,36 +48,15 @@ it("every manual page and heading that a message refers to ships to a cluster's 
   expect(named.filter(link => !exists(link))).toEqual([]);
 });
 
-describe('a cluster repository whose README was written by release 0.2.0 or 0.3.0', () => {
-  const moved = ['.github/actions/deploy/cluster-yaml.md', '.github/actions/deploy/github.md'];
-  const old = { ...release, action: Object.fromEntries(moved.map(path => [path, 'the old page'])) };
-  const update = (readme: string) =>
-    planUpdate(old, withMovedPageRedirects(release, readme), new Map(Object.entries(old.action)), {
-      mayWriteWorkflows: true,
-    });
+it('an update removes a page that the manual no longer has', () => {
+  const page = '.github/actions/deploy/docs/merged.md';
+  const old = { ...release, action: { [page]: 'the old page' } };
 
-  it.each([
-    'prepare-machines',
-    'backups',
-    'bring-data-back',
-    'another-password-for-root',
-    'repair',
-  ])("still finds the anchor #%s in the manual's index", id =>
-    expect(release.action[MANUAL_INDEX_PATH]).toContain(`<a id="${id}"></a>`),
-  );
-
-  it('gets a redirect for each moved manual page when it updates', () => {
-    const { filesToWrite, filesToRemove } = update(moved.map(path => `[more](${path})`).join('\n'));
-    expect(filesToRemove).toEqual([]);
-    expect(moved.map(path => /\]\((.+?)\)/.exec(filesToWrite.get(path) ?? '')?.[1])).toEqual([
-      'docs/cluster-yaml.md',
-      'docs/github.md',
-    ]);
+  const { filesToRemove } = planUpdate(old, release, new Map(Object.entries(old.action)), {
+    mayWriteWorkflows: true,
   });
 
-  it('loses the old manual pages that its README does not link to when it updates', () => {
-    expect(update('# Our cluster\n').filesToRemove).toEqual(moved);
-  });
+  expect(filesToRemove).toEqual([page]);
 });
 
 it('no command for patches lets dpkg ask a question', () => {

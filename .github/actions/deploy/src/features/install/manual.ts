@@ -74,7 +74,6 @@ import values from '../../../docs/values.md';
 import virtualIp from '../../../docs/virtual-ip.md';
 import windows from '../../../docs/windows.md';
 import index from '../../../README.md';
-import type { ProgramRelease } from './release.ts';
 
 export const MANUAL_INDEX_PATH = '.github/actions/deploy/README.md';
 export const MANUAL_FOLDER = '.github/actions/deploy/docs';
@@ -160,21 +159,3 @@ export const MANUAL_PAGES: Readonly<Record<string, string>> = Object.fromEntries
   [MANUAL_INDEX_PATH, index],
   ...Object.entries(PAGES).map(([name, text]) => [`${MANUAL_FOLDER}/${name}`, text]),
 ]);
-
-/** The manual pages that moved into docs/. Releases 0.2.0 and 0.3.0 had them next to the manual's README.md. */
-const MOVED_PAGES = ['cluster-yaml.md', 'github.md'];
-
-/**
- * Adds a redirect page at the old path of each moved manual page that the user's README still links to. The links
- * themselves cannot be corrected, because an update never edits the user's README.
- */
-export function withMovedPageRedirects(release: ProgramRelease, readme: string): ProgramRelease {
-  const redirects = MOVED_PAGES.map(
-    name =>
-      [
-        `.github/actions/deploy/${name}`,
-        `This page is now [docs/${name}](docs/${name}). The [manual](README.md) lists all pages.\n`,
-      ] as const,
-  ).filter(([path]) => readme.includes(path));
-  return { ...release, action: { ...release.action, ...Object.fromEntries(redirects) } };
-}

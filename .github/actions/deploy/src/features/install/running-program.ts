@@ -4,7 +4,6 @@ import { withSlashes } from '#compiler/command/compiled-folder.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { gitUrlHost } from '../../remote/github/server.ts';
-import { withMovedPageRedirects } from './manual.ts';
 import { addMissingNpmScripts, PACKAGE_JSON } from './owner-files.ts';
 import { prettierIgnoreUpdates } from './prettier-ignore.ts';
 import { bundledReleaseFiles, PROGRAM_PATH, UPDATE_SOURCE_FILE_PATH } from './program-files.ts';
@@ -30,10 +29,7 @@ export function filesOfRunningRelease(): ProgramRelease {
  * Returns the files that an update writes into the repository in the working directory. @throws DeployError E_NOT_BUILT
  */
 export function releaseFilesForUpdate(): ProgramRelease {
-  const release = withMovedPageRedirects(
-    filesOfRunningRelease(),
-    readBytesIfExists('README.md')?.toString() ?? '',
-  );
+  const release = filesOfRunningRelease();
   const action = { ...release.action, ...Object.fromEntries(prettierIgnoreUpdates('.')) };
   return addMissingNpmScripts(
     { ...release, action },
