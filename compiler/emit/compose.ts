@@ -1,8 +1,9 @@
 import { stringify } from 'yaml';
+import { mebibyte } from '../base/byte-size.ts';
 import type { AuxiliaryServiceKind, ServiceName } from '../contract/cluster-json.ts';
 import type { Be, ContainerFile, Fe, Host } from '../model/cluster.ts';
 import { auxiliaryServiceName } from '../monitoring/service-kinds.ts';
-import { mebibyte, parseSize } from '../rules/size.ts';
+import { parseSize } from '../rules/size.ts';
 import { BE_STOP_SECONDS, FE_STOP_SECONDS } from './conf.ts';
 import { GENERATED_NOTICE } from './mounted-file.ts';
 import {

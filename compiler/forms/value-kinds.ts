@@ -4,17 +4,10 @@
  * never joins two numbers or words, and drops only characters that carry no meaning.
  */
 
+import { bytesPerUnit } from '../base/byte-size.ts';
 import { shortIpv6 } from '../contract/address.ts';
 import { ENV_NAME_PATTERN } from '../rules/secret-detection.ts';
 import { parseIpAddress, parseMachineAddress } from './address.ts';
-
-/** KiB per unit. Counted in KiB, every realistic size is an exact number. */
-const KIB_PER_UNIT: Readonly<Record<string, number>> = {
-  K: 1,
-  M: 1024,
-  G: 1024 ** 2,
-  T: 1024 ** 3,
-};
 
 /**
  * Converts an amount of memory or disk to StarRocks' spelling: a whole number with `T`, `G` or `M`.
@@ -26,11 +19,8 @@ function normalizeSize(
   unit: string,
   accepts: (text: string) => boolean,
 ): string | undefined {
-  const kibibytes = Number(amount) * (KIB_PER_UNIT[unit.charAt(0).toUpperCase()] ?? 1 / 1024);
-  const units = ['T', 'G', 'M'].map(name => ({
-    name,
-    count: kibibytes / (KIB_PER_UNIT[name] ?? 1),
-  }));
+  const bytes = Number(amount) * bytesPerUnit(unit.charAt(0));
+  const units = ['T', 'G', 'M'].map(name => ({ name, count: bytes / bytesPerUnit(name) }));
 
   // The unit that the user chose stays: 1024G is not written as 1T.
   const inWrittenUnit = units.filter(({ name }) => name === unit.charAt(0).toUpperCase());
@@ -43,7 +33,7 @@ function normalizeSize(
 
 /** Returns the bytes of an amount with the unit `K`, `M`, `G` or `T`, or '' for bytes. They may have a fraction. */
 const amountInBytes = (amount: string, unit: string): number =>
-  multiplyDecimal(amount, (KIB_PER_UNIT[unit.charAt(0).toUpperCase()] ?? 1 / 1024) * 1024);
+  multiplyDecimal(amount, bytesPerUnit(unit.charAt(0)));
 
 /** Multiplies a decimal number given as text, without floating-point error: 1.1 hours must be exactly 3960 seconds. */
 function multiplyDecimal(amount: string, factor: number): number {

@@ -1,11 +1,11 @@
 /** The health checks of BEs and compute nodes. Their metrics are those of StarRocks 3.4 to 4.2 (starrocks_metrics.cpp). */
+import { formatBytes } from '../base/byte-size.ts';
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '../base/known-or-unknown.ts';
 import { anyOf, DEPLOY, manualWay, way, yamlKey, yamlKeyUnder } from '../base/way-out.ts';
 import {
   type AlertContext,
   type FolderDisk,
   failure,
-  formatGigabytes,
   type HealthCheck,
   judgeReading,
   type MetricSample,
@@ -52,7 +52,7 @@ const refusesLoads = (disk: FolderDisk, setting: NodeFacts['runningSettingValue'
   );
 
 const describeDisk = (address: string, disk: FolderDisk): string =>
-  `The disk of ${disk.path} on ${address} is ${Math.floor(100 * usedShare(disk))} % full, with ${formatGigabytes(disk.free_bytes)} free.`;
+  `The disk of ${disk.path} on ${address} is ${Math.floor(100 * usedShare(disk))} % full, with ${formatBytes(disk.free_bytes)} free.`;
 
 const MAKE_ROOM = anyOf(
   way`Add a disk to ${yamlKey('be.storage')}, or a machine, and ${DEPLOY}.`,

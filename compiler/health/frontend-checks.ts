@@ -2,6 +2,7 @@
  * The health checks of FEs. Their metrics are those of StarRocks 3.4 to 4.2 (MetricRepo.java and
  * PrometheusMetricVisitor.java).
  */
+import { formatBytes } from '../base/byte-size.ts';
 import { plural } from '../base/message-text.ts';
 import {
   anyOf,
@@ -20,7 +21,6 @@ import {
   DOES_NOT_APPLY,
   failure,
   formatCount,
-  formatGigabytes,
   type HealthCheck,
   judgeReading,
   type NodeFacts,
@@ -43,9 +43,9 @@ export const META_DISK: HealthCheck<'fe'> = {
   modes: 'both',
   code: 'D_META_DISK',
   healthyStateText: 'room for its metadata',
-  warnsWhen: `with less than ${formatGigabytes(AMPLE_META_FREE_BYTES)} free on the disk of the metadata`,
-  failsWhen: `below ${formatGigabytes(MIN_META_FREE_BYTES)}`,
-  whyItMatters: `With less than ${formatGigabytes(MIN_META_FREE_BYTES)} for its metadata, an FE neither writes its journal nor starts.`,
+  warnsWhen: `with less than ${formatBytes(AMPLE_META_FREE_BYTES)} free on the disk of the metadata`,
+  failsWhen: `below ${formatBytes(MIN_META_FREE_BYTES)}`,
+  whyItMatters: `With less than ${formatBytes(MIN_META_FREE_BYTES)} for its metadata, an FE neither writes its journal nor starts.`,
   advice: anyOf(
     manualWay('Free some space there,', 'free-space'),
     way`or set ${yamlKey('folders.fe_meta')} to a folder on a larger disk and ${DEPLOY}.`,
@@ -57,7 +57,7 @@ export const META_DISK: HealthCheck<'fe'> = {
       const disk = folderDisks.find(({ free_bytes }) => free_bytes < AMPLE_META_FREE_BYTES);
       if (disk === undefined) return null;
 
-      const message = `The disk of ${disk.path} on ${address} has ${formatGigabytes(disk.free_bytes)} free.`;
+      const message = `The disk of ${disk.path} on ${address} has ${formatBytes(disk.free_bytes)} free.`;
       return disk.free_bytes < MIN_META_FREE_BYTES ? failure(message) : warning(message);
     }),
 };

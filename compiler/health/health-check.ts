@@ -237,8 +237,6 @@ export function sampleValue(
     : unknownWithReason(`they lack ${name}`);
 }
 
-export const formatGigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`;
-
 export const formatCount = (count: number): string =>
   String(count).replace(/\B(?=(\d{3})+$)/g, ',');
 

@@ -1,3 +1,4 @@
+import { gibibyte, mebibyte } from '../base/byte-size.ts';
 import type { ClusterYamlFinding, MessageAndHint } from '../diagnostics/diagnostic.ts';
 import { normalizeValueOfKind, parseBooleanWord, parseDurationMs } from '../forms/value-kinds.ts';
 import {
@@ -173,8 +174,8 @@ const TIME_UNIT_SUFFIXES: readonly (readonly [suffix: RegExp, milliseconds: numb
 /** Suffixes of conf keys that name a unit of size, such as `_mb`, each with the number of bytes in that unit. */
 const SIZE_UNIT_SUFFIXES: readonly (readonly [suffix: RegExp, bytes: number])[] = [
   [/_bytes$/, 1],
-  [/_(mb|mbytes)$/, 2 ** 20],
-  [/_gb$/, 2 ** 30],
+  [/_(mb|mbytes)$/, mebibyte],
+  [/_gb$/, gibibyte],
 ];
 
 /**

@@ -1,15 +1,9 @@
+import { bytesPerUnit, formatBytes, gibibyte, mebibyte } from '../base/byte-size.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { splitJavaOptions } from '../emit/conf.ts';
 import { beDisplayName } from '../ports/names.ts';
 import type { Located } from '../source/node.ts';
-import {
-  gibibyte,
-  mebibyte,
-  parsePercentage,
-  parseSize,
-  parseSizeWithSourceSpan,
-  renderSize,
-} from './size.ts';
+import { parsePercentage, parseSize, parseSizeWithSourceSpan, renderSize } from './size.ts';
 import {
   checkEachHost,
   hostMessagePrefix,
@@ -79,7 +73,7 @@ function checkMinimums({ fe, be, resources }: UnvalidatedHost): ClusterYamlFindi
     const size = parseSizeWithSourceSpan(written);
     if (size === undefined || size.value >= minimum) return [];
 
-    const message = `\`${key}\` is ${describeBytes(size.value)}, and no node works with less than ${describeBytes(minimum)}.`;
+    const message = `\`${key}\` is ${formatBytes(size.value)}, and no node works with less than ${formatBytes(minimum)}.`;
     return [
       {
         code: 'E_MEMORY',
@@ -119,12 +113,12 @@ function checkInitialHeap(host: UnvalidatedHost): ClusterYamlFinding[] {
   const options = host.fe_java_options;
   const option = splitJavaOptions(options?.value).findLast(isInitialHeapOption) ?? '';
   const [, number, unit = ''] = /^-Xms(\d+)([KMGT]?)$/i.exec(option) ?? [];
-  const initialHeap = Number(number) * 1024 ** ['', 'K', 'M', 'G', 'T'].indexOf(unit.toUpperCase());
+  const initialHeap = Number(number) * bytesPerUnit(unit);
   const maxHeap = planMemory(host).heap_mib * mebibyte;
   const isTooLarge = initialHeap > maxHeap;
   if (host.fe === null || options === undefined || !isTooLarge) return [];
 
-  const message = `${hostMessagePrefix(host)}the FE would not start: \`-Xms\` (${describeBytes(initialHeap)}) is more than its heap (${describeBytes(maxHeap)}).`;
+  const message = `${hostMessagePrefix(host)}the FE would not start: \`-Xms\` (${formatBytes(initialHeap)}) is more than its heap (${formatBytes(maxHeap)}).`;
   const size =
     initialHeap % gibibyte === 0
       ? renderSize(initialHeap)
@@ -223,14 +217,14 @@ function checkWithTotal(
     parseSizeWithSourceSpan(host.resources.fe_heap)?.at ??
     placeOfTotal;
   const consumers = [
-    ...(feHeapBytes > 0 ? [`${describeBytes(feHeapBytes)} of FE heap`] : []),
+    ...(feHeapBytes > 0 ? [`${formatBytes(feHeapBytes)} of FE heap`] : []),
     ...beLimitBytes.flatMap((limit, position) =>
       limit === 0
         ? []
-        : `${describeBytes(limit)} for ${beDisplayName(host.be[position]?.index ?? 0)}`,
+        : `${formatBytes(limit)} for ${beDisplayName(host.be[position]?.index ?? 0)}`,
     ),
   ];
-  const memory = `${hostMessagePrefix(host)}\`resources.memory\` (${describeBytes(total)})`;
+  const memory = `${hostMessagePrefix(host)}\`resources.memory\` (${formatBytes(total)})`;
   const afterConsumers = consumers.length === 0 ? '' : ` after ${consumers.join(' and ')}`;
   const message =
     starved !== undefined && sum <= total
@@ -277,8 +271,3 @@ function checkWithoutTotal(host: UnvalidatedHost): ClusterYamlFinding[] {
     },
   ];
 }
-
-const describeBytes = (bytes: number): string =>
-  bytes >= gibibyte
-    ? `${Number((bytes / gibibyte).toFixed(1))} GiB`
-    : `${Math.floor(bytes / mebibyte)} MiB`;

@@ -1,15 +1,10 @@
+import { bytesPerUnit, gibibyte, mebibyte } from '../base/byte-size.ts';
 import type { Located } from '../source/node.ts';
-
-export const mebibyte = 2 ** 20;
-export const gibibyte = 2 ** 30;
-
-const BYTES_PER_UNIT: Readonly<Record<string, number>> = { M: mebibyte, G: gibibyte, T: 2 ** 40 };
 
 /** Returns the bytes of `512M`, `50G` or `4T`, or undefined for any other text. The JVM writes `50g`. */
 export function parseSize(text: string): number | undefined {
-  const match = /^([1-9]\d{0,8})([MGT])$/i.exec(text);
-  const unit = BYTES_PER_UNIT[match?.[2]?.toUpperCase() ?? ''];
-  return match === null || unit === undefined ? undefined : Number(match[1]) * unit;
+  const [, amount, unit = ''] = /^([1-9]\d{0,8})([MGT])$/i.exec(text) ?? [];
+  return amount === undefined ? undefined : Number(amount) * bytesPerUnit(unit);
 }
 
 /** Returns the bytes of a value of cluster.yaml, or undefined if it is not written or has another form. */

@@ -60,7 +60,7 @@ it('`init` asks for addresses, user and folder, and proposes what it has seen on
       'Write them?',
     ],
   ]);
-  expect(text).toMatch(/a deploy copies all of it\. Free on every machine: .*\/ \d+ GB/);
+  expect(text).toMatch(/a deploy copies all of it\. Free on every machine: .*\/ [\d.]+ [GT]iB/);
   expect(text).toContain('  starrocks-ha deploy\r\n');
   const file = join(repository(), 'cluster.yaml');
   const document = parseDocument(readFileSync(file, 'utf8'));

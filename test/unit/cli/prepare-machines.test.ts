@@ -91,7 +91,7 @@ it.each([
 it('preparing machines changes nothing on a machine with too little memory for its nodes', async () => {
   const small = machine({ swappiness: '60' }, { ...WITHOUT_DOCKER, memory_bytes: 2 ** 31 });
   expect([await prepareMachines(preparer(), small, { yes: true }), made]).toEqual([null, []]);
-  expect(terminal.said).toMatch(/^No machine was prepared\..*need\s+3\.0\s+GiB/s);
+  expect(terminal.said).toMatch(/^No machine was prepared\..*need\s+3\s+GiB/s);
 });
 
 it.each(['n', ''])('preparing machines changes nothing after the answer %j', async no => {

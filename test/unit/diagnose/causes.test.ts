@@ -212,14 +212,14 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     FE,
     { machine: disk('/opt/starrocks-ha/data/fe/meta', 5.3 * GB) },
     'D_META_DISK',
-    / has 5\.3 GB free/,
+    / has 4\.9 GiB free/,
   ],
   [
     "a full disk of Docker's own folder",
     BE,
     { facts: { docker_space: '2048 /var/lib/docker' } },
     'D_ENGINE_DISK',
-    /^0\.0 GB free on the disk of Docker/,
+    /^2 MiB free on the disk of Docker/,
   ],
   [
     'a full disk of a BE, in its own words',
@@ -233,7 +233,7 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     BE,
     { machine: disk('/opt/starrocks-ha/data/be-0/storage', 1e6) },
     'D_STORAGE_DISK',
-    / has 0\.0 GB free/,
+    / has 976\.5 KiB free/,
   ],
   [
     'a variable that fe.conf names and nobody sets',

@@ -208,7 +208,7 @@ describe('the preflight check of a deploy', () => {
     );
     expect(problems).toEqual([]);
     expect(warnings).toEqual([
-      expect.stringMatching(/^10\.0\.0\.1 has 1 MiB of swap\. .*: `sudo swapoff -a/),
+      expect.stringMatching(/^10\.0\.0\.1 has 100 KiB of swap\. .*: `sudo swapoff -a/),
       expect.stringMatching(/^Transparent huge pages are set to always on 10\.0\.0\.1\./),
       expect.stringMatching(/^A look-up of the name of 10\.0\.0\.1 there does not answer/),
     ]);

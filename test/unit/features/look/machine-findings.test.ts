@@ -44,8 +44,8 @@ test('a nearly full FE metadata disk is reported as a warning or an error, depen
       fe({ metadataFolder: { path: '/data/fe/meta', free_bytes: free, total_bytes: 100e9 } }),
     ]);
   expect(told(meta(5.3e9), meta(9e9), meta(11e9))).toEqual([
-    'bad meta-disk: The disk of /data/fe/meta on 10.0.0.11 has 5.3 GB free.',
-    'warning meta-disk: The disk of /data/fe/meta on 10.0.0.12 has 9.0 GB free.',
+    'bad meta-disk: The disk of /data/fe/meta on 10.0.0.11 has 4.9 GiB free.',
+    'warning meta-disk: The disk of /data/fe/meta on 10.0.0.12 has 8.3 GiB free.',
   ]);
 });
 
@@ -53,7 +53,7 @@ test('swap and huge pages are each reported once for all affected machines', () 
   const swapping = machine([], { swap_kib: '1000', huge_pages: '[always] madvise never' });
   expect(told(swapping, swapping)).toEqual([
     expect.stringMatching(
-      /^warning swap: 10\.0\.0\.11 has 1 MiB of swap\. The same on 10\.0\.0\.12\./,
+      /^warning swap: 10\.0\.0\.11 has 1000 KiB of swap\. The same on 10\.0\.0\.12\./,
     ),
     expect.stringMatching(
       /^warning huge-pages: .* always on 10\.0\.0\.11\. The same on 10\.0\.0\.12\./,

@@ -219,7 +219,7 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     'space for images',
     { facts: { docker_space: '1000000 /var/lib/containerd' } },
     'warn',
-    '/var/lib/containerd on 10.0.0.1 has 1.0 GB',
+    '/var/lib/containerd on 10.0.0.1 has 976.5 MiB',
     'docker image prune',
   ],
   [
@@ -247,7 +247,7 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     },
     ...([
       'warn',
-      '30.0 GB free, and /data has 921.6 GB. To use that, write `be: { storage: [{ path: /data/be }] }`',
+      '27.9 GiB free, and /data has 858.3 GiB. To use that, write `be: { storage: [{ path: /data/be }] }`',
       'df -h',
     ] as const),
   ],
@@ -270,17 +270,17 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   [
     'disk of the FE metadata',
     withDisk('/opt/starrocks-ha/data/fe/meta', { free_bytes: 5.3e9 }),
-    ...(['fail', '5.3 GB', 'du -xh'] as const),
+    ...(['fail', '4.9 GiB', 'du -xh'] as const),
   ],
   [
     'disks of the BE storage',
     withDisk('/opt/starrocks-ha/data/be-0/storage', { free_bytes: 1e9 }),
-    ...(['warn', '1.0 GB', 'df -h'] as const),
+    ...(['warn', '953.6 MiB', 'df -h'] as const),
   ],
   [
     'disks of logs, caches and spilled rows',
     withDisk('/opt/starrocks-ha', { free_bytes: 2e8 }),
-    ...(['warn', '/opt/starrocks-ha on 10.0.0.1 has 0.2 GB', 'df -h'] as const),
+    ...(['warn', '/opt/starrocks-ha on 10.0.0.1 has 190.7 MiB', 'df -h'] as const),
   ],
   [
     'new folders hold no other files',
@@ -309,16 +309,16 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     'memory for FEs and BEs',
     { machine: { memory_bytes: 2 ** 31 } },
     'fail',
-    'need 3.0 GiB',
+    'need 3 GiB',
     'mem_limit',
   ],
-  ['memory', { machine: { memory_bytes: 2 ** 32 } }, 'warn', '4.0 GiB', 'free -h'],
+  ['memory', { machine: { memory_bytes: 2 ** 32 } }, 'warn', 'has 4 GiB', 'free -h'],
   [
     'memory kills',
     { facts: { last_oom_kill: 'Out of memory: Killed process 7 (java)' } },
     ...(['warn', '(java)', 'dmesg'] as const),
   ],
-  ['swap is off', { facts: { swap_kib: '2097152' } }, 'warn', '2048 MiB', 'swapoff -a'],
+  ['swap is off', { facts: { swap_kib: '2097152' } }, 'warn', '2 GiB', 'swapoff -a'],
   ['vm.swappiness', { facts: { swappiness: '60' } }, 'warn', '60', 'vm.swappiness = 0'],
   [
     'vm.overcommit_memory',

@@ -190,6 +190,6 @@ it("a compute node's full disk gets advice for a cache, and none for data", () =
   expect(findings.map(({ level, check }) => `${level} ${check.name}`)).toEqual(['warn cache-full']);
   expect(checked('disks of the BE storage', desired, world)).toBe('ok');
   expect(checked('disks of logs, caches and spilled rows', desired, world)).toMatch(
-    /^warn .* has 0\.1 GB free/,
+    /^warn .* has 95\.3 MiB free/,
   );
 });

@@ -19,19 +19,19 @@ it.each([
     'the root disk',
     [{}, {}],
     on('/', 30),
-    '/opt/starrocks-ha/data, on the root disk (30 GB free, or more)',
+    '/opt/starrocks-ha/data, on the root disk (27.9 GiB free, or more)',
   ],
   [
     'a disk for data',
     [{ data: '/data1' }],
     on('/data1', 900),
-    '/data1/be-0/storage, on the disk of /data1 (900 GB free, or more)',
+    '/data1/be-0/storage, on the disk of /data1 (838.1 GiB free, or more)',
   ],
   [
     'a machine that tells no disk',
     [{}],
     on(undefined, 30),
-    '/opt/starrocks-ha/data (30 GB free, or more)',
+    '/opt/starrocks-ha/data (27.9 GiB free, or more)',
   ],
   [
     'a disk that is not mounted',

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import { plural } from '#compiler/base/message-text.ts';
 import { startOfAge } from '../base/input-kinds.ts';
 import { escapeControlCharacters, escapeOutputLine } from '../base/safe-text/visible.ts';
@@ -9,7 +10,7 @@ import {
   searchLogs,
 } from '../features/logs/search-logs.ts';
 import { SupportFolder } from '../features/logs/support-folder.ts';
-import { fileSizeText, gapLines, USER_DATA_WARNING } from '../features/logs/support-index.ts';
+import { gapLines, USER_DATA_WARNING } from '../features/logs/support-index.ts';
 import { problemText } from '../report/note-renderers.ts';
 import { prepareRun } from '../run/prepare-run.ts';
 import { askStarRocksPassword } from './ask-password.ts';
@@ -46,7 +47,7 @@ export async function readLogsOfPeriod(options: PeriodOptions): Promise<number> 
     since === undefined
       ? 'as far back as the machines keep them'
       : `since ${minuteText(search.sinceMs)}`;
-  const scope = `the logs of ${cluster} ${period}, up to ${fileSizeText(search.limitBytes)} in all`;
+  const scope = `the logs of ${cluster} ${period}, up to ${formatBytes(search.limitBytes)} in all`;
   printNotice(`Reading ${scope} …`);
 
   if (out === undefined) {
@@ -89,7 +90,7 @@ export async function readLogsOfPeriod(options: PeriodOptions): Promise<number> 
     ...moreGapsLine,
   ]);
 
-  const size = fileSizeText(files.reduce((sum, { bytes }) => sum + bytes, 0));
+  const size = formatBytes(files.reduce((sum, { bytes }) => sum + bytes, 0));
   printNotice(
     `${escapeControlCharacters(folder.indexPath)} lists the files (${size}).\n${USER_DATA_WARNING}`,
   );
@@ -137,6 +138,6 @@ function progressPrinter(): LogSearch['onProgress'] {
   return (doneBytes, allBytes) => {
     if (performance.now() - lastPrintMs < PROGRESS_MS) return;
     lastPrintMs = performance.now();
-    printNotice(`Copying ${fileSizeText(allBytes)}: ${Math.floor((100 * doneBytes) / allBytes)}%`);
+    printNotice(`Copying ${formatBytes(allBytes)}: ${Math.floor((100 * doneBytes) / allBytes)}%`);
   };
 }

@@ -2,6 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { userInfo } from 'node:os';
 import { basename, resolve } from 'node:path';
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import { localCommand, quoteCommand } from '#compiler/base/command-text.ts';
 import { plural } from '#compiler/base/message-text.ts';
 import {
@@ -352,12 +353,10 @@ function printAccessProblems(
     );
 }
 
-const gigabytesText = (bytes: number): string => `${Math.floor(bytes / 1e9)} GB`;
-
 async function askDataFolder({ factsByAddress }: NewMachinesProbe): Promise<string> {
   const disks = disksPresentOnAllMachines([...factsByAddress.values()]);
   const free = disks
-    .map(({ mountPoint, freeBytes }) => `${mountPoint} ${gigabytesText(freeBytes)}`)
+    .map(({ mountPoint, freeBytes }) => `${mountPoint} ${formatBytes(freeBytes)}`)
     .join(', ');
   printNotice(
     `Choose a large disk: to move the data later, a deploy copies all of it.${free === '' ? '' : ` Free on every machine: ${free}.`}`,
@@ -391,10 +390,10 @@ function printDiskOfFolder(folder: string, disks: readonly Disk[]): void {
   const [largest] = disks;
   const hasMuchMoreRoom = largest !== undefined && largest.freeBytes >= 2 * folderDisk.freeBytes;
   const largerDiskSentence = hasMuchMoreRoom
-    ? ` ${largest.mountPoint} has ${gigabytesText(largest.freeBytes)}.`
+    ? ` ${largest.mountPoint} has ${formatBytes(largest.freeBytes)}.`
     : '';
   printNotice(
-    `Data goes to ${folder}, on ${where}, with ${gigabytesText(folderDisk.freeBytes)} free.${largerDiskSentence}`,
+    `Data goes to ${folder}, on ${where}, with ${formatBytes(folderDisk.freeBytes)} free.${largerDiskSentence}`,
   );
 }
 

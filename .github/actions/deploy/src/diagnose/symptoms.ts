@@ -1,6 +1,6 @@
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import { hostPort, isHostNameRatherThanIp, shortIpv6 } from '#compiler/contract/address.ts';
 import { MANY_RESTARTS } from '#compiler/health/crash-checks.ts';
-import { formatGigabytes } from '#compiler/health/health-check.ts';
 import type { MachineCondition } from '../planner/conditions/condition.ts';
 import { describeSmallDisk } from '../planner/conditions/disks.ts';
 import { parseDockerSpace } from '../planner/conditions/docker.ts';
@@ -100,7 +100,7 @@ export function fullStorageDiskSymptom(evidence: NodeEvidence): string | null {
 export function fullDockerDiskSymptom(evidence: NodeEvidence): string | null {
   const space = parseDockerSpace(machineProbeValue(evidence, 'docker_space'));
   if (space === null || space.freeBytes >= MIN_FREE_BYTES) return null;
-  return `${formatGigabytes(space.freeBytes)} free on the disk of Docker's own folder ${space.folder}`;
+  return `${formatBytes(space.freeBytes)} free on the disk of Docker's own folder ${space.folder}`;
 }
 
 /** Matches the node's process name in an OOM kill. The kernel log also has kills of other programs, and old ones. */

@@ -37,7 +37,7 @@ export interface FleetOperations {
   /**
    * Runs one operation on a machine, or one SQL statement.
    * @param then pass `observe` for a step's last operation, to read the machine's new state in the same round trip
-   * @param onProgress receives the progress of a long operation, such as `41 % of 120 GB`
+   * @param onProgress receives the progress of a long operation, such as `41 % of 120 GiB`
    * @throws DeployError
    */
   run(

@@ -231,7 +231,7 @@ describe('moving the data of BEs to another disk', () => {
     [
       'the disk is too small',
       { disks: [{ path: TO, free_bytes: 30 * 2 ** 30, total_bytes: 2 ** 40, access: 'writable' }] },
-      '40 GB must go there',
+      '40 GiB must go there',
     ],
   ])('is postponed on one machine, and continues on the others, when %s', (_, change, reason) => {
     const { waves, postponed } = makePlan(moved, on(before, '10.0.0.3', change), everything);

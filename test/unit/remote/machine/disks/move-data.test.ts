@@ -294,7 +294,7 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     const dies = (progress: string) => {
       throw new Error(progress);
     };
-    await expect(first.run(one.copy, dies)).rejects.toThrow(/^\d+ % of 2 GB$/);
+    await expect(first.run(one.copy, dies)).rejects.toThrow(/^\d+ % of 2 GiB$/);
     await first.close();
     const there = () => large.filter(path => existsSync(join(one.to, path)));
     const [path = ''] = there();

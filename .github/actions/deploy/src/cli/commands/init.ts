@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import {
   localCommand,
   npmCommand,
@@ -175,13 +176,13 @@ async function writeRepository(
   if (options.dryRun === true) {
     printLine(`New files in ${shownFolder}:`);
     for (const [path, text] of newFiles)
-      printLine(`  ${sizeText(Buffer.byteLength(text)).padStart(8)}  ${path}`);
+      printLine(`  ${formatBytes(Buffer.byteLength(text)).padStart(10)}  ${path}`);
     return 0;
   }
 
   if (!hasOwnYaml) printLine(`\n${clusterYaml.slice(clusterYaml.indexOf('\ncluster:') + 1)}`);
   const bytes = newFiles.reduce((sum, [, text]) => sum + Buffer.byteLength(text), 0);
-  const contents = `${CLUSTER}, which is yours, the workflows, and this program with its manuals (${sizeText(bytes)})`;
+  const contents = `${CLUSTER}, which is yours, the workflows, and this program with its manuals (${formatBytes(bytes)})`;
   printText(`${shownFolder} gets ${plural(newFiles.length, 'file')}: ${contents}.`);
   if (!(await confirmFileWrites(options, 'Write them?', isEmpty ? 'yes' : 'no'))) return 1;
 
@@ -223,12 +224,6 @@ function announceEditedIgnoreFiles(folder: string, ignoreFiles: TextsByPath): vo
         `${escapeControlCharacters(join(folder, path))} gets lines that keep prettier away from the new files.`,
       );
   }
-}
-
-function sizeText(bytes: number): string {
-  if (bytes < 1000) return `${bytes} B`;
-  if (bytes < 1e6) return `${Math.round(bytes / 1000)} kB`;
-  return `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
 /** Returns the files that `folder` lacks. @throws DeployError E_IN_THE_WAY if one exists with different content */

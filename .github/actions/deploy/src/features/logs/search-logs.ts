@@ -1,3 +1,4 @@
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { beServiceName } from '#compiler/emit/service-folders.ts';
 import { Semaphore } from '../../base/async-limits.ts';
@@ -18,7 +19,7 @@ import { clusterMachinesForHosts } from '../../run/machines/cluster-machines.ts'
 import type { RunOptions } from '../../run/run-state.ts';
 import { bytesOfLog, largestLogSize, wholeLinesOfLog } from './copy-log.ts';
 import { type LogPlace, type LogQuery, type MeasuredLog, measureLogs } from './read-logs.ts';
-import { type CollectedFile, fileSizeText } from './support-index.ts';
+import type { CollectedFile } from './support-index.ts';
 
 /** The most that one call takes from all machines together. */
 export const LOG_LIMIT_BYTES = 4 * 2 ** 30;
@@ -123,7 +124,7 @@ function copyLogs(
     const gaps = [
       ...log.errors,
       ...(size > maxBytes
-        ? [`cut to the newest ${fileSizeText(maxBytes)} of ${fileSizeText(size)}`]
+        ? [`cut to the newest ${formatBytes(maxBytes)} of ${formatBytes(size)}`]
         : []),
     ];
 

@@ -1,3 +1,4 @@
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { VERSION } from '../../base/version.ts';
@@ -23,12 +24,6 @@ export const USER_DATA_WARNING =
 const NEVER_COLLECTED =
   'Not collected: core dumps, stacks of running processes, query dumps, and the conf files of adopted containers. Files that this index does not list are not from this collection.';
 
-export function fileSizeText(bytes: number): string {
-  if (bytes >= 2 ** 30) return `${Number((bytes / 2 ** 30).toFixed(1))} GiB`;
-  if (bytes >= 2 ** 20) return `${Math.round(bytes / 2 ** 20)} MiB`;
-  return `${Math.ceil(bytes / 2 ** 10)} KiB`;
-}
-
 export const gapLines = (files: readonly CollectedFile[]): string[] =>
   files.flatMap(({ name, gaps }) => gaps.map(gap => escapeControlCharacters(`${name}: ${gap}`)));
 
@@ -41,7 +36,7 @@ export function renderSupportIndex(scope: string, files: readonly CollectedFile[
   );
   const contents = [...filesByName].flatMap(([name, sameNamedFiles]) => {
     const hosts = sameNamedFiles.flatMap(file => file.name.match(/^[^/]*(?=\/)/) ?? []);
-    const size = fileSizeText(sameNamedFiles.reduce((sum, { bytes }) => sum + bytes, 0));
+    const size = formatBytes(sameNamedFiles.reduce((sum, { bytes }) => sum + bytes, 0));
     return wrapWithHangingIndent(
       `${size.padStart(9)}  `,
       hosts.length === 0 ? name : `${name} of ${addressRangeText(hosts)}`,

@@ -1,5 +1,6 @@
+import { formatBytes, mebibyte } from '#compiler/base/byte-size.ts';
 import { memLimitOfContainer } from '#compiler/rules/memory.ts';
-import { gibibyte, mebibyte, parsePercentage } from '#compiler/rules/size.ts';
+import { parsePercentage } from '#compiler/rules/size.ts';
 import type { RunningNode } from '../../remote/machine/observation/inventory-types.ts';
 import type { HostImportContext } from './import-context.ts';
 import { importedJvmOptions } from './imported-conf.ts';
@@ -34,7 +35,7 @@ export function importedMemLimit(
 
   const fitting = Math.floor(USABLE_PERCENT - heapPercent);
   const isAlone = machine.backends.length + machine.compute_nodes.length === 1;
-  const problem = `a heap of ${Number((heapBytes / gibibyte).toFixed(1))} GiB and a \`mem_limit\` of ${limit} exceed the memory of ${machine.address}, which a deploy refuses`;
+  const problem = `a heap of ${formatBytes(heapBytes)} and a \`mem_limit\` of ${limit} exceed the memory of ${machine.address}, which a deploy refuses`;
   if (node.container !== null || !isAlone || fitting < LEAST_BE_PERCENT) {
     addNote(`${problem}: lower one of them`);
     return limit;

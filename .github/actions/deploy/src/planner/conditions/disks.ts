@@ -1,7 +1,7 @@
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { META_DISK } from '#compiler/health/frontend-checks.ts';
-import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { unreadNodeFacts } from '#compiler/health/health-checks.ts';
 import { pendingDataMoves } from '../world/disks/data-moves.ts';
 import {
@@ -53,7 +53,7 @@ const foldersOf = (host: CompiledHost, use: 'meta' | 'storage'): string[] =>
   );
 
 const describeFreeSpace = ({ address }: CompiledHost, { path, free_bytes }: Disk): string =>
-  `The disk of ${path} on ${address} has ${formatGigabytes(free_bytes)} free.`;
+  `The disk of ${path} on ${address} has ${formatBytes(free_bytes)} free.`;
 
 /** Describes a disk of these folders with less than `floor` bytes free; false if none has, null if none was observed. */
 export function describeSmallDisk(
@@ -321,7 +321,7 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
       const isMuchLarger = free >= Math.max(2 * rootDisk.free_bytes, MIN_STORAGE_FREE_BYTES);
       if (!isMuchLarger) return false;
 
-      return `Data on ${host.address} goes to the root disk, with ${formatGigabytes(rootDisk.free_bytes)} free, and ${mount} has ${formatGigabytes(free)}. To use that, write \`be: { storage: [{ path: ${mount}/be }] }\`.`;
+      return `Data on ${host.address} goes to the root disk, with ${formatBytes(rootDisk.free_bytes)} free, and ${mount} has ${formatBytes(free)}. To use that, write \`be: { storage: [{ path: ${mount}/be }] }\`.`;
     },
     whyItMatters: 'A full root disk stops the whole machine.',
     fix: {

@@ -1,5 +1,5 @@
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
-import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { compareReleases } from '#compiler/releases/release-table.ts';
 import { allServicesOf, nodeServicesOf } from '../world/nodes/placement.ts';
 import {
@@ -193,7 +193,7 @@ export const DOCKER_HAS_SPACE = conditionFromShellProbes({
     const space = parseDockerSpace(docker_space);
     if (space === null) return null;
 
-    const free = formatGigabytes(space.freeBytes);
+    const free = formatBytes(space.freeBytes);
     return (
       space.freeBytes < COMFORTABLE_BYTES &&
       `The disk of ${space.folder} on ${host.address} has ${free} free.`

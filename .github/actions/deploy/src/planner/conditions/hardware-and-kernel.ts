@@ -1,3 +1,4 @@
+import { bytesPerUnit, formatBytes, kibibyte } from '#compiler/base/byte-size.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { isNamedLikeOfficialImage } from '#compiler/releases/image-names.ts';
 import { nodeServicesOf } from '../world/nodes/placement.ts';
@@ -12,13 +13,11 @@ import {
   runCommandChange,
 } from './condition.ts';
 
-const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
-
 /** Bytes of `80%` or `50G` on a machine with that much memory. */
 function memLimitBytes(limit: string, machineBytes: number): number {
   const [, amount = '0', unit = ''] = /^(\d+)([%KMGT]?)$/.exec(limit) ?? [];
   if (unit === '%') return (Number(amount) / 100) * machineBytes;
-  return Number(amount) * 1024 ** ['', ...'KMGT'].indexOf(unit);
+  return Number(amount) * bytesPerUnit(unit);
 }
 
 function neededMemory({ fe, be }: CompiledHost, machineBytes: number): number {
@@ -37,7 +36,7 @@ export const HAS_ENOUGH_MEMORY: MachineCondition = {
   factCommands: null,
   findFault: ({ host, machine: { memory_bytes } }) => {
     const needed = neededMemory(host, memory_bytes);
-    const fault = `FE heap and BE mem_limit of ${host.address} need ${gib(needed)} and the machine has ${gib(memory_bytes)}.`;
+    const fault = `FE heap and BE mem_limit of ${host.address} need ${formatBytes(needed)} and the machine has ${formatBytes(memory_bytes)}.`;
     return needed > memory_bytes && fault;
   },
   whyItMatters: 'Linux kills FEs and BEs that need more memory than there is.',
@@ -81,7 +80,10 @@ const numbersIn = (list: string): number[] =>
 function findNumaFault(host: CompiledHost, sizes: string): string | false {
   const { address } = host;
   const bytesByNode = new Map(
-    [...sizes.matchAll(/(\d+) (\d+)/g)].map(([, node, kib]) => [Number(node), Number(kib) * 1024]),
+    [...sizes.matchAll(/(\d+) (\d+)/g)].map(([, node, kib]) => [
+      Number(node),
+      Number(kib) * kibibyte,
+    ]),
   );
 
   for (const { name, memory_nodes, ...service } of nodeServicesOf(host)) {
@@ -100,7 +102,7 @@ function findNumaFault(host: CompiledHost, sizes: string): string | false {
         ? service.heap_mib * 2 ** 20
         : memLimitBytes(service.mem_limit, available);
     if (needed > available)
-      return `${name} of ${address} may use ${gib(needed)}, and NUMA node ${memory_nodes} has ${gib(available)}.`;
+      return `${name} of ${address} may use ${formatBytes(needed)}, and NUMA node ${memory_nodes} has ${formatBytes(available)}.`;
   }
 
   return false;
@@ -160,7 +162,7 @@ export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
     refusalCode: null,
     factCommands: null,
     findFault: ({ host, machine: { memory_bytes } }) =>
-      memory_bytes < 8 * 2 ** 30 && `${host.address} has ${gib(memory_bytes)} of memory.`,
+      memory_bytes < 8 * 2 ** 30 && `${host.address} has ${formatBytes(memory_bytes)} of memory.`,
     whyItMatters: 'StarRocks recommends 16 GB for an FE and 64 GB for a BE.',
     fix: { todo: 'Use a larger machine, if nodes are killed', command: 'free -h' },
   },
@@ -217,7 +219,7 @@ export const SWAP_IS_OFF: MachineCondition<ProbedHost> = conditionFromShellProbe
   },
   findFault: numericProbeCheck(
     'swap_kib',
-    (size, { host }) => size > 0 && `${host.address} has ${Math.ceil(size / 1024)} MiB of swap.`,
+    (size, { host }) => size > 0 && `${host.address} has ${formatBytes(size * kibibyte)} of swap.`,
   ),
   whyItMatters: 'A node in swap may answer so late that the cluster counts it as dead.',
   factCommandsOfFix: {

@@ -1,3 +1,4 @@
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
@@ -461,7 +462,6 @@ function dataMoveClauses(steps: readonly Step[]): string[] {
 }
 
 const SHOWN_FOLDERS = 3;
-const GB = 1e9;
 
 /** Describes the data folders, their disks, and the least free space; [] if there are only compute nodes. */
 export function describeDataFolders(
@@ -486,7 +486,7 @@ export function describeDataFolders(
   );
   const onDisks = diskNames.length === 0 ? '' : `, on ${abbreviateList(diskNames, SHOWN_FOLDERS)}`;
   const leastFreeBytes = Math.min(...disks.map(({ free_bytes }) => free_bytes));
-  const room = disks.length === 0 ? '' : ` (${Math.floor(leastFreeBytes / GB)} GB free, or more)`;
+  const room = disks.length === 0 ? '' : ` (${formatBytes(leastFreeBytes)} free, or more)`;
 
   return [
     `Data goes to ${abbreviateList(folders, SHOWN_FOLDERS)}${onDisks}${room}. Moving it later means copying all of it.`,

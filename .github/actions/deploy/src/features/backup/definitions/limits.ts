@@ -1,3 +1,4 @@
+import { bytesPerUnit } from '#compiler/base/byte-size.ts';
 import { sqlName } from '../../../base/sql-name.ts';
 import { SHOW_PROC_DBS } from '../../../remote/starrocks/replicas/replicas.ts';
 import { sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
@@ -19,7 +20,7 @@ export async function readQuotas(sql: Queryable): Promise<Quota[]> {
 
   return rows.flatMap(({ DbName: database = '', Quota: size = '', ReplicaQuota: replicas }) => {
     const [amount, unit = ''] = size.replace(',', '.').split(' ');
-    const bytes = Math.round(Number(amount) * 1024 ** ['B', 'KB', 'MB', 'GB', 'TB'].indexOf(unit));
+    const bytes = Math.round(Number(amount) * bytesPerUnit(unit));
 
     const quotas: Quota[] = [];
     if (unit !== '' && bytes < UNLIMITED)

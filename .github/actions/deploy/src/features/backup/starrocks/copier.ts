@@ -1,3 +1,4 @@
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import { plural } from '#compiler/base/message-text.ts';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import type { Database } from '../../../remote/starrocks/databases.ts';
@@ -156,7 +157,7 @@ export class BackupCopier {
         : plural(openCopies.length, 'database');
 
     const { uploadedBytes } = this.#meter;
-    const uploadText = `uploading${uploadedBytes === null ? '' : `, ${sizeText(uploadedBytes)} so far`}`;
+    const uploadText = `uploading${uploadedBytes === null ? '' : `, ${formatBytes(uploadedBytes)} so far`}`;
     const activity = openCopies.some(copy => copy.isUploading)
       ? uploadText
       : openCopies[0]?.activity;
@@ -249,12 +250,4 @@ class UploadMeter {
       for (const { size } of page) bytes += size;
     return bytes;
   }
-}
-
-function sizeText(bytes: number): string {
-  const units = ['B', 'KB', 'MB', 'GB', 'TB'];
-  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  const amount = bytes / 1024 ** power;
-  const decimals = power > 0 && amount < 100 ? 1 : 0;
-  return `${amount.toFixed(decimals)} ${units[power]}`;
 }

@@ -1,3 +1,4 @@
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import {
   type Advice,
@@ -88,8 +89,6 @@ function copyDataStep(node: BeNode): Step {
   return nodeStep(node, 'copy', describeDataMoves(folders), [operation]);
 }
 
-const GB = 2 ** 30;
-
 /** Returns why the new disk is too small; null if it is large enough, or if only the machine's own check can tell. */
 function whyNewDiskIsTooSmall({ service, machine, row }: BeNode): string | null {
   const [move] = pendingDataMoves(service, machine);
@@ -106,7 +105,7 @@ function whyNewDiskIsTooSmall({ service, machine, row }: BeNode): string | null 
   const freeBytes = machine?.disks.find(({ path }) => path === move.newFolder)?.free_bytes;
   if (neededBytes === null || freeBytes === undefined || freeBytes > neededBytes) return null;
 
-  return `${Math.ceil(neededBytes / GB)} GB must go there, and ${Math.floor(freeBytes / GB)} GB are free`;
+  return `${formatBytes(neededBytes)} must go there, and ${formatBytes(freeBytes)} are free`;
 }
 
 const adviceToChangeFolders = (text: string): Advice =>

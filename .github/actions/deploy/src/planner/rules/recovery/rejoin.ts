@@ -1,3 +1,4 @@
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import {
   type Advice,
@@ -10,7 +11,6 @@ import {
   way,
 } from '#compiler/base/way-out.ts';
 import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
-import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { defaultHealthSetting } from '#compiler/health/health-checks.ts';
 import type { Problem } from '../../../base/error.ts';
 import { backendDataBytes } from '../../world/byte-sizes.ts';
@@ -346,7 +346,7 @@ function storageDiskProblems(view: ClusterView, node: BeNode): Refusal[] {
   return cannotRejoin(
     node,
     'E_DISK_FULL',
-    `it needs about ${formatGigabytes(neededBytes)} beside its old data, and has room for ${formatGigabytes(usableBytes)}`,
+    `it needs about ${formatBytes(neededBytes)} beside its old data, and has room for ${formatBytes(usableBytes)}`,
     way`${byHand('free-space', 'free some space there')}. Other BEs have all its tablets, so you may stop it and empty ${folders.join(' and ')} yourself. Then ${RUN_AGAIN}.`,
   );
 }

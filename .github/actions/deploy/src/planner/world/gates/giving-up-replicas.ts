@@ -1,3 +1,4 @@
+import { formatBytes } from '#compiler/base/byte-size.ts';
 import {
   type KnownOrUnknown,
   knownValue,
@@ -60,10 +61,8 @@ export function whyTabletsCannotMoveAway(
   if (left.some(isOnlyPlanned)) return null;
   if (!room.known) return room.reason;
   if (data.value <= room.value) return null;
-  return `${gigabytes(data.value)} of data must move, but the other BEs have only ${gigabytes(room.value)} free`;
+  return `${formatBytes(data.value)} of data must move, but the other BEs have only ${formatBytes(room.value)} free`;
 }
-
-const gigabytes = (bytes: number): string => `${(bytes / 1024 ** 3).toFixed(1)} GB`;
 
 /** Whether the BE has no row that StarRocks has sent. */
 const isOnlyPlanned = ({ row }: BeNode): boolean =>

@@ -1,3 +1,4 @@
+import { bytesPerUnit, mebibyte } from '#compiler/base/byte-size.ts';
 import { parseBooleanWord } from '#compiler/forms/value-kinds.ts';
 
 const NEWER_JAVA_OPTS = [
@@ -18,9 +19,8 @@ export function heapMib(conf: ReadonlyMap<string, string>): number {
   const lastOption = [...javaOptionsOf(conf).matchAll(/-Xmx(\d+)([kmgt]?)\b/gi)].at(-1);
   if (lastOption === undefined) return 8192;
 
-  const [, amount, unit] = lastOption;
-  const bytesPerUnit = 1024 ** ' kmgt'.indexOf(unit?.toLowerCase() || ' ');
-  return (Number(amount) * bytesPerUnit) / 2 ** 20;
+  const [, amount, unit = ''] = lastOption;
+  return (Number(amount) * bytesPerUnit(unit)) / mebibyte;
 }
 
 /** Returns a value as a conf file has it: StarRocks shows a list as `[a, b]`. */

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { formatBytes, gibibyte } from '#compiler/base/byte-size.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { createLogMasker } from '../../../base/safe-text/mask-logs.ts';
@@ -49,7 +50,7 @@ export interface MachineSessionContext extends SessionRequestContext {
   readonly idleLimitSeconds?: number;
 }
 
-/** Receives the progress of a long operation, such as `41 % of 120 GB`. */
+/** Receives the progress of a long operation, such as `41 % of 120 GiB`. */
 type ProgressListener = (progress: string) => void;
 
 /** A shell that stays open on one machine and runs operations there: see session.sh. */
@@ -298,8 +299,8 @@ class ShellSession implements MachineSession {
         : null;
       if (progress === null) return;
 
-      const [, percent, gigabytes] = progress;
-      onProgress?.(`${percent} % of ${gigabytes} GB`);
+      const [, percent, gibibytes] = progress;
+      onProgress?.(`${percent} % of ${formatBytes(Number(gibibytes) * gibibyte)}`);
     }
   }
 
