@@ -172,7 +172,7 @@ const HINTS_BY_FOREIGN_KEY: ReadonlyMap<string, string> = new Map([
   ),
   ...hintFor(
     ['plugins', 'plugin', 'audit_log', 'audit_loader', 'auditloader'],
-    'Delete it: a plugin is installed by SQL. .github/actions/deploy/docs/audit-log.md has the steps.',
+    'Delete it: a plugin is installed by SQL. .github/actions/deploy/docs/history.md#the-audit-log has the steps.',
   ),
 ]);
 

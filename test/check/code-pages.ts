@@ -19,11 +19,14 @@ interface CodeGroup {
   readonly codes: Readonly<Record<string, CodeEntry>>;
 }
 
+/** The first page lists the others, and has the codes that any command can report. */
+const FIRST_PAGE = 'codes.md';
+
 /** Returns the groups of codes.yml by the names of their pages. */
 export const codeGroups = (): ReadonlyMap<string, CodeGroup> =>
   new Map(
     Object.entries<CodeGroup>(parse(readFileSync(CODES, 'utf8'))).map(([name, group]) => [
-      `codes-${name}.md`,
+      name === 'repository' ? FIRST_PAGE : `codes-${name}.md`,
       group,
     ]),
   );
@@ -35,31 +38,33 @@ export const codesOf = (name: string, { also }: CodeEntry): string[] =>
 const sorted = ({ codes }: CodeGroup) =>
   Object.entries(codes).toSorted(([one], [other]) => (one < other ? -1 : 1));
 
-function groupPage(group: CodeGroup): string {
+function groupBlocks(group: CodeGroup): string[] {
   const rows = sorted(group).map(([name, entry]) => [
     codesOf(name, entry).map(code).join(', '),
     cell(entry.means),
     cell(entry.do),
   ]);
-  return generatedPage('src/codes.yml', group.title, [
-    group.about,
-    table(['code', 'means', 'do this'], rows),
-  ]);
+  return [group.about, table(['code', 'means', 'do this'], rows)];
 }
 
-function indexPage(groups: ReadonlyMap<string, CodeGroup>): string {
+function firstPage(group: CodeGroup): string {
+  const others = [...codeGroups()].filter(([page]) => page !== FIRST_PAGE);
   return generatedPage('src/codes.yml', 'Error codes', [
     `Read the message first: it names your machine and the exact fix. For more, search these pages, as with \`git grep E_GATE ${MANUAL_FOLDER}\`:`,
-    [...groups].map(([page, { title }]) => `- [${title}](${page})`).join('\n'),
+    others.map(([page, { title }]) => `- [${title}](${page})`).join('\n'),
     'A code never changes, so scripts may rely on it. `E_` is an error, `W_` a warning, `N_` a notice, and `D_` a cause that `diagnose` has found.',
+    `## ${group.title}`,
+    ...groupBlocks(group),
   ]);
 }
 
 /** Returns the pages about codes by their names. */
-export function codePages(): ReadonlyMap<string, string> {
-  const groups = codeGroups();
-  return new Map([
-    ['codes.md', indexPage(groups)],
-    ...[...groups].map(([page, group]) => [page, groupPage(group)] as const),
-  ]);
-}
+export const codePages = (): ReadonlyMap<string, string> =>
+  new Map(
+    [...codeGroups()].map(([page, group]) => [
+      page,
+      page === FIRST_PAGE
+        ? firstPage(group)
+        : generatedPage('src/codes.yml', group.title, groupBlocks(group)),
+    ]),
+  );

@@ -68,7 +68,7 @@ const EXPLAINED_IN: Readonly<Record<string, string>> = {
   master_host: '[bootstrap](cluster-yaml.md#the-bootstrap-fe)',
   hosts: '[hosts](cluster-yaml.md#hosts-that-differ)',
   defaults: '[hosts](cluster-yaml.md#hosts-that-differ)',
-  max_unavailable: '[racks](racks.md)',
+  max_unavailable: '[racks](be-restarts.md#restart-a-rack-at-a-time)',
   interrupt_jobs: '[running jobs](restarts.md#running-jobs)',
   restart_window: '[windows](windows.md)',
   skip_metadata_image: '[bad releases](upgrade.md#if-a-release-is-bad)',
@@ -96,7 +96,7 @@ const EXPLAINED_IN: Readonly<Record<string, string>> = {
   'monitoring.alertmanager_files': '[alerts](monitoring.md#send-alerts)',
   clients: '[clients](clients.md)',
   'clients.hosts': '[clients](clients.md)',
-  'clients.address': '[virtual IP](virtual-ip.md)',
+  'clients.address': '[virtual IP](clients.md#virtual-ip-keepalived)',
 };
 
 function meaningOf(key: SchemaNode, path: string): string {
@@ -210,7 +210,7 @@ const PAGES: readonly KeyPage[] = [
   },
   {
     name: 'keys-nodes.md',
-    title: 'FE, BE and compute node keys',
+    title: 'Node and container keys',
     chapters: [
       {
         heading: 'FE and BE',
@@ -222,12 +222,6 @@ const PAGES: readonly KeyPage[] = [
         keys: /^hosts\[\]\.cn\b/,
         note: `\`cn\` also takes ${repeatedBelow('hosts[].cn')}, which mean the same as for a BE.`,
       },
-    ],
-  },
-  {
-    name: 'keys-containers.md',
-    title: 'Container keys',
-    chapters: [
       { heading: 'Memory, CPUs and limits', keys: /^hosts\[\]\.(resources|ulimits)\b/ },
       { heading: 'Settings, secrets and files', keys: /^hosts\[\]\./ },
     ],

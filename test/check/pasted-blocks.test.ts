@@ -41,8 +41,8 @@ const NOT_RUN: readonly (readonly [string, string, string])[] = [
   ['pull-requests.md', 'compile.yml --ref', NEEDS_GITHUB],
   ['pull-requests.md', 'compile.yml\n', NEEDS_GITHUB],
   ['restore.md', 'SET PASSWORD FOR', NEEDS_REAL_USERS],
-  ['runners.md', 'gh variable set', NEEDS_GITHUB],
-  ['runners.md', 'systemctl enable', 'no machine of the tests runs systemd'],
+  ['github.md', 'gh variable set', NEEDS_GITHUB],
+  ['github.md', 'systemctl enable', 'no machine of the tests runs systemd'],
   [
     'schedules.md',
     'systemctl enable',

@@ -78,7 +78,7 @@ async function restartedBy(commands: string): Promise<string[]> {
 const ALL_NODES = ['fe0', 'be0', 'fe1', 'be1', 'fe2', 'be2'];
 
 it('a folder with a cluster.yaml becomes a cluster', async () => {
-  await paste(shBlock('examples.md', 'init .'));
+  await paste(shBlock('cluster-yaml.md', 'init .'));
   await paste(shBlock('cluster-yaml.md', '--check'));
   await paste(shBlock('prepare-machines.md', 'doctor'));
   await paste(shBlock('machines.md', 'doctor --fix'));
@@ -125,14 +125,14 @@ it('the search for slow queries shows them, and no other queries', async () => {
     join(sandbox.host(1).deployDir, 'log/fe/fe.audit.log'),
     `${now} [query] |Stmt=SELECT 'hare'\n${now} [slow_query] |Stmt=SELECT 'snail'\n`,
   );
-  const screen = await paste(shBlock('slow-queries.md', 'slow_query'));
+  const screen = await paste(shBlock('monitoring.md', 'slow_query'));
   expect(screen).toContain('snail');
   expect(screen).not.toContain("'hare'");
 });
 
 it('the restarts take the nodes that they name', async () => {
   expect(await restartedBy(shBlock('repair.md', 'it hangs'))).toEqual(['be1']);
-  expect(await restartedBy(shBlock('be-restarts.md', 'restart'))).toEqual(['be0', 'be1', 'be2']);
+  expect(await restartedBy(shBlock('be-restarts.md', 'a test'))).toEqual(['be0', 'be1', 'be2']);
 });
 
 /** The machines of a sandbox share this computer's folders, so each keeps such files in its home. */
@@ -144,7 +144,7 @@ const fileOn = (host: SandboxHost, name: string): string =>
 it('a driver reaches all machines, byte for byte', async () => {
   const driver = randomBytes(300_000);
   writeFileSync(inRepository('driver.jar'), driver);
-  await paste(`${inHomes(shBlock('catalogs.md', 'driver.jar'))}rm driver.jar`);
+  await paste(`${inHomes(shBlock('containers.md', 'driver.jar'))}rm driver.jar`);
   expect(
     sandbox.hosts.map(host => readFileSync(fileOn(host, 'driver.jar')).equals(driver)),
   ).toEqual([true, true, true]);
@@ -193,7 +193,7 @@ it('two machines reboot, and an FE rejoins', async () => {
 });
 
 it('a rack of one machine stops and starts', async () => {
-  const commands = shBlock('racks.md', 'stop').replaceAll(
+  const commands = shBlock('be-restarts.md', 'stop').replaceAll(
     '10.0.3.1,10.0.3.2',
     sandbox.host(1).address,
   );
@@ -241,7 +241,9 @@ it('the commands of the timers make a backup and report a stopped BE, without a 
 
 it('a password is exported without appearing on the screen', async () => {
   const check = `test "$(printenv STARROCKS_PASSWORD)" = ${PASSWORD}`;
-  expect(await paste(shBlock('passwords.md', 'read -rs') + check)).not.toContain(PASSWORD);
+  expect(await paste(shBlock('passwords.md', 'export STARROCKS_PASSWORD') + check)).not.toContain(
+    PASSWORD,
+  );
 });
 
 it('a branch resolves its conflicts in generated/ with one compile', async () => {

@@ -155,7 +155,7 @@ describe('a cluster on one machine', () => {
       `npx --allow-git=all github:OWNER/starrocks-ha init dev --data /data --hosts ${first.address} --ssh-user root --ssh-port ${first.sshPort} --yes`,
       { cwd: sandbox.folder },
     );
-    const example = parse(blockOf(sectionOf('examples.md', 'One machine'), 'yaml', 0));
+    const example = parse(blockOf(sectionOf('cluster-yaml.md', 'One machine'), 'yaml', 0));
     edit(merged(example, { defaults: { resources: SMALL, fe_conf: QUICK_TABLET_REPAIR } }));
     await type('npm run deploy');
     await run(`CREATE DATABASE shop;

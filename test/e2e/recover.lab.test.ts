@@ -26,10 +26,10 @@ const PASSWORD = "it's a \\ & b";
 
 /** The blocks of commands in the manual's section on root's password. */
 const passwordSteps = (): string[] => [
-  shBlock('lost-password.md', 'add table'),
-  shBlock('lost-password.md', 'enable_auth_check'),
-  shBlock('lost-password.md', 'ALTER USER root'),
-  shBlock('lost-password.md', 'nft delete'),
+  shBlock('passwords.md', 'add table'),
+  shBlock('passwords.md', 'enable_auth_check'),
+  shBlock('passwords.md', 'ALTER USER root'),
+  shBlock('passwords.md', 'nft delete'),
 ];
 
 describeInLab('the worst days of one cluster', () => {

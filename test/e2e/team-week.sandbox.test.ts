@@ -157,7 +157,7 @@ describeUnless(missing === undefined ? null : `${missing} is missing`, "a team's
     expect(await type('ann', 'git add -A; pre-commit run check-added-large-files', 1)).toContain(
       PROGRAM_PATH,
     );
-    appendFileSync(config, `${codeOf(manualPage('git.md'), 'text')[0]}\n`);
+    appendFileSync(config, `${codeOf(manualPage('pull-requests.md'), 'text')[0]}\n`);
     await commit('ann', 'The clustr');
     await type('ann', 'npm run compile -- --check; npm run review');
     expect(await deploy('ann')).toHaveLength(6);

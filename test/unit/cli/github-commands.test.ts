@@ -111,7 +111,7 @@ it("the manual's runner script registers a new runner each time, and keeps the t
   const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-runner-'));
   try {
     const tools = {
-      runner: shBlock('runners.md', '#!/bin/sh'),
+      runner: shBlock('github.md', '#!/bin/sh'),
       gh: '#!/bin/sh\n[ "$GH_TOKEN" = valid ] && echo "gh $*" >>said && echo "config-of-$4"',
       docker:
         '#!/bin/sh\n[ "$1" = pull ] || echo "docker $* with $ACTIONS_RUNNER_INPUT_JITCONFIG" >>said',

@@ -5,7 +5,7 @@
 
 plan:
   title: Plan codes
-  about: "A command [has refused a change](refusals.md), because the change is unsafe now, or is not possible at all."
+  about: "A command [has refused a change](deploy.md#when-a-deploy-refuses-or-waits), because the change is unsafe now, or is not possible at all."
   codes:
     E_ADDRESS_ALIVE:
       means: "A machine has a new address, but its nodes are alive at the old one."
@@ -235,7 +235,7 @@ machines:
       do: "Look at its console. When it is up, run `reboot` again."
     E_FILE_MISSING:
       means: "A machine lacks a file that `fe_files` or `be_files` names."
-      do: "[Put the file there](catalogs.md), or correct its path in `cluster.yaml`."
+      do: "[Put the file there](containers.md#drivers-and-files-for-catalogs), or correct its path in `cluster.yaml`."
     E_NOT_MOUNTED:
       means: "No disk is mounted at a new folder."
       do: "Mount the disk, or see [new folders](disks.md#new-folders)."
@@ -428,7 +428,7 @@ runs:
       means: "StarRocks jobs still ran after `timeouts.jobs`, and a restart would have interrupted them."
       do: "Deploy again when they have finished."
     E_LOADS:
-      means: "A routine load, pipe or materialized view has [stopped during the command](clients.md#kafka), or could not be checked."
+      means: "A routine load, pipe or materialized view has [stopped during the command](restarts.md#kafka), or could not be checked."
       do: "Fix the cause, and run the printed statements."
     E_LOCKED:
       means: "Another run holds the lock, or has taken over a backup."
@@ -446,7 +446,7 @@ runs:
       means: "The plan has changed since the approval, perhaps in the middle of the run."
       do: "Run the command again, and approve the new plan."
     E_NOT_A_DESCENDANT:
-      means: "The machines run a change that [your git history lacks](git.md#amend-rebase-and-squash)."
+      means: "The machines run a change that [your git history lacks](pull-requests.md#amend-rebase-and-squash)."
       do: "Pull, or merge the deployed commit."
     E_NOT_LOCKED:
       means: "The run was about to change a machine without holding its lock."
@@ -606,7 +606,7 @@ repository:
       do: "Name another folder."
     E_PROGRAM_DAMAGED:
       means: "The program has crashed, and its file differs from the one that was built."
-      do: "[Restore the file](git.md#commit-hooks), and keep hooks away from it."
+      do: "[Restore the file](pull-requests.md#commit-hooks), and keep hooks away from it."
     E_RELEASE:
       means: "`update` cannot find, download or verify the new version."
       do: "Name the source: `starrocks-ha update OWNER/REPOSITORY`."
@@ -707,7 +707,7 @@ cluster-yaml:
       do: "Look for text that does not belong in the file, or divide the machines among several clusters."
     E_FORMAT:
       means: "A value has the wrong form."
-      do: "Write an [accepted form](values.md)."
+      do: "Write an [accepted form](cluster-yaml.md#values)."
     E_MACHINE_SHARED:
       means: "Two clusters name the same machine."
       do: "Remove it from one of them."
@@ -819,7 +819,7 @@ warnings:
       do: "Correct its name, or delete it."
     W_FILE_UNUSED:
       means: "A jar has a relative name, so it lands beside the conf file, where StarRocks loads no jar."
-      do: "Put it [on the class path](catalogs.md#a-jar-on-the-class-path), or at the path of a `driver_url`."
+      do: "Put it [on the class path](containers.md#a-jar-on-the-class-path), or at the path of a `driver_url`."
     W_FOLLOWERS_EVEN:
       means: "An even number of followers survives no more failures than one follower less."
       do: "Use three or five, and make the others observers."
@@ -837,7 +837,7 @@ warnings:
       do: "Correct or delete it."
     W_MAX_UNAVAILABLE:
       means: "`max_unavailable` needs several locations, and several BEs in one of them."
-      do: "[Label the racks](racks.md), or delete the key."
+      do: "[Label the racks](be-restarts.md#restart-a-rack-at-a-time), or delete the key."
     W_MEMORY_SHARED:
       means: "The BEs leave too little memory for the FE on the same machine."
       do: "Leave `mem_limit` out, or set `resources.memory`."
@@ -953,7 +953,7 @@ diagnoses:
       do: "Wait a minute, then read `starrocks-ha logs`."
     D_NOT_MOUNTED:
       means: "The machine lacks a disk or a file that the node's container mounts."
-      do: "Mount the disk, or put the file back. If the node does not [start by itself](boots.md), run `starrocks-ha start`."
+      do: "Mount the disk, or put the file back. If the node does not [start by itself](prepare-machines.md#boots-and-shutdowns), run `starrocks-ha start`."
     D_NOT_STARTED:
       means: "Docker could not start the container."
       do: "Fix the error that Docker reports, and deploy."

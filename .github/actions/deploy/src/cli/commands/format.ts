@@ -10,7 +10,7 @@ export const FORMAT_COMMAND: CommandDefinition = {
   npmScriptDocs: [
     {
       description:
-        'rewrites the values of `cluster.yaml` in their [clean form](values.md#format-the-file), such as `64G` for `64 GiB`',
+        'rewrites the values of `cluster.yaml` in their [clean form](cluster-yaml.md#format-the-file), such as `64G` for `64 GiB`',
     },
   ],
   clusterSelection: 'each',

@@ -91,7 +91,7 @@ export const ALLOW_PULL_REQUESTS_LINE = `${ghApiCommand('PUT', 'actions/permissi
 
 export const SET_RUNNER_LINE = 'gh variable set STARROCKS_RUNNER --body starrocks';
 
-export const RUNNERS_PAGE = '.github/actions/deploy/docs/runners.md';
+export const RUNNERS_PAGE = '.github/actions/deploy/docs/github.md#self-hosted-runners';
 
 export const RUNNER_ADVICE = `Run two runners as services, with the recipe in ${RUNNERS_PAGE}. It starts a fresh container for each job, and needs a token that administers the repository. Permanent runners need no such token, but any branch can leave something on them that reads the SSH key`;
 

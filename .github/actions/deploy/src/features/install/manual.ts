@@ -2,13 +2,10 @@
 
 import action from '../../../docs/action.md';
 import approvals from '../../../docs/approvals.md';
-import auditLog from '../../../docs/audit-log.md';
 import backup from '../../../docs/backup.md';
 import backupBucket from '../../../docs/backup-bucket.md';
 import backupContents from '../../../docs/backup-contents.md';
 import beRestarts from '../../../docs/be-restarts.md';
-import boots from '../../../docs/boots.md';
-import catalogs from '../../../docs/catalogs.md';
 import clients from '../../../docs/clients.md';
 import clusterYaml from '../../../docs/cluster-yaml.md';
 import codes from '../../../docs/codes.md';
@@ -17,7 +14,6 @@ import codesConnections from '../../../docs/codes-connections.md';
 import codesDiagnoses from '../../../docs/codes-diagnoses.md';
 import codesMachines from '../../../docs/codes-machines.md';
 import codesPlan from '../../../docs/codes-plan.md';
-import codesRepository from '../../../docs/codes-repository.md';
 import codesRuns from '../../../docs/codes-runs.md';
 import codesWarnings from '../../../docs/codes-warnings.md';
 import commands from '../../../docs/commands.md';
@@ -26,10 +22,8 @@ import deadMachine from '../../../docs/dead-machine.md';
 import deploy from '../../../docs/deploy.md';
 import disasterRecovery from '../../../docs/disaster-recovery.md';
 import disks from '../../../docs/disks.md';
-import examples from '../../../docs/examples.md';
 import figures from '../../../docs/figures.md';
 import firewall from '../../../docs/firewall.md';
-import git from '../../../docs/git.md';
 import github from '../../../docs/github.md';
 import healthChecks from '../../../docs/health-checks.md';
 import healthChecksData from '../../../docs/health-checks-data.md';
@@ -37,41 +31,30 @@ import history from '../../../docs/history.md';
 import importPage from '../../../docs/import.md';
 import json from '../../../docs/json.md';
 import keys from '../../../docs/keys.md';
-import keysContainers from '../../../docs/keys-containers.md';
 import keysFeatures from '../../../docs/keys-features.md';
 import keysHosts from '../../../docs/keys-hosts.md';
 import keysNodes from '../../../docs/keys-nodes.md';
 import leave from '../../../docs/leave.md';
-import lostPassword from '../../../docs/lost-password.md';
 import machines from '../../../docs/machines.md';
 import monitoring from '../../../docs/monitoring.md';
-import newAddresses from '../../../docs/new-addresses.md';
-import notTested from '../../../docs/not-tested.md';
 import objectStorage from '../../../docs/object-storage.md';
 import otherCi from '../../../docs/other-ci.md';
 import passwords from '../../../docs/passwords.md';
 import prepareMachines from '../../../docs/prepare-machines.md';
 import pullRequests from '../../../docs/pull-requests.md';
-import racks from '../../../docs/racks.md';
-import refusals from '../../../docs/refusals.md';
 import repair from '../../../docs/repair.md';
 import replaceMachines from '../../../docs/replace-machines.md';
 import requirements from '../../../docs/requirements.md';
 import restarts from '../../../docs/restarts.md';
 import restore from '../../../docs/restore.md';
-import runners from '../../../docs/runners.md';
 import schedules from '../../../docs/schedules.md';
 import security from '../../../docs/security.md';
 import settings from '../../../docs/settings.md';
 import severalClusters from '../../../docs/several-clusters.md';
-import sizing from '../../../docs/sizing.md';
-import slowQueries from '../../../docs/slow-queries.md';
 import ssh from '../../../docs/ssh.md';
 import troubleshooting from '../../../docs/troubleshooting.md';
 import update from '../../../docs/update.md';
 import upgrade from '../../../docs/upgrade.md';
-import values from '../../../docs/values.md';
-import virtualIp from '../../../docs/virtual-ip.md';
 import windows from '../../../docs/windows.md';
 import index from '../../../README.md';
 
@@ -81,13 +64,10 @@ export const MANUAL_FOLDER = '.github/actions/deploy/docs';
 const PAGES: Readonly<Record<string, string>> = {
   'action.md': action,
   'approvals.md': approvals,
-  'audit-log.md': auditLog,
   'backup-bucket.md': backupBucket,
   'backup-contents.md': backupContents,
   'backup.md': backup,
   'be-restarts.md': beRestarts,
-  'boots.md': boots,
-  'catalogs.md': catalogs,
   'clients.md': clients,
   'cluster-yaml.md': clusterYaml,
   'codes-cluster-yaml.md': codesClusterYaml,
@@ -95,7 +75,6 @@ const PAGES: Readonly<Record<string, string>> = {
   'codes-diagnoses.md': codesDiagnoses,
   'codes-machines.md': codesMachines,
   'codes-plan.md': codesPlan,
-  'codes-repository.md': codesRepository,
   'codes-runs.md': codesRuns,
   'codes-warnings.md': codesWarnings,
   'codes.md': codes,
@@ -105,52 +84,39 @@ const PAGES: Readonly<Record<string, string>> = {
   'deploy.md': deploy,
   'disaster-recovery.md': disasterRecovery,
   'disks.md': disks,
-  'examples.md': examples,
   'figures.md': figures,
-  'git.md': git,
   'github.md': github,
   'health-checks-data.md': healthChecksData,
   'health-checks.md': healthChecks,
   'history.md': history,
   'import.md': importPage,
   'json.md': json,
-  'keys-containers.md': keysContainers,
   'keys-features.md': keysFeatures,
   'keys-hosts.md': keysHosts,
   'keys-nodes.md': keysNodes,
   'keys.md': keys,
   'leave.md': leave,
-  'lost-password.md': lostPassword,
   'machines.md': machines,
   'monitoring.md': monitoring,
-  'new-addresses.md': newAddresses,
-  'not-tested.md': notTested,
   'object-storage.md': objectStorage,
   'other-ci.md': otherCi,
   'passwords.md': passwords,
   'prepare-machines.md': prepareMachines,
   'pull-requests.md': pullRequests,
-  'racks.md': racks,
-  'refusals.md': refusals,
   'repair.md': repair,
   'replace-machines.md': replaceMachines,
   'requirements.md': requirements,
   'restarts.md': restarts,
   'restore.md': restore,
-  'runners.md': runners,
   'schedules.md': schedules,
   'security.md': security,
   'firewall.md': firewall,
   'settings.md': settings,
   'several-clusters.md': severalClusters,
-  'sizing.md': sizing,
-  'slow-queries.md': slowQueries,
   'ssh.md': ssh,
   'troubleshooting.md': troubleshooting,
   'update.md': update,
   'upgrade.md': upgrade,
-  'virtual-ip.md': virtualIp,
-  'values.md': values,
   'windows.md': windows,
 };
 

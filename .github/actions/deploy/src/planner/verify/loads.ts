@@ -226,7 +226,7 @@ function outdatedOffsetsNote(job: LoadJob): string {
   const where = group
     ? `the CURRENT-OFFSET that Kafka shows for the group ${group}`
     : "the position of the table's newest rows";
-  return `${opening} Do not resume it: it would load rows twice. Stop it, and create it again at ${where}: see .github/actions/deploy/docs/clients.md#kafka.`;
+  return `${opening} Do not resume it: it would load rows twice. Stop it, and create it again at ${where}: see .github/actions/deploy/docs/restarts.md#kafka.`;
 }
 
 function unlistedNote(why: string, raisedTables: readonly string[]): string {

@@ -81,7 +81,7 @@ function aliveAtOldAddress(view: ClusterView): Refusal[] {
       'Is it the same machine?',
       way`Write ${yamlLine('address', row.host)} again, and \`ssh: { ssh_host: ${node.host.address} }\` if SSH reaches the machine there. An address changes once the machine no longer has the old one.`,
       way`If it is a clone that is to join this cluster, ${revertKey('hosts', `keep ${row.host} in cluster.yaml too`)}, and ${DEPLOY}.`,
-      'If it is a copy for a rehearsal, cut it off from the real cluster, and run `recover`: see "Rehearse on a copy" in the manual’s page "Recover a cluster at new addresses".',
+      'If it is a copy for a rehearsal, cut it off from the real cluster, and run `recover`: see "Rehearse on a copy" in the manual’s page "Replace machines and move FEs".',
     );
     return nodeProblem(node, 'E_ADDRESS_ALIVE', message, advice);
   });

@@ -171,7 +171,7 @@ function adviceForRefusedBootstrap(view: ClusterView): Advice {
     };
     return anyOf(
       way`To move the cluster to new machines, ${revertKey('hosts', 'put the old machines back')} beside them as they were, and ${DEPLOY}. That commit has the hosts ${hostsOfFirstCommit(view)}. Then remove the old ones, and deploy again.`,
-      'If the machines have only changed their addresses, or have copies of the old disks, this commit needs `recover`: see "All machines have new addresses" in the manual’s page "Recover a cluster at new addresses".',
+      'If the machines have only changed their addresses, or have copies of the old disks, this commit needs `recover`: see "All machines have new addresses" in the manual’s page "Replace machines and move FEs".',
       way`To begin an empty cluster, ${setMetadataAside}, and ${DEPLOY}.`,
     );
   }

@@ -161,7 +161,7 @@ function outsiderProblems(view: ClusterView): Refusal[] {
     `its nodes still run on ${addresses}, outside this run, and a recovered FE would take the BEs away from their leader`,
     anyOf(
       adviceForSecondAddresses(view, living),
-      way`If the machines of cluster.yaml are copies, ${byHand('other', 'cut them off from the real cluster', { host: asked_from })}, and ${RUN_AGAIN}: see "Rehearse on a copy" in the manual’s page "Recover a cluster at new addresses".`,
+      way`If the machines of cluster.yaml are copies, ${byHand('other', 'cut them off from the real cluster', { host: asked_from })}, and ${RUN_AGAIN}: see "Rehearse on a copy" in the manual’s page "Replace machines and move FEs".`,
       way`If those nodes are left over, ${byHand('other', 'switch their machines off', { host })}, and ${RUN_AGAIN}.`,
     ),
   );

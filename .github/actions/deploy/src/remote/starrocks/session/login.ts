@@ -171,7 +171,7 @@ const passwordWrongError = (user: string) =>
   });
 
 export const LOST_PASSWORD_HINT =
-  ' If nobody knows it, follow the manual’s page "Reset a lost root password".';
+  ' If nobody knows it, follow "Reset a lost root password" in the manual’s page "Passwords, and a deploy user".';
 
 /** Whether a login failed because the password is wrong or missing. Trying another FE of the cluster would not help. */
 export const isPasswordError = (error: unknown): error is DeployError =>
