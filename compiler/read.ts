@@ -20,6 +20,7 @@ import {
   readPreviousPorts,
 } from './ports/allocate.ts';
 import { backupSettingsOf } from './rules/backup.ts';
+import { canaryImageOf, canaryReleaseOn } from './rules/canary.ts';
 import { checkRules } from './rules/check-rules.ts';
 import { userConfLines } from './rules/conf.ts';
 import { containerFiles } from './rules/container-files.ts';
@@ -208,11 +209,28 @@ function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
     draft,
   );
   const version = starrocks.version ?? '';
+  const allImages = imagesOf(images, version, draft);
+
+  const programOn = (host: UnvalidatedHost): BeProgram => {
+    const release = canaryReleaseOn(host, draft);
+    return release === undefined
+      ? { release: version, image: allImages.be }
+      : { release, image: canaryImageOf(allImages.be, draft) ?? '' };
+  };
+  const hosts = draft.hosts.map((host, position) =>
+    hostOf(host, ports.be[position] ?? [], programOn(host), draft),
+  );
+  const canaryHosts = hosts
+    .filter(({ be }) => be.some(({ release }) => release !== version))
+    .map(({ address }) => address);
 
   return {
     ...settings,
     name: cluster ?? '',
     version,
+    ...(canaryHosts.length > 0 && {
+      canary: { version: starrocks.canary.version ?? '', hosts: canaryHosts },
+    }),
     master_host: master_host ?? '',
     fe_ports: ports.fe,
     shared_data: sharedDataBucket(draft),
@@ -222,11 +240,14 @@ function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
     user: deployUserOf(draft),
     password_env: declaredPasswordEnvName(draft),
     password_by_default: isPasswordByDefault(draft),
-    images: imagesOf(images, version, draft),
+    images: allImages,
     registry_login: registryLoginOf(images.registry, images.login),
-    hosts: draft.hosts.map((host, position) => hostOf(host, ports.be[position] ?? [], draft)),
+    hosts,
   };
 }
+
+/** What the BEs and the compute node of a machine run. */
+type BeProgram = Pick<Be, 'release' | 'image'>;
 
 /** Returns the image of each service. Default images come from `images.registry`, if that is set. */
 function imagesOf(
@@ -254,6 +275,7 @@ function imagesOf(
 function hostOf(
   host: UnvalidatedHost,
   ports: AllocatedPorts['be'][number],
+  program: BeProgram,
   draft: UnvalidatedCluster,
 ): Host {
   const address = host.address?.value ?? '';
@@ -267,7 +289,9 @@ function hostOf(
     fe: feOf(host, memory, draft),
     be: ports.flatMap((bePorts, position) => {
       const be = host.be[position];
-      return be === undefined ? [] : [beOf(host, be, bePorts, memory.be[position])];
+      return be === undefined
+        ? []
+        : { ...program, ...beOf(host, be, bePorts, memory.be[position]) };
     }),
     monitoring: monitoringOnHost(address, draft),
     proxy: proxyOnHost(address, draft),
@@ -297,7 +321,7 @@ function beOf(
   be: UnvalidatedBe,
   ports: Be['ports'],
   share: MemoryPlan['be'][number] | undefined,
-): Be {
+): Omit<Be, keyof BeProgram> {
   const { index, conf, cpuset, memory_nodes } = be;
   const { be_log, be_spill } = host.folders;
 

@@ -191,12 +191,22 @@ export interface FirewallSettings {
   readonly by_default?: true;
 }
 
+/** A release that the BEs and compute nodes of some machines run before all other nodes. */
+export interface Canary {
+  /** Always newer than the release of the other nodes. */
+  readonly version: string;
+  /** Addresses of machines that have a BE or a compute node; at least one. */
+  readonly hosts: readonly string[];
+}
+
 export interface ClusterJson
   extends Pick<ClusterValues, 'default_replication_num' | 'allow_outage' | 'timeouts'> {
   readonly format: 1;
   readonly cluster: string;
-  /** StarRocks release, `3.3.18`. */
+  /** StarRocks release, `3.3.18`, of all nodes but the canary. `releaseOn` answers for a single node. */
   readonly version: string;
+  /** Absent without a canary, and once `version` has its release. */
+  readonly canary?: Canary;
   readonly master_host: string;
   readonly fe_ports: FePorts;
   /** The object storage of a shared-data cluster; absent if BEs hold the data. */

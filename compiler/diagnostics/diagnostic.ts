@@ -39,6 +39,7 @@ export const DIAGNOSTIC_TITLES = {
   E_CLIENTS_ADDRESS: 'clients.address cannot move between the hosts',
   E_VERSION: 'Not a version',
   E_VERSION_WITHDRAWN: 'Release was withdrawn',
+  E_CANARY: 'Canary that cannot run, or has no way back',
   E_IMAGE: 'Image without an exact version',
   E_PASSWORD: 'Password in the file',
   E_CONF_SECRET: 'Secret in the file, which a variable can hold',
@@ -72,6 +73,7 @@ export const DIAGNOSTIC_TITLES = {
   W_MAX_UNAVAILABLE: 'No labels for max_unavailable',
   W_VERSION_UNKNOWN: 'Version newer than this program',
   W_VERSION_UNTRIED: 'Version not tried',
+  W_CANARY: 'The cluster depends on the canary',
   W_IMAGE_SERVICE: 'Image of another service',
   W_IMAGE_VERSION: 'Image of another version',
   W_SHARED_DATA: 'Doubtful setting for object storage',
@@ -88,6 +90,7 @@ export const DIAGNOSTIC_TITLES = {
   W_FILE_UNUSED: 'Jar that nothing loads',
   W_CONF_SECRET: 'Secret in the file',
   W_MEMORY_SHARED: 'FE and BE compete for memory',
+  N_CANARY_PROMOTED: 'Canary is promoted',
   N_PORT_MOVED: 'Port moved',
 } as const;
 

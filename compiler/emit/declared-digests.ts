@@ -33,8 +33,13 @@ const KEYS_WITHOUT_RESTART = {
  * program gets the same hashes. Comments, spaces and the order of keys do not count.
  */
 export function hashDeclaredConfigPerHost(root: YamlNode): DeclaredConfigHashByHost {
-  const { hosts, ...cluster } = toPlainData(root) as { readonly hosts?: readonly unknown[] };
-  const shared = canonicalJson(without(cluster, KEYS_WITHOUT_RESTART.cluster));
+  const { hosts, ...cluster } = toPlainData(root) as {
+    readonly hosts?: readonly unknown[];
+    readonly starrocks?: object;
+  };
+  // A canary concerns only its own BEs, whose hashes cover their image and release.
+  const starrocks = cluster.starrocks && without(cluster.starrocks, ['canary']);
+  const shared = canonicalJson(without({ ...cluster, starrocks }, KEYS_WITHOUT_RESTART.cluster));
 
   return new Map(
     (Array.isArray(hosts) ? hosts : []).map(entry => {

@@ -68,6 +68,7 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
     format: 1,
     cluster: cluster.name,
     version: cluster.version,
+    ...(cluster.canary !== undefined && { canary: cluster.canary }),
     master_host: cluster.master_host,
     fe_ports: cluster.fe_ports,
     default_replication_num: cluster.default_replication_num,

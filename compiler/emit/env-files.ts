@@ -158,7 +158,7 @@ export function composeEnv(cluster: Cluster, host: Host, digests: DigestsByServi
 
   for (const be of host.be) {
     const prefix = beEnvPrefix(be.index);
-    env[`${prefix}_IMAGE`] = cluster.images.be;
+    env[`${prefix}_IMAGE`] = be.image;
     env[`${prefix}_CONTAINER_MEMORY`] = be.container_memory;
     for (const position of be.storage.keys())
       env[`${prefix}_STORAGE_${position}`] = storageHostPath(be, position);

@@ -170,7 +170,7 @@ const feFiles = (cluster: Cluster, host: Host, fe: Fe): MountedFile[] => [
 
 function beFiles(cluster: Cluster, host: Host, be: Be): MountedFile[] {
   const name = beServiceName(be.index);
-  const text = renderBeConf(be.conf, host.be_java_options, cluster.version, spillFolder(be));
+  const text = renderBeConf(be.conf, host.be_java_options, be.release, spillFolder(be));
   const conf = rewriteIpv4TemplateForAddress(host.address, text);
 
   return [
@@ -213,7 +213,7 @@ function compiledHost(
     digest: sha256(JSON.stringify(files)),
     files,
     fe: host.fe === null ? null : compiledFe(cluster, host, host.fe, digests),
-    be: host.be.map(be => compiledBe(cluster, host, be, digests)),
+    be: host.be.map(be => compiledBe(host, be, digests)),
     ...(auxiliaryServicesOnHost(host).length > 0 && {
       tools: compiledTools(cluster, host, digests),
     }),
@@ -261,16 +261,11 @@ const compiledFe = (
   ...optionalServiceKeys(fe, host.resources.memory_nodes),
 });
 
-const compiledBe = (
-  cluster: Cluster,
-  host: Host,
-  be: Be,
-  digests: DigestsByService,
-): BeService => ({
+const compiledBe = (host: Host, be: Be, digests: DigestsByService): BeService => ({
   kind: 'be',
   name: beServiceName(be.index),
   index: be.index,
-  image: cluster.images.be,
+  image: be.image,
   digest: digests[beServiceName(be.index)] ?? '',
   ports: be.ports,
   mem_limit: be.mem_limit,

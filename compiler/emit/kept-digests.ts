@@ -286,9 +286,10 @@ function hashDeclaredService(
   if (nodeKindOfService(name) === null || hostHash === undefined) return '-';
 
   const { images, fe_ports } = cluster;
-  const ports = host.be.find(({ index }) => beServiceName(index) === name)?.ports;
-  const imageAndPorts = [nodeKindOfService(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
-  return withForcedRestarts(name, sha256(canonicalJson([hostHash, ...imageAndPorts]))).slice(0, 16);
+  const be = host.be.find(({ index }) => beServiceName(index) === name);
+  const canaryRelease = be === undefined || be.release === cluster.version ? [] : [be.release];
+  const declared = [hostHash, be?.image ?? images.fe, fe_ports, be?.ports, ...canaryRelease];
+  return withForcedRestarts(name, sha256(canonicalJson(declared))).slice(0, 16);
 }
 
 /**

@@ -29,7 +29,7 @@ export function renderReadme(cluster: Cluster): string {
   return `# The cluster ${escapeMarkdownText(cluster.name)}
 
 Compiled from \`cluster.yaml\`: change that file and run \`${shortCommand('compile')}\`. Do not edit the files in this folder.
-StarRocks ${escapeMarkdownText(cluster.version)} on ${nodeCountsText(cluster)}.
+StarRocks ${escapeMarkdownText(cluster.version)} on ${nodeCountsText(cluster)}.${canaryText(cluster)}
 
 ${clusterDiagram(cluster)}
 
@@ -65,6 +65,13 @@ ${secretsText(cluster)}
 
 ${byHandText(cluster)}
 `;
+}
+
+function canaryText({ canary }: Cluster): string {
+  if (canary === undefined) return '';
+
+  const hosts = canary.hosts.map(markdownCodeSpan).join(', ');
+  return ` The canary on ${hosts} runs ${escapeMarkdownText(canary.version)}.`;
 }
 
 function monitoringText({ hosts }: Cluster): string {

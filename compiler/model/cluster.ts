@@ -24,7 +24,7 @@ type ReplacedClusterKey =
   | 'images'
   | 'accept_warnings'
   | 'firewall';
-type ClusterJsonKey = 'version' | 'master_host' | 'fe_ports' | 'password_env';
+type ClusterJsonKey = 'version' | 'canary' | 'master_host' | 'fe_ports' | 'password_env';
 
 /**
  * cluster.yaml with every default filled in and every rule checked. The emitters render it. Settings keep their names
@@ -113,6 +113,9 @@ export interface Fe extends Service {
 
 export interface Be extends Service {
   readonly index: BeIndex;
+  /** The canary's on its machines; otherwise `starrocks.version`. */
+  readonly release: string;
+  readonly image: string;
   readonly ports: BePorts;
   /** The BE's memory limit as written in be.conf, such as `80%` or `50G`. */
   readonly mem_limit: string;

@@ -2,6 +2,7 @@ import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts'
 import { checkAcceptedWarnings } from './accepted-warnings.ts';
 import { checkHostAddresses } from './addresses.ts';
 import { checkBackupDatabases, checkBackupSettings } from './backup.ts';
+import { checkCanary } from './canary.ts';
 import { checkConf } from './conf.ts';
 import { checkConfNames, checkIrreversibleSettings } from './conf-names.ts';
 import { checkConfPaths, checkJavaPaths } from './conf-paths.ts';
@@ -58,6 +59,7 @@ const RULES: readonly ((draft: UnvalidatedCluster, previous: unknown) => Cluster
   checkVersion,
   checkSeriesIsKnown,
   checkImages,
+  checkCanary,
   checkPassword,
   checkServices,
   checkMemory,

@@ -27,18 +27,23 @@ function suggestRelease(text: string): string {
 }
 
 /** Returns the version as it was written if YAML has read it as a number, as it does `4.0`. */
-function versionWrittenAsNumber(root: YamlNode): Located<string> | undefined {
-  const node = childNode(childNode(root, 'starrocks'), 'version');
+function versionWrittenAsNumber(mapping: YamlNode | undefined): Located<string> | undefined {
+  const node = childNode(mapping, 'version');
   return node?.kind === 'scalar' && typeof node.value === 'number'
     ? { value: node.sourceText, at: node.at }
     : undefined;
 }
 
 export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYamlFinding[] {
-  const version = starrocks.version ?? versionWrittenAsNumber(root);
-  if (version === undefined) return [];
+  const mapping = childNode(root, 'starrocks');
+  const versions = [
+    starrocks.version ?? versionWrittenAsNumber(mapping),
+    starrocks.canary.version ?? versionWrittenAsNumber(childNode(mapping, 'canary')),
+  ];
+  return versions.flatMap(version => (version === undefined ? [] : checkRelease(version)));
+}
 
-  const { value, at } = version;
+function checkRelease({ value, at }: Located<string>): ClusterYamlFinding[] {
   if (/latest/i.test(value)) {
     return [
       {
@@ -171,7 +176,7 @@ function checkLogin({ login, over_ssh }: UnvalidatedCluster['images']): ClusterY
 /** Refuses an image without a fixed release, because it would upgrade a node at the node's next restart. */
 export function checkImages({
   images,
-  starrocks: { version },
+  starrocks: { version, canary },
 }: UnvalidatedCluster): ClusterYamlFinding[] {
   const nodeImages = [images.fe, images.be].flatMap(image => image ?? []);
   const toolImages = auxiliaryServiceKinds.flatMap(name => {
@@ -179,12 +184,17 @@ export function checkImages({
     const [example] = topLevelSchemas.images.properties[name].examples;
     return image === undefined ? [] : [{ image, release: example?.replace(/.*:/, '') ?? '' }];
   });
-  const allImages = [...nodeImages, ...toolImages.map(({ image }) => image)];
+  const canaryImages = canary.image === undefined ? [] : [canary.image];
+  const allImages = [...nodeImages, ...canaryImages, ...toolImages.map(({ image }) => image)];
 
   return [
-    ...nodeImages.flatMap(image => checkImage(image, version?.value)),
+    ...nodeImages.flatMap(image => checkImage(image, version?.value, 'starrocks.version')),
+    ...canaryImages.flatMap(image =>
+      checkImage(image, canary.version?.value, 'starrocks.canary.version'),
+    ),
     ...checkImageRole(images.fe, 'fe', 'be'),
     ...checkImageRole(images.be, 'be', 'fe'),
+    ...checkImageRole(canary.image, 'be', 'fe'),
     ...toolImages.flatMap(({ image, release }) => checkReference(image, release)),
     ...(images.over_ssh?.value ? allImages.flatMap(refuseDigestOverSsh) : []),
     ...checkLogin(images),
@@ -283,7 +293,11 @@ function checkReference({ value, at }: Located<string>, release: string): Cluste
 /** Matches `starrocks/allin1-ubuntu` and `allin1-ubi`, also in a mirror. Their programs are in /data/deploy/starrocks. */
 const ALL_IN_ONE = /(^|\/)allin1-(ubuntu|ubi)[:@]/;
 
-function checkImage(image: Located<string>, version: string | undefined): ClusterYamlFinding[] {
+function checkImage(
+  image: Located<string>,
+  version: string | undefined,
+  versionKey: string,
+): ClusterYamlFinding[] {
   const malformed = checkReference(image, version ?? RECOMMENDED_RELEASE);
   if (malformed.length > 0) return malformed;
 
@@ -318,7 +332,7 @@ function checkImage(image: Located<string>, version: string | undefined): Cluste
     {
       code: 'W_IMAGE_VERSION',
       at,
-      message: `The image is tagged ${release}, but \`starrocks.version\` is ${version}.`,
+      message: `The image is tagged ${release}, but \`${versionKey}\` is ${version}.`,
       hint: 'Write the same release in both places: a deploy is refused if the image brings another one.',
     },
   ];

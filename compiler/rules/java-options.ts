@@ -8,6 +8,7 @@ import { isRelease, seriesOf } from '../releases/release-table.ts';
 import { schemaDefinitions } from '../schema/cluster-yaml.ts';
 import { confValueText } from '../schema/settings.ts';
 import { type Located, textValue } from '../source/node.ts';
+import { canaryReleaseOn } from './canary.ts';
 import { isJvmOptionsVariable } from './environment.ts';
 import { secretProperties } from './secret-detection.ts';
 import type { UnvalidatedCluster, UnvalidatedHost } from './unvalidated-cluster.ts';
@@ -27,24 +28,30 @@ interface Line extends JavaOptionsKey {
 }
 
 /** Refuses JVM options with which a node of the cluster's release does not start. */
-export function checkJavaOptions({
-  hosts,
-  starrocks: { version },
-}: UnvalidatedCluster): ClusterYamlFinding[] {
+export function checkJavaOptions(draft: UnvalidatedCluster): ClusterYamlFinding[] {
+  const { hosts } = draft;
+  const { version } = draft.starrocks;
+  const linesWithRelease = hosts.flatMap(host =>
+    linesOf(host).map(line => {
+      const canaryRelease = line.kind === 'be' ? canaryReleaseOn(host, draft) : undefined;
+      return { line, release: canaryRelease ?? version?.value };
+    }),
+  );
+
   // Check options that many hosts inherit from `defaults` only once. Compare the key's name as well as the position,
   // because two keys may share one value through a YAML alias.
   const lines = uniqueBy(
-    hosts.flatMap(linesOf),
-    line => `${line.name} ${line.optionsText.at.start}`,
+    linesWithRelease,
+    ({ line, release }) => `${line.name} ${line.optionsText.at.start} ${release}`,
   );
 
-  const findings = lines.flatMap(line => {
+  const findings = lines.flatMap(({ line, release }) => {
     const options = splitJavaOptions(line.optionsText.value);
     const misread = isJvmOptionsVariable(line.name)
       ? []
       : options.filter(option => isMisread(option, line.kind));
-    if (misread.length > 0) return [misreadOptionsError(misread, line, version?.value)];
-    return checkLine(line, options, version?.value);
+    if (misread.length > 0) return [misreadOptionsError(misread, line, release)];
+    return checkLine(line, options, release);
   });
 
   return [

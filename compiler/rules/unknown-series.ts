@@ -4,10 +4,11 @@ import { UPDATE_PROGRAM, unknownSeriesNotice } from '../releases/unknown-series.
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Warns of a release whose series is newer than this program. */
-export function checkSeriesIsKnown({
-  starrocks: { version },
-}: UnvalidatedCluster): ClusterYamlFinding[] {
-  if (version === undefined || !isOfUnknownSeries(version.value)) return [];
+export function checkSeriesIsKnown({ starrocks }: UnvalidatedCluster): ClusterYamlFinding[] {
+  const version = [starrocks.version, starrocks.canary.version].find(release =>
+    isOfUnknownSeries(release?.value ?? ''),
+  );
+  if (version === undefined) return [];
 
   const message = unknownSeriesNotice(version.value);
   return [{ code: 'W_VERSION_UNKNOWN', at: version.at, message, hint: UPDATE_PROGRAM }];

@@ -651,6 +651,10 @@ cluster-yaml:
     E_BE_INSTANCES:
       means: "`instances` has more entries than `count`."
       do: "Raise `count`, or delete the entry."
+    E_CANARY:
+      means: "The [canary](upgrade.md#try-a-release-on-a-canary) is unsupported, has no way back, or holds too many replicas."
+      do: "Follow the hint."
+      also: W_CANARY
     E_CHARACTER:
       means: "StarRocks or Compose would read a character as syntax."
       do: "Remove it, or keep the value in a [secret](settings.md#secrets)."
@@ -805,6 +809,9 @@ warnings:
   title: Warnings about cluster.yaml
   about: "The file compiles, but may not do what you mean. Some warnings share a row with [an error](codes.md)."
   codes:
+    N_CANARY_PROMOTED:
+      means: "`starrocks.version` has the canary's release."
+      do: "Delete `starrocks.canary`."
     N_PORT_MOVED:
       means: "A service got another port, because the default is taken on its machine."
       do: "Nothing. To choose the port yourself, write it under `ports`."

@@ -1,3 +1,4 @@
+import type { Canary } from '#compiler/contract/cluster-json.ts';
 import {
   AUXILIARY_SERVICE_DATA_FOLDERS,
   type ClusterJson,
@@ -252,6 +253,15 @@ export const machineOperations = {
     nameInErrors: 'saving the newest release that the cluster has run',
     machineAfter: (machine, { release }) =>
       updateFeData(machine, fe => ({ ...fe, newest_release_run: release })),
+  }),
+  /** Save on an FE's machine which BEs are a canary; null forgets it. */
+  writeCanary: kind<{ readonly canary: Canary | null }>({
+    nameInErrors: 'saving the canary',
+    machineAfter: (machine, { canary }) =>
+      updateFeData(machine, ({ state: { canary: _, ...state }, ...fe }) => ({
+        ...fe,
+        state: canary === null ? state : { ...state, canary },
+      })),
   }),
   /** Save on a BE's machine how many tablets it held when its drain began, and when; null forgets it. */
   writeDrain: kind<OnService & { readonly tablet_count: number | null }>({

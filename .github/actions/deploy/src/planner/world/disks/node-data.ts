@@ -1,4 +1,4 @@
-import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { Canary, ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { FrontendRow } from '../nodes/status-rows.ts';
 import type { SettingsOverriddenForUpgrade } from '../releases/upgrade-overrides.ts';
 
@@ -120,6 +120,8 @@ export interface FeState {
   readonly image_guard?: ImageGuard;
   /** The FE has led or written an image with its present release, while its machine had that guard. */
   readonly has_written_under_guard?: true;
+  /** The canary that a deploy has started; absent once it is promoted or taken back. */
+  readonly canary?: Canary;
   /** The settings that the FE has logged as changed since its start; absent if its start script keeps no such list. */
   readonly changed_settings?: readonly string[];
 }

@@ -113,6 +113,7 @@ function whyRefused(
     case 'writeState':
     case 'writeSwitches':
     case 'writeImageGuard':
+    case 'writeCanary':
     case 'writeNewestRelease':
     case 'writeUncompared':
     case 'writeLoads':

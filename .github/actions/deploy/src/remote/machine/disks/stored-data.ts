@@ -18,7 +18,7 @@ import {
   type SettingsOverriddenForUpgrade,
   UPGRADE_SETTING_NAMES,
 } from '../../../planner/world/releases/upgrade-overrides.ts';
-import { parseImageGuard, parseReleaseHistory } from '../releases/release-records.ts';
+import { parseCanary, parseImageGuard, parseReleaseHistory } from '../releases/release-records.ts';
 import { splitIntoLineGroups } from '../session/command-output.ts';
 
 /** @param clock the machine's time, in seconds */
@@ -73,6 +73,7 @@ function parseFeState(text: string): FeData['state'] {
     ...unhealthyOf(text),
     ...(/^switch reads_newer true$/m.test(text) && { reads_newer_journal: true }),
     ...parseImageGuard(text),
+    ...parseCanary(text),
     ...(changedSettings !== null && { changed_settings: changedSettings.match(/\w+/g) ?? [] }),
   };
 }

@@ -336,6 +336,7 @@ describe_fe() {
   [ ! -e "$2/image-guard" ] || fact_text="${fact_text}guarded$line_end"
   add_lines "$2/image-guard" guard
   [ ! -e "$2/has-written" ] || fact_text="${fact_text}has-written$line_end"
+  add_lines "$2/canary" canary
   add_lines "$2/uncompared" uncompared
   add_lines "$2/loads" loads
   add_lines "$2/peers" peer

@@ -1,9 +1,11 @@
 /**
- * Writes and reads what an FE's machine knows about the releases of the cluster. Both files are in format 1:
+ * Writes and reads what an FE's machine knows about the releases of the cluster. All files are in format 1:
  *
  *   state/fe/image-guard              format 1, own true|false, and perhaps: writer RELEASE
+ *   state/fe/canary                   format 1, release RELEASE, and for each machine: host ADDRESS
  *   META/image/starrocks-ha.release   format 1, newest RELEASE
  */
+import type { Canary } from '#compiler/contract/cluster-json.ts';
 import type {
   FeData,
   FeState,
@@ -21,6 +23,12 @@ export const imageGuardLines = ({ own_setting, newer_writer }: ImageGuard): stri
 
 export const newestReleaseLines = (release: string): string[] => ['format 1', `newest ${release}`];
 
+export const canaryLines = ({ version, hosts }: Canary): string[] => [
+  'format 1',
+  `release ${version}`,
+  ...hosts.map(address => `host ${address}`),
+];
+
 const releaseAfter = (words: string, text: string): string | undefined =>
   new RegExp(`^${words} (${RELEASE})$`, 'm').exec(text)?.[1];
 
@@ -36,6 +44,13 @@ export function parseImageGuard(
     image_guard: { own_setting, ...(newer_writer !== undefined && { newer_writer }) },
     ...(/^has-written$/m.test(text) && { has_written_under_guard: true }),
   };
+}
+
+/** @param text the FE's facts from observe.sh */
+export function parseCanary(text: string): Pick<FeState, 'canary'> {
+  const version = releaseAfter('canary release', text);
+  const hosts = [...text.matchAll(/^canary host ([\w.:-]+)$/gm)].flatMap(match => match[1] ?? []);
+  return version === undefined ? {} : { canary: { version, hosts } };
 }
 
 /** @param text the FE's facts from observe.sh */

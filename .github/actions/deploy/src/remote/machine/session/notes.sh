@@ -41,6 +41,17 @@ do_writeNewestRelease() {
   printf '%s\n' "$@" | put "$file" || die "$file cannot be written"
 }
 
+# writeCanary [LINE...]: without a line, removes the file
+do_writeCanary() {
+  file=$dir/state/fe/canary
+  if [ $# -eq 0 ]; then
+    rm -f "$file" || die "$file cannot be removed"
+  else
+    ! is_empty "$dir/state/fe" || record_own "$dir/state/fe/"
+    printf '%s\n' "$@" | put "$file" || die "$file cannot be written"
+  fi
+}
+
 # writeDrain: if `tablets` is empty, removes the file
 do_writeDrain() {
   take_arguments state_folder tablets

@@ -27,7 +27,7 @@ import adoptScript from '../nodes/adopt.sh';
 import fallBackScript from '../nodes/fall-back.sh';
 import recreateScript from '../nodes/recreate.sh';
 import askReleaseScript from '../releases/ask-release.sh';
-import { imageGuardLines, newestReleaseLines } from '../releases/release-records.ts';
+import { canaryLines, imageGuardLines, newestReleaseLines } from '../releases/release-records.ts';
 import liveScript from '../settings/live.sh';
 import { NodeSecrets, type SecretsFile } from '../settings/node-secrets.ts';
 import notesScript from './notes.sh';
@@ -145,6 +145,7 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
     meta: feFolderOnHost(host, 'meta'),
     lines: newestReleaseLines(release),
   }),
+  writeCanary: ({ canary }) => ({ lines: canary === null ? [] : canaryLines(canary) }),
   writeDrain: ({ service, tablet_count }, host) => ({
     state_folder: serviceStateFolder(host, service),
     tablets: tablet_count ?? '',
@@ -306,6 +307,7 @@ const ON_DEMAND_SCRIPT_BY_KIND: Readonly<Partial<Record<SessionOperation['kind']
   writeDrain: notesScript,
   writeImageGuard: notesScript,
   writeNewestRelease: notesScript,
+  writeCanary: notesScript,
   writeRecovery: notesScript,
   writeState: notesScript,
   writeSwitches: notesScript,
