@@ -47,6 +47,9 @@ const keysFrom = (name: string) => ({
 export const TRIED: Readonly<Record<string, Tried>> = {
   cluster: bothWays('analytics', 'reports'),
   version: bothWays('3.3.17', '3.3.18'),
+  'starrocks.canary.version': bothWays('3.3.19', '3.3.20'),
+  'starrocks.canary.hosts': bothWays(['192.168.1.12'], ['192.168.1.13']),
+  'starrocks.canary.image': bothWays(undefined, 'mirror:5000/be:3.3.19'),
   password: [[false, true], ...bothWays(true, 'ANALYTICS_ROOT_PASSWORD')],
   master_host: bothWays('192.168.1.10', '192.168.1.11'),
   hosts: bothWays(HOSTS, [...HOSTS, '192.168.1.14']),
@@ -163,6 +166,7 @@ const PROXIED: Tree = {
 const BESIDE: Readonly<Record<string, Tree>> = {
   storage: { path: '/disk1/be' },
   bastion: { host: 'gate' },
+  canary: { version: '3.3.19', hosts: ['192.168.1.13'] },
   login: { user: 'ci', password: 'REGISTRY_PASSWORD' },
 };
 
