@@ -35,7 +35,7 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     healthyStateText: 'a leader',
     failsWhen: 'when no FE has led for a minute',
     whyItMatters: 'Nobody can load data or change a table.',
-    advice: way`Run ${command('diagnose')}: it says which followers are missing, and why. The cluster elects a leader as soon as a majority of them runs.`,
+    advice: way`Run ${command('status')}: it says which followers are missing, and why. The cluster elects a leader as soon as a majority of them runs.`,
     alert: context => ({
       name: 'StarRocksNoLeader',
       severity: 'critical',
@@ -54,7 +54,7 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     healthyStateText: 'an answer from each FE',
     failsWhen: 'when an FE that is not in maintenance has not answered for 2 minutes',
     whyItMatters: 'The cluster stops when half of its followers are down.',
-    advice: way`Run ${command('diagnose')}: it names the cause, and the command that repairs only this FE.`,
+    advice: way`Run ${command('status')}: it names the cause, and the command that repairs only this FE.`,
     alert: ({ metricSelector }) => ({
       name: 'StarRocksFeDown',
       severity: 'critical',
@@ -72,7 +72,7 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
       'when a BE or compute node that is not in maintenance has not answered for 5 minutes',
     whyItMatters:
       "A BE's tablets lack a replica then. Without a compute node, the others get its work, and must fill their caches.",
-    advice: way`Run ${command('diagnose')}: it names the cause, and the command that repairs only this node.`,
+    advice: way`Run ${command('status')}: it names the cause, and the command that repairs only this node.`,
     alert: ({ metricSelector }) => ({
       name: 'StarRocksBeDown',
       severity: 'critical',
@@ -160,7 +160,7 @@ sum by (cluster) (increase(${metricSelector('starrocks_fe_txn_failed')}[15m]))
     warnsWhen: 'when no tablet has left a draining BE for 30 minutes',
     whyItMatters: 'The BE cannot leave the cluster.',
     advice: anyOf(
-      way`${byHand('other', 'look for tables with more replicas than there are other BEs, and for full disks')}. ${command('drift')} shows how many tablets are left.`,
+      way`${byHand('other', 'look for tables with more replicas than there are other BEs, and for full disks')}. ${command('status')} shows how many tablets are left.`,
       way`To keep the BE, ${worded({ edit: 'revert' }, 'put it back into `cluster.yaml`')} and run ${command('deploy')}.`,
     ),
     alert: context => ({

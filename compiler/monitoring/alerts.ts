@@ -44,6 +44,9 @@ groups:
     rules:${rules.length === 0 ? ' []\n' : `\n${rules.join('')}`}`;
 }
 
+/** The page with an entry for each alert, in the cluster's repository. The compiler does not know that repository's address. */
+export const ON_CALL_PAGE = '.github/actions/deploy/docs/on-call.md';
+
 const HEADER = `# ${GENERATED_NOTICE}
 # severity "critical": somebody must act now. "warning": today.
 `;
@@ -87,6 +90,7 @@ ${expr.replace(/^/gm, '          ')}
         annotations:
           summary: ${JSON.stringify(summary)}
           description: ${JSON.stringify(advice)}
+          runbook: ${ON_CALL_PAGE}#${name.toLowerCase()}
 `;
 
 /** A rule with the operator's next step. */

@@ -17,6 +17,7 @@ groups:
         annotations:
           summary: "The leader on {{ $labels.host }} has written {{ $value | printf \"%.0f\" }} journal entries since its last image."
           description: "Look for `checkpoint` in fe.log of each FE. An image needs a second copy of the metadata in the heap: raise `fe_heap` if that is scarce."
+          runbook: .github/actions/deploy/docs/on-call.md#starrockscheckpointstandsstill
 
       # The first part finds an FE that does not receive the journal, the second one that does not apply it.
       - alert: StarRocksFollowerBehind
@@ -32,6 +33,7 @@ groups:
         annotations:
           summary: "The metadata of the FE on {{ $labels.host }} is more than 5 minutes behind the leader."
           description: "Stop no other FE until it has caught up. If it stays behind, look for a slow disk under its metadata and a slow network to the leader."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksfollowerbehind
 
       # The lowest value of a while is near to what a collection leaves.
       - alert: StarRocksHeapFull
@@ -43,6 +45,7 @@ groups:
         annotations:
           summary: "The heap of the FE on {{ $labels.host }} has stayed {{ $value | humanizePercentage }} full for 10 minutes."
           description: "Raise `fe_heap` under `resources`, and deploy."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksheapfull
 
       - alert: StarRocksConnectionsScarce
         expr: |-
@@ -52,6 +55,7 @@ groups:
         annotations:
           summary: "The FE on {{ $labels.host }} has {{ $value }} of 4096 connections in use."
           description: "Close idle connections in the clients, or raise `qe_max_connection` under `fe_conf` and deploy. `npm run repair -- restart --service starrocks-fe` ends all connections. Both commands work without a free one."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksconnectionsscarce
 
       # Up to 90 % the data cache may fill the disk: above that it gives way (disk_high_level of the BE).
       - alert: StarRocksDiskFilling
@@ -62,6 +66,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.service }} on {{ $labels.host }} is {{ $value | humanizePercentage }} full ({{ $labels.path }} in the container)."
           description: "Add a disk to `be.storage`, or a machine, and deploy. Or drop tables or partitions with `DROP … FORCE`: that gives up their rows for good."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksdiskfilling
 
       # These are the limits of StarRocks itself (storage_flood_stage_usage_percent and …_left_capacity_bytes).
       - alert: StarRocksDiskFull
@@ -73,6 +78,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.service }} on {{ $labels.host }} has {{ $value | humanize1024 }}B left, and StarRocks loads nothing more into it ({{ $labels.path }} in the container)."
           description: "Add a disk to `be.storage`, or a machine, and deploy. Or drop tables or partitions with `DROP … FORCE`: that gives up their rows for good."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksdiskfull
 
       # A BE reports the state of its disks for the first time a minute after its start.
       - alert: StarRocksDiskBroken
@@ -83,6 +89,7 @@ groups:
         annotations:
           summary: "{{ $labels.service }} on {{ $labels.host }} no longer uses a disk, because it cannot read or write it ({{ $labels.path }} in the container)."
           description: "Look for I/O errors in be.WARNING and `dmesg` there, and repair or replace the disk."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksdiskbroken
 
       - alert: StarRocksTooManyVersions
         expr: |-
@@ -92,6 +99,7 @@ groups:
         annotations:
           summary: "A tablet of {{ $labels.service }} on {{ $labels.host }} has {{ $value }} of at most 1000 versions."
           description: "Find the table: `SELECT TABLE_SCHEMA, TABLE_NAME, MAX(NUM_ROWSET) FROM information_schema.be_tablets JOIN information_schema.tables_config USING (TABLE_ID) GROUP BY 1, 2 ORDER BY 3 DESC LIMIT 5`. Load in fewer and larger batches, and look for `compaction` in be.WARNING. To gain time, raise `tablet_max_versions` under `be_conf` and deploy."
+          runbook: .github/actions/deploy/docs/on-call.md#starrockstoomanyversions
 
       # A deploy or a reboot stays below this limit. A restart between two scrapes is not counted, nor is a timeout.
       - alert: StarRocksFeCrashes
@@ -103,6 +111,7 @@ groups:
         annotations:
           summary: "{{ $labels.service }} on {{ $labels.host }} has gone down {{ $value }} times in 30 minutes."
           description: "Run `npm run repair -- diagnose` for the last lines before the exit. When the cause is fixed, `npm run repair -- restart` resets the count."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksfecrashes
 
       # A deploy or a reboot stays below this limit. A restart between two scrapes is not counted, nor is a timeout.
       - alert: StarRocksBeCrashes
@@ -114,6 +123,7 @@ groups:
         annotations:
           summary: "{{ $labels.service }} on {{ $labels.host }} has gone down {{ $value }} times in 30 minutes."
           description: "Run `npm run repair -- diagnose` for the last lines before the exit. When the cause is fixed, `npm run repair -- restart` resets the count."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksbecrashes
 
       # The metric counts jobs by state. It names none, and a job that cannot reach its source counts as running.
       - alert: StarRocksRoutineLoadPaused
@@ -125,6 +135,7 @@ groups:
         annotations:
           summary: "{{ $value }} routine loads of {{ $labels.cluster }} are paused or cancelled, and load nothing."
           description: "Fix the reason that `information_schema.routine_load_jobs` shows. Then run `RESUME ROUTINE LOAD`, or create a cancelled job again."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksroutineloadpaused
 
       # An FE whose metrics time out may still lead. It does if the journal of another FE grows.
       # If all FEs time out, only StarRocksFeDown fires.
@@ -138,7 +149,8 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No FE has led the cluster {{ $labels.cluster }} for a minute: nobody can load data or change a table."
-          description: "Run `npm run repair -- diagnose`: it says which followers are missing, and why. The cluster elects a leader as soon as a majority of them runs."
+          description: "Run `npm run status`: it says which followers are missing, and why. The cluster elects a leader as soon as a majority of them runs."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksnoleader
 
       - alert: StarRocksFeDown
         expr: |-
@@ -147,7 +159,8 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The FE on {{ $labels.host }} has not answered for 2 minutes."
-          description: "Run `npm run repair -- diagnose`: it names the cause, and the command that repairs only this FE."
+          description: "Run `npm run status`: it names the cause, and the command that repairs only this FE."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksfedown
 
       # A BE with many tablets needs minutes to start.
       - alert: StarRocksBeDown
@@ -157,7 +170,8 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.service }} on {{ $labels.host }} has not answered for 5 minutes."
-          description: "Run `npm run repair -- diagnose`: it names the cause, and the command that repairs only this node."
+          description: "Run `npm run status`: it names the cause, and the command that repairs only this node."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksbedown
 
       - alert: StarRocksBeWithoutHeartbeat
         expr: |-
@@ -170,6 +184,7 @@ groups:
         annotations:
           summary: "All BEs and compute nodes of {{ $labels.cluster }} answer, but the leader on {{ $labels.host }} gets no heartbeat from {{ $value }} of them and does not use them."
           description: "Run `npm run status`: it shows which node is not alive. Look for a firewall between the leader and heartbeat_service_port of that node."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksbewithoutheartbeat
 
       # Releases before 3.5.6 do not have these metrics, and the rule never fires there.
       # A drain moves tablets by the same means, so the rule is silent during one.
@@ -186,6 +201,7 @@ groups:
         annotations:
           summary: "StarRocks has been repairing tablets of {{ $labels.cluster }} for 30 minutes, and {{ $value }} repairs are still queued or running."
           description: "Run `npm run status` to see whether a BE is missing. `SHOW PROC '/statistic'` names the databases with unhealthy tablets."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksunhealthytablets
 
       # The metric does not tell databases apart, and information_schema.loads has no failed row for such a write.
       - alert: StarRocksLoadsFail
@@ -199,6 +215,7 @@ groups:
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} transactions of {{ $labels.cluster }} failed in 15 minutes, more than a tenth of all: loads, or the writes of StarRocks into its own statistics."
           description: "Run `SHOW PROC '/transactions'` for the databases, then `SHOW PROC '/transactions/DbId/finished'`: Reason says why each was aborted. Those in `_statistics_` are StarRocks' own, and may fail while a BE is down."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksloadsfail
 
       # A BE that leaves is no longer in targets.yml, so it has no `up`.
       - alert: StarRocksDrainStuck
@@ -212,4 +229,5 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The BE {{ $labels.backend }} is draining, but none of its {{ $value }} tablets has left it for 30 minutes."
-          description: "Look for tables with more replicas than there are other BEs, and for full disks. `npm run drift` shows how many tablets are left. To keep the BE, put it back into `cluster.yaml` and run `npm run deploy`."
+          description: "Look for tables with more replicas than there are other BEs, and for full disks. `npm run status` shows how many tablets are left. To keep the BE, put it back into `cluster.yaml` and run `npm run deploy`."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksdrainstuck

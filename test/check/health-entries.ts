@@ -60,10 +60,3 @@ function entries(heading: string, isListed: (check: HealthCheck) => boolean): st
 export const nodeChecksText = (): string => entries('Checks of nodes and machines', isAboutNode);
 
 export const dataChecksText = (): string => entries('Checks', check => !isAboutNode(check));
-
-export const alertOnlyChecksText = (): string =>
-  [
-    '## Checks that only Prometheus has',
-    'These checks need the history of a metric, and each alert says what to do. Commands report a node that is down at once.',
-    ...HEALTH_CHECKS.filter(({ judge }) => judge === undefined).map(description),
-  ].join('\n\n');

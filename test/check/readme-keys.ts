@@ -21,7 +21,7 @@ import {
   withCommandScripts,
 } from './command-scripts.ts';
 import { pagesTable } from './front-page.ts';
-import { alertOnlyChecksText, dataChecksText, nodeChecksText } from './health-entries.ts';
+import { dataChecksText, nodeChecksText } from './health-entries.ts';
 import { withHoverText } from './hover-text.ts';
 import { keyPages } from './keys-table.ts';
 import { manualPages } from './manual-pages.ts';
@@ -75,7 +75,6 @@ export const TABLES: Readonly<Record<string, () => string>> = {
   ...COMMAND_TABLES,
   checks: nodeChecksText,
   dataChecks: dataChecksText,
-  alerts: alertOnlyChecksText,
   pages: pagesTable,
   ports: portsTable,
   releases: releasesTable,

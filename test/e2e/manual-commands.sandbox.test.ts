@@ -286,7 +286,7 @@ it('an update brings a missing page of the manual, and is committed', async () =
 
 it('the status fails while a machine is dead', async () => {
   await sandbox.host(0).kill();
-  expect(await paste(shBlock('dead-machine.md', 'status'), { exitCode: 1 })).toContain('2 of 3');
+  expect(await paste(shBlock('on-call.md', 'status'), { exitCode: 1 })).toContain('2 of 3');
 });
 
 it('the last FE recovers the cluster', async () => {

@@ -149,6 +149,13 @@ describe('--help', () => {
     expect([code, listed.toSorted()]).toEqual([0, [...visible, 'help'].toSorted()]);
     expect(listed).not.toContain('release-files');
   });
+
+  it.each([[[]], [['status']]])('of %j says where the manual is', words => {
+    expect(command(...words, '--help').said.match(/\S+\.md\b/g)).toEqual([
+      '.github/actions/deploy/README.md',
+      '.github/actions/deploy/docs/on-call.md',
+    ]);
+  });
 });
 
 describe('a machine that is down', () => {

@@ -6,7 +6,9 @@ import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import { renderReadme } from '#compiler/emit/readme.ts';
 import type { Cluster, MonitoringSettings } from '#compiler/model/cluster.ts';
+import { renderAlertRules } from '#compiler/monitoring/alerts.ts';
 import { portsForClients } from '#deploy/planner/conditions/firewall.ts';
+import { codeOf, manualPage } from '../../../check/examples.ts';
 import { cluster, host, monitoring, withHost } from './sample.ts';
 import { scratch } from './scratch.ts';
 
@@ -245,4 +247,32 @@ describe('the generated monitoring files', () => {
       expect(checked).toMatchObject({ status: 0, stderr: '' });
     });
   }
+});
+
+describe.skipIf(spawnSync('amtool', ['--version']).status !== 0)("the manual's receiver", () => {
+  const { save } = scratch();
+
+  it("links an alert to its entry in the cluster's repository", () => {
+    const [example = ''] = codeOf(manualPage('monitoring.md'), 'yaml');
+    const config: string = parse(example).monitoring.alertmanager_files['alertmanager.yml'];
+    const { annotations } = parse(renderAlertRules(cluster())).groups[0].rules.find(
+      ({ alert }: { alert?: string }) => alert === 'StarRocksFeDown',
+    );
+
+    const rendered = spawnSync(
+      'amtool',
+      [
+        'template',
+        'render',
+        `--template.glob=${save('empty.tmpl', '')}`,
+        `--template.data=${save('alerts.json', JSON.stringify({ alerts: [{ annotations }] }))}`,
+        `--template.text=${parse(config).receivers[0].slack_configs[0].title_link}`,
+      ],
+      { encoding: 'utf8' },
+    );
+    expect(rendered.stdout.trim(), rendered.stderr).toBe(
+      'https://github.com/OWNER/REPOSITORY/blob/main/.github/actions/deploy/docs/on-call.md#starrocksfedown',
+    );
+    expect(spawnSync('amtool', ['check-config', save('alertmanager.yml', config)]).status).toBe(0);
+  });
 });

@@ -10,8 +10,10 @@ import {
   findClusters,
 } from '#compiler/command/find-clusters.ts';
 import { invocationFolder } from '#compiler/command/invocation-folder.ts';
+import { ON_CALL_PAGE } from '#compiler/monitoring/alerts.ts';
 import { DeployError } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';
+import { MANUAL_INDEX_PATH } from '../features/install/manual.ts';
 import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
 import {
   checkClusterFolderName,
@@ -79,6 +81,11 @@ function printUsageError(text: string, program: Command, write: (text: string) =
   });
 }
 
+const WHERE_THE_MANUAL_IS = `
+The manual is in your cluster's repository, where \`init\` puts it:
+  ${MANUAL_INDEX_PATH}
+  ${ON_CALL_PAGE} (what to do about an alert)`;
+
 /** Returns the parser of the command line. @throws if an option has no kind of value */
 export function programOf(definitions: readonly CommandDefinition[]): Command {
   const program: Command = new Command('starrocks-ha')
@@ -89,6 +96,7 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
     // Let commands have a `--version` of their own: in `import --version 4.1.8`, it names a StarRocks release.
     .enablePositionalOptions()
     .showHelpAfterError('(see --help)')
+    .addHelpText('afterAll', WHERE_THE_MANUAL_IS)
     .configureOutput({ outputError: (text, write) => printUsageError(text, program, write) })
     .addHelpCommand(
       new Command('help')

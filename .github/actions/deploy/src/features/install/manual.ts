@@ -38,6 +38,7 @@ import leave from '../../../docs/leave.md';
 import machines from '../../../docs/machines.md';
 import monitoring from '../../../docs/monitoring.md';
 import objectStorage from '../../../docs/object-storage.md';
+import onCall from '../../../docs/on-call.md';
 import otherCi from '../../../docs/other-ci.md';
 import passwords from '../../../docs/passwords.md';
 import prepareMachines from '../../../docs/prepare-machines.md';
@@ -99,6 +100,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'machines.md': machines,
   'monitoring.md': monitoring,
   'object-storage.md': objectStorage,
+  'on-call.md': onCall,
   'other-ci.md': otherCi,
   'passwords.md': passwords,
   'prepare-machines.md': prepareMachines,
