@@ -34,12 +34,6 @@ describe('--help', () => {
     ]);
   });
 
-  it('lists --wide for no command that prints no rows', () => {
-    expect(helpLists('wide').filter(name => ['doctor', 'history', 'logs'].includes(name))).toEqual(
-      [],
-    );
-  });
-
   it('lists --check-writes only where nodes stop beside clients', () => {
     expect(helpLists('check-writes')).toEqual([
       'adopt',
@@ -51,6 +45,16 @@ describe('--help', () => {
       'stop',
     ]);
   });
+});
+
+it.each([
+  ['wide', ['doctor', 'history', 'logs']],
+  ['details', ['logs']],
+  ['dry-run', ['diagnose', 'drift', 'plan', 'status', 'verify']],
+  ['check-writes', ['recover', 'register', 'start', 'unlock']],
+])('--%s is no option of the commands on which it would have no effect', (option, names) => {
+  const takers = namesWhere(command => optionsOf(command).includes(option));
+  expect(takers.filter(name => names.includes(name))).toEqual([]);
 });
 
 it('every command takes --yes', () => {

@@ -38,23 +38,21 @@ export const withClusterOptions = (command: Command): Command =>
     .option(...SHARED_OPTIONS.knownHosts)
     .option(...SHARED_OPTIONS.identity);
 
-/** Adds the options of `withClusterOptions`, plus `--hosts` and the options that choose the report's format. */
-export const withReportOptions = (command: Command): Command =>
+/** Adds the options of `withClusterOptions`, plus those of every run that reaches the machines. */
+export const withRunOptions = (command: Command): Command =>
   withClusterOptions(command)
     .option(...SHARED_OPTIONS.hosts)
     .option(...timeoutsOption('query=120,fe_ready=900'))
-    .option(...SHARED_OPTIONS.jsonReport)
+    .option(...SHARED_OPTIONS.jsonReport);
+
+/** Adds the options of `withRunOptions`, plus those that choose how much of the report a terminal shows. */
+export const withReportOptions = (command: Command): Command =>
+  withRunOptions(command)
     .option(
       '--details',
       'show every step, machine and row instead of a summary; always on for a file or a pipe',
     )
     .option('--wide', 'like --details, with every column of SHOW FRONTENDS and SHOW BACKENDS');
-
-/** Hides options that have no effect on this command. They still parse, because scripts may pass them. */
-export function hideOptions(command: Command, names: readonly string[]): Command {
-  for (const option of command.options) if (names.includes(option.name())) option.hideHelp();
-  return command;
-}
 
 /** Adds the login options of a command that inspects a cluster without a cluster.yaml. */
 export const addSqlAndSshLoginOptions = (command: Command): Command =>

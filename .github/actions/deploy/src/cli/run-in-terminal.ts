@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { readDeclaredName } from '#compiler/command/find-clusters.ts';
 import { makeProblem } from '../base/error.ts';
 import { inputsOfVerb, VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
@@ -27,7 +27,7 @@ import { askNewPassword, askStarRocksPassword, passwordOwnerOf } from './ask-pas
 import { parseHostsOption } from './cluster-access.ts';
 import type { CommandDefinition } from './command.ts';
 import { warnIfGitIsMissing } from './missing-git.ts';
-import { hideOptions, SHARED_OPTIONS, withReportOptions } from './options.ts';
+import { SHARED_OPTIONS, withReportOptions } from './options.ts';
 import { printNotice } from './output.ts';
 import { confirmSharedPassword, nameSharedSecrets } from './shared-secrets.ts';
 import { loadUserSshKeys } from './user-keys.ts';
@@ -376,31 +376,30 @@ export function defineClusterCommand(verb: Verb, overrides: CommandOverrides): C
     summary,
     clusterSelection: 'each',
     onlyReads: () => true,
-    declareOptions: command =>
-      withReportOptions(command).addOption(
-        new Option('--dry-run', 'changes nothing as it is').hideHelp(),
-      ),
-    run: (options: TerminalOptions) =>
-      runClusterCommandInTerminal(verb, { ...options, dryRun: false }),
+    declareOptions: withReportOptions,
+    run: (options: TerminalOptions) => runClusterCommandInTerminal(verb, options),
     ...overrides,
   };
 }
 
-/** Keeps options out of the help of a verb that refuses or ignores them. Its refusal says what it takes. */
+/** Adds the options that only some verbs have, and keeps those that the verb refuses out of its help. */
 function fitOptionsToVerb(verb: Verb, command: Command): Command {
-  if (inputsOfVerb(verb).includes('revert-secrets'))
+  const inputs: readonly string[] = inputsOfVerb(verb);
+  if (VERB_DESCRIPTIONS[verb].stopsNoServingNode !== true)
+    command.option(
+      '--check-writes',
+      'insert and load rows while nodes restart; count failures, and check that none is lost',
+    );
+  if (inputs.includes('revert-secrets'))
     command.option(
       '--revert-secrets',
       'use the secrets in your environment even if a run has replaced them',
     );
 
-  const refused = (['hosts', 'service'] as const).filter(
-    name => !inputsOfVerb(verb).includes(name),
-  );
-  return hideOptions(
-    command,
-    VERB_DESCRIPTIONS[verb].stopsNoServingNode ? [...refused, 'check-writes'] : refused,
-  );
+  // These still parse, because the run's refusal says what the verb takes instead.
+  const refused = ['hosts', 'service'].filter(name => !inputs.includes(name));
+  for (const option of command.options) if (refused.includes(option.name())) option.hideHelp();
+  return command;
 }
 
 /** Adds the standard options of a command that changes machines, such as `--dry-run` and `--yes`. */
@@ -408,10 +407,6 @@ export const addMutatingCommandOptions = (command: Command): Command =>
   withReportOptions(command)
     .option(...SHARED_OPTIONS.dryRun)
     .option(...SHARED_OPTIONS.yes)
-    .option(
-      '--check-writes',
-      'insert and load rows while nodes restart; count failures, and check that none is lost',
-    )
     .option(
       '--service <name>',
       'only this service: starrocks-fe, starrocks-be, starrocks-be-1, starrocks-cn …',

@@ -63,7 +63,7 @@ import {
   passSecretsInWorkflows,
 } from '../github-setup/secret-checks.ts';
 import { checkGitHubSettings } from '../github-setup/settings.ts';
-import { hideOptions, withReportOptions } from '../options.ts';
+import { SHARED_OPTIONS, withRunOptions } from '../options.ts';
 import { printNotice } from '../output.ts';
 import { fixableProblems, prepareMachines } from '../prepare-machines.ts';
 import {
@@ -87,7 +87,8 @@ export const DOCTOR_COMMAND: CommandDefinition = {
   ],
   clusterSelection: 'each',
   declareOptions: command =>
-    hideOptions(withReportOptions(command), ['wide'])
+    withRunOptions(command)
+      .option(...SHARED_OPTIONS.details)
       .option(
         '--fix',
         'prepare the machines: Docker, settings, clock; lists everything, and asks once. With --github: let the workflows pass the secrets of cluster.yaml',

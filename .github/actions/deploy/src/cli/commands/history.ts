@@ -12,7 +12,7 @@ import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import { readRunHistory } from '../../run/records/audit-records.ts';
 import type { CommandDefinition } from '../command.ts';
 import { failureReport } from '../json-failure.ts';
-import { hideOptions, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
+import { SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import { printNotice } from '../output.ts';
 import { runInputFromCliOptions, type TerminalOptions } from '../run-in-terminal.ts';
 
@@ -29,16 +29,12 @@ export const HISTORY_COMMAND: CommandDefinition = {
   ],
   clusterSelection: 'each',
   declareOptions: command =>
-    hideOptions(
-      withClusterOptions(command)
-        .option(...SHARED_OPTIONS.hosts)
-        .option('--since <age>', 'everything of this time, such as 12h or 2d, or since a date')
-        .option(...timeoutsOption('query=120'))
-        .option('--details', 'every run with its steps')
-        .option('--json', 'the records of the runs as JSON')
-        .option('--wide'),
-      ['wide'],
-    ),
+    withClusterOptions(command)
+      .option(...SHARED_OPTIONS.hosts)
+      .option('--since <age>', 'everything of this time, such as 12h or 2d, or since a date')
+      .option(...timeoutsOption('query=120'))
+      .option('--details', 'every run with its steps')
+      .option('--json', 'the records of the runs as JSON'),
   run: history,
 };
 

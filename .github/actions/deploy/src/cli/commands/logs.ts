@@ -23,12 +23,7 @@ import {
   trustedHostKeys,
 } from '../cluster-access.ts';
 import { type PeriodOptions, readLogsOfPeriod } from '../logs-of-period.ts';
-import {
-  ADDRESS_OPTION_HELP,
-  addLoginOptionsForAddressFlag,
-  hideOptions,
-  withReportOptions,
-} from '../options.ts';
+import { ADDRESS_OPTION_HELP, addLoginOptionsForAddressFlag, withRunOptions } from '../options.ts';
 import { LineSplitter, printNotice, writeWithBackpressure } from '../output.ts';
 import { defineClusterCommand, exitCodeOfReport, runWithProgress } from '../run-in-terminal.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
@@ -296,7 +291,7 @@ export const LOGS_COMMAND = defineClusterCommand('logs', {
   ],
   declareOptions: command =>
     addLoginOptionsForAddressFlag(
-      hideOptions(withReportOptions(command), ['details', 'wide'])
+      withRunOptions(command)
         .option('--service <name>', 'only this service')
         .option('--out <folder>', 'collect logs, conf files, status and history there, for support')
         .addOption(
