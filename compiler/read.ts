@@ -34,7 +34,6 @@ import { checkOtherClusters, type OtherCluster } from './rules/other-clusters.ts
 import { detectConfigOfAnotherTool } from './rules/other-tools.ts';
 import { type ConfPorts, confPortsOfBe, confPortsOfFe } from './rules/ports.ts';
 import { proxyOnHost, proxyPorts } from './rules/proxy.ts';
-import { renameLegacyKeys } from './rules/renamed-keys.ts';
 import { downgradeExistingSecretErrors } from './rules/secret-detection.ts';
 import {
   declaredPasswordEnvName,
@@ -168,20 +167,19 @@ export function readCluster(input: {
   return { cluster, root: canonical.root, diagnostics, spellingFixes };
 }
 
-/** Gives each key its current name and place, and each value its canonical spelling, so that the rules see one form. */
+/** Gives each key its right name and place, and each value its canonical spelling, so that the rules see one form. */
 function canonicalize(root: YamlNode): {
   root: YamlNode;
   findings: readonly ClusterYamlFinding[];
   valueFixes: readonly ValueSpellingFix[];
 } {
   const repaired = repairMisparsedMappings(root);
-  const renamed = renameLegacyKeys(repaired.root);
-  const relocated = relocateMisplacedKeys(renamed.root);
+  const relocated = relocateMisplacedKeys(repaired.root);
   const normalized = normalizeYamlValueSpellings(relocated.root);
 
   return {
     root: normalized.root,
-    findings: [...repaired.findings, ...renamed.findings, ...relocated.findings],
+    findings: [...repaired.findings, ...relocated.findings],
     valueFixes: normalized.spellingFixes,
   };
 }

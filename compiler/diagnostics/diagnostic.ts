@@ -63,7 +63,6 @@ export const DIAGNOSTIC_TITLES = {
   E_FILE_CONTENT: 'Neither a text nor a path on the machine',
   E_PREVIOUS: 'Previous cluster.json is broken',
   W_FILE_ENCODING: 'Saved as UTF-16',
-  W_RENAMED_KEY: 'Renamed key',
   W_PASSWORD_NAME: 'Perhaps a password in the file',
   W_USER_NAME: 'User that looks like root',
   W_FOLLOWERS_EVEN: 'Even number of followers',

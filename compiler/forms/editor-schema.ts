@@ -1,4 +1,3 @@
-import { renamedKeys } from '../rules/renamed-keys.ts';
 import { isSettingsKind, type SchemaNode, schemaTypes } from '../schema/keys.ts';
 import {
   allowsEmptyMapping,
@@ -33,15 +32,13 @@ const DESCRIPTIVE_KEYWORDS: ReadonlySet<string> = new Set([
 
 /**
  * Derives the JSON schema for editors from the compiler's strict schema. The result also accepts the alternative
- * spellings that the compiler normalizes, and the former names of keys. The compiler reports the remaining mistakes.
+ * spellings that the compiler normalizes. The compiler reports the remaining mistakes.
  */
 export const editorSchema = (keys: KeysSchema): Json => ({
   ...withForms(keys),
   $schema: keys.$schema,
   $id: keys.$id,
-  definitions: Object.fromEntries(
-    Object.entries(keys.definitions).map(([name, definition]) => [name, withForms(definition)]),
-  ),
+  definitions: eachWithForms(keys.definitions),
 });
 
 function withForms(node: SchemaNode): Json {
@@ -49,7 +46,7 @@ function withForms(node: SchemaNode): Json {
 
   const { properties, items, 'x-edit': _edit, 'x-kind': _kind, ...rest } = node;
   const inner = {
-    ...(properties === undefined ? {} : { properties: withFormerNames(properties) }),
+    ...(properties === undefined ? {} : { properties: eachWithForms(properties) }),
     ...(items === undefined ? {} : { items: withForms(items) }),
   };
   if (allowsEmptyMapping(node)) return { ...rest, ...inner, ...emptyOrPastedSchema(node) };
@@ -65,19 +62,8 @@ function withForms(node: SchemaNode): Json {
   };
 }
 
-function withFormerNames(properties: Readonly<Record<string, SchemaNode>>): Json {
-  const former = [...renamedKeys].flatMap(([name, presentName]) => {
-    const node = Object.hasOwn(properties, presentName) ? properties[presentName] : undefined;
-    return node === undefined
-      ? []
-      : [[name, { ...withForms(node), deprecationMessage: `Write \`${presentName}\`.` }]];
-  });
-
-  return Object.fromEntries([
-    ...Object.entries(properties).map(([name, node]) => [name, withForms(node)]),
-    ...former,
-  ]);
-}
+const eachWithForms = (nodes: Readonly<Record<string, SchemaNode>>): Json =>
+  Object.fromEntries(Object.entries(nodes).map(([name, node]) => [name, withForms(node)]));
 
 /** The schema of a string. Any text with a non-ASCII character passes, because the compiler replaces look-alikes. */
 const stringSchema = (pattern?: string): Json => ({

@@ -10,7 +10,6 @@ import {
   type YAMLSeq,
 } from 'yaml';
 import type { BeIndex } from '../contract/cluster-json.ts';
-import { legacyPortName } from '../rules/renamed-keys.ts';
 import type { BePorts, FePorts } from '../schema/cluster-yaml.ts';
 import { applyEdits, type TextEdit } from '../source/node.ts';
 
@@ -134,7 +133,7 @@ function overlay(
   const missing: [string, Tree][] = [];
 
   for (const [key, value] of Object.entries(tree)) {
-    const pair = pairOf(map, key) ?? pairOf(map, legacyPortName(key) ?? key);
+    const pair = pairOf(map, key);
     if (pair === undefined) missing.push([key, value]);
     else edits.push(...replaceValue(pair, value, text));
   }

@@ -56,10 +56,7 @@ const COMPILER_OWNED_KEYS: ReadonlyMap<string, string> = new Map(
 /** Matches a path inside the container, which users copy from a container's conf file. */
 const CONTAINER_PATH = /^(\$\{STARROCKS_HOME\}|\/opt\/starrocks\/)/;
 
-/**
- * Paths that the compiler writes itself, but that 0.1.0 let users set. A line with exactly this value is harmless, so
- * it is still accepted.
- */
+/** Paths that the compiler writes itself. A line with exactly this value is harmless, so it is accepted. */
 export const COMPILER_MANAGED_CONF_PATHS: Readonly<Record<string, string>> = {
   spill_local_storage_dir: '/opt/starrocks/be/storage/spill',
   plugin_dir: '/opt/starrocks/fe/plugins',

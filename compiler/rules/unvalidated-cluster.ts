@@ -99,7 +99,7 @@ interface DraftFolder
 
 /**
  * Reads the parsed cluster.yaml into the form that the validation rules check.
- * @param root the file after `renameLegacyKeys`, because only the present names of keys count
+ * @param root the file after `relocateMisplacedKeys`, because only the right names of keys count
  */
 export function readUnvalidatedCluster(root: YamlNode): UnvalidatedCluster {
   const values = readSettings(CLUSTER_SCHEMA, [root]);

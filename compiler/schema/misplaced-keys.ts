@@ -45,6 +45,11 @@ const MEMORY_SYNONYMS: Readonly<Record<string, string>> = {
   ),
 };
 
+const PORT_SYNONYMS: Readonly<Record<string, string>> = {
+  webserver_port: 'be_http_port',
+  heartbeat_port: 'heartbeat_service_port',
+};
+
 /** Other names that people use for a key, by the mapping that holds the key. */
 const KEY_SYNONYMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '': {
@@ -59,6 +64,7 @@ const KEY_SYNONYMS: Readonly<Record<string, Readonly<Record<string, string>>>> =
     name: 'cluster',
     cluster_name: 'cluster',
     replication: 'default_replication_num',
+    replication_num: 'default_replication_num',
     replicas: 'default_replication_num',
     starrocks_version: 'starrocks.version',
     kafka: 'kafka_host',
@@ -86,6 +92,11 @@ const KEY_SYNONYMS: Readonly<Record<string, Readonly<Record<string, string>>>> =
       owner,
       { cpuset_mems: 'memory_nodes', numa: 'memory_nodes', cpuset_cpus: 'cpuset' },
     ]),
+  ),
+  ...Object.fromEntries(
+    ['hosts[]', 'defaults'].flatMap(owner =>
+      ['ports', 'cn.ports', 'be.instances[].ports'].map(key => [`${owner}.${key}`, PORT_SYNONYMS]),
+    ),
   ),
   defaults: sshSynonyms('ssh.'),
   'hosts[].ssh': {

@@ -854,9 +854,6 @@ warnings:
     W_PORT_OF_CLIENTS:
       means: "Linux may give this port to an outgoing connection before the node starts."
       do: "Choose a port below 32768 before the first deploy. Later, `starrocks-ha doctor` says how to reserve it."
-    W_RENAMED_KEY:
-      means: "The key has a new name."
-      do: "Write the new one."
     W_SHARED_DATA:
       means: "With `shared_data`, a host gets a compute node despite `be: none`. Or `shared_data.location` has a folder that is `.`, `..` or empty. Or the endpoint of an existing cluster has no scheme, and so still uses plain HTTP."
       do: "Write `cn: none`, or `cn: true` to keep the compute node. Begin the endpoint with `https://` or `http://`. Simplify the path only before the first deploy: a running cluster must keep its location."

@@ -14,14 +14,6 @@ describe('the JSON schema for editors accepts what the compiler accepts:', () =>
       expect([form, underlined(places[place]?.(form) ?? '')]).toEqual([form, []]);
   });
 
-  it.each([
-    'replication_num: 2',
-    'defaults: { ports: { heartbeat_port: 9051 } }',
-    'monitoring: { host: 192.168.1.10, alertmanager_files: { alertmanager.yaml: /etc/am.yml } }',
-  ])('the former name of a key: %s', line => {
-    expect([compiles(withLine(line)), underlined(withLine(line))]).toEqual([true, []]);
-  });
-
   it('any random value that compiles', () => {
     const form = fc.oneof(
       fc.constantFrom(...meanings.flatMap(([, clean, forms]) => [clean, ...forms])),
@@ -43,6 +35,8 @@ describe('the JSON schema for editors accepts what the compiler accepts:', () =>
 
 it.each([
   'defualts: { fe: none }',
+  'replication_num: 2',
+  'defaults: { ports: { heartbeat_port: 9051 } }',
   'allow_outage: maybe',
   'timeouts: { fe_ready: 5x }',
   'default_replication_num: 0',

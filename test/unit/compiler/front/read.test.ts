@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { Host } from '#compiler/model/cluster.ts';
 import { readCluster } from '#compiler/read.ts';
-import { diagnose, three, withHost, withHosts, withLine, withVersion } from './diagnose.ts';
+import { diagnose, three, withHost, withHosts, withVersion } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 import { clusterOf } from './reading.ts';
 
@@ -295,16 +295,6 @@ describe('the cluster-wide settings', () => {
     });
     expect(cluster.timeouts).toMatchObject({ ssh: 20, lock: 5 });
     expect([cluster.allow_outage, cluster.kafka_host]).toEqual([true, 'kafka.internal:9092']);
-  });
-
-  it('accept a key under its former name', () => {
-    expect(clusterOf(withLine('replication_num: 2')).default_replication_num).toBe(2);
-    expect(
-      fourth('ports: { webserver_port: 8041, heartbeat_port: 9051 }')?.be[0]?.ports,
-    ).toMatchObject({
-      be_http_port: 8041,
-      heartbeat_service_port: 9051,
-    });
   });
 
   it('accept loopback addresses and folders in /tmp if all hosts are loopback', () => {

@@ -42,7 +42,7 @@ describe('diagnostics on a terminal', () => {
   });
 
   it('end with the number of errors and warnings', () => {
-    const text = `${withHosts('192.168.1.10', 'db-2').replace('3.3.18', 'latest')}replication_num: 2\n`;
+    const text = `${withHosts('192.168.1.10', 'db-2').replace('3.3.18', 'latest')}default_replication_num: 2\ndefaults: { ports: { be_port: 40000 } }\n`;
     expect(onTerminal(text)).toMatch(/\n2 errors, 2 warnings\.\n$/);
   });
 

@@ -110,13 +110,6 @@ describe('ports written into cluster.yaml', () => {
     );
   });
 
-  it('keep the former name of a port key if the file uses it', () => {
-    const text = withHosts('{ address: 192.168.1.10, ports: { webserver_port: 8040 } }');
-    expect(rewritten(text, { be: [be('192.168.1.10', { be_http_port: 8041 })] })).toBe(
-      text.replace('8040', '8041'),
-    );
-  });
-
   it('keep CRLF, a byte order mark, and a missing line feed at the end', () => {
     const text = `\ufeff${withHosts('address: 192.168.1.10').trimEnd()}`.replaceAll('\n', '\r\n');
     expect(rewritten(text, { be: [be('192.168.1.10', { be_port: 9061 })] })).toBe(

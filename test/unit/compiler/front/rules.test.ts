@@ -170,17 +170,32 @@ const cases: readonly [string, string, ...string[]][] = [
     '8:113 E_PORT_COLLISION @ 8:82',
   ],
   ['a second BE', withHost('be: { count: 2 }'), '8:53 N_PORT_MOVED'],
-  ['the old name of a key', withLine('replication_num: 2'), '8:1 W_RENAMED_KEY'],
+  ['the old name of a key', withLine('replication_num: 2'), '8:1 E_UNKNOWN_KEY'],
   [
     'old names of ports',
     withHost('ports: { webserver_port: 8041, heartbeat_port: 9051 }'),
-    '8:49 W_RENAMED_KEY',
-    '8:71 W_RENAMED_KEY',
+    '8:49 E_UNKNOWN_KEY',
+    '8:71 E_UNKNOWN_KEY',
+  ],
+  [
+    'the old name of a port under `defaults`',
+    withLine('defaults: { ports: { webserver_port: 8041 } }'),
+    '8:22 E_UNKNOWN_KEY',
+  ],
+  [
+    'the old name of a port of one BE',
+    withHost('be: { instances: [{ ports: { webserver_port: 8041 } }] }'),
+    '8:69 E_UNKNOWN_KEY',
+  ],
+  [
+    "Alertmanager's file with the ending that it does not read",
+    withLine('monitoring: { host: 192.168.1.10, alertmanager_files: { alertmanager.yaml: /a } }'),
+    '8:57 E_FILE_PLACE',
   ],
   [
     'an old name beside the new one',
     withLine('replication_num: 2\ndefault_replication_num: 3'),
-    '8:1 E_DUPLICATE_KEY @ 9:1',
+    '8:1 E_UNKNOWN_KEY',
   ],
   [
     'heap and limit above the memory',
