@@ -37,7 +37,7 @@ function hasRealCluster() {
 }
 
 const hasEarlierReleases = () =>
-  Object.values(json(`${SOURCES}/features/install/released-files.json`).releases).every(
+  Object.values(json(`${SOURCES}/features/install/earlier-releases.json`).releases).every(
     commit => git('cat-file', '-e', `${commit}^{commit}`) !== null,
   );
 

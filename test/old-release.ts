@@ -1,7 +1,7 @@
 /** Earlier releases of this project, as git has them. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
-import released from '#deploy/features/install/released-files.json' with { type: 'json' };
+import released from '#deploy/features/install/earlier-releases.json' with { type: 'json' };
 
 const { releases } = released;
 

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import released from '#deploy/features/install/released-files.json' with { type: 'json' };
+import released from '#deploy/features/install/earlier-releases.json' with { type: 'json' };
 import type { OldRelease } from '../old-release.ts';
 import type { Life } from './life.ts';
 import {

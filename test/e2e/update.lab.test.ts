@@ -79,6 +79,8 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
       unpackRelease(release, folder);
       appendFileSync(join(folder, '.git/info/exclude'), 'node_modules\n');
       symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
+      commit('Copy the project');
+      execFileSync('git', ['branch', 'copied'], { cwd: folder });
       return;
     }
     const source = mkdtempSync(join(tmpdir(), 'starrocks-ha-source-'));
@@ -115,7 +117,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
   it("updating the repository to this release announces no restart and keeps the user's own files", async () => {
     const said =
       release === '0.1.0'
-        ? await succeeds('node', resolve(PROGRAM), 'migrate', '--yes')
+        ? await succeeds('node', resolve(PROGRAM), 'migrate', '--copied-in', 'copied', '--yes')
         : await succeeds('npm', 'run', '-s', 'update', '--', resolve('.'), '--yes');
     // be.conf has not changed since 0.4.0.
     expect(said.replace(/\s+/g, ' ')).toMatch(

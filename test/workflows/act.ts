@@ -125,7 +125,7 @@ const SOURCES = '.github/actions/deploy/src';
 const READ_BY_WORKFLOWS = [
   'compiler/compile.ts',
   `${SOURCES}/remote/repository/sample-machines.json`,
-  `${SOURCES}/features/install/released-files.json`,
+  `${SOURCES}/features/install/earlier-releases.json`,
 ];
 
 /** The cluster.yaml of this project, from the README: the file itself may describe somebody's real machines. */

@@ -18,7 +18,7 @@ function write(path: string, text: string): void {
 const head = (): string => gitIn(project.folder, 'rev-parse', 'HEAD');
 const release = (commit: string) =>
   write(
-    `${SOURCES}/features/install/released-files.json`,
+    `${SOURCES}/features/install/earlier-releases.json`,
     JSON.stringify({ releases: { '0.1.0': commit } }),
   );
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import released from '#deploy/features/install/released-files.json' with { type: 'json' };
+import released from '#deploy/features/install/earlier-releases.json' with { type: 'json' };
 import { clusterInSandbox } from '../e2e/cluster-in-sandbox.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { AS_DECLARED } from '../e2e/result-sentences.ts';

@@ -560,8 +560,8 @@ repository:
       means: "`init` would overwrite files. Nothing was written."
       do: "Choose an empty folder. For a newer version, run `starrocks-ha update`."
     E_NOT_A_TEMPLATE:
-      means: "`migrate` ran in a folder that was not made from the template."
-      do: "Go to the top of that repository. For a new one, use `init`."
+      means: "`migrate` finds no copy of this project here, or not the commit that you copied."
+      do: "Go to the top of the copy, or [name that commit](update.md#a-copy-of-the-whole-project)."
     E_NOT_BUILT:
       means: "The program runs from its sources, but only the built one can be copied into a repository."
       do: "Run `node .github/actions/deploy/dist/index.cjs`."

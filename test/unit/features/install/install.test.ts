@@ -7,6 +7,7 @@ import { VERSION } from '#deploy/base/version.ts';
 import { newClusterYaml, userOwnedStarterFiles } from '#deploy/features/install/owner-files.ts';
 import { bundledReleaseFiles } from '#deploy/features/install/program-files.ts';
 import { isNewerProgramVersion } from '#deploy/features/install/program-version.ts';
+import { isProjectPath } from '#deploy/features/install/project-copy.ts';
 import type { ProgramRelease } from '#deploy/features/install/release.ts';
 import {
   beforeYouUpdate,
@@ -14,7 +15,6 @@ import {
   planUpdate,
   workflowPatch,
 } from '#deploy/features/install/repository-update.ts';
-import { createTemplateFileMatcher } from '#deploy/features/install/template.ts';
 import { headingSlugs } from '../../../check/heading-slugs.ts';
 
 describe('a new repository', () => {
@@ -149,19 +149,19 @@ describe('an update of this tool', () => {
   });
 });
 
-describe('a repository that was made from the template', () => {
-  it('never has its cluster.yaml, generated/ or LICENSE treated as removable template files', () => {
+describe('a copy of the whole project', () => {
+  it('never has its cluster.yaml, generated/ or LICENSE treated as removable files of the project', () => {
     const paths = [
       'cluster.yaml',
       'generated/cluster.json',
+      'clusters/test/cluster.yaml',
       'LICENSE',
       '.gitignore',
+      '.github/known_hosts',
+      '.github/workflows/ours.yml',
+      'tests/ours.sh',
       'compiler/compile.ts',
     ];
-    const unchangedPaths = new Set(paths);
-    const copied = { allPaths: unchangedPaths, unchangedPaths, readme: '', packageJson: {} };
-    expect(paths.filter(path => createTemplateFileMatcher(copied).isUnchanged(path, ''))).toEqual([
-      'compiler/compile.ts',
-    ]);
+    expect(paths.filter(isProjectPath)).toEqual(['compiler/compile.ts']);
   });
 });

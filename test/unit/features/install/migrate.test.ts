@@ -11,10 +11,15 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import released from '#deploy/features/install/earlier-releases.json' with { type: 'json' };
 import { MANUAL_PAGES } from '#deploy/features/install/manual.ts';
-import released from '#deploy/features/install/released-files.json' with { type: 'json' };
 import { callsIn, shBlock } from '../../../check/examples.ts';
-import { hasRelease, type OldRelease, unpackRelease } from '../../../old-release.ts';
+import {
+  hasRelease,
+  type OldRelease,
+  PREVIOUS_VERSION,
+  unpackRelease,
+} from '../../../old-release.ts';
 
 let folder: string;
 beforeAll(() => {
@@ -22,18 +27,16 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-/** A repository that somebody made from the template. */
+/** GitHub itself makes the first commit of a repository from a template. */
+const BY_GITHUB = { GIT_COMMITTER_NAME: 'GitHub', GIT_COMMITTER_EMAIL: 'noreply@github.com' };
+
+/** A copy of the whole project. */
 class Repository {
   readonly at: string;
-  constructor(name: string, copyTemplate: (into: string) => void) {
+  constructor(name: string) {
     this.at = join(folder, name);
-    copyTemplate(this.at);
+    mkdirSync(this.at);
     this.git('init', '-q', '-b', 'main');
-    // GitHub itself makes the first commit of such a repository.
-    this.commit('Initial commit', {
-      GIT_COMMITTER_NAME: 'GitHub',
-      GIT_COMMITTER_EMAIL: 'noreply@github.com',
-    });
   }
   git(...args: readonly string[]): string {
     return execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], {
@@ -73,6 +76,15 @@ class Repository {
   }
 }
 
+function copyWorkingTree(into: string): void {
+  const listed = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
+  const files = execFileSync('git', listed, { encoding: 'utf8' }).split('\0');
+  for (const file of files.filter(existsSync)) {
+    mkdirSync(dirname(join(into, file)), { recursive: true });
+    copyFileSync(file, join(into, file));
+  }
+}
+
 const OWN: Readonly<Record<string, string>> = {
   '.github/known_hosts': '192.0.2.1 ssh-ed25519 AAAA\n',
   '.github/workflows/backup.yml': 'on: push\n',
@@ -94,9 +106,12 @@ describe.each([
   '0.8.0',
   '0.9.0',
   '0.10.0',
+  '0.11.0',
 ] as const)('migrate of a repository from the template of %s', version => {
   it.skipIf(!hasRelease(version))('keeps everything that its owner has written or changed', () => {
-    const repository = new Repository(version, into => unpackRelease(version, into));
+    const repository = new Repository(version);
+    unpackRelease(version, repository.at);
+    repository.commit('Initial commit', BY_GITHUB);
     const { scripts } = JSON.parse(repository.read('package.json'));
     for (const [path, text] of Object.entries(OWN)) repository.write(path, text);
     const changed = [
@@ -165,15 +180,9 @@ describe.each([
 describe('migrate of a repository from the template as it is today', () => {
   let repository: Repository;
   beforeAll(() => {
-    repository = new Repository('today', into => {
-      const listed = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
-      for (const file of execFileSync('git', listed, { encoding: 'utf8' })
-        .split('\0')
-        .filter(existsSync)) {
-        mkdirSync(dirname(join(into, file)), { recursive: true });
-        copyFileSync(file, join(into, file));
-      }
-    });
+    repository = new Repository('today');
+    copyWorkingTree(repository.at);
+    repository.commit('Initial commit', BY_GITHUB);
     repository.write(
       'cluster.yaml',
       repository.read('cluster.yaml').replace('cluster: analytics', 'cluster: sales'),
@@ -237,12 +246,88 @@ describe('migrate of a repository from the template as it is today', () => {
   });
 });
 
+const SOURCES = /^(compiler|test|\.ci|\.github\/actions\/deploy\/(src|internals))\//;
+const sourcesOf = (repository: Repository): string[] =>
+  repository.files().filter(path => SOURCES.test(path) && existsSync(join(repository.at, path)));
+
+describe.skipIf(!hasRelease(PREVIOUS_VERSION))('migrate of a clone with the whole history', () => {
+  let repository: Repository;
+  beforeAll(() => {
+    // Today's files, as a commit of the project after its last release.
+    const release = released.releases[PREVIOUS_VERSION];
+    const objects = execFileSync('git', ['rev-parse', '--git-path', 'objects'], {
+      encoding: 'utf8',
+    });
+    repository = new Repository('clone');
+    repository.write('.git/objects/info/alternates', `${resolve(objects.trim())}\n`);
+    repository.git('update-ref', 'HEAD', release);
+    copyWorkingTree(repository.at);
+
+    const [author = '', committer = ''] = repository
+      .git('log', '-1', '--format=%ae %ce')
+      .split(/\s/);
+    repository.commit('Today', { GIT_AUTHOR_EMAIL: author, GIT_COMMITTER_EMAIL: committer });
+  });
+
+  it("takes no file for the user's if nobody has touched the clone", () => {
+    const { status, stdout } = repository.program('migrate', '--dry-run');
+    expect([status, stdout.trimEnd().split('\n')]).toEqual([
+      2,
+      [expect.stringMatching(/^Removes .* "Today"\./), expect.stringMatching(/^Writes /)],
+    ]);
+  });
+
+  it("keeps the user's files, also if the user has built the program since", () => {
+    const program = '.github/actions/deploy/dist/index.cjs';
+    repository.write('compiler/read.ts', `${repository.read('compiler/read.ts')}// ours\n`);
+    repository.write('test/ours.ts', "import '../compiler/compile.ts';\n");
+    repository.write(program, `${repository.read(program)}// ours\n`);
+    repository.commit('Our build');
+
+    const { status, stdout, stderr } = repository.program('migrate');
+    expect(status, stdout + stderr).toBe(0);
+    expect(sourcesOf(repository)).toEqual(['compiler/read.ts', 'test/ours.ts']);
+    expect(stdout).toContain('test/ours.ts: compiler/compile.ts');
+  });
+});
+
+describe('migrate of a download that a person has committed', () => {
+  let repository: Repository;
+  beforeAll(() => {
+    repository = new Repository('download');
+    copyWorkingTree(repository.at);
+    repository.write('scripts/ours.sh', 'true\n');
+    repository.write('.github/workflows/ours.yml', 'on: push\n');
+    repository.commit('Initial commit');
+    repository.write('test/ours.sh', 'true\n');
+    repository.commit('Our test');
+  });
+
+  it.each([[[]], [['--copied-in', 'no-such-commit']]])(
+    "removes nothing with the options %j, because any commit may hold the user's files",
+    options => {
+      expect(repository.program('migrate', ...options)).toMatchObject({
+        status: 1,
+        stderr: expect.stringMatching(/E_NOT_A_TEMPLATE.*--copied-in/s),
+      });
+      expect(repository.git('status', '--porcelain')).toBe('');
+    },
+  );
+
+  it("removes the project's files of the commit that the person names, and no others", () => {
+    const { status, stdout, stderr } = repository.program('migrate', '--copied-in', 'HEAD~1');
+    expect(status, stdout + stderr).toBe(0);
+    expect(sourcesOf(repository)).toEqual(['test/ours.sh']);
+    expect(repository.git('status', '--porcelain', '--', '*ours*')).toBe('');
+  });
+});
+
 const versions = Object.keys(released.releases) as OldRelease[];
 
 it.skipIf(!versions.every(hasRelease))(
-  '`migrate` removes only files that a release held, byte for byte',
+  '`update` knows the workflows of the earlier releases, byte for byte',
   () => {
-    const { status, stderr } = spawnSync('node', ['.ci/released-files.mjs', '--check'], {
+    const { status, stderr } = spawnSync('node', ['.ci/earlier-releases.mjs', '--check'], {
       encoding: 'utf8',
     });
     expect(status, stderr).toBe(0);

@@ -2,11 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { VERSION } from '#deploy/base/version.ts';
+import released from '#deploy/features/install/earlier-releases.json' with { type: 'json' };
+import { isAsReleased } from '#deploy/features/install/earlier-releases.ts';
 import { versionOfWorkflow } from '#deploy/features/install/outdated-workflows.ts';
 import { BUNDLED_WORKFLOWS } from '#deploy/features/install/program-files.ts';
-import released from '#deploy/features/install/released-files.json' with { type: 'json' };
 import { planUpdate } from '#deploy/features/install/repository-update.ts';
-import { isAsReleased } from '#deploy/features/install/template.ts';
 import { hasRelease } from '../../../old-release.ts';
 
 describe.skipIf(!hasRelease('0.4.0'))(

@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { VERSION } from '#deploy/base/version.ts';
-import released from '#deploy/features/install/released-files.json' with { type: 'json' };
+import released from '#deploy/features/install/earlier-releases.json' with { type: 'json' };
 import { sealProgram, unsealProgram } from '#deploy/features/install/sealed-program.ts';
 import { GitHubServer } from '../../../github/server.ts';
 import { hasRelease } from '../../../old-release.ts';

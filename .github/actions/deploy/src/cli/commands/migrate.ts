@@ -19,10 +19,7 @@ import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
-import {
-  planTemplateMigration,
-  type TemplateMigrationPlan,
-} from '../../features/install/migration.ts';
+import { type MigrationPlan, planMigration } from '../../features/install/migration.ts';
 import { userOwnedStarterFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
 import { prettierIgnoreUpdates } from '../../features/install/prettier-ignore.ts';
 import {
@@ -31,6 +28,7 @@ import {
   UPDATE_SOURCE_FILE_PATH,
   updateSourceFileText,
 } from '../../features/install/program-files.ts';
+import { readProjectCopy } from '../../features/install/project-copy.ts';
 import { readBytesIfExists } from '../../features/install/read-if-exists.ts';
 import type { TextsByPath } from '../../features/install/release.ts';
 import {
@@ -45,10 +43,6 @@ import {
   filesOfRunningRelease,
   runningProgramPath,
 } from '../../features/install/running-program.ts';
-import {
-  createTemplateFileMatcher,
-  type InitialTemplateCommit,
-} from '../../features/install/template.ts';
 import { countUncommittedFiles } from '../../remote/repository/working-tree.ts';
 import { confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
@@ -57,25 +51,28 @@ import { terminalColour } from '../run-in-terminal.ts';
 
 export const MIGRATE_COMMAND: CommandDefinition = {
   name: 'migrate',
-  summary: 'convert a copy of the template into a small repository like those of init',
+  summary: 'convert a copy of this whole project into a small repository like those of init',
   group: 'program',
   takesAnyVersion: true,
   declareOptions: command =>
-    command.option('--dry-run', 'show what would change').option('--yes', 'do not ask first'),
+    command
+      .option(
+        '--copied-in <commit>',
+        'the commit that holds this project as you copied it; default: found in the history',
+      )
+      .option('--dry-run', 'show what would change')
+      .option('--yes', 'do not ask first'),
   run: migrate,
 };
 
 interface MigrateOptions {
+  readonly copiedIn?: string;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
 
-const git = async (...words: string[]): Promise<string> => (await runProgram('git', words)).stdout;
-const textOf = (path: string): string | null => readBytesIfExists(path)?.toString() ?? null;
-const splitAtNul = (text: string): string[] => text.split('\0').filter(line => line !== '');
-
 /**
- * Converts a repository that was created from the GitHub template to the smaller layout that `init` writes. Keeps
+ * Converts a copy of this whole project to the smaller layout that `init` writes. Keeps
  * everything that the owner added or changed. Commits nothing, so `git diff` shows the result and `git restore` undoes
  * it.
  */
@@ -89,17 +86,15 @@ async function migrate(options: MigrateOptions): Promise<number> {
     ...Object.entries(release.workflows),
   ]);
   const trackedTexts = await readTrackedFiles();
-  const plan = planTemplateMigration({
+  const copy = await readProjectCopy(options.copiedIn);
+  const plan = planMigration({
     trackedFiles: trackedTexts,
-    template: createTemplateFileMatcher(await findInitialTemplateCommit()),
+    copy,
     starterFiles,
     programFiles: new Map([...Object.entries(release.action), ...prettierIgnoreUpdates('.')]),
-    deletedStarterFiles: await pathsInGitHistory(
-      [...starterFiles.keys()].filter(path => !trackedTexts.has(path)),
-    ),
   });
 
-  printLine(migrationOverview(plan, trackedTexts));
+  printLine(migrationOverview(plan, trackedTexts, copy.commit));
   if (options.dryRun === true) return 2;
   if (!(await confirmFileWrites(options, 'Do this?'))) return 1;
 
@@ -118,7 +113,7 @@ async function checkRepository(): Promise<void> {
   if (!isUnmigratedTemplateRepository('.') || findClusters('.').length === 0)
     throw new DeployError({
       code: 'E_NOT_A_TEMPLATE',
-      message: 'This folder is not a repository that was made from the template.',
+      message: 'This folder is not the top of a copy of the whole project.',
       hint: 'Go to its top folder. For a new repository, use `init` instead.',
     });
   if ((await countUncommittedFiles('.', [])) !== 0)
@@ -137,7 +132,7 @@ async function checkRepository(): Promise<void> {
 function checkClusters(): string {
   const names = findClusters('.').map(({ clusterYamlPath, generatedFolder }) => {
     const bytes = readFileSync(clusterYamlPath);
-    const previous = textOf(`${generatedFolder}/cluster.json`);
+    const previous = readBytesIfExists(`${generatedFolder}/cluster.json`)?.toString() ?? null;
     const { clusterJson, diagnostics } = compile({
       file: clusterYamlPath,
       text: bytes,
@@ -162,47 +157,9 @@ function checkClusters(): string {
 }
 
 async function readTrackedFiles(): Promise<TextsByPath> {
-  const paths = splitAtNul(await git('ls-files', '-z'));
-  return new Map(
-    paths.flatMap(path =>
-      lstatSync(path, { throwIfNoEntry: false })?.isFile() === true
-        ? [[path, readFileSync(path, 'utf8')] as const]
-        : [],
-    ),
-  );
-}
-
-/** Returns those of the given paths that appear in the git history. */
-async function pathsInGitHistory(paths: readonly string[]): Promise<Set<string>> {
-  const matches = await Promise.all(
-    paths.map(async path =>
-      (await git('rev-list', '-1', 'HEAD', '--', path)) === '' ? [] : [path],
-    ),
-  );
-  return new Set(matches.flat());
-}
-
-/**
- * Finds the initial commit that GitHub's **Use this template** button made; null if there is none. That commit holds
- * exactly the template's files, even if the template was between two releases then.
- */
-async function findInitialTemplateCommit(): Promise<InitialTemplateCommit | null> {
-  const roots = await git('log', '--max-parents=0', '--format=%H %ce %s', 'HEAD');
-  const commit = /^(\w+) noreply@\S+ Initial commit$/m.exec(roots)?.[1];
-  if (commit === undefined) return null;
-
-  const allPaths = new Set(splitAtNul(await git('ls-tree', '-r', '-z', '--name-only', commit)));
-  if (!allPaths.has('compiler/compile.ts')) return null;
-
-  const changed = new Set(
-    splitAtNul(await git('diff', '-z', '--name-only', '--no-renames', commit, 'HEAD')),
-  );
-  return {
-    allPaths,
-    unchangedPaths: new Set([...allPaths].filter(path => !changed.has(path))),
-    readme: await git('show', `${commit}:README.md`),
-    packageJson: JSON.parse(await git('show', `${commit}:package.json`)),
-  };
+  const paths = (await runProgram('git', ['ls-files', '-z'])).stdout.split('\0');
+  const files = paths.filter(path => lstatSync(path, { throwIfNoEntry: false })?.isFile() === true);
+  return new Map(files.map(path => [path, readFileSync(path, 'utf8')]));
 }
 
 function migrationOverview(
@@ -213,27 +170,29 @@ function migrationOverview(
     editedWorkflows,
     ownerFilesThatStay,
     removedButStillUsed,
-  }: TemplateMigrationPlan,
+  }: MigrationPlan,
   trackedTexts: TextsByPath,
+  copiedCommit: string,
 ): string {
   const section = (title: string, entries: readonly string[]): string[] =>
     entries.length === 0
       ? []
       : ['', title, ...entries.map(entry => `  ${escapeControlCharacters(entry)}`)];
   const writtenOutsideProgram = [...filesToWrite.keys()].filter(
-    path => !path.startsWith('.github/actions/'),
+    path =>
+      !path.startsWith('.github/actions/') && filesToWrite.get(path) !== trackedTexts.get(path),
   );
 
   return [
-    `Removes ${plural(filesToRemove.length, 'file')} of the template, which nobody has changed. Git keeps them.`,
+    `Removes ${plural(filesToRemove.length, 'file')} of starrocks-ha that nobody has changed since commit ${escapeControlCharacters(copiedCommit)}. Git keeps them.`,
     `Writes the program, its manuals, and ${writtenOutsideProgram.join(', ')}.`,
-    ...section('Yours, or changed by you, so they stay:', ownerFilesThatStay),
+    ...section('Added or changed since that commit, so they stay:', ownerFilesThatStay),
     ...section(
       'Changed by you, but the program needs their places. Your texts go to:',
       filesToKeepAsOrig.map(path => `${path}.orig`),
     ),
     ...section(
-      'These use parts of the template that go. Change them:',
+      'These use parts of starrocks-ha that go. Change them:',
       removedButStillUsed.map(({ usedBy, fileOrScript }) => `${usedBy}: ${fileOrScript}`),
     ),
     ...[...editedWorkflows].flatMap(([path, newText]) => [
@@ -250,7 +209,7 @@ async function applyMigration({
   filesToRemove,
   filesToWrite,
   filesToKeepAsOrig,
-}: TemplateMigrationPlan): Promise<void> {
+}: MigrationPlan): Promise<void> {
   const program = readFileSync(runningProgramPath(), 'utf8');
 
   for (const path of filesToKeepAsOrig) copyFileSync(path, `${path}.orig`);
