@@ -11,23 +11,23 @@ plan:
       means: "A machine has a new address, but its nodes are alive at the old one."
       do: "Put the old address back. If only SSH uses the new one, write it into `ssh.ssh_host`."
     E_ADDRESS_MOVED:
-      means: "A machine has a new address. StarRocks cannot be updated to that address, or it is unclear which registered BE ran there. A BE that is registered again loses its tablets."
+      means: "A machine has a new address, which StarRocks cannot take without losing a BE's tablets."
       do: "Give StarRocks a host name of that machine, or give the machine its old address."
     E_ADOPT:
-      means: "`adopt` cannot take a node over: it differs from `cluster.yaml`, has another container name, or does not answer."
+      means: "A node differs from `cluster.yaml`, has another container name, or does not answer."
       do: "Make `cluster.yaml` match the machine, or rename the container."
     E_BE_PORT_MOVED:
       means: "A BE would get another `heartbeat_service_port`, which is part of its identity."
       do: "Put the old port back, or [replace the BE](keys-hosts.md#ports)."
     E_CLONE:
-      means: "A machine has a copy of the data of another machine of the cluster."
+      means: "A machine has a copy of another machine's data."
       do: "[Add it as an empty machine](machines.md#add-a-cloned-vm)."
       also: D_CLONE
     E_COMPUTE_NODES:
       means: "The cluster has a compute node that `cluster.yaml` does not name."
       do: "Write `cn: true` at its host."
     E_CANNOT_LEAD:
-      means: "An FE has or would get a [fixed setting](settings.md#fixed-settings) that differs from the cluster's, or another definition with which it exits when it is elected."
+      means: "An FE would exit when it is elected, as with a changed [fixed setting](settings.md#fixed-settings)."
       do: "Put the old value back, and deploy."
     E_CANNOT_START:
       means: "A node would fail at its next start, so the run does not start or restart it."
@@ -39,11 +39,11 @@ plan:
       means: "You ran `drop` for a node that `cluster.yaml` still lists."
       do: "Remove the node from `cluster.yaml` first."
     E_DISK_LOST:
-      means: "A BE has lost some of its disks. Other BEs may lack its tablets, or the BE still runs and cannot be stopped safely."
+      means: "A BE has lost some disks, and cannot safely restart without them."
       do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
     E_FE_PORT_MOVED:
-      means: "An FE would get another port, but the ports are part of its identity."
-      do: "Put the port of the majority back. Other ports need a new cluster."
+      means: "An FE would get another port, which needs a new cluster."
+      do: "Put the port of the majority back."
     E_FOREIGN_CLUSTER_ID:
       means: "A node has data of a cluster with another id."
       do: "If nobody needs that data, `rejoin` moves it aside. On a new machine, move it by hand."
@@ -51,7 +51,7 @@ plan:
       means: "No leader answers, and bootstrapping a cluster is unsafe: a machine cannot be reached, or has old data."
       do: "Make every machine reachable, mount the disks, and deploy to all hosts."
     E_GATE:
-      means: "Stopping a node is unsafe now, because other nodes are down, or the cluster changed during the run."
+      means: "Stopping a node is unsafe now."
       do: "Fix the nodes that the message names, and deploy again."
     E_LEADER:
       means: "The leader cannot be dropped, or has not handed its role over."
@@ -64,7 +64,7 @@ plan:
       do: "Start the missing followers. If they are gone for good, [recover the cluster](disaster-recovery.md)."
       also: D_MAJORITY_LOST
     E_MISPLACED:
-      means: "A data folder holds the data of another node, or its own data is on another disk of the machine."
+      means: "A node's data is on another disk than expected."
       do: "See [disks that change places](disks.md#disks-that-change-places)."
       also: D_MISPLACED
     E_OLDER_COPY:
@@ -87,8 +87,8 @@ plan:
       means: "You ran `reboot` on the machine that it would reboot."
       do: "Run the command from another machine."
     E_PLAN_UNSAFE:
-      means: "The safety check found that a single failure during this plan could cause a loss, so nothing was changed."
-      do: "Report this bug, with the lines that the run prints."
+      means: "A single failure during this plan could cause a loss, so nothing was changed."
+      do: "Report this bug, with the output."
     E_QUORUM:
       means: "Without this FE, too few followers would be up for a quorum."
       do: "Start the other followers first."
@@ -96,17 +96,17 @@ plan:
       means: "The SSH user may not reboot the machine."
       do: "Log in as root, or set `ssh.sudo`."
     E_RECOVER:
-      means: "`recover` is unsafe now: the cluster has a leader, enough followers for a quorum can start, or data that may be newer cannot be read."
-      do: "Follow the hint. For example, a silent machine may be missing from [`--lost`](disaster-recovery.md)."
+      means: "`recover` is unsafe: the cluster has or can elect a leader, or newer data may be out of reach."
+      do: "Check [`--lost`](disaster-recovery.md), as the hint says."
     E_RECOVERING:
       means: "A recovery is unfinished, so the cluster accepts no writes."
       do: "Run `starrocks-ha recover` again."
       also: D_RECOVERING
     E_RECOVERY_LOSS:
-      means: "The recovered metadata and the BEs differ in a way that `recover` cannot repair."
+      means: "`recover` would lose data."
       do: "See [the survivor had lagged](disaster-recovery.md#the-survivor-had-lagged)."
     E_REJOIN:
-      means: "`rejoin` refuses this node: the node may still work, could not start afterwards, has no container, or is not registered."
+      means: "The node may still work, could not start afterwards, has no container, or is not registered."
       do: "See [rejoin](repair.md#rejoin-a-broken-node)."
     E_RENAMED:
       means: "A node is registered under another name than its address."
@@ -116,18 +116,18 @@ plan:
       means: "Without this BE, fewer BEs would be alive than a tablet has replicas."
       do: "Start more BEs first."
     E_STILL_RUNS:
-      means: "You ran `drop` for a node that is still running."
-      do: "If a commit has listed it, deploy. Otherwise stop it if the hint says so, and run `drop` again."
+      means: "You ran `drop` for a running node."
+      do: "Deploy, or stop the node if the hint says so."
     E_STORAGE_LOST:
-      means: "A data folder, such as a BE's storage, had data and is empty now."
+      means: "A data folder had data, and is empty now."
       do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
       also: D_DATA_LOST
     E_TABLETS:
       means: "You ran `drop` for a BE that still holds tablets."
       do: "Run a deploy, which [drains the BE](machines.md#drain-a-be-decommission) first."
     E_TABLE_REPLICAS:
-      means: "A BE cannot be removed, because too few BEs would remain for the replicas of a table."
-      do: "Lower the replicas with the statements that the run prints."
+      means: "Too few BEs would remain for the replicas of a table."
+      do: "Lower the replicas with the printed statements."
     E_UNCOMPARED:
       means: "`recover` could not compare this BE with the metadata."
       do: "See [disaster recovery](disaster-recovery.md#every-be-is-compared)."
@@ -141,15 +141,15 @@ plan:
       means: "The StarRocks release changes together with something else."
       do: "Deploy one change, then the other."
     E_VERSION_AWAY:
-      means: "An upgrade or rollback needs every machine, and one cannot be checked."
-      do: "Bring that machine back. If it is gone for good, replace it in cluster.yaml."
+      means: "An upgrade or rollback cannot check every machine."
+      do: "Bring that machine back, or replace it."
     E_VERSION_IMAGE:
-      means: "An image in `images` brings another release than `starrocks.version`, or does not tell which."
-      do: "Write the same release in both places. See [own images](containers.md#your-own-images)."
+      means: "An [image](containers.md#your-own-images) has another release than `starrocks.version`, or names none."
+      do: "Write the same release in both places."
       also: W_IMAGE_VERSION
     E_VERSION_MIXED:
       means: "The nodes run several releases, and `cluster.yaml` asks for yet another."
-      do: "Set `starrocks.version` to one of the running releases, and deploy that first."
+      do: "First deploy one of the running releases."
     E_VERSION_PART:
       means: "An upgrade or rollback was limited to some hosts or services."
       do: "Deploy without `--hosts` and `--service`."
@@ -160,7 +160,7 @@ plan:
       means: "A restart or a removal waits for the [restart window](windows.md), or for the end of a freeze."
       do: "Wait, or deploy with `--ignore-window` and a reason."
     E_WINDOW_MISSED:
-      means: "The window in which a step was due has closed, and the step is not done."
+      means: "A step's window has closed without it."
       do: "Read the log of the [scheduled run](windows.md#the-scheduled-run)."
 
 machines:
@@ -168,14 +168,14 @@ machines:
   about: "A machine lacks something, or an operation on it has failed. `starrocks-ha doctor` finds most of these beforehand."
   codes:
     E_ADDRESS_ABSENT:
-      means: "No network interface of the machine has its `address`, as with the public address of a cloud machine."
-      do: "Set `address` to the IP address of the machine's interface, and `ssh.ssh_host` to the public address."
+      means: "No interface of the machine has its `address`, as with a cloud's public address."
+      do: "Write the interface's address there, and the public one in `ssh.ssh_host`."
     E_ADDRESS_TAKEN:
       means: "Another machine answers at the new `clients.address`."
       do: "Write an address that no machine has."
     E_BLOCKED:
       means: "A firewall, a missing route or a bridge of Docker blocks connections between the nodes."
-      do: "Open the ports that `generated/README.md` lists, or run `starrocks-ha doctor --fix`."
+      do: "Run `starrocks-ha doctor --fix`."
       also: D_BLOCKED
     E_FIREWALL:
       means: "A machine cannot have a packet filter."
@@ -191,14 +191,14 @@ machines:
       means: "Data cannot move to its new folder, or a disk with tablets would be removed."
       do: "[Fix the reason](disks.md#refused-moves), or name the old folder again."
     E_DISK_FULL:
-      means: "A disk is full, or an FE would not have enough room for its metadata."
+      means: "A disk is full, or too full for an FE's metadata."
       do: "Free some space."
     E_DISK_SHORT:
       means: "There is no room for the metadata copy that an upgrade or rollback needs."
       do: "Free some space, such as old `meta.copy-…` folders."
     E_DOCKER:
-      means: "Docker or Compose is missing, too old, or cannot be used for the cluster."
-      do: "Run `starrocks-ha doctor`, and see [the requirements](requirements.md)."
+      means: "Docker or Compose is missing, too old, or [unsuitable](requirements.md#software)."
+      do: "Run `starrocks-ha doctor`."
       also: D_DOCKER
     E_DOCKER_DOWN:
       means: "Docker is not running."
@@ -207,17 +207,17 @@ machines:
       means: "Docker is not installed."
       do: "Run `starrocks-ha doctor --fix`."
     E_FE_PORT_TAKEN:
-      means: "A new machine uses an FE port for something else, and all FEs must have the same ports."
+      means: "Another program on a new machine has a port that all FEs need."
       do: "Stop that program, or write `fe: none` at that host."
     E_FOREIGN_STARROCKS:
       means: "The machine runs a StarRocks that this program did not start."
       do: "[Adopt it](import.md), or leave that machine out."
     E_IMAGE:
-      means: "A machine cannot pull an image, or `images` names one wrongly, such as without an exact version."
+      means: "An image is misnamed, or cannot be pulled."
       do: "Check `starrocks.version`, `images`, and the registry login."
     E_IMAGE_SENT:
       means: "An image cannot be sent over SSH."
-      do: "Start Docker on the machine that runs the deploy, and pull or load the image there."
+      do: "Start Docker on your computer, and pull or load the image there."
     E_INHIBITED:
       means: "A program on the machine forbids a reboot. Nothing was stopped there."
       do: "Run `reboot` again when that program has ended."
@@ -225,7 +225,7 @@ machines:
       means: "The services need more memory than the machine, its NUMA nodes or `resources.memory` have."
       do: "Lower `fe_heap` and `mem_limit`."
     E_NAMES:
-      means: "A machine or a container cannot resolve the name of another machine, or has an old address for it."
+      means: "A machine or container resolves another machine's name wrongly, or not at all."
       do: "Correct `/etc/hosts` or the name server, and run `starrocks-ha doctor --fix`."
     E_NAME_TAKEN:
       means: "Another container has the name that a service needs."
@@ -251,8 +251,8 @@ machines:
       means: "`starrocks-ha ports` found no free port."
       do: "Choose the ports yourself."
     E_OBSERVE:
-      means: "The commands that inspect the machine returned unexpected or incomplete output."
-      do: "Check that the SSH user's shell starts and does not exit early, and [the requirements](requirements.md)."
+      means: "The inspection of the machine returned unexpected output."
+      do: "Check the SSH user's shell, and [the requirements](requirements.md)."
       also: E_PROBE
     E_OPERATION:
       means: "An operation on a machine has failed."
@@ -280,7 +280,7 @@ machines:
       do: "Look for disk errors in `dmesg`, and mount the disk read-write. Or log in as root."
     E_REGISTRY:
       means: "The machine cannot reach the registry, or does not trust its certificate."
-      do: "Give the machine access to the registry, or use [a mirror or `over_ssh`](containers.md)."
+      do: "Give it access, or use [a mirror or `over_ssh`](containers.md)."
     E_SWAP:
       means: "Somebody has changed a container during the run."
       do: "Deploy again."
@@ -301,7 +301,7 @@ connections:
   codes:
     E_AUTH:
       means: "The SSH server refuses the key or the account, wants a second factor, or runs no command after the login."
-      do: "Follow the hint. For a refused key, put it into `authorized_keys`, or correct `ssh.user`."
+      do: "Put the key into `authorized_keys`, or correct `ssh.user`."
       also: D_LOGIN
     E_CONNECTION_LOST:
       means: "An SSH connection broke. The machine finishes the step that it began."
@@ -310,8 +310,8 @@ connections:
       means: "The SSH server closed the connection before the login was done."
       do: "Read that server's log. It may limit connections, or block this address for a while."
     E_HOST_KEY_CHANGED:
-      means: "A machine shows a different host key than before: it was reinstalled, or another machine answers."
-      do: "Compare the fingerprint at the machine's console. Only if the machine was reinstalled, delete the old key and run `starrocks-ha trust`."
+      means: "A machine was reinstalled, or another machine answers with its own host key."
+      do: "If the fingerprint matches the machine's console, delete the old key and run `starrocks-ha trust`."
     E_HOST_KEY_FORMAT:
       means: "`host_key` is neither a whole public key nor a SHA256 fingerprint."
       do: "Copy it from `/etc/ssh/ssh_host_ed25519_key.pub`, or from `ssh-keygen -l`."
@@ -332,7 +332,7 @@ connections:
       do: "Change the shell with `chsh`, or use another user."
     E_NEW_PASSWORD:
       means: "The new password is empty, has several lines, or begins or ends with a space."
-      do: "Enter the password on one line, without spaces around it."
+      do: "Enter another one."
     E_NO_FE:
       means: "No FE can be reached to run a statement."
       do: "Start an FE first."
@@ -340,7 +340,7 @@ connections:
       means: "No SSH key was found."
       do: "Load a key with `ssh-add FILE`, or pass `--identity FILE`."
     E_NO_LEADER:
-      means: "The cluster has no leader. An election needs more than half of the followers."
+      means: "The cluster has no leader."
       do: "Run `starrocks-ha start`, which starts all FEs together."
       also: D_QUORUM_LOST
     E_NO_MEMBERS:
@@ -350,7 +350,7 @@ connections:
       means: "StarRocks needs a password, and `cluster.yaml` or the environment has none."
       do: "Set `STARROCKS_PASSWORD`, and delete `password: false`."
     E_PASSWORD_WRONG:
-      means: "StarRocks refuses the user or the password that this run was given."
+      means: "StarRocks refuses the user or the password."
       do: "Check the user. Put the current password into `STARROCKS_PASSWORD`, also on GitHub."
       also: E_SQL_LOGIN
     E_PORT_CLOSED:
@@ -366,7 +366,7 @@ connections:
       means: "A StarRocks answer lacks a column or a setting that this program reads."
       do: "If the release is [supported](upgrade.md), report a bug with its number."
     E_SQL_CONFLICT:
-      means: "StarRocks has another node under that name than the plan expects. Nothing was dropped."
+      means: "StarRocks has another node under that name than the plan expects."
       do: "Check `SHOW FRONTENDS` and `SHOW BACKENDS`, and plan again."
     E_SQL_NOT_DONE:
       means: "StarRocks accepted a statement, but does not show its effect."
@@ -378,13 +378,13 @@ connections:
       means: "StarRocks refused a statement or the connection."
       do: "Fix the error that the message quotes."
     E_SQL_SCRIPT:
-      means: "A script for `sql` has an unclosed quote or a look-alike of `;` or of a space, or is neither UTF-8 nor UTF-16. Nothing was sent."
+      means: "A script for `sql` has an unclosed quote, a look-alike character or an unknown encoding. Nothing was sent."
       do: "Correct the script."
     E_SQL_TIMEOUT:
       means: "A statement got no answer in time. `SHOW` hangs while there is no leader."
       do: "Check that most followers run, or raise `timeouts.query`."
     E_SQL_VALUE:
-      means: "A value in `generated/` is not safe to send: it was edited or is damaged."
+      means: "A value in `generated/` was edited or is damaged."
       do: "Run `starrocks-ha compile`."
     E_SSH_ALGORITHMS:
       means: "The SSH server and this program have no algorithm in common."
@@ -404,8 +404,8 @@ connections:
       do: "Set `NOPASSWD` and `!requiretty` in `/etc/sudoers.d`, or log in as root without `sudo: true`."
       also: D_SUDO
     E_UNREACHABLE:
-      means: "A machine cannot be reached. An FE there cannot leave the cluster until it has stopped."
-      do: "Check the machine and its SSH server, or stop that FE by hand. If the machine stays down, set `maintenance: true`, or replace it."
+      means: "A machine cannot be reached."
+      do: "Check its SSH server. If it stays down, set `maintenance: true`, or replace it. Stop an FE that is to leave by hand."
       also: D_UNREACHABLE
 
 runs:
@@ -422,10 +422,10 @@ runs:
       means: "The run was cancelled."
       do: "Run the command again. It finishes the interrupted step."
     E_CUT_OFF:
-      means: "The run was killed after its first step had begun. Only the record in its artifact on GitHub has this code."
+      means: "The record of a killed run has this code in its GitHub artifact."
       do: "Deploy again, if no later run has finished."
     E_JOBS_RUNNING:
-      means: "StarRocks jobs still ran after `timeouts.jobs`, and a restart would have interrupted them."
+      means: "A restart would interrupt jobs that still ran after `timeouts.jobs`."
       do: "Deploy again when they have finished."
     E_LOADS:
       means: "A routine load, pipe or materialized view has [stopped during the command](restarts.md#kafka), or could not be checked."
@@ -434,8 +434,8 @@ runs:
       means: "Another run holds the lock, or has taken over a backup."
       do: "Wait for [that run](deploy.md#locks), or cancel it."
     E_LOCK_LOST:
-      means: "The run has lost its [locks](deploy.md#locks), so it changed nothing more."
-      do: "Check in `starrocks-ha history` who has deployed since, pull their commits, and run the command again."
+      means: "The run has lost its [locks](deploy.md#locks), and stopped."
+      do: "Pull any commits that others have deployed since, and run it again."
     E_METADATA:
       means: "The FE metadata image could not be saved in a backup, or read from one."
       do: "Fix the reason in the message."
@@ -443,7 +443,7 @@ runs:
       means: "Nobody who [may change the cluster](approvals.md#who-may-start-a-change) has started or approved the run."
       do: "Ask such a person to choose **Re-run all jobs**."
     E_NOT_APPROVED:
-      means: "The plan has changed since the approval, perhaps in the middle of the run."
+      means: "The plan has changed since the approval."
       do: "Run the command again, and approve the new plan."
     E_NOT_A_DESCENDANT:
       means: "The machines run a change that [your git history lacks](pull-requests.md#amend-rebase-and-squash)."
@@ -458,8 +458,8 @@ runs:
       means: "The command would stop or replace something, and nobody can [confirm its plan](commands.md#output-and-questions)."
       do: "Add `--yes`."
     E_NO_CONTAINER:
-      means: "A node is down and has no container, and this run cannot create one. `docker system prune` removes stopped containers."
-      do: "Deploy, which keeps the node's data. If an upgrade [waits for its window](windows.md#which-changes-wait), that needs the node's data, its earlier files with the same data folders, and an image tag that names the release. Otherwise revert the version, or override the window."
+      means: "A stopped node has lost its container, as by `docker system prune`."
+      do: "Deploy, which keeps the data. If a [waiting upgrade](windows.md#which-changes-wait) prevents that, revert the version, or override the window."
     E_NO_EFFECT:
       means: "The run repeated a step several times without a lasting effect."
       do: "Read the logs, and check whether somebody else is changing the cluster."
@@ -467,7 +467,7 @@ runs:
       means: "Too few FE machines can be [locked](deploy.md#locks)."
       do: "Start more of them, or find out why they do not answer."
     E_NO_REASON:
-      means: "A manual operation needs a reason, which `history` shows later."
+      means: "A manual operation needs a reason."
       do: "Add `--reason`, or the input `reason`."
     E_OTHER_REPOSITORY:
       means: "The machine was deployed from another repository, with a commit that your repository lacks."
@@ -476,7 +476,7 @@ runs:
       means: "The run now has to change a machine that it has not locked."
       do: "Deploy again."
     E_RESTORE:
-      means: "The backup was not found, two backups match, the target name already exists, or an object could not be restored."
+      means: "The backup is missing or ambiguous, the target exists, or an object could not be restored."
       do: "See [restore](restore.md)."
     E_ROWS_LOST:
       means: "A backup is damaged, a restore lacks rows, or `--check-writes` misses an acknowledged row."
@@ -488,11 +488,11 @@ runs:
       means: "A setting could not be applied to a running node."
       do: "Deploy again, which restarts that node."
     E_SECRET_OUTDATED:
-      means: "The run has a secret that an earlier run has replaced. The cluster keeps its newer secrets, and new properties of `shared_data` wait."
+      means: "The run has a secret that an earlier run has replaced."
       do: "Give the run the current secrets, or [go back on purpose](settings.md#change-a-secret)."
     E_SECRET_WAITS:
-      means: "A node has started with its old secrets, because it lacks settings of `cluster.yaml` that may belong to the new ones."
-      do: "Deploy, so that the node restarts with both. In a hurry, [override the window](windows.md#override-the-window)."
+      means: "A node keeps its old secrets, because it lacks settings that may belong to the new ones."
+      do: "Deploy, or in a hurry [override the window](windows.md#override-the-window)."
     E_SETTING_DRIFT:
       means: "A running value differs from `cluster.yaml`, and only a restart sets it back."
       do: "Run `starrocks-ha restart`, or [keep the value](settings.md#files-that-somebody-edited-on-a-machine)."
@@ -500,7 +500,7 @@ runs:
       means: "The [first node](settings.md#one-node-first) with a new value stopped answering, missed heartbeats or restarted."
       do: "Take the change out of `cluster.yaml`. If the node's log shows another cause, deploy again."
     E_SETTING_VALUE:
-      means: "A node rejects a setting's value, and would not start with it. The node keeps the old value."
+      means: "A node rejects a setting's value, and keeps the old one."
       do: "Write another value into `cluster.yaml`."
     E_STORAGE:
       means: "A bucket cannot be written or read, or lacks an object."
@@ -526,11 +526,11 @@ repository:
       means: "A cluster has both `cluster.yaml` and `cluster.yml`, or two clusters have one name."
       do: "Delete the wrong file, or rename the cluster that is not deployed yet."
     E_CONFLICT:
-      means: "The workflow `compile` found a conflict outside `generated/`, or somebody's commit on its branch."
-      do: "Merge main in a clone, resolve that file, and run `starrocks-ha compile`. Or delete that branch."
+      means: "The workflow `compile` found a conflict outside `generated/`, or a person's commit on its branch."
+      do: "Resolve it in a clone, or delete that branch."
     E_CRASH:
-      means: "The program has met an error that it does not expect."
-      do: "Report this bug, with the lines on standard error."
+      means: "The program has met an unexpected error."
+      do: "Report this bug, with the output."
     E_FILE:
       means: "A file on this machine cannot be read or written."
       do: "Correct the path or its permissions."
@@ -539,7 +539,7 @@ repository:
       do: "Restore it from git, and run `starrocks-ha compile`."
     E_GIT:
       means: "A git command failed."
-      do: "In a terminal, run `git status`. In a workflow, give the job a checkout with `fetch-depth: 0`. For a push, it needs `contents: write`."
+      do: "Run `git status`. A workflow needs `fetch-depth: 0`, and `contents: write` to push."
     E_GITHUB:
       means: "GitHub answered a request with an error."
       do: "Read its answer, and run the job again."
@@ -554,7 +554,7 @@ repository:
       do: "See the [inputs](action.md), or `--help`."
     E_INVALID_CLUSTER:
       means: "`cluster.yaml` does not compile."
-      do: "Fix the errors that `starrocks-ha compile` shows, and run the command again. After `update`, compile instead."
+      do: "Fix the errors that `starrocks-ha compile` shows."
       also: E_CLUSTER_FILE
     E_IN_THE_WAY:
       means: "`init` would overwrite files. Nothing was written."
@@ -572,8 +572,8 @@ repository:
       means: "The cluster runs in a way that `cluster.yaml` cannot describe."
       do: "Change the cluster as the hint says, or finish the draft by hand."
     E_NOT_INSTALLED:
-      means: "The command needs a program on your own computer, usually git, and cannot find it."
-      do: "Install it, and open a new terminal. On a Mac, `xcode-select --install` brings git."
+      means: "Your computer lacks a program, usually git."
+      do: "Install it, and open a new terminal."
     E_NOT_WRITTEN:
       means: "`trust` or `ports` could not write its result into the file."
       do: "Follow the hint, or write the lines yourself."
@@ -585,13 +585,13 @@ repository:
       do: "Run `starrocks-ha compile`, and commit the result."
     E_NO_MACHINE:
       means: "No machine matches the options of `exec`."
-      do: "Check `--hosts` and `--service`. A machine in maintenance takes part only if `--hosts` names it."
+      do: "Check `--hosts` and `--service`, and name machines in maintenance."
     E_NO_PROGRAM:
       means: "`update` ran in a repository that `init` did not write."
       do: "[Migrate it](update.md) first."
     E_NO_REPOSITORY:
       means: "`init --cluster` ran outside a cluster's repository."
-      do: "Change to the repository's folder, or create a repository with `init`."
+      do: "Go to that folder, or run `init` first."
     E_OLDER_RELEASE:
       means: "`update` was given an older version than the repository has."
       do: "To roll back, revert the commit of the update."
@@ -614,14 +614,14 @@ repository:
       means: "The repository has several clusters, and the command needs one."
       do: "Add `--cluster NAME`."
     E_STALE_GENERATED:
-      means: "`generated/` differs from what `cluster.yaml` compiles to. In a pull request, its digests and ports must also follow from main."
-      do: "Run the command in the hint and commit the result, or [run the workflow `compile`](pull-requests.md#refresh-main)."
+      means: "`generated/` differs from what `cluster.yaml` compiles to."
+      do: "Compile and commit, or [run the workflow `compile`](pull-requests.md#refresh-main)."
     E_UNKNOWN_CLUSTER:
       means: "The repository has no cluster of that name."
       do: "Choose a cluster that the hint lists."
     E_UNKNOWN_HOST:
       means: "An address is not in `cluster.yaml`."
-      do: "Choose one of its hosts. If StarRocks has that machine, run `starrocks-ha status`."
+      do: "Choose one of its hosts."
     E_UNKNOWN_SERVICE:
       means: "No host has a service of that name."
       do: "Choose a service that the hint lists."
@@ -707,8 +707,8 @@ cluster-yaml:
       means: "A file cannot have this name or place in the container."
       do: "Choose the name that the hint shows, or another path."
     E_FILE_SIZE:
-      means: "The file exceeds [a limit](cluster-yaml.md#limits), such as 1 MiB or 1,000 machines."
-      do: "Look for text that does not belong in the file, or divide the machines among several clusters."
+      means: "The file exceeds [a limit](cluster-yaml.md#limits)."
+      do: "Remove stray text, or divide the cluster."
     E_FORMAT:
       means: "A value has the wrong form."
       do: "Write an [accepted form](cluster-yaml.md#values)."
@@ -732,7 +732,7 @@ cluster-yaml:
       do: "Give it a service, or delete it."
     E_PASSWORD:
       means: "A password appears, or seems to appear, where a variable name belongs."
-      do: "Write the name, and change the password if it was in git. A name that ends in `_PASSWORD` gets no warning."
+      do: "Write the name, and change the password if it was in git."
       also: W_PASSWORD_NAME
     E_PORT_COLLISION:
       means: "Two services of a machine have the same port."
@@ -741,13 +741,13 @@ cluster-yaml:
       means: "An FE port is set for one host, but all FEs share it."
       do: "Write it under `defaults.ports`."
     E_PREVIOUS:
-      means: "`generated/cluster.json`, which holds the deployed ports, is broken, and the last commits have no valid copy."
+      means: "`generated/cluster.json`, which holds the deployed ports, is broken."
       do: "Restore it from git. If nothing was ever deployed, delete `generated/`."
     E_RANGE:
       means: "A number is too small or too large."
       do: "Stay within the limits that the message names."
     E_REPLICATION:
-      means: "`default_replication_num` is higher than the number of BEs, or of their machines. Each replica needs its own machine."
+      means: "`default_replication_num` exceeds the number of machines with a BE."
       do: "Lower it, or add hosts."
       also: W_REPLICATION_HOSTS
     E_SHARED_DATA:
@@ -763,8 +763,8 @@ cluster-yaml:
       means: "A folder is used twice, or is inside another one."
       do: "Give each use its own folder."
     E_TIME_ZONE:
-      means: "`TZ` is no time zone, such as `Asia/Beijing`, or means another one than it seems to, such as `UTC+8`."
-      do: "Write the zone that the hint names. The nodes restart with the next deploy."
+      means: "`TZ` does not exist or misleads, such as `Asia/Beijing` or `UTC+8`."
+      do: "Write the zone that the hint names."
     E_TYPE:
       means: "A value has the wrong type, such as a list for a number."
       do: "See the example in the [key tables](keys.md)."
@@ -816,8 +816,8 @@ warnings:
       means: "A service got another port, because the default is taken on its machine."
       do: "Nothing. To choose the port yourself, write it under `ports`."
     W_ARROW_FLIGHT:
-      means: "An FE has `arrow_flight_port`, but lacks the JVM option that Arrow needs on Java 17 and later."
-      do: "Add the option from the message to `fe_java_options`."
+      means: "An FE with `arrow_flight_port` lacks a JVM option."
+      do: "Add it to `fe_java_options`."
     W_CONF_EMERGENCY:
       means: "A conf line switches authentication off, or recovery mode on."
       do: "Delete it, and see [disaster recovery](disaster-recovery.md)."
@@ -825,7 +825,7 @@ warnings:
       means: "This StarRocks release does not know or ignores a conf line."
       do: "Correct its name, or delete it."
     W_FILE_UNUSED:
-      means: "A jar has a relative name, so it lands beside the conf file, where StarRocks loads no jar."
+      means: "A jar with a relative name lands where StarRocks loads none."
       do: "Put it [on the class path](containers.md#a-jar-on-the-class-path), or at the path of a `driver_url`."
     W_FOLLOWERS_EVEN:
       means: "An even number of followers survives no more failures than one follower less."
@@ -837,8 +837,8 @@ warnings:
       means: "There are more than seven followers, and every change of metadata waits for most of them."
       do: "Keep [three or five](cluster-yaml.md#hosts-that-differ)."
     W_IMAGE_SERVICE:
-      means: "The image looks like that of another service, such as a BE image for the FEs."
-      do: "Correct the image name. If the image contains both services, ignore the warning."
+      means: "The image looks like that of another service."
+      do: "Correct its name, unless it contains both."
     W_JAVA_OPTION:
       means: "The Java of this release may not know a JVM option."
       do: "Correct or delete it."
@@ -853,10 +853,10 @@ warnings:
       do: "Delete it, or move it to `cn.ports`."
     W_PORT_OF_CLIENTS:
       means: "Linux may give this port to an outgoing connection before the node starts."
-      do: "Choose a port below 32768 before the first deploy. Later, `starrocks-ha doctor` says how to reserve it."
+      do: "Choose one below 32768, or reserve it as `starrocks-ha doctor` says."
     W_SHARED_DATA:
-      means: "With `shared_data`, a host gets a compute node despite `be: none`. Or `shared_data.location` has a folder that is `.`, `..` or empty. Or the endpoint of an existing cluster has no scheme, and so still uses plain HTTP."
-      do: "Write `cn: none`, or `cn: true` to keep the compute node. Begin the endpoint with `https://` or `http://`. Simplify the path only before the first deploy: a running cluster must keep its location."
+      means: "A host gets a compute node despite `be: none`, the location has an odd folder, or an endpoint without a scheme uses plain HTTP."
+      do: "Write `cn: none`, or `https://`. Change the location only before the first deploy."
     W_STORAGE_CAPACITY:
       means: "StarRocks ignores `capacity`."
       do: "See [that key](keys-nodes.md) for other limits."
@@ -893,7 +893,7 @@ diagnoses:
       also: D_TOKEN
     D_CONF:
       means: "The node does not understand a line of its conf."
-      do: "Correct `fe_conf` or `be_conf`. If its container was adopted, deploy: that replaces it."
+      do: "Correct `fe_conf` or `be_conf`, and deploy."
     D_CRASHES:
       means: "The process exits again and again."
       do: "Read `starrocks-ha logs` from the end."
@@ -944,8 +944,8 @@ diagnoses:
       means: "The metadata is damaged, another release wrote it, or the release has a bug."
       do: "Roll back to the release that ran last. For one FE, run `rejoin`. For all FEs, [deploy a newer patch](upgrade.md#if-a-release-is-bad)."
     D_NEWER_META:
-      means: "A newer release wrote a journal entry or an image that this one cannot read."
-      do: "Return to the newer release. For a journal entry, you can set `metadata_ignore_unknown_operation_type` instead. A deploy that removes it first waits for an image."
+      means: "A newer release wrote metadata that this one cannot read."
+      do: "Return to the newer release, or skip a journal entry with `metadata_ignore_unknown_operation_type`."
     D_NODE_TYPE:
       means: "A compute node is registered as a BE, or the reverse."
       do: "Drop the wrongly registered node, and deploy."
@@ -956,8 +956,8 @@ diagnoses:
       means: "The container runs, but its process does not listen."
       do: "Wait a minute, then read `starrocks-ha logs`."
     D_NOT_MOUNTED:
-      means: "The machine lacks a disk or a file that the node's container mounts."
-      do: "Mount the disk, or put the file back. If the node does not [start by itself](prepare-machines.md#boots-and-shutdowns), run `starrocks-ha start`."
+      means: "A disk or file that the container mounts is missing."
+      do: "Put it back, and run `starrocks-ha start`."
     D_NOT_STARTED:
       means: "Docker could not start the container."
       do: "Fix the error that Docker reports, and deploy."
@@ -968,7 +968,7 @@ diagnoses:
       means: "The metadata belongs to an FE with another address."
       do: "If the machine has a new address, deploy."
     D_OLD_EPOCH:
-      means: "A BE has received heartbeats from a leader with a newer epoch than the current leader's."
+      means: "A BE has heard from a newer leader than the current one."
       do: "See [two leaders](disaster-recovery.md#two-leaders)."
     D_OOM:
       means: "The kernel killed the process for lack of memory."
@@ -987,7 +987,7 @@ diagnoses:
       do: "Run [`starrocks-ha rejoin`](repair.md)."
     D_SECOND_CLUSTER:
       means: "An FE started empty, and bootstrapped a second cluster."
-      do: "Stop that FE. Move its metadata aside, and also the file `member` in `state/fe` and its copy in the state folder beside the metadata. Then deploy."
+      do: "Stop that FE, move aside what `diagnose` names, and deploy."
     D_SLOW:
       means: "The node did not answer in time."
       do: "Look again in a minute. Then read its logs, and restart it."
