@@ -14,6 +14,16 @@ export function killedAt(
   moment = async (): Promise<void> => undefined,
   command = 'deploy',
 ): Promise<void> {
+  return killedProgramAt([...program(), ...command.split(' ')], project, line, moment);
+}
+
+/** @param words the words behind `node` */
+export function killedProgramAt(
+  words: readonly string[],
+  project: Project,
+  line: Pick<RegExp, 'test'>,
+  moment: () => Promise<void>,
+): Promise<void> {
   const key = project.keepKey();
   const files = [
     '--generated',
@@ -23,7 +33,7 @@ export function killedAt(
     '--identity',
     key,
   ];
-  const runner = spawn(process.execPath, [...program(), ...command.split(' '), '--yes', ...files], {
+  const runner = spawn(process.execPath, [...words, '--yes', ...files], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, ...project.env },
   });

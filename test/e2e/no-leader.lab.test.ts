@@ -10,8 +10,9 @@ import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { isReal, patience } from '../lab/real-images.ts';
 import { BackupCommands, PATIENT_PLANNER } from './backup-commands.ts';
-import { codesOf, column, problemsOf, titlesOf } from './cluster.ts';
+import { becomes, codesOf, column, problemsOf, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
+import { killedProgramAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { storyRelease } from './played-releases.ts';
 
@@ -56,6 +57,28 @@ describeInLab('a deploy user, and a setting with which no FE can lead', () => {
   const asRoot = (statement: string) =>
     query(cluster.host(0).address, statement, { password: PASSWORD, limitMs: patience(30_000) });
 
+  /** Returns the screen of the deploy. */
+  async function expectFallback(report: RunReport): Promise<string> {
+    const screen = screenOf(report);
+    expect([report.outcome, codesOf(report)], screen).toEqual(['failed', ['E_CANNOT_LEAD']]);
+    expect(titlesOf(report).filter(title => title.startsWith('put back'))).toHaveLength(3);
+    expect(column(report.frontends, 'Role').sort()).toEqual(['FOLLOWER', 'FOLLOWER', 'LEADER']);
+    expect(screen).toContain('Revert that change');
+    expect(screen).not.toMatch(/to finish it|deploy again/i);
+    await cluster.expectAllRows();
+    return screen;
+  }
+
+  async function expectQuietRevert(): Promise<void> {
+    const before = await cluster.containers();
+    declare();
+
+    await cluster.deploy();
+
+    expect(await cluster.touchedSince(before)).toEqual([]);
+    expect((await cluster.run('status')).assessment?.unfinished ?? []).toEqual([]);
+  }
+
   it('the first deploy creates the deploy user', async () => {
     declare();
     expect((await cluster.deploy()).outcome).toBe('changed');
@@ -78,16 +101,7 @@ describeInLab('a deploy user, and a setting with which no FE can lead', () => {
   it('a deploy that does not know the setting ends with a leader, and asks for the revert', async () => {
     forgetLeaderSettings();
 
-    const report = await cluster.run('deploy');
-
-    const screen = screenOf(report);
-    expect([report.outcome, codesOf(report)], screen).toEqual(['failed', ['E_CANNOT_LEAD']]);
-    expect(titlesOf(report).filter(title => title.startsWith('put back'))).toHaveLength(3);
-    expect(column(report.frontends, 'Role').sort()).toEqual(['FOLLOWER', 'FOLLOWER', 'LEADER']);
-    expect(screen).toContain('Revert that change');
-    expect(screen).not.toMatch(/to finish it|deploy again/i);
-    await cluster.expectAllRows();
-    failedScreen = screen;
+    failedScreen = await expectFallback(await cluster.run('deploy'));
   });
 
   it('the next deploy of that commit does not cause the outage again', async () => {
@@ -102,15 +116,39 @@ describeInLab('a deploy user, and a setting with which no FE can lead', () => {
     );
   });
 
-  it('the revert restarts no node, and leaves nothing unfinished', async () => {
-    const before = await cluster.containers();
-    declare();
+  it('the revert restarts no node, and leaves nothing unfinished', expectQuietRevert);
 
-    await cluster.deploy();
+  it('a deploy that is killed during the handover leaves no leader, and status asks for the revert', async () => {
+    const { frontends } = await cluster.run('status');
+    const leader = cluster.hosts.find(({ address }) =>
+      frontends.some(row => row['IP'] === address && row['Role'] === 'LEADER'),
+    );
+    const containerId = async () =>
+      (await leader?.run("docker inspect --format '{{.Id}}' starrocks-fe"))?.stdout;
+    const idBefore = await containerId();
+    declare(ANY_CASE);
 
-    expect(await cluster.touchedSince(before)).toEqual([]);
-    expect((await cluster.run('status')).assessment?.unfinished ?? []).toEqual([]);
+    await killedProgramAt(
+      ['compiler/run.mjs', 'test/e2e/without-leader-settings.ts', 'deploy'],
+      cluster.project,
+      new RegExp(`^restart starrocks-fe on ${leader?.address}\\b`, 'm'),
+      () => becomes(async () => (await containerId()) === idBefore, false),
+    );
+
+    const adviceOfStatus = async () =>
+      (await cluster.run('status')).assessment?.unfinished[0]?.hint;
+    await becomes(adviceOfStatus, 'Revert that change, and deploy.');
   });
+
+  it('the next deploy brings a leader back with the definition that last led, and asks for the revert', async () => {
+    forgetLeaderSettings();
+
+    await expectFallback(await cluster.run('deploy'));
+
+    expect(codesOf(await cluster.run('deploy'))).toEqual(['E_CANNOT_LEAD']);
+  });
+
+  it('the revert after the killed deploy restarts no node either', expectQuietRevert);
 
   it('the deploy user makes a whole backup and a test restore, with the roles that the deploy gave it', async () => {
     await asRoot("CREATE USER ann IDENTIFIED BY 'hidden'");

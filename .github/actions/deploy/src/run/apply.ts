@@ -51,22 +51,21 @@ export async function applyPlan(
   const tabletDetails = new UnhealthyTabletMonitor(leader =>
     liveCluster.replicas.cloneError(leader),
   );
-  const repairedWorld = await waitForTabletRepairs(
-    buildView({ desired: cluster, world, request, progress: initialRunProgress(world) }),
-    {
-      onProgress,
-      signal,
-      tabletDetails,
-      steps: waves.flatMap(wave => wave.steps),
-      observe: (before, replicas) =>
-        machines.observe(
-          before,
-          replicas === 'poll'
-            ? { machines: [], probedHosts: [], replicas, poll: ['rows'] }
-            : { machines: [], probedHosts: 'all', replicas },
-        ),
-    },
-  );
+  const progress = initialRunProgress(world);
+  const firstView = buildView({ desired: cluster, world, request, progress });
+  const repairedWorld = await waitForTabletRepairs(firstView, {
+    onProgress,
+    signal,
+    tabletDetails,
+    steps: waves.flatMap(wave => wave.steps),
+    observe: (before, replicas) =>
+      machines.observe(
+        before,
+        replicas === 'poll'
+          ? { machines: [], probedHosts: [], replicas, poll: ['rows'] }
+          : { machines: [], probedHosts: 'all', replicas },
+      ),
+  });
 
   const { fleet, prepareBeforeSteps } = startSimulatedClients(
     options,
@@ -76,7 +75,10 @@ export async function applyPlan(
   );
   const jobWaiter = jobWaiterOfRun(options, machines);
   const recordFallback = (digests: readonly string[]) => recorder.recordFallback(digests);
-  const fallback = new FrontendFallback(fleet, { onProgress, signal, recordFallback });
+  const fallback =
+    request.intent === 'converge'
+      ? new FrontendFallback(fleet, firstView, { onProgress, signal, recordFallback })
+      : null;
   const rollout = new RolloutCounter(waves.flatMap(wave => wave.steps));
   // The position has a line of its own, which stays while the steps and waits of a node come and go.
   const showPosition = (activity: string) =>
@@ -84,17 +86,16 @@ export async function applyPlan(
   const waitBeforeSteps = async (steps: readonly Step[], view: ClusterView) => {
     const position = rollout.begin(steps);
     if (position !== null) showPosition(position);
-    recorder.announce(steps, view.world);
-    fallback.announce(steps, view);
+    recorder.announce(steps, view.world, fallback?.announce(steps, view) ?? null);
     return (await jobWaiter.waitBeforeSteps(steps, view)) || (await prepareBeforeSteps(steps));
   };
 
-  const isDeploy = request.intent === 'converge';
   const planned = waves.flatMap(wave => wave.steps).flatMap(step => step.operations);
   const record = () => recordCommit(options, machines, world, { waves });
-  const recordingFleet = isDeploy
-    ? recordingCommitFirst(fallback.keepingDefinitions(fleet), record, planned)
-    : fleet;
+  const recordingFleet =
+    fallback === null
+      ? fleet
+      : recordingCommitFirst(fallback.keepingDefinitions(fleet), record, planned);
   const converged = await converge(
     cluster,
     recorder.recordingWaves(recordingFleet),
@@ -109,7 +110,7 @@ export async function applyPlan(
       tabletDetails,
     },
   );
-  const result = isDeploy ? await fallback.afterDeploy(converged) : converged;
+  const result = (await fallback?.afterDeploy(converged)) ?? converged;
 
   const notes = [
     ...jobWaiter.notes,

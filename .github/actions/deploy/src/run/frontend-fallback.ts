@@ -5,6 +5,9 @@ import { lastStarRocksError, withoutLogPrefix } from '../diagnose/logs.ts';
 import { provenLeader, runningLeader } from '../planner/rules/restarts/leader-first.ts';
 import {
   fallbackSteps,
+  isSuccessorInDoubt,
+  lastLeaderIn,
+  lastLeaderOfOpenRuns,
   leaderDigestToKeep,
   REVERT_DEFINITION,
 } from '../planner/rules/settings/fallback.ts';
@@ -20,7 +23,7 @@ import { isServing } from '../planner/world/nodes/node-state.ts';
 import { canElectLeaderWithout } from '../planner/world/nodes/quorum.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import { planProblem } from '../planner/world/refusal.ts';
-import { confPath } from '../planner/world/settings/live-changes.ts';
+import type { LastLeader } from '../planner/world/runs/open-runs.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import type { ConvergeResult } from './converge.ts';
@@ -48,20 +51,24 @@ export class FrontendFallback {
   readonly #fleet: FleetOperations;
   readonly #options: FallbackOptions;
   /** The view before the latest wave. */
-  #view: ClusterView | null = null;
-  /** The last view with a leader before a wave that could cost the leader. */
-  #led: ClusterView | null = null;
+  #view: ClusterView;
+  /** From this deploy, or from one that has ended halfway. */
+  #led: LastLeader | null;
 
-  constructor(fleet: FleetOperations, options: FallbackOptions) {
+  /** @param start the view before the deploy's first step */
+  constructor(fleet: FleetOperations, start: ClusterView, options: FallbackOptions) {
     this.#fleet = fleet;
     this.#options = options;
+    this.#view = start;
+    this.#led = lastLeaderOfOpenRuns(start);
   }
 
-  /** Call this before each wave. */
-  announce(steps: readonly Step[], view: ClusterView): void {
+  /** Call this before each wave. Returns the leader that the record of the run must name before these steps. */
+  announce(steps: readonly Step[], view: ClusterView): LastLeader | null {
     this.#view = view;
     const redefinesFrontend = steps.some(({ operations }) => operations.some(activatesFrontend));
-    if (redefinesFrontend && provenLeader(view) !== null) this.#led = view;
+    if (redefinesFrontend) this.#led = lastLeaderIn(view, this.#led);
+    return this.#led;
   }
 
   /** Returns a fleet whose machines keep the FE definitions that it replaces. That is no part of an approved plan. */
@@ -72,10 +79,11 @@ export class FrontendFallback {
   }
 
   #withLeaderDigest(operation: Operation): Operation {
-    if (!activatesFrontend(operation) || this.#view === null) return operation;
+    if (!activatesFrontend(operation)) return operation;
 
     const node = this.#view.frontends.find(({ host }) => host.address === operation.host);
-    const leader_digest = node === undefined ? null : leaderDigestToKeep(this.#view, node);
+    const leader_digest =
+      node === undefined ? null : leaderDigestToKeep(this.#view, node, this.#led);
     return leader_digest === null ? operation : { ...operation, leader_digest };
   }
 
@@ -84,17 +92,16 @@ export class FrontendFallback {
     const led = this.#led;
     if (led === null || this.#options.signal.aborted) return result;
 
-    const lastView = viewOf(led, result.world);
-    const hasKeptLeader = processOfLeader(lastView) === processOfLeader(led);
-    const exited = frontendsThatExited(lastView, led);
-    if (hasKeptLeader || (exited.length === 0 && !changesConfOfOnlyFollower(led))) return result;
+    const lastView = viewOf(this.#view, result.world);
+    if (!isSuccessorInDoubt(lastView, led)) return result;
 
     // A deploy may end while a leader is about to exit, or after a failed handover, before the others have tried to lead.
     const stepsIn = (view: ClusterView): Step[] =>
       fallbackSteps(view, led, this.#fleet.lockedHosts);
     const hasWaited =
       result.problems.some(({ step }) => step === 'wait') && runningLeader(lastView) === null;
-    const isSettled = hasWaited && canElectLeaderWithout(lastView, exited);
+    const isSettled =
+      hasWaited && canElectLeaderWithout(lastView, frontendsThatExited(lastView, led));
     const view = isSettled
       ? lastView
       : await this.#awaitLeader(lastView, [], polled => stepsIn(polled).length > 0);
@@ -206,17 +213,6 @@ const activatesFrontend = (
   operation: Operation,
 ): operation is Extract<Operation, { readonly kind: 'activate' }> =>
   operation.kind === 'activate' && operation.service === 'starrocks-fe';
-
-/** Among several followers, the rollout outlasts a leader that is about to exit. A single one is back before that. */
-function changesConfOfOnlyFollower({ frontends, world }: ClusterView): boolean {
-  const [follower, ...others] = frontends.filter(({ service }) => service.role === 'follower');
-  if (follower === undefined || others.length > 0) return false;
-
-  const { host, service } = follower;
-  return (
-    world.change_texts_by_conf?.[`${host.address}/${confPath(host, service.name)}`] !== undefined
-  );
-}
 
 /** Tells one process of a leader from the next; null if no FE leads. */
 function processOfLeader(view: ClusterView): string | null {

@@ -13,6 +13,7 @@ import { withClosedWindow } from '../planner/due/waiting-work.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { withLimitedAdvice } from '../planner/rules/least-repair.ts';
 import { mayHaltLoads } from '../planner/rules/loads/loads.ts';
+import { isSuccessorInDoubt, lastLeaderOfOpenRuns } from '../planner/rules/settings/fallback.ts';
 import { type Deviation, demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
 import { healthDeviations } from '../planner/verify/health-deviations.ts';
 import { demoteDeviationsOfServicesLeftOut } from '../planner/verify/left-out.ts';
@@ -241,7 +242,11 @@ async function change(run: Run, observed: World): Promise<void> {
   const { options, machines, state } = run;
   const { world, plan } = await makePlan(run, observed);
 
-  const hasWork = plan.waves.length > 0 || plan.waitsForDrain || plan.waitsForRecovery;
+  const hasWork =
+    plan.waves.length > 0 ||
+    plan.waitsForDrain ||
+    plan.waitsForRecovery ||
+    mustWatchNewLeader(options, world);
   const isRefused = plan.problems.length + plan.postponed.length > 0;
   // If main has a newer commit than the approved one, stop without an error: the run for that commit takes over.
   if ((hasWork || isRefused) && isSupersededByNewerCommit(options)) {
@@ -293,6 +298,15 @@ async function change(run: Run, observed: World): Promise<void> {
   const wasRefused = state.plan?.problems.length !== 0 || (hasFailed && state.records.length === 0);
   if (!wasRefused && !VERB_DESCRIPTIONS[options.mode].skipsClusterVerification)
     verifySelectedServices(run);
+}
+
+/** After a deploy that has ended halfway, the FEs may take turns to lead for seconds, and look well meanwhile. */
+function mustWatchNewLeader({ desired, request }: RunOptions, world: World): boolean {
+  if (request.intent !== 'converge') return false;
+
+  const view = readOnlyView(desired.cluster, world);
+  const led = lastLeaderOfOpenRuns(view);
+  return led !== null && isSuccessorInDoubt(view, led);
 }
 
 /** Connects to the machines, and reads what every verb needs. */

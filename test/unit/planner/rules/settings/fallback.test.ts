@@ -1,10 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { assessDeclaredCluster } from '#deploy/diagnose/assessment/assessment.ts';
 import { lastStarRocksError } from '#deploy/diagnose/logs.ts';
-import { fallbackSteps, leaderDigestToKeep } from '#deploy/planner/rules/settings/fallback.ts';
-import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { RunTracker } from '#deploy/planner/plan/run-tracker.ts';
+import {
+  failedDefinitionProblems,
+  fallbackSteps,
+  isSuccessorInDoubt,
+  lastLeaderIn,
+  lastLeaderOfOpenRuns,
+  leaderDigestToKeep,
+} from '#deploy/planner/rules/settings/fallback.ts';
+import { FULL_DEPLOY, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import type { LastLeader } from '#deploy/planner/world/runs/open-runs.ts';
 import type { World } from '#deploy/planner/world/world.ts';
+import { parseOpenRuns } from '#deploy/remote/machine/records/open-runs.ts';
 import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
+import { withOpenRuns } from '#deploy/run/records/open-run-recorder.ts';
 import { silent, withContainer } from '../../plan/worlds.ts';
 import { three } from '../../review/sides.ts';
 import { Compiled } from '../../world/compiled.ts';
@@ -17,7 +29,7 @@ const LED_DIGEST = before.desired.cluster.hosts[0]?.fe?.digest;
 describe("the machine keeps an FE's definition", () => {
   function digestsFor(declared: Compiled, world = declared.runningAs(before)): (string | null)[] {
     const view = readOnlyView(declared.desired.cluster, world);
-    return view.frontends.map(node => leaderDigestToKeep(view, node));
+    return view.frontends.map(node => leaderDigestToKeep(view, node, lastLeaderIn(view, null)));
   }
 
   it('under the digest of the leader', () => {
@@ -55,24 +67,22 @@ describe("the machine keeps an FE's definition", () => {
   });
 });
 
+const withLeader = changed.runningAs(before);
+const withoutLeader: World = { ...withLeader, cluster: unknownWithReason('no FE leads') };
+
+const viewOf = (world: World) => readOnlyView(changed.desired.cluster, world);
+const leaderOf = (world: World) => lastLeaderIn(viewOf(world), null) as LastLeader;
+const restartedOnce = (world: World, host: string): World =>
+  withContainer(world, host, 'starrocks-fe', { restarts: 1 });
+const exited = (world: World, ...hosts: string[]): World =>
+  hosts.reduce((soFar, host) => silent(restartedOnce(soFar, host), `${host}/starrocks-fe`), world);
+
 describe('the followers fall back', () => {
-  const withLeader = changed.runningAs(before);
-  const withoutLeader: World = { ...withLeader, cluster: unknownWithReason('no FE leads') };
-
-  const restartedOnce = (world: World, host: string): World =>
-    withContainer(world, host, 'starrocks-fe', { restarts: 1 });
-  const exited = (world: World, ...hosts: string[]): World =>
-    hosts.reduce(
-      (soFar, host) => silent(restartedOnce(soFar, host), `${host}/starrocks-fe`),
-      world,
-    );
-
   function hostsIn(
     world: World,
     { led = withLeader, locked = three as readonly string[] } = {},
   ): (string | null)[] {
-    const viewOf = (seen: World) => readOnlyView(changed.desired.cluster, seen);
-    return fallbackSteps(viewOf(world), viewOf(led), new Set(locked)).map(({ host }) => host);
+    return fallbackSteps(viewOf(world), leaderOf(led), new Set(locked)).map(({ host }) => host);
   }
 
   it('all together, once their exits leave no quorum', () => {
@@ -101,6 +111,97 @@ describe('the followers fall back', () => {
     const world = exited(withoutLeader, SECOND, THIRD);
     expect(hostsIn(world, { locked: [SECOND, THIRD] })).toEqual([SECOND, THIRD]);
     expect(hostsIn(world, { locked: [SECOND] })).toEqual([]);
+  });
+});
+
+describe('after a deploy was killed during the handover', () => {
+  const led = leaderOf(withLeader);
+  const NEW_DIGEST = changed.desired.cluster.hosts[0]?.fe?.digest ?? '';
+
+  function trackerAt(world: World, hour: number): RunTracker {
+    const started = `2030-03-04T${hour}:00:00.000Z`;
+    const origin = {
+      mode: 'deploy',
+      run: 'ada@laptop',
+      actor: 'ada',
+      commit: '',
+      started,
+    } as const;
+    const desired = changed.desired.cluster;
+    return new RunTracker({ desired, request: FULL_DEPLOY, world, steps: [], origin });
+  }
+
+  const tracker = trackerAt(withLeader, 10);
+  tracker.rememberLeader(led);
+  const text = JSON.stringify(tracker.beginWave([], withLeader, '2030-03-04T10:05:00.000Z'));
+  const withRecord = (world: World, record = text): World => {
+    const { open_runs } = parseOpenRuns(record);
+    return open_runs === undefined ? world : withOpenRuns(world, open_runs);
+  };
+  const redefined = (world: World): World =>
+    three.reduce(
+      (soFar, host) =>
+        withContainer(soFar, host, 'starrocks-fe', {
+          digest: NEW_DIGEST,
+          started_at: '2030-03-04T10:06:00.000Z',
+        }),
+      withRecord(world),
+    );
+  const crashing = exited(redefined(withoutLeader), SECOND, THIRD);
+  const betweenExits = exited(redefined(withLeader), SECOND);
+
+  it('the next deploy knows the definition that last led', () => {
+    expect(lastLeaderOfOpenRuns(viewOf(crashing))).toEqual(led);
+    expect(fallbackSteps(viewOf(crashing), led, new Set(three))).toMatchObject(
+      three.map(() => ({ operations: [{ kind: 'fallBack', leader_digest: LED_DIGEST }] })),
+    );
+  });
+
+  it('no FE falls back from an upgrade', () => {
+    const upgrade = text.replace(
+      '"scope":',
+      '"goal":{"kind":"upgrade","release":"4.1.9"},"scope":',
+    );
+    expect(lastLeaderOfOpenRuns(viewOf(withRecord(withoutLeader, upgrade)))).toBeNull();
+  });
+
+  it('a damaged record counts as none', () => {
+    const damaged = text.replace('"containers":', '"other":');
+    expect(parseOpenRuns(damaged).open_runs?.runs).toEqual([]);
+  });
+
+  it('the machines keep that definition, although an FE with the new one leads between two exits', () => {
+    expect(lastLeaderIn(viewOf(crashing), led)).toEqual(led);
+    expect(lastLeaderIn(viewOf(betweenExits), led)).toEqual(led);
+    expect(lastLeaderIn(viewOf(redefined(withLeader)), led)?.digest).toBe(NEW_DIGEST);
+  });
+
+  it('the next deploy watches a new leader only if FEs have exited', () => {
+    const worlds = [betweenExits, redefined(withLeader), exited(withLeader, SECOND)];
+    expect(worlds.map(world => isSuccessorInDoubt(viewOf(world), led))).toEqual([
+      true,
+      false,
+      false,
+    ]);
+  });
+
+  it('the verdict asks for the revert, although no diagnosis knows the cause', () => {
+    const verdictOf = (world: World) => assessDeclaredCluster(viewOf(world)).verdict;
+    const FINISH = 'Deploy to finish it, or revert.';
+
+    expect(verdictOf(crashing)).toContain('Revert that change, and deploy.');
+    expect(verdictOf(redefined(withoutLeader))).toContain(FINISH);
+    expect(verdictOf(exited(withRecord(withoutLeader), SECOND, THIRD))).toContain(FINISH);
+  });
+
+  it('a deploy that only falls back stays open, so that no later one repeats the outage', () => {
+    const next = trackerAt(crashing, 11);
+    next.fallBack([NEW_DIGEST], '2030-03-04T11:05:00.000Z');
+    const list = next.end({ isComplete: false, faults: [] }, '2030-03-04T11:06:00.000Z');
+
+    const view = viewOf(withOpenRuns(withLeader, list));
+    expect(failedDefinitionProblems(view)).toMatchObject([{ code: 'E_CANNOT_LEAD' }]);
+    expect(lastLeaderOfOpenRuns(view)).toBeNull();
   });
 });
 

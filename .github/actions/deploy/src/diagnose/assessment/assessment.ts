@@ -1,5 +1,6 @@
 import { type Advice, DEPLOY, way, worded } from '#compiler/base/way-out.ts';
 import { ERROR_STATE } from '#compiler/health/cluster-checks.ts';
+import { hasUnfinishedDeployLeftNoLeader } from '../../planner/rules/settings/fallback.ts';
 import {
   leftoversText,
   type UnfinishedRun,
@@ -108,15 +109,15 @@ export function assessDeclaredCluster(view: ClusterView, advice?: KnownAdvice): 
 
 const REVERT = way`${worded({ edit: 'revert-commit' }, 'revert that change')}, and ${DEPLOY}.`;
 
-/** Returns the unfinished runs. A deploy cannot be finished if no FE leads, and a diagnosis blames its change. */
+/** Returns the unfinished runs. A deploy cannot be finished if no FE leads, and a diagnosis or the FEs' exits blame its change. */
 function withoutFutileAdvice(
   view: ClusterView,
   ofDiagnoses: readonly Advice[],
 ): readonly UnfinishedRun[] {
   const firstRemedies = ofDiagnoses.flatMap(({ ways_out }) => ways_out[0]?.[0] ?? []);
-  const blamesChange = firstRemedies.some(
-    remedy => 'edit' in remedy && remedy.edit === 'revert-commit',
-  );
+  const blamesChange =
+    hasUnfinishedDeployLeftNoLeader(view) ||
+    firstRemedies.some(remedy => 'edit' in remedy && remedy.edit === 'revert-commit');
   const mustRevert = ({ mode, state }: UnfinishedRun): boolean =>
     blamesChange && view.rows === null && mode === 'deploy' && state === 'stopped';
 

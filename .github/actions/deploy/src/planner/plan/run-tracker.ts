@@ -3,7 +3,13 @@ import type { Problem } from '../../base/error.ts';
 import { pendingVersionChange } from '../rules/releases/release-turns.ts';
 import { type RunRequest, readOnlyView } from '../world/cluster-view.ts';
 import { clusterJsonDigest } from '../world/deployed-state.ts';
-import type { OpenRun, OpenRuns, RunOrigin, RunScope } from '../world/runs/open-runs.ts';
+import type {
+  LastLeader,
+  OpenRun,
+  OpenRuns,
+  RunOrigin,
+  RunScope,
+} from '../world/runs/open-runs.ts';
 import { RolloutCounter } from '../world/runs/rollout-counter.ts';
 import {
   isOvertakenByOlderVersion,
@@ -163,9 +169,14 @@ export class RunTracker {
     return this.#update({}, now);
   }
 
-  /** Says that the run has taken these FE definitions back. */
+  /** The next list names this leader. */
+  rememberLeader(last_leader: LastLeader): void {
+    this.#own = { ...this.#own, last_leader };
+  }
+
+  /** Says that the run has taken these FE definitions back. After a killed run, that may be its only change. */
   fallBack(digests_unable_to_lead: readonly string[], now: string): OpenRuns {
-    return this.#update({ digests_unable_to_lead }, now);
+    return this.#update({ digests_unable_to_lead, has_changed_cluster: true }, now);
   }
 
   end({ isComplete, faults }: RunEnding, now: string): OpenRuns {

@@ -8,7 +8,7 @@ import {
   isRunAlive,
   openRunsOf,
 } from '../../planner/verify/unfinished-runs.ts';
-import type { OpenRuns, RunOrigin } from '../../planner/world/runs/open-runs.ts';
+import type { LastLeader, OpenRuns, RunOrigin } from '../../planner/world/runs/open-runs.ts';
 import { takesOverFrom } from '../../planner/world/runs/succession.ts';
 import type { Step } from '../../planner/world/step.ts';
 import type { World } from '../../planner/world/world.ts';
@@ -86,8 +86,9 @@ export class OpenRunRecorder {
   }
 
   /** A gate may still refuse these steps, so they are recorded only when `recordingWaves` sees their first operation. */
-  announce(steps: readonly Step[], world: World): void {
+  announce(steps: readonly Step[], world: World, lastLeader: LastLeader | null): void {
     this.#announcedWave = { steps, world };
+    if (lastLeader !== null) this.#tracker.rememberLeader(lastLeader);
   }
 
   recordingWaves(fleet: FleetOperations): FleetOperations {

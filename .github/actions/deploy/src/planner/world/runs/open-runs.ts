@@ -53,6 +53,21 @@ export interface RolloutPosition {
   readonly total: number;
 }
 
+/** The FEs as they were when a deploy last saw a leader, before a step that could cost that leader. */
+export interface LastLeader {
+  /** The leader's `address/service`. */
+  readonly node: string;
+  readonly digest: string;
+  /** When the leader's container had started. */
+  readonly started_at: string;
+  /** The containers of all FEs, by `address/service`. */
+  readonly containers: Readonly<
+    Record<string, { readonly digest: string | null; readonly restarts: number }>
+  >;
+  /** The only follower gets another conf file. It is back, and the rollout is over, before it would exit. */
+  readonly may_exit_after_rollout?: true;
+}
+
 export interface OpenRun extends RunOrigin {
   /** The time of its last write, in ISO 8601. */
   readonly updated: string;
@@ -80,6 +95,8 @@ export interface OpenRun extends RunOrigin {
   readonly stopped_nodes: Readonly<Record<string, string>>;
   /** The nodes that its plan brings into the cluster, as `address/service`. */
   readonly joining_nodes: readonly string[];
+  /** Set once a deploy replaces the container of an FE, so that the next deploy can bring a leader back. */
+  readonly last_leader?: LastLeader;
   /** The FE definitions that it has taken back, because no FE could lead with them. */
   readonly digests_unable_to_lead?: readonly string[];
 }

@@ -1,6 +1,6 @@
 import { VERB_NAMES } from '../../../base/verbs.ts';
 import type { ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
-import type { OpenRun, OpenRuns } from '../../../planner/world/runs/open-runs.ts';
+import type { LastLeader, OpenRun, OpenRuns } from '../../../planner/world/runs/open-runs.ts';
 import { parseJsonOrNull } from '../session/command-output.ts';
 
 /** Parses state/history/open-runs. A damaged file counts as none, because other machines have copies. */
@@ -15,6 +15,9 @@ const areCounts = (...values: readonly unknown[]): boolean => values.every(Numbe
 
 const areTexts = (values: unknown): boolean =>
   Array.isArray(values) && values.every(value => typeof value === 'string');
+
+const isLastLeader = (leader: LastLeader | null): boolean =>
+  leader?.containers != null && areTexts([leader.node, leader.digest, leader.started_at]);
 
 /** A later version may add fields, and verbs that this one cannot advise. */
 function isOpenRun(record: OpenRun | null): boolean {
@@ -39,6 +42,7 @@ function isOpenRun(record: OpenRun | null): boolean {
     ].every(areTexts) &&
     areCounts(Date.parse(started), Date.parse(updated)) &&
     record.goal !== null &&
+    (record.last_leader === undefined || isLastLeader(record.last_leader)) &&
     (position === undefined || areCounts(position?.first, position?.last, position?.total))
   );
 }
