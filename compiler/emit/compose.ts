@@ -119,6 +119,9 @@ function commonSettings(name: string, prefix: string): ComposeService {
 /** A program with the setuid bit does not make a user of the container root. */
 const NO_NEW_PRIVILEGES: ComposeService = { security_opt: ['no-new-privileges:true'] };
 
+/** A node has the machine's network, so a raw socket would show a function or script in it the traffic of all programs. */
+const NODE_CONFINEMENT: ComposeService = { ...NO_NEW_PRIVILEGES, cap_drop: ['NET_RAW'] };
+
 /**
  * Returns the common settings of a tool's container. It runs as root, because Docker creates its data folder for root,
  * but keeps only the capability to read and write files, and those in `capabilities`.
@@ -194,7 +197,7 @@ function feService(host: Host, fe: Fe): ComposeService {
   return {
     ...commonSettings('starrocks-fe', 'FE'),
     command: containerCommand('fe-entrypoint.sh', 'fe', host, fe),
-    ...NO_NEW_PRIVILEGES,
+    ...NODE_CONFINEMENT,
     ...processSettings(host, 'fe'),
     ...memoryNodesExtension(host.resources.memory_nodes),
     ...nodeLimits('starrocks-fe', 'FE', `${FE_STOP_SECONDS}s`, host),
@@ -235,7 +238,7 @@ function beService(host: Host, be: Be): ComposeService {
   return {
     ...commonSettings(name, prefix),
     command: containerCommand('be-entrypoint.sh', beFolderName(index), host, be),
-    ...NO_NEW_PRIVILEGES,
+    ...NODE_CONFINEMENT,
     ...processSettings(host, 'be'),
     ...(cpuset !== null && { cpuset }),
     ...memoryNodesExtension(memory_nodes),

@@ -166,6 +166,7 @@ export function withoutConfinement(json: string): string {
   return json
     .replace(ownStateFolders, '"./state:/opt/starrocks/run/state",')
     .replace('"security_opt":["no-new-privileges:true"],', '')
+    .replace('"cap_drop":["NET_RAW"],', '')
     .replace(/(:\/opt\/starrocks\/run\/conf\/fe):ro"/, '$1"')
     .replace(/(:\/opt\/starrocks\/run\/conf\/be):ro(","[^"]*\/run\/bin):ro"/, '$1$2"');
 }

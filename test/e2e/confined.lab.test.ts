@@ -13,6 +13,8 @@ import { storyRelease } from './played-releases.ts';
 
 const RUN = '/opt/starrocks/run';
 
+const CAP_NET_RAW = 1n << 13n;
+
 /** The index of each node's machine, its container, and its own folders in state/. */
 const NODES = [
   [0, 'starrocks-fe', ['fe']],
@@ -123,6 +125,8 @@ function story(): void {
         'grep -E "^(Uid|NoNewPrivs)" /proc/1/status',
       );
       expect(status.join(' '), container).toMatch(/^Uid: 1000 .* NoNewPrivs: 1$/);
+      const [, capabilities] = await printedIn(machine, container, 'grep ^CapBnd /proc/1/status');
+      expect(BigInt(`0x${capabilities}`) & CAP_NET_RAW, container).toBe(0n);
     }
   });
 

@@ -10,6 +10,8 @@ services:
       - /opt/starrocks/run/bin/fe-entrypoint.sh
     security_opt:
       - no-new-privileges:true
+    cap_drop:
+      - NET_RAW
     restart: unless-stopped
     stop_grace_period: 60s
     mem_limit: ${FE_CONTAINER_MEMORY}
@@ -59,6 +61,8 @@ services:
       - /opt/starrocks/run/bin/be-entrypoint.sh
     security_opt:
       - no-new-privileges:true
+    cap_drop:
+      - NET_RAW
     restart: unless-stopped
     stop_grace_period: 120s
     mem_limit: ${BE_CONTAINER_MEMORY}

@@ -16,6 +16,7 @@ describe('docker-compose.yml', () => {
       network_mode: 'host',
       command: ['bash', '/opt/starrocks/run/bin/fe-entrypoint.sh'],
       security_opt: ['no-new-privileges:true'],
+      cap_drop: ['NET_RAW'],
       restart: 'unless-stopped',
       stop_grace_period: '60s',
       mem_limit: '${FE_CONTAINER_MEMORY}',
@@ -64,6 +65,7 @@ describe('docker-compose.yml', () => {
     expect(servicesOf(cluster())['starrocks-be']).toMatchObject({
       command: ['bash', '/opt/starrocks/run/bin/be-entrypoint.sh'],
       security_opt: ['no-new-privileges:true'],
+      cap_drop: ['NET_RAW'],
       stop_grace_period: '120s',
       volumes: [
         '${BE_STORAGE_0}:/opt/starrocks/be/storage',

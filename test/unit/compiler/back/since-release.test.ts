@@ -67,6 +67,9 @@ const INTENDED: Readonly<Record<string, readonly RegExp[]>> = {
     /^docker-compose\.yml: - +- \.\/(state|run\/bin|conf\/[\w-]+):[\w/]+$/,
     /^docker-compose\.yml: \+ +- \.\/(state\/[\w-]+:[\w/-]+|(run\/bin|conf\/[\w-]+):[\w/]+:ro)$/,
   ],
+  "A node cannot read the traffic of its machine's other programs.": [
+    /^docker-compose\.yml: \+ +(cap_drop:|- NET_RAW)$/,
+  ],
   'A proxy of the machine does not make a container unhealthy.': [
     /^docker-compose\.yml: \+ +- (--noproxy|"\*")$/,
   ],
