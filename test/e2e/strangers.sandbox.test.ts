@@ -267,9 +267,18 @@ describe('the `drop` command', () => {
     ]);
   });
 
+  it('is refused without hosts, because no commit has listed the other FE and BE', async () => {
+    const { outcome, problems } = await run('drop');
+    const refusal = ['E_UNKNOWN_MEMBER', address(3)];
+    expect([outcome, problems.map(({ code, host }) => [code, host])]).toEqual([
+      'refused',
+      [refusal, refusal],
+    ]);
+  });
+
   it('drops the FE and BE that are not in cluster.yaml, and touches no container', async () => {
     const before = containers();
-    const report = await run('drop');
+    const report = await run('drop', { hosts: [address(3)] });
     expect([report.outcome, report.steps.map(step => [step.title, step.outcome])]).toEqual([
       'changed',
       [

@@ -136,7 +136,7 @@ plan:
       do: "Add the node to `cluster.yaml`, or remove the container by hand."
     E_UNKNOWN_MEMBER:
       means: "StarRocks has a node that `cluster.yaml` has never named."
-      do: "Add the node to `cluster.yaml`."
+      do: "Add the node to `cluster.yaml`, or `drop` it with `--hosts`."
     E_VERSION_AND_MORE:
       means: "The StarRocks release changes together with something else."
       do: "Deploy one change, then the other."

@@ -180,7 +180,7 @@ describe('the safety proof', () => {
       'that drops rows of machines which nobody declares',
       three,
       withStrangers,
-      { ...everything, intent: 'drop' },
+      { ...everything, intent: 'drop', hosts: new Set(dead) },
     ],
   ])('does not end early, but checks every step of a plan %s', (_, desired, met, request) => {
     const { waves } = makePlan(desired, met, request);

@@ -120,7 +120,7 @@ describe('register', () => {
 describe('a BE without tablets that is no longer in cluster.yaml', () => {
   const four = cluster([{}, {}, {}, { fe: null }]);
   const world = (change: Partial<BackendRow>): World =>
-    withBackends(meets(desired, deployed(four)), '10.0.0.4', { tablet_num: 0, ...change });
+    withBackends(becomes(desired, four), '10.0.0.4', { tablet_num: 0, ...change });
 
   it('is dropped when it is dead, and the plan passes the safety check', () => {
     const dead = world({ alive: false });
@@ -146,11 +146,35 @@ describe('drop', () => {
     );
   const left = (): World => meets(desired, deployed(four));
 
-  it('drops the nodes that cluster.yaml does not list, the FE first', () => {
-    expect(story(desired, dead(left()), request('drop'))).toEqual([
-      ['drop starrocks-fe on 10.0.0.4'],
-      ['drop starrocks-be on 10.0.0.4'],
-    ]);
+  const DROPS = [['drop starrocks-fe on 10.0.0.4'], ['drop starrocks-be on 10.0.0.4']];
+
+  it('drops the nodes that a commit has taken out of cluster.yaml, the FE first', () => {
+    const { hosts, ...world } = dead(becomes(desired, four));
+    const gone = { ...world, hosts: { ...hosts, '10.0.0.4': unknownWithReason('no route') } };
+    expect(story(desired, gone, request('drop'))).toEqual(DROPS);
+  });
+
+  it('drops a node that no commit has listed only if a person names its machine', () => {
+    const { waves, problems } = makePlan(desired, dead(left()), request('drop'));
+
+    const refusal = { code: 'E_UNKNOWN_MEMBER', ways_out: [[{ run: 'drop', host: '10.0.0.4' }]] };
+    expect([waves, problems]).toMatchObject([[], [refusal, refusal]]);
+    expect(story(desired, dead(left()), request('drop', { hosts: new Set(['10.0.0.4']) }))).toEqual(
+      DROPS,
+    );
+  });
+
+  it('drops no running compute node of somebody else without being asked for it', () => {
+    const world = withRows(deployed(desired), rows => ({
+      ...rows,
+      backends: [
+        ...rows.backends,
+        ...rows.backends
+          .slice(0, 1)
+          .map(row => ({ ...row, host: '10.0.0.9', is_compute_node: true as const })),
+      ],
+    }));
+    expect(story(desired, world, request('drop'))).toEqual([['E_UNKNOWN_MEMBER']]);
   });
 
   it('does not count followers that never joined when it checks the majority', () => {

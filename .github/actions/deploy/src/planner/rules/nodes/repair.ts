@@ -33,7 +33,7 @@ import {
   maxBackendsDown,
   maxBackendsUnavailable,
 } from '../../world/gates/stopping-backends.ts';
-import { memberEndpoint } from '../../world/nodes/member-rows.ts';
+import { memberEndpoint, nodeKindOfMember } from '../../world/nodes/member-rows.ts';
 import { isShownAlive } from '../../world/nodes/member-state.ts';
 import { adviceForUnhealthyMember, DIAGNOSE } from '../../world/nodes/node-advice.ts';
 import {
@@ -53,6 +53,7 @@ import {
 import { backendsNounOf, nodeNounOf } from '../../world/nodes/placement.ts';
 import { canSpareFrontends, quorumOf } from '../../world/nodes/quorum.ts';
 import {
+  commandToDropRow,
   machineAddressOfMember,
   membersRegisteredByHostName,
 } from '../../world/nodes/renamed-members.ts';
@@ -351,7 +352,10 @@ export function dropUndeclaredMembersRule(view: ClusterView): PlannerDecision | 
     ...frontendRows.flatMap(row => frontendDropProblems(view, row, frontendRows)),
     ...backendRows.flatMap(row => backendDropProblems(view, row, backendRows)),
   ];
-  if (problems.length > 0) return { kind: 'blocked', problems };
+  const refusal =
+    refuseIfAnyProblems(problems) ??
+    refuseIfAnyProblems(unnamedStrangerProblems(view, [...frontendRows, ...backendRows]));
+  if (refusal !== null) return refusal;
 
   const [frontendRow] = frontendRows;
   if (frontendRow !== undefined)
@@ -408,6 +412,29 @@ function declaredHostProblems(
       singleWay({ edit: 'remove-host' }, 'Remove it from cluster.yaml first.'),
     ),
   );
+}
+
+/**
+ * Without `--hosts`, `drop` takes only the nodes that a commit has taken out of cluster.yaml. Any other node may be
+ * somebody else's, or be in a commit that this checkout lacks, and be down only for a reboot.
+ */
+function unnamedStrangerProblems(
+  view: ClusterView,
+  dropped: readonly (FrontendRow | BackendRow)[],
+): Refusal[] {
+  if (view.request.hosts !== null) return [];
+
+  const leaving = [...view.leavingFrontends, ...view.leavingBackends];
+  return dropped
+    .filter(row => leaving.every(node => node.row !== row))
+    .map(row =>
+      planProblem(
+        'E_UNKNOWN_MEMBER',
+        row.host,
+        `No commit has taken the ${nodeKindOfMember(row)} ${memberEndpoint(row)} out of cluster.yaml, so it is dropped only if you name its machine.`,
+        way`If nobody needs it, run ${commandToDropRow(row)}.`,
+      ),
+    );
 }
 
 const STOP_PROCESS = byHand('stop-container', 'stop its process');
