@@ -1,3 +1,4 @@
+import { releaseOn } from '#compiler/contract/canary.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { compareReleases, seriesOf } from '#compiler/releases/release-table.ts';
 import type { MachineOperation } from '../world/machine-operations.ts';
@@ -346,7 +347,7 @@ export function upgradeOrderViolations(
     }),
   );
 
-  return [...canaryViolations(desired, outdated, steps), ...orderViolations];
+  return [...trialViolations(desired, outdated, steps), ...orderViolations];
 }
 
 const replacesContainer = ({ operations }: Step, node: OtherReleaseContainer): boolean =>
@@ -359,7 +360,7 @@ const isReplacedBy = ({ host, container }: OtherReleaseContainer, operation: Act
 function joinsOutOfTurn(
   desired: ClusterJson,
   { world }: SimulatedClusterState,
-  { service, expected_digest }: Activation,
+  { host, service, expected_digest }: Activation,
   outdated: readonly OtherReleaseContainer[],
 ): boolean {
   if (expected_digest !== null || !world.cluster.known || isProxyOrMonitoringService(service))
@@ -370,32 +371,37 @@ function joinsOutOfTurn(
     const isOtherKind = (container.service === 'starrocks-fe') !== isFrontend;
     if (!isOtherKind) return false;
 
-    const isOlder = compareReleases(release, desired.version) < 0;
-    return isFrontend ? isOlder : !isOlder;
+    const order = compareReleases(release, releaseOn(desired, host, isFrontend ? 'fe' : 'be'));
+    return isFrontend ? order < 0 : order > 0;
   });
 }
 
 type Activation = Extract<Operation, { kind: 'activate' }>;
 
-/** Reports several BEs that change their release together while no BE runs the new one yet. One must try it first. */
-function canaryViolations(
+/** Reports several BEs that get a release together while no BE runs it yet. One must try it first. */
+function trialViolations(
   desired: ClusterJson,
   outdated: readonly OtherReleaseContainer[],
   steps: readonly Step[],
 ): string[] {
-  const outdatedBackends = outdated.filter(({ container }) =>
-    container.service.startsWith('starrocks-be'),
-  );
-  const backendCount = desired.hosts.flatMap(host =>
-    host.be.filter(({ index }) => index !== 'cn'),
-  ).length;
-  const replacingSteps = steps.filter(step =>
-    outdatedBackends.some(node => replacesContainer(step, node)),
-  );
+  const releases = [desired.version, ...(desired.canary ? [desired.canary.version] : [])];
 
-  return replacingSteps.length > 1 && outdatedBackends.length === backendCount
-    ? [`${replacingSteps.length} BEs try ${desired.version} at once, and none has run it yet`]
-    : [];
+  return releases.flatMap(release => {
+    const getsRelease = (address: string) => releaseOn(desired, address, 'be') === release;
+    const outdatedBackends = outdated.filter(
+      ({ host, container }) => container.service.startsWith('starrocks-be') && getsRelease(host),
+    );
+    const backendCount = desired.hosts
+      .filter(({ address }) => getsRelease(address))
+      .flatMap(host => host.be.filter(({ index }) => index !== 'cn')).length;
+    const replacingSteps = steps.filter(step =>
+      outdatedBackends.some(node => replacesContainer(step, node)),
+    );
+
+    return replacingSteps.length > 1 && outdatedBackends.length === backendCount
+      ? [`${replacingSteps.length} BEs try ${release} at once, and none has run it yet`]
+      : [];
+  });
 }
 
 interface OtherReleaseContainer {
@@ -419,9 +425,10 @@ function otherReleaseContainers(
   return machines.flatMap(([host, machine]) =>
     machine.containers.flatMap(container => {
       const release = releaseInImage(machine, container);
+      const kind = container.service === 'starrocks-fe' ? 'fe' : 'be';
       if (
         release === null ||
-        release === desired.version ||
+        release === releaseOn(desired, host, kind) ||
         isProxyOrMonitoringService(container.service)
       )
         return [];
@@ -487,7 +494,7 @@ function releaseChangeViolations(
         ...frontendOrderViolations(desired, world, host, change),
         ...keptMetadataViolations(desired, world, host, change),
       ]
-    : backendOrderViolations(desired, world, change);
+    : backendOrderViolations(releaseOn(desired, host, 'be'), world, change);
 }
 
 const isOlderThanDeclared = (desired: ClusterJson, release: string): boolean =>
@@ -549,14 +556,14 @@ function keptMetadataViolations(
 }
 
 function backendOrderViolations(
-  desired: ClusterJson,
+  newRelease: string,
   world: World,
   { oldRelease, stillOutdated }: ReleaseChange,
 ): string[] {
-  const isDowngrade = !isOlderThanDeclared(desired, oldRelease);
+  const isDowngrade = compareReleases(oldRelease, newRelease) > 0;
   const hasNewerFrontends = stillOutdated.some(
     ({ container, release }) =>
-      container.service === 'starrocks-fe' && !isOlderThanDeclared(desired, release),
+      container.service === 'starrocks-fe' && compareReleases(release, newRelease) > 0,
   );
   const isBalancing = Object.values(world.upgrade_overrides_by_fe).some(
     overrides => overrides.tablet_sched_disable_balance !== 'true',
