@@ -1,4 +1,5 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { directVersionChangeObstacle, metadataObstacle } from '#compiler/releases/upgrade-path.ts';
 import { cluster, type HostSketch } from '../unit/planner/plan/worlds.ts';
 import { type Edit, type HostRecipe, RELEASES, type Recipe } from './recipe.ts';
 
@@ -12,6 +13,8 @@ export interface Draft {
   readonly master: number;
   readonly replication: number;
   readonly release: number;
+  /** The release of the hosts that are marked as a canary. */
+  readonly canary?: number | null;
   readonly edit_log_port: number;
   readonly query_port: number;
 }
@@ -20,6 +23,7 @@ export interface DraftHost extends HostSketch {
   readonly fe: 'follower' | 'observer' | null;
   readonly be: number;
   readonly be_ports_moved: boolean;
+  readonly isCanary?: true;
 }
 
 /** Returns what cluster.yaml compiles to before and after the edits; both follow the compiler's own rules. */
@@ -32,7 +36,7 @@ export function drafts(recipe: Recipe): { readonly was: Draft; readonly now: Dra
   const hosts = recipe.hosts.map((host, at) =>
     at === 0 ? { ...host, fe: 'follower' as const } : host,
   );
-  const before: Draft = {
+  const plain: Draft = {
     hosts: limited(hosts.map(drafted)),
     master: 0,
     replication: recipe.replication,
@@ -40,11 +44,47 @@ export function drafts(recipe: Recipe): { readonly was: Draft; readonly now: Dra
     edit_log_port: 9010,
     query_port: QUERY_PORT,
   };
-  const { monitoring } = recipe;
+  const { monitoring, canary } = recipe;
+  const before = canary === undefined ? plain : withCanary(plain, canary);
   return {
     was: watched(before, monitoring?.was, ''),
-    now: watched(withEdits(before, recipe.edits), monitoring?.now, monitoring?.changes ? 'x' : ''),
+    now: watched(withChange(before, recipe), monitoring?.now, monitoring?.changes ? 'x' : ''),
   };
+}
+
+function withCanary(draft: Draft, { turn, at }: NonNullable<Recipe['canary']>): Draft {
+  const mark = (marked: Draft, number: number): Draft =>
+    changed(
+      marked,
+      ({ be }) => be > 0,
+      number,
+      host => ({ ...host, isCanary: true }),
+    );
+  return { ...at.reduce(mark, draft), canary: turn === 'starts' ? null : draft.release + 1 };
+}
+
+/** Makes the whole change of a recipe: the turn of its canary, and its edits. */
+export function withChange(draft: Draft, { canary, release, edits }: Recipe): Draft {
+  const turns = {
+    rests: {},
+    starts: { canary: release + 1 },
+    'is-promoted': { canary: null, release: release + 1 },
+    'is-taken-back': { canary: null },
+  };
+  return withEdits({ ...draft, ...(canary && turns[canary.turn]) }, edits);
+}
+
+/** A person deletes a canary that the compiler refuses. */
+function compiledCanary({ hosts, release, canary }: Draft): Pick<ClusterJson, 'canary'> {
+  const [others, version] = [RELEASES[release], RELEASES[canary ?? -1]];
+  const addresses = hosts.flatMap((host, at) =>
+    host?.isCanary && host.be > 0 ? `10.0.0.${at + 1}` : [],
+  );
+  if (!others || !version || (canary ?? 0) <= release || addresses.length === 0) return {};
+
+  const obstacle =
+    directVersionChangeObstacle('be', others, version) ?? metadataObstacle(version, others);
+  return obstacle === null ? { canary: { version, hosts: addresses } } : {};
 }
 
 export function withEdits(draft: Draft, edits: readonly Edit[]): Draft {
@@ -80,10 +120,8 @@ function limited(hosts: readonly (DraftHost | null)[]): (DraftHost | null)[] {
   });
 }
 
-export function compiledDraft(
-  { hosts, master, replication, release, edit_log_port, query_port }: Draft,
-  recipe: Recipe,
-): ClusterJson {
+export function compiledDraft(whole: Draft, recipe: Recipe): ClusterJson {
+  const { hosts, master, replication, release, edit_log_port, query_port } = whole;
   const sketch = (host: DraftHost): DraftHost =>
     query_port === QUERY_PORT ? host : { ...host, fe_conf: `${host.fe_conf ?? ''}:${query_port}` };
   const all = cluster(
@@ -96,6 +134,7 @@ export function compiledDraft(
     ),
     {
       version: RELEASES[release] ?? RELEASES[0],
+      ...compiledCanary(whole),
       master_host: `10.0.0.${master + 1}`,
       allow_outage: recipe.allow_outage,
       password_env: recipe.password ? 'STARROCKS_PASSWORD' : null,

@@ -102,6 +102,11 @@ export interface Recipe {
   /** Nothing was ever deployed. */
   readonly fresh: boolean;
   readonly edits: readonly Edit[];
+  /** Only bad days draw it: the BEs of one or two machines run the next release, and the edits come with this turn. */
+  readonly canary?: {
+    readonly turn: 'rests' | 'starts' | 'is-promoted' | 'is-taken-back';
+    readonly at: readonly number[];
+  };
   readonly before: readonly Damage[];
   /** A killed run: after how many operations, and in which of its half-done states; null if there is none. */
   readonly killed: {

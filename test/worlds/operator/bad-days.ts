@@ -67,6 +67,7 @@ export interface BadDay
     | 'release'
     | 'fresh'
     | 'edits'
+    | 'canary'
     | 'killed'
   > {
   /** A person has made the containers, without Docker's health check, and `adopt` has taken them over. */
@@ -165,6 +166,23 @@ const badDay: fc.Arbitrary<BadDay> = fc
     }),
   );
 
+/** The compiler accepts a canary of the next release beside 3.3.18, 3.4.10 and 3.5.5. */
+const canaryDay = fc.record({
+  release: fc.constantFrom(1, 2, 3),
+  canary: fc.record({
+    turn: fc.constantFrom('rests', 'starts', 'is-promoted', 'is-taken-back'),
+    at: fc.array(at, { minLength: 1, maxLength: 2 }),
+  }),
+});
+
 /** The same seed gives the same days. */
 export const drawBadDays = (seed: number, count: number): BadDay[] =>
   fc.sample(badDay, { seed, numRuns: count, unbiased: true });
+
+/** The days of `drawBadDays`, of which one in `period` has a canary too. */
+export function drawDaysWithCanaries(seed: number, count: number, period: number): BadDay[] {
+  const canaries = fc.sample(canaryDay, { seed: ~seed, numRuns: count, unbiased: true });
+  return drawBadDays(seed, count).map((day, index) =>
+    index % period === 0 ? { ...day, ...canaries[index] } : day,
+  );
+}

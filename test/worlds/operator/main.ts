@@ -1,16 +1,22 @@
 /** `npm run worlds:ways-out -- --runs 20000 --seed N` plays that many bad days. `--day JSON` tells the story of one. */
 
 import { parseArgs } from 'node:util';
-import { type BadDay, drawBadDays } from './bad-days.ts';
+import { type BadDay, drawDaysWithCanaries } from './bad-days.ts';
 import { HARMS } from './harm.ts';
 import { endOf, liveThrough } from './model/simulated-day.ts';
 
 const { values } = parseArgs({
-  options: { runs: { type: 'string' }, seed: { type: 'string' }, day: { type: 'string' } },
+  options: {
+    runs: { type: 'string' },
+    seed: { type: 'string' },
+    day: { type: 'string' },
+    'canary-every': { type: 'string' },
+  },
 });
 const [wanted, seed] = [Number(values.runs ?? 10_000), Number(values.seed ?? Date.now() % 2 ** 31)];
-if (!Number.isSafeInteger(wanted) || wanted < 1 || !Number.isSafeInteger(seed))
-  throw new Error('--runs and --seed take whole numbers');
+const canaryPeriod = Number(values['canary-every'] ?? 4);
+if (![wanted, seed, canaryPeriod].every(Number.isSafeInteger) || wanted < 1 || canaryPeriod < 1)
+  throw new Error('--runs, --seed and --canary-every take whole numbers');
 
 /** Small enough that a person can repeat one slice. */
 const SLICE = 1000;
@@ -39,9 +45,10 @@ async function play(day: BadDay, name: string): Promise<void> {
 if (values.day !== undefined) await play(JSON.parse(values.day), 'This day');
 else {
   for (let at = 0; at * SLICE < wanted; at += 1)
-    for (const [index, day] of drawBadDays(
+    for (const [index, day] of drawDaysWithCanaries(
       seed + at,
       Math.min(SLICE, wanted - at * SLICE),
+      canaryPeriod,
     ).entries())
       await play(day, `Seed ${seed + at}, day ${index + 1}`);
   process.stdout.write(`${wanted} days from seed ${seed}:\n`);

@@ -3,7 +3,12 @@ import { describe, expect, it } from 'vitest';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import { findNodeContainer } from '#deploy/planner/world/world.ts';
-import { type BadDay, CALM_DAY, drawBadDays } from '../../../worlds/operator/bad-days.ts';
+import {
+  type BadDay,
+  CALM_DAY,
+  drawBadDays,
+  drawDaysWithCanaries,
+} from '../../../worlds/operator/bad-days.ts';
 import { changeContainer } from '../../../worlds/operator/model/cluster.ts';
 import { simulateCommand } from '../../../worlds/operator/model/commands.ts';
 import { strike } from '../../../worlds/operator/model/faults.ts';
@@ -34,6 +39,10 @@ async function failuresOf(days: readonly BadDay[]): Promise<string[]> {
 describe('a person who does only what the program says has a healthy cluster, and no harm is done', () => {
   it('after random changes, faults and mistakes, unless data is lost and the program names it', async () => {
     expect(await failuresOf(drawBadDays(1, 250))).toEqual([]);
+  });
+
+  it('after such days with a canary, which rests, starts, is promoted or is taken back', async () => {
+    expect(await failuresOf(drawDaysWithCanaries(2, 80, 1))).toEqual([]);
   });
 
   it.each(HARD_DAYS)('or knows what is lost, if %s', async (_, day) => {

@@ -157,10 +157,12 @@ export function cluster(
   const version = policy.version ?? FIRST;
   const hosts = sketches.map((sketch, index): CompiledHost => {
     const frontend = fe(sketch, version);
+    const isCanary = policy.canary?.hosts.includes(`10.0.0.${index + 1}`);
+    const beVersion = (isCanary && policy.canary?.version) || version;
     const storing = Array.from({ length: sketch.be ?? 1 }, (_, instance) =>
-      be(sketch, instance, version),
+      be(sketch, instance, beVersion),
     );
-    const backends = [...storing, ...(sketch.cn === undefined ? [] : [cn(sketch, version)])];
+    const backends = [...storing, ...(sketch.cn === undefined ? [] : [cn(sketch, beVersion)])];
     const watching = tools(sketch);
     const services = [...(frontend === null ? [] : [frontend]), ...backends, ...watching];
     return {
@@ -177,7 +179,7 @@ export function cluster(
       deploy_dir: '/opt/starrocks-ha',
       location: sketch.location ?? null,
       memory: null,
-      digest: `${JSON.stringify(sketch)}${released(version)}`,
+      digest: `${JSON.stringify(sketch)}${released(version)}${isCanary ? released(beVersion) : ''}`,
       files: [
         { path: 'app.env', sha256: `app-${sketch.app ?? ''}`, mode: '0644', service: null },
         ...services.map(service => ({

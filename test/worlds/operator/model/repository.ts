@@ -9,7 +9,7 @@ import type {
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import { withDisksLost } from '../../../unit/planner/plan/worlds.ts';
-import { compiledDraft, type Draft, type DraftHost, drafts, withEdits } from '../../declared.ts';
+import { compiledDraft, type Draft, type DraftHost, drafts, withChange } from '../../declared.ts';
 import { RELEASES, type Recipe } from '../../recipe.ts';
 
 type EditRemedy = Extract<Remedy, { edit: string }>;
@@ -48,7 +48,7 @@ export class SimulatedRepository {
 
   /** Commits the edits of the day, on top of all repairs so far. */
   changeAgain(): void {
-    this.commit(withEdits(this.#draft, this.#recipe.edits));
+    this.commit(withChange(this.#draft, this.#recipe));
   }
 
   commit(draft: Draft = this.#draft): void {
@@ -142,7 +142,7 @@ export class SimulatedRepository {
           : this.#withNewHost(withHost(draft, at, null), { ...own, maintenance: false });
       case 'revert-commit': {
         const hosts = draft.hosts.map(one => one && withFields(one, {}, ['fe_conf', 'be_conf']));
-        return { ...draft, hosts, release: this.#recipe.release };
+        return withReleasesOf(drafts(this.#recipe).was, { ...draft, hosts });
       }
       case 'revert-to-deployed':
         return drafts(this.#recipe).was;
@@ -179,6 +179,8 @@ export class SimulatedRepository {
     const candidates = this.#earlier.map(({ draft: earlier }): Draft => {
       const old = earlier.hosts[at] ?? null;
       if (key === 'starrocks.version') return { ...draft, release: earlier.release };
+      if (key === 'starrocks') return withReleasesOf(earlier, draft);
+      if (key === 'starrocks.canary') return { ...draft, ...(draft.canary && { canary: null }) };
       if (key === 'ports') return { ...draft, query_port: earlier.query_port };
       if (key === 'ports.edit_log_port') return { ...draft, edit_log_port: earlier.edit_log_port };
       if (old !== null && own !== null)
@@ -192,6 +194,12 @@ export class SimulatedRepository {
     return others.find(one => !isUndoing(one)) ?? others[0] ?? draft;
   }
 }
+
+const withReleasesOf = ({ release, canary }: Draft, draft: Draft): Draft => ({
+  ...draft,
+  release,
+  ...(canary !== undefined && { canary }),
+});
 
 const withHost = (draft: Draft, at: number, host: DraftHost | null): Draft => ({
   ...draft,

@@ -32,9 +32,11 @@ export function stageAfter(
     giveItAPast(cluster, day);
     repository.changeAgain();
   }
+  const isKnownImage = (image: string): boolean =>
+    image.endsWith(`:${was.version}`) || image.endsWith(`be-ubuntu:${was.canary?.version}`);
   cluster.isBadDefinition = ({ service, image, digest }) =>
     day.crashing === (service === FRONTEND ? 'fe' : 'be') &&
-    (!image.endsWith(`:${was.version}`) || digest.includes('-x'));
+    (!isKnownImage(image) || digest.includes('-x'));
   cluster.settle();
   if (day.killed !== null) simulateCommand(stage, FULL_DEPLOY, day.killed);
   if (day.killed?.reverted === true) {
