@@ -151,7 +151,8 @@ function refuseIrreversibleSettings(
 ): ClusterYamlFinding[] {
   const irreversible = settingsBlockingDowngrade(canary.value, others);
 
-  return canaryHostsOf(draft)
+  // Before a downgrade, a deploy looks for such a line in the files of all machines.
+  return draft.hosts
     .flatMap(({ be_conf }) => be_conf)
     .filter(line =>
       irreversible.some(

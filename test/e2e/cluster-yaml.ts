@@ -19,6 +19,7 @@ export interface Machines {
 export interface ClusterOptions {
   /** The recommended release by default. */
   readonly version?: string;
+  readonly canary?: { readonly version: string; readonly hosts: readonly string[] };
   /** `default` writes no line. Absent means false, so that the clients of a story can log in without a password. */
   readonly password?: boolean | 'default';
   /** `default` writes no line. Absent means false, so that a story can watch the nodes' ports from outside. */
@@ -43,10 +44,10 @@ export const LAB_DEFAULTS = {
 export function clusterYaml(machines: Machines, options: ClusterOptions = {}): string {
   const hosts = options.hosts ?? machines.hosts;
   const { bastion = null } = machines;
-  const { version = RECOMMENDED_RELEASE, password = false, firewall = false } = options;
+  const { version = RECOMMENDED_RELEASE, canary, password = false, firewall = false } = options;
   return stringify({
     cluster: 'lab',
-    starrocks: { version, ...(password !== 'default' && { password }) },
+    starrocks: { version, canary, ...(password !== 'default' && { password }) },
     master_host: hosts[0]?.address,
     ...(firewall !== 'default' && { firewall }),
     default_replication_num: Math.min(3, hosts.length),

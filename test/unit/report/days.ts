@@ -176,7 +176,7 @@ export function days(machines: number): Readonly<Record<string, RunReport>> {
   const after = side(analyticsYaml(machines, { more: CONF.replace('4096', '4097') }), before);
   const conf = {
     ...simulateClusterAtBaseCommit(before.json, after.json),
-    change_texts_by_conf: confChangesByFile(before.files, after.files),
+    change_texts_by_conf: confChangesByFile(before.files, after.files, after.json),
   };
   const next = to(analyticsYaml(machines, { version: '4.2.0' }));
   const more = side(analyticsYaml(machines + 1));

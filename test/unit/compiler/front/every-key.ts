@@ -3,7 +3,7 @@ import { schemaKeys } from '#compiler/schema/keys.ts';
 
 /** Almost every key that the schema knows. */
 const written = `cluster: analytics
-starrocks: { version: 3.3.18, user: starrocks_ha, password: ANALYTICS_ROOT_PASSWORD }
+starrocks: { version: 3.3.18, canary: { version: 3.3.19, hosts: [192.168.1.11], image: "reg:5000/be:3.3.19" }, user: starrocks_ha, password: ANALYTICS_ROOT_PASSWORD }
 master_host: 192.168.1.10
 images: { fe: "reg:5000/fe:3.3.18", be: "reg:5000/be:3.3.18", over_ssh: false, prometheus: "reg:5000/prometheus:v3.13.7", alertmanager: "reg:5000/alertmanager:v0.35.1", grafana: "reg:5000/grafana:13.3.3" }
 monitoring: { host: 192.168.1.11, open: [grafana], ports: { prometheus: 19090, alertmanager: 19093, grafana: 13000 }, retention: 90d, alertmanager_files: { alertmanager.yml: /etc/alertmanager.yml } }

@@ -1,6 +1,7 @@
 import { parse } from 'yaml';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { isHostNameRatherThanIp, isIpv6, shortIpv6 } from '#compiler/contract/address.ts';
+import { releaseOn } from '#compiler/contract/canary.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { GRACEFUL_RESTART_CONF_DEFAULTS } from '#compiler/emit/conf.ts';
 import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
@@ -57,7 +58,11 @@ export function compareUnmanagedContainersWithConfig(desired: DesiredState, worl
       ...container,
       conf_differences: [
         ...confDifferences(container, files, {
-          release: desired.cluster.version,
+          release: releaseOn(
+            desired.cluster,
+            address,
+            container.service === 'starrocks-fe' ? 'fe' : 'be',
+          ),
           address,
           backendCount,
         }),

@@ -1153,6 +1153,17 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       });
     });
 
+    it('saves which BEs are a canary, and forgets it', async () => {
+      const m = machine(shell);
+      filled(m);
+      const s = await locked(m);
+      const canary = { version: '4.2.0-rc01', hosts: ['10.0.0.2', 'fd00::a', 'be-3.internal'] };
+      await s.run({ kind: 'writeCanary', host: at, canary });
+      expect((await s.observe()).fe.state.canary).toEqual(canary);
+      await s.run({ kind: 'writeCanary', host: at, canary: null });
+      expect((await s.observe()).fe.state.canary).toBeUndefined();
+    });
+
     it('forgets that the FE has written metadata, because that was with the release that it leaves', async () => {
       const m = machine(shell);
       filled(m);

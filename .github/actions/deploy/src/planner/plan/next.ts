@@ -100,6 +100,7 @@ import {
   updateRecordOfUncomparedBackendsRule,
 } from '../rules/recovery/uncompared-backends.ts';
 import { refusalsOfRun } from '../rules/refusals.ts';
+import { recordCanaryRule } from '../rules/releases/canary-record.ts';
 import { endImageGuardRule, guardImagesRule } from '../rules/releases/image-guard.ts';
 import { withCheckedImages } from '../rules/releases/image-refusals.ts';
 import {
@@ -327,6 +328,7 @@ const CHANGE_MEMBERS: readonly Rule[] = [
 /** Restarts the nodes whose files or release have changed. Tablet balancing is off while the release changes. */
 const ROLL_OUT: readonly Rule[] = [
   drainBeforeReleaseChangeRule,
+  recordCanaryRule,
   checkpointMetadataBeforeReleaseChangeRule,
   saveBalancingSettingsRule,
   suspendBalancingRule,

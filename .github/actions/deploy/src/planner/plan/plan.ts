@@ -4,7 +4,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { withoutBlockedParts } from '../rules/blocked-parts.ts';
 import { STOP_DATA_LOSS_BACKEND_TITLE } from '../rules/disks/lost-disks.ts';
 import { WAIT_FOR_LOADS } from '../rules/loads/loads.ts';
-import { needsCanaryBackend, restartWithDeclaredVersion } from '../rules/releases/upgrade.ts';
+import { needsTrialBackend, restartWithDeclaredVersion } from '../rules/releases/upgrade.ts';
 import { isChangeUntried } from '../rules/restarts/backend-waves.ts';
 import { unblacklistWaveAfterSteps } from '../rules/restarts/blacklist.ts';
 import { restartNextBackends } from '../rules/restarts/rolling-restart.ts';
@@ -307,7 +307,7 @@ function planBackendRollout(view: ClusterView, firstWave: WaveDecision): Rollout
 
 /** Whether a deploy restarts these BEs, and none of them needs a look at the result of an earlier restart. */
 function areRestartsIndependent(view: ClusterView, backends: readonly BeNode[]): boolean {
-  if (view.request.intent !== 'converge' || needsCanaryBackend(view)) return false;
+  if (view.request.intent !== 'converge' || needsTrialBackend(view)) return false;
 
   const isRisky = (node: BeNode) =>
     isChangeUntried(view, node) || tabletsLosingQuorum(view, new Set([node.key])).length > 0;

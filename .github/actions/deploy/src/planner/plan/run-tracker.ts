@@ -236,5 +236,5 @@ function goalOf(
   if (!steps.some(({ action }) => action === 'upgrade' || action === 'downgrade')) return null;
 
   const change = pendingVersionChange(readOnlyView(desired, world));
-  return change === null ? null : { kind: change.direction, release };
+  return change === null ? null : { kind: change.direction, release: change.toRelease };
 }

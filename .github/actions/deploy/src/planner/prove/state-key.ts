@@ -200,6 +200,7 @@ const frontendDataText = ({ state, ...fe }: FeData): string =>
     state.settings_before_upgrade === null ? '' : Object.values(state.settings_before_upgrade),
     Number(state.reads_newer_journal === true),
     Object.values(state.image_guard ?? {}),
+    Object.values(state.canary ?? {}),
     fe.newest_release_run ?? '',
     fe.metadata_copies?.at(-1)?.release ?? '',
   ]

@@ -1,5 +1,6 @@
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff';
 import { hostNameDerivedFromIp, hostPort, splitHostFilePath } from '#compiler/contract/address.ts';
+import { type ClusterReleases, releaseOn } from '#compiler/contract/canary.ts';
 import type {
   AuxiliaryService,
   BastionAccess,
@@ -7,7 +8,6 @@ import type {
   ClusterJson,
   CompiledHost,
 } from '#compiler/contract/cluster-json.ts';
-import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
 import { isMonitoringTool } from '#compiler/monitoring/service-kinds.ts';
 import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
@@ -77,9 +77,8 @@ const machinesWithFiles = (files: ReadonlyMap<string, string>): ReadonlySet<stri
 export function confChangesByFile(
   base: ReadonlyMap<string, string>,
   head: ReadonlyMap<string, string>,
+  releases: ClusterReleases,
 ): Readonly<Record<string, string>> {
-  const release = String(jsonField(parseJson(head.get('cluster.json') ?? ''), 'version'));
-
   return Object.fromEntries(
     [...head].flatMap(([name, after]) => {
       const { address, path = '' } = splitHostFilePath(name) ?? {};
@@ -92,6 +91,7 @@ export function confChangesByFile(
       )
         return [];
 
+      const release = releaseOn(releases, address, path.endsWith('/fe.conf') ? 'fe' : 'be');
       const changes = describeFileChanges(path, release, before, after);
       return changes === '' ? [] : [[`${address}/${path}`, changes]];
     }),

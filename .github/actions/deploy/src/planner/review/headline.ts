@@ -6,7 +6,7 @@ import type { ParallelStepWave } from '../plan/plan.ts';
 import { expectedSeconds } from '../plan/timeline.ts';
 import { recoveryDangers } from '../rules/recovery/recovery-losses.ts';
 import { doubtfulTagWarnings } from '../rules/releases/image-refusals.ts';
-import { pendingVersionChange } from '../rules/releases/release-turns.ts';
+import { pendingVersionChange, versionBeingReplaced } from '../rules/releases/release-turns.ts';
 import { upgradeWarnings } from '../rules/releases/upgrade.ts';
 import { roughDuration } from '../verify/time-span.ts';
 import { endpointChangeOf, sqlReconcilers } from '../world/by-sql/reconcilers.ts';
@@ -15,6 +15,7 @@ import { hasNewAddress } from '../world/machines/moved-machines.ts';
 import type { ObservedMachine } from '../world/machines/observed-machine.ts';
 import { secondClusterDangers } from '../world/nodes/former-frontends.ts';
 import { countNodesByNoun, isProxy, isProxyOrMonitoringService } from '../world/nodes/placement.ts';
+import { runningCanary } from '../world/releases/canary.ts';
 import { groupDrift } from '../world/settings/setting-drift.ts';
 import {
   describeOutages,
@@ -28,6 +29,7 @@ import type { World } from '../world/world.ts';
 import type { DeploySettingChange } from './config-changes.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
 import { outdatedFilterDangers, withoutImpliedFilterSteps } from './packet-filters.ts';
+import { releaseClauses } from './release-clauses.ts';
 import { replicaDangers } from './replica-dangers.ts';
 import { unknownReleaseDangers } from './unknown-release.ts';
 
@@ -68,7 +70,7 @@ export function planHeadline(
     new Set(hostsOf([...added, ...removed])),
   );
   const clauses = [
-    ...releaseText(base, head, steps),
+    ...releaseClauses(base, head, steps),
     ...addedTexts(added),
     ...(removed.length === 0 ? [] : [`removes ${listed(hostsOf(removed))}`]),
     ...nodeTexts(ofNodes),
@@ -162,9 +164,12 @@ export function summarizeLivePlan(
     ),
   ];
 
-  const from = pendingVersionChange(view)?.fromRelease;
+  const from = versionBeingReplaced(view) ?? undefined;
+  const { canary: _, ...withoutCanary } = desired;
+  const canary = runningCanary(view);
+  const releases = { version: from ?? desired.version, ...(canary !== null && { canary }) };
   const bootstraps = steps.some(({ action }) => action === 'found');
-  const base = bootstraps ? null : { ...desired, version: from ?? desired.version, hosts };
+  const base = bootstraps ? null : { ...withoutCanary, ...releases, hosts };
 
   const rows = hostTableRows(base, desired, steps);
   const dangers =
@@ -221,12 +226,14 @@ export const leaderReplacements = (steps: readonly Step[]): string[] =>
 
 /** A patch of the same series can always be rolled back, and needs no warning. */
 function seriesChange(view: ClusterView): string[] {
-  const { version, shared_data } = view.desired;
-  const from = seriesOf(pendingVersionChange(view)?.fromRelease ?? version);
-  const to = seriesOf(version);
+  const change = pendingVersionChange(view);
+  if (change === null || (change.isOfCanaryOnly && change.direction === 'downgrade')) return [];
+
+  const from = seriesOf(change.fromRelease);
+  const to = seriesOf(change.toRelease);
   if (from === to) return [];
 
-  const backupAdvice = shared_data === undefined ? ', and back up' : '';
+  const backupAdvice = view.desired.shared_data === undefined ? ', and back up' : '';
   return [
     `The series changes from ${from} to ${to}: try that on a test cluster first${backupAdvice}.`,
   ];
@@ -236,7 +243,7 @@ function objectStorageDangers(view: ClusterView, steps: readonly Step[]): string
   if (view.desired.shared_data === undefined) return [];
 
   const hasStep = (action: StepAction): boolean => steps.some(step => step.action === action);
-  const from = pendingVersionChange(view)?.fromRelease ?? view.desired.version;
+  const from = versionBeingReplaced(view) ?? view.desired.version;
 
   const dangers: string[] = [];
   if (hasStep('upgrade') && seriesOf(from) !== seriesOf(view.desired.version))
@@ -286,13 +293,6 @@ export function describeRemovedHosts(hosts: readonly HostTableRow[]): string[] {
 }
 
 const hostsOf = (rows: readonly HostTableRow[]): string[] => rows.map(({ address }) => address);
-
-function releaseText(base: ClusterJson, head: ClusterJson, steps: readonly Step[]): string[] {
-  const verb = (['upgrade', 'downgrade'] as const).find(action =>
-    steps.some(step => step.action === action),
-  );
-  return verb === undefined ? [] : [`${verb}s StarRocks from ${base.version} to ${head.version}`];
-}
 
 const addedTexts = (added: readonly HostTableRow[]): string[] =>
   [...new Set(added.map(({ rolesText }) => rolesText))].map(role => {

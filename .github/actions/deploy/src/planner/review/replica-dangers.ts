@@ -1,6 +1,7 @@
 import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { type ClusterView, isComputeNode } from '../world/cluster-view.ts';
+import { pendingCanaryChanges } from '../world/releases/canary.ts';
 import { tablesWithAtMostReplicas } from '../world/replicas/replica-map.ts';
 import { spreadingProperty, unspreadTableAdvice } from '../world/replicas/unspread-tables.ts';
 import type { Step } from '../world/step.ts';
@@ -14,6 +15,7 @@ export function replicaDangers(view: ClusterView, steps: readonly Step[]): strin
     ...(stopsBackends
       ? [...unreadReplicas(view), ...singleReplicas(view), ...narrowedWaves(view)]
       : []),
+    ...(stopsBackends ? majorityOnCanary(view) : []),
     ...newLabels(view, steps),
     ...loadsDuringCopies(view, steps),
     ...spreadSingleReplicas(view, steps),
@@ -35,6 +37,23 @@ function singleReplicas({ world: { table_replication } }: ClusterView): string[]
     ? []
     : [
         `A table with one replica is unavailable while its BE is down: ${abbreviateList(tables, 3)}.`,
+      ];
+}
+
+/** The compiler knows only `default_replication_num`, and a table may have fewer replicas. */
+function majorityOnCanary(view: ClusterView): string[] {
+  const { desired, world, backends } = view;
+  const isStarting = pendingCanaryChanges(view).some(({ kind }) => kind === 'start');
+  if (!isStarting || !world.table_replication.known) return [];
+
+  const machines = (desired.canary?.hosts ?? []).filter(address =>
+    backends.some(node => node.host.address === address && !isComputeNode(node)),
+  );
+  const tables = tablesWithAtMostReplicas(world.table_replication.value, 2 * machines.length - 1);
+  return tables.length === 0
+    ? []
+    : [
+        `The canary may hold the majority of the replicas of ${abbreviateList(tables, 3)}. If its release fails, loads there fail too.`,
       ];
 }
 

@@ -317,7 +317,7 @@ function withSettings(
 
   return {
     ...world,
-    change_texts_by_conf: confChangesByFile(baseTextsByPath, headTextsByPath),
+    change_texts_by_conf: confChangesByFile(baseTextsByPath, headTextsByPath, head),
     definition_changes_by_node: describeContainerDefinitionChanges(head.hosts, texts),
     leader_settings_by_fe: findLeaderSettings(head, texts, world),
     live_changes_by_node: findLiveSettingChanges(head, texts, world),

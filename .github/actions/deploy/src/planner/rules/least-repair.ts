@@ -65,10 +65,10 @@ export function limitAdvice(view: ClusterView, advice: Advice, troubled: readonl
   const ways_out = advice.ways_out.map(way =>
     way.some(remedy => 'edit' in remedy) ? way : way.map(limitRemedy),
   );
-  return anyOf(
-    { hint, ways_out },
-    changesRelease ? `That deploy also brings ${view.desired.version} to all nodes.` : null,
-  );
+  const sideEffect = pendingVersionChange(view)?.isOfCanaryOnly
+    ? 'changes the release of the canary'
+    : `brings ${view.desired.version} to all nodes`;
+  return anyOf({ hint, ways_out }, changesRelease ? `That deploy also ${sideEffect}.` : null);
 }
 
 function findQuotedCommand(hint: string, remedy: Remedy): string | undefined {

@@ -38,6 +38,7 @@ import {
   undeclaredMembers,
 } from '../world/nodes/unmatched-members.ts';
 import { isMajorityLost, lostMajorityProblem } from '../world/recovery/lost-majority.ts';
+import { declaredReleaseOf } from '../world/releases/canary.ts';
 import { releaseInVersion } from '../world/releases/image-releases.ts';
 import {
   errorAnswerOf,
@@ -376,14 +377,15 @@ function clusterIdDeviations(
 }
 
 function wrongVersion(
-  { desired, frontends, backends }: ClusterView,
+  { frontends, backends }: ClusterView,
   key: string,
   version: string | null,
+  expected: string,
 ): Deviation[] {
-  if (version === null || releaseInVersion(version) === desired.version) return [];
+  if (version === null || releaseInVersion(version) === expected) return [];
 
   const node = [...frontends, ...backends].find(candidate => candidate.key === key);
-  if (node !== undefined && observedReleases(node).reported === desired.version) return [];
+  if (node !== undefined && observedReleases(node).reported === expected) return [];
 
   const hint =
     'Deploy again. If the image has a tag or digest of its own, write its version into cluster.yaml.';
@@ -391,7 +393,7 @@ function wrongVersion(
     errorDeviation({
       kind: 'wrong-version',
       node: key,
-      expected: desired.version,
+      expected,
       found: version,
       hint,
     }),
@@ -499,7 +501,11 @@ function frontendDeviations(
 
   // The row of a dead FE shows values from before it died, and its ErrMsg explains nothing (seen on a real FE).
   if (!row.alive) return [...deviations, deadNodeDeviation(node, host, '')];
-  return [...deviations, ...wrongVersion(view, node, row.version), ...notJoined(node, row)];
+  return [
+    ...deviations,
+    ...wrongVersion(view, node, row.version, view.desired.version),
+    ...notJoined(node, row),
+  ];
 }
 
 function wrongRole(node: string, fe: FeService, row: FrontendRow): Deviation[] {
@@ -557,7 +563,7 @@ function backendDeviations(
   ];
 
   if (!row.alive) return [...deviations, deadNodeDeviation(node, host, row.err_msg)];
-  return [...deviations, ...wrongVersion(view, node, row.version)];
+  return [...deviations, ...wrongVersion(view, node, row.version, declaredReleaseOf(view, place))];
 }
 
 /** Whether an undeclared row may belong to this node. `undeclaredMemberDeviations` reports that row. */

@@ -4,6 +4,7 @@ import {
   NOT_READ,
   unknownWithReason,
 } from '#compiler/base/known-or-unknown.ts';
+import { releaseOn } from '#compiler/contract/canary.ts';
 import type {
   BeService,
   ClusterJson,
@@ -208,7 +209,7 @@ function hearBackends(round: HeartbeatRound, rows: readonly BackendRow[]) {
       machine,
       row,
       node.service,
-      declaredNode === undefined ? null : desired.version,
+      declaredNode === undefined ? null : releaseOn(desired, node.host.address, 'be'),
     );
     const reports = row.is_compute_node === true ? {} : { last_tablet_report: 'now' };
     return updateOrSame(row, {
@@ -703,7 +704,7 @@ function knownBackends(desired: ClusterJson, machines: MachinesByAddress): Backe
       .filter(be => machine === undefined || wasMember(machine, be))
       .map((be): BackendRow => {
         const row = newBackendRow(host.address, be.ports.heartbeat_service_port, be.index);
-        const version = versionOf(machine, row, be, desired.version);
+        const version = versionOf(machine, row, be, releaseOn(desired, host.address, 'be'));
         return { ...row, version, last_heartbeat: 'now', location: host.location ?? '' };
       });
   });

@@ -189,6 +189,10 @@ function specialTitle(action: StepAction, operation: Operation): string | null {
       return action === 'guard' && operation.guard === null
         ? 'delete the saved setting for metadata images on HOST'
         : null;
+    case 'writeCanary':
+      return operation.canary === null
+        ? 'delete the record of the canary on HOST'
+        : 'save on HOST which BEs are a canary';
     case 'writeFilter':
       return operation.filter === null ? 'remove the packet filter on HOST' : null;
     case 'asideStorage':

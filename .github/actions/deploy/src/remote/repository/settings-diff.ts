@@ -1,3 +1,4 @@
+import { releaseOn } from '#compiler/contract/canary.ts';
 import {
   describeContainerDefinitionChanges,
   describeFileChanges,
@@ -103,7 +104,8 @@ function describeKeyValueFileChanges(
       const after = declaredText(address, path);
       if (before === undefined || after === undefined) continue;
 
-      const change = describeFileChanges(path, cluster.version, before, after);
+      const release = releaseOn(cluster, address, service === 'starrocks-fe' ? 'fe' : 'be');
+      const change = describeFileChanges(path, release, before, after);
       if (change !== '') changes[`${address}/${path}`] = change;
     }
   }

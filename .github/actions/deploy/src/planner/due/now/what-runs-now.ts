@@ -2,6 +2,7 @@
  * cluster.yaml may be ahead of the machines for weeks. This file says what each node shall run meanwhile. The run reads the
  * clock, and tells the planner only whether the restart window is closed.
  */
+
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { FREEZE } from '#compiler/contract/restart-window.ts';
 import { type Deviation, type DeviationKind, isAboutHostOf } from '../../verify/deviation.ts';
@@ -20,23 +21,31 @@ import {
   staleFiles,
 } from '../../world/cluster-view.ts';
 import { memoize } from '../../world/memoize.ts';
-import { isAnswering, isCrashLooping, isDownOrDead } from '../../world/nodes/node-state.ts';
+import { isAnswering, isCrashLooping, isDown, isDownOrDead } from '../../world/nodes/node-state.ts';
 import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
+import {
+  declaredReleaseOf,
+  isCanaryRelease,
+  isNeededForReleaseChange,
+  nodesOfCanaryOnlyChange,
+  releaseOfContainer,
+  runsAsCanary,
+} from '../../world/releases/canary.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { confPath } from '../../world/settings/live-changes.ts';
 
-/** A release change has begun once the nodes have two releases, and lasts until its last node works with the new one. */
-const hasReleaseChangeBegun = memoize(({ desired, frontends, backends }: ClusterView): boolean => {
-  const releasesOf = (node: ClusterNode): (string | null)[] => [
-    // A new container has its release at once, although StarRocks shows the old one until the next heartbeat.
-    node.container?.image === node.service.image ? desired.version : releaseAt(node),
-    isAnswering(node) ? null : observedReleases(node).reported,
-  ];
-  return (
-    new Set([...frontends, ...backends].flatMap(releasesOf).filter(release => release !== null))
-      .size > 1
-  );
+/**
+ * A release change has begun once the nodes have two releases, and lasts until its last node works with the new one. The
+ * release of a canary does not count.
+ */
+export const hasReleaseChangeBegun = memoize((view: ClusterView): boolean => {
+  const releasesOf = (node: ClusterNode): (string | null)[] =>
+    [
+      releaseOfContainer(view, node),
+      isAnswering(node) ? null : observedReleases(node).reported,
+    ].filter(release => release !== null && !isCanaryRelease(view, node, release));
+  return new Set([...view.frontends, ...view.backends].flatMap(releasesOf)).size > 1;
 });
 
 /** Whether a release change would wait at some hours. A deploy for some nodes then repairs them with the release that they have. */
@@ -49,20 +58,26 @@ function areFollowersCrashing(view: ClusterView): boolean {
   return view.rows === null && crashing.length > 0 && !canElectLeaderWithout(view, crashing);
 }
 
+/** Whether a canary that is down is to leave its release. That stops no node that works, so it needs no window. */
+const isCanaryToBeRepaired = (view: ClusterView): boolean =>
+  nodesOfCanaryOnlyChange(view).some(node => isDown(node) && runsAsCanary(view, node));
+
 /**
  * Whether all nodes keep their release in this run. A release change begins only in the window, and only in a deploy that
  * has every machine. Then it goes on at any hour, forward or back.
  */
 export const releaseChangeWaits = memoize((view: ClusterView): boolean => {
   const { desired, world, request, frontends, backends } = view;
-  const isEmergency = desired.restart_window !== FREEZE && areFollowersCrashing(view);
+  const isEmergency =
+    isCanaryToBeRepaired(view) || (desired.restart_window !== FREEZE && areFollowersCrashing(view));
   if (request.isWindowClosed === true && !isEmergency) return !hasReleaseChangeBegun(view);
 
+  const isNeeded = ({ address }: CompiledHost): boolean => isNeededForReleaseChange(view, address);
   const hasWholeCluster =
     request.hosts === null &&
     request.service === null &&
-    [...frontends, ...backends].every(node => node.isSelectedForRun) &&
-    desired.hosts.every(({ address }) => world.hosts[address]?.known === true);
+    [...frontends, ...backends].every(node => node.isSelectedForRun || !isNeeded(node.host)) &&
+    desired.hosts.filter(isNeeded).every(({ address }) => world.hosts[address]?.known === true);
   return request.intent === 'converge' && !hasWholeCluster && mayReleaseChangeWait(view);
 });
 
@@ -74,7 +89,7 @@ export function waitsForWindow(view: ClusterView, node: FeNode | BeNode): boolea
   // No client reads from a BE that has given up all its tablets.
   const isDrained = !isFrontend(node) && !isComputeNode(node) && holdsNoTablets(node);
   const holdsUpReleaseChange =
-    hasReleaseChangeBegun(view) && releaseAt(node) !== view.desired.version;
+    hasReleaseChangeBegun(view) && releaseAt(node) !== declaredReleaseOf(view, node);
   return !isDrained && !holdsUpReleaseChange;
 }
 

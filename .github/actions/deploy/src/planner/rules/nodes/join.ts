@@ -23,9 +23,10 @@ import {
 } from '../../world/nodes/node-state.ts';
 import { backendsNounOf } from '../../world/nodes/placement.ts';
 import { type Operation, sqlOperationForNode } from '../../world/operation.ts';
+import { nodeNeedsVersionChange } from '../../world/releases/canary.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { whyMoveKeepsFromRejoining } from '../disks/move-data.ts';
-import { nodeNeedsVersionChange, turnOf } from '../releases/release-turns.ts';
+import { turnOf } from '../releases/release-turns.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from '../rule.ts';
 import { peerListDifference } from '../settings/without-restart.ts';
 import {

@@ -39,7 +39,7 @@ import type { Operation } from '../../world/operation.ts';
 import { isMajorityLost, lostMajorityProblem } from '../../world/recovery/lost-majority.ts';
 import { survivorsOf, votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { planProblem } from '../../world/refusal.ts';
-import { setRelease } from '../../world/releases/metadata-writer.ts';
+import { nodeNeedsVersionChange, undoReleaseChange } from '../../world/releases/canary.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import {
   beginsToSkipEntries,
@@ -47,9 +47,9 @@ import {
 } from '../../world/settings/journal-skipping.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import {
-  nodeNeedsVersionChange,
   pendingVersionChange,
   turnOf,
+  versionBeingReplaced,
   waitingVersionChange,
 } from '../releases/release-turns.ts';
 import { isBalancingSuspended } from '../releases/upgrade.ts';
@@ -271,7 +271,7 @@ function refuseUpgradeByStart(
   if (canElectLeaderWithout(view, [...heldBack, ...crashing])) return null;
 
   const message = `The quorum needs ${node.key}, which has no container. A new one would run ${view.desired.version} before the BEs do.`;
-  const advice = way`${setRelease(change.fromRelease)}, and ${DEPLOY} that first.`;
+  const advice = way`${undoReleaseChange(view, change.fromRelease)}, and ${DEPLOY} that first.`;
   return refuseWithNodeProblem(node, 'E_VERSION_AND_MORE', message, advice);
 }
 
@@ -280,12 +280,12 @@ function refuseUpgradeByStart(
  * back. So does a start that skips journal entries, because the next image loses them for good.
  */
 function copyMetadataIfAtRisk(view: ClusterView, node: FeNode): Operation[] {
-  const change = pendingVersionChange(view);
-  const mayChangeRelease = node.container === null && change !== null;
+  const fromRelease = versionBeingReplaced(view);
+  const mayChangeRelease = node.container === null && fromRelease !== null;
   if (!mayChangeRelease && !beginsToSkipEntries(view, node)) return [];
 
   const { host, expected_digest } = observedContainerRef(node);
-  const release = releaseAt(node) ?? change?.fromRelease ?? view.desired.version;
+  const release = releaseAt(node) ?? fromRelease ?? view.desired.version;
   return [{ kind: 'copyMetadata', host, expected_digest, release }];
 }
 

@@ -46,6 +46,7 @@ import {
 import type { Outsider } from '../../world/recovery/recovery-types.ts';
 import { survivorsOf, votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { placeOfNode, planProblem, type Refusal, rejoinCommand } from '../../world/refusal.ts';
+import { declaredReleaseOf, runsAsCanary } from '../../world/releases/canary.ts';
 import { setRelease } from '../../world/releases/metadata-writer.ts';
 import { isNewerThanDeclared } from '../releases/release-turns.ts';
 
@@ -380,8 +381,8 @@ export function needsContainerForRecovery(node: ClusterNode): boolean {
   );
 }
 
-/** Whether BEs with the declared release work under this FE, as they do in an upgrade. */
-function mayBackendsBeNewer({ desired: { version } }: ClusterView, frontend: FeNode): boolean {
+/** Whether a BE with this release works under this FE, as it does in an upgrade. */
+function mayBackendBeNewer(version: string, frontend: FeNode): boolean {
   const frontendRelease = observedReleases(frontend).tagged;
   return (
     frontendRelease !== null &&
@@ -452,16 +453,16 @@ function nodesThatMustKeepTheirImage(view: ClusterView, survivor: FeNode): Clust
     node => !isComputeNode(node) && node.state.data === 'current',
   );
   const backends = backendsWithData.filter(
-    node => node.container !== null || !mayBackendsBeNewer(view, survivor),
+    node => node.container !== null || !mayBackendBeNewer(declaredReleaseOf(view, node), survivor),
   );
   return [survivor, ...backends];
 }
 
 /** Returns a release that the nodes run, if the survivor must not be the first with the declared one; otherwise null. */
 function releaseToDeclareFirst(view: ClusterView, survivor: FeNode): string | null {
-  const releases = [...view.frontends, ...view.backends].flatMap(
-    node => observedReleases(node).tagged ?? [],
-  );
+  const releases = [...view.frontends, ...view.backends]
+    .filter(node => !runsAsCanary(view, node))
+    .flatMap(node => observedReleases(node).tagged ?? []);
   const [firstRelease] = releases;
   if (firstRelease === undefined || releases.includes(view.desired.version)) return null;
 

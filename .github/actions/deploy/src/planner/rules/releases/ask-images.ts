@@ -2,6 +2,7 @@ import { isTaggedByStarRocks } from '#compiler/releases/image-names.ts';
 import type { ClusterNode, ClusterView } from '../../world/cluster-view.ts';
 import { isAnswering } from '../../world/nodes/node-state.ts';
 import type { Operation } from '../../world/operation.ts';
+import { declaredReleaseOf } from '../../world/releases/canary.ts';
 import { type ImageOnMachine, versionAnsweredBy } from '../../world/releases/image-releases.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 
@@ -35,19 +36,16 @@ const askRelease = (node: ClusterNode, image: string, expected_release: string):
 });
 
 /** Returns the question to the declared image; [] if its release is known. */
-export const questionToDeclaredImage = (
-  { desired }: ClusterView,
-  node: ClusterNode,
-): AskRelease[] =>
+export const questionToDeclaredImage = (view: ClusterView, node: ClusterNode): AskRelease[] =>
   isUnasked(node, declaredImageOf(node))
-    ? [askRelease(node, node.service.image, desired.version)]
+    ? [askRelease(node, node.service.image, declaredReleaseOf(view, node))]
     : [];
 
-function questionToContainerImage({ desired }: ClusterView, node: ClusterNode): AskRelease[] {
+function questionToContainerImage(view: ClusterView, node: ClusterNode): AskRelease[] {
   const { container } = node;
   if (container === null || !isUnasked(node, container)) return [];
 
-  return [askRelease(node, container.image_id, releaseAt(node) ?? desired.version)];
+  return [askRelease(node, container.image_id, releaseAt(node) ?? declaredReleaseOf(view, node))];
 }
 
 /**

@@ -22,6 +22,7 @@ import {
 import { isServing } from '../../world/nodes/node-state.ts';
 import { isMajorityLost } from '../../world/recovery/lost-majority.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
+import { declaredReleaseOf } from '../../world/releases/canary.ts';
 import { releaseAnsweredBy, releaseInImage } from '../../world/releases/image-releases.ts';
 import { setRelease } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
@@ -39,7 +40,7 @@ import {
  * All other rules take the declared image for the declared release. This file refuses a run for which that is not true.
  */
 
-/** A node whose image in cluster.yaml is not of `starrocks.version`. */
+/** A node whose image in cluster.yaml is not of its declared release. */
 interface Disagreement {
   readonly node: ClusterNode;
   /** The release that the image brings; null if neither the image nor its tag tells. */
@@ -107,7 +108,7 @@ function disagreementOfContainer(view: ClusterView, node: ClusterNode): Disagree
     (isRowFresh ? observedReleases(node).reported : null) ??
     (isUnasked(node, container) ? null : releaseInImage(machine, container));
 
-  return release === null || release === view.desired.version
+  return release === null || release === declaredReleaseOf(view, node)
     ? null
     : { node, release, isDeployed: true };
 }
@@ -117,7 +118,7 @@ function disagreementOfNewImage(view: ClusterView, node: ClusterNode): Disagreem
   if (!wouldGetOtherImage(node) || isUnasked(node, image)) return null;
 
   const release = releaseInImage(node.machine, image);
-  return release === view.desired.version ? null : { node, release, isDeployed: false };
+  return release === declaredReleaseOf(view, node) ? null : { node, release, isDeployed: false };
 }
 
 /**
@@ -125,12 +126,18 @@ function disagreementOfNewImage(view: ClusterView, node: ClusterNode): Disagreem
  * in between, to which the FEs may be unable to go back.
  */
 function mayStayAhead(view: ClusterView, { node, release }: Disagreement): boolean {
-  const comparedToDeclared = (other: string | null) =>
-    compareReleases(other ?? view.desired.version, view.desired.version);
-  if (node.service.kind !== 'fe' || comparedToDeclared(release) <= 0 || wouldGetOtherImage(node))
+  const comparedToDeclared = (owner: ClusterNode, other: string | null) =>
+    other === null ? 0 : compareReleases(other, declaredReleaseOf(view, owner));
+  if (
+    node.service.kind !== 'fe' ||
+    comparedToDeclared(node, release) <= 0 ||
+    wouldGetOtherImage(node)
+  )
     return false;
 
-  const backendOrders = view.backends.map(backend => comparedToDeclared(releaseAt(backend)));
+  const backendOrders = view.backends.map(backend =>
+    comparedToDeclared(backend, releaseAt(backend)),
+  );
   const hasCaughtUpInThisRun = view.backends.some(({ key }) =>
     view.progress.redefined_nodes?.includes(key),
   );
@@ -151,7 +158,7 @@ function problemsOf(view: ClusterView, disagreements: readonly Disagreement[]): 
       release === null
         ? `The image ${image} ${place} does not tell its release, and neither does its tag`
         : `The image ${image} ${place} ${isDeployed ? 'runs' : 'brings'} StarRocks ${release}`;
-    const message = `${fact}, but \`starrocks.version\` is ${view.desired.version}.`;
+    const message = `${fact}, but ${declarationOf(view, node)}.`;
     return planProblem(
       'E_VERSION_IMAGE',
       hosts.size === 1 ? node.host.address : null,
@@ -161,8 +168,17 @@ function problemsOf(view: ClusterView, disagreements: readonly Disagreement[]): 
   });
 }
 
-function setImage(kind: 'fe' | 'be', what: string, value?: string): RemedyPhrase {
-  const key = `images.${kind}`;
+const isDeclaredCanary = (view: ClusterView, node: ClusterNode): boolean =>
+  declaredReleaseOf(view, node) !== view.desired.version;
+
+/** Names the key that declares the node's release, and its value, as a clause. */
+function declarationOf(view: ClusterView, node: ClusterNode): string {
+  const key = isDeclaredCanary(view, node) ? 'starrocks.canary.version' : 'starrocks.version';
+  return `\`${key}\` is ${declaredReleaseOf(view, node)}`;
+}
+
+function setImage(kind: 'fe' | 'be' | 'canary', what: string, value?: string): RemedyPhrase {
+  const key = kind === 'canary' ? 'starrocks.canary.image' : `images.${kind}`;
   return worded(
     { edit: 'set', key, ...(value !== undefined && { value }) },
     `set \`${key}\` to ${what}`,
@@ -170,8 +186,9 @@ function setImage(kind: 'fe' | 'be', what: string, value?: string): RemedyPhrase
 }
 
 function adviceFor(view: ClusterView, { node, release }: Disagreement): Advice {
-  const { version } = view.desired;
-  const { kind, image } = node.service;
+  const version = declaredReleaseOf(view, node);
+  const { image } = node.service;
+  const kind = isDeclaredCanary(view, node) ? 'canary' : node.service.kind;
   if (release === null) {
     const renamed = setImage(kind, `a tag that begins with ${version}`);
     return way`If the image has that release, ${renamed}, and ${DEPLOY}. A digest may follow the tag.`;
@@ -179,12 +196,12 @@ function adviceFor(view: ClusterView, { node, release }: Disagreement): Advice {
 
   // A machine never pulls a tag again that it has.
   const newName = isTaggedByStarRocks(image) ? '' : ' with a new tag or digest';
+  const otherImage = way`${setImage(kind, `an image of ${version}${newName}`)}, and ${DEPLOY}.`;
+  if (kind === 'canary') return otherImage;
+
   return (
     adviceToCatchUp(view, node, release) ??
-    anyOf(
-      way`${setImage(kind, `an image of ${version}${newName}`)}, and ${DEPLOY}.`,
-      way`Or ${setRelease(release)}, and ${DEPLOY}.`,
-    )
+    anyOf(otherImage, way`Or ${setRelease(release)}, and ${DEPLOY}.`)
   );
 }
 
@@ -254,14 +271,14 @@ function askingStep(view: ClusterView, node: ClusterNode): Step | null {
 
 /** Warns of each tag that names another release than the declared one, while nobody has asked the image itself. */
 export function doubtfulTagWarnings(view: ClusterView): string[] {
-  const { version } = view.desired;
   const warnings = [...view.frontends, ...view.backends].flatMap(node => {
+    const version = declaredReleaseOf(view, node);
     const image = declaredImageOf(node);
     const claimed = releaseClaimedByTag(image.image);
     const isDoubtful =
       claimed !== null && claimed !== version && wouldGetOtherImage(node) && isUnasked(node, image);
     return isDoubtful
-      ? `${image.image} is tagged ${claimed}, but \`starrocks.version\` is ${version}. The deploy asks the image before any node stops, and is refused unless it brings ${version}.`
+      ? `${image.image} is tagged ${claimed}, but ${declarationOf(view, node)}. The deploy asks the image before any node stops, and is refused unless it brings ${version}.`
       : [];
   });
   return [...new Set(warnings)];

@@ -20,7 +20,9 @@ import { dataFoldersOf } from '../../world/nodes/placement.ts';
 import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { startProblem } from '../../world/refusal.ts';
-import { findStrandedFrontend, setRelease } from '../../world/releases/metadata-writer.ts';
+import { declaredReleaseOf, runsAsCanary, undoReleaseChange } from '../../world/releases/canary.ts';
+import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
+import { releaseAt } from '../../world/releases/running-release.ts';
 import {
   asFailingPostponedChange,
   type PlannerDecision,
@@ -36,7 +38,11 @@ import {
   runStepsDecisionOrNull,
 } from '../rule.ts';
 import { nodeStep, pullImageOperation } from '../step-builders.ts';
-import { waitingVersionChange } from './release-turns.ts';
+import {
+  hasNoPartInReleaseChange,
+  versionBeingReplaced,
+  waitingVersionChange,
+} from './release-turns.ts';
 
 /*
  * A container of the declared definition has the declared release, so it would begin a release change that waits for the
@@ -45,9 +51,14 @@ import { waitingVersionChange } from './release-turns.ts';
 
 type Node = FeNode | BeNode;
 
-/** Returns the release that all nodes run until the window opens; null unless a release change waits for that. */
-const releaseUntilWindow = (view: ClusterView): string | null =>
-  waitingVersionChange(view)?.fromRelease ?? null;
+/** Returns the release that the node runs until the window opens; null unless its release change waits for that. */
+function releaseUntilWindow(view: ClusterView, node: Node): string | null {
+  if (waitingVersionChange(view) === null || hasNoPartInReleaseChange(view, node)) return null;
+
+  return runsAsCanary(view, node)
+    ? releaseAt(node)
+    : (versionBeingReplaced(view) ?? view.desired.version);
+}
 
 const nodesWithoutContainer = (view: ClusterView): Node[] =>
   [...view.frontends, ...view.backends].filter(
@@ -74,12 +85,12 @@ function recreateContainers(
   view: ClusterView,
   isDue: (node: Node) => boolean,
 ): PlannerDecision | null {
-  const release = releaseUntilWindow(view);
-  if (release === null) return null;
-
   const steps = nodesWithoutContainer(view)
     .filter(isDue)
     .flatMap(node => {
+      const release = releaseUntilWindow(view, node);
+      if (release === null) return [];
+
       const definition = canStartAsBefore(view, node) ? earlierDefinitionOf(node) : null;
       if (definition === null || !mountsOnlyDeclaredData(node, definition)) return [];
 
@@ -132,16 +143,16 @@ function recreateStep(node: Node, { image, digest }: InstalledDefinition, releas
  * change allows one only in the place of a dead member.
  */
 export const postponeNewContainersRule: Rule = view => {
-  const release = releaseUntilWindow(view);
-  if (release === null) return null;
-
-  const failures = nodesWithoutContainer(view).map(node => impossibleRepair(view, node, release));
+  const failures = nodesWithoutContainer(view).flatMap(node => {
+    const release = releaseUntilWindow(view, node);
+    return release === null ? [] : impossibleRepair(view, node, release);
+  });
   return failures.length === 0 ? null : postponeChanges(failures);
 };
 
 /** Refuses the run if no FE can lead with the release that the cluster has. Only a person may change it for that. */
 export const refuseLeaderlessReleaseRule: Rule = view => {
-  const release = releaseUntilWindow(view);
+  const release = waitingVersionChange(view) === null ? null : versionBeingReplaced(view);
   if (release === null || view.rows !== null) return null;
 
   const stuck = view.frontends.filter(
@@ -159,10 +170,10 @@ export const refuseLeaderlessReleaseRule: Rule = view => {
   return refuseWithNodeProblem(node, 'E_NO_LEADER', message, advice);
 };
 
-function impossibleRepair({ desired }: ClusterView, node: Node, release: string): PostponedChange {
-  const message = `${node.service.name} on ${node.host.address} stays down: it has no container, and a new one would begin the change to ${desired.version} outside the restart window.`;
+function impossibleRepair(view: ClusterView, node: Node, release: string): PostponedChange {
+  const message = `${node.service.name} on ${node.host.address} stays down: it has no container, and a new one would begin the change to ${declaredReleaseOf(view, node)} outside the restart window.`;
   const advice = anyOf(
-    way`To repair it now, ${setRelease(release)}, and ${DEPLOY}.`,
+    way`To repair it now, ${undoReleaseChange(view, release)}, and ${DEPLOY}.`,
     way`To change the release now, run ${IGNORE_WINDOW}.`,
   );
   const detail = [

@@ -5,6 +5,7 @@ import {
   isSelectedAndReachable,
 } from '../../world/cluster-view.ts';
 import type { Operation } from '../../world/operation.ts';
+import { nodeNeedsVersionChange } from '../../world/releases/canary.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import {
   followersStuckWithOtherPatch,
@@ -17,12 +18,7 @@ import {
   nodeStep,
   observedContainerRef,
 } from '../step-builders.ts';
-import {
-  nodeNeedsVersionChange,
-  pendingVersionChange,
-  turnOf,
-  waitingVersionChange,
-} from './release-turns.ts';
+import { pendingVersionChange, turnOf, waitingVersionChange } from './release-turns.ts';
 
 /**
  * Gives the declared patch to the followers that cannot start, although the BEs do not have it yet. BEs change their

@@ -8,6 +8,7 @@ import {
   manualWay,
   phrase,
   type RemedyPhrase,
+  revertKey,
   way,
   worded,
   yamlKey,
@@ -15,6 +16,7 @@ import {
 } from '#compiler/base/way-out.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, isOverruled } from '#compiler/releases/upgrade-path.ts';
+import { groupBy } from '../../../base/group-by.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -34,6 +36,14 @@ import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
 import { isMajorityLost } from '../../world/recovery/lost-majority.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { placeOfNode, planProblem, type Refusal } from '../../world/refusal.ts';
+import {
+  concernsCanary,
+  declaredReleaseOf,
+  isNeededForReleaseChange,
+  nodeNeedsDowngrade,
+  runningCanary,
+  undoReleaseChange,
+} from '../../world/releases/canary.ts';
 import {
   adviceToFinishUpgrade,
   newestReleaseEverRun,
@@ -105,25 +115,40 @@ function mixedReleasesProblem(
 }
 
 function partialRunProblems(
-  { request, desired }: ClusterView,
-  { fromRelease }: VersionChange,
+  { request }: ClusterView,
+  { fromRelease, toRelease, direction, isOfCanaryOnly }: VersionChange,
 ): Refusal[] {
   const coversWholeCluster = request.hosts === null && request.service === null;
   if (coversWholeCluster) return [];
 
-  const message = `The change from ${fromRelease} to ${desired.version} must cover all machines, not only some of them.`;
-  return [planProblem('E_VERSION_PART', null, message, way`${DEPLOY} to all hosts and services.`)];
+  const message = isOfCanaryOnly
+    ? `Only the canary changes from ${fromRelease} to ${toRelease}, but that deploy must cover all machines.`
+    : `The change from ${fromRelease} to ${toRelease} must cover all machines, not only some of them.`;
+  const advice = anyOf(
+    way`${DEPLOY} to all hosts and services.`,
+    direction === 'upgrade' && !isOfCanaryOnly
+      ? 'To try a release on some BEs first, declare it as `starrocks.canary`.'
+      : null,
+  );
+  return [planProblem('E_VERSION_PART', null, message, advice)];
 }
 
-function absentMachineProblems(view: ClusterView, { fromRelease }: VersionChange): Refusal[] {
-  const { version, hosts } = view.desired;
-  const absentHosts = hosts.filter(host => view.world.hosts[host.address]?.known !== true);
+function absentMachineProblems(
+  view: ClusterView,
+  { fromRelease, toRelease }: VersionChange,
+): Refusal[] {
+  const neededHosts = view.desired.hosts.filter(host =>
+    isNeededForReleaseChange(view, host.address),
+  );
+  const absentHosts = neededHosts.filter(host => view.world.hosts[host.address]?.known !== true);
+  const needed =
+    neededHosts.length === view.desired.hosts.length ? 'every machine' : "the canary's machines";
 
   return absentHosts.map(host =>
     planProblem(
       'E_VERSION_AWAY',
       host.address,
-      `The change from ${fromRelease} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyMachineIsUnseen(view, host.address)}.`,
+      `The change from ${fromRelease} to ${toRelease} needs ${needed}, but ${host.address} cannot be checked: ${whyMachineIsUnseen(view, host.address)}.`,
       anyOf(adviceForAbsentMachine(host, view), adviceForNodesLeftStopped(view)),
     ),
   );
@@ -146,8 +171,12 @@ function otherChangeProblems(
     planProblem(
       'E_VERSION_AND_MORE',
       otherChange.node.host.address,
-      `The release changes from ${change.fromRelease} to ${view.desired.version}, and at the same time ${otherChange.node.key} ${OTHER_CHANGE_TEXTS[otherChange.kind]}.`,
-      adviceToSeparateChanges(change, otherChange, isReleaseFirst),
+      `The release changes from ${change.fromRelease} to ${change.toRelease}, and at the same time ${otherChange.node.key} ${OTHER_CHANGE_TEXTS[otherChange.kind]}.`,
+      adviceToSeparateChanges(
+        undoReleaseChange(view, change.fromRelease),
+        otherChange,
+        isReleaseFirst,
+      ),
     ),
   );
 }
@@ -169,13 +198,13 @@ const runsDeclaredRelease = (view: ClusterView): boolean =>
   [...view.frontends, ...view.backends].some(node => releaseAt(node) === view.desired.version);
 
 function adviceToSeparateChanges(
-  { fromRelease }: VersionChange,
+  undoRelease: RemedyPhrase,
   { node, kind }: OtherChange,
   isReleaseFirst: boolean,
 ): Advice {
   const undoEdit = kind === 'role' ? keepRole(node) : REVERT_EDIT;
   const releaseFirst = phrase`${undoEdit}, and ${DEPLOY} the release first`;
-  const editFirst = phrase`${setRelease(fromRelease)}, and ${DEPLOY} that edit first`;
+  const editFirst = phrase`${undoRelease}, and ${DEPLOY} that edit first`;
 
   return isReleaseFirst
     ? anyOf(way`${releaseFirst}.`, way`Or ${editFirst}.`)
@@ -192,6 +221,11 @@ function keepRole({ row }: ClusterNode): RemedyPhrase {
 
 const stayOn = (release: string): Advice =>
   way`To stay on ${seriesOf(release)}, ${setRelease(release)} again.`;
+
+const stayAsBefore = (view: ClusterView, release: string): Advice =>
+  view.backends.some(node => concernsCanary(view, node))
+    ? way`To stay on ${seriesOf(release)}, ${undoReleaseChange(view, release)}.`
+    : stayOn(release);
 
 /** Returns how an upgrade is rolled back that has left the cluster without a leader; null in any other cluster. */
 function adviceToRollBackWithoutLeader(view: ClusterView): Advice | null {
@@ -219,6 +253,8 @@ const hasNeverJoined = (node: FeNode): boolean =>
 /** A reason why a running release cannot change to the declared one. */
 interface PathObstacle {
   readonly fromRelease: string;
+  /** Absent for `starrocks.version`. */
+  readonly toRelease?: string;
   readonly why: string;
   readonly advice: Advice;
 }
@@ -239,13 +275,15 @@ function pathProblems(view: ClusterView): Refusal[] {
   const isFirstOfItsRelease = (obstacle: PathObstacle) =>
     obstacle === obstacles.find(({ fromRelease }) => fromRelease === obstacle.fromRelease);
 
+  if (obstacles.length === 0) return distantCanaryProblems(view);
+
   return obstacles
     .filter(isFirstOfItsRelease)
-    .map(({ fromRelease, why, advice }) =>
+    .map(({ fromRelease, toRelease = view.desired.version, why, advice }) =>
       planProblem(
         'E_VERSION_PATH',
         null,
-        `StarRocks ${fromRelease} cannot change to ${view.desired.version}: ${why}.`,
+        `StarRocks ${fromRelease} cannot change to ${toRelease}: ${why}.`,
         advice,
       ),
     );
@@ -257,20 +295,51 @@ function directChangeObstacles(
   kind: 'fe' | 'be',
   nodes: readonly ClusterNode[],
 ): PathObstacle[] {
-  return otherReleasesOf(view, nodes).flatMap(fromRelease => {
-    const obstacle = directVersionChangeObstacle(kind, fromRelease, view.desired.version);
+  const changes = [...groupBy(nodes, node => declaredReleaseOf(view, node))].flatMap(
+    ([toRelease, group]) =>
+      otherReleasesOf(view, group).map(fromRelease => ({ fromRelease, toRelease })),
+  );
+
+  return changes.flatMap(({ fromRelease, toRelease }) => {
+    const obstacle = directVersionChangeObstacle(kind, fromRelease, toRelease);
     if (obstacle === null || isOverruled(obstacle, view.desired.accept_warnings)) return [];
 
     const rollBack = kind === 'fe' ? adviceToRollBackWithoutLeader(view) : null;
     return [
       {
         fromRelease,
+        toRelease,
         why: obstacle.why,
-        advice: anyOf(rollBack, obstacle.advice, stayOn(fromRelease)),
+        advice: anyOf(rollBack, obstacle.advice, stayAsBefore(view, fromRelease)),
       },
     ];
   });
 }
+
+/**
+ * Refuses a change of `starrocks.version` during which a canary would be too far ahead of an FE. The compiler has
+ * compared only the two declared releases.
+ */
+function distantCanaryProblems(view: ClusterView): Refusal[] {
+  const { version, canary } = view.desired;
+  const [frontendRelease] = otherReleasesOf(view, view.frontends);
+  if (frontendRelease === undefined) return [];
+
+  // An upgrade gives the new canary its release before the FEs. A downgrade takes the old one back after them.
+  const isUpgrade = !isNewerThanDeclared(view, frontendRelease);
+  const behind = isUpgrade ? frontendRelease : version;
+  const ahead = (isUpgrade ? canary : runningCanary(view))?.version;
+  const obstacle = ahead === undefined ? null : directVersionChangeObstacle('be', behind, ahead);
+  if (obstacle === null) return [];
+
+  const message = `A canary of ${ahead} would run beside FEs of ${behind}, but ${obstacle.why}.`;
+  const advice = isUpgrade
+    ? way`${DELETE_CANARY}, and ${DEPLOY} ${version} first.`
+    : way`${DELETE_CANARY}, ${setRelease(frontendRelease)}, and ${DEPLOY} that first.`;
+  return [planProblem('E_VERSION_PATH', null, message, advice)];
+}
+
+const DELETE_CANARY = revertKey('starrocks.canary', 'leave out `starrocks.canary`');
 
 /** Returns an obstacle if a newer FE has written the metadata in an unfinished upgrade, even under an older leader. */
 function newerMetadataObstacles(view: ClusterView): PathObstacle[] {
@@ -303,10 +372,14 @@ function earlierReleaseObstacles(view: ClusterView, frontends: readonly FeNode[]
 
 /** Returns an obstacle to a downgrade if BEs have written data that the older release cannot read, or may have. */
 function unreadableDataObstacles(view: ClusterView): PathObstacle[] {
-  const newestRelease = otherReleasesOf(view, view.backends).at(-1);
-  if (newestRelease === undefined || !isNewerThanDeclared(view, newestRelease)) return [];
-
   const declaredSeries = seriesOf(view.desired.version);
+  const goingBack = view.backends.filter(
+    node =>
+      nodeNeedsDowngrade(view, node) && seriesOf(declaredReleaseOf(view, node)) === declaredSeries,
+  );
+  const newestRelease = otherReleasesOf(view, goingBack).at(-1);
+  if (newestRelease === undefined) return [];
+
   const { irreversible_settings: settings = knownValue([]) } = view.world;
   if (!settings.known) {
     const why = `it is unknown whether BEs write data that ${declaredSeries} cannot read (${settings.reason})`;
@@ -322,7 +395,7 @@ function unreadableDataObstacles(view: ClusterView): PathObstacle[] {
 
   const why = `BEs have written data with \`${setting}\`, which ${declaredSeries} cannot read`;
   const advice = anyOf(
-    stayOn(newestRelease),
+    stayAsBefore(view, newestRelease),
     'To roll back, bootstrap a cluster of the older release, and copy the tables.',
   );
   return [{ fromRelease: newestRelease, why, advice }];

@@ -6,6 +6,14 @@ import { isFrontend } from '../../world/cluster-view.ts';
 import { memoize } from '../../world/memoize.ts';
 import { isDown } from '../../world/nodes/node-state.ts';
 import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
+import {
+  concernsCanary,
+  declaredReleaseOf,
+  nodeNeedsDowngrade,
+  nodeNeedsVersionChange,
+  nodesOfCanaryOnlyChange,
+  runsAsCanary,
+} from '../../world/releases/canary.ts';
 import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { type ForbiddenOutage, nodesWhoseRestartCausesOutage } from '../restarts/outage.ts';
@@ -15,20 +23,12 @@ import { type ForbiddenOutage, nodesWhoseRestartCausesOutage } from '../restarts
 export interface VersionChange {
   /** `upgrade`: BEs before FEs. `downgrade`: FEs before BEs. No BE is ever older than an FE that talks to it. */
   readonly direction: 'upgrade' | 'downgrade';
-  /** The running release that is furthest from the declared one. */
+  /** The running release that is furthest from the declared one. A canary counts only if no other node changes. */
   readonly fromRelease: string;
-}
-
-/**
- * Whether the node still runs another release than the declared one. False as soon as its container has the declared
- * image, although StarRocks shows the old release until the next heartbeat.
- */
-export function nodeNeedsVersionChange(view: ClusterView, node: ClusterNode): boolean {
-  const hasDeclaredImage = node.container?.image === node.service.image;
-  if (hasDeclaredImage) return false;
-
-  const release = releaseAt(node);
-  return release !== null && release !== view.desired.version;
+  /** The release that is declared for the nodes with `fromRelease`. */
+  readonly toRelease: string;
+  /** A canary starts, changes or is taken back, and all other nodes keep their release. */
+  readonly isOfCanaryOnly: boolean;
 }
 
 export const nodesOfOtherRelease = <N extends ClusterNode>(
@@ -44,25 +44,44 @@ export function otherReleasesOf(view: ClusterView, nodes: readonly ClusterNode[]
   return [...new Set(releases)].sort(compareReleases);
 }
 
+/** Compares with `starrocks.version`. A BE may have the canary's release: ask `nodeNeedsDowngrade`. */
 export const isNewerThanDeclared = (view: ClusterView, release: string | undefined): boolean =>
   release !== undefined && compareReleases(release, view.desired.version) > 0;
 
 /** The part of the release change that is left to do; null if every node runs the declared release. */
 export const pendingVersionChange = memoize((view: ClusterView): VersionChange | null => {
-  const releases = otherReleasesOf(view, [...view.frontends, ...view.backends]);
-  const oldest = releases[0];
-  const newest = releases.at(-1);
-  if (oldest === undefined || newest === undefined) return null;
+  const changing = nodesOfOtherRelease(view, [...view.frontends, ...view.backends]);
+  const goingDown = changing.filter(node => nodeNeedsDowngrade(view, node));
+  const goingUp = changing.filter(node => !nodeNeedsDowngrade(view, node));
 
   // BEs that an interrupted upgrade left newer than declared are a downgrade only if no other node is older.
-  const newestOfFrontends = otherReleasesOf(view, view.frontends).at(-1);
-  const isDowngrade =
-    isNewerThanDeclared(view, oldest) || isNewerThanDeclared(view, newestOfFrontends);
+  const isDowngrade = goingUp.length === 0 || goingDown.some(isFrontend);
+  const inDirection = isDowngrade ? goingDown : goingUp;
+  const besideCanary = inDirection.filter(node => !concernsCanary(view, node));
+  const oldestFirst = (besideCanary.length > 0 ? besideCanary : inDirection)
+    .map(node => ({ fromRelease: releaseAt(node) ?? '', toRelease: declaredReleaseOf(view, node) }))
+    .sort((a, b) => compareReleases(a.fromRelease, b.fromRelease));
 
-  return isDowngrade
-    ? { direction: 'downgrade', fromRelease: newest }
-    : { direction: 'upgrade', fromRelease: oldest };
+  const furthest = oldestFirst.at(isDowngrade ? -1 : 0);
+  if (furthest === undefined) return null;
+
+  return {
+    ...furthest,
+    direction: isDowngrade ? 'downgrade' : 'upgrade',
+    isOfCanaryOnly: nodesOfCanaryOnlyChange(view).length > 0,
+  };
 });
+
+/** Returns the release that the nodes beside the canary are to leave; null if they keep theirs. */
+export function versionBeingReplaced(view: ClusterView): string | null {
+  const change = pendingVersionChange(view);
+  return change === null || change.isOfCanaryOnly ? null : change.fromRelease;
+}
+
+/** Whether the release change passes this node by: it is a canary that stays, or only a canary changes. */
+export const hasNoPartInReleaseChange = (view: ClusterView, node: ClusterNode): boolean =>
+  !nodeNeedsVersionChange(view, node) &&
+  (pendingVersionChange(view)?.isOfCanaryOnly === true || runsAsCanary(view, node));
 
 /** Returns the forbidden outage of the first node that needs the declared release; null if none would cause one. */
 export const outageOfReleaseChange = memoize((view: ClusterView): ForbiddenOutage | null => {
@@ -109,6 +128,8 @@ const turnsByKey = memoize((view: ClusterView): ReadonlyMap<string, Turn> => {
   const isSeriesRolledBack = goesBackASeries(view);
 
   const decideTurn = (node: FeNode | BeNode): Turn => {
+    if (hasNoPartInReleaseChange(view, node)) return 'declared';
+
     const mayChange = isKindDue[node.service.kind];
     // The FE's machine must first record the setting with which an older FE reads the journal of a newer leader.
     const lacksSetting = isFrontend(node) && isSeriesRolledBack && !readsNewerJournal(node);
@@ -151,9 +172,7 @@ function dueKinds(
  */
 export function rollsBackByRejoining(view: ClusterView, node: FeNode): boolean {
   const release = releaseAt(node);
-  const needsDowngrade =
-    release !== null && nodeNeedsVersionChange(view, node) && isNewerThanDeclared(view, release);
-  if (!needsDowngrade) return false;
+  if (release === null || !nodeNeedsDowngrade(view, node)) return false;
 
   const leader = view.frontends.find(({ host }) => host.address === view.rows?.leader);
   const leaderHasDeclaredRelease =

@@ -2,6 +2,7 @@ import { type Advice, anyOf, DEPLOY, way } from '#compiler/base/way-out.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import { downgradeWarning } from '#compiler/releases/upgrade-path.ts';
+import { groupBy } from '../../../base/group-by.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -30,6 +31,11 @@ import { quorumOf } from '../../world/nodes/quorum.ts';
 import type { Operation } from '../../world/operation.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { startProblem, stopProblem } from '../../world/refusal.ts';
+import {
+  declaredReleaseOf,
+  nodeNeedsDowngrade,
+  nodeNeedsVersionChange,
+} from '../../world/releases/canary.ts';
 import { findStrandedFrontend, setRelease } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import {
@@ -58,9 +64,7 @@ import { adviceToGoOnWithoutImage, askForImage, awaitImageOn } from './metadata-
 import { mustStillReadNewerJournal, ownSettingsOfLeader } from './newer-journal.ts';
 import {
   goesBackASeries,
-  isNewerThanDeclared,
   isReleaseChangePostponed,
-  nodeNeedsVersionChange,
   nodesOfOtherRelease,
   otherReleasesOf,
   outageOfReleaseChange,
@@ -100,7 +104,7 @@ export const postponeReleaseChangeForOutageRule: Rule = view => {
     : [];
 
   const { advice } = outage;
-  const cause = `because the change to ${view.desired.version} causes an outage of ${outage.of}`;
+  const cause = `because the change to ${pendingVersionChange(view)?.toRelease} causes an outage of ${outage.of}`;
   const messageFor = (node: ClusterNode, effect: string) =>
     `${node.service.name} on ${node.host.address} ${effect}, ${cause}.`;
 
@@ -163,8 +167,8 @@ export const restartWithDeclaredVersion =
     };
     const safeguards = node.service.kind === 'fe' ? [copyMetadata] : [];
     return {
-      action: isNewerThanDeclared(view, fromRelease) ? 'downgrade' : 'upgrade',
-      reason: `${fromRelease} becomes ${view.desired.version}`,
+      action: nodeNeedsDowngrade(view, node) ? 'downgrade' : 'upgrade',
+      reason: `${fromRelease} becomes ${declaredReleaseOf(view, node)}`,
       operations: [...safeguards, ...plainRestart.operations],
     };
   };
@@ -236,11 +240,16 @@ export const awaitUpgradedFollowersRule: Rule = view => {
     : waitUntil(view, 'fe_ready', 'a quorum of followers serves', starting);
 };
 
-/** Whether no BE runs the new release yet. Then one BE tries it alone. */
-export function needsCanaryBackend(view: ClusterView): boolean {
+/** Whether BEs are to get a release that no BE runs yet. Then one BE tries it alone. */
+export function needsTrialBackend(view: ClusterView): boolean {
   if (pendingVersionChange(view) === null) return false;
 
-  return view.backends.every(node => isComputeNode(node) || nodeNeedsVersionChange(view, node));
+  const storing = view.backends.filter(node => !isComputeNode(node));
+  const byRelease = groupBy(storing, node => declaredReleaseOf(view, node));
+  return (
+    storing.length === 0 ||
+    [...byRelease.values()].some(nodes => nodes.every(node => nodeNeedsVersionChange(view, node)))
+  );
 }
 
 const BALANCING_OFF = {

@@ -12,7 +12,7 @@ import {
 import { memoize } from '../../world/memoize.ts';
 import { isServing } from '../../world/nodes/node-state.ts';
 import { allTabletGroups } from '../../world/replicas/replica-map.ts';
-import { needsCanaryBackend } from '../releases/upgrade.ts';
+import { needsTrialBackend } from '../releases/upgrade.ts';
 
 /** The gate for stopping these BEs together. */
 export const gateToStopBackends = (
@@ -75,7 +75,7 @@ export function widestBackendWave(
   due: readonly BeNode[],
 ): readonly BeNode[] {
   const maxWidth = maxBackendsUnavailable(view.desired);
-  if (maxWidth < 2 || needsCanaryBackend(view) || isChangeUntried(view, first)) return [first];
+  if (maxWidth < 2 || needsTrialBackend(view) || isChangeUntried(view, first)) return [first];
 
   const tabletGroups = allTabletGroups(view.world.replicas);
   if (!tabletGroups.known) return [first];

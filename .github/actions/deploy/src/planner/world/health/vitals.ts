@@ -7,6 +7,7 @@ import { DOES_NOT_APPLY, type NodeFacts, sampleValue } from '#compiler/health/he
 import { healthSettingNames } from '#compiler/health/health-checks.ts';
 import { type ClusterNode, type ClusterView, observedReleases } from '../cluster-view.ts';
 import { isAnswering } from '../nodes/node-state.ts';
+import { declaredReleaseOf } from '../releases/canary.ts';
 import type { ConfTexts } from '../settings/conf-sources.ts';
 import { parseCompiledConf } from '../settings/conf-values.ts';
 import { confOf, type RunningSettings } from '../settings/setting-drift.ts';
@@ -21,7 +22,7 @@ export function declaredConfKeys(
   node: ClusterNode,
   { declaredText }: ConfTexts,
 ): string[] {
-  if (observedReleases(node).reported !== desired.version) return [];
+  if (observedReleases(node).reported !== declaredReleaseOf({ desired }, node)) return [];
 
   const lines = confOf(node, declaredText).split(USER_CONF_SECTION_HEADING)[1] ?? '';
   return [...parseCompiledConf(lines, {}).keys()].filter(key => /^[a-z]/.test(key));

@@ -17,6 +17,7 @@ import {
 } from '../cluster-view.ts';
 import type { EditedFile } from '../machines/observed-machine.ts';
 import { isContainerRunning } from '../nodes/node-state.ts';
+import { declaredReleaseOf } from '../releases/canary.ts';
 import { reachedMachines, type SettingDrift, type World } from '../world.ts';
 import type { ConfTexts, RunningSetting } from './conf-sources.ts';
 import {
@@ -137,7 +138,7 @@ export function handEditsInForce(
   if (!isContainerRunning(node)) return [];
 
   const { kind } = node.service;
-  const release = observedReleases(node).reported ?? desired.version;
+  const release = observedReleases(node).reported ?? declaredReleaseOf({ desired }, node);
 
   const edits = editedFilesOf(node).flatMap(file => {
     const current = editedLines(node, file, file.current_text, texts);

@@ -1,3 +1,4 @@
+import { type ClusterReleases, releaseOn } from '#compiler/contract/canary.ts';
 import type {
   BeService,
   ClusterJson,
@@ -42,7 +43,7 @@ export function findLiveSettingChanges(
   texts: ConfSources,
   world: Pick<World, 'hosts'>,
 ): Readonly<Record<string, LiveSettingChange>> {
-  const sources: DigestSources = { ...texts, version: desired.version };
+  const sources: DigestSources = { ...texts, releases: desired };
   const isSameOnAllFrontends = sameOnAllFrontendsPredicate(desired, texts.declaredText);
   const changesByKey: Record<string, LiveSettingChange> = {};
 
@@ -67,15 +68,15 @@ type ConfSources = Omit<LiveChangeSources, 'runningMemoryLimitBytes'>;
 
 /** Everything that the digest of a node's container is computed from. */
 interface DigestSources extends ConfSources {
-  readonly version: string;
+  readonly releases: ClusterReleases;
 }
 
 type DeclaredNode = Pick<ServicePlacement, 'host' | 'service'>;
 
 /** Whether the node's declared files give this digest, once the files in `replacedTexts` have those texts. */
 function givesDigest(
-  { declaredText, recordedDigests, version }: DigestSources,
-  { host, service: { name } }: DeclaredNode,
+  { declaredText, recordedDigests, releases }: DigestSources,
+  { host, service: { name, kind } }: DeclaredNode,
   digest: string,
   replacedTexts: Readonly<Record<string, string>>,
 ): boolean {
@@ -88,7 +89,7 @@ function givesDigest(
   return isContainerDigestCurrent(
     digest,
     inputs,
-    version,
+    releaseOn(releases, host.address, kind),
     recordedDigests.get(`${host.address} ${name}`) ?? [],
   );
 }
@@ -99,7 +100,7 @@ function liveChangeOf(
   node: DeclaredNode,
   container: Container,
 ): LiveSettingChange | null {
-  const { declaredText, deployedText, version } = sources;
+  const { declaredText, deployedText, releases } = sources;
   const { host, service } = node;
   const { settings_being_changed: settingsBeingChanged = [] } = container;
 
@@ -115,7 +116,7 @@ function liveChangeOf(
   const oldValues = withVariables(oldConf, oldEnv);
   const newValues = withVariables(newConf, newEnv);
   const diff = (deployedConfText: string, declaredConfText: string) =>
-    diffLiveSettings(service.kind, version, {
+    diffLiveSettings(service.kind, releaseOn(releases, host.address, service.kind), {
       deployedConfText,
       declaredConfText,
       settingsBeingChanged,
@@ -364,14 +365,14 @@ const shareIn = (env: string | undefined): string | undefined =>
  * node.
  */
 export function findMemoryChanges(
-  { hosts, version }: ClusterJson,
+  desired: ClusterJson,
   { declaredText, deployedText, runningMemoryLimitBytes, recordedDigests }: LiveChangeSources,
   world: Pick<World, 'hosts'>,
 ): Readonly<Record<string, MemoryChange>> {
-  const sources: DigestSources = { declaredText, deployedText, recordedDigests, version };
+  const sources: DigestSources = { declaredText, deployedText, recordedDigests, releases: desired };
   const changesByKey: Record<string, MemoryChange> = {};
 
-  for (const node of servicePlacementsOf(hosts).nodes) {
+  for (const node of servicePlacementsOf(desired.hosts).nodes) {
     const { host, service, key } = node;
     const runningDigest = findNodeContainer(world.hosts, key)?.digest;
     if (runningDigest === undefined || runningDigest === service.digest) continue;

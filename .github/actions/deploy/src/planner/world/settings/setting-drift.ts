@@ -18,6 +18,7 @@ import {
 } from '../cluster-view.ts';
 import { hasUpgradeOverrides } from '../disks/node-data.ts';
 import { countNodesByNoun, nodeNounOf } from '../nodes/placement.ts';
+import { declaredReleaseOf } from '../releases/canary.ts';
 import { IMAGE_WRITER_SETTING, UPGRADE_SETTING_NAMES } from '../releases/upgrade-overrides.ts';
 import { defaultReplicasOn } from '../replicas/replica-counts.ts';
 import { findNodeContainer, type SettingDrift, type World } from '../world.ts';
@@ -202,7 +203,7 @@ export function findSettingDrift(
       );
       const ahead = liveValuesOfOutdatedNode(
         node,
-        observedReleases(node).reported ?? desired.version,
+        observedReleases(node).reported ?? declaredReleaseOf({ desired }, node),
         texts,
       );
       const differenceOf = (setting: RunningSetting): SettingDrift[] => {
@@ -257,7 +258,7 @@ function driftFinder(
   texts: ConfTexts,
 ): (setting: RunningSetting) => SettingDrift[] {
   const { kind } = node.service;
-  const release = observedReleases(node).reported ?? desired.version;
+  const release = observedReleases(node).reported ?? declaredReleaseOf({ desired }, node);
   const withReplicas = (count = desired.default_replication_num) => ({
     DEFAULT_REPLICATION_NUM: String(count),
   });

@@ -1,0 +1,26 @@
+import { isDeepStrictEqual } from 'node:util';
+import { isSelectedAndReachable } from '../../world/cluster-view.ts';
+import { runningCanary } from '../../world/releases/canary.ts';
+import { type Rule, runStepsDecisionOrNull } from '../rule.ts';
+import { nodeStep } from '../step-builders.ts';
+import { isReleaseChangePostponed, pendingVersionChange } from './release-turns.ts';
+
+/**
+ * Keeps the record of the canary on the FEs' machines. A new canary is saved before it starts, because the run may end
+ * with its crash. The record of a running one stays until its promotion or its way back has ended.
+ */
+export const recordCanaryRule: Rule = view => {
+  const canary = view.desired.canary ?? null;
+  const isAboutToStart =
+    canary !== null && runningCanary(view) === null && !isReleaseChangePostponed(view);
+  if (pendingVersionChange(view) !== null && !isAboutToStart) return null;
+
+  const reason = canary === null ? 'the canary has ended' : `the canary runs ${canary.version}`;
+  const steps = view.frontends
+    .filter(isSelectedAndReachable)
+    .filter(({ machine }) => !isDeepStrictEqual(machine?.fe.state.canary ?? null, canary))
+    .map(node =>
+      nodeStep(node, 'memo', reason, [{ kind: 'writeCanary', host: node.host.address, canary }]),
+    );
+  return runStepsDecisionOrNull('save which BEs are a canary', steps);
+};
