@@ -1,13 +1,9 @@
 import { npmCommand } from '../base/command-text.ts';
 import type { ClusterJson, ServiceName } from '../contract/cluster-json.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
+import { isDigestFromV010 } from '../stored/first-digests.ts';
 import { canonicalJson, type DeclaredConfigHashByHost } from './declared-digests.ts';
-import {
-  hashEffectiveConfig,
-  isDigestFromV010,
-  type ServiceDigestInputs,
-  serviceDigest,
-} from './service-digest.ts';
+import { hashEffectiveConfig, type ServiceDigestInputs, serviceDigest } from './service-digest.ts';
 import { beServiceName } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 

@@ -1,17 +1,14 @@
 import { parse } from 'yaml';
 import type { CompiledHost, ServiceName } from '../contract/cluster-json.ts';
 import { isFeDefault } from '../releases/known-settings.ts';
-import { canonicalJson } from './declared-digests.ts';
-import { type EnvValues, envKeysOutsideDigest, withoutEnvKeys } from './env-files.ts';
 import {
-  CONF_LINES_ONLY_IN_V010,
-  composeServiceAsInV010,
-  fileDigestAsInV010,
   linesWithoutCommentsOrBlanks,
   mountedFileDigest,
   toV020FileLayout,
   withoutConfinement,
-} from './legacy-digests.ts';
+} from '../stored/earlier-digests.ts';
+import { canonicalJson } from './declared-digests.ts';
+import { type EnvValues, envKeysOutsideDigest, withoutEnvKeys } from './env-files.ts';
 import type { MountedFile } from './mounted-file.ts';
 import { isConfFile } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
@@ -26,7 +23,7 @@ export interface ServiceDigestInputs {
   readonly files: readonly MountedFile[];
 }
 
-const ENV_FILE = /^[^/]+\.env$/;
+export const ENV_FILE = /^[^/]+\.env$/;
 
 /** The capacity of a storage folder, which StarRocks ignores. */
 const CAPACITY = /,capacity:\d+/g;
@@ -42,24 +39,8 @@ export const serviceDigest = (inputs: ServiceDigestInputs): string =>
 export const composeServiceJson = (service: object): string =>
   JSON.stringify(service, (key, value) => (key === 'starrocks-ha.digest' ? undefined : value));
 
-const OWN_ADDRESS = /^HOST_IP=([\w.:-]+)$/m;
-
-/** Whether release 0.1.0 gave this digest to a service with these settings. */
-export function isDigestFromV010(digest: string, inputs: ServiceDigestInputs): boolean {
-  const envFile = inputs.files.find(({ path }) => ENV_FILE.test(path));
-  const [, address = ''] = OWN_ADDRESS.exec(envFile?.text ?? '') ?? [];
-  const definition = composeServiceAsInV010(renderDefinition(inputs), address);
-
-  return CONF_LINES_ONLY_IN_V010.some(lines => {
-    const hashed = digestInput(inputs, definition, (path, text) =>
-      fileDigestAsInV010(path, text, lines),
-    );
-    return digest === sha256(hashed);
-  });
-}
-
 /** Returns the text that a digest is the hash of. */
-function digestInput(
+export function digestInput(
   { name, files }: ServiceDigestInputs,
   definition: string,
   fileDigest: (path: string, text: string) => string,
@@ -79,7 +60,11 @@ function digestInput(
  * Returns a Compose service with its .env variables filled in and its paths made absolute, as `docker compose config`
  * does. A change of deploy_dir therefore changes the digest too.
  */
-const renderDefinition = ({ definitionJson, env, deploy_dir }: ServiceDigestInputs): string =>
+export const renderDefinition = ({
+  definitionJson,
+  env,
+  deploy_dir,
+}: ServiceDigestInputs): string =>
   withoutConfinement(definitionJson)
     // Skip `$$`, Compose's escape for a literal `$`: a name after it is not a variable.
     .replace(/\$\$|\$\{([A-Z0-9_]+)\}/g, (match, name?: string) =>

@@ -4,7 +4,7 @@ import { MANUAL_FOLDER } from '#deploy/features/install/manual.ts';
 import { generatedPage } from './manual-pages.ts';
 import { cell, code, table } from './markdown-table.ts';
 
-export const CODES = '.github/actions/deploy/src/codes.yml';
+export const CODES = '.github/actions/deploy/src/base/codes.yml';
 
 interface CodeEntry {
   readonly means: string;
@@ -49,7 +49,7 @@ function groupBlocks(group: CodeGroup): string[] {
 
 function firstPage(group: CodeGroup): string {
   const others = [...codeGroups()].filter(([page]) => page !== FIRST_PAGE);
-  return generatedPage('src/codes.yml', 'Error codes', [
+  return generatedPage('src/base/codes.yml', 'Error codes', [
     `Read the message first: it names your machine and the exact fix. For more, search these pages, as with \`git grep E_GATE ${MANUAL_FOLDER}\`:`,
     others.map(([page, { title }]) => `- [${title}](${page})`).join('\n'),
     'A code never changes, so scripts may rely on it. `E_` is an error, `W_` a warning, `N_` a notice, and `D_` a cause that `diagnose` has found.',
@@ -65,6 +65,6 @@ export const codePages = (): ReadonlyMap<string, string> =>
       page,
       page === FIRST_PAGE
         ? firstPage(group)
-        : generatedPage('src/codes.yml', group.title, groupBlocks(group)),
+        : generatedPage('src/base/codes.yml', group.title, groupBlocks(group)),
     ]),
   );

@@ -238,8 +238,8 @@ describe('the sources', () => {
   });
 
   it('spell no command by hand, so that each hint follows how the program was called', () => {
-    // Digests of earlier versions cover the text in legacy-digests.ts.
-    const exempt = ['compiler/base/command-text.ts', 'compiler/emit/legacy-digests.ts'];
+    // Digests of earlier versions cover the text in earlier-digests.ts.
+    const exempt = ['compiler/base/command-text.ts', 'compiler/stored/earlier-digests.ts'];
     const byHand = new RegExp(
       String.raw`npm run|npx starrocks-ha|\bstarrocks-ha (${COMMANDS.map(one => one.name).join('|')})\b`,
     );

@@ -5,9 +5,9 @@ import { compile } from '#compiler/compile.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import { envKeysOutsideDigest } from '#compiler/emit/env-files.ts';
-import { CONF_LINES_ADDED_AFTER_V020 } from '#compiler/emit/legacy-digests.ts';
 import { serviceDigest } from '#compiler/emit/service-digest.ts';
 import type { Cluster } from '#compiler/model/cluster.ts';
+import { CONF_LINES_ADDED_AFTER_V020 } from '#compiler/stored/earlier-digests.ts';
 import {
   be,
   cluster,

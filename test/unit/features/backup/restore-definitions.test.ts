@@ -7,12 +7,12 @@ import { readDefinitions } from '#deploy/features/backup/definitions/definitions
 import {
   type DefinitionsTarget,
   describeRightsToRestore,
-  parseSavedDefinitions,
   restoreDefinitions,
   type SavedDefinitions,
 } from '#deploy/features/backup/definitions/restore-definitions.ts';
 import { namesakesOfBareNames } from '#deploy/features/backup/definitions/views.ts';
 import type { ItemResult } from '#deploy/report/item-result.ts';
+import { parseSavedDefinitions } from '#deploy/stored/backups/saved-definitions.ts';
 import { CatalogSession } from './catalog-session.ts';
 
 const TABLES = ['sales.orders', 'sales.items', 'hr.people'];

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
+import { parseSavedDefinitions } from '../../../stored/backups/saved-definitions.ts';
 import type { RowCounts } from '../decide/compare-table.ts';
 import {
   BACKUP_FILE_NAMES,
@@ -18,7 +19,6 @@ import {
 } from '../decide/manifest.ts';
 import {
   databasesWithoutSnapshot,
-  parseSavedDefinitions,
   type SavedDefinitions,
 } from '../definitions/restore-definitions.ts';
 import type { BucketClient } from './bucket-client.ts';

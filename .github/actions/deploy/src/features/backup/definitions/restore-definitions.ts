@@ -1,5 +1,4 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
-import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { readExistingTables } from '../../../remote/starrocks/databases.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
 import { BACKUP_FILE_NAMES, type BackupManifest } from '../decide/manifest.ts';
@@ -19,9 +18,7 @@ import {
   definitionsOfTable,
   NO_DEFINITIONS,
 } from './definitions.ts';
-import { isClusterDefinitions } from './definitions-schema.ts';
 import { grantStatement } from './grants.ts';
-import { parseLegacyScript } from './legacy-script.ts';
 import type { Session } from './sql-changes.ts';
 import type { TableSettings } from './tables-and-views.ts';
 import { namesakesOfBareNames, viewLabel } from './views.ts';
@@ -32,32 +29,6 @@ export interface SavedDefinitions {
   readonly definitions: ClusterDefinitions;
   /** The content of definitions.sql, which only a backup of format 1 has. */
   readonly fromLegacyScript: ClusterDefinitions | null;
-}
-
-/**
- * Parses definitions.sql (format 1) or definitions.json (format 2). A lost or broken file becomes an entry of `untold`,
- * because the data can still be restored.
- * @param text null if the bucket has lost the file
- */
-export function parseSavedDefinitions(format: 1 | 2, text: string | null): SavedDefinitions {
-  if (format === 1 && text !== null)
-    return { definitions: NO_DEFINITIONS, fromLegacyScript: parseLegacyScript(text) };
-
-  const parsed = parseJson(text ?? '');
-  if (isClusterDefinitions(parsed)) {
-    // Release 0.4.0 wrote the statement of a task after its schedule, with the secrets in it.
-    const notKept = parsed.notKept.map(object => ({
-      ...object,
-      what: object.what.replace(/(\(PERIODICAL.*?): .*/s, '$1)'),
-    }));
-    return { definitions: { ...parsed, notKept }, fromLegacyScript: null };
-  }
-
-  const lost = {
-    what: 'users, grants, views or settings',
-    why: 'the bucket does not have them as they were written',
-  };
-  return { definitions: { ...NO_DEFINITIONS, untold: [lost] }, fromLegacyScript: null };
 }
 
 /** Gives each routine load the offsets that the backup has read around the snapshot of its database. */

@@ -1,10 +1,21 @@
-import { sqlTokens } from '../../../remote/starrocks/session/split-statements.ts';
-import type { RoutineLoad } from '../decide/routine-load.ts';
-import { LOCKED_PASSWORD_HASH, type SqlUser } from './accounts.ts';
-import { type ClusterDefinitions, NO_DEFINITIONS } from './definitions.ts';
-import { type Grantee, parseGrantRows, parseUserName, userIdentitySql } from './grants.ts';
-import { propertiesOf, type ResourceGroup } from './resource-groups.ts';
-import type { ViewDefinition } from './views.ts';
+import type { RoutineLoad } from '../../features/backup/decide/routine-load.ts';
+import { LOCKED_PASSWORD_HASH, type SqlUser } from '../../features/backup/definitions/accounts.ts';
+import {
+  type ClusterDefinitions,
+  NO_DEFINITIONS,
+} from '../../features/backup/definitions/definitions.ts';
+import {
+  type Grantee,
+  parseGrantRows,
+  parseUserName,
+  userIdentitySql,
+} from '../../features/backup/definitions/grants.ts';
+import {
+  propertiesOf,
+  type ResourceGroup,
+} from '../../features/backup/definitions/resource-groups.ts';
+import type { ViewDefinition } from '../../features/backup/definitions/views.ts';
+import { sqlTokens } from '../../remote/starrocks/session/split-statements.ts';
 
 /**
  * Reads definitions.sql of a backup of format 1 into data, so that none of it is sent as it is: the script holds what
