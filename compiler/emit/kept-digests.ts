@@ -1,7 +1,8 @@
 import { npmCommand } from '../base/command-text.ts';
 import type { ClusterJson, ServiceName } from '../contract/cluster-json.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
-import { isDigestFromV010 } from '../stored/first-digests.ts';
+import { unrecordedRelease } from '../stored/earlier-digests.ts';
+import { isFirstFormOfDigest } from '../stored/first-digests.ts';
 import { canonicalJson, type DeclaredConfigHashByHost } from './declared-digests.ts';
 import { hashEffectiveConfig, type ServiceDigestInputs, serviceDigest } from './service-digest.ts';
 import { beServiceName } from './service-folders.ts';
@@ -96,9 +97,7 @@ export function containerChangesSince(
   files: ReadonlyMap<string, string>,
 ): readonly ReleaseChangeNeedingNewContainer[] {
   const recordedRelease = files.get(DIGESTS_FILE)?.split(RELEASE_LINE_PREFIX)[1]?.split('\n')[0];
-  // Without a release in digests.txt, tell 0.2.0 from 0.1.0 by monitoring/, which 0.1.0 did not write.
-  const hasMonitoring = [...files.keys()].some(path => path.startsWith('monitoring/'));
-  const release = recordedRelease ?? (hasMonitoring ? '0.2.0' : '0.1.0');
+  const release = recordedRelease ?? unrecordedRelease(files);
 
   const index = CONTAINER_CHANGES.findIndex(change => change.release === release);
   return index < 0 ? CONTAINER_CHANGES : CONTAINER_CHANGES.slice(0, index);
@@ -234,7 +233,7 @@ export function isContainerDigestCurrent(
   const isKept = known.some(
     record => record.digest === digest && record.effectiveConfigHash === now.effectiveConfigHash,
   );
-  return isKept || isDigestFromV010(digest, inputs);
+  return isKept || isFirstFormOfDigest(digest, inputs);
 }
 
 /** Returns the digests of a service: the current one, then earlier ones that apply again if an edit of cluster.yaml is reverted. */
@@ -258,13 +257,13 @@ export function digestsOfService(
     return updateDigestHistory(known, { digest, effectiveConfigHash, declaredConfigHash });
 
   const last = before.previousDigestsByService.get(key);
-  const isFromV010 = last !== undefined && last !== digest && isDigestFromV010(last, inputs);
+  const isKept = last !== undefined && last !== digest && isFirstFormOfDigest(last, inputs);
   return [
     {
-      digest: isFromV010 ? last : digest,
+      digest: isKept ? last : digest,
       effectiveConfigHash,
       declaredConfigHash,
-      isFromOtherRelease: isFromV010,
+      isFromOtherRelease: isKept,
     },
   ];
 }

@@ -4,7 +4,7 @@ import { isFeDefault } from '../releases/known-settings.ts';
 import {
   linesWithoutCommentsOrBlanks,
   mountedFileDigest,
-  toV020FileLayout,
+  toHashedLayout,
   withoutConfinement,
 } from '../stored/earlier-digests.ts';
 import { canonicalJson } from './declared-digests.ts';
@@ -30,7 +30,7 @@ const CAPACITY = /,capacity:\d+/g;
 
 /**
  * Returns the digest of a service that is new or has changed. It covers the service as Compose renders it, the files
- * that it mounts, and its env without the variables for joining the cluster, all in the layout of release 0.2.0.
+ * that it mounts, and its env without the variables for joining the cluster, all in a layout that never changes.
  */
 export const serviceDigest = (inputs: ServiceDigestInputs): string =>
   sha256(digestInput(inputs, renderDefinition(inputs), mountedFileDigest));
@@ -49,7 +49,7 @@ export function digestInput(
     .filter(file => file.services.includes(name))
     .map(({ path, text }) =>
       ENV_FILE.test(path)
-        ? [path, toV020FileLayout(path, withoutEnvKeys(text, envKeysOutsideDigest(path)))]
+        ? [path, toHashedLayout(path, withoutEnvKeys(text, envKeysOutsideDigest(path)))]
         : [path, fileDigest(path, text)],
     )
     .sort(([a = ''], [b = '']) => (a < b ? -1 : 1));

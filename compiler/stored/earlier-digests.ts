@@ -122,7 +122,7 @@ export const linesWithoutCommentsOrBlanks = (text: string): string[] =>
  * Rearranges an env or conf file into the layout that release 0.2.0 of this program wrote, so that it hashes as it did
  * then. Keys that 0.2.0 did not have go at the end.
  */
-export function toV020FileLayout(path: string, text: string): string {
+export function toHashedLayout(path: string, text: string): string {
   const layout = layoutOfV020(path, text);
   if (layout === null) return text;
 
@@ -183,5 +183,9 @@ export function mountedFileDigest(path: string, text: string): string {
     OWN_SECURITY_OPTIONS,
     OWN_SECURITY_OPTIONS.slice(SECURITY_MANAGER_OPTION.length),
   );
-  return sha256(toV020FileLayout(path, oldText));
+  return sha256(toHashedLayout(path, oldText));
 }
+
+/** Returns the release that wrote a generated/ whose digests.txt names none. Release 0.1.0 wrote no monitoring/. */
+export const unrecordedRelease = (files: ReadonlyMap<string, string>): string =>
+  [...files.keys()].some(path => path.startsWith('monitoring/')) ? '0.2.0' : '0.1.0';

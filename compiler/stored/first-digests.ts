@@ -8,7 +8,7 @@ import {
 } from '../emit/service-digest.ts';
 import { sha256 } from '../emit/sha256.ts';
 import { COMPILER_MANAGED_CONF_PATHS } from '../rules/conf.ts';
-import { toV020FileLayout } from './earlier-digests.ts';
+import { toHashedLayout } from './earlier-digests.ts';
 
 /*
  * Reconstructs the files that release 0.1.0 of this program wrote. The first compile after `migrate` can then recognise
@@ -47,7 +47,7 @@ function fileDigestAsInV010(path: string, text: string, leftOut: readonly string
   if (scriptDigest !== undefined) return scriptDigest;
 
   const separator = `\n${USER_CONF_SECTION_HEADING}\n`;
-  const v020Text = toV020FileLayout(path, text.replace(SECURITY_MANAGER_OPTION, ''));
+  const v020Text = toHashedLayout(path, text.replace(SECURITY_MANAGER_OPTION, ''));
   const [compilerPart = '', ...userParts] = v020Text.split(separator);
 
   const nioLine = userParts.some(part => part.includes(NIO_SETTING)) ? '' : `${NIO_SETTING}true\n`;
@@ -79,7 +79,7 @@ const composeServiceAsInV010 = (rendered: string, address: string): string =>
 const OWN_ADDRESS = /^HOST_IP=([\w.:-]+)$/m;
 
 /** Whether release 0.1.0 gave this digest to a service with these settings. */
-export function isDigestFromV010(digest: string, inputs: ServiceDigestInputs): boolean {
+export function isFirstFormOfDigest(digest: string, inputs: ServiceDigestInputs): boolean {
   const envFile = inputs.files.find(({ path }) => ENV_FILE.test(path));
   const [, address = ''] = OWN_ADDRESS.exec(envFile?.text ?? '') ?? [];
   const definition = composeServiceAsInV010(renderDefinition(inputs), address);

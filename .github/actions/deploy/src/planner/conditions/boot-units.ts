@@ -2,10 +2,12 @@
  * Two systemd units cover the boots and shutdowns that no run has started. Neither Docker nor a target of the boot waits
  * for them. So a missing disk holds up nothing else, and a restart of Docker stops no node.
  */
+
 import { createHash } from 'node:crypto';
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { BE_STOP_SECONDS, FE_STOP_SECONDS } from '#compiler/emit/conf.ts';
+import { describeEarlierUnits } from '../../stored/machine-records.ts';
 import { examinedFoldersOf } from '../world/disks/written-folders.ts';
 import script from './boot-nodes.sh';
 import { conditionFromShellProbes, type MachineChange, runCommandChange } from './condition.ts';
@@ -76,9 +78,6 @@ export function currentBootUnitsFact(host: CompiledHost): string {
   return `${digest} enabled static active`;
 }
 
-/** Only version 0.10.0 has enabled the stop unit. */
-const hasFirstUnits = (fact: string): boolean => fact.split(' ')[2] === 'enabled';
-
 const installation = (host: CompiledHost): MachineChange[] => [
   ...textsOf(host).map(
     (text, index): MachineChange => ({
@@ -88,7 +87,7 @@ const installation = (host: CompiledHost): MachineChange[] => [
     }),
   ),
   runCommandChange('systemctl', 'daemon-reload'),
-  // These two also remove the links of version 0.10.0. Neither starts or stops a unit.
+  // These two also remove links that the units no longer ask for. Neither starts or stops a unit.
   runCommandChange('systemctl', 'reenable', START_UNIT),
   runCommandChange('systemctl', 'disable', STOP_UNIT),
   runCommandChange(...ACTIVATE_STOP_UNIT),
@@ -104,8 +103,9 @@ export const NODES_FOLLOW_THE_MACHINE = conditionFromShellProbes({
   },
   findFault: ({ boot_units }, { host }) => {
     if (boot_units === '') return `${host.address} does not run systemd.`;
-    if (hasFirstUnits(boot_units))
-      return `${host.address} has the systemd units of version 0.10.0, which can delay a boot and keep nodes down after it.`;
+
+    const earlierUnits = describeEarlierUnits(boot_units);
+    if (earlierUnits !== null) return `${host.address} has ${earlierUnits}.`;
 
     const isCurrent = boot_units === currentBootUnitsFact(host);
     return !isCurrent && `${host.address} lacks the current systemd units for its nodes.`;

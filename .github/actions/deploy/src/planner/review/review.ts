@@ -13,6 +13,7 @@ import {
   DIGESTS_FILE,
   parseDigestsFile,
 } from '#compiler/emit/kept-digests.ts';
+import { hasLowercasedBooleans, mayHaveLeftRootOpen } from '#compiler/stored/earlier-generated.ts';
 import type { Problem } from '../../base/error.ts';
 import { availabilityImpactPerWave, type WaveAvailabilityImpact } from '../plan/impact.ts';
 import { makeLockablePlan } from '../plan/lockable-plan.ts';
@@ -447,15 +448,14 @@ const withoutComments = (
 const BOOLEAN_VARIABLE = /^ +- (\w+)=(True|TRUE|False|FALSE)$/gm;
 
 /**
- * Returns a sentence that says how to avoid the restart, for each variable that an update reads differently. Releases
- * before 0.3.0, which wrote no digests.txt, turned `True` into `true`.
+ * Returns a sentence that says how to avoid the restart, for each variable that an update reads differently.
  */
 function booleanSpellingWarnings({
   head,
   baseTextsByPath,
   headTextsByPath,
 }: BaseAndHeadConfigs): string[] {
-  if (baseTextsByPath.has(DIGESTS_FILE)) return [];
+  if (!hasLowercasedBooleans(baseTextsByPath)) return [];
 
   const sentences = head.hosts.flatMap(({ address }) => {
     const path = `${generatedHostFolderPath(address)}/docker-compose.yml`;
@@ -470,17 +470,9 @@ function booleanSpellingWarnings({
   return [...new Set(sentences)];
 }
 
-/**
- * Up to 0.8.0, a deploy left root without a password if the deploy user existed. generated/ does not name its version, but
- * only later start scripts keep a copy of the conf file.
- */
 function rootPasswordWarning({ base, head, baseTextsByPath }: BaseAndHeadConfigs): string[] {
   if (base?.user === undefined || head.user === undefined) return [];
-
-  const isUpdateFromBefore = [...baseTextsByPath].some(
-    ([path, text]) => path.endsWith('/fe-entrypoint.sh') && !text.includes('/started.'),
-  );
-  if (!isUpdateFromBefore) return [];
+  if (!mayHaveLeftRootOpen(baseTextsByPath)) return [];
 
   return [
     `If root has no password, the deploy gives it that of ${head.user}. First change the programs that log in as root without one.`,

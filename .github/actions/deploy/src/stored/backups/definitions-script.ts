@@ -21,7 +21,7 @@ import { sqlTokens } from '../../remote/starrocks/session/split-statements.ts';
  * Reads definitions.sql of a backup of format 1 into data, so that none of it is sent as it is: the script holds what
  * StarRocks displayed, with names unquoted. Accounts count only before the first view, whose text anybody may write.
  */
-export function parseLegacyScript(script: string): ClusterDefinitions {
+export function parseDefinitionsScript(script: string): ClusterDefinitions {
   const viewsStart = `${script}\n-- views of `.indexOf('\n-- views of ');
   const accountLines = script.slice(0, viewsStart).split(/;?\n/);
   const { unparsedStatements, ...objects } = parseObjects(script.slice(viewsStart));

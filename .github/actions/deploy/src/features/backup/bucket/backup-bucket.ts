@@ -1,7 +1,11 @@
 import { createHash } from 'node:crypto';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
-import { parseSavedDefinitions } from '../../../stored/backups/saved-definitions.ts';
+import { lacksSummary } from '../../../stored/backup-manifests.ts';
+import {
+  definitionsFileOf,
+  parseSavedDefinitions,
+} from '../../../stored/backups/saved-definitions.ts';
 import type { RowCounts } from '../decide/compare-table.ts';
 import {
   BACKUP_FILE_NAMES,
@@ -201,10 +205,9 @@ export class BackupBucket {
     const manifestDamage = fault === null ? null : ({ why: fault, by: 'manifest' } as const);
     const damaged = damageMark === null ? manifestDamage : readDamage(damageMark);
 
-    // A manifest of 0.4.0 does not summarize the backup's definitions.
-    const lacksSummary = manifest.gaps === undefined && hasObject(BACKUP_FILE_NAMES.catalog);
+    const needsSummary = lacksSummary(manifest) && hasObject(BACKUP_FILE_NAMES.catalog);
     const summary =
-      lacksSummary && summarizeDefinitions(manifest, await this.definitionsOf(manifest));
+      needsSummary && summarizeDefinitions(manifest, await this.definitionsOf(manifest));
 
     return {
       ...manifest,
@@ -247,8 +250,7 @@ export class BackupBucket {
     name,
     format,
   }: Pick<BackupManifest, 'name' | 'format'>): Promise<SavedDefinitions> {
-    const file = format === 1 ? BACKUP_FILE_NAMES.definitions : BACKUP_FILE_NAMES.catalog;
-    return parseSavedDefinitions(format, await this.find(`${name}/${file}`));
+    return parseSavedDefinitions(format, await this.find(`${name}/${definitionsFileOf(format)}`));
   }
 
   /** Reads a backup's row counts by database. @returns null if the bucket has lost them */

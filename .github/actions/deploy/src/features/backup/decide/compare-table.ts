@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
+import { hasLostAllCounts } from '../../../stored/backup-manifests.ts';
 import type { Backup, TableSchema } from './manifest.ts';
 import type { RestorePlan } from './restore-plan.ts';
 import type { RestoreJob } from './restore-record.ts';
@@ -65,11 +66,7 @@ export function savedTablesOf(
   const schemas = mapByTable(copied?.schemas);
   const uncounted = mapByTable(copied?.uncounted);
 
-  // Backups of 0.4.0 and earlier do not say why counts are missing. A failed query left them without any.
-  const hasNoCounts = [...rowCounts.values()].every(
-    countsOfTable => Object.keys(countsOfTable).length === 0,
-  );
-  const isDatabaseUncounted = copied?.uncounted === undefined && hasNoCounts;
+  const isDatabaseUncounted = hasLostAllCounts(copied, [...rowCounts.values()]);
   const doubtAbout = (table: string): string | null => {
     if (damaged?.by === 'restore') return 'the backup is damaged, although it has its files';
     if (versions === null || counts === null) return 'the bucket has lost its numbers of rows';

@@ -25,10 +25,10 @@ import { namesakesOfBareNames, viewLabel } from './views.ts';
 
 /** The users, grants, views and settings that a backup keeps beside its data snapshots. */
 export interface SavedDefinitions {
-  /** The content of definitions.json; empty for a backup of format 1. */
+  /** The content of definitions.json; empty if the backup has a script instead. */
   readonly definitions: ClusterDefinitions;
-  /** The content of definitions.sql, which only a backup of format 1 has. */
-  readonly fromLegacyScript: ClusterDefinitions | null;
+  /** The content of definitions.sql, which comes back only as a whole. `limits` says in sentences what it cannot hold. */
+  readonly script: { readonly definitions: ClusterDefinitions; readonly limits: string } | null;
 }
 
 /** Gives each routine load the offsets that the backup has read around the snapshot of its database. */
@@ -86,7 +86,7 @@ export async function describeRightsToRestore(
   saved: SavedDefinitions,
   target: DefinitionsTarget,
 ): Promise<string[]> {
-  if (saved.fromLegacyScript !== null && target.scope.kind !== 'all') return [];
+  if (saved.script !== null && target.scope.kind !== 'all') return [];
 
   const wanted = await definitionsToRestore(sql, saved, target);
   return describeGains(wanted, { ...target, sql });
@@ -104,20 +104,20 @@ export async function restoreDefinitions(
 ): Promise<ItemResult[]> {
   const wanted = await definitionsToRestore(sql, saved, target);
   const cluster = { ...target, sql, backendCount: Math.max(1, target.backendCount) };
-  if (saved.fromLegacyScript === null)
+  if (saved.script === null)
     return withDoubtfulViews(
       await applyDefinitions(wanted, cluster, reportActivity),
       saved.definitions,
     );
 
   const name = BACKUP_FILE_NAMES.definitions;
-  const limitsOfFormat1: ItemResult = {
+  const limitsOfScript: ItemResult = {
     item: 'definition',
     kind: 'present',
     name,
-    message: NOT_IN_FORMAT_1,
+    message: saved.script.limits,
   };
-  if (target.scope.kind !== 'all') return [...onlyInScript(wanted, target.scope), limitsOfFormat1];
+  if (target.scope.kind !== 'all') return [...onlyInScript(wanted, target.scope), limitsOfScript];
 
   const results = await applyDefinitions(wanted, cluster, reportActivity);
   const hasGuessedRoles = results.some(
@@ -126,7 +126,7 @@ export async function restoreDefinitions(
   const roleResults = hasGuessedRoles
     ? [openResult('differs', 'the default roles', ALL_ROLES)]
     : [];
-  return [...results, ...roleResults, limitsOfFormat1];
+  return [...results, ...roleResults, limitsOfScript];
 }
 
 /** Does not call a new view verified if it may read another table than it did before. */
@@ -147,13 +147,10 @@ function withDoubtfulViews(
   });
 }
 
-const NOT_IN_FORMAT_1 =
-  'Version 0.3.0 made this backup. It knows no colocation, no numbers of replicas, no global variables and no properties of users.';
-
 const ALL_ROLES =
   'This backup does not know default roles, so all roles of a user are in force at each login. SET DEFAULT ROLE chooses fewer.';
 
-/** Names the definitions of a database or table in a backup of format 1, which come back only with `all`. */
+/** Names the definitions of a database or table in a script, which come back only with `all`. */
 function onlyInScript(
   { accounts, views, loads }: ClusterDefinitions,
   scope: RestoreScope,
@@ -179,7 +176,7 @@ async function definitionsToRestore(
   saved: SavedDefinitions,
   { scope, plans, failedDatabases }: DefinitionsTarget,
 ): Promise<ClusterDefinitions> {
-  const definitions = saved.fromLegacyScript ?? saved.definitions;
+  const definitions = saved.script?.definitions ?? saved.definitions;
   if (scope.kind === 'all')
     return definitionsOfCluster(
       definitions,

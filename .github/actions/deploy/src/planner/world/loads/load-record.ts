@@ -1,6 +1,8 @@
 /** The record of the loads that ran before a run stopped nodes. Each FE machine has a copy in `state/fe/loads`. */
+
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
+import { jobsOfLoadRecord } from '../../../stored/machine-records.ts';
 import type { FeState } from '../disks/node-data.ts';
 import { memoize } from '../memoize.ts';
 import { qualifiedTableName } from '../replicas/replica-map.ts';
@@ -84,22 +86,10 @@ export function loadRecordOf({
   });
 
   const [newest] = copies.toSorted((a, b) => b.format - a.format || b.revision - a.revision);
-  const { revision = 0, jobs = [], raised_tables = [], format } = newest ?? {};
-  return {
-    revision,
-    jobs: format === 1 ? jobs.map(job => fromFormat1(job, loads)) : jobs,
-    raised_tables,
-  };
-}
+  if (newest === undefined) return { revision: 0, jobs: [], raised_tables: [] };
 
-/** Format 1 has the progress of a backup's pause in `paused_at`. Only a cluster that is still down tells of its shutdown. */
-function fromFormat1(
-  { paused_at, ...job }: LoadIdentity & { paused_at?: string },
-  loads: World['loads'],
-): RecordedLoad {
-  if (paused_at !== undefined)
-    return { ...job, pause: { cause: 'backup', progress: paused_at || undefined } };
-  return loads?.is_cold_start === true ? { ...job, pause: { cause: 'shutdown' } } : job;
+  const jobs = jobsOfLoadRecord(newest, { isColdStart: loads?.is_cold_start === true });
+  return { revision: newest.revision, jobs, raised_tables: newest.raised_tables };
 }
 
 /**

@@ -1,6 +1,8 @@
 /** Says which list of open runs counts, and which runs a later one has replaced. */
+
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Verb } from '../../../base/verbs.ts';
+import { keepsOpenRuns } from '../../../stored/machine-records.ts';
 import { majority } from '../nodes/member-rows.ts';
 import { allRunNotes, runNotesOf, type World } from '../world.ts';
 import type { OpenRun, OpenRuns } from './open-runs.ts';
@@ -39,9 +41,7 @@ export function isNewestListSeen(
 export const isOvertakenByOlderVersion = ({ updated }: OpenRun, hosts: World['hosts']): boolean =>
   allRunNotes(hosts).some(
     ({ last_deploy: marker }) =>
-      marker !== null &&
-      marker.format === undefined &&
-      Date.parse(marker.time) > Date.parse(updated),
+      marker !== null && !keepsOpenRuns(marker) && Date.parse(marker.time) > Date.parse(updated),
   );
 
 /** For the work of a verb, the other verbs that undo it, or bring back the nodes that it has left down. */

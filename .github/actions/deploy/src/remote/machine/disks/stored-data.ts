@@ -18,6 +18,7 @@ import {
   type SettingsOverriddenForUpgrade,
   UPGRADE_SETTING_NAMES,
 } from '../../../planner/world/releases/upgrade-overrides.ts';
+import { SWITCHES_THAT_CAME_LATER } from '../../../stored/machine-records.ts';
 import { parseCanary, parseImageGuard, parseReleaseHistory } from '../releases/release-records.ts';
 import { splitIntoLineGroups } from '../session/command-output.ts';
 
@@ -120,8 +121,7 @@ function switchesOf(text: string): SettingsOverriddenForUpgrade | null {
   const lines = [...text.matchAll(/^switch ([a-z_]+) ([a-z0-9]+)$/gm)].map(
     ([, key, value]) => [key, value] as const,
   );
-  // Default this setting to false, because files from older releases of this program lack it.
-  const written = new Map([['metadata_ignore_unknown_operation_type', 'false'], ...lines]);
+  const written = new Map([...SWITCHES_THAT_CAME_LATER, ...lines]);
 
   const settings = UPGRADE_SETTING_NAMES.map(key => [key, written.get(key)] as const);
   return settings.every(([, value]) => value !== undefined)
