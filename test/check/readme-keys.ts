@@ -46,7 +46,10 @@ export const COMMUNITY_PAGES = ['.github/CONTRIBUTING.md', '.github/SECURITY.md'
 export const testPages = (): string[] => readdirSync('test/docs').map(name => `test/docs/${name}`);
 
 const SOURCE_DOCS = '.github/actions/deploy/internals';
-const sourcePages = (): string[] => readdirSync(SOURCE_DOCS).map(name => `${SOURCE_DOCS}/${name}`);
+const sourcePages = (): string[] => [
+  ...readdirSync(SOURCE_DOCS).map(name => `${SOURCE_DOCS}/${name}`),
+  '.github/actions/deploy/src/stored/formats.md',
+];
 
 /** Returns all documentation pages by their paths. */
 export const pageTexts = (): ReadonlyMap<string, string> =>
