@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { countJobsInMetrics } from '#deploy/remote/starrocks/loads/running-jobs.ts';
 import { RunningJobWaiter } from '#deploy/run/waits/job-waits.ts';
-import { cluster, deployed, everything, meets } from '../../planner/plan/worlds.ts';
+import { cluster, deployed, everything, meets, withBlacklists } from '../../planner/plan/worlds.ts';
 
 const none = new Map<string, number>();
 const [before, after] = [
@@ -28,11 +28,13 @@ async function waits(
   const jobs = new RunningJobWaiter({
     waitLimitMs: limitMs,
     mayInterruptJobs: mayInterrupt,
+    pauseLimitMs: 30,
     pollMs: 5,
     signal: new AbortController().signal,
-    readRunningJobs: async () => {
+    readRunningJobs: async (_, counted) => {
       const answer = answers[Math.min(asked++, answers.length - 1)] ?? none;
-      return answer === 'unread' ? unknownWithReason('no answer') : knownValue(answer);
+      if (answer === 'unread') return unknownWithReason('no answer');
+      return knownValue(new Map([...answer].filter(([kind]) => counted === 'all' || kind !== 'short load')));
     },
     onProgress: ({ activity }) => void told.push(activity),
   });
@@ -112,5 +114,43 @@ it('a run that may interrupt jobs goes on if it cannot read them, and says so', 
   expect(await waits(backends, ['unread'])).toMatchObject({
     waited: [false, false],
     notes: [expect.stringContaining('no answer')],
+  });
+});
+
+describe('short loads', () => {
+  const short = new Map([['short load', 2]]);
+  const refusal = { code: 'E_JOBS_RUNNING', message: expect.stringContaining('2 short loads') };
+
+  it('hold back a BE that is not blacklisted until they pause, and fail the run if they never do', async () => {
+    expect(await waits(backends, [short, none], 60_000, false)).toMatchObject({
+      waited: [true, false],
+      notes: [],
+    });
+    expect((await waits(backends, [short], 50, false)).waited).toMatchObject([true, refusal]);
+  });
+
+  it('are left to the step that blacklists a BE', async () => {
+    const world = withBlacklists(after, meets(after, deployed(before)));
+    const [, blacklisting] = makePlan(after, world, everything).waves;
+    expect((await waits(blacklisting, [short], 50, false)).waited).toEqual([false, false]);
+  });
+
+  it('hold back the leader, which restarts in the end if they never pause, and says so', async () => {
+    expect(await waits(leader, [short], 0, false)).toMatchObject({
+      waited: [true, false],
+      notes: [expect.stringContaining('2 short loads')],
+    });
+  });
+
+  it('keep the leader running once one of them has become long', async () => {
+    const answers = [short, new Map([['long load', 1]])];
+    expect((await waits(leader, answers, 20, false)).waited).toMatchObject([
+      true,
+      { code: 'E_JOBS_RUNNING' },
+    ]);
+  });
+
+  it('delay a run that may interrupt jobs only for a while', async () => {
+    expect((await waits(backends, [short], 60_000)).waited).toEqual([true, false]);
   });
 });

@@ -124,6 +124,17 @@ describe('before its planned stop, a BE or compute node', () => {
     expect(entriesOf(makePlan(desired, world, request).worldAfter)).toEqual([]);
   });
 
+  it('is blacklisted for a `stop` of its machine, and is on no list while it stays down', () => {
+    const request = { ...asking('stop'), hosts: new Set([two]) };
+    expect(kindsOf(plain, running, request)[0]).toEqual([
+      ...LEAVES,
+      'stop',
+      'removeFromBlacklist',
+      'writeBlacklisted',
+    ]);
+    expect(entriesOf(makePlan(plain, running, request).worldAfter)).toEqual([]);
+  });
+
   it('is not blacklisted if it is down already', () => {
     expect(kindsOf(changed, stopped(due, two, 'starrocks-be'))[0]).toEqual(['activate']);
   });

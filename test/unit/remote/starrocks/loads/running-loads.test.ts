@@ -1,7 +1,7 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { OpenTransaction } from '#deploy/planner/world/replicas/drain-facts.ts';
 import { readOpenTransactions } from '#deploy/remote/starrocks/loads/open-transactions.ts';
-import { countLongLoads, RunningLoadsWaiter } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import { countLoads, RunningLoadsWaiter } from '#deploy/remote/starrocks/loads/running-jobs.ts';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { recordedRows } from '../recorded-troubles.ts';
@@ -79,9 +79,52 @@ it('a load counts as a job once it has written for longer than a node takes to s
     return text === 'SHOW FRONTENDS' ? frontends : open;
   };
 
-  expect(await countLongLoads({ query } as unknown as SqlConnection)).toEqual(
+  expect(await countLoads({ query } as unknown as SqlConnection, 'long')).toEqual(
     new Map([['long load', 1]]),
   );
+});
+
+describe('a short load', () => {
+  const frontends = recordedRows('healthy', 'SHOW FRONTENDS');
+  const row = (TransactionId: string, more = {}) => ({
+    TransactionId,
+    Label: 'l',
+    TransactionStatus: 'PREPARE',
+    LoadJobSourceType: 'BACKEND_STREAMING',
+    PrepareTime: frontends[0]?.['LastHeartbeat'],
+    ...more,
+  });
+
+  /** The leader shows these rows, one list for each reading. */
+  async function countIn(DbName: string, counted: 'long' | 'all', ...readings: object[][]) {
+    const query = async (text: string) => {
+      if (text === "SHOW PROC '/transactions'") return [{ DbId: '10004', DbName }];
+      return text === 'SHOW FRONTENDS' ? frontends : readings.shift();
+    };
+    const jobs = await countLoads({ query } as unknown as SqlConnection, counted, 0);
+    return jobs.get('short load') ?? 0;
+  }
+
+  it('counts if it outlasts a moment, and only if asked for', async () => {
+    const readings = [
+      [row('1'), row('2')],
+      [row('2'), row('3')],
+    ];
+    expect(await countIn('shop', 'all', ...readings)).toBe(1);
+    expect(await countIn('shop', 'long', ...readings)).toBe(0);
+  });
+
+  const task = row('1', { LoadJobSourceType: 'ROUTINE_LOAD_TASK' });
+
+  it.each([
+    ['another has taken its place', 'shop', row('1'), row('2')],
+    ['it has all its rows by now', 'shop', row('1'), row('1', { TransactionStatus: 'PREPARED' })],
+    ['it is a task of a routine load', 'shop', task, task],
+    ["it writes StarRocks' statistics", '_statistics_', row('1'), row('1')],
+    ["it is the run's own test write", 'starrocks_ha_write_check', row('1'), row('1')],
+  ])('does not count if %s', async (_, database, first, second) => {
+    expect(await countIn(database, 'all', [first], [second])).toBe(0);
+  });
 });
 
 it('the wait for running loads ends when the run is cancelled', async () => {

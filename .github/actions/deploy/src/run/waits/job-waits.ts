@@ -1,37 +1,50 @@
 /** Keeps restarts away from the jobs that they would set back, such as schema changes, loads, backups and restores. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
-import { plural } from '#compiler/base/message-text.ts';
+import { abbreviateList, plural } from '#compiler/base/message-text.ts';
+import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import type { Problem } from '../../base/error.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
+import { hasWrongData } from '../../planner/rules/disks/wrong-data.ts';
 import { stopsWholeCluster } from '../../planner/rules/stop-gates.ts';
 import {
   allBackends,
   allFrontends,
+  type BeNode,
   type ClusterView,
+  type FeNode,
   holdsNoTablets,
+  isComputeNode,
   readOnlyView,
 } from '../../planner/world/cluster-view.ts';
 import { jobsRunningProblem } from '../../planner/world/loads/jobs-running.ts';
-import { isDown } from '../../planner/world/nodes/node-state.ts';
+import { blacklistEntriesForBackend } from '../../planner/world/nodes/blacklists.ts';
+import { isDown, isServing } from '../../planner/world/nodes/node-state.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
-import type { World } from '../../planner/world/world.ts';
-import type { RunningJobs } from '../../remote/starrocks/loads/running-jobs.ts';
+import { nodeKey, type World } from '../../planner/world/world.ts';
+import { type CountedLoads, type RunningJobs, SHORT_LOAD } from '../../remote/starrocks/loads/running-jobs.ts';
 import type { ConvergeOptions } from '../converge-types.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import type { RunOptions } from '../run-state.ts';
 
 interface JobWaiterOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
-  readonly readRunningJobs: (leader: string) => Promise<KnownOrUnknown<RunningJobs>>;
+  readonly readRunningJobs: (leader: string, counted: CountedLoads) => Promise<KnownOrUnknown<RunningJobs>>;
   /** How long a run waits for jobs before one restart. If it may interrupt them, all its waits share this time. */
   readonly waitLimitMs: number;
   /** Whether the run may restart nodes once `waitLimitMs` is used up, even if jobs still run. */
   readonly mayInterruptJobs: boolean;
+  readonly pauseLimitMs?: number;
   readonly pollMs?: number;
 }
 
 /** After this time, a wait lets the run plan again: a node may have failed meanwhile, or the window may have closed. */
 const ROUND_MS = 120_000;
+
+/**
+ * How long a stop that no load can avoid waits for a pause between the short loads. By then, each load that ran at the
+ * beginning has ended, or has become a long one. The leader's heartbeats tell its age, so that takes a few seconds more.
+ */
+const PAUSE_LIMIT_MS = (BE_STOP_SECONDS + 10) * 1000;
 
 /** Nobody watches a scheduled run, so it waits this long. That leaves the rollout most of the 350 minutes of its job. */
 const SCHEDULED_WAIT_SECONDS = 2 * 3600;
@@ -40,7 +53,8 @@ const SCHEDULED_WAIT_SECONDS = 2 * 3600;
 export class RunningJobWaiter {
   readonly #options: JobWaiterOptions;
   #remainingWaitMs: number;
-  #disturbedJobs: KnownOrUnknown<RunningJobs> | null = null;
+  #waitedForPauseMs = 0;
+  readonly #disturbedJobs = new Set<string>();
 
   constructor(options: JobWaiterOptions) {
     this.#options = options;
@@ -55,36 +69,38 @@ export class RunningJobWaiter {
     steps: readonly Step[],
     view: ClusterView,
   ): Promise<boolean | Problem> => {
-    const {
-      readRunningJobs,
-      onProgress,
-      signal,
-      waitLimitMs,
-      mayInterruptJobs,
-      pollMs = 2000,
-    } = this.#options;
+    const { readRunningJobs, onProgress, signal, pollMs = 2000 } = this.#options;
+    const { waitLimitMs, mayInterruptJobs, pauseLimitMs = PAUSE_LIMIT_MS } = this.#options;
     const leader = view.rows?.leader ?? null;
+    const harm = harmToJobs(steps, view);
     // No job can end while a recovery holds the writes back.
-    if (leader === null || view.request.intent === 'recover' || !disturbsJobs(steps, view))
-      return false;
+    if (leader === null || view.request.intent === 'recover' || harm === null) return false;
 
-    let jobs = await readRunningJobs(leader);
-    if (areKnownToBeNone(jobs)) {
-      if (!mayInterruptJobs) this.#remainingWaitMs = waitLimitMs;
-      return false;
+    const readJobs = () => readRunningJobs(leader, harm === 'long jobs' ? 'long' : 'all');
+    const mayEndShortLoads = mayInterruptJobs || harm === 'all jobs, unavoidably';
+    const awaitsOnlyPause = (jobs: KnownOrUnknown<RunningJobs>): boolean =>
+      mayEndShortLoads && jobs.known && jobs.value.size === 1 && jobs.value.has(SHORT_LOAD);
+    const timeLeftMs = (jobs: KnownOrUnknown<RunningJobs>): number => {
+      if (!awaitsOnlyPause(jobs)) return this.#remainingWaitMs;
+      const leftMs = pauseLimitMs - this.#waitedForPauseMs;
+      return mayInterruptJobs ? Math.min(leftMs, this.#remainingWaitMs) : leftMs;
+    };
+
+    let jobs = await readJobs();
+    if (areKnownToBeNone(jobs)) return this.#goOn();
+
+    if (timeLeftMs(jobs) <= 0 || (mayInterruptJobs && !jobs.known)) {
+      if (!mayInterruptJobs && !awaitsOnlyPause(jobs))
+        return jobsRunningProblem(jobListText(jobs), waitLimitMs / 1000);
+      this.#disturbedJobs.add(jobListText(jobs));
+      return this.#goOn();
     }
 
-    const stopsWaiting = this.#remainingWaitMs <= 0 || (mayInterruptJobs && !jobs.known);
-    if (stopsWaiting) {
-      if (!mayInterruptJobs) return jobsRunningProblem(jobListText(jobs), waitLimitMs / 1000);
-      this.#disturbedJobs = jobs;
-      return false;
-    }
-
-    const remainingAfterRoundMs = Math.max(0, this.#remainingWaitMs - ROUND_MS);
+    const roundEndsAtMs = performance.now() + ROUND_MS;
     while (
       !areKnownToBeNone(jobs) &&
-      this.#remainingWaitMs > remainingAfterRoundMs &&
+      timeLeftMs(jobs) > 0 &&
+      performance.now() < roundEndsAtMs &&
       !signal.aborted
     ) {
       onProgress({
@@ -93,18 +109,31 @@ export class RunningJobWaiter {
         activity: `waiting until these have finished: ${jobListText(jobs)}`,
       });
       const pollStartMs = performance.now();
-      await sleep(Math.min(pollMs, this.#remainingWaitMs));
-      jobs = await readRunningJobs(leader);
-      this.#remainingWaitMs -= performance.now() - pollStartMs;
+      const isForPause = awaitsOnlyPause(jobs);
+      await sleep(Math.min(pollMs, timeLeftMs(jobs)));
+      jobs = await readJobs();
+
+      const spentMs = performance.now() - pollStartMs;
+      if (isForPause) this.#waitedForPauseMs += spentMs;
+      if (!isForPause || mayInterruptJobs) this.#remainingWaitMs -= spentMs;
     }
     return true;
   };
 
+  /** Lets the steps begin. The next steps get the whole time again, unless the run may interrupt jobs. */
+  #goOn(): false {
+    if (this.#options.mayInterruptJobs) return false;
+
+    this.#remainingWaitMs = this.#options.waitLimitMs;
+    this.#waitedForPauseMs = 0;
+    return false;
+  }
+
   /** A warning for the report that names the jobs that still ran when nodes were restarted; [] if there were none. */
   get notes(): string[] {
-    if (this.#disturbedJobs === null) return [];
+    if (this.#disturbedJobs.size === 0) return [];
     return [
-      `Nodes were restarted while these still ran: ${jobListText(this.#disturbedJobs)}. Check them with SHOW ALTER TABLE, SHOW LOAD, SHOW BACKUP or SHOW RESTORE.`,
+      `Nodes were restarted while these still ran: ${abbreviateList([...this.#disturbedJobs], 3)}. Check them with SHOW ALTER TABLE, SHOW LOAD, SHOW BACKUP or SHOW RESTORE.`,
     ];
   }
 }
@@ -118,7 +147,7 @@ export function jobWaiterOfRun(
   const isPatient = windowUse === 'only-waiting' && !interrupt_jobs;
 
   return new RunningJobWaiter({
-    readRunningJobs: leader => liveCluster.members.runningJobs(leader),
+    readRunningJobs: (leader, counted) => liveCluster.members.runningJobs(leader, counted),
     onProgress,
     signal,
     waitLimitMs: Math.max(timeouts.jobs, isPatient ? SCHEDULED_WAIT_SECONDS : 0) * 1000,
@@ -151,12 +180,40 @@ const jobListText = (jobs: KnownOrUnknown<RunningJobs>): string =>
     ? [...jobs.value].map(([kind, count]) => plural(count, kind)).join(', ')
     : `any jobs that the leader did not show (${jobs.reason})`;
 
-/** Whether the steps would disturb running StarRocks jobs: they stop a live BE, which runs jobs, or the leader FE. */
-function disturbsJobs(steps: readonly Step[], view: ClusterView): boolean {
-  const stops = stoppedNodes(steps.flatMap(step => step.operations));
-  const backends = allBackends(view).filter(node => !holdsNoTablets(node));
-  const leaders = allFrontends(view).filter(node => node.host.address === view.rows?.leader);
-  return [...backends, ...leaders].some(
-    node => stops.has(node.key) && node.row !== null && !isDown(node),
+/**
+ * The jobs that a stop would set back:
+ * - `long jobs`: the steps blacklist each BE, and then wait for the short loads themselves.
+ * - `all jobs`: a BE stops while new loads still choose it. A privilege or more replicas would prevent that.
+ * - `all jobs, unavoidably`: nothing keeps new loads away from the leader, or from a compute node without a blacklist.
+ *   Under loads that never pause, such a node could never restart.
+ */
+type HarmToJobs = 'long jobs' | 'all jobs' | 'all jobs, unavoidably';
+
+/** Returns null if the steps stop no node that runs jobs. */
+function harmToJobs(steps: readonly Step[], view: ClusterView): HarmToJobs | null {
+  const operations = steps.flatMap(step => step.operations);
+  const stoppedKeys = stoppedNodes(operations);
+  const stops = (node: FeNode | BeNode): boolean =>
+    stoppedKeys.has(node.key) && node.row !== null && !isDown(node);
+  const blacklistedKeys = operations.flatMap(operation =>
+    operation.kind === 'writeBlacklisted' ? nodeKey(operation.host, operation.service) : [],
   );
+
+  // The stop of a node that does not work may be the repair for which the loads wait.
+  const takingLoads = allBackends(view).filter(
+    node => isServing(node) && blacklistEntriesForBackend(view.world, node).length === 0,
+  );
+  const stoppedInService = takingLoads.filter(
+    node => stops(node) && !blacklistedKeys.includes(node.key) && !hasWrongData(view, node),
+  );
+  const stopsLeader = allFrontends(view).some(
+    node => node.host.address === view.rows?.leader && stops(node),
+  );
+
+  if (stoppedInService.some(node => !holdsNoTablets(node))) return 'all jobs';
+  if (stoppedInService.some(isComputeNode) || (stopsLeader && takingLoads.length > 0))
+    return 'all jobs, unavoidably';
+
+  const stopsTablets = allBackends(view).some(node => stops(node) && !holdsNoTablets(node));
+  return stopsTablets || stopsLeader ? 'long jobs' : null;
 }

@@ -65,6 +65,7 @@ import { type PlannerDecision, REQUESTED_REASON, type Step } from '../../world/s
 import { hasWrongData } from '../disks/wrong-data.ts';
 import { gateToStopBackends, widestBackendWave } from '../restarts/backend-waves.ts';
 import { inOrder, postponeIfLeaderCannotStop, runningLeader } from '../restarts/leader-first.ts';
+import { whileBlacklisted } from '../restarts/blacklist.ts';
 import { describeOutageOfRestart } from '../restarts/outage.ts';
 import { frontendStopOrder, startAgainOperations } from '../restarts/restart-strategies.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from '../rule.ts';
@@ -277,7 +278,10 @@ function stopNextBackends(view: ClusterView, backends: readonly BeNode[]): Plann
       waitOrPostpone(view, first, gateFailure, 'be_ready', 'stopped')
     );
 
-  const steps = waveNodes.map(node => stopStep(view, node, REQUESTED_REASON, [gate]));
+  const steps = waveNodes.map((node): Step => {
+    const stop = stopStep(view, node, REQUESTED_REASON, [gate]);
+    return { ...stop, operations: whileBlacklisted(view, node, stop.operations) };
+  });
   const title =
     waveNodes.length === 1
       ? `stop a ${nodeNounOf(steps[0]?.service ?? null)}`

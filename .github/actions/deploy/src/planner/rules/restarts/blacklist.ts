@@ -91,7 +91,10 @@ export const prependBlacklistOperations = (view: ClusterView, node: BeNode, stop
   operations: [...blacklistOperations(view, node), ...stop.operations],
 });
 
-/** Surrounds the stop of a node that leaves. Its entries go before its row does, because only the row has its id. */
+/**
+ * Surrounds the stop of a node that stays down, or leaves. Its entries go at once: only its row has its id, and a
+ * person may start it without this program.
+ */
 export function whileBlacklisted(
   view: ClusterView,
   node: BeNode,

@@ -7,6 +7,8 @@ export interface OpenTransaction {
   readonly label: string;
   /** It has all its rows, and waits for its client to commit. Otherwise it still loads. */
   readonly is_prepared: boolean;
+  /** A task of a routine load, which StarRocks repeats if it fails. */
+  readonly is_repeated?: true;
   readonly age_seconds: number;
   /** StarRocks aborts it after this time; null if the release does not tell. */
   readonly seconds_until_timeout: number | null;

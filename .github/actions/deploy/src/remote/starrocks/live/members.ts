@@ -13,7 +13,7 @@ import type { ClusterStatusRows } from '../../../planner/world/nodes/status-rows
 import { runsReleaseAtLeast } from '../../../planner/world/operation.ts';
 import type { World } from '../../../planner/world/world.ts';
 import { type MachineRoute, observeCluster, queryFeOrNull } from '../cluster-state.ts';
-import { observeRunningJobs, type RunningJobs } from '../loads/running-jobs.ts';
+import { type CountedLoads, observeRunningJobs, type RunningJobs } from '../loads/running-jobs.ts';
 import { type BlacklistKind, observeBlacklist } from '../nodes/blacklist.ts';
 import { readClientsOfRoot } from '../nodes/user-connections.ts';
 import { FeChoice } from '../session/fe-choice.ts';
@@ -161,10 +161,10 @@ export class LiveMembers {
   }
 
   /** Counts the jobs of StarRocks that run now. */
-  async runningJobs(leader: string): Promise<KnownOrUnknown<RunningJobs>> {
+  async runningJobs(leader: string, counted: CountedLoads): Promise<KnownOrUnknown<RunningJobs>> {
     const route = this.#access.routes.findRoute(leader);
     return route === undefined
       ? unknownWithReason(`${leader} was not reached`)
-      : observeRunningJobs(route, this.#access.options);
+      : observeRunningJobs(route, this.#access.options, counted);
   }
 }

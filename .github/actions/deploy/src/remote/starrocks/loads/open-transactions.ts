@@ -76,6 +76,7 @@ function parseTransaction(database: Database, row: SqlRow, now: number): OpenTra
     database,
     label: columns.text('Label'),
     is_prepared,
+    ...(row['LoadJobSourceType'] === 'ROUTINE_LOAD_TASK' && { is_repeated: true }),
     age_seconds: secondsSince('PrepareTime'),
     seconds_until_timeout: secondsLeft > 0 ? secondsLeft : null,
   };

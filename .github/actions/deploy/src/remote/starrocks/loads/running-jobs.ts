@@ -6,6 +6,7 @@ import {
   unknownWithReason,
 } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
+import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import { DeployError } from '../../../base/error.ts';
 import { jobsRunningProblem } from '../../../planner/world/loads/jobs-running.ts';
@@ -21,15 +22,21 @@ import { httpGet } from '../nodes/node-http.ts';
 import type { SqlConnection } from '../session/client.ts';
 import type { SqlRow } from '../session/rows.ts';
 import { errorMessageWithoutPeriod, SqlFailure } from '../session/sql-failure.ts';
+import { WRITE_CHECK_DATABASE } from '../write-check-tables.ts';
 import { databasesOf, readOpenTransactions } from './open-transactions.ts';
 
 /** Numbers of running jobs that the restart of a BE or of the leader would set back, by kind. */
 export type RunningJobs = ReadonlyMap<string, number>;
 
+/** The kind of the loads that are not long yet, such as most INSERTs and Stream Loads. */
+export const SHORT_LOAD = 'short load';
+
+/** The loads that count as jobs. `long` is for a node that a blacklist keeps out of new loads before it stops. */
+export type CountedLoads = 'long' | 'all';
+
 /**
  * Patterns for the lines of the leader's /metrics page that count running jobs (MetricRepo.java). These cover all
- * databases, so one request is enough. Stream loads and INSERTs are left out: most are short, and on a busy cluster
- * some always run.
+ * databases, so one request is enough. `countLoads` finds the Stream Loads and INSERTs.
  */
 const JOB_METRICS: readonly (readonly [kind: string, sample: RegExp])[] = [
   ['schema change', /^starrocks_fe_job\{(?=.*job="alter")(?=.*type="SCHEMA_CHANGE").*\} (\d+)/],
@@ -46,6 +53,7 @@ const METRICS_BYTES = 16 * 2 ** 20;
 export async function observeRunningJobs(
   leader: MachineRoute,
   { http_port, ...options }: FeQueryOptions & { readonly http_port: number },
+  counted: CountedLoads,
 ): Promise<KnownOrUnknown<RunningJobs>> {
   const place = { host: leader.address, port: http_port, path: '/metrics' };
   const reading = withStreamsToNodePort(leader, http_port, options, async connect => {
@@ -57,8 +65,8 @@ export async function observeRunningJobs(
     reading.catch(error => unknownWithReason(errorMessageWithoutPeriod(error))),
     queryFeOrFailureReason(leader, options, countRunningBackups),
   ]);
-  const longLoads = await queryFeOrFailureReason(leader, options, countLongLoads);
-  const parts = [mapKnown(metrics, countJobsInMetrics), backups, longLoads];
+  const loads = await queryFeOrFailureReason(leader, options, sql => countLoads(sql, counted));
+  const parts = [mapKnown(metrics, countJobsInMetrics), backups, loads];
 
   const jobs = new Map(parts.flatMap(part => (part.known ? [...part.value] : [])));
   return parts.find(part => !part.known && jobs.size === 0) ?? knownValue(jobs);
@@ -75,14 +83,35 @@ export function countJobsInMetrics(metrics: string): RunningJobs {
   return counts;
 }
 
-/** Counts the loads that have already run for longer than a node takes to stop, such as a large INSERT or Stream Load. */
-export async function countLongLoads(sql: SqlConnection): Promise<RunningJobs> {
-  const open = await readOpenTransactions(sql, null);
-  const count = open.filter(
-    ({ is_prepared, age_seconds }) => !is_prepared && age_seconds > BE_STOP_SECONDS,
-  ).length;
-  return new Map(count === 0 ? [] : [['long load', count]]);
+/** A load may begin while a node stops, so waiting cannot protect one that is younger than this. */
+const MOMENT_MS = 1000;
+
+/**
+ * Counts the loads that still write. A load is long once it has run for longer than a node takes to stop. A short one
+ * counts if it outlasts a moment, so that a stream of tiny INSERTs holds no restart back.
+ */
+export async function countLoads(
+  sql: SqlConnection,
+  counted: CountedLoads,
+  momentMs = MOMENT_MS,
+): Promise<RunningJobs> {
+  const writing = (await readOpenTransactions(sql, null)).filter(load => !load.is_prepared);
+  const longCount = writing.filter(({ age_seconds }) => age_seconds > BE_STOP_SECONDS).length;
+  if (longCount > 0) return new Map([['long load', longCount]]);
+
+  const shortLoads = counted === 'all' ? writing.filter(isAwaitedByClient) : [];
+  if (shortLoads.length === 0) return new Map();
+
+  await sleep(momentMs);
+  const shortIds = new Set(shortLoads.map(({ id }) => id));
+  const lasting = (await readOpenTransactions(sql, databasesOf(shortLoads))).filter(
+    ({ id, is_prepared }) => shortIds.has(id) && !is_prepared,
+  );
+  return new Map(lasting.length === 0 ? [] : [[SHORT_LOAD, lasting.length]]);
 }
+
+const isAwaitedByClient = ({ is_repeated, database }: OpenTransaction): boolean =>
+  is_repeated !== true && ![STATISTICS_DATABASE, WRITE_CHECK_DATABASE].includes(database.name);
 
 /**
  * Maps the types of BE tasks (TTaskType) to the job that they belong to. A restore also begins with MAKE_SNAPSHOT, and
