@@ -41,7 +41,7 @@ describe('what one more failure would cost', () => {
 
   it('is a warning if that failure would take the last replica', () => {
     const world = withTables(becomes(newBeConf, three), tableWith('shop.orders', 2));
-    expect(screen(reportOf('deploy', newBeConf, world))).toMatch(
+    expect(screen(reportOf('deploy', { ...newBeConf, allow_outage: true }, world))).toMatch(
       /^! If one more BE fails, some tablets may have no/m,
     );
   });

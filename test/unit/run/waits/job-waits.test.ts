@@ -34,7 +34,9 @@ async function waits(
     readRunningJobs: async (_, counted) => {
       const answer = answers[Math.min(asked++, answers.length - 1)] ?? none;
       if (answer === 'unread') return unknownWithReason('no answer');
-      return knownValue(new Map([...answer].filter(([kind]) => counted === 'all' || kind !== 'short load')));
+      return knownValue(
+        new Map([...answer].filter(([kind]) => counted === 'all' || kind !== 'short load')),
+      );
     },
     onProgress: ({ activity }) => void told.push(activity),
   });

@@ -75,6 +75,15 @@ describe('a cluster that grows from one machine to three', () => {
     ).toContain('Loads into');
   });
 
+  it('raises a table whose writes need every replica only with `allow_outage`', () => {
+    const world: World = {
+      ...growing([tableWith('shop.ledger', 2), tableWith('shop.notes', 2)]),
+      write_rules: { quorum_by_table: { 'shop.ledger': 'ALL' }, backend_ids_by_group: {} },
+    };
+    expect(raisesOf(world, three)).toEqual(['3 replicas for shop.notes']);
+    expect(raisesOf(world)).toEqual(['3 replicas for shop.ledger, shop.notes']);
+  });
+
   it('leaves a table alone that had fewer replicas than the others', () => {
     expect(raisesOf(growing([tableWith('shop.orders', 2), tableWith('shop.scratch', 1)]))).toEqual([
       '3 replicas for shop.orders',

@@ -157,8 +157,9 @@ describe('before its planned stop, a BE or compute node', () => {
     ],
   ])('is not blacklisted if %s, and the plan says so', (_why, facts, named) => {
     const world = { ...due, ...facts };
-    expect(kindsOf(changed, world)).toEqual([['activate'], ['activate'], ['activate']]);
-    expect(clientsOf(changed, world)).toContainEqual(expect.stringContaining(named));
+    const allowing = { ...changed, allow_outage: 'table_replication' in facts };
+    expect(kindsOf(allowing, world)).toEqual([['activate'], ['activate'], ['activate']]);
+    expect(clientsOf(allowing, world)).toContainEqual(expect.stringContaining(named));
   });
 
   it.each([

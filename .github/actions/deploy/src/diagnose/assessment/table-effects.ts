@@ -13,6 +13,7 @@ import {
   type TabletGroup,
 } from '../../planner/world/replicas/replica-map.ts';
 import {
+  quorumOfTable,
   replicasForWrite,
   type WriteQuorum,
   type WriteRules,
@@ -122,10 +123,6 @@ function knownGroups({ replicas }: AssessmentFacts): TabletGroup[] {
     ({ is_internal }) => !is_internal,
   );
 }
-
-/** The verdict says so if it rests on this default. */
-const quorumOfTable = ({ quorum_by_table }: WriteRules, table: string): WriteQuorum =>
-  quorum_by_table[table] ?? 'MAJORITY';
 
 /** Whether a BE is lost to writes, and a table whose `write_quorum` was not seen may need it. */
 export const mayMissWriteQuorumAll = (facts: AssessmentFacts): boolean =>

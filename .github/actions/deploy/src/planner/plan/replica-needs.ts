@@ -42,6 +42,22 @@ const mayGiveUpData = (view: ClusterView): boolean =>
 export const needsReplicaPlaces = (view: ClusterView): boolean =>
   maxBackendsUnavailable(view.desired) > 1 || mayGiveUpData(view);
 
+/**
+ * Whether to read the tables' write quorums now. The query runs on the BEs, and would fail beside one that the leader
+ * wrongly shows alive. That BE restarts first, and the reading of the replicas before the next stop asks again.
+ */
+export function needsWriteRules(view: ClusterView): boolean {
+  const { table_replication, write_rules } = view.world;
+  const areRead = write_rules !== undefined && write_rules.are_quorums_unread !== true;
+  const hasTables = table_replication.known && table_replication.value.length > 0;
+  if (areRead || !hasTables || view.desired.shared_data !== undefined) return false;
+
+  const living = allBackends(view).filter(
+    ({ host, row }) => row?.alive === true && !host.maintenance,
+  );
+  return living.length > 0 && living.every(({ answersRequests }) => answersRequests === true);
+}
+
 /** Whether any step of the plan may depend on the replicas, so that they are read before it is made. */
 export function planNeedsReplicas(view: ClusterView): boolean {
   const { intent, hosts, service } = view.request;

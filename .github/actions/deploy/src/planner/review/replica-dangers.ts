@@ -4,6 +4,7 @@ import { type ClusterView, isComputeNode } from '../world/cluster-view.ts';
 import { pendingCanaryChanges } from '../world/releases/canary.ts';
 import { tablesWithAtMostReplicas } from '../world/replicas/replica-map.ts';
 import { spreadingProperty, unspreadTableAdvice } from '../world/replicas/unspread-tables.ts';
+import { tablesWritingEveryReplica } from '../world/replicas/write-rules.ts';
 import type { Step } from '../world/step.ts';
 
 /** Warns of tables that suffer from these steps, or slow them down. */
@@ -13,7 +14,12 @@ export function replicaDangers(view: ClusterView, steps: readonly Step[]): strin
   );
   return [
     ...(stopsBackends
-      ? [...unreadReplicas(view), ...singleReplicas(view), ...narrowedWaves(view)]
+      ? [
+          ...unreadReplicas(view),
+          ...singleReplicas(view),
+          ...failingWrites(view),
+          ...narrowedWaves(view),
+        ]
       : []),
     ...(stopsBackends ? majorityOnCanary(view) : []),
     ...newLabels(view, steps),
@@ -54,6 +60,19 @@ function majorityOnCanary(view: ClusterView): string[] {
     ? []
     : [
         `The canary may hold the majority of the replicas of ${abbreviateList(tables, 3)}. If its release fails, loads there fail too.`,
+      ];
+}
+
+function failingWrites({ world: { table_replication, write_rules } }: ClusterView): string[] {
+  // The plan names tables with two replicas already, because they keep the BEs off the blacklist.
+  const wideTables = table_replication.known
+    ? table_replication.value.filter(({ fewest_replicas }) => fewest_replicas > 2)
+    : [];
+  const tables = tablesWritingEveryReplica(wideTables, write_rules);
+  return tables.length === 0
+    ? []
+    : [
+        `A table with \`write_quorum\` ALL takes no writes while one of its BEs is down: ${abbreviateList(tables, 3)}.`,
       ];
 }
 

@@ -66,7 +66,7 @@ export interface World {
    * and `sent` afterwards.
    */
   readonly replica_raise?: 'due' | 'sent';
-  /** Read only for the assessment at the end of a run. */
+  /** Read with the replicas until that has succeeded, and again for the assessment at the end of a run. */
   readonly write_rules?: WriteRules;
   /** Settings with which BEs have written data that the declared release cannot read. */
   readonly irreversible_settings?: KnownOrUnknown<readonly string[]>;

@@ -2,7 +2,11 @@ import { knownValue, NOT_READ, unknownWithReason } from '#compiler/base/known-or
 import { capitalize } from '#compiler/base/message-text.ts';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
-import { needsReplicaPlaces, planNeedsReplicas } from '../../planner/plan/replica-needs.ts';
+import {
+  needsReplicaPlaces,
+  needsWriteRules,
+  planNeedsReplicas,
+} from '../../planner/plan/replica-needs.ts';
 import {
   describeReusedIds,
   RAISE_BY_HAND,
@@ -237,7 +241,14 @@ export class ClusterMachines implements FleetOperations {
     if (readMode === 'keep') return world;
     if (readMode === undefined) return { ...world, replicas: NOT_READ };
     const depth = needsReplicaPlaces(this.#viewOf(world)) ? 'all' : 'unhealthy';
-    return { ...world, ...(await this.liveCluster.replicas[readMode](world, depth)) };
+    const read = { ...world, ...(await this.liveCluster.replicas[readMode](world, depth)) };
+
+    const needsRules = readMode === 'read' && needsWriteRules(this.#viewOf(read));
+    if (!needsRules || !read.cluster.known) return read;
+    return {
+      ...read,
+      write_rules: await this.liveCluster.replicas.writeRules(read, read.cluster.value),
+    };
   }
 
   withLoads(world: World, kinds: readonly LoadKind[]): Promise<World> {

@@ -22,13 +22,20 @@ import { blacklistEntriesForBackend } from '../../planner/world/nodes/blacklists
 import { isDown, isServing } from '../../planner/world/nodes/node-state.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
 import { nodeKey, type World } from '../../planner/world/world.ts';
-import { type CountedLoads, type RunningJobs, SHORT_LOAD } from '../../remote/starrocks/loads/running-jobs.ts';
+import {
+  type CountedLoads,
+  type RunningJobs,
+  SHORT_LOAD,
+} from '../../remote/starrocks/loads/running-jobs.ts';
 import type { ConvergeOptions } from '../converge-types.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import type { RunOptions } from '../run-state.ts';
 
 interface JobWaiterOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
-  readonly readRunningJobs: (leader: string, counted: CountedLoads) => Promise<KnownOrUnknown<RunningJobs>>;
+  readonly readRunningJobs: (
+    leader: string,
+    counted: CountedLoads,
+  ) => Promise<KnownOrUnknown<RunningJobs>>;
   /** How long a run waits for jobs before one restart. If it may interrupt them, all its waits share this time. */
   readonly waitLimitMs: number;
   /** Whether the run may restart nodes once `waitLimitMs` is used up, even if jobs still run. */

@@ -36,10 +36,9 @@ import {
 } from '../restarts/leader-first.ts';
 import {
   describeOutageIfFollowerStops,
-  describeSingleReplicas,
   describeUnavailableData,
   OUTAGE_ADVICE,
-  SINGLE_REPLICA_ADVICE,
+  outageOfTables,
 } from '../restarts/outage.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from '../rule.ts';
 import { machineStep, stopOperation } from '../step-builders.ts';
@@ -277,11 +276,12 @@ export function rebootNextMachineRule(view: ClusterView): PlannerDecision | null
   const reboot = rebootOfMachine(view, next.host.address);
   const [firstNode] = reboot.nodes;
   const stopsTablets = reboot.backends.some(node => !holdsNoTablets(node) && !isDown(node));
-  const outage = reboot.outage ?? (stopsTablets ? describeSingleReplicas(view) : null);
+  const tableOutage = stopsTablets ? outageOfTables(view) : null;
+  const outage =
+    reboot.outage === null ? tableOutage : { of: reboot.outage, advice: OUTAGE_ADVICE };
   if (firstNode !== undefined && outage !== null && !view.desired.allow_outage) {
-    const message = `Rebooting ${reboot.address} causes an outage of ${outage}.`;
-    const advice = reboot.outage === null ? SINGLE_REPLICA_ADVICE : OUTAGE_ADVICE;
-    return refuseWithNodeProblem(firstNode, 'E_OUTAGE', message, advice);
+    const message = `Rebooting ${reboot.address} causes an outage of ${outage.of}.`;
+    return refuseWithNodeProblem(firstNode, 'E_OUTAGE', message, outage.advice);
   }
 
   const obstacle = whyAnyGateFails(reboot.gates, view);

@@ -25,6 +25,7 @@ import { isDown } from '../../world/nodes/node-state.ts';
 import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
 import { stopProblem } from '../../world/refusal.ts';
 import { tablesWithAtMostReplicas } from '../../world/replicas/replica-map.ts';
+import { tablesWritingEveryReplica } from '../../world/replicas/write-rules.ts';
 import { postponeChanges, type Rule } from '../rule.ts';
 
 /*
@@ -45,7 +46,7 @@ export function describeOutageOfRestart(view: ClusterView, node: FeNode | BeNode
 }
 
 /** Names the tables with one replica; null if there are none. Any BE may have that replica, because StarRocks moves it. */
-export const describeSingleReplicas = memoize(
+const describeSingleReplicas = memoize(
   ({ world: { table_replication } }: ClusterView): string | null => {
     // No BE stops while the tables are unread, because its gate needs them too.
     const tables = table_replication.known
@@ -55,10 +56,38 @@ export const describeSingleReplicas = memoize(
   },
 );
 
-/** With `allow_outage`, a plan warns of tables with one replica. Names them if it could not. */
-function unannouncedSingleReplicas(view: ClusterView): string | null {
+/** Names the tables that take no write while one of their BEs is down; null if there are none. */
+const describeFailingWrites = memoize(
+  ({ world: { table_replication, write_rules } }: ClusterView): string | null => {
+    const tables = table_replication.known
+      ? tablesWritingEveryReplica(table_replication.value, write_rules)
+      : [];
+    if (tables.length === 0) return null;
+    return `writes into tables that need all their replicas: ${abbreviateList(tables, 3)}`;
+  },
+);
+
+/** Returns what tables lose while any BE is down, although cluster.yaml gives new tables enough replicas. */
+export function outageOfTables(view: ClusterView): ForbiddenOutage | null {
+  const singleReplicas = describeSingleReplicas(view);
+  if (singleReplicas !== null) return { of: singleReplicas, advice: SINGLE_REPLICA_ADVICE };
+
+  const failingWrites = describeFailingWrites(view);
+  if (failingWrites !== null) return { of: failingWrites, advice: WRITE_QUORUM_ADVICE };
+
+  if (view.world.write_rules?.are_quorums_unread !== true) return null;
+  return {
+    of: 'writes into any table with `write_quorum` ALL, and the query for such tables has failed',
+    advice: UNREAD_QUORUMS_ADVICE,
+  };
+}
+
+/** With `allow_outage`, a plan warns of the tables that need every BE. Names them if it could not. */
+function unannouncedOutageOfTables(view: ClusterView): ForbiddenOutage | null {
   if (view.progress.was_planned_without_tables !== true) return null;
-  return describeSingleReplicas(view);
+
+  const outage = describeSingleReplicas(view) ?? describeFailingWrites(view);
+  return outage === null ? null : { of: outage, advice: PLAN_AGAIN };
 }
 
 export const OUTAGE_WITHOUT_MAJORITY =
@@ -108,17 +137,14 @@ function forbiddenOutage(view: ClusterView, node: FeNode | BeNode): ForbiddenOut
     return allow_outage ? null : { of: moveOutage, advice: SINGLE_REPLICA_ADVICE };
 
   if (isFrontend(node) || holdsNoTablets(node)) return null;
-  const tableOutage = allow_outage ? unannouncedSingleReplicas(view) : describeSingleReplicas(view);
-  return tableOutage === null
-    ? null
-    : { of: tableOutage, advice: allow_outage ? PLAN_AGAIN : SINGLE_REPLICA_ADVICE };
+  return allow_outage ? unannouncedOutageOfTables(view) : outageOfTables(view);
 }
 
 /** Returns the nodes that must not restart, each with its outage. */
 export const nodesWhoseRestartCausesOutage = memoize(
   (view: ClusterView): ReadonlyMap<ClusterNode, ForbiddenOutage> => {
     const isEveryOutageAllowed =
-      view.desired.allow_outage && unannouncedSingleReplicas(view) === null;
+      view.desired.allow_outage && unannouncedOutageOfTables(view) === null;
     if (isEveryOutageAllowed || view.rows === null) return new Map();
 
     const outagesByNode = new Map<ClusterNode, ForbiddenOutage>();
@@ -150,10 +176,17 @@ const ACCEPT_OUTAGE = way`Write ${ALLOW_OUTAGE} into cluster.yaml if that is acc
 
 const PLAN_AGAIN = way`If that is acceptable, ${DEPLOY} again. This run began without a leader, so its plan could not warn of them.`;
 
-export const SINGLE_REPLICA_ADVICE = anyOf(
+const SINGLE_REPLICA_ADVICE = anyOf(
   ACCEPT_OUTAGE,
   manualWay('or give these tables more replicas first.'),
 );
+
+const WRITE_QUORUM_ADVICE = anyOf(
+  ACCEPT_OUTAGE,
+  manualWay('or give these tables three replicas and the `write_quorum` MAJORITY first.'),
+);
+
+const UNREAD_QUORUMS_ADVICE = anyOf(ACCEPT_OUTAGE, way`or ${DEPLOY} again when queries work.`);
 
 export const OUTAGE_ADVICE = anyOf(
   ACCEPT_OUTAGE,

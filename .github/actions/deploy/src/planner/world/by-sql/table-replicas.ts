@@ -7,6 +7,7 @@ import { isServing } from '../nodes/node-state.ts';
 import { dataPathsOf } from '../nodes/placement.ts';
 import { tablesBelowDefaultReplicas } from '../replicas/replica-counts.ts';
 import { qualifiedTableName, type TableReplication } from '../replicas/replica-map.ts';
+import { quorumOfTable, replicasForWrite, UNSEEN_WRITE_RULES } from '../replicas/write-rules.ts';
 import type { World } from '../world.ts';
 import type { SqlConfigReconciler } from './reconciler-types.ts';
 
@@ -53,12 +54,15 @@ function tablesToRaise({ desired, world, backends }: ClusterView): TableReplicat
   const below = tablesBelowDefaultReplicas(desired, world.table_replication.value);
   const oldCount = below.reduce((most, { fewest_replicas }) => Math.max(most, fewest_replicas), 0);
 
-  // A write needs a majority of the new count at once, so loads fail until the copies are there (PartitionInfo.getQuorumNum).
-  const keepsWriteQuorum = oldCount > replicas / 2;
-  if (!keepsWriteQuorum && !desired.allow_outage) return [];
+  // A write needs its quorum of the new count at once, so loads may fail until the copies are there.
+  const rules = world.write_rules ?? UNSEEN_WRITE_RULES;
+  const keepsWriteQuorum = (table: TableReplication): boolean =>
+    rules.are_quorums_unread !== true &&
+    replicasForWrite(quorumOfTable(rules, qualifiedTableName(table)), replicas) <= oldCount;
 
   const candidates = below
     .filter(({ fewest_replicas }) => fewest_replicas === oldCount)
+    .filter(table => desired.allow_outage || keepsWriteQuorum(table))
     .filter(({ kind, colocation_group }) => kind !== 'view' && colocation_group === null)
     .toSorted((a, b) => (a.bytes ?? 0) - (b.bytes ?? 0));
 

@@ -1,3 +1,5 @@
+import { qualifiedTableName, type TableReplication } from './replica-map.ts';
+
 /** The values of the table property `write_quorum`. */
 export const WRITE_QUORUMS = ['MAJORITY', 'ALL', 'ONE'] as const;
 export type WriteQuorum = (typeof WRITE_QUORUMS)[number];
@@ -17,3 +19,19 @@ export const UNSEEN_WRITE_RULES: WriteRules = { quorum_by_table: {}, backend_ids
 /** Returns how many of a tablet's replicas must take a write (PartitionInfo.getQuorumNum). */
 export const replicasForWrite = (quorum: WriteQuorum, wantedReplicas: number): number =>
   ({ MAJORITY: Math.floor(wantedReplicas / 2) + 1, ALL: wantedReplicas, ONE: 1 })[quorum];
+
+/** A table that StarRocks has not shown counts as having the default. */
+export const quorumOfTable = ({ quorum_by_table }: WriteRules, table: string): WriteQuorum =>
+  quorum_by_table[table] ?? 'MAJORITY';
+
+/** Names the tables with several replicas whose writes need all of them: by `write_quorum`, or as a majority of two. */
+export const tablesWritingEveryReplica = (
+  tables: readonly TableReplication[],
+  rules: WriteRules = UNSEEN_WRITE_RULES,
+): string[] =>
+  tables.flatMap(table => {
+    const name = qualifiedTableName(table);
+    const replicas = table.fewest_replicas;
+    const needed = replicasForWrite(quorumOfTable(rules, name), replicas);
+    return replicas > 1 && needed === replicas ? name : [];
+  });
