@@ -56,7 +56,7 @@ const BE_JOIN_KEYS = ['FE_HOST', 'FE_QUERY_PORT'];
  * These variables tell the start script what cluster.yaml declares elsewhere, so a change of their source restarts the
  * node anyway. The digests leave them out, so that their first appearance restarts no node.
  */
-const DERIVED_KEYS = ['SHARES_DISK', 'KEEPS_CORE_LIMIT'];
+const DERIVED_KEYS = ['KEEPS_CORE_LIMIT'];
 
 export const envKeysOutsideDigest = (path: string): ReadonlySet<string> =>
   new Set([...(path === 'starrocks-fe.env' ? FE_JOIN_KEYS : BE_JOIN_KEYS), ...DERIVED_KEYS]);
@@ -64,11 +64,6 @@ export const envKeysOutsideDigest = (path: string): ReadonlySet<string> =>
 /** Without this variable, the start script switches core files off. */
 const coreLimitEnv = ({ ulimits }: Host): EnvValues =>
   ulimits.core === null ? {} : { KEEPS_CORE_LIMIT: 1 };
-
-/** Whether the FE's metadata and the tablets of a BE are both in their default folders, and so on one disk. */
-const sharesDisk = ({ folders, be }: Host): boolean =>
-  folders.fe_meta === null &&
-  be.some(({ index, storage }) => index !== 'cn' && storage.some(({ path }) => path === null));
 
 export const renderAppEnv = (cluster: Cluster, host: Host): string =>
   renderEnvFile({
@@ -97,7 +92,6 @@ export const renderFeEnv = (cluster: Cluster, host: Host, fe: Fe): string =>
     CLUSTER: cluster.name,
     FE_ROLE: fe.role,
     FE_HEAP_MIB: fe.heap_mib,
-    ...(sharesDisk(host) && { SHARES_DISK: 1 }),
     ...coreLimitEnv(host),
   });
 

@@ -24,7 +24,7 @@ const FLOOD_STAGE = {
 };
 
 /** The leader plans no load into a disk that is beyond both of its own limits (DiskInfo.exceedLimit). */
-const HARD_LIMIT = {
+export const HARD_LIMIT = {
   storage_usage_hard_limit_percent: 95,
   storage_usage_hard_limit_reserve_bytes: 100 * 2 ** 30,
 };

@@ -141,8 +141,8 @@ export const BE_FLOAT_SETTINGS: ReadonlySet<string> = new Set(table.be_double);
 
 /**
  * Settings that a node changes by itself, so a value other than the default does not prove that a person set it
- * (PublishVersionDaemon.java; exec_env.cpp, datacache.cpp, compaction_scheduler.cpp). The FE's start script sets the
- * limits of a small disk.
+ * (PublishVersionDaemon.java; exec_env.cpp, datacache.cpp, compaction_scheduler.cpp). The FE's start script and a
+ * deploy set the limits of a small disk.
  */
 export const SETTINGS_NODES_CHANGE_THEMSELVES: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
   fe: new Set([

@@ -16,7 +16,6 @@ const COMPILER_VARIABLES: ReadonlySet<string> = new Set([
   'FE_INDEX',
   'FE_ROLE',
   'FE_HEAP_MIB',
-  'SHARES_DISK',
   'KEEPS_CORE_LIMIT',
   'DEFAULT_REPLICATION_NUM',
   'HTTP_PORT',

@@ -19,6 +19,12 @@ describeInLab('one machine whose metadata and tablets share a small disk', () =>
     cluster = made;
   });
 
+  const declare = (host = {}, more = {}) =>
+    cluster.declare({
+      host: () => ({ deploy_dir: `${DISK}/starrocks-ha`, ...host }),
+      defaults: { be_conf: { report_disk_state_interval_seconds: '5' } },
+      more,
+    });
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
   const onMachine = (script: string) => must(cluster.host(0), script);
   const setting = async (name: string) =>
@@ -31,10 +37,7 @@ describeInLab('one machine whose metadata and tablets share a small disk', () =>
 
   it('gets limits that leave room for the metadata, more labels, and no core files', async () => {
     await onMachine(`mkdir ${DISK} && mount -t tmpfs -o size=40G small ${DISK}`);
-    cluster.declare({
-      host: () => ({ deploy_dir: `${DISK}/starrocks-ha` }),
-      defaults: { be_conf: { report_disk_state_interval_seconds: '5' } },
-    });
+    declare();
     const { dangers } = await cluster.deploy();
 
     expect(dangers.join()).not.toContain('full disk');
@@ -85,5 +88,23 @@ describeInLab('one machine whose metadata and tablets share a small disk', () =>
     await onMachine(`rm ${DISK}/filler && mount -o remount,size=40G ${DISK}`);
     await becomes(insert, 'stored');
     expect((await runIn(cluster.project, 'status')).code).toBe(0);
+  });
+
+  it('gets limits that also fit a large second disk, and keeps them over a restart', async () => {
+    const limits = async () => [
+      await setting('storage_usage_hard_limit_percent'),
+      await setting('storage_usage_hard_limit_reserve_bytes'),
+    ];
+    const fitting = ['80', `${50 * 2 ** 30}`];
+    await onMachine('mkdir /large && mount -t tmpfs -o size=1000G large /large');
+    const storage = [{ path: `${DISK}/starrocks-ha/data/be/storage` }, { path: '/large/be' }];
+    declare({ be: { storage } }, { allow_outage: true });
+
+    await cluster.deploy();
+    expect(await limits()).toEqual(fitting);
+
+    const restart = await cluster.run('restart', { service: 'starrocks-fe', reason: 'the story' });
+    expect([restart.problems, await limits()]).toEqual([[], fitting]);
+    expect((await cluster.deploy()).steps).toEqual([]);
   });
 });

@@ -1,4 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import {
+  type LoadLimit,
+  loadLimitOfStartScript,
+  STARROCKS_LOAD_LIMIT,
+} from '#deploy/planner/world/disks/load-limit.ts';
 import { ContainerRoot } from './container.ts';
 
 let container: ContainerRoot;
@@ -18,25 +23,23 @@ async function startFrontend(): Promise<void> {
 describe("the limits at which an FE's start script lets the leader refuse loads", () => {
   const OWN_LINE = 'storage_usage_hard_limit_percent = 90';
 
+  const SAVED = 'format 1 80 53687091200';
+  const valuesOf = ({ percent, reserve_bytes }: LoadLimit) => [`${percent}`, `${reserve_bytes}`];
+
+  it('are those that a deploy expects of it', () => {
+    expect(valuesOf(loadLimitOfStartScript(159 * 2 ** 30))).toEqual(['25', `${8 * 2 ** 30}`]);
+    expect(loadLimitOfStartScript(160 * 2 ** 30)).toBe(STARROCKS_LOAD_LIMIT);
+  });
+
   it.each([
-    [
-      'leave 8 GiB on a small disk with tablets',
-      { SHARES_DISK: '1' },
-      40,
-      '',
-      ['25', `${8 * 2 ** 30}`],
-    ],
-    [
-      "stay StarRocks' own on a large disk, where those leave more",
-      { SHARES_DISK: '1' },
-      160,
-      '',
-      [],
-    ],
-    ["stay StarRocks' own if the tablets have other disks", {}, 40, '', []],
-    ['stay those of `fe_conf`', { SHARES_DISK: '1' }, 40, OWN_LINE, ['90']],
-  ])('%s', async (_, env, gibibytes, line, values) => {
-    container.feEnv(env);
+    ['leave 8 GiB on a small disk', null, 159, '', ['25', `${8 * 2 ** 30}`]],
+    ["stay StarRocks' own on a large disk, where those leave more", null, 160, '', []],
+    ['are those that a deploy has saved', SAVED, 1000, '', ['80', '53687091200']],
+    ['ignore a damaged file', `${SAVED}\nhttp_port = 1`, 40, '', ['25', `${8 * 2 ** 30}`]],
+    ['stay those of `fe_conf`', SAVED, 40, OWN_LINE, ['90']],
+  ])('%s', async (_, saved, gibibytes, line, values) => {
+    container.feEnv({});
+    if (saved !== null) container.write('run/state/fe/load-limit', `${saved}\n`);
     container.write('run/conf/fe/fe.conf', `${line}\n`);
     container.program(
       'bin/df',

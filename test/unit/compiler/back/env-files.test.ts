@@ -18,14 +18,12 @@ describe('env files', () => {
     expect(textOf('192.168.1.12/starrocks-fe.env')).toContain('FE_INDEX=1\n');
   });
 
-  it('tell the start scripts of a declared limit on core files, and of metadata that has a disk of its own', () => {
-    const own = withHost(cluster(), '192.168.1.12', ({ ulimits, folders }) => ({
+  it('tell the start scripts of a declared limit on core files', () => {
+    const own = withHost(cluster(), '192.168.1.12', ({ ulimits }) => ({
       ulimits: { ...ulimits, core: -1 },
-      folders: { ...folders, fe_meta: '/meta/fe' },
     }));
     for (const kind of ['fe', 'be'])
       expect(textOf(`192.168.1.12/starrocks-${kind}.env`, own)).toContain('KEEPS_CORE_LIMIT=1');
-    expect(textOf('192.168.1.12/starrocks-fe.env', own)).not.toContain('SHARES_DISK');
   });
 
   it('starrocks-fe.env has StarRocks’ ports under their fixed names', () => {
@@ -47,7 +45,6 @@ describe('env files', () => {
         'CLUSTER=analytics',
         'FE_ROLE=observer',
         'FE_HEAP_MIB=2048',
-        'SHARES_DISK=1',
         '',
       ].join('\n'),
     );

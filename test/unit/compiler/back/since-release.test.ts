@@ -52,7 +52,6 @@ const INTENDED: Readonly<Record<string, readonly RegExp[]>> = {
     /^conf\/fe\/fe\.conf: \+tablet_sched_checker_interval_seconds = /,
   ],
   'A retried load is recognised for longer.': [/^conf\/fe\/fe\.conf: \+label_keep_max_num = /],
-  'Tablets leave room for the metadata on their disk.': [/^starrocks-fe\.env: \+SHARES_DISK=1$/],
   'Plugins of an FE survive a new container.': [
     /^docker-compose\.yml: \+ +- \.\/data\/fe\/plugins:/,
   ],

@@ -206,6 +206,7 @@ const ACTION_PHRASES: Partial<Record<StepAction, string>> = {
   move: 'move the data of',
   claim: 'write an owner file into the storage folders of',
   close: 'close the data folders on',
+  reserve: 'set the limit for full disks in',
   readmit: 'end the blacklisting of',
   undrain: 'cancel the drain of',
   convert: 'take out, to change the role,',

@@ -439,16 +439,19 @@ note_meta_place() { meta_place >"$META.place" || true; }
 
 is_below_its_disk() { [[ -s $META.place && $(meta_place) == ?*"$(<"$META.place")" ]]; }
 
-# An FE stops below 5 GiB of free space. The leader refuses loads only when less than 5 % are free, which is too late on a
-# disk under 160 GiB. If tablets fill such a disk, the limit becomes 8 GiB. It holds for the disks of all BEs, so a larger
-# disk keeps StarRocks' limit, which leaves more room there.
+# An FE stops below 5 GiB of free space. The leader refuses loads only when less than 5 % are free, which is too late if
+# tablets fill a disk under 160 GiB. On such a disk, the limit becomes 8 GiB. It holds for the disks of all BEs, which only
+# a deploy sees, so a deploy saves another limit where this one does not fit.
 reserve_room_for_metadata() {
-  local conf=$ROOT/fe/conf/fe.conf kib
-  [[ -n ${SHARES_DISK:-} ]] || return 0
+  local conf=$ROOT/fe/conf/fe.conf kib percent=25 bytes=$((8 << 30))
   if grep -Eq '^storage_(usage_hard_limit|flood_stage)_' "$conf"; then return 0; fi
-  kib=$(df -Pk "$META" 2>/dev/null | { read -r _ && read -r _ size _ && echo "$size"; }) || return 0
-  [[ $kib =~ ^[0-9]+$ ]] && ((kib < 160 * 1024 * 1024)) || return 0
-  printf '\nstorage_usage_hard_limit_percent = 25\nstorage_usage_hard_limit_reserve_bytes = %s\n' $((8 << 30)) >>"$conf"
+  if [[ -r $STATE/load-limit && $(<"$STATE/load-limit") =~ ^format\ 1\ ([0-9]+)\ ([0-9]+)$ ]]; then
+    percent=${BASH_REMATCH[1]} bytes=${BASH_REMATCH[2]}
+  else
+    kib=$(df -Pk "$META" 2>/dev/null | { read -r _ && read -r _ size _ && echo "$size"; }) || return 0
+    [[ $kib =~ ^[0-9]+$ ]] && ((kib < 160 * 1024 * 1024)) || return 0
+  fi
+  printf '\nstorage_usage_hard_limit_percent = %s\nstorage_usage_hard_limit_reserve_bytes = %s\n' "$percent" "$bytes" >>"$conf"
 }
 
 main() {

@@ -910,6 +910,15 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     expect((await s.observe()).be['starrocks-be']?.drain).toBeUndefined();
   });
 
+  it('saves the limit for full disks as the start script reads it', async () => {
+    const m = machine(shell);
+    const s = await locked(m);
+    const limit = { percent: 80, reserve_bytes: 50 * 2 ** 30 };
+    await s.run({ kind: 'writeLoadLimit', host: at, limit });
+    expect(m.read('state/fe/load-limit')).toBe('format 1 80 53687091200\n');
+    expect((await s.observe()).fe.state.load_limit).toEqual(limit);
+  });
+
   it('records the BEs that a recovery has not compared, and deletes the record again', async () => {
     const s = await locked(machine(shell));
     const endpoints = ['10.0.0.1:9050', '[fd00::2]:9150'];

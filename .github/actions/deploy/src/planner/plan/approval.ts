@@ -119,6 +119,7 @@ const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
     'remember',
     'claim',
     'close',
+    'reserve',
     'track',
     'note',
     'hold',

@@ -7,6 +7,7 @@ import {
   stopBackendThatLostDataRule,
 } from '../rules/disks/lost-disks.ts';
 import { copyBackendDataRule, renameOldDataFoldersRule } from '../rules/disks/move-data.ts';
+import { keepRoomForMetadataRule } from '../rules/disks/room-for-metadata.ts';
 import { claimFoldersRule } from '../rules/disks/wrong-data.ts';
 import { loadsRule } from '../rules/loads/loads.ts';
 import {
@@ -349,6 +350,7 @@ const ROLL_OUT: readonly Rule[] = [
   saveFrontendPeerListsRule,
   claimFoldersRule,
   closeFoldersRule,
+  keepRoomForMetadataRule,
   updateRecordOfUncomparedBackendsRule,
   postponeUnfixableSettingDriftRule,
   postponeVolumeWithOutdatedKeysRule,

@@ -80,6 +80,7 @@ const SECONDS_BY_ACTION: Readonly<Record<StepAction, number>> = {
   remember: 0,
   claim: 0,
   close: 0,
+  reserve: 0,
   track: 0,
   watch: 0,
   pause: 1,

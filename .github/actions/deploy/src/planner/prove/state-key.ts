@@ -201,6 +201,7 @@ const frontendDataText = ({ state, ...fe }: FeData): string =>
     Number(state.reads_newer_journal === true),
     Object.values(state.image_guard ?? {}),
     Object.values(state.canary ?? {}),
+    Object.values(state.load_limit ?? {}),
     fe.newest_release_run ?? '',
     fe.metadata_copies?.at(-1)?.release ?? '',
   ]

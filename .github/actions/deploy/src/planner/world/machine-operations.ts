@@ -7,6 +7,7 @@ import {
 } from '#compiler/contract/cluster-json.ts';
 import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
 import type { DataMove } from './disks/data-moves.ts';
+import type { LoadLimit } from './disks/load-limit.ts';
 import type {
   BeData,
   DataFolderCopy,
@@ -247,6 +248,12 @@ export const machineOperations = {
         ...fe,
         state: guard === null ? withoutWritingNote(state) : { ...state, image_guard: guard },
       })),
+  }),
+  /** Make the FE start with this limit for full disks. */
+  writeLoadLimit: kind<{ readonly limit: LoadLimit }>({
+    nameInErrors: 'saving the limit for full disks',
+    machineAfter: (machine, { limit }) =>
+      updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, load_limit: limit } })),
   }),
   /** Save in the FE's metadata the newest release that the cluster has run. */
   writeNewestRelease: kind<{ readonly release: string }>({

@@ -10,6 +10,7 @@ import {
 } from './build-world.ts';
 import { type SqlReconcilerStatement, sqlReconcilers } from './by-sql/reconcilers.ts';
 import type { MetadataCheckpointPhase } from './cluster-view.ts';
+import type { LoadLimit } from './disks/load-limit.ts';
 import type { FeData } from './disks/node-data.ts';
 import { type LoadJob, withLoadState } from './loads/load-jobs.ts';
 import { withBlacklistEntry } from './nodes/blacklists.ts';
@@ -169,6 +170,11 @@ const sqlOperations = {
     worldAfter: (world, { only_leader }) =>
       withImageSetting(world, only_leader, Number.POSITIVE_INFINITY),
     statesIfCutOff: (world, { only_leader }) => [withImageSetting(world, only_leader, 1)],
+  }),
+  /** Sets the limit for full disks on all running FEs. An FE that starts later has it from `writeLoadLimit`. */
+  setLoadLimit: kind<{ readonly limit: LoadLimit }>({
+    nameInErrors: 'setting the limit for full disks',
+    worldAfter: world => world,
   }),
   /** Gives partitions the versions that the BEs have. Only while the FE takes no writes. */
   raiseVersions: kind<{ readonly partitions: readonly LaggingPartition[] }>({

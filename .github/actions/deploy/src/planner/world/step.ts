@@ -58,6 +58,7 @@ const TITLES = {
   remember: 'save the list of FEs on HOST',
   claim: 'write an owner file into the storage folders of SERVICE on HOST',
   close: 'close the data folders on HOST to other accounts',
+  reserve: 'set the limit for full disks on HOST',
   track: 'save the progress of the reboot on HOST',
   command: 'run your command on HOST',
   reboot: 'reboot HOST',

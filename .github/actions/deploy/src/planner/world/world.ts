@@ -55,6 +55,8 @@ export interface World {
   readonly journal_skipping_by_fe?: Readonly<Record<string, JournalSkippingChange>>;
   /** The settings that only a new leader compares with its metadata, by address. Empty if no FE has or gets any. */
   readonly leader_settings_by_fe?: Readonly<Record<string, LeaderSettingsOfFrontend>>;
+  /** Set if `fe_conf` says when the leader refuses loads into a full disk. */
+  readonly declares_load_limit?: true;
   /** The planned change of each node's share of its machine's memory, by `address/service`. */
   readonly memory_changes_by_node?: Readonly<Record<string, MemoryChange>>;
   /** Read only when a decision depends on it, and forgotten after each step: no stop rests on an older reading. */

@@ -1,4 +1,5 @@
 import { releaseOn } from '#compiler/contract/canary.ts';
+import { declaresLoadLimit } from '../../planner/world/disks/load-limit.ts';
 import {
   describeContainerDefinitionChanges,
   describeFileChanges,
@@ -7,6 +8,7 @@ import {
 import { findJournalSkippingChanges } from '../../planner/world/settings/journal-skipping.ts';
 import { findLeaderSettings } from '../../planner/world/settings/leader-settings.ts';
 import {
+  confPath,
   findLiveSettingChanges,
   findMemoryChanges,
   type MachineFileReader,
@@ -51,6 +53,7 @@ export function diffSettingsAgainstMachines(
   | 'memory_changes_by_node'
   | 'journal_skipping_by_fe'
   | 'leader_settings_by_fe'
+  | 'declares_load_limit'
 > {
   const { cluster, digests: recordedDigests = new Map() } = desired;
   const { hosts } = world;
@@ -63,7 +66,12 @@ export function diffSettingsAgainstMachines(
   const runningMemoryLimit = (address: string, { name }: { readonly name: string }): number =>
     findNodeContainer(hosts, nodeKey(address, name))?.memory_limit_bytes ?? 0;
 
+  const declaresLimit = cluster.hosts.some(host =>
+    declaresLoadLimit(declaredText(host.address, confPath(host, 'starrocks-fe')) ?? ''),
+  );
+
   return {
+    ...(declaresLimit && { declares_load_limit: true }),
     change_texts_by_conf: describeKeyValueFileChanges(cluster, declaredText, deployedText),
     journal_skipping_by_fe: findJournalSkippingChanges(
       cluster,

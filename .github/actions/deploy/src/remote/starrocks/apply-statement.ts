@@ -1,6 +1,7 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { addressKind } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../../base/error.ts';
+import type { LoadLimit } from '../../planner/world/disks/load-limit.ts';
 import { renameHostSql } from '../../planner/world/nodes/member-rows.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import { IPV4_MAPPED_PREFIX, isBackendAt } from '../../planner/world/nodes/status-rows.ts';
@@ -135,6 +136,10 @@ async function sendStatement(
         'partly',
       );
       return;
+    case 'setLoadLimit':
+      for (const [name, value] of Object.entries(settingsOfLimit(statement.limit)))
+        await queryIgnoring(sql, `ADMIN SET FRONTEND CONFIG ("${name}" = "${value}")`, 'partly');
+      return;
     case 'createImage':
       await sql.query('ALTER SYSTEM CREATE IMAGE');
       return;
@@ -154,6 +159,11 @@ async function sendStatement(
       await queryIgnoring(sql, nodeStatementText(statement), 'already-exists');
   }
 }
+
+const settingsOfLimit = ({ percent, reserve_bytes }: LoadLimit): Record<string, number> => ({
+  storage_usage_hard_limit_percent: percent,
+  storage_usage_hard_limit_reserve_bytes: reserve_bytes,
+});
 
 async function queryIgnoring(
   sql: SqlConnection,
@@ -191,6 +201,9 @@ async function isDone(
       );
     case 'setImageWriter':
       return accepted && (await readLeaderWritesImages(sql)) === statement.only_leader;
+    case 'setLoadLimit':
+      // This FE's values do not show whether the other FEs have them.
+      return accepted;
     case 'createImage':
       // No SHOW statement confirms a new metadata image. The later operation that needs its files waits for them.
       return accepted;

@@ -1,6 +1,7 @@
 import type { Canary, ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { FrontendRow } from '../nodes/status-rows.ts';
 import type { SettingsOverriddenForUpgrade } from '../releases/upgrade-overrides.ts';
+import type { LoadLimit } from './load-limit.ts';
 
 /**
  * A copy of a node's data in the new folder to which cluster.yaml moves it. Until the container mounts the copy,
@@ -108,6 +109,8 @@ export interface FeState {
   readonly peers: readonly string[];
   /** `address:port` of the BEs that a recovery has dropped without comparing them; absent if there are none. */
   readonly uncompared_backends?: readonly string[];
+  /** The limit that a deploy has chosen for full disks; absent if the start script chooses it. */
+  readonly load_limit?: LoadLimit;
   /** The text of this machine's `LoadRecord`; absent if it has none. */
   readonly load_record?: string;
   /** The saved tablet balancing settings from before an upgrade or downgrade; null if neither is under way. */

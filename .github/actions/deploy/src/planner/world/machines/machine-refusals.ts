@@ -114,6 +114,7 @@ function whyRefused(
     case 'writeSwitches':
     case 'writeImageGuard':
     case 'writeCanary':
+    case 'writeLoadLimit':
     case 'writeNewestRelease':
     case 'writeUncompared':
     case 'writeLoads':

@@ -60,6 +60,7 @@ function parseFeState(text: string): FeData['state'] {
   const peers = [...text.matchAll(/^peer ([\w.:-]+)$/gm)].flatMap(match => match[1] ?? []);
   const uncompared = [...text.matchAll(/^uncompared (\S+)$/gm)].flatMap(match => match[1] ?? []);
   const loadRecord = value('loads');
+  const [, percent, reserve] = /^load-limit format 1 (\d+) (\d+)$/m.exec(text) ?? [];
   const changedSettings = value('changed-settings');
 
   return {
@@ -70,6 +71,9 @@ function parseFeState(text: string): FeData['state'] {
     peers: [...new Set(peers)].sort(),
     ...(uncompared.length > 0 && { uncompared_backends: uncompared }),
     ...(loadRecord !== null && { load_record: loadRecord }),
+    ...(percent !== undefined && {
+      load_limit: { percent: Number(percent), reserve_bytes: Number(reserve) },
+    }),
     settings_before_upgrade: switchesOf(text),
     ...unhealthyOf(text),
     ...(/^switch reads_newer true$/m.test(text) && { reads_newer_journal: true }),

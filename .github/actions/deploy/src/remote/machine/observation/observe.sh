@@ -339,6 +339,7 @@ describe_fe() {
   add_lines "$2/canary" canary
   add_lines "$2/uncompared" uncompared
   add_lines "$2/loads" loads
+  add_lines "$2/load-limit" load-limit
   add_lines "$2/peers" peer
   add_lines "$3/peers" peer
 }

@@ -33,6 +33,14 @@ do_writeImageGuard() {
   fi
 }
 
+# writeLoadLimit: `limit` is a percentage and a number of bytes. fe-entrypoint.sh obeys the file.
+do_writeLoadLimit() {
+  take_arguments limit
+  file=$dir/state/fe/load-limit
+  ! is_empty "$dir/state/fe" || record_own "$dir/state/fe/"
+  printf 'format 1 %s\n' "$limit" | put "$file" || die "$file cannot be written"
+}
+
 # writeNewestRelease LINE...: the record is a part of the metadata, so an older copy does not have it
 do_writeNewestRelease() {
   take_arguments meta

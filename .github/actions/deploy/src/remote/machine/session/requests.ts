@@ -141,6 +141,7 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
     ],
   }),
   writeImageGuard: ({ guard }) => ({ lines: guard === null ? [] : imageGuardLines(guard) }),
+  writeLoadLimit: ({ limit }) => ({ limit: `${limit.percent} ${limit.reserve_bytes}` }),
   writeNewestRelease: ({ release }, host) => ({
     meta: feFolderOnHost(host, 'meta'),
     lines: newestReleaseLines(release),
@@ -306,6 +307,7 @@ const ON_DEMAND_SCRIPT_BY_KIND: Readonly<Partial<Record<SessionOperation['kind']
   writeBlacklisted: notesScript,
   writeDrain: notesScript,
   writeImageGuard: notesScript,
+  writeLoadLimit: notesScript,
   writeNewestRelease: notesScript,
   writeCanary: notesScript,
   writeRecovery: notesScript,
