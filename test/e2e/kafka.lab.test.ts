@@ -86,7 +86,7 @@ describeInLab('loads from Kafka into one machine', () => {
   }
 
   it('setup: two jobs load all the time', async () => {
-    cluster.declare({ more: { backup: s3.backup } });
+    cluster.declare({ more: { backup: { ...s3.backup, pause_loads: false } } });
     await bootstrap();
     await shop.create(1);
     await shop.expectEachMessageOnce();
@@ -152,7 +152,7 @@ describeInLab('loads from Kafka into one machine', () => {
   it('both jobs run after an upgrade, and the new one still computes the same', async () => {
     cluster.declare({
       version: next,
-      more: { allow_outage: true, backup: { ...s3.backup, pause_loads: true } },
+      more: { allow_outage: true, backup: s3.backup },
     });
     await succeeds('deploy');
     await shop.expectEachMessageOnce();
@@ -168,7 +168,7 @@ describeInLab('loads from Kafka into one machine', () => {
     expect(await shop.states()).toEqual({ events: 'RUNNING', totals: 'RUNNING' });
   });
 
-  it('the next backup resumes the jobs that a killed one has paused for `pause_loads`', async () => {
+  it('the next backup resumes the jobs that a killed one has paused', async () => {
     await commands.kill('backup', /beginning with shop/);
     expect(await shop.states()).toEqual({ events: 'PAUSED', totals: 'PAUSED' });
     await runAndFollow('backup', 0);

@@ -27,6 +27,7 @@ it('the `backup` settings go into cluster.json and change no file of any host', 
     every: '1d',
     prove: '7d',
     keep: 14,
+    pause_loads: true,
   });
   expect(having.clusterJson.hosts).toEqual(without.clusterJson.hosts);
   const changed = [...having.texts]
