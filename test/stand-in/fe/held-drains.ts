@@ -8,12 +8,14 @@ import type { FeConfig } from './fe-config.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 import type { WrittenTable } from './written-tables.ts';
 
-/** Of the transaction interface. It keeps no rows, so it can only be rolled back. */
+/** Of the transaction interface. It keeps no rows, so a commit only ends it. */
 export interface PreparedTransaction {
   readonly id: number;
   readonly label: string;
   readonly database: string;
   readonly table: string;
+  /** It has begun, and is not prepared yet. */
+  readonly is_loading?: true;
   /** In ms. */
   readonly time: number;
 }
@@ -29,33 +31,33 @@ export async function answerTransaction(
   );
   const isMeant = (one: PreparedTransaction): boolean =>
     one.label === label && one.database === database;
-  if (verb === 'rollback' && fe.replication.state?.prepared?.some(isMeant) !== true) {
+  if (verb !== 'begin' && fe.replication.state?.prepared?.some(isMeant) !== true) {
     const Message = `class com.starrocks.common.StarRocksException: No transaction found with db[${database}] and label[${label}]`;
     return JSON.stringify({ Status: 'FAILED', Message });
   }
   await fe.replication.change((state, id) => {
     const others = (state.prepared ?? []).filter(one => !isMeant(one));
-    return {
-      ...state,
-      prepared:
-        verb === 'prepare' ? [...others, { id, label, database, table, time: now() }] : others,
-    };
+    const transaction = { id, label, database, table, time: now() };
+    if (verb === 'begin')
+      return { ...state, prepared: [...others, { ...transaction, is_loading: true }] };
+    if (verb === 'load') return state;
+    return { ...state, prepared: verb === 'prepare' ? [...others, transaction] : others };
   });
   return JSON.stringify({ Label: label, Status: 'OK', Message: '' }, null, 2);
 }
 
 /** The values of SHOW PROC '/transactions/…/running'. Its age passes at the speed of the stand-in. */
 export function transactionRow(
-  { id, label, time }: PreparedTransaction,
+  { id, label, time, is_loading }: PreparedTransaction,
   zone: string,
 ): (string | number)[] {
   const began = timeIn(zone, now() - (now() - time) / scaled(1));
-  const times = [began, began, 'NULL', 'NULL', 'NULL'];
+  const times = [began, is_loading ? 'NULL' : began, 'NULL', 'NULL', 'NULL'];
   return [
     id,
     label,
     'BE: 127.0.0.1',
-    'PREPARED',
+    is_loading ? 'PREPARE' : 'PREPARED',
     'BACKEND_STREAMING',
     ...times,
     '',

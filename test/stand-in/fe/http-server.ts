@@ -27,7 +27,7 @@ export async function serveHttp(fe: FrontendProcess): Promise<void> {
   for (const address of fe.addresses) {
     const server = createServer(async (request, response) => {
       if (request.url?.startsWith('/api/show_meta_info')) await reachFrontends(fe);
-      const verb = /^\/api\/transaction\/(begin|load|prepare|rollback)$/.exec(
+      const verb = /^\/api\/transaction\/(begin|load|prepare|commit|rollback)$/.exec(
         request.url ?? '',
       )?.[1];
       send(
