@@ -1,6 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { patience } from '../lab/real-images.ts';
+import { must } from '../lab/hardship.ts';
+import { isReal, patience } from '../lab/real-images.ts';
+import { codesOf, problemsOf } from './cluster.ts';
 import { runIn } from './command-line.ts';
 import { epilogue } from './epilogue.ts';
 import { SURVIVES } from './epilogue-predictions.ts';
@@ -30,9 +32,52 @@ describeInLab('a cluster that grows from one machine to three', () => {
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
   const status = async (): Promise<string> => (await runIn(cluster.project, 'status')).screen;
 
+  const declareOneMachine = (more = {}) =>
+    cluster.declare({
+      hosts: [cluster.host(0)],
+      defaults,
+      more: { default_replication_num: 1, allow_outage: true, ...more },
+    });
+  const backendStarts = async () => (await sql('SHOW BACKENDS')).map(row => row['LastStartTime']);
+
+  /** Takes a step of the load of one row. Without a terminal, curl reads root's empty password from its input. */
+  async function stepOfLoad(id: number, verb: 'begin' | 'load' | 'commit'): Promise<void> {
+    const headers = ['Expect: 100-continue', 'db: sales', 'table: customers', `label: row-${id}`];
+    const request = verb === 'load' ? `-X PUT --data-binary '${id}\t1'` : '-X POST';
+    const url = `http://${cluster.host(0).address}:8030/api/transaction/${verb}`;
+    const curl = `curl --location-trusted -u root -H '${headers.join("' -H '")}' ${request} ${url}`;
+    const answer = await must(cluster.host(0), `echo | no_proxy='*' setsid --wait ${curl}`);
+    expect(JSON.parse(answer), answer).toMatchObject({ Status: 'OK' });
+  }
+
+  async function beginLoad(id: number): Promise<void> {
+    await stepOfLoad(id, 'begin');
+    await stepOfLoad(id, 'load');
+  }
+
+  /** Runs a command on the first machine's BE, and commits the load only when the command says that it is `waiting`. */
+  async function runBesideLoad(id: number, mode: 'restart' | 'stop', waiting: RegExp) {
+    let commit: Promise<unknown> | undefined;
+    const report = await cluster.project.run(mode, firstBackend(), ({ activity }) => {
+      if (waiting.test(activity ?? ''))
+        commit ??= stepOfLoad(id, 'commit').then(
+          () => 'committed',
+          (error: unknown) => error,
+        );
+    });
+    expect([problemsOf(report), await commit]).toEqual([[], 'committed']);
+
+    // The stand-in keeps no rows of a transaction.
+    if (isReal)
+      expect(await sql(`SELECT id FROM sales.customers WHERE id = ${id}`)).toHaveLength(1);
+  }
+
+  const firstBackend = () =>
+    ({ hosts: [cluster.host(0).address], service: 'starrocks-be', reason: 'the story' }) as const;
+
   inOwnLab({ machines: 3, version: storyRelease() }, async made => {
     cluster = made;
-    cluster.declare({ hosts: [cluster.host(0)], defaults, more: { default_replication_num: 1 } });
+    declareOneMachine();
     await cluster.deploy();
     await sql('CREATE DATABASE sales');
     for (const [table, shape] of Object.entries(TABLES)) {
@@ -41,6 +86,27 @@ describeInLab('a cluster that grows from one machine to three', () => {
       );
       await sql(`INSERT INTO ${table} SELECT g, 7 * g FROM TABLE(generate_series(1, 20)) t(g)`);
     }
+  });
+
+  it('the only BE, which cannot be blacklisted, does not restart under a short load', async () => {
+    declareOneMachine({ timeouts: { jobs: 1 } });
+    await cluster.deploy();
+    const startsBefore = await backendStarts();
+    await beginLoad(21);
+
+    const report = await cluster.run('restart', firstBackend());
+
+    expect([codesOf(report), await backendStarts()]).toEqual([['E_JOBS_RUNNING'], startsBefore]);
+    expect(report.problems[0]?.message).toContain('short load');
+  });
+
+  it('it restarts when that load has become long, and has then been committed', async () => {
+    declareOneMachine();
+    const startsBefore = await backendStarts();
+
+    await runBesideLoad(21, 'restart', /have finished: 1 long load/);
+
+    expect(await backendStarts()).not.toEqual(startsBefore);
   });
 
   it('the deploy raises the plain tables, and ends with 2 and statements for the colocated ones', async () => {
@@ -69,6 +135,30 @@ describeInLab('a cluster that grows from one machine to three', () => {
       expect((await sql(`SHOW CREATE TABLE ${table}`))[0]?.['Create Table']).toContain(
         '"colocate_with" = "parts"',
       );
+  });
+
+  it('`stop` blacklists a BE, and lets a short load finish first', async () => {
+    await beginLoad(22);
+
+    await runBesideLoad(22, 'stop', /left, the oldest row-22/);
+
+    const entries = await sql('SHOW BACKEND BLACKLIST');
+    expect(entries.map(row => row['AddBlackListType'])).not.toContain('MANUAL');
+    expect(problemsOf(await cluster.run('start', firstBackend()))).toEqual([]);
+  });
+
+  it('without `allow_outage`, no BE restarts beside a table with `write_quorum` ALL', async () => {
+    cluster.declare({ defaults, more: { default_replication_num: 3 } });
+    await sql(
+      `CREATE TABLE sales.ledger (id BIGINT NOT NULL) DUPLICATE KEY (id) ${SPREAD} PROPERTIES ("write_quorum" = "ALL")`,
+    );
+
+    const { problems } = await cluster.run('restart', firstBackend());
+
+    expect(problems).toMatchObject([
+      { code: 'E_OUTAGE', message: expect.stringContaining('all their replicas: sales.ledger.') },
+    ]);
+    await sql('DROP TABLE IF EXISTS sales.ledger FORCE');
   });
 
   epilogue(() => cluster);
