@@ -74,7 +74,10 @@ export function withChange(draft: Draft, { canary, release, edits }: Recipe): Dr
   return withEdits({ ...draft, ...(canary && turns[canary.turn]) }, edits);
 }
 
-/** A person deletes a canary that the compiler refuses. */
+/** A person deletes a canary that the compiler refuses, or that is promoted. */
+export const withoutRefusedCanary = (draft: Draft): Draft =>
+  draft.canary && compiledCanary(draft).canary === undefined ? { ...draft, canary: null } : draft;
+
 function compiledCanary({ hosts, release, canary }: Draft): Pick<ClusterJson, 'canary'> {
   const [others, version] = [RELEASES[release], RELEASES[canary ?? -1]];
   const addresses = hosts.flatMap((host, at) =>

@@ -1,7 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
+import { parse } from 'yaml';
 import type { Remedy } from '#compiler/base/way-out.ts';
 import type {
   BeService,
+  Canary,
   ClusterJson,
   CompiledHost,
   FeService,
@@ -9,7 +11,14 @@ import type {
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { nodeServicesOf } from '#deploy/planner/world/nodes/placement.ts';
 import { withDisksLost } from '../../../unit/planner/plan/worlds.ts';
-import { compiledDraft, type Draft, type DraftHost, drafts, withChange } from '../../declared.ts';
+import {
+  compiledDraft,
+  type Draft,
+  type DraftHost,
+  drafts,
+  withChange,
+  withoutRefusedCanary,
+} from '../../declared.ts';
 import { RELEASES, type Recipe } from '../../recipe.ts';
 
 type EditRemedy = Extract<Remedy, { edit: string }>;
@@ -51,7 +60,8 @@ export class SimulatedRepository {
     this.commit(withChange(this.#draft, this.#recipe));
   }
 
-  commit(draft: Draft = this.#draft): void {
+  commit(edited: Draft = this.#draft): void {
+    const draft = withoutRefusedCanary(edited);
     this.#earlier.unshift({ draft: this.#draft, compiled: this.desired });
     const isFollower = (host: DraftHost | null | undefined) => host?.fe === 'follower';
     this.#draft = isFollower(draft.hosts[draft.master])
@@ -151,6 +161,8 @@ export class SimulatedRepository {
       case 'set':
         if (remedy.key === 'starrocks.version' && remedy.value !== undefined)
           return { ...draft, release: (RELEASES as readonly unknown[]).indexOf(remedy.value) };
+        if (remedy.key === 'starrocks.canary')
+          return withCanary(draft, parse(String(remedy.value)));
         if (remedy.key === 'fe' && own !== null)
           return withHost(draft, at, { ...own, fe: remedy.value as DraftHost['fe'] });
         if (
@@ -179,7 +191,6 @@ export class SimulatedRepository {
     const candidates = this.#earlier.map(({ draft: earlier }): Draft => {
       const old = earlier.hosts[at] ?? null;
       if (key === 'starrocks.version') return { ...draft, release: earlier.release };
-      if (key === 'starrocks') return withReleasesOf(earlier, draft);
       if (key === 'starrocks.canary') return { ...draft, ...(draft.canary && { canary: null }) };
       if (key === 'ports') return { ...draft, query_port: earlier.query_port };
       if (key === 'ports.edit_log_port') return { ...draft, edit_log_port: earlier.edit_log_port };
@@ -199,6 +210,15 @@ const withReleasesOf = ({ release, canary }: Draft, draft: Draft): Draft => ({
   ...draft,
   release,
   ...(canary !== undefined && { canary }),
+});
+
+const withCanary = (draft: Draft, { version, hosts }: Canary): Draft => ({
+  ...draft,
+  canary: (RELEASES as readonly string[]).indexOf(version),
+  hosts: draft.hosts.map((host, at) => {
+    const marks = hosts.map(indexOf).includes(at) ? ({ isCanary: true } as const) : {};
+    return host && withFields(host, marks, ['isCanary']);
+  }),
 });
 
 const withHost = (draft: Draft, at: number, host: DraftHost | null): Draft => ({
