@@ -96,7 +96,7 @@ function whyUnsupported({ canary, others }: Releases): MessageAndHint | null {
 
   return {
     message: `A canary of ${canary.value} cannot run beside ${others}: ${obstacle.why}.`,
-    hint: `Delete \`canary\`, and upgrade \`starrocks.version\` first: ${obstacle.advice}`,
+    hint: `Delete \`canary\`, and upgrade all nodes first. ${obstacle.advice}`,
   };
 }
 
@@ -176,7 +176,7 @@ function refuseUnknownImage({ canary }: Releases, draft: UnvalidatedCluster): Cl
       code: 'E_CANARY',
       at: image.at,
       message: `The name of the canary's image does not follow from \`${image.value}\`.`,
-      hint: `Write your BE image of ${canary.value} as \`image\` under \`starrocks.canary\`.`,
+      hint: `Name your BE image of ${canary.value} in \`starrocks.canary.image\`.`,
     },
   ];
 }

@@ -43,7 +43,7 @@ describeInLab('a canary beside a client that writes', () => {
     expect(ahead.map(releaseOf)).toEqual([newer]);
 
     expect(await switches(cluster, 'disable_balance')).toEqual(['false', 'false', 'false']);
-    await becomes(async () => (await cluster.run('drift')).outcome, 'unchanged');
+    await becomes(async () => (await cluster.run('drift')).outcome, 'converged');
   }
 
   async function start(options = {}): Promise<void> {

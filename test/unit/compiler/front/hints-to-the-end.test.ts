@@ -40,6 +40,8 @@ const withEndpoint = (line: string): string =>
   backup(PLACE, `properties: { aws.s3.region: eu, ${line} }`, KEYS);
 const ipv6 = (...entries: string[]): string =>
   withHosts('fd00::a', 'fd00::b', ...entries).replace('192.168.1.10', 'fd00::a');
+const withCanary = (version: string, canary: string): string =>
+  withVersion(`${version}, canary: { version: ${canary}, hosts: [192.168.1.12] }`);
 const manyFollowers = (count: number, keys = (_: number): string => ''): string =>
   withHosts(
     ...Array.from(
@@ -77,6 +79,18 @@ const CASES: readonly (readonly [
     'E_STORAGE_SHARED',
     inDefaults('folders: { be_log: /opt/starrocks-ha }'),
     key => [inDefaults(`folders: { be_log: /opt/starrocks-ha }, ${key}: /srv/ha`), three],
+  ],
+  [
+    'E_CANARY',
+    withCanary('4.1.8', '4.1.7'),
+    () => [withCanary('4.1.8', '4.1.9'), withVersion('4.1.8')],
+  ],
+  ['E_CANARY', withCanary('4.0.5', '4.1.8'), () => withCanary('4.0.6', '4.1.8')],
+  [
+    'E_CANARY',
+    `${withCanary('4.1.7', '4.1.8')}images: { be: "reg/be:build-7" }\n`,
+    path =>
+      `${withCanary('4.1.7', `4.1.8, ${path.split('.').at(-1)}: "reg/be:build-8"`)}images: { be: "reg/be:build-7" }\n`,
   ],
   ['E_VERSION_WITHDRAWN', withVersion('4.1.0'), version => withVersion(version)],
   [

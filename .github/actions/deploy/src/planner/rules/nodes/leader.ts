@@ -39,7 +39,7 @@ import type { Operation } from '../../world/operation.ts';
 import { isMajorityLost, lostMajorityProblem } from '../../world/recovery/lost-majority.ts';
 import { survivorsOf, votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { planProblem } from '../../world/refusal.ts';
-import { nodeNeedsVersionChange, undoReleaseChange } from '../../world/releases/canary.ts';
+import { nodeNeedsVersionChange } from '../../world/releases/canary.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import {
   beginsToSkipEntries,
@@ -52,6 +52,7 @@ import {
   versionBeingReplaced,
   waitingVersionChange,
 } from '../releases/release-turns.ts';
+import { undoReleaseChange } from '../releases/undo-release-change.ts';
 import { isBalancingSuspended } from '../releases/upgrade.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from '../rule.ts';
 import {
@@ -271,7 +272,7 @@ function refuseUpgradeByStart(
   if (canElectLeaderWithout(view, [...heldBack, ...crashing])) return null;
 
   const message = `The quorum needs ${node.key}, which has no container. A new one would run ${view.desired.version} before the BEs do.`;
-  const advice = way`${undoReleaseChange(view, change.fromRelease)}, and ${DEPLOY} that first.`;
+  const advice = way`${undoReleaseChange(view)}, and ${DEPLOY} that first.`;
   return refuseWithNodeProblem(node, 'E_VERSION_AND_MORE', message, advice);
 }
 

@@ -20,7 +20,7 @@ import { dataFoldersOf } from '../../world/nodes/placement.ts';
 import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { startProblem } from '../../world/refusal.ts';
-import { declaredReleaseOf, runsAsCanary, undoReleaseChange } from '../../world/releases/canary.ts';
+import { declaredReleaseOf, runsAsCanary } from '../../world/releases/canary.ts';
 import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import {
@@ -43,6 +43,7 @@ import {
   versionBeingReplaced,
   waitingVersionChange,
 } from './release-turns.ts';
+import { undoReleaseChange } from './undo-release-change.ts';
 
 /*
  * A container of the declared definition has the declared release, so it would begin a release change that waits for the
@@ -173,7 +174,7 @@ export const refuseLeaderlessReleaseRule: Rule = view => {
 function impossibleRepair(view: ClusterView, node: Node, release: string): PostponedChange {
   const message = `${node.service.name} on ${node.host.address} stays down: it has no container, and a new one would begin the change to ${declaredReleaseOf(view, node)} outside the restart window.`;
   const advice = anyOf(
-    way`To repair it now, ${undoReleaseChange(view, release)}, and ${DEPLOY}.`,
+    way`To repair it now, ${undoReleaseChange(view)}, and ${DEPLOY}.`,
     way`To change the release now, run ${IGNORE_WINDOW}.`,
   );
   const detail = [

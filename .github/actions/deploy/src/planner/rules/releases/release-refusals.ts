@@ -8,7 +8,6 @@ import {
   manualWay,
   phrase,
   type RemedyPhrase,
-  revertKey,
   way,
   worded,
   yamlKey,
@@ -42,7 +41,6 @@ import {
   isNeededForReleaseChange,
   nodeNeedsDowngrade,
   runningCanary,
-  undoReleaseChange,
 } from '../../world/releases/canary.ts';
 import {
   adviceToFinishUpgrade,
@@ -62,6 +60,7 @@ import {
   rollsBackByRejoining,
   waitingVersionChange,
 } from './release-turns.ts';
+import { DELETE_CANARY, undoReleaseChange } from './undo-release-change.ts';
 
 /** Returns all reasons why the release cannot change now; [] if it can. */
 export function versionProblems(view: ClusterView): Refusal[] {
@@ -172,11 +171,7 @@ function otherChangeProblems(
       'E_VERSION_AND_MORE',
       otherChange.node.host.address,
       `The release changes from ${change.fromRelease} to ${change.toRelease}, and at the same time ${otherChange.node.key} ${OTHER_CHANGE_TEXTS[otherChange.kind]}.`,
-      adviceToSeparateChanges(
-        undoReleaseChange(view, change.fromRelease),
-        otherChange,
-        isReleaseFirst,
-      ),
+      adviceToSeparateChanges(undoReleaseChange(view), otherChange, isReleaseFirst),
     ),
   );
 }
@@ -224,7 +219,7 @@ const stayOn = (release: string): Advice =>
 
 const stayAsBefore = (view: ClusterView, release: string): Advice =>
   view.backends.some(node => concernsCanary(view, node))
-    ? way`To stay on ${seriesOf(release)}, ${undoReleaseChange(view, release)}.`
+    ? way`To stay on ${seriesOf(release)}, ${undoReleaseChange(view)}.`
     : stayOn(release);
 
 /** Returns how an upgrade is rolled back that has left the cluster without a leader; null in any other cluster. */
@@ -338,8 +333,6 @@ function distantCanaryProblems(view: ClusterView): Refusal[] {
     : way`${DELETE_CANARY}, ${setRelease(frontendRelease)}, and ${DEPLOY} that first.`;
   return [planProblem('E_VERSION_PATH', null, message, advice)];
 }
-
-const DELETE_CANARY = revertKey('starrocks.canary', 'leave out `starrocks.canary`');
 
 /** Returns an obstacle if a newer FE has written the metadata in an unfinished upgrade, even under an older leader. */
 function newerMetadataObstacles(view: ClusterView): PathObstacle[] {

@@ -2,13 +2,11 @@
  * BEs that are ahead of the other nodes may be a canary, which rests for weeks, or an interrupted upgrade, which must go
  * on. Once cluster.yaml promotes the canary or takes it back, only a record on the FEs' machines tells the two apart.
  */
-import { type RemedyPhrase, revertKey } from '#compiler/base/way-out.ts';
 import { type CanaryChange, canaryChanges, releaseOn } from '#compiler/contract/canary.ts';
 import type { Canary } from '#compiler/contract/cluster-json.ts';
 import { compareReleases, isAtLeast } from '#compiler/releases/release-table.ts';
 import type { ClusterNode, ClusterView } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
-import { setRelease } from './metadata-writer.ts';
 import { releaseAt } from './running-release.ts';
 
 /** The release that cluster.yaml declares for this node: the canary's, or else `starrocks.version`. */
@@ -113,9 +111,3 @@ export function isNeededForReleaseChange(view: ClusterView, address: string): bo
   const isWayBack = nodes.length > 0 && nodes.every(node => nodeNeedsDowngrade(view, node));
   return !isWayBack || nodes.some(({ host }) => host.address === address);
 }
-
-/** The edit of cluster.yaml after which the nodes keep the releases that they have. */
-export const undoReleaseChange = (view: ClusterView, fromRelease: string): RemedyPhrase =>
-  view.desired.canary === undefined && runningCanary(view) === null
-    ? setRelease(fromRelease)
-    : revertKey('starrocks', 'put `version` and `canary` under `starrocks` back as they were');
