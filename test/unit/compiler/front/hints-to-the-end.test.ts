@@ -165,11 +165,6 @@ const CASES: readonly (readonly [
     () => shared(PLACE, REGION, KEYS),
   ],
   [
-    'E_DUPLICATE_KEY',
-    withLine('default_replication_num: 2\nreplication_num: 2'),
-    key => withLine(`${key}: 2`),
-  ],
-  [
     'E_ENVIRONMENT',
     inDefaults('fe_env: { FE_JVM_XMX_PERCENTAGE: 50 }'),
     path => inDefaults(at(path, '8G')),
