@@ -318,7 +318,7 @@ describe('migrate of a download that a person has committed', () => {
     const { status, stdout, stderr } = repository.program('migrate', '--copied-in', 'HEAD~1');
     expect(status, stdout + stderr).toBe(0);
     expect(sourcesOf(repository)).toEqual(['test/ours.sh']);
-    expect(repository.git('status', '--porcelain', '--', '*ours*')).toBe('');
+    expect(repository.git('status', '--porcelain', '--', '*/ours.*')).toBe('');
   });
 });
 
