@@ -3,10 +3,11 @@ import { countsAliveFrontends, hasMetric, showsLeaderInMetrics } from '../releas
 import recorded from '../transcripts/4.1/metrics-fe-leader.txt';
 import { type Sample, sampleText, wantedValues } from '../wire/sample.ts';
 import type { ClusterState } from './cluster-state.ts';
+import type { FeConfig } from './fe-config.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
 import { hostPortText } from './host-port.ts';
 import { connections } from './kill.ts';
-import { countTablets, hasRoom } from './tablets.ts';
+import { countTablets, countTabletsToBalance, hasRoom } from './tablets.ts';
 
 /** The lines that a real leader of 4.1 sent, in its order: comments as they are, and samples. */
 const lines: readonly (string | Sample)[] = recorded
@@ -36,7 +37,7 @@ export function feMetrics(fe: FrontendProcess): () => string {
   return () => {
     const { state, isLeader, position } = fe.replication;
     const own = {
-      ...known(state, isLeader),
+      ...known(state, isLeader, fe.config),
       starrocks_fe_max_journal_id: position.index,
       starrocks_fe_max_tablet_compaction_score: 0,
       starrocks_fe_edit_log_read: read,
@@ -65,7 +66,7 @@ function isShown(line: string | Sample, release: string): boolean {
 type Values = Readonly<Record<string, number>>;
 
 /** PrometheusMetricVisitor.getNodeInfo and MetricRepo, for what the state holds. */
-function known(state: ClusterState | null, isLeader: boolean): Values {
+function known(state: ClusterState | null, isLeader: boolean, config: FeConfig): Values {
   const [frontends, nodes] = [state?.frontends ?? [], state?.backends ?? []];
   const backends = nodes.filter(be => be.kind === 'backend');
   const others = nodes.filter(be => be.kind !== 'backend');
@@ -73,6 +74,7 @@ function known(state: ClusterState | null, isLeader: boolean): Values {
     state === null ? { tablets: 0, unhealthy: 0 } : countTablets(state);
   // StarRocks queues no repair that no BE can take.
   const queued = isLeader && backends.some(hasRoom) ? unhealthy : 0;
+  const balanced = isLeader && state !== null ? countTabletsToBalance(state, config) : 0;
   const alive = (of: readonly { readonly alive: boolean }[]): number =>
     of.filter(one => one.alive).length;
   return {
@@ -84,7 +86,8 @@ function known(state: ClusterState | null, isLeader: boolean): Values {
     'cn_node_num total': others.length,
     'cn_node_num alive': alive(others),
     starrocks_fe_tablet_count: tablets,
-    starrocks_fe_scheduled_tablet_num: queued,
+    starrocks_fe_scheduled_tablet_num: queued + balanced,
+    'starrocks_fe_scheduled_pending_tablet_num BALANCE': balanced,
     'starrocks_fe_scheduled_pending_tablet_num REPAIR': queued,
     'starrocks_fe_job SCHEMA_CHANGE': isLeader && now() < (state?.altering_until ?? 0) ? 1 : 0,
   };

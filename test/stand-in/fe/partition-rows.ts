@@ -3,7 +3,7 @@ import { now, timeIn } from '../process/clock.ts';
 import { scaled } from '../process/pace.ts';
 import { isAtLeast } from '../process/release.ts';
 import type { ClusterState } from './cluster-state.ts';
-import { definedTables } from './replicas.ts';
+import { dataBytesOf, definedTables } from './replicas.ts';
 import type { Table } from './rows.ts';
 import { analyzing } from './sql-error.ts';
 import type { Partition } from './written-tables.ts';
@@ -12,9 +12,6 @@ interface Place {
   readonly database: string;
   readonly table: string;
 }
-
-const rowsOf = ({ databases }: ClusterState, { database, table }: Place): readonly unknown[] =>
-  databases?.[database]?.[table]?.rows ?? [];
 
 /** The tables that a stand-in begins with are empty, and their partitions have ids by their names. */
 export const partitionOf = (state: ClusterState, of: Place): Partition =>
@@ -43,7 +40,7 @@ export function partitionRows(
         VISIBLE_VERSION: version,
         VISIBLE_VERSION_TIME: timeIn(zone, time),
         NEXT_VERSION: version + 1,
-        DATA_SIZE: `${8 * one.replicas * rowsOf(state, one).length}${isAtLeast(release, '4.1.0') ? '' : 'B'}`,
+        DATA_SIZE: `${dataBytesOf(state, one)}${isAtLeast(release, '4.1.0') ? '' : 'B'}`,
         REPLICATION_NUM: one.replicas,
         IS_TEMP: 0,
       };

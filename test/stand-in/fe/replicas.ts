@@ -143,7 +143,7 @@ export function databaseFolder(state: ClusterState, path: string): Table | null 
   if (table === undefined) return null;
   if (end === '/temp_partitions') return { ...partitionRows(table), rows: [] };
   return end === '/partitions'
-    ? partitionRows(table, tabletsOf(state, table)[0]?.version)
+    ? partitionRows(table, tabletsOf(state, table)[0]?.version, dataSizeOf(state, table))
     : indexRows(state, table, Number(tableId));
 }
 
@@ -254,8 +254,19 @@ function indexRows(state: ClusterState, { database, table }: Defined, id: number
   };
 }
 
+/** Counts all replicas (MaterializedIndex.getDataSize). */
+export const dataBytesOf = (
+  { databases }: ClusterState,
+  { database, table, replicas }: Defined,
+): number => 8 * replicas * (databases?.[database]?.[table]?.rows.length ?? 0);
+
+function dataSizeOf(state: ClusterState, table: Defined): string {
+  const bytes = dataBytesOf(state, table);
+  return bytes < 1024 ? `${bytes}B` : `${Number((bytes / 1024).toFixed(1))}KB`;
+}
+
 /** PartitionsProcDir.java */
-const partitionRows = ({ table, replicas }: Defined, version = 2): Table => ({
+const partitionRows = ({ table, replicas }: Defined, version = 2, size = '0B'): Table => ({
   columns: [
     ...'PartitionId PartitionName VisibleVersion VisibleVersionTime VisibleVersionHash State PartitionKey'.split(
       ' ',
@@ -283,8 +294,8 @@ const partitionRows = ({ table, replicas }: Defined, version = 2): Table => ({
       'HDD',
       '9999-12-31 23:59:59',
       'NULL',
-      '0B',
-      '0B',
+      size,
+      size,
       'false',
       '0',
       '2',

@@ -128,6 +128,20 @@ const balances = (config: FeConfig): boolean =>
   config.get('tablet_sched_disable_balance') !== 'true' &&
   config.get('tablet_sched_max_balancing_tablets') !== '0';
 
+/** Counts the replicas that the leader has yet to move to the BEs that have fewer than the average. */
+export function countTabletsToBalance(state: ClusterState, config: FeConfig): number {
+  if (state.run_mode === 'shared_data' || !cloning(config) || !balances(config)) return 0;
+
+  const hosts = state.backends.filter(holdsReplicas);
+  const average = sum(hosts) / hosts.length;
+  const count = (of: (be: Backend) => number): number =>
+    hosts.reduce((all, be) => all + Math.max(0, of(be)), 0);
+  return Math.min(
+    count(be => Math.floor(be.tablets - average)),
+    count(be => Math.floor(average) - be.tablets),
+  );
+}
+
 type Counts = Map<number, number>;
 
 function emptiest(counts: Counts, hosts: readonly Backend[]): Backend | undefined {
