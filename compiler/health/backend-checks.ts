@@ -136,6 +136,48 @@ export const DISK_FULL: HealthCheck<'be'> = {
   }),
 };
 
+const FORECAST_DAYS = 7;
+
+/** Returns the days until StarRocks stops loading into a disk, if they are few at the pace of each of the last two days. */
+function diskForecastExpression(context: AlertContext): string {
+  const highest = (metric: string, offset = ''): string =>
+    `max_over_time(${dataDiskSelector(context, metric)}[1h]${offset})`;
+  const [free, dayAgo, twoDaysAgo] = ['', ' offset 1d', ' offset 2d'].map(offset =>
+    highest('starrocks_be_disks_avail_capacity', offset),
+  );
+
+  const limits = loadLimits(context.lowestSettingValue);
+  const reservedShare = (100 - Math.min(...limits.map(({ percent }) => percent))) / 100;
+  const reservedGibibytes = Math.max(...limits.map(({ freeBytes }) => freeBytes)) / 2 ** 30;
+  const room = `(${free}\n  - clamp_max(${reservedShare} * ${highest('starrocks_be_disks_total_capacity')}, ${reservedGibibytes} * 2^30) > 0)`;
+
+  return [`${dayAgo}\n    - ${free}`, `${twoDaysAgo}\n    - ${dayAgo}`]
+    .map(growth => `${room}\n  / (${growth} > 0) < ${FORECAST_DAYS}`)
+    .join('\nand\n');
+}
+
+const DISK_FORECAST: HealthCheck<'be'> = {
+  name: 'disk-forecast',
+  subject: 'be',
+  modes: 'shared-nothing',
+  healthyStateText: 'room for a week of growth',
+  warnsWhen: `when a data disk of a BE will be full within ${FORECAST_DAYS} days, at the pace of each of the last two days`,
+  whyItMatters: 'Loads fail when it is full.',
+  advice: MAKE_ROOM,
+  settingDefaults: FLOOD_STAGE,
+  leaderSettingDefaults: HARD_LIMIT,
+  alert: context => ({
+    name: 'StarRocksDiskFullSoon',
+    severity: 'warning',
+    expr: diskForecastExpression(context),
+    for: '6h',
+    summary:
+      'At the pace of the last day, the disk of {{ $labels.service }} on {{ $labels.host }} takes no more loads in {{ $value | printf "%.1f" }} days ({{ $labels.path }} in the container).',
+    comment:
+      "Whole days are compared, so that nightly loads count. A single large load or a rebalancing fills only one of them.\nAn hour's highest value ignores compactions, and the 0 of a BE that has just started. Prometheus needs two days of data.",
+  }),
+};
+
 export const CACHE_FULL: HealthCheck<'be'> = {
   name: 'cache-full',
   subject: 'be',
@@ -248,6 +290,7 @@ const TABLET_VERSIONS: HealthCheck<'be'> = {
 export const BACKEND_CHECKS: readonly HealthCheck<'be'>[] = [
   DISK_FILLING,
   DISK_FULL,
+  DISK_FORECAST,
   CACHE_FULL,
   DISK_BROKEN,
   TABLET_VERSIONS,

@@ -27,6 +27,8 @@ export interface FolderDisk {
   readonly path: string;
   readonly free_bytes: number;
   readonly total_bytes: number;
+  /** Where this file system is mounted: `/` for the root disk. Absent if the machine does not tell. */
+  readonly mount_point?: string;
 }
 
 /** The exits of a node after which Docker has restarted it. */

@@ -80,6 +80,26 @@ groups:
           description: "Add a disk to `be.storage`, or a machine, and deploy. Or drop tables or partitions with `DROP … FORCE`: that gives up their rows for good."
           runbook: .github/actions/deploy/docs/on-call.md#starrocksdiskfull
 
+      # Whole days are compared, so that nightly loads count. A single large load or a rebalancing fills only one of them.
+      # An hour's highest value ignores compactions, and the 0 of a BE that has just started. Prometheus needs two days of data.
+      - alert: StarRocksDiskFullSoon
+        expr: |-
+          (max_over_time(starrocks_be_disks_avail_capacity{cluster="analytics", service!="starrocks-cn"}[1h])
+            - clamp_max(0.05 * max_over_time(starrocks_be_disks_total_capacity{cluster="analytics", service!="starrocks-cn"}[1h]), 100 * 2^30) > 0)
+            / (max_over_time(starrocks_be_disks_avail_capacity{cluster="analytics", service!="starrocks-cn"}[1h] offset 1d)
+              - max_over_time(starrocks_be_disks_avail_capacity{cluster="analytics", service!="starrocks-cn"}[1h]) > 0) < 7
+          and
+          (max_over_time(starrocks_be_disks_avail_capacity{cluster="analytics", service!="starrocks-cn"}[1h])
+            - clamp_max(0.05 * max_over_time(starrocks_be_disks_total_capacity{cluster="analytics", service!="starrocks-cn"}[1h]), 100 * 2^30) > 0)
+            / (max_over_time(starrocks_be_disks_avail_capacity{cluster="analytics", service!="starrocks-cn"}[1h] offset 2d)
+              - max_over_time(starrocks_be_disks_avail_capacity{cluster="analytics", service!="starrocks-cn"}[1h] offset 1d) > 0) < 7
+        for: 6h
+        labels: { severity: warning }
+        annotations:
+          summary: "At the pace of the last day, the disk of {{ $labels.service }} on {{ $labels.host }} takes no more loads in {{ $value | printf \"%.1f\" }} days ({{ $labels.path }} in the container)."
+          description: "Add a disk to `be.storage`, or a machine, and deploy. Or drop tables or partitions with `DROP … FORCE`: that gives up their rows for good."
+          runbook: .github/actions/deploy/docs/on-call.md#starrocksdiskfullsoon
+
       # A BE reports the state of its disks for the first time a minute after its start.
       - alert: StarRocksDiskBroken
         expr: |-

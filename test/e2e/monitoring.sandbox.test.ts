@@ -17,7 +17,11 @@ const hastened = (text: string): string =>
   text
     .replaceAll(/\$__(rate_interval|range)/g, '10m')
     .replace(/\b(\d+)m\b/g, (_all, minutes: string) => `${(Number(minutes) * 60_000) / HASTE}ms`)
-    .replace(/\b15s\b/g, '500ms');
+    .replace(/\b15s\b/g, '500ms')
+    // The forecast for disks looks back for days.
+    .replaceAll('[1h]', '[1500ms]')
+    .replace(/offset (\d)d\b/g, (_all, days: string) => `offset ${3 * Number(days)}s`)
+    .replaceAll('for: 6h', 'for: 1s');
 
 interface Panel {
   readonly title: string;
@@ -144,6 +148,18 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
       'StarRocksBeWithoutHeartbeat',
       'StarRocksDrainStuck',
     );
+  });
+
+  it('fires for a disk that keeps filling up', async () => {
+    const begun = performance.now();
+    const filling = setInterval(() => {
+      const freeShare = 0.9 - (((performance.now() - begun) / 20_000) % 0.8);
+      play(three, 'be', {
+        starrocks_be_disks_total_capacity: 2 ** 40,
+        starrocks_be_disks_avail_capacity: Math.round(2 ** 40 * freeShare),
+      });
+    }, 250);
+    await untilFired('StarRocksDiskFullSoon').finally(() => clearInterval(filling));
   });
 
   it('fires alerts for a stalled checkpoint, a full FE heap, few free connections and too many tablet versions', async () => {

@@ -89,6 +89,8 @@ interface Case {
   readonly alert: string | null;
   /** The last minute at which it does not fire yet, and the first at which it does. */
   readonly minutes?: readonly [number, number];
+  /** The input has a value for each hour, and `minutes` are hours. */
+  readonly isHourly?: true;
   /** By default, a cluster with BEs. */
   readonly cluster?: Cluster;
 }
@@ -141,7 +143,56 @@ const leaving = but(
 
 const paused = but(['PAUSED'], '1x120');
 
+/** A disk of 1,000 GiB for ten days. StarRocks loads into it until 50 GiB are left. */
+function diskByHour(freeGibibytes: (hour: number) => number): Pick<Case, 'input' | 'isHourly'> {
+  const disk = `{${labels(second, 'starrocks-be')}, path="/opt/starrocks/be/storage"}`;
+  const values = Array.from({ length: 241 }, (_, hour) =>
+    Math.round(freeGibibytes(hour) * 2 ** 30),
+  );
+  return {
+    isHourly: true,
+    input: {
+      [`starrocks_be_disks_total_capacity${disk}`]: `${1000 * 2 ** 30}x240`,
+      [`starrocks_be_disks_avail_capacity${disk}`]: values.join(' '),
+    },
+  };
+}
+
+const forecastCases: readonly Case[] = [
+  {
+    // From hour 108 on, less than a week is left.
+    when: 'a disk loses 2 GiB an hour',
+    ...diskByHour(hour => 599 - 2 * hour),
+    alert: 'StarRocksDiskFullSoon',
+    minutes: [112, 114],
+  },
+  {
+    when: 'each night loads 60 GiB',
+    ...diskByHour(hour => 700 - 60 * Math.floor(hour / 24)),
+    alert: 'StarRocksDiskFullSoon',
+    minutes: [101, 103],
+  },
+  { when: 'a disk has room for two more weeks', ...diskByHour(hour => 630 - hour), alert: null },
+  { when: 'a disk gets emptier', ...diskByHour(hour => 200 + hour), alert: null },
+  {
+    when: 'a single load takes half of a disk',
+    ...diskByHour(hour => (hour < 100 ? 800 : 300) - hour / 10),
+    alert: null,
+  },
+  {
+    when: 'a new BE gets its tablets within six hours',
+    ...diskByHour(hour => 990 - 100 * Math.min(6, Math.max(0, hour - 60))),
+    alert: null,
+  },
+  {
+    when: 'each day loads 400 GiB, and each night drops them',
+    ...diskByHour(hour => 600 - (400 * (hour % 24)) / 24),
+    alert: null,
+  },
+];
+
 const cases: readonly Case[] = [
+  ...forecastCases,
   { when: 'all is well', input: healthy, alert: null },
   {
     when: 'no FE leads',
@@ -351,19 +402,25 @@ const cases: readonly Case[] = [
   },
 ];
 
+type RulesTest = Readonly<Record<string, unknown>> & { readonly interval: string };
+
 const FIRING = 'count by (alertname) (ALERTS{alertstate="firing"})';
 
-function testOf({ input, alert, minutes = [0, 0] }: Case): object {
+function testOf({ input, alert, minutes = [0, 0], isHourly }: Case): RulesTest {
+  const unit = isHourly ? 'h' : 'm';
   const at = (minute: number, fires: boolean): object => ({
     expr: FIRING,
-    eval_time: `${minute}m`,
+    eval_time: `${minute}${unit}`,
     exp_samples: fires ? [{ labels: `{alertname="${alert}"}`, value: 1 }] : [],
   });
+  const quietTimes = isHourly ? Array.from({ length: 241 }, (_, hour) => hour) : [MINUTES];
   return {
-    interval: '1m',
+    interval: `1${unit}`,
     input_series: Object.entries(input).map(([series, values]) => ({ series, values })),
     promql_expr_test:
-      alert === null ? [at(MINUTES, false)] : [at(minutes[0], false), at(minutes[1], true)],
+      alert === null
+        ? quietTimes.map(time => at(time, false))
+        : [at(minutes[0], false), at(minutes[1], true)],
   };
 }
 
@@ -519,7 +576,7 @@ const shown: readonly Shown[] = [
   },
 ];
 
-function testOfPanel({ panel, input, finds, host, cluster: shown = cluster() }: Shown): object {
+function testOfPanel({ panel, input, finds, host, cluster: shown = cluster() }: Shown): RulesTest {
   const { panels } = JSON.parse(
     standaloneMonitoringFiles(shown).get(
       host === undefined ? MONITORING_PATHS.overview : MONITORING_PATHS.nodes,
@@ -551,12 +608,15 @@ describe.skipIf(!there)('promtool', () => {
     });
   });
 
-  function passes(test: object, watched: Cluster = cluster()): void {
+  function passes(test: RulesTest, watched: Cluster = cluster()): void {
     const rules = save(
       'tested-rules.yml',
       standaloneMonitoringFiles(watched).get(MONITORING_PATHS.alerts) ?? '',
     );
-    const file = save('test.yml', stringify({ rule_files: [rules], tests: [test] }));
+    const file = save(
+      'test.yml',
+      stringify({ rule_files: [rules], evaluation_interval: test.interval, tests: [test] }),
+    );
     expect(promtool('test', 'rules', file)).toMatchObject({ status: 0, stderr: '' });
   }
 

@@ -4,6 +4,7 @@ import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import { addressRangesAsMarkdown } from './addresses.ts';
+import { capacitySection } from './capacity-text.ts';
 import { adviceAsMarkdown, sentenceAsMarkdown } from './github-advice.ts';
 import { interruptionText } from './interruption-text.ts';
 import { logSections } from './log-sections.ts';
@@ -86,6 +87,7 @@ export function jobSummary(
     ...(hasFailed
       ? [folded(plural(report.findings.length, 'finding'), findingsSection(report.findings))]
       : []),
+    capacitySection(report),
     memberChangesTable(report.rows),
     hostsSection(report),
     stepsSection(report),

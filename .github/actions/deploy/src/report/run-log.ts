@@ -1,5 +1,6 @@
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
+import { capacityLines } from './capacity-text.ts';
 import { timelineLines } from './gantt.ts';
 import { interruptionText } from './interruption-text.ts';
 import { machineTable } from './machine-table.ts';
@@ -81,6 +82,7 @@ export function renderRunAsPlainText(
     logged([...uncommittedNotes(report), ...warningsBesideHeadline(report).map(warningNote)]),
     hostLines(report, paint),
     machineTable(report, paint),
+    capacityLines(report, 'all'),
     [
       nodeTable('frontends', report.frontends, widthLimit),
       nodeTable('backends', report.backends, widthLimit),

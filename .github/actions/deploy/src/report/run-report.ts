@@ -10,6 +10,7 @@ import type { TimelineBar } from '../planner/plan/timeline.ts';
 import type { NewestBackups } from '../planner/verify/backups.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
+import type { Capacity } from '../planner/world/disks/capacity.ts';
 import type { ExpectedMemberChanges } from '../planner/world/nodes/member-rows.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { ItemResult } from './item-result.ts';
@@ -148,6 +149,8 @@ export interface RunReport {
   readonly machines?: readonly MachineState[];
   /** The same at the end of a repair that has started nodes, such as `start`, because no verification follows it. */
   readonly machines_after?: readonly MachineState[];
+  /** Only for `status` and `verify`. Absent on object storage, and if no data disk could be read. */
+  readonly capacity?: Capacity;
   /** The nodes that did not work when the run last looked, as `address/service`; absent if it has seen none. */
   readonly unhealthy_nodes?: readonly string[];
   /** The waves of the plan, whether or not they ran; [] if nothing was planned. */

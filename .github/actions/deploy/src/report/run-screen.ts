@@ -13,6 +13,7 @@ import { type Deviation, isAboutHostOf } from '../planner/verify/deviation.ts';
 import { roughDuration } from '../planner/verify/time-span.ts';
 import type { StepAction } from '../planner/world/step.ts';
 import { addressRangeText } from './addresses.ts';
+import { capacityLines } from './capacity-text.ts';
 import { briefInterruptionText } from './interruption-text.ts';
 import { machineTable } from './machine-table.ts';
 import {
@@ -65,6 +66,8 @@ interface ScreenContent {
   readonly machineTable: readonly string[];
   /** The steps that wait for the restart window, below a sentence about them. */
   readonly windowLines?: readonly string[];
+  /** Shown only if the notes leave room for it. */
+  readonly capacity?: readonly string[];
   /** The errors, warnings and notices to show, the most important first, because the last ones may not fit. */
   readonly notes: readonly Note[];
   /** The last line, which says where to find what the screen leaves out; '' for none. */
@@ -94,6 +97,7 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
         VERB_DESCRIPTIONS[report.mode].isPreview || report.mode === 'deploy'
           ? windowLines(report)
           : [],
+      capacity: capacityLines(report, 'screen'),
       notes: runNotes(report, plan),
       whereToFindMore: stopsNodes
         ? '--details shows each step, and what one more failure would cost.'
@@ -313,6 +317,7 @@ function renderScreen(
     isPlan,
     machineTable: table,
     windowLines: inWindow = [],
+    capacity = [],
     notes,
     whereToFindMore,
   }: ScreenContent,
@@ -337,14 +342,18 @@ function renderScreen(
     : SCREEN_LINES - fixed.flat().length - fixed.length - 2;
   const rendered = notes.map(note => renderNoteForTerminal(note, colour));
   const shown = fitNotesToScreen(rendered, room);
-  const footer =
-    rendered.flat().length <= room
-      ? whereToFindMore
-      : `${shown.omissionNotice}--details shows everything.`;
+  const spareLines = room - rendered.flat().length;
+  // The capacity may take the place of the footer.
+  const showsCapacity = spareLines >= 0 && capacity.length <= spareLines + 1;
+  const pointer = showsCapacity ? whereToFindMore : '--details also shows the capacity.';
+  const footer = spareLines >= 0 ? pointer : `${shown.omissionNotice}--details shows everything.`;
 
-  const blocks = [...fixed, shown.lines, footer === '' ? [] : [paint('dim', footer)]].filter(
-    lines => lines.length > 0,
-  );
+  const blocks = [
+    ...fixed,
+    showsCapacity ? capacity : [],
+    shown.lines,
+    footer === '' ? [] : [paint('dim', footer)],
+  ].filter(lines => lines.length > 0);
   return `${blocks.map(lines => lines.join('\n')).join('\n\n')}\n`;
 }
 

@@ -30,6 +30,7 @@ import {
   readOnlyView,
   wasNodeNeverDeployed,
 } from '../planner/world/cluster-view.ts';
+import { clusterCapacity } from '../planner/world/disks/capacity.ts';
 import {
   type ExpectedMemberChanges,
   expectedMemberChanges,
@@ -144,6 +145,7 @@ export function buildRunReport(
       isOutageRequested: isOutageRequested(options, state),
     }),
     ...(assessment !== null && assessmentFields(options, state, assessment)),
+    ...capacityField(options, state),
     ...(failsAfterSteps(state) && { partial: true }),
     ...(plan !== null && {
       headline: [...(secrets ? secretClauses(secrets) : []), plan.headline].join('; '),
@@ -227,6 +229,16 @@ function assessmentFields(
     ...(kind === 'observe' && { machines }),
     ...(hasStartedUnverified && { machines_after: machines }),
   };
+}
+
+function capacityField(
+  { mode, desired }: ReportOptions,
+  { world }: RunState,
+): Pick<RunReport, 'capacity'> {
+  if (world === null || (mode !== 'status' && mode !== 'verify')) return {};
+
+  const capacity = clusterCapacity(readOnlyView(desired.cluster, world));
+  return capacity === null ? {} : { capacity };
 }
 
 /** A `stop` that is refused before its first step has no plan. Its report shows the stops that were asked for. */

@@ -265,15 +265,9 @@ export interface PortListener {
   readonly service: string | null;
 }
 
-export interface Disk {
-  readonly path: string;
-  /** Free space in bytes. */
-  readonly free_bytes: number;
-  readonly total_bytes: number;
+export interface Disk extends FolderDisk {
   /** `read-only`: the file system is mounted read-only. `forbidden`: the SSH user may not write there. */
   readonly access: 'writable' | 'read-only' | 'forbidden';
-  /** Where this file system is mounted: `/` for the root disk. Absent if the machine does not tell. */
-  readonly mount_point?: string;
 }
 
 export const handMadeContainerOf = (

@@ -34,7 +34,7 @@ export interface TableReplication {
   /** The lowest and the highest replica count among its partitions. */
   readonly fewest_replicas: number;
   readonly most_replicas: number;
-  /** The size of its data; absent while StarRocks shows none. */
+  /** The size of all its replicas together; absent while StarRocks shows none. */
   readonly bytes?: number;
   /** Decides how the count is changed: for the `whole` table, for each partition, or never for a materialized view. */
   readonly kind: 'whole' | 'partitioned' | 'view';

@@ -11,6 +11,7 @@ import {
   type ClusterView,
   readOnlyView,
 } from '../../../planner/world/cluster-view.ts';
+import { MOVING_TABLETS_METRIC } from '../../../planner/world/disks/capacity.ts';
 import {
   declaredConfKeys,
   servesTls,
@@ -30,6 +31,8 @@ import type { ClusterAccess } from './cluster-access.ts';
 type VitalsOfNode = readonly [key: string, vitals: NodeVitals];
 
 const DAY_MS = 86_400_000;
+
+const FRONTEND_METRICS = [...healthMetricNames('fe'), MOVING_TABLETS_METRIC];
 
 const valueOrReason = <T>(work: Promise<T>): Promise<KnownOrUnknown<T>> =>
   work.then(knownValue, error => unknownWithReason(errorMessageWithoutPeriod(error)));
@@ -65,7 +68,7 @@ export class LiveVitals {
 
     const readings = running.map(async ({ node, route }): Promise<VitalsOfNode> => {
       const [metrics, certificate] = await Promise.all([
-        valueOrReason(readNodeMetrics(route, healthMetricNames('fe'), options)),
+        valueOrReason(readNodeMetrics(route, FRONTEND_METRICS, options)),
         servesTls(node, files) ? valueOrReason(this.#certificateDaysLeft(route)) : undefined,
       ]);
 
