@@ -15,6 +15,8 @@ export interface Heartbeat {
   readonly backend_host: string;
   /** How this node is registered; older leaders do not say it. */
   readonly node_type?: NodeType;
+  /** The sum of the versions of this BE's tables. A real BE gets a task to publish each one. */
+  readonly versions?: number;
   /** A real BE gets its rows from loads, and the order to drop a tablet as a task. */
   readonly orders?: TabletOrders;
 }
@@ -61,6 +63,8 @@ export type HeartbeatAnswer =
 export interface ConfigQuestion {
   readonly names: readonly string[];
   readonly set: Readonly<Record<string, string>>;
+  /** The error with which this query's fragment fails. */
+  readonly error?: string;
 }
 
 export interface ConfigAnswer {

@@ -1,6 +1,8 @@
+import { randomUUID } from 'node:crypto';
 import { isIP, type Server } from 'node:net';
 import { cpus } from 'node:os';
 import { addressOf } from '../process/host-names.ts';
+import type { Log } from '../process/log.ts';
 import { buildName } from '../process/release.ts';
 import { comparesNodeTypes } from '../releases.ts';
 import { listenJsonLines } from '../wire/json-lines.ts';
@@ -34,6 +36,9 @@ export interface BackendProcess {
   readonly settings: readonly Setting[];
   readonly live: LiveConfig;
   readonly exit: Exit;
+  readonly log: Log;
+  /** What this process has done, for its metrics. */
+  readonly work: Record<'queries' | 'publish' | 'commit' | 'rollback', number>;
   /** The last heartbeat that it has accepted. */
   heartbeat: Heartbeat | null;
 }
@@ -73,6 +78,8 @@ export function serveHeartbeats(be: BackendProcess): Promise<readonly Server[]> 
     if (clusterId === null && be.type === 'BE')
       writeClusterId(be.storage, beat.cluster_id, be.release);
     clusterId = beat.cluster_id;
+    const { versions = 0 } = beat;
+    be.work.publish += Math.max(0, versions - (be.heartbeat?.versions ?? versions));
     be.heartbeat = beat;
     const [disk] = be.storage;
     return {
@@ -97,7 +104,14 @@ function strangeHost(wanted: string, localhost: string, own: string): string | n
   return address === own ? null : 'Unmatched backend ip';
 }
 
-function configure(be: BackendProcess, { names, set }: ConfigQuestion): ConfigAnswer {
+function configure(be: BackendProcess, { names, set, error }: ConfigQuestion): ConfigAnswer {
+  be.work.queries += 1;
+  if (error !== undefined) {
+    const ids = `query_id=${randomUUID()}, instance_id=${randomUUID()}`;
+    const message = `[Driver] Process error, ${ids}, status=Runtime error: ${error}`;
+    be.log('WARN', message, 'pipeline_driver_executor.cpp:193');
+  }
+
   const { live } = be;
   const refused = Object.entries(set).map(([name, value]) => live.set(name, value));
   const found = names.flatMap(name => {

@@ -135,6 +135,8 @@ async function main(): Promise<void> {
     settings: changedSettings(conf),
     live: new LiveConfig(conf, release),
     exit: new Exit(),
+    log,
+    work: { queries: 0, publish: 0, commit: 0, rollback: 0 },
     heartbeat: null,
   };
   log('INFO', ` version ${buildName(be.release)}`, 'daemon.cpp:366');

@@ -26,8 +26,21 @@ const cpu = ({ started_at }: BackendProcess): readonly Unnamed[] => {
   ];
 };
 
+const requests = ({ work }: BackendProcess): readonly Unnamed[] =>
+  ['publish', 'base_compaction', 'cumulative_compaction', 'update_compaction'].flatMap(
+    (type): Unnamed[] => [
+      [{ status: 'failed', type }, 0],
+      [{ status: 'total', type }, type === 'publish' ? work.publish : 0],
+    ],
+  );
+
+const transactions = ({ work }: BackendProcess): readonly Unnamed[] => [
+  [{ type: 'commit' }, work.commit],
+  [{ type: 'rollback' }, work.rollback],
+];
+
 /**
- * What alerts and dashboards ask of a BE. Read in StarRocks' source at 3.4.0, 3.5.7, and main of January and April 2026,
+ * What alerts, dashboards and the verdict on a canary ask of a BE. Read in StarRocks' source at 3.4.0, 3.5.7, and main of January and April 2026,
  * which agree: starrocks_metrics.cpp (later global_metrics_registry.cpp) and, for cpu and process_mem_bytes,
  * system_metrics.cpp. A real BE has some hundred more.
  */
@@ -41,6 +54,13 @@ const families: readonly Family[] = [
   ['starrocks_be_disks_avail_capacity', 'gauge', disks(({ free }) => free)],
   ['starrocks_be_disks_state', 'gauge', disks(() => 1)],
   ['starrocks_be_max_tablet_rowset_num', 'gauge', one(3)],
+  ['starrocks_be_engine_requests_total', 'counter', requests],
+  ['starrocks_be_txn_request', 'counter', transactions],
+  [
+    'starrocks_be_resource_group_total_queries',
+    'gauge',
+    ({ work }) => [[{ name: 'default_wg' }, work.queries]],
+  ],
 ];
 
 /** Returns the values of all metrics. */

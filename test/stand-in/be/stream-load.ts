@@ -14,6 +14,7 @@ export async function streamLoad(
   body: string,
 ): Promise<string> {
   const failure = await commit(be, load, body.split('\n').filter(Boolean).map(Number));
+  be.work[failure === null ? 'commit' : 'rollback'] += 1;
   const verdict =
     failure === null ? { Status: 'Success', Message: 'OK' } : { Status: 'Fail', Message: failure };
   return JSON.stringify({ Db: load.database, Table: load.table, ...verdict }, null, 4);

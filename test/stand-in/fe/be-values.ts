@@ -63,6 +63,17 @@ export async function beMetricRows(fe: FrontendProcess, names: readonly string[]
   return { columns: ['BE_ID', 'NAME', 'LABELS', 'VALUE'], rows: (await Promise.all(rows)).flat() };
 }
 
+let failedQueries = 0;
+
+/** Plays a query whose fragment fails, on each living BE in turn. */
+export async function failOnBackend(fe: FrontendProcess): Promise<never> {
+  const living = (fe.replication.state?.backends ?? []).filter(({ alive }) => alive);
+  const id = String(living[failedQueries++ % living.length]?.id);
+  const error = `assert_true failed due to false value: BE:${id}`;
+  await ask(fe, id, { names: [], set: {}, error });
+  throw new SqlError(error);
+}
+
 /** An UPDATE of information_schema.be_configs. */
 export async function setBeValue(
   fe: FrontendProcess,

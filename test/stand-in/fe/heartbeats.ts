@@ -153,6 +153,11 @@ function selfSeen(fe: FrontendProcess): Seen {
 const withoutDisks = ({ tablets, disks }: Backend, lost: number): number =>
   Math.floor((tablets * (disks.length - lost)) / disks.length);
 
+const versionsOn = (state: ClusterState | null, { id }: Backend): number =>
+  Object.values(state?.databases ?? {})
+    .flatMap(tables => Object.values(tables))
+    .reduce((sum, table) => sum + (table.backends.includes(id) ? table.partition.version : 0), 0);
+
 export async function askBackend(fe: FrontendProcess, be: Backend): Promise<Seen | Failure> {
   const question: Heartbeat = {
     cluster_id: fe.version.cluster_id,
@@ -162,6 +167,7 @@ export async function askBackend(fe: FrontendProcess, be: Backend): Promise<Seen
     rpc_port: fe.config.port('rpc_port'),
     backend_host: be.host,
     ...tabletOrdersFor(fe, be),
+    versions: versionsOn(fe.replication.state, be),
     ...(comparesNodeTypes(fe.release) && { node_type: be.kind === 'backend' ? 'BE' : 'CN' }),
   };
   try {

@@ -5,7 +5,13 @@ import { newOperation, zoneOfRows } from '../releases.ts';
 import { whoAmI } from './accounts.ts';
 import { alter } from './alter.ts';
 import { backupRows, dropSnapshot, snapshotRows, taskRows } from './backups.ts';
-import { beMetricRows, beValueRows, runningBeRows, setBeValue } from './be-values.ts';
+import {
+  beMetricRows,
+  beValueRows,
+  failOnBackend,
+  runningBeRows,
+  setBeValue,
+} from './be-values.ts';
 import { onBlacklist } from './blacklist.ts';
 import { type ClusterState, emptyState } from './cluster-state.ts';
 import { pushConfig } from './config-push.ts';
@@ -334,6 +340,8 @@ async function lead(
       throw new SqlError('Multi-Warehouse is not implemented');
     case 'beSettings':
       return beSettingRows(state, statement.limit);
+    case 'failedAssertion':
+      return failOnBackend(fe);
     case 'beMetrics':
       return beMetricRows(fe, statement.names);
     case 'beValues':

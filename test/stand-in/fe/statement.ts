@@ -64,6 +64,7 @@ export type Statement =
   | { readonly kind: 'showConfig'; readonly pattern: string }
   /** `id`: null for all BEs. */
   | { readonly kind: 'runningBeValues'; readonly names: readonly string[] }
+  | { readonly kind: 'failedAssertion' }
   | { readonly kind: 'beMetrics'; readonly names: readonly string[] }
   | { readonly kind: 'beValues'; readonly id: string | null; readonly names: readonly string[] }
   | {
@@ -340,6 +341,7 @@ const grammar: readonly Rule[] = [
     `SELECT BE_ID, NAME, LABELS, VALUE FROM information_schema\\.be_metrics WHERE NAME IN \\(${list}\\)`,
     ([names = '']) => ({ kind: 'beMetrics', names: strings(names) }),
   ],
+  ['SELECT assert_true\\(id < 0\\) FROM \\w+\\.\\w+', () => ({ kind: 'failedAssertion' })],
   [
     `UPDATE information_schema\\.be_configs SET VALUE = ${str} WHERE NAME = ${str} AND BE_ID = (\\d+)`,
     ([value = '', name = '', id = '']) => ({ kind: 'setBeValue', id, name, value }),
