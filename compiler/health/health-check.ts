@@ -174,7 +174,18 @@ export interface BucketFacts {
   readonly untested: string | null;
 }
 
+/** `unknown`: the canary, or each node to compare it with, could not be read. */
+export type CanaryVerdict = 'no-difference' | 'worse' | 'too-little-work' | 'unknown';
+
+export interface CanaryFacts {
+  readonly version: string;
+  readonly verdict: CanaryVerdict;
+  /** Sentences with the figures that have decided; [] for `no-difference`. */
+  readonly reasons: readonly string[];
+}
+
 export interface FactsBySubject {
+  readonly canary: CanaryFacts;
   readonly bucket: BucketFacts;
   readonly fe: FrontendFacts;
   readonly be: NodeFacts;

@@ -1,6 +1,7 @@
 import { type KnownOrUnknown, knownValue, NOT_READ } from '../base/known-or-unknown.ts';
 import { NODE_DOWN_CHECKS, STALLED_WORK_CHECKS } from './alert-only-checks.ts';
 import { BACKEND_CHECKS } from './backend-checks.ts';
+import { WORSE_CANARY } from './canary-check.ts';
 import { CLUSTER_CHECKS } from './cluster-checks.ts';
 import { CRASH_CHECKS } from './crash-checks.ts';
 import { FRONTEND_CHECKS } from './frontend-checks.ts';
@@ -26,6 +27,7 @@ export const HEALTH_CHECKS: readonly HealthCheck[] = [
   ...RECOVERY_CHECKS,
   ...BACKEND_CHECKS,
   ...CRASH_CHECKS,
+  WORSE_CANARY,
   ...MOUNT_CHECKS,
   ...CLUSTER_CHECKS,
   ...OBJECT_STORAGE_CHECKS,

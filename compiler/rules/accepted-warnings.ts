@@ -1,5 +1,6 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
+import { canaryConsent, isCanaryConsent } from '../health/canary-check.ts';
 import { ACCEPTABLE_CHECK_NAMES, alertNameOf, HEALTH_CHECKS } from '../health/health-checks.ts';
 import { acceptedLoadNames, acceptedViewNames } from '../health/load-check.ts';
 import { isRollbackConsent } from '../releases/unknown-series.ts';
@@ -13,12 +14,18 @@ export const checkAcceptedWarnings = ({
   accept_warnings.flatMap(entry => (entry === undefined ? [] : checkAcceptedName(entry)));
 
 function checkAcceptedName({ value, at }: Located<string>): ClusterYamlFinding[] {
-  if (ACCEPTABLE_CHECK_NAMES.includes(value) || isRollbackConsent(value) || namesLoadOrView(value))
-    return [];
+  const isConsent = isRollbackConsent(value) || isCanaryConsent(value);
+  if (ACCEPTABLE_CHECK_NAMES.includes(value) || isConsent || namesLoadOrView(value)) return [];
 
   const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
     { code: 'E_VALUE', at, message, hint },
   ];
+  if (/^canary(\/|$)/.test(value))
+    return refuse(
+      `\`${value}\` names no release.`,
+      `Write three numbers, as in \`${canaryConsent('4.1.8')}\`.`,
+    );
+
   const namedCheck = HEALTH_CHECKS.find(
     check => check.name === value || alertNameOf(check)?.toLowerCase() === value.toLowerCase(),
   );

@@ -34,7 +34,7 @@ const withShortCommands = (hint: string): string =>
   );
 
 const isAboutNode = ({ subject }: HealthCheck): boolean =>
-  ['fe', 'be', 'machine'].includes(subject);
+  ['fe', 'be', 'machine', 'canary'].includes(subject);
 
 /** Returns the manual's entry of a check. It does not repeat what the entry right above it says. */
 function entry(check: HealthCheck, above: HealthCheck | undefined): string {

@@ -325,6 +325,17 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     { ...facts, ...ON_OBJECT_STORAGE },
     found,
   ]),
+  ...Object.entries({
+    'no-difference': '',
+    'too-little-work': '',
+    unknown: 'unknown canary',
+    worse: 'fail canary',
+  }).map(([verdict, found]): [string, string, object, string] => [
+    'canary',
+    `with the verdict ${verdict}`,
+    { version: '4.1.9', verdict, reasons: [] },
+    found,
+  ]),
   ['cluster', 'whose tablets can all be read', tablets({}), ''],
   [
     'cluster',
@@ -502,6 +513,8 @@ describe('cluster.yaml', () => {
 
   it.each([
     ['disk-full', 'is a failure, which cannot be accepted'],
+    ['canary', 'as in `canary/4.1.8`'],
+    ['canary/4.1', 'names no release'],
     ['meta_disk', 'Did you mean `meta-disk`?'],
     ['heap/shop.feed', 'No health check has the name'],
     ['everything', 'These warn: meta-disk, '],

@@ -16,6 +16,7 @@ import { healthFindingsOf } from '#deploy/planner/world/health/cluster-health.ts
 import { shouldListConnections } from '#deploy/planner/world/health/vitals.ts';
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import { isVoter } from '#deploy/planner/world/nodes/member-rows.ts';
+import { CANARY_METRIC_NAMES } from '#deploy/planner/world/releases/canary-figures.ts';
 import type { NodeVitals } from '#deploy/planner/world/world.ts';
 import { parseFeData } from '#deploy/remote/machine/disks/stored-data.ts';
 import { readOpenTransactions } from '#deploy/remote/starrocks/loads/open-transactions.ts';
@@ -154,6 +155,7 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
   'unknown-fe-setting': story('wear', 'warn unknown-fe-setting'),
   'unknown-be-setting': story('wear', 'warn unknown-be-setting'),
   'unreadable-tablets': story('wear', 'fail unreadable-tablets'),
+  canary: story('canary-verdict', 'killed again and again'),
   'two-leaders': story('recover', 'fail two-leaders'),
   'recovery-setting': story('recover', 'fail recovery-setting'),
   'no-authentication': story('recover', 'warn no-authentication'),
@@ -222,9 +224,12 @@ describe('the health checks, on answers of real StarRocks,', () => {
     expect(findingsWithMetrics(state)).toEqual([]);
   });
 
-  it.each(healthMetricNames('be'))('read %s, which a real BE has', name => {
-    expect(metricNamesOfRealBackend()).toContain(name);
-  });
+  it.each([...healthMetricNames('be'), ...CANARY_METRIC_NAMES])(
+    'read %s, which a real BE has',
+    name => {
+      expect(metricNamesOfRealBackend()).toContain(name);
+    },
+  );
 
   it('advise a query that names the table with too many versions first', () => {
     const advice = JSON.stringify(

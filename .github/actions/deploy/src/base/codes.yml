@@ -26,6 +26,9 @@ plan:
     E_COMPUTE_NODES:
       means: "The cluster has a compute node that `cluster.yaml` does not name."
       do: "Write `cn: true` at its host."
+    E_CANARY_HELD:
+      means: "The canary is [worse](upgrade.md#the-verdict), or could not be read, so it is not promoted."
+      do: "Set `starrocks.version` back, or accept the canary."
     E_CANNOT_LEAD:
       means: "An FE would exit when it is elected, as with a changed [fixed setting](settings.md#fixed-settings)."
       do: "Put the old value back, and deploy."

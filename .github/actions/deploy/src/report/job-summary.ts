@@ -4,6 +4,7 @@ import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import { addressRangesAsMarkdown } from './addresses.ts';
+import { canarySection } from './canary-text.ts';
 import { capacitySection } from './capacity-text.ts';
 import { adviceAsMarkdown, sentenceAsMarkdown } from './github-advice.ts';
 import { interruptionText } from './interruption-text.ts';
@@ -71,6 +72,7 @@ export function jobSummary(
         ? []
         : [escapeMarkdown(interruptionText(report.interruption)), ''],
     ),
+    canarySection(report),
     postponedChangesBox(2, report.waiting),
     alertBox('WARNING', 3, report.dangers.map(sentenceAsMarkdown)),
     ...(hasFailed

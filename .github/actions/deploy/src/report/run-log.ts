@@ -1,5 +1,6 @@
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
+import { canaryVerdictLines } from './canary-text.ts';
 import { capacityLines } from './capacity-text.ts';
 import { timelineLines } from './gantt.ts';
 import { interruptionText } from './interruption-text.ts';
@@ -82,6 +83,7 @@ export function renderRunAsPlainText(
     logged([...uncommittedNotes(report), ...warningsBesideHeadline(report).map(warningNote)]),
     hostLines(report, paint),
     machineTable(report, paint),
+    canaryVerdictLines(report),
     capacityLines(report, 'all'),
     [
       nodeTable('frontends', report.frontends, widthLimit),

@@ -12,6 +12,7 @@ import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
 import type { Capacity } from '../planner/world/disks/capacity.ts';
 import type { ExpectedMemberChanges } from '../planner/world/nodes/member-rows.ts';
+import type { CanaryComparison } from '../planner/world/releases/canary-verdict.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { ItemResult } from './item-result.ts';
 
@@ -151,6 +152,8 @@ export interface RunReport {
   readonly machines_after?: readonly MachineState[];
   /** Only for `status` and `verify`. Absent on object storage, and if no data disk could be read. */
   readonly capacity?: Capacity;
+  /** The verdict on the canary that ran when the run began; absent without one, or if the run had no use for it. */
+  readonly canary?: CanaryComparison;
   /** The nodes that did not work when the run last looked, as `address/service`; absent if it has seen none. */
   readonly unhealthy_nodes?: readonly string[];
   /** The waves of the plan, whether or not they ran; [] if nothing was planned. */

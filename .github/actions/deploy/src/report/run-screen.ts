@@ -13,6 +13,7 @@ import { type Deviation, isAboutHostOf } from '../planner/verify/deviation.ts';
 import { roughDuration } from '../planner/verify/time-span.ts';
 import type { StepAction } from '../planner/world/step.ts';
 import { addressRangeText } from './addresses.ts';
+import { canaryVerdictLines } from './canary-text.ts';
 import { capacityLines } from './capacity-text.ts';
 import { briefInterruptionText } from './interruption-text.ts';
 import { machineTable } from './machine-table.ts';
@@ -66,6 +67,7 @@ interface ScreenContent {
   readonly machineTable: readonly string[];
   /** The steps that wait for the restart window, below a sentence about them. */
   readonly windowLines?: readonly string[];
+  readonly canary?: readonly string[];
   /** Shown only if the notes leave room for it. */
   readonly capacity?: readonly string[];
   /** The errors, warnings and notices to show, the most important first, because the last ones may not fit. */
@@ -97,6 +99,7 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
         VERB_DESCRIPTIONS[report.mode].isPreview || report.mode === 'deploy'
           ? windowLines(report)
           : [],
+      canary: canaryVerdictLines(report),
       capacity: capacityLines(report, 'screen'),
       notes: runNotes(report, plan),
       whereToFindMore: stopsNodes
@@ -317,6 +320,7 @@ function renderScreen(
     isPlan,
     machineTable: table,
     windowLines: inWindow = [],
+    canary = [],
     capacity = [],
     notes,
     whereToFindMore,
@@ -334,7 +338,8 @@ function renderScreen(
       .map(line => paint(style, line)),
     firstLines(MAX_PHASES + 2, phaseLines(waves)),
     inWindow,
-    firstLines(12, table),
+    firstLines(canary.length === 0 ? 12 : 8, table),
+    canary,
   ].filter(lines => lines.length > 0);
 
   const room = isPlan

@@ -146,6 +146,7 @@ export function buildRunReport(
     }),
     ...(assessment !== null && assessmentFields(options, state, assessment)),
     ...capacityField(options, state),
+    ...(state.world?.canary_comparison && { canary: state.world.canary_comparison }),
     ...(failsAfterSteps(state) && { partial: true }),
     ...(plan !== null && {
       headline: [...(secrets ? secretClauses(secrets) : []), plan.headline].join('; '),

@@ -46,6 +46,7 @@ import {
   preflightWarnings,
   probeForDiagnosisEarly,
 } from './health/probe-machines.ts';
+import { readCanaryComparison } from './health/read-canary.ts';
 import { stoppedNodeWarnings } from './health/stopped-nodes.ts';
 import { withUnfinishedWork } from './health/unfinished-work.ts';
 import { requestedHosts } from './inputs/chosen-hosts.ts';
@@ -344,10 +345,12 @@ async function observe({ options, machines, state }: Run): Promise<World> {
 
 /** Adds the facts that only running nodes can tell. */
 async function askRunningNodes({ options, machines, state }: Run, observed: World): Promise<World> {
-  const [world, earlyProbeAnswers] = await Promise.all([
+  const [withNodeFacts, canary, earlyProbeAnswers] = await Promise.all([
     addFactsOfRunningNodes(options, machines, observed),
+    readCanaryComparison(options, machines, observed),
     probeForDiagnosisEarly(options, machines, observed),
   ]);
+  const world = { ...withNodeFacts, ...canary };
   updateRunState(state, {
     worldBefore: world,
     world,

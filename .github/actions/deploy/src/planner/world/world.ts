@@ -12,6 +12,7 @@ import type { LoadFacts } from './loads/load-jobs.ts';
 import type { Container, ObservedMachine } from './machines/observed-machine.ts';
 import type { ClusterStatusRows, FrontendRow } from './nodes/status-rows.ts';
 import type { RecoveryFacts } from './recovery/recovery-types.ts';
+import type { CanaryComparison } from './releases/canary-verdict.ts';
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import type { ReplicaMap, TableReplication, TabletTotals } from './replicas/replica-map.ts';
 import type { WriteRules } from './replicas/write-rules.ts';
@@ -104,6 +105,8 @@ export interface World {
   readonly stopped_views?: KnownOrUnknown<readonly StoppedView[]>;
   /** Facts for the health check of routine loads; absent if nobody has asked. */
   readonly stopped_loads?: KnownOrUnknown<readonly StoppedLoad[]>;
+  /** Read once, by commands that watch the cluster and before a promotion. Absent unless a canary runs. */
+  readonly canary_comparison?: CanaryComparison;
   /** Absent without `shared_data`, and in a plan or a deploy, which may be the repair of the bucket. */
   readonly bucket?: BucketFacts;
   /** Facts for the health checks of tablets. A run that may change the cluster reads them only at its end. */

@@ -51,6 +51,7 @@ import {
 } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { postponeChanges, type Rule } from '../rule.ts';
+import { promotionProblems } from './canary-promotion.ts';
 import type { VersionChange } from './release-turns.ts';
 import {
   isNewerThanDeclared,
@@ -79,6 +80,7 @@ export function versionProblems(view: ClusterView): Refusal[] {
     ...pathProblems(view),
     ...coverageProblems(view, change),
     ...otherChangeProblems(view, change),
+    ...promotionProblems(view),
   ];
 }
 

@@ -44,6 +44,7 @@ export function healthFindingsOf(view: ClusterView): HealthFinding[] {
         ? []
         : judgeHealth('cluster', clusterFactsOf(view, tablet_health), desired)),
       ...(bucket === undefined ? [] : judgeHealth('bucket', bucket, desired)),
+      ...judgeCanary(view),
       ...(stopped_loads === undefined ? [] : judgeLoads(stopped_loads, accepted)),
       ...(stopped_views === undefined ? [] : judgeViews(stopped_views, accepted)),
     ]),
@@ -53,6 +54,15 @@ export function healthFindingsOf(view: ClusterView): HealthFinding[] {
     ({ check, level, wasNotAsked }) =>
       !wasNotAsked && (level === 'fail' || !accepted.includes(check.name)),
   );
+}
+
+function judgeCanary({ desired, world: { canary_comparison } }: ClusterView): JudgedCheck[] {
+  if (canary_comparison === undefined || canary_comparison.accepted) return [];
+
+  // The refusal of a promotion has the same words, unless that promotion waits for a restart window.
+  const isRefusedNow =
+    desired.version === canary_comparison.version && desired.restart_window === undefined;
+  return isRefusedNow ? [] : judgeHealth('canary', canary_comparison, desired);
 }
 
 function judgeMachine(view: ClusterView, host: CompiledHost): readonly JudgedCheck[] {

@@ -57,6 +57,11 @@ export interface ObservedMachine {
    * says that the kernel killed the process. Absent if there are none, and in the observations of a session.
    */
   readonly recent_exits?: Readonly<Record<string, { readonly kernel_line: string | null }>>;
+  /**
+   * The same containers, however old their last restart is, with the earliest time from which Docker may have counted
+   * the restarts: that of the container's creation, or of the boot. ISO 8601.
+   */
+  readonly crashing_since?: Readonly<Record<string, string>>;
   /** Containers with our service names that a person started and nobody has adopted yet. */
   readonly hand_made_containers: readonly HandMadeContainer[];
   /** Storage folders that a BE's container still uses, that cluster.yaml no longer names, and that hold no tablets. */

@@ -35,27 +35,38 @@ export function bootTimeMs(uptime: string, nowMs: number): number {
 export function parseRecentExits(
   containers: readonly { readonly container: Container; readonly createdAt: string }[],
   { uptime, kills, nowMs }: ExitFacts,
-): Pick<ObservedMachine, 'recent_exits'> {
+): Pick<ObservedMachine, 'recent_exits' | 'crashing_since'> {
   if (uptime === '') return {};
 
   const kernelStartMs = nowMs - Number.parseFloat(uptime) * 1000;
   const bootMs = bootTimeMs(uptime, nowMs);
 
-  const exits = containers.flatMap(
-    ({ container: { service, restarts, started_at }, createdAt }) => {
-      const startMs = Date.parse(started_at);
-      const isOfBoot = Date.parse(createdAt) < bootMs && startMs < bootMs + BOOT_MS;
-      if (restarts === 0 || isOfBoot || nowMs - startMs >= RECENT_EXIT_MS) return [];
+  const crashed = containers.filter(({ container: { restarts, started_at }, createdAt }) => {
+    const isOfBoot = Date.parse(createdAt) < bootMs && Date.parse(started_at) < bootMs + BOOT_MS;
+    return restarts > 0 && !isOfBoot;
+  });
+  if (crashed.length === 0) return {};
 
-      const processName = service === 'starrocks-fe' ? 'java' : 'starrocks_be';
-      const kill = [...kills.matchAll(/^\[ *([\d.]+)\] (.*?\((\S+)\))/gm)].findLast(
-        ([, seconds, , name]) =>
-          name === processName &&
-          Math.abs(kernelStartMs + Number(seconds) * 1000 - startMs) < KILL_TOLERANCE_MS,
-      );
-      return [[service, { kernel_line: kill?.[2] ?? null }] as const];
-    },
-  );
+  const countedSince = crashed.map(({ container: { service }, createdAt }) => {
+    const sinceMs = Math.max(Date.parse(createdAt) || 0, bootMs || 0);
+    return [service, new Date(sinceMs).toISOString()] as const;
+  });
 
-  return exits.length === 0 ? {} : { recent_exits: Object.fromEntries(exits) };
+  const exits = crashed.flatMap(({ container: { service, started_at } }) => {
+    const startMs = Date.parse(started_at);
+    if (nowMs - startMs >= RECENT_EXIT_MS) return [];
+
+    const processName = service === 'starrocks-fe' ? 'java' : 'starrocks_be';
+    const kill = [...kills.matchAll(/^\[ *([\d.]+)\] (.*?\((\S+)\))/gm)].findLast(
+      ([, seconds, , name]) =>
+        name === processName &&
+        Math.abs(kernelStartMs + Number(seconds) * 1000 - startMs) < KILL_TOLERANCE_MS,
+    );
+    return [[service, { kernel_line: kill?.[2] ?? null }] as const];
+  });
+
+  return {
+    crashing_since: Object.fromEntries(countedSince),
+    ...(exits.length > 0 && { recent_exits: Object.fromEntries(exits) }),
+  };
 }

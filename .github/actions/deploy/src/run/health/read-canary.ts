@@ -1,0 +1,70 @@
+import { type KnownOrUnknown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
+import { hasReleaseChangeBegun } from '../../planner/due/now/what-runs-now.ts';
+import { isPromotionAhead } from '../../planner/rules/releases/canary-promotion.ts';
+import { type BeNode, readOnlyView } from '../../planner/world/cluster-view.ts';
+import { isAnswering } from '../../planner/world/nodes/node-state.ts';
+import { runningCanary } from '../../planner/world/releases/canary.ts';
+import { compareCanary, nodesToCompare } from '../../planner/world/releases/canary-comparison.ts';
+import {
+  CANARY_METRIC_NAMES,
+  processFiguresOf,
+} from '../../planner/world/releases/canary-figures.ts';
+import type { ProcessFigures } from '../../planner/world/releases/canary-verdict.ts';
+import type { World } from '../../planner/world/world.ts';
+import {
+  failedQueriesCommand,
+  parseFailedQueries,
+} from '../../remote/machine/nodes/failed-queries.ts';
+import { readNodeMetrics } from '../../remote/starrocks/nodes/read-metrics.ts';
+import { errorMessageWithoutPeriod } from '../../remote/starrocks/session/sql-failure.ts';
+import type { ClusterMachines } from '../machines/cluster-machines.ts';
+import type { RunOptions } from '../run-state.ts';
+
+/**
+ * Compares a running canary with the other nodes, for the commands that watch the cluster, and before a promotion. No
+ * other run depends on the verdict, so a canary that is worse blocks no repair.
+ */
+export async function readCanaryComparison(
+  { desired, mode, request }: Pick<RunOptions, 'desired' | 'mode' | 'request'>,
+  machines: Pick<ClusterMachines, 'connections'>,
+  world: World,
+): Promise<Pick<World, 'canary_comparison'>> {
+  const view = readOnlyView(desired.cluster, world);
+  const canary = runningCanary(view);
+  if (canary === null || hasReleaseChangeBegun(view)) return {};
+
+  const { kind, watchesDrift } = VERB_DESCRIPTIONS[mode];
+  const promotes = request.intent === 'converge' && isPromotionAhead(view);
+  if (kind !== 'observe' && watchesDrift !== true && !promotes) return {};
+
+  const { own, others, sinceMs } = nodesToCompare(view, canary);
+  const limits = { sinceMs, timeoutMs: desired.cluster.timeouts.query * 1000 };
+  const readings = [...own, ...others].filter(isAnswering).map(async node => {
+    const figures = await readProcess(machines, node, limits).catch(error =>
+      unknownWithReason(errorMessageWithoutPeriod(error)),
+    );
+    return [node.key, figures] as const;
+  });
+  return { canary_comparison: compareCanary(view, canary, new Map(await Promise.all(readings))) };
+}
+
+/** Asks over HTTP, because a query about all BEs would hang while the canary crashes, and would count as its work. */
+async function readProcess(
+  { connections }: Pick<ClusterMachines, 'connections'>,
+  node: BeNode,
+  { sinceMs, timeoutMs }: { readonly sinceMs: number; readonly timeoutMs: number },
+): Promise<KnownOrUnknown<ProcessFigures>> {
+  const route = connections.findRoute(node.host.address);
+  if (route === undefined) return unknownWithReason('its machine was not reached');
+
+  const http_port = node.row?.http_port || node.service.ports.be_http_port;
+  const [samples, { stdout }] = await Promise.all([
+    readNodeMetrics(route, CANARY_METRIC_NAMES, { timeoutMs, http_port }),
+    connections.exec(node.host, failedQueriesCommand(node, sinceMs), timeoutMs),
+  ]);
+  const failedQueries = parseFailedQueries(stdout);
+  return failedQueries === null
+    ? unknownWithReason('its log files are missing or unreadable')
+    : processFiguresOf(node, { samples, failedQueries, nowMs: Date.now() });
+}
