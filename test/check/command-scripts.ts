@@ -43,7 +43,7 @@ const rowsOf = (group: CommandGroup): string[][] =>
 
 const REPAIR_ROW = [
   code('starrocks-ha VERB'),
-  'does [one operation by hand](repair.md), such as `restart`, `reboot`, `stop` or `diagnose`',
+  'does [one operation by hand](repair.md), such as `restart`, `reboot` or `stop`',
 ];
 
 const HEAD = ['command', 'does'];

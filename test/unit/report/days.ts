@@ -16,7 +16,7 @@ import {
   unreachedMachineProblems,
 } from '#deploy/run/machines/unreached-problems.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
-import { planUndeployedChanges } from '#deploy/run/plan/planning.ts';
+import { obstaclesAsPostponed } from '#deploy/run/plan/planning.ts';
 import { stopped, withMachine, withTabletTotals } from '../planner/plan/worlds.ts';
 import { side } from '../planner/review/sides.ts';
 
@@ -106,9 +106,7 @@ export function reportOf(
   const away = unreachedMachineProblems(unreached, null);
   const observes = kind === 'observe';
   const plan = makePlan(head, world, request);
-  const postponed = observes
-    ? (planUndeployedChanges(head, world, request, away).postponed ?? [])
-    : plan.postponed;
+  const postponed = observes ? obstaclesAsPostponed(plan, away) : plan.postponed;
   const problems = observes
     ? away
     : [...away, ...omitSideEffectsOfUnreachableHosts(plan.problems, away)];

@@ -71,6 +71,24 @@ it('without the bucket keys, status says that the backup age is unknown, and the
   });
 });
 
+it.each(['status', 'verify', 'drift'] as const)(
+  '%s reports a bucket that no machine reaches',
+  async mode => {
+    const options = { ...optionsOf(new AbortController().signal, false, nobody), mode };
+    const forward = () =>
+      Promise.reject(Object.assign(new Error('Connection refused'), { reason: 2 }));
+    const connections = {
+      addresses: ['10.0.0.1'],
+      findRoute: () => ({ address: '10.0.0.1', clock_skew_ms: 0, forward }),
+    };
+
+    const machines = Object.assign(new ClusterMachines(options), { connections });
+    expect((await checkBackupStatus(options, machines)).findings).toMatchObject([
+      { kind: 'no-new-backup', found: expect.stringContaining('no answer from the bucket') },
+    ]);
+  },
+);
+
 it('the drift check does not blame the cluster if only this computer cannot ask the bucket', async () => {
   const options = {
     ...optionsOf(new AbortController().signal, false, nobody),

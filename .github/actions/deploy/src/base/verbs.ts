@@ -50,6 +50,8 @@ interface VerbDescription {
    * difference, and does not fail the run.
    */
   readonly watchesDrift?: true;
+  /** The command's result is what is wrong with the cluster, so it looks for all troubles and their causes. */
+  readonly examinesCluster?: true;
   /** The command copies databases to or from the backup bucket. */
   readonly usesBucket?: true;
   /** The command sets the password of the StarRocks user, who may have none yet. */
@@ -167,31 +169,35 @@ const DESCRIPTIONS = {
   verify: {
     kind: 'observe',
     intent: 'converge',
+    examinesCluster: true,
     mentionsNewerPatches: true,
     summary: "check that every node runs as declared; the workflows' name for `status`",
   },
   status: {
     kind: 'observe',
     intent: 'converge',
+    examinesCluster: true,
     mentionsNewerPatches: true,
     isTerminalOnly: true,
     summary:
-      'show what runs on each machine, what stops if one fails, and how much is not deployed',
+      'show what runs, what is wrong and why, what is not deployed, and what stops if a machine fails',
   },
   drift: {
     kind: 'plan',
     intent: 'converge',
+    examinesCluster: true,
     mentionsNewerPatches: true,
     isTerminalOnly: true,
     watchesDrift: true,
     summary:
-      'show what differs from cluster.yaml: files, containers, labels, registration, versions, unknown nodes',
+      '`status` for a schedule: exit with 2 if anything needs a person, and ignore a running deploy',
   },
   diagnose: {
     kind: 'observe',
     intent: 'converge',
+    examinesCluster: true,
     inputs: ['hosts'],
-    summary: 'show the symptoms of each unhealthy node, the most likely cause, and what to do',
+    summary: 'show only what `status` says about health, without the differences from cluster.yaml',
   },
   logs: {
     kind: 'observe',

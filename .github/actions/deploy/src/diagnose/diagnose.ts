@@ -300,12 +300,17 @@ function diagnoseBlockedRoutes(
 ): Diagnosis[] {
   const knownEvidence = diagnoses.map(({ seen }) => seen).join('\n');
 
+  // The deploy that adds a machine opens the packet filters for it, and checks its connections.
+  const nodes = [...view.frontends, ...view.backends];
+  const deployed = new Set(nodes.flatMap(node => (isNewNode(node) ? [] : node.host.address)));
+
   return view.desired.hosts.flatMap(host => {
     const machine = view.machines.get(host.address);
     const probeAnswer = answers.get(host.address);
     if (machine === undefined || probeAnswer === undefined) return [];
 
     const seen = blockedRoutes({ host, machine, fleet: view, probeAnswer }, 'nodes')
+      .filter(({ fromAddress, toAddress }) => deployed.has(fromAddress) && deployed.has(toAddress))
       .map(describeBlockedRoute)
       .filter(text => !knownEvidence.includes(text));
     if (seen.length === 0) return [];

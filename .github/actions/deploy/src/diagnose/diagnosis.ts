@@ -34,3 +34,7 @@ export const adviceOfDiagnosis = ({ todo, ways_out = [] }: Diagnosis): Advice =>
  */
 export const causeText = ({ seen, cause }: Pick<Diagnosis, 'seen' | 'cause'>): string =>
   seen.endsWith('.') ? `${seen} ${cause}` : cause;
+
+/** Whether a machine cannot reach others, although its nodes are up. That explains no other trouble of the machine. */
+export const isBlockedMachine = ({ code, node }: Diagnosis): boolean =>
+  code === 'D_BLOCKED' && !node.includes('/');

@@ -6,12 +6,20 @@ import {
   installedFilters,
   outsidersAmong,
 } from '../planner/world/firewall/wanted-filters.ts';
+import type { Step } from '../planner/world/step.ts';
 
-/** Returns what `diagnose` says about the packet filters. */
-export const describePacketFilters = (view: ClusterView): string[] => [
+/**
+ * Returns the warnings about the packet filters.
+ * @param undeployed the steps that the report lists; a filter that one of them changes needs no warning
+ */
+export const describePacketFilters = (
+  view: ClusterView,
+  undeployed: readonly Step[] = [],
+): string[] => [
   ...[...installedFilters(view)].flatMap(([address, installed]) => {
     const faults = faultsOfFilter(view, installed);
-    return faults.length === 0
+    const isListed = undeployed.some(({ action, host }) => action === 'filter' && host === address);
+    return faults.length === 0 || isListed
       ? []
       : `The packet filter on ${address} needs a deploy: ${faults.join(', and ')}.`;
   }),

@@ -2,6 +2,7 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 import { groupBy } from '../base/group-by.ts';
 import { shortenText } from '../base/safe-text/visible.ts';
+import { type Diagnosis, isBlockedMachine } from '../diagnose/diagnosis.ts';
 import { type Deviation, isHealthTrouble, isUnreadFact } from '../planner/verify/deviation.ts';
 import { stepTitle } from '../planner/world/step.ts';
 import { addressRangesAsMarkdown, removeAddressFromText } from './addresses.ts';
@@ -93,8 +94,20 @@ export function driftRows(report: RunReport): DriftRow[] {
     ...postponed,
     ...withOneFindingPerDownNode(drifting).map(findingRow),
   ];
-  return [...new Map(rows.map(row => [`${row.place} ${row.description}`, row])).values()];
+  // Other diagnoses only explain a row, unless there is none.
+  const diagnoses = report.diagnoses.filter(
+    diagnosis => rows.length === 0 || isBlockedMachine(diagnosis),
+  );
+
+  const allRows = [...rows, ...diagnoses.map(diagnosisRow)];
+  return [...new Map(allRows.map(row => [`${row.place} ${row.description}`, row])).values()];
 }
+
+const diagnosisRow = ({ node, code, seen, cause, todo }: Diagnosis): DriftRow => ({
+  place: node,
+  description: `${code}: ${seen.replace(/\.?$/, '.')} ${cause} ${todo}`,
+  stableId: code,
+});
 
 /** The row of a node that is down has its diagnosis, so the step that would start the node gets no row. */
 function stepRows({ steps, findings, diagnoses }: RunReport): DriftRow[] {

@@ -5,7 +5,7 @@ import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { areAllFrontendsDown } from '../diagnose/assessment/machine-states.ts';
-import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
+import { causeText, type Diagnosis, isBlockedMachine } from '../diagnose/diagnosis.ts';
 import { withoutLogPrefix, withoutNumbers } from '../diagnose/logs.ts';
 import { isOutage } from '../planner/plan/impact.ts';
 import type { Review } from '../planner/review/review.ts';
@@ -192,11 +192,11 @@ const mostLikelyCauses = (diagnoses: RunReport['diagnoses']): RunReport['diagnos
 
 /**
  * Turns a diagnosis into a short note without a code. If the diagnosis is about the whole machine, the message says what
- * was seen, and the note has no detail lines.
+ * was seen, and the note has no detail lines, except those that name blocked ports.
  */
 function briefCause(diagnosis: Diagnosis): Note {
   const note = { ...diagnosisNote(diagnosis), code: null };
-  return splitNodeKey(diagnosis.node).service === null
+  return splitNodeKey(diagnosis.node).service === null && !isBlockedMachine(diagnosis)
     ? { ...note, message: causeText(diagnosis), detail: [] }
     : { ...note, detail: note.detail.map(withoutLogPrefix) };
 }
@@ -239,7 +239,9 @@ const isUndeployedChange = ({ machines, waves }: RunReport, finding: Deviation):
 
 /** Whether a diagnosis is about the machine or about one of its nodes. */
 const isDiagnosedHost = ({ diagnoses }: RunReport, host: string | null): boolean =>
-  diagnoses.some(({ node }) => splitNodeKey(node).host === host);
+  diagnoses.some(
+    diagnosis => splitNodeKey(diagnosis.node).host === host && !isBlockedMachine(diagnosis),
+  );
 
 /** Returns the notes of the findings that neither a diagnosis nor the plan explains. */
 function unexplainedFindingNotes(report: RunReport): Note[] {

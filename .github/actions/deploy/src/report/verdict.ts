@@ -237,8 +237,12 @@ const firstFailingFinding = ({ findings }: Pick<RunReport, 'findings'>): Deviati
 
 function differsSentence(report: RunReport): string {
   const { cluster, mode, headline, steps, waiting, assessment } = report;
-  if (VERB_DESCRIPTIONS[mode].kind === 'observe')
-    return `${cluster}: ${joinSentences(nodeCountText(report), undeployedChangesSentence(report))}`;
+  if (VERB_DESCRIPTIONS[mode].kind === 'observe') {
+    const state = joinSentences(nodeCountText(report), undeployedChangesSentence(report));
+    return report.diagnoses.length === 0
+      ? `${cluster}: ${state}`
+      : joinSentences(`${cluster} needs attention.`, capitalize(state));
+  }
 
   const postponed = postponedText(report);
   if (steps.some(step => step.outcome === 'done'))

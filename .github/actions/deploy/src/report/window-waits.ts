@@ -15,12 +15,12 @@ export const hasWorkToApprove = (plan: RunReport): boolean =>
 
 /** Returns a drift check without the changes whose window is still to come, because they need nobody's attention. */
 export function withoutChangesOnTime(report: RunReport): RunReport {
-  const { mode, waiting = [], steps, problems, findings, assessment } = report;
+  const { mode, waiting = [], steps, problems, findings, diagnoses, assessment } = report;
   if (!VERB_DESCRIPTIONS[mode].watchesDrift || !waiting.some(isWaitForWindow)) return report;
 
   const others = waiting.filter(change => !isWaitForWindow(change));
   const stillDiffers =
-    others.length + steps.length + problems.length > 0 ||
+    others.length + steps.length + problems.length + diagnoses.length > 0 ||
     findings.some(
       finding =>
         finding.severity === 'error' || isBackupDeviation(finding) || needsDecision(finding),

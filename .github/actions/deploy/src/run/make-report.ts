@@ -177,7 +177,7 @@ export function buildRunReport(
         ...(secrets && !changesCluster(options)
           ? outdatedSecretWarnings(secrets, options.mode)
           : []),
-        ...(secrets ? secretWarnings(cluster, secrets) : []),
+        ...(secrets && !onlyObserves ? secretWarnings(cluster, secrets) : []),
         ...(onlyObserves ? [] : (plan?.dangers ?? [])),
         ...dangersOfRun(options, state),
         ...obsoleteComposeFileWarnings(options, state.worldBefore),
@@ -417,6 +417,7 @@ function outcomeOfRun(options: ReportOptions, state: RunState): RunOutcome {
   }
 
   if (state.postponed.length > 0 || findings.some(isBackupDeviation)) return 'differs';
+  if (verb.examinesCluster && state.diagnoses.length > 0) return 'differs';
   if (findings.some(needsDecision) && (options.mode === 'deploy' || verb.watchesDrift))
     return 'differs';
   if (options.mode === 'deploy' && leavesTooFewReplicas(state)) return 'differs';
@@ -593,7 +594,7 @@ function readmissionDetector(): (step: Step) => boolean {
 
 /** `adopt` and `status` mention adopted containers until a run has replaced them. */
 function adoptedContainerAdvice({ mode, desired }: ReportOptions, world: World | null): string[] {
-  if (world === null || (mode !== 'adopt' && mode !== 'status')) return [];
+  if (world === null || !['adopt', 'status', 'verify'].includes(mode)) return [];
   const { frontends, backends } = readOnlyView(desired.cluster, world);
 
   const count = [...frontends, ...backends].filter(

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
+import { manualWay } from '#compiler/base/way-out.ts';
 import { STOPPED_LOAD } from '#compiler/health/load-check.ts';
 import { nullOnDeployError, type Problem } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
@@ -26,6 +27,7 @@ import {
   readOnlyView,
 } from '../planner/world/cluster-view.ts';
 import { LOAD_KINDS, listedLoads, resumesLoads } from '../planner/world/loads/load-jobs.ts';
+import { planProblem } from '../planner/world/refusal.ts';
 import { newestOpenRuns } from '../planner/world/runs/succession.ts';
 import { failuresAmongPostponedChanges, type Step } from '../planner/world/step.ts';
 import { isClusterLocked, nodeKey, type World } from '../planner/world/world.ts';
@@ -70,9 +72,12 @@ import {
   checkLastDeployAndPlan,
   checkPlanIsApproved,
   checkPlanIsSafe,
+  checkRunMayDeploy,
   compareConfWhenAdopting,
   isSupersededByNewerCommit,
-  planUndeployedChanges,
+  type Obstacles,
+  obstaclesAsPostponed,
+  planOfRun,
   undoneDeployWarnings,
   withAdviceForShallowClone,
 } from './plan/planning.ts';
@@ -177,9 +182,8 @@ function handlerOfVerb({ mode, dryRun }: RunOptions): VerbHandler {
   if (mode === 'unlock') return unlock;
   if (mode === 'diagnose') return diagnose;
 
-  const { kind, watchesDrift } = VERB_DESCRIPTIONS[mode];
-  if (kind === 'observe') return showStatus;
-  if (watchesDrift) return findDrift;
+  const { kind, examinesCluster } = VERB_DESCRIPTIONS[mode];
+  if (examinesCluster) return findDifferences;
   return kind === 'plan' || dryRun ? preview : change;
 }
 
@@ -197,34 +201,50 @@ async function diagnose(run: Run, observed: World): Promise<void> {
   updateRunState(run.state, { findings: healthOf(run.options, world).filter(isWarning) });
 }
 
-async function showStatus(run: Run, observed: World): Promise<void> {
+/**
+ * Compares the cluster with cluster.yaml, for `status`, `verify` and `drift`. They find the same, and differ in its
+ * weight: `status` sets apart what only keeps a deploy from running, because that is no failure of the cluster.
+ */
+async function findDifferences(run: Run, observed: World): Promise<void> {
   const { options, state } = run;
-  const { cluster } = options.desired;
-  const world = await askRunningNodes(run, observed);
+  const { watchesDrift } = VERB_DESCRIPTIONS[options.mode];
 
-  updateRunState(state, { problems: otherClusterProblems(cluster, world) });
-  const { request } = withWindowDecided(options, world);
-  if (!isClusterLocked(world))
-    updateRunState(state, planUndeployedChanges(cluster, world, request, state.problems));
-  updateRunState(state, {
-    secrets: await compareSecrets(options, run.machines, world, { waves: [] }),
-  });
-
-  await verifyClusterAndBackups(run, state.plan?.waves.flatMap(wave => wave.steps) ?? []);
-}
-
-async function findDrift(run: Run, observed: World): Promise<void> {
   // Another run is changing the cluster, so differences are no drift.
-  if (isClusterLocked(observed)) {
-    Object.assign(run.state, { explicitOutcome: 'locked', problems: [] });
+  if (watchesDrift && isClusterLocked(observed)) {
+    Object.assign(state, { explicitOutcome: 'locked', problems: [] });
     return;
   }
 
-  const { world, plan } = await makePlan(run, observed);
-  reportRefusals(run, plan);
+  const obstacles = await planForComparison(run, observed);
+  if (watchesDrift) {
+    reportRefusals(run, obstacles);
+    return options.dryRun
+      ? warnOfHealth(run, state.world ?? observed)
+      : verifyClusterAndBackups(run, []);
+  }
 
-  if (run.options.dryRun) warnOfHealth(run, world);
-  else await verifyClusterAndBackups(run, []);
+  updateRunState(state, { problems: otherClusterProblems(options.desired.cluster, observed) });
+  updateRunState(state, { postponed: obstaclesAsPostponed(obstacles, state.problems) });
+  await verifyClusterAndBackups(run, state.plan?.waves.flatMap(wave => wave.steps) ?? []);
+}
+
+/** Plans a deploy, and returns what would keep it from its steps. No refusal ends the comparison. */
+async function planForComparison(run: Run, observed: World): Promise<Obstacles> {
+  const { options, machines, state } = run;
+  if (isClusterLocked(observed)) {
+    const world = await askRunningNodes(run, observed);
+    updateRunState(state, {
+      secrets: await compareSecrets(options, machines, world, { waves: [] }),
+    });
+    return { problems: [], postponed: [] };
+  }
+
+  const { world, plan } = await makePlan(run, observed, planOfRun);
+  const problems = [...plan.problems];
+  await catchDeployError(checkRunMayDeploy(run.options, world, plan), ({ code, host, ...text }) =>
+    problems.unshift(planProblem(code, host, text.message, manualWay(text.hint))),
+  );
+  return { problems, postponed: plan.postponed };
 }
 
 async function preview(run: Run, observed: World): Promise<void> {
@@ -363,20 +383,20 @@ async function askRunningNodes({ options, machines, state }: Run, observed: Worl
 async function makePlan(
   run: Run,
   observed: World,
+  planFor: (options: RunOptions, world: World) => Plan | Promise<Plan> = checkLastDeployAndPlan,
 ): Promise<{ readonly world: World; readonly plan: Plan }> {
   let world = compareConfWhenAdopting(run.options, await askRunningNodes(run, observed));
   run.options = withWindowDecided(run.options, world);
 
   const { options, machines, state } = run;
-  let plan = await checkLastDeployAndPlan(options, world);
+  let plan = await planFor(options, world);
 
   // Only a plan that stops nodes pays for the listing of pipes and materialized views.
   if (plan.waves.some(({ steps }) => steps.some(mayHaltLoads))) {
     const loadCountBefore = listedLoads(world).length;
     const unlistedKinds = LOAD_KINDS.filter(kind => world.loads?.jobs_by_kind[kind] === undefined);
     world = await machines.withLoads(world, unlistedKinds);
-    if (listedLoads(world).length > loadCountBefore)
-      plan = await checkLastDeployAndPlan(options, world);
+    if (listedLoads(world).length > loadCountBefore) plan = await planFor(options, world);
   }
 
   updateRunState(state, {
@@ -395,7 +415,7 @@ async function makePlan(
   return { world, plan };
 }
 
-const reportRefusals = ({ state }: Run, { postponed, problems }: Plan): void =>
+const reportRefusals = ({ state }: Run, { postponed, problems }: Obstacles): void =>
   updateRunState(state, {
     postponed,
     problems: omitSideEffectsOfUnreachableHosts(problems, state.problems),

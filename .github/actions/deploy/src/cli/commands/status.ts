@@ -8,16 +8,14 @@ export const STATUS_COMMAND = defineClusterCommand('status', {
   npmScriptDocs: [
     {
       description:
-        'shows what runs on each machine, what stops if one fails, and how much is not deployed',
+        'shows what runs, [what is wrong and why](troubleshooting.md#find-the-cause), what is not deployed, and what stops if a machine fails',
     },
   ],
 });
 
 export const DRIFT_COMMAND = defineClusterCommand('drift', {
   group: 'look',
-  npmScriptDocs: [
-    { description: 'shows what differs from `cluster.yaml`, as the workflow `drift` sees it' },
-  ],
+  npmScriptDocs: [{ description: 'is `status` for [a schedule](schedules.md)' }],
 });
 
 export const DIAGNOSE_COMMAND = defineClusterCommand('diagnose', { group: 'look' });

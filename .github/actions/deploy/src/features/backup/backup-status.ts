@@ -86,11 +86,12 @@ export async function checkBackupStatus(
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
 
-    const { message, hint } = error.problem;
+    const { code, message, hint } = error.problem;
     const backups = { known: false, reason: message } as const;
-    // An unreadable bucket is a finding in an unattended drift check, where silence would look like health. Otherwise
-    // it is only advice, because a person at a terminal may lack the bucket's keys. A limit of this computer is never one.
-    return VERB_DESCRIPTIONS[mode].watchesDrift && !(error instanceof RunnerLimitError)
+    // A limit of this computer is no finding. Nor is it that a person at a terminal lacks the keys, but in an unattended
+    // check, silence would look like health.
+    const mayLackKeys = code === 'E_SECRET_MISSING' && !VERB_DESCRIPTIONS[mode].watchesDrift;
+    return !mayLackKeys && !(error instanceof RunnerLimitError)
       ? { backups, advice: [], findings: [unreadableBucketDeviation(backup, message, hint)] }
       : { backups, advice: [describeBackupAge(backups)], findings: [] };
   }

@@ -124,9 +124,8 @@ Or run \`${npmCommand('deploy')}\` in a terminal. The commands need Node 20.19 o
 
 | command | does |
 |---|---|
-| \`${npmCommand('status')}\` | shows what runs on each machine, and what stops if one fails |
+| \`${npmCommand('status')}\` | shows what runs, what is wrong and why, and what stops if a machine fails |
 | \`${npmCommand('plan')}\` | shows what a deploy would do now |
-| \`${npmCommand('diagnose')}\` | says why a node is unhealthy, and what to do |
 | \`${npmCommand('sql')}\` | opens a prompt on the leader |
 | \`${npmCommand('update')}\` | brings a newer version of the program and its manual |
 

@@ -3,11 +3,7 @@ import { nullOnDeployError, type Problem } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import { diagnoseCluster } from '../../diagnose/diagnose.ts';
 import { causeText, type Diagnosis } from '../../diagnose/diagnosis.ts';
-import {
-  probesForDiagnosis,
-  probesForServiceLogs,
-  unhealthyNodes,
-} from '../../diagnose/evidence.ts';
+import { probesForDiagnosis, probesForServiceLogs } from '../../diagnose/evidence.ts';
 import { evaluatePreflight, probesForPreflightChecks } from '../../diagnose/machine-checks.ts';
 import { describePacketFilters } from '../../diagnose/packet-filters.ts';
 import { describeExit, probesForExits, recentlyExitedNodes } from '../../diagnose/recent-exits.ts';
@@ -31,16 +27,18 @@ import { readReplicasForAssessment } from './run-assessment.ts';
 import { withOwnStopAsCause } from './unfinished-work.ts';
 
 /**
- * Finds the causes of unhealthy nodes: for `diagnose`, after a run has failed in a step, and when a run that changes
- * nothing has found errors. Also finds out which tables suffer from them.
+ * Finds the causes of the cluster's troubles: for the verbs that examine it, after a run has failed in a step, and when
+ * a plan has found errors. Also finds out which tables suffer from them.
  */
 export async function diagnoseRun(
   options: RunOptions,
   machines: ClusterMachines,
   state: RunState,
 ): Promise<void> {
-  const hasErrorFinding = () => state.findings.some(({ severity }) => severity === 'error');
-  const hasTrouble = options.mode === 'diagnose' || state.problems.length > 0 || hasErrorFinding();
+  const { mode, desired } = options;
+  const { kind, examinesCluster } = VERB_DESCRIPTIONS[mode];
+  const hasErrorFinding = state.findings.some(({ severity }) => severity === 'error');
+  const hasTrouble = mode === 'diagnose' || state.problems.length > 0 || hasErrorFinding;
   if (hasTrouble && (await machines.connections.haveAllEnded())) {
     Object.assign(state, stateAfterLostNetwork(state));
     return;
@@ -51,44 +49,60 @@ export async function diagnoseRun(
   const hasFailed = state.problems.some(
     ({ code }) => state.records.length > 0 || code === 'E_NOT_READY',
   );
-  const isUnhealthy = hasErrorFinding() && VERB_DESCRIPTIONS[options.mode].kind !== 'change';
-  if (options.mode !== 'diagnose' && !hasFailed && !isUnhealthy) return;
-
+  const isUnhealthy = hasFailed || (hasErrorFinding && kind !== 'change');
+  const examines = examinesCluster === true && state.explicitOutcome !== 'locked';
   const { world } = state;
-  const { cluster } = options.desired;
-  if (world === null) return;
+  if (world === null || !(examines || isUnhealthy)) return;
+
   const answers =
     state.earlyProbeAnswers ??
-    (await probeMachines(options, machines, probesForDiagnosis(cluster, world)));
-  const diagnoses = diagnoseCluster(cluster, world, answers, restartReasons(state)).map(diagnosis =>
-    withOwnStopAsCause(withHintOfLogin(diagnosis, machines), state),
+    (await probeMachines(options, machines, probesForDiagnosis(desired.cluster, world)));
+  const diagnoses = diagnoseCluster(desired.cluster, world, answers, restartReasons(state)).map(
+    diagnosis => withOwnStopAsCause(withHintOfLogin(diagnosis, machines), state),
   );
 
-  // The reports of other modes have their own lists of undeployed changes and of failed health checks.
-  const isReportedElsewhere = ({ code, check }: Diagnosis): boolean =>
-    code === 'D_NOT_DEPLOYED' || state.findings.some(({ kind }) => kind === check);
+  // Other reports list the undeployed changes, the failed health checks and the failed logins themselves.
+  const isReportedElsewhere = ({ code, check, node }: Diagnosis): boolean =>
+    code === 'D_NOT_DEPLOYED' ||
+    state.findings.some(finding => finding.kind === check) ||
+    (!isUnhealthy && machines.unreached.has(node));
   state.diagnoses =
-    options.mode === 'diagnose'
+    mode === 'diagnose'
       ? diagnoses
       : diagnoses.filter(diagnosis => !isReportedElsewhere(diagnosis));
   state.findings = addDiagnosesToFindings(state.findings, state.diagnoses);
-  if (options.mode !== 'diagnose') return;
 
-  // Clear the problems, because the diagnoses already name the machines that were not reached.
-  state.problems = [];
-  state.explicitOutcome = state.diagnoses.length > 0 ? 'differs' : 'converged';
+  if (mode === 'diagnose') {
+    // Clear the problems, because the diagnoses already name the machines that were not reached.
+    state.problems = [];
+    state.explicitOutcome = diagnoses.length > 0 ? 'differs' : 'converged';
+  }
 
-  const view = readOnlyView(cluster, world);
-  const exitedNodes = recentlyExitedNodes(view, state.started).filter(
+  // An unattended check says nothing of a single crash or a port scan, because neither needs a person.
+  if (examines && kind === 'observe')
+    updateRunState(state, { notes: await describePastEvents(options, machines, world, state) });
+}
+
+/** Returns warnings about the nodes that have exited lately, and about the packet filters. */
+async function describePastEvents(
+  options: RunOptions,
+  machines: ClusterMachines,
+  world: World,
+  { started, diagnoses, plan }: RunState,
+): Promise<string[]> {
+  const view = readOnlyView(options.desired.cluster, world);
+  const exitedNodes = recentlyExitedNodes(view, started).filter(
     ({ key }) => !diagnoses.some(({ node, code }) => node === key && code === 'D_CRASHES'),
   );
+
   const lastLines = await probeMachines(options, machines, probesForExits(exitedNodes));
-  updateRunState(state, {
-    notes: [
-      ...exitedNodes.map(node => describeExit(view, node, lastLines)),
-      ...describePacketFilters(view),
-    ],
-  });
+  return [
+    ...exitedNodes.map(node => describeExit(view, node, lastLines)),
+    ...describePacketFilters(
+      view,
+      plan?.waves.flatMap(({ steps }) => steps),
+    ),
+  ];
 }
 
 /** These codes stand for several causes each. The error of the login has seen which one it is. */
@@ -101,19 +115,16 @@ function withHintOfLogin(diagnosis: Diagnosis, machines: ClusterMachines): Diagn
 }
 
 /**
- * Probes for `diagnoseRun` while the health checks read their facts, since either can take seconds. Returns null if all
- * nodes are up, or if the run may still change them.
+ * Probes for `diagnoseRun` while the health checks read their facts, since either can take seconds. Returns null for a verb
+ * that probes only after a failure.
  */
 export async function probeForDiagnosisEarly(
   options: RunOptions,
   machines: ClusterMachines,
   world: World,
 ): Promise<ReadonlyMap<string, ProbeAnswer> | null> {
-  const { cluster } = options.desired;
-  if (VERB_DESCRIPTIONS[options.mode].kind !== 'observe') return null;
-  if (unhealthyNodes(readOnlyView(cluster, world)).length === 0) return null;
-
-  return probeMachines(options, machines, probesForDiagnosis(cluster, world));
+  if (VERB_DESCRIPTIONS[options.mode].examinesCluster !== true) return null;
+  return probeMachines(options, machines, probesForDiagnosis(options.desired.cluster, world));
 }
 
 /** Returns why this run has restarted nodes, by node key. */

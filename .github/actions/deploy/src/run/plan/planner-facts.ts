@@ -142,8 +142,7 @@ export async function addFactsOfRunningNodes(
   const { cluster } = desired;
   const texts = desiredAndDeployedFileReaders(desired, world);
   const changesNothing = VERB_DESCRIPTIONS[mode].kind !== 'change' || dryRun;
-  const watchesHealth =
-    VERB_DESCRIPTIONS[mode].kind === 'observe' || VERB_DESCRIPTIONS[mode].watchesDrift === true;
+  const watchesHealth = VERB_DESCRIPTIONS[mode].examinesCluster === true;
   const loadKinds = new Set([
     'routine load' as const,
     ...loadRecordOf(world).jobs.map(({ kind }) => kind),
@@ -163,9 +162,7 @@ export async function addFactsOfRunningNodes(
         : null,
       machines.withLoads(world, [...loadKinds]),
       watchesHealth ? machines.liveCluster.loads.viewHealth(world) : null,
-      watchesHealth
-        ? machines.liveCluster.probes.bucketHealth(world, mode === 'diagnose' ? 'write' : 'read')
-        : null,
+      watchesHealth ? machines.liveCluster.probes.bucketHealth(world) : null,
     ]);
 
   // After the tables, because two sweeps at once would hold the read lock of a database without a gap.

@@ -6,10 +6,9 @@ import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import { compareUnmanagedContainersWithConfig } from '../../diagnose/container-differences.ts';
 import { desiredStateDigest, unapprovedSteps } from '../../planner/plan/approval.ts';
 import { makeLockablePlan } from '../../planner/plan/lockable-plan.ts';
-import { makePlan, type Plan } from '../../planner/plan/plan.ts';
+import type { Plan } from '../../planner/plan/plan.ts';
 import { provePlan } from '../../planner/prove/prove.ts';
 import { SQL_RECONCILERS_BY_ACTION } from '../../planner/world/by-sql/reconcilers.ts';
-import type { RunRequest } from '../../planner/world/cluster-view.ts';
 import { hasFilesOfCluster } from '../../planner/world/deployed-state.ts';
 import type { PostponedChange } from '../../planner/world/step.ts';
 import type { World } from '../../planner/world/world.ts';
@@ -31,10 +30,22 @@ import type { RunOptions, RunState } from '../run-state.ts';
  * @throws DeployError if a machine has a deployment that this run must not replace
  */
 export async function checkLastDeployAndPlan(options: RunOptions, world: World): Promise<Plan> {
-  const plan = makeLockablePlan(options.desired.cluster, world, options.request);
+  const plan = planOfRun(options, world);
+  await checkRunMayDeploy(options, world, plan);
+  return plan;
+}
+
+export const planOfRun = ({ desired, request }: RunOptions, world: World): Plan =>
+  makeLockablePlan(desired.cluster, world, request);
+
+/** @throws DeployError if the run lacks the password for a new cluster, or must not replace the last deploy */
+export async function checkRunMayDeploy(
+  options: RunOptions,
+  world: World,
+  plan: Plan,
+): Promise<void> {
   checkBootstrapHasPassword(options.desired.cluster, options.password, plan);
   await checkMarkers(options, world, plan);
-  return plan;
 }
 
 /** @throws DeployError E_OTHER_REPOSITORY, E_NOT_A_DESCENDANT */
@@ -181,23 +192,23 @@ export function checkPlanIsSafe(
   return problem;
 }
 
+/** The reasons why a deploy would take none of its steps, or only some. */
+export type Obstacles = Pick<Plan, 'problems' | 'postponed'>;
+
 /**
- * Plans a deploy for a read-only command such as `status`, to show what is not deployed yet. Problems that would block
- * that deploy are reported as postponed changes, because they are not failures of the cluster.
+ * For `status`, returns all obstacles as postponed changes, because they are not failures of the cluster.
  * @param reportedProblems the problems that the report already has; their hosts are not reported again
  */
-export function planUndeployedChanges(
-  desired: ClusterJson,
-  world: World,
-  request: RunRequest,
+export function obstaclesAsPostponed(
+  { problems, postponed }: Obstacles,
   reportedProblems: readonly Problem[],
-): Pick<RunState, 'plan' | 'postponed'> {
-  const plan = makePlan(desired, world, request);
-
+): PostponedChange[] {
   const reportedHosts = new Set(reportedProblems.map(({ host }) => host));
-  const undeployed: PostponedChange[] = [
-    ...plan.postponed,
-    ...omitSideEffectsOfUnreachableHosts(plan.problems, reportedProblems),
-  ].filter(({ host }) => !reportedHosts.has(host));
-  return { plan, postponed: undeployed.map(({ broken: _, ...problem }) => problem) };
+  const obstacles: PostponedChange[] = [
+    ...postponed,
+    ...omitSideEffectsOfUnreachableHosts(problems, reportedProblems),
+  ];
+  return obstacles
+    .filter(({ host }) => !reportedHosts.has(host))
+    .map(({ broken: _, ...problem }) => problem);
 }
