@@ -323,7 +323,7 @@ const OPENING: readonly Rule[] = [
   ),
   rule(`${CLUSTER}: \\S+/starrocks-.* do(?:es)? not work`),
   rule(
-    '\\d+ changes? (?:is|are) (?:not deployed: .*|left for later)|Takes about .*|Nothing was changed|Done(?: in part)?',
+    '\\d+ (?:change|step)s? (?:is|are) (?:not deployed: .*|left for later)|Takes about .*|Nothing was changed|Done(?: in part)?',
   ),
   rule('\\d+ health checks? (?:warns?|fails?): .*|Some health checks had no data'),
   rule(`(?:Slow to answer|No free connection|The FE answers with an error): ${HOSTS}`),
