@@ -5,6 +5,7 @@ import {
   grammarNameForNumericKey,
   NONE_SYNONYMS_PATTERN,
 } from './clean-value.ts';
+import { confDescriptions } from './conf-descriptions.ts';
 import {
   caseInsensitivePattern,
   patternAllowingSurroundingQuotes,
@@ -49,7 +50,8 @@ function withForms(node: SchemaNode): Json {
     ...(properties === undefined ? {} : { properties: eachWithForms(properties) }),
     ...(items === undefined ? {} : { items: withForms(items) }),
   };
-  if (allowsEmptyMapping(node)) return { ...rest, ...inner, ...emptyOrPastedSchema(node) };
+  if (allowsEmptyMapping(node))
+    return { ...rest, ...inner, ...emptyOrPastedSchema(node), ...knownSettings(node) };
 
   const forms = formsOf(node);
   if (forms.length === 0) return { ...rest, ...inner };
@@ -78,6 +80,12 @@ const emptyOrPastedSchema = ({ 'x-kind': kind = '' }: SchemaNode): Json =>
   isSettingsKind(kind) || kind === 'environment'
     ? { type: ['object', 'null', 'string'], pattern: '^$|[=:]' }
     : { type: ['object', 'null'] };
+
+/** The names are in a schema of their own, so the rule for the values of all settings also holds for the known ones. */
+const knownSettings = ({ 'x-kind': kind }: SchemaNode): Json =>
+  kind === 'fe_conf' || kind === 'be_conf'
+    ? { allOf: [{ properties: confDescriptions(kind) }] }
+    : {};
 
 /** Returns a schema for each other spelling of a value that the compiler accepts. */
 function formsOf(node: SchemaNode): Json[] {
