@@ -43,7 +43,7 @@ it('the screen of a plan begins with the changed setting and its old and new val
 it('the status screen shows which nodes run, what stops if a machine fails, and what is not deployed', () => {
   expect(
     shown('status with pending changes', 30),
-  ).toBe(`analytics: all 3 FEs and 30 BEs run. 3 changes are not deployed: \`npm run plan\`.
+  ).toBe(`analytics: all 3 FEs and 30 BEs run. 3 steps are not deployed: \`npm run plan\`.
 
 MACHINE       FE        BE  RELEASE  DISK  IF IT FAILS
 10.0.0.11     leader    1   4.1.8    41 %  about 60 s without a leader

@@ -131,7 +131,7 @@ test('a deploy that postpones changes reports them with the reason, and whether 
     hint: 'Allow it.',
     message: `Restarting ${host} causes an outage.`,
   }));
-  const left = '2 changes are left for later. Restarting 10.88.0.11 causes an outage.';
+  const left = '2 steps are left for later. Restarting 10.88.0.11 causes an outage.';
   const done = report({ outcome: 'differs', waiting });
   const idle = report({ outcome: 'differs', waiting, steps: [], hosts: [] });
   expect([done, idle].map(runResultSentence)).toEqual([

@@ -54,3 +54,14 @@ it("the headline has the values of a small change of a machine's FE and BE", () 
     'restarts 1 FE and 1 BE (heap 4G → 8G, mem_limit 70% → 12G)',
   );
 });
+
+it('the headline names a change once, although the nodes have different sets of changes', () => {
+  const hosts = [
+    ...three.slice(0, 2),
+    `{ address: ${three[2]}, be_conf: { brpc_num_threads: 32 } }`,
+  ];
+  const after = yaml(hosts, 'defaults: { be_conf: { be_service_threads: 96 } }\n');
+  expect(reviewChange(sides(yaml(three), after)).headline).toBe(
+    'restarts 3 BEs (be_service_threads = 96, brpc_num_threads = 32)',
+  );
+});

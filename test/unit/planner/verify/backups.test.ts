@@ -51,3 +51,14 @@ test('a test restore is reported as late only after 1.5 times its interval, or i
 test('a cluster without any backup gets exactly one finding', () => {
   expect(late()).toEqual(['a backup every 1d: none']);
 });
+
+test('a late backup or test restore is told in a whole sentence', () => {
+  const lists = [[], [backup(1)], [backup(300, true)]];
+  const findings = lists.flatMap(backups => lateBackupDeviations(declared, backups, now));
+  expect(findings.map(({ message }) => message)).toEqual([
+    'There is no usable backup yet, and cluster.yaml asks for one every 1d.',
+    'No backup has passed a test restore yet.',
+    'The last usable backup is from 2026-12-12 00:00 UTC, and cluster.yaml asks for one every 1d.',
+    'The last tested backup is from 2026-12-12 00:00 UTC, and cluster.yaml asks for a test restore every 1w.',
+  ]);
+});

@@ -330,20 +330,18 @@ function nodeCountText({
   return `${joinWithAnd(texts)} ${verb}${isSingular ? 's' : ''}${where}.`;
 }
 
-/** Returns the sentence in which a read-only command, such as `status`, says how many changes are not deployed yet. */
+/** Returns the sentence in which a read-only command, such as `status`, says how much is not deployed yet. One edit may need many steps. */
 function undeployedChangesSentence(report: RunReport): string {
   // Count the steps that need approval, which excludes supporting steps. If only supporting steps remain, count those.
   const count = report.approval?.steps.length || report.steps.length;
 
   if (count === 0) return postponedText(report).trimStart();
-  return `${plural(count, 'change is', 'changes are')} not deployed: ${quoteCommand('plan')}.`;
+  return `${plural(count, 'step is', 'steps are')} not deployed: ${quoteCommand('plan')}.`;
 }
 
 /** Says how much is left for a later run; '' if nothing is. */
 const postponedText = ({ waiting = [] }: RunReport): string =>
-  waiting.length === 0
-    ? ''
-    : ` ${plural(waiting.length, 'change is', 'changes are')} left for later.`;
+  waiting.length === 0 ? '' : ` ${plural(waiting.length, 'step is', 'steps are')} left for later.`;
 
 /**
  * For a run that was limited to some hosts, returns a sentence that names the other hosts that still differ from

@@ -418,6 +418,9 @@ const placeOfOnlyNode = ([first, ...others]: readonly Step[]): string =>
 /** The reasons of several restarts may take so many characters of the headline together. */
 const LONGEST_REASONS = 100;
 
+/** The comma before the next change of a reason, such as `a = 1` or `b 2 → 3`. A value may have commas too. */
+const BETWEEN_CHANGES = /, (?=[\w.]+ (?:= |[^,]*→ )|a change to )/;
+
 /** Returns the reasons of the restarts in brackets, if they are one change or a few short ones; otherwise ''. */
 function reasonOf(steps: readonly Step[]): string {
   const frontendsFirst = steps.toSorted(
@@ -426,7 +429,7 @@ function reasonOf(steps: readonly Step[]): string {
   const reasons = [...new Set(frontendsFirst.map(step => step.reason))];
   const isChange =
     steps.every(({ action }) => action === 'restart') && !reasons.includes(REQUESTED_REASON);
-  const text = reasons.join(', ');
+  const text = [...new Set(reasons.flatMap(reason => reason.split(BETWEEN_CHANGES)))].join(', ');
   return isChange && (reasons.length === 1 || text.length <= LONGEST_REASONS) ? ` (${text})` : '';
 }
 

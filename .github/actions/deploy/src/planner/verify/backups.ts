@@ -93,6 +93,10 @@ export function lateBackupDeviations(
       node: null,
       expected: `a backup every ${every}`,
       found: describeLastBackup(last),
+      message:
+        last === undefined
+          ? `There is no usable backup yet, and cluster.yaml asks for one every ${every}.`
+          : `The last usable backup is from ${startTimeText(last)}, and cluster.yaml asks for one every ${every}.`,
       hint: `${quoteCommand('backup')} makes one.`,
     });
 
@@ -104,6 +108,10 @@ export function lateBackupDeviations(
       node: null,
       expected: `a test restore every ${prove}`,
       found: describeLastBackup(lastTested),
+      message:
+        lastTested === undefined
+          ? 'No backup has passed a test restore yet.'
+          : `The last tested backup is from ${startTimeText(lastTested)}, and cluster.yaml asks for a test restore every ${prove}.`,
       hint: TEST_RESTORE_HINT,
     });
 
@@ -113,12 +121,11 @@ export function lateBackupDeviations(
 const TEST_RESTORE_HINT = `${quoteCommand('backup --prove')} runs a test restore of the last one.`;
 
 /** Names the last backup by its start time. Its age would make the text differ in every check. */
-function describeLastBackup(backup: ObservedBackup | undefined): string {
-  if (backup === undefined) return 'none';
+const describeLastBackup = (backup: ObservedBackup | undefined): string =>
+  backup === undefined ? 'none' : `the last one from ${startTimeText(backup)}`;
 
-  const time = backup.startedAt.toISOString().slice(0, 16).replace('T', ' ');
-  return `the last one from ${time} UTC`;
-}
+const startTimeText = ({ startedAt }: ObservedBackup): string =>
+  `${startedAt.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
 /** Returns the warning that the newest backup is incomplete. @param flaw a clause: `lacks sales` */
 export const incompleteBackupWarning = (name: string, flaw: string): Deviation => ({
@@ -127,6 +134,7 @@ export const incompleteBackupWarning = (name: string, flaw: string): Deviation =
   node: null,
   expected: 'a complete backup',
   found: `that the newest, ${name}, ${flaw}`,
+  message: `The newest backup, ${name}, ${flaw}.`,
   hint: `This backup is not counted as usable. ${quoteCommand('backup')} makes another one.`,
 });
 
@@ -141,6 +149,7 @@ export const unreadableBucketDeviation = (
   node: null,
   expected: `a backup every ${every}`,
   found: `no answer from the bucket (${why.replace(/\.$/, '')})`,
+  message: `The backups could not be read. ${why}`,
   hint,
 });
 
