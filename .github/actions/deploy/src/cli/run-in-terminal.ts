@@ -39,7 +39,7 @@ interface RunHooks {
   /** Called when the person has said yes to the plan, or if that has nothing to ask about, before the run. */
   readonly afterConsent?: () => Promise<void>;
   /** Called after the report of a successful run (exit code 0) has been printed. Not called with `--json`. */
-  readonly afterSuccess?: (options: TerminalOptions) => Promise<void>;
+  readonly afterSuccess?: (options: TerminalOptions, report: RunReport) => Promise<void>;
 }
 
 /** Runs `confirmAndRun`, and returns the exit code: 0 for success, 1 for failure, 2 if differences remain. */
@@ -76,7 +76,7 @@ export async function confirmAndRun(
 
     if (!needsNewConsent) {
       if (options.json !== true && exitCodeOfReport(report) === 0)
-        await hooks.afterSuccess?.(options);
+        await hooks.afterSuccess?.(options, report);
       return report;
     }
   }

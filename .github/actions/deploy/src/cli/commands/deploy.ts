@@ -134,7 +134,13 @@ async function prepareAndPlan(options: TerminalOptions): Promise<RunReport> {
   return (await prepareMachinesOfPlan(options, firstPlan)) ? plan() : firstPlan;
 }
 
-async function printConnectCommand({ generated }: TerminalOptions): Promise<void> {
+/** Only the deploy that bootstraps a cluster says how to connect. Later, people have their own users. */
+async function printConnectCommand(
+  { generated }: TerminalOptions,
+  { waves }: RunReport,
+): Promise<void> {
+  if (!waves.some(({ steps }) => steps.some(({ action }) => action === 'found'))) return;
+
   const { cluster } = await readDesiredState(generated);
   process.stdout.write(`To connect: ${mysqlCommand(cluster, proxyEndpointOf(cluster.hosts))}\n`);
 }

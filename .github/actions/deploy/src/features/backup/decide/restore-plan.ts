@@ -178,7 +178,7 @@ export function resolveRestoreNameConflicts(
   if (scope.kind === 'all') {
     throw restoreError(
       `The cluster has tables in ${takenNames.join(', ')}, which \`${RESTORE_ALL}\` would overwrite.`,
-      'Choose the other databases with `--databases`. Or restore one database or table: it comes back beside what is there.',
+      'Choose the other databases with `--databases`. Or restore one database or table: it comes back beside what is there. For staging, see .github/actions/deploy/docs/several-clusters.md#refresh-stagings-data.',
     );
   }
 
