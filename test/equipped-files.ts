@@ -10,7 +10,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'run/weeks',
   // They need programs that `.ci/run` installs, such as fish, OpenSSH, Java or Prometheus.
   'base/{pasted-commands,quote}',
-  'cli/{github-commands,trust,user-keys}',
+  'cli/{completion,github-commands,trust,user-keys}',
   'compiler/back/{backup-rules,compose-config,promtool,proxy,tools}',
   'compiler/front/java-options',
   'remote/ssh/{connection,login-key,pool,routes}',

@@ -12,6 +12,20 @@ const helpLists = (option: string): string[] =>
   namesWhere(command => new RegExp(`^  --${option} `, 'm').test(command.helpInformation()));
 
 describe('--help', () => {
+  it.each(['generated', 'known-hosts', 'wide', 'cluster-name'])(
+    'lists --%s for no command, and `status` still takes it',
+    option => {
+      expect(helpLists(option)).toEqual([]);
+      expect(namesWhere(command => optionsOf(command).includes(option))).toContain('status');
+    },
+  );
+
+  it('lists --cluster for each command that takes it', () => {
+    expect(helpLists('cluster')).toEqual(
+      namesWhere(command => optionsOf(command).includes('cluster')),
+    );
+  });
+
   it('describes no two commands alike', () => {
     const summaries = COMMANDS.filter(({ group }) => group !== 'hidden').map(
       ({ summary }) => summary,
@@ -63,6 +77,7 @@ it('every command takes --yes', () => {
 
 it('every command that is about one cluster of the repository takes --cluster', () => {
   expect(namesWhere(command => !optionsOf(command).includes('cluster'))).toEqual([
+    'completion',
     'migrate',
     'release-files',
     'update',

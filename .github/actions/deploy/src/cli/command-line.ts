@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
-import { Command, type Option } from 'commander';
+import { Command, Help, Option } from 'commander';
 import { type ClusterOptions, setClusterOfCommands } from '#compiler/base/command-text.ts';
 import { tolerateClosedPipe } from '#compiler/command/command-io.ts';
 import {
@@ -81,6 +81,18 @@ function printUsageError(text: string, program: Command, write: (text: string) =
   });
 }
 
+/** Few people need these options, so `--help` has them once, and not for each command. */
+const RARE_OPTIONS: ReadonlySet<string> = new Set(['generated', 'known-hosts', 'wide']);
+
+const RARE_OPTIONS_HELP = `
+Rare options of several commands:
+  --generated <folder>  the compiled folder
+  --known-hosts <file>  the machines' host keys
+  --wide                every column of SHOW FRONTENDS and SHOW BACKENDS`;
+
+const everydayOptions = (command: Command): Option[] =>
+  new Help().visibleOptions(command).filter(option => !RARE_OPTIONS.has(option.name()));
+
 const WHERE_THE_MANUAL_IS = `
 The manual is in your cluster's repository, where \`init\` puts it:
   ${MANUAL_INDEX_PATH}
@@ -96,6 +108,8 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
     // Let commands have a `--version` of their own: in `import --version 4.1.8`, it names a StarRocks release.
     .enablePositionalOptions()
     .showHelpAfterError('(see --help)')
+    .configureHelp({ visibleOptions: everydayOptions })
+    .addHelpText('after', RARE_OPTIONS_HELP)
     .addHelpText('afterAll', WHERE_THE_MANUAL_IS)
     .configureOutput({ outputError: (text, write) => printUsageError(text, program, write) })
     .addHelpCommand(
@@ -139,15 +153,12 @@ const isAboutCluster = (command: Command): boolean => command.options.some(names
 const optionsTypedFor = (command: Command): Option[] =>
   command.options.filter(option => command.getOptionValueSource(option.attributeName()) === 'cli');
 
-/** Adds `--cluster` and `--cluster-name` to each command that is about a cluster. */
+/** Adds `--cluster` to each command that is about a cluster, and its older spelling `--cluster-name`. */
 export function addClusterNameOption(program: Command): void {
   for (const command of program.commands.filter(isAboutCluster)) {
     if (command.options.every(({ long }) => long !== '--cluster'))
       command.option('--cluster <name>', 'the name of a cluster');
-    command.option(
-      '--cluster-name <name>',
-      'the cluster in clusters/NAME; default: the one in the current folder',
-    );
+    command.addOption(new Option('--cluster-name <name>').hideHelp());
   }
 }
 

@@ -2,6 +2,7 @@
 import type { CommandDefinition } from './command.ts';
 import { BACKUP_COMMAND } from './commands/backup.ts';
 import { COMPILE_COMMAND } from './commands/compile.ts';
+import { COMPLETION_COMMAND } from './commands/completion.ts';
 import { DEPLOY_COMMAND, PLAN_COMMAND } from './commands/deploy.ts';
 import { DESTROY_COMMAND } from './commands/destroy.ts';
 import { DOCTOR_COMMAND } from './commands/doctor.ts';
@@ -30,7 +31,12 @@ import {
 import { RESTORE_COMMAND } from './commands/restore.ts';
 import { REVIEW_COMMAND } from './commands/review.ts';
 import { SQL_COMMAND } from './commands/sql.ts';
-import { DIAGNOSE_COMMAND, DRIFT_COMMAND, STATUS_COMMAND, VERIFY_COMMAND } from './commands/status.ts';
+import {
+  DIAGNOSE_COMMAND,
+  DRIFT_COMMAND,
+  STATUS_COMMAND,
+  VERIFY_COMMAND,
+} from './commands/status.ts';
 import { TRUST_COMMAND } from './commands/trust.ts';
 import { RELEASE_FILES_COMMAND, UPDATE_COMMAND } from './commands/update.ts';
 
@@ -44,6 +50,7 @@ export const COMMANDS: readonly CommandDefinition[] = [
   FORMAT_COMMAND,
   UPDATE_COMMAND,
   MIGRATE_COMMAND,
+  COMPLETION_COMMAND,
   RELEASE_FILES_COMMAND,
   PLAN_COMMAND,
   DEPLOY_COMMAND,

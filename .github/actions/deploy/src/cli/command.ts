@@ -1,4 +1,4 @@
-import { type Command, Option, type OptionValues } from 'commander';
+import { type Argument, type Command, Option, type OptionValues } from 'commander';
 import { DeployError, type Problem } from '../base/error.ts';
 import { type InputKindName, isInputKind, readInputValue } from '../base/input-kinds.ts';
 import { problemText } from '../report/note-renderers.ts';
@@ -64,6 +64,10 @@ export interface CommandDefinition {
 const LOCAL_PATHS: ReadonlySet<InputKindName> = new Set(['file', 'folder']);
 const PATH_ARGUMENTS: ReadonlySet<string> = new Set(['files', 'folder', 'release']);
 
+export const takesLocalPath = (option: Option): boolean => LOCAL_PATHS.has(kindOf(option));
+
+export const takesLocalPaths = (argument: Argument): boolean => PATH_ARGUMENTS.has(argument.name());
+
 export function addCommand(
   program: Command,
   { name, summary, group, declareOptions, run }: CommandDefinition,
@@ -76,10 +80,7 @@ export function addCommand(
   if (!command.options.some(({ long }) => long === '--yes'))
     command.addOption(new Option('--yes').hideHelp());
 
-  const pathArguments = command.registeredArguments.filter(argument =>
-    PATH_ARGUMENTS.has(argument.name()),
-  );
-  for (const argument of pathArguments) {
+  for (const argument of command.registeredArguments.filter(takesLocalPaths)) {
     argument.argParser<string | string[]>((text, earlier) =>
       argument.variadic ? [...(earlier ?? []), expandHome(text)] : expandHome(text),
     );
@@ -101,7 +102,7 @@ export function readOptionsByKind(command: Command): void {
       if (command.options.some(({ long }) => long === text)) throw missingValueError(option, text);
 
       const earlier = command.getOptionValueSource(name) === 'cli' ? String(previous) : undefined;
-      const expanded = LOCAL_PATHS.has(kind) ? expandHome(text) : text;
+      const expanded = takesLocalPath(option) ? expandHome(text) : text;
       const value = readInputValue(kind, expanded, option.long ?? name, earlier);
       return kind === 'port' ? Number(value) : value;
     });

@@ -21,7 +21,7 @@ import { outcomeOfInspection } from '../../report/outcome-by-assessment.ts';
 import { parseFeAddress, withPasswordPrompt } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
 import { readProjectAndUserKnownHosts } from '../host-keys.ts';
-import { addSqlAndSshLoginOptions } from '../options.ts';
+import { addSqlAndSshLoginOptions, SHARED_OPTIONS } from '../options.ts';
 import {
   exitCodeOfOutcome,
   runClusterCommandInTerminal,
@@ -51,7 +51,7 @@ export const LOOK_COMMAND: CommandDefinition = {
       )
       .option('--json', 'the same as JSON')
       .addOption(new Option('--generated <folder>').default('generated').hideHelp())
-      .addOption(new Option('--cluster <file>').default('cluster.yaml').hideHelp()),
+      .option(...SHARED_OPTIONS.cluster),
   run: (address: string | undefined, options: LookOptions & TerminalOptions) =>
     address === undefined ? runClusterCommandInTerminal('status', options) : look(address, options),
 };
