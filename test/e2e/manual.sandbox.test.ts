@@ -274,9 +274,9 @@ it('the first machine is removed', async () => {
   ]);
 });
 
-it('`diagnose` finds a BE that somebody has stopped', async () => {
+it('`status` finds a BE that somebody has stopped', async () => {
   await sandbox.host(2).run('docker stop starrocks-be');
-  await follow('troubleshooting.md', 'Find the cause', { exitCode: 2 });
+  await follow('troubleshooting.md', 'Find the cause', { exitCode: 1 });
 });
 
 it('without this program, a setting changes by hand, and the cluster returns from a power loss with its rows', async () => {
