@@ -38,7 +38,7 @@ const onePerLine = (names: readonly string[]): string => names.map(name => `  ${
 /** Breaks the line where the formatter would. */
 function importLine(names: readonly string[], path: string): string {
   const line = `import { ${names.join(', ')} } from '${path}';`;
-  return line.length <= 120 ? line : `import {\n${onePerLine(names)}\n} from '${path}';`;
+  return line.length <= 100 ? line : `import {\n${onePerLine(names)}\n} from '${path}';`;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url))

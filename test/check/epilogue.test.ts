@@ -42,6 +42,7 @@ const WITHOUT_EPILOGUE: Readonly<Record<string, string>> = {
   'release.sandbox': 'it ends with a BE that does not start',
   'second-cluster.sandbox': 'it ends with its only FE switched off',
   'shared-disk.lab': DISKS_IN_MEMORY,
+  'staging.sandbox': 'it has two clusters of one machine, and is about the commands between them',
   'starrocks.lab': NOT_KEPT,
   'start.sandbox': NOT_KEPT,
   'terminal.sandbox': 'it ends with a generated/ that does not match cluster.yaml',
