@@ -185,6 +185,12 @@ describe('after a deploy was killed during the handover', () => {
     ]);
   });
 
+  it('it also watches an only follower that has not exited yet', () => {
+    const alone = { ...led, may_exit_after_rollout: true } as const;
+    const worlds = [redefined(withLeader), withLeader];
+    expect(worlds.map(world => isSuccessorInDoubt(viewOf(world), alone))).toEqual([true, false]);
+  });
+
   it('the verdict asks for the revert, although no diagnosis knows the cause', () => {
     const verdictOf = (world: World) => assessDeclaredCluster(viewOf(world)).verdict;
     const FINISH = 'Deploy to finish it, or revert.';

@@ -10,7 +10,7 @@ import { openRunsOf } from '../../verify/unfinished-runs.ts';
 import { type ClusterView, type FeNode, isSelectedAndReachable } from '../../world/cluster-view.ts';
 import { foldersMovedByHand, pendingDataMoves } from '../../world/disks/data-moves.ts';
 import { formerAddress } from '../../world/machines/moved-machines.ts';
-import { frontendsThatExited } from '../../world/nodes/exited-frontends.ts';
+import { frontendsThatExited, restartCountsOf } from '../../world/nodes/exited-frontends.ts';
 import { isAnswering, isServing } from '../../world/nodes/node-state.ts';
 import { canElectLeaderWithout, quorumOf } from '../../world/nodes/quorum.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
@@ -39,16 +39,11 @@ export function lastLeaderIn(view: ClusterView, earlier: LastLeader | null): Las
   const areAllBack = earlier === null || frontendsThatExited(view, earlier).every(isServing);
   if (leader?.container?.digest == null || !areAllBack) return earlier;
 
-  const containers = view.frontends.flatMap(({ key, container }) =>
-    container === null
-      ? []
-      : [[key, { digest: container.digest, restarts: container.restarts }] as const],
-  );
   return {
     node: leader.key,
     digest: leader.container.digest,
     started_at: leader.container.started_at,
-    containers: Object.fromEntries(containers),
+    containers: restartCountsOf(view),
     ...(changesConfOfOnlyFollower(view) && { may_exit_after_rollout: true }),
   };
 }
