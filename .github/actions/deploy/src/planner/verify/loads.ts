@@ -11,6 +11,7 @@ import {
 } from '#compiler/health/load-check.ts';
 import { makeProblem, type Problem } from '../../base/error.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
+import { readOnlyView } from '../world/cluster-view.ts';
 import {
   isLoading,
   isLoadKindListed,
@@ -29,6 +30,7 @@ import {
   type RecordedLoad,
   whoHalted,
 } from '../world/loads/load-record.ts';
+import { frontendsAtOtherQueryPort } from '../world/nodes/node-state.ts';
 import type { Step } from '../world/step.ts';
 import { reachedMachines, type World } from '../world/world.ts';
 
@@ -74,10 +76,16 @@ function listingError({ loads }: World, kind: LoadKind): string | null {
 const whyUnlisted = (world: World, kind: LoadKind): string =>
   listingError(world, kind) ?? 'that needs a leader, and BEs that answer';
 
+/** FEs that have started with their old query port elect a leader, although the run cannot ask them. */
+const mayHaveLeader = ({ desired, after }: FinishedRun): boolean =>
+  after.cluster.known ||
+  frontendsAtOtherQueryPort(readOnlyView(desired, after).frontends, desired.fe_ports).length > 0;
+
 /** Warns of the kinds that a run has disturbed without recording them. A leader pauses the routine loads that find no BE. */
-function unrecordedNotes({ before, after, steps }: FinishedRun, { jobs }: LoadRecord): string[] {
+function unrecordedNotes(run: FinishedRun, { jobs }: LoadRecord): string[] {
+  const { before, after, steps } = run;
   const hasStartedLeader =
-    !before.cluster.known && after.cluster.known && steps.every(({ action }) => action !== 'found');
+    !before.cluster.known && mayHaveLeader(run) && steps.every(({ action }) => action !== 'found');
   const mayHaveHalted = (kind: LoadKind): boolean =>
     listingError(before, kind) !== null ||
     listedLoads(before).some(job => job.kind === kind && isLoading(job)) ||
