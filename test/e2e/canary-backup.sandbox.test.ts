@@ -2,7 +2,9 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { column, problemsOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
+import { epilogue } from './epilogue.ts';
 import { releaseOf } from './release.ts';
+import { allRowsOf } from './writing-client.ts';
 
 const KEYS = { BACKUP_ID: 'of-a-test', BACKUP_KEY: 'secret-of-the-bucket' };
 
@@ -46,5 +48,7 @@ it('a cluster with a canary is backed up and restored, and keeps the canary', as
   const { backends } = await cluster.run('status');
   const ahead = backends.filter(row => releaseOf(row) === '4.1.8');
   expect([column(ahead, 'IP'), await cluster.touchedSince(before)]).toEqual([[address], []]);
-  expect(column(await sql('SELECT * FROM sales.orders_restored'), 'id')).toEqual(['7']);
+  expect(column(await sql(allRowsOf('sales.orders_restored')), 'id')).toEqual(['7']);
 });
+
+epilogue(() => cluster);
