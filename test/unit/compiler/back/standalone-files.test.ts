@@ -133,7 +133,7 @@ describe('monitoring/alerts.yml', () => {
         alert,
         expect.stringMatching(/^(critical|warning)$/),
       ]);
-      expect([alert, held]).toEqual([alert, expect.stringMatching(/^\d+m$/)]);
+      expect([alert, held]).toEqual([alert, expect.stringMatching(/^\d+[mh]$/)]);
       expect(annotations?.['summary']).toMatch(/^[A-Z{].*\{\{.*\.$/);
       expect(annotations?.['description']).toMatch(/^[A-Z].*\.$/);
     }
