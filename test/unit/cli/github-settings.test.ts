@@ -173,7 +173,7 @@ describe('the check of the GitHub settings that the workflows need', () => {
     [
       'no runner for private addresses',
       { [VARIABLE]: 404 },
-      [/^fail variable STARROCKS_RUNNER.*runners\.md/],
+      [/^fail variable STARROCKS_RUNNER.*github\.md#self-hosted-runners/],
     ],
     [
       'a variable of the organization',

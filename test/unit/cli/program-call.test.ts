@@ -89,7 +89,7 @@ backup:
     expect(own.said).toContain('\n  starrocks-ha deploy\n');
     expect(npm.said).toContain('\n  npm run deploy\n');
     expect(own.files.get('/generated/monitoring/alerts.yml')).toContain(
-      '`npm run repair -- diagnose`',
+      '`npm run repair -- restart`',
     );
     expect([...own.files.keys()]).toEqual(
       expect.arrayContaining([...npm.files.keys(), '/.github/CODEOWNERS']),

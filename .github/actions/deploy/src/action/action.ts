@@ -94,9 +94,8 @@ export async function runAsAction(): Promise<void> {
     // The launcher explains the crash of a program that a tool has changed.
     if (process.hasUncaughtExceptionCaptureCallback()) throw error;
     // Print the error as node would, but escape lines that the runner would take for commands.
-    process.stderr.write(
-      escapeWorkflowCommands(`${error instanceof Error ? error.stack : error}\n`),
-    );
+    const trace = `${error instanceof Error ? error.stack : error}\n`;
+    process.stderr.write(escapeWorkflowCommands(trace));
     process.exitCode = 1;
   }
 }

@@ -20,6 +20,8 @@ const FIELDS = {
   switches: null,
   guard: null,
   filter: null,
+  limit: {},
+  canary: null,
   setting_names: [],
   folders: [],
   copies: [],
