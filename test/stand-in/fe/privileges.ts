@@ -115,6 +115,7 @@ function needOf(statement: Statement, name: string): Need {
     case 'showBackup':
     case 'showRestore':
       return onSystem('REPOSITORY');
+    case 'quorumScript':
     case 'snapshotsOn':
       return onSystem('OPERATE');
     case 'createVolume':

@@ -48,6 +48,15 @@ export function writeQuorumRows(state: ClusterState, user: string): Table {
   return { columns: ['TABLE_SCHEMA', 'TABLE_NAME', 'QUORUM'], rows };
 }
 
+/** The output of a script that lists the tables without the default quorum. No privilege on a table limits a script. */
+export function quorumScriptRows(state: ClusterState): Table {
+  const entries = definedTables(state).flatMap(({ database, table }) => {
+    const quorum = state.databases?.[database]?.[table]?.properties?.['write_quorum'] ?? 'MAJORITY';
+    return quorum === 'MAJORITY' ? [] : [[`${database}.${table}`, quorum]];
+  });
+  return { columns: ['result'], rows: [[JSON.stringify(Object.fromEntries(entries))]] };
+}
+
 /** Rows of information_schema.be_configs whose value is not the default. */
 export function beSettingRows(state: ClusterState, limit: number): Table {
   needsBackend(state);

@@ -37,7 +37,13 @@ import {
   type Viewer,
   warehouseRows,
 } from './rows.ts';
-import { beSettingRows, diskRows, thinTableRows, writeQuorumRows } from './schema-tables.ts';
+import {
+  beSettingRows,
+  diskRows,
+  quorumScriptRows,
+  thinTableRows,
+  writeQuorumRows,
+} from './schema-tables.ts';
 import { reachBackends } from './silence.ts';
 import { analyzing, SqlError } from './sql-error.ts';
 import { parseStatement, type Statement, SyntaxProblem } from './statement.ts';
@@ -87,6 +93,7 @@ const local: ReadonlySet<Statement['kind']> = new Set([
   'use',
   'executeAs',
   'whoAmI',
+  'quorumScript',
   'nothing',
 ]);
 
@@ -197,6 +204,8 @@ async function answerHere(session: Session, statement: Statement): Promise<Resul
     case 'addToBlacklist':
     case 'removeFromBlacklist':
       return onBlacklist(fe.replication.state ?? emptyState, statement, ownZone);
+    case 'quorumScript':
+      return quorumScriptRows(fe.replication.state ?? emptyState);
     case 'showTablet':
       return tabletRow(fe.replication.state ?? emptyState, statement.id);
     case 'showRestore':

@@ -52,6 +52,7 @@ export type Statement =
   | { readonly kind: 'showProc'; readonly path: string }
   | { readonly kind: 'beSettings' | 'thinTables'; readonly limit: number }
   | { readonly kind: 'writeQuorums' }
+  | { readonly kind: 'quorumScript' }
   /** `but`: the status of rows that are not wanted. */
   | {
       readonly kind: 'replicaStatus';
@@ -282,6 +283,7 @@ const grammar: readonly Rule[] = [
     ([nodes = '']) => ({ kind: 'cancelDecommission', nodes: strings(nodes) }),
   ],
   ['ADMIN EXECUTE ON FRONTEND .*updatePathInfo.*', () => ({ kind: 'nothing' })],
+  ['ADMIN EXECUTE ON FRONTEND .*writeQuorum.*', () => ({ kind: 'quorumScript' })],
   ['ALTER SYSTEM CREATE IMAGE', () => ({ kind: 'createImage' })],
   [
     `SET PASSWORD = PASSWORD ?\\( ?${str} ?\\)`,
