@@ -69,8 +69,20 @@ describe('the limit for full disks', () => {
     const world = withDisks(1000, 1000, 40);
     const hosts = { ...world.hosts, '10.0.0.2': unknownWithReason('no answer') };
 
-    expect(limitsSavedIn({ ...world, declares_load_limit: true })).toEqual([]);
+    const operations = plannedSteps(three, { ...world, declares_load_limit: true }).flatMap(
+      step => step.operations,
+    );
+    expect(operations.filter(({ kind }) => kind === 'sql')).toEqual([]);
     expect(keepRoomForMetadataRule(readOnlyView(three, { ...world, hosts }))).toBeNull();
+  });
+
+  it('comes back when the line in `fe_conf` is deleted, which gives running FEs the default', () => {
+    const declared: World = { ...withDisks(40, 40, 40), declares_load_limit: true };
+    const { worldAfter } = makePlan(three, declared, everything);
+    const { declares_load_limit: _, ...deleted } = worldAfter;
+
+    expect(plannedSteps(three, worldAfter)).toEqual([]);
+    expect(limitsSavedIn(deleted)).toEqual(onAll('25 8'));
   });
 
   it('keeps 8 GiB on each shared disk, and on no disk less than StarRocks would', () => {

@@ -1,5 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type ClusterNode, type ClusterView, isComputeNode } from '../../world/cluster-view.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isComputeNode,
+} from '../../world/cluster-view.ts';
 import {
   type LoadLimit,
   loadLimitForDisks,
@@ -30,31 +35,48 @@ function wantedLoadLimit({ frontends, backends }: ClusterView): LoadLimit | null
   return loadLimitForDisks(sharedDisks, storing.flatMap(diskSizesOf));
 }
 
-/** Gives each FE the limit that fits the disks of all machines, unless it starts with that limit anyway. No FE restarts. */
-export function keepRoomForMetadataRule(view: ClusterView): PlannerDecision | null {
-  const { desired, request, world } = view;
-  const coversCluster = request.hosts === null && request.service === null;
-  if (!coversCluster || desired.shared_data !== undefined || world.declares_load_limit) return null;
+/** Returns the FEs that would start with another limit, if `fe_conf` had none. */
+const frontendsWithout = ({ frontends }: ClusterView, limit: LoadLimit): FeNode[] =>
+  frontends.filter(node => {
+    const [metaDiskBytes = 0] = diskSizesOf(node);
+    const limitAtStart = node.machine?.fe.state.load_limit ?? loadLimitOfStartScript(metaDiskBytes);
+    return node.row !== null && metaDiskBytes > 0 && !isDeepStrictEqual(limitAtStart, limit);
+  });
 
+/**
+ * The running FEs get StarRocks' default when a line of `fe_conf` is deleted. The machines save that default in advance,
+ * so that the deploy of the deletion sees that it does not fit.
+ */
+const stepsBesideDeclaredLimit = (view: ClusterView): Step[] =>
+  frontendsWithout(view, STARROCKS_LOAD_LIMIT).map(node =>
+    nodeStep(node, 'reserve', 'the limit in `fe_conf` holds', [
+      { kind: 'writeLoadLimit', host: node.host.address, limit: STARROCKS_LOAD_LIMIT },
+    ]),
+  );
+
+function stepsToFitLimit(view: ClusterView): Step[] {
   const limit = wantedLoadLimit(view);
-  if (limit === null) return null;
+  if (limit === null) return [];
 
   const reason =
     limit === STARROCKS_LOAD_LIMIT
       ? 'no small disk holds both metadata and tablets'
       : 'tablets share a small disk with metadata';
-  const steps = view.frontends.flatMap((node): Step[] => {
-    const [metaDiskBytes = 0] = diskSizesOf(node);
-    const limitAtStart = node.machine?.fe.state.load_limit ?? loadLimitOfStartScript(metaDiskBytes);
-    if (node.row === null || isDeepStrictEqual(limitAtStart, limit)) return [];
+  // The file comes last, so that the next run repeats a step that was cut off.
+  return frontendsWithout(view, limit).map(node =>
+    nodeStep(node, 'reserve', reason, [
+      { kind: 'sql', statement: { kind: 'setLoadLimit', limit } },
+      { kind: 'writeLoadLimit', host: node.host.address, limit },
+    ]),
+  );
+}
 
-    // The file comes last, so that the next run repeats a step that was cut off.
-    return [
-      nodeStep(node, 'reserve', reason, [
-        { kind: 'sql', statement: { kind: 'setLoadLimit', limit } },
-        { kind: 'writeLoadLimit', host: node.host.address, limit },
-      ]),
-    ];
-  });
+/** Gives each FE the limit that fits the disks of all machines, unless it starts with that limit anyway. No FE restarts. */
+export function keepRoomForMetadataRule(view: ClusterView): PlannerDecision | null {
+  const { desired, request, world } = view;
+  const coversCluster = request.hosts === null && request.service === null;
+  if (!coversCluster || desired.shared_data !== undefined) return null;
+
+  const steps = world.declares_load_limit ? stepsBesideDeclaredLimit(view) : stepsToFitLimit(view);
   return runStepsDecisionOrNull('set the limit for full disks', steps);
 }
