@@ -21,6 +21,7 @@ async function waits(
   answers: readonly (typeof none | 'unread')[],
   limitMs = 60_000,
   mayInterrupt = true,
+  wait: 'waitBeforeSteps' | 'waitBeforeRollout' = 'waitBeforeSteps',
 ) {
   if (wave === undefined) throw new Error('no such wave');
   const told: (string | null)[] = [];
@@ -42,10 +43,7 @@ async function waits(
   });
   const progress = { started_nodes: {}, unhealthy_tablets_before: 0 };
   const v = buildView({ desired: after, world: wave.worldBefore, request: everything, progress });
-  const waited = [
-    await jobs.waitBeforeSteps(wave.steps, v),
-    await jobs.waitBeforeSteps(wave.steps, v),
-  ];
+  const waited = [await jobs[wait](wave.steps, v), await jobs[wait](wave.steps, v)];
   return { waited, asked, told, notes: jobs.notes };
 }
 
@@ -141,6 +139,13 @@ describe('short loads', () => {
     expect(await waits(leader, [short], 0, false)).toMatchObject({
       waited: [true, false],
       notes: [expect.stringContaining('2 short loads')],
+    });
+  });
+
+  it("do not delay a scheduled rollout before the leader's turn, nor count as interrupted then", async () => {
+    expect(await waits(leader, [short], 0, false, 'waitBeforeRollout')).toMatchObject({
+      waited: [false, false],
+      notes: [],
     });
   });
 

@@ -72,14 +72,21 @@ export class RunningJobWaiter {
    * Waits for running jobs that these steps would disturb. Returns true if it has waited, so that the caller observes
    * the cluster again. Returns a problem if the steps must not start.
    */
-  readonly waitBeforeSteps = async (
+  readonly waitBeforeSteps = (
     steps: readonly Step[],
     view: ClusterView,
-  ): Promise<boolean | Problem> => {
+  ): Promise<boolean | Problem> => this.#wait(harmToJobs(steps, view), view);
+
+  /** The same before a whole rollout. Loads that no stop can avoid matter only right before that stop. */
+  waitBeforeRollout(steps: readonly Step[], view: ClusterView): Promise<boolean | Problem> {
+    const harm = harmToJobs(steps, view);
+    return this.#wait(harm === 'all jobs, unavoidably' ? 'long jobs' : harm, view);
+  }
+
+  async #wait(harm: HarmToJobs | null, view: ClusterView): Promise<boolean | Problem> {
     const { readRunningJobs, onProgress, signal, pollMs = 2000 } = this.#options;
     const { waitLimitMs, mayInterruptJobs, pauseLimitMs = PAUSE_LIMIT_MS } = this.#options;
     const leader = view.rows?.leader ?? null;
-    const harm = harmToJobs(steps, view);
     // No job can end while a recovery holds the writes back.
     if (leader === null || view.request.intent === 'recover' || harm === null) return false;
 
@@ -125,7 +132,7 @@ export class RunningJobWaiter {
       if (!isForPause || mayInterruptJobs) this.#remainingWaitMs -= spentMs;
     }
     return true;
-  };
+  }
 
   /** Lets the steps begin. The next steps get the whole time again, unless the run may interrupt jobs. */
   #goOn(): false {
@@ -176,7 +183,7 @@ export async function waitBeforeScheduledRollout(
   if (windowUse !== 'only-waiting' || desired.cluster.interrupt_jobs === true) return false;
 
   const steps = waves.flatMap(wave => wave.steps);
-  return waiter.waitBeforeSteps(steps, readOnlyView(desired.cluster, world));
+  return waiter.waitBeforeRollout(steps, readOnlyView(desired.cluster, world));
 }
 
 const areKnownToBeNone = (jobs: KnownOrUnknown<RunningJobs>): boolean =>
