@@ -3,9 +3,13 @@ import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import type { Verb } from '#deploy/base/verbs.ts';
+import { RunTracker } from '#deploy/planner/plan/run-tracker.ts';
+import { lastLeaderIn } from '#deploy/planner/rules/settings/fallback.ts';
 import { demoteDeviationsOfServicesLeftOut } from '#deploy/planner/verify/left-out.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { withBlacklistEntry } from '#deploy/planner/world/nodes/blacklists.ts';
+import type { LastLeader } from '#deploy/planner/world/runs/open-runs.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { MachineConnections } from '#deploy/remote/machine/session/connections.ts';
 import { LiveLoads } from '#deploy/remote/starrocks/live/loads.ts';
@@ -16,7 +20,9 @@ import {
   isPlanRefused,
   runResultSentence,
 } from '#deploy/report/verdict.ts';
+import { hasWorkToApprove } from '#deploy/report/window-waits.ts';
 import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
+import { withOpenRuns } from '#deploy/run/records/open-run-recorder.ts';
 import { executeRun } from '#deploy/run/run.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import { withStoppedUpgrade } from '../diagnose/assessment/stopped-upgrade.ts';
@@ -98,6 +104,37 @@ describe('a plan without steps', () => {
       expect(runResultSentence(report)).not.toMatch(/as declared|no node is deployed/i);
     }
   });
+});
+
+it('a plan lets its deploy begin if a killed deploy has left no leader, because that one falls back', async () => {
+  const started = '2030-03-04T10:00:00.000Z';
+  const origin = { mode: 'deploy', run: 'ada@laptop', actor: 'ada', commit: '', started } as const;
+  const tracker = new RunTracker({
+    desired: changed,
+    request: everything,
+    world: running,
+    steps: [],
+    origin,
+  });
+  tracker.rememberLeader(lastLeaderIn(readOnlyView(three, running), null) as LastLeader);
+  const world = changed.hosts.reduce(
+    (all, { address }) => withContainer(all, address, 'starrocks-fe', { restarts: 1 }),
+    withOpenRuns({ ...deployed(changed), cluster: leaderless.cluster }, tracker.begin(started)),
+  );
+
+  for (const report of [
+    await run('plan', world, { of: changed }),
+    await run('deploy', world, { of: changed, dryRun: true }),
+  ]) {
+    expect([report.steps, failsWorkflowJob(report), hasWorkToApprove(report)]).toEqual([
+      [],
+      false,
+      true,
+    ]);
+    expect(commandResultSentence(report)).toContain(
+      'restarts the FEs with their earlier definition',
+    );
+  }
 });
 
 describe('a plan with steps while no leader can be queried', () => {

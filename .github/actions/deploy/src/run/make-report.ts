@@ -78,6 +78,8 @@ type ReportOptions = Pick<
 > &
   Partial<Pick<RunOptions, 'request' | 'dryRun'>>;
 
+const FALLBACK_CLAUSE = 'restarts the FEs with their earlier definition if none stays the leader';
+
 export function buildRunReport(
   options: ReportOptions,
   machines: Pick<ClusterMachines, 'unreached'>,
@@ -109,6 +111,10 @@ export function buildRunReport(
       : summarizeLivePlan(cluster, state.worldBefore, steps);
 
   const { secrets } = state;
+  const clauses = [
+    ...(plan === null ? [] : [...(secrets ? secretClauses(secrets) : []), plan.headline]),
+    ...(state.watchesNewLeader ? [FALLBACK_CLAUSE] : []),
+  ];
   const unhealthy = state.world === null ? [] : unhealthyNodeKeys(cluster, state.world);
   const onlyObserves = VERB_DESCRIPTIONS[options.mode].kind === 'observe';
   const statements = [...advisedStatements(cluster, state), ...(state.statements ?? [])];
@@ -148,9 +154,7 @@ export function buildRunReport(
     ...capacityField(options, state),
     ...(state.world?.canary_comparison && { canary: state.world.canary_comparison }),
     ...(failsAfterSteps(state) && { partial: true }),
-    ...(plan !== null && {
-      headline: [...(secrets ? secretClauses(secrets) : []), plan.headline].join('; '),
-    }),
+    ...(clauses.length > 0 && { headline: clauses.join('; ') }),
     ...(plan?.fromVersion !== undefined && { from_version: plan.fromVersion }),
     ...(unhealthy.length > 0 && { unhealthy_nodes: unhealthy }),
     waves: state.plan === null ? [] : waveReports(cluster, state.plan),
@@ -423,7 +427,7 @@ function outcomeOfRun(options: ReportOptions, state: RunState): RunOutcome {
   if (options.mode === 'deploy' && leavesTooFewReplicas(state)) return 'differs';
   const isDraining = findings.some(finding => finding.kind === 'draining');
   if (hasChanged) return isDraining ? 'draining' : 'changed';
-  if (hasStepsForThisRun) return 'differs';
+  if (hasStepsForThisRun || state.watchesNewLeader) return 'differs';
   if (isDraining || plan?.waitsForDrain === true) return 'draining';
 
   return verb.appliesWholeClusterYaml ? 'unchanged' : 'converged';

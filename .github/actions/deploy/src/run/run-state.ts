@@ -60,6 +60,8 @@ export interface RunState {
   /** The most recently observed state of the machines and the cluster. */
   world: World | null;
   plan: Plan | null;
+  /** Set by a preview whose deploy would watch the new leader, and might fall back. No step of the plan shows that. */
+  watchesNewLeader?: true;
   /** Absent until the run has made a plan. */
   secrets?: RunSecrets;
   records: readonly StepRecord[];

@@ -255,7 +255,12 @@ async function preview(run: Run, observed: World): Promise<void> {
   if (plan.problems.length === 0)
     updateRunState(state, { notes: await preflightWarnings(options, machines, world, plan) });
 
-  if (isOutcomeUpToCluster(options.mode, world, plan)) verifySelectedServices(run);
+  // The fallback may be the cure, and a failed plan would hold back its deploy.
+  if (plan.problems.length === 0 && mustWatchNewLeader(options, world))
+    updateRunState(state, { watchesNewLeader: true });
+
+  if (!state.watchesNewLeader && isOutcomeUpToCluster(options.mode, world, plan))
+    verifySelectedServices(run);
   else warnOfHealth(run, world);
 }
 
