@@ -5,6 +5,9 @@ import {
 } from '#deploy/planner/world/settings/leader-settings.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
+import { failsWorkflowJob } from '#deploy/report/verdict.ts';
+import { hasWorkToApprove } from '#deploy/report/window-waits.ts';
+import { encodeApproval } from '#deploy/run/inputs/approval.ts';
 import { query } from '../faults/ask.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
@@ -143,7 +146,14 @@ describeInLab('a deploy user, and a setting with which no FE can lead', () => {
   it('the next deploy brings a leader back with the definition that last led, and asks for the revert', async () => {
     forgetLeaderSettings();
 
-    await expectFallback(await cluster.run('deploy'));
+    // A workflow deploys only after a plan that passes and has work, and only what that plan has shown.
+    const plan = await cluster.run('plan');
+    expect([failsWorkflowJob(plan), hasWorkToApprove(plan), plan.headline], screenOf(plan)).toEqual(
+      [false, true, expect.stringContaining('earlier definition')],
+    );
+
+    const encodedApproval = plan.approval === null ? 'lost' : encodeApproval(plan.approval);
+    await expectFallback(await cluster.run('deploy', { encodedApproval }));
 
     expect(codesOf(await cluster.run('deploy'))).toEqual(['E_CANNOT_LEAD']);
   });
@@ -174,6 +184,27 @@ describeInLab('a deploy user, and a setting with which no FE can lead', () => {
 
     for (const [statement] of hint.matchAll(/(GRANT|SET) [^;]+/g)) await asRoot(statement);
     expect((await cluster.deploy()).outcome).toBe('unchanged');
+  });
+
+  it('no BE restarts beside `write_quorum` ALL in a table that the deploy user cannot see', async () => {
+    await asRoot("SET DEFAULT ROLE cluster_admin, starrocks_ha TO 'starrocks_ha'");
+    await asRoot('CREATE DATABASE hidden');
+    await asRoot(
+      'CREATE TABLE hidden.ledger (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("write_quorum" = "ALL")',
+    );
+
+    const { problems } = await cluster.run('restart', {
+      service: 'starrocks-be',
+      reason: 'a test',
+      dryRun: true,
+    });
+
+    await asRoot('DROP DATABASE hidden FORCE');
+    await asRoot("SET DEFAULT ROLE ALL TO 'starrocks_ha'");
+    expect(problems[0]).toMatchObject({
+      code: 'E_OUTAGE',
+      message: expect.stringContaining('all their replicas: hidden.ledger.'),
+    });
   });
 
   it('the failed deploy has quoted why the FEs exited', () => {

@@ -60,6 +60,13 @@ describe('the restart of a BE', () => {
     expect(restartsIn(withLedger(due, replicas, quorum))).toEqual(EVERY_RESTART);
   });
 
+  it('names the tables whose quorum StarRocks has not shown', () => {
+    const world = { ...withLedger(due, 3, 'ALL'), write_rules: UNSEEN_WRITE_RULES };
+    expect(replicaDangers(readOnlyView(changed, world), plannedSteps(changed, world))).toEqual([
+      expect.stringContaining('did not show the `write_quorum` of shop.ledger.'),
+    ]);
+  });
+
   it('names the table in a plan that allows the outage', () => {
     const [allowing, world] = [{ ...changed, allow_outage: true }, withLedger(due, 3, 'ALL')];
     expect(replicaDangers(readOnlyView(allowing, world), plannedSteps(allowing, world))).toEqual([

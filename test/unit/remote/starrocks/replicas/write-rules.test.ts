@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { UNSEEN_WRITE_RULES } from '#deploy/planner/world/replicas/write-rules.ts';
 import { startOfNextPartition } from '#deploy/remote/starrocks/replicas/next-partition.ts';
 import {
   LIST_WRITE_QUORUMS,
   readWriteRules,
+  withUnseenQuorums,
 } from '#deploy/remote/starrocks/replicas/read-write-rules.ts';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
@@ -46,6 +48,40 @@ describe('the rules for writes', () => {
       are_quorums_unread: true,
       backend_ids_by_group: { parts: ['11', '12', '13'] },
     });
+  });
+});
+
+describe('the quorums that `tables_config` has not shown', () => {
+  const tables = [tableWith('shop.ledger', 3), tableWith('shop.orders', 3)];
+  const unread = { ...UNSEEN_WRITE_RULES, are_quorums_unread: true } as const;
+  const leaderPrinting =
+    (result: string) =>
+    async <T>(work: (sql: SqlConnection) => Promise<T>) =>
+      knownValue(await work({ query: async () => [{ result }], close: () => undefined }));
+
+  it.each([
+    ['it hides the tables', UNSEEN_WRITE_RULES],
+    ['its query has failed', unread],
+  ])('come from the leader if %s', async (_, rules) => {
+    expect(await withUnseenQuorums(rules, tables, leaderPrinting('{"shop.ledger":"ALL"}'))).toEqual(
+      {
+        quorum_by_table: { 'shop.ledger': 'ALL', 'shop.orders': 'MAJORITY' },
+        backend_ids_by_group: {},
+      },
+    );
+  });
+
+  it.each([
+    ['refuses the script', async () => unknownWithReason('it is disabled')],
+    ['prints nothing', leaderPrinting('')],
+  ])('stay unseen if the leader %s', async (_, leader) => {
+    expect(await withUnseenQuorums(unread, tables, leader)).toEqual(unread);
+  });
+
+  it('cost no script if there are none', async () => {
+    const quorum_by_table = { 'shop.ledger': 'ALL', 'shop.orders': 'ONE' } as const;
+    const rules = { ...UNSEEN_WRITE_RULES, quorum_by_table };
+    expect(await withUnseenQuorums(rules, tables, () => expect.unreachable())).toBe(rules);
   });
 });
 

@@ -15,6 +15,7 @@ import {
 import {
   quorumOfTable,
   replicasForWrite,
+  tablesWithUnseenQuorum,
   type WriteQuorum,
   type WriteRules,
 } from '../../planner/world/replicas/write-rules.ts';
@@ -128,9 +129,7 @@ function knownGroups({ replicas }: AssessmentFacts): TabletGroup[] {
 export const mayMissWriteQuorumAll = (facts: AssessmentFacts): boolean =>
   facts.table_replication.known &&
   tabletHolders(facts).some(backend => usabilityOf(backend) === 'out') &&
-  facts.table_replication.value.some(
-    table => !(qualifiedTableName(table) in facts.write_rules.quorum_by_table),
-  );
+  tablesWithUnseenQuorum(facts.table_replication.value, facts.write_rules).length > 0;
 
 const replicasNeeded = ({ access, replicas, quorum }: Demand): number =>
   access === 'reads' ? 1 : replicasForWrite(quorum, replicas);

@@ -4,7 +4,10 @@ import { type ClusterView, isComputeNode } from '../world/cluster-view.ts';
 import { pendingCanaryChanges } from '../world/releases/canary.ts';
 import { tablesWithAtMostReplicas } from '../world/replicas/replica-map.ts';
 import { spreadingProperty, unspreadTableAdvice } from '../world/replicas/unspread-tables.ts';
-import { tablesWritingEveryReplica } from '../world/replicas/write-rules.ts';
+import {
+  tablesWithUnseenQuorum,
+  tablesWritingEveryReplica,
+} from '../world/replicas/write-rules.ts';
 import type { Step } from '../world/step.ts';
 
 /** Warns of tables that suffer from these steps, or slow them down. */
@@ -18,6 +21,7 @@ export function replicaDangers(view: ClusterView, steps: readonly Step[]): strin
           ...unreadReplicas(view),
           ...singleReplicas(view),
           ...failingWrites(view),
+          ...unseenQuorums(view),
           ...narrowedWaves(view),
         ]
       : []),
@@ -73,6 +77,17 @@ function failingWrites({ world: { table_replication, write_rules } }: ClusterVie
     ? []
     : [
         `A table with \`write_quorum\` ALL takes no writes while one of its BEs is down: ${abbreviateList(tables, 3)}.`,
+      ];
+}
+
+function unseenQuorums({ world: { table_replication, write_rules } }: ClusterView): string[] {
+  if (!table_replication.known || write_rules === undefined) return [];
+
+  const tables = tablesWithUnseenQuorum(table_replication.value, write_rules);
+  return tables.length === 0
+    ? []
+    : [
+        `StarRocks did not show the \`write_quorum\` of ${abbreviateList(tables, 3)}. With ALL, writes fail while a BE is down.`,
       ];
 }
 

@@ -247,7 +247,7 @@ export class ClusterMachines implements FleetOperations {
     if (!needsRules || !read.cluster.known) return read;
     return {
       ...read,
-      write_rules: await this.liveCluster.replicas.writeRules(read, read.cluster.value),
+      write_rules: await this.liveCluster.replicas.completeWriteRules(read, read.cluster.value),
     };
   }
 

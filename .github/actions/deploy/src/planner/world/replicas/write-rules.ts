@@ -24,6 +24,11 @@ export const replicasForWrite = (quorum: WriteQuorum, wantedReplicas: number): n
 export const quorumOfTable = ({ quorum_by_table }: WriteRules, table: string): WriteQuorum =>
   quorum_by_table[table] ?? 'MAJORITY';
 
+export const tablesWithUnseenQuorum = (
+  tables: readonly TableReplication[],
+  { quorum_by_table }: WriteRules,
+): string[] => tables.map(qualifiedTableName).filter(name => !(name in quorum_by_table));
+
 /** Names the tables with several replicas whose writes need all of them: by `write_quorum`, or as a majority of two. */
 export const tablesWritingEveryReplica = (
   tables: readonly TableReplication[],

@@ -11,7 +11,7 @@ import { qualifiedTableName, tablesOfGroups } from '../../../planner/world/repli
 import type { WriteRules } from '../../../planner/world/replicas/write-rules.ts';
 import type { World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason } from '../cluster-state.ts';
-import { readWriteRules } from '../replicas/read-write-rules.ts';
+import { readWriteRules, withUnseenQuorums } from '../replicas/read-write-rules.ts';
 import type { ListedDataTable } from '../replicas/replicas.ts';
 import {
   readTableReplication,
@@ -189,6 +189,14 @@ export class LiveReplicas {
       backends: async work =>
         route.known ? queryFeOrFailureReason(route.value, access.options, work) : route,
     });
+  }
+
+  /** For a decision to stop a BE, or to raise replicas. A mere look at the cluster sends no script. */
+  async completeWriteRules(world: World, rows: ClusterStatusRows): Promise<WriteRules> {
+    const tables = world.table_replication.known ? world.table_replication.value : [];
+    return withUnseenQuorums(await this.writeRules(world, rows), tables, work =>
+      this.#access.askLeader(rows.leader, work),
+    );
   }
 
   /** A healthy cluster gets one statement, whatever its size. */

@@ -1,16 +1,19 @@
 import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
+import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import {
   qualifiedTableName,
   type TableReplication,
 } from '../../../planner/world/replicas/replica-map.ts';
 import {
+  tablesWithUnseenQuorum,
   UNSEEN_WRITE_RULES,
   WRITE_QUORUMS,
   type WriteRules,
 } from '../../../planner/world/replicas/write-rules.ts';
 import { withBatchedReads } from '../session/batched-reads.ts';
 import type { SqlConnection } from '../session/client.ts';
+import { sqlLiteral } from '../session/quoting.ts';
 import { SqlRowReader } from '../session/rows.ts';
 import { listColocationGroups, readBackendIdsOfGroup } from './colocation-groups.ts';
 
@@ -54,6 +57,43 @@ async function readWriteQuorums(sql: SqlConnection): Promise<WriteRules['quorum_
     return quorum === undefined ? [] : [[name, quorum] as const];
   });
   return Object.fromEntries(entries);
+}
+
+/** Groovy. It only reads, takes no lock, and prints the tables without the default quorum as one line of JSON. */
+const QUORUM_SCRIPT = [
+  'def found = [:]',
+  'def note = { db, table -> if (table.writeQuorum().name() != "MAJORITY") found[db.fullName + "." + table.name] = table.writeQuorum().name() }',
+  'globalState.localMetastore.idToDb.values().each { db -> db.tables.findAll { it.isNativeTableOrMaterializedView() }.each { note(db, it) } }',
+  'out.append(new com.google.gson.Gson().toJson(found))',
+].join('; ');
+
+/**
+ * Adds the quorums that `tables_config` has not shown: it hides the tables on which the user has no privilege, and needs
+ * the BEs. A script on the leader needs only OPERATE. If the leader runs no scripts, the rules stay as they are.
+ */
+export async function withUnseenQuorums(
+  rules: WriteRules,
+  tables: readonly TableReplication[],
+  askLeader: Asker,
+): Promise<WriteRules> {
+  const unseen = tablesWithUnseenQuorum(tables, rules);
+  if (unseen.length === 0) return rules;
+
+  const answer = await askLeader(sql =>
+    sql.query(`ADMIN EXECUTE ON FRONTEND ${sqlLiteral(QUORUM_SCRIPT)}`),
+  );
+  const found = answer.known ? parseJson(answer.value[0]?.['result'] ?? '') : null;
+  if (typeof found !== 'object' || found === null) return rules;
+
+  const quorumByName = new Map(Object.entries(found));
+  const added = unseen.map(name => {
+    const quorum = WRITE_QUORUMS.find(known => known === quorumByName.get(name));
+    return [name, quorum ?? 'MAJORITY'] as const;
+  });
+  return {
+    quorum_by_table: { ...rules.quorum_by_table, ...Object.fromEntries(added) },
+    backend_ids_by_group: rules.backend_ids_by_group,
+  };
 }
 
 async function readBackendsOfGroups(
