@@ -263,10 +263,14 @@ function precautionWithoutWayBack(from: string, to: string): string {
   return `${UPDATE_PROGRAM}${noSkip} ${tryFirst}`;
 }
 
+/** Release notes may name a patch as the way back before that patch is out. */
+export function isKnownToBeReleased(release: string): boolean {
+  const newest = findReleaseSeries(release)?.newestPatch;
+  return newest !== undefined && isAtLeast(newest, release);
+}
+
 function precautionForFloor(from: string, lowest: string): string {
-  const newest = findReleaseSeries(from)?.newestPatch;
-  const isReleased = newest !== undefined && isAtLeast(newest, lowest);
-  const first = isReleased
+  const first = isKnownToBeReleased(lowest)
     ? `Upgrade to ${lowest} or a later release of ${seriesOf(from)} first`
     : `No release of ${seriesOf(from)} that could read it is known yet (${lowest} is announced): wait for it`;
   return `${first}, if you may need to roll back.`;

@@ -4,6 +4,7 @@ import { compareReleases, isRelease, releaseOfImage, seriesOf } from '../release
 import { rollbackConsent, UPDATE_PROGRAM } from '../releases/unknown-series.ts';
 import {
   directVersionChangeObstacle,
+  isKnownToBeReleased,
   isOverruled,
   lowestDowngradeTarget,
   metadataObstacle,
@@ -119,7 +120,9 @@ function whyNoWayBack(
   if (lowest !== null)
     return {
       message: `${noWayBack}: StarRocks supports that downgrade only to ${lowest} and later.`,
-      hint: `Upgrade \`starrocks.version\` to ${lowest} or a later release of ${seriesOf(lowest)} first.`,
+      hint: isKnownToBeReleased(lowest)
+        ? `Upgrade \`starrocks.version\` to ${lowest} or a later release of ${seriesOf(lowest)} first.`
+        : `${lowest} is announced, but may not be released yet. Once it is, upgrade \`starrocks.version\` to it first. Until then, delete \`canary\`, and try ${canary.value} on a test cluster.`,
     };
 
   const hint =

@@ -90,6 +90,7 @@ describe('a canary', () => {
     ['skips a series', canary('3.5.21', '4.1.8'), '2:50 E_CANARY'],
     ['needs a later patch of the others', canary('3.4.9', '3.5.21'), '2:49 E_CANARY'],
     ['could not go back to this patch', canary('4.0.5', '4.1.8'), '2:49 E_CANARY'],
+    ['could go back only to a patch that is not out', canary('4.1.8', '4.2.0'), '2:49 E_CANARY'],
     ['was withdrawn', canary('4.0.18', '4.1.0'), '2:50 E_VERSION_WITHDRAWN'],
     ['is on no host', canary('4.1.7', '4.1.8', '192.168.1.99'), '2:64 E_CANARY'],
     [

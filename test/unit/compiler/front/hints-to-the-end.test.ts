@@ -85,6 +85,11 @@ const CASES: readonly (readonly [
     withCanary('4.1.8', '4.1.7'),
     () => [withCanary('4.1.8', '4.1.9'), withVersion('4.1.8')],
   ],
+  [
+    'E_CANARY',
+    withCanary('4.1.8', '4.2.0'),
+    () => [withCanary('4.1.9', '4.2.0'), withVersion('4.1.8')],
+  ],
   ['E_CANARY', withCanary('4.0.5', '4.1.8'), () => withCanary('4.0.6', '4.1.8')],
   [
     'E_CANARY',
