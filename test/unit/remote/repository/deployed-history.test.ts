@@ -67,7 +67,7 @@ const optionsOf = (mode: Verb) =>
     cloneFolder: join(clone, 'infra'),
     generatedFolder: join(clone, 'infra/generated'),
     provenance: { repository: '', commit: git('rev-parse', 'HEAD') },
-    headOfMain: () => headOfMain(clone, {}, null),
+    headOfMain: limitMs => headOfMain(clone, {}, null, limitMs),
   }) as RunOptions;
 
 const verdict = (mode: Verb = 'deploy'): Promise<string> =>
@@ -120,6 +120,13 @@ describe.each(['this version', '0.8.0'])('after a deploy by %s', version => {
     deploy();
     git('switch', '-q', 'trunk');
   }
+
+  it('`status` names a deploy that its clone lacks, although the remote never answers', async () => {
+    deployBranch();
+    git('remote', 'add', 'origin', 'ssh://git.invalid/shop');
+    vi.stubEnv('GIT_SSH_COMMAND', 'sleep 600 #');
+    expect(await verdict('status')).toBe(REFUSED);
+  });
 
   it('an amended commit is accepted, also once git has forgotten the deployed one', async () => {
     deploy();

@@ -169,6 +169,7 @@ describe('the head of main', () => {
     git('fetch', '-q', 'origin');
     execFileSync('git', ['branch', '-q', '-f', 'main', commits.first], { cwd: origin });
     expect(await headOfMain(clone, {}, null)).toBe(commits.first);
+    expect(await headOfMain(clone, {}, null, 60_000)).toBe(commits.first);
     gitIn(origin, 'branch', '-D', 'main');
     expect(await headOfMain(clone, {}, null)).toBe(commits.aside);
     rmSync(origin, { recursive: true });

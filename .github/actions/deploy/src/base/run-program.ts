@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process';
 import { isAbsolute } from 'node:path';
 import { getExecOutput } from '@actions/exec';
 import { DeployError } from './error.ts';
@@ -42,6 +43,34 @@ export async function runProgram(
     );
 
   return result;
+}
+
+/**
+ * Runs a program without a terminal, so that neither it nor its children can ask a person. Returns its output; null if it
+ * fails, or has not ended within `limitMs`.
+ */
+export function outputWithoutWaiting(
+  program: string,
+  args: readonly string[],
+  { cwd, limitMs }: { readonly cwd: string; readonly limitMs: number },
+): Promise<string | null> {
+  // On Windows, a detached program gets a console of its own.
+  const detached = process.platform !== 'win32';
+  const child = spawn(program, args, { cwd, detached, stdio: ['ignore', 'pipe', 'ignore'] });
+  const chunks: Buffer[] = [];
+  child.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
+
+  const timer = setTimeout(() => {
+    child.stdout.destroy();
+    const isRunning = child.exitCode === null && child.signalCode === null;
+    if (isRunning && child.pid !== undefined)
+      process.kill(detached ? -child.pid : child.pid, 'SIGKILL');
+  }, limitMs);
+
+  return new Promise<string | null>(resolve => {
+    child.on('error', () => resolve(null));
+    child.on('close', code => resolve(code === 0 ? Buffer.concat(chunks).toString() : null));
+  }).finally(() => clearTimeout(timer));
 }
 
 const notOnPath = (program: string): DeployError =>

@@ -113,7 +113,7 @@ export async function prepareRun(
     provenance: await readProvenance(cloneFolder, env, configPaths),
     generatedFolder: input.generatedFolder,
     cloneFolder,
-    headOfMain: () => headOfMain(cloneFolder, env, input.githubToken),
+    headOfMain: limitMs => headOfMain(cloneFolder, env, input.githubToken, limitMs),
     request: requestOf(input, desired),
     approval: decodeApproval(input.encodedApproval),
     reason: requireReasonIfManualRun(input, env),

@@ -29,7 +29,7 @@ export interface RunOptions extends ClusterMachinesOptions {
   /** The folder of the git clone. */
   readonly cloneFolder: string;
   /** Returns the newest commit of main; null if it cannot be read. */
-  readonly headOfMain: () => Promise<string | null>;
+  readonly headOfMain: (limitMs?: number) => Promise<string | null>;
   /** Warnings about the repository, one sentence each. */
   readonly warnings?: readonly string[];
   readonly request: RunRequest;

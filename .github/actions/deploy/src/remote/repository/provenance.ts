@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { localCommand } from '#compiler/base/command-text.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
-import { runProgram } from '../../base/run-program.ts';
+import { outputWithoutWaiting, runProgram } from '../../base/run-program.ts';
 import type { DeployMarker } from '../../planner/world/machines/observed-machine.ts';
 import {
   createGitHubClient,
@@ -80,17 +80,22 @@ export async function readProvenance(
 /**
  * Returns the newest commit of main in the remote repository, because the workflows deploy main. Without such a branch,
  * it returns that of the remote's default branch; null if it cannot be read.
+ * @param limitMs for git. With a limit, SSH asks for no passphrase either.
  */
 export async function headOfMain(
   folder: string,
   env: ProcessEnvironment,
   token: string | null,
+  limitMs?: number,
 ): Promise<string | null> {
   const { GITHUB_REPOSITORY: repository } = env;
   if (repository === undefined || token === null) {
     // Git must not prompt for a password here, so the program `true` is set to answer the prompt with nothing.
     const names = ['refs/heads/main', 'HEAD'];
-    const lines = await git(folder, '-c', 'core.askPass=true', 'ls-remote', 'origin', ...names);
+    const args = ['-c', 'core.askPass=true', 'ls-remote', 'origin', ...names];
+    const lines = await (limitMs === undefined
+      ? git(folder, ...args)
+      : outputWithoutWaiting('git', args, { cwd: folder, limitMs }));
     const commits = names.map(name => new RegExp(`^(\\w+)\t${name}$`, 'm').exec(lines ?? '')?.[1]);
     return commits.find(Boolean) ?? null;
   }
@@ -171,7 +176,7 @@ export async function assertSameRepoAndNewerCommit(
   });
 }
 
-const hasDeployedCommit = async (
+export const hasDeployedCommit = async (
   folder: string,
   ours: RunProvenance,
   { commit }: DeployMarker,

@@ -17,6 +17,7 @@ import { isShallowClone } from '../../remote/repository/git-history.ts';
 import {
   assertSameRepoAndNewerCommit,
   describeUnmergedDeploy,
+  hasDeployedCommit,
 } from '../../remote/repository/provenance.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { outdatedApprovalProblem, unapprovedStepsProblem } from '../inputs/approval.ts';
@@ -48,6 +49,9 @@ export async function checkRunMayDeploy(
   await checkMarkers(options, world, plan);
 }
 
+/** `status` must answer from an outdated clone too, and the remote repository may share the cluster's outage. */
+const REMOTE_LIMIT_MS = 3000;
+
 /** @throws DeployError E_OTHER_REPOSITORY, E_NOT_A_DESCENDANT */
 export async function checkMarkers(
   options: RunOptions,
@@ -56,11 +60,15 @@ export async function checkMarkers(
 ): Promise<void> {
   const { desired, cloneFolder, provenance, mode } = options;
   const history = new DeployedHistory(options.generatedFolder);
+  const onlyLooks = VERB_DESCRIPTIONS[mode].kind === 'observe';
   let headCommit: Promise<string | null> | undefined;
   const head = () => {
-    headCommit ??= options.headOfMain();
+    headCommit ??= options.headOfMain(onlyLooks ? REMOTE_LIMIT_MS : undefined);
     return headCommit;
   };
+
+  // Most machines have the same commit, and each question to git is a process.
+  const ancestors = new Set<string>();
 
   for (const address of hostsWithReplaceableMarker(options, plan)) {
     const answer = world.hosts[address];
@@ -68,6 +76,14 @@ export async function checkMarkers(
       continue;
 
     const marker = answer.value.last_deploy;
+    if (
+      ancestors.has(marker.commit) ||
+      (await hasDeployedCommit(cloneFolder, provenance, marker))
+    ) {
+      ancestors.add(marker.commit);
+      continue;
+    }
+
     const isOnMachine = (cluster: ClusterJson): boolean =>
       hasFilesOfCluster(cluster, address, answer.value);
     const hasDeployedState = async (): Promise<boolean> => {
