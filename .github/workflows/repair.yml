@@ -11,7 +11,7 @@ on:
     inputs:
       # The form shows only the descriptions, and advice names the fields. So each description begins with its name.
       verb:
-        description: "verb: Begin with diagnose, which changes nothing and names the next step. start is for a stopped node, restart for a hung one, rejoin for broken data, and deploy for a missing container. plan, verify, logs and history only look."
+        description: "verb: Begin with verify, which changes nothing and names the next step. start is for a stopped node, restart for a hung one, rejoin for broken data, and deploy for a missing container. plan, diagnose, logs and history only look."
         type: choice
         required: true
         default: plan

@@ -456,7 +456,7 @@ runs:
       do: "Run the command again."
     E_NOT_READY:
       means: "A node did not come back in time, crashes at each start, or tablets were not repaired in time."
-      do: "Run `starrocks-ha diagnose`, or see [lagging replicas](be-restarts.md#unhealthy-tablets-and-lagging-replicas)."
+      do: "Run `starrocks-ha status`, or see [lagging replicas](be-restarts.md#unhealthy-tablets-and-lagging-replicas)."
     E_NO_CONSENT:
       means: "The command would stop or replace something, and nobody can [confirm its plan](commands.md#output-and-questions)."
       do: "Add `--yes`."
@@ -513,7 +513,7 @@ runs:
       do: "Correct the line as the message says."
     E_VERIFY:
       means: "After the run, the cluster still differs from `cluster.yaml`."
-      do: "Run `starrocks-ha diagnose`."
+      do: "Run `starrocks-ha status`."
 
 repository:
   title: Command and repository codes
@@ -882,7 +882,7 @@ warnings:
 
 diagnoses:
   title: Causes that diagnose finds
-  about: "`starrocks-ha diagnose` reports a cause for each unhealthy node. A cause that is missing here shares a row with [an error](codes.md), as `D_CLOCK` does with `E_CLOCK`."
+  about: "`starrocks-ha status` reports a cause for each unhealthy node. A cause that is missing here shares a row with [an error](codes.md), as `D_CLOCK` does with `E_CLOCK`."
   codes:
     D_ADDRESS:
       means: "The node uses another address than the registered one."
@@ -892,7 +892,7 @@ diagnoses:
       do: "Fix the route to it, or correct `ssh.bastion` or `~/.ssh/config`."
     D_CLUSTER_ID:
       means: "The node's data has the id or the token of another cluster."
-      do: "If nobody needs that data, move aside what `diagnose` names."
+      do: "If nobody needs that data, move aside what `status` names."
       also: D_TOKEN
     D_CONF:
       means: "The node does not understand a line of its conf."
@@ -990,7 +990,7 @@ diagnoses:
       do: "Run [`starrocks-ha rejoin`](repair.md)."
     D_SECOND_CLUSTER:
       means: "An FE started empty, and bootstrapped a second cluster."
-      do: "Stop that FE, move aside what `diagnose` names, and deploy."
+      do: "Stop that FE, move aside what `status` names, and deploy."
     D_SLOW:
       means: "The node did not answer in time."
       do: "Look again in a minute. Then read its logs, and restart it."
