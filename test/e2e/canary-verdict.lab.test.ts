@@ -144,9 +144,26 @@ describeInLab("the verdict on a canary, and the cluster's capacity", () => {
     expect(await cluster.touchedSince(before)).toEqual([]);
   });
 
+  it('a restart ends the failure of status, and the promotion still waits', async () => {
+    const { address } = cluster.host(2);
+    cluster.declare({ defaults, canary: { version: newer, hosts: [address] } });
+    const restart = `restart --hosts ${address} --service starrocks-be --reason test --yes`;
+    expect(await runIn(cluster.project, ...restart.split(' '))).toMatchObject({ code: 0 });
+    expect(await cluster.run('status')).toMatchObject({
+      outcome: 'converged',
+      canary: { nodes: [{ crashes: 0 }], was_worse: [expect.stringContaining('crashed 3 times')] },
+    });
+
+    cluster.declare({ defaults, version: newer });
+    expect(codesOf(await cluster.run('deploy'))).toEqual(['E_CANARY_HELD']);
+  });
+
   it('a person accepts it, and the promotion goes through', async () => {
     cluster.declare({ defaults, version: newer, more: { accept_warnings: [`canary/${newer}`] } });
-    expect((await cluster.deploy()).canary).toMatchObject({ verdict: 'worse', accepted: true });
+    expect((await cluster.deploy()).canary).toMatchObject({
+      was_worse: [expect.any(String)],
+      accepted: true,
+    });
     await expectRelease(cluster, newer);
     expect(await verdict()).toBeUndefined();
   });

@@ -96,5 +96,8 @@ describe('format 1 still opens:', () => {
     expect(parseCanary(observed('canary', 'format 1\nrelease 4.1.9\nhost 10.0.0.3'))).toEqual({
       canary: { version: '4.1.9', hosts: ['10.0.0.3'] },
     });
+    expect(
+      parseCanary(observed('canary', 'format 1\nrelease 4.1.9\nhost 10.0.0.3\nworse It crashed.')),
+    ).toEqual({ canary: { version: '4.1.9', hosts: ['10.0.0.3'], was_worse: ['It crashed.'] } });
   });
 });

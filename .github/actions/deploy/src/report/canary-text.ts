@@ -1,5 +1,6 @@
 import type { CanaryVerdict } from '#compiler/health/health-check.ts';
 import { roughDuration } from '../planner/verify/time-span.ts';
+import { earlierVerdictText } from '../planner/world/releases/canary-comparison.ts';
 import type { CanaryComparison, NodeFigures } from '../planner/world/releases/canary-verdict.ts';
 import { sumOfCounts } from '../planner/world/releases/compare-canary.ts';
 import { addressRangeText } from './addresses.ts';
@@ -60,9 +61,10 @@ export function canarySection(report: RunReport): PageSection {
 }
 
 function verdictSentences(
-  { version, hosts, verdict, reasons, accepted, others }: CanaryComparison,
+  comparison: CanaryComparison,
   { findings, problems, waiting = [] }: RunReport,
 ): string {
+  const { version, hosts, verdict, reasons, accepted, others } = comparison;
   const messages = [
     ...findings.map(({ found }) => found),
     ...[...problems, ...waiting].map(({ message }) => message),
@@ -74,7 +76,9 @@ function verdictSentences(
 
   return [
     `Canary ${version} on ${addressRangeText(hosts)}: ${VERDICT_TEXTS[verdict]}${isTrouble && accepted ? ', but accepted' : ''}.`,
-    ...reasons.filter(sentence => messages.every(message => !message.includes(sentence))),
+    ...[...reasons, ...earlierVerdictText(comparison)].filter(sentence =>
+      messages.every(message => !message.includes(sentence)),
+    ),
     ...(unread.length === 0 ? [] : [`Not read: ${addressRangeText([...new Set(unread)])}.`]),
     'Counts are failed/all.',
   ].join(' ');

@@ -41,6 +41,7 @@ import {
   releaseLocksAndDisconnect,
 } from './cancellation.ts';
 import { type SimulatedClients, stopSimulatedClients } from './clients/simulate-clients.ts';
+import { keepWorseVerdict } from './health/keep-canary-verdict.ts';
 import {
   collectLogs,
   diagnoseRun,
@@ -502,7 +503,7 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
     options,
     machines,
     { clients, recorder },
-    { world, plan },
+    { world: await keepWorseVerdict(options, machines, world, plan), plan },
   );
   updateRunState(state, result);
 

@@ -1,13 +1,16 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { DeployError } from '#deploy/base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '#deploy/base/verbs.ts';
 import { withClosedWindow } from '#deploy/planner/due/waiting-work.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
+import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { parseRecentExits } from '#deploy/remote/machine/nodes/exits.ts';
 import * as metrics from '#deploy/remote/starrocks/nodes/read-metrics.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
+import { keepWorseVerdict } from '#deploy/run/health/keep-canary-verdict.ts';
 import { readCanaryComparison } from '#deploy/run/health/read-canary.ts';
 import type { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { reportOf } from '../../../report/days.ts';
@@ -247,6 +250,87 @@ describe('the promotion', () => {
     if (second === undefined || canary_comparison === undefined) throw new Error('no promotion');
 
     expect(refusalsOf(promoted, { ...second.worldBefore, canary_comparison })).toEqual([]);
+  });
+});
+
+describe('a run that restarts the canary', () => {
+  const restart: RunRequest = { ...everything, intent: 'restart' };
+
+  /** Returns the world after the run, in which Docker has forgotten the crashes, and the run's warnings. */
+  async function afterRun(
+    before: World,
+    { desired = withCanary, request = restart, unwritable = [] as string[] } = {},
+  ): Promise<{ world: World; notes: string[] }> {
+    const notes: string[] = [];
+    const machines = {
+      connections: { findRoute: () => undefined },
+      lockedHosts: new Set(desired.hosts.map(({ address }) => address)),
+      notes,
+      run: async ({ host }: { host: string }) => {
+        if (unwritable.includes(host))
+          throw new DeployError({ code: 'E_DISK_FULL', message: 'Full.', hint: '' });
+      },
+    } as unknown as ClusterMachines;
+
+    const start = meets(desired, before);
+    const options = { desired: { cluster: desired, filesByHost: new Map() } };
+    const kept = await keepWorseVerdict(
+      options,
+      machines,
+      start,
+      makePlan(desired, start, request),
+    );
+    const { worldAfter } = simulateRun(desired, kept, request);
+    const calm = withMachine(worldAfter, CANARY, machine => ({ ...machine, crashing_since: {} }));
+    return { world: withPast(calm, CANARY, { started: 1 }), notes };
+  }
+
+  it('leaves the promotion of a worse one to a person, and no longer fails status', async () => {
+    const { world } = await afterRun(crashing, { unwritable: [OTHER] });
+    const report = await statusOf(world);
+    expect(report).toMatchObject({ outcome: 'converged', canary: { verdict: 'no-difference' } });
+    expect(renderRunSummaryScreen(report, 'never')).toContain('was worse');
+
+    const { problems } = makePlan(promoted, await asked(promoted, world), everything);
+    expect(problems).toMatchObject([
+      { code: 'E_CANARY_HELD', message: expect.stringContaining('has crashed 2 times') },
+    ]);
+    const accepted = { ...promoted, accept_warnings: ['canary/4.1.8'] };
+    expect(refusalsOf(accepted, await asked(accepted, world))).toEqual([]);
+  });
+
+  it('keeps that verdict although it also gives the canary another machine', async () => {
+    const desired = declared({ canary: { version: '4.1.8', hosts: ['10.0.0.2', CANARY] } });
+    const wider = simulateRun(
+      desired,
+      meets(desired, (await afterRun(crashing)).world),
+      everything,
+    );
+    expect(machineOf(wider.worldAfter, OTHER).fe.state.canary).toEqual({
+      ...desired.canary,
+      was_worse: [expect.stringContaining('crashed')],
+    });
+  });
+
+  it.each([
+    ['is taken back', plain],
+    ['gets another release', declared({ canary: { version: '4.1.9', hosts: [CANARY] } })],
+  ])('forgets that verdict when the canary %s', async (_, desired) => {
+    const { world } = await afterRun(crashing);
+    const { worldAfter } = simulateRun(desired, meets(desired, world), everything);
+    expect(machineOf(worldAfter, OTHER).fe.state.canary).toEqual(desired.canary);
+  });
+
+  it('does not hold the promotion of one that was not worse', async () => {
+    const { world } = await afterRun(resting);
+    expect(refusalsOf(promoted, await asked(promoted, world))).toEqual([]);
+  });
+
+  it('goes on with a warning if no machine can save the verdict', async () => {
+    const unwritable = withCanary.hosts.map(({ address }) => address);
+    expect((await afterRun(crashing, { unwritable })).notes).toEqual([
+      expect.stringContaining('will not hold its promotion'),
+    ]);
   });
 });
 

@@ -1166,7 +1166,11 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const m = machine(shell);
       filled(m);
       const s = await locked(m);
-      const canary = { version: '4.2.0-rc01', hosts: ['10.0.0.2', 'fd00::a', 'be-3.internal'] };
+      const canary = {
+        version: '4.2.0-rc01',
+        hosts: ['10.0.0.2', 'fd00::a', 'be-3.internal'],
+        was_worse: ['fd00::a/starrocks-be holds 60 % of its memory.'],
+      };
       await s.run({ kind: 'writeCanary', host: at, canary });
       expect((await s.observe()).fe.state.canary).toEqual(canary);
       await s.run({ kind: 'writeCanary', host: at, canary: null });

@@ -1,4 +1,3 @@
-import type { Canary } from '#compiler/contract/cluster-json.ts';
 import {
   AUXILIARY_SERVICE_DATA_FOLDERS,
   type ClusterJson,
@@ -26,6 +25,7 @@ import {
 } from './machines/observed-machine.ts';
 import { memoize } from './memoize.ts';
 import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './nodes/placement.ts';
+import type { CanaryRecord } from './releases/canary-verdict.ts';
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import { nodeKey } from './world.ts';
 
@@ -262,7 +262,7 @@ export const machineOperations = {
       updateFeData(machine, fe => ({ ...fe, newest_release_run: release })),
   }),
   /** Save on an FE's machine which BEs are a canary; null forgets it. */
-  writeCanary: kind<{ readonly canary: Canary | null }>({
+  writeCanary: kind<{ readonly canary: CanaryRecord | null }>({
     nameInErrors: 'saving the canary',
     machineAfter: (machine, { canary }) =>
       updateFeData(machine, ({ state: { canary: _, ...state }, ...fe }) => ({

@@ -1,8 +1,9 @@
 import { type KnownOrUnknown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import type { Canary } from '#compiler/contract/cluster-json.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import { hasReleaseChangeBegun } from '../../planner/due/now/what-runs-now.ts';
 import { isPromotionAhead } from '../../planner/rules/releases/canary-promotion.ts';
-import { type BeNode, readOnlyView } from '../../planner/world/cluster-view.ts';
+import { type BeNode, type ClusterView, readOnlyView } from '../../planner/world/cluster-view.ts';
 import { isAnswering } from '../../planner/world/nodes/node-state.ts';
 import { runningCanary } from '../../planner/world/releases/canary.ts';
 import { compareCanary, nodesToCompare } from '../../planner/world/releases/canary-comparison.ts';
@@ -10,7 +11,10 @@ import {
   CANARY_METRIC_NAMES,
   processFiguresOf,
 } from '../../planner/world/releases/canary-figures.ts';
-import type { ProcessFigures } from '../../planner/world/releases/canary-verdict.ts';
+import type {
+  CanaryComparison,
+  ProcessFigures,
+} from '../../planner/world/releases/canary-verdict.ts';
 import type { World } from '../../planner/world/world.ts';
 import {
   failedQueriesCommand,
@@ -38,15 +42,23 @@ export async function readCanaryComparison(
   const promotes = request.intent === 'converge' && isPromotionAhead(view);
   if (kind !== 'observe' && watchesDrift !== true && !promotes) return {};
 
+  return { canary_comparison: await compareRunningCanary(view, canary, machines) };
+}
+
+export async function compareRunningCanary(
+  view: ClusterView,
+  canary: Canary,
+  machines: Pick<ClusterMachines, 'connections'>,
+): Promise<CanaryComparison> {
   const { own, others, sinceMs } = nodesToCompare(view, canary);
-  const limits = { sinceMs, timeoutMs: desired.cluster.timeouts.query * 1000 };
+  const limits = { sinceMs, timeoutMs: view.desired.timeouts.query * 1000 };
   const readings = [...own, ...others].filter(isAnswering).map(async node => {
     const figures = await readProcess(machines, node, limits).catch(error =>
       unknownWithReason(errorMessageWithoutPeriod(error)),
     );
     return [node.key, figures] as const;
   });
-  return { canary_comparison: compareCanary(view, canary, new Map(await Promise.all(readings))) };
+  return compareCanary(view, canary, new Map(await Promise.all(readings)));
 }
 
 /** Asks over HTTP, because a query about all BEs would hang while the canary crashes, and would count as its work. */

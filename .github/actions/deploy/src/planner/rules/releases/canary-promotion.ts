@@ -13,21 +13,25 @@ import { hasReleaseChangeBegun } from '../../due/now/what-runs-now.ts';
 import type { ClusterView } from '../../world/cluster-view.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
 import { pendingCanaryChanges } from '../../world/releases/canary.ts';
+import { earlierVerdictText } from '../../world/releases/canary-comparison.ts';
 
 /** A promotion that has begun must end, because a cluster must not stay between two releases. */
 export const isPromotionAhead = (view: ClusterView): boolean =>
   pendingCanaryChanges(view).some(({ kind }) => kind === 'promote') && !hasReleaseChangeBegun(view);
 
-/** Refuses to promote a canary that is worse, or that may be worse because it could not be read, unless a person accepts it. */
+/** Refuses to promote a canary that is or was worse, or that may be worse because it could not be read, unless a person accepts it. */
 export function promotionProblems(view: ClusterView): Refusal[] {
   const comparison = view.world.canary_comparison;
   if (comparison === undefined || comparison.accepted || !isPromotionAhead(view)) return [];
 
   const { verdict, version } = comparison;
-  if (verdict !== 'worse' && verdict !== 'unknown') return [];
+  const isTrouble = verdict === 'worse' || verdict === 'unknown';
+  const earlier = earlierVerdictText(comparison);
+  const troubles = [...(isTrouble ? [canaryTroubleText(comparison)] : []), ...earlier];
+  if (troubles.length === 0) return [];
 
   const advice = anyOf(
-    verdict === 'unknown' ? adviceForUnreadNodes(view) : null,
+    verdict === 'unknown' && earlier.length === 0 ? adviceForUnreadNodes(view) : null,
     way`To promote nothing, ${revertKey('starrocks.version', 'set `starrocks.version` back')}, and ${DEPLOY}.`,
     adviceToAcceptCanary(version),
   );
@@ -35,7 +39,7 @@ export function promotionProblems(view: ClusterView): Refusal[] {
     planProblem(
       'E_CANARY_HELD',
       null,
-      `The promotion waits for a person. ${canaryTroubleText(comparison)}`,
+      `The promotion waits for a person. ${troubles.join(' ')}`,
       advice,
     ),
   ];

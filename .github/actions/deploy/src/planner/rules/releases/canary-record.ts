@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Canary } from '#compiler/contract/cluster-json.ts';
 import { isSelectedAndReachable } from '../../world/cluster-view.ts';
-import { runningCanary } from '../../world/releases/canary.ts';
+import { runningCanary, withEarlierVerdict } from '../../world/releases/canary.ts';
 import { type Rule, runStepsDecisionOrNull } from '../rule.ts';
 import { nodeStep } from '../step-builders.ts';
 import { isReleaseChangePostponed, pendingVersionChange } from './release-turns.ts';
@@ -16,11 +17,17 @@ export const recordCanaryRule: Rule = view => {
   if (pendingVersionChange(view) !== null && !isAboutToStart) return null;
 
   const reason = canary === null ? 'the canary has ended' : `the canary runs ${canary.version}`;
+  const record = canary && withEarlierVerdict(view, canary);
+  const namesCanary = (saved: Canary | undefined): boolean =>
+    isDeepStrictEqual([saved?.version, saved?.hosts], [canary?.version, canary?.hosts]);
+
   const steps = view.frontends
     .filter(isSelectedAndReachable)
-    .filter(({ machine }) => !isDeepStrictEqual(machine?.fe.state.canary ?? null, canary))
+    .filter(({ machine }) => !namesCanary(machine?.fe.state.canary))
     .map(node =>
-      nodeStep(node, 'memo', reason, [{ kind: 'writeCanary', host: node.host.address, canary }]),
+      nodeStep(node, 'memo', reason, [
+        { kind: 'writeCanary', host: node.host.address, canary: record },
+      ]),
     );
   return runStepsDecisionOrNull('save which BEs are a canary', steps);
 };

@@ -1,5 +1,6 @@
-import type { Canary, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { FrontendRow } from '../nodes/status-rows.ts';
+import type { CanaryRecord } from '../releases/canary-verdict.ts';
 import type { SettingsOverriddenForUpgrade } from '../releases/upgrade-overrides.ts';
 import type { LoadLimit } from './load-limit.ts';
 
@@ -124,7 +125,7 @@ export interface FeState {
   /** The FE has led or written an image with its present release, while its machine had that guard. */
   readonly has_written_under_guard?: true;
   /** The canary that a deploy has started; absent once it is promoted or taken back. */
-  readonly canary?: Canary;
+  readonly canary?: CanaryRecord;
   /** The settings that the FE has logged as changed since its start; absent if its start script keeps no such list. */
   readonly changed_settings?: readonly string[];
 }

@@ -5,7 +5,7 @@ import type { Canary } from '#compiler/contract/cluster-json.ts';
 import { canaryConsent } from '#compiler/health/canary-check.ts';
 import type { CanaryFacts } from '#compiler/health/health-check.ts';
 import { type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
-import { releaseOfContainer } from './canary.ts';
+import { releaseOfContainer, withEarlierVerdict } from './canary.ts';
 import { crashesSince, plannedStartMs } from './canary-figures.ts';
 import type { CanaryComparison, NodeFigures, ProcessFigures } from './canary-verdict.ts';
 import { type CanaryFinding, compareWithOthers } from './compare-canary.ts';
@@ -58,14 +58,19 @@ export function compareCanary(
   const isAccepted = view.desired.accept_warnings?.includes(canaryConsent(canary.version)) === true;
 
   return {
-    version: canary.version,
-    hosts: canary.hosts,
+    ...withEarlierVerdict(view, canary),
     ...weigh(own.length === 0 ? [IN_MAINTENANCE] : findings),
     ...(isAccepted && { accepted: true }),
     nodes: own.map(figuresOf),
     others: others.map(figuresOf),
   };
 }
+
+/** Says why the canary was worse before a run restarted it; [] if it was not, or is worse again. */
+export const earlierVerdictText = ({ verdict, was_worse }: CanaryComparison): string[] =>
+  was_worse === undefined || verdict === 'worse'
+    ? []
+    : [`The canary was worse before a planned restart: ${was_worse.join(' ')}`];
 
 type FindingAboutNode = CanaryFinding & { readonly subject: string };
 

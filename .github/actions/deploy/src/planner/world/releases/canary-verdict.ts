@@ -32,7 +32,13 @@ export interface NodeFigures {
   readonly process: KnownOrUnknown<ProcessFigures>;
 }
 
-export interface CanaryComparison extends Canary, CanaryFacts {
+/** What the FEs' machines know of a canary. */
+export interface CanaryRecord extends Canary {
+  /** The reasons of the verdict "worse" that it had when a run restarted it, which resets its figures. */
+  readonly was_worse?: readonly string[];
+}
+
+export interface CanaryComparison extends CanaryRecord, CanaryFacts {
   /** Set if `accept_warnings` overrules the verdict. */
   readonly accepted?: true;
   readonly nodes: readonly NodeFigures[];

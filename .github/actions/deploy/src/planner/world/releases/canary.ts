@@ -7,6 +7,7 @@ import type { Canary } from '#compiler/contract/cluster-json.ts';
 import { compareReleases, isAtLeast } from '#compiler/releases/release-table.ts';
 import type { ClusterNode, ClusterView } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
+import type { CanaryRecord } from './canary-verdict.ts';
 import { releaseAt } from './running-release.ts';
 
 /** The release that cluster.yaml declares for this node: the canary's, or else `starrocks.version`. */
@@ -75,6 +76,14 @@ export const runningCanary = memoize((view: ClusterView): Canary | null => {
       .find(({ hosts }) => hosts.length > 0) ?? null
   );
 });
+
+/** Adds the earlier verdict that any FE's machine has saved about this release. */
+export function withEarlierVerdict(view: ClusterView, { version, hosts }: Canary): CanaryRecord {
+  const was_worse = view.frontends
+    .map(node => node.machine?.fe.state.canary)
+    .find(record => record?.version === version && record.was_worse !== undefined)?.was_worse;
+  return { version, hosts, ...(was_worse !== undefined && { was_worse }) };
+}
 
 /** What a deploy has still to do about the canary: start it, promote it, or take it back. */
 export const pendingCanaryChanges = memoize((view: ClusterView): readonly CanaryChange[] => {

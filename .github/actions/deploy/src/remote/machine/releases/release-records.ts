@@ -2,16 +2,17 @@
  * Writes and reads what an FE's machine knows about the releases of the cluster. All files are in format 1:
  *
  *   state/fe/image-guard              format 1, own true|false, and perhaps: writer RELEASE
- *   state/fe/canary                   format 1, release RELEASE, and for each machine: host ADDRESS
+ *   state/fe/canary                   format 1, release RELEASE, for each machine: host ADDRESS, and perhaps: worse SENTENCE
  *   META/image/starrocks-ha.release   format 1, newest RELEASE
  */
-import type { Canary } from '#compiler/contract/cluster-json.ts';
+
 import type {
   FeData,
   FeState,
   ImageGuard,
   MetadataCopy,
 } from '../../../planner/world/disks/node-data.ts';
+import type { CanaryRecord } from '../../../planner/world/releases/canary-verdict.ts';
 
 const RELEASE = String.raw`\d+\.\d+\.\d+(?:-rc\d+)?`;
 
@@ -23,10 +24,11 @@ export const imageGuardLines = ({ own_setting, newer_writer }: ImageGuard): stri
 
 export const newestReleaseLines = (release: string): string[] => ['format 1', `newest ${release}`];
 
-export const canaryLines = ({ version, hosts }: Canary): string[] => [
+export const canaryLines = ({ version, hosts, was_worse = [] }: CanaryRecord): string[] => [
   'format 1',
   `release ${version}`,
   ...hosts.map(address => `host ${address}`),
+  ...was_worse.map(reason => `worse ${reason}`),
 ];
 
 const releaseAfter = (words: string, text: string): string | undefined =>
@@ -50,7 +52,12 @@ export function parseImageGuard(
 export function parseCanary(text: string): Pick<FeState, 'canary'> {
   const version = releaseAfter('canary release', text);
   const hosts = [...text.matchAll(/^canary host ([\w.:-]+)$/gm)].flatMap(match => match[1] ?? []);
-  return version === undefined ? {} : { canary: { version, hosts } };
+  const was_worse = [...text.matchAll(/^canary worse ([ -~]+)$/gm)].flatMap(
+    match => match[1] ?? [],
+  );
+  if (version === undefined) return {};
+
+  return { canary: { version, hosts, ...(was_worse.length > 0 && { was_worse }) } };
 }
 
 /** @param text the FE's facts from observe.sh */

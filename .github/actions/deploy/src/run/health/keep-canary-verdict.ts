@@ -1,0 +1,58 @@
+import { nullOnDeployError } from '../../base/error.ts';
+import type { Plan } from '../../planner/plan/plan.ts';
+import { readOnlyView } from '../../planner/world/cluster-view.ts';
+import { worldAfterOperation } from '../../planner/world/operation.ts';
+import { runningCanary, withEarlierVerdict } from '../../planner/world/releases/canary.ts';
+import type { World } from '../../planner/world/world.ts';
+import type { ClusterMachines } from '../machines/cluster-machines.ts';
+import type { RunOptions } from '../run-state.ts';
+import { compareRunningCanary } from './read-canary.ts';
+
+/**
+ * Saves the verdict "worse" on the FEs' machines before a run works on the canary. A start resets its counters and
+ * Docker's count of its crashes, and its promotion would then wait for nobody. A failure to save blocks no repair.
+ * @returns the world with the new record
+ */
+export async function keepWorseVerdict(
+  { desired: { cluster } }: Pick<RunOptions, 'desired'>,
+  machines: Pick<ClusterMachines, 'connections' | 'lockedHosts' | 'run' | 'notes'>,
+  world: World,
+  { waves }: Pick<Plan, 'waves'>,
+): Promise<World> {
+  const view = readOnlyView(cluster, world);
+  const canary = runningCanary(view);
+  if (canary === null || withEarlierVerdict(view, canary).was_worse !== undefined) return world;
+
+  const keepsRelease = [cluster.version, cluster.canary?.version].includes(canary.version);
+  const worksOnCanary = waves
+    .flatMap(({ steps }) => steps)
+    .some(({ host, service }) => canary.hosts.includes(host ?? '') && service !== 'starrocks-fe');
+  if (!keepsRelease || !worksOnCanary) return world;
+
+  const { verdict, reasons } =
+    world.canary_comparison ?? (await compareRunningCanary(view, canary, machines));
+  if (verdict !== 'worse') return world;
+
+  const writes = view.frontends
+    .filter(({ host }) => machines.lockedHosts.has(host.address))
+    .map(async ({ host, machine }) => {
+      // The record may name machines that a start of the canary has yet to reach.
+      const saved = machine?.fe.state.canary;
+      const record = {
+        ...(saved?.version === canary.version ? saved : canary),
+        was_worse: reasons,
+      };
+      const operation = { kind: 'writeCanary', host: host.address, canary: record } as const;
+      return (await nullOnDeployError(machines.run(operation, 'more'))) === null ? [] : [operation];
+    });
+
+  const written = (await Promise.all(writes)).flat();
+  if (written.length === 0)
+    machines.notes.push(
+      `No machine could save that the canary ${canary.version} was worse, so that will not hold its promotion.`,
+    );
+  return written.reduce(
+    (before, operation) => worldAfterOperation(operation, cluster, before),
+    world,
+  );
+}
