@@ -48,7 +48,10 @@ const crashCheck = (
   warnsWhen: `when Docker has restarted the node ${MANY_RESTARTS} times since a deploy, a person or a boot started it, if the last restart was within the past day`,
   failsWhen: 'if the kernel killed it for lack of memory',
   whyItMatters: 'Each crash fails the queries and loads that run there.',
-  advice: anyOf(way`${command('status')} quotes the log before the last exit.`, RESET_COUNT),
+  advice: anyOf(
+    way`Run ${command('status')}, which quotes the log before the last exit.`,
+    RESET_COUNT,
+  ),
   judge: judgeCrashes,
   alert: context => ({
     name: alertName,

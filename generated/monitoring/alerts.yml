@@ -130,7 +130,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.service }} on {{ $labels.host }} has gone down {{ $value }} times in 30 minutes."
-          description: "`npm run status` quotes the log before the last exit. When the cause is fixed, `npm run repair -- restart` resets the count."
+          description: "Run `npm run status`, which quotes the log before the last exit. When the cause is fixed, `npm run repair -- restart` resets the count."
           runbook: .github/actions/deploy/docs/on-call.md#starrocksfecrashes
 
       # A deploy or a reboot stays below this limit. A restart between two scrapes is not counted, nor is a timeout.
@@ -142,7 +142,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.service }} on {{ $labels.host }} has gone down {{ $value }} times in 30 minutes."
-          description: "`npm run status` quotes the log before the last exit. When the cause is fixed, `npm run repair -- restart` resets the count."
+          description: "Run `npm run status`, which quotes the log before the last exit. When the cause is fixed, `npm run repair -- restart` resets the count."
           runbook: .github/actions/deploy/docs/on-call.md#starrocksbecrashes
 
       # The metric counts jobs by state. It names none, and a job that cannot reach its source counts as running.
