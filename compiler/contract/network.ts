@@ -36,3 +36,19 @@ export function isInRange(address: string, range: string): boolean {
   const [first, prefix] = ipaddr.parseCIDR(range);
   return parsed.kind() === first.kind() && parsed.match(first, prefix);
 }
+
+/**
+ * Whether an address with this prefix can be a machine's. The first address of a network is the
+ * network itself, and in IPv4 the last one is the broadcast address.
+ */
+export function isMachineOfNetwork(address: string, prefix: number): boolean {
+  const hostBits = (isIpv4(address) ? 32 : 128) - prefix;
+  if (prefix === 0 || hostBits < 0) return false;
+  // Networks of one or two addresses have only machines (RFC 3021, RFC 6164).
+  if (hostBits < 2) return true;
+
+  const written = `${address}/${prefix}`;
+  const isBroadcastAddress =
+    isIpv4(address) && ipaddr.IPv4.broadcastAddressFromCIDR(written).toString() === address;
+  return parseNetwork(written)?.isExact === false && !isBroadcastAddress;
+}

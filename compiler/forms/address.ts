@@ -1,11 +1,5 @@
-import {
-  isHostNameRatherThanIp,
-  isIpv4,
-  isIpv6,
-  parseIpv4,
-  shortIpv6,
-  splitPort,
-} from '../contract/address.ts';
+import { isHostNameRatherThanIp, isIpv4, shortIpv6, splitPort } from '../contract/address.ts';
+import { isMachineOfNetwork } from '../contract/network.ts';
 import { isMachineAddress, stripLeadingZeros } from '../rules/addresses.ts';
 import { schemaDefinitions, topLevelSchemas } from '../schema/cluster-yaml.ts';
 
@@ -41,7 +35,9 @@ export function parseMachineAddress(
   const { member, prefix, server = '' } = ADDRESS_FORMS.exec(text.trim())?.groups ?? {};
   if (member !== undefined) {
     const address = normalizeIp(member);
-    return address !== undefined && isInNetwork(address, Number(prefix)) ? address : undefined;
+    return address !== undefined && isMachineOfNetwork(address, Number(prefix))
+      ? address
+      : undefined;
   }
 
   const { host, port } = splitPort(server);
@@ -63,33 +59,4 @@ function normalizeIp(host: string): string | undefined {
 
   const address = stripLeadingZeros(host);
   return isIpv4(address) ? address : undefined;
-}
-
-/**
- * Whether an address with this prefix can be a machine's. The first address of a network is the network itself, and in
- * IPv4 the last one is the broadcast address.
- */
-function isInNetwork(address: string, prefix: number): boolean {
-  const bits = bitsOf(address);
-  const hostBits = bits.slice(prefix);
-  if (prefix === 0 || prefix > bits.length) return false;
-
-  // Networks of one or two addresses have only machines (RFC 3021, RFC 6164).
-  if (hostBits.length < 2) return true;
-
-  const isNetworkAddress = !hostBits.includes('1');
-  const isBroadcastAddress = !hostBits.includes('0') && !isIpv6(address);
-  return !isNetworkAddress && !isBroadcastAddress;
-}
-
-function bitsOf(address: string): string {
-  const toBinary = (parts: readonly number[], width: number): string =>
-    parts.map(part => part.toString(2).padStart(width, '0')).join('');
-  const ipv4 = parseIpv4(address);
-  if (ipv4 !== undefined) return toBinary(ipv4, 8);
-
-  const [head = '', tail = ''] = address
-    .split('::')
-    .map(half => toBinary(half.match(/\w+/g)?.map(group => Number.parseInt(group, 16)) ?? [], 16));
-  return head.padEnd(128 - tail.length, '0') + tail;
 }

@@ -1,8 +1,9 @@
 import { parse } from 'yaml';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
-import { isHostNameRatherThanIp, isIpv6, shortIpv6 } from '#compiler/contract/address.ts';
+import { isHostNameRatherThanIp, isIpv6 } from '#compiler/contract/address.ts';
 import { releaseOn } from '#compiler/contract/canary.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { isInRange, parseNetwork } from '#compiler/contract/network.ts';
 import { GRACEFUL_RESTART_CONF_DEFAULTS } from '#compiler/emit/conf.ts';
 import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
 import { LOG_RETENTION_KEY, STOCK_MEM_LIMIT } from '#compiler/import/stock-values.ts';
@@ -267,30 +268,10 @@ export function isEquivalentSetting(
     : BE_DEFAULTS[key] === explicitValue;
 }
 
-/** Returns the 32 or 128 bits of an IP address as text. */
-function bitsOf(address: string): string {
-  const binary = (parts: readonly string[], base: number, width: number): string =>
-    parts.map(part => Number.parseInt(part, base).toString(2).padStart(width, '0')).join('');
-  const ipv6 = shortIpv6(address);
-  if (ipv6 === undefined) return binary(address.split('.'), 10, 8);
-
-  const [front = '', back = ''] = ipv6
-    .split('::')
-    .map(half => binary(half.match(/\w+/g) ?? [], 16, 16));
-  return front.padEnd(128 - back.length, '0') + back;
-}
-
 /** Tells whether `10.0.0.0/24`, `fd00::/64` or a plain address contains an address. */
-function networkContains(network: string, address: string): boolean {
-  const [base = '', length = '128'] = network.trim().split('/');
-  if (!(Number(length) >= 0)) return false;
-
-  const networkBits = bitsOf(base);
-  const addressBits = bitsOf(address);
-  return (
-    networkBits.length === addressBits.length &&
-    addressBits.startsWith(networkBits.slice(0, Number(length)))
-  );
+function networkContains(written: string, address: string): boolean {
+  const network = parseNetwork(written.trim());
+  return network !== undefined && isInRange(address, network.range);
 }
 
 /** How reports name the `ulimits` of cluster.yaml for which this tool sets no default. */

@@ -1,6 +1,8 @@
 /** Whether a runner reaches the machines, and who else can use it. */
-import { BlockList, isIP } from 'node:net';
+
+import { isIP } from 'node:net';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { isInRange, plainAddress } from '#compiler/contract/network.ts';
 import { nullOnDeployError } from '../../base/error.ts';
 import { adviceFix, lineFix, type MachineCheck } from '../../diagnose/machine-checks.ts';
 import type { GitHub } from '../../remote/github/client.ts';
@@ -22,17 +24,12 @@ const PRIVATE_NETWORKS = [
   'fc00::/7',
 ];
 
-const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
-
 /** Judges a cluster without the variable STARROCKS_RUNNER. @param cluster null if it is not compiled */
 export function judgeHostedRunners(cluster: ClusterJson | null): SettingVerdict {
-  const networks = new BlockList();
-  for (const [address = '', prefix] of PRIVATE_NETWORKS.map(network => network.split('/')))
-    networks.addSubnet(address, Number(prefix), familyOf(address));
-
   const entryHosts = cluster?.hosts.map(({ ssh }) => (ssh.bastion ?? ssh).host) ?? [];
   const privateAddress = entryHosts.find(
-    host => isIP(host) !== 0 && networks.check(host, familyOf(host)),
+    host =>
+      isIP(host) !== 0 && PRIVATE_NETWORKS.some(range => isInRange(plainAddress(host), range)),
   );
   if (privateAddress !== undefined)
     return ['fail', `is not set, and GitHub's hosted runners cannot reach ${privateAddress}`];
