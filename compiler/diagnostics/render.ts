@@ -1,4 +1,5 @@
 import { plural, replaceControlCharacters } from '../base/message-text.ts';
+import { type ColourMode, styledText, type TextStyle } from '../base/styled-text.ts';
 import {
   DIAGNOSTIC_TITLES,
   type Diagnostic,
@@ -10,13 +11,12 @@ import { type MaskedLineReader, maskSecrets } from './mask-secrets.ts';
 type Colour = DiagnosticSeverity | 'frame' | 'strong';
 type Paint = (colour: Colour, text: string) => string;
 
-/** ANSI colour codes. */
-const COLOUR_CODES: Readonly<Record<Colour, number>> = {
-  error: 91,
-  warning: 93,
-  notice: 96,
-  frame: 94,
-  strong: 1,
+const STYLES: Readonly<Record<Colour, TextStyle>> = {
+  error: 'redBright',
+  warning: 'yellowBright',
+  notice: 'cyanBright',
+  frame: 'blueBright',
+  strong: 'bold',
 };
 
 /** An excerpt shows at most this many characters, because a line of a broken file can be a megabyte long. */
@@ -29,10 +29,9 @@ const MAX_EXCERPT_WIDTH = 160;
 export function renderForTerminal(
   diagnostics: readonly Diagnostic[],
   text: string,
-  colour: 'always' | 'never',
+  colour: ColourMode,
 ): string {
-  const paint: Paint = (name, plain) =>
-    colour === 'always' ? `\x1b[${COLOUR_CODES[name]}m${plain}\x1b[0m` : plain;
+  const paint: Paint = (name, plain) => styledText(colour, STYLES[name], plain);
   const lines = text.replace(/^\ufeff/, '').split(/\r?\n/);
   const lineAt = maskSecrets(lines, diagnostics);
 

@@ -53,7 +53,7 @@ describe('diagnostics on a terminal', () => {
   it('are coloured only on request', () => {
     const diagnostics = diagnosticsOf(withLine('zzz: 1'));
     expect(renderForTerminal(diagnostics, withLine('zzz: 1'), 'always')).toContain(
-      '\x1b[91merror[E_UNKNOWN_KEY]\x1b[0m',
+      '\x1b[91merror[E_UNKNOWN_KEY]\x1b[39m',
     );
     expect(onTerminal(withLine('zzz: 1'))).not.toContain('\x1b');
   });

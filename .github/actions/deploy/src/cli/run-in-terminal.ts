@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import type { ColourMode } from '#compiler/base/styled-text.ts';
 import { readDeclaredName } from '#compiler/command/find-clusters.ts';
 import { makeProblem } from '../base/error.ts';
 import { inputsOfVerb, VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
@@ -16,7 +17,7 @@ import {
   renderRunSummaryScreen,
   withoutWarningsOfPlan,
 } from '../report/run-screen.ts';
-import { type ColourMode, wrapText } from '../report/terminal-text.ts';
+import { wrapText } from '../report/terminal-text.ts';
 import { isFailedOutcome, isPlanRefused } from '../report/verdict.ts';
 import { hasWorkToApprove, withoutChangesOnTime } from '../report/window-waits.ts';
 import { encodeApproval } from '../run/inputs/approval.ts';

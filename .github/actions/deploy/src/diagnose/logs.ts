@@ -1,7 +1,5 @@
+import { stripVTControlCharacters } from 'node:util';
 import { shortenText } from '../base/safe-text/visible.ts';
-
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
-const COLOUR_CODES = /\u001b\[[0-9;?]*[ -/]*[@-~]/g;
 
 /**
  * Matches the lines of XML that an FE prints at every start: its log4j configuration. These 100 or so lines name every
@@ -12,8 +10,7 @@ const XML = /^\s*<.*>\s*$|^=+$/;
 /** Returns the lines of a log without colours, blank lines, XML and refused loads, oldest first. */
 export const cleanLogLines = (text: string): string[] =>
   withoutRefusedLoads(
-    text
-      .replace(COLOUR_CODES, '')
+    stripVTControlCharacters(text)
       .split('\n')
       .map(line => line.trimEnd())
       .filter(line => line !== '' && !XML.test(line)),

@@ -1,4 +1,5 @@
 import { plural } from '#compiler/base/message-text.ts';
+import { type ColourMode, styledText } from '#compiler/base/styled-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { type CheckFix, type MachineCheck, NO_FIX } from '../diagnose/machine-checks.ts';
@@ -12,7 +13,7 @@ import {
 import { addressRangeText, replaceAddress } from './addresses.ts';
 import { type Note, newNote, noticeNote } from './note.ts';
 import { fitNotesToScreen, renderNoteForTerminal } from './note-renderers.ts';
-import { type ColourMode, styledText, wrapText } from './terminal-text.ts';
+import { wrapText } from './terminal-text.ts';
 
 /**
  * Placeholder values of `host` for checks of the local checkout and of the GitHub repository, which have no machine.

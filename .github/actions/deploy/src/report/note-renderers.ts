@@ -1,4 +1,5 @@
 import { plural } from '#compiler/base/message-text.ts';
+import { type ColourMode, styledText } from '#compiler/base/styled-text.ts';
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
 import type { Problem } from '../base/error.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
@@ -14,14 +15,7 @@ import {
   postponedChangeNotes,
   problemNote,
 } from './note.ts';
-import {
-  type ColourMode,
-  firstLines,
-  SEVERITY_STYLES,
-  styledText,
-  wrapText,
-  wrapWithHangingIndent,
-} from './terminal-text.ts';
+import { firstLines, SEVERITY_STYLES, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
 
 /**
  * Renders a note in full as plain text: the affected hosts, the error code and the message, then details and the hint.

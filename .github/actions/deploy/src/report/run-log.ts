@@ -1,3 +1,4 @@
+import { type ColourMode, styledText, type TextStyle } from '#compiler/base/styled-text.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import { canaryVerdictLines } from './canary-text.ts';
@@ -19,14 +20,7 @@ import { renderNoteForLog } from './note-renderers.ts';
 import { availabilityImpactPhrases, describeImpactOnClients } from './phases.ts';
 import type { HostOutcome, RunReport, StepOutcome, StepReport } from './run-report.ts';
 import { windowLines } from './run-screen.ts';
-import {
-  type ColourMode,
-  mysqlTable,
-  padToWidth,
-  styledText,
-  type TextStyle,
-  textWidth,
-} from './terminal-text.ts';
+import { mysqlTable, padToWidth, textWidth } from './terminal-text.ts';
 import { uncommittedNotes } from './uncommitted.ts';
 import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 import {

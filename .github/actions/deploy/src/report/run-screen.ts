@@ -1,5 +1,6 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { joinWithAnd } from '#compiler/base/message-text.ts';
+import { type ColourMode, styledText, type TextStyle } from '#compiler/base/styled-text.ts';
 import { metadataObstacle } from '#compiler/releases/upgrade-path.ts';
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
@@ -32,14 +33,7 @@ import {
 import { fitNotesToScreen, renderNoteForTerminal } from './note-renderers.ts';
 import { describeImpactOnClients, groupWavesIntoPhases, toWaveReport } from './phases.ts';
 import type { RunReport, WaveReport } from './run-report.ts';
-import {
-  type ColourMode,
-  firstLines,
-  styledText,
-  type TextStyle,
-  wrapText,
-  wrapWithHangingIndent,
-} from './terminal-text.ts';
+import { firstLines, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
 import { uncommittedNotes } from './uncommitted.ts';
 import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 import {

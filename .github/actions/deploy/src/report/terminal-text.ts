@@ -1,22 +1,12 @@
-import { styleText } from 'node:util';
+import type { TextStyle } from '#compiler/base/styled-text.ts';
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
-
-/** Whether to print colours. The caller decides, because it knows the terminal. */
-export type ColourMode = 'always' | 'never';
-
-export type TextStyle = 'green' | 'red' | 'yellow' | 'cyan' | 'dim' | 'bold';
 
 export const SEVERITY_STYLES: Record<DiagnosticSeverity, TextStyle> = {
   error: 'red',
   warning: 'yellow',
   notice: 'dim',
 };
-
-export const styledText = (colour: ColourMode, style: TextStyle, text: string): string =>
-  // Without `validateStream: false`, newer Node versions colour the text only if stdout is a terminal, even if the text
-  // is written elsewhere.
-  colour === 'always' && text !== '' ? styleText(style, text, { validateStream: false }) : text;
 
 /** Matches the characters that take two columns on a terminal: East Asian wide characters and most emoji. */
 const WIDE_CHARACTER =

@@ -2,6 +2,7 @@ import { quoteCommand } from '#compiler/base/command-text.ts';
 import { type KnownOrUnknown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { plural } from '#compiler/base/message-text.ts';
 import { shellLine } from '#compiler/base/shell-words.ts';
+import { type ColourMode, styledText, type TextStyle } from '#compiler/base/styled-text.ts';
 import { manualWay } from '#compiler/base/way-out.ts';
 import {
   compareReleases,
@@ -22,13 +23,7 @@ import { addressRangeText } from '../../report/addresses.ts';
 import { machineTable } from '../../report/machine-table.ts';
 import { type Note, newNote } from '../../report/note.ts';
 import { renderNoteForTerminal } from '../../report/note-renderers.ts';
-import {
-  type ColourMode,
-  styledText,
-  type TextStyle,
-  wrapText,
-  wrapWithHangingIndent,
-} from '../../report/terminal-text.ts';
+import { wrapText, wrapWithHangingIndent } from '../../report/terminal-text.ts';
 import { assessmentFactsOfSurvey } from './facts-of-survey.ts';
 import { type AssessmentFinding, clusterFindings, sortFindingsBySeverity } from './findings.ts';
 import { machineFindings } from './machine-findings.ts';
