@@ -1,6 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
-
-const widthOf = (text: string): number => stripVTControlCharacters(text).length;
+import { fillLines, textWidth } from '../base/text-columns.ts';
 
 /** A word with the spaces before it. A command between backticks is one word, so that it can be copied. */
 const WORD = / *(?:`[^`]*`|[^ ])+/g;
@@ -13,18 +12,11 @@ export const foldLines = (message: string, columns: number): string =>
   message.replace(/.+/g, line => foldLine(line, columns));
 
 function foldLine(line: string, columns: number): string {
-  if (widthOf(line) <= columns || EXCERPT.test(stripVTControlCharacters(line))) return line;
+  const plain = stripVTControlCharacters(line);
+  if (textWidth(plain) <= columns || EXCERPT.test(plain)) return line;
 
-  const indent = /^ +/.exec(line)?.[0] ?? '  ';
-  const lines: string[] = [];
-  for (const word of line.match(WORD) ?? []) {
-    const current = lines.pop() ?? '';
-    const fits = current === '' || widthOf(current + word) <= columns;
-    if (fits) lines.push(current + word);
-    else lines.push(current, indent + word.trimStart());
-  }
-
-  return lines.join('\n');
+  const first = /^ */.exec(line)?.[0] ?? '';
+  return fillLines(line.match(WORD) ?? [], columns, { first, later: first || '  ' }).join('\n');
 }
 
 /** Writes text for a person. A terminal would break a long line inside a word; a file or a pipe gets it as it is. */

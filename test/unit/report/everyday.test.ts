@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import { textWidth } from '#compiler/base/text-columns.ts';
 import { indexOfAddress } from '#deploy/report/addresses.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import {
@@ -6,7 +7,7 @@ import {
   renderRunSummaryScreen,
   withoutWarningsOfPlan,
 } from '#deploy/report/run-screen.ts';
-import { textWidth, wrapText } from '#deploy/report/terminal-text.ts';
+import { wrapText } from '#deploy/report/terminal-text.ts';
 import { EVERYDAY_SITUATIONS, type Exchange, type Situation } from './everyday.ts';
 
 const played = new Map<Situation, readonly Exchange[]>();

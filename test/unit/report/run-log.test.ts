@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+import { textWidth } from '#compiler/base/text-columns.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
-import { mysqlTable, textWidth } from '#deploy/report/terminal-text.ts';
+import { mysqlTable } from '#deploy/report/terminal-text.ts';
 import { hostile, report } from './sample.ts';
 
 test('rows are drawn as the mysql client draws them', () => {

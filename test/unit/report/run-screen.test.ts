@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { textWidth } from '#compiler/base/text-columns.ts';
 import type { Problem } from '#deploy/base/error.ts';
 import { mergeNotes, mergeSentencesAcrossHosts, problemNote } from '#deploy/report/note.ts';
 import { groupWavesIntoPhases } from '#deploy/report/phases.ts';
 import { confirmationQuestion, renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
-import { textWidth } from '#deploy/report/terminal-text.ts';
 import { runResultSentence } from '#deploy/report/verdict.ts';
 import { days } from './days.ts';
 import { hostile, report } from './sample.ts';

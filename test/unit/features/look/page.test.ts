@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { textWidth } from '#compiler/base/text-columns.ts';
 import { assessCluster, renderClusterAssessment } from '#deploy/features/look/assessment.ts';
 import type {
   MachineInventory,
   RunningNode,
 } from '#deploy/remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
-import { textWidth } from '#deploy/report/terminal-text.ts';
 import { tableWith } from '../../planner/plan/worlds.ts';
 import { backend, cluster, frontend } from './seen.ts';
 

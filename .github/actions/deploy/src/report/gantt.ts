@@ -1,9 +1,10 @@
+import { textWidth } from '#compiler/base/text-columns.ts';
 import { shortIpv6 } from '#compiler/contract/address.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { TimelineBar } from '../planner/plan/timeline.ts';
 import { stepTitle } from '../planner/world/step.ts';
 import { actionWord } from './phases.ts';
-import { PAGE_WIDTH, padToWidth, textWidth } from './terminal-text.ts';
+import { PAGE_WIDTH, padToWidth } from './terminal-text.ts';
 
 /** A timeline with more bars than this is not drawn, because it would be unreadable. */
 const MAX_BARS = 60;

@@ -1,4 +1,5 @@
 import type { TextStyle } from '#compiler/base/styled-text.ts';
+import { textWidth } from '#compiler/base/text-columns.ts';
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { Assessment } from '../diagnose/assessment/assessment.ts';
@@ -10,7 +11,7 @@ import {
 } from '../diagnose/assessment/machine-states.ts';
 import type { MachineFailureSeverity } from '../diagnose/assessment/next-failure.ts';
 import { addressRanges } from './addresses.ts';
-import { padToWidth, textWidth, truncateToWidth, wrapText } from './terminal-text.ts';
+import { padToWidth, truncateToWidth, wrapText } from './terminal-text.ts';
 
 interface TableContent {
   readonly machines?: readonly MachineState[];

@@ -1,9 +1,10 @@
 import { type ColourMode, styledText } from '#compiler/base/styled-text.ts';
+import { textWidth } from '#compiler/base/text-columns.ts';
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { indexOfAddress } from './addresses.ts';
 import { colonSeparatedPrefix } from './note.ts';
-import { textWidth, truncateToWidth } from './terminal-text.ts';
+import { truncateToWidth } from './terminal-text.ts';
 import { durationText } from './verdict.ts';
 
 /** A host starts a task. `activity` is '' when the host has finished. */

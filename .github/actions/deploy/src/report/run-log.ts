@@ -1,4 +1,5 @@
 import { type ColourMode, styledText, type TextStyle } from '#compiler/base/styled-text.ts';
+import { textWidth } from '#compiler/base/text-columns.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import { canaryVerdictLines } from './canary-text.ts';
@@ -20,7 +21,7 @@ import { renderNoteForLog } from './note-renderers.ts';
 import { availabilityImpactPhrases, describeImpactOnClients } from './phases.ts';
 import type { HostOutcome, RunReport, StepOutcome, StepReport } from './run-report.ts';
 import { windowLines } from './run-screen.ts';
-import { mysqlTable, padToWidth, textWidth } from './terminal-text.ts';
+import { mysqlTable, padToWidth } from './terminal-text.ts';
 import { uncommittedNotes } from './uncommitted.ts';
 import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 import {

@@ -1,10 +1,11 @@
+import { textWidth } from '#compiler/base/text-columns.ts';
 import {
   escapeControlCharacters,
   escapeControlsInJson,
   escapeOutputLine,
 } from '../base/safe-text/visible.ts';
 import { nodeTable } from './node-table.ts';
-import { tableBorder, tableLine, tableWidth, textWidth, truncateToWidth } from './terminal-text.ts';
+import { tableBorder, tableLine, tableWidth, truncateToWidth } from './terminal-text.ts';
 
 /** The values of a row as text; null for NULL. */
 type Row = readonly (string | null)[];

@@ -1,4 +1,5 @@
 import type { TextStyle } from '#compiler/base/styled-text.ts';
+import { fillLines, textWidth } from '#compiler/base/text-columns.ts';
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 
@@ -7,24 +8,6 @@ export const SEVERITY_STYLES: Record<DiagnosticSeverity, TextStyle> = {
   warning: 'yellow',
   notice: 'dim',
 };
-
-/** Matches the characters that take two columns on a terminal: East Asian wide characters and most emoji. */
-const WIDE_CHARACTER =
-  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{1f300}-\u{1faff}\u{20000}-\u{3fffd}]/u;
-
-const COMBINING_MARK = /\p{Mn}|\p{Me}/u;
-
-/** Returns the number of terminal columns that the text takes. */
-export function textWidth(text: string): number {
-  let columns = 0;
-  for (const character of text) columns += characterWidth(character);
-  return columns;
-}
-
-function characterWidth(character: string): number {
-  if (COMBINING_MARK.test(character)) return 0;
-  return WIDE_CHARACTER.test(character) ? 2 : 1;
-}
 
 export const padToWidth = (text: string, columns: number): string =>
   text + ' '.repeat(Math.max(0, columns - textWidth(text)));
@@ -109,16 +92,12 @@ export function wrapText(text: string, indent: number): string[] {
   const split = (word: string): string[] =>
     commandWords.has(word) ? [word] : splitLongWord(word, room);
 
-  const lines = [''];
-  for (const word of escaped.split(' ')) {
-    const line = lines.at(-1) ?? '';
-    const fitsOnLine = textWidth(line) + 1 + textWidth(word) <= room;
-    if (line === '') lines.splice(-1, 1, ...split(word));
-    else if (fitsOnLine) lines.splice(-1, 1, `${line} ${word}`);
-    else lines.push(...split(word));
-  }
-
-  return lines.map(line => ' '.repeat(indent) + line);
+  const words = escaped.split(' ').flatMap(word => {
+    const [first = '', ...rest] = split(word);
+    return [` ${first}`, ...rest];
+  });
+  const margin = ' '.repeat(indent);
+  return fillLines(words, PAGE_WIDTH, { first: margin, later: margin });
 }
 
 function splitLongWord(word: string, room: number): string[] {
