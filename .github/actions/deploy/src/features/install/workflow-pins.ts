@@ -4,7 +4,11 @@ import { isNewerProgramVersion } from './program-version.ts';
 /** Matches `actions/checkout@COMMIT # v7.0.1` after `uses:`. The pin is all that follows the `@`. */
 const PINNED_ACTION = /(?<=uses: )([\w./-]+)@(.+)/g;
 
-const versionOf = (pin: string): string => /\bv(\d+(?:\.\d+)*)$/.exec(pin)?.[1] ?? '0';
+/** Returns 4.0.0 for a pin that ends with `v4`. */
+function versionOf(pin: string): string {
+  const [major = 0, minor = 0, patch = 0] = /\bv(\d+(?:\.\d+)*)$/.exec(pin)?.[1]?.split('.') ?? [];
+  return `${major}.${minor}.${patch}`;
+}
 
 const isHigher = (pin: string, reference: string): boolean =>
   isNewerProgramVersion(versionOf(pin), versionOf(reference));

@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import {
   type KnownOrUnknown,
   knownValue,
+  mapKnown,
   unknownWithReason,
 } from '#compiler/base/known-or-unknown.ts';
 import { hostPort } from '#compiler/contract/address.ts';
@@ -168,11 +169,6 @@ const readerOf = (
     connect: () => dialTcp(access.host, access.query_port, limits.statementMs),
     deadlineMs,
   });
-
-const mapKnown = <From, To>(
-  answer: KnownOrUnknown<From>,
-  change: (value: From) => To,
-): KnownOrUnknown<To> => (answer.known ? knownValue(change(answer.value)) : answer);
 
 /** Asks one FE only for the members of its cluster. @throws as `surveyCluster` does */
 export async function readClusterMembersFromFe(
