@@ -3,12 +3,12 @@
 import { watch } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { localCommand, localPath } from '../base/command-text.ts';
+import { decodeText } from '../base/decode-text.ts';
 import { plural, replaceControlCharacters } from '../base/message-text.ts';
 import { type CompileResult, compile } from '../compile.ts';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
 import { renderAsAnnotations, renderAsJson, renderForTerminal } from '../diagnostics/render.ts';
 import { summarizeSpellingFixes } from '../forms/describe-changes.ts';
-import { decodeText } from '../source/decode.ts';
 import {
   compareWithCompiled,
   type FileDifference,

@@ -2,11 +2,11 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { decodeText } from '../base/decode-text.ts';
 import { readPreviousClusterJson } from '../contract/read-cluster-json.ts';
 import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { readCluster } from '../read.ts';
 import type { OtherCluster } from '../rules/other-clusters.ts';
-import { decodeText } from '../source/decode.ts';
 import { readCompiledConf, readTextIfExists, withSlashes } from './compiled-folder.ts';
 
 export interface ClusterLocation {

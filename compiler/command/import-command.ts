@@ -6,11 +6,11 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { quoteCommand } from '../base/command-text.ts';
+import { decodeText } from '../base/decode-text.ts';
 import { abbreviateList, plural, replaceControlCharacters } from '../base/message-text.ts';
 import { type HostEnvFiles, importEnvFiles, serviceOfEnvFile } from '../import/import-env-files.ts';
 import { importTopology, isInventoryOrTopologyText } from '../import/import-topology.ts';
 import type { ImportFailure, ImportOverrides, ImportSuccess } from '../import/write.ts';
-import { decodeText } from '../source/decode.ts';
 import {
   CompilerUserError,
   printToStdout,

@@ -1,13 +1,9 @@
+import { isUtf8 } from 'node:buffer';
+import { decodeText, encodingOf } from '../base/decode-text.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { FILE_START } from './node.ts';
 
 const MAX_FILE_BYTES = 1024 * 1024;
-
-/** Encodings that the first bytes reveal, by a byte order mark or by the zero byte beside an ASCII letter. */
-const UTF_16_SIGNATURES: readonly (readonly [name: string, RegExp])[] = [
-  ['utf-16le', /^(\u00ff\u00fe|[^\0]\0[^\0]\0)/],
-  ['utf-16be', /^(\u00fe\u00ff|\0[^\0]\0[^\0])/],
-];
 
 /**
  * Decodes cluster.yaml, and reports a file that is too large or in another encoding than UTF-8.
@@ -23,36 +19,14 @@ export function decodeClusterFile(input: string | Uint8Array): {
   if (typeof input === 'string') return { text, findings: [] };
   if (encodingOf(input) !== 'utf-8') return { text, findings: [UTF_16_WARNING] };
 
-  const offset = firstBadByte(input, text);
-  return { text, findings: offset === undefined ? [] : [notUtf8Error(text, input[offset] ?? 0)] };
+  return { text, findings: isUtf8(input) ? [] : [notUtf8Error(text, firstBadByte(input, text))] };
 }
 
-/**
- * Decodes a file that any program may have saved: as UTF-8, or as UTF-16 like PowerShell.
- * @returns the text without its byte order mark; carriage returns become line feeds if the file has no line feeds
- */
-export function decodeText(input: string | Uint8Array): string {
-  const text = typeof input === 'string' ? input : new TextDecoder(encodingOf(input)).decode(input);
-  const bare = text.replace(/^\ufeff/, '');
-  return bare.includes('\n') ? bare : bare.replaceAll('\r', '\n');
-}
-
-/** Returns the name of the encoding, for a `TextDecoder`. */
-export function encodingOf(bytes: Uint8Array): string {
-  const start = String.fromCharCode(...bytes.subarray(0, 4));
-  return UTF_16_SIGNATURES.find(([, signature]) => signature.test(start))?.[0] ?? 'utf-8';
-}
-
-/** Returns the offset of the first byte that is not UTF-8, or undefined. */
-function firstBadByte(bytes: Uint8Array, text: string): number | undefined {
-  try {
-    new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-    return undefined;
-  } catch {
-    const hasByteOrderMark = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
-    const validText = text.slice(0, Math.max(text.indexOf('\ufffd'), 0));
-    return (hasByteOrderMark ? 3 : 0) + new TextEncoder().encode(validText).length;
-  }
+/** Returns the byte at which the text has its first replacement character. */
+function firstBadByte(bytes: Uint8Array, text: string): number {
+  const hasByteOrderMark = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
+  const validText = text.slice(0, Math.max(text.indexOf('\ufffd'), 0));
+  return bytes[(hasByteOrderMark ? 3 : 0) + Buffer.byteLength(validText)] ?? 0;
 }
 
 function tooLargeError(size: number): ClusterYamlFinding {

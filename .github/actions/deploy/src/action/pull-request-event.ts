@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { decodeText } from '#compiler/source/decode.ts';
+import { decodeText } from '#compiler/base/decode-text.ts';
 import { DeployError } from '../base/error.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { ProcessEnvironment } from '../remote/github/client.ts';

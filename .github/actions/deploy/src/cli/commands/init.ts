@@ -7,6 +7,7 @@ import {
   quoteCommand,
   spellCommand,
 } from '#compiler/base/command-text.ts';
+import { decodeText } from '#compiler/base/decode-text.ts';
 import { joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import {
@@ -21,7 +22,6 @@ import { writeMessage } from '#compiler/command/fold-lines.ts';
 import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
-import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import {

@@ -9,13 +9,13 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { $, quote } from 'zx/core';
+import { decodeText } from '#compiler/base/decode-text.ts';
 import { plural } from '#compiler/base/message-text.ts';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { findClusters } from '#compiler/command/find-clusters.ts';
 import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
-import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';

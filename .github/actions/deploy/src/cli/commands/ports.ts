@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { quoteCommand } from '#compiler/base/command-text.ts';
+import { decodeText } from '#compiler/base/decode-text.ts';
 import { plural } from '#compiler/base/message-text.ts';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
@@ -15,7 +16,6 @@ import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
 import { beDisplayName, isEphemeralPort } from '#compiler/ports/names.ts';
 import { type PortsToWrite, rewritePorts } from '#compiler/ports/rewrite.ts';
 import type { BePorts, FePorts } from '#compiler/schema/cluster-yaml.ts';
-import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import {
   blockingConditionProblems,

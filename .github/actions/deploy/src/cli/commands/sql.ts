@@ -1,8 +1,8 @@
 import { createInterface, type Interface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
+import { encodingOf } from '#compiler/base/decode-text.ts';
 import { plural } from '#compiler/base/message-text.ts';
-import { encodingOf } from '#compiler/source/decode.ts';
 import { describeCharacter } from '#compiler/source/file-characters.ts';
 import { lineNumberAt } from '#compiler/source/node.ts';
 import { DeployError } from '../../base/error.ts';

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import { decodeText } from '#compiler/base/decode-text.ts';
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
-import { decodeText } from '#compiler/source/decode.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 
 export const OPERATORS_FILE = '.github/operators';
