@@ -8,7 +8,7 @@ import {
 } from '#deploy/diagnose/container-differences.ts';
 import { emptyObservedMachine } from '#deploy/planner/world/build-world.ts';
 import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replicas/replica-map.ts';
-import { parseCompiledConf } from '#deploy/planner/world/settings/conf-values.ts';
+import { parseCompiledConf } from '#deploy/planner/world/settings/parse-conf.ts';
 import { Compiled } from '../planner/world/compiled.ts';
 
 const HOST = '10.0.0.1';

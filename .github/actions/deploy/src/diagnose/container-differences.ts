@@ -15,12 +15,8 @@ import { memLimitOfContainer } from '#compiler/rules/memory.ts';
 import { holdsSecret, secretProperties } from '#compiler/rules/secret-detection.ts';
 import type { HandMadeContainer } from '../planner/world/machines/observed-machine.ts';
 import { isComputeService, nodeServicesOf } from '../planner/world/nodes/placement.ts';
-import {
-  heapMib,
-  javaOptionsOf,
-  parseCompiledConf,
-  parseHandWrittenConf,
-} from '../planner/world/settings/conf-values.ts';
+import { heapMib, javaOptionsOf } from '../planner/world/settings/java-options.ts';
+import { parseCompiledConf, parseHandWrittenConf } from '../planner/world/settings/parse-conf.ts';
 import type { World } from '../planner/world/world.ts';
 import type { DesiredState } from '../remote/repository/desired-state.ts';
 

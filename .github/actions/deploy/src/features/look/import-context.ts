@@ -1,4 +1,4 @@
-import { parseHandWrittenConf } from '../../planner/world/settings/conf-values.ts';
+import { parseHandWrittenConf } from '../../planner/world/settings/parse-conf.ts';
 import { hostPathOf } from '../../remote/machine/nodes/docker-inspect.ts';
 import type {
   InventoryContainer,

@@ -9,11 +9,8 @@ import { whyConfKeyIsForbidden } from '#compiler/rules/conf.ts';
 import { isEnvVariableName, secretProperties } from '#compiler/rules/secret-detection.ts';
 import { isStorageKey } from '#compiler/rules/storage-conf.ts';
 import { jvmOptionsInConf } from '../../diagnose/container-differences.ts';
-import {
-  heapMib,
-  javaOptionsOf,
-  parseCompiledConf,
-} from '../../planner/world/settings/conf-values.ts';
+import { heapMib, javaOptionsOf } from '../../planner/world/settings/java-options.ts';
+import { parseCompiledConf } from '../../planner/world/settings/parse-conf.ts';
 import type { RunningNode } from '../../remote/machine/observation/inventory-types.ts';
 import type { SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { type HostImportContext, parseRunningNodeConf } from './import-context.ts';

@@ -14,7 +14,8 @@ import {
   HUGE_PAGES_ARE_NOT_FORCED,
   SWAP_IS_OFF,
 } from '../../planner/conditions/hardware-and-kernel.ts';
-import { javaOptionsOf, parseHandWrittenConf } from '../../planner/world/settings/conf-values.ts';
+import { javaOptionsOf } from '../../planner/world/settings/java-options.ts';
+import { parseHandWrittenConf } from '../../planner/world/settings/parse-conf.ts';
 import type {
   InventoryByAddress,
   MachineInventory,

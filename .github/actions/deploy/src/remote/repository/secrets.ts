@@ -4,7 +4,7 @@ import { secretsIn } from '#compiler/rules/secret-detection.ts';
 import { DeployError } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../../base/verbs.ts';
 import { nodeServicesOf } from '../../planner/world/nodes/placement.ts';
-import { parseCompiledConf } from '../../planner/world/settings/conf-values.ts';
+import { parseCompiledConf } from '../../planner/world/settings/parse-conf.ts';
 import type { ProcessEnvironment } from '../github/client.ts';
 import type { DesiredState } from './desired-state.ts';
 

@@ -9,7 +9,7 @@ import { type ClusterNode, type ClusterView, observedReleases } from '../cluster
 import { isAnswering } from '../nodes/node-state.ts';
 import { declaredReleaseOf } from '../releases/canary.ts';
 import type { ConfTexts } from '../settings/conf-sources.ts';
-import { parseCompiledConf } from '../settings/conf-values.ts';
+import { parseCompiledConf } from '../settings/parse-conf.ts';
 import { confOf, type RunningSettings } from '../settings/setting-drift.ts';
 import { isAtConnectionLimit, type NodeVitals, type World } from '../world.ts';
 

@@ -1,8 +1,8 @@
 import { beEnvPrefix } from '#compiler/emit/service-folders.ts';
 import type { ObservedNode } from '../nodes/node-state.ts';
 import { dataFoldersOf, isComputeService, isStoragePath } from '../nodes/placement.ts';
-import { parseCompiledConf } from '../settings/conf-values.ts';
 import { keysOf, servicesIn } from '../settings/describe-changes.ts';
+import { parseCompiledConf } from '../settings/parse-conf.ts';
 
 /** The definition from which Compose would create a node's container, with the files that are in place on its machine. */
 export interface InstalledDefinition {

@@ -6,8 +6,8 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { escapeControlCharacters } from '../../../base/safe-text/visible.ts';
-import { parseCompiledConf } from '../settings/conf-values.ts';
 import type { MachineFileReader } from '../settings/live-changes.ts';
+import { parseCompiledConf } from '../settings/parse-conf.ts';
 import type { World } from '../world.ts';
 import { type TableReplication, tableNameForSql } from './replica-map.ts';
 

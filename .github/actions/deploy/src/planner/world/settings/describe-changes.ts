@@ -4,8 +4,8 @@ import { envKeysOutsideDigest, withoutEnvKeys } from '#compiler/emit/env-files.t
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { nodeServicesOf } from '../nodes/placement.ts';
 import { nodeKey } from '../world.ts';
-import { parseCompiledConf } from './conf-values.ts';
 import { diffLiveSettings } from './live-changes.ts';
+import { parseCompiledConf } from './parse-conf.ts';
 
 /** Whether the file has lines `key = value`. */
 export const isKeyValueFile = (path: string): boolean => /\.(conf|env)$/.test(path);

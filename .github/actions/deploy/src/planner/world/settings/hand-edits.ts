@@ -20,13 +20,10 @@ import { isContainerRunning } from '../nodes/node-state.ts';
 import { declaredReleaseOf } from '../releases/canary.ts';
 import { reachedMachines, type SettingDrift, type World } from '../world.ts';
 import type { ConfTexts, RunningSetting } from './conf-sources.ts';
-import {
-  confValueEqualsReportedValue,
-  parseCompiledConf,
-  parseHandWrittenConf,
-} from './conf-values.ts';
+import { confValueEqualsReportedValue } from './conf-values.ts';
 import { describeValueChanges } from './describe-changes.ts';
 import { valueForLiveSettingChange } from './live-changes.ts';
+import { parseCompiledConf, parseHandWrittenConf } from './parse-conf.ts';
 
 export const hasEditedFiles = ({ hosts }: World): boolean =>
   [...reachedMachines(hosts).values()].some(({ edited_files }) => edited_files !== undefined);

@@ -8,8 +8,9 @@ import {
 } from '../cluster-view.ts';
 import { isCrashLooping } from '../nodes/node-state.ts';
 import { findReachedMachine, type JournalSkippingChange, type World } from '../world.ts';
-import { parseCompiledConf, parseConfBoolean } from './conf-values.ts';
+import { parseConfBoolean } from './conf-values.ts';
 import { confPath, type MachineFileReader } from './live-changes.ts';
+import { parseCompiledConf } from './parse-conf.ts';
 import { handEditsOfNode } from './setting-drift.ts';
 
 /*

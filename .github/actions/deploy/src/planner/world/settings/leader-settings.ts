@@ -6,8 +6,8 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { findReachedMachine, type LeaderSettingsOfFrontend, type World } from '../world.ts';
 import type { ConfTexts } from './conf-sources.ts';
-import { parseCompiledConf } from './conf-values.ts';
 import { confPath } from './live-changes.ts';
+import { parseCompiledConf } from './parse-conf.ts';
 
 export interface LeaderSetting {
   readonly name: string;

@@ -28,7 +28,8 @@ import {
   nodeKey,
   type World,
 } from '../world.ts';
-import { parseCompiledConf, parseConfBoolean, toConfSyntax } from './conf-values.ts';
+import { parseConfBoolean, toConfSyntax } from './conf-values.ts';
+import { parseCompiledConf } from './parse-conf.ts';
 
 /** Returns the text of a machine's file; undefined if there is none or it is not known. */
 export type MachineFileReader = (address: string, path: string) => string | undefined;

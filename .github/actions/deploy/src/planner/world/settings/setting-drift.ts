@@ -23,7 +23,7 @@ import { IMAGE_WRITER_SETTING, UPGRADE_SETTING_NAMES } from '../releases/upgrade
 import { defaultReplicasOn } from '../replicas/replica-counts.ts';
 import { findNodeContainer, type SettingDrift, type World } from '../world.ts';
 import type { ConfTexts, RunningSetting } from './conf-sources.ts';
-import { confValueEqualsReportedValue, parseCompiledConf, toConfSyntax } from './conf-values.ts';
+import { confValueEqualsReportedValue, toConfSyntax } from './conf-values.ts';
 import { editedSettingNames, handEditsInForce } from './hand-edits.ts';
 import {
   confPath,
@@ -32,6 +32,7 @@ import {
   sameOnAllFrontendsPredicate,
   valueForLiveSettingChange,
 } from './live-changes.ts';
+import { parseCompiledConf } from './parse-conf.ts';
 
 function differingSettingsOf(
   { setting_drift_by_node }: World,

@@ -11,11 +11,11 @@ import {
   isComputeService,
   nodeServicesOf,
 } from '../../../planner/world/nodes/placement.ts';
+import { confPath } from '../../../planner/world/settings/live-changes.ts';
 import {
   parseCompiledConf,
   parseHandWrittenConf,
-} from '../../../planner/world/settings/conf-values.ts';
-import { confPath } from '../../../planner/world/settings/live-changes.ts';
+} from '../../../planner/world/settings/parse-conf.ts';
 import {
   containerDataFoldersOnHost,
   hostPathOf,

@@ -10,7 +10,7 @@ import {
   type HandMadeContainer,
   type ObservedMachine,
 } from '../../../planner/world/machines/observed-machine.ts';
-import { parseHandWrittenConf } from '../../../planner/world/settings/conf-values.ts';
+import { parseHandWrittenConf } from '../../../planner/world/settings/parse-conf.ts';
 import type { whyDockerIsUnfit } from '../machines/unfit-docker.ts';
 import { parseJsonOrNull } from '../session/command-output.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseHandWrittenConf } from '#deploy/planner/world/settings/conf-values.ts';
+import { parseHandWrittenConf } from '#deploy/planner/world/settings/parse-conf.ts';
 
 const read = (text: string, kind: 'fe' | 'be' = 'fe') =>
   Object.fromEntries(parseHandWrittenConf(kind, text, { HOME: '/srv' }));
