@@ -25,16 +25,16 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
 
   afterAll(() => browser?.close());
 
-  async function look(name: string, markdown: string): Promise<Page> {
+  async function render(name: string, markdown: string): Promise<Page> {
     const { page, picture } = await gitHubPage(browser, markdown);
     if (pictures !== undefined)
       writeFileSync(join(pictures, `${name.replaceAll(' ', '-')}.png`), picture);
     return page;
   }
-  const seen = new Map<string, Promise<Page>>();
+  const rendered = new Map<string, Promise<Page>>();
   const pageOf = (name: keyof typeof pages): Promise<Page> => {
-    const page = seen.get(name) ?? look(name, pages[name]);
-    seen.set(name, page);
+    const page = rendered.get(name) ?? render(name, pages[name]);
+    rendered.set(name, page);
     return page;
   };
 
@@ -44,28 +44,40 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
     return (table?.rows ?? []).map(row => row[index]);
   };
 
-  describe('every page', () => {
-    it.each(Object.keys(pages) as (keyof typeof pages)[])(
-      '%s: renders completely, has no active HTML or links, and fits the page width',
-      async name => {
-        const page = await pageOf(name);
-        expect([page.acting, page.links, page.beyond]).toEqual([[], [], 0]);
-        expect(page.tables.filter(ragged)).toEqual([]);
-        // Of StarRocks' own many columns some are out of sight; of what is decided on, none.
-        expect(page.tables.filter(table => !ofStarRocks(table) && table.hidden > 0)).toEqual([]);
-        for (const { error, links, width } of page.drawings) {
-          expect([error, links]).toEqual([null, 0]);
-          expect(width).toBeGreaterThan(100);
-          expect(width).toBeLessThanOrEqual(WIDTH);
-        }
-        // Marks that were not read as marks.
-        expect(page.words).not.toMatch(/^\s*\||\| ?---|\*\*|<\/?\w+>|```|\[!/m);
-        // Dangers come before anything else that one might stop reading at.
-        const alert = page.order.findLastIndex(one => one === 'WARNING' || one === 'CAUTION');
-        if (alert >= 0)
-          expect(page.order.slice(0, alert).filter(one => !/^[A-Z]+$|^h2$/.test(one))).toEqual([]);
-      },
-    );
+  describe.each(Object.keys(pages) as (keyof typeof pages)[])('the page "%s"', name => {
+    let page: Page;
+    beforeAll(async () => {
+      page = await pageOf(name);
+    }, 300_000);
+
+    it('has no active HTML and no links', () => {
+      expect([page.acting, page.links]).toEqual([[], []]);
+    });
+
+    it("fits the width, except for the tables with StarRocks' many columns", () => {
+      const ownTables = page.tables.filter(table => !isTableOfStarRocks(table));
+      expect(page.beyond).toBe(0);
+      expect(ownTables.filter(table => table.hidden > 0)).toEqual([]);
+    });
+
+    it('draws its diagrams', () => {
+      for (const { error, links, width } of page.drawings) {
+        expect([error, links]).toEqual([null, 0]);
+        expect(width).toBeGreaterThan(100);
+        expect(width).toBeLessThanOrEqual(WIDTH);
+      }
+    });
+
+    it('shows no broken table and no raw Markdown', () => {
+      expect(page.tables.filter(isRagged)).toEqual([]);
+      expect(page.words).not.toMatch(/^\s*\||\| ?---|\*\*|<\/?\w+>|```|\[!/m);
+    });
+
+    it('has only the headline and other alerts before a danger', () => {
+      const lastDanger = page.order.findLastIndex(part => part === 'WARNING' || part === 'CAUTION');
+      const before = page.order.slice(0, Math.max(lastDanger, 0));
+      expect(before.filter(part => !/^[A-Z]+$|^h2$/.test(part))).toEqual([]);
+    });
   });
 
   it('the plan to add a machine marks it as new in the diagram, and lists the steps in order', async () => {
@@ -75,7 +87,7 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
     );
     expect(page.alerts).toEqual([]);
     expect(cells(page, 'Machine')).toEqual(['192.168.1.13']);
-    expect(cells(page, 'What').map(first)).toEqual([
+    expect(cells(page, 'What').map(firstLineOf)).toEqual([
       'join starrocks-fe on 192.168.1.13',
       'add starrocks-be on 192.168.1.13',
     ]);
@@ -110,7 +122,7 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
     expect(page.headings[0]).toContain(
       'upgrades StarRocks from 3.3.18 to 3.4.10; restarts 3 FEs and 3 BEs',
     );
-    expect(cells(page, 'What').map(first)).toEqual([
+    expect(cells(page, 'What').map(firstLineOf)).toEqual([
       'upgrade 3 BEs, one at a time',
       'upgrade 2 FEs, one at a time',
       'upgrade starrocks-fe on 192.168.1.10',
@@ -120,8 +132,8 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
   it('the same change on thirty machines shows as one phase, with every machine in the diagrams', async () => {
     const page = await pageOf('thirty hosts');
     const all = Array.from({ length: 30 }, (_, at) => `192.168.1.${10 + at}`);
-    expect(cells(page, 'What').map(first)).toEqual(['restart 30 BEs, one at a time']);
-    expect(cells(page, 'Machines').map(plain)).toEqual(['192.168.1.10–39']);
+    expect(cells(page, 'What').map(firstLineOf)).toEqual(['restart 30 BEs, one at a time']);
+    expect(cells(page, 'Machines').map(withoutWordJoiners)).toEqual(['192.168.1.10–39']);
     expect(cells(page, 'Takes about').map(squeezed)).toEqual(['15 min']);
     const drawn = page.drawings.map(({ words }) =>
       all.filter(address => words.some(word => word.includes(address))),
@@ -186,9 +198,9 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
       async name => {
         const make = makers[name] ?? (() => '');
         const texts = hostileTexts.map(text => text.slice(0, 80).trim());
-        const innocent = await look(`innocent ${name}`, make('innocent'));
+        const innocent = await render(`innocent ${name}`, make('innocent'));
         // All on one page: whatever breaks out of its own part breaks the next one.
-        const page = await look(`hostile ${name}`, texts.map(make).join('\n\n'));
+        const page = await render(`hostile ${name}`, texts.map(make).join('\n\n'));
         const each = <T>(make: (text: string) => readonly T[]): T[] => texts.flatMap(make);
         const shown = (of: string, text: string): string =>
           squeezed(of.replaceAll('innocent', () => escapeControlCharacters(text)));
@@ -197,10 +209,10 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
         expect(page.alerts.map(alert => squeezed(alert.text))).toEqual(
           each(text => innocent.alerts.map(alert => shown(alert.text, text))),
         );
-        expect(page.tables.map(table => whole(table).map(row => row.map(squeezed)))).toEqual(
+        expect(page.tables.map(table => rowsWithHead(table).map(row => row.map(squeezed)))).toEqual(
           each(text =>
             innocent.tables.map(table =>
-              whole(table).map(row => row.map(cell => shown(cell, text))),
+              rowsWithHead(table).map(row => row.map(cell => shown(cell, text))),
             ),
           ),
         );
@@ -214,16 +226,16 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
   });
 });
 
-const ragged = ({ head, rows }: Table): boolean => rows.some(row => row.length !== head.length);
+const isRagged = ({ head, rows }: Table): boolean => rows.some(row => row.length !== head.length);
 
-const whole = ({ head, rows }: Table): (readonly string[])[] => [head, ...rows];
+const rowsWithHead = ({ head, rows }: Table): (readonly string[])[] => [head, ...rows];
 
 const squeezed = (text = ''): string => text.replace(/\s+/g, ' ').trim();
 
-const first = (text = ''): string => text.split('\n')[0] ?? '';
+const firstLineOf = (text = ''): string => text.split('\n')[0] ?? '';
 
-/** Without what keeps a range on its line. */
-const plain = (text = ''): string => text.replaceAll('\u2060', '');
+/** A word joiner keeps a range of addresses on one line. */
+const withoutWordJoiners = (text = ''): string => text.replaceAll('\u2060', '');
 
-const ofStarRocks = ({ head }: Table): boolean =>
+const isTableOfStarRocks = ({ head }: Table): boolean =>
   head.includes('ClusterId') || head.includes('HeartbeatPort');
