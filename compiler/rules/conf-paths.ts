@@ -4,7 +4,7 @@ import { isFeDefault } from '../releases/known-settings.ts';
 import type { ConfLine, ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
-import { containerPathTest, fileEntryFor, type NodeKind } from './container-paths.ts';
+import { containerPathTest, type FeOrBe, fileEntryFor } from './container-paths.ts';
 import { checkEachHost, type UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Refuses paths that a container does not have. StarRocks would not start, or write into the container's own disk. */
@@ -20,7 +20,7 @@ export function checkConfPaths(draft: UnvalidatedCluster): ClusterYamlFinding[] 
   ]);
 }
 
-function checkLines(lines: ConfLines, files: ConfLines, kind: NodeKind): ClusterYamlFinding[] {
+function checkLines(lines: ConfLines, files: ConfLines, kind: FeOrBe): ClusterYamlFinding[] {
   const existsInContainer = containerPathTest(files, kind);
   return lines.flatMap(({ name, value }): ClusterYamlFinding[] => {
     const written = textValue(value);
@@ -49,7 +49,7 @@ function checkLines(lines: ConfLines, files: ConfLines, kind: NodeKind): Cluster
   });
 }
 
-function hintForMissingPath(name: string, missing: string, kind: NodeKind): string {
+function hintForMissingPath(name: string, missing: string, kind: FeOrBe): string {
   if (name === 'starlet_cache_dir')
     return 'Delete the line: `cn: { cache: [/data/cache] }` names the folder on the machine.';
 

@@ -4,7 +4,7 @@ import { splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import type { Located } from '../source/node.ts';
 import { containerConfFolder } from './container-files.ts';
-import { containerPathTest, fileEntryFor, type NodeKind } from './container-paths.ts';
+import { containerPathTest, type FeOrBe, fileEntryFor } from './container-paths.ts';
 import {
   checkEachHost,
   type UnvalidatedCluster,
@@ -18,7 +18,7 @@ export const checkJavaPaths = (draft: UnvalidatedCluster): ClusterYamlFinding[] 
     ...checkJavaPathsOfNode(host, 'be'),
   ]);
 
-function checkJavaPathsOfNode(host: UnvalidatedHost, kind: NodeKind): ClusterYamlFinding[] {
+function checkJavaPathsOfNode(host: UnvalidatedHost, kind: FeOrBe): ClusterYamlFinding[] {
   const options = host[`${kind}_java_options`];
   const hasNode = kind === 'fe' ? host.fe !== null : host.be.length > 0;
   if (options === undefined || !hasNode) return [];
@@ -52,7 +52,7 @@ const WRITTEN_LATER =
  */
 function checkOutputPaths(
   options: Located<string>,
-  kind: NodeKind,
+  kind: FeOrBe,
   existsInContainer: (path: string) => boolean,
 ): ClusterYamlFinding[] {
   const logFolder = `${starRocksHome(kind)}/log`;
