@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { bundle } from '../../.github/actions/deploy/build.ts';
 import { Project } from '../e2e/project.ts';
 import { OVERSIZED_FILES } from '../unit/compiler/front/oversized-files.ts';
-import { manyHosts } from './compile-many.ts';
+import { manyHosts } from './many-hosts.ts';
 
 /** The cost of one run. We measure processor time, because other work on the machine distorts elapsed time more. */
 interface Cost {

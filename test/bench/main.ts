@@ -3,39 +3,24 @@
  */
 import { aroundBackup } from './around-backup.ts';
 import { backUpManyTables } from './backup-tables.ts';
-import { bootstrapLab, firstDeploy } from './bootstrap-lab.ts';
-import { bootstrapSandbox } from './bootstrap-sandbox.ts';
 import { checkBackup } from './check-backup.ts';
 import { clientRetry } from './client-retry.ts';
-import { compileMany } from './compile-many.ts';
-import { deployFiles } from './deploy-files.ts';
+import { firstDeploy } from './first-deploy.ts';
 import { growth, refusals } from './growth.ts';
-import { killedRuns } from './killed-runs.ts';
-import { lookUpHosts } from './known-hosts.ts';
 import { largeCatalog, largeStatus } from './large-catalog.ts';
-import { liveSettings } from './live-settings.ts';
 import { patchUpgradeCost } from './patch-upgrade-cost.ts';
-import { planMany } from './plan-many.ts';
-import { provePlans } from './prove-plans.ts';
 import { replicaStates } from './replica-states.ts';
-import { rollouts } from './rollouts.ts';
 import { doctorBesideOlder, reviewBesideOlder, statusBesideOlder } from './status-beside-older.ts';
 import { supportLogs } from './support-logs.ts';
 import { changeOfRelease, restartsByRack, restartsOfBackends } from './under-writes.ts';
 import { withData } from './with-data.ts';
 
 const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<string>>> = {
-  compile: compileMany,
   growth,
   refusals,
-  'known-hosts': lookUpHosts,
-  plan: planMany,
-  prove: provePlans,
-  files: deployFiles,
   status: statusBesideOlder,
   doctor: doctorBesideOlder,
   review: reviewBesideOlder,
-  rollouts,
   'be-restarts': restartsOfBackends,
   racks: restartsByRack,
   'large-catalog': largeCatalog,
@@ -45,15 +30,11 @@ const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<s
   'patch-cost': patchUpgradeCost,
   'client-retry': clientRetry,
   'first-deploy': firstDeploy,
-  settings: liveSettings,
   logs: supportLogs,
-  kills: killedRuns,
   'backup-check': checkBackup,
   'backup-tables': backUpManyTables,
   backup: aroundBackup,
   'with-data': withData,
-  'bootstrap-lab': bootstrapLab,
-  'bootstrap-sandbox': bootstrapSandbox,
 };
 
 const wanted = process.argv.slice(2);

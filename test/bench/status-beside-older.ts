@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { bundle } from '../../.github/actions/deploy/build.ts';
 import { Project } from '../e2e/project.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
-import { manyHosts } from './compile-many.ts';
+import { manyHosts } from './many-hosts.ts';
 import { median, rounds } from './median.ts';
 import { bundleOfCommit } from './older-bundle.ts';
 

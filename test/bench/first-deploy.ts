@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RunReport } from '#deploy/report/run-report.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { copyCommand } from '../e2e/copy-command.ts';
 import { storyRelease } from '../e2e/played-releases.ts';
@@ -15,38 +14,14 @@ import { median, rounds } from './median.ts';
 
 /** Milliseconds until ports open, as real FEs were seen to (10 to 16 s). */
 const REAL_PACE = 13_000;
-/** The first is as quick as the stand-in is by itself. */
-const PACES = [1500, REAL_PACE];
 
-/**
- * The first bootstrap of 3 FE + 3 BE on real machines, beside the same machines started by hand all at once: how long it
- * takes, and how much of that is our own work. The rest is the time that FEs and BEs need to become ready: from the end of
- * the step that starts them to the end of the wait for them.
- */
-export async function bootstrapLab(): Promise<string[]> {
-  const available = await labAvailable();
-  if (!available.ok) return [`not measured: ${available.why}`];
-  const told: string[] = [];
-  for (const pace of PACES) {
-    told.push(`FEs that take ${pace} ms`);
-    const played = { version: '3.3.18', env: { STANDIN_START_MS: String(pace) }, password: false };
-    told.push(`  by hand: ${(await onNewMachines(played, byHand)).toFixed(1)} s`);
-    for (const password of [false, true]) {
-      const lines = await onNewMachines({ ...played, password }, deploy);
-      told.push(...lines.map(line => `  ${password ? 'with a password, ' : ''}${line}`));
-    }
-  }
-  return told;
-}
-
-/** The same at the pace of real StarRocks, or on it: the steps of the deploy, and when it takes its first table. */
+/** The first deploy of 3 FEs and 3 BEs, beside the same machines started by hand all at once. */
 export async function* firstDeploy(): AsyncGenerator<string> {
   const available = await labAvailable();
   if (!available.ok) return yield `not measured: ${available.why}`;
   const cluster = {
     version: storyRelease(),
     env: { STANDIN_START_MS: String(REAL_PACE) },
-    password: false,
   };
   const ratios: number[] = [];
   for (const round of rounds(3)) {
@@ -72,19 +47,18 @@ interface NewCluster {
   readonly version: string;
   /** For the stand-in. */
   readonly env: Variables;
-  readonly password: boolean;
 }
 
 async function onNewMachines<T>(
-  { version, env, password }: NewCluster,
+  { version, env }: NewCluster,
   measure: (project: Project, lab: Lab) => Promise<T>,
 ): Promise<T> {
   const lab = await startLab({ hosts: 3, docker: true });
   const project = new Project(lab.privateKey);
   try {
     await importStarRocks(lab, version, env);
-    project.env = password ? { STARROCKS_PASSWORD: 'a long one' } : {};
-    project.compile(clusterYaml(lab, { version, password }));
+    project.env = {};
+    project.compile(clusterYaml(lab, { version, password: false }));
     return await measure(project, lab);
   } finally {
     project.remove();
@@ -127,24 +101,4 @@ async function refusalsOfTable(lab: Lab): Promise<string[]> {
     }
   }
   return refusals;
-}
-
-async function deploy(project: Project): Promise<string[]> {
-  let waited = 0;
-  let since: number | null = null;
-  const start = performance.now();
-  const report: RunReport = await project.run('deploy', {}, ({ activity }) => {
-    const waiting = activity?.startsWith('waiting until') === true;
-    if (waiting) since ??= performance.now();
-    if (!waiting && since !== null) {
-      waited += performance.now() - since;
-      since = null;
-    }
-  });
-  const total = (performance.now() - start) / 1000;
-  const ready = waited / 1000;
-  return [
-    `deploy: ${report.outcome} in ${total.toFixed(1)} s, of which ${ready.toFixed(1)} s are waits until a node is ready; the rest is ${(((total - ready) / ready) * 100).toFixed(0)} % of that`,
-    `counted: ${JSON.stringify(report.counters)}`,
-  ];
 }
