@@ -1,10 +1,11 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import { isFeDefault } from '../releases/known-settings.ts';
+import type { FeOrBe } from '../releases/live-settings.ts';
 import type { ConfLine, ConfLines } from '../schema/settings.ts';
 import { textValue } from '../source/node.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
-import { containerPathTest, type FeOrBe, fileEntryFor } from './container-paths.ts';
+import { containerPathTest, fileEntryFor } from './container-paths.ts';
 import { checkEachHost, type UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Refuses paths that a container does not have. StarRocks would not start, or write into the container's own disk. */

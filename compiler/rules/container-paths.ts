@@ -1,8 +1,7 @@
 import { starRocksHome } from '../emit/service-folders.ts';
+import type { FeOrBe } from '../releases/live-settings.ts';
 import type { ConfLines } from '../schema/settings.ts';
 import { containerConfFolder, containerFiles, isAllowedFileMount } from './container-files.ts';
-
-export type FeOrBe = 'fe' | 'be';
 
 /** Folders that the images have besides StarRocks. */
 const IMAGE_FOLDERS = /^\/(usr|lib|lib64|bin|tmp|dev|proc|etc\/ssl)(\/|$)/;

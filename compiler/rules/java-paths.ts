@@ -2,9 +2,10 @@ import { joinWithAnd } from '../base/message-text.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
+import type { FeOrBe } from '../releases/live-settings.ts';
 import type { Located } from '../source/node.ts';
 import { containerConfFolder } from './container-files.ts';
-import { containerPathTest, type FeOrBe, fileEntryFor } from './container-paths.ts';
+import { containerPathTest, fileEntryFor } from './container-paths.ts';
 import {
   checkEachHost,
   type UnvalidatedCluster,
