@@ -6,7 +6,8 @@ import { type CanaryFacts, failure, type HealthCheck } from './health-check.ts';
 /** Returns the entry of `accept_warnings` that accepts a canary. It names the release, so it never covers the next canary. */
 export const canaryConsent = (release: string): string => `canary/${release}`;
 
-export const isCanaryConsent = (entry: string): boolean => /^canary\/\d+\.\d+\.\d+$/.test(entry);
+export const isCanaryConsent = (entry: string): boolean =>
+  /^canary\/\d+\.\d+\.\d+(?:-rc\d+)?$/.test(entry);
 
 export const adviceToAcceptCanary = (release: string): Advice =>
   way`If you trust the release, ${worded(

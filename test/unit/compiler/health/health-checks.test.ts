@@ -511,6 +511,10 @@ describe('cluster.yaml', () => {
     ]);
   });
 
+  it.each(['4.1.8', '4.2.0-rc01'])('may accept the canary %s, as its refusal advises', release => {
+    expect(compiled(`accept_warnings: [canary/${release}]`).diagnostics).toEqual([]);
+  });
+
   it.each([
     ['disk-full', 'is a failure, which cannot be accepted'],
     ['canary', 'as in `canary/4.1.8`'],
