@@ -17,7 +17,7 @@ const BUCKET: HealthCheck<'bucket'> = {
   modes: 'shared-data',
   healthyStateText: 'a bucket that accepts its keys',
   failsWhen:
-    'when a machine of the cluster cannot list the objects in the bucket, or cannot write one',
+    'when a machine of the cluster cannot list the objects in the bucket, or when `diagnose` cannot write one',
   whyItMatters: 'Without its bucket, the cluster can neither write nor read beyond its caches.',
   advice: manualWay('Repair the storage, or deploy with new keys.'),
   judge: facts => {

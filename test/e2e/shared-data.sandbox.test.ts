@@ -160,12 +160,11 @@ describe('a cluster on object storage', () => {
     });
   });
 
-  it('fails its health check while the bucket refuses writes, or everything', async () => {
+  it('fails its health check while the bucket refuses, and only `diagnose` writes', async () => {
     const failing = async (mode: 'status' | 'drift') =>
       (await cluster.run(mode)).findings.filter(({ kind }) => kind === 'bucket');
     s3.fault = method => (method === 'GET' ? undefined : 403);
-    for (const mode of ['status', 'drift'] as const)
-      expect(await failing(mode)).toMatchObject([{ severity: 'error' }]);
+    expect([await failing('status'), await failing('drift')]).toEqual([[], []]);
     expect((await cluster.run('diagnose')).diagnoses).toMatchObject([{ check: 'bucket' }]);
 
     s3.fault = () => 403;

@@ -8,6 +8,7 @@ import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import { probesForDiagnosis } from '#deploy/diagnose/evidence.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { MachineConnections } from '#deploy/remote/machine/session/connections.ts';
+import { LiveProbes } from '#deploy/remote/starrocks/live/probes.ts';
 import { driftRows } from '#deploy/report/drift-issue.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
@@ -176,6 +177,17 @@ it('all four verbs end with 0 on a healthy cluster, and probe each machine once'
     expect([verb, exitCode, probed.map(([{ address }]) => address)]).toEqual([verb, 0, [A, B, C]]);
     vi.restoreAllMocks();
   }
+});
+
+it.each([
+  ['status', 'read'],
+  ['verify', 'read'],
+  ['drift', 'read'],
+  ['diagnose', 'write'],
+] as const)('`%s` tests the bucket with a %s', async (verb, access) => {
+  const bucketHealth = vi.spyOn(LiveProbes.prototype, 'bucketHealth');
+  await run(verb, { world: running });
+  expect(bucketHealth.mock.calls).toEqual([[expect.anything(), access]]);
 });
 
 it('a firewall between nodes ends all four verbs with 2, and is in the drift issue', async () => {

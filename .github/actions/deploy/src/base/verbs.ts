@@ -197,7 +197,8 @@ const DESCRIPTIONS = {
     intent: 'converge',
     examinesCluster: true,
     inputs: ['hosts'],
-    summary: 'show only what `status` says about health, without the differences from cluster.yaml',
+    summary:
+      'show only what `status` says about health, and test a write to the bucket of `shared_data`',
   },
   logs: {
     kind: 'observe',

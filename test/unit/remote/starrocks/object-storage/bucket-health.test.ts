@@ -30,7 +30,7 @@ interface Situation {
   readonly volume?: Partial<StorageVolume> | null;
 }
 
-const healthOf = ({ declared, volume = {} }: Situation = {}) =>
+const healthOf = (access: 'read' | 'write', { declared, volume = {} }: Situation = {}) =>
   readBucketHealth(
     { address: '10.0.0.1', forward, clock_skew_ms: 0 },
     {
@@ -48,25 +48,27 @@ const healthOf = ({ declared, volume = {} }: Situation = {}) =>
       is_up_to_date: true,
       ...volume,
     },
-    60_000,
+    { access, timeoutMs: 60_000 },
   );
 
 const HEALTHY = { failure: null, untested: null };
 
 describe('the health check of the bucket', () => {
-  it('lists the objects, and writes and deletes one', async () => {
-    expect([await healthOf(), methods]).toEqual([HEALTHY, ['GET', 'PUT', 'GET', 'DELETE']]);
+  it('only reads for `status`, and writes and deletes one object for `diagnose`', async () => {
+    expect([await healthOf('read'), methods.splice(0)]).toEqual([HEALTHY, ['GET']]);
+    expect([await healthOf('write'), methods]).toEqual([HEALTHY, ['GET', 'PUT', 'GET', 'DELETE']]);
   });
 
-  it('finds a full storage', async () => {
+  it('finds a full storage only by writing', async () => {
     s3.fault = method =>
       method === 'PUT' ? { status: 507, body: '<Code>XMinioStorageFull</Code>' } : undefined;
-    expect((await healthOf()).failure?.hint).toContain('Free space');
+    expect(await healthOf('read')).toEqual(HEALTHY);
+    expect((await healthOf('write')).failure?.hint).toContain('Free space');
   });
 
   it('asks the endpoint that the cluster uses, and not one that waits for its deploy', async () => {
     const declared = { properties: { 'aws.s3.endpoint': 'http://127.0.0.1:0' } };
-    expect([await healthOf({ declared }), methods[0]]).toEqual([HEALTHY, 'GET']);
+    expect([await healthOf('read', { declared }), methods]).toEqual([HEALTHY, ['GET']]);
   });
 
   const WITHOUT_LOGIN: readonly [string, Situation, string][] = [
@@ -88,7 +90,7 @@ describe('the health check of the bucket', () => {
   it.each(WITHOUT_LOGIN)(
     'writes nothing, and says what was not tested, if %s',
     async (_why, situation, words) => {
-      expect(await healthOf(situation)).toEqual({
+      expect(await healthOf('write', situation)).toEqual({
         failure: null,
         untested: expect.stringContaining(words),
       });
@@ -98,22 +100,22 @@ describe('the health check of the bucket', () => {
 
   it('fails without keys too, if the service is unavailable', async () => {
     s3.fault = () => 503;
-    expect((await healthOf({ declared: { secrets: null } })).failure).not.toBeNull();
+    expect((await healthOf('read', { declared: { secrets: null } })).failure).not.toBeNull();
   });
 
   it("believes only a signed request that the bucket is missing, because Ceph hides a tenant's bucket from others", async () => {
     s3.fault = () => ({ status: 404, body: '<Code>NoSuchBucket</Code>' });
-    expect(await healthOf({ declared: { secrets: null } })).toEqual({
+    expect(await healthOf('read', { declared: { secrets: null } })).toEqual({
       failure: null,
       untested: expect.stringContaining('not tested'),
     });
-    expect((await healthOf()).failure?.message).toContain('does not exist');
+    expect((await healthOf('read')).failure?.message).toContain('does not exist');
   });
 
   it('passes on a service that answers with the first version of ListObjects', async () => {
     const body =
       '<ListBucketResult><IsTruncated>true</IsTruncated><Contents><Key>data/a</Key></Contents></ListBucketResult>';
     s3.fault = () => ({ status: 200, body });
-    expect(await healthOf()).toEqual(HEALTHY);
+    expect(await healthOf('read')).toEqual(HEALTHY);
   });
 });

@@ -45,7 +45,10 @@ async function startStorage(listener: RequestListener, tls?: ServerOptions) {
     is_up_to_date: true,
   };
   const health = (route: Partial<MachineRoute> = {}) =>
-    readBucketHealth({ ...machine, ...route }, settings, volume, 60_000);
+    readBucketHealth({ ...machine, ...route }, settings, volume, {
+      access: 'read',
+      timeoutMs: 60_000,
+    });
   return { settings, health };
 }
 

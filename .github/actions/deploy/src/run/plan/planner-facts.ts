@@ -143,6 +143,8 @@ export async function addFactsOfRunningNodes(
   const texts = desiredAndDeployedFileReaders(desired, world);
   const changesNothing = VERB_DESCRIPTIONS[mode].kind !== 'change' || dryRun;
   const watchesHealth = VERB_DESCRIPTIONS[mode].examinesCluster === true;
+  // `status` and `drift` run on schedules, and a bucket with versioning keeps each deleted test object.
+  const bucketAccess = mode === 'diagnose' ? 'write' : 'read';
   const loadKinds = new Set([
     'routine load' as const,
     ...loadRecordOf(world).jobs.map(({ kind }) => kind),
@@ -162,7 +164,7 @@ export async function addFactsOfRunningNodes(
         : null,
       machines.withLoads(world, [...loadKinds]),
       watchesHealth ? machines.liveCluster.loads.viewHealth(world) : null,
-      watchesHealth ? machines.liveCluster.probes.bucketHealth(world) : null,
+      watchesHealth ? machines.liveCluster.probes.bucketHealth(world, bucketAccess) : null,
     ]);
 
   // After the tables, because two sweeps at once would hold the read lock of a database without a gap.

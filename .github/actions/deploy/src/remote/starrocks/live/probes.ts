@@ -191,7 +191,10 @@ export class LiveProbes {
   }
 
   /** Asks the bucket from one machine, if possible from that of a compute node. */
-  async bucketHealth({ cluster, hosts }: World): Promise<Pick<World, 'bucket'>> {
+  async bucketHealth(
+    { cluster, hosts }: World,
+    access: 'read' | 'write',
+  ): Promise<Pick<World, 'bucket'>> {
     const { desired, routes, options } = this.#access;
     if (options.volume === undefined) return {};
 
@@ -207,7 +210,10 @@ export class LiveProbes {
 
     const volume = cluster.known ? cluster.value.volume : undefined;
     return {
-      bucket: await readBucketHealth(route, options.volume, volume, options.timeoutMs),
+      bucket: await readBucketHealth(route, options.volume, volume, {
+        access,
+        timeoutMs: options.timeoutMs,
+      }),
     };
   }
 

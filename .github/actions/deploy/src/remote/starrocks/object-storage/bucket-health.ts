@@ -34,7 +34,7 @@ export async function readBucketHealth(
   route: MachineRoute,
   declared: VolumeSettings,
   volume: StorageVolume | null | undefined,
-  timeoutMs: number,
+  { access, timeoutMs }: { readonly access: 'read' | 'write'; readonly timeoutMs: number },
 ): Promise<BucketFacts> {
   const settings = volume
     ? { ...atEndpointOf(volume, declared), location: volume.location }
@@ -44,10 +44,8 @@ export async function readBucketHealth(
 
   try {
     if (whyNoLogin !== null) await checkServiceAnswers(route, settings, options);
-    else {
-      await objectsInStorage(route, settings, options, 1).next();
-      await checkStorage(route, settings, options);
-    }
+    else await objectsInStorage(route, settings, options, 1).next();
+    if (whyNoLogin === null && access === 'write') await checkStorage(route, settings, options);
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
 
