@@ -129,6 +129,13 @@ describe('short loads', () => {
     expect((await waits(backends, [short], 50, false)).waited).toMatchObject([true, refusal]);
   });
 
+  it('that never pause are not waited out, and no deploy replaces a refused stop', async () => {
+    expect((await waits(backends, [short], 0, false)).waited[0]).toMatchObject({
+      hint: expect.stringContaining('pause your loaders and run this again'),
+      ways_out: expect.not.arrayContaining([expect.arrayContaining([{ run: 'deploy' }])]),
+    });
+  });
+
   it('are left to the step that blacklists a BE', async () => {
     const world = withBlacklists(after, meets(after, deployed(before)));
     const [, blacklisting] = makePlan(after, world, everything).waves;

@@ -429,7 +429,7 @@ runs:
       do: "Deploy again, if no later run has finished."
     E_JOBS_RUNNING:
       means: "A restart would interrupt jobs that still ran after `timeouts.jobs`."
-      do: "Deploy again when they have finished."
+      do: "Run the command again when they have finished. If new loads keep coming, pause your loaders."
     E_LOADS:
       means: "A routine load, pipe or materialized view has [stopped during the command](restarts.md#kafka), or could not be checked."
       do: "Fix the cause, and run the printed statements."

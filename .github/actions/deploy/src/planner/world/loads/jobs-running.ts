@@ -1,7 +1,15 @@
-import { anyOf, DEPLOY, waiting, way, yamlKey, yamlLine } from '#compiler/base/way-out.ts';
+import {
+  anyOf,
+  byHand,
+  RUN_AGAIN,
+  waiting,
+  way,
+  yamlKey,
+  yamlLine,
+} from '#compiler/base/way-out.ts';
 import type { Refusal } from '../refusal.ts';
 
-/** The refusal of a restart that would interrupt jobs. @param jobs names them, such as `1 backup, 2 loads` */
+/** The refusal of a restart or a stop that would interrupt jobs. @param jobs names them, such as `1 backup, 2 loads` */
 export const jobsRunningProblem = (jobs: string, waitedSeconds: number): Refusal => ({
   code: 'E_JOBS_RUNNING',
   host: null,
@@ -9,8 +17,9 @@ export const jobsRunningProblem = (jobs: string, waitedSeconds: number): Refusal
   message: `Nodes were not restarted, because these still ran after ${waitedSeconds} s: ${jobs}.`,
   blocks: 'run',
   ...anyOf(
-    way`${waiting('wait until they have finished')} and ${DEPLOY} again,`,
+    way`${waiting('wait until they have finished')} and ${RUN_AGAIN},`,
     way`or raise ${yamlKey('timeouts.jobs')}.`,
+    way`If new loads keep coming, ${byHand('other', 'pause your loaders')} and ${RUN_AGAIN}.`,
     way`To restart nodes anyway, write ${yamlLine('interrupt_jobs', true)} into cluster.yaml.`,
   ),
 });
