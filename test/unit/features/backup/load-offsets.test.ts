@@ -1,12 +1,16 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
+import { CANCELLATION_DEADLINES_MS } from '#deploy/run/cancellation.ts';
 import type { Answer } from '../../remote/starrocks/fake-fe.ts';
 import { recordedLoadRows } from '../../remote/starrocks/recorded-loads.ts';
 import {
   clusterWithBucket,
   fe,
   manifests,
+  nobody,
+  optionsOf,
   restored,
   run,
   starrocks,
@@ -53,6 +57,35 @@ async function boundsOfBackup(): Promise<(string | undefined)[]> {
     (await manifests())[0]?.databases['shop']?.offsets?.['load_state'] ?? {};
   return [before?.['0'], after?.['0']];
 }
+
+describe('a backup that pauses the loads', () => {
+  const WARNING = 'may still be paused';
+
+  async function warningsOfBackup(signal: AbortSignal): Promise<string> {
+    const { desired } = optionsOf(signal, false, nobody);
+    const { backup = expect.unreachable() } = desired.cluster;
+    const cluster = { ...desired.cluster, backup: { ...backup, pause_loads: true as const } };
+    return (await run({ signal, desired: { ...desired, cluster } })).dangers.join();
+  }
+
+  it('warns of them if it is cancelled, and has no time left to resume them', async () => {
+    const cancellation = new AbortController();
+    vi.spyOn(CANCELLATION_DEADLINES_MS, 'run', 'get').mockReturnValue(0 as never);
+    vi.spyOn(BackupConnections.prototype, 'withLoadsPaused').mockImplementation(() => {
+      cancellation.abort();
+      return new Promise(() => undefined);
+    });
+    expect(await warningsOfBackup(cancellation.signal)).toContain(WARNING);
+  });
+
+  it('does not warn of them once it has resumed them', async () => {
+    const pause = vi
+      .spyOn(BackupConnections.prototype, 'withLoadsPaused')
+      .mockImplementation((_, work) => work());
+    expect(await warningsOfBackup(new AbortController().signal)).not.toContain(WARNING);
+    expect(pause).toHaveBeenCalledOnce();
+  });
+});
 
 describe('the offsets in a backup', () => {
   it('are exact if the last task has committed while the backup job was pending', async () => {

@@ -1,3 +1,4 @@
+import { quoteCommand } from '#compiler/base/command-text.ts';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { listUserDatabases } from '../../remote/starrocks/databases.ts';
 import { isJobRunning } from '../../remote/starrocks/loads/running-jobs.ts';
@@ -247,8 +248,7 @@ async function beginBackup(
     const mustPauseLoads =
       run.options.desired.cluster.backup?.pause_loads === true &&
       databaseNames.some(database => loadedDatabases.has(database));
-    if (!mustPauseLoads) return work();
-    return run.access.withLoadsPaused(databaseNames, work, outcome => reportLoads(run, outcome));
+    return mustPauseLoads ? whileLoadsPause(run, databaseNames, work) : work();
   };
 
   const copier = new BackupCopier(databasesToCopy, record, {
@@ -259,6 +259,21 @@ async function beginBackup(
     aroundSnapshots,
   });
   return { decision, jobContext, record, saveMetadata, copier };
+}
+
+/** A cancelled run may have to report before it has resumed the loads. The warning is still in its notes then. */
+async function whileLoadsPause(
+  run: BackupOrRestoreRun,
+  databaseNames: readonly string[],
+  work: () => Promise<void>,
+): Promise<void> {
+  const warning = `The routine loads that this backup has paused may still be paused. ${quoteCommand('start')} resumes or names them.`;
+  run.notes.push(warning);
+  try {
+    await run.access.withLoadsPaused(databaseNames, work, outcome => reportLoads(run, outcome));
+  } finally {
+    run.notes.splice(run.notes.indexOf(warning), 1);
+  }
 }
 
 function reportLoads(
