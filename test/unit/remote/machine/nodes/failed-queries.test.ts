@@ -21,7 +21,8 @@ const failure = (query: string, { day = '20261220', status = 'Runtime error' } =
   `W${day} 09:00:00.123456 1402 pipeline_driver_executor.cpp:193] [Driver] Process error, query_id=${query}, instance_id=${query}-1, status=${status}: no: BE:10001\n`;
 
 type Files = Readonly<Record<string, readonly [text: string, written: Date]>>;
-const INFO: Files = { 'be.INFO': ['', NOW] };
+const START_LINE = 'I20261201 08:00:01.1 1 daemon.cpp:366] version 4.1.8\n';
+const INFO: Files = { 'be.INFO': [START_LINE, NOW] };
 
 /** Runs the command on a log folder with these files. `be.WARNING` links to the last one, as it does on a real BE. */
 function countIn(files: Files | null): number | null {
@@ -76,7 +77,8 @@ it('finds 0 for a node without warnings', () => {
 it.each<[string, Files | null]>([
   ['no log folder', null],
   ['no log files', {}],
-  ['only the files of an earlier process', { 'be.INFO': ['', new Date('2026-11-30')] }],
+  ['only the files of an earlier process', { 'be.INFO': [START_LINE, new Date('2026-11-30')] }],
+  ['a log of errors alone', { 'be.INFO': ['E20261220 09:00:01.1 1 x.cpp:1] other\n', NOW] }],
 ])('does not take %s for 0', (_, files) => {
   expect(countIn(files)).toBeNull();
 });

@@ -77,6 +77,8 @@ async function readProcess(
   ]);
   const failedQueries = parseFailedQueries(stdout);
   return failedQueries === null
-    ? unknownWithReason('its log files are missing or unreadable')
+    ? unknownWithReason(
+        'its log files are missing or unreadable, or `sys_log_level` hides warnings',
+      )
     : processFiguresOf(node, { samples, failedQueries, nowMs: Date.now() });
 }

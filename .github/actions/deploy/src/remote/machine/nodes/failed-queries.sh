@@ -14,6 +14,8 @@ written() { date -r "$1" +%s 2>/dev/null || echo 0; }
 cd "$1" || exit 1
 # A node that logs only to its console must not seem to be without failures.
 [ "$(written "$node.INFO")" -ge "$started" ] || exit 1
+# Nor must a node whose sys_log_level hides warnings.
+grep -aq '^[IW][0-9]' "$node.INFO" || exit 1
 
 set --
 for file in "$node".WARNING*; do
