@@ -94,7 +94,7 @@ const deployUserReconciler: SqlConfigReconciler<{ readonly kind: 'createUser' }>
     const roles = needsBackupRoles(desired)
       ? `, and for backups the roles ${joinWithAnd(BACKUP_ROLES)}`
       : '';
-    const reason = `${desired.user} does not exist yet, and gets root's password${roles}`;
+    const reason = `${desired.user} does not exist yet, or has another password. A new user gets root's password${roles}`;
     return [
       {
         waveTitle: deployUserReconciler.stepTitle,
