@@ -503,7 +503,7 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
     options,
     machines,
     { clients, recorder },
-    { world: await keepWorseVerdict(options, machines, world, plan), plan },
+    { world: await keepWorseVerdict(options, machines, { before, world }, plan), plan },
   );
   updateRunState(state, result);
 

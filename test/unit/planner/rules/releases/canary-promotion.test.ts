@@ -274,10 +274,12 @@ describe('a run that restarts the canary', () => {
 
     const start = meets(desired, before);
     const options = { desired: { cluster: desired, filesByHost: new Map() } };
+    // Under the locks, a machine reports no crashes.
+    const locked = withMachine(start, CANARY, machine => ({ ...machine, crashing_since: {} }));
     const kept = await keepWorseVerdict(
       options,
       machines,
-      start,
+      { before: start, world: locked },
       makePlan(desired, start, request),
     );
     const { worldAfter } = simulateRun(desired, kept, request);

@@ -11,12 +11,13 @@ import { compareRunningCanary } from './read-canary.ts';
 /**
  * Saves the verdict "worse" on the FEs' machines before a run works on the canary. A start resets its counters and
  * Docker's count of its crashes, and its promotion would then wait for nobody. A failure to save blocks no repair.
- * @returns the world with the new record
+ * @param worlds only the observation `before` the locks has the crashes
+ * @returns `world`, with the new record
  */
 export async function keepWorseVerdict(
   { desired: { cluster } }: Pick<RunOptions, 'desired'>,
   machines: Pick<ClusterMachines, 'connections' | 'lockedHosts' | 'run' | 'notes'>,
-  world: World,
+  { before, world }: { readonly before: World; readonly world: World },
   { waves }: Pick<Plan, 'waves'>,
 ): Promise<World> {
   const view = readOnlyView(cluster, world);
@@ -30,7 +31,8 @@ export async function keepWorseVerdict(
   if (!keepsRelease || !worksOnCanary) return world;
 
   const { verdict, reasons } =
-    world.canary_comparison ?? (await compareRunningCanary(view, canary, machines));
+    before.canary_comparison ??
+    (await compareRunningCanary(readOnlyView(cluster, before), canary, machines));
   if (verdict !== 'worse') return world;
 
   const writes = view.frontends
@@ -52,7 +54,7 @@ export async function keepWorseVerdict(
       `No machine could save that the canary ${canary.version} was worse, so that will not hold its promotion.`,
     );
   return written.reduce(
-    (before, operation) => worldAfterOperation(operation, cluster, before),
+    (soFar, operation) => worldAfterOperation(operation, cluster, soFar),
     world,
   );
 }
