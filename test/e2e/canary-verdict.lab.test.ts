@@ -151,7 +151,10 @@ describeInLab("the verdict on a canary, and the cluster's capacity", () => {
     expect(await runIn(cluster.project, ...restart.split(' '))).toMatchObject({ code: 0 });
     expect(await cluster.run('status')).toMatchObject({
       outcome: 'converged',
-      canary: { nodes: [{ crashes: 0 }], was_worse: [expect.stringContaining('crashed 3 times')] },
+      canary: {
+        nodes: [{ crashes: 0, process: { value: { queries: { failed: 0 } } } }],
+        was_worse: [expect.stringContaining('crashed 3 times')],
+      },
     });
 
     cluster.declare({ defaults, version: newer });

@@ -13,19 +13,30 @@ import { cluster, deployed } from '../../../planner/plan/worlds.ts';
 const root = mkdtempSync(join(tmpdir(), 'failed-queries-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
+// The container is eight hours ahead of UTC.
+writeFileSync(
+  join(root, 'docker'),
+  '#!/bin/sh\n[ "$1 $2" = "exec starrocks-be" ] && shift 2 && TZ=CST-8 "$@"\n',
+  { mode: 0o755 },
+);
+const env = { ...process.env, PATH: `${root}:${process.env['PATH']}` };
+
 const STARTED = '2026-12-01T08:00:00.500Z';
 const CANARY_START = Date.parse('2026-12-20T08:00:00Z');
 const [BEFORE_START, NOW] = [new Date('2026-12-01T08:00:00.100Z'), new Date('2026-12-21T00:00Z')];
 
-const failure = (query: string, { day = '20261220', status = 'Runtime error' } = {}): string =>
-  `W${day} 09:00:00.123456 1402 pipeline_driver_executor.cpp:193] [Driver] Process error, query_id=${query}, instance_id=${query}-1, status=${status}: no: BE:10001\n`;
+const failure = (
+  query: string,
+  { day = '20261220', time = '16:00:00', status = 'Runtime error' } = {},
+): string =>
+  `W${day} ${time}.123456 1402 pipeline_driver_executor.cpp:193] [Driver] Process error, query_id=${query}, instance_id=${query}-1, status=${status}: no: BE:10001\n`;
 
 type Files = Readonly<Record<string, readonly [text: string, written: Date]>>;
 const START_LINE = 'I20261201 08:00:01.1 1 daemon.cpp:366] version 4.1.8\n';
 const INFO: Files = { 'be.INFO': [START_LINE, NOW] };
 
 /** Runs the command on a log folder with these files. `be.WARNING` links to the last one, as it does on a real BE. */
-function countIn(files: Files | null): number | null {
+function countIn(files: Files | null, started = STARTED): number | null {
   const folder = join(mkdtempSync(join(root, 'be-')), "it's a $(log)");
   if (files !== null) mkdirSync(folder);
   for (const [name, [text, written]] of Object.entries(files ?? {})) {
@@ -40,10 +51,10 @@ function countIn(files: Files | null): number | null {
   const node = {
     ...backend,
     service: { ...backend?.service, folders: [{ use: 'log', host: folder, container: '/log' }] },
-    container: { ...backend?.container, started_at: STARTED },
+    container: { ...backend?.container, started_at: started },
   } as BeNode;
   const command = failedQueriesCommand(node, CANARY_START);
-  return parseFailedQueries(spawnSync('sh', ['-c', command], { encoding: 'utf8' }).stdout);
+  return parseFailedQueries(spawnSync('sh', ['-c', command], { encoding: 'utf8', env }).stdout);
 }
 
 it('counts each failed query once, in all files of the running process', () => {
@@ -60,14 +71,23 @@ it('counts each failed query once, in all files of the running process', () => {
   ).toBe(3);
 });
 
-it("counts neither cancelled fragments nor the days before the canary's, in any time zone", () => {
+it("counts neither cancelled fragments nor the time before the canary's, in the container's zone", () => {
   const lines = [
     failure('cancelled', { status: 'Cancelled' }),
     failure('old', { day: '20261218' }),
-    failure('in-the-far-west', { day: '20261219' }),
+    failure('just-before', { time: '15:59:59' }),
+    failure('just-after'),
     failure('without-a-year', { day: '1220' }),
   ];
   expect(countIn({ ...INFO, 'be.WARNING.log.1': [lines.join(''), NOW] })).toBe(2);
+});
+
+it('leaves out what the last process has written into the same file', () => {
+  const lines =
+    failure('of-the-last-process', { time: '17:59:59' }) + failure('own', { time: '18:00:05' });
+  expect(countIn({ ...INFO, 'be.WARNING.log.1': [lines, NOW] }, '2026-12-20T10:00:00.500Z')).toBe(
+    1,
+  );
 });
 
 it('finds 0 for a node without warnings', () => {

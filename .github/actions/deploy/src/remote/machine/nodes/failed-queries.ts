@@ -2,23 +2,21 @@ import { shellQuote } from '#compiler/base/shell-words.ts';
 import { type BeNode, isComputeNode } from '../../../planner/world/cluster-view.ts';
 import script from './failed-queries.sh';
 
-/** A log has local times, and no time zone is further behind UTC. */
-const WESTMOST_ZONE_MS = 12 * 3_600_000;
-
 /**
  * Returns the command that counts the failed queries of a node's running process.
- * @param sinceMs failures up to a day and a half before this time may be counted too
+ * @param sinceMs by the runner's clock; earlier failures do not count
  */
 export function failedQueriesCommand(node: BeNode, sinceMs: number): string {
   const folder = node.service.folders.find(({ use }) => use === 'log');
   const path = node.container?.mount_sources_by_target[folder?.container ?? ''] ?? folder?.host;
-  const started = Math.floor(Date.parse(node.container?.started_at ?? '') / 1000);
-  const firstDay = new Date(sinceMs - WESTMOST_ZONE_MS).toISOString().slice(0, 10);
+  const firstMs = Math.max(
+    Date.parse(node.container?.started_at ?? ''),
+    sinceMs + (node.machine?.clock_skew_ms ?? 0),
+  );
 
-  const values = [path ?? '', isComputeNode(node) ? 'cn' : 'be', String(started)];
-  return ['sh', '-c', script, 'sh', ...values, firstDay.replaceAll('-', '')]
-    .map(shellQuote)
-    .join(' ');
+  const kind = isComputeNode(node) ? 'cn' : 'be';
+  const values = [path ?? '', kind, node.service.name, String(Math.floor(firstMs / 1000))];
+  return ['sh', '-c', script, 'sh', ...values].map(shellQuote).join(' ');
 }
 
 /** Returns null if the log could not be read. */
