@@ -1,4 +1,8 @@
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+
+/** The name that Linux has for this process. It is "node" or "node-MainThread", by the version of Node. */
+export const PROCESS_NAME = readFileSync('/proc/self/comm', 'utf8').trim();
 
 export interface RunningProcess {
   readonly pid: number;

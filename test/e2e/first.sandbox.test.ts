@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { PROCESS_NAME } from '../process-table.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { independentTests } from '../story-runner.ts';
 import { becomes, Cluster, codesOf } from './cluster.ts';
@@ -115,7 +116,7 @@ describe('a first deploy', () => {
     squatter.close();
     expect([report.outcome, codesOf(report)]).toEqual(['refused', ['E_PORT_TAKEN']]);
     expect(report.problems[0]?.message).toContain(
-      `heartbeat_service_port 9050 of starrocks-be on ${host(1).address} is in use by node (${process.pid}).`,
+      `heartbeat_service_port 9050 of starrocks-be on ${host(1).address} is in use by ${PROCESS_NAME} (${process.pid}).`,
     );
     expect(containers()).toEqual([]);
   });

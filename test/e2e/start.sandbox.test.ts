@@ -27,7 +27,13 @@ afterAll(() => {
   rmSync(temporary, { recursive: true, force: true });
 });
 
-const environment = (): NodeJS.ProcessEnv => ({ ...process.env, TMPDIR: temporary, NO_COLOR: '1' });
+const environment = (): NodeJS.ProcessEnv => ({
+  ...process.env,
+  TMPDIR: temporary,
+  NO_COLOR: '1',
+  // From Node 22 on, npm itself leaves a cache in TMPDIR.
+  NODE_DISABLE_COMPILE_CACHE: '1',
+});
 
 /** Runs in its own process group, as a program in a terminal does. */
 class Started {

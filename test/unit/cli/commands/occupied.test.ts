@@ -3,6 +3,7 @@ import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { readTakenPorts } from '#deploy/cli/commands/ports.ts';
+import { PROCESS_NAME } from '../../../process-table.ts';
 import { cluster, Machine, sha256 } from '../../remote/machine/machine.ts';
 
 let machine: Machine;
@@ -68,7 +69,7 @@ describe('reading the ports in use on a machine', () => {
       problems: [
         {
           message: expect.stringContaining(
-            `starrocks-fe on 127.0.0.77 is in use by node (${process.pid}).`,
+            `starrocks-fe on 127.0.0.77 is in use by ${PROCESS_NAME} (${process.pid}).`,
           ),
           hint: expect.stringMatching(/^Stop that program, or write `fe: none` at this host/),
         },
