@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { needsWriteRules } from '#deploy/planner/plan/replica-needs.ts';
 import { replicaDangers } from '#deploy/planner/review/replica-dangers.ts';
-import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { buildView, initialRunProgress, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import {
   UNSEEN_WRITE_RULES,
   type WriteQuorum,
@@ -14,6 +15,7 @@ import {
   deployed,
   everything,
   plannedSteps,
+  silent,
   stopped,
   tableWith,
   withTables,
@@ -103,4 +105,17 @@ it('a run asks for the quorums until it has them, and not beside a BE that has j
     false,
     false,
   ]);
+});
+
+it('a run asks for the quorums beside a silent compute node, which holds no restart of a BE back', () => {
+  const desired = cluster([{}, {}, {}, { fe: null, be: 0, cn: 'x' }]);
+  const world = silent(
+    withTables(deployed(desired), tableWith('shop.ledger', 3)),
+    '10.0.0.4/starrocks-cn',
+  );
+  const request = { ...everything, intent: 'restart', service: 'starrocks-be' } as const;
+  const view = buildView({ desired, world, request, progress: initialRunProgress(world) });
+
+  expect(decideNext(view)).toMatchObject({ kind: 'wave', title: 'restart BEs' });
+  expect(needsWriteRules(view)).toBe(true);
 });

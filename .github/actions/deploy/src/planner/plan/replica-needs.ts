@@ -45,6 +45,7 @@ export const needsReplicaPlaces = (view: ClusterView): boolean =>
 /**
  * Whether to read the tables' write quorums now. The query runs on the BEs, and would fail beside one that the leader
  * wrongly shows alive. That BE restarts first, and the reading of the replicas before the next stop asks again.
+ * A silent compute node is no reason to wait, because the BEs may stop beside it.
  */
 export function needsWriteRules(view: ClusterView): boolean {
   const { table_replication, write_rules } = view.world;
@@ -53,7 +54,7 @@ export function needsWriteRules(view: ClusterView): boolean {
   if (areRead || !hasTables || view.desired.shared_data !== undefined) return false;
 
   const living = allBackends(view).filter(
-    ({ host, row }) => row?.alive === true && !host.maintenance,
+    node => node.row?.alive === true && !node.host.maintenance && !isComputeNode(node),
   );
   return living.length > 0 && living.every(({ answersRequests }) => answersRequests === true);
 }
