@@ -10,6 +10,7 @@ import { buildView, initialRunProgress, readOnlyView } from '#deploy/planner/wor
 import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
 import { failuresAmongPostponedChanges } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
+import { RunningJobWaiter } from '#deploy/run/waits/job-waits.ts';
 import {
   becomes,
   cluster,
@@ -237,6 +238,23 @@ describe('a BE that keeps running after it has lost a disk', () => {
       ...REPAIR,
       ['restart starrocks-fe on 10.0.0.1'],
     ]);
+  });
+
+  it.each([
+    ['one disk', world],
+    ['all disks', unnoticed(deployed(four), '10.0.0.2', ALL)],
+  ])('is stopped although a backup runs, when it lacks %s', async (_, met) => {
+    const waiter = new RunningJobWaiter({
+      waitLimitMs: 0,
+      mayInterruptJobs: false,
+      signal: new AbortController().signal,
+      readRunningJobs: async () => knownValue(new Map([['backup', 1]])),
+      onProgress: () => undefined,
+    });
+    const stop = plannedSteps(four, met).slice(0, 1);
+
+    expect(stop).toMatchObject([{ action: 'stop' }]);
+    expect(await waiter.waitBeforeSteps(stop, readOnlyView(four, met))).toBe(false);
   });
 
   it('is stopped and repaired by a deploy that is limited to its machine', () => {

@@ -228,6 +228,10 @@ function harmToJobs(steps: readonly Step[], view: ClusterView): HarmToJobs | nul
   if (stoppedInService.some(isComputeNode) || (stopsLeader && takingLoads.length > 0))
     return 'all jobs, unavoidably';
 
-  const stopsTablets = allBackends(view).some(node => stops(node) && !holdsNoTablets(node));
+  // Queries fail for as long as a BE runs with a lost disk, and StarRocks keeps moving tablets there.
+  const hasLostDisk = ({ state }: BeNode): boolean => ['lost', 'partly-lost'].includes(state.data);
+  const stopsTablets = allBackends(view).some(
+    node => stops(node) && !holdsNoTablets(node) && !hasLostDisk(node),
+  );
   return stopsTablets || stopsLeader ? 'long jobs' : null;
 }
