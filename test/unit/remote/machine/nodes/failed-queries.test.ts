@@ -94,6 +94,10 @@ it('finds 0 for a node without warnings', () => {
   expect(countIn(INFO)).toBe(0);
 });
 
+it("reads a node that has not flushed its log since the canary's start", () => {
+  expect(countIn({ 'be.INFO': [START_LINE, new Date(CANARY_START - 20_000)] })).toBe(0);
+});
+
 it.each<[string, Files | null]>([
   ['no log folder', null],
   ['no log files', {}],

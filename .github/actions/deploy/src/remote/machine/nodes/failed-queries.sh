@@ -1,19 +1,20 @@
 # Counts the queries whose fragment has failed on a BE or compute node. Changes nothing. POSIX sh.
 #
-#   failed-queries.sh LOG_FOLDER be|cn CONTAINER SINCE
+#   failed-queries.sh LOG_FOLDER be|cn CONTAINER START SINCE
 #
-# SINCE is in seconds since 1970, and not before the start of the process: a process appends to the files of the last one.
+# START is that of the process, in seconds since 1970. SINCE is not before it: a process appends to the files of the last one.
 # Releases that write no year have all their lines counted.
 LC_ALL=C
 export LC_ALL
 PATH=$PATH:/usr/local/bin:/usr/bin:/bin
-node=$2 container=$3 since=$4
+node=$2 container=$3 start=$4 since=$5
 
 written() { date -r "$1" +%s 2>/dev/null || echo 0; }
 
 cd "$1" || exit 1
-# A node that logs only to its console must not seem to be without failures.
-[ "$(written "$node.INFO")" -ge "$since" ] || exit 1
+# A node that logs only to its console must not seem to be without failures. The file may be older than SINCE, because glog
+# holds its lines back for 30 s.
+[ "$(written "$node.INFO")" -ge "$start" ] || exit 1
 # Nor must a node whose sys_log_level hides warnings.
 grep -aq '^[IW][0-9]' "$node.INFO" || exit 1
 

@@ -9,13 +9,12 @@ import script from './failed-queries.sh';
 export function failedQueriesCommand(node: BeNode, sinceMs: number): string {
   const folder = node.service.folders.find(({ use }) => use === 'log');
   const path = node.container?.mount_sources_by_target[folder?.container ?? ''] ?? folder?.host;
-  const firstMs = Math.max(
-    Date.parse(node.container?.started_at ?? ''),
-    sinceMs + (node.machine?.clock_skew_ms ?? 0),
-  );
+  const startMs = Date.parse(node.container?.started_at ?? '');
+  const firstMs = Math.max(startMs, sinceMs + (node.machine?.clock_skew_ms ?? 0));
+  const seconds = [startMs, firstMs].map(ms => String(Math.floor(ms / 1000)));
 
   const kind = isComputeNode(node) ? 'cn' : 'be';
-  const values = [path ?? '', kind, node.service.name, String(Math.floor(firstMs / 1000))];
+  const values = [path ?? '', kind, node.service.name, ...seconds];
   return ['sh', '-c', script, 'sh', ...values].map(shellQuote).join(' ');
 }
 
