@@ -26,7 +26,7 @@ const node = ({ crashes = 0, unread, ...figures }: Sketch): NodeFigures => ({
 
 const verdictsOf = (canary: Sketch, others: readonly Sketch[]): string =>
   [
-    ...new Set(compareWithOthers(node(canary), others.map(node)).map(({ verdict }) => verdict)),
+    ...new Set(compareWithOthers(node(canary), others.map(node), 3).map(({ verdict }) => verdict)),
   ].join();
 
 const twice = (other: Sketch): Sketch[] => [other, other];

@@ -144,6 +144,21 @@ describe('status', () => {
     expect(jobSummary(report)).toMatch(/^\| canary \| 3.h \| 0 \| 2\/12K \|/m);
   });
 
+  it.each([
+    ['the chores of three FEs', 14, 'too-little-work'],
+    ['more than these', 24, 'no-difference'],
+  ])('judges a canary that has done %s for three hours', async (_, perMinute, verdict) => {
+    const half = (perMinute * 3 * HOUR) / 2;
+    const metrics = `starrocks_be_engine_requests_total{status="total",type="publish"} ${half}
+starrocks_be_resource_group_total_queries{name="default_wg"} ${half}
+starrocks_be_txn_request{type="commit"} 0
+starrocks_be_max_tablet_rowset_num 12
+starrocks_be_process_mem_bytes ${GIB}
+`;
+    const world = await asked(withCanary, resting, { mode: 'status', metrics });
+    expect(world.canary_comparison?.verdict).toBe(verdict);
+  });
+
   it('fails for a worse canary, until a person accepts that release', async () => {
     const report = await statusOf(crashing);
     expect(report).toMatchObject({ outcome: 'failed', findings: [{ kind: 'canary' }] });

@@ -50,10 +50,8 @@ export function compareCanary(
 
   const findings = own.flatMap(node => {
     const peers = others.filter(other => isComputeNode(other) === isComputeNode(node));
-    return compareWithOthers(figuresOf(node), peers.map(figuresOf)).map(finding => ({
-      ...finding,
-      subject: node.key,
-    }));
+    const found = compareWithOthers(figuresOf(node), peers.map(figuresOf), view.frontends.length);
+    return found.map(finding => ({ ...finding, subject: node.key }));
   });
   const isAccepted = view.desired.accept_warnings?.includes(canaryConsent(canary.version)) === true;
 

@@ -31,8 +31,11 @@ const NOTABLE_MEMORY_PERCENT = 50;
 /** After a start, a node gets all the versions that it has missed at once, and must compact them first. */
 const CATCH_UP_SECONDS = 600;
 
-/** An idle cluster runs some queries and loads too, for StarRocks' statistics and histories, and for `status`. */
-const ENOUGH_WORK = { count: 100, idlePerMinute: 5 };
+/**
+ * An idle cluster runs some queries and loads too, for StarRocks' statistics and histories, and for `status`. Each FE
+ * also sends two DELETEs a minute (PredicateColumnsStorage.vacuum), and a BE may count each as a query and as a load.
+ */
+const ENOUGH_WORK = { count: 100, idlePerMinute: 5, idlePerMinuteAndFrontend: 5 };
 
 const worse = (predicate: string): CanaryFinding[] => [{ verdict: 'worse', predicate }];
 const undecided = (predicate: string): CanaryFinding[] => [
@@ -43,6 +46,7 @@ const undecided = (predicate: string): CanaryFinding[] => [
 export function compareWithOthers(
   canary: NodeFigures,
   others: readonly NodeFigures[],
+  frontendCount: number,
 ): CanaryFinding[] {
   const crashes = compareCrashes(canary, others);
   if (!canary.process.known)
@@ -68,7 +72,7 @@ export function compareWithOthers(
     ),
     ...compareVersions(own, peers),
     ...compareMemory(own, peers),
-    ...checkWork(own),
+    ...checkWork(own, frontendCount),
   ];
 }
 
@@ -151,9 +155,14 @@ function compareMemory(own: ProcessFigures, peers: readonly ProcessFigures[]): C
   );
 }
 
-function checkWork({ queries, loads, up_seconds }: ProcessFigures): CanaryFinding[] {
+function checkWork(
+  { queries, loads, up_seconds }: ProcessFigures,
+  frontendCount: number,
+): CanaryFinding[] {
   const done = queries.total + loads.total;
-  const needed = ENOUGH_WORK.count + Math.floor((ENOUGH_WORK.idlePerMinute * up_seconds) / 60);
+  const idlePerMinute =
+    ENOUGH_WORK.idlePerMinute + ENOUGH_WORK.idlePerMinuteAndFrontend * frontendCount;
+  const needed = ENOUGH_WORK.count + Math.floor((idlePerMinute * up_seconds) / 60);
   return done >= needed
     ? []
     : undecided(
