@@ -4,18 +4,22 @@ import { describeInLab } from '../lab/describe-in-lab.ts';
 import { becomes, codesOf } from './cluster.ts';
 import { runIn } from './command-line.ts';
 import { epilogue } from './epilogue.ts';
-import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
 import { storyReleases } from './played-releases.ts';
 import { expectRelease } from './release.ts';
 import { allRowsOf, CLIENT_DATABASE } from './writing-client.ts';
 
 const [older, newer] = storyReleases();
 const ORDERS = `${CLIENT_DATABASE}.orders`;
+const FAILING_QUERY = `SELECT assert_true(id < 0) FROM ${ORDERS}`;
 const GIB = 2 ** 30;
 
-/** Without these, an FE learns the sizes of tables only every five minutes. */
+/** A canary with fewer than 20 failures is never worse, so a few would test nothing. */
+const FAILURES_PER_RUN = 30;
+
+/** Without the intervals, an FE learns the sizes of tables only every five minutes. */
 const defaults = {
-  fe_conf: { tablet_stat_update_interval_second: '5' },
+  fe_conf: { ...QUICK_TABLET_REPAIR, tablet_stat_update_interval_second: '5' },
   be_conf: { tablet_stat_cache_update_interval_second: '5' },
 };
 
@@ -57,7 +61,11 @@ describeInLab("the verdict on a canary, and the cluster's capacity", () => {
       const shown = capacity?.tables?.largest.find(({ table }) => table === ORDERS)?.bytes;
       return Number(shown) / Number(bytes);
     };
-    await becomes(sizeRatio, expect.closeTo(1, 1));
+    // SHOW PARTITIONS cuts a size off after one decimal, so 1.09 KB is 1 KB.
+    await becomes(
+      sizeRatio,
+      expect.toSatisfy(ratio => ratio > 0.9 && ratio < 1.05),
+    );
     await becomes(async () => (await cluster.run('status')).capacity?.moving_tablets, 0);
 
     const { capacity, backends } = await cluster.run('status');
@@ -103,13 +111,14 @@ describeInLab("the verdict on a canary, and the cluster's capacity", () => {
   it('it is not worse in five runs, although a client sends queries that fail', async () => {
     const failedBefore = failedQueries(await cluster.run('status'));
     for (let run = 1; run <= 5; run += 1) {
-      await expect(sql(`SELECT assert_true(id < 0) FROM ${ORDERS}`)).rejects.toThrow('assert_true');
+      for (let count = 0; count < FAILURES_PER_RUN; count += 1)
+        await expect(sql(FAILING_QUERY)).rejects.toThrow('assert_true');
       await sql(allRowsOf(ORDERS));
 
       const report = await cluster.run('drift');
       expect(report.canary?.verdict).toMatch(/^(no-difference|too-little-work)$/);
       expect(report.outcome).toBe('converged');
-      expect(failedQueries(report)).toBeGreaterThanOrEqual(failedBefore + run);
+      expect(failedQueries(report)).toBeGreaterThanOrEqual(failedBefore + run * FAILURES_PER_RUN);
     }
     await screenOf('status');
   });
@@ -125,6 +134,8 @@ describeInLab("the verdict on a canary, and the cluster's capacity", () => {
       await becomes(async () => (await canary.run(state)).stdout.trim(), `${kills} healthy`);
     }
 
+    // Real loads that meet a restart could fail a fragment, and a later test expects none.
+    expect(await (await cluster.client()).end()).toEqual({ lost: 0, differing: 0 });
     await becomes(async () => failedChecks(await cluster.run('status')), ['canary']);
     expect((await cluster.run('status')).canary).toMatchObject({
       verdict: 'worse',

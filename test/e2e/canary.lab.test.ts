@@ -2,14 +2,16 @@ import { expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { becomes, problemsOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
-import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
 import { storyReleases } from './played-releases.ts';
 import { expectRelease, releaseOf, switches } from './release.ts';
 
 const [older, newer] = storyReleases();
 
+const defaults = { fe_conf: QUICK_TABLET_REPAIR };
+
 /** A running BE takes this setting without a restart. */
-const SETTING = { defaults: { be_conf: { streaming_load_max_mb: 10240 } } };
+const SETTING = { defaults: { ...defaults, be_conf: { streaming_load_max_mb: 10240 } } };
 
 /** Each deploy checks that the cluster has every row that the client was told of. */
 describeInLab('a canary beside a client that writes', () => {
@@ -21,7 +23,7 @@ describeInLab('a canary beside a client that writes', () => {
     cluster = made;
     address = cluster.host(2).address;
     canary = { version: newer, hosts: [address] };
-    cluster.declare();
+    cluster.declare({ defaults });
     return cluster.deploy();
   });
 
@@ -35,18 +37,19 @@ describeInLab('a canary beside a client that writes', () => {
     return [headline?.split(';')[0], await cluster.touchedSince(before)];
   }
 
-  /** Only the canary has the newer release, tablets are balanced, and nothing differs from cluster.yaml. */
+  /** Only the canary has the newer release, it is not worse, tablets are balanced, and nothing differs from cluster.yaml. */
   async function expectCanaryAtRest(): Promise<void> {
-    const { frontends, backends } = await cluster.run('status');
+    const { frontends, backends, canary: comparison } = await cluster.run('status');
     const ahead = [...frontends, ...backends].filter(row => releaseOf(row) !== older);
     expect(ahead).toEqual(backends.filter(row => row['IP'] === address));
     expect(ahead.map(releaseOf)).toEqual([newer]);
+    expect(comparison?.verdict).toMatch(/^(no-difference|too-little-work)$/);
 
     expect(await switches(cluster, 'disable_balance')).toEqual(['false', 'false', 'false']);
     await becomes(async () => (await cluster.run('drift')).outcome, 'converged');
   }
 
-  async function start(options = {}): Promise<void> {
+  async function start(options: Parameters<LabCluster['declare']>[0]): Promise<void> {
     expect(await deploy({ ...options, canary })).toEqual([
       `starts a canary of StarRocks ${newer} on ${address}`,
       [`${address} starrocks-be`],
@@ -54,7 +57,7 @@ describeInLab('a canary beside a client that writes', () => {
     await expectCanaryAtRest();
   }
 
-  it('starts on one BE, and restarts no other node', () => start());
+  it('starts on one BE, and restarts no other node', () => start({ defaults }));
 
   it('takes a setting without a restart, as the other BEs do', async () => {
     expect(await deploy({ ...SETTING, canary })).toEqual([
