@@ -53,6 +53,28 @@ describe('the limit for full disks', () => {
     expect(limitsSavedIn(makePlan(three, world, everything).worldAfter)).toEqual([]);
   });
 
+  describe('beside a disk of 500 GiB that is filling', () => {
+    const withFree = (world: World, gib: number): World =>
+      withMachine(world, '10.0.0.2', machine => ({
+        ...machine,
+        disks: machine.disks.map(disk => ({ ...disk, free_bytes: gib * GIB })),
+      }));
+    const unequal = withDisks(2000, 500, 40);
+
+    it('stops no load into that disk, and still protects the small one', () => {
+      const { worldAfter } = makePlan(three, withFree(unequal, 60), everything);
+
+      expect(limitsSavedIn(withFree(unequal, 60))).toEqual(['10.0.0.1 25 8', '10.0.0.2 25 8']);
+      expect(limitsSavedIn(worldAfter)).toEqual([]);
+      expect(limitsSavedIn(withFree(worldAfter, 200))).toEqual(onAll('80 100'));
+    });
+
+    it('is not lowered when that disk reaches it later', () => {
+      const { worldAfter } = makePlan(three, unequal, everything);
+      expect(limitsSavedIn(withFree(worldAfter, 60))).toEqual([]);
+    });
+  });
+
   it('reaches the running FEs before a machine saves it', () => {
     const [step] = plannedSteps(three, withDisks(1000, 1000, 40));
     expect(step?.operations).toMatchObject([

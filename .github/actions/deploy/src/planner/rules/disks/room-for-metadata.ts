@@ -9,8 +9,11 @@ import {
   type LoadLimit,
   loadLimitForDisks,
   loadLimitOfStartScript,
+  refusesDiskWithRoom,
+  SMALL_DISK_LIMIT,
   STARROCKS_LOAD_LIMIT,
 } from '../../world/disks/load-limit.ts';
+import { dataDisksOf } from '../../world/health/health-facts.ts';
 import { dataPathsOf } from '../../world/nodes/placement.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { runStepsDecisionOrNull } from '../rule.ts';
@@ -23,7 +26,8 @@ const diskSizesOf = (node: ClusterNode): number[] =>
   );
 
 /** Returns null while a disk is unseen, because that one may be the smallest. */
-function wantedLoadLimit({ frontends, backends }: ClusterView): LoadLimit | null {
+function wantedLoadLimit(view: ClusterView): LoadLimit | null {
+  const { frontends, backends } = view;
   const storing = backends.filter(node => !isComputeNode(node));
   if ([...frontends, ...storing].flatMap(diskSizesOf).includes(0)) return null;
 
@@ -32,7 +36,13 @@ function wantedLoadLimit({ frontends, backends }: ClusterView): LoadLimit | null
     const neighbours = storing.filter(({ host }) => host.address === frontend.host.address);
     return diskSizesOf(frontend).filter(size => neighbours.flatMap(diskSizesOf).includes(size));
   });
-  return loadLimitForDisks(sharedDisks, storing.flatMap(diskSizesOf));
+  const fitted = loadLimitForDisks(sharedDisks, storing.flatMap(diskSizesOf));
+
+  // The fitted limit may keep more room on a large disk than that disk needs. A deploy must stop no load for this.
+  const tabletDisks = storing.map(dataDisksOf).flatMap(disks => (disks.known ? disks.value : []));
+  const isNew = frontendsWithout(view, fitted).length > 0;
+  const stopsLoads = isNew && tabletDisks.some(disk => refusesDiskWithRoom(fitted, disk));
+  return stopsLoads ? SMALL_DISK_LIMIT : fitted;
 }
 
 /** Returns the FEs that would start with another limit, if `fe_conf` had none. */

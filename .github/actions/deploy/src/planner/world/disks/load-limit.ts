@@ -20,7 +20,8 @@ export const STARROCKS_LOAD_LIMIT: LoadLimit = {
 /** An FE stops below 5 GiB of free space. The rest is for the loads that run until a BE next reports its disks. */
 const ROOM_BYTES = 8 * GIB;
 
-const SMALL_DISK_LIMIT: LoadLimit = { percent: 25, reserve_bytes: ROOM_BYTES };
+/** Keeps the room for the metadata on every disk, and no more. */
+export const SMALL_DISK_LIMIT: LoadLimit = { percent: 25, reserve_bytes: ROOM_BYTES };
 
 /** Returns the free bytes below which the leader refuses loads into a disk of this size. */
 export const roomKeptBy = ({ percent, reserve_bytes }: LoadLimit, diskBytes: number): number =>
@@ -53,6 +54,14 @@ export function loadLimitForDisks(
     reserve_bytes: Math.ceil(reserveBytes / GIB) * GIB,
   };
 }
+
+/** Whether this limit refuses loads into a disk that has room by StarRocks' own limit, and for the metadata too. */
+export const refusesDiskWithRoom = (
+  limit: LoadLimit,
+  { free_bytes, total_bytes }: { readonly free_bytes: number; readonly total_bytes: number },
+): boolean =>
+  free_bytes < roomKeptBy(limit, total_bytes) &&
+  free_bytes >= Math.max(ROOM_BYTES, roomKeptBy(STARROCKS_LOAD_LIMIT, total_bytes));
 
 /** Whether the text of an fe.conf has a limit of its own, perhaps under its older name. It then holds. */
 export const declaresLoadLimit = (conf: string): boolean =>
