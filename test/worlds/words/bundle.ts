@@ -52,6 +52,10 @@ const onSite = (root: string, { folder, replaced }: Harness): Plugin => ({
     const made = (contents: string) => ({ contents, resolveDir: HERE });
 
     onResolve({ filter: /^#deploy\// }, ({ path }) => ({ path: path.replace('#deploy', sources) }));
+    // The harness imports from this folder, which 0.11.0 and earlier do not have.
+    onResolve({ filter: /^#compiler\/base\// }, ({ path }) => ({
+      path: path.replace('#compiler', join(HERE, '../../../compiler')),
+    }));
     onResolve({ filter: /^#compiler\// }, ({ path }) => ({
       path: path.replace('#compiler', join(root, 'compiler')),
     }));
