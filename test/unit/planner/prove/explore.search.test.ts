@@ -1,10 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import {
-  exploreStates,
-  type StateSearchLimits,
-  type StateSearchResult,
-} from '#deploy/planner/prove/prove.ts';
+import { exploreStates, type StateSearchLimits } from '#deploy/planner/prove/prove.ts';
 import type { BackendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
@@ -188,29 +184,20 @@ const SITUATIONS: readonly (readonly [what: string, states: number, ClusterJson,
 
 const TWO_FAULTS: StateSearchLimits = { maxFaults: 2, maxStates: 200_000 };
 
-/** Each search is asked twice: for what goes wrong, and for how far it has looked. */
-const searched = new Map<string, StateSearchResult>();
-function search(what: string, desired: ClusterJson, world: World): StateSearchResult {
-  const found = searched.get(what) ?? exploreStates(desired, world, everything, TWO_FAULTS);
-  searched.set(what, found);
-  return found;
-}
-
 // A search computes for a minute where the machine is slow and busy.
-describe('a state search with up to two faults finds no unsafe step when the planner', {
+describe('an exhaustive state search finds no unsafe step when the planner', {
   timeout: 300_000,
 }, () => {
-  it.each(SITUATIONS)('%s', (what, _states, desired, world) => {
-    const { counterexample } = search(what, desired, world);
+  it.each(SITUATIONS)('%s', (_what, leastStates, desired, world) => {
+    const { counterexample, exhaustive, checkedStates } = exploreStates(
+      desired,
+      world,
+      everything,
+      TWO_FAULTS,
+    );
     expect(counterexample, counterexample?.join('\n')).toBeNull();
-  });
-});
-
-describe('the state search is exhaustive when the planner', () => {
-  it.each(SITUATIONS)('%s: at least %i states', (what, least, desired, world) => {
-    const { checkedStates, exhaustive } = search(what, desired, world);
     expect(exhaustive).toBe(true);
-    expect(checkedStates).toBeGreaterThanOrEqual(least);
+    expect(checkedStates).toBeGreaterThanOrEqual(leastStates);
   });
 
   it('upgrades five FEs and an observer, with one fault', () => {
