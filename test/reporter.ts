@@ -103,9 +103,13 @@ function unskipIfRun(task: RunnerTask): void {
   if (task.type === 'suite') task.tasks.forEach(unskipIfRun);
 }
 
+const testsInShare = (module: TestModule): TestCase[] =>
+  [...module.children.allTests()].filter(test => test.meta().isOutsideShare !== true);
+
 /** A failed hook skips the tests of its suite too, and that failure has been reported. */
 const hasSkippedTests = (module: TestModule): boolean =>
-  module.state() !== 'failed' && [...module.children.allTests('skipped')].length > 0;
+  module.state() !== 'failed' &&
+  testsInShare(module).some(test => test.result().state === 'skipped');
 
 /** `describeUnless` names a suite that this machine cannot run `… (left out: REASON)`. */
 const reasonsToSkip = (module: TestModule): Set<string> =>
@@ -116,7 +120,7 @@ const reasonsToSkip = (module: TestModule): Set<string> =>
   );
 
 function tested(module: TestModule): TestedFile {
-  const tests = [...module.children.allTests()];
+  const tests = testsInShare(module);
   const suites = [module, ...module.children.allSuites()];
   return {
     name: module.relativeModuleId,

@@ -1,4 +1,5 @@
 import { type RunnerTask, type RunnerTestSuite, type TestContext, TestRunner } from 'vitest';
+import { skipIfOutsideShare } from './share.ts';
 
 const independentSuites = new WeakSet<RunnerTask>();
 
@@ -23,6 +24,7 @@ export default class StoryRunner extends TestRunner {
   override extendTaskContext(context: TestContext): TestContext {
     if (withAncestors(context.task).some(({ mode }) => mode === 'skip' || mode === 'todo'))
       this.#skippedInSource.add(context.task);
+    skipIfOutsideShare(context.task);
     return super.extendTaskContext(context);
   }
 

@@ -1,12 +1,13 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 const CONFIG = `
   import { Reporter } from '${resolve('test/reporter.ts')}';
-  export default { cacheDir: 'cache', test: { reporters: [new Reporter()], isolate: false, maxWorkers: 1 } };`;
+  const runner = '${resolve('test/story-runner.ts')}';
+  export default { cacheDir: 'cache', test: { runner, reporters: [new Reporter()], isolate: false, maxWorkers: 1 } };`;
 
 const TESTS = `
   import { it } from 'vitest';
@@ -25,8 +26,8 @@ beforeAll(() => {
 
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function vitest(...args: string[]) {
-  const env = { ...process.env, TEST_REPORT: undefined };
+function vitest(args: readonly string[] = [], variables: NodeJS.ProcessEnv = {}) {
+  const env = { ...process.env, TEST_REPORT: undefined, ...variables };
   const command = ['node_modules/vitest/vitest.mjs', 'run', ...args];
   return spawnSync(process.execPath, command, { cwd: folder, env, encoding: 'utf8' });
 }
@@ -39,8 +40,21 @@ it('a run that has skipped a test fails, and names the file and the reason', () 
 });
 
 it('tests that a person has not chosen fail no run', () => {
-  expect(vitest('-t', 'passes')).toMatchObject({
+  expect(vitest(['-t', 'passes'])).toMatchObject({
     status: 0,
     stdout: expect.stringContaining('1 passed'),
   });
+});
+
+it('a share reports only its own tests, and fails if one of them is skipped', () => {
+  const outcomes = ['1/2', '2/2'].map(TEST_SHARE => {
+    const { status } = vitest([], { TEST_SHARE, TEST_REPORT: 'report.json' });
+    const [{ passed, complaints }] = JSON.parse(readFileSync(join(folder, 'report.json'), 'utf8'));
+    return { status, passed, complaints };
+  });
+
+  expect(outcomes).toEqual([
+    { status: 0, passed: 1, complaints: [] },
+    { status: 1, passed: 0, complaints: [expect.stringMatching(/^skipped: .*needs fish/)] },
+  ]);
 });
