@@ -298,7 +298,7 @@ describe('migrate of a download that a person has committed', () => {
     copyWorkingTree(repository.at);
     repository.write('scripts/ours.sh', 'true\n');
     repository.write('.github/workflows/ours.yml', 'on: push\n');
-    repository.commit('Initial commit');
+    repository.commit('Initial commit', { GIT_COMMITTER_EMAIL: 'noreply@example.com' });
     repository.write('test/ours.sh', 'true\n');
     repository.commit('Our test');
   });
@@ -320,6 +320,32 @@ describe('migrate of a download that a person has committed', () => {
     expect(sourcesOf(repository)).toEqual(['test/ours.sh']);
     expect(repository.git('status', '--porcelain', '--', '*/ours.*')).toBe('');
   });
+});
+
+it('migrate keeps the files and edits that git does not show, and so could not restore', () => {
+  const page = '.github/actions/deploy/docs/update.md';
+  const hidden = {
+    '.vscode/settings.json': '{ "ignored": true }\n',
+    '.npmrc': 'registry=https://npm.example.com\n',
+    'test/README.md': 'Our notes.\n',
+    [`${page}.orig`]: 'An earlier text of ours.\n',
+  };
+  const repository = new Repository('hidden');
+  repository.write('.git/info/exclude', '.vscode/\n*.orig\n');
+  copyWorkingTree(repository.at);
+  repository.commit('Initial commit', BY_GITHUB);
+  repository.write(page, 'Our page.\n');
+  repository.commit('Our page');
+  repository.git('update-index', '--skip-worktree', '.npmrc');
+  repository.git('update-index', '--assume-unchanged', 'test/README.md');
+  for (const [path, text] of Object.entries(hidden)) repository.write(path, text);
+
+  const { status, stdout, stderr } = repository.program('migrate');
+
+  expect(status, stdout + stderr).toBe(0);
+  const textOf = (path: string) => existsSync(join(repository.at, path)) && repository.read(path);
+  expect(Object.keys(hidden).map(textOf)).toEqual(Object.values(hidden));
+  expect(textOf(`${page}.orig.orig`)).toBe('Our page.\n');
 });
 
 const versions = Object.keys(released.releases) as OldRelease[];

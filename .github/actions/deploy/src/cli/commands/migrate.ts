@@ -85,16 +85,12 @@ async function migrate(options: MigrateOptions): Promise<number> {
     ...vsCodeFiles(),
     ...Object.entries(release.workflows),
   ]);
-  const trackedTexts = await readTrackedFiles();
+  const programFiles = new Map([...Object.entries(release.action), ...prettierIgnoreUpdates('.')]);
+  const existingFiles = await readExistingFiles([...starterFiles.keys(), ...programFiles.keys()]);
   const copy = await readProjectCopy(options.copiedIn);
-  const plan = planMigration({
-    trackedFiles: trackedTexts,
-    copy,
-    starterFiles,
-    programFiles: new Map([...Object.entries(release.action), ...prettierIgnoreUpdates('.')]),
-  });
+  const plan = planMigration({ existingFiles, copy, starterFiles, programFiles });
 
-  printLine(migrationOverview(plan, trackedTexts, copy.commit));
+  printLine(migrationOverview(plan, existingFiles, copy.commit));
   if (options.dryRun === true) return 2;
   if (!(await confirmFileWrites(options, 'Do this?'))) return 1;
 
@@ -156,8 +152,10 @@ function checkClusters(): string {
   });
 }
 
-async function readTrackedFiles(): Promise<TextsByPath> {
-  const paths = (await runProgram('git', ['ls-files', '-z'])).stdout.split('\0');
+/** Reads the files that git tracks, and the ignored ones among `pathsToWrite`. */
+async function readExistingFiles(pathsToWrite: readonly string[]): Promise<TextsByPath> {
+  const trackedPaths = (await runProgram('git', ['ls-files', '-z'])).stdout.split('\0');
+  const paths = [...new Set([...trackedPaths, ...pathsToWrite])];
   const files = paths.filter(path => lstatSync(path, { throwIfNoEntry: false })?.isFile() === true);
   return new Map(files.map(path => [path, readFileSync(path, 'utf8')]));
 }
@@ -171,7 +169,7 @@ function migrationOverview(
     ownerFilesThatStay,
     removedButStillUsed,
   }: MigrationPlan,
-  trackedTexts: TextsByPath,
+  existingFiles: TextsByPath,
   copiedCommit: string,
 ): string {
   const section = (title: string, entries: readonly string[]): string[] =>
@@ -180,7 +178,7 @@ function migrationOverview(
       : ['', title, ...entries.map(entry => `  ${escapeControlCharacters(entry)}`)];
   const writtenOutsideProgram = [...filesToWrite.keys()].filter(
     path =>
-      !path.startsWith('.github/actions/') && filesToWrite.get(path) !== trackedTexts.get(path),
+      !path.startsWith('.github/actions/') && filesToWrite.get(path) !== existingFiles.get(path),
   );
 
   return [
@@ -189,7 +187,7 @@ function migrationOverview(
     ...section('Added or changed since that commit, so they stay:', ownerFilesThatStay),
     ...section(
       'Changed by you, but the program needs their places. Your texts go to:',
-      filesToKeepAsOrig.map(path => `${path}.orig`),
+      filesToKeepAsOrig.map(unusedOrigPath),
     ),
     ...section(
       'These use parts of starrocks-ha that go. Change them:',
@@ -198,7 +196,7 @@ function migrationOverview(
     ...[...editedWorkflows].flatMap(([path, newText]) => [
       '',
       `${path} was changed here, so it stays. These lines differ from those of this version:`,
-      ...workflowPatch({ path, oldText: trackedTexts.get(path) ?? '', newText })
+      ...workflowPatch({ path, oldText: existingFiles.get(path) ?? '', newText })
         .split('\n')
         .map(escapeControlCharacters),
     ]),
@@ -212,7 +210,7 @@ async function applyMigration({
 }: MigrationPlan): Promise<void> {
   const program = readFileSync(runningProgramPath(), 'utf8');
 
-  for (const path of filesToKeepAsOrig) copyFileSync(path, `${path}.orig`);
+  for (const path of filesToKeepAsOrig) copyFileSync(path, unusedOrigPath(path));
   for (const path of filesToRemove) rmSync(path);
   for (const folder of ['compiler', 'test', '.ci', '.github']) removeEmptyFolders(folder);
   for (const [path, text] of filesToWrite) writeFileAtomically(path, text);
@@ -226,6 +224,9 @@ async function applyMigration({
   for (const path of [...clusterFiles, '.vscode/settings.json']) replaceSchemaPath(path);
   await lockPackages();
 }
+
+const unusedOrigPath = (path: string): string =>
+  existsSync(`${path}.orig`) ? unusedOrigPath(`${path}.orig`) : `${path}.orig`;
 
 function removeEmptyFolders(folder: string): void {
   if (lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return;

@@ -28,8 +28,8 @@ export interface MigrationPlan {
 }
 
 interface MigrationInput {
-  /** Every file that git tracks in the repository. */
-  readonly trackedFiles: TextsByPath;
+  /** Every file that git tracks, and each ignored one in the place of a file to write. */
+  readonly existingFiles: TextsByPath;
   readonly copy: ProjectCopy;
   /** The files that the user may edit afterwards: README.md, editor settings and workflows. */
   readonly starterFiles: TextsByPath;
@@ -39,11 +39,11 @@ interface MigrationInput {
 
 /** Plans which files `migrate` writes and removes. Everything that the user has written or changed is kept. */
 export function planMigration(input: MigrationInput): MigrationPlan {
-  const { trackedFiles, copy, starterFiles, programFiles } = input;
+  const { existingFiles, copy, starterFiles, programFiles } = input;
   const isOwners = (path: string): boolean =>
-    trackedFiles.has(path) && !copy.unchangedPaths.has(path) && !isBuilt(path);
+    existingFiles.has(path) && !copy.unchangedPaths.has(path) && !isBuilt(path);
   const ownerCode = new Map(
-    [...trackedFiles].filter(([path]) => isOwners(path) && (isCode(path) || isWorkflow(path))),
+    [...existingFiles].filter(([path]) => isOwners(path) && (isCode(path) || isWorkflow(path))),
   );
 
   const manifest = migrateManifest(input, ownerCode);
@@ -53,11 +53,11 @@ export function planMigration(input: MigrationInput): MigrationPlan {
   const isNeeded = (path: string): boolean =>
     filesToWrite.has(path) || isBuilt(path) || (path === '.npmrc' && manifest.hasPackages);
   const filesToRemove = [...copy.unchangedPaths].filter(
-    path => trackedFiles.has(path) && !isNeeded(path),
+    path => existingFiles.has(path) && !isNeeded(path),
   );
 
   const differsFromOwners = ([path, text]: readonly [string, string]): boolean =>
-    isOwners(path) && trackedFiles.get(path) !== text;
+    isOwners(path) && existingFiles.get(path) !== text;
   const ownerScripts = Object.entries(manifest.ownerScripts).map(
     ([name, text]) => [`the script ${name} in package.json`, text] as const,
   );
@@ -71,7 +71,7 @@ export function planMigration(input: MigrationInput): MigrationPlan {
     editedWorkflows: new Map(
       [...starterFiles].filter(differsFromOwners).filter(([path]) => isWorkflow(path)),
     ),
-    ownerFilesThatStay: [...trackedFiles.keys()].filter(
+    ownerFilesThatStay: [...existingFiles.keys()].filter(
       path => isProjectPath(path) && isOwners(path) && !filesToWrite.has(path),
     ),
     removedButStillUsed: [...ownerCode, ...ownerScripts].flatMap(([usedBy, text]) =>
@@ -85,13 +85,13 @@ const isCode = (path: string): boolean => /\.[cm]?[jt]sx?$/.test(path);
 const isWorkflow = (path: string): boolean => /^\.github\/workflows\/[^/]+\.ya?ml$/.test(path);
 
 /** A starter file that the user has edited or deleted stays that way. Only README.md is merged. */
-function starterFilesToWrite({ trackedFiles, copy, starterFiles }: MigrationInput): TextsByPath {
+function starterFilesToWrite({ existingFiles, copy, starterFiles }: MigrationInput): TextsByPath {
   const files = new Map<string, string>();
 
   for (const [path, text] of starterFiles) {
     if (path === PACKAGE_JSON) continue;
 
-    const oldText = trackedFiles.get(path);
+    const oldText = existingFiles.get(path);
     const isNew = oldText === undefined && !copy.paths.has(path);
     if (isNew || copy.unchangedPaths.has(path)) files.set(path, text);
     else if (path === 'README.md' && oldText !== undefined)
@@ -152,10 +152,10 @@ const tableAt = (json: JsonObject, key: string): TextsByName => (json[key] ?? {}
 
 /** Takes the project's parts out of package.json, except for those that the user's code and scripts need. */
 function migrateManifest(
-  { trackedFiles, copy }: MigrationInput,
+  { existingFiles, copy }: MigrationInput,
   ownerCode: TextsByPath,
 ): MigratedManifest {
-  const current = parseJson(trackedFiles.get(PACKAGE_JSON));
+  const current = parseJson(existingFiles.get(PACKAGE_JSON));
   const copied = parseJson(copy.packageJson);
   const scriptNames = Object.keys(tableAt(current, 'scripts'));
   const ownerScripts = scriptsOfOwner(tableAt(current, 'scripts'), tableAt(copied, 'scripts'));
@@ -172,7 +172,7 @@ function migrateManifest(
 
   const workflows = [...ownerCode].filter(([path]) => isWorkflow(path));
   const ownerTexts = [...addedCode, ...workflows, ...Object.entries(ownerScripts)];
-  const isUsed = packagesNamedIn(ownerTexts.map(([, text]) => text).join('\n'), trackedFiles);
+  const isUsed = packagesNamedIn(ownerTexts.map(([, text]) => text).join('\n'), existingFiles);
   const packages = DEPENDENCY_KEYS.flatMap(key => {
     const kept = Object.entries(tableAt(current, key)).filter(
       ([name, version]) => tableAt(copied, key)[name] !== version || isUsed(name),

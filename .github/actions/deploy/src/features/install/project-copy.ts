@@ -49,7 +49,7 @@ export async function readProjectCopy(namedCommit: string | undefined): Promise<
   const paths = tree.split('\0').filter(isProjectPath);
   if (!paths.includes('compiler/compile.ts')) throw unknownCommitError();
 
-  const changedPaths = await pathsChangedSince(commit);
+  const changedPaths = new Set([...(await pathsChangedSince(commit)), ...(await unwatchedPaths())]);
   const textOf = async (path: string): Promise<string> =>
     (await runProgram('git', ['show', `${commit}:./${path}`])).stdout;
   return {
@@ -75,8 +75,9 @@ async function lastBuildOfProject(): Promise<string | undefined> {
 
 /** Returns the commit that GitHub's **Use this template** has made. A person's first commit may hold files of theirs. */
 async function commitOfTemplate(): Promise<string | undefined> {
-  const roots = await commitsOf('%ce %s', '--max-parents=0', 'HEAD');
-  return roots.find(({ text }) => /^noreply@\S+ Initial commit$/.test(text))?.hash;
+  const roots = await commitsOf('%cn <%ce> %s', '--max-parents=0', 'HEAD');
+  const byGitHub = /^GitHub(?: Enterprise)? <noreply@\S+> Initial commit$/;
+  return roots.find(({ text }) => byGitHub.test(text))?.hash;
 }
 
 /** Lists commits, newest first, each with the text that git's `format` gives for it. */
@@ -91,13 +92,19 @@ async function commitsOf(
   }));
 }
 
-async function pathsChangedSince(commit: string): Promise<Set<string>> {
+async function pathsChangedSince(commit: string): Promise<string[]> {
   const options = ['--numstat', '-z', '--no-renames', '--relative', '--ignore-cr-at-eol'];
   const output = await git('diff', ...options, commit, 'HEAD', '--');
 
   // Each entry has the numbers of added and deleted lines, and the path.
   const entries = output.split('\0').filter(entry => !entry.startsWith('0\t0\t'));
-  return new Set(entries.map(entry => entry.split('\t').slice(2).join('\t')));
+  return entries.map(entry => entry.split('\t').slice(2).join('\t'));
+}
+
+/** Lists the files with `--skip-worktree` or `--assume-unchanged`. Git neither shows nor keeps their edits. */
+async function unwatchedPaths(): Promise<string[]> {
+  const entries = (await git('ls-files', '-v', '-z')).split('\0');
+  return entries.filter(entry => !entry.startsWith('H ')).map(entry => entry.slice(2));
 }
 
 /** @throws DeployError E_NOT_A_TEMPLATE, because an empty answer would mean that the user has changed nothing */
