@@ -113,9 +113,11 @@ export const listens = (site: Site, node: Node): boolean =>
 export const nodesOfKind = ({ nodes }: Site, ...kinds: readonly Node['kind'][]): Node[] =>
   nodes.filter(({ kind }) => kinds.includes(kind));
 
+export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
+
 export function hasQuorum(site: Site): boolean {
   const followers = nodesOfKind(site, 'follower');
-  return 2 * followers.filter(node => isRunning(site, node)).length > followers.length;
+  return followers.filter(node => isRunning(site, node)).length >= majorityOf(followers.length);
 }
 
 /** `meta_delay_toleration_second`: for so long, an FE without a leader answers queries from its own metadata. */
@@ -124,11 +126,18 @@ const STALE_READS_MS = 300_000;
 export const servesQueries = (site: Site): boolean =>
   site.leader !== null || site.nowMs - site.lastLedMs < STALE_READS_MS;
 
-export function withMachine(
-  site: Site,
-  host: string,
-  change: (machine: ObservedMachine) => ObservedMachine,
-): Site {
+export type MachineChange = (machine: ObservedMachine) => ObservedMachine;
+
+export const changeContainer =
+  (service: string, change: Partial<Container>): MachineChange =>
+  machine => ({
+    ...machine,
+    containers: machine.containers.map(one =>
+      one.service === service ? { ...one, ...change } : one,
+    ),
+  });
+
+export function withMachine(site: Site, host: string, change: MachineChange): Site {
   const machine = site.machines[host];
   return machine === undefined
     ? site
@@ -139,13 +148,7 @@ export const withContainer = (
   site: Site,
   { host, service }: Node,
   change: Partial<Container>,
-): Site =>
-  withMachine(site, host, machine => ({
-    ...machine,
-    containers: machine.containers.map(one =>
-      one.service === service ? { ...one, ...change } : one,
-    ),
-  }));
+): Site => withMachine(site, host, changeContainer(service, change));
 
 /** The process of an FE has ended, and with it its memory and its lead. */
 export function withoutFrontendProcess(site: Site, host: string): Site {

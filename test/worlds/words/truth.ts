@@ -5,6 +5,7 @@ import {
   hasQuorum,
   isRunning,
   listens,
+  majorityOf,
   type Node,
   nodesOfKind,
   type Site,
@@ -51,8 +52,7 @@ function readResult(site: Site, table: Table): Result {
 
 /** The leader runs every write, and needs a majority of the replicas, or all of them. */
 function writeResult(site: Site, table: Table): Result {
-  const needed =
-    table.trait === 'write_quorum ALL' ? table.replicas : Math.floor(table.replicas / 2) + 1;
+  const needed = table.trait === 'write_quorum ALL' ? table.replicas : majorityOf(table.replicas);
   return isLed(site) ? resultAtFrontend(site, site.leader ?? '', table, needed) : 'fails';
 }
 

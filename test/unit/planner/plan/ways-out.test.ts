@@ -9,10 +9,10 @@ import {
   drawBadDays,
   drawDaysWithCanaries,
 } from '../../../worlds/operator/bad-days.ts';
-import { changeContainer } from '../../../worlds/operator/model/cluster.ts';
 import { simulateCommand } from '../../../worlds/operator/model/commands.ts';
 import { strike } from '../../../worlds/operator/model/faults.ts';
 import { liveThrough, stageAfter } from '../../../worlds/operator/model/simulated-day.ts';
+import { changeContainer } from '../../../worlds/words/site.ts';
 import { rowsOf } from './worlds.ts';
 
 /** From 3.5.6 to 4.0.4, whose metadata 3.5.6 cannot read. */

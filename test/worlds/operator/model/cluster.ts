@@ -23,23 +23,11 @@ import {
 import { nodeKey, reachedMachines, type World } from '#deploy/planner/world/world.ts';
 import { DAMAGED_HEADERS, DAMAGED_JOURNAL } from '../../../unit/diagnose/failed-starts.ts';
 import { emptyWorld, machineOf, silent } from '../../../unit/planner/plan/worlds.ts';
+import { changeContainer, FRONTEND, type MachineChange, majorityOf } from '../../words/site.ts';
 import { SimulatedJournal } from './journal.ts';
 import { SimulatedLoads } from './loads.ts';
 import type { SimulatedRepository } from './repository.ts';
-import { majorityOf, SimulatedTablets } from './tablets.ts';
-
-export const FRONTEND = 'starrocks-fe';
-
-type MachineChange = (machine: ObservedMachine) => ObservedMachine;
-
-export const changeContainer =
-  (service: string, change: Partial<Container>): MachineChange =>
-  machine => ({
-    ...machine,
-    containers: machine.containers.map(one =>
-      one.service === service ? { ...one, ...change } : one,
-    ),
-  });
+import { SimulatedTablets } from './tablets.ts';
 
 export const dataOfService = (machine: ObservedMachine, service: string) =>
   service === FRONTEND ? machine.fe : machine.be[service as ServiceName];

@@ -43,9 +43,10 @@ import {
 } from '#deploy/run/machines/unreached-problems.ts';
 import { mayGoOnWithLeavingHosts } from '#deploy/run/plan/planner-facts.ts';
 import type { Recipe } from '../../recipe.ts';
+import { FRONTEND } from '../../words/site.ts';
 import type { Told } from '../site.ts';
 import { toldOfDiagnosis, toldOfFindings, toldOfProblem } from '../told.ts';
-import { FRONTEND, type SimulatedCluster } from './cluster.ts';
+import type { SimulatedCluster } from './cluster.ts';
 import type { AnnouncedOutages, Confirmation, Judge } from './judge.ts';
 import { findLeavingHosts, observe } from './observe.ts';
 

@@ -8,17 +8,10 @@ import { findNodeContainer, nodeKey, reachedMachines } from '#deploy/planner/wor
 import { emptyMachine, machineOf } from '../../../unit/planner/plan/worlds.ts';
 import { damaged } from '../../damaged.ts';
 import type { Damage } from '../../recipe.ts';
+import { changeContainer, FRONTEND, majorityOf } from '../../words/site.ts';
 import type { LastingFault } from '../bad-days.ts';
-import {
-  changeContainer,
-  dataOfService,
-  FRONTEND,
-  keyOfRow,
-  OTHER_CLUSTER_ID,
-  type SimulatedCluster,
-} from './cluster.ts';
+import { dataOfService, keyOfRow, OTHER_CLUSTER_ID, type SimulatedCluster } from './cluster.ts';
 import { observe } from './observe.ts';
-import { majorityOf } from './tablets.ts';
 
 interface Victim {
   readonly host: string;

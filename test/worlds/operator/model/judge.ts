@@ -5,10 +5,11 @@
 
 import type { RecoveryLoss } from '#deploy/planner/rules/recovery/recovery-losses.ts';
 import type { Operation } from '#deploy/planner/world/operation.ts';
+import { FRONTEND, majorityOf } from '../../words/site.ts';
 import { Harm } from '../harm.ts';
-import { FRONTEND, type Incident, keyOfRow, type SimulatedCluster } from './cluster.ts';
+import { type Incident, keyOfRow, type SimulatedCluster } from './cluster.ts';
 import { troublesOfNodes } from './health.ts';
-import { majorityOf, TABLE_WITH_COUNTER } from './tablets.ts';
+import { TABLE_WITH_COUNTER } from './tablets.ts';
 
 /** What a person has seen and said when confirming a plan. */
 export interface Confirmation {

@@ -39,7 +39,8 @@ import {
 } from '#deploy/planner/world/world.ts';
 import { machineOf } from '../../../unit/planner/plan/worlds.ts';
 import { queryPortOfDefinition } from '../../declared.ts';
-import { FRONTEND, type SimulatedCluster } from './cluster.ts';
+import { FRONTEND } from '../../words/site.ts';
+import type { SimulatedCluster } from './cluster.ts';
 
 const SQL_ERROR: NodeAnswer = {
   ...knownValue(false),

@@ -1,10 +1,11 @@
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import { rowsOf } from '../../../unit/planner/plan/worlds.ts';
+import { FRONTEND } from '../../words/site.ts';
 import type { BadDay } from '../bad-days.ts';
 import { Harm } from '../harm.ts';
 import { type Ending, Operator } from '../operator.ts';
-import { FRONTEND, SimulatedCluster } from './cluster.ts';
+import { SimulatedCluster } from './cluster.ts';
 import { type Stage, simulateCommand } from './commands.ts';
 import { strike } from './faults.ts';
 import { Judge } from './judge.ts';

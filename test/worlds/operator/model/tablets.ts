@@ -8,6 +8,7 @@ import type {
 } from '#deploy/planner/world/recovery/recovery-types.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { tabletOn, tableWith, withTables, withTablets } from '../../../unit/planner/plan/worlds.ts';
+import { majorityOf } from '../../words/site.ts';
 
 /** A version is the number of the journal entry that has published a write. */
 interface Replica {
@@ -38,8 +39,6 @@ interface Table {
 
 const TABLES = ['shop.a', 'shop.b', 'shop.c'];
 export const TABLE_WITH_COUNTER = 'shop.a';
-
-export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
 
 const visible = ({ versions }: Table): number => versions.at(-1) ?? 0;
 const newReplica = (id: string, version: number): Replica => ({
