@@ -61,13 +61,14 @@ export const localPath = (path: string): string => spelling.pathAtPrompt?.(path)
 /** Returns the options that choose a cluster for one of our commands, such as `--cluster staging`. */
 export type ClusterOptions = (command: string) => readonly string[];
 
-/** These commands are about the repository, or about a cluster that it does not have yet. */
+/** These commands are about the program, the repository, or a cluster that it does not have yet. */
 const WITHOUT_CLUSTER: ReadonlySet<string> = new Set([
   'init',
   'update',
   'migrate',
   'import',
   'look',
+  'completion',
 ]);
 
 let clusterOptions: ClusterOptions | null = null;
