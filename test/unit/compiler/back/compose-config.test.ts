@@ -35,7 +35,6 @@ const shapes = cluster({
   images: {
     ...cluster().images,
     fe: `starrocks/fe-ubuntu:3.3.18@sha256:${'a'.repeat(64)}`,
-    be: 'registry.example:5000/be:3.3.18',
   },
   hosts: [
     host('192.168.1.10', {
@@ -56,7 +55,14 @@ const shapes = cluster({
       fe: null,
       be: [be(0), be(1), be(2, { folders: { log: '/log/be-2', spill: '/nvme/spill-2' } })],
     }),
-    host('192.168.1.13', { be: [be(0, { storage: [folder('/disk1/be'), folder('/disk2/be')] })] }),
+    host('192.168.1.13', {
+      be: [
+        be(0, {
+          image: 'registry.example:5000/be:3.3.18',
+          storage: [folder('/disk1/be'), folder('/disk2/be')],
+        }),
+      ],
+    }),
   ],
 });
 
