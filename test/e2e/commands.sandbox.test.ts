@@ -1013,10 +1013,13 @@ describe('the `destroy` command', () => {
   });
 });
 
+/** Lists each file once. A container's mounts are symbolic links, which the recursive listing of Node 26 follows. */
 const every = (folder: string): string[] =>
-  readdirSync(folder, { withFileTypes: true, recursive: true }).flatMap(one =>
-    one.isFile() ? [join(one.parentPath, one.name)] : [],
-  );
+  readdirSync(folder, { withFileTypes: true }).flatMap(entry => {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) return every(path);
+    return entry.isFile() ? [path] : [];
+  });
 
 describe('the password of root, the SSH key and its passphrase', () => {
   const holding = (folder: string, wanted: readonly string[]): string[] =>
