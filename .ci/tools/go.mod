@@ -1,7 +1,7 @@
 // Programs that read and run the workflows in tests; nothing of the product is Go.
 module starrocks-ha.invalid/tools
 
-go 1.25.0
+go 1.27.0
 
 tool (
 	github.com/nektos/act
