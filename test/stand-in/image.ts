@@ -3,6 +3,7 @@ import {
   chmodSync,
   copyFileSync,
   existsSync,
+  lstatSync,
   mkdirSync,
   mkdtempSync,
   realpathSync,
@@ -142,4 +143,8 @@ function copyLibrary(root: string, path: string): void {
   mkdirSync(dirname(target), { recursive: true });
   copyFileSync(realpathSync(path), target);
   chmodSync(target, 0o755);
+
+  // This machine may find the library through its ld.so.conf. The image has none, but its loader always searches here.
+  const link = join(root, 'usr/lib', basename(path));
+  if (lstatSync(link, { throwIfNoEntry: false }) === undefined) symlinkSync(path, link);
 }
