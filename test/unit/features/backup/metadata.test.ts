@@ -104,7 +104,10 @@ describe('the FE metadata in a backup', () => {
     const { bucket, parts } = await backUp();
     const [part = ''] = parts;
     await bucket.write(part, (await bucket.readBytes(part)).fill(0, 40, 48));
-    expect((await fetched()).problems).toMatchObject([{ code: 'E_METADATA' }]);
+    expect(await fetched()).toMatchObject({
+      headline: expect.stringMatching(/ could not be restored$/),
+      problems: [{ code: 'E_METADATA' }],
+    });
     expect(readdirSync(dirname(disks.meta('10.0.0.1')))).toEqual(['meta']);
   });
 

@@ -101,6 +101,7 @@ it.each([
     ];
     const failed = await backUp();
     expect(failed).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_BACKUP' }] });
+    expect(failed.headline).toMatch(/^StarRocks may not keep a snapshot/);
     expect(failed.problems[0]?.message).toContain(
       'has failed: UnknownHostException: backups.minio.',
     );

@@ -32,7 +32,8 @@ export async function snapshotCluster(run: BackupOrRestoreRun): Promise<RunConcl
   if (options.dryRun) return { headline: `StarRocks would keep ${snapshot}` };
 
   await access.tryBucket();
-  await run.step([{ item: 'backup', name: 'the snapshot of the cluster' }], async () => {
+  const item = { item: 'backup', name: 'the snapshot of the cluster' } as const;
+  const hasSucceeded = await run.step([item], async () => {
     await access.underLock(() => enableClusterSnapshots(sql, settings, bucket.isByPath));
 
     newest = await newestClusterSnapshot(sql, settings);
@@ -58,6 +59,8 @@ export async function snapshotCluster(run: BackupOrRestoreRun): Promise<RunConcl
 
   notes.push(SNAPSHOT_LIMITS_NOTE);
   await publishBackupMetrics(run);
+
+  if (!hasSucceeded) return { headline: `StarRocks may not keep ${snapshot}` };
 
   const verb = newest === null ? 'has yet to make' : 'keeps';
   return { headline: `StarRocks ${verb} ${snapshot}` };

@@ -312,13 +312,15 @@ async function restoreMetadata(
     return { headline: `the metadata of the backup ${name} would come back as ${destinationText}` };
 
   const item = { item: 'definition', name: 'the metadata of the FEs' } as const;
-  await run.step([item], async () => {
+  const isRestored = await run.step([item], async () => {
     run.doing('reading the metadata from the bucket');
     await download();
     run.addResults([{ ...item, kind: 'verified', message: oldMetadataWarning() }]);
     return `image ${imageNumber}`;
   });
-  return { headline: `the metadata of the backup ${name} is in ${destinationText}` };
+
+  const result = isRestored ? `is in ${destinationText}` : 'could not be restored';
+  return { headline: `the metadata of the backup ${name} ${result}` };
 }
 
 const oldMetadataWarning = (): string =>
