@@ -75,7 +75,7 @@ describe('changed settings that StarRocks can apply without a restart', () => {
   it("are listed separately from the setting that needs the restart in the plan's reason", () => {
     const both = slow(3000, ', qe_max_connection: 2000');
     expect(plannedSteps(both.desired.cluster, meets(both), FULL_DEPLOY).at(-1)?.reason).toBe(
-      'qe_max_connection = 2000 needs the restart, and qe_slow_log_ms 5001 → 3000 comes with it',
+      'qe_max_connection = 2000 needs the restart, but qe_slow_log_ms 5001 → 3000 does not',
     );
   });
 

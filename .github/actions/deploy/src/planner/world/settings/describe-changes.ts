@@ -50,7 +50,7 @@ export function describeFileChanges(
   const restartChanges = describeChangesOf(name => !(name in live));
 
   return liveChanges && restartChanges
-    ? `${restartChanges} needs the restart, and ${liveChanges} comes with it`
+    ? `${restartChanges} needs the restart, but ${liveChanges} does not`
     : describeSettingChanges(before, after);
 }
 
