@@ -102,7 +102,9 @@ it('the first deploy of each cluster says how to connect', async () => {
 it('a change of staging is carried to production, which keeps its own name and address', async () => {
   const before = readFileSync(inRepository(FILES.production), 'utf8');
   writeFileSync(inRepository(FILES.staging), clusterYaml('staging').replace('4000', '3000'));
-  await paste("starrocks-ha compile\ngit commit -qam 'Log more slow queries'");
+  await paste("git commit -qam 'Log more slow queries'");
+  // A deploy offers to compile and commit, so the edit may not be the last commit.
+  await paste("starrocks-ha compile\ngit commit -qam 'Compile'");
 
   await paste(shBlock('several-clusters.md', 'merge-file'));
   expect(readFileSync(inRepository(FILES.production), 'utf8')).toBe(
