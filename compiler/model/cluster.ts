@@ -18,12 +18,7 @@ import type {
 } from '../schema/cluster-yaml.ts';
 
 type ReplacedClusterKey =
-  | 'cluster'
-  | 'starrocks'
-  | 'master_host'
-  | 'images'
-  | 'accept_warnings'
-  | 'firewall';
+  'cluster' | 'starrocks' | 'master_host' | 'images' | 'accept_warnings' | 'firewall';
 type ClusterJsonKey = 'version' | 'canary' | 'master_host' | 'fe_ports' | 'password_env';
 
 /**

@@ -13,11 +13,7 @@ export type NodeKind = (typeof NODE_KINDS)[number];
 export type Caller = NodeKind | 'clients' | 'haproxy' | 'prometheus';
 
 export type PortName =
-  | FePortName
-  | BePortName
-  | 'cloud_native_meta_port'
-  | 'arrow_flight_port'
-  | 'https_port';
+  FePortName | BePortName | 'cloud_native_meta_port' | 'arrow_flight_port' | 'https_port';
 
 interface Connection {
   readonly from: readonly Caller[];

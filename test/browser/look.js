@@ -67,6 +67,7 @@ window.looked = (async () => {
     acting: all('script, img, iframe, form, input, style, object, [onclick], [onerror], [onload]')
       .filter(foreign)
       .map(one => one.outerHTML.slice(0, 100)),
+    // biome-ignore lint/performance/useDomNodeTextContent: the test reads what a person sees
     words: article.innerText,
     nextStepEnd:
       all('strong')

@@ -35,8 +35,7 @@ export interface ClusterFile extends Draft {
 }
 
 export type Change =
-  | Edit
-  | { readonly kind: 'switch'; readonly feature: Switch; readonly at: number };
+  Edit | { readonly kind: 'switch'; readonly feature: Switch; readonly at: number };
 
 /** Returns the indexes of the hosts that fit. */
 export const placesIn = (

@@ -28,7 +28,7 @@ describeInLab('a client connection pool that leaks', () => {
 
   /** Takes all connections of this FE. Other clients hold one for a moment now and then. */
   async function fill({ address }: LabHost): Promise<void> {
-    for (let held = 0; held < LIMIT; ) {
+    for (let held = 0; held < LIMIT;) {
       const connection = await createConnection({
         host: address,
         port: QUERY_PORT,

@@ -87,14 +87,7 @@ const grammar: readonly (readonly [
 ];
 
 type Part =
-  | 'flag'
-  | 'volume'
-  | 'type'
-  | 'locations'
-  | 'comment'
-  | 'properties'
-  | 'clauses'
-  | 'pattern';
+  'flag' | 'volume' | 'type' | 'locations' | 'comment' | 'properties' | 'clauses' | 'pattern';
 /** '' for a part that the statement does not have. */
 type Parts = Readonly<Record<Part, string>>;
 const none: Parts = {

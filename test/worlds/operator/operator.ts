@@ -16,8 +16,7 @@ const isGeneral = (remedies: WayOut): boolean =>
 
 /** `loss`: the faults have destroyed data, and the program has named exactly that. */
 type End =
-  | { readonly kind: 'healthy' | 'loss' }
-  | { readonly kind: 'dead-end'; readonly why: string };
+  { readonly kind: 'healthy' | 'loss' } | { readonly kind: 'dead-end'; readonly why: string };
 
 export type Ending = End & {
   readonly commands: number;

@@ -15,7 +15,7 @@ const mostSteps = 8;
 export function wayOut(text: string): string[] {
   const way: string[] = [];
   const kinds = new Set<string>();
-  for (let now = text; way.length < mostSteps; ) {
+  for (let now = text; way.length < mostSteps;) {
     const { cluster, diagnostics } = read(now);
     const error = diagnostics.find(({ severity }) => severity === 'error');
     if (cluster !== null || error === undefined) return [...way, 'compiled'];

@@ -18,7 +18,7 @@ class Probes {
   }
 
   pass(ms: number): this {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       this.now += STEP;
       this.meter.tick(this.now);
       for (const fe of this.#fes) {

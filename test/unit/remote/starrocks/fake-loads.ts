@@ -5,8 +5,7 @@ import { text } from 'node:stream/consumers';
 
 /** What a node answers to a request. `cut`: the connection ends. */
 export type HttpAnswer =
-  | 'cut'
-  | { readonly status?: number; readonly location?: string; readonly body?: unknown };
+  'cut' | { readonly status?: number; readonly location?: string; readonly body?: unknown };
 
 export interface FakeHttp {
   readonly port: number;

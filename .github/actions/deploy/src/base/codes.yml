@@ -248,7 +248,7 @@ machines:
       also: E_DOCKER_PERMISSION
     E_NO_AVX2:
       means: "The processor has no AVX2, which a BE needs."
-      do: "Give the virtual machine the processor type \"host\", or move the BE."
+      do: 'Give the virtual machine the processor type "host", or move the BE.'
       also: D_NO_AVX2
     E_NO_FREE_PORT:
       means: "`starrocks-ha ports` found no free port."

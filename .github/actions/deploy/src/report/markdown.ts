@@ -158,7 +158,7 @@ function largestFitting(high: number, fits: (count: number) => boolean): number 
   if (fits(high)) return high;
 
   let low = DROPPED;
-  for (let above = high; above - low > 1; ) {
+  for (let above = high; above - low > 1;) {
     const middle = Math.floor((low + above) / 2);
     if (fits(middle)) low = middle;
     else above = middle;

@@ -37,12 +37,7 @@ export type RunOutcome =
   | 'failed';
 
 export type HostOutcome =
-  | 'applied'
-  | 'unchanged'
-  | 'failed'
-  | 'not-reached'
-  | 'maintenance'
-  | 'planned';
+  'applied' | 'unchanged' | 'failed' | 'not-reached' | 'maintenance' | 'planned';
 
 export type StepOutcome = 'planned' | 'running' | 'done' | 'failed' | 'not-begun';
 

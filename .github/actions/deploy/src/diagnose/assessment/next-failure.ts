@@ -27,12 +27,7 @@ import type { Loss } from './table-effects.ts';
  * `partitions`: only writes that need a new partition fail.
  */
 export type MachineFailureSeverity =
-  | 'outage'
-  | 'loads'
-  | 'unknown'
-  | 'pause'
-  | 'partitions'
-  | 'none';
+  'outage' | 'loads' | 'unknown' | 'pause' | 'partitions' | 'none';
 
 export interface MachineFailureImpact {
   readonly severity: MachineFailureSeverity;

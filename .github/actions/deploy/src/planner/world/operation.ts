@@ -27,8 +27,7 @@ import { nodeKey, type World } from './world.ts';
 
 /** An action of a run: an operation on a machine (machine-operations.ts), or an SQL statement (sql-operations.ts). */
 export type Operation =
-  | MachineOperation
-  | { readonly kind: 'sql'; readonly statement: SqlStatement };
+  MachineOperation | { readonly kind: 'sql'; readonly statement: SqlStatement };
 
 /** Statements that name a node, and nothing else. */
 type NodeStatementKind = Exclude<

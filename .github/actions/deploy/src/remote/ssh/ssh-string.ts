@@ -13,7 +13,7 @@ export function readSshString(bytes: Buffer, offset = 0): Buffer | null {
 export function readSshStrings(bytes: Buffer, from = 0): Buffer[] | null {
   const strings: Buffer[] = [];
 
-  for (let offset = from; offset < bytes.length; ) {
+  for (let offset = from; offset < bytes.length;) {
     const next = readSshString(bytes, offset);
     if (next === null) return null;
     strings.push(next);

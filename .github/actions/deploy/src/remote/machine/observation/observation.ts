@@ -528,7 +528,7 @@ function splitFacts(stdout: string | Buffer): { name: string; text: string }[] {
       : stdout.subarray(stdout.indexOf(SEEN) + SEEN.length);
 
   const facts: { name: string; text: string }[] = [];
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const headerEnd = bytes.indexOf(NEWLINE, offset);
     const [, name, length] =
       /^([a-z-]+) (\d+)$/.exec(bytes.toString('latin1', offset, headerEnd)) ?? [];
