@@ -181,6 +181,9 @@ describe('a line that somebody adds to fe.conf', { timeout: 300_000 }, () => {
     const { dangers } = await project.run('status');
     expect(dangers).toEqual([
       expect.stringMatching(new RegExp(`qe_max_connection = 77.*${folder}`)),
+      // Earlier tests have crashed these two.
+      expect.stringContaining('/starrocks-fe exited, and Docker restarted it'),
+      expect.stringContaining('/starrocks-be exited, and Docker restarted it'),
     ]);
     expect(await undo()).toBe(0);
     expect(readdirSync(join(folder, 'conf/fe'))).toHaveLength(1);
