@@ -24,9 +24,7 @@ const rowsOf = ({ cluster }: World): readonly Row[] =>
 function namesNode(text: string, row: Row): boolean {
   const { host } = row;
   const rest =
-    'heartbeat_port' in row
-      ? text.replaceAll(`--hosts ${host} --service starrocks-fe\``, '')
-      : text;
+    'heartbeat_port' in row ? text.replaceAll(`--hosts ${host} --service starrocks-fe`, '') : text;
   return rest.includes(`${host}:`) || rest.includes(`--hosts ${host} `);
 }
 
