@@ -108,13 +108,21 @@ it('JVM options are not checked if the StarRocks version is invalid', () => {
   ).toHaveLength(1);
 });
 
-const PROGRAM = 'java';
-const java = (...args: string[]) => spawnSync(PROGRAM, [...args, '-version'], { encoding: 'utf8' });
-const [, version = '0'] = /version "(\d+)/.exec(java().stderr ?? '') ?? [];
-const major = Number(version);
+function majorOf(program: string): number {
+  const { stderr } = spawnSync(program, ['-version'], { encoding: 'utf8' });
+  return Number(/version "(\d+)/.exec(stderr ?? '')?.[1] ?? 0);
+}
 
-describe.skipIf(!RELEASE_SERIES.some(series => series.javaVersion === major))(
-  `the check of JVM options, compared with the installed Java (${version})`,
+const runsStarRocks = (major: number): boolean =>
+  RELEASE_SERIES.some(series => series.javaVersion === major);
+
+/** The first Java on the PATH may be newer than that of any image. `.ci/run` installs Debian's. */
+const PROGRAM = runsStarRocks(majorOf('java')) ? 'java' : '/usr/bin/java';
+const java = (...args: string[]) => spawnSync(PROGRAM, [...args, '-version'], { encoding: 'utf8' });
+const major = majorOf(PROGRAM);
+
+describe.skipIf(!runsStarRocks(major))(
+  `the check of JVM options, compared with the installed Java (${major})`,
   () => {
     it('refuses none of the options that this Java lists', () => {
       const unlocked = ['-XX:+UnlockDiagnosticVMOptions', '-XX:+UnlockExperimentalVMOptions'];
