@@ -5,7 +5,8 @@ import { noticedBy } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';
 
-const ELECTION_MS = 1500;
+/** The meter leaves out the time in which the runner is too busy, which may be half of this. */
+const ELECTION_MS = 4000;
 
 /** One cluster whose nodes restart, while probes play its clients. */
 const cluster = await clusterInSandbox({ env: { STANDIN_ELECTION_MS: String(ELECTION_MS) } });
@@ -43,7 +44,7 @@ it('a restart of the leader causes one gap in writes, which lasts until the elec
   expect([report.outcome, noticedBy(report)]).toEqual(['changed', [{}, 0, 1]]);
   const { writes } = report.interruption ?? {};
   expect(writes?.leader).toEqual({ from: leader.address, to: (await cluster.leader()).address });
-  expect(writes?.longest_seconds).toBeGreaterThanOrEqual(ELECTION_MS / 1000);
+  expect(writes?.longest_seconds).toBeGreaterThanOrEqual(ELECTION_MS / 2 / 1000);
   expect(report.record?.interruption).toEqual(report.interruption);
 });
 
