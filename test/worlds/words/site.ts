@@ -4,6 +4,7 @@ import type {
   Container,
   ObservedMachine,
 } from '#deploy/planner/world/machines/observed-machine.ts';
+import { changeContainer, FRONTEND, type MachineChange, majorityOf } from '../nodes.ts';
 
 export interface Node {
   /** `address/service` */
@@ -99,8 +100,6 @@ export interface Site {
 export const dayOf = ({ nowMs }: Site, daysAhead: number): string =>
   new Date(nowMs + daysAhead * 86_400_000).toISOString().slice(0, 10);
 
-export const FRONTEND = 'starrocks-fe';
-
 export const containerOf = ({ machines }: Site, { host, service }: Node): Container | undefined =>
   machines[host]?.containers.find(container => container.service === service);
 
@@ -113,8 +112,6 @@ export const listens = (site: Site, node: Node): boolean =>
 export const nodesOfKind = ({ nodes }: Site, ...kinds: readonly Node['kind'][]): Node[] =>
   nodes.filter(({ kind }) => kinds.includes(kind));
 
-export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
-
 export function hasQuorum(site: Site): boolean {
   const followers = nodesOfKind(site, 'follower');
   return followers.filter(node => isRunning(site, node)).length >= majorityOf(followers.length);
@@ -125,17 +122,6 @@ const STALE_READS_MS = 300_000;
 
 export const servesQueries = (site: Site): boolean =>
   site.leader !== null || site.nowMs - site.lastLedMs < STALE_READS_MS;
-
-export type MachineChange = (machine: ObservedMachine) => ObservedMachine;
-
-export const changeContainer =
-  (service: string, change: Partial<Container>): MachineChange =>
-  machine => ({
-    ...machine,
-    containers: machine.containers.map(one =>
-      one.service === service ? { ...one, ...change } : one,
-    ),
-  });
 
 export function withMachine(site: Site, host: string, change: MachineChange): Site {
   const machine = site.machines[host];

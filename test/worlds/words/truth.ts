@@ -1,11 +1,11 @@
 /** What the clients of a site get. This file knows StarRocks, and nothing of the program. */
+import { majorityOf } from '../nodes.ts';
 import {
   afterHeartbeats,
   containerOf,
   hasQuorum,
   isRunning,
   listens,
-  majorityOf,
   type Node,
   nodesOfKind,
   type Site,

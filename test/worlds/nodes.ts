@@ -1,0 +1,20 @@
+/** What the models of the bad days and of the true words both know of nodes. */
+import type {
+  Container,
+  ObservedMachine,
+} from '#deploy/planner/world/machines/observed-machine.ts';
+
+export const FRONTEND = 'starrocks-fe';
+
+export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
+
+export type MachineChange = (machine: ObservedMachine) => ObservedMachine;
+
+export const changeContainer =
+  (service: string, change: Partial<Container>): MachineChange =>
+  machine => ({
+    ...machine,
+    containers: machine.containers.map(one =>
+      one.service === service ? { ...one, ...change } : one,
+    ),
+  });
