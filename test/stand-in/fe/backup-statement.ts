@@ -77,7 +77,7 @@ const grammar: readonly (readonly [
   ],
   ['SHOW REPOSITORIES', () => ({ kind: 'showRepositories' })],
   [
-    `BACKUP SNAPSHOT (${id})\\.(${id}) TO (${id})(?: ON ?\\( ?(${id}(?: ?, ?${id})*) ?\\))?(?: PROPERTIES ?(\\(.*\\)))?`,
+    `BACKUP SNAPSHOT (${id})\\.(${id}) TO (${id})(?: ON ?\\( ?(${id}(?: ?, ?${id})*)(?:, ALL FUNCTIONS)? ?\\))?(?: PROPERTIES ?(\\(.*\\)))?`,
     ([database = '', name = '', repository = '', tables, properties = '']) => ({
       kind: 'backup',
       database: bare(database),

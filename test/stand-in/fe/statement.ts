@@ -282,7 +282,7 @@ const grammar: readonly Rule[] = [
     `CANCEL DECOMMISSION BACKEND ${list}`,
     ([nodes = '']) => ({ kind: 'cancelDecommission', nodes: strings(nodes) }),
   ],
-  ['ADMIN EXECUTE ON FRONTEND .*updatePathInfo.*', () => ({ kind: 'nothing' })],
+  ['ADMIN EXECUTE ON FRONTEND .*(?:updatePathInfo|getNextId).*', () => ({ kind: 'nothing' })],
   ['ADMIN EXECUTE ON FRONTEND .*writeQuorum.*', () => ({ kind: 'quorumScript' })],
   ['ALTER SYSTEM CREATE IMAGE', () => ({ kind: 'createImage' })],
   [
