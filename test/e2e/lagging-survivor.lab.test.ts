@@ -3,7 +3,7 @@ import { query } from '../faults/ask.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience } from '../lab/real-images.ts';
+import { isReal, patience } from '../lab/real-images.ts';
 import { becomes, codesOf, column, problemsOf, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
@@ -17,7 +17,7 @@ const ROWS_PER_PHASE = 6;
 describeInLab('a survivor that has lagged, and whose BE lacks its disk', () => {
   let cluster: LabCluster;
   let [burnt, wiped, survivor] = [] as unknown as [LabHost, LabHost, LabHost];
-  let [command, acknowledged] = ['', 0];
+  let [command, acknowledged, lostTabletId] = ['', 0, 0];
 
   inOwnLab({ machines: 3, version: storyRelease(), limits: { ssh: 8 } }, made => {
     cluster = made;
@@ -36,6 +36,12 @@ describeInLab('a survivor that has lagged, and whose BE lacks its disk', () => {
     expect(await sql(host, count)).toEqual([{ found: String(acknowledged) }]);
   }
 
+  /** Returns the id of the new table's only tablet. */
+  async function createTable(host: LabHost, name: string): Promise<number> {
+    await sql(host, `CREATE TABLE ${name} (id BIGINT) DISTRIBUTED BY HASH (id) BUCKETS 1`);
+    return Number((await sql(host, `SHOW TABLET FROM ${name}`))[0]?.['TabletId']);
+  }
+
   it('misses rows and their AUTO_INCREMENT ids, and then the other FEs and one BE are lost', async () => {
     await cluster.deploy();
     await sql(survivor, 'CREATE DATABASE desk');
@@ -45,6 +51,11 @@ describeInLab('a survivor that has lagged, and whose BE lacks its disk', () => {
     await sql(survivor, `INSERT INTO ${TICKETS} VALUES (DEFAULT, ${++acknowledged})`);
     await must(survivor, 'docker stop starrocks-fe');
     await expectFurtherTickets(burnt);
+    // Real FEs reserve ids by the thousand, and a busy day uses up several thousands.
+    if (isReal) {
+      await sql(burnt, "ADMIN EXECUTE ON FRONTEND '9000.times { globalState.getNextId() }'");
+      lostTabletId = await createTable(burnt, 'desk.lost');
+    }
     const client = await cluster.client();
     const wanted = client.written + 2;
     await becomes(async () => client.written >= wanted, true);
@@ -79,6 +90,7 @@ describeInLab('a survivor that has lagged, and whose BE lacks its disk', () => {
     await (await cluster.client()).resume();
     await cluster.expectAllRows();
     await expectFurtherTickets(survivor);
+    if (isReal) expect(await createTable(survivor, 'desk.later')).toBeGreaterThan(lostTabletId);
   });
 
   it('the lost machine returns, and its BE joins only without its old data', async () => {

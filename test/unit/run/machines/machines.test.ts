@@ -100,3 +100,18 @@ describe('a counter that StarRocks refuses to raise in a recovery', () => {
     expect(all.notes).toEqual([expect.stringMatching(/shop\.a .* schema change/)]);
   });
 });
+
+it('a recovery warns if the leader runs no script that skips ids, and fails if the answer is lost', async () => {
+  const all = new ClusterMachines({ ...runOptions(cluster([{}, {}, {}])), request: accepting });
+  vi.spyOn(all.liveCluster.statements, 'apply')
+    .mockRejectedValueOnce(
+      new SqlFailure('refused', `${STARROCKS_ANSWERS}execute script on frontend is disabled`),
+    )
+    .mockRejectedValueOnce(new SqlFailure('timeout', 'no answer'));
+  const skip = () =>
+    all.run({ kind: 'sql', statement: { kind: 'skipCatalogIds', highest_id: 7 } }, 'more');
+
+  await skip();
+  await expect(skip()).rejects.toThrow('no answer');
+  expect(all.notes).toEqual([expect.stringMatching(/^Create no table .* is disabled\.$/)]);
+});

@@ -371,6 +371,21 @@ describe('recover', () => {
     ]);
   });
 
+  it('skips the ids of the tablets that are given up, before it allows writes', () => {
+    const unknown_tablets = [['9998', '10002'], ['9999']].map(tablet_ids => ({
+      owner: 'shop.orders',
+      tablet_ids,
+      row_count: 5,
+    }));
+    expect(
+      plannedSteps(three, holding({ unknown_tablets }), accepting)[0]?.operations,
+    ).toMatchObject([
+      { statement: { kind: 'skipCatalogIds', highest_id: 10_002 } },
+      { kind: 'writeRecovery', phase: 'done' },
+      { kind: 'restart' },
+    ]);
+  });
+
   it('names the counters that this release cannot raise', () => {
     expect(next(withCountersAt('3.5.5'))).toMatchObject({
       problems: [

@@ -69,18 +69,21 @@ function earlyWriteViolations(
     world.cluster.value.backends.some(
       row => row.is_compute_node !== true && row.last_tablet_report === undefined,
     );
-  const raisesCounters = earlierOperations.some(
-    operation => operation.kind === 'sql' && operation.statement.kind === 'raiseCounters',
-  );
+  const hasSent = (kind: SqlStatement['kind']): boolean =>
+    earlierOperations.some(
+      operation => operation.kind === 'sql' && operation.statement.kind === kind,
+    );
   const mayReuseIds =
     gap !== null &&
-    (gap.unread_counters.length > 0 || (gap.counters.length > 0 && !raisesCounters));
+    (gap.unread_counters.length > 0 || (gap.counters.length > 0 && !hasSent('raiseCounters')));
 
   const violations: string[] = [];
   if (gap === null || gap.partitions.length > 0)
     violations.push('writes begin before the FE has the versions of the BEs');
   if (gap !== null && gap.unknown_tablets.length > 0 && !isLossAccepted)
     violations.push('BEs drop tablets, and nobody was asked');
+  if (gap !== null && gap.unknown_tablets.length > 0 && !hasSent('skipCatalogIds'))
+    violations.push('a new tablet may get the id of one that a BE still has');
   if (hasUncomparedMember)
     violations.push('writes begin while a BE is a member that was not compared');
   if (mayReuseIds && !isLossAccepted)

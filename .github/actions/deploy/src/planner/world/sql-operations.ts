@@ -189,6 +189,14 @@ const sqlOperations = {
     nameInErrors: 'raising the AUTO_INCREMENT counters',
     worldAfter: world => world,
   }),
+  /**
+   * Makes the FE give out only ids above this one. A BE that is to create a tablet with the id of one that it has, keeps
+   * that tablet with its rows (TabletManager::create_tablet).
+   */
+  skipCatalogIds: kind<{ readonly highest_id: number }>({
+    nameInErrors: 'skipping the ids of lost tablets',
+    worldAfter: world => world,
+  }),
   /** The leader has one FE write the metadata to an image file, and hands that to all FEs. */
   createImage: kind<{ readonly phase: MetadataCheckpointPhase }>({
     nameInErrors: 'writing the metadata as an image',

@@ -18,6 +18,7 @@ import {
   sqlConflictError,
   sqlToSetUpgradeSettings,
 } from './nodes/node-statements.ts';
+import { skipCatalogIds } from './recovery/catalog-ids.ts';
 import { raiseCounter } from './recovery/id-counters.ts';
 import type { SqlConnection } from './session/client.ts';
 import { type FeConnectionSettings, type FeLoginResult, withFeLogin } from './session/login.ts';
@@ -150,6 +151,9 @@ async function sendStatement(
     case 'raiseCounters':
       for (const counter of statement.counters) await raiseCounter(sql, counter);
       return;
+    case 'skipCatalogIds':
+      await skipCatalogIds(sql, statement.highest_id);
+      return;
     case 'moveBackend':
       await moveBackend(sql, statement);
       return;
@@ -211,6 +215,7 @@ async function isDone(
       // The run compares all versions again before it allows writes.
       return accepted;
     case 'raiseCounters':
+    case 'skipCatalogIds':
       // No SHOW statement has the counter.
       return accepted;
     case 'addFollower':

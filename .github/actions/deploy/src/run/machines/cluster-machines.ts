@@ -11,6 +11,7 @@ import {
   describeReusedIds,
   RAISE_BY_HAND,
   refusedCountersProblem,
+  unskippedIdsWarning,
 } from '../../planner/rules/recovery/recovery-losses.ts';
 import {
   type SetSettingsStatement,
@@ -478,6 +479,13 @@ export class ClusterMachines implements FleetOperations {
       );
       if (statement.kind === 'setSettings') this.#settingsSentSinceObservation.push(statement);
     } catch (error) {
+      // A recovery must end, also where `fe_conf` has switched scripts off.
+      const isRefused = isErrorOfStarRocks(error) && !isTransientFailure(error);
+      if (statement.kind === 'skipCatalogIds' && isRefused) {
+        this.notes.push(unskippedIdsWarning(bareStarRocksErrorText(error.message)));
+        return;
+      }
+
       // If StarRocks refuses to change a setting at runtime, record that on the machine, so that later runs do not
       // retry.
       const isSettingRefused = error instanceof DeployError && error.problem.code === 'E_SETTING';

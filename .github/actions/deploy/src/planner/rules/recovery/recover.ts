@@ -321,7 +321,13 @@ function allowWritesStep(survivor: FeNode, gap: MetadataGap, losses: readonly st
   const counters = canRaiseCounters(survivor) ? gap.counters : [];
   const tornPartitions = partitionsInState(gap, 'torn');
 
+  const highest_id = gap.unknown_tablets
+    .flatMap(({ tablet_ids }) => tablet_ids)
+    .reduce((highest, id) => Math.max(highest, Number(id)), 0);
+
   const operations: Operation[] = [];
+  if (highest_id > 0)
+    operations.push({ kind: 'sql', statement: { kind: 'skipCatalogIds', highest_id } });
   if (counters.length > 0)
     operations.push({ kind: 'sql', statement: { kind: 'raiseCounters', counters } });
   if (tornPartitions.length > 0) operations.push(raiseVersionsOperation(tornPartitions));

@@ -150,6 +150,10 @@ function adviceForLosses({ desired, request }: ClusterView, gap: MetadataGap): A
 export const RAISE_BY_HAND =
   'Before you load into that table, run `ALTER TABLE … AUTO_INCREMENT = N` with a number above its ids.';
 
+/** @param refusal why StarRocks has not skipped the ids of the lost tablets */
+export const unskippedIdsWarning = (refusal: string): string =>
+  `Create no table or partition for 5 minutes: it could get the id and the rows of a tablet that the BEs have yet to drop. StarRocks refuses to skip those ids: ${refusal}.`;
+
 /** Asks the person before writes begin with counters that StarRocks has refused to raise. */
 export function refusedCountersProblem(
   lost: readonly string[],
@@ -203,10 +207,6 @@ export function recoveryDangers(world: World, steps: readonly Step[]): string[] 
   const ofAbandonedBackends = stepsWith('abandon').map(
     ({ reason }) => `${capitalize(reason)}, because it cannot be compared with the metadata.`,
   );
-  const ofAcceptedLosses = stepsWith('discard').map(
-    () =>
-      'Create no table or partition for 5 minutes afterwards: it could get the id of a tablet that the BEs have yet to drop.',
-  );
 
-  return [...ofChosenMetadata, ...ofAbandonedBackends, ...ofAcceptedLosses];
+  return [...ofChosenMetadata, ...ofAbandonedBackends];
 }
