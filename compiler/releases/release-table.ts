@@ -147,6 +147,8 @@ export const FIRST_RELEASE_BY_FEATURE = {
    * (CheckpointController.getWorkers).
    */
   followerWritesImage: '3.4.0',
+  /** BACKUP takes the functions of a database, also beside a list of tables (`ALL FUNCTIONS`). */
+  functionsInBackups: '3.4.0',
   /** A cluster on object storage can write snapshots of itself. */
   clusterSnapshots: '3.4.2',
   /** SHOW and SHOW PROC print times in UTC+8, whatever the time zone of the machine or the session. */

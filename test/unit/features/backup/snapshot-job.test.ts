@@ -70,8 +70,11 @@ it('the BACKUP statement quotes every name, and sets a timeout of three days', (
   const limit = "PROPERTIES ('timeout' = '259200')";
   const of = { database: 'a`b.c', snapshot: 's', repository: 'r' };
   expect(backupStatement(of, null)).toBe('BACKUP SNAPSHOT `a``b.c`.`s` TO `r` '.concat(limit));
-  expect(backupStatement(of, ['x.y', 'z`'])).toBe(
+  expect(backupStatement(of, { tables: ['x.y', 'z`'], hasFunctions: false })).toBe(
     'BACKUP SNAPSHOT `a``b.c`.`s` TO `r` ON (`x.y`, `z```) '.concat(limit),
+  );
+  expect(backupStatement(of, { tables: ['t'], hasFunctions: true })).toContain(
+    ' ON (`t`, ALL FUNCTIONS) ',
   );
 });
 

@@ -1,5 +1,6 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
+import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import { listUserDatabases } from '../../remote/starrocks/databases.ts';
 import { isJobRunning } from '../../remote/starrocks/loads/running-jobs.ts';
 import type { ItemResult } from '../../report/item-result.ts';
@@ -34,8 +35,11 @@ import {
   tableNamesOf,
   utcMinuteText,
 } from './decide/manifest.ts';
+import type { OtherObjects } from './decide/snapshot-selection.ts';
 import { openResult } from './decide/verdict.ts';
 import { readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
+import { isFunctionOfDatabase } from './definitions/name-only-objects.ts';
+import { mayLeakIntoSnapshot } from './definitions/views.ts';
 import { readEarlierCounts } from './earlier-counts.ts';
 import { reportMissingTables, tablesOwedBy } from './missing-tables.ts';
 import { finalizeBackup, unusedBackupName } from './new-backup.ts';
@@ -240,6 +244,13 @@ async function beginBackup(
   }));
   const earlierCountsByDatabase = await readEarlierCounts(bucket, backups);
   const loadedDatabases = new Set(definitions.loads.map(({ database }) => database));
+  const copiesFunctions = isAtLeast(cluster.release, FIRST_RELEASE_BY_FEATURE.functionsInBackups);
+  const functions = copiesFunctions ? definitions.notKept.filter(isFunctionOfDatabase) : [];
+  const secretViews = definitions.views.filter(mayLeakIntoSnapshot);
+  const otherObjectsOf = (databaseName: string): OtherObjects => ({
+    hasSecretViews: secretViews.some(({ database }) => database === databaseName),
+    hasFunctions: functions.some(({ database }) => database === databaseName),
+  });
 
   const aroundSnapshots = (
     databaseNames: readonly string[],
@@ -256,6 +267,7 @@ async function beginBackup(
     bucket,
     earlierCountsByDatabase,
     loadedDatabases,
+    otherObjectsOf,
     aroundSnapshots,
   });
   return { decision, jobContext, record, saveMetadata, copier };

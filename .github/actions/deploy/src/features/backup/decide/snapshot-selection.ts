@@ -1,4 +1,4 @@
-/** Only a snapshot of the whole database has its functions, so the first tries take that. */
+/** The first tries take the whole database, with the tables that appear meanwhile. */
 const WHOLE_TRIES = 3;
 /** After this many setbacks, the tables that cause another one are left out. */
 const PATIENT_TRIES = 10;
@@ -6,6 +6,14 @@ const PATIENT_TRIES = 10;
 const MAX_TRIES = 30;
 /** How many looks a snapshot waits for a table that may be between its DROP and its CREATE. */
 export const LOOKS_FOR_ABSENT_TABLE = 3;
+
+/** What a database has beside its tables. */
+export interface OtherObjects {
+  /** Views whose text must not reach the bucket. */
+  readonly hasSecretViews: boolean;
+  /** Functions that this release of StarRocks can back up. */
+  readonly hasFunctions: boolean;
+}
 
 /**
  * Chooses the tables for each try at a snapshot of one database. StarRocks gives up a whole job if one of its tables is
@@ -17,12 +25,15 @@ export class SnapshotSelection {
   readonly owedTables: ReadonlySet<string>;
   /** The tables that are left out, each with the reason. */
   readonly whyByExcludedTable = new Map<string, string>();
+  readonly hasFunctions: boolean;
   readonly #absencesByTable = new Map<string, number>();
   #setbacks = 0;
-  #mustListTables = false;
+  #mustListTables: boolean;
 
-  constructor(owedTables: Iterable<string>) {
+  constructor(owedTables: Iterable<string>, { hasSecretViews, hasFunctions }: OtherObjects) {
     this.owedTables = new Set(owedTables);
+    this.hasFunctions = hasFunctions;
+    this.#mustListTables = hasSecretViews;
   }
 
   /** @param present the tables that exist now @returns null to wait, and to look again */

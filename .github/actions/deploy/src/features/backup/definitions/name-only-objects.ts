@@ -68,7 +68,7 @@ const CLUSTER_LISTINGS: readonly Listing[] = [
   ],
 ];
 
-/** StarRocks restores functions only from 3.4 on, and only with the snapshot of a whole database. */
+/** StarRocks backs up functions only from 3.4 on. */
 const databaseListings = (name: string): Listing[] => [
   [
     `the functions of ${name}`,
@@ -111,6 +111,9 @@ export async function listNameOnlyObjects(
 
   return objects;
 }
+
+export const isFunctionOfDatabase = ({ what }: NamedDefinition): boolean =>
+  what.startsWith('the function ');
 
 const namedDefinition = (what: string, database = ''): NamedDefinition =>
   database === '' ? { what } : { what, database };

@@ -26,6 +26,10 @@ export const viewLabel = (view: ViewDefinition): string =>
 const mayHoldSecrets = (view: ViewDefinition): boolean =>
   isExternal(view) || /\bFILES\s*\(/i.test(view.text);
 
+/** Whether a snapshot of the view's whole database could hold a secret: it has the unmasked text of each logical view. */
+export const mayLeakIntoSnapshot = (view: ViewDefinition): boolean =>
+  view.type === 'VIEW' && mayHoldSecrets(view);
+
 /** The properties of external tables and of FILES() that are known to hold no secret. People can set any key. */
 const HARMLESS_KEYS = [
   /hosts?|port|user(name)?|database|table|resource|index|type|transport|broker_name/,

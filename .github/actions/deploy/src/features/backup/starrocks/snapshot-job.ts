@@ -98,9 +98,17 @@ export const progressFingerprint = ({
   Progress: progress,
 }: SqlRow): string => [state, tasks, progress].join('|');
 
+interface SelectedObjects {
+  readonly tables: readonly string[];
+  readonly hasFunctions: boolean;
+}
+
+const objectList = ({ tables, hasFunctions }: SelectedObjects): string =>
+  [...tables.map(name => sqlName(name)), ...(hasFunctions ? ['ALL FUNCTIONS'] : [])].join(', ');
+
 /**
  * Returns the BACKUP statement for a snapshot.
- * @param tables null for the whole database
+ * @param selected null for the whole database
  */
 export function backupStatement(
   {
@@ -108,9 +116,9 @@ export function backupStatement(
     snapshot,
     repository,
   }: Readonly<Record<'database' | 'snapshot' | 'repository', string>>,
-  tables: readonly string[] | null,
+  selected: SelectedObjects | null,
 ): string {
-  const onClause = tables === null ? '' : ` ON (${tables.map(name => sqlName(name)).join(', ')})`;
+  const onClause = selected === null ? '' : ` ON (${objectList(selected)})`;
   const properties = propertyList({ timeout: String(BACKUP_JOB_TIMEOUT_SECONDS) });
   return `BACKUP SNAPSHOT ${sqlName(database, snapshot)} TO ${sqlName(repository)}${onClause} PROPERTIES (${properties})`;
 }
@@ -174,7 +182,7 @@ export async function beginSnapshot(
   selection: SnapshotSelection,
 ): Promise<StartedSnapshot | null> {
   const { sql } = repository;
-  const { owedTables, whyByExcludedTable: excluded } = selection;
+  const { owedTables, hasFunctions, whyByExcludedTable: excluded } = selection;
 
   for (;;) {
     const choice = selection.choose(await readDataTableNames(sql, database));
@@ -186,7 +194,11 @@ export async function beginSnapshot(
       throw new DatabaseNotCopiedError(database, lastReason ?? 'its tables were dropped');
     }
 
-    const answer = await submitBackup(database, isWhole ? null : tables, repository);
+    const answer = await submitBackup(
+      database,
+      isWhole ? null : { tables, hasFunctions },
+      repository,
+    );
     if (!(answer instanceof SqlFailure))
       return {
         snapshot: answer,
@@ -218,11 +230,11 @@ export async function beginSnapshot(
 /** Sends the BACKUP statement. @returns the snapshot's name, or the error with which StarRocks refused it */
 async function submitBackup(
   database: Database,
-  tables: readonly string[] | null,
+  selected: SelectedObjects | null,
   { sql, repository }: Repository,
 ): Promise<string | SqlFailure> {
-  const snapshot = snapshotName(database.name, new Date(), tables !== null);
-  const statement = backupStatement({ database: database.name, snapshot, repository }, tables);
+  const snapshot = snapshotName(database.name, new Date(), selected !== null);
+  const statement = backupStatement({ database: database.name, snapshot, repository }, selected);
   const answer = await resultOrSqlFailure(sql.query(statement));
   if (!(answer instanceof SqlFailure)) return snapshot;
 
