@@ -56,6 +56,19 @@ describeInLab('one machine whose metadata and tablets share a small disk', () =>
     expect(await insert()).toBe('stored');
   });
 
+  it("sets the limit again in an FE that runs with StarRocks' own, without a restart", async () => {
+    const before = await cluster.containers();
+    await sql('ADMIN SET FRONTEND CONFIG ("storage_usage_hard_limit_percent" = "95")');
+    await sql(
+      `ADMIN SET FRONTEND CONFIG ("storage_usage_hard_limit_reserve_bytes" = "${100 * 2 ** 30}")`,
+    );
+
+    await cluster.deploy();
+
+    expect(await setting('storage_usage_hard_limit_reserve_bytes')).toBe(`${8 * 2 ** 30}`);
+    expect(await cluster.touchedSince(before)).toEqual([]);
+  });
+
   it('refuses loads while the FE still has room, and `status` says so', async () => {
     // More than a quarter is then used, and between 5 and 8 GiB are free.
     await onMachine(`fallocate -l 2200M ${DISK}/filler && mount -o remount,size=8400M ${DISK}`);

@@ -47,6 +47,24 @@ describe('the limit for full disks', () => {
     expect(limitsSavedIn(withDisks(size, size, size))).toEqual([]);
   });
 
+  it("reaches an FE that still runs with StarRocks' own on equal small disks, and only once", () => {
+    const running = (percent: number, gib: number) => ({
+      settings: {
+        storage_usage_hard_limit_percent: `${percent}`,
+        storage_usage_hard_limit_reserve_bytes: `${gib * GIB}`,
+      },
+    });
+    const vitals_by_node = {
+      '10.0.0.1/starrocks-fe': running(25, 8),
+      '10.0.0.2/starrocks-fe': running(95, 100),
+    };
+    const world = { ...withDisks(40, 40, 40), vitals_by_node };
+
+    expect(limitsSavedIn(world)).toEqual(['10.0.0.2 25 8']);
+    expect(limitsSavedIn(makePlan(three, world, everything).worldAfter)).toEqual([]);
+    expect(limitsSavedIn({ ...withDisks(1000, 1000, 1000), vitals_by_node })).toEqual([]);
+  });
+
   it('protects a small shared disk, whichever FE leads, and is set once', () => {
     const world = withDisks(1000, 1000, 40);
     expect(limitsSavedIn(world)).toEqual(onAll('80 50'));

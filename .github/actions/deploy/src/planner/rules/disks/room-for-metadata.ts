@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { HARD_LIMIT } from '#compiler/health/backend-checks.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -45,13 +46,26 @@ function wantedLoadLimit(view: ClusterView): LoadLimit | null {
   return stopsLoads ? SMALL_DISK_LIMIT : fitted;
 }
 
-/** Returns the FEs that would start with another limit, if `fe_conf` had none. */
-const frontendsWithout = ({ frontends }: ClusterView, limit: LoadLimit): FeNode[] =>
-  frontends.filter(node => {
-    const [metaDiskBytes = 0] = diskSizesOf(node);
-    const limitAtStart = node.machine?.fe.state.load_limit ?? loadLimitOfStartScript(metaDiskBytes);
-    return node.row !== null && metaDiskBytes > 0 && !isDeepStrictEqual(limitAtStart, limit);
-  });
+/** Whether the FE shows StarRocks' own limit, as it does unless its start script or a deploy has set one. */
+const runsWithDefaultLimit = ({ world }: ClusterView, { key }: FeNode): boolean =>
+  Object.entries(HARD_LIMIT).every(
+    ([name, value]) => world.vitals_by_node?.[key]?.settings?.[name] === String(value),
+  );
+
+/** Returns the limits that an FE has now and at its next start, if `fe_conf` had none. */
+function limitsOf(view: ClusterView, node: FeNode): LoadLimit[] {
+  const [metaDiskBytes = 0] = diskSizesOf(node);
+  if (node.row === null || metaDiskBytes === 0) return [];
+
+  const saved = node.machine?.fe.state.load_limit;
+  if (saved !== undefined) return [saved];
+
+  const atStart = loadLimitOfStartScript(metaDiskBytes);
+  return runsWithDefaultLimit(view, node) ? [STARROCKS_LOAD_LIMIT, atStart] : [atStart];
+}
+
+const frontendsWithout = (view: ClusterView, limit: LoadLimit): FeNode[] =>
+  view.frontends.filter(node => limitsOf(view, node).some(own => !isDeepStrictEqual(own, limit)));
 
 /**
  * The running FEs get StarRocks' default when a line of `fe_conf` is deleted. The machines save that default in advance,
@@ -81,7 +95,7 @@ function stepsToFitLimit(view: ClusterView): Step[] {
   );
 }
 
-/** Gives each FE the limit that fits the disks of all machines, unless it starts with that limit anyway. No FE restarts. */
+/** Gives each FE the limit that fits the disks of all machines, unless it has that limit anyway. No FE restarts. */
 export function keepRoomForMetadataRule(view: ClusterView): PlannerDecision | null {
   const { desired, request, world } = view;
   const coversCluster = request.hosts === null && request.service === null;
