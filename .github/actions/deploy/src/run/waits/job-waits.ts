@@ -19,7 +19,7 @@ import {
 } from '../../planner/world/cluster-view.ts';
 import { jobsRunningProblem } from '../../planner/world/loads/jobs-running.ts';
 import { blacklistEntriesForBackend } from '../../planner/world/nodes/blacklists.ts';
-import { isDown, isServing } from '../../planner/world/nodes/node-state.ts';
+import { hasLostDisk, isDown, isServing } from '../../planner/world/nodes/node-state.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
 import { nodeKey, type World } from '../../planner/world/world.ts';
 import {
@@ -229,7 +229,6 @@ function harmToJobs(steps: readonly Step[], view: ClusterView): HarmToJobs | nul
     return 'all jobs, unavoidably';
 
   // Queries fail for as long as a BE runs with a lost disk, and StarRocks keeps moving tablets there.
-  const hasLostDisk = ({ state }: BeNode): boolean => ['lost', 'partly-lost'].includes(state.data);
   const stopsTablets = allBackends(view).some(
     node => stops(node) && !holdsNoTablets(node) && !hasLostDisk(node),
   );

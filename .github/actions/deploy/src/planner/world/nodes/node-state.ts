@@ -192,9 +192,13 @@ export function frontendsAtOtherQueryPort<Node extends ObservedNode & { service:
   });
 }
 
+/** Whether a disk of the BE has lost its data, and is not just unmounted. */
+export const hasLostDisk = ({ state: { data } }: Judged): boolean =>
+  data === 'lost' || data === 'partly-lost';
+
 /** Whether data of the BE is missing. Such a BE does not start, and queries fail that read from it while it runs. */
-export const lacksData = ({ state: { data } }: Judged): boolean =>
-  data === 'lost' || data === 'partly-lost' || data === 'unmounted';
+export const lacksData = (node: Judged): boolean =>
+  hasLostDisk(node) || node.state.data === 'unmounted';
 
 /** Whether the BE has none of its storage, be it lost or on disks that are not mounted. */
 export const lacksAllStorage = (node: JudgedNode): boolean =>
