@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { userInfo } from 'node:os';
 import { basename, resolve } from 'node:path';
-import { formatBytes } from '#compiler/base/byte-size.ts';
+import { formatBytes, gibibyte } from '#compiler/base/byte-size.ts';
 import { localCommand, quoteCommand } from '#compiler/base/command-text.ts';
 import { plural } from '#compiler/base/message-text.ts';
 import {
@@ -398,7 +398,7 @@ function printDiskOfFolder(folder: string, disks: readonly Disk[]): void {
 }
 
 /** Disks with less free space are not proposed, except the root disk. */
-const MIN_DISK_BYTES = 20e9;
+const MIN_DISK_BYTES = 20 * gibibyte;
 
 interface Disk {
   readonly mountPoint: string;

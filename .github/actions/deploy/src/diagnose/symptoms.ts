@@ -1,4 +1,4 @@
-import { formatBytes } from '#compiler/base/byte-size.ts';
+import { formatBytes, gibibyte } from '#compiler/base/byte-size.ts';
 import { hostPort, isHostNameRatherThanIp, shortIpv6 } from '#compiler/contract/address.ts';
 import { MANY_RESTARTS } from '#compiler/health/crash-checks.ts';
 import type { MachineCondition } from '../planner/conditions/condition.ts';
@@ -86,7 +86,7 @@ export const failedConditionSymptom =
   };
 
 /** A disk with fewer free bytes than this may be the reason why a node is down. */
-const MIN_FREE_BYTES = 1e9;
+const MIN_FREE_BYTES = gibibyte;
 
 export function fullStorageDiskSymptom(evidence: NodeEvidence): string | null {
   const folders = evidence.node.service.folders.flatMap(({ use, host }) =>

@@ -1,4 +1,4 @@
-import { formatBytes } from '#compiler/base/byte-size.ts';
+import { formatBytes, gibibyte } from '#compiler/base/byte-size.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { META_DISK } from '#compiler/health/frontend-checks.ts';
@@ -41,9 +41,9 @@ export function parseDataDisks(printed: string): ReadonlyMap<string, number> {
   return new Map(disks.map(([, , free, mount = '']) => [mount, Number(free) * 1024]));
 }
 
-const MIN_STORAGE_FREE_BYTES = 20e9;
+const MIN_STORAGE_FREE_BYTES = 20 * gibibyte;
 
-const MIN_FREE_BYTES = 1e9;
+const MIN_FREE_BYTES = gibibyte;
 
 const MIN_FREE_INODES = 100_000;
 

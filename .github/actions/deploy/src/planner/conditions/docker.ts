@@ -1,4 +1,4 @@
-import { formatBytes } from '#compiler/base/byte-size.ts';
+import { formatBytes, gibibyte } from '#compiler/base/byte-size.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import { compareReleases } from '#compiler/releases/release-table.ts';
 import { allServicesOf, nodeServicesOf } from '../world/nodes/placement.ts';
@@ -175,9 +175,9 @@ export function parseDockerSpace(
   return kib === undefined ? null : { freeBytes: Number(kib) * 1024, folder };
 }
 
-const COMFORTABLE_BYTES = 10e9;
+const COMFORTABLE_BYTES = 10 * gibibyte;
 /** With less, a pull of StarRocks would fill the disk, under the nodes that run there. */
-const LEAST_BYTES_FOR_A_PULL = 2e9;
+const LEAST_BYTES_FOR_A_PULL = 2 * gibibyte;
 
 export const DOCKER_HAS_SPACE = conditionFromShellProbes({
   name: 'space for images',
