@@ -126,6 +126,8 @@ describe('removing secrets from saved definitions', () => {
       ),
     ],
     ['VIEW', view('a', "SELECT a FROM FILES('my-own.path' /* new */ = -- since May\n 'sesame')")],
+    ['VIEW', view('a', 'SELECT a FROM FILES /* raw */ -- since May\n ("my.key" = "sesame")')],
+    ['VIEW', view('a', 'SELECT a FROM FILES("aws.s3.secret_key" = ***)')],
     ['VIEW', view('a', 'SELECT a FROM FILES("path" = "wasbs://c@a/b?sv=1&sig=sesame")')],
     ['JDBC', external('t",\n"kerberos_keytab_content"  =  "sesame')],
     ['JDBC', external('https://me:sesame@host/')],

@@ -37,7 +37,12 @@ import {
 } from './decide/manifest.ts';
 import type { OtherObjects } from './decide/snapshot-selection.ts';
 import { openResult } from './decide/verdict.ts';
-import { readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
+import {
+  type ClusterDefinitions,
+  definitionsOfDatabase,
+  readDefinitions,
+  unreadableDefinitionText,
+} from './definitions/definitions.ts';
 import { isFunctionOfDatabase } from './definitions/name-only-objects.ts';
 import { mayLeakIntoSnapshot } from './definitions/views.ts';
 import { readEarlierCounts } from './earlier-counts.ts';
@@ -244,13 +249,10 @@ async function beginBackup(
   }));
   const earlierCountsByDatabase = await readEarlierCounts(bucket, backups);
   const loadedDatabases = new Set(definitions.loads.map(({ database }) => database));
-  const copiesFunctions = isAtLeast(cluster.release, FIRST_RELEASE_BY_FEATURE.functionsInBackups);
-  const functions = copiesFunctions ? definitions.notKept.filter(isFunctionOfDatabase) : [];
-  const secretViews = definitions.views.filter(mayLeakIntoSnapshot);
-  const otherObjectsOf = (databaseName: string): OtherObjects => ({
-    hasSecretViews: secretViews.some(({ database }) => database === databaseName),
-    hasFunctions: functions.some(({ database }) => database === databaseName),
-  });
+  // People may have created views and functions since the interruption.
+  const currentDefinitions = backupToResume === null ? definitions : await readDefinitions(sql);
+  const otherObjectsOf = (database: string): OtherObjects =>
+    otherObjectsIn(definitionsOfDatabase(currentDefinitions, database), cluster.release);
 
   const aroundSnapshots = (
     databaseNames: readonly string[],
@@ -272,6 +274,13 @@ async function beginBackup(
   });
   return { decision, jobContext, record, saveMetadata, copier };
 }
+
+const otherObjectsIn = ({ views, notKept }: ClusterDefinitions, release: string): OtherObjects => ({
+  hasSecretViews: views.some(mayLeakIntoSnapshot),
+  hasFunctions:
+    notKept.some(isFunctionOfDatabase) &&
+    isAtLeast(release, FIRST_RELEASE_BY_FEATURE.functionsInBackups),
+});
 
 /** A cancelled run may have to report before it has resumed the loads. The warning is still in its notes then. */
 async function whileLoadsPause(

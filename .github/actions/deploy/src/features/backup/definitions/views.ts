@@ -23,12 +23,21 @@ const kindOf = (view: ViewDefinition): string =>
 export const viewLabel = (view: ViewDefinition): string =>
   `the ${kindOf(view).toLowerCase()} ${view.database}.${view.table}`;
 
+const SPACE_OR_COMMENTS = /(?:\s|--.*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*/.source;
+
+const CALL_OF_FILES = new RegExp(`\\bFILES${SPACE_OR_COMMENTS}\\(`, 'i');
+
 const mayHoldSecrets = (view: ViewDefinition): boolean =>
-  isExternal(view) || /\bFILES\s*\(/i.test(view.text);
+  isExternal(view) || CALL_OF_FILES.test(view.text);
+
+/** Whether this program or StarRocks has masked a value in the text. StarRocks 4.1 also takes away its quotes. */
+const hasMaskedSecret = (view: ViewDefinition): boolean =>
+  mayHoldSecrets(view) &&
+  /"password" = ""|=\s*(?:["'][^"'\n]*)?\*{3}|"\*{6}"|:\*{6}@/.test(view.text);
 
 /** Whether a snapshot of the view's whole database could hold a secret: it has the unmasked text of each logical view. */
 export const mayLeakIntoSnapshot = (view: ViewDefinition): boolean =>
-  view.type === 'VIEW' && mayHoldSecrets(view);
+  view.type === 'VIEW' && hasMaskedSecret(view);
 
 /** The properties of external tables and of FILES() that are known to hold no secret. People can set any key. */
 const HARMLESS_KEYS = [
@@ -44,8 +53,6 @@ const HARMLESS_KEYS = [
 ]
   .map(({ source }) => source.replaceAll('(', '(?:'))
   .join('|');
-
-const SPACE_OR_COMMENTS = /(?:\s|--.*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*/.source;
 
 /** Any other property, unless it is a switch. StarRocks escapes nothing in a value that has a line of its own. */
 const SECRET = new RegExp(
@@ -174,9 +181,7 @@ export function createViewSqlChange(
   const flaw = flawOf(view);
   if (flaw !== null) return leftOut(`The definition of ${what} ${flaw}, so it was not run.`);
 
-  const hasMaskedSecret =
-    mayHoldSecrets(view) && /"password" = ""|=\s*["'][^"'\n]*\*{3}|"\*{6}"|:\*{6}@/.test(view.text);
-  if (hasMaskedSecret)
+  if (hasMaskedSecret(view))
     return leftOut(`The backup has no password of ${what}, nor any property that may hold one.`);
 
   const globalLiteral = (name: string): string => sqlLiteral(globals.get(name)?.value ?? '');
