@@ -56,6 +56,22 @@ test('a new follower is added once, and confirmed with SHOW FRONTENDS', async ()
   ]);
 });
 
+test.each([
+  [25, 8],
+  [80, 50],
+])(
+  'the limit for full disks gets %i percent while its reserve is smallest',
+  async (percent, gib) => {
+    const limit = { percent, reserve_bytes: gib * 2 ** 30 };
+    await applyStatement(access(), { kind: 'setLoadLimit', limit }, once);
+    expect(altered().map(sql => /limit_(\w+)" = "(\d+)/.exec(sql)?.slice(1).join(' '))).toEqual([
+      `reserve_bytes ${8 * 2 ** 30}`,
+      `percent ${percent}`,
+      `reserve_bytes ${limit.reserve_bytes}`,
+    ]);
+  },
+);
+
 test('no ADD statement is sent for a node that SHOW already lists', async () => {
   expect(
     await applyStatement(access(), { kind: 'addBackend', host: '10.88.0.11', port: 9050 }, once),

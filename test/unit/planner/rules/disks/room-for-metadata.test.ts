@@ -57,10 +57,12 @@ describe('the limit for full disks', () => {
     const vitals_by_node = {
       '10.0.0.1/starrocks-fe': running(25, 8),
       '10.0.0.2/starrocks-fe': running(95, 100),
+      // A run was cut off between two settings.
+      '10.0.0.3/starrocks-fe': running(95, 8),
     };
     const world = { ...withDisks(40, 40, 40), vitals_by_node };
 
-    expect(limitsSavedIn(world)).toEqual(['10.0.0.2 25 8']);
+    expect(limitsSavedIn(world)).toEqual(['10.0.0.2 25 8', '10.0.0.3 25 8']);
     expect(limitsSavedIn(makePlan(three, world, everything).worldAfter)).toEqual([]);
     expect(limitsSavedIn({ ...withDisks(1000, 1000, 1000), vitals_by_node })).toEqual([]);
   });

@@ -1,7 +1,7 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import { addressKind } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../../base/error.ts';
-import type { LoadLimit } from '../../planner/world/disks/load-limit.ts';
+import { type LoadLimit, SMALL_DISK_LIMIT } from '../../planner/world/disks/load-limit.ts';
 import { renameHostSql } from '../../planner/world/nodes/member-rows.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import { IPV4_MAPPED_PREFIX, isBackendAt } from '../../planner/world/nodes/status-rows.ts';
@@ -138,7 +138,7 @@ async function sendStatement(
       );
       return;
     case 'setLoadLimit':
-      for (const [name, value] of Object.entries(settingsOfLimit(statement.limit)))
+      for (const [name, value] of settingsOfLimit(statement.limit))
         await queryIgnoring(sql, `ADMIN SET FRONTEND CONFIG ("${name}" = "${value}")`, 'partly');
       return;
     case 'createImage':
@@ -164,10 +164,15 @@ async function sendStatement(
   }
 }
 
-const settingsOfLimit = ({ percent, reserve_bytes }: LoadLimit): Record<string, number> => ({
-  storage_usage_hard_limit_percent: percent,
-  storage_usage_hard_limit_reserve_bytes: reserve_bytes,
-});
+/**
+ * StarRocks takes one setting at a time. A low percentage beside a large reserve would refuse loads into disks that have
+ * room, so the percentage changes while the reserve is smallest.
+ */
+const settingsOfLimit = ({ percent, reserve_bytes }: LoadLimit): [string, number][] => [
+  ['storage_usage_hard_limit_reserve_bytes', SMALL_DISK_LIMIT.reserve_bytes],
+  ['storage_usage_hard_limit_percent', percent],
+  ['storage_usage_hard_limit_reserve_bytes', reserve_bytes],
+];
 
 async function queryIgnoring(
   sql: SqlConnection,

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { HARD_LIMIT } from '#compiler/health/backend-checks.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -46,11 +45,10 @@ function wantedLoadLimit(view: ClusterView): LoadLimit | null {
   return stopsLoads ? SMALL_DISK_LIMIT : fitted;
 }
 
-/** Whether the FE shows StarRocks' own limit, as it does unless its start script or a deploy has set one. */
+/** Whether the FE shows StarRocks' own percentage, as it does until its start script or a deploy has set a limit. */
 const runsWithDefaultLimit = ({ world }: ClusterView, { key }: FeNode): boolean =>
-  Object.entries(HARD_LIMIT).every(
-    ([name, value]) => world.vitals_by_node?.[key]?.settings?.[name] === String(value),
-  );
+  world.vitals_by_node?.[key]?.settings?.['storage_usage_hard_limit_percent'] ===
+  String(STARROCKS_LOAD_LIMIT.percent);
 
 /** Returns the limits that an FE has now and at its next start, if `fe_conf` had none. */
 function limitsOf(view: ClusterView, node: FeNode): LoadLimit[] {
