@@ -38,7 +38,8 @@ describeInLab('a survivor that has lagged, and whose BE lacks its disk', () => {
 
   /** Returns the id of the new table's only tablet. */
   async function createTable(host: LabHost, name: string): Promise<number> {
-    await sql(host, `CREATE TABLE ${name} (id BIGINT) DISTRIBUTED BY HASH (id) BUCKETS 1`);
+    const placement = 'DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("replication_num" = "2")';
+    await sql(host, `CREATE TABLE ${name} (id BIGINT) ${placement}`);
     return Number((await sql(host, `SHOW TABLET FROM ${name}`))[0]?.['TabletId']);
   }
 
