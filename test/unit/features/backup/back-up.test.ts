@@ -61,7 +61,10 @@ describe('a backup', () => {
       views: [{ database: 'sales', table: 'v', type: 'VIEW', text }],
       notKept: [{ what, database: 'sales' }],
     };
-    vi.spyOn(BackupBucket.prototype, 'definitionsOf').mockResolvedValueOnce({ definitions, script: null });
+    vi.spyOn(BackupBucket.prototype, 'definitionsOf').mockResolvedValueOnce({
+      definitions,
+      script: null,
+    });
     starrocks.refuse = sql => (sql.includes('ALL FUNCTIONS') ? 'no healthy replica' : undefined);
 
     await run();
