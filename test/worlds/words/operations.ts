@@ -8,7 +8,7 @@ import {
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import { serviceStoppedBy } from '#deploy/planner/world/operation.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
-import { FRONTEND } from '../nodes.ts';
+import { FRONTEND } from './nodes.ts';
 import {
   type FrontendMemory,
   hasQuorum,

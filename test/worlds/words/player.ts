@@ -2,8 +2,8 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { reachedMachines } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, type HostSketch } from '../../unit/planner/plan/worlds.ts';
-import { FRONTEND } from '../nodes.ts';
 import { READER, runCommand, runVerb, screensOfReport } from './commands.ts';
+import { FRONTEND } from './nodes.ts';
 import { withBlacklisted } from './operations.ts';
 import { type Scene, SHAPES } from './scene.ts';
 import type { Moment, Screen } from './screen.ts';

@@ -4,7 +4,7 @@ import type {
   Container,
   ObservedMachine,
 } from '#deploy/planner/world/machines/observed-machine.ts';
-import { changeContainer, FRONTEND, type MachineChange, majorityOf } from '../nodes.ts';
+import { changeContainer, FRONTEND, type MachineChange, majorityOf } from './nodes.ts';
 
 export interface Node {
   /** `address/service` */

@@ -1,5 +1,5 @@
 /** What the clients of a site get. This file knows StarRocks, and nothing of the program. */
-import { majorityOf } from '../nodes.ts';
+import { majorityOf } from './nodes.ts';
 import {
   afterHeartbeats,
   containerOf,

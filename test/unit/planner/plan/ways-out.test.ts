@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import { findNodeContainer } from '#deploy/planner/world/world.ts';
-import { changeContainer } from '../../../worlds/nodes.ts';
 import {
   type BadDay,
   CALM_DAY,
@@ -13,6 +12,7 @@ import {
 import { simulateCommand } from '../../../worlds/operator/model/commands.ts';
 import { strike } from '../../../worlds/operator/model/faults.ts';
 import { liveThrough, stageAfter } from '../../../worlds/operator/model/simulated-day.ts';
+import { changeContainer } from '../../../worlds/words/nodes.ts';
 import { rowsOf } from './worlds.ts';
 
 /** From 3.5.6 to 4.0.4, whose metadata 3.5.6 cannot read. */

@@ -23,7 +23,7 @@ import {
 import { nodeKey, reachedMachines, type World } from '#deploy/planner/world/world.ts';
 import { DAMAGED_HEADERS, DAMAGED_JOURNAL } from '../../../unit/diagnose/failed-starts.ts';
 import { emptyWorld, machineOf, silent } from '../../../unit/planner/plan/worlds.ts';
-import { changeContainer, FRONTEND, type MachineChange, majorityOf } from '../../nodes.ts';
+import { changeContainer, FRONTEND, type MachineChange, majorityOf } from '../../words/nodes.ts';
 import { SimulatedJournal } from './journal.ts';
 import { SimulatedLoads } from './loads.ts';
 import type { SimulatedRepository } from './repository.ts';

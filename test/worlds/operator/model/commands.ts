@@ -42,8 +42,8 @@ import {
   withAdviceForGoneMachine,
 } from '#deploy/run/machines/unreached-problems.ts';
 import { mayGoOnWithLeavingHosts } from '#deploy/run/plan/planner-facts.ts';
-import { FRONTEND } from '../../nodes.ts';
 import type { Recipe } from '../../recipe.ts';
+import { FRONTEND } from '../../words/nodes.ts';
 import type { Told } from '../site.ts';
 import { toldOfDiagnosis, toldOfFindings, toldOfProblem } from '../told.ts';
 import type { SimulatedCluster } from './cluster.ts';

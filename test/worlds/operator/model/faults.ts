@@ -7,8 +7,8 @@ import { blacklistedIds, withBlacklistEntry } from '#deploy/planner/world/nodes/
 import { findNodeContainer, nodeKey, reachedMachines } from '#deploy/planner/world/world.ts';
 import { emptyMachine, machineOf } from '../../../unit/planner/plan/worlds.ts';
 import { damaged } from '../../damaged.ts';
-import { changeContainer, FRONTEND, majorityOf } from '../../nodes.ts';
 import type { Damage } from '../../recipe.ts';
+import { changeContainer, FRONTEND, majorityOf } from '../../words/nodes.ts';
 import type { LastingFault } from '../bad-days.ts';
 import { dataOfService, keyOfRow, OTHER_CLUSTER_ID, type SimulatedCluster } from './cluster.ts';
 import { observe } from './observe.ts';

@@ -5,7 +5,7 @@
 
 import type { RecoveryLoss } from '#deploy/planner/rules/recovery/recovery-losses.ts';
 import type { Operation } from '#deploy/planner/world/operation.ts';
-import { FRONTEND, majorityOf } from '../../nodes.ts';
+import { FRONTEND, majorityOf } from '../../words/nodes.ts';
 import { Harm } from '../harm.ts';
 import { type Incident, keyOfRow, type SimulatedCluster } from './cluster.ts';
 import { troublesOfNodes } from './health.ts';

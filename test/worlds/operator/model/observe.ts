@@ -39,7 +39,7 @@ import {
 } from '#deploy/planner/world/world.ts';
 import { machineOf } from '../../../unit/planner/plan/worlds.ts';
 import { queryPortOfDefinition } from '../../declared.ts';
-import { FRONTEND } from '../../nodes.ts';
+import { FRONTEND } from '../../words/nodes.ts';
 import type { SimulatedCluster } from './cluster.ts';
 
 const SQL_ERROR: NodeAnswer = {

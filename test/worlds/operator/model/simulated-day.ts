@@ -1,7 +1,7 @@
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import { rowsOf } from '../../../unit/planner/plan/worlds.ts';
-import { FRONTEND } from '../../nodes.ts';
+import { FRONTEND } from '../../words/nodes.ts';
 import type { BadDay } from '../bad-days.ts';
 import { Harm } from '../harm.ts';
 import { type Ending, Operator } from '../operator.ts';

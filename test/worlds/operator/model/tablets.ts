@@ -8,7 +8,7 @@ import type {
 } from '#deploy/planner/world/recovery/recovery-types.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { tabletOn, tableWith, withTables, withTablets } from '../../../unit/planner/plan/worlds.ts';
-import { majorityOf } from '../../nodes.ts';
+import { majorityOf } from '../../words/nodes.ts';
 
 /** A version is the number of the journal entry that has published a write. */
 interface Replica {
