@@ -36,6 +36,30 @@ describe('status, diagnose, plan and the safety checks before a step', () => {
     fc.assert(agree, { numRuns: 200 });
   });
 
+  it('agree on a BE whose machine has a new address and has lost its storage', () => {
+    const { desired, truth } = triple({
+      hosts: [
+        { fe: 'follower', be: 1, rack: 0 },
+        { fe: null, be: 1, rack: 0 },
+      ],
+      replication: 3,
+      allow_outage: false,
+      password: false,
+      shared_data: false,
+      release: 0,
+      fresh: false,
+      edits: [{ kind: 'address-changed', at: 0 }],
+      before: [{ kind: 'reinstalled', at: 8 }],
+      killed: null,
+      live: false,
+      after: [],
+      monitoring: null,
+    });
+    const opinions = opinionsOf(desired, truth.world);
+    expect(opinions.diagnoses[0]?.code).toBe('D_DATA_LOST');
+    expect(contradictionsIn(opinions)).toEqual([]);
+  });
+
   it("are flagged by this test's contradiction check if one of them is made to miss a fault", () => {
     const well = opinionsOf(three, running);
     const sick = opinionsOf(

@@ -39,6 +39,7 @@ import {
   missingMountsOf,
 } from '../planner/world/disks/missing-mounts.ts';
 import { findOlderCopy } from '../planner/world/disks/older-copies.ts';
+import { hasMovedWithoutTablets } from '../planner/world/machines/moved-machines.ts';
 import { containerStatePhrase } from '../planner/world/machines/observed-machine.ts';
 import {
   adviceForForeignData,
@@ -130,10 +131,10 @@ const causeFromCondition = (
   },
 });
 
-const emptyFolders: Symptom = ({ node }) => {
+const emptyFolders: Symptom = ({ view, node }) => {
   const folders = emptiedStorageFolders(node);
   if (folders.length > 0) return `${folders.join(' and ')} is empty`;
-  return lacksData(node)
+  return lacksData(node) || hasMovedWithoutTablets(view, node)
     ? 'a storage folder is empty, and the leader counts tablets on this BE'
     : null;
 };

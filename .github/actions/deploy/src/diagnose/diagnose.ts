@@ -42,6 +42,7 @@ import {
 import { missingDataDiskOf } from '../planner/world/disks/missing-mounts.ts';
 import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
 import { findClone } from '../planner/world/machines/cloned-machines.ts';
+import { hasMovedWithoutTablets } from '../planner/world/machines/moved-machines.ts';
 import type {
   ObservedMachine,
   UnobservedCause,
@@ -374,8 +375,9 @@ export function diagnoseFromLog(
  * @param change the change that this run made before it restarted the node, if anything
  */
 function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
-  const { node } = evidence;
-  if (isNewNode(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
+  const { view, node } = evidence;
+  if (isNewNode(node) && !hasMovedWithoutTablets(view, node))
+    return [{ node: node.key, ...NOT_DEPLOYED }];
 
   const matching = KNOWN_CAUSES.flatMap((knownCause): Diagnosis[] => {
     const { code, symptom, cause } = knownCause;

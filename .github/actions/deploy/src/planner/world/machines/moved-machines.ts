@@ -131,6 +131,14 @@ export const movedNodes = memoize((view: ClusterView): readonly NodeWithNewAddre
   });
 });
 
+/** Whether the BE's storage is empty, although the leader counts tablets on it under its machine's old address. */
+export const hasMovedWithoutTablets = (view: ClusterView, node: ClusterNode): boolean =>
+  node.state.data === 'empty' &&
+  node.host.disks_lost !== true &&
+  movedNodes(view).some(
+    moved => moved.node === node && 'tablet_num' in moved.row && moved.row.tablet_num > 0,
+  );
+
 export interface MovedBackend {
   readonly node: BeNode;
   /** The address in StarRocks' row; the declared address if an earlier run was interrupted. */
