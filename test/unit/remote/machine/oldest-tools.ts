@@ -16,7 +16,7 @@ const OPTIONS: Readonly<Record<string, string>> = {
   date: 'dru',
   df: 'aikP',
   du: 'ksx',
-  find: `H -exec -links -lname -maxdepth -mindepth -mtime -name -newer -newermt -o -path -perm -print -print0 -printf -prune
+  find: `HL -exec -links -lname -maxdepth -mindepth -mtime -name -newer -newermt -o -path -perm -print -print0 -printf -prune
     -quit -samefile -size -type -uid`,
   flock: 'nsw',
   grep: 'aABcEeFfhilmoqsvx --line-buffered',

@@ -1851,7 +1851,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       const held = await look();
       expect(held[0]).toMatch(/^owner \{.*"run":"run 1"/);
       expect(held).toContain(
-        `process ${m.children[1]?.pid} ${shell === 'bash 5.0' ? 'bash' : 'sh'}`,
+        `process ${m.children[1]?.pid} ${/bash 5|CentOS/.test(shell) ? 'bash' : 'sh'}`,
       );
       expect(held.at(-1)).toBe('state alive');
     });
