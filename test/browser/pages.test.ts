@@ -88,6 +88,7 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
     expect(page.alerts).toEqual([]);
     expect(cells(page, 'Machine')).toEqual(['192.168.1.13']);
     expect(cells(page, 'What').map(firstLineOf)).toEqual([
+      'set the packet filter on 4 machines, together',
       'join starrocks-fe on 192.168.1.13',
       'add starrocks-be on 192.168.1.13',
     ]);

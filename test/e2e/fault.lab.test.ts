@@ -192,7 +192,7 @@ describeInLab('a cluster of several machines', () => {
         const storage = `${there}/data/be/storage`;
         await faulty
           .host(2)
-          .run(`docker stop starrocks-be && mv ${storage} /opt/away && mkdir ${storage}`);
+          .run(`docker stop starrocks-be && mv ${storage} /opt/away && mkdir -m 750 ${storage}`);
         const report = await faulty.run('deploy');
         await faulty
           .host(2)

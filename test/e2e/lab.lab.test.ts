@@ -147,6 +147,7 @@ describeInLab('a test lab of three hosts', () => {
       cluster: 'lab',
       starrocks: { version: RECOMMENDED_RELEASE, password: false },
       master_host: first?.address,
+      firewall: false,
       default_replication_num: 3,
       hosts: [first, second, { ...third, fe: 'none' }],
       defaults: {
