@@ -12,6 +12,7 @@ const KEYS_WITHOUT_RESTART = {
   cluster: [
     'hosts',
     'master_host',
+    'firewall',
     'kafka_host',
     'allow_outage',
     'max_unavailable',

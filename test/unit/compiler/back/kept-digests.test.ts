@@ -92,6 +92,13 @@ describe('compiling after an update of starrocks-ha', () => {
     expect(restarted(updated, compiled(`${CLUSTER}allow_outage: true\n`, before))).toEqual([]);
   });
 
+  it.each(['true', 'false', '{ allow: [10.0.5.0/24] }'])(
+    'restarts nothing if the same compile decides on the ports with `firewall: %s`',
+    value => {
+      expect(restarted(before, compiled(`${CLUSTER}firewall: ${value}\n`, before))).toEqual([]);
+    },
+  );
+
   it('restarts only the services of the machine whose setting changes in the same compile', () => {
     const text = CLUSTER.replace(
       '10.0.0.3]',
