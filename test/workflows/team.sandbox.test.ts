@@ -218,8 +218,8 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
     });
 
     it.skipIf(!hasRelease('0.1.0')).each(Object.entries(released.releases))(
-      'deploys with the workflows of %s, and names them if they are outdated',
-      async (version, commit) => {
+      'deploys with the workflows of %s, and names them as outdated',
+      async (_, commit) => {
         repository.actor = 'olga';
         // Their jobs lack `actions: read`.
         api.settings.answers.set('actions/runs/1/approvals', 403);
@@ -237,11 +237,7 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
         });
         const { outputs, log } = await expectJobs(deploy(), { deploy: 'success' });
         const isNamed = /older than the program.*deploy(-cluster)?\.yml/.test(log);
-        // The workflows of a deploy have not changed since 0.6.0.
-        expect([outputs['deploy.outcome'], isNamed], log).toEqual([
-          'changed',
-          !['0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'].includes(version),
-        ]);
+        expect([outputs['deploy.outcome'], isNamed], log).toEqual(['changed', true]);
       },
     );
 
