@@ -188,6 +188,15 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
     });
 
     it('deploys the revert of a failed deploy to its second cluster', async () => {
+      // This team needs the artifact, so that its upload can fail the job.
+      const workflow = '.github/workflows/deploy-cluster.yml';
+      repository.write(
+        workflow,
+        readFileSync(join(repository.clone, workflow), 'utf8').replaceAll(
+          /^ +continue-on-error.*\n/gm,
+          '',
+        ),
+      );
       declare(2, 20, 'staging');
       expect((await merged()).jobs['deploy (staging)']).toBe('success');
       declare(2, 30, 'staging');
