@@ -138,6 +138,8 @@ describeInLab(
       const after = await values();
       const changes = Object.keys({ ...before, ...after })
         .filter(name => before[name] !== after[name])
+        // The stand-in lists a setting only if its conf has it, and does not know the default.
+        .filter(name => isReal || (name in before && name in after))
         .map(name => ({ name: name.replace(/^be /, ''), old: before[name], next: after[name] }));
       const unnamed = changes.filter(
         ({ name, old = String.raw`\S+`, next }) =>
