@@ -199,7 +199,7 @@ describeInLab('a deploy user, and a setting with which no FE can lead', () => {
       dryRun: true,
     });
 
-    await asRoot('DROP DATABASE hidden FORCE');
+    await asRoot('DROP DATABASE IF EXISTS hidden FORCE');
     await asRoot("SET DEFAULT ROLE ALL TO 'starrocks_ha'");
     expect(problems[0]).toMatchObject({
       code: 'E_OUTAGE',

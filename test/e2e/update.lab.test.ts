@@ -108,7 +108,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     writeFileSync(join(folder, '.github/workflows/ci.yml'), 'name: ours\n');
     appendFileSync(join(folder, 'README.md'), '\n## Our on-call rota\n');
     await declare({ password: 'default', firewall: 'default' });
-    await succeeds('npm', 'run', '-s', 'deploy', '--', '--yes');
+    await succeeds('npm', 'run', '-s', 'deploy', '--', ...(release === '0.1.0' ? [] : ['--yes']));
     await cluster.client();
     before = await cluster.containers();
     expect(before).toHaveLength(2 * lab().hosts.length);
