@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -207,7 +207,12 @@ describeInLab('the other accounts of a machine', () => {
       const readableBefore = (await readableFiles()).join('\n');
       for (const file of dataFiles) expect(readableBefore).toMatch(file);
 
-      declare(1);
+      // Unlike `declare`, the command keeps the digests of the old generated/.
+      appendFileSync(join(project.folder, 'cluster.yaml'), 'firewall: false\n');
+      expect(await runIn({ folder: project.folder, env: {} }, 'compile')).toMatchObject({
+        code: 0,
+      });
+      project.commit('Update');
       expect(problemsOf(await cluster.run('deploy'))).toEqual([]);
 
       const readable = (await readableFiles()).join('\n');
