@@ -7,6 +7,7 @@ import { must } from '../lab/hardship.ts';
 import { hasRelease, unpackRelease } from '../old-release.ts';
 import { problemsOf } from './cluster.ts';
 import { runIn } from './command-line.ts';
+import { compileAfterUpdate } from './compile-after-update.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { storyRelease } from './played-releases.ts';
@@ -31,9 +32,9 @@ function story(): void {
     cluster.project.env = { OF_FE: 'secret-of-the-fe', OF_BE: 'secret-of-the-bes' };
   });
 
-  const declare = (firewall: false | 'default' = false): void =>
+  const declare = (): void =>
     cluster.declare({
-      firewall,
+      firewall: 'default',
       host: (_, index) => (index === 0 ? { be: { count: 2 } } : { fe: 'none', be: 'none', cn: {} }),
       defaults: {
         run_as: '1000',
@@ -64,7 +65,7 @@ function story(): void {
     const oldProgram = mkdtempSync(join(tmpdir(), 'starrocks-ha-source-'));
     unpackRelease('0.10.0', oldProgram);
     const bundle = join(oldProgram, '.github/actions/deploy/dist/index.cjs');
-    declare('default');
+    declare();
     rmSync(project.generated, { recursive: true });
 
     expect(await runIn({ folder: project.folder, env: {}, bundle }, 'compile')).toMatchObject({
@@ -90,7 +91,7 @@ function story(): void {
     await must(host, `setfacl -m u:4711:rx ${host.deployDir}/data/fe/meta`);
     const before = await cluster.containers();
 
-    declare();
+    await compileAfterUpdate(cluster.project);
     expect(problemsOf(await cluster.run('deploy'))).toEqual([]);
 
     expect(await openDataFolders()).toBe('');

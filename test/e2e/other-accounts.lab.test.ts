@@ -1,4 +1,4 @@
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -15,6 +15,7 @@ import { hasRelease, unpackRelease } from '../old-release.ts';
 import { PATIENT_PLANNER } from './backup-commands.ts';
 import { column, problemsOf } from './cluster.ts';
 import { type Clone, outputIn, runIn } from './command-line.ts';
+import { compileAfterUpdate } from './compile-after-update.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { storyRelease } from './played-releases.ts';
@@ -207,12 +208,7 @@ describeInLab('the other accounts of a machine', () => {
       const readableBefore = (await readableFiles()).join('\n');
       for (const file of dataFiles) expect(readableBefore).toMatch(file);
 
-      // Unlike `declare`, the command keeps the digests of the old generated/.
-      appendFileSync(join(project.folder, 'cluster.yaml'), 'firewall: false\n');
-      expect(await runIn({ folder: project.folder, env: {} }, 'compile')).toMatchObject({
-        code: 0,
-      });
-      project.commit('Update');
+      await compileAfterUpdate(project);
       expect(problemsOf(await cluster.run('deploy'))).toEqual([]);
 
       const readable = (await readableFiles()).join('\n');
