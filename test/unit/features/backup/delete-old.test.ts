@@ -99,6 +99,7 @@ describe('backup retention', () => {
       starrocks_ha_write_check: { snapshot: 's', timestamp: '1', as_of: '', tables: ['loaded'] },
     };
     expect(days([backup(2, { databases }), backup(1)], 1)).toEqual([]);
+    expect(days([backup(3, { databases }), backup(2), backup(1)], 2)).toEqual([]);
   });
 
   it('keeps a full backup when the newer ones have only chosen databases', () => {
