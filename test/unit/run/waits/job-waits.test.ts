@@ -110,6 +110,24 @@ it('no node restarts while it is unknown whether jobs run', async () => {
   expect((await waits(backends, ['unread', none], 60_000, false)).waited).toEqual([true, false]);
 });
 
+it('a leader without a free connection restarts although it cannot list its jobs, but no BE does', async () => {
+  const withFullLeader = (wave: typeof leader) => {
+    const error = { kind: 'connection-limit', text: 'Reach connection limit' } as const;
+    const full = { '10.0.0.1/starrocks-fe': { ...knownValue(false), error } };
+    const node_answers = { ...wave?.worldBefore.node_answers, ...full };
+    return wave && { ...wave, worldBefore: { ...wave.worldBefore, node_answers } };
+  };
+
+  expect(await waits(withFullLeader(leader), ['unread'], 20, false)).toMatchObject({
+    waited: [false, false],
+    notes: [expect.stringContaining('did not show')],
+  });
+  expect((await waits(withFullLeader(backends), ['unread'], 20, false)).waited).toMatchObject([
+    true,
+    { code: 'E_JOBS_RUNNING' },
+  ]);
+});
+
 it('a run that may interrupt jobs goes on if it cannot read them, and says so', async () => {
   expect(await waits(backends, ['unread'])).toMatchObject({
     waited: [false, false],

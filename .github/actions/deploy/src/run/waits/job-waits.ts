@@ -21,7 +21,7 @@ import { jobsRunningProblem } from '../../planner/world/loads/jobs-running.ts';
 import { blacklistEntriesForBackend } from '../../planner/world/nodes/blacklists.ts';
 import { hasLostDisk, isDown, isServing } from '../../planner/world/nodes/node-state.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
-import { nodeKey, type World } from '../../planner/world/world.ts';
+import { isAtConnectionLimit, nodeKey, type World } from '../../planner/world/world.ts';
 import {
   type CountedLoads,
   type RunningJobs,
@@ -75,15 +75,19 @@ export class RunningJobWaiter {
   readonly waitBeforeSteps = (
     steps: readonly Step[],
     view: ClusterView,
-  ): Promise<boolean | Problem> => this.#wait(harmToJobs(steps, view), view);
+  ): Promise<boolean | Problem> => this.#wait(harmToJobs(steps, view), steps, view);
 
   /** The same before a whole rollout. Loads that no stop can avoid matter only right before that stop. */
   waitBeforeRollout(steps: readonly Step[], view: ClusterView): Promise<boolean | Problem> {
     const harm = harmToJobs(steps, view);
-    return this.#wait(harm === 'all jobs, unavoidably' ? 'long jobs' : harm, view);
+    return this.#wait(harm === 'all jobs, unavoidably' ? 'long jobs' : harm, steps, view);
   }
 
-  async #wait(harm: HarmToJobs | null, view: ClusterView): Promise<boolean | Problem> {
+  async #wait(
+    harm: HarmToJobs | null,
+    steps: readonly Step[],
+    view: ClusterView,
+  ): Promise<boolean | Problem> {
     const { readRunningJobs, onProgress, signal, pollMs = 2000 } = this.#options;
     const { waitLimitMs, mayInterruptJobs, pauseLimitMs = PAUSE_LIMIT_MS } = this.#options;
     const leader = view.rows?.leader ?? null;
@@ -103,8 +107,11 @@ export class RunningJobWaiter {
     let jobs = await readJobs();
     if (areKnownToBeNone(jobs)) return this.#goOn();
 
-    if (timeLeftMs(jobs) <= 0 || (mayInterruptJobs && !jobs.known)) {
-      if (!mayInterruptJobs && !awaitsOnlyPause(jobs))
+    // A leader without a free connection cannot list its jobs, and its restart is the repair.
+    const passesUnreadJobs =
+      !jobs.known && (mayInterruptJobs || stopsOnlyFullFrontends(steps, view));
+    if (timeLeftMs(jobs) <= 0 || passesUnreadJobs) {
+      if (!mayInterruptJobs && !passesUnreadJobs && !awaitsOnlyPause(jobs))
         return jobsRunningProblem(jobListText(jobs), waitLimitMs / 1000);
       this.#disturbedJobs.add(jobListText(jobs));
       return this.#goOn();
@@ -185,6 +192,11 @@ export async function waitBeforeScheduledRollout(
   const steps = waves.flatMap(wave => wave.steps);
   return waiter.waitBeforeRollout(steps, readOnlyView(desired.cluster, world));
 }
+
+const stopsOnlyFullFrontends = (steps: readonly Step[], { world }: ClusterView): boolean =>
+  [...stoppedNodes(steps.flatMap(step => step.operations))].every(key =>
+    isAtConnectionLimit(world, key),
+  );
 
 const areKnownToBeNone = (jobs: KnownOrUnknown<RunningJobs>): boolean =>
   jobs.known && jobs.value.size === 0;
