@@ -1,4 +1,4 @@
-/** What the models of the bad days and of the true words both know of nodes. */
+/** The cluster models in `operator/model` and in `words` share these helpers for nodes and containers. */
 import type {
   Container,
   ObservedMachine,

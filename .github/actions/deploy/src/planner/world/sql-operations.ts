@@ -190,8 +190,8 @@ const sqlOperations = {
     worldAfter: world => world,
   }),
   /**
-   * Makes the FE give out only ids above this one. A BE that is to create a tablet with the id of one that it has, keeps
-   * that tablet with its rows (TabletManager::create_tablet).
+   * Makes the FE give out only ids above this one. If the FE asks a BE to create a tablet with an id that the BE has,
+   * the BE keeps the old tablet with its rows (TabletManager::create_tablet).
    */
   skipCatalogIds: kind<{ readonly highest_id: number }>({
     nameInErrors: 'skipping the ids of lost tablets',

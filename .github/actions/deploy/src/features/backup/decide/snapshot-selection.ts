@@ -7,7 +7,7 @@ const MAX_TRIES = 30;
 /** How many looks a snapshot waits for a table that may be between its DROP and its CREATE. */
 export const LOOKS_FOR_ABSENT_TABLE = 3;
 
-/** What a database has beside its tables. */
+/** Tells a backup whether it must leave a database's views out of the snapshot, and ask for its functions. */
 export interface OtherObjects {
   /** Views whose text must not reach the bucket. */
   readonly hasSecretViews: boolean;
