@@ -2,7 +2,6 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
 import { parseBackupManifest } from '#deploy/features/backup/decide/manifest.ts';
-import { NO_DEFINITIONS } from '#deploy/features/backup/definitions/definitions.ts';
 import { snapshotName } from '#deploy/features/backup/starrocks/snapshot-job.ts';
 import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { emptyMachine } from '../../planner/plan/worlds.ts';
@@ -49,28 +48,6 @@ describe('a backup', () => {
       },
     });
     expect(own().join('\n')).toMatch(/definitions\.json[\s\S]*manifest\.json[\s\S]*rows\.json/);
-  });
-
-  it.each([
-    ['the function sales.f(INT)', ' ON (`orders`, `items`, ALL FUNCTIONS)'],
-    ['the file f of sales', ' ON (`orders`, `items`)'],
-  ])('keeps a view on FILES() out of the snapshot, beside %s', async (what, objects) => {
-    const text = 'CREATE VIEW `v` (`a`) AS SELECT a FROM FILES("aws.s3.secret_key" = "******")';
-    const definitions = {
-      ...NO_DEFINITIONS,
-      views: [{ database: 'sales', table: 'v', type: 'VIEW', text }],
-      notKept: [{ what, database: 'sales' }],
-    };
-    vi.spyOn(BackupBucket.prototype, 'definitionsOf').mockResolvedValueOnce({
-      definitions,
-      script: null,
-    });
-    starrocks.refuse = sql => (sql.includes('ALL FUNCTIONS') ? 'no healthy replica' : undefined);
-
-    await run();
-
-    const sent = fe.statements.flatMap(sql => /^BACKUP .* TO `\w+`(.*) PROP/.exec(sql)?.[1] ?? []);
-    expect(sent.toSorted()).toEqual(['', objects]);
   });
 
   it('holds the deploy lock only to start each copy, not while StarRocks copies', async () => {

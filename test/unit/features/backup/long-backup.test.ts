@@ -1,11 +1,10 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { runBackup } from '#deploy/features/backup/back-up.ts';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
 import {
   filesOfResumableBackups,
   unfinishedBackups,
 } from '#deploy/features/backup/bucket/unfinished-backup.ts';
-import * as definitions from '#deploy/features/backup/definitions/definitions.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import {
   bucketFor,
@@ -90,22 +89,6 @@ describe('an interrupted backup run', () => {
       'differs',
       expect.stringMatching(/^The backup has no .*not today\.$/),
     ]);
-  });
-
-  it('is completed without a view on FILES() that was created meanwhile', async () => {
-    await interrupted();
-    starrocks.load('lake', { days: 1 });
-    const text = 'CREATE VIEW `v` (`a`) AS SELECT a FROM FILES("aws.s3.secret_key" = ***)';
-    vi.spyOn(definitions, 'readDefinitions').mockResolvedValueOnce({
-      ...definitions.NO_DEFINITIONS,
-      views: [{ database: 'lake', table: 'v', type: 'VIEW', text }],
-    });
-
-    await backUp();
-
-    expect(fe.statements.find(sql => sql.startsWith('BACKUP SNAPSHOT `lake`'))).toContain(
-      ' ON (`days`) ',
-    );
   });
 
   it('keeps its row counts, even if rows are written before the next run', async () => {

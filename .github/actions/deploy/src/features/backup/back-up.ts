@@ -1,6 +1,5 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
-import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import { listUserDatabases } from '../../remote/starrocks/databases.ts';
 import { isJobRunning } from '../../remote/starrocks/loads/running-jobs.ts';
 import type { ItemResult } from '../../report/item-result.ts';
@@ -35,16 +34,8 @@ import {
   tableNamesOf,
   utcMinuteText,
 } from './decide/manifest.ts';
-import type { OtherObjects } from './decide/snapshot-selection.ts';
 import { openResult } from './decide/verdict.ts';
-import {
-  type ClusterDefinitions,
-  definitionsOfDatabase,
-  readDefinitions,
-  unreadableDefinitionText,
-} from './definitions/definitions.ts';
-import { isFunctionOfDatabase } from './definitions/name-only-objects.ts';
-import { mayLeakIntoSnapshot } from './definitions/views.ts';
+import { readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
 import { readEarlierCounts } from './earlier-counts.ts';
 import { reportMissingTables, tablesOwedBy } from './missing-tables.ts';
 import { finalizeBackup, unusedBackupName } from './new-backup.ts';
@@ -249,10 +240,6 @@ async function beginBackup(
   }));
   const earlierCountsByDatabase = await readEarlierCounts(bucket, backups);
   const loadedDatabases = new Set(definitions.loads.map(({ database }) => database));
-  // People may have created views and functions since the interruption.
-  const currentDefinitions = backupToResume === null ? definitions : await readDefinitions(sql);
-  const otherObjectsOf = (database: string): OtherObjects =>
-    otherObjectsIn(definitionsOfDatabase(currentDefinitions, database), cluster.release);
 
   const aroundSnapshots = (
     databaseNames: readonly string[],
@@ -269,18 +256,11 @@ async function beginBackup(
     bucket,
     earlierCountsByDatabase,
     loadedDatabases,
-    otherObjectsOf,
+    release: cluster.release,
     aroundSnapshots,
   });
   return { decision, jobContext, record, saveMetadata, copier };
 }
-
-const otherObjectsIn = ({ views, notKept }: ClusterDefinitions, release: string): OtherObjects => ({
-  hasSecretViews: views.some(mayLeakIntoSnapshot),
-  hasFunctions:
-    notKept.some(isFunctionOfDatabase) &&
-    isAtLeast(release, FIRST_RELEASE_BY_FEATURE.functionsInBackups),
-});
 
 /** A cancelled run may have to report before it has resumed the loads. The warning is still in its notes then. */
 async function whileLoadsPause(

@@ -7,14 +7,6 @@ const MAX_TRIES = 30;
 /** How many looks a snapshot waits for a table that may be between its DROP and its CREATE. */
 export const LOOKS_FOR_ABSENT_TABLE = 3;
 
-/** Tells a backup whether it must leave a database's views out of the snapshot, and ask for its functions. */
-export interface OtherObjects {
-  /** Views whose text must not reach the bucket. */
-  readonly hasSecretViews: boolean;
-  /** Functions that this release of StarRocks can back up. */
-  readonly hasFunctions: boolean;
-}
-
 /**
  * Chooses the tables for each try at a snapshot of one database. StarRocks gives up a whole job if one of its tables is
  * dropped, renamed or overwritten at the wrong moment. So the choice narrows: the whole database, then the tables that
@@ -25,15 +17,12 @@ export class SnapshotSelection {
   readonly owedTables: ReadonlySet<string>;
   /** The tables that are left out, each with the reason. */
   readonly whyByExcludedTable = new Map<string, string>();
-  readonly hasFunctions: boolean;
   readonly #absencesByTable = new Map<string, number>();
   #setbacks = 0;
-  #mustListTables: boolean;
+  #mustListTables = false;
 
-  constructor(owedTables: Iterable<string>, { hasSecretViews, hasFunctions }: OtherObjects) {
+  constructor(owedTables: Iterable<string>) {
     this.owedTables = new Set(owedTables);
-    this.hasFunctions = hasFunctions;
-    this.#mustListTables = hasSecretViews;
   }
 
   /** @param present the tables that exist now @returns null to wait, and to look again */

@@ -68,11 +68,14 @@ const CLUSTER_LISTINGS: readonly Listing[] = [
   ],
 ];
 
+export const showFunctionsStatement = (database: string): string =>
+  `SHOW FUNCTIONS FROM ${sqlName(database)}`;
+
 /** StarRocks backs up functions only from 3.4 on. */
 const databaseListings = (name: string): Listing[] => [
   [
     `the functions of ${name}`,
-    `SHOW FUNCTIONS FROM ${sqlName(name)}`,
+    showFunctionsStatement(name),
     row => `function ${name}.${Object.values(row)[0]}`,
   ],
   [
@@ -111,9 +114,6 @@ export async function listNameOnlyObjects(
 
   return objects;
 }
-
-export const isFunctionOfDatabase = ({ what }: NamedDefinition): boolean =>
-  what.startsWith('the function ');
 
 const namedDefinition = (what: string, database = ''): NamedDefinition =>
   database === '' ? { what } : { what, database };

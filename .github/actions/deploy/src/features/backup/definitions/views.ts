@@ -31,13 +31,9 @@ const mayHoldSecrets = (view: ViewDefinition): boolean =>
   isExternal(view) || CALL_OF_FILES.test(view.text);
 
 /** Whether this program or StarRocks has masked a value in the text. StarRocks 4.1 also takes away its quotes. */
-const hasMaskedSecret = (view: ViewDefinition): boolean =>
+export const hasMaskedSecret = (view: ViewDefinition): boolean =>
   mayHoldSecrets(view) &&
   /"password" = ""|=\s*(?:["'][^"'\n]*)?\*{3}|"\*{6}"|:\*{6}@/.test(view.text);
-
-/** Whether a snapshot of the view's whole database could hold a secret: it has the unmasked text of each logical view. */
-export const mayLeakIntoSnapshot = (view: ViewDefinition): boolean =>
-  view.type === 'VIEW' && hasMaskedSecret(view);
 
 /** The properties of external tables and of FILES() that are known to hold no secret. People can set any key. */
 const HARMLESS_KEYS = [

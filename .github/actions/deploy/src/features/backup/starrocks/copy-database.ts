@@ -21,7 +21,7 @@ import type {
   StartedSnapshot,
 } from '../decide/decide-backup.ts';
 import type { CopiedDatabase, OmittedTableOrDatabase } from '../decide/manifest.ts';
-import { type OtherObjects, SnapshotSelection } from '../decide/snapshot-selection.ts';
+import { SnapshotSelection } from '../decide/snapshot-selection.ts';
 import { type EarlierCounts, rowsOfUnchanged } from '../earlier-counts.ts';
 import type { BackupSql } from './backup-sql.ts';
 import { readTableSchemas } from './partitions.ts';
@@ -54,7 +54,7 @@ export interface DatabaseCopyContext extends BackupOrRestoreJobContext {
   readonly earlierCountsByDatabase: ReadonlyMap<string, EarlierCounts>;
   /** The databases that have routine loads. */
   readonly loadedDatabases: ReadonlySet<string>;
-  readonly otherObjectsOf: (database: string) => OtherObjects;
+  readonly release: string;
   /** Runs `work`, which takes the snapshots of these databases. Pauses their loads meanwhile, if cluster.yaml says so. */
   readonly aroundSnapshots: (
     databases: readonly string[],
@@ -124,10 +124,7 @@ export class DatabaseCopy {
     this.startedSnapshot = resumed;
     this.#context = context;
     this.#offsetReader = new OffsetReader(context.sql, database);
-    this.#selection = new SnapshotSelection(
-      [...database.tables, ...(resumed?.tables ?? [])],
-      context.otherObjectsOf(database.name),
-    );
+    this.#selection = new SnapshotSelection([...database.tables, ...(resumed?.tables ?? [])]);
   }
 
   get #isResumed(): boolean {

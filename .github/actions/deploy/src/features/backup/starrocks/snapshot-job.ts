@@ -11,6 +11,7 @@ import {
 import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from '../decide/decide-backup.ts';
 import type { SnapshotSelection } from '../decide/snapshot-selection.ts';
 import { type BackupSql, resultOrSqlFailure } from './backup-sql.ts';
+import { hasFunctionsToBackUp, mayHaveSecretViews } from './other-objects.ts';
 import { readTablesWithTemporaryPartitions } from './partitions.ts';
 
 /** The suffix in the name of a snapshot that holds only selected tables instead of a whole database. */
@@ -132,6 +133,7 @@ export const tablesMentionedInError = (refusal: string, tables: readonly string[
 interface Repository {
   readonly sql: BackupSql;
   readonly repository: string;
+  readonly release: string;
 }
 
 /** Returns the last backup job of a database; undefined if StarRocks remembers none, or the database is gone. */
@@ -181,24 +183,25 @@ export async function beginSnapshot(
   repository: Repository,
   selection: SnapshotSelection,
 ): Promise<StartedSnapshot | null> {
-  const { sql } = repository;
-  const { owedTables, hasFunctions, whyByExcludedTable: excluded } = selection;
+  const { sql, release } = repository;
+  const { owedTables, whyByExcludedTable: excluded } = selection;
+  const mayTakeViews = !(await mayHaveSecretViews(sql, database));
 
   for (;;) {
     const choice = selection.choose(await readDataTableNames(sql, database));
     if (choice === null) return null;
 
-    const { tables, isWhole } = choice;
+    const { tables } = choice;
+    const isWhole = choice.isWhole && mayTakeViews;
     if (tables.length === 0) {
       const lastReason = [...excluded.values()].at(-1);
       throw new DatabaseNotCopiedError(database, lastReason ?? 'its tables were dropped');
     }
 
-    const answer = await submitBackup(
-      database,
-      isWhole ? null : { tables, hasFunctions },
-      repository,
-    );
+    const selected = isWhole
+      ? null
+      : { tables, hasFunctions: await hasFunctionsToBackUp(sql, database, release) };
+    const answer = await submitBackup(database, selected, repository);
     if (!(answer instanceof SqlFailure))
       return {
         snapshot: answer,
