@@ -53,6 +53,24 @@ describe('the snapshot of a database', () => {
     expect(listedFor('sales')).toEqual([' ON (`orders`, `items`, ALL FUNCTIONS)']);
   });
 
+  it('asks for the functions if StarRocks refuses their list', async () => {
+    playView(() => SECRET);
+    starrocks.refuse = sql => (/FUNCTIONS( FROM|\))/.test(sql) ? 'not today' : undefined);
+
+    await run();
+
+    expect(listedFor('sales')).toEqual([' ON (`orders`, `items`, ALL FUNCTIONS)']);
+  });
+
+  it('lacks a view that is between its DROP and its CREATE', async () => {
+    playView(() => PLAIN);
+    starrocks.refuse = sql => (sql.endsWith('`sales`.`v`') ? "Unknown table 'v'" : undefined);
+
+    await run();
+
+    expect(listedFor('sales')).toEqual([ONLY_TABLES]);
+  });
+
   it.each([
     ['created', undefined],
     ['altered', PLAIN],

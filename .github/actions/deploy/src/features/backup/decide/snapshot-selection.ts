@@ -25,6 +25,11 @@ export class SnapshotSelection {
     this.owedTables = new Set(owedTables);
   }
 
+  /** Whether the next try may still take the whole database. */
+  get mayBeWhole(): boolean {
+    return this.#setbacks < WHOLE_TRIES && !this.#mustListTables;
+  }
+
   /** @param present the tables that exist now @returns null to wait, and to look again */
   choose(
     present: readonly string[],
@@ -38,7 +43,7 @@ export class SnapshotSelection {
 
     // If table names differ only in case, StarRocks backs up just one of them unless the statement lists them all.
     const hasTwins = new Set(present.map(name => name.toLowerCase())).size < present.length;
-    return { tables, isWhole: takesNewTables && !hasTwins && !this.#mustListTables };
+    return { tables, isWhole: this.mayBeWhole && !hasTwins };
   }
 
   #awaitsTable(present: ReadonlySet<string>): boolean {

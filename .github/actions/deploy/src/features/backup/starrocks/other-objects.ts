@@ -4,47 +4,35 @@ import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-
 import type { Database } from '../../../remote/starrocks/databases.ts';
 import { showTablesStatement } from '../../../remote/starrocks/replicas/replicas.ts';
 import { showFunctionsStatement } from '../definitions/name-only-objects.ts';
-import {
-  createSqlErrorCollector,
-  type Queryable,
-  type UnreadableDefinition,
-} from '../definitions/sql-changes.ts';
+import { isSqlRefusal, type Queryable } from '../definitions/sql-changes.ts';
 import { showCreateTable } from '../definitions/tables-and-views.ts';
 import { hasMaskedSecret, viewWithoutSecrets } from '../definitions/views.ts';
 
+const trueIfRefused = (question: Promise<boolean>): Promise<boolean> =>
+  question.catch(error => isSqlRefusal(error) || Promise.reject(error));
+
 /**
  * Whether a snapshot of the whole database could hold a secret: it has the unmasked text of each logical view. A view
- * whose text StarRocks refuses to show may have one.
+ * that StarRocks does not show may have one, also if it is just between its DROP and its CREATE.
  */
 export async function mayHaveSecretViews(sql: Queryable, { id, name }: Database): Promise<boolean> {
-  const unreadable: UnreadableDefinition[] = [];
-  const attempt = createSqlErrorCollector(unreadable);
-
   const rows = await sql.query(showTablesStatement(id));
   for (const { TableName: table = '' } of rows.filter(row => row['Type'] === 'VIEW')) {
     const view = { database: name, table, type: 'VIEW' };
-    const text = await attempt({ what: table, database: name }, '', () =>
-      showCreateTable(sql, view),
+    const hasSecret = showCreateTable(sql, view).then(text =>
+      hasMaskedSecret(viewWithoutSecrets({ ...view, text })),
     );
-    if (hasMaskedSecret(viewWithoutSecrets({ ...view, text }))) return true;
+    if (await trueIfRefused(hasSecret)) return true;
   }
-  return unreadable.length > 0;
+  return false;
 }
 
-/**
- * Whether the database has functions that this release can back up. If StarRocks refuses their list, the backup's
- * definitions report that gap.
- */
-export async function hasFunctionsToBackUp(
+/** Whether the database may have functions that this release can back up. */
+export async function mayHaveFunctions(
   sql: Queryable,
   { name }: Database,
   release: string,
 ): Promise<boolean> {
   if (!isAtLeast(release, FIRST_RELEASE_BY_FEATURE.functionsInBackups)) return false;
-
-  const attempt = createSqlErrorCollector([]);
-  const rows = await attempt({ what: 'functions' }, [], () =>
-    sql.query(showFunctionsStatement(name)),
-  );
-  return rows.length > 0;
+  return trueIfRefused(sql.query(showFunctionsStatement(name)).then(rows => rows.length > 0));
 }

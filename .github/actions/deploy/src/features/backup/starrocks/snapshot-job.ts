@@ -11,7 +11,7 @@ import {
 import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from '../decide/decide-backup.ts';
 import type { SnapshotSelection } from '../decide/snapshot-selection.ts';
 import { type BackupSql, resultOrSqlFailure } from './backup-sql.ts';
-import { hasFunctionsToBackUp, mayHaveSecretViews } from './other-objects.ts';
+import { mayHaveFunctions, mayHaveSecretViews } from './other-objects.ts';
 import { readTablesWithTemporaryPartitions } from './partitions.ts';
 
 /** The suffix in the name of a snapshot that holds only selected tables instead of a whole database. */
@@ -185,7 +185,7 @@ export async function beginSnapshot(
 ): Promise<StartedSnapshot | null> {
   const { sql, release } = repository;
   const { owedTables, whyByExcludedTable: excluded } = selection;
-  const mayTakeViews = !(await mayHaveSecretViews(sql, database));
+  const mayTakeViews = selection.mayBeWhole && !(await mayHaveSecretViews(sql, database));
 
   for (;;) {
     const choice = selection.choose(await readDataTableNames(sql, database));
@@ -200,7 +200,7 @@ export async function beginSnapshot(
 
     const selected = isWhole
       ? null
-      : { tables, hasFunctions: await hasFunctionsToBackUp(sql, database, release) };
+      : { tables, hasFunctions: await mayHaveFunctions(sql, database, release) };
     const answer = await submitBackup(database, selected, repository);
     if (!(answer instanceof SqlFailure))
       return {
