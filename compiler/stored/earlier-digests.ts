@@ -50,10 +50,13 @@ const WHOLE_TEXTS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Like `WHOLE_TEXTS`, for the proxy scripts of 0.3.0. Restarting a proxy drops client connections, so later fixes to
- * these scripts wait for its next restart.
+ * Like `WHOLE_TEXTS`, for the proxy scripts of 0.3.0 and as-user.sh of 0.11.0. Their later changes are not worth a
+ * restart, which drops client connections, so they wait for the next one.
  */
-const PROXY_TEXTS: Readonly<Record<string, string>> = {
+const LATER_SCRIPTS: Readonly<Record<string, string>> = {
+  // as-user.sh
+  f035125bc3bc9aa7713791bb3489c9a4045a757d664466b4718443eb32995124:
+    '44407809a3f92454dd5573d48002cda7d3297285951f80a6162cbb05f97d57bb',
   // haproxy.sh
   '9e1d240c269341f1e33f548d531b88f87712ae9554a007a9b67360cd046305f4':
     '9faf6a7c5af3e1a7e1d55bc15e08160e260829bf577e12d839e258666f94d8b4',
@@ -173,7 +176,7 @@ export function withoutConfinement(json: string): string {
 export function mountedFileDigest(path: string, text: string): string {
   const code = linesWithoutCommentsOrBlanks(text).join('\n');
   const keptDigest =
-    CHANGED_SCRIPTS[path] ?? WHOLE_TEXTS[sha256(code)] ?? PROXY_TEXTS[sha256(code)];
+    CHANGED_SCRIPTS[path] ?? WHOLE_TEXTS[sha256(code)] ?? LATER_SCRIPTS[sha256(code)];
   if (keptDigest !== undefined) return keptDigest;
 
   if (path.startsWith('run/')) return sha256(code);

@@ -13,6 +13,8 @@ const RELEASED = '3f5fd8f';
 /** The release since which an update of the program restarts nothing. */
 const WITHOUT_RESTART = '5cab4ed';
 
+const PREVIOUS = 'ab063c03';
+
 const CLUSTERS: Readonly<Record<string, string>> = {
   'with defaults': `cluster: analytics
 starrocks: { version: 3.3.18 }
@@ -83,14 +85,16 @@ const SCRIPTS: Readonly<Record<string, string>> = {
   'run/bin/be-health-check.sh': 'a proxy of the machine does not make a BE unhealthy',
 };
 
-const there = [RELEASED, WITHOUT_RESTART].every(hasCommit);
+const there = [RELEASED, WITHOUT_RESTART, PREVIOUS].every(hasCommit);
 let released: typeof compile;
 let withoutRestart: typeof compile;
+let previous: typeof compile;
 
 beforeAll(async () => {
   if (!there) return;
   released = await compilerOf(RELEASED);
   withoutRestart = await compilerOf(WITHOUT_RESTART);
+  previous = await compilerOf(PREVIOUS);
 });
 
 const filesOf = ({
@@ -215,6 +219,34 @@ describe.skipIf(!there)('an update from starrocks-ha 0.2.0 restarts nothing', ()
       ['prometheus', 'alertmanager', 'grafana'].map(kind => `10.0.0.3 starrocks-${kind}`),
     );
   });
+});
+
+describe.skipIf(!there)('an update from starrocks-ha 0.11.0 restarts nothing', () => {
+  const clusters = {
+    ...SETTINGS,
+    'with another user': `defaults: { run_as: "1000:1000" }\n${SETTINGS['with defaults']}`,
+    'with a proxy': `clients: { hosts: [10.0.0.1] }\n${SETTINGS['with defaults']}`,
+  };
+
+  it.each(Object.entries(clusters))(
+    'with the edits of the changelog, in a cluster %s',
+    (_, rest) => {
+      const text = `cluster: sales\nstarrocks: { version: 4.1.8 }\nmaster_host: 10.0.0.1\n${rest}\n`;
+      const before = previous({ file: 'cluster.yaml', text, previous: null });
+      const edited = `${text}firewall: true\n`
+        .replace('4.1.8', '4.1.8, password: true')
+        .replace('monitoring: {', 'monitoring: { open: [grafana, prometheus, alertmanager],');
+
+      const after = compile({
+        file: 'cluster.yaml',
+        text: edited,
+        previous: filesOf(before).get('cluster.json')?.text ?? null,
+        digestsFileText: filesOf(before).get('digests.txt')?.text ?? null,
+      });
+
+      expect(digests(after)).toEqual(digests(before));
+    },
+  );
 });
 
 describe.skipIf(!there)('an update from starrocks-ha 0.1.0 restarts nothing', () => {
