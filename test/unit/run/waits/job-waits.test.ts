@@ -124,8 +124,18 @@ it('a leader without a free connection restarts although it cannot list its jobs
   });
   expect((await waits(withFullLeader(backends), ['unread'], 20, false)).waited).toMatchObject([
     true,
-    { code: 'E_JOBS_RUNNING' },
+    { code: 'E_JOBS_RUNNING', hint: expect.stringContaining('restart --service starrocks-fe') },
   ]);
+
+  const frontends = leader && { ...leader, steps: [...(follower?.steps ?? []), ...leader.steps] };
+  const rollout = await waits(
+    withFullLeader(frontends),
+    ['unread'],
+    20,
+    false,
+    'waitBeforeRollout',
+  );
+  expect(rollout.waited).toEqual([false, false]);
 });
 
 it('a run that may interrupt jobs goes on if it cannot read them, and says so', async () => {

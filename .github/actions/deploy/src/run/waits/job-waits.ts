@@ -108,11 +108,12 @@ export class RunningJobWaiter {
     if (areKnownToBeNone(jobs)) return this.#goOn();
 
     // A leader without a free connection cannot list its jobs, and its restart is the repair.
+    const isLeaderFull = isAtConnectionLimit(view.world, nodeKey(leader, 'starrocks-fe'));
     const passesUnreadJobs =
-      !jobs.known && (mayInterruptJobs || stopsOnlyFullFrontends(steps, view));
+      !jobs.known && (mayInterruptJobs || (isLeaderFull && stopsOnlyFrontends(steps, view)));
     if (timeLeftMs(jobs) <= 0 || passesUnreadJobs) {
       if (!mayInterruptJobs && !passesUnreadJobs && !awaitsOnlyPause(jobs))
-        return jobsRunningProblem(jobListText(jobs), waitLimitMs / 1000);
+        return jobsRunningProblem(jobListText(jobs), waitLimitMs / 1000, isLeaderFull);
       this.#disturbedJobs.add(jobListText(jobs));
       return this.#goOn();
     }
@@ -193,10 +194,10 @@ export async function waitBeforeScheduledRollout(
   return waiter.waitBeforeRollout(steps, readOnlyView(desired.cluster, world));
 }
 
-const stopsOnlyFullFrontends = (steps: readonly Step[], { world }: ClusterView): boolean =>
-  [...stoppedNodes(steps.flatMap(step => step.operations))].every(key =>
-    isAtConnectionLimit(world, key),
-  );
+function stopsOnlyFrontends(steps: readonly Step[], view: ClusterView): boolean {
+  const stoppedKeys = stoppedNodes(steps.flatMap(step => step.operations));
+  return stoppedKeys.size === allFrontends(view).filter(({ key }) => stoppedKeys.has(key)).length;
+}
 
 const areKnownToBeNone = (jobs: KnownOrUnknown<RunningJobs>): boolean =>
   jobs.known && jobs.value.size === 0;

@@ -1,6 +1,7 @@
 import {
   anyOf,
   byHand,
+  command,
   RUN_AGAIN,
   waiting,
   way,
@@ -10,7 +11,11 @@ import {
 import type { Refusal } from '../refusal.ts';
 
 /** The refusal of a restart or a stop that would interrupt jobs. @param jobs names them, such as `1 backup, 2 loads` */
-export const jobsRunningProblem = (jobs: string, waitedSeconds: number): Refusal => ({
+export const jobsRunningProblem = (
+  jobs: string,
+  waitedSeconds: number,
+  isLeaderFull = false,
+): Refusal => ({
   code: 'E_JOBS_RUNNING',
   host: null,
   step: 'wait',
@@ -20,6 +25,9 @@ export const jobsRunningProblem = (jobs: string, waitedSeconds: number): Refusal
     way`${waiting('wait until they have finished')} and ${RUN_AGAIN},`,
     way`or raise ${yamlKey('timeouts.jobs')}.`,
     way`If new loads keep coming, ${byHand('other', 'pause your loaders')} and ${RUN_AGAIN}.`,
+    isLeaderFull
+      ? way`The leader has no free connection to list its jobs: ${command('restart', { service: 'starrocks-fe' })} frees all, and then ${RUN_AGAIN}.`
+      : null,
     way`To restart nodes anyway, write ${yamlLine('interrupt_jobs', true)} into cluster.yaml.`,
   ),
 });
