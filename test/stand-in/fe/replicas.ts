@@ -46,9 +46,10 @@ export function definedTables(state: ClusterState): readonly Defined[] {
       }),
     ),
   );
-  const materialized = (state.views ?? []).flatMap(({ database, table, type }): Defined[] =>
-    type === 'VIEW' ? [] : [{ database, table, type, replicas: 1 }],
-  );
+  const materialized = (state.views ?? []).flatMap(({ database, table, type, text }): Defined[] => {
+    const replicas = Number(/"replication_num" = "(\d+)"/.exec(text)?.[1] ?? 1);
+    return type === 'VIEW' ? [] : [{ database, table, type, replicas }];
+  });
   const backends = state.backends.filter(be => be.kind === 'backend').length;
   const own: Defined = {
     database: STATISTICS,

@@ -33,8 +33,8 @@ export const isThere = (state: ClusterState, database: string, name: string): bo
     one => one.database === database && one.table === name,
   );
 
-const MATERIALIZED =
-  '\nDISTRIBUTED BY RANDOM\nREFRESH ASYNC\nPROPERTIES (\n"replication_num" = "1"\n)\n';
+const materializedClauses = (replicas: number): string =>
+  `\nDISTRIBUTED BY RANDOM\nREFRESH ASYNC\nPROPERTIES (\n"replication_num" = "${replicas}"\n)\n`;
 
 /**
  * StarRocks writes the columns and the clauses by itself, and keeps the query (AstToStringBuilder.java). It escapes no
@@ -70,7 +70,7 @@ function createRow(state: ClusterState, database: string, name: string): Table {
   const found = definedTables(state).find(isIt);
   if (found === undefined) throw analyzing(`Table ${name} is not found`);
   if (found.type === 'MATERIALIZED_VIEW') {
-    const text = `CREATE MATERIALIZED VIEW \`${name}\` ${shownText(view?.text ?? 'AS SELECT * FROM orders', MATERIALIZED)};`;
+    const text = `CREATE MATERIALIZED VIEW \`${name}\` ${shownText(view?.text ?? 'AS SELECT * FROM orders', materializedClauses(found.replicas))};`;
     return { columns: ['Materialized View', 'Create Materialized View'], rows: [[name, text]] };
   }
   const properties = {
