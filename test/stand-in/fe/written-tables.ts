@@ -119,14 +119,15 @@ export function alterTables(state: ClusterState, statement: TableStatement): Clu
         written.properties?.['write_quorum'] === 'ALL'
           ? backends.length
           : majorityOf(backends.length);
-      if (state.run_mode === 'shared_nothing' && chosen.length < needed)
-        throw new SqlError(
-          'Tablet lost replicas. Check if any backend is down or not. tablet_id: 20001',
-        );
       const away = backends.filter(
         id => isBlacklisted(id) || !state.backends.some(be => be.id === id && serves(be)),
       );
       const late = backends.filter(id => away.includes(id) || behind[id] !== undefined);
+      const isTaken = chosen.length >= needed && late.length < backends.length;
+      if (state.run_mode === 'shared_nothing' && !isTaken)
+        throw new SqlError(
+          'Tablet lost replicas. Check if any backend is down or not. tablet_id: 20001',
+        );
       return having({
         ...written,
         rows: [...rows, statement.row],
