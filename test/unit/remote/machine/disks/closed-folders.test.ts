@@ -191,6 +191,15 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
       expect(openOnes(...all)).toEqual(all);
     });
 
+    it('closes the new state folder of a node whose container had none, as an adopted one', async () => {
+      machine.container('starrocks-be', BE_DIGEST, { running: false });
+      create('deploy/docker-compose.yml');
+
+      await deploy();
+
+      expect(openOnes('deploy/state/be')).toEqual([]);
+    });
+
     it('closes the new metadata folder of an FE that rejoins', async () => {
       await deploy();
       rmSync(join(machine.fake, 'box/starrocks-fe'), { recursive: true, force: true });

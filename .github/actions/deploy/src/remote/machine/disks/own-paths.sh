@@ -72,7 +72,7 @@ is_new_node_folder() {
   case $2 in
     meta | storage | cache | spill | log | plugins) is_empty "$3" ;;
     state-copy) holds_only "$3" peers ;;
-    state) [ "$1" = none ] && [ ! -e "$3/member" ] && [ ! -e "$3/started.conf" ] ;;
+    state) is_empty "$3" || { [ "$1" = none ] && [ ! -e "$3/member" ] && [ ! -e "$3/started.conf" ]; } ;;
     *) return 1 ;;
   esac
 }
