@@ -24,11 +24,14 @@ describeInLab(
 
     madeByHand(['script'], made => ({ cluster, clusterYaml } = made));
 
-    it('is adopted without a restart, keeps these files, and then matches cluster.yaml', async () => {
+    it('is adopted without a restart, keeps these files, and matches cluster.yaml once its folders are closed', async () => {
       before = await now();
       const report = await cluster.run('adopt', { reason: 'from hand to git' });
       expect([report.problems, report.outcome]).toEqual([[], 'changed']);
       expect(report.advice.join()).toContain(ADVISED_RESTART);
+      expect(titlesOf(await cluster.deploy())).toEqual([
+        `close the data folders on ${cluster.host(0).address} to other accounts`,
+      ]);
       expect((await cluster.run('plan')).outcome).toBe('converged');
       expect(await now()).toEqual(before);
     });
