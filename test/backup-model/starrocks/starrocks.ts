@@ -29,6 +29,10 @@ const STATEMENTS: readonly Statement[] = [
   ...TABLE_STATEMENTS,
   ...JOB_STATEMENTS,
   ...ACCOUNT_STATEMENTS,
+  [
+    /^SHOW BACKENDS$/,
+    () => [{ Alive: 'true', AvailCapacity: '1.000 TB', TotalCapacity: '2.000 TB' }],
+  ],
   [/^SET enable_show_all_variables = true$/, () => []],
   ...EMPTY_LISTINGS.map((form): Statement => [form, () => []]),
 ];

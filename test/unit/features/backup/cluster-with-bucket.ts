@@ -59,6 +59,7 @@ export const play = {
   folder: '',
   snapshots: [] as SqlRow[],
   snapshotJobs: [] as SqlRow[],
+  showBackends: (recorded: readonly SqlRow[]) => [...recorded],
 };
 
 /** The stand-in must know what the program says, or a sandbox would test something else. */
@@ -92,7 +93,7 @@ function answer(sql: string): Answer {
   if (refusal !== undefined) return { error: refusal };
   if (sql.startsWith('BACKUP ')) locks.push(locked.size);
   if (sql === 'SHOW FRONTENDS') return frontendsOf(play.release);
-  if (sql === 'SHOW BACKENDS') return transcript('4.1/show-backends.tsv');
+  if (sql === 'SHOW BACKENDS') return play.showBackends(transcript('4.1/show-backends.tsv'));
   if (sql === 'SHOW COMPUTE NODES' || sql === "SHOW PROC '/statistic'") return [];
   if (sql.endsWith('information_schema.cluster_snapshots')) return play.snapshots;
   if (sql.endsWith('information_schema.cluster_snapshot_jobs')) return play.snapshotJobs;
