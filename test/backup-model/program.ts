@@ -97,7 +97,6 @@ export class Program {
         identity,
         release: '4.1.8',
         liveBackendCount: 1,
-        freeBytes: 2 ** 40,
         defaultReplicaCount: 1,
       },
       unreached: new Map(),

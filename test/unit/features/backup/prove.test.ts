@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
 import {
   chooseSamplePartitions,
@@ -9,6 +9,7 @@ import { isTestRestoreDatabase } from '#deploy/remote/starrocks/databases.ts';
 import type { ProgressCallback } from '#deploy/run/converge-types.ts';
 import { loseRows, spoilValues } from '../../../backup-model/staged-starrocks.ts';
 import {
+  clock,
   clusterWithBucket,
   desired,
   fe,
@@ -64,6 +65,29 @@ describe('the test restore of a backup', () => {
         /^verified the backup \w+: .* came back with all \d rows, and their values$/,
       ),
     ]);
+  });
+
+  it.each([
+    ['waits until a new leader knows the disks of the BEs', 60_000, ['10001', '10002', '10003']],
+    ['leaves out a BE that never reports a disk', Number.POSITIVE_INFINITY, ['10002']],
+  ])('%s', async (_, afterMs, lateIds) => {
+    await run();
+    const reportedAt = clock.now + afterMs;
+    const unreported = { AvailCapacity: '1.000 B', TotalCapacity: '0.000 B' };
+    const shown = vi
+      .spyOn(play, 'showBackends')
+      .mockImplementation(rows =>
+        rows.map(row =>
+          lateIds.includes(row['BackendId'] ?? '') && clock.now < reportedAt
+            ? { ...row, ...unreported }
+            : row,
+        ),
+      );
+    onTestFinished(() => shown.mockRestore());
+
+    const { outcome, problems } = await prove();
+
+    expect([outcome, problems]).toEqual(['changed', []]);
   });
 
   it('fails if rows are missing, although StarRocks calls the restore finished', async () => {

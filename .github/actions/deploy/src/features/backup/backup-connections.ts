@@ -3,7 +3,6 @@ import { quoteCommand } from '#compiler/base/command-text.ts';
 import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
-import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';
 import { loadRecordOf } from '../../planner/world/loads/load-record.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts';
@@ -35,9 +34,8 @@ interface ObservedCluster {
   readonly identity: ClusterIdentity;
   /** The release of the leader. */
   readonly release: string;
-  /** The number of living BEs that can hold replicas, and the free bytes of the fullest. */
+  /** The number of living BEs that can hold replicas. */
   readonly liveBackendCount: number;
-  readonly freeBytes: number;
   /** The number of replicas for a table whose own is not known. StarRocks would ask for three, even of one BE. */
   readonly defaultReplicaCount: number;
   /** The roles that backups need and the deploy user lacks; absent if there are none. */
@@ -193,15 +191,11 @@ export class BackupConnections {
     const storingBackends = backends.filter(
       backend => backend.alive && backend.is_compute_node !== true,
     );
-    const freeBytesOfEach = storingBackends.map(
-      ({ raw_columns }) => parseStarRocksByteSize(raw_columns['AvailCapacity'] ?? '') ?? 0,
-    );
 
     return {
       identity: clusterIdentity(frontends, this.hosts),
       release: frontends?.find(({ role }) => role === 'LEADER')?.version ?? version,
       liveBackendCount: storingBackends.length,
-      freeBytes: Math.min(...freeBytesOfEach),
       defaultReplicaCount: Math.max(1, Math.min(default_replication_num, storingBackends.length)),
       missingRoles: this.#statusRows?.missing_backup_roles,
     };

@@ -33,6 +33,7 @@ import {
 } from './decide/verdict.ts';
 import { examineRestoredTables } from './examine-tables.ts';
 import type { BackupOrRestoreJobContext } from './starrocks/copy-database.ts';
+import { readFreeBytes } from './starrocks/free-space.ts';
 import { readPartitions, readTableSchemas } from './starrocks/partitions.ts';
 import { beginRestore, waitForRestore } from './starrocks/restore-job.ts';
 import {
@@ -144,8 +145,9 @@ async function restoreSample(
   run.doing('choosing tables to restore');
 
   const rowCountsByDatabase = (await bucket.rowCountsOf(backup)) ?? new Map<string, RowCounts>();
+  const freeBytes = await readFreeBytes(jobContext);
   const chooseFrom = (candidates: readonly SamplePartition[]) =>
-    chooseSamplePartitions(candidates, backup.name, cluster.freeBytes);
+    chooseSamplePartitions(candidates, backup.name, freeBytes);
   const countedSamples = chooseFrom(
     await samplePartitionCandidates({ sql, bucket }, backup, rowCountsByDatabase),
   );
