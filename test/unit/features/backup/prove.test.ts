@@ -73,7 +73,11 @@ describe('the test restore of a backup', () => {
   ])('%s', async (_, afterMs, lateIds) => {
     await run();
     const reportedAt = clock.now + afterMs;
-    const unreported = { AvailCapacity: '1.000 B', TotalCapacity: '0.000 B' };
+    const unreported = {
+      AvailCapacity: '1.000 B',
+      TotalCapacity: '0.000 B',
+      MaxDiskUsedPct: '0.00 %',
+    };
     const shown = vi
       .spyOn(play, 'showBackends')
       .mockImplementation(rows =>
@@ -88,6 +92,25 @@ describe('the test restore of a backup', () => {
     const { outcome, problems } = await prove();
 
     expect([outcome, problems]).toEqual(['changed', []]);
+  });
+
+  it("does not take a new leader's placeholder of 1 TB for the room of a full BE", async () => {
+    await run();
+    const reportedAt = clock.now + 60_000;
+    const placeholder = { AvailCapacity: '1.000 TB', MaxDiskUsedPct: '0.00 %' };
+    const shown = vi
+      .spyOn(play, 'showBackends')
+      .mockImplementation(rows =>
+        rows.map(row => ({
+          ...row,
+          ...(clock.now < reportedAt ? placeholder : { AvailCapacity: '1.000 B' }),
+        })),
+      );
+    onTestFinished(() => shown.mockRestore());
+
+    const { problems } = await prove();
+
+    expect(problems).toMatchObject([{ message: expect.stringContaining('free space of the BEs') }]);
   });
 
   it('fails if rows are missing, although StarRocks calls the restore finished', async () => {

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
+import { buildView, EMPTY_RUN_PROGRESS } from '#deploy/planner/world/cluster-view.ts';
 import type { TableReplication } from '#deploy/planner/world/replicas/replica-map.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
@@ -170,6 +172,29 @@ describe('a BE that is removed from cluster.yaml', () => {
     const { postponed } = makePlan(three, sized('301.000 GB'), everything);
     expect(postponed).toMatchSnapshot([{ code: 'E_GATE', host: '10.0.0.4' }]);
     expect(makePlan(three, sized('299.000 GB'), everything).postponed).toEqual([]);
+  });
+
+  it('waits until a new leader knows the disks, but not for ever', () => {
+    const raw_columns = {
+      DataUsedCapacity: '0.000 B',
+      AvailCapacity: '1.000 TB',
+      MaxDiskUsedPct: '0.00 %',
+    };
+    const world = withRows(withTablets(becomes(three, four), '10.0.0.4', 12), rows => ({
+      ...rows,
+      backends: rows.backends.map(row => ({ ...row, raw_columns })),
+    }));
+    const next = (...abandoned_waits_and_tools: string[]) => {
+      const progress = { ...EMPTY_RUN_PROGRESS, abandoned_waits_and_tools };
+      return decideNext(buildView({ desired: three, world, request: everything, progress }));
+    };
+    const reason = 'the BEs have reported their disks';
+
+    expect(next()).toMatchObject({ kind: 'wait', reason, optional: true });
+    expect(next(reason)).toMatchObject({ steps: [{ action: 'drain' }] });
+    expect(makePlan(three, world, everything).waves[0]).toMatchObject({
+      steps: [{ action: 'drain' }],
+    });
   });
 
   it.each(['DataUsedCapacity', 'AvailCapacity'])('is kept if %s cannot be read', column => {

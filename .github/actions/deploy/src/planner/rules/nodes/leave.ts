@@ -14,6 +14,7 @@ import {
   isSelectedAndReachable,
   needsNewContainerDefinition,
 } from '../../world/cluster-view.ts';
+import { mayLackDiskReport, WAIT_FOR_DISK_REPORTS } from '../../world/disks/disk-reports.ts';
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../../world/gates/gates.ts';
 import { maxComputeNodesDown } from '../../world/gates/stopping-backends.ts';
 import { adviceForAbsentMachine } from '../../world/nodes/node-advice.ts';
@@ -280,6 +281,9 @@ function drainBackends(view: ClusterView, nodes: readonly BeNode[]): PlannerDeci
   const replicaProblems = due.flatMap(node => tableReplicasProblem(view, node) ?? []);
   if (replicaProblems.length > 0) return postponeChanges(replicaProblems);
 
+  // The leader never learns the size of a BE that is down.
+  if (!due.every(isDownOrDead) && awaitsDiskReports(view)) return WAIT_FOR_DISK_REPORTS;
+
   const gate: SafetyGate = { kind: 'backends-without', nodes: due.map(node => node.key) };
   const obstacle = whyGateFails(gate, view);
   if (obstacle !== null) return waitOrPostponeNodes(view, due, () => obstacle, 'removed');
@@ -294,6 +298,10 @@ function drainBackends(view: ClusterView, nodes: readonly BeNode[]): PlannerDeci
   });
   return runStepsDecisionOrNull('drain BEs that leave', steps);
 }
+
+const awaitsDiskReports = (view: ClusterView): boolean =>
+  view.progress.abandoned_waits_and_tools?.includes(WAIT_FOR_DISK_REPORTS.reason) !== true &&
+  view.rows?.backends.some(row => row.alive && mayLackDiskReport(row.raw_columns)) === true;
 
 function recordDrain(node: BeNode, tabletCount: number | null): Operation[] {
   if (node.machine === null) return [];
