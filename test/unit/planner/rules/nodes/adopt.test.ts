@@ -96,6 +96,15 @@ describe('`adopt`', () => {
     },
   );
 
+  it('refuses an FE whose role differs, which the next deploy would make join anew', () => {
+    const found = byHand(undefined, cluster([{}, {}, {}, { fe: 'observer' }, {}]));
+
+    const { problems } = makePlan(cluster([{}, {}, {}, {}, {}]), found, adopt);
+
+    expect(problems).toMatchObject([{ code: 'E_ADOPT', host: '10.0.0.4' }]);
+    expect(JSON.stringify(problems)).toContain('its role is observer instead of follower');
+  });
+
   it('has steps for manually started containers that a plain deploy refuses', () => {
     const before = byHand();
     const { waves } = makePlan(desired, before, adopt);

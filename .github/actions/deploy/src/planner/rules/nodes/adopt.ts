@@ -5,6 +5,7 @@ import { groupBy } from '../../../base/group-by.ts';
 import {
   type ClusterNode,
   type ClusterView,
+  frontendRoleDiffers,
   isAdoptedContainerGoing,
   isSelectedAndReachable,
 } from '../../world/cluster-view.ts';
@@ -93,13 +94,19 @@ function dataFolderDifferences({ node, handMadeContainer }: AdoptionCandidate): 
   return [`its data is in ${places} instead of ${declaredPaths.join(', ')}`];
 }
 
-/** Describes a missing row, or each port of a BE that differs between SHOW BACKENDS and cluster.yaml. */
+/** Describes a missing row, and an FE's role or each port of a BE that differs from cluster.yaml. */
 function registrationDifferences({ host, service, row }: ClusterNode): string[] {
   if (row === null)
     return [
       `the cluster has no row for ${host.address} with its port: is it registered under a hostname?`,
     ];
-  if (service.kind === 'fe' || !('be_port' in row)) return [];
+  if (service.kind === 'fe')
+    return 'role' in row && frontendRoleDiffers({ row, service })
+      ? [
+          `its role is ${row.role === 'OBSERVER' ? 'observer' : 'follower'} instead of ${service.role}`,
+        ]
+      : [];
+  if (!('be_port' in row)) return [];
 
   return declaredAndReportedPorts(service, row)
     .filter(([, declared, reported]) => reported !== declared)
