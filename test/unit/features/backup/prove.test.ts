@@ -98,14 +98,12 @@ describe('the test restore of a backup', () => {
     await run();
     const reportedAt = clock.now + 60_000;
     const placeholder = { AvailCapacity: '1.000 TB', MaxDiskUsedPct: '0.00 %' };
-    const shown = vi
-      .spyOn(play, 'showBackends')
-      .mockImplementation(rows =>
-        rows.map(row => ({
-          ...row,
-          ...(clock.now < reportedAt ? placeholder : { AvailCapacity: '1.000 B' }),
-        })),
-      );
+    const shown = vi.spyOn(play, 'showBackends').mockImplementation(rows =>
+      rows.map(row => ({
+        ...row,
+        ...(clock.now < reportedAt ? placeholder : { AvailCapacity: '1.000 B' }),
+      })),
+    );
     onTestFinished(() => shown.mockRestore());
 
     const { problems } = await prove();
