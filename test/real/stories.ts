@@ -7,7 +7,7 @@ const ENDING = '.lab.test.ts';
 const WITHOUT_STARROCKS: ReadonlySet<string> = new Set(['as-user', 'docker', 'lab', 'real-run']);
 
 /** Stories that have never passed on real nodes. They are reported apart, and block no release. Remove one when it has passed. */
-export const UNPROVEN: readonly string[] = ['every-feature', 'object-storage'];
+export const UNPROVEN: readonly string[] = ['object-storage'];
 
 /** The names of all stories of the lab that have a cluster. */
 export const stories = (): string[] =>
