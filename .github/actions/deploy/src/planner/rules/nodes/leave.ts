@@ -17,6 +17,7 @@ import {
 import { mayLackDiskReport, WAIT_FOR_DISK_REPORTS } from '../../world/disks/disk-reports.ts';
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../../world/gates/gates.ts';
 import { maxComputeNodesDown } from '../../world/gates/stopping-backends.ts';
+import { isShownAlive } from '../../world/nodes/member-state.ts';
 import { adviceForAbsentMachine } from '../../world/nodes/node-advice.ts';
 import {
   isCrashLooping,
@@ -301,7 +302,7 @@ function drainBackends(view: ClusterView, nodes: readonly BeNode[]): PlannerDeci
 
 const awaitsDiskReports = (view: ClusterView): boolean =>
   view.progress.abandoned_waits_and_tools?.includes(WAIT_FOR_DISK_REPORTS.reason) !== true &&
-  view.rows?.backends.some(row => row.alive && mayLackDiskReport(row.raw_columns)) === true;
+  view.rows?.backends.some(row => isShownAlive(row) && mayLackDiskReport(row.raw_columns)) === true;
 
 function recordDrain(node: BeNode, tabletCount: number | null): Operation[] {
   if (node.machine === null) return [];
