@@ -230,3 +230,17 @@ export const describeOutages = (
   );
 
 export type TimeoutKey = keyof ClusterJson['timeouts'];
+
+/** Returns a wait that observes no machine. After `limit_seconds`, the run goes on without the awaited event. */
+export const optionalWait = (
+  reason: string,
+  limit_seconds: number,
+): Extract<PlannerDecision, { kind: 'wait' }> => ({
+  kind: 'wait',
+  reason,
+  hosts_to_observe: [],
+  service: null,
+  limit_seconds,
+  limit_key: null,
+  optional: true,
+});

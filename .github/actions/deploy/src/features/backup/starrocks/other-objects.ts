@@ -1,4 +1,4 @@
-/** What a snapshot must know of a database's views and functions. People create them at any time, so each try asks anew. */
+/** Reads a database's views and functions. People can create them at any time, so a backup reads them before each snapshot. */
 
 import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import type { Database } from '../../../remote/starrocks/databases.ts';

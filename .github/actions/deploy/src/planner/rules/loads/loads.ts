@@ -27,6 +27,7 @@ import { type Operation, serviceStoppedBy } from '../../world/operation.ts';
 import { qualifiedTableName } from '../../world/replicas/replica-map.ts';
 import {
   LOAD_ACTIONS,
+  optionalWait,
   type PlannerDecision,
   type Step,
   type StepAction,
@@ -47,15 +48,7 @@ const MAX_TRIES = 3;
 const FE_SERVICE = 'starrocks-fe';
 
 /** StarRocks schedules jobs every 10 s, and a first task ends 25 s later. It tries to activate a view once a minute. */
-export const WAIT_FOR_LOADS = {
-  kind: 'wait',
-  reason: 'the loads run again',
-  hosts_to_observe: [],
-  service: null,
-  limit_seconds: 90,
-  limit_key: null,
-  optional: true,
-} as const satisfies PlannerDecision;
+export const WAIT_FOR_LOADS = optionalWait('the loads run again', 90);
 
 /** Returns the work on loads that must come before `next`, which the other rules have decided; null if there is none. */
 export function loadsRule(view: ClusterView, next: PlannerDecision): PlannerDecision | null {

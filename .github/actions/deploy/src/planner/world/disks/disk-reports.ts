@@ -3,18 +3,10 @@
  * empty, with a size of 0 B or of 1 TB (DiskInfo.java).
  */
 
-import type { PlannerDecision } from '../step.ts';
+import { optionalWait } from '../step.ts';
 
 /** Whether the sizes in this row of SHOW BACKENDS may be placeholders. A disk that is really empty looks the same. */
 export const mayLackDiskReport = (columns: Readonly<Record<string, string>>): boolean =>
   Number.parseFloat(columns['MaxDiskUsedPct'] ?? '') === 0;
 
-export const WAIT_FOR_DISK_REPORTS = {
-  kind: 'wait',
-  reason: 'the BEs have reported their disks',
-  hosts_to_observe: [],
-  service: null,
-  limit_seconds: 90,
-  limit_key: null,
-  optional: true,
-} as const satisfies PlannerDecision;
+export const WAIT_FOR_DISK_REPORTS = optionalWait('the BEs have reported their disks', 90);
