@@ -1171,6 +1171,20 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     expect((await look(m)).clock_skew_ms).toBeGreaterThan(50_000);
   });
 
+  it("finds the same skew after a slow observation, if the runner's clock is ahead", async () => {
+    const m = machine(shell);
+    const asked = join(m.root, 'date-was-asked');
+    m.fakeCommand(
+      'date',
+      `if [ -e ${asked} ]; then echo 1700000020; else : >${asked}; echo 1700000000; fi`,
+    );
+    const answer = await m.exec(readMachineStateCommand(m.host));
+
+    const { clock_skew_ms } = parseObservedMachine(m.host, cluster, answer, 1_700_003_600_000);
+
+    expect(clock_skew_ms).toBe(-3_599_000);
+  });
+
   it('reads the clock correctly if `date` prints more digits than requested', async () => {
     const m = machine(shell);
     // As that of uutils 0.8, which Ubuntu 26.04 has.

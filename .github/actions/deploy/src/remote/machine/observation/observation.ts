@@ -169,8 +169,9 @@ export function parseObservedMachine(
   if (facts.has('lacking')) throw missingToolsError(host, facts.all('lacking'));
   if (facts.has('unseen')) throw unreadableDataError(host, [...new Set(facts.all('unseen'))]);
 
-  const [memoryKib, clock = ''] = facts.text('machine').split('\n');
-  if (!/^\d{9,11}$/.test(clock)) throw unreadableClockError(host, clock);
+  const [memoryKib, clock = '', clockAtStart = ''] = facts.text('machine').split('\n');
+  for (const text of [clock, clockAtStart])
+    if (!/^\d{9,11}$/.test(text)) throw unreadableClockError(host, text);
   const nowSeconds = Number(clock);
   const nowMs = nowSeconds * 1000;
 
@@ -189,7 +190,7 @@ export function parseObservedMachine(
   };
 
   return {
-    clock_skew_ms: skew(nowMs, askedAtMs, Date.now()),
+    clock_skew_ms: skew(Number(clockAtStart) * 1000, nowMs, askedAtMs, Date.now()),
     docker: dockerStatusOf(facts, context, before),
     last_deploy: markerOf(facts.find('marker')),
     ...deployedFileFields(facts, context),
@@ -504,11 +505,11 @@ function rebootOf(text: string, clock: number): Pick<ObservedMachine, 'reboot_ph
 
 /**
  * Returns the machine's clock skew in milliseconds, less the round trip, so that a slow answer does not look like a
- * wrong clock.
- * @param clock the machine's time in milliseconds, rounded down to a whole second
+ * wrong clock. The machine reads its clock at both ends of the observation, so that a slow Docker changes no skew.
+ * @param began the machine's time in milliseconds, rounded down to a whole second, as is `ended`
  */
-const skew = (clock: number, asked: number, received: number): number =>
-  Math.max(0, clock - received) + Math.min(0, clock + 1000 - asked);
+const skew = (began: number, ended: number, asked: number, received: number): number =>
+  Math.max(0, ended - received) + Math.min(0, began + 1000 - asked);
 
 const NEWLINE = 10;
 

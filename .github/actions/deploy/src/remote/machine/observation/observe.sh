@@ -779,7 +779,7 @@ report_machine() {
   fact uid "$uid"
   read -r _ memory _ </proc/meminfo
   # Whole seconds: the date of uutils prints more digits for %3N than are asked for.
-  fact machine "$memory$line_end$(date +%s)"
+  fact machine "$memory$line_end$(date +%s)$line_end$clock_at_start"
 }
 
 print_facts() {
@@ -812,6 +812,7 @@ data_mounts='' missing_data=''
 copy_notes='' occupied_folders='' moved_by_hand='' former_folders=''
 
 report_missing_tools
+clock_at_start=$(date +%s)
 report_docker
 report_deploy_dir
 find_data_mounts "$inspected"
