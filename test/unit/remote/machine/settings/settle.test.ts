@@ -156,7 +156,7 @@ describeOnMachines(
 it('the observed machine state includes the content of conf files that differ', () => {
   const facts = [
     ['text', `${CONF}\nqe_slow_log_ms = 1\n`],
-    ['machine', '1024\n1790000000'],
+    ['machine', '1024\n1790000000\n1790000000'],
     ['end', ''],
   ];
   const answer = facts.map(([name, text = '']) => `${name} ${text.length}\n${text}\n`).join('');
