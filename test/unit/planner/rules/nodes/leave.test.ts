@@ -197,6 +197,43 @@ describe('a BE that is removed from cluster.yaml', () => {
     });
   });
 
+  describe('while a BE that stays has not reported its disks', () => {
+    const reported = {
+      DataUsedCapacity: '100.000 GB',
+      AvailCapacity: '1.000 GB',
+      MaxDiskUsedPct: '99.00 %',
+    };
+    const placeholder = {
+      DataUsedCapacity: '0.000 B',
+      AvailCapacity: '1.000 B',
+      MaxDiskUsedPct: '0.00 %',
+    };
+    const firstWave = (world: World) => {
+      const backends = rowsOf(world).backends.map(row => ({
+        ...row,
+        tablet_num: 12,
+        raw_columns: row.host === '10.0.0.3' ? placeholder : reported,
+      }));
+      const { waves } = makePlan(
+        three,
+        withRows(world, rows => ({ ...rows, backends })),
+        everything,
+      );
+      return waves[0]?.steps.map(({ action, host }) => `${action} ${host}`);
+    };
+
+    it('is drained in the plan, which leaves the check for room to the run', () => {
+      expect(firstWave(becomes(three, four))).toEqual(['drain 10.0.0.4']);
+    });
+
+    it('is drained together with a dead one, whose replicas it would get otherwise', () => {
+      const five = cluster([{}, {}, {}, { fe: null }, { fe: null }]);
+      const world = stopped(becomes(three, five), '10.0.0.5', 'starrocks-be');
+
+      expect(firstWave(world)).toEqual(['drain 10.0.0.4', 'drain 10.0.0.5']);
+    });
+  });
+
   it.each(['DataUsedCapacity', 'AvailCapacity'])('is kept if %s cannot be read', column => {
     const raw_columns = {
       DataUsedCapacity: '1.000 GB',

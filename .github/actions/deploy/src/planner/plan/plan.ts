@@ -23,7 +23,7 @@ import {
   type RunRequest,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/disks/data-moves.ts';
-import { WAIT_FOR_DISK_REPORTS } from '../world/disks/disk-reports.ts';
+import { WAIT_FOR_DISK_REPORTS, withoutPlaceholders } from '../world/disks/disk-reports.ts';
 import { tabletsLosingQuorum } from '../world/gates/needed-replicas.ts';
 import { firstRefusedOperation } from '../world/machines/machine-refusals.ts';
 import { isServing } from '../world/nodes/node-state.ts';
@@ -218,20 +218,19 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
       if (decision.may_take_days === true) waitsForDrain = true;
       else waitsForRecovery = true;
 
-      const settledWorld = worldAfterWait(desired, worldNow);
+      const settledWorld =
+        decision.reason === WAIT_FOR_DISK_REPORTS.reason
+          ? withoutPlaceholders(worldNow)
+          : worldAfterWait(desired, worldNow);
       const modelEndsWait = JSON.stringify(settledWorld) !== JSON.stringify(worldNow);
       if (!modelEndsWait) {
-        // The plan ends here, and the live run waits. Only these waits can be given up instead.
-        const { reason } = decision;
-        if (reason !== WAIT_FOR_LOADS.reason && reason !== WAIT_FOR_DISK_REPORTS.reason) {
+        // The plan ends here, and the live run waits. Only the wait for loads can be given up instead.
+        if (decision !== WAIT_FOR_LOADS) {
           isStuckWaiting = true;
           postponed = decision.postponed ?? [];
           break;
         }
-        progress.abandoned_waits_and_tools = [
-          ...(progress.abandoned_waits_and_tools ?? []),
-          reason,
-        ];
+        progress.abandoned_waits_and_tools = [decision.reason];
       }
 
       worldNow = settledWorld;

@@ -261,7 +261,9 @@ export function removeDeadBackendsRule(view: ClusterView): PlannerDecision | nul
   if (drainOfDead === null) return null;
 
   // The living BEs that leave go with them if they can, because they would otherwise get the new replicas.
-  return onlyIfWave(drainBackendsRule(view)) ?? drainOfDead;
+  const drainOfAll = drainBackendsRule(view);
+  if (drainOfAll === WAIT_FOR_DISK_REPORTS) return drainOfAll;
+  return onlyIfWave(drainOfAll) ?? drainOfDead;
 }
 
 /**
