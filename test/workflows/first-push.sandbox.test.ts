@@ -198,7 +198,8 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
         ),
       );
       declare(2, 20, 'staging');
-      expect((await merged()).jobs['deploy (staging)']).toBe('success');
+      const first = await merged();
+      expect(first.jobs['deploy (staging)'], first.log).toBe('success');
       declare(2, 30, 'staging');
       // The job fails at its last step, when the machine has the change already.
       const artifact = join(repository.folder, 'artifacts/deploy-staging-1');
