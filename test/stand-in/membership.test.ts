@@ -122,6 +122,8 @@ it('two of three followers that lost their metadata rejoin while the leader runs
     'a heartbeat has missed the second',
     async () => (await leader.frontend(second))?.['Alive'] === 'false',
   );
+  // The leader shows a heartbeat before the third has acknowledged it. A statement returns only after that.
+  await leader.sql('CREATE DATABASE acknowledged');
   await third.kill('fe');
   for (const lost of [second, third]) lost.aside('fe', 'meta');
   await expect
