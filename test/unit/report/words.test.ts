@@ -55,6 +55,14 @@ it.each<[string, Partial<Scene>]>([
     },
   ],
   [
+    'a killed deploy, and no Docker that answers',
+    {
+      change: { kind: 'setting', run: 'killed', at: 150 },
+      hidden: [{ kind: 'every-docker', at: 1 }],
+      commands: ['status', 'diagnose'],
+    },
+  ],
+  [
     'a second attempt at an upgrade that fails in its first statement',
     {
       shape: 'two BEs on a machine',

@@ -131,10 +131,11 @@ export function parseObservedMachine(host: CompiledHost, cluster: ClusterJson): 
     );
   if (!site.hidden.docker.includes(host.address)) return { ...machine, listeners };
 
+  const clock = Math.floor(site.nowMs / 1000);
   // The program's own parser decides what it makes of a Docker that has not answered.
   const facts = {
     'docker-error': DOCKER_TIMEOUT,
-    machine: `67108864\n${Math.floor(site.nowMs / 1000)}`,
+    machine: `67108864\n${clock}\n${clock}`,
     listening: listeners.map(({ port }) => `00000000 ${port} ${port}\n`).join(''),
     holders: listeners
       .map(
