@@ -163,6 +163,31 @@ describe('the judge', () => {
     },
   );
 
+  it('takes a warning of write_quorum ALL for those tables alone, and no promise beside it', async () => {
+    const hidden = [{ kind: 'docker', at: 0 }] as const;
+    const warning = 'Tables with write_quorum ALL, if there are any, may take no writes.';
+    const rest = `${PARTITIONS} fail. ${DUE} ${warning}`;
+    const complaints = async (scene: Partial<Scene>, status: string) =>
+      complaintsAbout(await siteWith({ ...scene, tables: 'special', hidden }), { status });
+
+    expect(await complaints(ONE_BE_DOWN, `analytics is degraded: ${ONE_DOWN}. ${rest}`)).toEqual(
+      [],
+    );
+    expect(
+      await complaints(ONE_BE_DOWN, `analytics takes reads and writes, but ${ONE_DOWN}. ${rest}`),
+    ).toEqual(['false: clients']);
+    expect(await complaints(TWO_BES_DOWN, `analytics is degraded: ${CAUSE}. ${warning}`)).toContain(
+      'omits: writes',
+    );
+  });
+
+  it('rejects the excuse of unread tablets if they can be read', async () => {
+    const status = 'The tablets could not be read, and may hide failing reads and writes.';
+    expect(complaintsAbout(await siteWith(TWO_BES_DOWN), { status })).toContain(
+      'false: tablets-unread',
+    );
+  });
+
   it('rejects the exit code 0 while writes fail', async () => {
     expect(complaintsAbout(await siteWith(TWO_BES_DOWN), { status: TRUE_VERDICT }, 0)).toEqual([
       'exit-code',

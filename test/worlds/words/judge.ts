@@ -1,4 +1,5 @@
 /** Holds what screens say against the truth of their site, and against each other. */
+import { FRONTEND } from './nodes.ts';
 import { type Claim, type ClientClaim, type Reading, readScreen } from './reading.ts';
 import type { Command, Moment, Screen } from './screen.ts';
 import {
@@ -204,6 +205,13 @@ function isTrue(claim: Claim, truth: Truth): boolean {
       return claim.tables.every(table =>
         site.tables.some(({ name, replicas }) => `shop.${name}` === table && replicas === 1),
       );
+    case 'needs-every-replica':
+      return claim.tables.every(table =>
+        site.tables.some(
+          ({ name, replicas, trait }) =>
+            `shop.${name}` === table && (replicas === 2 || trait === 'write_quorum ALL'),
+        ),
+      );
     case 'no-leader':
       return !isLed(site);
     case 'no-quorum':
@@ -236,6 +244,8 @@ function isTrue(claim: Claim, truth: Truth): boolean {
       return run?.state === 'failed' || run?.actor === claim.actor;
     case 'blacklist-unread':
       return !isInPlainSight(site) || !isLed(site);
+    case 'tablets-unread':
+      return site.hidden.tablets || site.hidden.answers.includes(`${site.leader}/${FRONTEND}`);
     case 'not-checked':
       return run?.state === 'alive';
     case 'without-run':
@@ -283,6 +293,14 @@ function leftOut(tables: readonly string[], warnings: readonly TableClaim[]): st
   return tables.filter(table => lists.every(({ names }) => !names.includes(table))).slice(unnamed);
 }
 
+const warningsOfQuorum = ({ opening }: Reading, site: Site): TableClaim[] =>
+  opening
+    .filter(({ kind }) => kind === 'quorum-unread')
+    .map(() => ({
+      says: 'flaky',
+      tables: { names: tablesWithTrait(site, 'write_quorum ALL'), unnamed: 0 },
+    }));
+
 /** An opening must warn of every table whose clients fail. It may say "may fail" only if it cannot know. */
 function omittedFailures({ command }: Screen, reading: Reading, { site, now }: Truth): Objection[] {
   // A cancelled run has a few seconds to end, and must not take a new look.
@@ -292,9 +310,10 @@ function omittedFailures({ command }: Screen, reading: Reading, { site, now }: T
     !reading.text.includes('E_CANCELLED');
 
   return ACCESSES.flatMap(access => {
-    const warnings = clientClaimsOf(reading).filter(
-      claim => claim.access === access && claim.says !== 'works',
-    );
+    const warnings = [
+      ...clientClaimsOf(reading).filter(claim => claim.access === access && claim.says !== 'works'),
+      ...(access === 'writes' ? warningsOfQuorum(reading, site) : []),
+    ];
     const omitted = leftOut(tablesWhere(now, access, 'fails', 'flaky'), warnings);
     if (omitted.length > 0)
       return {
@@ -376,11 +395,12 @@ function omittedRun(
     : [{ kind: 'omits: run', why: `It does not name the ${run.state} run of ${run.actor}.` }];
 }
 
+const isCaveat = ({ kind }: Claim): boolean =>
+  kind === 'blacklist-unread' || kind === 'tablets-unread';
+
 function wrongExitCode({ exitCode }: Screen, { opening }: Reading, { now }: Truth): Objection[] {
   const fails = ACCESSES.some(access => tablesWhere(now, access, 'fails').length > 0);
-  const hasChecked = opening.every(
-    ({ kind }) => kind !== 'not-checked' && kind !== 'blacklist-unread',
-  );
+  const hasChecked = opening.every(claim => claim.kind !== 'not-checked' && !isCaveat(claim));
   return exitCode === 0 && fails && hasChecked
     ? [{ kind: 'exit-code', why: `It ends with 0 (${describeResults(now)}).` }]
     : [];
@@ -401,21 +421,28 @@ function disagreement(
   const isAlike = ALIKE.includes(command);
   if (!isAlike && !(command === 'look' && isInPlainSight(site) && isLed(site))) return [];
 
+  // A command that has left the cluster to another run has not tried to read the tablets.
+  const claims = [...first.opening, ...reading.opening];
+  const excused = claims.some(({ kind }) => kind === 'not-checked')
+    ? claims.flatMap(({ kind, words }) => (kind === 'tablets-unread' ? words : []))
+    : [];
   const gist = (one: Reading): string =>
-    JSON.stringify(warningsOf(one).map(({ words, ...meaning }) => (isAlike ? words : meaning)));
+    JSON.stringify(
+      warningsOf(one)
+        .filter(({ words }) => !excused.includes(words))
+        .map(({ words, ...meaning }) => (isAlike ? words : meaning)),
+    );
   return gist(first) === gist(reading)
     ? []
     : [{ kind: 'disagrees', why: `It says ${gist(reading)}, and another screen ${gist(first)}.` }];
 }
-
-const isCaveat = ({ kind }: Claim): boolean => kind === 'blacklist-unread';
 
 export function judgeMoment({ site, screens }: Moment): Complaint[] {
   const truth = new Truth(site);
   const readings = screens.map(screen => [screen, readScreen(screen)] as const);
   const [, first] = readings.find(([{ command }]) => ALIKE.includes(command)) ?? [];
 
-  // An unread blacklist alone opens no drift issue, which would then stay open for ever.
+  // An unread fact alone opens no drift issue, which would then stay open for ever.
   const hasOnlyCaveat = readings.some(
     ([{ command, form }, { opening }]) =>
       command === 'drift' &&

@@ -21,6 +21,7 @@ import {
   withoutFrontendProcess,
 } from './site.ts';
 import { atSite } from './stage.ts';
+import { hasDeclaredDefinition } from './truth.ts';
 
 const [OLD_RELEASE, NEW_RELEASE] = ['4.0.4', '4.1.8'];
 const FIRST_DAY_MS = Date.parse('2026-12-01T08:00:00Z');
@@ -264,12 +265,18 @@ function withHiding(site: Site, { kind, at }: Scene['hidden'][number]): Site {
   return { ...site, hidden: { ...hidden, ...more[kind] } };
 }
 
+/** A run that was killed after its last step needs only to be taken off the machines' lists. */
+const isRunClosed = (site: Site): boolean =>
+  site.run?.stopped.length === 0 &&
+  site.nodes.every(node => hasDeclaredDefinition(site, node)) &&
+  Object.values(site.machines).every(({ open_runs }) => (open_runs?.runs.length ?? 0) === 0);
+
 /** Somebody else deploys, which may finish the open run, or fail in its turn. */
 async function deployAgain(before: Site): Promise<Moment> {
   const { screens, site, hasChanged } = await runCommand(before, 'deploy');
   if (screens.every(({ exitCode }) => exitCode === 0))
     return { screens, site: { ...site, run: null } };
-  if (!hasChanged) return { screens, site };
+  if (!hasChanged) return { screens, site: isRunClosed(site) ? { ...site, run: null } : site };
 
   const release = site.desired.version === NEW_RELEASE ? NEW_RELEASE : null;
   return {

@@ -30,7 +30,7 @@ type Meaning =
       readonly host: string;
       readonly says: 'works' | 'fails';
     }
-  /** It takes back, for the tables with `write_quorum` ALL, that writes work. */
+  /** It warns of the writes into the tables with `write_quorum` ALL. It makes no other sentence true. */
   | { readonly kind: 'quorum-unread' }
   | {
       readonly kind:
@@ -42,7 +42,12 @@ type Meaning =
         | 'survives-any-loss';
     }
   | {
-      readonly kind: 'foreign-program' | 'setting-without-run' | 'not-checked' | 'blacklist-unread';
+      readonly kind:
+        | 'foreign-program'
+        | 'setting-without-run'
+        | 'not-checked'
+        | 'blacklist-unread'
+        | 'tablets-unread';
     }
   | { readonly kind: 'cannot-create'; readonly replicas: number }
   | { readonly kind: 'next-failure-stops-writes'; readonly tables: readonly string[] | null }
@@ -77,7 +82,7 @@ type Meaning =
   | { readonly kind: 'begun-by'; readonly actor: string }
   | { readonly kind: 'without-run'; readonly event: 'stopped' | 'restarted'; readonly key: string }
   | { readonly kind: 'keeps-release'; readonly key: string }
-  | { readonly kind: 'single-replica'; readonly tables: readonly string[] }
+  | { readonly kind: 'single-replica' | 'needs-every-replica'; readonly tables: readonly string[] }
   | { readonly kind: 'unreadable' };
 
 /** `run` also claims that the others do not. `answer` and `down` say nothing of the others. */
@@ -265,6 +270,10 @@ const OPENING: readonly Rule[] = [
     'Tables with write_quorum ALL, if there are any, may take no writes',
     just({ kind: 'quorum-unread' }),
   ),
+  rule('The tablets could not be read, and may hide failing reads and writes', () => [
+    ...both('flaky'),
+    { kind: 'tablets-unread' },
+  ]),
   rule(`${CLUSTER} is degraded: (?<cause>.*)`, because),
   rule('Other (?<access>reads|writes) may fail too', ({ access }) => [
     clients(access as Access, 'flaky', 'others'),
@@ -305,6 +314,10 @@ const OPENING: readonly Rule[] = [
   rule(
     `Restarting starrocks-[\\w-]+ on ${HOST} causes an outage of tables with one replica: ${TABLES}`,
     ({ tables }) => [{ kind: 'single-replica', tables: tables?.match(/\w+\.\w+/g) ?? [] }],
+  ),
+  rule(
+    `Restarting starrocks-[\\w-]+ on ${HOST} causes an outage of writes into tables that need all their replicas: ${TABLES}`,
+    ({ tables = '' }) => [{ kind: 'needs-every-replica', tables: namesIn(tables) }],
   ),
   rule(
     `${CLUSTER}: deploy has (?:done its steps, but the outage goes on|no step now that ends the outage)`,
