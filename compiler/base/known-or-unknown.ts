@@ -26,6 +26,10 @@ export const unknownWithCause = <Cause extends string>(
 /** A fact that nobody has tried to read, because nothing has depended on it so far. */
 export const NOT_READ = unknownWithReason('it was not read');
 
+/** Whether somebody has tried to read the fact, in vain. */
+export const hasReadFailed = (fact: KnownOrUnknown<unknown>): boolean =>
+  !fact.known && fact !== NOT_READ;
+
 /** Derives a fact from another. It is unknown, for the same reason, if that one is. */
 export const mapKnown = <T, U>(
   fact: KnownOrUnknown<T>,

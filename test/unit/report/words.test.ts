@@ -76,6 +76,52 @@ it.each<[string, Partial<Scene>]>([
       commands: ['deploy'],
     },
   ],
+  [
+    'a slow BE on the blacklist, which still gets new tablets',
+    {
+      faults: [{ kind: 'blacklisted', at: 0 }],
+      hidden: [{ kind: 'answer', at: 7 }],
+      commands: ['diagnose'],
+    },
+  ],
+  [
+    'a BE on the blacklist, and unread tables',
+    {
+      shape: 'five machines',
+      tables: 'special',
+      faults: [{ kind: 'blacklisted', at: 0 }],
+      hidden: [{ kind: 'tablets', at: 0 }],
+      commands: ['look'],
+    },
+  ],
+  [
+    'a BE on the blacklist has stopped, and neither the leader nor Docker shows that',
+    {
+      change: { kind: 'upgrade', run: 'killed', at: 105 },
+      since: 'none',
+      hidden: [{ kind: 'every-docker', at: 3 }],
+      commands: ['drift'],
+    },
+  ],
+  [
+    'a BE that has just stopped hides write_quorum',
+    {
+      shape: 'FEs apart',
+      tables: 'special',
+      change: { kind: 'upgrade', run: 'killed', at: 102 },
+      since: 'none',
+      commands: ['verify'],
+    },
+  ],
+  [
+    'unread tablets hide a replica that lags',
+    {
+      tables: 'special',
+      faults: [{ kind: 'replicas-lag', at: 7 }],
+      hidden: [{ kind: 'tablets', at: 0 }],
+      commands: ['status', 'drift', 'diagnose', 'look'],
+    },
+  ],
 ])('the words are true in this rare world: %s', async (_name, trouble) => {
   const complaints = await complaintsIn(await loadPlayer(), { ...QUIET_DAY, ...trouble });
   expect(complaints.map(({ why }) => why)).toEqual([]);

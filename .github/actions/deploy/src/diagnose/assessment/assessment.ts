@@ -27,10 +27,10 @@ import {
 import { type MachineFailureImpact, worstImpact } from './next-failure.ts';
 import { dependsOnPlaces } from './table-effects.ts';
 import {
-  blacklistCaveat,
   clientSentences,
   reserveSentences,
   specialWriteSentences,
+  unreadFactSentences,
 } from './verdict-text.ts';
 
 /** The state of the whole cluster, the worst first. A change that waits for its deploy does not alter it. */
@@ -179,8 +179,8 @@ export function assessFacts(
     ? sentencesOfWorkAlone(ofClients[0] ?? `${cluster}:`, work)
     : [...ofClients, ...ofSpecialWrites, ...sentencesOfWork(work), ...reserve];
 
-  const ofBlacklists = facts.hasUnreadBlacklist ? (blacklistCaveat(clients) ?? []) : [];
-  const caveat = (isWell ? ofSpecialWrites : []).concat(ofBlacklists).join(' ') || null;
+  const ofUnreadFacts = unreadFactSentences(facts, clients);
+  const caveat = [...(isWell ? ofSpecialWrites : []), ...ofUnreadFacts].join(' ') || null;
   const isEachNodeSeen = allMembers(facts).every(
     ({ condition }) => condition === 'up' || condition === 'down',
   );

@@ -11,7 +11,12 @@ import {
   lossOfNewPartitions,
   newTabletJudge,
 } from './new-partitions.ts';
-import { type Loss, lossByReplicas, type TableSet } from './table-effects.ts';
+import {
+  type Loss,
+  lossByReplicas,
+  mayMissWriteQuorumAll,
+  type TableSet,
+} from './table-effects.ts';
 
 /** `partly`: it fails for some tables. `unknown`: it is not known to fail, and not known to work. */
 export type ClientAnswer = 'yes' | 'partly' | 'no' | 'unknown';
@@ -75,7 +80,7 @@ function abilityOf(facts: AssessmentFacts, access: Access): ClientAbility {
     lossByBackends(facts, access),
     lossByOtherTroubles(facts, access),
   ];
-  return abilityAfter(losses, hasSeenEnough(facts) ? 'yes' : 'unknown');
+  return abilityAfter(losses, hasSeenEnough(facts, access) ? 'yes' : 'unknown');
 }
 
 function abilityToAddPartitions(facts: AssessmentFacts): ClientEffects['new_partitions'] {
@@ -106,11 +111,15 @@ const unionOf = (sets: readonly TableSet[]): TableSet =>
   sets.includes('all') ? 'all' : [...new Set(sets.flat())].sort();
 
 /** Whether all was read that could hide a failure. */
-const hasSeenEnough = (facts: AssessmentFacts): boolean => {
+const hasSeenEnough = (facts: AssessmentFacts, access: Access): boolean => {
   const { isOnObjectStorage, replicas, tabletTotals, table_replication, hasUnreadBlacklist } =
     facts;
   const hasSeenTablets = (replicas.known || tabletTotals.known) && table_replication.known;
-  return !hasUnreadBlacklist && (isOnObjectStorage || hasSeenTablets);
+  const lacksQuorums =
+    access === 'writes' &&
+    facts.write_rules.are_quorums_unread === true &&
+    mayMissWriteQuorumAll(facts);
+  return !hasUnreadBlacklist && !lacksQuorums && (isOnObjectStorage || hasSeenTablets);
 };
 
 export function lossByFrontends(facts: AssessmentFacts, access: Access): Loss {

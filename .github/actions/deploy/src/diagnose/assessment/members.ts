@@ -91,15 +91,13 @@ export function usabilityOf(
   return works && blacklistedFor[access] === 'no' ? 'usable' : 'doubtful';
 }
 
-/**
- * Whether FEs still send work to a node that may not do it. The leader shows a dead node alive for about 20 s, and
- * meanwhile some queries and loads hang or fail.
- */
+/** Whether the leader shows a node alive that may not work. It does so for about 20 s after the node's death. */
+export const isTrustedInVain = ({ condition, row }: BackendMember): boolean =>
+  condition !== 'up' && condition !== 'blacklisted' && row?.alive === true;
+
+/** Whether FEs still send work to such a node, so that some queries and loads hang or fail. */
 export const isUsedInVain = (backend: BackendMember, access: Access): boolean =>
-  backend.condition !== 'up' &&
-  backend.condition !== 'blacklisted' &&
-  backend.row?.alive === true &&
-  backend.blacklistedFor[access] !== 'yes';
+  isTrustedInVain(backend) && backend.blacklistedFor[access] !== 'yes';
 
 /** The entry for one BE in the blacklist of an FE that may serve clients. */
 export interface BlacklistReading {

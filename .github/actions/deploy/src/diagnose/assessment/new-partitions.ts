@@ -6,7 +6,7 @@ import {
   qualifiedTableName,
   type TableReplication,
 } from '../../planner/world/replicas/replica-map.ts';
-import { type AssessmentFacts, countMachines, isUsedInVain } from './members.ts';
+import { type AssessmentFacts, countMachines, isTrustedInVain } from './members.ts';
 import type { Fate, Loss, TableSet } from './table-effects.ts';
 
 /** Returns the judge of a new tablet with so many replicas, for which the leader chooses the BEs. */
@@ -25,9 +25,7 @@ export function newTabletJudge({
 
   // The leader avoids a BE that is beyond its own limits for disks. It still chooses one that is only beyond the BE's.
   const withRoom = candidates.filter(({ fullDisks }) => fullDisks !== 'all');
-  const mayChooseInVain =
-    withRoom.length < candidates.length ||
-    backends.some(backend => isUsedInVain(backend, 'writes'));
+  const mayChooseInVain = withRoom.length < candidates.length || backends.some(isTrustedInVain);
 
   const machineCount = countMachines(withRoom);
   return replicas => {
@@ -46,7 +44,7 @@ function colocatedJudge({
     ({ condition, row }) => condition === 'down' || row?.alive !== true,
   );
   const doubtful = registered.filter(
-    backend => backend.fullDisks === 'all' || isUsedInVain(backend, 'writes'),
+    backend => backend.fullDisks === 'all' || isTrustedInVain(backend),
   );
   const livingMachineCount = countMachines(registered.filter(backend => !dead.includes(backend)));
 

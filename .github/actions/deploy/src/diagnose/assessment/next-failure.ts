@@ -175,9 +175,12 @@ function effectOnBackends(
   if (ownBackends.length === 0) {
     // A blacklisted BE still gets new tablets.
     const isBlacklisted = facts.backends.some(
-      be => be.address === address && be.condition === 'blacklisted',
+      be => be.address === address && be.condition !== 'down' && be.row?.alive === true,
     );
-    return isBlacklisted ? effectOnPartitions(clientEffectsOf(rest).new_partitions) : [];
+    if (!isBlacklisted) return [];
+    return facts.table_replication.known
+      ? effectOnPartitions(clientEffectsOf(rest).new_partitions)
+      : [notKnown('tables not seen')];
   }
 
   // A compute node cannot stand in for a BE, which holds the data.

@@ -1,4 +1,5 @@
 /** The sentences with which every command begins in trouble. The effect on clients comes first. */
+import { hasReadFailed } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { qualifiedTableName } from '../../planner/world/replicas/replica-map.ts';
 import { type ClientEffects, isEmptyTableSet, isEndangered } from './client-effects.ts';
@@ -100,11 +101,20 @@ function forTables({ table_replication }: AssessmentFacts, tables: TableSet): st
   );
 }
 
-/** An unread blacklist may hide a failure. Returns null if the verdict warns of all reads and writes anyway. */
-export const blacklistCaveat = ({ reads, writes }: ClientEffects): string | null =>
-  [reads, writes].every(({ failing, at_risk }) => failing === 'all' || at_risk === 'all')
-    ? null
-    : 'A blacklist could not be read, and may hide failing reads and writes.';
+/** An unread fact may hide a failure. Returns [] if the verdict warns of all reads and writes anyway. */
+export function unreadFactSentences(
+  { hasUnreadBlacklist, isOnObjectStorage, replicas, tabletTotals }: AssessmentFacts,
+  { reads, writes }: ClientEffects,
+): string[] {
+  const hasUnreadTablets = !isOnObjectStorage && !replicas.known && hasReadFailed(tabletTotals);
+  const warnsOfAll = [reads, writes].every(
+    ({ failing, at_risk }) => failing === 'all' || at_risk === 'all',
+  );
+  if (warnsOfAll || !(hasUnreadBlacklist || hasUnreadTablets)) return [];
+
+  const subject = hasUnreadBlacklist ? 'A blacklist' : 'The tablets';
+  return [`${subject} could not be read, and may hide failing reads and writes.`];
+}
 
 function readSentences({ failing, at_risk }: Loss): string[] {
   if (isEmptyTableSet(failing))

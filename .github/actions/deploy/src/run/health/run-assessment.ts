@@ -1,4 +1,4 @@
-import { type KnownOrUnknown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
+import { hasReadFailed, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../../base/verbs.ts';
@@ -25,9 +25,6 @@ const looksAtNodes = (mode: Verb): boolean =>
 /** After these problems, the run's last observation may be older than its last step. */
 const cutsRunOff = ({ code }: Problem): boolean => code === 'E_CANCELLED' || code === 'E_LOCK_LOST';
 
-const hasFailed = (reading: KnownOrUnknown<unknown>): boolean =>
-  !reading.known && reading !== NOT_READ;
-
 const mayLackReplicas = ({ shared_data }: ClusterJson, { cluster, replicas }: World): boolean =>
   shared_data === undefined && cluster.known && !replicas.known;
 
@@ -48,8 +45,8 @@ export async function readReplicasForAssessment(
     const { world } = state;
     if (world === null || !world.cluster.known || world.cluster.value.leader === null) return;
     if (
-      hasFailed(world.replicas) ||
-      hasFailed(world.tablet_health?.totals ?? NOT_READ) ||
+      hasReadFailed(world.replicas) ||
+      hasReadFailed(world.tablet_health?.totals ?? NOT_READ) ||
       !isNeeded(world)
     )
       return;
