@@ -188,6 +188,12 @@ describe('the judge', () => {
     );
   });
 
+  it('lets unread tablets excuse no failure that the dead BEs show', async () => {
+    const site = await siteWith({ ...TWO_BES_DOWN, hidden: [{ kind: 'tablets', at: 0 }] });
+    const status = `analytics is degraded: ${CAUSE}. The tablets could not be read, and may hide failing reads and writes.`;
+    expect(complaintsAbout(site, { status }, 0)).toEqual(['exit-code', 'omits: writes']);
+  });
+
   it('rejects the exit code 0 while writes fail', async () => {
     expect(complaintsAbout(await siteWith(TWO_BES_DOWN), { status: TRUE_VERDICT }, 0)).toEqual([
       'exit-code',

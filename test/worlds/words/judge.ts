@@ -270,8 +270,19 @@ const describeResults = (results: ClientResults): string =>
     return `${access}: ${troubled.join(', ') || 'all work'}`;
   }).join('; ');
 
+/** After a warning of `write_quorum` ALL, a sentence about the next failure is about the other tables. */
+function narrowedByWarning(claim: Claim, opening: readonly Claim[], { site, now }: Truth): Claim {
+  const isWarned = opening.some(({ kind }) => kind === 'quorum-unread');
+  if (!isWarned || claim.kind !== 'next-failure-stops-writes' || claim.tables !== null)
+    return claim;
+
+  const warned = tablesWithTrait(site, 'write_quorum ALL');
+  return { ...claim, tables: Object.keys(now.writes).filter(table => !warned.includes(table)) };
+}
+
 const falseClaims = ({ opening, others }: Reading, truth: Truth): Objection[] =>
   [...opening, ...others]
+    .map(claim => narrowedByWarning(claim, opening, truth))
     .filter(claim => !isTrue(claim, truth))
     .map(({ kind, words }) =>
       kind === 'unreadable'
@@ -395,12 +406,11 @@ function omittedRun(
     : [{ kind: 'omits: run', why: `It does not name the ${run.state} run of ${run.actor}.` }];
 }
 
-const isCaveat = ({ kind }: Claim): boolean =>
-  kind === 'blacklist-unread' || kind === 'tablets-unread';
-
 function wrongExitCode({ exitCode }: Screen, { opening }: Reading, { now }: Truth): Objection[] {
   const fails = ACCESSES.some(access => tablesWhere(now, access, 'fails').length > 0);
-  const hasChecked = opening.every(claim => claim.kind !== 'not-checked' && !isCaveat(claim));
+  const hasChecked = opening.every(
+    ({ kind }) => kind !== 'not-checked' && kind !== 'blacklist-unread',
+  );
   return exitCode === 0 && fails && hasChecked
     ? [{ kind: 'exit-code', why: `It ends with 0 (${describeResults(now)}).` }]
     : [];
@@ -421,20 +431,31 @@ function disagreement(
   const isAlike = ALIKE.includes(command);
   if (!isAlike && !(command === 'look' && isInPlainSight(site) && isLed(site))) return [];
 
-  // A command that has left the cluster to another run has not tried to read the tablets.
-  const claims = [...first.opening, ...reading.opening];
-  const excused = claims.some(({ kind }) => kind === 'not-checked')
-    ? claims.flatMap(({ kind, words }) => (kind === 'tablets-unread' ? words : []))
-    : [];
   const gist = (one: Reading): string =>
-    JSON.stringify(
-      warningsOf(one)
-        .filter(({ words }) => !excused.includes(words))
-        .map(({ words, ...meaning }) => (isAlike ? words : meaning)),
-    );
+    JSON.stringify(warningsOf(one).map(({ words, ...meaning }) => (isAlike ? words : meaning)));
   return gist(first) === gist(reading)
     ? []
     : [{ kind: 'disagrees', why: `It says ${gist(reading)}, and another screen ${gist(first)}.` }];
+}
+
+const isCaveat = ({ kind }: Claim): boolean =>
+  kind === 'blacklist-unread' || kind === 'tablets-unread';
+
+/** Hidden tablets hide which replicas lag, and which tables are unusual. A screen that admits its doubt need know neither. */
+function visibleTruth({ opening }: Reading, truth: Truth): Truth {
+  const admitsDoubt = opening.some(claim =>
+    claim.kind === 'clients'
+      ? claim.access === 'writes' && claim.says === 'flaky' && claim.tables === 'all'
+      : claim.kind === 'tablets-unread' || claim.kind === 'not-checked',
+  );
+  const { site } = truth;
+  if (!site.hidden.tablets || !admitsDoubt) return truth;
+
+  const tables = site.tables.filter(
+    ({ trait, replicas }) =>
+      trait === undefined && replicas === site.desired.default_replication_num,
+  );
+  return new Truth({ ...site, tables, lagging: [] });
 }
 
 export function judgeMoment({ site, screens }: Moment): Complaint[] {
@@ -458,11 +479,12 @@ export function judgeMoment({ site, screens }: Moment): Complaint[] {
   return readings.flatMap(([screen, reading]) => {
     if (screen.form === 'issue' && screen.text === '' && hasOnlyCaveat) return [];
     const givesVerdict = screen.command !== 'history';
+    const visible = visibleTruth(reading, truth);
     const objections = [
       ...falseClaims(reading, truth),
       ...omittedRun(screen, reading, truth),
       ...(givesVerdict
-        ? [...omittedFailures(screen, reading, truth), ...wrongExitCode(screen, reading, truth)]
+        ? [...omittedFailures(screen, reading, visible), ...wrongExitCode(screen, reading, visible)]
         : []),
       ...(givesVerdict ? omittedPartitions(reading, truth) : []),
       ...(first === undefined ? [] : disagreement(first, [screen, reading], site)),

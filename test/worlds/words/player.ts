@@ -265,11 +265,11 @@ function withHiding(site: Site, { kind, at }: Scene['hidden'][number]): Site {
   return { ...site, hidden: { ...hidden, ...more[kind] } };
 }
 
-/** A run that was killed after its last step needs only to be taken off the machines' lists. */
+/** A run that was killed after its last step needs only to be taken off the list of open runs. */
 const isRunClosed = (site: Site): boolean =>
   site.run?.stopped.length === 0 &&
   site.nodes.every(node => hasDeclaredDefinition(site, node)) &&
-  Object.values(site.machines).every(({ open_runs }) => (open_runs?.runs.length ?? 0) === 0);
+  site.machines[site.leader ?? '']?.open_runs?.runs.length === 0;
 
 /** Somebody else deploys, which may finish the open run, or fail in its turn. */
 async function deployAgain(before: Site): Promise<Moment> {

@@ -270,10 +270,10 @@ const OPENING: readonly Rule[] = [
     'Tables with write_quorum ALL, if there are any, may take no writes',
     just({ kind: 'quorum-unread' }),
   ),
-  rule('The tablets could not be read, and may hide failing reads and writes', () => [
-    ...both('flaky'),
-    { kind: 'tablets-unread' },
-  ]),
+  rule(
+    'The tablets could not be read, and may hide failing reads and writes',
+    just({ kind: 'tablets-unread' }),
+  ),
   rule(`${CLUSTER} is degraded: (?<cause>.*)`, because),
   rule('Other (?<access>reads|writes) may fail too', ({ access }) => [
     clients(access as Access, 'flaky', 'others'),
