@@ -122,6 +122,16 @@ it.each<[string, Partial<Scene>]>([
       commands: ['status', 'drift', 'diagnose', 'look'],
     },
   ],
+  [
+    'unread tablets hide a replica that lags from a deploy',
+    {
+      tables: 'special',
+      change: { kind: 'setting', run: 'not-begun', at: 0 },
+      faults: [{ kind: 'replicas-lag', at: 7 }],
+      hidden: [{ kind: 'tablets', at: 0 }],
+      commands: ['deploy'],
+    },
+  ],
 ])('the words are true in this rare world: %s', async (_name, trouble) => {
   const complaints = await complaintsIn(await loadPlayer(), { ...QUIET_DAY, ...trouble });
   expect(complaints.map(({ why }) => why)).toEqual([]);

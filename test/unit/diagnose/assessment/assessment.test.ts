@@ -212,6 +212,35 @@ describe('the kinds of write', () => {
     );
   });
 
+  it('a failed query for write_quorum ends the promise of writes, but no other warning', () => {
+    const { verdict, writes } = assess({
+      ...withoutService('starrocks-fe', oneDown, [3]),
+      write_rules: { quorum_by_table: {}, are_quorums_unread: true, backend_ids_by_group: {} },
+    });
+    expect(writes.answer).toBe('unknown');
+    expect(verdict).toEqual([
+      'analytics is degraded: the FE and the BE on 10.0.0.3 are down.',
+      `${PARTITIONS} fail.`,
+      'Tables with write_quorum ALL, if there are any, may take no writes.',
+      'New tables with 3 replicas cannot be created.',
+      'One more failure can stop reads and writes.',
+    ]);
+  });
+
+  it.each([
+    [false, 'unknown'],
+    [true, 'yes'],
+  ])(
+    'a blacklisted BE has just died; if it drains (%s), new partitions work: %s',
+    (drains, answer) => {
+      const world = withBackends(withBackendsDown(blacklisted(loaded(five), 5), 5), at(5), {
+        alive: true,
+        system_decommissioned: drains,
+      });
+      expect(assess(world, five).new_partitions.answer).toBe(answer);
+    },
+  );
+
   it('a spare BE gives new partitions to all tables but those whose colocation group has the dead BE', () => {
     const colocated = (table: string, name: string) =>
       tableWith(table, 3, { colocation_group: { name, table_count: 1 } });

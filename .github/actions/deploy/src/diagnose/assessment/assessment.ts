@@ -169,7 +169,7 @@ export function assessFacts(
   const isWell = ownState === 'healthy' || ownState === 'warning';
   const state = isWell && work !== null ? 'unfinished' : ownState;
 
-  const servesWhileDegraded = state === 'degraded' && clients.writes.answer === 'yes';
+  const servesWhileDegraded = state === 'degraded' && clients.reads.answer === 'yes';
   const reserve = servesWhileDegraded
     ? reserveSentences(clients, nextFailure, facts.defaultReplicas)
     : [];

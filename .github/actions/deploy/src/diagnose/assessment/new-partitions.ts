@@ -6,7 +6,7 @@ import {
   qualifiedTableName,
   type TableReplication,
 } from '../../planner/world/replicas/replica-map.ts';
-import { type AssessmentFacts, countMachines, isTrustedInVain } from './members.ts';
+import { type AssessmentFacts, countMachines, isTrustedInVain, isUsedInVain } from './members.ts';
 import type { Fate, Loss, TableSet } from './table-effects.ts';
 
 /** Returns the judge of a new tablet with so many replicas, for which the leader chooses the BEs. */
@@ -16,18 +16,19 @@ export function newTabletJudge({
 }: AssessmentFacts): (replicas: number) => Fate {
   // The leader chooses among the BEs that are alive, blacklisted or not, and never one that drains.
   const candidates = backends.filter(
-    ({ kind, row, condition }) =>
-      (isOnObjectStorage || kind === 'BE') &&
-      row?.alive === true &&
-      !row.system_decommissioned &&
-      condition !== 'down',
+    ({ kind, row }) =>
+      (isOnObjectStorage || kind === 'BE') && row?.alive === true && !row.system_decommissioned,
   );
 
   // The leader avoids a BE that is beyond its own limits for disks. It still chooses one that is only beyond the BE's.
-  const withRoom = candidates.filter(({ fullDisks }) => fullDisks !== 'all');
-  const mayChooseInVain = withRoom.length < candidates.length || backends.some(isTrustedInVain);
+  const usable = candidates.filter(
+    ({ condition, fullDisks }) => condition !== 'down' && fullDisks !== 'all',
+  );
+  const mayChooseInVain =
+    candidates.some(backend => backend.fullDisks === 'all' || isTrustedInVain(backend)) ||
+    backends.some(backend => isUsedInVain(backend, 'writes'));
 
-  const machineCount = countMachines(withRoom);
+  const machineCount = countMachines(usable);
   return replicas => {
     if (machineCount < (isOnObjectStorage ? 1 : replicas)) return 'fails';
     return mayChooseInVain ? 'may fail' : 'works';

@@ -106,7 +106,9 @@ export function unreadFactSentences(
   { hasUnreadBlacklist, isOnObjectStorage, replicas, tabletTotals }: AssessmentFacts,
   { reads, writes }: ClientEffects,
 ): string[] {
-  const hasUnreadTablets = !isOnObjectStorage && !replicas.known && hasReadFailed(tabletTotals);
+  const readings = [replicas, tabletTotals];
+  const hasUnreadTablets =
+    !isOnObjectStorage && readings.every(({ known }) => !known) && readings.some(hasReadFailed);
   const warnsOfAll = [reads, writes].every(
     ({ failing, at_risk }) => failing === 'all' || at_risk === 'all',
   );
