@@ -43,30 +43,6 @@ const violationsOf = (world: World, request: RunRequest): string[] =>
     plannedSteps(three, running, request).filter(({ action }) => action === request.intent),
   );
 
-describe("a delayed observation, while the runner's clock is an hour ahead,", () => {
-  const HOUR_MS = 3_600_000;
-  const aheadOfAll = [A, B].reduce(
-    (world, host) => withMachine(world, host, machine => ({ ...machine, clock_skew_ms: -HOUR_MS })),
-    running,
-  );
-  /** The request to C has waited for 15 s. */
-  const withClockOfC = (aheadMs: number): World =>
-    withMachine(aheadOfAll, C, machine => ({
-      ...machine,
-      clock_skew_ms: aheadMs + 15_000 - HOUR_MS,
-      clock_skew_range_ms: [aheadMs - HOUR_MS, aheadMs + 15_000 - HOUR_MS],
-    }));
-
-  it('makes no right clock look wrong', () => {
-    expect(codesOf(three, withClockOfC(0), only('restart', C))).toEqual([]);
-    expect(violationsOf(withClockOfC(0), only('restart', C))).toEqual([]);
-  });
-
-  it.each([6000, -21_000])('still shows a clock that is off by %i ms', aheadMs => {
-    expect(codesOf(three, withClockOfC(aheadMs), only('restart', C))).toEqual(['E_CLOCK']);
-  });
-});
-
 describe.each([
   ['has no room', withoutRoom(three, running, C), 'E_DISK_FULL'],
   ['has a wrong clock', withWrongClock(running, C), 'E_CLOCK'],

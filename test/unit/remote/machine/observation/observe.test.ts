@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { dirname, join } from 'node:path';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '#deploy/base/error.ts';
@@ -1183,19 +1183,6 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const { clock_skew_ms } = parseObservedMachine(m.host, cluster, answer, 1_700_003_600_000);
 
     expect(clock_skew_ms).toBe(-3_599_000);
-  });
-
-  it('gives a range for the skew if the request has waited', async () => {
-    const m = machine(shell);
-    m.fakeCommand('date', 'echo 1700000000');
-    const answer = await m.exec(readMachineStateCommand(m.host));
-    const askedAtMs = 1_700_003_600_000;
-    const rangeAfter = (delayMs: number) => {
-      vi.spyOn(Date, 'now').mockReturnValueOnce(askedAtMs + delayMs);
-      return parseObservedMachine(m.host, cluster, answer, askedAtMs).clock_skew_range_ms;
-    };
-
-    expect([rangeAfter(500), rangeAfter(15_000)]).toEqual([undefined, [-3_615_000, -3_599_000]]);
   });
 
   it('reads the clock correctly if `date` prints more digits than requested', async () => {

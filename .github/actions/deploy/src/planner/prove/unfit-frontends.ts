@@ -5,7 +5,7 @@ import type { ClusterJson, FeService } from '#compiler/contract/cluster-json.ts'
 import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
-import { clockDifferenceMs, type ObservedMachine } from '../world/machines/observed-machine.ts';
+import type { ObservedMachine } from '../world/machines/observed-machine.ts';
 import { isVoter } from '../world/nodes/member-rows.ts';
 import { servicePlacementsOf } from '../world/nodes/placement.ts';
 import { findReachedMachine, type World } from '../world/world.ts';
@@ -80,7 +80,7 @@ function wrongClockOffset(
         : findReachedMachine(world.hosts, follower);
     return peer === undefined
       ? []
-      : { comparedWith: follower, ms: clockDifferenceMs(machine, peer) };
+      : { comparedWith: follower, ms: machine.clock_skew_ms - peer.clock_skew_ms };
   });
 
   const [nearest] = offsets.toSorted((a, b) => Math.abs(a.ms) - Math.abs(b.ms));

@@ -6,7 +6,6 @@ import type { Fleet } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
 import { isVoter, majority } from '../nodes/member-rows.ts';
 import { servicePlacementsOf } from '../nodes/placement.ts';
-import { clockDifferenceMs } from './observed-machine.ts';
 
 /**
  * Returns the machines whose clocks set the time of the cluster: those of the voters, because an FE compares its clock
@@ -26,7 +25,7 @@ function offsetsOf(address: string, fleet: Fleet): ClockOffset[] {
   return timekeepersOf(fleet).flatMap(comparedWith => {
     const timekeeper = fleet.machines.get(comparedWith);
     return machine && timekeeper
-      ? { ms: clockDifferenceMs(machine, timekeeper), comparedWith }
+      ? { ms: machine.clock_skew_ms - timekeeper.clock_skew_ms, comparedWith }
       : [];
   });
 }

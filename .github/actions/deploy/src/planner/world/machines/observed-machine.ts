@@ -28,20 +28,10 @@ export type UnobservedCause = `E_${string}` | 'bastion' | 'no-forwarding' | 'sta
 /** The start of a container's entry in `foreign_starrocks`. */
 export const foreignContainerPrefix = (name: string): string => `the container ${name} `;
 
-/** Returns by how much one machine's clock is ahead of another's, apart from what a delay may explain. */
-export function clockDifferenceMs(machine: ObservedMachine, other: ObservedMachine): number {
-  const rangeOf = ({ clock_skew_ms, clock_skew_range_ms }: ObservedMachine) =>
-    clock_skew_range_ms ?? ([clock_skew_ms, clock_skew_ms] as const);
-  const [[least, most], [otherLeast, otherMost]] = [rangeOf(machine), rangeOf(other)];
-  return Math.max(0, least - otherMost) + Math.min(0, most - otherLeast);
-}
-
 /** Everything that one observation found on one machine. */
 export interface ObservedMachine {
   /** The machine's clock minus the runner's, in milliseconds; 0 if the answer's delay may explain the difference. */
   readonly clock_skew_ms: number;
-  /** Set if the request or its answer was held up for seconds: the skew can then be anywhere between these two. */
-  readonly clock_skew_range_ms?: readonly [number, number];
   readonly docker: Docker;
   /** The last change by this tool; null if it never touched the machine. */
   readonly last_deploy: DeployMarker | null;

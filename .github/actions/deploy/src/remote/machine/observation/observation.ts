@@ -190,7 +190,7 @@ export function parseObservedMachine(
   };
 
   return {
-    ...skewFields(nowMs - Date.now(), Number(clockAtStart) * 1000 + 1000 - askedAtMs),
+    clock_skew_ms: skew(Number(clockAtStart) * 1000, nowMs, askedAtMs, Date.now()),
     docker: dockerStatusOf(facts, context, before),
     last_deploy: markerOf(facts.find('marker')),
     ...deployedFileFields(facts, context),
@@ -503,20 +503,13 @@ function rebootOf(text: string, clock: number): Pick<ObservedMachine, 'reboot_ph
   return word === 'done' && clock - Number(value) < DAY_SECONDS ? { reboot_phase: 'done' } : {};
 }
 
-/** Two readings in whole seconds and an ordinary round trip leave no more doubt than this. */
-const USUAL_CLOCK_DOUBT_MS = 3000;
-
 /**
- * Takes the skew that is nearest to 0, so that a slow answer does not look like a wrong clock. The machine reads its clock
- * at both ends of the observation, so that a slow Docker adds no doubt. A request that waits behind an operation does.
+ * Returns the machine's clock skew in milliseconds, less the round trip, so that a slow answer does not look like a
+ * wrong clock. The machine reads its clock at both ends of the observation, so that a slow Docker changes no skew.
+ * @param began the machine's time in milliseconds, rounded down to a whole second, as is `ended`
  */
-const skewFields = (
-  leastMs: number,
-  mostMs: number,
-): Pick<ObservedMachine, 'clock_skew_ms' | 'clock_skew_range_ms'> => ({
-  clock_skew_ms: Math.max(0, leastMs) + Math.min(0, mostMs),
-  ...(mostMs - leastMs > USUAL_CLOCK_DOUBT_MS && { clock_skew_range_ms: [leastMs, mostMs] }),
-});
+const skew = (began: number, ended: number, asked: number, received: number): number =>
+  Math.max(0, ended - received) + Math.min(0, began + 1000 - asked);
 
 const NEWLINE = 10;
 
