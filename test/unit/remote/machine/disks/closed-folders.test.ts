@@ -82,6 +82,7 @@ describeOnMachines(shells, 'the folders of nodes and other accounts, with', shel
       secrets: [],
       counters: newSshCounters(),
       cachedFacts: {
+        clock_skew_ms: 0,
         docker: knownValue({ engine_version: '28.5.2', compose_version: '2.40.0' }),
         image_ids_by_reference: {},
       },

@@ -68,6 +68,7 @@ class Moving {
       secrets: [],
       counters: newSshCounters(),
       cachedFacts: {
+        clock_skew_ms: 0,
         docker: knownValue({ engine_version: '28', compose_version: '2' }),
         image_ids_by_reference: {},
       },

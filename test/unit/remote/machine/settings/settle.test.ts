@@ -49,6 +49,7 @@ describeOnMachines(
         secrets: [],
         counters: newSshCounters(),
         cachedFacts: {
+          clock_skew_ms: 0,
           docker: knownValue({ engine_version: '28.5.2', compose_version: '2.40.0' }),
           image_ids_by_reference: {},
         },

@@ -67,12 +67,16 @@ const foldersFor = (
   use: string,
 ): string[] => folders.filter(folder => folder.use === use).map(folder => folder.host);
 
-/** Facts that do not change within a run, so that later observations need not ask again. */
-export type CachedMachineFacts = Pick<ObservedMachine, 'docker' | 'image_ids_by_reference'>;
+/** Facts that hardly change within a run, so that later observations can start from them. */
+export type CachedMachineFacts = Pick<
+  ObservedMachine,
+  'docker' | 'image_ids_by_reference' | 'clock_skew_ms'
+>;
 
 export const NO_CACHED_FACTS: CachedMachineFacts = {
   docker: unknownWithReason('it was not asked yet'),
   image_ids_by_reference: {},
+  clock_skew_ms: 0,
 };
 
 type Timeouts = Pick<ClusterJson['timeouts'], 'query'>;
@@ -190,7 +194,10 @@ export function parseObservedMachine(
   };
 
   return {
-    clock_skew_ms: skew(Number(clockAtStart) * 1000, nowMs, askedAtMs, Date.now()),
+    clock_skew_ms: skewNearest(before.clock_skew_ms, {
+      leastMs: nowMs - Date.now(),
+      mostMs: Number(clockAtStart) * 1000 + 1000 - askedAtMs,
+    }),
     docker: dockerStatusOf(facts, context, before),
     last_deploy: markerOf(facts.find('marker')),
     ...deployedFileFields(facts, context),
@@ -504,12 +511,13 @@ function rebootOf(text: string, clock: number): Pick<ObservedMachine, 'reboot_ph
 }
 
 /**
- * Returns the machine's clock skew in milliseconds, less the round trip, so that a slow answer does not look like a
- * wrong clock. The machine reads its clock at both ends of the observation, so that a slow Docker changes no skew.
- * @param began the machine's time in milliseconds, rounded down to a whole second, as is `ended`
+ * Keeps the skew as it was, unless the new readings rule that out. So neither a slow answer nor a request that has waited
+ * behind an operation changes it. The machine reads its clock in whole seconds, at both ends of the observation.
  */
-const skew = (began: number, ended: number, asked: number, received: number): number =>
-  Math.max(0, ended - received) + Math.min(0, began + 1000 - asked);
+const skewNearest = (
+  earlierMs: number,
+  { leastMs, mostMs }: { readonly leastMs: number; readonly mostMs: number },
+): number => Math.max(leastMs, Math.min(mostMs, earlierMs));
 
 const NEWLINE = 10;
 
