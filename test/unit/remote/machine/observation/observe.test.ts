@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { dirname, join } from 'node:path';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '#deploy/base/error.ts';
@@ -1183,30 +1183,6 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const { clock_skew_ms } = parseObservedMachine(m.host, cluster, answer, 1_700_003_600_000);
 
     expect(clock_skew_ms).toBe(-3_599_000);
-  });
-
-  it.each([
-    [
-      "keeps a right clock, while the runner's is an hour ahead",
-      -3_600_000,
-      -3_600_000,
-      -3_600_000,
-    ],
-    ['keeps a clock that is behind', -10_000, -10_000, -10_000],
-    ['shows a clock that has jumped ahead', 0, 10_000, 10_000],
-    ['shows a clock that has jumped back by more', 0, -60_000, -44_000],
-  ])('after a request has waited for 15 s, %s', async (_, earlierMs, trueMs, expectedMs) => {
-    const m = machine(shell);
-    m.fakeCommand('date', 'echo 1700000000');
-    const answer = await m.exec(readMachineStateCommand(m.host));
-    const receivedAtMs = 1_700_000_000_000 - trueMs;
-    const before = { ...NO_CACHED_FACTS, clock_skew_ms: earlierMs };
-
-    const clock = vi.spyOn(Date, 'now').mockReturnValue(receivedAtMs);
-    const seen = parseObservedMachine(m.host, cluster, answer, receivedAtMs - 15_000, before);
-    clock.mockRestore();
-
-    expect(seen.clock_skew_ms).toBe(expectedMs);
   });
 
   it('reads the clock correctly if `date` prints more digits than requested', async () => {

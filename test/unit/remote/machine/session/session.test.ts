@@ -16,7 +16,7 @@ import {
 import { type AddressInfo, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { Duplex, Transform } from 'node:stream';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { DeployError } from '#deploy/base/error.ts';
@@ -212,6 +212,7 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       expect(asked()).toBe(0);
       const unseen = await session(m, {
         before: {
+          clock_skew_ms: 0,
           docker: unknownWithReason('its daemon is not running'),
           image_ids_by_reference: {},
         },
@@ -2058,6 +2059,41 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     await s.close();
     expect(sent()).toEqual(['load', 'lock', 'stage', 'observe', 'record', 'release']);
     expect(readdirSync(join(m.deploy, 'state/history'))).toHaveLength(1);
+  });
+
+  describe('the observation behind an operation of 15 s', () => {
+    /** The machine's clock is `skewMs` from the runner's when the operation ends, and was `earlierMs` from it before. */
+    async function skewSeen(earlierMs: number, skewMs: number): Promise<number | undefined> {
+      const m = machine(shell);
+      m.fakeCommand('date', '[ "$1" = +%s ] && echo 1700000000 || exec /usr/bin/date "$@"');
+      const { connection, sent } = tardy(m, { stage: 'observe' });
+      const cachedFacts = { ...seenBefore, clock_skew_ms: earlierMs };
+      const s = await openMachineSession(connection, m.host, { ...nobodys(m.files), cachedFacts });
+      sessions.push(s);
+      await s.lock();
+
+      const endMs = 1_700_000_000_000 - skewMs;
+      const clock = vi
+        .spyOn(Date, 'now')
+        .mockImplementation(() => (sent().includes('observe') ? endMs : endMs - 15_000));
+      onTestFinished(() => clock.mockRestore());
+      return (await s.runAndObserve(stage))?.clock_skew_ms;
+    }
+
+    it.each([-3_600_000, -10_000])(
+      'takes none of that time for a change of a skew of %i ms',
+      async ms => {
+        expect(await skewSeen(ms, ms)).toBe(ms + 1000);
+      },
+    );
+
+    it.each([
+      [0, 10_000],
+      [0, -10_000],
+      [10_000, 0],
+    ])('is given up if the skew seems to have gone from %i to %i ms', async (earlierMs, ms) => {
+      expect(await skewSeen(earlierMs, ms)).toBeUndefined();
+    });
   });
 
   it('names the process that holds a port, and the new process after the owner changes', async () => {

@@ -30,7 +30,7 @@ export const foreignContainerPrefix = (name: string): string => `the container $
 
 /** Everything that one observation found on one machine. */
 export interface ObservedMachine {
-  /** The machine's clock minus the runner's, in milliseconds, apart from what the answer's delay may explain. */
+  /** The machine's clock minus the runner's, in milliseconds; 0 if the answer's delay may explain the difference. */
   readonly clock_skew_ms: number;
   readonly docker: Docker;
   /** The last change by this tool; null if it never touched the machine. */

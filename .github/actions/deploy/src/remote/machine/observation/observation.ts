@@ -67,7 +67,7 @@ const foldersFor = (
   use: string,
 ): string[] => folders.filter(folder => folder.use === use).map(folder => folder.host);
 
-/** Facts that hardly change within a run, so that later observations can start from them. */
+/** Facts that do not change within a run, so that later observations need not ask again. The skew only serves as a check. */
 export type CachedMachineFacts = Pick<
   ObservedMachine,
   'docker' | 'image_ids_by_reference' | 'clock_skew_ms'
@@ -194,10 +194,7 @@ export function parseObservedMachine(
   };
 
   return {
-    clock_skew_ms: skewNearest(before.clock_skew_ms, {
-      leastMs: nowMs - Date.now(),
-      mostMs: Number(clockAtStart) * 1000 + 1000 - askedAtMs,
-    }),
+    clock_skew_ms: skew(Number(clockAtStart) * 1000, nowMs, askedAtMs, Date.now()),
     docker: dockerStatusOf(facts, context, before),
     last_deploy: markerOf(facts.find('marker')),
     ...deployedFileFields(facts, context),
@@ -511,13 +508,12 @@ function rebootOf(text: string, clock: number): Pick<ObservedMachine, 'reboot_ph
 }
 
 /**
- * Keeps the skew as it was, unless the new readings rule that out. So neither a slow answer nor a request that has waited
- * behind an operation changes it. The machine reads its clock in whole seconds, at both ends of the observation.
+ * Returns the machine's clock skew in milliseconds, less the round trip, so that a slow answer does not look like a
+ * wrong clock. The machine reads its clock at both ends of the observation, so that a slow Docker changes no skew.
+ * @param began the machine's time in milliseconds, rounded down to a whole second, as is `ended`
  */
-const skewNearest = (
-  earlierMs: number,
-  { leastMs, mostMs }: { readonly leastMs: number; readonly mostMs: number },
-): number => Math.max(leastMs, Math.min(mostMs, earlierMs));
+const skew = (began: number, ended: number, asked: number, received: number): number =>
+  Math.max(0, ended - received) + Math.min(0, began + 1000 - asked);
 
 const NEWLINE = 10;
 

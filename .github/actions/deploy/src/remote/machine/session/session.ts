@@ -64,7 +64,7 @@ export interface MachineSession {
   isAlive(): Promise<boolean>;
   observe(): Promise<ObservedMachine>;
   run(operation: SessionOperation, onProgress?: ProgressListener): Promise<void>;
-  /** Runs the operation and observes the machine without another round trip; null if the observation did not arrive. */
+  /** Runs the operation and observes the machine without another round trip; null if the caller must observe it anew. */
   runAndObserve(
     operation: SessionOperation,
     onProgress?: ProgressListener,
@@ -107,6 +107,9 @@ const silenceSeconds = ({ timeouts }: MachineSessionContext['cluster']): number 
  * the timeouts of Compose and Docker end first.
  */
 const OPERATION_SECONDS = 900;
+
+/** Two readings of a steady clock can differ by this much, because a machine tells the time in whole seconds. */
+const STEADY_SKEW_MS = 2000;
 
 /**
  * Starts the shell on the machine, without taking the lock.
@@ -211,10 +214,24 @@ class ShellSession implements MachineSession {
     // Wait for a move of data folders to finish before observing the machine. A move takes many requests, and the
     // observation would otherwise run between two of them.
     if (isDataMoveOperation(operation)) await done;
-    const machine = this.observe().catch(() => null);
+    const machine = this.#observeBehind(done).catch(() => null);
 
     await done;
     return machine;
+  }
+
+  /**
+   * The observation begins when the operation ends, so the operation's time is no clock skew. But a late reply to the
+   * operation would look like one. So this returns null if the skew seems to have changed.
+   */
+  async #observeBehind(operation: Promise<void>): Promise<ObservedMachine | null> {
+    const [begunAtMs, response] = await Promise.all([
+      operation.then(() => Date.now()),
+      this.#ask({ operationName: 'observe' }, 'it was being checked'),
+    ]);
+    const machine = this.#parseMachine(response, begunAtMs);
+    const changeMs = machine.clock_skew_ms - this.#context.cachedFacts.clock_skew_ms;
+    return Math.abs(changeMs) > STEADY_SKEW_MS ? null : machine;
   }
 
   async logs(service: ServiceName, lines: number): Promise<string> {
