@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /**
  * Random tests try the same inputs in each run, so that a change is red for its own reasons alone. `.ci/run --all` sets

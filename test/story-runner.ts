@@ -1,4 +1,10 @@
-import { type RunnerTask, type RunnerTestSuite, type TestContext, TestRunner } from 'vitest';
+import {
+  type RunnerTask,
+  type RunnerTestSuite,
+  type TestContext,
+  TestRunner,
+  type TestTryOptions,
+} from 'vitest';
 import { skipIfOutsideShare } from './share.ts';
 
 const independentSuites = new WeakSet<RunnerTask>();
@@ -37,8 +43,8 @@ export default class StoryRunner extends TestRunner {
     return super.onBeforeRunSuite(suite);
   }
 
-  override onBeforeTryTask(test: RunnerTask): void {
-    super.onBeforeTryTask(test);
+  override onBeforeTryTask(test: RunnerTask, options: TestTryOptions): void {
+    super.onBeforeTryTask(test, options);
     const unmet = this.#prerequisitesOf(test).find(({ result }) => result?.state !== 'pass');
     if (unmet !== undefined)
       throw new Error(`Not run: this test depends on "${unmet.name}", which did not pass.`);

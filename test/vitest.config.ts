@@ -54,8 +54,8 @@ const LINTERS = 'test/workflows/linters.test.ts';
 export default defineConfig({
   plugins: [textFiles],
   test: {
-    // The projects below would not hear of --experimental.fsModuleCache=false.
-    experimental: { fsModuleCache: !process.argv.includes('--no-cache') },
+    // The projects below would not hear of --fsModuleCache=false.
+    fsModuleCache: !process.argv.includes('--no-cache'),
     // End-to-end tests wait more than they compute, and each file has machines at addresses of its own.
     // The projects below would not hear of --maxWorkers.
     maxWorkers: Number(

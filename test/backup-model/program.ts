@@ -117,6 +117,7 @@ export class Program {
       writePrometheusRules: notPlayed,
       keepRecord: async () => [],
       close: async () => undefined,
+      [Symbol.asyncDispose]: async () => undefined,
     };
   }
 }

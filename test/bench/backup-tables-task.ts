@@ -1,5 +1,4 @@
 /** The benchmark `backup-tables`. Its process also holds the model's StarRocks and bucket, so the peak is an upper bound. */
-import { groupBy } from '#deploy/base/group-by.ts';
 import { Warehouse } from '../backup-model/warehouse.ts';
 import { BACKUP_LIMIT_MIB, peakMib } from './peak-memory.ts';
 
@@ -21,7 +20,7 @@ async function backUp(title: string, writtenTables: number): Promise<void> {
   load(writtenTables);
   const { code, text, statements } = await warehouse.backUp();
   if (code !== 0) throw new Error(text);
-  const byKind = groupBy(statements, sql => KINDS.exec(sql)?.[0] ?? 'others');
+  const byKind = Map.groupBy(statements, sql => KINDS.exec(sql)?.[0] ?? 'others');
   const kinds = [...byKind].map(([kind, { length }]) => `${length} ${kind}`);
   process.stdout.write(
     `${title}: ${statements.length} statements (${kinds.join(', ')}), at most ${peakMib()} MiB\n`,

@@ -7,7 +7,7 @@ import { MANUAL_FOLDER } from '#deploy/features/install/manual.ts';
 /** Returns the code blocks in these languages, in their order. `inline` is code within a sentence. */
 export function codeOf(page: string, ...languages: readonly string[]): string[] {
   const found: string[] = [];
-  walkTokens(lexer(page), token => {
+  void walkTokens(lexer(page), token => {
     if (token.type === 'code' && languages.includes(token.lang)) found.push(`${token.text}\n`);
     if (token.type === 'codespan' && languages.includes('inline')) found.push(token.text);
   });

@@ -12,7 +12,7 @@ const plain = (tokens: readonly Token[]): string =>
 export function headingSlugs(page: Token[]): Set<string> {
   const slugs = new Set<string>();
   const seen = new Map<string, number>();
-  walkTokens(page, token => {
+  void walkTokens(page, token => {
     if (token.type !== 'heading') return;
     const slug = plain((token as Tokens.Heading).tokens)
       .toLowerCase()

@@ -22,7 +22,7 @@ function broken(page: string, href: string): string | null {
 
 function linksOf(page: string): string[] {
   const links: string[] = [];
-  walkTokens(lexer(readFileSync(page, 'utf8')), token => {
+  void walkTokens(lexer(readFileSync(page, 'utf8')), token => {
     if (token.type === 'link' || token.type === 'image') links.push((token as Tokens.Link).href);
   });
   return links;

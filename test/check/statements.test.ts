@@ -42,9 +42,7 @@ const recorded = readdirSync(TRANSCRIPTS, { recursive: true, encoding: 'utf8' })
 
 function isRecorded(statement: string): boolean {
   const parts = statement.replace(/;$/, '').split(COMPUTED);
-  const pattern = new RegExp(
-    `^${parts.map(part => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('.*')}( |$)`,
-  );
+  const pattern = new RegExp(`^${parts.map(RegExp.escape).join('.*')}( |$)`);
   return recorded.some(line => pattern.test(line));
 }
 

@@ -47,11 +47,11 @@ const FILES = {
     it('prepares both', pass);
     describe('side by side', () => {
       independentTests();
-      describe.concurrent('one', () => describe.sequential('in order', () => {
+      describe.concurrent('one', () => describe('in order', { concurrent: false }, () => {
         it('founds one', fail);
         it('is chosen in one', pass);
       }));
-      describe.concurrent('two', () => describe.sequential('in order', () => {
+      describe.concurrent('two', () => describe('in order', { concurrent: false }, () => {
         it('founds two', pass);
         it('is chosen in two', pass);
         it('ends two', pass);

@@ -51,11 +51,12 @@ function playShortDay(): void {
   );
 }
 
-function playDays({ seed, runs, day, folder }: WantedDays): void {
+async function playDays({ seed, runs, day, folder }: WantedDays): Promise<void> {
   const [release = '', next] = releases;
   const step =
     next === undefined ? 'none' : seriesOf(next) === seriesOf(release) ? 'patch' : 'series';
-  const days: readonly LabDay[] = day === null ? drawLabDays(seed, runs, step) : [JSON.parse(day)];
+  const days: readonly LabDay[] =
+    day === null ? await drawLabDays(seed, runs, step) : [JSON.parse(day)];
   const results: DayResult[] = [];
   const lines: string[] = [];
 

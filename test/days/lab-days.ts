@@ -63,9 +63,13 @@ export const recipeOf = (day: BadDay): Recipe => ({
 });
 
 /** The same seed gives the same days, and a higher count only adds days. */
-export function drawLabDays(seed: number, count: number, next: NextRelease): LabDay[] {
+export async function drawLabDays(
+  seed: number,
+  count: number,
+  next: NextRelease,
+): Promise<LabDay[]> {
   for (let drawn = 10 * count; ; drawn *= 2) {
-    const days = drawBadDays(seed, drawn).flatMap(
+    const days = (await drawBadDays(seed, drawn)).flatMap(
       (day, index) => inLabSize(day, index, next) ?? [],
     );
     if (days.length >= count) return days.slice(0, count);

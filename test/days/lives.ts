@@ -1,6 +1,7 @@
 /** Draws lives: a healthy cluster, and ten valid commits with some harmless mishaps. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
+import { drawValues } from '../draw.ts';
 import {
   backendPlacesIn,
   type Change,
@@ -41,16 +42,15 @@ const MISHAP_WEIGHTS: Readonly<Record<Mishap['kind'] | 'none', number>> = {
   'clone of a stopped BE': 1,
 };
 
-const sample = <T>(values: fc.Arbitrary<T>, seed: number, numRuns: number): T[] =>
-  fc.sample(values, { seed, numRuns, unbiased: true });
-
 /** The same seed gives the same lives, and a higher count only adds lives. */
-export const drawLives = (seed: number, count: number, offer: Offer): Life[] =>
-  sample(fc.nat(), seed, count).map((own, index) => drawLife(own, 2 + (index % 2), offer));
+export async function drawLives(seed: number, count: number, offer: Offer): Promise<Life[]> {
+  const seeds = await drawValues(fc.nat(), seed, count);
+  return Promise.all(seeds.map((own, index) => drawLife(own, 2 + (index % 2), offer)));
+}
 
-function drawLife(seed: number, reverts: number, offer: Offer): Life {
+async function drawLife(seed: number, reverts: number, offer: Offer): Promise<Life> {
   const later = Array.from({ length: COMMITS - 2 }, (_, index) => index + 2);
-  const [reverting = []] = sample(
+  const [reverting = []] = await drawValues(
     fc.subarray(later, { minLength: reverts, maxLength: reverts }),
     seed,
     1,
@@ -58,23 +58,27 @@ function drawLife(seed: number, reverts: number, offer: Offer): Life {
   const kinds = Object.entries(MISHAP_WEIGHTS).flatMap(([kind, weight]) =>
     Array(weight).fill(kind),
   );
-  const draws = sample(fc.tuple(fc.nat(), fc.constantFrom(...kinds)), seed, COMMITS);
-  let life = newCluster(seed, offer);
+  const draws = await drawValues(fc.tuple(fc.nat(), fc.constantFrom(...kinds)), seed, COMMITS);
+  let life = await newCluster(seed, offer);
   for (const [index, [own, kind]] of draws.entries()) {
     const commits = reverting.includes(index) ? revertsIn(life) : editsIn(life, offer);
     const troubled = fc
       .tuple(commits, mishapOf(kind))
       .map(([commit, mishap]) => ({ ...commit, ...mishap }));
     // A small cluster has no room for some mishaps, and later commits can leave nothing to revert.
-    life = withValidCommit(life, [troubled, commits, editsIn(life, offer)], own);
+    life = await withValidCommit(life, [troubled, commits, editsIn(life, offer)], own);
   }
   return life;
 }
 
 /** Adds a commit from the first of these choices that gives a valid one. */
-function withValidCommit(life: Life, choices: readonly fc.Arbitrary<Commit>[], seed: number): Life {
+async function withValidCommit(
+  life: Life,
+  choices: readonly fc.Arbitrary<Commit>[],
+  seed: number,
+): Promise<Life> {
   for (const choice of choices) {
-    const longer = sample(choice, seed, 100).map(commit => ({
+    const longer = (await drawValues(choice, seed, 100)).map(commit => ({
       ...life,
       commits: [...life.commits, commit],
     }));
@@ -85,9 +89,9 @@ function withValidCommit(life: Life, choices: readonly fc.Arbitrary<Commit>[], s
 }
 
 /** Returns the cluster of an ordinary day that leaves room to grow, and has no machine in maintenance. */
-function newCluster(seed: number, offer: Offer): Life {
-  for (const own of sample(fc.nat(), seed, 100)) {
-    const [day] = drawOrdinaryDays(own, 1, offer);
+async function newCluster(seed: number, offer: Offer): Promise<Life> {
+  for (const own of await drawValues(fc.nat(), seed, 100)) {
+    const [day] = await drawOrdinaryDays(own, 1, offer);
     if (
       day !== undefined &&
       day.hosts.length <= MOST_MACHINES.atFirst &&

@@ -27,17 +27,17 @@ const FEW: readonly Wanted[] = [
 const releases = releasesOfRun('4.1.8', '4.1.9');
 const offer = { hasNextRelease: releases.length > 1, hasObjectStorage: !isReal };
 
-function livesOf({ seed, runs, day, livesAgainst }: Wanted): Life[] {
+async function livesOf({ seed, runs, day, livesAgainst }: Wanted): Promise<Life[]> {
   if (day !== null) return [JSON.parse(day)];
   return livesAgainst === undefined
-    ? drawOrdinaryDays(seed, runs, offer).map(lifeOfDay)
+    ? (await drawOrdinaryDays(seed, runs, offer)).map(lifeOfDay)
     : drawLives(seed, runs, offer);
 }
 
-function playRound(wanted: Wanted): void {
+async function playRound(wanted: Wanted): Promise<void> {
   const { seed, day, folder, livesAgainst } = wanted;
   const round = folder === null ? null : new Round(folder, releases);
-  for (const [index, life] of livesOf(wanted).entries()) {
+  for (const [index, life] of (await livesOf(wanted)).entries()) {
     const name = `${livesAgainst === undefined ? 'day' : 'life'}-${index + 1}`;
     const timeout = life.commits.length * LONGEST_COMMIT_MS;
     it(day === null ? `Seed ${seed}, ${name}` : 'The replay', { timeout }, async () => {
@@ -54,9 +54,9 @@ describeInLab('ordinary days and lives on real machines', () =>
   describeWith(
     [...PROXY_PROGRAMS, 'openssl', 'ss'],
     'each commit is deployed as its review has said',
-    () => {
+    async () => {
       const given = process.env[DAYS_VARIABLE];
-      for (const wanted of given === undefined ? FEW : [JSON.parse(given)]) playRound(wanted);
+      for (const wanted of given === undefined ? FEW : [JSON.parse(given)]) await playRound(wanted);
     },
   ),
 );

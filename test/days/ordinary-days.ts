@@ -1,7 +1,8 @@
 /** Draws ordinary days: a healthy cluster, and a valid change of it. Nothing fails on such a day. */
 
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
+import { drawValues } from '../draw.ts';
 import { type Draft, drafts } from '../worlds/declared.ts';
 import { CALM_DAY, THREE_MACHINES } from '../worlds/operator/bad-days.ts';
 import { type Edit, type HostRecipe, recipe } from '../worlds/recipe.ts';
@@ -173,15 +174,15 @@ export function lifeOfDay(day: OrdinaryDay): Life {
  * The same seed gives the same days, and a higher count only adds days. The first edits go through all kinds in turn,
  * and each kind meets each feature within four turns.
  */
-export function drawOrdinaryDays(seed: number, count: number, offer: Offer): OrdinaryDay[] {
+export async function drawOrdinaryDays(
+  seed: number,
+  count: number,
+  offer: Offer,
+): Promise<OrdinaryDay[]> {
   const kinds = EDIT_KINDS.filter(kind => kind !== 'release' || offer.hasNextRelease);
-  const phases = fc.sample(fc.nat({ max: 3 }), {
-    seed,
-    numRuns: kinds.length * FEATURES.length,
-    unbiased: true,
-  });
-  const seeds = fc.sample(fc.nat(), { seed, numRuns: count, unbiased: true });
-  return seeds.map((own, index) => {
+  const phases = await drawValues(fc.nat({ max: 3 }), seed, kinds.length * FEATURES.length);
+  const seeds = await drawValues(fc.nat(), seed, count);
+  return Array.fromAsync(seeds, async (own, index) => {
     const [turn, place] = [Math.floor(index / kinds.length), index % kinds.length];
     const first = kinds[place] ?? 'conf';
     const drawn = FEATURES.filter(
@@ -196,11 +197,9 @@ export function drawOrdinaryDays(seed: number, count: number, offer: Offer): Ord
     const others = SOUND_KINDS.filter(
       kind => kinds.includes(kind) && !(isShared && NOT_ON_OBJECT_STORAGE.includes(kind)),
     );
-    const validAmong = (numRuns: number) =>
-      fc
-        .sample(dayWith(first, others, features), { seed: own, numRuns, unbiased: true })
-        .find(isValid);
-    const day = validAmong(10) ?? validAmong(400);
+    const validAmong = async (count: number) =>
+      (await drawValues(dayWith(first, others, features), own, count)).find(isValid);
+    const day = (await validAmong(10)) ?? (await validAmong(400));
     if (day === undefined)
       throw new Error(`No valid day has the edit ${first} and ${features.join(', ')}.`);
     return day;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
@@ -30,10 +30,13 @@ const FEATURES = [
 ] as const;
 type Feature = (typeof FEATURES)[number];
 
-const [ORDER = []] = fc.sample(fc.shuffledSubarray([...FEATURES], { minLength: FEATURES.length }), {
-  numRuns: 1,
-  seed: SEED,
-});
+const [ORDER = []] = await fc.sample(
+  fc.shuffledSubarray([...FEATURES], { minLength: FEATURES.length }),
+  {
+    numRuns: 1,
+    seed: SEED,
+  },
+);
 
 const version = storyRelease();
 const PASSWORD = 'of root and of deploys';

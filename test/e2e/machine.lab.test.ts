@@ -99,7 +99,7 @@ describeInLab('a real machine', () => {
       expect(refused.map(problem => problem.code)).toEqual(['E_HOST_KEY_CHANGED']);
       expect(refused[0]?.message).toMatch(
         new RegExp(
-          `shows the ssh-ed25519 host key ${escaped(shown)}, but known_hosts has SHA256:\\S+: another machine answers`,
+          `shows the ssh-ed25519 host key ${RegExp.escape(shown)}, but known_hosts has SHA256:\\S+: another machine answers`,
         ),
       );
       expect(refused[0]?.hint).toMatch(
@@ -251,5 +251,3 @@ describeInLab('a real machine', () => {
     epilogue(() => cluster);
   });
 });
-
-const escaped = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');

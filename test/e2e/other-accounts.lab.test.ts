@@ -105,7 +105,7 @@ describeInLab('the other accounts of a machine', () => {
       }));
       await prepareMachines(examiner, { ...seen, machines }, { yes: true, fix: true });
     } finally {
-      await examiner.close();
+      await examiner[Symbol.asyncDispose]();
     }
   }
 

@@ -23,7 +23,7 @@ export interface Moment {
 
 /** The wave has begun. */
 export function during({ title, time }: Moment): RegExp {
-  const line = title.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+  const line = RegExp.escape(title);
   return new RegExp(`(?:${line}[\\s\\S]*){${time}}`);
 }
 

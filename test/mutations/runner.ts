@@ -42,7 +42,7 @@ const specifications = wanted.flatMap(patch =>
   [...new Set(patch.missedBy.map(({ file }) => file))].map(file => {
     const names = patch.missedBy
       .filter(one => one.file === file)
-      .map(({ name }) => name.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));
+      .map(({ name }) => RegExp.escape(name));
     return project.createSpecification(idWithout(patch, file), {
       testNamePattern: new RegExp(`(${names.join('|')})$`),
     });

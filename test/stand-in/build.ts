@@ -10,7 +10,7 @@ export interface StandInBundles {
 
 const here = import.meta.dirname;
 
-/** Bundles the programs into `outDir`, one CommonJS file each, for any Node from 20.19; returns their paths. */
+/** Bundles the programs into `outDir`, one CommonJS file each; returns their paths. */
 export async function buildStandIn(outDir: string): Promise<StandInBundles> {
   const entries = {
     'starrocks-fe': 'fe/main.ts',
@@ -23,7 +23,7 @@ export async function buildStandIn(outDir: string): Promise<StandInBundles> {
     outExtension: { '.js': '.cjs' },
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     format: 'cjs',
     banner: { js: '#!/usr/bin/env node' },
     logLevel: 'error',

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { judged } from './judged.ts';
 import { type Recipe, recipe } from './recipe.ts';
 import { SITUATIONS } from './situations.ts';
@@ -19,7 +19,7 @@ export interface Outcome {
 }
 
 /** Plans and judges this many random worlds; the same seed gives the same worlds. */
-export function checkWorlds(seed: number, numRuns: number): Outcome {
+export async function checkWorlds(seed: number, numRuns: number): Promise<Outcome> {
   const counts = Object.fromEntries(Object.keys(SITUATIONS).map(name => [name, 0]));
   let [runs, waves, searched] = [0, 0, 0];
   const property = fc.property(recipe, one => {
@@ -30,16 +30,16 @@ export function checkWorlds(seed: number, numRuns: number): Outcome {
     searched += Number(verdict.searched);
     if (verdict.complaint !== null) throw new Error(verdict.complaint);
   });
-  const details = fc.check(property, { seed, numRuns });
-  const [shrunk] = details.counterexample ?? [];
-  const failure =
-    shrunk === undefined
-      ? null
-      : {
-          seed,
-          path: details.counterexamplePath ?? '',
-          what: String(details.errorInstance),
-          recipe: shrunk,
-        };
+  let failure: Outcome['failure'] = null;
+  const keepFailure: fc.Plugin<[Recipe]> = () => ({
+    onAllRunsComplete({ counterexample, counterexamplePath, errorInstance }) {
+      if (counterexample === null) return;
+      const [shrunk] = counterexample;
+      failure = { seed, path: counterexamplePath, what: String(errorInstance), recipe: shrunk };
+    },
+  });
+  await fc.assert(property, { seed, numRuns, plugins: [keepFailure] }).catch(error => {
+    if (failure === null) throw error;
+  });
   return { runs, counts, waves, searched, failure };
 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Releases of the generated clusters. StarRocks allows most changes between neighbours. */
 export const RELEASES = ['3.2.11', '3.3.18', '3.4.10', '3.5.5', '3.5.6', '4.0.4'] as const;

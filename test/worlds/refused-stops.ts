@@ -2,7 +2,7 @@
  * Two properties that know no rule of the planner. They ask it for a stop, and if it refuses, ask again in a world that
  * shows less, or has one more fault. It must refuse again.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { PlannerIntent } from '#deploy/base/verbs.ts';
@@ -287,11 +287,11 @@ export interface StopOutcome {
 }
 
 /** Tries a property until it has held in this many worlds; the same seed gives the same ones. */
-export function checkRefusedStops(
+export async function checkRefusedStops(
   property: StopProperty,
   seed: number,
   wanted: number,
-): StopOutcome {
+): Promise<StopOutcome> {
   let [refusals, worlds] = [0, 0];
   const holds = (one: Trial): void => {
     const { desired, world } = setUp(one);
@@ -333,7 +333,7 @@ export function checkRefusedStops(
     }
   };
   // A cluster gives about 15 worlds.
-  for (const one of fc.sample(trial, { seed, numRuns: Math.ceil(wanted / 5) })) {
+  for (const one of await fc.sample(trial, { seed, numRuns: Math.ceil(wanted / 5) })) {
     try {
       if (worlds < wanted) holds(one);
     } catch (error) {

@@ -18,7 +18,7 @@ const totals = (['hidden fact', 'further fault'] as const).map(property => ({
 }));
 for (let at = 0; at * SLICE < wanted; at += 1) {
   for (const total of totals) {
-    const { worlds, refusals, failure } = checkRefusedStops(
+    const { worlds, refusals, failure } = await checkRefusedStops(
       total.property,
       first + at,
       Math.min(SLICE, wanted),

@@ -2,6 +2,9 @@ import { parentPort } from 'node:worker_threads';
 import { checkWorlds } from './check-worlds.ts';
 
 /** Checks one slice after the other, and reports each result. */
-parentPort?.on('message', ({ seed, runs }: { readonly seed: number; readonly runs: number }) => {
-  parentPort?.postMessage(checkWorlds(seed, runs));
-});
+parentPort?.on(
+  'message',
+  async ({ seed, runs }: { readonly seed: number; readonly runs: number }) => {
+    parentPort?.postMessage(await checkWorlds(seed, runs));
+  },
+);

@@ -23,7 +23,7 @@ export function queryRefuser(): Server {
   return createServer({ noDelay: true }, socket => {
     let received = Buffer.alloc(0);
     socket.on('error', () => undefined);
-    socket.on('data', chunk => {
+    socket.on('data', (chunk: Buffer) => {
       received = Buffer.concat([received, chunk]);
       while (
         received.length >= HEADER_BYTES &&

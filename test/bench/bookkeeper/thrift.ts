@@ -193,7 +193,7 @@ export function thriftServer(
   return createServer({ noDelay: true }, socket => {
     let received = Buffer.alloc(0);
     socket.on('error', () => undefined);
-    socket.on('data', chunk => {
+    socket.on('data', (chunk: Buffer) => {
       received = Buffer.concat([received, chunk]);
       const call = readCall(received);
       if (call === null) return;

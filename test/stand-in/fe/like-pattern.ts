@@ -1,8 +1,8 @@
 /** The regular expression for a pattern of SQL's LIKE. */
 export function likePattern(pattern: string): RegExp {
   const text = pattern
-    .replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
-    .replaceAll('%', '.*')
-    .replaceAll('_', '.');
+    .split('%')
+    .map(part => part.split('_').map(RegExp.escape).join('.'))
+    .join('.*');
   return new RegExp(`^${text}$`, 'i');
 }

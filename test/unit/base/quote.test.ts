@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import { hostileTexts } from '../planner/review/hostile.ts';
@@ -39,9 +39,9 @@ describe.each(['dash', 'bash'])('a shell-quoted word, parsed by %s', shell => {
     expect(read(shell, [text])).toEqual([text]);
   });
 
-  it('stays one unchanged word for any random text', () => {
+  it('stays one unchanged word for any random text', async () => {
     const text = fc.string({ unit: 'binary' }).filter(one => !one.includes('\0'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(text, { minLength: 1, maxLength: 30 }), words => {
         expect(read(shell, words)).toEqual(words);
       }),

@@ -18,12 +18,12 @@ function errorsOf(repository: LabRepository): string[] {
 describe('the days for real machines', () => {
   let days: readonly LabDay[];
 
-  beforeAll(() => {
-    days = drawLabDays(1, 14, 'patch');
+  beforeAll(async () => {
+    days = await drawLabDays(1, 14, 'patch');
   });
 
-  it('keep their numbers when more of them are drawn', () => {
-    expect(drawLabDays(1, 2, 'patch')).toEqual(days.slice(0, 2));
+  it('keep their numbers when more of them are drawn', async () => {
+    expect(await drawLabDays(1, 2, 'patch')).toEqual(days.slice(0, 2));
   });
 
   it('begin with every past, and with one to five machines', () => {
@@ -34,9 +34,9 @@ describe('the days for real machines', () => {
     );
   });
 
-  it('each change cluster.yaml, which compiles before and after the change', () => {
+  it('each change cluster.yaml, which compiles before and after the change', async () => {
     // Seed 3 draws a day that changes the release twice, and one that removes the only BE.
-    for (const day of [...days, ...drawLabDays(3, 20, 'patch')]) {
+    for (const day of [...days, ...(await drawLabDays(3, 20, 'patch'))]) {
       const repository = new LabRepository(day, hosts, ['4.1.7', '4.1.8']);
       const before = { options: repository.clusterOptions, errors: errorsOf(repository) };
       repository.changeAgain();

@@ -25,9 +25,9 @@ const last = (...commits: Commit[]) =>
 const edit = (...changes: Commit['changes']): Commit => ({ changes });
 const revert = (reverts: number): Commit => ({ changes: [], reverts });
 
-describe('twenty lives of a seed', () => {
+describe('twenty lives of a seed', async () => {
   const offer = { hasNextRelease: true, hasObjectStorage: true };
-  const lives = drawLives(1, 20, offer);
+  const lives = await drawLives(1, 20, offer);
   const all = lives.flatMap(transitionsOf);
 
   it('have ten commits each, of which a quarter revert an earlier one', () => {
@@ -35,8 +35,8 @@ describe('twenty lives of a seed', () => {
     expect(all.filter(({ commit }) => commit.reverts !== undefined)).toHaveLength(50);
   });
 
-  it('begin with the same life in a shorter round, which its JSON replays', () => {
-    expect(JSON.parse(JSON.stringify(drawLives(1, 1, offer)))).toEqual(lives.slice(0, 1));
+  it('begin with the same life in a shorter round, which its JSON replays', async () => {
+    expect(JSON.parse(JSON.stringify(await drawLives(1, 1, offer)))).toEqual(lives.slice(0, 1));
   });
 
   it.each(SWITCHES)('switch %s on and off', feature => {

@@ -1,5 +1,5 @@
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { drawValues } from '../../draw.ts';
 import { SEED } from '../../seed.ts';
 import { loadPlayer } from '../../worlds/words/bundle.ts';
 import { QUIET_DAY, type Scene, scenes } from '../../worlds/words/scene.ts';
@@ -9,7 +9,7 @@ it('in random worlds, no command says more than is true, omits that clients fail
   timeout: 600_000,
 }, async () => {
   const player = await loadPlayer();
-  for (const scene of fc.sample(scenes('all'), { seed: SEED, numRuns: 20, unbiased: true })) {
+  for (const scene of await drawValues(scenes('all'), SEED, 20)) {
     const [complaint] = await complaintsIn(player, scene);
     expect(
       complaint && describeComplaint(...(await shrink(player, scene, complaint))),

@@ -1,6 +1,7 @@
 /** Draws bad days. A day is plain data, and says nothing of how a cluster behaves. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
+import { drawValues } from '../../draw.ts';
 import { type Edit, type Recipe, recipe } from '../recipe.ts';
 
 /** All that can happen to a cluster while nobody looks, each with how often it is drawn. None of it ends by itself. */
@@ -176,13 +177,17 @@ const canaryDay = fc.record({
 });
 
 /** The same seed gives the same days. */
-export const drawBadDays = (seed: number, count: number): BadDay[] =>
-  fc.sample(badDay, { seed, numRuns: count, unbiased: true });
+export const drawBadDays = (seed: number, count: number): Promise<BadDay[]> =>
+  drawValues(badDay, seed, count);
 
 /** The days of `drawBadDays`, of which one in `period` has a canary too. */
-export function drawDaysWithCanaries(seed: number, count: number, period: number): BadDay[] {
-  const canaries = fc.sample(canaryDay, { seed: ~seed, numRuns: count, unbiased: true });
-  return drawBadDays(seed, count).map((day, index) =>
+export async function drawDaysWithCanaries(
+  seed: number,
+  count: number,
+  period: number,
+): Promise<BadDay[]> {
+  const canaries = await drawValues(canaryDay, ~seed, count);
+  return (await drawBadDays(seed, count)).map((day, index) =>
     index % period === 0 ? { ...day, ...canaries[index] } : day,
   );
 }

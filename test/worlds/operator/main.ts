@@ -45,10 +45,8 @@ async function play(day: BadDay, name: string): Promise<void> {
 if (values.day !== undefined) await play(JSON.parse(values.day), 'This day');
 else {
   for (let at = 0; at * SLICE < wanted; at += 1)
-    for (const [index, day] of drawDaysWithCanaries(
-      seed + at,
-      Math.min(SLICE, wanted - at * SLICE),
-      canaryPeriod,
+    for (const [index, day] of (
+      await drawDaysWithCanaries(seed + at, Math.min(SLICE, wanted - at * SLICE), canaryPeriod)
     ).entries())
       await play(day, `Seed ${seed + at}, day ${index + 1}`);
   process.stdout.write(`${wanted} days from seed ${seed}:\n`);

@@ -1,5 +1,4 @@
 import type { Remedy, RemedyPlace, WayOut } from '#compiler/base/way-out.ts';
-import { groupBy } from '#deploy/base/group-by.ts';
 import { requestOfRemedy } from '../remedies.ts';
 import type { Mistake } from './bad-days.ts';
 import { Slip } from './mistakes.ts';
@@ -143,7 +142,7 @@ export class Operator {
       .flatMap(all => all.filter(isRepair));
     // The rest may be outdated after the first verb.
     const verb = (repairs.find(one => one.run !== 'start') ?? repairs[0])?.run;
-    const needed = groupBy(
+    const needed = Map.groupBy(
       repairs.filter(one => one.run === verb),
       one => `${one.host} ${one.service}`,
     );

@@ -1,4 +1,5 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
+import { drawValues } from '../../draw.ts';
 import type { OldRelease } from '../../old-release.ts';
 import { loadAtSite } from '../words/bundle.ts';
 import { judgeEvent, type Ledger, ledgerAfter, newLedger, type Offence } from './judge.ts';
@@ -105,11 +106,7 @@ export async function* randomWeeks(
   });
   let recent: Progress[] = [];
 
-  for (const { choices, parent, shape } of fc.sample(draw, {
-    seed,
-    numRuns: count,
-    unbiased: true,
-  })) {
+  for (const { choices, parent, shape } of await drawValues(draw, seed, count)) {
     const start = recent[parent % recent.length] ?? (await begin(weekPlayer, shape));
     const events =
       choices.find(([event]) => event !== undefined && matters(event, start)) ?? choices[0];

@@ -1,5 +1,5 @@
 /** A week at a cluster with a restart window, as plain data. `at` chooses among the machines or the states of a run. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const WEEK_SHAPES = ['one machine', 'two machines', 'three machines'] as const;
 

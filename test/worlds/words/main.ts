@@ -2,8 +2,9 @@
  * `npm run worlds:words -- --runs 100000 --seed N`: judges the screens of random scenes, and shrinks one scene for each
  * topic of complaints. `--version 0.10.0` judges an earlier version, and `--scene JSON` prints the screens of one scene.
  */
+
 import { parseArgs } from 'node:util';
-import fc from 'fast-check';
+import { drawValues } from '../../draw.ts';
 import type { OldRelease } from '../../old-release.ts';
 import { loadPlayer, loadPlayerOfVersion, type Player } from './bundle.ts';
 import { type Complaint, judgeMoment } from './judge.ts';
@@ -39,9 +40,7 @@ async function search(player: Player): Promise<number> {
   >();
   print(`${runs} worlds, seed ${seed}`);
 
-  for (const [at, scene] of fc
-    .sample(scenes('some'), { seed, numRuns: runs, unbiased: true })
-    .entries()) {
+  for (const [at, scene] of (await drawValues(scenes('some'), seed, runs)).entries()) {
     const complaints = await complaintsIn(player, scene).catch(error => {
       throw new Error(`in ${JSON.stringify(scene)}`, { cause: error });
     });

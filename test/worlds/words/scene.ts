@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { HostSketch } from '../../unit/planner/plan/worlds.ts';
 import { COMMANDS, type Command } from './screen.ts';
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Player } from './bundle.ts';
 import { type Complaint, judgeMoment } from './judge.ts';
 import type { Scene } from './scene.ts';

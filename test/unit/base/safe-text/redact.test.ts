@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { redactData, redactText } from '#deploy/base/safe-text/redact.ts';
 
@@ -55,8 +55,8 @@ test('redacting with no secrets, or an empty secret, leaves the text unchanged',
   expect(redactText('text', [''])).toBe('text');
 });
 
-test('any random secret is gone from the redacted text', () => {
-  fc.assert(
+test('any random secret is gone from the redacted text', async () => {
+  await fc.assert(
     fc.property(fc.string({ minLength: 4 }), fc.string(), fc.string(), (one, before, after) => {
       fc.pre(
         !'***'.includes(one) && one.trim() !== '' && !before.includes('*') && !after.includes('*'),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseSqlScript } from '#deploy/cli/commands/sql.ts';
 
@@ -26,7 +26,7 @@ describe('an SQL script is sent as it is written', () => {
     expect(sent(script)).toEqual(statements);
   });
 
-  it('whatever characters its strings, quoted names, $$ bodies and comments contain', () => {
+  it('whatever characters its strings, quoted names, $$ bodies and comments contain', async () => {
     const inner = fc.string({ unit: fc.constantFrom(...';\'"`#-/*$\\G \n北') });
     const part = fc.oneof(
       inner.map(text => `'${text.replace(/['\\]/g, '\\$&')}'`),
@@ -37,7 +37,7 @@ describe('an SQL script is sent as it is written', () => {
       inner.map(text => `--${text.replaceAll('\n', '')}\n`),
     );
     const statement = fc.array(part).map(parts => ['SELECT', ...parts, '1'].join(' '));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(statement), all => {
         expect(sent(Buffer.from(all.join(';\n')))).toEqual(all);
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readClusterJson, readPreviousClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
@@ -7,8 +7,8 @@ import { cluster, randomCluster } from './sample.ts';
 const textOf = (of = cluster()): string => emitCluster(of).files.get('cluster.json')?.text ?? '';
 
 describe('cluster.json', () => {
-  it('is read back as it was written, for any cluster', () => {
-    fc.assert(
+  it('is read back as it was written, for any cluster', async () => {
+    await fc.assert(
       fc.property(randomCluster, of => {
         const { clusterJson, files } = emitCluster(of);
         expect(readClusterJson(files.get('cluster.json')?.text ?? '')).toEqual({

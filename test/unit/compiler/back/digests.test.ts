@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
@@ -292,8 +292,8 @@ describe('adding a host', () => {
     expect(touched.length - others.length).toBe(10);
   });
 
-  it('changes no byte of another host’s folder, in any cluster and at any place of the list', () => {
-    fc.assert(
+  it('changes no byte of another host’s folder, in any cluster and at any place of the list', async () => {
+    await fc.assert(
       fc.property(randomCluster, fc.nat(), fc.ipV4(), (of, place, address) => {
         fc.pre(of.hosts.every(one => one.address !== address));
         const hosts = [...of.hosts];
@@ -305,8 +305,8 @@ describe('adding a host', () => {
     );
   });
 
-  it('changes no service digest when master_host moves to another host', () => {
-    fc.assert(
+  it('changes no service digest when master_host moves to another host', async () => {
+    await fc.assert(
       fc.property(randomCluster, fc.nat(), (of, place) => {
         const master = of.hosts[place % of.hosts.length]?.address ?? '';
         expect(changed(of, { ...of, master_host: master })).toEqual([]);

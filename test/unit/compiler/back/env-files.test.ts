@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import { be, cluster, fe, randomCluster, withHost } from './sample.ts';
@@ -87,8 +87,8 @@ describe('env files', () => {
     expect(env).toContain('COMPOSE_PROJECT_NAME=starrocks-analytics\n');
   });
 
-  it('contain only KEY=value lines that need no quotes', () => {
-    fc.assert(
+  it('contain only KEY=value lines that need no quotes', async () => {
+    await fc.assert(
       fc.property(randomCluster, of => {
         for (const [path, { text }] of emitCluster(of).files)
           if (path.endsWith('.env'))

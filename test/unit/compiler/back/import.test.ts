@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
@@ -324,8 +324,8 @@ hosts:
     bes: fc.integer({ min: 0, max: 3 }),
   });
 
-  it('recovers the addresses, roles, ports and memory of any compiled cluster', () => {
-    fc.assert(
+  it('recovers the addresses, roles, ports and memory of any compiled cluster', async () => {
+    await fc.assert(
       fc.property(
         fc.array(shape, { maxLength: 4 }),
         fePorts,

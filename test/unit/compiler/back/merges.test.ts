@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { compileWithBriefOutput } from '#compiler/command/compile-command.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
@@ -174,7 +174,7 @@ describe('one compile after a merge of two edits', () => {
     const pair = fc.tuple(edit, edit).filter(([one, other]) => one !== other);
     const conflicts: boolean[] = [];
     await fc.assert(
-      fc.asyncProperty(pair, fc.constantFrom(...WAYS), async ([one, other], way) => {
+      fc.property(pair, fc.constantFrom(...WAYS), async ([one, other], way) => {
         conflicts.push(await mergeAndJudge(one, other, way));
       }),
       { numRuns: 12, endOnFailure: true },

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { escapeMarkdownText, escapeMermaidLabel, markdownCodeSpan } from '#compiler/emit/escape.ts';
 import { renderReadme } from '#compiler/emit/readme.ts';
@@ -159,8 +159,8 @@ describe('generated/README.md', () => {
     expect(text).toContain('to `/opt/starrocks-ha` on its machine');
   });
 
-  it('has a row for each service and no broken table, in any cluster', () => {
-    fc.assert(
+  it('has a row for each service and no broken table, in any cluster', async () => {
+    await fc.assert(
       fc.property(randomCluster, of => {
         const services = of.hosts.reduce(
           (sum, one) => sum + (one.fe === null ? 0 : 1) + one.be.length,

@@ -1,5 +1,5 @@
 /** Clusters as the rules let them through: small hand-made ones, and random ones. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Be, Cluster, Fe, Host, MonitoringSettings } from '#compiler/model/cluster.ts';
 import { three as threeHosts } from '../front/diagnose.ts';

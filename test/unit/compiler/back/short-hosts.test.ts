@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { compile } from '#compiler/compile.ts';
@@ -48,8 +48,8 @@ function hostsOf(keys: object) {
   return clusterJson?.hosts;
 }
 
-it('moving settings that hosts share into `defaults` compiles to the same hosts', () => {
-  fc.assert(
+it('moving settings that hosts share into `defaults` compiles to the same hosts', async () => {
+  await fc.assert(
     fc.property(first, fc.array(further, { maxLength: 3 }), (founder, others) => {
       const hosts = [founder, ...others].map((keys, at) =>
         withoutEmptyValues({ address: `10.0.0.${at + 1}`, ...keys }),

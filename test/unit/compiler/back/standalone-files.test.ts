@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import type { Cluster } from '#compiler/model/cluster.ts';
@@ -99,8 +99,8 @@ describe('monitoring/targets.yml', () => {
     expect(textOf('targets', thirty).trimEnd().split('\n')).toHaveLength(2 + 2 * 33);
   });
 
-  it('keeps label values such as "no" or "null" as strings, even for a YAML 1.1 parser', () => {
-    fc.assert(
+  it('keeps label values such as "no" or "null" as strings, even for a YAML 1.1 parser', async () => {
+    await fc.assert(
       fc.property(randomCluster, fc.constantFrom('no', 'null', 'e1', 'true'), (of, name) => {
         const labels = parse(textOf('targets', { ...of, name }), { version: '1.1' })?.flatMap(
           (target: { labels: object }) => Object.values(target.labels),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { summarizeSpellingFixes } from '#compiler/forms/describe-changes.ts';
 import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
@@ -65,10 +65,10 @@ describe('a non-ASCII look-alike character in cluster.yaml', () => {
     expect(describeCharacter(character)).toEqual({ name, asciiReplacement });
   });
 
-  it('is an error at its position if it has no clear ASCII replacement', () => {
+  it('is an error at its position if it has no clear ASCII replacement', async () => {
     const unclear = named.filter(([character]) => /[é\u{e0041}]/u.test(character));
     const places = fc.nat({ max: three.length - 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(places, fc.constantFrom(...unclear), (offset, [character, name]) => {
         const before = three.slice(0, offset).split('\n');
         const place = `${before.length}:${(before.at(-1) ?? '').length + 1}`;
@@ -136,7 +136,7 @@ defaults:
 `;
 
 describe('a look-alike character in the YAML syntax of cluster.yaml', () => {
-  it('is read as its ASCII form, before and after `format`', () => {
+  it('is read as its ASCII form, before and after `format`', async () => {
     const { cluster } = read(clean);
     expect(cluster).not.toBeNull();
     const until = clean.indexOf('a.txt');
@@ -144,7 +144,7 @@ describe('a look-alike character in the YAML syntax of cluster.yaml', () => {
       character in alike ? [at] : [],
     );
     const change = fc.tuple(fc.constantFrom(...places), fc.nat());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { minLength: 1, maxLength: 12 }), changes => {
         const letters = [...clean];
         for (const [at, choice] of changes) {

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import schema from '#compiler/cluster.schema.json' with { type: 'json' };
 import { withLine } from './diagnose.ts';
@@ -15,13 +15,13 @@ describe('the JSON schema for editors accepts what the compiler accepts:', () =>
       expect([form, underlined(places[place]?.(form) ?? '')]).toEqual([form, []]);
   });
 
-  it('any random value that compiles', () => {
+  it('any random value that compiles', async () => {
     const form = fc.oneof(
       fc.constantFrom(...meanings.flatMap(([, clean, forms]) => [clean, ...forms])),
       fc.stringMatching(/^[0-9A-Za-z .:%/_-]{1,12}$/).map(text => JSON.stringify(text)),
       fc.integer({ min: -2, max: 100_000 }).map(String),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...Object.values(places)), form, (place, value) => {
         if (compiles(place(value))) expect(underlined(place(value))).toEqual([]);
       }),

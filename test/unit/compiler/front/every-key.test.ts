@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { schemaKeys } from '#compiler/schema/keys.ts';
@@ -23,7 +23,7 @@ describe('a cluster.yaml that uses every key', () => {
       expect(everyKey + shared, path).toMatch(new RegExp(`\\b${name}:`));
   });
 
-  it('yields diagnostics, never an exception, after any random damage', () => {
+  it('yields diagnostics, never an exception, after any random damage', async () => {
     const places = fc.nat({ max: everyKey.length });
     const pieces = fc.oneof(
       fc.string({ maxLength: 8 }),
@@ -50,7 +50,7 @@ describe('a cluster.yaml that uses every key', () => {
       minLength: 1,
       maxLength: 4,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(edits, all => {
         const text = all.reduce(
           (before, { at, remove, insert }) =>

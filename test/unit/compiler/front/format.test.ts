@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { type FormatResult, formatClusterYaml } from '#compiler/forms/format.ts';
@@ -167,11 +167,11 @@ const files = fc
     return [three.replace(/hosts:.*/s, hosts), ...lines, ''].join('\n').replaceAll('\n', lineEnd);
   });
 
-it('`format` keeps the compiled output, the comments and the line endings of any file', () => {
+it('`format` keeps the compiled output, the comments and the line endings of any file', async () => {
   const comments = (text: string): string[] => text.match(/#[^\r\n]*/g) ?? [];
   const lineEnds = (text: string): Set<string> => new Set(text.match(/\r*\n/g));
   let changed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(files, text => {
       const [before, result] = [filesOf(text), formatted(text)];
       if (result.outcome !== 'proven') return void expect(before).toBeNull();

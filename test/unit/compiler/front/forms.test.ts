@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { summarizeSpellingFixes } from '#compiler/forms/describe-changes.ts';
 import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
@@ -145,12 +145,12 @@ defaults:
       );
   });
 
-  it('leaves no non-canonical spelling behind and keeps the meaning, for any value', () => {
+  it('leaves no non-canonical spelling behind and keeps the meaning, for any value', async () => {
     const value = fc.oneof(
       fc.constantFrom(...meanings.flatMap(([, clean, forms]) => [clean, ...forms])),
       fc.stringMatching(/^[0-9A-Za-z .:%/_-]{1,12}$/).map(text => JSON.stringify(text)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...Object.values(places)), value, (place, form) => {
         const text = place(form);
         const before = meaningOf(text);

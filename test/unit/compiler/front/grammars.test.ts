@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Cluster } from '#compiler/model/cluster.ts';
 import { three, withHost, withLine, withVersion } from './diagnose.ts';
@@ -208,10 +208,10 @@ const kinds: Readonly<Record<string, Kind>> = {
 
 it.each(Object.entries(kinds))(
   'a value (%s) with a random typo is either refused or read as a person would read it',
-  (_name, kind) => {
+  async (_name, kind) => {
     const { clean, file = String, found, meaning, ofFound = meaning } = kind;
     let taken = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof({ arbitrary: slipped(clean), weight: 9 }, clean), text => {
         const { cluster } = read(file(JSON.stringify(text)));
         if (cluster === null) return;

@@ -1,5 +1,5 @@
 import { SocketAddress } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { generatedHostFolderPath, splitHostFilePath } from '#compiler/contract/address.ts';
 import { parseIpAddress } from '#compiler/forms/address.ts';
@@ -48,11 +48,11 @@ describe('machines with IPv6 addresses', () => {
     expect(filesOf(yaml(written))).toEqual(filesOf(yaml())),
   );
 
-  it('get the same canonical address that Node prints, whichever groups are zero', () => {
+  it('get the same canonical address that Node prints, whichever groups are zero', async () => {
     const group = fc
       .oneof(fc.constant(0), fc.nat(0xffff))
       .map(number => number.toString(16).padStart(4, '0'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(group, { minLength: 6, maxLength: 6 }), groups => {
         const address = `2001:${groups.join(':')}:0001`;
         expect(parseIpAddress(address.toUpperCase())).toBe(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type AllocatedPorts,
@@ -66,8 +66,8 @@ const written = fc
   .map(({ http_port }) => (http_port === undefined ? {} : { http_port: { value: http_port, at } }));
 
 describe('allocation of ports', () => {
-  it('gives every service of a machine ports of its own', () => {
-    fc.assert(
+  it('gives every service of a machine ports of its own', async () => {
+    await fc.assert(
       fc.property(shapes, written, (shape, fe) => {
         const answer = allocate(shape, undefined, fe);
         for (const [host, instances] of answer.be.entries()) {
@@ -80,8 +80,8 @@ describe('allocation of ports', () => {
     );
   });
 
-  it('gives the same ports on a second run, without any notice', () => {
-    fc.assert(
+  it('gives the same ports on a second run, without any notice', async () => {
+    await fc.assert(
       fc.property(shapes, written, (shape, fe) => {
         const first = allocate(shape, undefined, fe);
         const second = allocate(shape, asPrevious(shape, first), fe);
@@ -90,8 +90,8 @@ describe('allocation of ports', () => {
     );
   });
 
-  it('moves no other port when a host, or the last BE of a host, is removed', () => {
-    fc.assert(
+  it('moves no other port when a host, or the last BE of a host, is removed', async () => {
+    await fc.assert(
       fc.property(shapes, written, fc.nat(), fc.boolean(), (shape, fe, choice, whole) => {
         const before = allocate(shape, undefined, fe);
         const victim = choice % shape.length;
@@ -109,8 +109,8 @@ describe('allocation of ports', () => {
     );
   });
 
-  it('moves no port when a host is added anywhere in the list', () => {
-    fc.assert(
+  it('moves no port when a host is added anywhere in the list', async () => {
+    await fc.assert(
       fc.property(shapes, fc.nat(), fc.integer({ min: 0, max: 5 }), (shape, choice, count) => {
         const before = allocate(shape);
         const position = choice % (shape.length + 1);

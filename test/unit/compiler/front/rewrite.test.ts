@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type PortsToWrite, rewritePorts } from '#compiler/ports/rewrite.ts';
 import { three, withHosts } from './diagnose.ts';
@@ -137,7 +137,7 @@ describe('ports written into cluster.yaml', () => {
     ).toEqual(['192.168.1.10']);
   });
 
-  it('are read back by the compiler, and nothing else changes', () => {
+  it('are read back by the compiler, and nothing else changes', async () => {
     const hosts = fc.array(fc.constantFrom('plain', 'flow', 'block', 'two', 'ports'), {
       minLength: 1,
       maxLength: 6,
@@ -149,7 +149,7 @@ describe('ports written into cluster.yaml', () => {
         two: `{ address: ${address}, be: { count: 2 } }`,
         ports: `address: ${address}\n    ports:\n      be_port: 9060 # old\n    maintenance: true`,
       })[kind] ?? address;
-    fc.assert(
+    await fc.assert(
       fc.property(
         hosts,
         fc.boolean(),

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
@@ -280,8 +280,8 @@ describe.runIf(process.platform === 'linux')('the commands of `destroy`', () => 
     });
   });
 
-  it("delete all of the cluster, and keep and list other people's files, wherever these are", () => {
-    fc.assert(
+  it("delete all of the cluster, and keep and list other people's files, wherever these are", async () => {
+    await fc.assert(
       fc.property(machineWithOtherFiles, ({ isOnDisks, isUsed, wereFilledBefore, strays }) => {
         rmSync(root, { recursive: true, force: true });
         const [meta, storage, log] = isOnDisks

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   knownValue,
@@ -148,9 +148,9 @@ describe('doctor and a deploy', () => {
     );
   });
 
-  it('never contradict each other, whatever is wrong at the same time', () => {
+  it('never contradict each other, whatever is wrong at the same time', async () => {
     const lacks = fc.subarray(lacking.map(([, lack]) => lack));
-    fc.assert(
+    await fc.assert(
       fc.property(lacks, wrong => {
         const checks = foundOnBoth(wrong);
         for (const sentence of told(wrong))

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
@@ -72,7 +72,7 @@ function surprised(
   return withMachine(world, address, machine => ({ ...machine, last_deploy: marker }));
 }
 
-it('no advice proposes dropping or draining a live node, unless it was removed from cluster.yaml', () => {
+it('no advice proposes dropping or draining a live node, unless it was removed from cluster.yaml', async () => {
   let [seen, proposals] = [0, 0];
   const property = fc.property(recipe, surprise, (one, what) => {
     const { desired, truth } = triple(one);
@@ -100,7 +100,7 @@ it('no advice proposes dropping or draining a live node, unless it was removed f
     if (others.length > 0)
       expect([...new Set(problems.map(({ code }) => code))]).toEqual(['E_OTHER_CLUSTER']);
   });
-  fc.assert(property, { numRuns: 1500 });
+  await fc.assert(property, { numRuns: 1500 });
   expect(seen).toBeGreaterThan(1000);
   expect(proposals).toBeGreaterThan(10);
 }, 240_000);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
@@ -240,7 +240,7 @@ describe('while the window is closed', () => {
     expect(atNoon(three(), becomes(three(), three({}, NEWER))).does).toEqual([]);
   });
 
-  it('no deploy of a random change stops a node that serves, unless a release change is under way', () => {
+  it('no deploy of a random change stops a node that serves, unless a release change is under way', async () => {
     const leavesNodesAlone = fc.property(recipe, given => {
       const { desired, truth, halfDone } = triple(given);
       const plan = makePlan(desired, truth.world, closed);
@@ -258,7 +258,7 @@ describe('while the window is closed', () => {
         expect(harmed, steps.map(stepTitle).join()).toEqual([]);
       }
     });
-    fc.assert(leavesNodesAlone, { numRuns: 60, seed: 1 });
+    await fc.assert(leavesNodesAlone, { numRuns: 60, seed: 1 });
   });
 });
 

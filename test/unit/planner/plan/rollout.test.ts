@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { availabilityImpactPerWave } from '#deploy/planner/plan/impact.ts';
@@ -29,7 +29,7 @@ describe('a rollout over BEs', () => {
     expect(lines.filter(([line]) => line?.startsWith('restart starrocks-be'))).toHaveLength(36);
   });
 
-  it('is simulated with the same steps that the planner chooses one decision at a time', () => {
+  it('is simulated with the same steps that the planner chooses one decision at a time', async () => {
     const property = fc.property(rollout, one => {
       const { desired, truth } = triple(one);
       const progress = initialRunProgress(truth.world);
@@ -49,10 +49,10 @@ describe('a rollout over BEs', () => {
         at = worldAfterOperations(operations, desired, at, progress);
       }
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 
-  it('has the same impact by the world at its start as by the world before each wave', () => {
+  it('has the same impact by the world at its start as by the world before each wave', async () => {
     let sharedWorlds = 0;
     const property = fc.property(rollout, sample => {
       const { desired, truth } = triple(sample);
@@ -67,7 +67,7 @@ describe('a rollout over BEs', () => {
       );
     });
 
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
     expect(sharedWorlds).toBeGreaterThan(0);
   });
 

@@ -38,11 +38,11 @@ async function failuresOf(days: readonly BadDay[]): Promise<string[]> {
 
 describe('a person who does only what the program says has a healthy cluster, and no harm is done', () => {
   it('after random changes, faults and mistakes, unless data is lost and the program names it', async () => {
-    expect(await failuresOf(drawBadDays(1, 250))).toEqual([]);
+    expect(await failuresOf(await drawBadDays(1, 250))).toEqual([]);
   });
 
   it('after such days with a canary, which rests, starts, is promoted or is taken back', async () => {
-    expect(await failuresOf(drawDaysWithCanaries(2, 80, 1))).toEqual([]);
+    expect(await failuresOf(await drawDaysWithCanaries(2, 80, 1))).toEqual([]);
   });
 
   it.each(HARD_DAYS)('or knows what is lost, if %s', async (_, day) => {

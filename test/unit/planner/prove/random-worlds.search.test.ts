@@ -7,15 +7,15 @@ import { judged } from '../../../worlds/judged.ts';
 const RUNS = 5000;
 
 describe('the planner, on randomly generated clusters,', () => {
-  it('does nothing unsafe, terminates, leaves unrelated nodes alone, and refuses no safe change', () => {
-    const { runs, counts, failure } = checkWorlds(20261125, RUNS);
+  it('does nothing unsafe, terminates, leaves unrelated nodes alone, and refuses no safe change', async () => {
+    const { runs, counts, failure } = await checkWorlds(20261125, RUNS);
     expect(failure, failure?.what).toBeNull();
     expect(runs).toBe(RUNS);
     expect(Object.entries(counts).filter(([, count]) => count === 0)).toEqual([]);
   });
 
-  it("breaks no safety rule on the clusters generated from this test run's seed", () => {
-    const { failure } = checkWorlds(SEED, RUNS / 2);
+  it("breaks no safety rule on the clusters generated from this test run's seed", async () => {
+    const { failure } = await checkWorlds(SEED, RUNS / 2);
     expect(failure, failure?.what).toBeNull();
   });
 

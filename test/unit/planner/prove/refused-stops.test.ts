@@ -7,9 +7,9 @@ const SEEDS = [1, 5];
 
 it.each(['hidden fact', 'further fault'] as const)(
   'a %s never permits a stop that was refused',
-  property => {
+  async property => {
     for (const seed of SEEDS) {
-      const { worlds, failure } = checkRefusedStops(property, seed, WORLDS);
+      const { worlds, failure } = await checkRefusedStops(property, seed, WORLDS);
       expect(failure, failure ?? '').toBeNull();
       expect(worlds).toBeGreaterThanOrEqual(WORLDS);
     }

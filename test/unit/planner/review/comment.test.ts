@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { reviewChange } from '#deploy/planner/review/review.ts';
 import { markdownPage } from '#deploy/report/markdown.ts';
@@ -153,7 +153,7 @@ describe('the plan comment on a pull request', () => {
     expect(text).not.toContain('<code>conf/0.conf');
   });
 
-  it('stays below any given size limit, whatever its sections hold', () => {
+  it('stays below any given size limit, whatever its sections hold', async () => {
     const section = fc.record({
       cutPriority: fc.integer({ min: 1, max: 9 }),
       nounForLines: fc.constantFrom('rows', 'diffs', 'waves'),
@@ -161,7 +161,7 @@ describe('the plan comment on a pull request', () => {
       body: fc.array(fc.string({ maxLength: 200 }), { maxLength: 30 }),
       linesAfter: fc.array(fc.string({ maxLength: 30 }), { maxLength: 2 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(section, { maxLength: 60 }),
         fc.integer({ min: 200, max: 5000 }),
@@ -250,7 +250,7 @@ describe('untrusted text in the plan comment', () => {
     },
   );
 
-  it('injects no HTML, mention or link for random mixes of Markdown syntax', () => {
+  it('injects no HTML, mention or link for random mixes of Markdown syntax', async () => {
     const pieces = fc.constantFrom(
       '|',
       '\n',
@@ -268,7 +268,7 @@ describe('untrusted text in the plan comment', () => {
       'x',
       ' ',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pieces, { maxLength: 12 }), parts => {
         expect(acts(planComment(hostileReview(grown, parts.join('')), context))).toEqual([]);
       }),

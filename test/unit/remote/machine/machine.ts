@@ -151,6 +151,7 @@ export class Machine {
         // Node destroys the input of a child that has ended. That must not take its unread output along.
         const input = new PassThrough().once('close', () => child.stdin.end());
         input.pipe(child.stdin);
+        // @ts-expect-error Node documents a pair of its own streams here, but its types have only web streams.
         const stream = Duplex.from({ readable: child.stdout, writable: input });
         return { stream, stderr: child.stderr };
       },

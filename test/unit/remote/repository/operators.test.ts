@@ -138,9 +138,9 @@ describe('CODEOWNERS', () => {
     expect([compile(), existsSync(join(project.folder, FILE))]).toEqual([0, false]);
   });
 
-  it('gives the people of the list every file that runs or decides with a secret', () => {
+  it('gives the people of the list every file that runs or decides with a secret', async () => {
     write('.github/operators', 'olga, rita\ngithub-merge-queue[bot]\n');
-    compile();
+    await compile();
     const privileged = [
       '.github/actions/deploy/dist/index.cjs',
       '.github/actions/deploy/release.json',
@@ -171,19 +171,19 @@ describe('CODEOWNERS', () => {
     ]);
   });
 
-  it('keeps its owners while the list has a wrong name', () => {
+  it('keeps its owners while the list has a wrong name', async () => {
     write('.github/operators', 'olga\n');
-    compile();
+    await compile();
     rmSync(join(project.folder, '.github/operators'));
     write('.github/operators.txt', 'olga\n');
-    compile();
+    await compile();
     expect(ownersOf('.github/operators')).toBe('@olga');
   });
 
-  it("of the user's own is changed only after the printed command, keeps all its lines, and ends with the block", () => {
+  it("of the user's own is changed only after the printed command, keeps all its lines, and ends with the block", async () => {
     write('.github/operators', 'olga\n');
     write('docs/CODEOWNERS', '*.md @docs');
-    compile();
+    await compile();
     const gap = readCodeOwnersGap(project.folder);
     expect([read('docs/CODEOWNERS'), existsSync(join(project.folder, FILE))]).toEqual([
       '*.md @docs',
@@ -192,7 +192,7 @@ describe('CODEOWNERS', () => {
     spawnSync('sh', ['-c', `npm() { :; }; ${gap && codeOwnersFixCommand(gap)}`], {
       cwd: project.folder,
     });
-    compile();
+    await compile();
     write('docs/CODEOWNERS', `${read('docs/CODEOWNERS')}/.github @will\n`);
     expect([compile({ check: true }), compile(), readCodeOwnersGap(project.folder)]).toEqual([
       2,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { contradictionsIn, opinionsOf } from '../../../worlds/contradictions.ts';
 import { damaged } from '../../../worlds/damaged.ts';
@@ -28,12 +28,12 @@ describe('status, diagnose, plan and the safety checks before a step', () => {
     },
   );
 
-  it('do not contradict each other in random cluster states', () => {
+  it('do not contradict each other in random cluster states', async () => {
     const agree = fc.property(recipe, one => {
       const { desired, truth } = triple(one);
       expect(contradictionsIn(opinionsOf(desired, truth.world))).toEqual([]);
     });
-    fc.assert(agree, { numRuns: 200 });
+    await fc.assert(agree, { numRuns: 200 });
   });
 
   it('agree on a BE whose machine has a new address and has lost its storage', () => {

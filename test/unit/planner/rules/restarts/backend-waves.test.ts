@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
@@ -96,10 +96,10 @@ describe('with max_unavailable', () => {
     );
   });
 
-  it('each BE restarts once, and no tablet loses its quorum, wherever the replicas are', () => {
+  it('each BE restarts once, and no tablet loses its quorum, wherever the replicas are', async () => {
     const nine = deployed(racks(9));
     const places = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { minLength: 3, maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(places), fc.integer({ min: 1, max: 4 }), (tablets, max_unavailable) => {
         const world = withTablets(
           nine,

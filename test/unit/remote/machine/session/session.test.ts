@@ -159,6 +159,7 @@ function tardy(on: Machine, after: Readonly<Record<string, string>>) {
     const { stream, stderr } = await on.connection().open(command);
     const [asking, answering] = [up(), down()];
     asking.pipe(stream).pipe(answering);
+    // @ts-expect-error Node documents a pair of its own streams here, but its types have only web streams.
     return { stream: Duplex.from({ readable: answering, writable: asking }), stderr };
   };
   return { connection: { ...on.connection(), open }, sent: () => sent };

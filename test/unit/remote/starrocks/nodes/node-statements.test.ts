@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { nodeStatementText } from '#deploy/remote/starrocks/nodes/node-statements.ts';
 
@@ -54,8 +54,8 @@ test("an empty location gives a statement that clears the BE's label", () => {
   );
 });
 
-test('no location label can break out of its quotes in the SQL statement', () => {
-  fc.assert(
+test('no location label can break out of its quotes in the SQL statement', async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.string(), (key, value) => {
       const location = `${key}:${value}`;
       try {

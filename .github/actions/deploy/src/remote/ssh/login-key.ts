@@ -202,7 +202,7 @@ export function listAgentKeys(socketPath: string): Promise<readonly Buffer[]> {
       .setTimeout(AGENT_TIMEOUT_MS, resolveWithoutKeys)
       .on('error', resolveWithoutKeys)
       .on('close', resolveWithoutKeys);
-    socket.on('data', chunk => {
+    socket.on('data', (chunk: Buffer) => {
       answer = Buffer.concat([answer, chunk]);
       const message = readSshString(answer);
       if (message !== null) resolve(parseIdentities(message));
