@@ -34,7 +34,7 @@ await build({
   outfile,
   bundle: true,
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   format: 'esm',
   loader: { '.sh': 'text', '.yml': 'text', '.md': 'text', '.lua': 'text' },
   plugins: [sources],

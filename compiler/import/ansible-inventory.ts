@@ -140,7 +140,7 @@ function noteGroupWithoutRole(
   importedNames: ReadonlySet<string>,
   keyTracker: ImportedKeyTracker,
 ): void {
-  const lost = [...ownMachineNames].filter(machine => !importedNames.has(machine));
+  const lost = [...ownMachineNames.difference(importedNames)];
   const isImplicit = name === 'all' || name === 'ungrouped';
 
   if (lost.length > 0)

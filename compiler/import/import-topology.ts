@@ -19,7 +19,7 @@ import {
   readIniInventory,
   readYamlInventory,
 } from './inventory.ts';
-import { groupByKey, ImportedKeyTracker } from './ledger.ts';
+import { ImportedKeyTracker } from './ledger.ts';
 import {
   asPlainMapping,
   isPlainMapping,
@@ -161,7 +161,7 @@ function describeCluster(
   servers: readonly ImportedServer[],
   keyTracker: ImportedKeyTracker,
 ): Omit<ImportedCluster, 'headerComment' | 'version' | 'notes'> {
-  const machines = [...groupByKey(servers, ({ address }) => address)];
+  const machines = [...Map.groupBy(servers, ({ address }) => address)];
   const frontends = machines.flatMap(([, nodes]) => nodes.find(({ role }) => isFeRole(role)) ?? []);
   const bootstrapFe =
     frontends.find(({ role }) => role === 'leader') ??

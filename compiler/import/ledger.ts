@@ -105,7 +105,7 @@ export class ImportedKeyTracker {
 
   /** Returns the notes, and the names of all unused keys, but not their values: some are passwords. */
   sentences(): string[] {
-    const settingsByPlace = groupByKey(
+    const settingsByPlace = Map.groupBy(
       this.#unusedSettings,
       ({ section, machine }) => `${section}\n${machine}`,
     );
@@ -119,7 +119,7 @@ export class ImportedKeyTracker {
     });
 
     // Machines with the same unused keys in one section share a sentence.
-    const alikePlaces = groupByKey(places, ({ section, names }) => `${section}\n${names}`);
+    const alikePlaces = Map.groupBy(places, ({ section, names }) => `${section}\n${names}`);
     const unusedKeyNotes = [...alikePlaces.values()].map(alike => {
       const machines = alike.flatMap(({ machine }) => machine ?? []);
       const machineList = machines.length === 0 ? '' : ` (${machines.join(', ')})`;
@@ -128,18 +128,4 @@ export class ImportedKeyTracker {
 
     return [...this.#notes, ...unusedKeyNotes];
   }
-}
-
-/** `Map.groupBy`, which Node 20 lacks. */
-export function groupByKey<T>(items: Iterable<T>, keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key) ?? [];
-    group.push(item);
-    groups.set(key, group);
-  }
-
-  return groups;
 }

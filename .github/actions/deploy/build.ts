@@ -144,7 +144,8 @@ const bundled = (outfile: string, licences: string | null) =>
     outfile,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    // GitHub's runner offers an Action nothing newer.
+    target: 'node24',
     // Inside one function, code that is cut off anywhere is a syntax error.
     format: 'iife',
     // A template literal would bring line breaks, and the launcher's `compileFunction` offers no `import()`.

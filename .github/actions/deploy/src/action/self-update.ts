@@ -48,7 +48,7 @@ export async function openSelfUpdatePullRequest(
     return `This repository was made from the template. To get newer versions, run ${quoteCommand('migrate')} in it once.`;
 
   const input = { repositoryFolder: '.', source: '', sha256: null, mayWriteWorkflows: false };
-  const update = await prepareUpdate(input, { ...env, GITHUB_TOKEN: token });
+  using update = await prepareUpdate(input, { ...env, GITHUB_TOKEN: token });
   if (update === null) return 'This repository already has the newest version.';
 
   try {
@@ -57,8 +57,6 @@ export async function openSelfUpdatePullRequest(
     if (!(error instanceof DeployError)) throw error;
     const message = `No pull request offers starrocks-ha ${update.toVersion}. ${error.problem.message}`;
     throw new UpdateNotOfferedError({ ...error.problem, message });
-  } finally {
-    update.close();
   }
 }
 

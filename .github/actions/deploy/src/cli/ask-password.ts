@@ -128,7 +128,7 @@ async function checkPassword(
 ): Promise<Verdict> {
   const { user = ROOT_USER, timeouts, fe_ports } = cluster;
   const timeoutMs = timeouts.query * 1000;
-  const pool = await openSshPoolWithUserKeys(options, cluster);
+  using pool = await openSshPoolWithUserKeys(options, cluster);
 
   try {
     for (const route of await reachableFes(sshTunnelsToFrontends(cluster, pool))) {
@@ -148,7 +148,5 @@ async function checkPassword(
   } catch (error) {
     if (error instanceof DeployError) return 'unknown';
     throw error;
-  } finally {
-    pool.close();
   }
 }

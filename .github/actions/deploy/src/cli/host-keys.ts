@@ -5,7 +5,6 @@ import { quoteCommand } from '#compiler/base/command-text.ts';
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { writeMessage } from '#compiler/command/fold-lines.ts';
 import { DeployError } from '../base/error.ts';
-import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { readKnownHosts } from '../remote/repository/known-hosts-file.ts';
 import {
@@ -39,7 +38,7 @@ export function warnOfSharedHostKeys(
   servers: readonly ServerFingerprint[],
   others: readonly ServerFingerprint[] = [],
 ): void {
-  const serversByKey = groupBy([...others, ...servers], server => server.fingerprint);
+  const serversByKey = Map.groupBy([...others, ...servers], server => server.fingerprint);
   const nameLists = [...serversByKey.values()].flatMap(sharers => {
     const names = [...new Set(sharers.map(({ name }) => name))];
     const needsWarning = names.length > 1 && sharers.some(server => servers.includes(server));

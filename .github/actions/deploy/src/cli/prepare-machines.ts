@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '#compiler/base/message-text.ts';
-import { groupBy } from '../base/group-by.ts';
 import { FIREWALL_LETS_MACHINES_IN, portsForClients } from '../planner/conditions/firewall.ts';
 import { HAS_ITS_ADDRESS } from '../planner/conditions/network.ts';
 import { OWN_FOLDERS_ARE_CLOSED } from '../planner/conditions/open-folders.ts';
@@ -111,7 +110,7 @@ function leftToOpenLines(opened: readonly ExaminedMachine[]): string[] {
       ports: [...portsForClients(fleet.desired, host), ...vrrp].join(', '),
     };
   });
-  const lines = [...groupBy(needs, ({ ports }) => ports)].flatMap(([ports, machines]) =>
+  const lines = [...Map.groupBy(needs, ({ ports }) => ports)].flatMap(([ports, machines]) =>
     wrapText(`${ports} on ${addressRangeText(machines.map(({ address }) => address))}`, 2),
   );
   if (lines.length === 0) return [];

@@ -1,6 +1,5 @@
 /** Reads for `init` what ~/.ssh/config says about the machines that a person has typed. */
 import { isIP } from 'node:net';
-import { groupBy } from '../base/group-by.ts';
 import { isRenamedBySshConfig, readSshSettings } from '../remote/ssh/ssh-config.ts';
 
 /** Returns the SSH port for cluster.yaml of each typed machine. */
@@ -22,7 +21,7 @@ export function describeSharedAddress(
   typed: readonly string[],
   addresses: readonly (string | null)[],
 ): string | null {
-  const namesByAddress = groupBy(
+  const namesByAddress = Map.groupBy(
     [...new Set(typed)],
     name => addresses[typed.indexOf(name)] ?? null,
   );

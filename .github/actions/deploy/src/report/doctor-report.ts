@@ -1,6 +1,5 @@
 import { plural } from '#compiler/base/message-text.ts';
 import { type ColourMode, styledText } from '#compiler/base/styled-text.ts';
-import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { type CheckFix, type MachineCheck, NO_FIX } from '../diagnose/machine-checks.ts';
 import {
@@ -61,7 +60,7 @@ interface CheckGroup {
 }
 
 function groupChecks(checks: readonly DoctorCheck[]): CheckGroup[] {
-  const groups = groupBy(checks, check =>
+  const groups = Map.groupBy(checks, check =>
     JSON.stringify([check.check, check.level, seenWithoutAddress(check), check.fix]),
   );
 

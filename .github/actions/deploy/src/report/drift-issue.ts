@@ -1,6 +1,5 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
-import { groupBy } from '../base/group-by.ts';
 import { shortenText } from '../base/safe-text/visible.ts';
 import { type Diagnosis, isBlockedMachine } from '../diagnose/diagnosis.ts';
 import { type Deviation, isHealthTrouble, isUnreadFact } from '../planner/verify/deviation.ts';
@@ -294,7 +293,7 @@ const differencesSection = (rows: readonly DatedDriftRow[]): PageSection => ({
 
 /** Puts machines with the same difference into one row, and turns `place` into markdown. */
 function mergeRows(rows: readonly DatedDriftRow[]): DatedDriftRow[] {
-  const groups = groupBy(rows, ({ place, description, firstSeenAt, isNew }) =>
+  const groups = Map.groupBy(rows, ({ place, description, firstSeenAt, isNew }) =>
     JSON.stringify([removeAddressFromText(description, place), firstSeenAt, isNew]),
   );
 

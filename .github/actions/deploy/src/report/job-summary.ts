@@ -1,6 +1,5 @@
 import { plural } from '#compiler/base/message-text.ts';
 import type { Problem } from '../base/error.ts';
-import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import { addressRangesAsMarkdown } from './addresses.ts';
@@ -221,7 +220,7 @@ function hostsSection(report: RunReport): PageSection {
     ['applied', 'planned'].includes(host.outcome) ? { ...host, why: '' } : host,
   );
 
-  const groups = groupBy(hosts, ({ outcome, services, why }) =>
+  const groups = Map.groupBy(hosts, ({ outcome, services, why }) =>
     JSON.stringify([outcome, services, why]),
   );
   const body = [...groups.values()].map(([{ address, outcome, services, why }, ...others]) =>

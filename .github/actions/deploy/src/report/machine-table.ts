@@ -1,6 +1,5 @@
 import type { TextStyle } from '#compiler/base/styled-text.ts';
 import { textWidth } from '#compiler/base/text-columns.ts';
-import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { Assessment } from '../diagnose/assessment/assessment.ts';
 import {
@@ -69,7 +68,7 @@ type MachineGroup = readonly [MachineState, ...MachineState[]];
 
 function groupMachines(machines: readonly MachineState[]): MachineGroup[] {
   const isLarge = machines.length > MAX_UNGROUPED_MACHINES;
-  const groups = groupBy(
+  const groups = Map.groupBy(
     machines,
     ({ address, fe, nodes, compute_nodes, releases, if_it_fails, maintenance }) =>
       JSON.stringify([

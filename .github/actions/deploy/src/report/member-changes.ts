@@ -1,5 +1,4 @@
 import { plural } from '#compiler/base/message-text.ts';
-import { groupBy } from '../base/group-by.ts';
 import type { ExpectedMemberChanges, MemberChange } from '../planner/world/nodes/member-rows.ts';
 import { addressRangeText } from './addresses.ts';
 import {
@@ -42,7 +41,7 @@ function groupRows(changes: readonly MemberChange[]): RowGroup[] {
     return { ...change, kind, host, port };
   });
 
-  const groups = groupBy(parsed, ({ kind, port, before, after }) =>
+  const groups = Map.groupBy(parsed, ({ kind, port, before, after }) =>
     JSON.stringify([kind, port, before, after]),
   );
   return [...groups.values()].map(group => {

@@ -2,7 +2,6 @@ import type { Advice } from '#compiler/base/way-out.ts';
 import { bracketIpv6 } from '#compiler/contract/address.ts';
 import type { DiagnosticSeverity } from '#compiler/diagnostics/diagnostic.ts';
 import type { Problem } from '../base/error.ts';
-import { groupBy } from '../base/group-by.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import { addressRangeText, indexOfAddress, removeAddressFromText } from './addresses.ts';
@@ -132,8 +131,10 @@ export function mergedFindingNotes(findings: readonly Deviation[], cluster: stri
     const isSentence = finding.message !== undefined || finding.health !== undefined;
     return { note, isSentence, ...splitNodeKey(note.places[0] ?? '') };
   });
-  const groups = groupBy(entries, ({ note: { severity, kind, message, hint }, host, service }) =>
-    JSON.stringify([severity, kind, service, hint, keyWithoutHost(message, host)]),
+  const groups = Map.groupBy(
+    entries,
+    ({ note: { severity, kind, message, hint }, host, service }) =>
+      JSON.stringify([severity, kind, service, hint, keyWithoutHost(message, host)]),
   );
 
   return [...groups.values()].map(group => {
@@ -173,7 +174,7 @@ export function mergeNotes(
   notes: readonly Note[],
   distinguish: (note: Note) => string = () => '',
 ): Note[] {
-  const groups = groupBy(notes, note =>
+  const groups = Map.groupBy(notes, note =>
     keyWithoutHost(
       [note.code, note.kind, note.step, distinguish(note), note.message].join(' '),
       note.places[0] ?? null,
@@ -217,7 +218,7 @@ export function mergeSentencesAcrossHosts(
   addresses: ReadonlySet<string>,
 ): string[] {
   const sentences = texts.map(text => ({ text, host: firstAddress(text, addresses) }));
-  const groups = groupBy(sentences, ({ text, host }) => keyWithoutHost(text, host));
+  const groups = Map.groupBy(sentences, ({ text, host }) => keyWithoutHost(text, host));
 
   return [...groups.values()].map(([{ text }, ...others]) => {
     const hosts = others.flatMap(({ host }) => host ?? []);

@@ -1,6 +1,5 @@
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
-import { groupBy } from '../base/group-by.ts';
 import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
 import { expectedSeconds } from '../planner/plan/timeline.ts';
 import type { WaveWithImpact } from '../planner/review/review.ts';
@@ -187,7 +186,7 @@ function titleOf(waves: readonly WaveReport[]): string {
     verb: ACTION_PHRASES[action] ?? actionWord(action),
     kind: kindOf(service),
   }));
-  const groups = groupBy(phrases, ({ verb, kind }) => `${verb} ${kind}`);
+  const groups = Map.groupBy(phrases, ({ verb, kind }) => `${verb} ${kind}`);
   const parts = [...groups.values()].map(
     group => `${group[0].verb} ${plural(group.length, group[0].kind)}`,
   );

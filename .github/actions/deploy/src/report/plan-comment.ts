@@ -1,6 +1,5 @@
 import { plural } from '#compiler/base/message-text.ts';
 import type { Problem } from '../base/error.ts';
-import { groupBy } from '../base/group-by.ts';
 import type { DeploySettingChange, FileChange } from '../planner/review/config-changes.ts';
 import type { HostTableRow } from '../planner/review/host-rows.ts';
 import type { Review } from '../planner/review/review.ts';
@@ -176,7 +175,7 @@ function machinesSection(hosts: readonly HostTableRow[]): PageSection {
   const showsPorts = touched.some(host => host.change === 'new');
   // Collapse the table if machines are only changed, because the list of steps already shows those changes.
   const isCollapsed = touched.every(host => host.change === 'changed');
-  const groups = groupBy(touched, host => JSON.stringify({ ...host, address: '' }));
+  const groups = Map.groupBy(touched, host => JSON.stringify({ ...host, address: '' }));
 
   const unchangedCount = hosts.length - touched.length;
   const unchanged =

@@ -1,6 +1,5 @@
 import { type ColourMode, styledText } from '#compiler/base/styled-text.ts';
 import { textWidth } from '#compiler/base/text-columns.ts';
-import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { indexOfAddress } from './addresses.ts';
 import { colonSeparatedPrefix } from './note.ts';
@@ -55,7 +54,7 @@ export function renderProgressLines(
   const { columns, rows } = size();
 
   // Several hosts may wait for the same thing.
-  const tasks = groupBy(
+  const tasks = Map.groupBy(
     events.filter(event => event.activity !== ''),
     progressText,
   );

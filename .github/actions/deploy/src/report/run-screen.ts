@@ -2,7 +2,6 @@ import { quoteCommand } from '#compiler/base/command-text.ts';
 import { joinWithAnd } from '#compiler/base/message-text.ts';
 import { type ColourMode, styledText, type TextStyle } from '#compiler/base/styled-text.ts';
 import { metadataObstacle } from '#compiler/releases/upgrade-path.ts';
-import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { areAllFrontendsDown } from '../diagnose/assessment/machine-states.ts';
@@ -201,12 +200,12 @@ function withNodesNamed(note: Note): Note {
   if (nodes.some(({ service }) => service === null))
     return avoidRepeatingHostInNote({ ...note, places: nodes.map(({ host }) => host) });
 
-  const kinds = [...groupBy(nodes, ({ service }) => service ?? '')].map(([service, group]) => ({
+  const kinds = [...Map.groupBy(nodes, ({ service }) => service ?? '')].map(([service, group]) => ({
     name: /^starrocks-(fe|be|cn)$/.exec(service)?.[1]?.toUpperCase() ?? service,
     hosts: addressRangeText(group.map(({ host }) => host)),
   }));
 
-  const named = [...groupBy(kinds, ({ hosts }) => hosts)].map(
+  const named = [...Map.groupBy(kinds, ({ hosts }) => hosts)].map(
     ([hosts, group]) => `${joinWithAnd(group.map(({ name }) => name))} on ${hosts}`,
   );
   return { ...note, places: [], message: `${named.join('; ')}: ${note.message}` };

@@ -66,9 +66,7 @@ export function knownSecretsPattern(secrets: readonly string[]): RegExp | null {
   if (forms.length === 0) return null;
 
   // Longest first: a short form must not replace a part of a longer one and leave the rest visible.
-  const alternatives = forms
-    .sort((a, b) => b.length - a.length)
-    .map(form => form.replace(/[\\^$.*+?()[\]{}|/-]/g, '\\$&'));
+  const alternatives = forms.sort((a, b) => b.length - a.length).map(RegExp.escape);
   return new RegExp(alternatives.join('|'), 'g');
 }
 

@@ -212,12 +212,8 @@ async function prepareMachinesOfPlan(options: TerminalOptions, plan: RunReport):
   if (hosts.length === 0) return false;
 
   const input = await runInputFromCliOptions('status', { ...options, hosts: hosts.join(',') });
-  const examiner = new MachineExaminer(await prepareRunWithoutSql(input, process.env));
-  try {
-    return (await prepareMachines(examiner, await examiner.look(), {})) !== null;
-  } finally {
-    await examiner.close();
-  }
+  await using examiner = new MachineExaminer(await prepareRunWithoutSql(input, process.env));
+  return (await prepareMachines(examiner, await examiner.look(), {})) !== null;
 }
 
 /**

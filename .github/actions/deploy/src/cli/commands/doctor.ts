@@ -212,19 +212,15 @@ function offerToFixLines(results: MachineCheckResults): string[] {
 
 /** Examines the machines, and with `--fix` prepares them. */
 async function examineAndFix(options: DoctorOptions): Promise<MachineCheckResults> {
-  const examiner = new MachineExaminer(
+  await using examiner = new MachineExaminer(
     await prepareRunWithoutSql(await runInputFromCliOptions('status', options), process.env),
   );
-  try {
-    const results = await examiner.look();
-    if (options.fix !== true) return results;
+  const results = await examiner.look();
+  if (options.fix !== true) return results;
 
-    if (fixableProblems(results).length === 0)
-      process.stderr.write('There is nothing that --fix could do.\n');
-    return (await prepareMachines(examiner, results, options)) ?? results;
-  } finally {
-    await examiner.close();
-  }
+  if (fixableProblems(results).length === 0)
+    process.stderr.write('There is nothing that --fix could do.\n');
+  return (await prepareMachines(examiner, results, options)) ?? results;
 }
 
 function machineChecks(

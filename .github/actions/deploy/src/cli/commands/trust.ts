@@ -136,28 +136,23 @@ async function collectHostKeysBehindBastions(
 ): Promise<CollectionResult> {
   if (serversBehindBastion.length === 0) return 'written';
 
-  const pool = new ConnectionPool({
+  using pool = new ConnectionPool({
     credentials: await loadUserSshKeys(options.identity, cluster),
     knownHosts,
     counters: newSshCounters(),
     signal: new AbortController().signal,
     limitSeconds: timeouts.ssh,
   });
-  try {
-    return await collectHostKeys(
-      serversBehindBastion,
-      { ...options, trusted: fingerprintsOfMachines({ hosts }, knownHosts) },
-      async place => {
-        const { address, ssh } = place.hostBehindBastion as CompiledHost;
-        const tunnel = (host: string, port: number) =>
-          pool.tunnelTo({ ...ssh, address, host, port });
-        const { route = [], ...key } = await fetchHostKeyAsUser(place, timeouts.ssh, tunnel);
-        return { ...key, route: [`the bastion ${ssh.bastion?.host}`, ...route] };
-      },
-    );
-  } finally {
-    pool.close();
-  }
+  return await collectHostKeys(
+    serversBehindBastion,
+    { ...options, trusted: fingerprintsOfMachines({ hosts }, knownHosts) },
+    async place => {
+      const { address, ssh } = place.hostBehindBastion as CompiledHost;
+      const tunnel = (host: string, port: number) => pool.tunnelTo({ ...ssh, address, host, port });
+      const { route = [], ...key } = await fetchHostKeyAsUser(place, timeouts.ssh, tunnel);
+      return { ...key, route: [`the bastion ${ssh.bastion?.host}`, ...route] };
+    },
+  );
 }
 
 const WHY_NOT_WRITTEN = {

@@ -74,28 +74,24 @@ async function update(source: string, options: UpdateOptions): Promise<number> {
     sha256: options.sha256 ?? null,
     mayWriteWorkflows: true,
   };
-  const prepared = await prepareUpdate(input, process.env);
+  using prepared = await prepareUpdate(input, process.env);
   if (prepared === null) {
     printLine('This repository already has the newest version.');
     if (source !== '' && options.dryRun !== true) rememberFirstSource(source);
     return 0;
   }
 
-  try {
-    // No other command needs the Markdown parser.
-    const { updateOverview } = await import('../update-overview.ts');
-    printLine(updateOverview(prepared, options.dryRun === true ? 'all changes' : 'warnings'));
-    if (options.dryRun === true) return 2;
-    if (!(await confirmFileWrites(options, 'Update?'))) return 1;
+  // No other command needs the Markdown parser.
+  const { updateOverview } = await import('../update-overview.ts');
+  printLine(updateOverview(prepared, options.dryRun === true ? 'all changes' : 'warnings'));
+  if (options.dryRun === true) return 2;
+  if (!(await confirmFileWrites(options, 'Update?'))) return 1;
 
-    printLine(`\n${(await prepared.apply()).trimEnd()}\n`);
-    const { output, isDeployRefused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
-    printLine(output);
-    printLine('\nNothing is deployed yet. Look at `git diff`, and commit it.');
-    return isDeployRefused ? 1 : 0;
-  } finally {
-    prepared.close();
-  }
+  printLine(`\n${(await prepared.apply()).trimEnd()}\n`);
+  const { output, isDeployRefused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
+  printLine(output);
+  printLine('\nNothing is deployed yet. Look at `git diff`, and commit it.');
+  return isDeployRefused ? 1 : 0;
 }
 
 /** `init` cannot tell where a global install came from, and asks for this command. An update records its source itself. */

@@ -4,7 +4,6 @@ import { spellCommand } from '#compiler/base/command-text.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { groupBy } from '../../base/group-by.ts';
 import type { CheckFix } from '../../diagnose/machine-checks.ts';
 import { approvalEnvironmentOf } from '../../remote/github/environments.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
@@ -135,7 +134,7 @@ function copyCommands(copy: string, { hosts }: ClusterJson): string[] {
         ],
   );
 
-  const loginsByOptions = groupBy(logins, ({ port, jump }) => `-p ${port}${jump}`);
+  const loginsByOptions = Map.groupBy(logins, ({ port, jump }) => `-p ${port}${jump}`);
   return [...loginsByOptions].map(([options, group]) => {
     const targets = new Set(group.map(({ user, host }) => shellQuote(`${user}@${host}`)));
     return `echo ${[...targets].join(' ')} | xargs -n 1 ${copy} ${options}`;

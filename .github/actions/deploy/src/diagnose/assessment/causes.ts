@@ -1,6 +1,5 @@
 import { abbreviateList, joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { DISK_FULL } from '#compiler/health/backend-checks.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { countUnexplainedTablets, journalState } from './client-effects.ts';
 import { type AssessmentFacts, allMembers, type Member, type NodeCondition } from './members.ts';
 
@@ -68,7 +67,7 @@ function leaderClauses(facts: AssessmentFacts): string[] {
 
 function nodeClauses(facts: AssessmentFacts): string[] {
   const members = allMembers(facts);
-  const byCondition = groupBy(members, ({ condition }): string => condition);
+  const byCondition = Map.groupBy(members, ({ condition }): string => condition);
 
   return Object.entries(CONDITION_WORDS).flatMap(([condition, [singular, several]]) => {
     const troubled = byCondition.get(condition);
@@ -81,7 +80,7 @@ function nodeClauses(facts: AssessmentFacts): string[] {
 /** Names the machine if there is only one, as in `the FE and the BE on 10.0.0.13`, and counts the nodes otherwise. */
 function subjectFor(troubled: readonly [Member, ...Member[]], members: readonly Member[]): string {
   const [{ address }] = troubled;
-  const kinds = [...groupBy(troubled, ({ kind }) => kind)];
+  const kinds = [...Map.groupBy(troubled, ({ kind }) => kind)];
   if (troubled.every(member => member.address === address)) {
     const nodes = kinds.map(([kind, { length }]) =>
       length === 1 ? `the ${kind}` : plural(length, kind),

@@ -1,6 +1,5 @@
 import { compareAddresses } from '#compiler/contract/address.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { type ClientEffects, journalState } from './client-effects.ts';
 import {
   type AssessmentFacts,
@@ -63,7 +62,7 @@ export const areAllFrontendsDown = (machines: readonly MachineState[]): boolean 
 /** Returns a state for each machine. Machines with an FE come first, and each group is sorted by address. */
 export function machineStates(facts: AssessmentFacts, now: ClientEffects): MachineState[] {
   const declared = allMembers(facts).filter(({ isDeclared }) => isDeclared);
-  const states = [...groupBy(declared, ({ address }) => address)].map(
+  const states = [...Map.groupBy(declared, ({ address }) => address)].map(
     ([address, members]): MachineState => {
       const frontend = members.find(member => member.kind === 'FE');
       const backends = members.filter(member => member.kind !== 'FE');

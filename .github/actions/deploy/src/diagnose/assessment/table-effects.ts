@@ -5,7 +5,6 @@
  * A full disk only puts writes at risk. The BE's limits refuse no INSERT, and the leader's limits refuse one only if the
  * leader has a map of that BE's disks, which it lacks for a BE that has joined under it (Backend.updateDisks).
  */
-import { groupBy } from '../../base/group-by.ts';
 import { memoize } from '../../planner/world/memoize.ts';
 import {
   qualifiedTableName,
@@ -75,7 +74,7 @@ export function lossByReplicas(facts: AssessmentFacts, access: Access): Loss {
   const judgements: Judgement[] = [
     ...byCounts.filter(({ fate }) => !knowsAllPlaces || fate !== 'may fail'),
     ...groups.flatMap(group =>
-      [...groupBy(group.tables, table => quorumOfTable(facts.write_rules, table))].map(
+      [...Map.groupBy(group.tables, table => quorumOfTable(facts.write_rules, table))].map(
         ([quorum, tables]) => ({
           tables,
           fate: fateOfGroup(
@@ -161,7 +160,7 @@ const classesOfTables = memoize((rules: WriteRules) =>
       return [...counts].map(replicas => ({ name, replicas, quorum: quorumOfTable(rules, name) }));
     });
 
-    const classes = groupBy(entries, ({ replicas, quorum }) => `${replicas} ${quorum}`);
+    const classes = Map.groupBy(entries, ({ replicas, quorum }) => `${replicas} ${quorum}`);
     return [...classes.values()].map(members => {
       const [{ replicas, quorum }] = members;
       return { replicas, quorum, tables: members.map(({ name }) => name) };

@@ -293,7 +293,9 @@ export class BackupConnections {
 
   /** Writes the record of restores to the machines that `underLock` has locked: at least a majority of the FE machines. */
   async writeRestores(text: string): Promise<void> {
-    await this.#onLockedHosts(async host => (await this.machines.open(host)).writeRestores(text));
+    await this.#onLockedHosts<void>(async host =>
+      (await this.machines.open(host)).writeRestores(text),
+    );
   }
 
   /** Gives up a machine whose connection has broken, as long as the run still holds a majority of the locks. */
@@ -340,6 +342,10 @@ export class BackupConnections {
     // An SSH connection may have broken during the hours of work.
     await this.connect();
     return keepTaskRecord(this.machines.connections, feHosts, record);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   close(): Promise<void> {

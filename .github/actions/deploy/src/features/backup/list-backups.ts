@@ -20,18 +20,14 @@ import {
 /** Returns the backups in the bucket, the newest first. One machine must be reachable, but StarRocks need not run. */
 export async function listBackups(input: RunInput, env: ProcessEnvironment): Promise<Backup[]> {
   const options = await prepareRunWithoutSql(input, env);
-  const connections = new BackupConnections(options);
+  await using connections = new BackupConnections(options);
 
-  try {
-    await connections.connect();
-    const backups = await connections.bucket.backups();
+  await connections.connect();
+  const backups = await connections.bucket.backups();
 
-    // Mark backups that another cluster made, unless the user has explicitly asked for another cluster's backups.
-    if (options.externalBackups !== undefined) return backups;
-    return markBackupsOfOtherClusters(backups, connections.cluster.identity);
-  } finally {
-    await connections.close();
-  }
+  // Mark backups that another cluster made, unless the user has explicitly asked for another cluster's backups.
+  if (options.externalBackups !== undefined) return backups;
+  return markBackupsOfOtherClusters(backups, connections.cluster.identity);
 }
 
 /** Returns a line for each backup with its start time, name and contents, followed by remarks such as damage. */

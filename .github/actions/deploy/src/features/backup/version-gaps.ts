@@ -3,7 +3,6 @@
  * committed and not yet visible at that moment, the restored partition has a gap: StarRocks waits for ever for the version
  * of that load, and publishes no later one. RestoreJob.java resets the counter only where it overwrites a partition.
  */
-import { groupBy } from '../../base/group-by.ts';
 import { SqlFailure } from '../../remote/starrocks/session/sql-failure.ts';
 import { setVersionStatement } from '../../remote/starrocks/tablets/metadata-gap.ts';
 import type { ItemResult } from '../../report/item-result.ts';
@@ -85,7 +84,7 @@ export async function resultsOfVersionGaps(
     return [openResult('not-compared', `the loads into ${database}`, message)];
   }
 
-  const gapsByTable = groupBy(gaps, ({ table }) => `${database}.${table}`);
+  const gapsByTable = Map.groupBy(gaps, ({ table }) => `${database}.${table}`);
   return [...gapsByTable].map(([table, partitions]) => ({
     ...openResult(
       'differs',

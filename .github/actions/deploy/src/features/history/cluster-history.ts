@@ -1,6 +1,5 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { DeployError, nullOnDeployError, type Problem } from '../../base/error.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
 import { readOnlyView, requestIncludesHost } from '../../planner/world/cluster-view.ts';
 import { findReachedMachine, type World } from '../../planner/world/world.ts';
@@ -29,57 +28,53 @@ export async function readClusterHistory(
   const { cluster } = options.desired;
   const isChosen = (address: string) => requestIncludesHost(options.request, address);
 
-  const machines = new ClusterMachines(options);
-  try {
-    const hosts = await machines.observeMachines();
-    const runs = withOpenRunRecords(
-      await readRecordsOfHosts(machines, cluster.hosts),
-      cluster,
-      hosts,
-    );
-    const unreached = [...machines.unreached];
-    const { world, whyNoSettings } = await askCluster(
-      options,
-      machines,
-      initialObservedState(hosts, null),
-    );
-    const tracesByAddress = await readTraces(options, machines, world);
+  await using machines = new ClusterMachines(options);
+  const hosts = await machines.observeMachines();
+  const runs = withOpenRunRecords(
+    await readRecordsOfHosts(machines, cluster.hosts),
+    cluster,
+    hosts,
+  );
+  const unreached = [...machines.unreached];
+  const { world, whyNoSettings } = await askCluster(
+    options,
+    machines,
+    initialObservedState(hosts, null),
+  );
+  const tracesByAddress = await readTraces(options, machines, world);
 
-    const events = findUnrecordedEvents({
-      view: readOnlyView(cluster, world),
-      texts: desiredAndDeployedFileReaders(options.desired, world),
-      runs,
-      tracesByAddress,
-      nowMs: Date.now(),
-    });
+  const events = findUnrecordedEvents({
+    view: readOnlyView(cluster, world),
+    texts: desiredAndDeployedFileReaders(options.desired, world),
+    runs,
+    tracesByAddress,
+    nowMs: Date.now(),
+  });
 
-    const unreadSources = cluster.hosts.flatMap(({ address }) =>
-      (tracesByAddress.get(address)?.unreadLogs ?? ['records and logs']).map(source => ({
-        source,
-        address,
-      })),
-    );
-    const settingGaps =
-      whyNoSettings === null
-        ? []
-        : [`The running settings were not read: ${whyNoSettings.replace(/\.$/, '')}.`];
-    const sourceGaps = [...groupBy(unreadSources, ({ source }) => source)].map(
-      ([source, sources]) =>
-        `Not read, or only in part: ${source} of ${addressRangeText(sources.map(({ address }) => address))}.`,
-    );
-    const gaps = [...settingGaps, ...sourceGaps];
+  const unreadSources = cluster.hosts.flatMap(({ address }) =>
+    (tracesByAddress.get(address)?.unreadLogs ?? ['records and logs']).map(source => ({
+      source,
+      address,
+    })),
+  );
+  const settingGaps =
+    whyNoSettings === null
+      ? []
+      : [`The running settings were not read: ${whyNoSettings.replace(/\.$/, '')}.`];
+  const sourceGaps = [...Map.groupBy(unreadSources, ({ source }) => source)].map(
+    ([source, sources]) =>
+      `Not read, or only in part: ${source} of ${addressRangeText(sources.map(({ address }) => address))}.`,
+  );
+  const gaps = [...settingGaps, ...sourceGaps];
 
-    return {
-      runs: runsOfChosenHosts(runs, options.request),
-      ...redactData(
-        { events: events.filter(event => event.hosts.some(isChosen)), gaps },
-        options.secrets,
-      ),
-      problems: unreached.flatMap(([address, { problem }]) => (isChosen(address) ? problem : [])),
-    };
-  } finally {
-    await machines.close();
-  }
+  return {
+    runs: runsOfChosenHosts(runs, options.request),
+    ...redactData(
+      { events: events.filter(event => event.hosts.some(isChosen)), gaps },
+      options.secrets,
+    ),
+    problems: unreached.flatMap(([address, { problem }]) => (isChosen(address) ? problem : [])),
+  };
 }
 
 /** Adds the leader's rows and the running settings, as far as they can be read. */

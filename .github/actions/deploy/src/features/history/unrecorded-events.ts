@@ -5,7 +5,6 @@
 
 import { plural } from '#compiler/base/message-text.ts';
 import { SETTINGS_NODES_CHANGE_THEMSELVES } from '#compiler/releases/live-settings.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { LAST_OPERATION_MS, runThatStopped } from '../../planner/verify/unfinished-runs.ts';
 import type { ClusterNode, ClusterView } from '../../planner/world/cluster-view.ts';
 import { containerStatePhrase } from '../../planner/world/machines/observed-machine.ts';
@@ -276,7 +275,7 @@ function settingChanges(facts: HistoryFacts): Sighting[] {
       )
       .map(change => ({ ...change, host })),
   );
-  const changesByNode = groupBy(logged, ({ kind, host, name }) => `${kind} ${host} ${name}`);
+  const changesByNode = Map.groupBy(logged, ({ kind, host, name }) => `${kind} ${host} ${name}`);
 
   const drifts = groupDrift(
     facts.view,

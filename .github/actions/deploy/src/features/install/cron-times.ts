@@ -1,13 +1,12 @@
 /** Converts between cron times, such as `2 18,19 * * 0,1`, and minutes of the week. Minute 0 begins Sunday. */
 import { MINUTES_PER_DAY } from '#compiler/contract/restart-window.ts';
-import { groupBy } from '../../base/group-by.ts';
 
 export const MINUTES_PER_WEEK = 7 * MINUTES_PER_DAY;
 
 /** Returns a few cron times that start at exactly these minutes, each once. */
 export function cronTimesAt(minutesOfWeek: readonly number[]): string[] {
   const sorted = [...new Set(minutesOfWeek)].sort((a, b) => a - b);
-  const timesOfDay = [...groupBy(sorted, minute => String(minute % MINUTES_PER_DAY)).values()]
+  const timesOfDay = [...Map.groupBy(sorted, minute => String(minute % MINUTES_PER_DAY)).values()]
     .map(starts => ({
       minute: starts[0] % 60,
       hour: Math.floor(starts[0] / 60) % 24,
@@ -16,7 +15,7 @@ export function cronTimesAt(minutesOfWeek: readonly number[]): string[] {
     }))
     .sort((a, b) => a.hour - b.hour || a.minute - b.minute);
 
-  return [...groupBy(timesOfDay, ({ minute, days }) => `${minute} ${days}`).values()].map(
+  return [...Map.groupBy(timesOfDay, ({ minute, days }) => `${minute} ${days}`).values()].map(
     times => `${times[0].minute} ${times.map(({ hour }) => hour).join()} * * ${times[0].days}`,
   );
 }

@@ -43,7 +43,7 @@ export interface PreparedUpdate {
   readonly plan: UpdatePlan;
   /** Writes the new release's files, and recompiles cluster.yaml with it. @returns the compiler's output */
   readonly apply: () => Promise<string>;
-  readonly close: () => void;
+  readonly [Symbol.dispose]: () => void;
 }
 
 interface UpdateInput {
@@ -137,7 +137,7 @@ export async function prepareUpdate(
       changelog: changelogSince(next.changelog, old.version),
       plan,
       apply,
-      close,
+      [Symbol.dispose]: close,
     };
   } catch (error) {
     close();

@@ -96,7 +96,7 @@ export function workflowForWindows(
   const formerMinutes = minutesOf(
     lines.filter(line => line.window !== undefined && !isCurrent(line)),
   );
-  if (containsAll(presentMinutes, neededMinutes) && containsAll(minutesOf(wanted), formerMinutes))
+  if (presentMinutes.isSupersetOf(neededMinutes) && minutesOf(wanted).isSupersetOf(formerMinutes))
     return null;
 
   // Another Node has written such a line, and would write it again.
@@ -105,9 +105,6 @@ export function workflowForWindows(
   );
   return withCronLines(workflow, [...wanted, ...ofOtherRules]);
 }
-
-const containsAll = (all: ReadonlySet<number>, some: ReadonlySet<number>): boolean =>
-  [...some].every(minute => all.has(minute));
 
 const cronLinesOf = (workflow: string): CronLine[] =>
   [...(CRON_LINES.exec(workflow)?.[0] ?? '').matchAll(CRON_LINE)].map(([, time = '', window]) => ({

@@ -3,7 +3,6 @@ import { text as readText } from 'node:stream/consumers';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { runStreamedCommand } from '../../remote/machine/session/attached.ts';
 import type { StreamingConnection } from '../../remote/ssh/connection.ts';
 import script from './read-logs.sh';
@@ -75,7 +74,7 @@ export async function measureLogs(
     },
   );
 
-  return [...groupBy(files, ({ name }) => name)].map(([name, parts]) => ({
+  return [...Map.groupBy(files, ({ name }) => name)].map(([name, parts]) => ({
     name,
     parts: parts.toSorted((a, b) => a.order - b.order),
     errors: [...new Set(parts.flatMap(({ error }) => error || []))],

@@ -54,58 +54,54 @@ export async function searchLogs(options: RunOptions, search: LogSearch): Promis
   refuseSecretText(search.text, options.secrets);
 
   const hosts = requestedHosts(options);
-  const machines = clusterMachinesForHosts(hosts, options);
+  await using machines = clusterMachinesForHosts(hosts, options);
   const { connections } = machines;
-  try {
-    const observedMachines = await machines.observeMachines();
-    const measuring = hosts.map(async host => {
-      const machine = findReachedMachine(observedMachines, host.address);
-      if (machine === undefined) return [];
+  const observedMachines = await machines.observeMachines();
+  const measuring = hosts.map(async host => {
+    const machine = findReachedMachine(observedMachines, host.address);
+    if (machine === undefined) return [];
 
-      const skewMs = machine.clock_skew_ms;
-      const period = {
-        sinceMs: search.sinceMs && search.sinceMs + skewMs,
-        nowMs: Date.now() + skewMs,
-      };
-      const query = {
-        connection: connections.reached(host.address),
-        host,
-        text: search.text,
-        ...period,
-      };
-      const places = logPlacesOf(host, machine, options).filter(
-        ({ kind }) => kind !== 'conf' || search.target === 'folder',
-      );
-
-      try {
-        const logs = await measureLogs(query, places);
-        return [...logs, ...missingLogs(places, logs)].map(log => ({ query, log }));
-      } catch (error) {
-        connections.failed(host.address, error);
-        return [];
-      }
-    });
-    const logs = (await Promise.all(measuring)).flat();
-
-    const unreadMachines = hosts.flatMap(({ address, maintenance }): CollectedFile[] => {
-      const why = maintenance
-        ? 'it is in maintenance'
-        : machines.unreached.get(address)?.problem.message;
-      return why === undefined
-        ? []
-        : [{ name: address, kind: 'other', bytes: 0, gaps: [`not read: ${why}`] }];
-    });
-
-    const files = await copyLogs(logs, search, options.secrets, (address, error) =>
-      connections.failed(address, error),
-    );
-    return {
-      files: [...unreadMachines, ...files],
-      problems: [...machines.unreached.values()].map(({ problem }) => problem),
+    const skewMs = machine.clock_skew_ms;
+    const period = {
+      sinceMs: search.sinceMs && search.sinceMs + skewMs,
+      nowMs: Date.now() + skewMs,
     };
-  } finally {
-    await machines.close();
-  }
+    const query = {
+      connection: connections.reached(host.address),
+      host,
+      text: search.text,
+      ...period,
+    };
+    const places = logPlacesOf(host, machine, options).filter(
+      ({ kind }) => kind !== 'conf' || search.target === 'folder',
+    );
+
+    try {
+      const logs = await measureLogs(query, places);
+      return [...logs, ...missingLogs(places, logs)].map(log => ({ query, log }));
+    } catch (error) {
+      connections.failed(host.address, error);
+      return [];
+    }
+  });
+  const logs = (await Promise.all(measuring)).flat();
+
+  const unreadMachines = hosts.flatMap(({ address, maintenance }): CollectedFile[] => {
+    const why = maintenance
+      ? 'it is in maintenance'
+      : machines.unreached.get(address)?.problem.message;
+    return why === undefined
+      ? []
+      : [{ name: address, kind: 'other', bytes: 0, gaps: [`not read: ${why}`] }];
+  });
+
+  const files = await copyLogs(logs, search, options.secrets, (address, error) =>
+    connections.failed(address, error),
+  );
+  return {
+    files: [...unreadMachines, ...files],
+    problems: [...machines.unreached.values()].map(({ problem }) => problem),
+  };
 }
 
 function copyLogs(

@@ -1,5 +1,4 @@
 import { formatBytes } from '#compiler/base/byte-size.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { VERSION } from '../../base/version.ts';
 import { addressRangeText } from '../../report/addresses.ts';
@@ -30,7 +29,7 @@ export const gapLines = (files: readonly CollectedFile[]): string[] =>
 /** @param scope one sentence that says which lines were chosen */
 export function renderSupportIndex(scope: string, files: readonly CollectedFile[]): string {
   const gaps = gapLines(files);
-  const filesByName = groupBy(
+  const filesByName = Map.groupBy(
     files.filter(({ bytes }) => bytes > 0),
     ({ name }) => name.replace(/^[^/]*\//, 'HOST/'),
   );

@@ -1,7 +1,6 @@
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { plural } from '#compiler/base/message-text.ts';
 import { judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { CLOCK_IS_SYNCHRONISED } from '../../planner/conditions/clock.ts';
 import {
   fixForCondition,
@@ -80,7 +79,7 @@ function conditionFindings(reached: ReachedMachines): AssessmentFinding[] {
       return text ? { text, todo: formatFixAdvice(fixForCondition(condition, probed)) } : [];
     });
 
-    return [...groupBy(faults, ({ todo }) => todo)].map(([todo, alike]) => {
+    return [...Map.groupBy(faults, ({ todo }) => todo)].map(([todo, alike]) => {
       const sentences = mergeSentencesAcrossHosts(
         alike.map(({ text }) => text),
         addresses,

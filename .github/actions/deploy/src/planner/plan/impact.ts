@@ -1,7 +1,6 @@
 import { capitalize } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { whyCannotBlacklist } from '../rules/restarts/blacklist.ts';
 import {
   allBackends,
@@ -84,7 +83,7 @@ const backendsWithTablets = memoize((view: ClusterView): readonly BeNode[] =>
 
 /** The BEs with tablets of each machine, beginning with the machine that has the most. */
 const backendsByMachine = memoize((view: ClusterView): readonly (readonly BeNode[])[] => {
-  const groups = groupBy(backendsWithTablets(view), node => node.host.address);
+  const groups = Map.groupBy(backendsWithTablets(view), node => node.host.address);
   return [...groups.values()].sort((a, b) => b.length - a.length);
 });
 
@@ -144,7 +143,7 @@ function impactOfWave(
     ({ node }) => node === null || awayKeys.has(node.key) || isServing(node),
   );
   const keepsLastReplica = replicas.away === 0 || replicasAfterFailure > 0;
-  const hadAllNodes = [...awayKeys].every(key => !downBeforePlan.has(key));
+  const hadAllNodes = awayKeys.isDisjointFrom(downBeforePlan);
   const getsNodesBack = wave.steps.every(({ action }) => action !== 'stop');
   const isRoutine =
     keepsQuorum && otherVotersServe && keepsLastReplica && hadAllNodes && getsNodesBack;
@@ -283,7 +282,7 @@ function describeNextFailure(
 
 /** The BEs that can take the tablets of a new table, for each machine that has one. */
 const acceptingBackendsByMachine = memoize((view: ClusterView): readonly (readonly BeNode[])[] => [
-  ...groupBy(backendsAcceptingTablets(view, []), node => node.host.address).values(),
+  ...Map.groupBy(backendsAcceptingTablets(view, []), node => node.host.address).values(),
 ]);
 
 /** Returns one sentence for each thing that clients notice during these operations. */

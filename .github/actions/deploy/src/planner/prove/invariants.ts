@@ -1,5 +1,4 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
 import { type FeData, hasMetadataOfDroppedFe } from '../world/disks/node-data.ts';
 import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
@@ -327,7 +326,7 @@ function replicaHolders(
 ): ReplicaHolder[] {
   const holdsReplicas = (row: BackendRow): boolean =>
     row.is_compute_node !== true && (!row.system_decommissioned || row.tablet_num !== 0);
-  const rowsByHost = groupBy(backends.filter(holdsReplicas), row => row.host);
+  const rowsByHost = Map.groupBy(backends.filter(holdsReplicas), row => row.host);
   const placements = [desired.hosts, world.leaving_hosts].flatMap(
     hosts => servicePlacementsOf(hosts).backends,
   );

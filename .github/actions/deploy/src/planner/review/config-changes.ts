@@ -11,7 +11,6 @@ import type {
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
 import { isMonitoringTool } from '#compiler/monitoring/service-kinds.ts';
 import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { REMOVE_ROOT_PASSWORD, ROOT_USER } from '../world/nodes/placement.ts';
 import { describeFileChanges, isKeyValueFile } from '../world/settings/describe-changes.ts';
 
@@ -142,12 +141,12 @@ export function deploySettingChanges(
         }));
   });
 
-  const ofHosts = [...groupBy(changesByHost, ({ change }) => JSON.stringify(change)).values()].map(
-    group => ({
-      ...group[0].change,
-      hosts: group.map(({ host }) => host.address),
-    }),
-  );
+  const ofHosts = [
+    ...Map.groupBy(changesByHost, ({ change }) => JSON.stringify(change)).values(),
+  ].map(group => ({
+    ...group[0].change,
+    hosts: group.map(({ host }) => host.address),
+  }));
 
   const ofWholeCluster = [
     ...changedValues(settingsOfCluster(base), settingsOfCluster(head)),

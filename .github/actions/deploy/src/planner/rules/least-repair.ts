@@ -14,7 +14,6 @@ import {
 } from '#compiler/base/way-out.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { mayReleaseChangeWait } from '../due/now/what-runs-now.ts';
 import type { Deviation } from '../verify/deviation.ts';
 import { type ClusterView, wasNodeNeverDeployed } from '../world/cluster-view.ts';
@@ -145,7 +144,7 @@ export function limitAdviceOfTroubles(
   const newNodeKeys = new Set<string | null>(newNodes.map(({ key }) => key));
 
   const placesByHint = new Map(
-    [...groupBy(troubles, ({ advice }) => advice.hint)].map(([hint, alike]) => [
+    [...Map.groupBy(troubles, ({ advice }) => advice.hint)].map(([hint, alike]) => [
       hint,
       alike.flatMap(({ node }) => (newNodeKeys.has(node) ? [] : (placesByKey.get(node) ?? []))),
     ]),

@@ -2,7 +2,6 @@ import { joinWithAnd } from '#compiler/base/message-text.ts';
 import { anyOf, command, way } from '#compiler/base/way-out.ts';
 import { hostPort, isIpv6 } from '#compiler/contract/address.ts';
 import type { AuxiliaryService, ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
 import {
   type BeNode,
@@ -45,7 +44,7 @@ export const blacklistDeviations = (view: ClusterView): Deviation[] =>
 
 /** Returns one deviation for each author of the entries of this BE. */
 function blacklistDeviationsOfBackend(world: World, node: BeNode): Deviation[] {
-  const entriesByAuthor = groupBy(
+  const entriesByAuthor = Map.groupBy(
     blacklistEntriesForBackend(world, node),
     ({ addedBy }) => addedBy,
   );
@@ -160,7 +159,7 @@ function unreadNodeSettingDeviations({ frontends, backends, world }: ClusterView
     return drift?.known === false ? [{ node, reason: drift.reason }] : [];
   });
 
-  const groups = groupBy(unread, ({ node, reason }) => `${node.service.kind} ${reason}`);
+  const groups = Map.groupBy(unread, ({ node, reason }) => `${node.service.kind} ${reason}`);
   return [...groups.values()].map(group => {
     const nodes = group.map(({ node }) => node);
     return {
@@ -184,7 +183,7 @@ const sqlDeviationsByNode = memoize((view: ClusterView) => {
       : [{ severity: 'error', node, ...deviationIfUnfixed }];
   });
 
-  return groupBy(deviations, ({ node }) => node ?? '');
+  return Map.groupBy(deviations, ({ node }) => node ?? '');
 });
 
 /**

@@ -7,7 +7,6 @@ import type {
   ServiceName,
 } from '#compiler/contract/cluster-json.ts';
 import { STATE_MOUNT } from '#compiler/emit/service-folders.ts';
-import { groupBy } from '../../base/group-by.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import type { FeData } from './disks/node-data.ts';
 import type { LoadRecord } from './loads/load-record.ts';
@@ -298,10 +297,10 @@ export function selectedMachines({ desired, machines, request }: ClusterView): R
 
 const NO_ROWS = { frontends: [], backends: [] };
 const frontendRows = memoize((rows: ClusterStatusRows['frontends']) =>
-  groupBy(rows, row => row.host),
+  Map.groupBy(rows, row => row.host),
 );
 const backendRows = memoize((rows: ClusterStatusRows['backends']) =>
-  groupBy(rows, row => row.host),
+  Map.groupBy(rows, row => row.host),
 );
 
 export function buildView(input: PlannerInput): ClusterView {

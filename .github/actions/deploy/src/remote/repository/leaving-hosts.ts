@@ -6,7 +6,6 @@ import type {
   FeService,
 } from '#compiler/contract/cluster-json.ts';
 import { readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
-import { groupBy } from '../../base/group-by.ts';
 import {
   asLeavingHost,
   hasNoNodes,
@@ -28,7 +27,7 @@ export async function findHostsAwaitingRemoval(
   desired: ClusterJson,
   world: World,
 ): Promise<CompiledHost[]> {
-  const leftoversByAddress = groupBy(
+  const leftoversByAddress = Map.groupBy(
     [...undeclaredRows(desired, world), ...undeclaredContainers(desired, world)],
     ({ address }) => address,
   );
@@ -165,7 +164,7 @@ async function leavingHostAt(
 
   // A service may have both a row and a container. The row comes first, and only it shows the ports that were deployed.
   const matches = leftovers.flatMap(leftover => servicesByLeftover.get(leftover) ?? []);
-  const services = [...groupBy(matches, ({ name }) => name).values()].map(([first]) => first);
+  const services = [...Map.groupBy(matches, ({ name }) => name).values()].map(([first]) => first);
 
   return asLeavingHost(newestVersion, declaredHost, {
     fe: services.find(service => service.kind === 'fe') ?? null,

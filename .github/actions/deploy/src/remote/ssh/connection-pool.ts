@@ -74,6 +74,10 @@ export class ConnectionPool {
     this.#connections.delete(address);
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   /** Closes all connections without waiting. A login that is still running is closed when it succeeds. */
   close(): void {
     for (const connection of this.#connections.values()) connection.close();
@@ -99,11 +103,7 @@ export async function execOnce(
   command: string,
   options: SshLoginOptions & ExecLimits,
 ): Promise<ExecResult> {
-  const pool = new ConnectionPool(options);
-  try {
-    const connection = await pool.connect(access);
-    return await connection.exec(command, options);
-  } finally {
-    pool.close();
-  }
+  using pool = new ConnectionPool(options);
+  const connection = await pool.connect(access);
+  return await connection.exec(command, options);
 }

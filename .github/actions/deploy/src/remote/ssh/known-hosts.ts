@@ -259,8 +259,8 @@ function matcher(patterns: readonly string[]): (name: string) => boolean {
 }
 
 function globMatcher(pattern: string): (name: string) => boolean {
-  const escaped = pattern.replace(/[.+^${}()|[\]\\]/g, '\\$&');
-  const form = new RegExp(`^${escaped.replaceAll('*', '.*').replaceAll('?', '.')}$`, 'i');
+  const parts = pattern.split('*').map(part => part.split('?').map(RegExp.escape).join('.'));
+  const form = new RegExp(`^${parts.join('.*')}$`, 'i');
   return name => form.test(name);
 }
 

@@ -35,7 +35,7 @@ export interface SshLoginOptions {
 }
 
 const KEY_EXCHANGES = [
-  // Post-quantum. ssh2 has it from Node 24.7 on: it skips a pattern that it lacks, but would throw on a name.
+  // Post-quantum. ssh2 lacks it if Node's OpenSSL does: it then skips a pattern, but would throw on a name.
   /^mlkem768x25519-sha256$/,
   'curve25519-sha256',
   'curve25519-sha256@libssh.org',

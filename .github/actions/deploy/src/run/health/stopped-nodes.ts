@@ -1,7 +1,6 @@
 import { joinWithAnd } from '#compiler/base/message-text.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { nullOnDeployError } from '../../base/error.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import type { ObservedMachine } from '../../planner/world/machines/observed-machine.ts';
 import { nodeServicesOf } from '../../planner/world/nodes/placement.ts';
@@ -49,7 +48,7 @@ export function describeStops(
     return record === undefined ? [] : { name, record };
   });
 
-  return [...groupBy(stops, ({ record }) => record)].map(([{ actor, ended, why }, nodes]) => {
+  return [...Map.groupBy(stops, ({ record }) => record)].map(([{ actor, ended, why }, nodes]) => {
     const services = joinWithAnd(nodes.map(({ name }) => name));
     const time = ended.slice(0, 16).replace('T', ' ');
     const reason = why === null ? '' : `: "${why}"`;

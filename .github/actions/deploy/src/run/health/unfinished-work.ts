@@ -1,6 +1,5 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { joinWithAnd } from '#compiler/base/message-text.ts';
-import { groupBy } from '../../base/group-by.ts';
 import type { Diagnosis } from '../../diagnose/diagnosis.ts';
 import { isBalancingSuspended } from '../../planner/rules/releases/upgrade.ts';
 import { type ClusterNode, readOnlyView } from '../../planner/world/cluster-view.ts';
@@ -66,8 +65,9 @@ function describeUnfinishedWork(
 
   const run = { worldBefore, records, lockedHosts };
   const view = readOnlyView(desired.cluster, world);
-  const nodesByState = groupBy<ClusterNode, NodeLeft>([...view.frontends, ...view.backends], node =>
-    howNodeIsLeft(node, run),
+  const nodesByState = Map.groupBy<NodeLeft, ClusterNode>(
+    [...view.frontends, ...view.backends],
+    node => howNodeIsLeft(node, run),
   );
   const blacklisted = view.backends.filter(node =>
     blacklistEntriesForBackend(world, node).some(({ addedBy }) => addedBy === 'run'),
@@ -118,7 +118,7 @@ function howNodeIsLeft(node: ClusterNode, { lockedHosts, ...run }: EndedRun): No
 }
 
 function listNodes(label: string, nodes: readonly ClusterNode[]): string[] {
-  const places = [...groupBy(nodes, ({ service }) => service.name)].map(
+  const places = [...Map.groupBy(nodes, ({ service }) => service.name)].map(
     ([name, nodesOfService]) =>
       `${name} on ${addressRangeText(nodesOfService.map(({ host }) => host.address))}`,
   );

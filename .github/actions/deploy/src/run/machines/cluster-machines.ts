@@ -531,6 +531,10 @@ export class ClusterMachines implements FleetOperations {
     return this.#sessions.record(addresses, text);
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   async close(): Promise<void> {
     await this.#sessions.close();
     this.disconnect();

@@ -249,7 +249,7 @@ export class MachineExaminer {
     return null;
   }
 
-  close(): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
     return this.#machines.close();
   }
 }

@@ -1,7 +1,6 @@
 import { byHand, RUN_AGAIN, way } from '#compiler/base/way-out.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
-import { groupBy } from '../../base/group-by.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import { compareUnmanagedContainersWithConfig } from '../../diagnose/container-differences.ts';
 import { desiredStateDigest, unapprovedSteps } from '../../planner/plan/approval.ts';
@@ -124,7 +123,7 @@ export async function undoneDeployWarnings(
   });
 
   const history = new DeployedHistory(options.generatedFolder);
-  const warnings = [...groupBy(deployedMachines, ({ marker }) => marker.commit).values()].map(
+  const warnings = [...Map.groupBy(deployedMachines, ({ marker }) => marker.commit).values()].map(
     async machines => {
       const [{ marker }] = machines;
       const deploy = await describeUnmergedDeploy(

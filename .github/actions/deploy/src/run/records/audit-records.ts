@@ -150,19 +150,15 @@ export interface RunHistory {
 /** Reads the records that the chosen machines keep of the runs that changed them. */
 export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
   const hosts = requestedHosts(options);
-  const machines = clusterMachinesForHosts(hosts, options);
-  try {
-    const observed = await machines.observeMachines();
-    const records = await readRecordsOfHosts(machines, hosts);
-    const runs = runsOfChosenHosts(
-      withOpenRunRecords(records, options.desired.cluster, observed),
-      options.request,
-    );
+  await using machines = clusterMachinesForHosts(hosts, options);
+  const observed = await machines.observeMachines();
+  const records = await readRecordsOfHosts(machines, hosts);
+  const runs = runsOfChosenHosts(
+    withOpenRunRecords(records, options.desired.cluster, observed),
+    options.request,
+  );
 
-    return { runs, errorsByAddress: machines.unreached };
-  } finally {
-    await machines.close();
-  }
+  return { runs, errorsByAddress: machines.unreached };
 }
 
 /** Adds the runs that have no record of their end, because they are still running or were killed. */

@@ -39,28 +39,24 @@ export async function findScheduledWork(
     return idle('the restart window is closed.');
 
   const options = await prepareRunWithoutSql({ ...input, mode: 'status' }, env);
-  const machines = clusterMachinesForHosts(frontendHostsOf(options), options);
-  try {
-    const hosts = await machines.observeMachines();
-    const record = await readApprovalRecord(options, machines);
-    if (record === null) return idle('no approved step waits for the restart window.');
-    if (!(await isForThisCheckout(options, record)))
-      return idle(
-        'the waiting steps were approved for another commit. This commit needs a deploy of its own.',
-      );
+  await using machines = clusterMachinesForHosts(frontendHostsOf(options), options);
+  const hosts = await machines.observeMachines();
+  const record = await readApprovalRecord(options, machines);
+  if (record === null) return idle('no approved step waits for the restart window.');
+  if (!(await isForThisCheckout(options, record)))
+    return idle(
+      'the waiting steps were approved for another commit. This commit needs a deploy of its own.',
+    );
 
-    if (Date.now() < Date.parse(record.waiting_steps.opens))
-      return idle('the waiting steps were announced for a later window.');
+  if (Date.now() < Date.parse(record.waiting_steps.opens))
+    return idle('the waiting steps were announced for a later window.');
 
-    const unfinished = runThatHoldsSchedule(options.desired.cluster, { hosts });
-    if (unfinished !== undefined)
-      return idle(`${unfinished.statement} ${SCHEDULE_IS_HELD} ${unfinished.hint}`);
+  const unfinished = runThatHoldsSchedule(options.desired.cluster, { hosts });
+  if (unfinished !== undefined)
+    return idle(`${unfinished.statement} ${SCHEDULE_IS_HELD} ${unfinished.hint}`);
 
-    const encodedApproval = encodeApproval(record.waiting_steps.approval);
-    return { kind: 'deploy', input: { encodedApproval, reason: reasonOf(record) } };
-  } finally {
-    await machines.close();
-  }
+  const encodedApproval = encodeApproval(record.waiting_steps.approval);
+  return { kind: 'deploy', input: { encodedApproval, reason: reasonOf(record) } };
 }
 
 function reasonOf(record: ApprovalRecord): string {

@@ -9,6 +9,6 @@ const DBT_SCRATCH_TABLES = ['*__dbt_tmp', '*__dbt_backup'];
  */
 export const isScratchTable = (name: string, declared: readonly string[] = []): boolean =>
   [...DBT_SCRATCH_TABLES, ...declared].some(pattern => {
-    const escapedParts = pattern.split(/\*+/).map(part => part.replaceAll(/\W/g, '\\$&'));
+    const escapedParts = pattern.split(/\*+/).map(RegExp.escape);
     return new RegExp(`^${escapedParts.join('.*')}$`, 's').test(name);
   });

@@ -1,6 +1,5 @@
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import { makeProblem, type Problem } from '../../../base/error.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
 import type { TableComparison } from './compare-table.ts';
 
@@ -69,7 +68,7 @@ export function resultsOfTables(
   hints: { readonly lostRowsHint: (name: string) => string; readonly notComparedHint: string },
 ): ItemResult[] {
   const reasonOf = ({ kind, why }: TableComparison): string => (kind === 'uncounted' ? kind : why);
-  const comparisonsByReason = groupBy(comparisons, ([, comparison]) => reasonOf(comparison));
+  const comparisonsByReason = Map.groupBy(comparisons, ([, comparison]) => reasonOf(comparison));
 
   return [...comparisons].map(([name, comparison]): ItemResult => {
     const { kind, why, rowsInEqualPartitions: rows } = comparison;

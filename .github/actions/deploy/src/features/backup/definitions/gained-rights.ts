@@ -1,5 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts';
-
 /** A new user or role, or a right that one gets. */
 export interface GainedRight {
   readonly verb: 'create' | 'give';
@@ -20,8 +18,11 @@ export function gainSentences(
   gains: readonly GainedRight[],
   when: keyof typeof OPENINGS,
 ): ReadonlyMap<GainedRight, string> {
-  const gainsOfEachGrantee = groupBy(gains, ({ verb, grantee }) => `${verb} ${grantee}`).values();
-  const granteesByGains = groupBy(
+  const gainsOfEachGrantee = Map.groupBy(
+    gains,
+    ({ verb, grantee }) => `${verb} ${grantee}`,
+  ).values();
+  const granteesByGains = Map.groupBy(
     gainsOfEachGrantee,
     ownGains => `${ownGains[0].verb}:${gainsText(ownGains)}`,
   );
@@ -42,7 +43,7 @@ export function gainSentences(
 /** Lists what one grantee gains, with all privileges on one object together. */
 function gainsText(gains: readonly GainedRight[]): string {
   const rights = gains.map(({ loginOrRight }) => loginOrRight).toSorted();
-  const rightsByObject = groupBy(rights, right => right.replace(/^[A-Z_ ]+?(?= ON )/, ''));
+  const rightsByObject = Map.groupBy(rights, right => right.replace(/^[A-Z_ ]+?(?= ON )/, ''));
 
   const clauses = [...rightsByObject].map(([object, rightsOnObject]) => {
     const privileges = rightsOnObject.map(right => right.slice(0, right.length - object.length));

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts';
 import { sqlName } from '../../../base/sql-name.ts';
 import { parseStarRocksByteSize } from '../../../planner/world/byte-sizes.ts';
 import { listDatabases, readDataTables } from '../../../remote/starrocks/databases.ts';
@@ -80,7 +79,7 @@ export async function readPartitions(
     .filter(row => row['IS_TEMP'] !== '1' && row['PARTITION_NAME'] !== PLACEHOLDER_PARTITION_NAME)
     .toSorted((a, b) => Number(a['PARTITION_ID']) - Number(b['PARTITION_ID']));
 
-  const rowsByTable = groupBy(regularRows, row => row['TABLE_NAME'] ?? '');
+  const rowsByTable = Map.groupBy(regularRows, row => row['TABLE_NAME'] ?? '');
   return new Map([...rowsByTable].map(([table, tableRows]) => [table, partitionsIn(tableRows)]));
 }
 
@@ -90,7 +89,7 @@ const sizeOf = ({ DATA_SIZE: size = '' }: SqlRow): number =>
 
 /** @param tableRows the rows of one table, one for each sub-partition */
 function partitionsIn(tableRows: readonly SqlRow[]): Partitions {
-  const rowsByPartition = groupBy(tableRows, row => row['PARTITION_NAME'] ?? '');
+  const rowsByPartition = Map.groupBy(tableRows, row => row['PARTITION_NAME'] ?? '');
 
   return new Map(
     [...rowsByPartition].map(([name, rows]) => {

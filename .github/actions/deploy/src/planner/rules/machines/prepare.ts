@@ -1,6 +1,5 @@
 import { plural } from '#compiler/base/message-text.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import { takesNewConfLive } from '../../world/by-sql/settings.ts';
 import {
   type BeNode,
@@ -28,7 +27,7 @@ import { machineStep, pullImageOperation, uploadFilesOperation } from '../step-b
 export function uploadFilesAndPullImagesRule(view: ClusterView): PlannerDecision | null {
   const chosenNodes = [...view.frontends, ...view.backends].filter(isSelectedAndReachable);
   const startingNodes = chosenNodes.filter(node => mayStartWithNewDefinition(view, node));
-  const questionsByAddress = groupBy(
+  const questionsByAddress = Map.groupBy(
     questionsBeforeImageChange(view, chosenNodes, startingNodes),
     ({ host }) => host,
   );
@@ -39,7 +38,7 @@ export function uploadFilesAndPullImagesRule(view: ClusterView): PlannerDecision
       needsUpload(view, node) ||
       questionsByAddress.has(node.host.address),
   );
-  const nodesByAddress = groupBy(unpreparedNodes, node => node.host.address);
+  const nodesByAddress = Map.groupBy(unpreparedNodes, node => node.host.address);
 
   const steps = view.desired.hosts.flatMap(
     host =>

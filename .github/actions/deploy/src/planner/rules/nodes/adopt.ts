@@ -1,7 +1,6 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { joinWithAnd } from '#compiler/base/message-text.ts';
 import { type Advice, byHand, manualWay, way, worded } from '#compiler/base/way-out.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -239,7 +238,7 @@ export function restoreOverwrittenFilesRule(view: ClusterView): PlannerDecision 
       .map(file => ({ kind: 'restoreFile', ...observedContainerRef(node), file }) as const);
   });
 
-  const restoresByHost = groupBy(restores, ({ host }) => host);
+  const restoresByHost = Map.groupBy(restores, ({ host }) => host);
   const steps = [...restoresByHost].map(([host, operations]) => {
     const paths = joinWithAnd([...new Set(operations.map(({ file }) => file.path))]);
     return machineStep(

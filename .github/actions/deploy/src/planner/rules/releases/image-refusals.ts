@@ -12,7 +12,6 @@ import {
 import { isTaggedByStarRocks, releaseClaimedByTag } from '#compiler/releases/image-names.ts';
 import { compareReleases, RELEASE_SERIES } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -145,7 +144,10 @@ function mayStayAhead(view: ClusterView, { node, release }: Disagreement): boole
 }
 
 function problemsOf(view: ClusterView, disagreements: readonly Disagreement[]): Refusal[] {
-  const byImage = groupBy(disagreements, ({ node, release }) => `${node.service.image} ${release}`);
+  const byImage = Map.groupBy(
+    disagreements,
+    ({ node, release }) => `${node.service.image} ${release}`,
+  );
 
   return [...byImage.values()].map(sameImage => {
     const [first] = sameImage;

@@ -15,7 +15,6 @@ import {
 } from '#compiler/base/way-out.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, isOverruled } from '#compiler/releases/upgrade-path.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -292,7 +291,7 @@ function directChangeObstacles(
   kind: 'fe' | 'be',
   nodes: readonly ClusterNode[],
 ): PathObstacle[] {
-  const changes = [...groupBy(nodes, node => declaredReleaseOf(view, node))].flatMap(
+  const changes = [...Map.groupBy(nodes, node => declaredReleaseOf(view, node))].flatMap(
     ([toRelease, group]) =>
       otherReleasesOf(view, group).map(fromRelease => ({ fromRelease, toRelease })),
   );

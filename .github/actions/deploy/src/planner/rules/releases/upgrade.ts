@@ -2,7 +2,6 @@ import { type Advice, anyOf, DEPLOY, way } from '#compiler/base/way-out.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import { downgradeWarning } from '#compiler/releases/upgrade-path.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -245,7 +244,7 @@ export function needsTrialBackend(view: ClusterView): boolean {
   if (pendingVersionChange(view) === null) return false;
 
   const storing = view.backends.filter(node => !isComputeNode(node));
-  const byRelease = groupBy(storing, node => declaredReleaseOf(view, node));
+  const byRelease = Map.groupBy(storing, node => declaredReleaseOf(view, node));
   return (
     storing.length === 0 ||
     [...byRelease.values()].some(nodes => nodes.every(node => nodeNeedsVersionChange(view, node)))

@@ -1,6 +1,5 @@
 /** Gives the existing tables the replicas that cluster.yaml has begun to ask for. */
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import { backendDataBytes } from '../byte-sizes.ts';
 import { type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
 import { isServing } from '../nodes/node-state.ts';
@@ -47,7 +46,7 @@ const storedBytes = (backends: readonly BeNode[]): number =>
 function tablesToRaise({ desired, world, backends }: ClusterView): TableReplication[] {
   const replicas = desired.default_replication_num;
   const serving = backends.filter(node => !isComputeNode(node) && isServing(node));
-  const machines = [...groupBy(serving, ({ host }) => host.address).values()];
+  const machines = [...Map.groupBy(serving, ({ host }) => host.address).values()];
   if (!world.table_replication.known || machines.length < replicas) return [];
 
   // A table that had fewer replicas than the others has them on purpose.

@@ -1,7 +1,6 @@
 /** How much room a cluster has, and what takes it. All facts are read for the health checks anyway, so this costs no request. */
 
 import { DOES_NOT_APPLY, sampleValue } from '#compiler/health/health-check.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import { type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
 import { dataDisksOf } from '../health/health-facts.ts';
 import { qualifiedTableName } from '../replicas/replica-map.ts';
@@ -48,10 +47,12 @@ export function clusterCapacity(view: ClusterView): Capacity | null {
   const mayHoldData = ({ row, machine, container }: BeNode): boolean =>
     row !== null || container !== null || (machine === null && view.rows === null);
   const backends = view.backends.filter(node => !isComputeNode(node) && mayHoldData(node));
-  const readings = [...groupBy(backends, ({ host }) => host.address)].map(([address, nodes]) => ({
-    address,
-    space: diskSpaceOf(nodes),
-  }));
+  const readings = [...Map.groupBy(backends, ({ host }) => host.address)].map(
+    ([address, nodes]) => ({
+      address,
+      space: diskSpaceOf(nodes),
+    }),
+  );
   const machines = readings.flatMap(({ address, space }) => (space ? { address, ...space } : []));
   if (machines.length === 0) return null;
 

@@ -1,6 +1,5 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import type { FilterObstacle, PortCaller } from './packet-filter.ts';
 
 /** The machine keeps its filter here, on the root disk: `deploy_dir` may be mounted after Docker has started. */
@@ -45,7 +44,7 @@ const sortedAddressesOf = (callers: readonly PortCaller[]): string[] =>
 
 /** Returns `10.0.5.7 (8040, 9060), 10.0.5.8 (8040)`. */
 export function callersText(callers: readonly PortCaller[]): string {
-  const callersByAddress = groupBy(callers, ({ address }) => address);
+  const callersByAddress = Map.groupBy(callers, ({ address }) => address);
   const texts = sortedAddressesOf(callers).map(address => {
     const ports = new Set(callersByAddress.get(address)?.map(({ port }) => port));
     return `${address} (${[...ports].sort((a, b) => a - b).join(', ')})`;

@@ -9,7 +9,6 @@ import {
   type PortWithoutLogin,
   portsWithoutLogin,
 } from '#compiler/firewall/filter-rules.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import {
   allBackends,
   allFrontends,
@@ -42,7 +41,7 @@ export const installedFilters = memoize(
 /** Returns the declared nodes and those that are leaving, by the address of their machine. */
 export const nodesByMachine = memoize(
   (view: ClusterView): ReadonlyMap<string, readonly ClusterNode[]> =>
-    groupBy([...allFrontends(view), ...allBackends(view)], ({ host }) => host.address),
+    Map.groupBy([...allFrontends(view), ...allBackends(view)], ({ host }) => host.address),
 );
 
 export const isNewMachine = (view: ClusterView, address: string): boolean =>
@@ -233,7 +232,7 @@ const memberDifferences = memoize((wanted: AddressesByMachine) =>
       refusedMachines: Object.entries(wanted).flatMap(([machine, addresses]) =>
         addresses.every(address => admitted.has(address)) ? [] : machine,
       ),
-      formerAddresses: [...admitted].filter(address => !needed.has(address)),
+      formerAddresses: [...admitted.difference(needed)],
     };
   }),
 );

@@ -9,7 +9,6 @@ import type {
   ServiceName,
 } from '#compiler/contract/cluster-json.ts';
 import { auxiliaryServiceKinds, auxiliaryServiceName } from '#compiler/monitoring/service-kinds.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import type { Container } from '../machines/observed-machine.ts';
 import { memoize } from '../memoize.ts';
 import { nodeKey } from '../world.ts';
@@ -161,8 +160,8 @@ export const servicePlacementsOf = memoize((hosts: readonly CompiledHost[]): Ser
     backends,
     nodes: [...frontends, ...backends],
     tools: hosts.flatMap(host => (host.tools ?? []).map(tool => placementOf(host, tool))),
-    frontendsByHost: groupBy(frontends, place => place.host.address),
-    backendsByHost: groupBy(backends, place => place.host.address),
+    frontendsByHost: Map.groupBy(frontends, place => place.host.address),
+    backendsByHost: Map.groupBy(backends, place => place.host.address),
   };
 });
 

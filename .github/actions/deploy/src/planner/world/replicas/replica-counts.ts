@@ -4,7 +4,6 @@ import { quoteCommand } from '#compiler/base/command-text.ts';
 import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import { escapeControlCharacters } from '../../../base/safe-text/visible.ts';
 import type { MachineFileReader } from '../settings/live-changes.ts';
 import { parseCompiledConf } from '../settings/parse-conf.ts';
@@ -94,7 +93,9 @@ function replicaScript(
   waitLines: readonly string[],
 ): string[] {
   const colocated = tables.filter(({ colocation_group }) => colocation_group !== null);
-  const groups = [...groupBy(colocated, ({ colocation_group }) => colocation_group?.name).values()];
+  const groups = [
+    ...Map.groupBy(colocated, ({ colocation_group }) => colocation_group?.name).values(),
+  ];
 
   return [
     ...colocated.map(table => colocateStatement(table, '')),

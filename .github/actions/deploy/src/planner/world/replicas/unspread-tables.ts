@@ -1,5 +1,4 @@
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import { allBackends, type ClusterView, holdsNoTablets } from '../cluster-view.ts';
 import {
   qualifiedTableName,
@@ -53,7 +52,7 @@ export function unspreadTableAdvice(view: ClusterView): string[] {
       ...colocationNotes,
     ];
 
-  const movable = groupBy(
+  const movable = Map.groupBy(
     tables.filter(table => table.colocation_group === null),
     ({ kind }) => (kind === 'view' ? 'MATERIALIZED VIEW' : 'TABLE'),
   );

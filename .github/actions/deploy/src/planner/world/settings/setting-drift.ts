@@ -8,7 +8,6 @@ import {
 } from '#compiler/releases/live-settings.ts';
 import { isCompilerOwnedKey } from '#compiler/rules/conf.ts';
 import { HIDDEN_VALUE, hideIfSecret, suggestEnvName } from '#compiler/rules/secret-detection.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -110,7 +109,9 @@ export function groupDrift(
       counts(drift, node) ? [{ node, drift }] : [],
     ),
   );
-  const groups = groupBy(drifts, ({ node, drift }) => JSON.stringify([node.service.kind, drift]));
+  const groups = Map.groupBy(drifts, ({ node, drift }) =>
+    JSON.stringify([node.service.kind, drift]),
+  );
 
   return [...groups.values()].map(group => {
     const [{ node, drift }] = group;

@@ -180,7 +180,7 @@ class LocalImages {
     }
 
     if (lease === undefined) {
-      const { promise: released, resolve: release } = withResolvers();
+      const { promise: released, resolve: release } = Promise.withResolvers<void>();
       lease = {
         platform,
         localImage: findOrPull(image, platform),
@@ -202,15 +202,6 @@ class LocalImages {
       }
     }
   }
-}
-
-/** A stand-in for `Promise.withResolvers`, which Node lacks before version 22. */
-function withResolvers(): { readonly promise: Promise<void>; readonly resolve: () => void } {
-  let resolve: () => void = () => undefined;
-  const promise = new Promise<void>(done => {
-    resolve = done;
-  });
-  return { promise, resolve };
 }
 
 async function docker(

@@ -74,10 +74,7 @@ function withoutMarkedLine(mark: string): {
   readonly output: Transform;
   readonly group: Promise<number | null>;
 } {
-  let resolveGroup: (id: number | null) => void = () => undefined;
-  const group = new Promise<number | null>(resolve => {
-    resolveGroup = resolve;
-  });
+  const { promise: group, resolve: resolveGroup } = Promise.withResolvers<number | null>();
   // Latin-1 keeps every byte. Null once the line has passed.
   let heldOutput: string | null = '';
   const output = new Transform({

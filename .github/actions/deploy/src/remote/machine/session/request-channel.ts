@@ -76,8 +76,7 @@ export class ShellRequestChannel {
   readonly #address: string;
   readonly #nonce: string;
   readonly #pendingRequests: PendingRequest[] = [];
-  readonly #ended: Promise<void>;
-  #resolveEnded: () => void = () => undefined;
+  readonly #ended = Promise.withResolvers<void>();
   readonly #pingTimer: NodeJS.Timeout;
   #answerTimer: NodeJS.Timeout | undefined;
   #partialLine: Buffer[] = [];
@@ -91,9 +90,6 @@ export class ShellRequestChannel {
     this.#stream = stream;
     this.#nonce = nonce;
     this.#address = address;
-    this.#ended = new Promise(resolve => {
-      this.#resolveEnded = resolve;
-    });
     this.#pingTimer = setInterval(() => this.#ping(), PING_MS);
 
     stderr.on('data', (chunk: Buffer) => {
@@ -168,7 +164,7 @@ export class ShellRequestChannel {
   async close(): Promise<void> {
     this.release();
     const timer = setTimeout(() => this.#end(), RELEASE_MS);
-    await this.#ended;
+    await this.#ended.promise;
     clearTimeout(timer);
     this.#stream.destroy();
   }
@@ -200,7 +196,7 @@ export class ShellRequestChannel {
     clearTimeout(this.#answerTimer);
     for (const { reject, description } of this.#pendingRequests.splice(0))
       reject(this.#lostError(description));
-    this.#resolveEnded();
+    this.#ended.resolve();
   }
 
   #receive(chunk: Buffer): void {

@@ -7,7 +7,6 @@
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../../base/error.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import { newSalt, REMEMBERED_SECRETS, slowHash } from '../../../base/safe-text/secret-hash.ts';
 import { nodeServicesOf } from '../../../planner/world/nodes/placement.ts';
 import { nodeKey } from '../../../planner/world/world.ts';
@@ -136,7 +135,7 @@ export class NodeSecrets {
     const secrets = this.#secretsOf(node);
     const file = new Map(secrets.map(secret => [secret.name, this.#chosenValue(secret)]));
 
-    const byVariable = groupBy(secrets, ({ variable }) => variable);
+    const byVariable = Map.groupBy(secrets, ({ variable }) => variable);
     const replaced = [...byVariable.values()].flatMap(([secret]) =>
       this.#replacedAfterStart(secret),
     );

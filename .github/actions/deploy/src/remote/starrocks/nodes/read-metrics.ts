@@ -1,5 +1,4 @@
 import type { MetricSample } from '#compiler/health/health-check.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import {
   type MachineRoute,
   type NodeQueryOptions,
@@ -47,7 +46,10 @@ export async function readBeMetrics(
   sql: SqlConnection,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, readonly MetricSample[]>> {
-  const rowsById = groupBy(await sql.query(beMetricsStatement(names)), row => row['BE_ID'] ?? '');
+  const rowsById = Map.groupBy(
+    await sql.query(beMetricsStatement(names)),
+    row => row['BE_ID'] ?? '',
+  );
   const toSample = ({
     NAME,
     LABELS = '',

@@ -1,6 +1,5 @@
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { UserConnections } from '#compiler/health/health-check.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import { ROOT_USER } from '../../../planner/world/nodes/placement.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { sqlLiteral } from '../session/quoting.ts';
@@ -22,7 +21,7 @@ export async function readUserConnections(
   );
   if (rows.length === 0) throw new Error('its list of connections lacks even that of this program');
 
-  const busiest = [...groupBy(rows, row => row['User'] ?? '')].sort(
+  const busiest = [...Map.groupBy(rows, row => row['User'] ?? '')].sort(
     ([, a], [, b]) => b.length - a.length,
   );
   const users: UserConnections[] = [];

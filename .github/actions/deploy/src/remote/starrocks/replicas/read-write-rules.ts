@@ -1,6 +1,5 @@
 import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import {
   qualifiedTableName,
   type TableReplication,
@@ -100,7 +99,7 @@ async function readBackendsOfGroups(
   sql: SqlConnection,
 ): Promise<WriteRules['backend_ids_by_group']> {
   const batched = withBatchedReads(sql);
-  const partsByName = groupBy(await listColocationGroups(sql), ({ name }) => name);
+  const partsByName = Map.groupBy(await listColocationGroups(sql), ({ name }) => name);
 
   const entries = [...partsByName].map(async ([name, parts]) => {
     const idsOfParts = await Promise.all(parts.map(part => readBackendIdsOfGroup(batched, part)));

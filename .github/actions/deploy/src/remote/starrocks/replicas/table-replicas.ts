@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts';
 import { parseStarRocksByteSize } from '../../../planner/world/byte-sizes.ts';
 import {
   type ColocationGroup,
@@ -79,7 +78,7 @@ const byName = (a: TableReplication, b: TableReplication): number =>
 
 /** Returns the group of each colocated table, by TableId. */
 async function readColocationGroups(sql: SqlConnection): Promise<Map<string, ColocationGroup>> {
-  const partsByName = groupBy(await listColocationGroups(sql), ({ name }) => name);
+  const partsByName = Map.groupBy(await listColocationGroups(sql), ({ name }) => name);
   return new Map(
     [...partsByName].flatMap(([name, parts]) => {
       const ids = parts.flatMap(({ tableIds }) => tableIds);
@@ -94,6 +93,6 @@ export async function readTabletCloneError(sql: SqlConnection): Promise<string |
   const messages = rows.map(row => row['ErrMsg']?.trim() ?? '').filter(message => message !== '');
 
   // Group the messages without their numbers, because the same error names different ids each time.
-  const kinds = [...groupBy(messages, message => message.replace(/\d+/g, '')).values()];
+  const kinds = [...Map.groupBy(messages, message => message.replace(/\d+/g, '')).values()];
   return kinds.toSorted((a, b) => b.length - a.length)[0]?.[0] ?? null;
 }

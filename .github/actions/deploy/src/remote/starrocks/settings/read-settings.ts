@@ -1,5 +1,4 @@
 import { DeployError } from '../../../base/error.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import {
   IMAGE_WRITER_SETTING,
   type SettingsOverriddenForUpgrade,
@@ -55,7 +54,7 @@ export async function readMutableBeSettings(
   const rows = await sql.query(mutableBeSettingsStatement(currentNames));
 
   const currentRows = rows.filter(row => row['NAME'] !== RENAMED_BE_SETTING.was);
-  const rowsById = groupBy(currentRows, row => row['BE_ID'] ?? '');
+  const rowsById = Map.groupBy(currentRows, row => row['BE_ID'] ?? '');
   return new Map([...rowsById].map(([id, backendRows]) => [id, backendRows.map(parseBeSetting)]));
 }
 

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts';
 import { sqlName } from '../../../base/sql-name.ts';
 import type {
   LaggingPartition,
@@ -208,7 +207,7 @@ async function describeUnknownTablets(
     }
   }
 
-  return [...groupBy(unknown, tablet => tablet.owner)].map(([owner, tablets]) => ({
+  return [...Map.groupBy(unknown, tablet => tablet.owner)].map(([owner, tablets]) => ({
     owner,
     tablet_ids: tablets.map(({ id }) => id),
     row_count:

@@ -1,5 +1,4 @@
 import type { TabletsByTable, TabletTroubles } from '#compiler/health/health-check.ts';
-import { groupBy } from '../../../base/group-by.ts';
 import type { BackendRow } from '../../../planner/world/nodes/status-rows.ts';
 import { qualifiedTableName } from '../../../planner/world/replicas/replica-map.ts';
 import type { ListedDataTable } from '../replicas/replicas.ts';
@@ -70,7 +69,7 @@ async function countTroubles(
   const odd = await reader.oddReplicas();
   if (odd !== null) {
     const unreadable = odd.filter(replica => !isReadable(replica));
-    const unreadableByTablet = [...groupBy(unreadable, ({ tabletId }) => tabletId).values()];
+    const unreadableByTablet = [...Map.groupBy(unreadable, ({ tabletId }) => tabletId).values()];
     const mostUnreadable = unreadableByTablet.reduce(
       (count, replicas) => Math.max(count, replicas.length),
       0,

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts';
 import { hasTabletsToDrain } from '../../../planner/world/nodes/member-rows.ts';
 import type { BackendRow } from '../../../planner/world/nodes/status-rows.ts';
 import type { DrainHold, TableInDatabase } from '../../../planner/world/replicas/drain-facts.ts';
@@ -90,7 +89,7 @@ async function keepsReplicaOfEach(
   reader: TableTablets,
   odd: readonly TabletReplica[],
 ): Promise<boolean> {
-  const oddByTablet = [...groupBy(odd, ({ tabletId }) => tabletId).values()];
+  const oddByTablet = [...Map.groupBy(odd, ({ tabletId }) => tabletId).values()];
   const mostOdd = oddByTablet.reduce((count, { length }) => Math.max(count, length), 0);
   return (await reader.partitions()).every(({ wantedReplicas }) => wantedReplicas > mostOdd);
 }
@@ -103,7 +102,7 @@ function sharesOf(
   isKept: (tabletId: string) => boolean,
 ): Share[] {
   const onDead = replicas.filter(({ backendId }) => dead.has(backendId));
-  return [...groupBy(onDead, ({ backendId }) => backendId)].map(([backendId, onBackend]) => ({
+  return [...Map.groupBy(onDead, ({ backendId }) => backendId)].map(([backendId, onBackend]) => ({
     backendId,
     table: { database, table },
     replicaCount: onBackend.length,

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.ts';
 import { sqlName } from '../../../base/sql-name.ts';
 import type { BackendRow } from '../../../planner/world/nodes/status-rows.ts';
 import type { Database } from '../databases.ts';
@@ -144,7 +143,7 @@ export class TableTablets {
     const tablets: TabletWithReplicas[] = [];
     for (const { names, wantedReplicas } of await this.#partitionBatches()) {
       const rows = await this.#replicaStatus(showReplicaStatusStatement(this.#table, names));
-      for (const [id, listed] of groupBy(rows, replica => replica.tabletId))
+      for (const [id, listed] of Map.groupBy(rows, replica => replica.tabletId))
         tablets.push({
           wantedReplicas,
           replicas: await this.#withHiddenFlaws(listed, this.#errorStatePath(id)),
@@ -168,7 +167,7 @@ export class TableTablets {
           return this.#replicaOf(columns, visibleVersion, columns.number('LstFailedVersion'));
         });
 
-        for (const [id, listed] of groupBy(rows, replica => replica.tabletId)) {
+        for (const [id, listed] of Map.groupBy(rows, replica => replica.tabletId)) {
           const path = mayBeBad(id)
             ? `${index}/${sanitizeNumericId(id)}`
             : this.#errorStatePath(id);
@@ -187,11 +186,11 @@ export class TableTablets {
     { readonly names: string[]; readonly wantedReplicas: number }[]
   > {
     const batches: { names: string[]; wantedReplicas: number; size: number }[] = [];
-    for (const [wantedReplicas, alike] of groupBy(
+    for (const [wantedReplicas, alike] of Map.groupBy(
       await this.partitions(),
       partition => partition.wantedReplicas,
     )) {
-      for (const [name, physical] of groupBy(alike, partition => partition.name)) {
+      for (const [name, physical] of Map.groupBy(alike, partition => partition.name)) {
         const size = physical.reduce((sum, { buckets }) => sum + buckets * wantedReplicas, 0);
         const last = batches.at(-1);
         if (last?.wantedReplicas === wantedReplicas && last.size + size <= REPLICAS_PER_STATEMENT) {
