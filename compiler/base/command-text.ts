@@ -88,6 +88,17 @@ export function setClusterOfCommands(options: ClusterOptions | null): void {
   clusterOptions = options;
 }
 
+/** Runs `work` as if no cluster had been chosen yet. */
+export function withoutClusterInCommands<T>(work: () => T): T {
+  const chosen = clusterOptions;
+  clusterOptions = null;
+  try {
+    return work();
+  } finally {
+    clusterOptions = chosen;
+  }
+}
+
 function lineWithCluster([name = '', ...rest]: readonly string[]): string {
   const options = WITHOUT_CLUSTER.has(name) ? [] : (clusterOptions?.(name) ?? []);
   return localCommand(name, ...rest, ...options);

@@ -153,8 +153,8 @@ export function hasNoGitHistory(out: string): boolean {
   if (!isInRepository) return true;
 
   return (
-    git(out, 'rev-parse', '--git-dir') !== null &&
-    git(out, 'rev-parse', '--verify', '--quiet', 'HEAD') === null
+    git(out, 'rev-parse', '--verify', '--quiet', 'HEAD') === null &&
+    git(out, 'rev-parse', '--git-dir') !== null
   );
 }
 

@@ -88,5 +88,15 @@ export function splitHostFilePath(
   return { address: folder.replaceAll('+', ':'), path: pathInFolder };
 }
 
+let naturalOrder: Intl.Collator | undefined;
+
+const ipv4AsNumber = (address: string): number =>
+  address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
+
 /** Compares addresses and names in natural order: `db-9` comes before `db-10`. */
-export const { compare: compareAddresses } = new Intl.Collator('en', { numeric: true });
+export function compareAddresses(a: string, b: string): number {
+  // The first collator costs a third of Node's own start, and most clusters need none.
+  if (isIpv4(a) && isIpv4(b)) return ipv4AsNumber(a) - ipv4AsNumber(b);
+  naturalOrder ??= new Intl.Collator('en', { numeric: true });
+  return naturalOrder.compare(a, b);
+}

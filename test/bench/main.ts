@@ -9,6 +9,7 @@ import { firstDeploy } from './first-deploy.ts';
 import { growth, refusals } from './growth.ts';
 import { largeCatalog, largeStatus } from './large-catalog.ts';
 import { patchUpgradeCost } from './patch-upgrade-cost.ts';
+import { startTimes } from './start-times.ts';
 import { replicaStates } from './replica-states.ts';
 import { doctorBesideOlder, reviewBesideOlder, statusBesideOlder } from './status-beside-older.ts';
 import { supportLogs } from './support-logs.ts';
@@ -16,6 +17,7 @@ import { changeOfRelease, restartsByRack, restartsOfBackends } from './under-wri
 import { withData } from './with-data.ts';
 
 const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<string>>> = {
+  start: startTimes,
   growth,
   refusals,
   status: statusBesideOlder,

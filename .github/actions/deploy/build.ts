@@ -2,12 +2,12 @@
  * Bundles the Action into dist/: `npm run bundle`. The same bytes on every
  * machine: ssh2's optional native addons, which npm may or may not have built, are left out.
  */
+import { execFileSync } from 'node:child_process';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import standalone from 'ajv/dist/standalone/index.js';
-import { build, type Plugin } from 'esbuild';
+import { build, type Plugin, transform } from 'esbuild';
 import { CLUSTER_SCHEMAS } from '#compiler/schema/cluster-validators.ts';
 import { newSchemaCompiler } from '#compiler/schema/compile-schema.ts';
 import { sealProgram } from '#deploy/features/install/sealed-program.ts';
@@ -43,27 +43,49 @@ const unused: Plugin = {
   },
 };
 
+const LATE_IMPORT = join(here, 'src/base/late-import.ts');
+
+/** These files load the others. */
+const LOADS_EARLY = /[\\/]base[\\/](late-import|command-text|shell-words)\.ts$/;
+
+const ESBUILD_EXPORTS =
+  /^var stdin_exports = \{\};\n(?:__export\(stdin_exports, \{(.*?)\}\);\n)?module\.exports = .*?;\n/ms;
+
 /**
- * Loads these packages at their first use, because most commands need few of them. ssh2 also starts WebAssembly when it
- * is loaded, which reserves more addresses than `ulimit -v` may allow, and commands such as `compile` need no SSH.
+ * Turns a source file into a CommonJS module that runs each of its imports at the first use. esbuild would otherwise lift
+ * the functions of all files into one scope, and Node would create them all at every start.
  */
-const latePackages: Plugin = {
+async function asLateModule(source: string): Promise<string> {
+  const { code } = await transform(source, { loader: 'ts', format: 'cjs' });
+
+  // Plain values are faster than esbuild's getters. The linter refuses what would need these: cycles and `import *`.
+  const exported = ESBUILD_EXPORTS.exec(code)?.[1]?.replaceAll('() => ', '') ?? '';
+  return `${code.replace(ESBUILD_EXPORTS, '')}module.exports = {${exported}};`
+    .replace(/^(var import_\w+ = )__toESM\((require\(.*?\)).*;$/gm, '$1({ default: $2 });')
+    .replace(/^(var import_\w+ = )(.*require\(.*);$/gm, '$1lateImport(() => $2);');
+}
+
+/**
+ * Most commands need few of the modules. ssh2 also starts WebAssembly when it is loaded, which reserves more addresses than
+ * `ulimit -v` may allow, and commands such as `compile` need no SSH.
+ */
+const lateImports: Plugin = {
   name: 'late',
-  setup({ onResolve, onLoad }) {
-    const filter = /^(ssh2|mysql2|ajv|yaml|zx\/core|tar-stream)$/;
-    onResolve({ filter }, ({ path, importer }) =>
-      /\.ts$/.test(importer) ? { path, namespace: 'late' } : null,
+  setup({ onResolve, onLoad, resolve }) {
+    // esbuild's own search would take our files for ES modules, and miss packages that `require` cannot load.
+    onResolve({ filter: /^\..*\.ts$/ }, ({ path, resolveDir }) => ({
+      path: join(resolveDir, path),
+    }));
+    onResolve({ filter: /^#.*\.ts$|^@actions\// }, async ({ path, kind }) =>
+      kind === 'require-call'
+        ? { path: (await resolve(path, { kind: 'import-statement', resolveDir: root })).path }
+        : null,
     );
-    onLoad({ filter: /.*/, namespace: 'late' }, ({ path }) => {
-      const getters = Object.keys(createRequire(import.meta.url)(path))
-        .sort()
-        .map(name => `get ${name}() { return require('${path}').${name}; }`);
-      return {
-        contents: `module.exports = { ${getters.join(', ')} };`,
-        resolveDir: root,
-        loader: 'js',
-      };
-    });
+    onLoad({ filter: /\.ts$/ }, async ({ path }) =>
+      LOADS_EARLY.test(path)
+        ? null
+        : { contents: await asLateModule(await readFile(path, 'utf8')) },
+    );
   },
 };
 
@@ -92,10 +114,9 @@ const compiledValidators: Plugin = {
 const jsonAsText: Plugin = {
   name: 'json-as-text',
   setup({ onLoad }) {
-    onLoad({ filter: /\.json$/ }, async ({ path, with: { type } }) => {
-      if (type !== 'json') return null;
+    onLoad({ filter: /\.json$/ }, async ({ path }) => {
       const text = JSON.stringify(JSON.parse(await readFile(path, 'utf8')));
-      return { contents: `export default JSON.parse(${JSON.stringify(text)});`, loader: 'js' };
+      return { contents: `module.exports = JSON.parse(${JSON.stringify(text)});`, loader: 'js' };
     });
   },
 };
@@ -148,11 +169,12 @@ const bundled = (outfile: string, licences: string | null) =>
     target: 'node24',
     // Inside one function, code that is cut off anywhere is a syntax error.
     format: 'iife',
-    // A template literal would bring line breaks, and the launcher's `compileFunction` offers no `import()`.
+    // A template literal would bring line breaks, and the launcher's `Script` offers no `import()`.
     supported: { 'template-literal': false, 'dynamic-import': false },
     loader: { '.sh': 'text', '.yml': 'text', '.md': 'text', '.lua': 'text' },
+    inject: [LATE_IMPORT],
     define: { LICENCES: JSON.stringify(licences) },
-    plugins: [noNative, unused, latePackages, compiledValidators, jsonAsText],
+    plugins: [noNative, unused, compiledValidators, lateImports, jsonAsText],
     legalComments: 'none',
     minifySyntax: true,
     minifyWhitespace: true,
@@ -161,14 +183,25 @@ const bundled = (outfile: string, licences: string | null) =>
     logLevel: 'warning',
   });
 
-async function launcherCode(): Promise<string> {
+/** Asks the program, so that the launcher can give these answers without compiling it. */
+const fixedOutputsOf = (code: string): Record<string, string> =>
+  Object.fromEntries(
+    ['--version', '--help'].map(word => [
+      word,
+      execFileSync(process.execPath, ['-', word], { input: code, env: {}, encoding: 'utf8' }),
+    ]),
+  );
+
+async function launcherCode(code: string): Promise<string> {
   const { outputFiles } = await build({
     absWorkingDir: root,
     entryPoints: ['.github/actions/deploy/src/cli/launcher.ts'],
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    // An old Node must get as far as the sentence that refuses it.
+    target: 'node12',
     format: 'cjs',
+    define: { FIXED_OUTPUTS: JSON.stringify(fixedOutputsOf(code)) },
     banner: { js: '#!/usr/bin/env node' },
     write: false,
     logLevel: 'warning',
@@ -193,8 +226,12 @@ export async function bundle(folder: string): Promise<void> {
   const texts = await licences(Object.keys(metafile.inputs));
   const { outputFiles } = await bundled(outfile, texts);
   await mkdir(folder, { recursive: true });
-  const code = asAscii(outputFiles.map(({ text }) => text.trimEnd()).join(''));
-  await writeFile(outfile, sealProgram(asAscii(await launcherCode()), code), { mode: 0o755 });
+  const statements = asAscii(outputFiles.map(({ text }) => text.trimEnd()).join(''));
+  // The launcher would have to copy the whole code to wrap it.
+  const code = `(function(require,__filename,__dirname){${statements}})`;
+  await writeFile(outfile, sealProgram(asAscii(await launcherCode(statements)), code), {
+    mode: 0o755,
+  });
   await writeFile(join(folder, 'licenses.txt'), texts);
 }
 

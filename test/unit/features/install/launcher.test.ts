@@ -89,7 +89,10 @@ it('in a workflow, the damage is an annotation', () => {
 
 it('a bug in an intact program keeps its stack', () => {
   const { launcher = '' } = unsealProgram(Buffer.from(built)) ?? {};
-  const { status, stderr } = start(sealProgram(launcher, 'Promise.reject(new TypeError("a bug"))'));
+  const { status, stderr } = start(
+    sealProgram(launcher, '() => Promise.reject(new TypeError("a bug"))'),
+    ['help'],
+  );
   expect([status, stderr]).toEqual([1, expect.stringMatching(/^TypeError: a bug\n +at /)]);
 });
 
@@ -102,4 +105,24 @@ it('if git has no intact copy, the installed command repairs the program, and re
   execSync(commandIn(stderr), { cwd: folder, env: installCommand(top), stdio: 'pipe' });
   expect(readFileSync(file, 'utf8') === built).toBe(true);
   expect(existsSync(join(folder, UPDATE_SOURCE_FILE_PATH))).toBe(false);
+});
+
+it.each([
+  ['--version', '-V'],
+  ['--help', 'help'],
+])("the launcher's answer to %s is that of the program to %s", (fixed, computed) => {
+  expect(start(built, [fixed])).toEqual(start(built, [computed]));
+});
+
+it('an older Node gets one sentence, and can still list the files for the `update` of an older version', () => {
+  const asOldNode = join(top, 'old-node.cjs');
+  writeFileSync(asOldNode, "Object.defineProperty(process.versions, 'node', { value: '22.9.0' });");
+  const env = { NODE_OPTIONS: `--require ${asOldNode}` };
+
+  expect(start(built, ['compile'], env)).toEqual({
+    status: 1,
+    stdout: '',
+    stderr: 'starrocks-ha needs Node 26 or newer, but this is Node 22.9.0.\n',
+  });
+  expect(JSON.parse(start(built, ['release-files'], env).stdout).version).toBe(VERSION);
 });

@@ -1,7 +1,16 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import * as core from '@actions/core';
+import {
+  error as annotateError,
+  getInput,
+  notice as annotateNotice,
+  setFailed,
+  setOutput,
+  setSecret,
+  summary,
+  warning as annotateWarning,
+} from '@actions/core';
 import { DeployError } from '../base/error.ts';
 import { type InputKindName, readInputValue } from '../base/input-kinds.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
@@ -50,19 +59,19 @@ export const isActionInput = (name: string): name is InputName => Object.hasOwn(
 
 /** Returns the clean form of an input of the workflow's step; '' if it has none. @throws DeployError E_INPUT */
 export function stepInput(name: InputName): string {
-  const text = core.getInput(name);
+  const text = getInput(name);
   return text === '' ? '' : readInputValue(INPUT_KINDS[name], text, `The input ${name}`);
 }
 
 /** Returns an input with the spaces at its ends. */
 export const untrimmedInput = (name: InputName): string =>
-  core.getInput(name, { trimWhitespace: false });
+  getInput(name, { trimWhitespace: false });
 
 /** Returns a secret input, and hides its value in the log of the job. */
 export function secretInput(name: InputName): string | null {
   const value = untrimmedInput(name);
   if (value === '') return null;
-  core.setSecret(value);
+  setSecret(value);
   return value;
 }
 
@@ -76,14 +85,14 @@ export const invalidInputError = (name: string, flaw: string): DeployError =>
   });
 
 export function setOutputs(outputs: Readonly<Record<string, string | boolean>>): void {
-  for (const [name, value] of Object.entries(outputs)) core.setOutput(name, value);
+  for (const [name, value] of Object.entries(outputs)) setOutput(name, value);
 }
 
 export const printToJobLog = (text: string): void =>
   void process.stdout.write(escapeWorkflowCommands(text));
 
 export function annotateJob(annotations: readonly Annotation[]): void {
-  const annotators = { error: core.error, warning: core.warning, notice: core.notice };
+  const annotators = { error: annotateError, warning: annotateWarning, notice: annotateNotice };
   for (const { level, message, ...properties } of annotations)
     annotators[level](sentenceForJobLog(message), properties);
 }
@@ -91,18 +100,18 @@ export function annotateJob(annotations: readonly Annotation[]): void {
 /** Warns of a problem. @throws every other error */
 export function emitWarningAnnotation(error: unknown): void {
   if (!(error instanceof DeployError)) throw error;
-  core.warning(sentenceForJobLog(problemText(error.problem)), { title: error.problem.code });
+  annotateWarning(sentenceForJobLog(problemText(error.problem)), { title: error.problem.code });
 }
 
 /** Lets the job fail, with an annotation that says why. */
 export const failJob = (why: string | DeployError): void =>
-  core.setFailed(sentenceForJobLog(typeof why === 'string' ? why : problemSentence(why.problem)));
+  setFailed(sentenceForJobLog(typeof why === 'string' ? why : problemSentence(why.problem)));
 
 const problemSentence = ({ code, message, hint }: DeployError['problem']): string =>
   `${code}: ${message} ${hint}`;
 
 export async function appendJobSummary(text: string): Promise<void> {
-  if (process.env['GITHUB_STEP_SUMMARY']) await core.summary.addRaw(text).write();
+  if (process.env['GITHUB_STEP_SUMMARY']) await summary.addRaw(text).write();
 }
 
 /** The folder whose files become the artifact of a run. */

@@ -2,20 +2,27 @@
  * The first lines of dist/index.cjs. They start the program in the file's last line, and explain its failure if a tool
  * has changed that line. They must stay small, because nothing explains damage to the launcher itself.
  */
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { basename, relative } from 'node:path';
-import { inspect } from 'node:util';
-import { compileFunction } from 'node:vm';
+import { Script } from 'node:vm';
 import { localCommand, quoteCommand, spellCommandsWith } from '#compiler/base/command-text.ts';
 import { pathAtPrompt } from '#compiler/command/invocation-folder.ts';
-import { unsealProgram } from '../features/install/sealed-program.ts';
+import { type UnsealedProgram, unsealProgram } from '../features/install/sealed-program.ts';
+import { compileWithCache } from './code-cache.ts';
 import { shellOfCall } from './program-call.ts';
+
+/** The program's output for each of these single arguments, which the build has recorded. */
+declare const FIXED_OUTPUTS: Readonly<Record<string, string>>;
+
+/** The version that GitHub's runner gives an Action. Everybody else is asked for 26, which the tests run on. */
+const OLDEST_WORKING_NODE = 24;
 
 const MAX_COMMITS = 10;
 
 const git = (...words: string[]): Buffer =>
-  spawnSync('git', words, { cwd: __dirname, maxBuffer: 2 ** 28 }).stdout ?? Buffer.of();
+  process
+    .getBuiltinModule('node:child_process')
+    .spawnSync('git', words, { cwd: __dirname, maxBuffer: 2 ** 28 }).stdout ?? Buffer.of();
 
 /** Finds a commit with this build intact. Another checksum would be another version, which may not know cluster.yaml. */
 function findIntactCommit(checksum: string | undefined): string | undefined {
@@ -68,14 +75,38 @@ function watchChangedProgram(checksum: string | undefined): string {
   return `${warning}${damageText('has been changed, and may fail')}\n`;
 }
 
+/** The `update` of an older version asks for the files first, and would show no message of ours if that failed. */
+function refuseOldNode(command: string | undefined): void {
+  if (Number.parseInt(process.versions.node, 10) >= OLDEST_WORKING_NODE) return;
+  if (command === 'release-files') return;
+  exitWith(`starrocks-ha needs Node 26 or newer, but this is Node ${process.versions.node}.`);
+}
+
+/** A changed program is not cached, because its checksum names other code. */
+function compileProgram({ code, checksum, isIntact }: UnsealedProgram, command = ''): Script {
+  return isIntact
+    ? compileWithCache(code, __filename, `${checksum}-${/^[a-z]{0,20}/.exec(command)?.[0]}`)
+    : new Script(code, { filename: __filename });
+}
+
+const words = process.argv.slice(2);
+refuseOldNode(words[0]);
+
 const program = unsealProgram(readFileSync(__filename));
+const fixedOutput = new Map(Object.entries(FIXED_OUTPUTS)).get(words.join(' '));
 
 // Node itself would quote the failing line, which is the whole program.
-process.on('uncaughtException', error => exitWith(inspect(error)));
+process.on('uncaughtException', error =>
+  exitWith(process.getBuiltinModule('node:util').inspect(error)),
+);
 const warning = program?.isIntact === true ? null : watchChangedProgram(program?.checksum);
 if (!program?.code) throw new Error('the line with the program is missing');
 
-const scope = { require, __filename, __dirname };
-const start = compileFunction(program.code, Object.keys(scope), { filename: __filename });
-if (warning !== null) process.stderr.write(warning);
-start(...Object.values(scope));
+if (warning === null && fixedOutput !== undefined) {
+  // A reader such as `head` may have gone.
+  process.stdout.on('error', () => undefined).write(fixedOutput);
+} else {
+  const script = compileProgram(program, words[0]);
+  if (warning !== null) process.stderr.write(warning);
+  script.runInThisContext()(require, __filename, __dirname);
+}

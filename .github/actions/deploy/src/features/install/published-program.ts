@@ -13,8 +13,15 @@ import type { ProgramOrigin } from '../../report/privileged-changes.ts';
 const PROGRAM_ASSET = 'starrocks-ha.cjs';
 
 /** Returns the version that a bundle claims to be; null if it names none. */
-export const versionClaimedBy = (program: Buffer): string | null =>
-  /\bVERSION ?= ?"(\d+\.\d+\.\d+)"/.exec(program.toString('latin1'))?.[1] ?? null;
+export function versionClaimedBy(program: Buffer): string | null {
+  // Every command asks, and the whole program as text would cost a fifth of Node's own start.
+  for (let at = program.indexOf('VERSION'); at !== -1; at = program.indexOf('VERSION', at + 1)) {
+    const around = program.toString('latin1', Math.max(0, at - 1), at + 32);
+    const version = /^\W?VERSION ?= ?"(\d+\.\d+\.\d+)"/.exec(around)?.[1];
+    if (version !== undefined) return version;
+  }
+  return null;
+}
 
 /**
  * Compares a program with the checksum of the version that it claims to be. A false claim can only make it differ.

@@ -14,7 +14,7 @@ const checksumOf = (code: string | Buffer): string =>
 export const sealProgram = (launcher: string, code: string): string =>
   `${launcher}${START_OF_LINE}${checksumOf(code)} ${code}\n`;
 
-interface UnsealedProgram {
+export interface UnsealedProgram {
   readonly launcher: string;
   readonly code: string;
   /** The checksum that the file states. It reveals accidents, and proves nothing about who wrote the file. */

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdtempDisposable, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { homedir, hostname, tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 
@@ -95,12 +95,16 @@ export const askOpenSsh = (args: readonly string[]): Promise<OpenSshOutput | nul
  * again with a file that has another default.
  */
 async function setsPort22(destination: readonly string[]): Promise<boolean> {
-  await using folder = await mkdtempDisposable(join(tmpdir(), 'starrocks-ha-'));
-  const file = join(folder.path, 'config');
-  await writeFile(file, `Include "${sshConfigPath().replaceAll('\\', '/')}"\nPort 1\n`);
-  return /^port 22\r?$/m.test(
-    (await askOpenSsh(['-GN', '-F', file, ...destination]))?.stdout ?? '',
-  );
+  const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-'));
+  try {
+    const file = join(folder, 'config');
+    await writeFile(file, `Include "${sshConfigPath().replaceAll('\\', '/')}"\nPort 1\n`);
+    return /^port 22\r?$/m.test(
+      (await askOpenSsh(['-GN', '-F', file, ...destination]))?.stdout ?? '',
+    );
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
 }
 
 /**
