@@ -7,7 +7,10 @@ const { releases } = released;
 
 export type OldRelease = keyof typeof releases;
 
-export const PREVIOUS_VERSION = Object.keys(releases).at(-1) as OldRelease;
+/** The oldest first. */
+export const OLD_RELEASES = Object.keys(releases) as OldRelease[];
+
+export const PREVIOUS_VERSION = OLD_RELEASES.at(-1) as OldRelease;
 
 /** Returns false in a shallow clone, and says what to do about it. Tests that need the release are skipped there. */
 export function hasRelease(version: OldRelease): boolean {

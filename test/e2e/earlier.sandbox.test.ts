@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hasRelease, PREVIOUS_VERSION, unpackRelease } from '../old-release.ts';
+import { hasRelease, OLD_RELEASES, PREVIOUS_VERSION, unpackRelease } from '../old-release.ts';
 import { program } from '../program.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
 import { independentTests } from '../story-runner.ts';
@@ -11,24 +11,18 @@ import { withoutFirewallLine } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { Project } from './project.ts';
 
-const LOADERS = ['--import', 'tsx', '--import', './compiler/sh-as-text.mjs'];
 const BUNDLE = ['.github/actions/deploy/dist/index.cjs'];
-const RELEASES = [
-  {
-    release: '0.1.0',
-    compiler: [...LOADERS, 'compiler/main.ts'],
-    deployer: [...LOADERS, '.github/actions/deploy/src/cli/main.ts'],
-  },
-  { release: '0.2.0', compiler: BUNDLE, deployer: BUNDLE },
-  { release: '0.3.0', compiler: BUNDLE, deployer: BUNDLE },
-  { release: '0.4.0', compiler: BUNDLE, deployer: BUNDLE },
-  { release: '0.5.0', compiler: BUNDLE, deployer: BUNDLE },
-  { release: '0.6.0', compiler: BUNDLE, deployer: BUNDLE },
-  { release: '0.7.0', compiler: BUNDLE, deployer: BUNDLE },
-  { release: '0.8.0', compiler: BUNDLE, deployer: BUNDLE },
-  { release: '0.9.0', compiler: BUNDLE, deployer: BUNDLE },
-  { release: '0.10.0', compiler: BUNDLE, deployer: BUNDLE },
-] as const;
+
+/** 0.1.0 had no command in its bundle. */
+const FROM_SOURCES = {
+  compiler: [resolve('compiler/run.mjs'), 'compiler/main.ts'],
+  deployer: [resolve('compiler/run.mjs'), '.github/actions/deploy/src/cli/main.ts'],
+};
+
+const RELEASES = OLD_RELEASES.map(release => ({
+  release,
+  ...(release === '0.1.0' ? FROM_SOURCES : { compiler: BUNDLE, deployer: BUNDLE }),
+}));
 
 /** Runs in another process, because this one runs the SSH servers of the machines. */
 async function node(cwd: string, ...args: string[]): Promise<string> {
