@@ -3,31 +3,26 @@ import { readFileSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { bundle } from '../../.github/actions/deploy/build.ts';
 import { program } from '../program.ts';
+
+const [built = ''] = program();
 
 it.each(['index.cjs', 'licenses.txt'])(
   'dist/%s matches a fresh bundle of the sources: fix it with `npm run bundle`',
   async file => {
-    const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-dist-'));
-    try {
-      await bundle(folder);
-      const fresh = await readFile(join(folder, file), 'utf8');
-      const committed = await readFile(join('.github/actions/deploy/dist', file), 'utf8');
-      expect(committed === fresh).toBe(true);
-    } finally {
-      await rm(folder, { recursive: true });
-    }
+    const fresh = await readFile(join(dirname(built), file), 'utf8');
+    const committed = await readFile(join('.github/actions/deploy/dist', file), 'utf8');
+    expect(committed === fresh).toBe(true);
   },
 );
 
 it('the bundle loads no package from the repository in which it runs with the secrets', () => {
-  const loaded = [
-    ...readFileSync(program()[0] ?? '', 'utf8').matchAll(/(?<![\w'`])require\("([^"]+)"\)/g),
-  ].map(([, name = '']) => name);
+  const loaded = [...readFileSync(built, 'utf8').matchAll(/(?<![\w'`])require\("([^"]+)"\)/g)].map(
+    ([, name = '']) => name,
+  );
   expect(loaded).toContain('node:fs');
   expect(loaded.filter(name => !isBuiltin(name))).toEqual([]);
 });
@@ -37,14 +32,7 @@ it.runIf(process.platform === 'linux')(
   async () => {
     const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-dist-'));
     try {
-      await bundle(folder);
-      const command = [
-        process.execPath,
-        join(folder, 'index.cjs'),
-        'compile',
-        '--out',
-        join(folder, 'generated'),
-      ];
+      const command = [process.execPath, built, 'compile', '--out', join(folder, 'generated')];
       const { status, stderr } = spawnSync(
         'bash',
         ['-c', 'ulimit -v 8000000 && exec "$@"', 'bash', ...command],
@@ -68,9 +56,8 @@ hosts: [{ address: 10.0.0.1, fe: folower, ssh: { port: 70000 } }]
 timeouts: { lock: soon }
 `;
   try {
-    await bundle(folder);
     await writeFile(join(folder, 'cluster.yaml'), text);
-    const { stderr } = spawnSync(process.execPath, ['index.cjs', 'compile'], {
+    const { stderr } = spawnSync(process.execPath, [built, 'compile'], {
       cwd: folder,
       encoding: 'utf8',
     });
