@@ -34,11 +34,13 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
           node-version: '26'
-      - run: npm ci
-      - run: npm test
+      - if: needs.scope.outputs.all == 'true'
+        run: bash .ci/in-debian --only lint,quick
+      - if: needs.scope.outputs.all != 'true'
+        run: npm ci && npm test
 
   lab:
     needs: scope
@@ -52,10 +54,13 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
-          node-version: '20'
-      - run: bash .ci/in-debian
+          node-version: '26'
+      # The other jobs have the other phases.
+      - run: bash .ci/in-debian --only equipped,searches,mutations,lab
+        env:
+          CHANGE_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
 
   stories:
     needs: scope
@@ -74,7 +79,7 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
           node-version: '26'
       - run: bash .ci/in-debian --stories "$SHARD"

@@ -1,7 +1,7 @@
 # The deploy of one cluster: plan, approval, deploy. deploy.yml calls it for each cluster.
 #
 # No workflow sets `environment.deployment` or `concurrency.queue`, because Enterprise Server refuses a file with them.
-# Last changed in starrocks-ha 0.12.0
+# Last changed in starrocks-ha 0.13.0
 name: deploy cluster
 on:
   workflow_call:
@@ -97,7 +97,7 @@ jobs:
           ssh-passphrase: ${{ secrets.SSH_PASSPHRASE }}
           starrocks-password: ${{ secrets.STARROCKS_PASSWORD }}
       - if: always() && steps.deploy.outputs.report != '' && (github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))
-        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         continue-on-error: true # No job needs the artifact, and the storage may be full.
         with:
           name: deploy-${{ inputs.cluster && format('{0}-', inputs.cluster) }}${{ github.run_attempt }}

@@ -33,19 +33,25 @@ jobs:
     needs: scope
     if: needs.scope.outputs.all == 'true' && inputs.part != 'stories'
     runs-on: ubuntu-24.04
-    timeout-minutes: 350
+    timeout-minutes: 180
     permissions:
       contents: read
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1/4, 2/4, 3/4, 4/4]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
           fetch-depth: 0
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
-          node-version: '20'
+          node-version: '26'
           package-manager-cache: false
-      - run: bash .ci/in-debian --all
+      - run: bash .ci/in-debian --all "$SHARD"
+        env:
+          SHARD: ${{ matrix.shard }}
 
   starrocks:
     needs: scope
@@ -70,9 +76,9 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
-          node-version: '20'
+          node-version: '26'
           package-manager-cache: false
       - run: bash .ci/make-room
       - run: sudo apt-get update && sudo apt-get install -y acl busybox haproxy keepalived maven nftables openssh-server
@@ -85,7 +91,7 @@ jobs:
           NEXT: ${{ matrix.pair.next }}
           SHARD: ${{ matrix.shard }}
       - if: always()
-        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         with:
           name: stories-${{ strategy.job-index }}
           path: report
@@ -103,9 +109,9 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
-          node-version: '20'
+          node-version: '26'
           package-manager-cache: false
       - run: bash .ci/make-room
       - run: sudo apt-get update && sudo apt-get install -y nftables openssh-server
@@ -116,7 +122,7 @@ jobs:
       - if: always()
         run: sudo chown -R "$USER" report && sed 's/^/    /' report/summary.txt >>"$GITHUB_STEP_SUMMARY"
       - if: always()
-        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         with:
           name: days
           path: report
@@ -133,9 +139,9 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
-          node-version: '20'
+          node-version: '26'
           package-manager-cache: false
       - run: sudo apt-get update && sudo apt-get install -y apt-utils debian-archive-keyring default-mysql-client mmdebstrap qemu-system-x86 qemu-utils
       - run: npm ci
@@ -178,9 +184,9 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
-          node-version: '20'
+          node-version: '26'
           package-manager-cache: false
       - run: npm ci
       - run: npm run test:laptop

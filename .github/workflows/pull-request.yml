@@ -1,7 +1,7 @@
 # What a pull request would do to the cluster, and whether generated/ is fresh. No secret, no machine.
 # Require the check `gate` on main, and no other: it runs for every pull request.
 # What a pull request brings runs here: keep it off the runners that reach the machines.
-# Last changed in starrocks-ha 0.12.0
+# Last changed in starrocks-ha 0.13.0
 name: pull request
 on:
   pull_request:
@@ -25,7 +25,7 @@ jobs:
         with:
           mode: check
       - if: failure() && steps.check.outputs.patch != '' && (github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))
-        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         continue-on-error: true # No job needs the artifact, and the storage may be full.
         with:
           name: generated.patch

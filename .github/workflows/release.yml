@@ -58,9 +58,9 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
         with:
-          node-version: '24'
+          node-version: '26'
           # What pull requests have cached must not get into a release.
           package-manager-cache: false
       - run: gh run download "$GITHUB_RUN_ID" --pattern 'stories-*' --dir "$RUNNER_TEMP/reports"
@@ -68,12 +68,10 @@ jobs:
           GH_TOKEN: ${{ github.token }}
       - run: node .ci/release.mjs judge "$RUNNER_TEMP/reports"
       - run: npm ci
-      - run: npm run lint
-      - run: npm test
       - run: node .ci/release.mjs pack
       # A private repository has attestations only with Enterprise Cloud.
       - if: ${{ !github.event.repository.private }}
-        uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
+        uses: actions/attest-build-provenance@4d101475d8b20a2381f78447822ac1eab6504dd8 # v4.2.2
         with:
           subject-path: release/*
       - run: node .ci/release.mjs publish "$RUNNER_TEMP/reports"

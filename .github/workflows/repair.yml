@@ -3,7 +3,7 @@
 #
 # `plan` is always a dry run, and is all that a verb needs that only looks. Only `repair` can change something, and it never
 # starts without `approve`.
-# Last changed in starrocks-ha 0.12.0
+# Last changed in starrocks-ha 0.13.0
 name: repair
 run-name: ${{ inputs.dry-run && 'dry run of ' || '' }}${{ inputs.verb }} by @${{ github.actor }}
 on:
@@ -97,7 +97,7 @@ jobs:
           RESTORE_ENDPOINT: ${{ vars.RESTORE_ENDPOINT }}
           RESTORE_REGION: ${{ vars.RESTORE_REGION }}
       - if: always() && steps.plan.outputs.report != '' && (github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))
-        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         continue-on-error: true # No job needs the artifact, and the storage may be full.
         with:
           name: ${{ inputs.verb }}${{ steps.plan.outputs.needs-approval == 'true' && '-plan' || '' }}-${{ github.run_attempt }}
@@ -163,7 +163,7 @@ jobs:
           RESTORE_ENDPOINT: ${{ vars.RESTORE_ENDPOINT }}
           RESTORE_REGION: ${{ vars.RESTORE_REGION }}
       - if: always() && steps.repair.outputs.report != '' && (github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))
-        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         continue-on-error: true # No job needs the artifact, and the storage may be full.
         with:
           name: ${{ inputs.verb }}-${{ github.run_attempt }}

@@ -1,7 +1,7 @@
 # Takes the steps that a deploy has left for `restart_window`. It needs no approval of its own: the deploy has saved on the
 # machines what was approved, and for which commit. In a file of its own: GitHub switches off a whole workflow when its
 # schedule has slept for 60 days. The drift issue says when a change has missed its window.
-# Last changed in starrocks-ha 0.12.0
+# Last changed in starrocks-ha 0.13.0
 name: window
 on:
   # `compile` writes these times from restart_window. They begin six hours early, because GitHub may start a run that
@@ -71,7 +71,7 @@ jobs:
         if: steps.window.outputs.not-set-up == 'true'
         run: echo 'The summary has the steps that are missing.'
       - if: always() && steps.window.outputs.report != '' && (github.server_url == 'https://github.com' || endsWith(github.server_url, '.ghe.com'))
-        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         continue-on-error: true # No job needs the artifact, and the storage may be full.
         with:
           name: window-${{ matrix.cluster && format('{0}-', matrix.cluster) }}${{ github.run_attempt }}

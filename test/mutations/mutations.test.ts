@@ -1,11 +1,15 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { afterAll, describe, expect, it } from 'vitest';
-import { type Patch, patched, patches } from './patch.ts';
+import { type Patch, patched, patches as allPatches } from './patch.ts';
 import type { Answer } from './runner.ts';
 
 /** A program without one of its rules may never end. */
 const LIMIT_MS = 100_000;
+
+/** `TEST_MUTATIONS` names the patches to try, with spaces between them. */
+const chosen = process.env['TEST_MUTATIONS']?.split(' ');
+const patches = allPatches.filter(({ name }) => chosen?.includes(name) ?? true);
 
 let runner: ChildProcess | undefined;
 let answers: AsyncIterator<string>;

@@ -50,6 +50,13 @@ export function patched({ text }: Patch): ReadonlyMap<string, string> {
   return files;
 }
 
+/** The files whose change can end the proof of a patch: itself, those that it changes, and its tests. */
+export const pathsOf = ({ name, text, missedBy }: Patch): string[] => [
+  `test/mutations/${name}`,
+  ...changesOf(text).map(({ path }) => path),
+  ...missedBy.map(({ file }) => file),
+];
+
 function changesOf(patch: string): Change[] {
   return patch.split(/^\+\+\+ b\//m).flatMap((part, index) => {
     if (index === 0) return [];

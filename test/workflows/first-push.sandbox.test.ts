@@ -92,7 +92,7 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
         lab: 'success',
         ...PASSED_STORY_JOBS,
       });
-      expect(repository.said()).toContain('npm test');
+      expect(repository.said()).toContainEqual(expect.stringMatching(/ --only lint,quick$/));
     });
 
     it('deploys nothing, and says which steps are missing, with their commands', async () => {

@@ -29,7 +29,7 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
     repository.tool('jq', 'echo haproxy:3.4.8');
   };
 
-  it('run on a push to main, as `npm test`, and in containers as .ci/run and as each shard of the stories', async () => {
+  it('run on a push to main, in containers, with each phase of .ci/run and each shard of the stories once', async () => {
     playTools();
     const payload = {
       ref: 'refs/heads/main',
@@ -48,10 +48,9 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
       .filter(line => !line.startsWith('sudo sysctl'))
       .map(line => line.replace(/^docker run .*\.ci\/run "\$@" \./, 'in Docker: .ci/run'));
     expect(commands.sort()).toEqual([
-      'in Docker: .ci/run',
+      'in Docker: .ci/run --only equipped,searches,mutations,lab',
+      'in Docker: .ci/run --only lint,quick',
       ...STORY_SHARDS.map(shard => `in Docker: .ci/run --stories ${shard}`),
-      'npm ci',
-      'npm test',
     ]);
   });
 
@@ -121,7 +120,7 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
     );
     expect(repository.said()).toEqual(
       expect.arrayContaining([
-        expect.stringMatching(/^docker run .* --all$/),
+        ...[1, 2, 3, 4].map(shard => expect.stringMatching(`^docker run .* --all ${shard}/4$`)),
         expect.stringMatching(
           / npm run test:real -- --release 4.1.8 --next 4.2.0 --shard 2\/11 --report report$/,
         ),
@@ -133,10 +132,8 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
       ['3 days played', 'Stories on real StarRocks'].map(text => expect.stringContaining(text)),
     );
     const packed = `starrocks-ha-${VERSION}.tgz`;
-    expect(repository.said().slice(-6)).toEqual([
+    expect(repository.said().slice(-4)).toEqual([
       'npm ci',
-      'npm run lint',
-      'npm test',
       ...['SHA256SUMS', packed, 'starrocks-ha.cjs'].map(file => `attest release/${file}`),
     ]);
     expect(api.release).toMatchObject({ tag_name: `v${VERSION}`, name: VERSION, draft: false });

@@ -35,3 +35,9 @@ it('each measured time belongs to a story', () => {
 it("the jobs of a pull request run each shard of the sandbox's stories once", () => {
   expect(STORY_SHARDS).toEqual(STORY_SHARDS.map((_, at) => `${at + 1}/${STORY_SHARDS.length}`));
 });
+
+it('the jobs of a pull request run each other phase of .ci/run once', () => {
+  const [, phases = ''] = /^all_phases=(.*)$/m.exec(readFileSync('.ci/run', 'utf8')) ?? [];
+  const chosen = readFileSync('.github/workflows/ci.yml', 'utf8').match(/(?<= --only )\S+/g) ?? [];
+  expect([...chosen.join().split(','), 'stories'].sort()).toEqual(phases.split(',').sort());
+});
