@@ -10,12 +10,10 @@ import { independentTests } from '../story-runner.ts';
 import { npxCommand, publish } from './published.ts';
 import { asDeclaredOn } from './result-sentences.ts';
 
-/** Each Node and each npm once: what npm hands on does not depend on the Node that runs it. */
+/** GitHub's runner starts the bundle with Node 24. What npm hands on does not depend on the Node that runs it. */
 const PAIRS = [
-  [20, 10],
-  [22, 11],
-  [24, 12],
-  [26, 11],
+  [24, 11],
+  [26, 12],
 ] as const;
 const [NODES, NPMS] = [0, 1].map(at => [...new Set(PAIRS.map(pair => pair[at]))]) as [
   number[],
@@ -48,7 +46,7 @@ interface Pair {
   readonly bin: string;
 }
 
-/** Downloads all of them at once, some 200 MB. */
+/** Downloads all of them at once, some 100 MB. */
 async function pairs(): Promise<readonly Pair[]> {
   mkdirSync(packages);
   writeFileSync(join(packages, 'package.json'), '{}');

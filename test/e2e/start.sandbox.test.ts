@@ -31,7 +31,7 @@ const environment = (): NodeJS.ProcessEnv => ({
   ...process.env,
   TMPDIR: temporary,
   NO_COLOR: '1',
-  // From Node 22 on, npm itself leaves a cache in TMPDIR.
+  // npm itself leaves a cache in TMPDIR.
   NODE_DISABLE_COMPILE_CACHE: '1',
 });
 

@@ -5,7 +5,7 @@ import { localCommand, npmScriptCall } from '#compiler/base/command-text.ts';
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
 
 /**
- * Without `--` before them, npm 10 and 11 keep flags for themselves: `npm run deploy --dry-run` starts the program
+ * Without `--` before them, npm 11 keeps flags for itself: `npm run deploy --dry-run` starts the program
  * without arguments and with `npm_config_dry_run=true`. `--hosts=A` becomes `npm_config_hosts=A`; `--hosts A` becomes
  * `npm_config_hosts=true` and a separate argument A. Settings of npm and of its user arrive in the same way.
  */

@@ -183,7 +183,7 @@ function migrateManifest(
   const scripts = { ...NPM_SCRIPTS, ...ownerScripts };
   const manifest = {
     private: true,
-    engines: { node: '>=20.19' },
+    engines: { node: '>=26' },
     ...Object.fromEntries(fields),
     scripts,
     ...Object.fromEntries(packages),

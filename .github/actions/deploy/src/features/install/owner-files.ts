@@ -82,7 +82,7 @@ const json = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 export const userOwnedStarterFiles = (cluster: string): TextsByPath =>
   new Map([
     ['README.md', readme(cluster)],
-    ['package.json', json({ private: true, engines: { node: '>=20.19' }, scripts: NPM_SCRIPTS })],
+    ['package.json', json({ private: true, engines: { node: '>=26' }, scripts: NPM_SCRIPTS })],
     [
       '.gitattributes',
       `* text=auto eol=lf\n${PROGRAM_PATH} -diff -merge linguist-generated=true\n`,
@@ -118,7 +118,7 @@ get, and shows who is who, all ports, and how to connect.
 2. Open a pull request. A comment says what a deploy will do, and a workflow commits \`generated/\`, unless you ran \`${npmCommand('compile')}\`.
 3. Merge it. The workflow \`deploy\` brings the machines up to date.
 
-Or run \`${npmCommand('deploy')}\` in a terminal. The commands need Node 20.19 or newer, and no \`npm install\`.
+Or run \`${npmCommand('deploy')}\` in a terminal. The commands need Node 26 or newer, and no \`npm install\`.
 
 ## Everyday commands
 
