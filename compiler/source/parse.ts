@@ -14,7 +14,17 @@ import { checkFileCharacters } from './file-characters.ts';
 import { findLineMistake } from './line-mistakes.ts';
 import { FILE_START, type MapEntry, type Span, type YamlNode } from './node.ts';
 import { yamlTokens } from './tokens.ts';
-import * as refusal from './yaml-errors.ts';
+import {
+  aliasBombError,
+  directiveError,
+  duplicateKeyError,
+  emptyFileError,
+  keyNotTextError,
+  secondDocumentError,
+  syntaxError,
+  tagError,
+  unknownAliasError,
+} from './yaml-errors.ts';
 
 const MAX_SYNTAX_ERRORS = 20;
 
@@ -50,11 +60,10 @@ export function parseClusterYaml(text: string): {
   const [document, secondDocument] = Array.isArray(stream) ? stream : [];
 
   const findings = document === undefined ? [] : errorsOf(document, text);
-  if (secondDocument !== undefined)
-    findings.push(refusal.secondDocumentError(secondDocument.range[0]));
+  if (secondDocument !== undefined) findings.push(secondDocumentError(secondDocument.range[0]));
   if (findings.length > 0) return { root: null, findings };
   if (document === undefined || isEmpty(document))
-    return { root: null, findings: [refusal.emptyFileError] };
+    return { root: null, findings: [emptyFileError] };
 
   const conversion = new YamlConversion(text);
   const root = conversion.convert(document.contents, FILE_START);
@@ -69,14 +78,14 @@ function isEmpty(document: Document.Parsed): boolean {
 function errorsOf(document: Document.Parsed, text: string): ClusterYamlFinding[] {
   const head = text.slice(0, document.contents?.range[0] ?? text.length);
   const directiveStart = head.search(/^%/m);
-  if (directiveStart >= 0) return [refusal.directiveError(directiveStart)];
+  if (directiveStart >= 0) return [directiveError(directiveStart)];
 
   const errors = [...document.errors, ...document.warnings].toSorted((a, b) => a.pos[0] - b.pos[0]);
   // The other errors may follow from the first one. Report only those that are the same mistake in another place.
   const similarErrors = errors
     .filter(({ code }) => code === errors[0]?.code)
     .slice(0, MAX_SYNTAX_ERRORS);
-  const findings = similarErrors.map(error => refusal.syntaxError(error, text));
+  const findings = similarErrors.map(error => syntaxError(error, text));
   const findingsByOffset = new Map(findings.map(finding => [finding.at.start, finding]));
 
   const [first, ...others] = findingsByOffset.values();
@@ -108,7 +117,7 @@ class YamlConversion {
     const at = spanOf(source, owner);
     if (isAlias(source)) return this.#resolveAlias(source.source, at);
 
-    if (source.tag !== undefined) this.findings.push(refusal.tagError(source.tag, at));
+    if (source.tag !== undefined) this.findings.push(tagError(source.tag, at));
     if (this.findings.length === 0) this.findings.push(...this.#findSwallowedLine(source));
 
     const before = this.#size;
@@ -178,7 +187,7 @@ class YamlConversion {
       const key = spanOf(pair.key, FILE_START);
       const name = isScalar(pair.key) ? pair.key.value : undefined;
       if (typeof name !== 'string') {
-        this.findings.push(refusal.keyNotTextError(key));
+        this.findings.push(keyNotTextError(key));
         continue;
       }
 
@@ -187,7 +196,7 @@ class YamlConversion {
       const value = this.convert(pair.value, key);
       if (earlierEntry === undefined)
         entries.set(name, { key, value, lacksColon: pair.value === null });
-      else this.findings.push(refusal.duplicateKeyError(name, earlierEntry.key, key));
+      else this.findings.push(duplicateKeyError(name, earlierEntry.key, key));
     }
 
     return entries;
@@ -200,8 +209,8 @@ class YamlConversion {
 
     // An alias inside its own anchor's value is unknown too, because an anchor is registered only after its value has
     // been converted.
-    if (anchor === undefined) this.findings.push(refusal.unknownAliasError(name, at));
-    else if (this.findings.length === 0) this.findings.push(refusal.aliasBombError(at));
+    if (anchor === undefined) this.findings.push(unknownAliasError(name, at));
+    else if (this.findings.length === 0) this.findings.push(aliasBombError(at));
     return { kind: 'scalar', at, value: null, sourceText: '' };
   }
 }
