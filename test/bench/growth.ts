@@ -1,11 +1,14 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import released from '#deploy/features/install/earlier-releases.json' with { type: 'json' };
 import { bundle } from '../../.github/actions/deploy/build.ts';
 import { Project } from '../e2e/project.ts';
+import { PREVIOUS_VERSION } from '../old-release.ts';
 import { OVERSIZED_FILES } from '../unit/compiler/front/oversized-files.ts';
 import { manyHosts } from './many-hosts.ts';
+import { bundleOfCommit } from './older-bundle.ts';
 
 /** The cost of one run. We measure processor time, because other work on the machine distorts elapsed time more. */
 interface Cost {
@@ -37,7 +40,9 @@ async function* withProgram(work: (run: Run) => Iterable<string>): AsyncIterable
   };
 
   try {
-    await bundle(folder);
+    if (process.env['BENCH_PREVIOUS'] === undefined) await bundle(folder);
+    else
+      copyFileSync(bundleOfCommit(released.releases[PREVIOUS_VERSION]), join(folder, 'index.cjs'));
     writeFileSync(join(folder, 'cost.cjs'), PRINT_COST);
     yield* work(run);
   } finally {
@@ -71,15 +76,17 @@ function costsAt(machines: number, run: Run): Record<string, Cost> {
   }
 }
 
-/** Processor time and memory for 100 and for 1,000 machines. @throws if a command grows faster than the cluster */
+/** Processor time and memory for 10, 100 and 1,000 machines. @throws if a command grows faster than the cluster */
 export const growth = (): AsyncIterable<string> =>
   withProgram(function* (run) {
-    const [small, large] = [costsAt(100, run), costsAt(1000, run)];
+    // This fills the code cache.
+    costsAt(10, run);
+    const [tiny, small, large] = [costsAt(10, run), costsAt(100, run), costsAt(1000, run)];
 
     for (const [name, before] of Object.entries(small)) {
       const after = large[name] ?? before;
       const ratio = after.seconds / before.seconds;
-      yield `${name}: 100 machines ${shownCost(before)}; 1,000 machines ${shownCost(after)}; ${ratio.toFixed(1)} times the time`;
+      yield `${name}: 10 machines ${shownCost(tiny[name] ?? before)}; 100 machines ${shownCost(before)}; 1,000 machines ${shownCost(after)}; ${ratio.toFixed(1)} times the time`;
       if (ratio > 10) throw new Error(`${name} grows faster than the cluster`);
     }
   });

@@ -8,9 +8,10 @@ import { clientRetry } from './client-retry.ts';
 import { firstDeploy } from './first-deploy.ts';
 import { growth, refusals } from './growth.ts';
 import { largeCatalog, largeStatus } from './large-catalog.ts';
+import { growthOfRuns } from './large-cluster/times.ts';
 import { patchUpgradeCost } from './patch-upgrade-cost.ts';
-import { startTimes } from './start-times.ts';
 import { replicaStates } from './replica-states.ts';
+import { startTimes } from './start-times.ts';
 import { doctorBesideOlder, reviewBesideOlder, statusBesideOlder } from './status-beside-older.ts';
 import { supportLogs } from './support-logs.ts';
 import { changeOfRelease, restartsByRack, restartsOfBackends } from './under-writes.ts';
@@ -19,6 +20,7 @@ import { withData } from './with-data.ts';
 const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<string>>> = {
   start: startTimes,
   growth,
+  'growth-of-runs': growthOfRuns,
   refusals,
   status: statusBesideOlder,
   doctor: doctorBesideOlder,
