@@ -10,7 +10,11 @@ registerHooks({
   load(url, context, nextLoad) {
     if (!/\.(sh|yml|md|lua)$/.test(url)) return nextLoad(url, context);
     const text = readFileSync(new URL(url), 'utf8');
-    return { format: 'module', source: `export default ${JSON.stringify(text)}`, shortCircuit: true };
+    return {
+      format: 'module',
+      source: `export default ${JSON.stringify(text)}`,
+      shortCircuit: true,
+    };
   },
 });
 enableCompileCache(resolve(import.meta.dirname, '../node_modules/.cache/node'));

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { TestProject } from 'vitest/node';
+import { shellQuote } from '#compiler/base/shell-words.ts';
 
 const VARIABLE = 'STARROCKS_HA_TEST_PROGRAM';
 

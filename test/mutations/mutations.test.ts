@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { afterAll, describe, expect, it } from 'vitest';
-import { type Patch, patched, patches as allPatches } from './patch.ts';
+import { patches as allPatches, type Patch, patched } from './patch.ts';
 import type { Answer } from './runner.ts';
 
 /** A program without one of its rules may never end. */

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import {
   error as annotateError,
-  getInput,
   notice as annotateNotice,
+  warning as annotateWarning,
+  getInput,
   setFailed,
   setOutput,
   setSecret,
   summary,
-  warning as annotateWarning,
 } from '@actions/core';
 import { DeployError } from '../base/error.ts';
 import { type InputKindName, readInputValue } from '../base/input-kinds.ts';

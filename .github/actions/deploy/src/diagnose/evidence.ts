@@ -4,7 +4,7 @@ import { beServiceName } from '#compiler/emit/service-folders.ts';
 import { type ListeningNode, listeningNodesOf, neededPorts } from '#compiler/ports/connections.ts';
 import { shortenText } from '../base/safe-text/visible.ts';
 import type { ConnectResult, MachineCheckInput } from '../planner/conditions/condition.ts';
-import { type Route, routesFrom } from '../planner/conditions/routes.ts';
+import { type Route, routesOfLookFrom } from '../planner/conditions/routes.ts';
 import { type ClusterNode, type ClusterView, readOnlyView } from '../planner/world/cluster-view.ts';
 import { isAnswering, lacksData, seemsToServe } from '../planner/world/nodes/node-state.ts';
 import { allServicesOf } from '../planner/world/nodes/placement.ts';
@@ -191,7 +191,7 @@ export function probesForDiagnosis(
     const ownNodes = unhealthy.filter(node => node.host.address === address);
     const routes = [
       ...routesOfUnhealthy.filter(route => route.fromAddress === address),
-      ...routesFrom(view, host, 'nodes'),
+      ...routesOfLookFrom(view, host),
     ];
     const questions: ProbeQuestion[] = [
       ...(ownNodes.length === 0

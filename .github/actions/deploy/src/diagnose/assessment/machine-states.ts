@@ -9,7 +9,7 @@ import {
   isKnownToRun,
   type NodeCondition,
 } from './members.ts';
-import { impactIfMachineFails, type MachineFailureImpact } from './next-failure.ts';
+import { failureJudge, type MachineFailureImpact } from './next-failure.ts';
 
 /** How many BEs, or how many CNs, one machine has, and how many of them run. */
 export interface NodeCount {
@@ -62,6 +62,7 @@ export const areAllFrontendsDown = (machines: readonly MachineState[]): boolean 
 /** Returns a state for each machine. Machines with an FE come first, and each group is sorted by address. */
 export function machineStates(facts: AssessmentFacts, now: ClientEffects): MachineState[] {
   const declared = allMembers(facts).filter(({ isDeclared }) => isDeclared);
+  const impactOfFailure = failureJudge(facts, now);
   const states = [...Map.groupBy(declared, ({ address }) => address)].map(
     ([address, members]): MachineState => {
       const frontend = members.find(member => member.kind === 'FE');
@@ -77,7 +78,7 @@ export function machineStates(facts: AssessmentFacts, now: ClientEffects): Machi
         ...(bes !== null && cns !== null && { compute_nodes: cns }),
         releases: [...new Set(versions.map(releaseWithoutBuild))],
         disk_percent: fullestDiskPercent(backends),
-        if_it_fails: impactIfMachineFails(address, facts, now),
+        if_it_fails: impactOfFailure(address),
         ...(members[0].isInMaintenance && { maintenance: true }),
       };
     },

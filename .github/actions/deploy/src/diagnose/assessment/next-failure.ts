@@ -5,6 +5,7 @@ import { countTabletsIn, qualifiedTableName } from '../../planner/world/replicas
 import {
   type ClientEffects,
   clientEffectsOf,
+  countUnexplainedTablets,
   countUnhealthyUserTablets,
   isEmptyTableSet,
   isEndangered,
@@ -16,6 +17,7 @@ import {
   allMembers,
   type BackendMember,
   isUsedInVain,
+  type Member,
   tabletHolders,
   usabilityOf,
 } from './members.ts';
@@ -56,6 +58,43 @@ const notKnown = (why: string): MachineFailureImpact => ({
   severity: 'unknown',
   why: `not known: ${why}`,
 });
+
+/**
+ * Returns `impactIfMachineFails` for the machines of one assessment. Judging one machine reads all the others, so
+ * machines that nothing tells apart share their answer.
+ */
+export function failureJudge(
+  facts: AssessmentFacts,
+  now: ClientEffects,
+): (address: string) => MachineFailureImpact {
+  const membersByAddress = Map.groupBy(allMembers(facts), ({ address }) => address);
+  const groups = Object.values(facts.write_rules.backend_ids_by_group).map(ids => new Set(ids));
+  const unhealthy = facts.replicas.known ? facts.replicas.value.unhealthy : [];
+  const holdersOfUnhealthy = new Set(unhealthy.flatMap(group => group.complete_backend_ids));
+  const areCountsWeighed = countUnexplainedTablets(facts) > 0;
+
+  const traitsOf = (member: Member): unknown => {
+    if (member.kind === 'FE' || member.row === null) return member;
+    const { id, alive, system_decommissioned, tablet_num } = member.row;
+    const row = [
+      [alive, system_decommissioned, areCountsWeighed ? tablet_num : tablet_num > 0],
+      [holdersOfUnhealthy.has(id) && id, groups.map(ids => ids.has(id))],
+    ];
+    return { ...member, address: null, row };
+  };
+
+  const impactsByTraits = new Map<string, MachineFailureImpact>();
+  return address => {
+    const isVoter = facts.quorum.voters.some(voter => voter.address === address);
+    const traits = JSON.stringify([
+      isVoter && address,
+      membersByAddress.get(address)?.map(traitsOf),
+    ]);
+    const impact = impactsByTraits.get(traits) ?? impactIfMachineFails(address, facts, now);
+    impactsByTraits.set(traits, impact);
+    return impact;
+  };
+}
 
 /** Returns the worst effect on the cluster if the machine at this address failed now. */
 export function impactIfMachineFails(

@@ -20,6 +20,7 @@ import type { ClusterNode, ClusterView, FeNode, Fleet } from '../cluster-view.ts
 import { describeHungMount, missingMountsOf } from '../disks/missing-mounts.ts';
 import { findOlderCopy } from '../disks/older-copies.ts';
 import { clockOffsetFromFrontends } from '../machines/clocks.ts';
+import { memoize } from '../memoize.ts';
 import { leaderRow } from '../nodes/member-rows.ts';
 import { isAnswering } from '../nodes/node-state.ts';
 import { isComputeService } from '../nodes/placement.ts';
@@ -180,6 +181,10 @@ export const machineFactsOf = (fleet: Fleet, { address, fe }: CompiledHost): Mac
   mounts: NOT_READ,
 });
 
+const answeringNodesByHost = memoize((view: ClusterView) =>
+  Map.groupBy([...view.frontends, ...view.backends].filter(isAnswering), ({ host }) => host),
+);
+
 /** Leaves out nodes that are down: they are reported as down, and their diagnosis names the older copy. */
 export function olderCopiesOn(
   view: ClusterView,
@@ -187,9 +192,7 @@ export function olderCopiesOn(
 ): MachineFacts['olderCopyMessages'] {
   if (!view.machines.has(host.address)) return NOT_READ;
 
-  const nodes = [...view.frontends, ...view.backends].filter(
-    node => node.host === host && isAnswering(node),
-  );
+  const nodes = answeringNodesByHost(view).get(host) ?? [];
   return knownValue(nodes.flatMap(node => findOlderCopy(node)?.message ?? []));
 }
 
@@ -197,9 +200,7 @@ export function olderCopiesOn(
 export function mountsOn(view: ClusterView, host: CompiledHost): MachineFacts['mounts'] {
   if (!view.machines.has(host.address)) return NOT_READ;
 
-  const nodes = [...view.frontends, ...view.backends].filter(
-    node => node.host === host && isAnswering(node),
-  );
+  const nodes = answeringNodesByHost(view).get(host) ?? [];
   const missing = nodes.flatMap(missingMountsOf);
   const [hungMount = null] = nodes.flatMap(node => describeHungMount(node) ?? []);
   if (hungMount !== null && missing.length === 0) return unknownWithReason(hungMount);

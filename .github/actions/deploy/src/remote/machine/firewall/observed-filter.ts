@@ -1,4 +1,5 @@
 /** Reads the facts of `report_packet_filter` in observe.sh. */
+
 import { isHostNameRatherThanIp, isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { isInRange, parseNetwork, plainAddress } from '#compiler/contract/network.ts';
@@ -12,6 +13,7 @@ import type {
   PortCaller,
 } from '../../../planner/world/firewall/packet-filter.ts';
 import type { ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
+import { memoize } from '../../../planner/world/memoize.ts';
 import { parseJsonOrNull } from '../session/command-output.ts';
 import { FILTER_RECORD_FORMAT, filterFiles } from './filter-files.ts';
 
@@ -36,18 +38,39 @@ export function parseFilterFacts(
   };
 }
 
-function parseInstalledFilter({ cluster }: ClusterJson, text: string): InstalledFilter {
+interface FilterRecord {
+  readonly filter: PacketFilter | null;
+  /** Of the other files that belong to this filter. */
+  readonly checksum: string;
+}
+
+/** Each record lists all machines, and most machines have the same one. So a run reads each text once. */
+const knownRecords = memoize((_cluster: ClusterJson) => new Map<string, FilterRecord>());
+
+function readRecord(desired: ClusterJson, text: string): FilterRecord {
+  // A map would compare long texts of one length with each other.
+  const key = sha256(text);
+  const known = knownRecords(desired).get(key);
+  if (known !== undefined) return known;
+
+  const filter = parseRecord(text);
+  const { script, iptables_six, iptables, nftables } = filterFiles(filter);
+  const checksum = sha256(`${script}\n${iptables_six}\n${iptables}\n${nftables}\n`);
+  knownRecords(desired).set(key, { filter, checksum });
+  return { filter, checksum };
+}
+
+function parseInstalledFilter(desired: ClusterJson, text: string): InstalledFilter {
+  const { cluster } = desired;
   const [record = '', ...lines] = text.split('\n');
-  const filter = parseRecord(record);
+  const { filter, checksum } = readRecord(desired, record);
   // A deploy replaces a damaged record with the filter of cluster.yaml.
   if (filter === null) {
     const emptyFilter = { cluster, closed: [], watched: [], machines: {}, allow: [] };
     return { filter: emptyFilter, is_intact: false, refused: [], seen: [] };
   }
 
-  const { script, iptables_six, iptables, nftables } = filterFiles(filter);
-  const hasOwnFiles =
-    lines[0]?.startsWith(sha256(`${script}\n${iptables_six}\n${iptables}\n${nftables}\n`)) === true;
+  const hasOwnFiles = lines[0]?.startsWith(checksum) === true;
   const callersOf = (kind: string): PortCaller[] =>
     lines.flatMap(line => {
       const [word, address = '', port = ''] = line.split(' ');
