@@ -3,6 +3,7 @@ import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { isNewerProgramVersion } from '#deploy/features/install/program-version.ts';
 import { hasRelease, OLD_RELEASES, PREVIOUS_VERSION, unpackRelease } from '../old-release.ts';
 import { program } from '../program.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
@@ -21,6 +22,7 @@ const FROM_SOURCES = {
 
 const RELEASES = OLD_RELEASES.map(release => ({
   release,
+  consent: isNewerProgramVersion(release, '0.11.0') ? ['--yes'] : [],
   ...(release === '0.1.0' ? FROM_SOURCES : { compiler: BUNDLE, deployer: BUNDLE }),
 }));
 
@@ -58,7 +60,14 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)(
       rmSync(join(earlier, 'generated'), { recursive: true });
       writeFileSync(join(earlier, 'cluster.yaml'), withoutFirewallLine(sandbox.clusterYaml()));
       await node(earlier, ...old.compiler, 'compile');
-      await node(earlier, ...old.deployer, 'deploy', '--identity', project.keepKey());
+      await node(
+        earlier,
+        ...old.deployer,
+        'deploy',
+        ...old.consent,
+        '--identity',
+        project.keepKey(),
+      );
     });
 
     afterAll(async () => {
@@ -85,7 +94,7 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)(
     if (old.release === PREVIOUS_VERSION)
       it('is deployed again by that version, with nothing to do', async () => {
         idleStatements = await statementsOf(() =>
-          node(earlier, ...old.deployer, 'deploy', '--identity', project.keepKey()),
+          node(earlier, ...old.deployer, 'deploy', ...old.consent, '--identity', project.keepKey()),
         );
         expect(idleStatements).toContain('SHOW BACKENDS');
       });
@@ -116,11 +125,11 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)(
     });
 
     if (old.release === PREVIOUS_VERSION)
-      it('gets only one more statement from a deploy with nothing to do than before the update: the count of tablets', async () => {
+      it('gets no more statements from a deploy with nothing to do than before the update', async () => {
         const sent = await statementsOf(() => project.run('deploy'));
         expect(sent).toContain('SHOW BACKENDS');
         expect(sent).toContain("SHOW PROC '/statistic'");
-        expect(sent.length, sent.join('\n')).toBeLessThanOrEqual(idleStatements.length + 1);
+        expect(sent.length, sent.join('\n')).toBeLessThanOrEqual(idleStatements.length);
       });
 
     // 0.2.0 wrote the same files for this cluster as this release.
