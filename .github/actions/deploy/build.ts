@@ -62,7 +62,10 @@ async function asLateModule(source: string): Promise<string> {
   const exported = ESBUILD_EXPORTS.exec(code)?.[1]?.replaceAll('() => ', '') ?? '';
   return `${code.replace(ESBUILD_EXPORTS, '')}module.exports = {${exported}};`
     .replace(/^(var import_\w+ = )__toESM\((require\(.*?\)).*;$/gm, '$1({ default: $2 });')
-    .replace(/^(var import_\w+ = )(.*require\(.*);$/gm, '$1lateImport(() => $2);');
+    .replace(/^var (import_\w+) = (.*require\(.*);$/gm, (line, name, load) =>
+      // A file imports a module without a name for its effect.
+      code.includes(`${name}.`) ? `var ${name} = lateImport(() => ${load});` : line,
+    );
 }
 
 /**

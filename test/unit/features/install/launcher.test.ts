@@ -1,5 +1,13 @@
 import { execSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -125,4 +133,17 @@ it('an older Node gets one sentence, and can still list the files for the `updat
     stderr: 'starrocks-ha needs Node 26 or newer, but this is Node 22.9.0.\n',
   });
   expect(JSON.parse(start(built, ['release-files'], env).stdout).version).toBe(VERSION);
+});
+
+it('the bundle runs the module that chooses how hints spell a command, although no file uses a name of it', () => {
+  const cwd = mkdtempSync(join(top, 'stale-'));
+  const installed = join(cwd, 'starrocks-ha.cjs');
+  copyFileSync('cluster.yaml', join(cwd, 'cluster.yaml'));
+  writeFileSync(installed, built);
+  const { stdout, stderr } = spawnSync(process.execPath, [installed, 'compile', '--check'], {
+    cwd,
+    env: { PATH: process.env['PATH'] },
+    encoding: 'utf8',
+  });
+  expect(stdout + stderr).toContain(`node ${installed} compile`);
 });

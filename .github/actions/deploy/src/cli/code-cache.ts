@@ -95,6 +95,10 @@ function writeEntry(folder: string, entry: string, script: Script): void {
 
   const data = script.createCachedData();
   const draft = join(folder, `${entry}.${process.pid}`);
-  writeFileSync(draft, Buffer.concat([digestOf(entry, data), data]), { mode: 0o600, flag: 'wx' });
-  renameSync(draft, join(folder, entry));
+  try {
+    writeFileSync(draft, Buffer.concat([digestOf(entry, data), data]), { mode: 0o600, flag: 'wx' });
+    renameSync(draft, join(folder, entry));
+  } finally {
+    rmSync(draft, { force: true });
+  }
 }

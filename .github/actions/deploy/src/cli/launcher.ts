@@ -11,7 +11,7 @@ import { type UnsealedProgram, unsealProgram } from '../features/install/sealed-
 import { compileWithCache } from './code-cache.ts';
 import { shellOfCall } from './program-call.ts';
 
-/** The program's output for each of these single arguments, which the build has recorded. */
+/** The program's output for each of these single arguments, which the build has recorded for 80 columns. */
 declare const FIXED_OUTPUTS: Readonly<Record<string, string>>;
 
 /** The version that GitHub's runner gives an Action. Everybody else is asked for 26, which the tests run on. */
@@ -102,7 +102,7 @@ process.on('uncaughtException', error =>
 const warning = program?.isIntact === true ? null : watchChangedProgram(program?.checksum);
 if (!program?.code) throw new Error('the line with the program is missing');
 
-if (warning === null && fixedOutput !== undefined) {
+if (warning === null && fixedOutput !== undefined && (process.stdout.columns || 80) >= 80) {
   // A reader such as `head` may have gone.
   process.stdout.on('error', () => undefined).write(fixedOutput);
 } else {
