@@ -1,5 +1,6 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
+import { isTableConsent } from '../health/accepted-tables.ts';
 import { canaryConsent, isCanaryConsent } from '../health/canary-check.ts';
 import { ACCEPTABLE_CHECK_NAMES, alertNameOf, HEALTH_CHECKS } from '../health/health-checks.ts';
 import { acceptedLoadNames, acceptedViewNames } from '../health/load-check.ts';
@@ -14,7 +15,7 @@ export const checkAcceptedWarnings = ({
   accept_warnings.flatMap(entry => (entry === undefined ? [] : checkAcceptedName(entry)));
 
 function checkAcceptedName({ value, at }: Located<string>): ClusterYamlFinding[] {
-  const isConsent = isRollbackConsent(value) || isCanaryConsent(value);
+  const isConsent = isRollbackConsent(value) || isCanaryConsent(value) || isTableConsent(value);
   if (ACCEPTABLE_CHECK_NAMES.includes(value) || isConsent || namesLoadOrView(value)) return [];
 
   const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
@@ -24,6 +25,12 @@ function checkAcceptedName({ value, at }: Located<string>): ClusterYamlFinding[]
     return refuse(
       `\`${value}\` names no release.`,
       `Write three numbers, as in \`${canaryConsent('4.1.8')}\`.`,
+    );
+
+  if (value.includes('*'))
+    return refuse(
+      `\`${value}\` has a pattern, which only \`few-replicas\` takes.`,
+      'Write one entry for each name.',
     );
 
   const namedCheck = HEALTH_CHECKS.find(
@@ -45,5 +52,5 @@ function checkAcceptedName({ value, at }: Located<string>): ClusterYamlFinding[]
 /** Whether the entry accepts the warning about a single load or view, which it names as `DATABASE.NAME`. */
 function namesLoadOrView(entry: string): boolean {
   const names = [...acceptedLoadNames([entry]), ...acceptedViewNames([entry])];
-  return names.some(name => /^[^.]+\.[^.]+$/.test(name));
+  return names.some(name => /^[^.*]+\.[^.*]+$/.test(name));
 }

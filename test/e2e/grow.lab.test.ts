@@ -152,6 +152,7 @@ describeInLab('a cluster that grows from one machine to three', () => {
     await sql(
       `CREATE TABLE sales.ledger (id BIGINT NOT NULL) DUPLICATE KEY (id) ${SPREAD} PROPERTIES ("write_quorum" = "ALL")`,
     );
+    await sql('INSERT INTO sales.ledger VALUES (1)');
 
     const { problems } = await cluster.run('restart', firstBackend());
 

@@ -192,6 +192,7 @@ describeInLab('a deploy user, and a setting with which no FE can lead', () => {
     await asRoot(
       'CREATE TABLE hidden.ledger (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("write_quorum" = "ALL")',
     );
+    await asRoot('INSERT INTO hidden.ledger VALUES (1)');
 
     const { problems } = await cluster.run('restart', {
       service: 'starrocks-be',

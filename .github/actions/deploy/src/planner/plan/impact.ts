@@ -19,7 +19,7 @@ import { isDown, isDownOrDead, isServing } from '../world/nodes/node-state.ts';
 import { nodeNounOf } from '../world/nodes/placement.ts';
 import { type Quorum, quorumOf } from '../world/nodes/quorum.ts';
 import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
-import { tablesBelowDefaultReplicas } from '../world/replicas/replica-counts.ts';
+import { allTablesBelowDefault } from '../world/replicas/replica-counts.ts';
 import { replicasToKeepUp, tablesWithAtMostReplicas } from '../world/replicas/replica-map.ts';
 import { stoppedNodes } from '../world/step.ts';
 import type { World } from '../world/world.ts';
@@ -224,7 +224,7 @@ function replicasAfterOneMoreFailure(
 function fewestReplicas({ desired, world }: ClusterView): Pick<ReplicaImpact, 'all' | 'tables'> {
   const replication = world.table_replication;
   const tablesBelowDefault = replication.known
-    ? tablesBelowDefaultReplicas(desired, replication.value)
+    ? allTablesBelowDefault(desired, replication.value)
     : [];
 
   const all = tablesBelowDefault.reduce(

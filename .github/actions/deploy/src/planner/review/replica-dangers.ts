@@ -1,8 +1,9 @@
 import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/base/message-text.ts';
+import { isBlacklistUseless } from '../rules/restarts/blacklist.ts';
 import { type ClusterView, isComputeNode } from '../world/cluster-view.ts';
 import { pendingCanaryChanges } from '../world/releases/canary.ts';
-import { tablesWithAtMostReplicas } from '../world/replicas/replica-map.ts';
+import { type TableReplication, tablesWithAtMostReplicas } from '../world/replicas/replica-map.ts';
 import { spreadingProperty, unspreadTableAdvice } from '../world/replicas/unspread-tables.ts';
 import {
   tablesWithUnseenQuorum,
@@ -20,6 +21,7 @@ export function replicaDangers(view: ClusterView, steps: readonly Step[]): strin
       ? [
           ...unreadReplicas(view),
           ...singleReplicas(view),
+          ...twoReplicas(view),
           ...failingWrites(view),
           ...unseenQuorums(view),
           ...narrowedWaves(view),
@@ -39,10 +41,14 @@ const unreadReplicas = ({ world: { replicas } }: ClusterView): string[] =>
         `The state of the replicas is unknown (${replicas.reason}). No BE stops until the leader shows it.`,
       ];
 
-function singleReplicas({ world: { table_replication } }: ClusterView): string[] {
-  const tables = table_replication.known
-    ? tablesWithAtMostReplicas(table_replication.value, 1)
+/** No client misses an empty table. */
+const tablesWithRows = ({ world: { table_replication } }: ClusterView): TableReplication[] =>
+  table_replication.known
+    ? table_replication.value.filter(({ is_empty }) => is_empty !== true)
     : [];
+
+function singleReplicas(view: ClusterView): string[] {
+  const tables = tablesWithAtMostReplicas(tablesWithRows(view), 1);
   return tables.length === 0
     ? []
     : [
@@ -67,12 +73,20 @@ function majorityOnCanary(view: ClusterView): string[] {
       ];
 }
 
-function failingWrites({ world: { table_replication, write_rules } }: ClusterView): string[] {
-  // The plan names tables with two replicas already, because they keep the BEs off the blacklist.
-  const wideTables = table_replication.known
-    ? table_replication.value.filter(({ fewest_replicas }) => fewest_replicas > 2)
-    : [];
-  const tables = tablesWritingEveryReplica(wideTables, write_rules);
+function twoReplicas(view: ClusterView): string[] {
+  const pairs = tablesWithRows(view).filter(({ fewest_replicas }) => fewest_replicas === 2);
+  const tables = tablesWritingEveryReplica(pairs, view.world.write_rules);
+  // Without a blacklist, the plan names these tables as the reason for that.
+  return tables.length === 0 || isBlacklistUseless(view)
+    ? []
+    : [
+        `A table with two replicas takes no writes while one of its BEs is down: ${abbreviateList(tables, 3)}.`,
+      ];
+}
+
+function failingWrites(view: ClusterView): string[] {
+  const wideTables = tablesWithRows(view).filter(({ fewest_replicas }) => fewest_replicas > 2);
+  const tables = tablesWritingEveryReplica(wideTables, view.world.write_rules);
   return tables.length === 0
     ? []
     : [

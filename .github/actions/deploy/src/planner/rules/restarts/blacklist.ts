@@ -1,4 +1,3 @@
-import { mapKnown } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import {
@@ -45,15 +44,22 @@ export function whyCannotBlacklist(view: ClusterView, node: BeNode): string | nu
       : null;
   }
 
-  // Tables with one or two replicas need this BE. Blacklisting it would make them fail for longer than the restart
-  // takes; if the run is killed, until the next run.
-  const tables = mapKnown(table_replication, allTables => tablesWithAtMostReplicas(allTables, 2));
-  if (!tables.known)
-    return `it is unknown whether each table has three replicas (${tables.reason})`;
-  if (tables.value.length > 0)
-    return `tables have fewer than three replicas (${abbreviateList(tables.value, 3)})`;
-  return null;
+  if (!table_replication.known)
+    return `it is unknown whether any table has three replicas (${table_replication.reason})`;
+  if (!isBlacklistUseless(view)) return null;
+
+  const tables = tablesWithAtMostReplicas(table_replication.value, 2);
+  return `all tables have fewer than three replicas (${abbreviateList(tables, 3)})`;
 }
+
+/**
+ * Whether every table needs each of its BEs. A blacklist would then protect no write, and make the tables fail for longer
+ * than the restart takes. A single table with three replicas is reason enough for it.
+ */
+export const isBlacklistUseless = ({ world: { table_replication } }: ClusterView): boolean =>
+  table_replication.known &&
+  table_replication.value.some(({ is_empty }) => is_empty !== true) &&
+  table_replication.value.every(({ most_replicas }) => most_replicas < 3);
 
 /** Returns the FEs that should blacklist the BE before it stops, except those where a person has done so already. */
 function frontendsThatShouldBlacklist(view: ClusterView, node: BeNode): readonly string[] {

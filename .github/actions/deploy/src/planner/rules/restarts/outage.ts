@@ -1,4 +1,3 @@
-import { mapKnown } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import {
   type Advice,
@@ -7,8 +6,10 @@ import {
   manualWay,
   singleWay,
   way,
+  worded,
   yamlLine,
 } from '#compiler/base/way-out.ts';
+import { isTableAccepted, tableConsents } from '#compiler/health/accepted-tables.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -24,7 +25,11 @@ import { memoize } from '../../world/memoize.ts';
 import { isDown } from '../../world/nodes/node-state.ts';
 import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
 import { stopProblem } from '../../world/refusal.ts';
-import { tablesWithAtMostReplicas } from '../../world/replicas/replica-map.ts';
+import {
+  qualifiedTableName,
+  type TableReplication,
+  tablesWithAtMostReplicas,
+} from '../../world/replicas/replica-map.ts';
 import { tablesWritingEveryReplica } from '../../world/replicas/write-rules.ts';
 import { postponeChanges, type Rule } from '../rule.ts';
 
@@ -45,40 +50,44 @@ export function describeOutageOfRestart(view: ClusterView, node: FeNode | BeNode
   return isDataUnavailable ? describeUnavailableData([node], replicas) : null;
 }
 
-/** Names the tables with one replica; null if there are none. Any BE may have that replica, because StarRocks moves it. */
-const describeSingleReplicas = memoize(
-  ({ world: { table_replication } }: ClusterView): string | null => {
-    // No BE stops while the tables are unread, because its gate needs them too.
-    const tables = table_replication.known
-      ? tablesWithAtMostReplicas(table_replication.value, 1)
-      : [];
-    return tables.length === 0 ? null : `tables with one replica: ${abbreviateList(tables, 3)}`;
-  },
-);
+/** Returns the tables that clients would miss, and whose outage `accept_warnings` does not accept. */
+const guardedTables = memoize(({ desired, world }: ClusterView): readonly TableReplication[] => {
+  // No BE stops while the tables are unread, because its gate needs them too.
+  const tables = world.table_replication.known ? world.table_replication.value : [];
+  return tables.filter(
+    table => table.is_empty !== true && !isTableAccepted(desired.accept_warnings ?? [], table),
+  );
+});
 
-/** Names the tables that take no write while one of their BEs is down; null if there are none. */
-const describeFailingWrites = memoize(
-  ({ world: { table_replication, write_rules } }: ClusterView): string | null => {
-    const tables = table_replication.known
-      ? tablesWritingEveryReplica(table_replication.value, write_rules)
-      : [];
-    if (tables.length === 0) return null;
-    return `writes into tables that need all their replicas: ${abbreviateList(tables, 3)}`;
-  },
-);
+/** Names the guarded tables that need every BE; null if there are none. StarRocks may move a single replica to any BE. */
+const findOutageOfTables = memoize((view: ClusterView): ForbiddenOutage | null => {
+  const tables = guardedTables(view);
+  const singleReplicas = tablesWithAtMostReplicas(tables, 1);
+  const failingWrites = tablesWritingEveryReplica(tables, view.world.write_rules);
+
+  // The advice covers both kinds, so that the next run does not stop at the other one.
+  const names = new Set([...singleReplicas, ...failingWrites]);
+  const affected = tables.filter(table => names.has(qualifiedTableName(table)));
+  if (singleReplicas.length > 0)
+    return {
+      of: `tables with one replica: ${abbreviateList(singleReplicas, 3)}`,
+      advice: adviceForTables(view, affected, 'more replicas'),
+    };
+  if (failingWrites.length === 0) return null;
+  return {
+    of: `writes into tables that need all their replicas: ${abbreviateList(failingWrites, 3)}`,
+    advice: adviceForTables(view, affected, 'three replicas and the `write_quorum` MAJORITY'),
+  };
+});
 
 /** Returns what tables lose while any BE is down, although cluster.yaml gives new tables enough replicas. */
 export function outageOfTables(view: ClusterView): ForbiddenOutage | null {
-  const singleReplicas = describeSingleReplicas(view);
-  if (singleReplicas !== null) return { of: singleReplicas, advice: SINGLE_REPLICA_ADVICE };
+  const outage = findOutageOfTables(view);
+  if (outage !== null || view.world.write_rules?.are_quorums_unread !== true) return outage;
 
-  const failingWrites = describeFailingWrites(view);
-  if (failingWrites !== null) return { of: failingWrites, advice: WRITE_QUORUM_ADVICE };
-
-  if (view.world.write_rules?.are_quorums_unread !== true) return null;
   return {
     of: 'writes into any table with `write_quorum` ALL, and the query for such tables has failed',
-    advice: UNREAD_QUORUMS_ADVICE,
+    advice: UNREAD_TABLES_ADVICE,
   };
 }
 
@@ -86,8 +95,8 @@ export function outageOfTables(view: ClusterView): ForbiddenOutage | null {
 function unannouncedOutageOfTables(view: ClusterView): ForbiddenOutage | null {
   if (view.progress.was_planned_without_tables !== true) return null;
 
-  const outage = describeSingleReplicas(view) ?? describeFailingWrites(view);
-  return outage === null ? null : { of: outage, advice: PLAN_AGAIN };
+  const outage = findOutageOfTables(view);
+  return outage === null ? null : { ...outage, advice: PLAN_AGAIN };
 }
 
 export const OUTAGE_WITHOUT_MAJORITY =
@@ -104,18 +113,26 @@ export const describeUnavailableData = (nodes: readonly BeNode[], replicas: numb
  * Names the single-replica tables that are unavailable while this BE's data moves; null if there are none. The BE stays
  * down until the last files are copied, which takes much longer than a restart.
  */
-function describeOutageOfMove(
-  { world }: ClusterView,
+function outageOfMove(
+  view: ClusterView,
   { service, machine }: ClusterNode,
-): string | null {
+): ForbiddenOutage | null {
   if (service.kind !== 'be' || pendingDataMoves(service, machine).length === 0) return null;
 
   const outage = 'tables with one replica, while its data moves';
-  const tables = mapKnown(world.table_replication, allTables =>
-    tablesWithAtMostReplicas(allTables, 1),
-  );
-  if (!tables.known) return `${outage}: it is unknown whether there are any (${tables.reason})`;
-  return tables.value.length === 0 ? null : `${outage}: ${abbreviateList(tables.value, 3)}`;
+  const tables = view.world.table_replication;
+  if (!tables.known)
+    return {
+      of: `${outage}: it is unknown whether there are any (${tables.reason})`,
+      advice: UNREAD_TABLES_ADVICE,
+    };
+
+  const affected = guardedTables(view).filter(({ fewest_replicas }) => fewest_replicas <= 1);
+  if (affected.length === 0) return null;
+  return {
+    of: `${outage}: ${abbreviateList(affected.map(qualifiedTableName), 3)}`,
+    advice: adviceForTables(view, affected, 'more replicas'),
+  };
 }
 
 /** A restart waits because of this outage. `of` names what clients would lose, and `advice` tells a person how to go on. */
@@ -132,9 +149,8 @@ function forbiddenOutage(view: ClusterView, node: FeNode | BeNode): ForbiddenOut
   if (restartOutage !== null)
     return allow_outage ? null : { of: restartOutage, advice: OUTAGE_ADVICE };
 
-  const moveOutage = describeOutageOfMove(view, node);
-  if (moveOutage !== null)
-    return allow_outage ? null : { of: moveOutage, advice: SINGLE_REPLICA_ADVICE };
+  const moveOutage = outageOfMove(view, node);
+  if (moveOutage !== null) return allow_outage ? null : moveOutage;
 
   if (isFrontend(node) || holdsNoTablets(node)) return null;
   return allow_outage ? unannouncedOutageOfTables(view) : outageOfTables(view);
@@ -176,17 +192,28 @@ const ACCEPT_OUTAGE = way`Write ${ALLOW_OUTAGE} into cluster.yaml if that is acc
 
 const PLAN_AGAIN = way`If that is acceptable, ${DEPLOY} again. This run began without a leader, so its plan could not warn of them.`;
 
-const SINGLE_REPLICA_ADVICE = anyOf(
-  ACCEPT_OUTAGE,
-  manualWay('or give these tables more replicas first.'),
-);
+/** The narrowest way comes first. @param cure what the tables need to do without a BE */
+function adviceForTables(
+  _view: ClusterView,
+  tables: readonly TableReplication[],
+  cure: string,
+): Advice {
+  const entries = tableConsents(tables);
+  const acceptTables = worded(
+    { edit: 'set', key: 'accept_warnings', value: entries.join(', ') },
+    `add ${abbreviateList(
+      entries.map(entry => `\`${entry}\``),
+      6,
+    )} to \`accept_warnings\``,
+  );
+  return anyOf(
+    way`If these tables may fail while a BE restarts, ${acceptTables}.`,
+    manualWay(`Otherwise give them ${cure} first.`),
+    way`To accept every outage, write ${ALLOW_OUTAGE} into cluster.yaml.`,
+  );
+}
 
-const WRITE_QUORUM_ADVICE = anyOf(
-  ACCEPT_OUTAGE,
-  manualWay('or give these tables three replicas and the `write_quorum` MAJORITY first.'),
-);
-
-const UNREAD_QUORUMS_ADVICE = anyOf(ACCEPT_OUTAGE, way`or ${DEPLOY} again when queries work.`);
+const UNREAD_TABLES_ADVICE = anyOf(ACCEPT_OUTAGE, way`or ${DEPLOY} again when queries work.`);
 
 export const OUTAGE_ADVICE = anyOf(
   ACCEPT_OUTAGE,

@@ -3,6 +3,7 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { isTableAccepted } from '#compiler/health/accepted-tables.ts';
 import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { escapeControlCharacters } from '../../../base/safe-text/visible.ts';
 import type { MachineFileReader } from '../settings/live-changes.ts';
@@ -57,13 +58,22 @@ export function growsToMoreReplicas(
  * Returns the tables that have a partition with fewer replicas than cluster.yaml gives to new tables. A cluster on object
  * storage needs no replicas.
  */
-export const tablesBelowDefaultReplicas = (
+export const allTablesBelowDefault = (
   { shared_data, default_replication_num }: ClusterJson,
   tables: readonly TableReplication[],
 ): TableReplication[] =>
   shared_data === undefined
     ? tables.filter(({ fewest_replicas }) => fewest_replicas < default_replication_num)
     : [];
+
+/** The same without the tables that `accept_warnings` names: these have few replicas on purpose. */
+export const tablesBelowDefaultReplicas = (
+  desired: ClusterJson,
+  tables: readonly TableReplication[],
+): TableReplication[] =>
+  allTablesBelowDefault(desired, tables).filter(
+    table => !isTableAccepted(desired.accept_warnings ?? [], table),
+  );
 
 /** Returns the lines of a script that raises these tables. A table is raised to its highest count, if that is higher. */
 export const statementsToRaiseReplicas = (

@@ -36,6 +36,8 @@ export interface TableReplication {
   readonly most_replicas: number;
   /** The size of all its replicas together; absent while StarRocks shows none. */
   readonly bytes?: number;
+  /** Nothing was written to it since it was created or truncated. */
+  readonly is_empty?: true;
   /** Decides how the count is changed: for the `whole` table, for each partition, or never for a materialized view. */
   readonly kind: 'whole' | 'partitioned' | 'view';
   /** StarRocks places a colocated table by its group, and ignores location labels. */

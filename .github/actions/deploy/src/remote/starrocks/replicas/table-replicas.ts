@@ -5,6 +5,7 @@ import {
   type TableReplication,
 } from '../../../planner/world/replicas/replica-map.ts';
 import type { SqlConnection } from '../session/client.ts';
+import type { SqlRow } from '../session/rows.ts';
 import { emptyRowsOnNotFoundError } from '../session/sql-failure.ts';
 import {
   isTableOfUser,
@@ -16,6 +17,9 @@ import {
 import { listColocationGroups } from './colocation-groups.ts';
 import { startOfNextPartition } from './next-partition.ts';
 import { type ListedDataTable, showPartitionsStatement, wantedReplicaCounts } from './replicas.ts';
+
+/** Each write raises a partition's version at once. RowCount and DataSize follow only five minutes later (TabletStatMgr). */
+const isUnwritten = (partition: SqlRow): boolean => partition['VisibleVersion'] === '1';
 
 /**
  * Reads how many replicas the partitions of users' tables should have, with one statement for each table. Needs no BE
@@ -53,6 +57,7 @@ export async function readTableReplication(
         fewest_replicas: Math.min(...counts),
         most_replicas: Math.max(...counts),
         ...(bytes > 0 && { bytes }),
+        ...(rows.every(isUnwritten) && { is_empty: true }),
         kind: listed.isMaterializedView ? 'view' : tableKind,
         colocation_group: groups.get(tableId) ?? null,
         ...(nextPartition !== null && { next_partition_from: nextPartition }),
