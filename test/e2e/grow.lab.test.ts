@@ -97,14 +97,14 @@ describeInLab('a cluster that grows from one machine to three', () => {
     const report = await cluster.run('restart', firstBackend());
 
     expect([codesOf(report), await backendStarts()]).toEqual([['E_JOBS_RUNNING'], startsBefore]);
-    expect(report.problems[0]?.message).toContain('short load');
+    expect(report.problems[0]?.message).toContain('the load row-21 in sales');
   });
 
   it('it restarts when that load has become long, and has then been committed', async () => {
     declareOneMachine();
     const startsBefore = await backendStarts();
 
-    await runBesideLoad(21, 'restart', /have finished: 1 long load/);
+    await runBesideLoad(21, 'restart', /have finished: the load row-21/);
 
     expect(await backendStarts()).not.toEqual(startsBefore);
   });

@@ -30,7 +30,8 @@ async function runDuring(job: string, last: string) {
   const waits = new Set<string>();
   const report = await cluster.project
     .run('deploy', {}, ({ activity }) => {
-      if (activity?.startsWith('waiting until these')) waits.add(activity);
+      if (activity?.startsWith('waiting until these'))
+        waits.add(activity.replace(/ \(since .*/, ''));
       if (activity?.startsWith(last)) clearInterval(timer);
     })
     .finally(() => clearInterval(timer));

@@ -70,7 +70,7 @@ const withCapacity = (world: World): World =>
 export class ModelledCluster {
   world: World;
   /** Returns the jobs that StarRocks runs now. */
-  runningJobs = (): RunningJobs => new Map();
+  runningJobs = (): RunningJobs => ({ counts: new Map(), loads: [] });
   readonly #desired: DesiredState;
   readonly #isEdited: boolean;
   readonly #clock = new Clock();

@@ -20,11 +20,11 @@ function besideBackup(minutes: number, more = '') {
 
   cluster.runningJobs = () => {
     seen.endsAtMs ||= Date.now() + minutes * 60_000;
-    if (Date.now() >= seen.endsAtMs) return new Map();
+    if (Date.now() >= seen.endsAtMs) return { counts: new Map(), loads: [] };
 
     seen.wasLockedDuringBackup ||=
       vi.mocked(ClusterMachines.prototype.holdCluster).mock.calls.length > 0;
-    return new Map([['backup', 1]]);
+    return { counts: new Map([['backup', 1]]), loads: [] };
   };
   return { cluster, seen };
 }

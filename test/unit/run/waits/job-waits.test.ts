@@ -15,6 +15,17 @@ const [before, after] = [
 const { waves } = makePlan(after, meets(after, deployed(before)), everything);
 const [, backends, follower, leader] = waves;
 
+const openLoad = (id: number, age_seconds: number) => ({
+  id: `${id}`,
+  database: { id: '1', name: 'shop' },
+  label: `l${id}`,
+  is_prepared: false,
+  age_seconds,
+  seconds_until_timeout: null,
+});
+
+const TWO_LOADS = 'the load l0 in shop, the load l1 in shop';
+
 /** Asks before this wave, twice, while the answers are those; the last one stays. */
 async function waits(
   wave: (typeof waves)[number] | undefined,
@@ -35,9 +46,13 @@ async function waits(
     readRunningJobs: async (_, counted) => {
       const answer = answers[Math.min(asked++, answers.length - 1)] ?? none;
       if (answer === 'unread') return unknownWithReason('no answer');
-      return knownValue(
-        new Map([...answer].filter(([kind]) => counted === 'all' || kind !== 'short load')),
-      );
+      const counts = new Map([...answer].filter(([kind]) => !kind.endsWith(' load')));
+      const shortCount = counted === 'all' ? (answer.get('short load') ?? 0) : 0;
+      const loads = [
+        ...Array.from({ length: answer.get('long load') ?? 0 }, (_, at) => openLoad(at, 600)),
+        ...Array.from({ length: shortCount }, (_, at) => openLoad(at, 5)),
+      ];
+      return knownValue({ counts, loads });
     },
     onProgress: ({ activity }) => void told.push(activity),
   });
@@ -49,7 +64,8 @@ async function waits(
 
 it('a run waits for StarRocks jobs to finish before it restarts a BE or the leader, but not before a follower', async () => {
   const answers = [new Map([['load', 2]]), new Map([['load', 1]]), none];
-  const doing = (jobs: string) => `waiting until these have finished: ${jobs}`;
+  const doing = (jobs: string) =>
+    expect.stringMatching(`^waiting until these have finished: ${jobs} \\(since [\\d:]{8} UTC\\)$`);
   for (const wave of [backends, leader]) {
     const told = [doing('2 loads'), doing('1 load')];
     expect(await waits(wave, answers)).toEqual({
@@ -147,7 +163,7 @@ it('a run that may interrupt jobs goes on if it cannot read them, and says so', 
 
 describe('short loads', () => {
   const short = new Map([['short load', 2]]);
-  const refusal = { code: 'E_JOBS_RUNNING', message: expect.stringContaining('2 short loads') };
+  const refusal = { code: 'E_JOBS_RUNNING', message: expect.stringContaining(TWO_LOADS) };
 
   it('hold back a BE that is not blacklisted until they pause, and fail the run if they never do', async () => {
     expect(await waits(backends, [short, none], 60_000, false)).toMatchObject({
@@ -173,7 +189,7 @@ describe('short loads', () => {
   it('hold back the leader, which restarts in the end if they never pause, and says so', async () => {
     expect(await waits(leader, [short], 0, false)).toMatchObject({
       waited: [true, false],
-      notes: [expect.stringContaining('2 short loads')],
+      notes: [expect.stringContaining(TWO_LOADS)],
     });
   });
 

@@ -24,6 +24,7 @@ import type { ClusterMachines } from './machines/cluster-machines.ts';
 import type { OpenRunRecorder } from './records/open-run-recorder.ts';
 import { recordCommit, recordingCommitFirst } from './records/record-commit.ts';
 import type { RunOptions } from './run-state.ts';
+import { confirmStopAfterLongWait } from './waits/after-long-wait.ts';
 import { jobWaiterOfRun } from './waits/job-waits.ts';
 import { UnhealthyTabletMonitor, waitForTabletRepairs } from './waits/tablet-waits.ts';
 import { requestAtEachWave } from './windows/window-clock.ts';
@@ -106,6 +107,9 @@ export async function applyPlan(
       onProgress,
       signal,
       waitBeforeSteps,
+      // Several steps may ask at once, so each has its own time limit.
+      confirmStop: (steps, view) =>
+        confirmStopAfterLongWait(steps, view, machines, jobWaiterOfRun(options, machines)),
       currentRequest: requestAtEachWave(options),
       tabletDetails,
     },

@@ -32,6 +32,14 @@ interface Wave {
   readonly options: ConvergeOptions;
 }
 
+/** The leader takes longer than this to notice that a node has died, so a shorter wait outdates no gate. */
+const LONG_WAIT_MS = 10_000;
+
+const isWaitBeforeStop = (operation: Operation): boolean =>
+  operation.kind === 'sql' &&
+  operation.statement.kind === 'awaitLoads' &&
+  operation.statement.is_node_back !== true;
+
 /** Runs the steps of a wave together. When one fails, the others finish their operation and start no new one. */
 export async function runWave({
   steps,
@@ -106,7 +114,7 @@ export async function runWave({
             activity: `${operationText(operation)}: ${text}`,
           });
         const then = operation === lastMachineOperation ? 'observe' : 'more';
-        const running = fleet.run(operation, then, showProgress).then(() => true);
+        const running = runOperation(operation, then, showProgress).then(() => true);
         const hasFinished = await gracePeriod.within(CANCELLATION_DEADLINES_MS.operation, running);
         if (hasFinished === null) {
           problems.push(leftRunningProblem(step, operation));
@@ -120,6 +128,17 @@ export async function runWave({
       }
     }
     return 'done';
+  }
+
+  /** @throws DeployError */
+  async function runOperation(...call: Parameters<FleetOperations['run']>): Promise<void> {
+    const startedAtMs = performance.now();
+    await fleet.run(...call);
+
+    const hasWaitedLong = performance.now() - startedAtMs > LONG_WAIT_MS;
+    if (!isWaitBeforeStop(call[0]) || !hasWaitedLong || signal.aborted) return;
+    const problem = await options.confirmStop?.(steps, view);
+    if (problem != null) throw new DeployError(problem);
   }
 
   function rememberOperation(operation: Operation): void {

@@ -248,7 +248,7 @@ describe('a BE that keeps running after it has lost a disk', () => {
       waitLimitMs: 0,
       mayInterruptJobs: false,
       signal: new AbortController().signal,
-      readRunningJobs: async () => knownValue(new Map([['backup', 1]])),
+      readRunningJobs: async () => knownValue({ counts: new Map([['backup', 1]]), loads: [] }),
       onProgress: () => undefined,
     });
     const stop = plannedSteps(four, met).slice(0, 1);

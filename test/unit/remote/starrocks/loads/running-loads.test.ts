@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { OpenTransaction } from '#deploy/planner/world/replicas/drain-facts.ts';
 import { readOpenTransactions } from '#deploy/remote/starrocks/loads/open-transactions.ts';
-import { countLoads, RunningLoadsWaiter } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import {
+  combineJobs,
+  RunningLoadsWaiter,
+  readWritingLoads,
+} from '#deploy/remote/starrocks/loads/running-jobs.ts';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { recordedRows } from '../recorded-troubles.ts';
@@ -54,6 +59,33 @@ it('a BE does not stop under a protected load, which gets more time than the usu
   });
 });
 
+it('a load that outlasts the wait after a restart is not reported as harmed', async () => {
+  const waits = new RunningLoadsWaiter({ limitMs: 0, minimumWaitMs: 0, pollMs: 1 });
+  await waits.waitAfterReturn(leader(['1']).read);
+  expect(waits.overdue).toEqual([]);
+});
+
+it('a BE does not stop if the leader never shows its loads', async () => {
+  const waits = new RunningLoadsWaiter({ limitMs: 0, minimumWaitMs: 0, pollMs: 1 });
+  await expect(waits.wait(leader(null).read, {}, 20)).rejects.toMatchObject({
+    problem: { code: 'E_JOBS_RUNNING' },
+  });
+});
+
+it('a broker load counts by its transaction, and by the metrics only if the transactions are unread', () => {
+  const metrics = knownValue(new Map([['load', 1]]));
+  expect(combineJobs([metrics], knownValue([load('1')]))).toEqual(
+    knownValue({ counts: new Map(), loads: [load('1')] }),
+  );
+  expect(combineJobs([metrics], unknownWithReason('full'))).toEqual(
+    knownValue({ counts: new Map([['load', 1]]), loads: null }),
+  );
+});
+
+it('an open load does not hide that the backups are unread', () => {
+  expect(combineJobs([unknownWithReason('no answer')], knownValue([load('1')])).known).toBe(false);
+});
+
 it('a prepared transaction keeps no BE from stopping', async () => {
   const waits = new RunningLoadsWaiter({ limitMs: 0, minimumWaitMs: 0, pollMs: 1 });
   const prepared = { ...load('1'), is_prepared: true };
@@ -79,9 +111,9 @@ it('a load counts as a job once it has written for longer than a node takes to s
     return text === 'SHOW FRONTENDS' ? frontends : open;
   };
 
-  expect(await countLoads({ query } as unknown as SqlConnection, 'long')).toEqual(
-    new Map([['long load', 1]]),
-  );
+  expect(await readWritingLoads({ query } as unknown as SqlConnection, 'long')).toMatchObject([
+    { id: '0' },
+  ]);
 });
 
 describe('a short load', () => {
@@ -101,8 +133,7 @@ describe('a short load', () => {
       if (text === "SHOW PROC '/transactions'") return [{ DbId: '10004', DbName }];
       return text === 'SHOW FRONTENDS' ? frontends : readings.shift();
     };
-    const jobs = await countLoads({ query } as unknown as SqlConnection, counted, 0);
-    return jobs.get('short load') ?? 0;
+    return (await readWritingLoads({ query } as unknown as SqlConnection, counted, 0)).length;
   }
 
   it('counts if it outlasts a moment, and only if asked for', async () => {
@@ -140,7 +171,9 @@ it('the wait for running loads names the oldest one that is left', async () => {
   await waits.wait(leader(['1', '2', '3'], ['2', '3'], []).read, {
     onProgress: text => said.push(text),
   });
-  expect(said).toEqual(['2 loads left, the oldest load_2 in shop']);
+  expect(said).toEqual([
+    expect.stringMatching(/^2 loads left, the oldest load_2 in shop \(since [\d:]{8} UTC\)$/),
+  ]);
 });
 
 it('counts the transactions that are not committed yet, in the databases that still exist', async () => {

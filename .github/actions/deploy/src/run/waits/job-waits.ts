@@ -6,6 +6,7 @@ import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import type { Problem } from '../../base/error.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 import { hasWrongData } from '../../planner/rules/disks/wrong-data.ts';
+import { isBlacklistUseless } from '../../planner/rules/restarts/blacklist.ts';
 import { stopsWholeCluster } from '../../planner/rules/stop-gates.ts';
 import {
   allBackends,
@@ -17,7 +18,11 @@ import {
   isComputeNode,
   readOnlyView,
 } from '../../planner/world/cluster-view.ts';
-import { jobsRunningProblem } from '../../planner/world/loads/jobs-running.ts';
+import {
+  jobsRunningProblem,
+  loadsText,
+  sinceText,
+} from '../../planner/world/loads/jobs-running.ts';
 import { blacklistEntriesForBackend } from '../../planner/world/nodes/blacklists.ts';
 import { hasLostDisk, isDown, isServing } from '../../planner/world/nodes/node-state.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
@@ -25,7 +30,7 @@ import { isAtConnectionLimit, nodeKey, type World } from '../../planner/world/wo
 import {
   type CountedLoads,
   type RunningJobs,
-  SHORT_LOAD,
+  isLongLoad,
 } from '../../remote/starrocks/loads/running-jobs.ts';
 import type { ConvergeOptions } from '../converge-types.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
@@ -48,7 +53,7 @@ interface JobWaiterOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal'
 const ROUND_MS = 120_000;
 
 /**
- * How long a stop that no load can avoid waits for a pause between the short loads. By then, each load that ran at the
+ * How long a stop that no load can avoid waits for a pause between the loads. By then, each load that ran at the
  * beginning has ended, or has become a long one. The leader's heartbeats tell its age, so that takes a few seconds more.
  */
 const PAUSE_LIMIT_MS = (BE_STOP_SECONDS + 10) * 1000;
@@ -56,11 +61,33 @@ const PAUSE_LIMIT_MS = (BE_STOP_SECONDS + 10) * 1000;
 /** Nobody watches a scheduled run, so it waits this long. That leaves the rollout most of the 350 minutes of its job. */
 const SCHEDULED_WAIT_SECONDS = 2 * 3600;
 
-/** Delays node restarts while StarRocks runs jobs that a restart would make fail or start over. */
+/** The wait before one stop. It spans several rounds, between which the run plans again. */
+interface Turn {
+  /** The keys of the nodes that are to stop. */
+  readonly nodes: string;
+  readonly startedAtMs: number;
+  /** The ids of the loads that were open at the first reading. Later ones never hold the stop back for long. */
+  earlierLoadIds?: ReadonlySet<string>;
+  /** Counts towards the limit of the pause. */
+  waitedMs: number;
+  isOver: boolean;
+}
+
+/** The reason why a stop waits. */
+interface Obstacle {
+  /** `work` fails the run if it outlasts the limit, and `unread` may be such work. `pause` is only a better moment. */
+  readonly kind: 'work' | 'unread' | 'pause';
+  readonly text: string;
+}
+
+/**
+ * Delays node restarts while StarRocks runs jobs that a restart would make fail or start over. A stop waits for the loads
+ * that were open when its wait began, so loaders that overlap cannot keep it waiting for ever.
+ */
 export class RunningJobWaiter {
   readonly #options: JobWaiterOptions;
   #remainingWaitMs: number;
-  #waitedForPauseMs = 0;
+  #turn: Turn | null = null;
   readonly #disturbedJobs = new Set<string>();
 
   constructor(options: JobWaiterOptions) {
@@ -83,71 +110,113 @@ export class RunningJobWaiter {
     return this.#wait(harm === 'all jobs, unavoidably' ? 'long jobs' : harm, steps, view);
   }
 
+  /** Waits for the other jobs that have begun while a blacklisted BE waited for its loads. Returns null if it may stop. */
+  async waitAfterLoads(steps: readonly Step[], view: ClusterView): Promise<Problem | null> {
+    const { mayInterruptJobs, signal } = this.#options;
+    while (!mayInterruptJobs && !signal.aborted) {
+      const waited = await this.#wait('no loads', steps, view);
+      if (waited !== true) return waited || null;
+    }
+    return null;
+  }
+
   async #wait(
     harm: HarmToJobs | null,
     steps: readonly Step[],
     view: ClusterView,
   ): Promise<boolean | Problem> {
-    const { readRunningJobs, onProgress, signal, pollMs = 2000 } = this.#options;
-    const { waitLimitMs, mayInterruptJobs, pauseLimitMs = PAUSE_LIMIT_MS } = this.#options;
+    const { onProgress, signal, pollMs = 2000, waitLimitMs, mayInterruptJobs } = this.#options;
     const leader = view.rows?.leader ?? null;
     // No job can end while a recovery holds the writes back.
-    if (leader === null || view.request.intent === 'recover' || harm === null) return false;
+    if (leader === null || view.request.intent === 'recover' || harm === null) {
+      if (this.#turn?.isOver === true) this.#turn = null;
+      return false;
+    }
 
-    const readJobs = () => readRunningJobs(leader, harm === 'long jobs' ? 'long' : 'all');
-    const mayEndShortLoads = mayInterruptJobs || harm === 'all jobs, unavoidably';
-    const awaitsOnlyPause = (jobs: KnownOrUnknown<RunningJobs>): boolean =>
-      mayEndShortLoads && jobs.known && jobs.value.size === 1 && jobs.value.has(SHORT_LOAD);
-    const timeLeftMs = (jobs: KnownOrUnknown<RunningJobs>): number => {
-      if (!awaitsOnlyPause(jobs)) return this.#remainingWaitMs;
-      const leftMs = pauseLimitMs - this.#waitedForPauseMs;
-      return mayInterruptJobs ? Math.min(leftMs, this.#remainingWaitMs) : leftMs;
-    };
-
-    let jobs = await readJobs();
-    if (areKnownToBeNone(jobs)) return this.#goOn();
+    const turn = this.#turnOf(steps);
+    let obstacle = await this.#readObstacle(leader, harm, turn);
+    if (obstacle === null) return this.#goOn(turn);
 
     // A leader without a free connection cannot list its jobs, and its restart is the repair.
     const isLeaderFull = isAtConnectionLimit(view.world, nodeKey(leader, 'starrocks-fe'));
     const passesUnreadJobs =
-      !jobs.known && (mayInterruptJobs || (isLeaderFull && stopsOnlyFrontends(steps, view)));
-    if (timeLeftMs(jobs) <= 0 || passesUnreadJobs) {
-      if (!mayInterruptJobs && !passesUnreadJobs && !awaitsOnlyPause(jobs))
-        return jobsRunningProblem(jobListText(jobs), waitLimitMs / 1000, isLeaderFull);
-      this.#disturbedJobs.add(jobListText(jobs));
-      return this.#goOn();
+      obstacle.kind === 'unread' &&
+      (mayInterruptJobs || (isLeaderFull && stopsOnlyFrontends(steps, view)));
+    if (this.#timeLeftMs(obstacle, turn) <= 0 || passesUnreadJobs) {
+      if (!mayInterruptJobs && !passesUnreadJobs && obstacle.kind !== 'pause')
+        return jobsRunningProblem(obstacle.text, waitLimitMs / 1000, isLeaderFull);
+      this.#disturbedJobs.add(obstacle.text);
+      return this.#goOn(turn);
     }
 
     const roundEndsAtMs = performance.now() + ROUND_MS;
     while (
-      !areKnownToBeNone(jobs) &&
-      timeLeftMs(jobs) > 0 &&
+      obstacle !== null &&
+      this.#timeLeftMs(obstacle, turn) > 0 &&
       performance.now() < roundEndsAtMs &&
       !signal.aborted
     ) {
-      onProgress({
-        host: null,
-        service: null,
-        activity: `waiting until these have finished: ${jobListText(jobs)}`,
-      });
+      const isForPause = obstacle.kind === 'pause';
+      const aim = isForPause
+        ? 'for a pause between the loads'
+        : `until these have finished: ${obstacle.text}`;
+      const activity = `waiting ${aim} ${sinceText(turn.startedAtMs)}`;
+      onProgress({ host: null, service: null, activity });
+
       const pollStartMs = performance.now();
-      const isForPause = awaitsOnlyPause(jobs);
-      await sleep(Math.min(pollMs, timeLeftMs(jobs)));
-      jobs = await readJobs();
+      await sleep(Math.min(pollMs, this.#timeLeftMs(obstacle, turn)));
+      obstacle = await this.#readObstacle(leader, harm, turn);
 
       const spentMs = performance.now() - pollStartMs;
-      if (isForPause) this.#waitedForPauseMs += spentMs;
+      turn.waitedMs += spentMs;
       if (!isForPause || mayInterruptJobs) this.#remainingWaitMs -= spentMs;
     }
     return true;
   }
 
-  /** Lets the steps begin. The next steps get the whole time again, unless the run may interrupt jobs. */
-  #goOn(): false {
-    if (this.#options.mayInterruptJobs) return false;
+  #turnOf(steps: readonly Step[]): Turn {
+    const nodes = [...stoppedNodes(steps.flatMap(step => step.operations))].join();
+    if (this.#turn?.nodes !== nodes)
+      this.#turn = { nodes, startedAtMs: Date.now(), waitedMs: 0, isOver: false };
+    return this.#turn;
+  }
 
-    this.#remainingWaitMs = this.#options.waitLimitMs;
-    this.#waitedForPauseMs = 0;
+  /** Returns null if the stop would break nothing. */
+  async #readObstacle(leader: string, harm: HarmToJobs, turn: Turn): Promise<Obstacle | null> {
+    const { readRunningJobs, mayInterruptJobs } = this.#options;
+    const isBlacklisted = harm === 'long jobs' || harm === 'no loads';
+    const jobs = await readRunningJobs(leader, isBlacklisted ? 'long' : 'all');
+    if (!jobs.known)
+      return { kind: 'unread', text: `any jobs that the leader did not show (${jobs.reason})` };
+
+    const { counts } = jobs.value;
+    const loads = harm === 'no loads' ? [] : (jobs.value.loads ?? []);
+    if (jobs.value.loads !== null) turn.earlierLoadIds ??= new Set(loads.map(({ id }) => id));
+    const protectsEveryLoad = harm === 'all jobs' && !mayInterruptJobs;
+    const protectedLoads = loads.filter(
+      load => protectsEveryLoad || (isLongLoad(load) && turn.earlierLoadIds?.has(load.id)),
+    );
+
+    const work = [
+      ...[...counts].map(([kind, count]) => plural(count, kind)),
+      ...(protectedLoads.length === 0 ? [] : [loadsText(protectedLoads)]),
+    ];
+    if (work.length > 0) return { kind: 'work', text: work.join(', ') };
+    return isBlacklisted || loads.length === 0 ? null : { kind: 'pause', text: loadsText(loads) };
+  }
+
+  #timeLeftMs({ kind }: Obstacle, { waitedMs }: Turn): number {
+    if (kind !== 'pause') return this.#remainingWaitMs;
+
+    const { mayInterruptJobs, pauseLimitMs = PAUSE_LIMIT_MS } = this.#options;
+    const leftMs = pauseLimitMs - waitedMs;
+    return mayInterruptJobs ? Math.min(leftMs, this.#remainingWaitMs) : leftMs;
+  }
+
+  /** Lets the steps begin. The next steps get the whole time again, unless the run may interrupt jobs. */
+  #goOn(turn: Turn): false {
+    turn.isOver = true;
+    if (!this.#options.mayInterruptJobs) this.#remainingWaitMs = this.#options.waitLimitMs;
     return false;
   }
 
@@ -199,22 +268,16 @@ function stopsOnlyFrontends(steps: readonly Step[], view: ClusterView): boolean 
   return stoppedKeys.size === allFrontends(view).filter(({ key }) => stoppedKeys.has(key)).length;
 }
 
-const areKnownToBeNone = (jobs: KnownOrUnknown<RunningJobs>): boolean =>
-  jobs.known && jobs.value.size === 0;
-
-const jobListText = (jobs: KnownOrUnknown<RunningJobs>): string =>
-  jobs.known
-    ? [...jobs.value].map(([kind, count]) => plural(count, kind)).join(', ')
-    : `any jobs that the leader did not show (${jobs.reason})`;
-
 /**
  * The jobs that a stop would set back:
- * - `long jobs`: the steps blacklist each BE, and then wait for the short loads themselves.
- * - `all jobs`: a BE stops while new loads still choose it. A privilege or more replicas would prevent that.
- * - `all jobs, unavoidably`: nothing keeps new loads away from the leader, or from a compute node without a blacklist.
- *   Under loads that never pause, such a node could never restart.
+ * - `long jobs`: the steps blacklist each BE, and then wait for the open loads themselves. Only a load that is long
+ *   already comes first. It may have begun while another BE was away, and then needs both BEs that are left.
+ * - `no loads`: the steps have done that, and no new load uses their BEs.
+ * - `all jobs`: a BE stops while new loads still choose it, although a blacklist could prevent that.
+ * - `all jobs, unavoidably`: nothing keeps new loads away from the leader, or from a compute node without a blacklist, and
+ *   they fail in an accepted outage anyway. Under loads that never pause, such a node could never restart.
  */
-type HarmToJobs = 'long jobs' | 'all jobs' | 'all jobs, unavoidably';
+type HarmToJobs = 'long jobs' | 'no loads' | 'all jobs' | 'all jobs, unavoidably';
 
 /** Returns null if the steps stop no node that runs jobs. */
 function harmToJobs(steps: readonly Step[], view: ClusterView): HarmToJobs | null {
@@ -237,7 +300,10 @@ function harmToJobs(steps: readonly Step[], view: ClusterView): HarmToJobs | nul
     node => node.host.address === view.rows?.leader && stops(node),
   );
 
-  if (stoppedInService.some(node => !holdsNoTablets(node))) return 'all jobs';
+  if (stoppedInService.some(node => !holdsNoTablets(node))) {
+    const isOutage = steps.some(({ outage }) => outage !== null) || isBlacklistUseless(view);
+    return isOutage ? 'all jobs, unavoidably' : 'all jobs';
+  }
   if (stoppedInService.some(isComputeNode) || (stopsLeader && takingLoads.length > 0))
     return 'all jobs, unavoidably';
 

@@ -1,3 +1,4 @@
+import { abbreviateList } from '#compiler/base/message-text.ts';
 import {
   anyOf,
   byHand,
@@ -9,6 +10,17 @@ import {
   yamlLine,
 } from '#compiler/base/way-out.ts';
 import type { Refusal } from '../refusal.ts';
+import type { OpenTransaction } from '../replicas/drain-facts.ts';
+
+export const loadsText = (loads: readonly OpenTransaction[]): string =>
+  abbreviateList(
+    loads.map(({ label, database }) => `the load ${label} in ${database.name}`),
+    3,
+  );
+
+/** Says when a wait has begun. The text stays the same, so that a log gets no new line for each poll. */
+export const sinceText = (startedAtMs: number): string =>
+  `(since ${new Date(startedAtMs).toISOString().slice(11, 19)} UTC)`;
 
 /** The refusal of a restart or a stop that would interrupt jobs. @param jobs names them, such as `1 backup, 2 loads` */
 export const jobsRunningProblem = (

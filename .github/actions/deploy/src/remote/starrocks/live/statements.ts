@@ -138,13 +138,11 @@ export class LiveStatements {
       return answer.known ? answer.value : null;
     };
 
+    if (is_node_back === true) return this.runningLoadsWaiter.waitAfterReturn(readLoads, watcher);
+
     const { interrupt_jobs, timeouts } = this.#access.desired;
-    const protectsLoads = is_node_back !== true && interrupt_jobs !== true;
-    return this.runningLoadsWaiter.wait(
-      readLoads,
-      watcher,
-      protectsLoads ? timeouts.jobs * 1000 : undefined,
-    );
+    const protectedMs = interrupt_jobs === true ? undefined : timeouts.jobs * 1000;
+    return this.runningLoadsWaiter.wait(readLoads, watcher, protectedMs);
   }
 
   async #replaceLeader(

@@ -5,11 +5,15 @@ import {
   mapKnown,
   unknownWithReason,
 } from '#compiler/base/known-or-unknown.ts';
-import { abbreviateList, plural } from '#compiler/base/message-text.ts';
+import { plural } from '#compiler/base/message-text.ts';
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import { DeployError } from '../../../base/error.ts';
-import { jobsRunningProblem } from '../../../planner/world/loads/jobs-running.ts';
+import {
+  jobsRunningProblem,
+  loadsText,
+  sinceText,
+} from '../../../planner/world/loads/jobs-running.ts';
 import type { OpenTransaction } from '../../../planner/world/replicas/drain-facts.ts';
 import {
   type FeQueryOptions,
@@ -25,24 +29,33 @@ import { errorMessageWithoutPeriod, SqlFailure } from '../session/sql-failure.ts
 import { WRITE_CHECK_DATABASE } from '../write-check-tables.ts';
 import { databasesOf, readOpenTransactions } from './open-transactions.ts';
 
-/** Numbers of running jobs that the restart of a BE or of the leader would set back, by kind. */
-export type RunningJobs = ReadonlyMap<string, number>;
-
-/** The kind of the loads that are not long yet, such as most INSERTs and Stream Loads. */
-export const SHORT_LOAD = 'short load';
+/** The work that the restart of a BE or of the leader would set back. */
+export interface RunningJobs {
+  /** The numbers of jobs that show no transaction, such as backups and schema changes, by kind. */
+  readonly counts: ReadonlyMap<string, number>;
+  /** The transactions that still write, the oldest first; null if they are unread. */
+  readonly loads: readonly OpenTransaction[] | null;
+}
 
 /** The loads that count as jobs. `long` is for a node that a blacklist keeps out of new loads before it stops. */
 export type CountedLoads = 'long' | 'all';
 
+/** A load is long once it has run for longer than a node takes to stop. */
+export const isLongLoad = ({ age_seconds }: OpenTransaction): boolean =>
+  age_seconds > BE_STOP_SECONDS;
+
+/** Broker and Spark loads. Each has a transaction too, which tells an old load from a new one. */
+const BATCH_LOAD = 'load';
+
 /**
  * Patterns for the lines of the leader's /metrics page that count running jobs (MetricRepo.java). These cover all
- * databases, so one request is enough. `countLoads` finds the Stream Loads and INSERTs.
+ * databases, so one request is enough. `readWritingLoads` finds the loads.
  */
 const JOB_METRICS: readonly (readonly [kind: string, sample: RegExp])[] = [
   ['schema change', /^starrocks_fe_job\{(?=.*job="alter")(?=.*type="SCHEMA_CHANGE").*\} (\d+)/],
   ['rollup', /^starrocks_fe_job\{(?=.*job="alter")(?=.*type="ROLLUP").*\} (\d+)/],
   [
-    'load',
+    BATCH_LOAD,
     /^starrocks_fe_job\{(?=.*type="(?:BROKER|SPARK)")(?=.*state="(?:ETL|LOADING)").*\} (\d+)/,
   ],
 ];
@@ -65,14 +78,26 @@ export async function observeRunningJobs(
     reading.catch(error => unknownWithReason(errorMessageWithoutPeriod(error))),
     queryFeOrFailureReason(leader, options, countRunningBackups),
   ]);
-  const loads = await queryFeOrFailureReason(leader, options, sql => countLoads(sql, counted));
-  const parts = [mapKnown(metrics, countJobsInMetrics), backups, loads];
-
-  const jobs = new Map(parts.flatMap(part => (part.known ? [...part.value] : [])));
-  return parts.find(part => !part.known && jobs.size === 0) ?? knownValue(jobs);
+  const loads = await queryFeOrFailureReason(leader, options, sql =>
+    readWritingLoads(sql, counted),
+  );
+  return combineJobs([mapKnown(metrics, countJobsInMetrics), backups], loads);
 }
 
-export function countJobsInMetrics(metrics: string): RunningJobs {
+export function combineJobs(
+  countedJobs: readonly KnownOrUnknown<ReadonlyMap<string, number>>[],
+  loads: KnownOrUnknown<readonly OpenTransaction[]>,
+): KnownOrUnknown<RunningJobs> {
+  const counts = new Map(countedJobs.flatMap(part => (part.known ? [...part.value] : [])));
+  if (loads.known) counts.delete(BATCH_LOAD);
+
+  // A stop may pass loads, so they must not hide that other jobs are unread.
+  const unread = [...countedJobs, loads].find(part => !part.known);
+  if (unread?.known === false && counts.size === 0) return unread;
+  return knownValue({ counts, loads: loads.known ? loads.value : null });
+}
+
+export function countJobsInMetrics(metrics: string): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const line of metrics.split('\n')) {
     for (const [kind, sample] of JOB_METRICS) {
@@ -87,27 +112,25 @@ export function countJobsInMetrics(metrics: string): RunningJobs {
 const MOMENT_MS = 1000;
 
 /**
- * Counts the loads that still write. A load is long once it has run for longer than a node takes to stop. A short one
- * counts if it outlasts a moment, so that a stream of tiny INSERTs holds no restart back.
+ * Reads the loads that still write. A prepared transaction is in the journal and has its rows on the BEs, so it survives
+ * every restart. A short load counts if it outlasts a moment, so that a stream of tiny INSERTs holds no restart back.
  */
-export async function countLoads(
+export async function readWritingLoads(
   sql: SqlConnection,
   counted: CountedLoads,
   momentMs = MOMENT_MS,
-): Promise<RunningJobs> {
+): Promise<OpenTransaction[]> {
   const writing = (await readOpenTransactions(sql, null)).filter(load => !load.is_prepared);
-  const longCount = writing.filter(({ age_seconds }) => age_seconds > BE_STOP_SECONDS).length;
-  if (longCount > 0) return new Map([['long load', longCount]]);
-
-  const shortLoads = counted === 'all' ? writing.filter(isAwaitedByClient) : [];
-  if (shortLoads.length === 0) return new Map();
+  const loads = writing.filter(
+    load => isLongLoad(load) || (counted === 'all' && isAwaitedByClient(load)),
+  );
+  if (loads.every(isLongLoad)) return loads;
 
   await sleep(momentMs);
-  const shortIds = new Set(shortLoads.map(({ id }) => id));
-  const lasting = (await readOpenTransactions(sql, databasesOf(shortLoads))).filter(
-    ({ id, is_prepared }) => shortIds.has(id) && !is_prepared,
+  const ids = new Set(loads.map(({ id }) => id));
+  return (await readOpenTransactions(sql, databasesOf(loads))).filter(
+    ({ id, is_prepared }) => ids.has(id) && !is_prepared,
   );
-  return new Map(lasting.length === 0 ? [] : [[SHORT_LOAD, lasting.length]]);
 }
 
 const isAwaitedByClient = ({ is_repeated, database }: OpenTransaction): boolean =>
@@ -174,6 +197,11 @@ export interface ProgressAndAbortOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Reads the open loads, or returns null if the leader does not answer. */
+type LoadsReader = (
+  databases: readonly Database[] | null,
+) => Promise<readonly OpenTransaction[] | null>;
+
 interface Timing {
   readonly limitMs: number;
   /** The minimum wait. It lets a query that an FE has just planned reach its BEs, which finish it before they exit. */
@@ -201,15 +229,23 @@ export class RunningLoadsWaiter {
     return [...this.#overdue.values()];
   }
 
+  /** The same after a BE is back. No load fails if it outlasts this wait, because the next stop waits for it again. */
+  async waitAfterReturn(read: LoadsReader, watcher?: ProgressAndAbortOptions): Promise<void> {
+    const overdueBefore = new Set(this.#overdue.keys());
+    await this.wait(read, watcher);
+
+    for (const { id, is_prepared } of this.overdue)
+      if (!is_prepared && !overdueBefore.has(id)) this.#overdue.delete(id);
+  }
+
   /**
    * Waits until the loads that are open now have ended, or the time limit has passed.
-   * @param read reads the open loads; it returns null if the leader does not answer
    * @param protectedMs set if no load may be interrupted: the wait for those that still write may then last this long.
    * A prepared transaction has all its rows, so it needs no protection.
    * @throws DeployError E_JOBS_RUNNING if a protected load outlasts the wait
    */
   async wait(
-    read: (databases: readonly Database[] | null) => Promise<readonly OpenTransaction[] | null>,
+    read: LoadsReader,
     { onProgress, signal }: ProgressAndAbortOptions = {},
     protectedMs?: number,
   ): Promise<void> {
@@ -217,9 +253,15 @@ export class RunningLoadsWaiter {
     const beganAtMs = performance.now();
     const elapsedMs = () => performance.now() - beganAtMs;
     const isOver = () => elapsedMs() >= limitMs || signal?.aborted === true;
+    const since = sinceText(Date.now());
+    const refusal = (loads: string) =>
+      new DeployError(jobsRunningProblem(loads, Math.round(elapsedMs() / 1000)));
 
     let initial = await read(null);
     while (initial === null && !isOver()) initial = await sleep(pollMs).then(() => read(null));
+
+    if (initial === null && protectedMs !== undefined && signal?.aborted !== true)
+      throw refusal('any loads that the leader did not show');
 
     const isProtected = ({ is_prepared }: OpenTransaction): boolean =>
       protectedMs !== undefined && !is_prepared;
@@ -239,18 +281,13 @@ export class RunningLoadsWaiter {
       const [oldest] = pending;
       if (oldest !== undefined && elapsedMs() >= minimumWaitMs)
         onProgress?.(
-          `${plural(pending.length, 'load')} left, the oldest ${oldest.label} in ${oldest.database.name}`,
+          `${plural(pending.length, 'load')} left, the oldest ${oldest.label} in ${oldest.database.name} ${since}`,
         );
     }
     if (signal?.aborted === true) return;
 
-    const unfinished = pending
-      .filter(isProtected)
-      .map(({ label, database }) => `the load ${label} in ${database.name}`);
-    if (unfinished.length > 0)
-      throw new DeployError(
-        jobsRunningProblem(abbreviateList(unfinished, 3), Math.round(elapsedMs() / 1000)),
-      );
+    const unfinished = pending.filter(isProtected);
+    if (unfinished.length > 0) throw refusal(loadsText(unfinished));
 
     for (const load of pending) this.#overdue.set(load.id, load);
     await sleep(Math.max(0, minimumWaitMs - elapsedMs()));

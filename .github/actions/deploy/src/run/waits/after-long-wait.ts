@@ -1,0 +1,69 @@
+/** A blacklisted BE may wait many minutes for its loads. The gates of its step were checked before that. */
+import { abbreviateList } from '#compiler/base/message-text.ts';
+import { RUN_AGAIN, way } from '#compiler/base/way-out.ts';
+import type { Problem } from '../../base/error.ts';
+import {
+  allBackends,
+  allFrontends,
+  type BeNode,
+  buildView,
+  type ClusterView,
+  type FeNode,
+} from '../../planner/world/cluster-view.ts';
+import { reportedStartTime } from '../../planner/world/nodes/member-rows.ts';
+import { planProblem } from '../../planner/world/refusal.ts';
+import { type Step, stoppedNodes } from '../../planner/world/step.ts';
+import type { FleetOperations } from '../converge-types.ts';
+import type { RunningJobWaiter } from './job-waits.ts';
+
+/** Waits for the jobs that have begun meanwhile, and checks that the other nodes have stayed up. Returns null if so. */
+export async function confirmStopAfterLongWait(
+  steps: readonly Step[],
+  view: ClusterView,
+  fleet: Pick<FleetOperations, 'observe'>,
+  jobWaiter: Pick<RunningJobWaiter, 'waitAfterLoads'>,
+): Promise<Problem | null> {
+  const jobsProblem = await jobWaiter.waitAfterLoads(steps, view);
+  if (jobsProblem !== null) return jobsProblem;
+
+  const world = await fleet.observe(view.world, { machines: [], probedHosts: [], poll: ['rows'] });
+  const change = describeFailedNodes(steps, view, buildView({ ...view, world }));
+  if (change === null) return null;
+
+  return planProblem(
+    'E_GATE',
+    null,
+    `The node was not stopped, because ${change} while the run waited for loads.`,
+    way`The cluster changed during this run. ${RUN_AGAIN}.`,
+  );
+}
+
+function describeFailedNodes(
+  steps: readonly Step[],
+  before: ClusterView,
+  now: ClusterView,
+): string | null {
+  if (now.rows === null) return 'the leader stopped answering';
+
+  const stoppedKeys = stoppedNodes(steps.flatMap(step => step.operations));
+  const stopsFrontend = allFrontends(before).some(({ key }) => stoppedKeys.has(key));
+  const startsOfLivingNodes = (view: ClusterView) => {
+    const nodes: (FeNode | BeNode)[] = [
+      ...allBackends(view),
+      ...(stopsFrontend ? allFrontends(view) : []),
+    ];
+    return new Map(
+      nodes.flatMap(({ key, row }) =>
+        row?.alive === true && !stoppedKeys.has(key)
+          ? [[key, reportedStartTime(row)] as const]
+          : [],
+      ),
+    );
+  };
+
+  const startsNow = startsOfLivingNodes(now);
+  const failedKeys = [...startsOfLivingNodes(before)].flatMap(([key, start]) =>
+    startsNow.get(key) === start ? [] : key,
+  );
+  return failedKeys.length === 0 ? null : `${abbreviateList(failedKeys, 3)} failed or restarted`;
+}

@@ -1,0 +1,163 @@
+import { describe, expect, it, vi } from 'vitest';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
+import type { Problem } from '#deploy/base/error.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
+import type { OpenTransaction } from '#deploy/planner/world/replicas/drain-facts.ts';
+import type { World } from '#deploy/planner/world/world.ts';
+import { isLongLoad } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import { confirmStopAfterLongWait } from '#deploy/run/waits/after-long-wait.ts';
+import { RunningJobWaiter } from '#deploy/run/waits/job-waits.ts';
+import { runWave } from '#deploy/run/wave.ts';
+import { Clock } from '../../../backup-model/clock.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  withBlacklists,
+  withRows,
+} from '../../planner/plan/worlds.ts';
+
+const MINUTE = 60_000;
+const three = cluster([{}, {}, {}]);
+const one = { ...cluster([{}], { default_replication_num: 1 }), allow_outage: true };
+
+/** Returns the first or the last wave of a rolling restart, with its view: a BE's turn, or the leader's. */
+function turnOf(desired: typeof three, node: 'BE' | 'leader') {
+  const request = { ...everything, intent: 'restart' } as const;
+  const { waves } = makePlan(desired, withBlacklists(desired, deployed(desired)), request);
+  const restarts = waves.filter(({ steps }) => steps.some(({ action }) => action === 'restart'));
+  const wave = restarts.at(node === 'BE' ? 0 : -1);
+  if (wave === undefined) throw new Error('nothing restarts');
+
+  const world = wave.worldBefore;
+  const progress = initialRunProgress(world);
+  return { steps: wave.steps, progress, view: buildView({ desired, world, request, progress }) };
+}
+
+/** Two loaders commit at this interval and begin again at once, half an interval apart. */
+const overlappingLoads = (intervalMs: number, elapsedMs: number): OpenTransaction[] =>
+  [0.2, 0.7].map(lead => {
+    const sinceFirstMs = elapsedMs + lead * intervalMs;
+    const id = `${lead}-${Math.floor(sinceFirstMs / intervalMs)}`;
+    return {
+      id,
+      database: { id: '1', name: 'shop' },
+      label: id,
+      is_prepared: false,
+      age_seconds: (sinceFirstMs % intervalMs) / 1000,
+      seconds_until_timeout: null,
+    };
+  });
+
+/** Asks as the deploy loop does, until the steps may begin or are refused. */
+async function waitBeside({ steps, view }: ReturnType<typeof turnOf>, intervalMs: number) {
+  return new Clock().rule(async () => {
+    const startedAtMs = Date.now();
+    const waiter = new RunningJobWaiter({
+      waitLimitMs: 15 * MINUTE,
+      mayInterruptJobs: false,
+      signal: new AbortController().signal,
+      onProgress: () => undefined,
+      readRunningJobs: async (_, counted) => {
+        const loads = overlappingLoads(intervalMs, Date.now() - startedAtMs);
+        return knownValue({
+          counts: new Map(),
+          loads: counted === 'all' ? loads : loads.filter(isLongLoad),
+        });
+      },
+    });
+
+    let answer: boolean | Problem = true;
+    while (answer === true) answer = await waiter.waitBeforeSteps(steps, view);
+    const minutes = Math.round((Date.now() - startedAtMs) / MINUTE);
+    return { code: answer === false ? null : answer.code, minutes, notes: waiter.notes };
+  });
+}
+
+describe('two loaders that never pause together', () => {
+  it('delay a BE only until the loads that were long already have ended', async () => {
+    expect(await waitBeside(turnOf(three, 'BE'), 10 * MINUTE)).toEqual({
+      code: null,
+      minutes: 3,
+      notes: [],
+    });
+  });
+
+  it.each([
+    ['the leader', turnOf(three, 'leader')],
+    ['the only BE', turnOf(one, 'BE')],
+  ])(
+    'delay %s until their open loads have ended, and the report names the new ones',
+    async (_, turn) => {
+      expect(await waitBeside(turn, 10 * MINUTE)).toEqual({
+        code: null,
+        minutes: 8,
+        notes: [expect.stringContaining('the load 0.2-1 in shop, the load 0.7-1 in shop')],
+      });
+      expect(await waitBeside(turn, 8000)).toMatchObject({ code: null, minutes: 2 });
+    },
+  );
+
+  it.each([
+    ['a BE', turnOf(three, 'BE')],
+    ['the leader', turnOf(three, 'leader')],
+    ['the only BE', turnOf(one, 'BE')],
+  ])('keep %s running if an open load outlasts the limit', async (_, turn) => {
+    expect(await waitBeside(turn, 600 * MINUTE)).toMatchObject({ code: 'E_JOBS_RUNNING' });
+  });
+});
+
+describe('a blacklisted BE that has waited long for its loads', () => {
+  const { steps, view, progress } = turnOf(three, 'BE');
+
+  /** Runs the step, during whose wait the world becomes `later`, and an ALTER job may begin and never end. */
+  async function runStep(later: World, counts = new Map<string, number>()) {
+    const signal = new AbortController().signal;
+    const clock = new Clock();
+    const run = vi.fn(async ({ kind }: { kind: string }) => {
+      if (kind === 'sql') clock.pass(5 * MINUTE);
+    });
+    const fleet = {
+      run,
+      observe: async () => later,
+      lockedHosts: new Set(Object.keys(later.hosts)),
+    };
+    const waiter = new RunningJobWaiter({
+      waitLimitMs: MINUTE,
+      mayInterruptJobs: false,
+      signal,
+      onProgress: () => undefined,
+      readRunningJobs: async () => knownValue({ counts, loads: overlappingLoads(60 * MINUTE, 0) }),
+    });
+    const options = {
+      approved: null,
+      signal,
+      onProgress: () => undefined,
+      confirmStop: () => confirmStopAfterLongWait(steps, view, fleet, waiter),
+    };
+
+    const problems = await clock.rule(() =>
+      runWave({ steps, view, fleet: fleet as never, progress, records: [], options }),
+    );
+    const hasRestarted = run.mock.calls.some(([{ kind }]) => kind === 'restart');
+    return [problems.map(({ code }) => code), hasRestarted];
+  }
+
+  it('restarts beside the loads that began after its blacklisting', async () => {
+    expect(await runStep(view.world)).toEqual([[], true]);
+  });
+
+  it('keeps running if another BE has died meanwhile', async () => {
+    const later = withRows(view.world, rows => ({
+      ...rows,
+      backends: rows.backends.map((row, at) => ({ ...row, alive: at !== 2 })),
+    }));
+    expect(await runStep(later)).toEqual([['E_GATE'], false]);
+  });
+
+  it('keeps running under a schema change that has begun meanwhile', async () => {
+    const counts = new Map([['schema change', 1]]);
+    expect(await runStep(view.world, counts)).toEqual([['E_JOBS_RUNNING'], false]);
+  });
+});
