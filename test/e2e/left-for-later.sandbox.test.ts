@@ -37,9 +37,7 @@ describe('a cluster with two replicas of each tablet', () => {
     expect(titlesOf(report)).toContain(`start starrocks-be on ${stopped.address}`);
     expect(await cluster.touchedSince(before)).toEqual([`${stopped.address} starrocks-be`]);
     expect(laterOf(report)).toEqual(later(0, 1));
-    expect(renderRunAsPlainText(report, 'never')).toContain(
-      'Write `allow_outage: true` into cluster.yaml',
-    );
+    expect(renderRunAsPlainText(report, 'never')).toContain('To accept the outage once, run');
     expect([0, 1, 2].map(index => confOf(index).includes('25'))).toEqual([false, false, true]);
   });
 

@@ -68,7 +68,7 @@ inputs:
     required: false
     default: ""
   what:
-    description: "`restore`: what comes back: `all`, a database, or a table as `sales.orders`; a dry run without it lists the backups. `recover`: `accept-loss`, or empty. `deploy`, `restart`, `start`, `backup`: `revert-secrets`, or empty. `deploy` also takes `ignore-window`"
+    description: "`restore`: what comes back: `all`, a database, or a table as `sales.orders`; a dry run without it lists the backups. `recover`: `accept-loss`, or empty. `deploy`, `restart`, `start`, `backup`: `revert-secrets`, or empty. `deploy` also takes `ignore-window`, and each mode that stops nodes takes `allow-outage` and `interrupt-jobs`. Separate several by commas"
     required: false
     default: ""
   from:

@@ -75,6 +75,15 @@ describe('without a list of operators', () => {
     );
   });
 
+  it.each(['allow-outage', 'interrupt-jobs'] as const)(
+    'a writer may not deploy with %s',
+    async name => {
+      await expect(start('will', { mode: 'deploy', consents: [name] })).rejects.toMatchObject(
+        REFUSED,
+      );
+    },
+  );
+
   it("an administrator may run a writer's refused repair again, but not the reverse", async () => {
     const again = (login: string) => ({ GITHUB_TRIGGERING_ACTOR: login, GITHUB_RUN_ATTEMPT: '2' });
     expect((await start('will', {}, again('ada'))).statement).toContain('ada, an administrator');

@@ -26,7 +26,7 @@ import { actorOfAttempt } from '../remote/repository/provenance.ts';
 import type { RunInput } from '../run/prepare-run.ts';
 
 interface ChangeRequest
-  extends Pick<RunInput, 'mode' | 'githubToken' | 'revertsSecrets' | 'windowUse'> {
+  extends Pick<RunInput, 'mode' | 'githubToken' | 'revertsSecrets' | 'windowUse' | 'consents'> {
   /** '' for the cluster at the top. */
   readonly clusterFolder: string;
   readonly operators: Operators | null;
@@ -46,7 +46,7 @@ export async function authorizeChange(
   request: ChangeRequest,
   env: ProcessEnvironment,
 ): Promise<Authorization> {
-  const { mode, operators, githubToken: token, revertsSecrets = false } = request;
+  const { mode, operators, githubToken: token, revertsSecrets = false, consents = [] } = request;
   const {
     GITHUB_REPOSITORY: repository,
     GITHUB_RUN_ID: runId,
@@ -112,6 +112,7 @@ export async function authorizeChange(
   if (
     VERB_DESCRIPTIONS[mode].isOpenToWriters &&
     !revertsSecrets &&
+    consents.length === 0 &&
     request.windowUse !== 'ignore'
   ) {
     const warning = `${approval} Without reviewers, everybody with write access can run ${mode}. List the people who may in ${OPERATORS_FILE}.`;

@@ -8,7 +8,7 @@ import {
 } from '#compiler/command/find-clusters.ts';
 import { DeployError } from '../base/error.ts';
 import { splitList } from '../base/split-list.ts';
-import type { Verb } from '../base/verbs.ts';
+import { CONSENTS, type Verb } from '../base/verbs.ts';
 import type { ClusterCommandInput } from '../features/dispatch.ts';
 import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
 import { clusterNamed, repositoryClusters } from '../remote/repository/repository-clusters.ts';
@@ -77,6 +77,23 @@ function recoveryInputs(): Pick<
   return { hosts: [], what: '', lostHosts: stepInput('hosts'), acceptsLoss: what !== '' };
 }
 
+/** The form has no room for more fields, so `what` takes the options without a value. Other words stay, to be refused. */
+function flagsInWhat(): Pick<
+  ClusterCommandInput,
+  'what' | 'revertsSecrets' | 'windowUse' | 'consents'
+> {
+  const words = splitList(stepInput('what'));
+  const flags: readonly string[] = ['revert-secrets', 'ignore-window', ...CONSENTS];
+  const consents = CONSENTS.filter(name => words.includes(name));
+
+  return {
+    what: words.every(word => flags.includes(word)) ? '' : stepInput('what'),
+    ...(words.includes('revert-secrets') && { revertsSecrets: true }),
+    ...(words.includes('ignore-window') && { windowUse: 'ignore' }),
+    ...(consents.length > 0 && { consents }),
+  };
+}
+
 export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
   const privateKey = secretInput('ssh-key');
   if (privateKey === null) throw missingKeyError();
@@ -101,11 +118,7 @@ export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
     beforeRebootCommand: stepInput('before'),
     databaseNames: stepInput('databases'),
     restoreSource: stepInput('from'),
-    what: stepInput('what'),
-    ...(mode !== 'restore' &&
-      stepInput('what') === 'revert-secrets' && { what: '', revertsSecrets: true }),
-    ...(mode !== 'restore' &&
-      stepInput('what') === 'ignore-window' && { what: '', windowUse: 'ignore' }),
+    ...(mode === 'restore' ? { what: stepInput('what') } : flagsInWhat()),
     ...(mode === 'recover' && recoveryInputs()),
     getNewPassword: async () => ({ envName: null, value: secretInput('starrocks-password-new') }),
   };

@@ -1,6 +1,7 @@
 /** Tells a dry run and a request for approval from a real run. */
 import { isReadOnlyVerb, VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import type { ClusterCommandInput } from '../features/dispatch.ts';
+import { FLAGS_IN_WHAT } from '../report/repair-form.ts';
 import type { RunReport } from '../report/run-report.ts';
 import type { JobPurpose } from '../report/summary-opening.ts';
 import { hasWorkToApprove } from '../report/window-waits.ts';
@@ -31,20 +32,12 @@ export function purposeOfJob(input: ClusterCommandInput, report: RunReport): Job
 
 /** Returns the arguments of the command that has the same inputs. */
 function argumentsOfInput(input: ClusterCommandInput): string[] {
-  const {
-    what,
-    'accept-loss': acceptLoss,
-    'revert-secrets': revertSecrets,
-    'ignore-window': ignoreWindow,
-    ...options
-  } = verbInputsOf(input);
+  const { what, ...options } = verbInputsOf(input);
   return [
-    ...Object.entries(options).flatMap(([name, value]) =>
-      value === '' ? [] : [`--${name}=${value}`],
-    ),
-    ...(acceptLoss === '' ? [] : ['--accept-loss']),
-    ...(revertSecrets === '' ? [] : ['--revert-secrets']),
-    ...(ignoreWindow === '' ? [] : ['--ignore-window']),
+    ...Object.entries(options).flatMap(([name, value]) => {
+      if (value === '') return [];
+      return FLAGS_IN_WHAT.some(flag => flag === name) ? `--${name}` : `--${name}=${value}`;
+    }),
     ...(what === '' ? [] : ['--', what]),
   ];
 }

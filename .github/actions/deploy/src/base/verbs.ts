@@ -62,8 +62,13 @@ interface VerbDescription {
   readonly isTerminalOnly?: true;
 }
 
+/** The harms that a person can accept for one run. Each is an option, and has a key in cluster.yaml for all runs. */
+export const CONSENTS = ['allow-outage', 'interrupt-jobs'] as const;
+export type Consent = (typeof CONSENTS)[number];
+
 /** The inputs that say what a verb acts on. */
 export type VerbInput =
+  | Consent
   | 'hosts'
   | 'service'
   | 'before'
@@ -280,8 +285,16 @@ export const VERB_DESCRIPTIONS: Readonly<Record<Verb, VerbDescription>> = DESCRI
 
 export const VERB_NAMES = Object.keys(DESCRIPTIONS) as readonly Verb[];
 
-export const inputsOfVerb = (verb: Verb): readonly VerbInput[] =>
-  VERB_DESCRIPTIONS[verb].inputs ?? ['hosts', 'service'];
+export function inputsOfVerb(verb: Verb): readonly VerbInput[] {
+  const {
+    inputs = ['hosts', 'service'],
+    kind,
+    stopsNoServingNode,
+    isPreview,
+  } = VERB_DESCRIPTIONS[verb];
+  const mayStopNodes = isPreview === true || (kind === 'change' && stopsNoServingNode !== true);
+  return mayStopNodes ? [...inputs, ...CONSENTS] : inputs;
+}
 
 /** Whether a verb is known to change nothing. On GitHub, every other verb waits for an approval. */
 export const isReadOnlyVerb = (verb: Verb): boolean =>

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { ColourMode } from '#compiler/base/styled-text.ts';
 import { readDeclaredName } from '#compiler/command/find-clusters.ts';
 import { makeProblem } from '../base/error.ts';
-import { inputsOfVerb, VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
+import { type Consent, inputsOfVerb, VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
 import { problemText } from '../report/note-renderers.ts';
 import {
@@ -27,6 +27,7 @@ import { askLine, askYesNo, canPromptUser, setProgressHiderForPrompts } from './
 import { askNewPassword, askStarRocksPassword, passwordOwnerOf } from './ask-password.ts';
 import { parseHostsOption } from './cluster-access.ts';
 import type { CommandDefinition } from './command.ts';
+import { HARM_QUESTIONS, offersConsent } from './consent-to-harm.ts';
 import { warnIfGitIsMissing } from './missing-git.ts';
 import { SHARED_OPTIONS, withReportOptions } from './options.ts';
 import { printNotice } from './output.ts';
@@ -56,12 +57,18 @@ export async function confirmAndRun(
   given: TerminalOptions,
   hooks: RunHooks = {},
 ): Promise<RunReport> {
-  const options = await withReason(mode, given);
+  let options = await withReason(mode, given);
   nameSharedSecrets(mode, options);
   if (VERB_DESCRIPTIONS[mode].kind !== 'observe') await warnIfGitIsMissing();
 
   for (;;) {
-    const { shownPlan, isGiven } = await askForConsent(mode, options, hooks);
+    const consent = await askForConsent(mode, options, hooks);
+    if (consent === 'plan with outage') {
+      options = { ...options, allowOutage: true };
+      continue;
+    }
+
+    const { shownPlan, isGiven } = consent;
     if (!isGiven) {
       // `askForConsent` has already printed the plan as text, so only `--json` still needs output.
       if (options.json === true) printReport(shownPlan, options);
@@ -74,6 +81,16 @@ export async function confirmAndRun(
       shownPlan !== null && report.problems.some(({ code }) => code === 'E_NOT_APPROVED');
     if (options.json !== true) printReport(withoutWarningsOfPlan(report, shownPlan), options);
     else if (!needsNewConsent) printReport(report, options);
+
+    const mayAsk = shownPlan !== null && options.json !== true && canPromptUser();
+    if (
+      mayAsk &&
+      lacksConsent(mode, options, report, 'interrupt-jobs') &&
+      (await askYesNo(HARM_QUESTIONS['interrupt-jobs']))
+    ) {
+      options = { ...options, interruptJobs: true };
+      continue;
+    }
 
     if (!needsNewConsent) {
       if (options.json !== true && exitCodeOfReport(report) === 0)
@@ -125,7 +142,7 @@ const reportText = (report: RunReport, { details, wide }: TerminalOptions): stri
       });
 
 /** Whether the run may go ahead. `shownPlan` is the dry run that the user decided on; null if nobody was asked. */
-type Consent =
+type Answer =
   | { readonly isGiven: true; readonly shownPlan: RunReport | null }
   | { readonly isGiven: false; readonly shownPlan: RunReport };
 
@@ -134,19 +151,21 @@ async function askForConsent(
   mode: Verb,
   options: TerminalOptions,
   { plan, afterConsent }: RunHooks,
-): Promise<Consent> {
+): Promise<Answer | 'plan with outage'> {
   const hasQuestion = VERB_DESCRIPTIONS[mode].confirmationQuestion !== undefined;
   if (!hasQuestion || options.dryRun === true || options.yes === true)
     return { isGiven: true, shownPlan: null };
   if (!canPromptUser()) return consentOfScript(mode, options);
 
   const shownPlan = await planForConsent(mode, options, plan);
+  const offersOutage = lacksConsent(mode, options, shownPlan, 'allow-outage');
+  if (offersOutage || !hasNothingToDo(shownPlan)) showPlan(shownPlan, options);
+  if (offersOutage && (await askYesNo(HARM_QUESTIONS['allow-outage']))) return 'plan with outage';
+
   if (hasNothingToDo(shownPlan)) {
     await afterConsent?.();
     return { isGiven: true, shownPlan };
   }
-
-  showPlan(shownPlan, options);
   if (isPlanRefused(shownPlan)) return { isGiven: false, shownPlan };
 
   const question = wrapText(confirmationQuestion(shownPlan), 0).join('\n');
@@ -160,7 +179,7 @@ async function askForConsent(
 }
 
 /** Nobody can answer, and `--yes` is missing. So a command that stops or replaces something shows its plan, and fails. */
-async function consentOfScript(mode: Verb, options: TerminalOptions): Promise<Consent> {
+async function consentOfScript(mode: Verb, options: TerminalOptions): Promise<Answer> {
   if (VERB_DESCRIPTIONS[mode].onlyAdds && options.task !== 'swap')
     return { isGiven: true, shownPlan: null };
 
@@ -194,6 +213,21 @@ async function planForConsent(
   return plan?.(options) ?? runWithProgress(mode, { ...options, dryRun: true });
 }
 
+const consentsIn = ({ allowOutage, interruptJobs }: TerminalOptions): Consent[] => [
+  ...(allowOutage === true ? (['allow-outage'] as const) : []),
+  ...(interruptJobs === true ? (['interrupt-jobs'] as const) : []),
+];
+
+const lacksConsent = (
+  mode: Verb,
+  options: TerminalOptions,
+  report: RunReport,
+  consent: Consent,
+): boolean =>
+  inputsOfVerb(mode).includes(consent) &&
+  !consentsIn(options).includes(consent) &&
+  offersConsent(report, consent);
+
 /** Such a plan needs no consent: its run only verifies the cluster. */
 const hasNothingToDo = (plan: RunReport): boolean =>
   !isPlanRefused(plan) && plan.waves.length === 0 && !hasWorkToApprove(plan);
@@ -225,6 +259,8 @@ export interface TerminalOptions {
   readonly lost?: string;
   readonly acceptLoss?: boolean;
   readonly revertSecrets?: boolean;
+  readonly allowOutage?: boolean;
+  readonly interruptJobs?: boolean;
   /** For `deploy`: override the restart window, or take only the steps that wait for it. */
   readonly ignoreWindow?: boolean;
   readonly onlyWaiting?: boolean;
@@ -316,6 +352,7 @@ export async function runInputFromCliOptions(
     lostHosts: options.lost ?? '',
     acceptsLoss: options.acceptLoss === true,
     revertsSecrets: options.revertSecrets === true,
+    consents: consentsIn(options),
     ...(options.ignoreWindow === true && { windowUse: 'ignore' }),
     ...(options.onlyWaiting === true && { windowUse: 'only-waiting' }),
     databaseNames: options.databases ?? '',
@@ -377,7 +414,7 @@ export function defineClusterCommand(verb: Verb, overrides: CommandOverrides): C
     summary,
     clusterSelection: 'each',
     onlyReads: () => true,
-    declareOptions: withReportOptions,
+    declareOptions: command => withConsentOptions(verb, withReportOptions(command)),
     run: (options: TerminalOptions) => runClusterCommandInTerminal(verb, options),
     ...overrides,
   };
@@ -400,8 +437,15 @@ function fitOptionsToVerb(verb: Verb, command: Command): Command {
   // These still parse, because the run's refusal says what the verb takes instead.
   const refused = ['hosts', 'service'].filter(name => !inputs.includes(name));
   for (const option of command.options) if (refused.includes(option.name())) option.hideHelp();
-  return command;
+  return withConsentOptions(verb, command);
 }
+
+const withConsentOptions = (verb: Verb, command: Command): Command =>
+  inputsOfVerb(verb).includes('allow-outage')
+    ? command
+        .option('--allow-outage', 'accept the outages that the plan names, for this run')
+        .option('--interrupt-jobs', 'restart nodes although jobs still run, in this run')
+    : command;
 
 /** Adds the standard options of a command that changes machines, such as `--dry-run` and `--yes`. */
 export const addMutatingCommandOptions = (command: Command): Command =>

@@ -1,7 +1,7 @@
 /** Spells a command as the inputs of the form of the workflow `repair`. */
 import { parseArgs } from 'node:util';
 import { joinWithAnd } from '#compiler/base/message-text.ts';
-import { isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES } from '../base/verbs.ts';
+import { CONSENTS, isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES } from '../base/verbs.ts';
 
 /** The choices of the form. `verify` does the work of `status` there, and drift has a workflow of its own. */
 export const FORM_VERBS: readonly string[] = [
@@ -18,6 +18,14 @@ export interface FormInputs {
   readonly needsUntickedBox: boolean;
 }
 
+/** The options without a value. The form takes them as words in its field `what`. */
+export const FLAGS_IN_WHAT = [
+  'accept-loss',
+  'revert-secrets',
+  'ignore-window',
+  ...CONSENTS,
+] as const;
+
 /** The options that the form can express. It always asks for a reason, and its summary always has the details. */
 const OPTIONS = {
   hosts: { type: 'string' },
@@ -29,6 +37,8 @@ const OPTIONS = {
   'accept-loss': { type: 'boolean' },
   'revert-secrets': { type: 'boolean' },
   'ignore-window': { type: 'boolean' },
+  'allow-outage': { type: 'boolean' },
+  'interrupt-jobs': { type: 'boolean' },
   list: { type: 'boolean' },
   cluster: { type: 'string' },
   reason: { type: 'string' },
@@ -53,16 +63,14 @@ export function formInputsOf(
   const verb = listsBackups ? 'restore' : name.replace(/^status$/, 'verify');
   if (!FORM_VERBS.includes(verb) || positionals.length > (verb === 'restore' ? 1 : 0)) return null;
 
-  const flag = (['accept-loss', 'revert-secrets', 'ignore-window'] as const).find(
-    option => values[option] === true,
-  );
+  const flags = FLAGS_IN_WHAT.filter(option => values[option] === true);
   const { hosts = values.lost, service, from, databases, before } = values;
   const fields = {
     verb,
     hosts,
     service,
     cluster: clusterFolder,
-    what: positionals[0] ?? flag,
+    what: positionals[0] ?? flags.join(','),
     from,
     databases,
     before,
@@ -71,7 +79,7 @@ export function formInputsOf(
     value ? [[field, value] as const] : [],
   );
 
-  const onlyListsBackups = verb === 'restore' && fields.what === undefined;
+  const onlyListsBackups = verb === 'restore' && fields.what === '';
   const isChange = VERB_NAMES.some(known => known === verb && !isReadOnlyVerb(known));
   return { fields: Object.fromEntries(filled), needsUntickedBox: isChange && !onlyListsBackups };
 }

@@ -10,6 +10,7 @@ import {
   initialRunProgress,
   type RunRequest,
 } from '../planner/world/cluster-view.ts';
+import { withAdviceToInterruptJobs } from '../planner/world/consent.ts';
 import type { MachineOperation } from '../planner/world/machine-operations.ts';
 import { RolloutCounter } from '../planner/world/runs/rollout-counter.ts';
 import type { Step } from '../planner/world/step.ts';
@@ -124,7 +125,8 @@ export async function applyPlan(
     ...samePasswordNotes(cluster, result.records),
     ...oldDataNotes(cluster, result.records),
   ];
-  return { ...result, postponed: result.postponed ?? postponed, notes };
+  const problems = result.problems.map(problem => withAdviceToInterruptJobs(firstView, problem));
+  return { ...result, problems, postponed: result.postponed ?? postponed, notes };
 }
 
 /**

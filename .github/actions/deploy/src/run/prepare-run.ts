@@ -4,9 +4,16 @@ import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.t
 import { DeployError } from '../base/error.ts';
 import { readInputValue } from '../base/input-kinds.ts';
 import { splitList } from '../base/split-list.ts';
-import { inputsOfVerb, VERB_DESCRIPTIONS, type Verb, type VerbInput } from '../base/verbs.ts';
+import {
+  type Consent,
+  inputsOfVerb,
+  VERB_DESCRIPTIONS,
+  type Verb,
+  type VerbInput,
+} from '../base/verbs.ts';
 import { parseClusterKnownHosts } from '../diagnose/host-keys.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
+import { withConsents } from '../planner/world/consent.ts';
 import { allServicesOf, isProxyOrMonitoringService } from '../planner/world/nodes/placement.ts';
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import { assertGeneratedIsFresh } from '../remote/repository/check-generated.ts';
@@ -65,6 +72,8 @@ export interface RunInput {
   readonly acceptsLoss?: boolean;
   /** Give the cluster the secrets of this run even if an earlier run has replaced them. */
   readonly revertsSecrets?: boolean;
+  /** The harms that the person accepts for this run. */
+  readonly consents?: readonly Consent[];
   /** Only for `deploy`. */
   readonly windowUse?: WindowUse;
   /** `backup` and `restore`: names, separated by commas or blanks; '' or absent for the choice of cluster.yaml. */
@@ -84,7 +93,9 @@ export async function prepareRun(
 ): Promise<RunOptions> {
   checkVerbInputs(input);
   const { desired: declared, warnings } = await readStateForVerb(input);
-  const desired = withTimeouts(declared, input.timeoutOverrides);
+  const { consents = [] } = input;
+  const limited = withTimeouts(declared, input.timeoutOverrides);
+  const desired = { ...limited, cluster: withConsents(limited.cluster, consents) };
 
   const { credentials } = input;
   // Parse the SSH key now: if it is invalid, the run fails once here instead of once for every machine.
@@ -109,7 +120,11 @@ export async function prepareRun(
   return {
     mode: input.mode,
     desired,
-    warnings: [...warnings, ...ignoredWindowWarnings(input, desired.cluster)],
+    warnings: [
+      ...warnings,
+      ...ignoredWindowWarnings(input, desired.cluster),
+      ...consents.map(name => CONSENT_WARNINGS[name]),
+    ],
     provenance: await readProvenance(cloneFolder, env, configPaths),
     generatedFolder: input.generatedFolder,
     cloneFolder,
@@ -161,6 +176,11 @@ const ignoredWindowWarnings = (
     ? [`This deploy ignores restart_window: ${restart_window}.`]
     : [];
 
+const CONSENT_WARNINGS: Readonly<Record<Consent, string>> = {
+  'allow-outage': 'This run was given `allow-outage`, so its steps may cause an outage.',
+  'interrupt-jobs': 'This run was given `interrupt-jobs`, so its restarts may break running jobs.',
+};
+
 /** Prepares a run that sends no SQL, and so needs no password, and that shows no progress. */
 export const prepareRunWithoutSql = (
   input: RunInput,
@@ -185,6 +205,8 @@ export const verbInputsOf = (input: RunInput): Readonly<Record<VerbInput, string
   'accept-loss': input.acceptsLoss === true ? 'yes' : '',
   'revert-secrets': input.revertsSecrets === true ? 'yes' : '',
   'ignore-window': input.windowUse === 'ignore' ? 'yes' : '',
+  'allow-outage': input.consents?.includes('allow-outage') ? 'yes' : '',
+  'interrupt-jobs': input.consents?.includes('interrupt-jobs') ? 'yes' : '',
 });
 
 /** @throws DeployError E_INPUT for an input that the verb does not take */

@@ -67,7 +67,16 @@ export const DEPLOY_COMMAND = defineClusterCommand('deploy', {
         new Option(
           '--only-waiting',
           'for a timer: take the approved steps that wait for restart_window, if it is open',
-        ).conflicts(['plan', 'ignoreWindow', 'hosts', 'service', 'revertSecrets', 'reason']),
+        ).conflicts([
+          'plan',
+          'ignoreWindow',
+          'hosts',
+          'service',
+          'revertSecrets',
+          'reason',
+          'allowOutage',
+          'interruptJobs',
+        ]),
       ),
   run: deploy,
 });

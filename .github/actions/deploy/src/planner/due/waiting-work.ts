@@ -11,6 +11,7 @@ import {
   type RunRequest,
   readOnlyView,
 } from '../world/cluster-view.ts';
+import { withoutConsents } from '../world/consent.ts';
 import { isDownOrDead } from '../world/nodes/node-state.ts';
 import type { PostponedChange, Step } from '../world/step.ts';
 import { nodeKey, type World } from '../world/world.ts';
@@ -70,7 +71,7 @@ export function findWaitingWork(desired: ClusterJson, world: World): WaitingWork
     window,
     nodes,
     planForNow,
-    planForWindow: planInOpenWindow(desired, planForNow.worldAfter, FULL_DEPLOY),
+    planForWindow: planInOpenWindow(withoutConsents(desired), planForNow.worldAfter, FULL_DEPLOY),
   };
 }
 

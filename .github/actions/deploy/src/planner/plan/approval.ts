@@ -1,5 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { Consent } from '../../base/verbs.ts';
+import { consentsOf, withoutConsents } from '../world/consent.ts';
 import { allServicesOf } from '../world/nodes/placement.ts';
 import { LOAD_ACTIONS, type Step, type StepAction } from '../world/step.ts';
 
@@ -24,6 +26,8 @@ export interface Approval {
   readonly steps: readonly ApprovedStep[];
   /** The environment variables whose secrets the run may change; absent if there are none. */
   readonly secrets?: readonly string[];
+  /** The harms that the run may accept beyond those of cluster.yaml; absent if there are none. */
+  readonly consents?: readonly Consent[];
 }
 
 interface Waves {
@@ -37,7 +41,8 @@ const sha256 = (value: unknown): string =>
  * Returns a hash that identifies generated/. It hashes cluster.json, because the hosts' files lack the labels, policies
  * and SSH settings.
  */
-export const desiredStateDigest = (desired: ClusterJson): string => sha256(desired);
+export const desiredStateDigest = (desired: ClusterJson): string =>
+  sha256(withoutConsents(desired));
 
 export const approvalForPlan = (
   desired: ClusterJson,
@@ -49,6 +54,7 @@ export const approvalForPlan = (
   digest,
   steps: toApprovedSteps(desired, stepsOf(waves)),
   ...(secrets.length > 0 && { secrets }),
+  ...(consentsOf(desired).length > 0 && { consents: consentsOf(desired) }),
 });
 
 /**

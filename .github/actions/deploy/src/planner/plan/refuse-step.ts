@@ -1,7 +1,7 @@
 import { type Advice, DEPLOY, way } from '#compiler/base/way-out.ts';
 import type { Problem } from '../../base/error.ts';
-import { ALLOW_OUTAGE } from '../rules/restarts/outage.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
+import { adviceToAllowOutage } from '../world/consent.ts';
 import { whyAnyGateFails } from '../world/gates/gates.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
 import { type Step, stepTitle } from '../world/step.ts';
@@ -35,7 +35,7 @@ export function whyStepMustNotStart(
     return refuse(
       'E_OUTAGE',
       `${title} causes an outage of ${step.outage}.`,
-      way`Set ${ALLOW_OUTAGE} in cluster.yaml if that is acceptable now.`,
+      adviceToAllowOutage(view),
     );
 
   // The row of a node whose machine is gone is dropped by SQL alone, which needs no lock there.

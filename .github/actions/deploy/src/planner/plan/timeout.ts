@@ -9,8 +9,8 @@ import {
   way,
   yamlKey,
 } from '#compiler/base/way-out.ts';
-import { ALLOW_OUTAGE } from '../rules/restarts/outage.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
+import { adviceToAllowOutage } from '../world/consent.ts';
 import { DIAGNOSE } from '../world/nodes/node-advice.ts';
 import { adviceForFailedElection } from '../world/recovery/lost-majority.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
@@ -36,7 +36,8 @@ export function timeoutProblem(view: ClusterView, wait: Wait): Refusal {
   };
 }
 
-function adviceForTablets({ world: { replicas } }: ClusterView): Advice {
+function adviceForTablets(view: ClusterView): Advice {
+  const { replicas } = view.world;
   if (!replicas.known)
     return way`Check the load on the leader. If it is only slow, raise ${yamlKey('timeouts.query')} and ${RUN_AGAIN}.`;
 
@@ -52,8 +53,8 @@ function adviceForTablets({ world: { replicas } }: ClusterView): Advice {
   }
 
   const repairOrAllowOutage = anyOf(
-    way`${command('status')} names the damage. Give these tables as many working BEs as they have replicas,`,
-    way`or write ${ALLOW_OUTAGE} into cluster.yaml if their writes may fail for now.`,
+    way`${command('status')} names the damage. Give these tables as many working BEs as they have replicas.`,
+    adviceToAllowOutage(view),
   );
   return anyOf(repairOrAllowOutage, waitLonger);
 }

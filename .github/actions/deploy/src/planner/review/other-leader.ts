@@ -53,7 +53,7 @@ export function otherLeaderWarning(
   if (leaderReplacements(ownSteps).length === 0) return [];
   const consent = head.allow_outage
     ? ''
-    : ' The deploy then keeps this FE, unless you set `allow_outage: true`.';
+    : ' The deploy then keeps this FE, unless you give it `--allow-outage`.';
   return [
     `${restart} to hand that role over, and the cluster does not answer meanwhile.${consent}`,
   ];

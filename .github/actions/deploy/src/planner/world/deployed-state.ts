@@ -2,12 +2,15 @@
 import { createHash } from 'node:crypto';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { staleFiles } from './cluster-view.ts';
+import { withoutConsents } from './consent.ts';
 import type { ObservedMachine } from './machines/observed-machine.ts';
 import { allServicesOf } from './nodes/placement.ts';
 
-/** Identifies a cluster.json. It leaves out the timeouts, which a run may override. Machines store it, so it must not change. */
-export const clusterJsonDigest = ({ timeouts: _, ...cluster }: ClusterJson): string =>
-  createHash('sha256').update(JSON.stringify(cluster)).digest('hex');
+/** Identifies a cluster.json. It leaves out what a run may override. Machines store it, so it must not change. */
+export function clusterJsonDigest(ofRun: ClusterJson): string {
+  const { timeouts: _, ...cluster } = withoutConsents(ofRun);
+  return createHash('sha256').update(JSON.stringify(cluster)).digest('hex');
+}
 
 /**
  * Whether a machine has the files that `cluster` declares for it. Containers with the declared digests count too,

@@ -44,6 +44,7 @@ export const isApproval = (value: unknown): value is Approval =>
   typeof value['tree'] === 'string' &&
   typeof value['digest'] === 'string' &&
   Array.isArray(value['secrets'] ?? []) &&
+  Array.isArray(value['consents'] ?? []) &&
   Array.isArray(value['steps']) &&
   value['steps'].every(isStep);
 

@@ -8,6 +8,7 @@ import { makeLockablePlan } from '../../planner/plan/lockable-plan.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 import { provePlan } from '../../planner/prove/prove.ts';
 import { SQL_RECONCILERS_BY_ACTION } from '../../planner/world/by-sql/reconcilers.ts';
+import { consentsOf } from '../../planner/world/consent.ts';
 import { hasFilesOfCluster } from '../../planner/world/deployed-state.ts';
 import type { PostponedChange } from '../../planner/world/step.ts';
 import type { World } from '../../planner/world/world.ts';
@@ -190,6 +191,12 @@ export function checkPlanIsApproved(options: RunOptions, { waves }: Plan): Probl
   if (approval === null) return null;
   if (hasChangedSinceApproval(options))
     return outdatedApprovalProblem('generated/ has changed since the approval.');
+
+  const [unapprovedConsent] = consentsOf(desired.cluster).filter(
+    name => !approval.consents?.includes(name),
+  );
+  if (unapprovedConsent !== undefined)
+    return outdatedApprovalProblem(`The approved plan was made without \`${unapprovedConsent}\`.`);
 
   const steps = waves.flatMap(wave => wave.steps);
   const unapproved = unapprovedSteps(approval, desired.cluster, steps);

@@ -18,6 +18,7 @@ import {
   isComputeNode,
   readOnlyView,
 } from '../../planner/world/cluster-view.ts';
+import { consentsOf } from '../../planner/world/consent.ts';
 import {
   jobsRunningProblem,
   loadsText,
@@ -236,12 +237,16 @@ export function jobWaiterOfRun(
 ): RunningJobWaiter {
   const { timeouts, interrupt_jobs = false } = desired.cluster;
   const isPatient = windowUse === 'only-waiting' && !interrupt_jobs;
+  const limitMs = Math.max(timeouts.jobs, isPatient ? SCHEDULED_WAIT_SECONDS : 0) * 1000;
 
   return new RunningJobWaiter({
     readRunningJobs: (leader, counted) => liveCluster.members.runningJobs(leader, counted),
     onProgress,
     signal,
-    waitLimitMs: Math.max(timeouts.jobs, isPatient ? SCHEDULED_WAIT_SECONDS : 0) * 1000,
+    // A person who gives the option has usually waited for these jobs already.
+    waitLimitMs: consentsOf(desired.cluster).includes('interrupt-jobs')
+      ? Math.min(limitMs, PAUSE_LIMIT_MS)
+      : limitMs,
     mayInterruptJobs: interrupt_jobs || stopsWholeCluster(request),
   });
 }

@@ -35,9 +35,9 @@ import {
   withLeaderStopped,
 } from '../restarts/leader-first.ts';
 import {
+  adviceForOutage,
   describeOutageIfFollowerStops,
   describeUnavailableData,
-  OUTAGE_ADVICE,
   outageOfTables,
 } from '../restarts/outage.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from '../rule.ts';
@@ -278,7 +278,7 @@ export function rebootNextMachineRule(view: ClusterView): PlannerDecision | null
   const stopsTablets = reboot.backends.some(node => !holdsNoTablets(node) && !isDown(node));
   const tableOutage = stopsTablets ? outageOfTables(view) : null;
   const outage =
-    reboot.outage === null ? tableOutage : { of: reboot.outage, advice: OUTAGE_ADVICE };
+    reboot.outage === null ? tableOutage : { of: reboot.outage, advice: adviceForOutage(view) };
   if (firstNode !== undefined && outage !== null && !view.desired.allow_outage) {
     const message = `Rebooting ${reboot.address} causes an outage of ${outage.of}.`;
     return refuseWithNodeProblem(firstNode, 'E_OUTAGE', message, outage.advice);

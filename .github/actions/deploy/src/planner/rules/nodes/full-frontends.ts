@@ -1,10 +1,11 @@
-import { anyOf, command, DEPLOY, manualWay, RUN_AGAIN, way } from '#compiler/base/way-out.ts';
+import { anyOf, command, DEPLOY, manualWay, way } from '#compiler/base/way-out.ts';
 import {
   type ClusterView,
   type FeNode,
   isSelectedAndReachable,
   needsNewContainerDefinition,
 } from '../../world/cluster-view.ts';
+import { adviceToAllowOutage } from '../../world/consent.ts';
 import { pendingDataMoves } from '../../world/disks/data-moves.ts';
 import { type SafetyGate, whyAnyGateFails } from '../../world/gates/gates.ts';
 import { isContainerRunning } from '../../world/nodes/node-state.ts';
@@ -12,7 +13,7 @@ import { namedRoleOf, quorumOf } from '../../world/nodes/quorum.ts';
 import { withGracefulExit } from '../../world/operation.ts';
 import type { PlannerDecision } from '../../world/step.ts';
 import { isAtConnectionLimit } from '../../world/world.ts';
-import { ALLOW_OUTAGE, OUTAGE_WITHOUT_MAJORITY } from '../restarts/outage.ts';
+import { OUTAGE_WITHOUT_MAJORITY } from '../restarts/outage.ts';
 import {
   restartStep,
   restartWithNewContainerDefinition,
@@ -46,9 +47,7 @@ export function restartOneFullFrontendRule(view: ClusterView): PlannerDecision |
       `No FE has a free connection, and the FE on ${node.host.address} cannot be restarted now: ${obstacle}.`,
       anyOf(
         manualWay('Close connections in the clients.'),
-        isOnlyFollower
-          ? way`Or accept a short outage with ${ALLOW_OUTAGE} in cluster.yaml, and ${RUN_AGAIN}.`
-          : null,
+        isOnlyFollower ? adviceToAllowOutage(view) : null,
         way`Or, with an outage, run ${command('stop')}, and then ${DEPLOY}.`,
       ),
     );

@@ -43,7 +43,7 @@ import { pendingVersionChange, turnOf } from '../releases/release-turns.ts';
 import { restoreBalancingRule } from '../releases/upgrade.ts';
 import { whileBlacklisted } from '../restarts/blacklist.ts';
 import { runningLeader } from '../restarts/leader-first.ts';
-import { OUTAGE_ADVICE, OUTAGE_WITHOUT_MAJORITY } from '../restarts/outage.ts';
+import { adviceForOutage, OUTAGE_WITHOUT_MAJORITY } from '../restarts/outage.ts';
 import { frontendStopOrder } from '../restarts/restart-strategies.ts';
 import { postponeChanges, runStepsDecisionOrNull } from '../rule.ts';
 import {
@@ -158,7 +158,7 @@ function dropOneOfTwoFollowers(
   const obstacle = whyAnyGateFails(gates, view);
   if (obstacle !== null) return waitOrPostpone(view, node, obstacle, 'fe_ready', 'taken out');
   if (restartsLeader(handover) && !view.desired.allow_outage)
-    return postponeChanges([handoverOutageProblem(node)]);
+    return postponeChanges([handoverOutageProblem(view, node)]);
 
   const operations = [...handover, dropFrontendOperation(node), ...afterDrop.operations];
   const step = nodeStep(node, afterDrop.action, afterDrop.reason, operations, gates);
@@ -170,12 +170,12 @@ const restartsLeader = (operations: readonly Operation[]): boolean =>
     operation => operation.kind === 'sql' && operation.statement.kind === 'replaceLeader',
   );
 
-const handoverOutageProblem = (leader: FeNode): Refusal =>
+const handoverOutageProblem = (view: ClusterView, leader: FeNode): Refusal =>
   stopProblem(
     leader,
     'E_OUTAGE',
     `The FE on ${leader.host.address} restarts when it hands the leader role over, which causes an outage of ${OUTAGE_WITHOUT_MAJORITY}.`,
-    OUTAGE_ADVICE,
+    adviceForOutage(view),
   );
 
 /**

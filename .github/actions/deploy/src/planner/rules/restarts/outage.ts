@@ -7,7 +7,6 @@ import {
   singleWay,
   way,
   worded,
-  yamlLine,
 } from '#compiler/base/way-out.ts';
 import { isTableAccepted, tableConsents } from '#compiler/health/accepted-tables.ts';
 import {
@@ -19,6 +18,7 @@ import {
   isComputeNode,
   isFrontend,
 } from '../../world/cluster-view.ts';
+import { adviceToAllowOutage } from '../../world/consent.ts';
 import { pendingDataMoves } from '../../world/disks/data-moves.ts';
 import { isOnlyComputeNode, maxBackendsDown } from '../../world/gates/stopping-backends.ts';
 import { memoize } from '../../world/memoize.ts';
@@ -87,7 +87,7 @@ export function outageOfTables(view: ClusterView): ForbiddenOutage | null {
 
   return {
     of: 'writes into any table with `write_quorum` ALL, and the query for such tables has failed',
-    advice: UNREAD_TABLES_ADVICE,
+    advice: adviceForUnreadTables(view),
   };
 }
 
@@ -124,7 +124,7 @@ function outageOfMove(
   if (!tables.known)
     return {
       of: `${outage}: it is unknown whether there are any (${tables.reason})`,
-      advice: UNREAD_TABLES_ADVICE,
+      advice: adviceForUnreadTables(view),
     };
 
   const affected = guardedTables(view).filter(({ fewest_replicas }) => fewest_replicas <= 1);
@@ -147,7 +147,7 @@ function forbiddenOutage(view: ClusterView, node: FeNode | BeNode): ForbiddenOut
 
   const restartOutage = describeOutageOfRestart(view, node);
   if (restartOutage !== null)
-    return allow_outage ? null : { of: restartOutage, advice: OUTAGE_ADVICE };
+    return allow_outage ? null : { of: restartOutage, advice: adviceForOutage(view) };
 
   const moveOutage = outageOfMove(view, node);
   if (moveOutage !== null) return allow_outage ? null : moveOutage;
@@ -186,15 +186,11 @@ export function postponeRestartsCausingOutage(nodes: readonly ClusterNode[]): Ru
   };
 }
 
-export const ALLOW_OUTAGE = yamlLine('allow_outage', true);
-
-const ACCEPT_OUTAGE = way`Write ${ALLOW_OUTAGE} into cluster.yaml if that is acceptable now,`;
-
 const PLAN_AGAIN = way`If that is acceptable, ${DEPLOY} again. This run began without a leader, so its plan could not warn of them.`;
 
 /** The narrowest way comes first. @param cure what the tables need to do without a BE */
 function adviceForTables(
-  _view: ClusterView,
+  view: ClusterView,
   tables: readonly TableReplication[],
   cure: string,
 ): Advice {
@@ -209,13 +205,12 @@ function adviceForTables(
   return anyOf(
     way`If these tables may fail while a BE restarts, ${acceptTables}.`,
     manualWay(`Otherwise give them ${cure} first.`),
-    way`To accept every outage, write ${ALLOW_OUTAGE} into cluster.yaml.`,
+    adviceToAllowOutage(view),
   );
 }
 
-const UNREAD_TABLES_ADVICE = anyOf(ACCEPT_OUTAGE, way`or ${DEPLOY} again when queries work.`);
+const adviceForUnreadTables = (view: ClusterView): Advice =>
+  anyOf(way`${DEPLOY} again when queries work.`, adviceToAllowOutage(view));
 
-export const OUTAGE_ADVICE = anyOf(
-  ACCEPT_OUTAGE,
-  singleWay({ edit: 'add-host' }, 'or add machines first.'),
-);
+export const adviceForOutage = (view: ClusterView): Advice =>
+  anyOf(adviceToAllowOutage(view), singleWay({ edit: 'add-host' }, 'More machines avoid it.'));

@@ -7,7 +7,6 @@ import {
   waiting,
   way,
   yamlKey,
-  yamlLine,
 } from '#compiler/base/way-out.ts';
 import type { Refusal } from '../refusal.ts';
 import type { OpenTransaction } from '../replicas/drain-facts.ts';
@@ -36,10 +35,9 @@ export const jobsRunningProblem = (
   ...anyOf(
     way`${waiting('wait until they have finished')} and ${RUN_AGAIN},`,
     way`or raise ${yamlKey('timeouts.jobs')}.`,
-    way`If new loads keep coming, ${byHand('other', 'pause your loaders')} and ${RUN_AGAIN}.`,
+    way`If these are new loads each time, ${byHand('other', 'pause your loaders')} and ${RUN_AGAIN}.`,
     isLeaderFull
       ? way`The leader has no free connection to list its jobs: ${command('restart', { service: 'starrocks-fe' })} frees all, and then ${RUN_AGAIN}.`
       : null,
-    way`To restart nodes anyway, write ${yamlLine('interrupt_jobs', true)} into cluster.yaml.`,
   ),
 });
