@@ -78,6 +78,8 @@ const SHELL_COMMAND = /^(sudo|docker|mv|cd|mkdir|rm) /;
 function deedsFor(remedy: Remedy, problem: Printed, situation: Situation): Deed[] | null {
   const host = remedy.host ?? problem.host ?? '';
   if ('wait' in remedy) return [];
+  // The deploy that follows each way has no options.
+  if ('run' in remedy && remedy.options?.['allow-outage'] !== undefined) return null;
   if ('run' in remedy)
     return remedy.run === 'deploy' || remedy.run === 'again' ? [] : [{ command: remedy }];
   if ('edit' in remedy) {

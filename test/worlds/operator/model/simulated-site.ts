@@ -1,4 +1,6 @@
 import type { Remedy, RemedyPlace } from '#compiler/base/way-out.ts';
+import { CONSENTS } from '#deploy/base/verbs.ts';
+import { withConsents } from '#deploy/planner/world/consent.ts';
 import { machineOf } from '../../../unit/planner/plan/worlds.ts';
 import { flawOfAdvice, requestOfRemedy } from '../../remedies.ts';
 import type { Command, Inspection, Site, Told } from '../site.ts';
@@ -28,10 +30,24 @@ export class SimulatedSite implements Site {
     const told =
       request === null
         ? simulateLook(this.#stage, command.run === 'diagnose' ? 'diagnose' : 'status')
-        : simulateCommand(this.#stage, request);
+        : this.#withConsentsOf(command, () => simulateCommand(this.#stage, request));
     const flaw = told.map(flawOfAdvice).find(one => one !== null);
     if (flaw !== undefined) throw new Error(flaw);
     return told;
+  }
+
+  #withConsentsOf({ options = {} }: Command, play: () => Told[]): Told[] {
+    const { repository } = this.#cluster;
+    const declared = repository.desired;
+    repository.desired = withConsents(
+      declared,
+      CONSENTS.filter(name => name in options),
+    );
+    try {
+      return play();
+    } finally {
+      repository.desired = declared;
+    }
   }
 
   prepare(remedy: Exclude<Remedy, Command>, place: RemedyPlace): (() => Promise<void>) | null {
