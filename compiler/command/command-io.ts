@@ -57,12 +57,13 @@ export function writeFileAtomically(path: string, content: string | Buffer, mode
 
 /**
  * Ignores EPIPE on stdout and stderr, so that the program still finishes with its own exit code when its output is
- * piped into a command that stops reading, such as `head`.
+ * piped into a command that stops reading, such as `head`. A terminal that was closed answers with EIO.
  */
 export function tolerateClosedPipe(): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
-      if (error.code !== 'EPIPE') throw error;
+      const isClosed = error.code === 'EPIPE' || (error.code === 'EIO' && stream.isTTY);
+      if (!isClosed) throw error;
     });
   }
 }

@@ -289,7 +289,7 @@ const FRAMES_MS = 200;
 export const terminalColour = (): ColourMode =>
   process.stdout.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
 
-/** Runs a command on the cluster and shows its progress on standard error. Ctrl-C cancels the run cleanly. */
+/** Runs a command on the cluster and shows its progress on standard error. Ctrl-C or a closed terminal cancels it cleanly. */
 export async function runWithProgress(
   mode: Verb,
   options: TerminalOptions,
@@ -304,7 +304,8 @@ export async function runWithProgress(
     view.print('cancelled: no new step starts, and running steps have a few seconds to finish');
     cancel.abort();
   };
-  process.once('SIGINT', onSignal).once('SIGTERM', onSignal);
+  // A second Ctrl-C kills the run. A closed terminal sends SIGHUP more than once, without meaning that.
+  process.once('SIGINT', onSignal).once('SIGTERM', onSignal).on('SIGHUP', onSignal);
 
   try {
     const input = {
@@ -321,7 +322,7 @@ export async function runWithProgress(
     setProgressHiderForPrompts(() => () => undefined);
     view.done();
     clearInterval(frameTimer);
-    process.removeListener('SIGINT', onSignal).removeListener('SIGTERM', onSignal);
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.removeListener(signal, onSignal);
   }
 }
 
