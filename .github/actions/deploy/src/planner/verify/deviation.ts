@@ -91,6 +91,8 @@ const FIXED_BY_A_CHANGE: ReadonlySet<Deviation['kind']> = new Set<DeviationKind>
 
 interface Change {
   readonly host: string | null;
+  /** Set if a deploy would not make this change now. */
+  readonly code?: string;
 }
 
 /**
@@ -101,7 +103,12 @@ export const demoteExpectedDeviationsToWarnings = (
   deviations: readonly Deviation[],
   changes: readonly Change[],
 ): readonly Deviation[] =>
-  deviations.map(deviation => {
+  deviations.flatMap(deviation => {
+    // The postponed change has the reason and the way out. This deviation would only advise another deploy.
+    const isHeldBack = (change: Change) =>
+      change.code !== undefined && isAboutHostOf(deviation)(change);
+    if (deviation.kind === 'wrong-version' && changes.some(isHeldBack)) return [];
+
     const isExpected =
       FIXED_BY_A_CHANGE.has(deviation.kind) && changes.some(isAboutHostOf(deviation));
     return isExpected ? { ...deviation, severity: 'warning' } : deviation;
