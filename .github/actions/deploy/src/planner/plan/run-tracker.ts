@@ -33,7 +33,7 @@ export interface RunEnding {
   /** The run has come to the end of its plan, without a failure or a cancellation. */
   readonly isComplete: boolean;
   /** The faults that have kept it from doing all that was declared. */
-  readonly faults: readonly Pick<Problem, 'host'>[];
+  readonly faults: readonly (Pick<Problem, 'host'> & Partial<Pick<Problem, 'code' | 'step'>>)[];
 }
 
 /** A deploy that a scheduler repeats may fail every time, and each observation carries the list. */
@@ -48,7 +48,8 @@ const JOINING_ACTIONS: ReadonlySet<StepAction> = new Set([
   'convert',
 ]);
 
-const changesCluster = ({ action }: Step): boolean => action !== 'prepare';
+/** The record of the loads has its own way to be finished. */
+const changesCluster = ({ action }: Step): boolean => action !== 'prepare' && action !== 'watch';
 
 const hostsOf = (steps: readonly Step[]): string[] => [
   ...new Set(steps.flatMap(({ host }) => host ?? [])),
@@ -76,6 +77,8 @@ export class RunTracker {
   readonly #continued: OpenRun | undefined;
   readonly #doneBefore: number;
   #revision = 0;
+  /** The titles of the first steps that change the cluster, until further steps begin. */
+  #firstChanges: readonly string[] = [];
   #own: OpenRun;
   #earlier: readonly OpenRun[];
 
@@ -143,6 +146,10 @@ export class RunTracker {
   beginWave(steps: readonly Step[], { hosts }: World, now: string): OpenRuns {
     this.#rollout.begin(steps);
 
+    this.#firstChanges = this.#own.has_changed_cluster
+      ? []
+      : steps.filter(changesCluster).map(stepTitle);
+
     const notBackYet = Object.entries(this.#own.stopped_nodes).filter(
       ([key]) => findNodeContainer(hosts, key)?.state !== 'running',
     );
@@ -181,7 +188,7 @@ export class RunTracker {
 
   end({ isComplete, faults }: RunEnding, now: string): OpenRuns {
     if (!isComplete)
-      return this.#own.has_changed_cluster
+      return this.#own.has_changed_cluster && !this.#hasOnlyWaitedForJobs(faults)
         ? this.#update({ has_ended: true }, now)
         : this.#list(this.#earlier);
 
@@ -197,6 +204,15 @@ export class RunTracker {
     return staysOpen && this.#own.has_changed_cluster
       ? this.#update({ has_ended: true }, now)
       : this.#list(this.#earlier);
+  }
+
+  /** Such steps have stopped no node. The run has taken their BEs off the blacklist, or else it has a further fault. */
+  #hasOnlyWaitedForJobs(faults: RunEnding['faults']): boolean {
+    return (
+      this.#firstChanges.length > 0 &&
+      faults.every(({ code }) => code === 'E_JOBS_RUNNING') &&
+      this.#firstChanges.every(title => faults.some(({ step }) => step === title))
+    );
   }
 
   #update(changes: Partial<OpenRun>, updated: string): OpenRuns {
