@@ -245,7 +245,17 @@ describe('the end of a canary', () => {
     const [five, back] = [declared({ canary: CANARY }, FIVE), declared({}, FIVE)];
     const crashed = stopped(deployed(five), THIRD, BE);
     expect(releaseSteps(back, away(crashed, FOURTH))).toEqual([`downgrade ${BE} on ${THIRD}`]);
-    expect(codesOf(back, away(crashed, THIRD))).toEqual(['E_VERSION_AWAY']);
+  });
+
+  it('can be given up while its machine is away, and goes back when that returns', () => {
+    const [five, back] = [declared({ canary: CANARY }, FIVE), declared({}, FIVE)];
+    const running = afterDeploy(five, deployed(back));
+    const dead = away(stopped(running, THIRD, BE), THIRD);
+
+    expect([codesOf(back, dead), releaseSteps(back, dead)]).toEqual([[], []]);
+    expect(machineOf(afterDeploy(back, dead), FIRST).fe.state.canary).toEqual(CANARY);
+    expect(releaseSteps(back, running)).toEqual([`downgrade ${BE} on ${THIRD}`]);
+    expect(codesOf(declared({ version: CANARY.version }, FIVE), dead)).toEqual(['E_VERSION_AWAY']);
   });
 
   it('is no way back if its BEs have written data that the older release cannot read', () => {

@@ -1,7 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Canary } from '#compiler/contract/cluster-json.ts';
 import { isSelectedAndReachable } from '../../world/cluster-view.ts';
-import { runningCanary, withEarlierVerdict } from '../../world/releases/canary.ts';
+import {
+  isAbsentCanaryGivenUp,
+  runningCanary,
+  withEarlierVerdict,
+} from '../../world/releases/canary.ts';
 import { type Rule, runStepsDecisionOrNull } from '../rule.ts';
 import { nodeStep } from '../step-builders.ts';
 import { isReleaseChangePostponed, pendingVersionChange } from './release-turns.ts';
@@ -15,6 +19,7 @@ export const recordCanaryRule: Rule = view => {
   const isAboutToStart =
     canary !== null && runningCanary(view) === null && !isReleaseChangePostponed(view);
   if (pendingVersionChange(view) !== null && !isAboutToStart) return null;
+  if (view.backends.some(node => isAbsentCanaryGivenUp(view, node))) return null;
 
   const reason = canary === null ? 'the canary has ended' : `the canary runs ${canary.version}`;
   const record = canary && withEarlierVerdict(view, canary);

@@ -23,8 +23,19 @@ export const releaseOfContainer = (view: ClusterView, node: ClusterNode): string
 /** Whether the node still runs another release than the one that is declared for it. */
 export function nodeNeedsVersionChange(view: ClusterView, node: ClusterNode): boolean {
   const release = releaseOfContainer(view, node);
-  return release !== null && release !== declaredReleaseOf(view, node);
+  return (
+    release !== null &&
+    release !== declaredReleaseOf(view, node) &&
+    !isAbsentCanaryGivenUp(view, node)
+  );
 }
+
+/** A canary that cluster.yaml has given up holds no deploy up while its machine is away. It goes back when that returns. */
+export const isAbsentCanaryGivenUp = (view: ClusterView, node: ClusterNode): boolean =>
+  node.machine === null &&
+  declaredReleaseOf(view, node) === view.desired.version &&
+  nodeNeedsDowngrade(view, node) &&
+  runsAsCanary(view, node);
 
 /** Whether the node runs a newer release than the one that is declared for it. */
 export function nodeNeedsDowngrade(view: ClusterView, node: ClusterNode): boolean {
@@ -65,7 +76,10 @@ export const runsAsCanary = (view: ClusterView, node: ClusterNode): boolean =>
 export const runningCanary = memoize((view: ClusterView): Canary | null => {
   const machinesWith = (release: string): string[] => {
     const nodes = view.backends.filter(
-      node => releaseOfContainer(view, node) === release && runsAsCanary(view, node),
+      node =>
+        releaseOfContainer(view, node) === release &&
+        runsAsCanary(view, node) &&
+        !isAbsentCanaryGivenUp(view, node),
     );
     return [...new Set(nodes.map(({ host }) => host.address))];
   };
