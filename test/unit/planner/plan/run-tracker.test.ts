@@ -2,9 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { type RunEnding, RunTracker } from '#deploy/planner/plan/run-tracker.ts';
 import { machineStep } from '#deploy/planner/rules/step-builders.ts';
+import { growsToMoreReplicas } from '#deploy/planner/world/replicas/replica-counts.ts';
 import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { cluster, deployed, everything } from './worlds.ts';
+import { withOpenRuns } from '#deploy/run/records/open-run-recorder.ts';
+import { cluster, deployed, everything, tableWith, withTables } from './worlds.ts';
 
 const NOW = '2027-01-09T10:00:00.000Z';
 const desired = cluster([{}, {}, {}]);
@@ -41,5 +43,35 @@ describe('a rolling restart that fails', () => {
   it('stays open if its BE may still be on a blacklist', () => {
     const noFrontend = { host: null, code: 'E_NO_FE', step: 'take it off' } as const;
     expect(staysOpen([first], [jobsAt(stepTitle(first)), noFrontend])).toBe(true);
+  });
+});
+
+describe('a raise of replicas', () => {
+  const thin = withTables(healthy, tableWith('shop.notes', 1));
+  const isDue = (world: World) =>
+    growsToMoreReplicas(desired, world, () => 'DEFAULT_REPLICATION_NUM=3\n');
+
+  /** Returns the cluster with a table of one replica, after a run that began in `before` and ended in `world`. */
+  function thinAfter(mode: 'restart' | 'deploy', before: World, world = before): World {
+    const { tracker } = track(mode, before);
+    return withOpenRuns(thin, tracker.end({ isComplete: true, faults: [], world }, NOW));
+  }
+
+  const growing: World = { ...thin, replica_raise: 'due' };
+  const left = thinAfter('deploy', growing);
+
+  it('stays due after a deploy that has left a table, and after other commands', () => {
+    expect([isDue(thin), isDue(left), isDue(thinAfter('restart', left))]).toEqual([
+      false,
+      true,
+      true,
+    ]);
+  });
+
+  it('ends when the tables have their replicas, so that a later table may have fewer', () => {
+    const raised = withTables(left, tableWith('shop.notes', 3));
+    expect(isDue(raised)).toBe(false);
+    expect(isDue(thinAfter('deploy', raised))).toBe(false);
+    expect(isDue(thinAfter('deploy', growing, { ...raised, replica_raise: 'sent' }))).toBe(false);
   });
 });

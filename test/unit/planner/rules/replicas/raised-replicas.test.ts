@@ -84,9 +84,34 @@ describe('a cluster that grows from one machine to three', () => {
     expect(raisesOf(world)).toEqual(['3 replicas for shop.ledger, shop.notes']);
   });
 
-  it('leaves a table alone that had fewer replicas than the others', () => {
-    expect(raisesOf(growing([tableWith('shop.orders', 2), tableWith('shop.scratch', 1)]))).toEqual([
-      '3 replicas for shop.orders',
+  it('leaves a table alone that `accept_warnings` names', () => {
+    const world = growing([tableWith('shop.orders', 2), tableWith('shop.scratch', 1)]);
+    const accepting = { ...allowing, accept_warnings: ['few-replicas/shop.scratch'] };
+    expect(raisesOf(world, accepting)).toEqual(['3 replicas for shop.orders']);
+    expect(makePlan(accepting, world, everything).postponed).toEqual([]);
+  });
+
+  it('says for each table why it is left, and needs no consent for an empty one', () => {
+    const world = growing(
+      [
+        tableWith('shop.empty', 1, { is_empty: true }),
+        tableWith('shop.notes', 1),
+        tableWith('shop.by_day', 1, { kind: 'view' }),
+        tableWith('shop.large', 2, { bytes: 600 * GIB }),
+      ],
+      30,
+    );
+    const saying = (pattern: RegExp) => expect.stringMatching(pattern);
+
+    expect(raisesOf(world, three)).toEqual(['3 replicas for shop.empty']);
+    expect(makePlan(three, world, everything).postponed).toMatchObject([
+      {
+        code: 'E_OUTAGE',
+        message: saying(/shop.notes .* loads would fail/),
+        hint: saying(/--allow-outage/),
+      },
+      { code: 'E_GATE', message: saying(/shop.by_day .* materialized view/) },
+      { code: 'E_GATE', message: saying(/shop.large .* no room/) },
     ]);
   });
 

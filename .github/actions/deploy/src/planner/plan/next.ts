@@ -125,7 +125,10 @@ import {
   suspendBalancingRule,
   upgradeStrandedFollowersRule,
 } from '../rules/releases/upgrade.ts';
-import { awaitRaisedReplicasRule } from '../rules/replicas/raised-replicas.ts';
+import {
+  awaitRaisedReplicasRule,
+  postponeUnraisedTablesRule,
+} from '../rules/replicas/raised-replicas.ts';
 import {
   unblacklistAfterFailureRule,
   unblacklistHealthyBackendsRule,
@@ -368,6 +371,7 @@ const FINISH: readonly Rule[] = [
   removeUndeclaredProxiesAndMonitoringRule,
   narrowFiltersRule,
   awaitRaisedReplicasRule,
+  skipDuringReleaseChange(postponeUnraisedTablesRule),
   awaitDrainsRule,
 ];
 

@@ -3,6 +3,7 @@ import type { Problem } from '../../base/error.ts';
 import { pendingVersionChange } from '../rules/releases/release-turns.ts';
 import { type RunRequest, readOnlyView } from '../world/cluster-view.ts';
 import { clusterJsonDigest } from '../world/deployed-state.ts';
+import { isReplicaRaiseOnRecord, mayLackReplicas } from '../world/replicas/replica-counts.ts';
 import type {
   LastLeader,
   OpenRun,
@@ -32,6 +33,8 @@ export interface TrackedRun {
 export interface RunEnding {
   /** The run has come to the end of its plan, without a failure or a cancellation. */
   readonly isComplete: boolean;
+  /** The last observation; absent or null if there is none. */
+  readonly world?: World | null;
   /** The faults that have kept it from doing all that was declared. */
   readonly faults: readonly (Pick<Problem, 'host'> & Partial<Pick<Problem, 'code' | 'step'>>)[];
 }
@@ -69,13 +72,14 @@ export const scopeOfRequest = ({
 
 /** Follows one run. Each method takes the time in ISO 8601, and returns the list that the machines must get then. */
 export class RunTracker {
-  readonly #cluster: string;
   readonly #generation: number;
   readonly #found: readonly OpenRun[];
   readonly #rollout: RolloutCounter;
   /** A deploy that this run continues, so that its count of nodes goes on. */
   readonly #continued: OpenRun | undefined;
   readonly #doneBefore: number;
+  readonly #desired: ClusterJson;
+  #isRaisingReplicas: boolean;
   #revision = 0;
   /** The titles of the first steps that change the cluster, until further steps begin. */
   #firstChanges: readonly string[] = [];
@@ -84,7 +88,11 @@ export class RunTracker {
 
   constructor({ desired, request, world, steps, origin }: TrackedRun) {
     const found = newestOpenRuns(desired.cluster, world.hosts);
-    this.#cluster = desired.cluster;
+    this.#desired = desired;
+    this.#isRaisingReplicas =
+      request.intent === 'converge'
+        ? world.replica_raise !== undefined
+        : isReplicaRaiseOnRecord(desired, world);
     this.#generation = (found?.generation ?? 0) + 1;
     // A run that plans twice finds itself.
     this.#found =
@@ -186,7 +194,10 @@ export class RunTracker {
     return this.#update({ digests_unable_to_lead, has_changed_cluster: true }, now);
   }
 
-  end({ isComplete, faults }: RunEnding, now: string): OpenRuns {
+  end({ isComplete, faults, world }: RunEnding, now: string): OpenRuns {
+    if (world?.replica_raise !== undefined && !mayLackReplicas(this.#desired, world))
+      this.#isRaisingReplicas = false;
+
     if (!isComplete)
       return this.#own.has_changed_cluster && !this.#hasOnlyWaitedForJobs(faults)
         ? this.#update({ has_ended: true }, now)
@@ -234,9 +245,10 @@ export class RunTracker {
     this.#revision += 1;
     return {
       format: 1,
-      cluster: this.#cluster,
+      cluster: this.#desired.cluster,
       generation: this.#generation,
       revision: this.#revision,
+      ...(this.#isRaisingReplicas && { is_raising_replicas: true }),
       runs,
     };
   }

@@ -39,41 +39,51 @@ const sum = (numbers: readonly number[]): number =>
 const storedBytes = (backends: readonly BeNode[]): number =>
   sum(backends.map(({ row }) => (row === null ? 0 : (backendDataBytes(row) ?? 0))));
 
-/**
- * Returns the tables that a statement can raise and for whose copies each machine has room, the smallest first. StarRocks
- * raises no materialized view, and a colocated table only outside its group.
- */
-function tablesToRaise({ desired, world, backends }: ClusterView): TableReplication[] {
+/** Why a deploy does not raise a table. StarRocks raises no materialized view, and a colocated table only outside its group. */
+export type RaiseObstacle = 'view' | 'colocated' | 'machines' | 'outage' | 'room';
+
+/** Returns each table that lacks replicas, the smallest first, with its obstacle; null if a statement can raise it now. */
+export function obstaclesToRaise({
+  desired,
+  world,
+  backends,
+  request,
+}: ClusterView): (readonly [TableReplication, RaiseObstacle | null])[] {
+  const coversCluster = request.hosts === null && request.service === null;
+  if (world.replica_raise === undefined || !coversCluster || !world.table_replication.known)
+    return [];
+
   const replicas = desired.default_replication_num;
   const serving = backends.filter(node => !isComputeNode(node) && isServing(node));
   const machines = [...Map.groupBy(serving, ({ host }) => host.address).values()];
-  if (!world.table_replication.known || machines.length < replicas) return [];
-
-  // A table that had fewer replicas than the others has them on purpose.
-  const below = tablesBelowDefaultReplicas(desired, world.table_replication.value);
-  const oldCount = below.reduce((most, { fewest_replicas }) => Math.max(most, fewest_replicas), 0);
 
   // A write needs its quorum of the new count at once, so loads may fail until the copies are there.
   const rules = world.write_rules ?? UNSEEN_WRITE_RULES;
   const keepsWriteQuorum = (table: TableReplication): boolean =>
     rules.are_quorums_unread !== true &&
-    replicasForWrite(quorumOfTable(rules, qualifiedTableName(table)), replicas) <= oldCount;
-
-  const candidates = below
-    .filter(({ fewest_replicas }) => fewest_replicas === oldCount)
-    .filter(table => desired.allow_outage || keepsWriteQuorum(table))
-    .filter(({ kind, colocation_group }) => kind !== 'view' && colocation_group === null)
-    .toSorted((a, b) => (a.bytes ?? 0) - (b.bytes ?? 0));
+    replicasForWrite(quorumOfTable(rules, qualifiedTableName(table)), replicas) <=
+      table.fewest_replicas;
 
   // StarRocks spreads the tablets evenly, so the smallest machine decides.
   let roomLeft = Math.max(
     0,
     Math.min(...machines.map(capacityOf)) * machines.length - storedBytes(serving),
   );
-  return candidates.filter(({ bytes = 0, fewest_replicas, most_replicas }) => {
+
+  const obstacleOf = (table: TableReplication): RaiseObstacle | null => {
+    const { kind, colocation_group, is_empty, bytes = 0, fewest_replicas, most_replicas } = table;
+    if (kind === 'view') return 'view';
+    if (colocation_group !== null) return 'colocated';
+    if (machines.length < replicas) return 'machines';
+    if (!desired.allow_outage && is_empty !== true && !keepsWriteQuorum(table)) return 'outage';
+
     roomLeft -= bytes * (Math.max(replicas, most_replicas) - fewest_replicas);
-    return roomLeft >= 0;
-  });
+    return roomLeft >= 0 ? null : 'room';
+  };
+
+  return tablesBelowDefaultReplicas(desired, world.table_replication.value)
+    .toSorted((a, b) => (a.bytes ?? 0) - (b.bytes ?? 0))
+    .map(table => [table, obstacleOf(table)]);
 }
 
 function withRaisedTables(
@@ -92,15 +102,18 @@ function withRaisedTables(
   return { known: true, value };
 }
 
-/** Acts once, in the deploy that raises the default. A table that gets fewer replicas later has them on purpose. */
+/** Acts from the deploy that raises the default until no table is left. A table with fewer replicas after that has them on purpose. */
 export const tableReplicasReconciler: SqlConfigReconciler<RaiseReplicasStatement> = {
   kind: 'raiseReplicas',
   stepTitle: 'raise the replicas of tables',
   nameInErrors: 'raising the replicas of tables',
   headline: ({ reasonsText }) => `raises the replicas (${reasonsText})`,
   differences(view) {
-    const coversCluster = view.request.hosts === null && view.request.service === null;
-    const tables = view.world.replica_raise === 'due' && coversCluster ? tablesToRaise(view) : [];
+    if (view.world.replica_raise !== 'due') return [];
+
+    const tables = obstaclesToRaise(view).flatMap(([table, obstacle]) =>
+      obstacle === null ? table : [],
+    );
     if (tables.length === 0) return [];
 
     const replicas = view.desired.default_replication_num;

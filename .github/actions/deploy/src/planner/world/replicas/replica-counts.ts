@@ -6,6 +6,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { isTableAccepted } from '#compiler/health/accepted-tables.ts';
 import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { escapeControlCharacters } from '../../../base/safe-text/visible.ts';
+import { newestOpenRuns } from '../runs/succession.ts';
 import type { MachineFileReader } from '../settings/live-changes.ts';
 import { parseCompiledConf } from '../settings/parse-conf.ts';
 import type { World } from '../world.ts';
@@ -19,18 +20,28 @@ export function defaultReplicasOn(address: string, texts: MachineFileReader): nu
   return /^\d+$/.test(value ?? '') ? Number(value) : undefined;
 }
 
+export const isReplicaRaiseOnRecord = ({ cluster }: ClusterJson, { hosts }: World): boolean =>
+  newestOpenRuns(cluster, hosts)?.is_raising_replicas === true;
+
+export const mayLackReplicas = (desired: ClusterJson, { table_replication }: World): boolean =>
+  !table_replication.known ||
+  tablesBelowDefaultReplicas(desired, table_replication.value).length > 0;
+
 /**
  * Whether an existing cluster grows to more replicas: cluster.yaml asks for more than some FE has given to new tables so
- * far, or than its BEs and any of its tables have. Accepting the warning `few-replicas` keeps the tables as they are.
+ * far, or than its BEs and any of its tables have, or an earlier deploy has left tables behind.
+ * Accepting the warning `few-replicas` keeps the tables as they are.
  * While the tables are unread, this says whether it may grow.
  */
 export function growsToMoreReplicas(
   desired: ClusterJson,
-  { cluster, table_replication }: World,
+  world: World,
   deployedText: MachineFileReader,
 ): boolean {
   const { shared_data, accept_warnings = [], default_replication_num: replicas } = desired;
+  const { cluster, table_replication } = world;
   if (shared_data !== undefined || accept_warnings.includes(FEW_REPLICAS.name)) return false;
+  if (isReplicaRaiseOnRecord(desired, world) && mayLackReplicas(desired, world)) return true;
   if (
     desired.hosts.some(
       ({ address }) => (defaultReplicasOn(address, deployedText) ?? Number.NaN) < replicas,

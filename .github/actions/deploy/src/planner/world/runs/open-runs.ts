@@ -14,6 +14,8 @@ export interface OpenRuns {
   readonly generation: number;
   /** Rises with each write of one run. */
   readonly revision: number;
+  /** A deploy has begun to give the cluster more replicas, and some tables may still lack them. */
+  readonly is_raising_replicas?: true;
   /** Newest first. */
   readonly runs: readonly OpenRun[];
 }
