@@ -427,7 +427,7 @@ describe('the review of a follower that leaves', () => {
   it('says that one of two needs an outage only if it is the leader', () => {
     const told = reviewOf([first, second], [first]);
     expect(told).toMatch(
-      /If the FE on 192.168.1.11 is the leader, .* unless you set `allow_outage: true`/,
+      /If the FE on 192.168.1.11 is the leader, .* unless you give it `--allow-outage`/,
     );
     expect(told).not.toContain('There is no leader');
   });

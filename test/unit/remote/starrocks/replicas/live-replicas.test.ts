@@ -180,12 +180,14 @@ describe('the replicas that a real FE shows', () => {
     ]);
     expect(all).toEqual(knownValue([ALL, 10]));
     expect(world.table_replication).toEqual(
-      knownValue([
-        tableWith('shop.orders', 3, { kind: 'partitioned' }),
-        tableWith('shop.paired', 3, { colocation_group: { name: 'pair', table_count: 1 } }),
-        tableWith('shop.rolled', 3),
-        tableWith('shop.totals', 3, { kind: 'view' }),
-      ]),
+      knownValue(
+        [
+          tableWith('shop.orders', 3, { kind: 'partitioned' }),
+          tableWith('shop.paired', 3, { colocation_group: { name: 'pair', table_count: 1 } }),
+          tableWith('shop.rolled', 3),
+          tableWith('shop.totals', 3, { kind: 'view' }),
+        ].map(table => ({ ...table, is_empty: true })),
+      ),
     );
   });
 });
