@@ -30,8 +30,8 @@ import { type Step, stoppedNodes } from '../../planner/world/step.ts';
 import { isAtConnectionLimit, nodeKey, type World } from '../../planner/world/world.ts';
 import {
   type CountedLoads,
-  type RunningJobs,
   isLongLoad,
+  type RunningJobs,
 } from '../../remote/starrocks/loads/running-jobs.ts';
 import type { ConvergeOptions } from '../converge-types.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
