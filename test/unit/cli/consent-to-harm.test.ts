@@ -33,7 +33,7 @@ beforeEach(() => {
   vi.spyOn(missingGit, 'warnIfGitIsMissing').mockResolvedValue();
   vi.spyOn(sharedSecrets, 'nameSharedSecrets').mockReturnValue();
   vi.spyOn(sharedSecrets, 'confirmSharedPassword').mockResolvedValue(true);
-  vi.spyOn(userKeys, 'loadUserSshKeys').mockResolvedValue({ privateKey: '', passphrase: null });
+  vi.spyOn(userKeys, 'loadUserSshKeys').mockResolvedValue({} as never);
 });
 
 afterEach(() => void vi.restoreAllMocks());
@@ -83,7 +83,7 @@ it('a closed terminal cancels the run, and its second SIGHUP does not kill it', 
   const ownListeners = () =>
     process.rawListeners('SIGHUP').filter(listener => !listenersBefore.includes(listener as never));
   vi.spyOn(dispatch, 'dispatchClusterCommand').mockImplementation(async (_, { signal }) => {
-    for (const listener of ownListeners()) listener();
+    for (const listener of ownListeners()) listener('SIGHUP');
     expect([signal.aborted, ownListeners().length]).toEqual([true, 1]);
     return plan;
   });
