@@ -37,7 +37,7 @@ on:
         type: string
         default: ''
       what:
-        description: "what: For restore, all, a database, or a table such as sales.orders; a dry run without it lists the backups. For recover, accept-loss or empty. For deploy, ignore-window or empty."
+        description: "what: For restore, all, a database, or a table such as sales.orders; a dry run without it lists the backups. For recover, accept-loss or empty. For deploy, ignore-window or empty. allow-outage and interrupt-jobs accept that harm for this run."
         type: string
         default: ''
       from:

@@ -84,7 +84,7 @@ describe('a minimal cluster.yaml with three addresses', () => {
         fe_ready: 300,
         be_ready: 300,
         image: 1800,
-        jobs: 300,
+        jobs: 900,
         drain: 300,
         lock: 600,
       },

@@ -85,7 +85,7 @@ plan:
       do: "Bring that machine back, or end its maintenance."
     E_OUTAGE:
       means: "A step would make the cluster, or some of its data, unavailable."
-      do: "Add machines, or accept that with `allow_outage: true`."
+      do: "Accept the outage of single tables in `accept_warnings`, or every outage of one run with `--allow-outage`."
     E_OWN_MACHINE:
       means: "You ran `reboot` on the machine that it would reboot."
       do: "Run the command from another machine."
@@ -429,7 +429,7 @@ runs:
       do: "Deploy again, if no later run has finished."
     E_JOBS_RUNNING:
       means: "A restart would interrupt jobs that still ran after `timeouts.jobs`."
-      do: "Run the command again when they have finished. If new loads keep coming, pause your loaders."
+      do: "Run the command again when they have finished. `--interrupt-jobs` restarts the nodes anyway."
     E_LOADS:
       means: "A routine load, pipe or materialized view has [stopped during the command](restarts.md#kafka), or could not be checked."
       do: "Fix the cause, and run the printed statements."

@@ -28,6 +28,7 @@ import {
 } from '../planner/world/cluster-view.ts';
 import { LOAD_KINDS, listedLoads, resumesLoads } from '../planner/world/loads/load-jobs.ts';
 import { planProblem } from '../planner/world/refusal.ts';
+import { isReplicaRaiseOnRecord } from '../planner/world/replicas/replica-counts.ts';
 import { newestOpenRuns } from '../planner/world/runs/succession.ts';
 import { failuresAmongPostponedChanges, type Step } from '../planner/world/step.ts';
 import { isClusterLocked, nodeKey, type World } from '../planner/world/world.ts';
@@ -313,7 +314,11 @@ async function change(run: Run, observed: World): Promise<void> {
     if (resumesLoads(options.request.intent))
       run.loadsToReport ??= { before: world, reporter: reportHaltedLoads };
     const isByPerson = options.windowUse !== 'only-waiting';
-    if (isByPerson && takesOverStoppedRun(options, world))
+    const endsReplicaRaise =
+      options.request.intent === 'converge' &&
+      world.replica_raise === undefined &&
+      isReplicaRaiseOnRecord(options.desired.cluster, world);
+    if (isByPerson && (endsReplicaRaise || takesOverStoppedRun(options, world)))
       await closeRunsWithoutWorkLeft(run, world, plan);
   }
 
@@ -564,7 +569,11 @@ async function endOpenRun(run: Run, how: 'complete' | 'early'): Promise<void> {
   delete run.recorder;
 
   const faults = [...state.problems, ...failuresAmongPostponedChanges(state.postponed)];
-  const { list, notes } = await recorder.end({ isComplete: how === 'complete', faults });
+  const { list, notes } = await recorder.end({
+    isComplete: how === 'complete',
+    faults,
+    world: state.world,
+  });
   updateRunState(state, { notes, world: state.world && withOpenRuns(state.world, list) });
 }
 

@@ -353,7 +353,7 @@ function raisedDefaultWarning(
   const failsLoads = base.default_replication_num <= replicas / 2;
   if (failsLoads && !allow_outage)
     return [
-      `Only new tables get ${replicas} replicas, because loads into the others would fail during the copies. The deploy prints their statements, or raises them with \`allow_outage: true\`.`,
+      `Only new tables get ${replicas} replicas, because loads into the others would fail during the copies. The deploy prints their statements, or raises them with \`--allow-outage\`.`,
     ];
 
   return [
