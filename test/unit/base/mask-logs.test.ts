@@ -57,8 +57,8 @@ it.each([
 });
 
 it('a password that is a part of a name does not uncover the value of that name', () => {
-  expect(createLogMasker(['secret'])('"aws.s3.secret_key" = "hunter2"')).toBe(
-    '"aws.s3.***_key" = "***"',
+  expect(createLogMasker(['3.secret'])('"aws.s3.secret_key" = "hunter2"')).toBe(
+    '"aws.s***_key" = "***"',
   );
 });
 

@@ -1,5 +1,6 @@
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import type { Verb } from '#deploy/base/verbs.ts';
@@ -13,6 +14,7 @@ import type { LastLeader } from '#deploy/planner/world/runs/open-runs.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { MachineConnections } from '#deploy/remote/machine/session/connections.ts';
 import { LiveLoads } from '#deploy/remote/starrocks/live/loads.ts';
+import { LiveSettings } from '#deploy/remote/starrocks/live/settings.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import {
   commandResultSentence,
@@ -375,3 +377,44 @@ it.each<[Verb, boolean]>([
     );
   },
 );
+
+describe('a secret', () => {
+  it.each([
+    ['deploy', meets(changed, running), changed],
+    ['status', crashing, three],
+    ['drift', leaderless, three],
+  ] as const)('that is a part of what `%s` says changes none of it', async (mode, world, of) => {
+    const reportWith = async (secrets: readonly string[]): Promise<string> => {
+      const {
+        started: _,
+        ended: __,
+        ...report
+      } = await run(mode, world, { of, dryRun: true, secrets });
+      return JSON.stringify(report);
+    };
+    const plain = await reportWith([]);
+
+    const part = fc
+      .tuple(fc.nat(plain.length - 1), fc.integer({ min: 1, max: 30 }))
+      .map(([start, length]) => plain.slice(start, start + length));
+    await fc.assert(
+      fc.asyncProperty(fc.array(part, { minLength: 20, maxLength: 40 }), async secrets => {
+        expect(await reportWith(secrets)).toBe(plain);
+      }),
+      { numRuns: 5, endOnFailure: true },
+    );
+  });
+
+  it("is masked in a person's reason, and in a value that somebody has given to a node", async () => {
+    const secret = 'pw-7Gk2x9';
+    const settings = knownValue([
+      { name: 'mysql_server_version', aliases: [], value: `8 ${secret}`, defaultValue: '8' },
+    ]);
+    vi.spyOn(LiveSettings.prototype, 'runningSettings').mockResolvedValue({ [BE]: settings });
+
+    const report = await run('drift', running, { reason: `try ${secret}`, secrets: [secret] });
+    expect(report.why).toBe('try ***');
+    expect(JSON.stringify(report)).toContain('8 ***');
+    expect(JSON.stringify(report)).not.toContain(secret);
+  });
+});

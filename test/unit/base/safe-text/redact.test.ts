@@ -1,6 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { redactData, redactText } from '#deploy/base/safe-text/redact.ts';
+import { createLogMasker } from '#deploy/base/safe-text/mask-logs.ts';
+import { passwordHash } from '#deploy/base/safe-text/password-hash.ts';
+import { redactText } from '#deploy/base/safe-text/redact.ts';
 
 const secret = `p w'"d/+\\ü`;
 const base64 = (text: string) => Buffer.from(text).toString('base64');
@@ -47,7 +49,7 @@ test('the hash of a password, which FEs log, is redacted', () => {
 });
 
 test('a secret that contains another secret is redacted whole', () => {
-  expect(redactText('it was secretary', ['secret', 'secretary'])).toBe('it was ***');
+  expect(redactText('it was secret-12', ['secret-1', 'secret-12'])).toBe('it was ***');
 });
 
 test('redacting with no secrets, or an empty secret, leaves the text unchanged', () => {
@@ -57,19 +59,24 @@ test('redacting with no secrets, or an empty secret, leaves the text unchanged',
 
 test('any random secret is gone from the redacted text', async () => {
   await fc.assert(
-    fc.property(fc.string({ minLength: 4 }), fc.string(), fc.string(), (one, before, after) => {
+    fc.property(fc.string({ minLength: 6 }), fc.string(), fc.string(), (one, before, after) => {
       fc.pre(
         !'***'.includes(one) && one.trim() !== '' && !before.includes('*') && !after.includes('*'),
       );
-      fc.pre(!one.includes('*'));
+      fc.pre(!one.includes('*') && one.trim().length >= 6 && /[^A-Za-z]/.test(one.trim()));
       return !redactText(`${before}${one}${after}`, [one]).includes(one);
     }),
   );
 });
 
-test('redacting nested data replaces the secrets and keeps the structure', () => {
-  expect(redactData({ a: ['x secret', 1, null], b: { c: 'secret' } }, ['secret'])).toEqual({
-    a: ['x ***', 1, null],
-    b: { c: '***' },
-  });
-});
+test.each(['a', 'be', '9030', 'starrocks', 'Exception', 'ERROR'])(
+  'the secret %j leaves ordinary text whole, and is masked where the text calls it a secret',
+  word => {
+    const mask = createLogMasker([word]);
+    const line = 'ERROR /opt/starrocks/be: Exception at port 9030';
+    expect(mask(line)).toBe(line);
+    expect(mask(`CREATE USER x IDENTIFIED BY '${word}'`)).toBe("CREATE USER x IDENTIFIED BY '***'");
+    expect(mask(`"aws.s3.secret_key" = "${word}"`)).toBe('"aws.s3.secret_key" = "***"');
+    expect(redactText(`hash ${passwordHash(word)}`, [word])).toBe('hash ***');
+  },
+);

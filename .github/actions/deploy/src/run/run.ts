@@ -3,7 +3,6 @@ import { mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { manualWay } from '#compiler/base/way-out.ts';
 import { STOPPED_LOAD } from '#compiler/health/load-check.ts';
 import { nullOnDeployError, type Problem } from '../base/error.ts';
-import { redactData } from '../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { otherClusterProblems } from '../planner/conditions/access.ts';
 import {
@@ -138,11 +137,7 @@ export async function executeRun(
   const machines = new ClusterMachines(options);
   const clients: SimulatedClients = {};
   const state = newRunState();
-  const report = () =>
-    redactData(
-      withApprovalForWindow(buildRunReport(options, machines, state), state),
-      options.secrets,
-    );
+  const report = () => withApprovalForWindow(buildRunReport(options, machines, state), state);
   const addProblem = (problem: Problem) => updateRunState(state, { problems: [problem] });
   const run: Run = { options, machines, clients, state, report, checkBackups };
 

@@ -205,6 +205,17 @@ test('a login fails at once, without waiting for the timeout, if the channel rea
   expect((await opening).kind).toBe('closed');
 });
 
+test("the run's other secrets are masked in an FE's errors and messages, but not in names", async () => {
+  const credentials = { user: 'root', password: null, queryTimeoutMs: 5000 };
+  const sql = await logInOverStream(await fe.connect(), { ...credentials, secrets: [secret] });
+  fe.answer = () => [{ Name: secret, ErrMsg: `S3 refuses ${secret}` }];
+  expect(await sql.query('SHOW BACKUP')).toEqual([{ Name: secret, ErrMsg: 'S3 refuses ***' }]);
+
+  fe.answer = () => ({ error: `S3 refuses ${secret}` });
+  expect((await failureOf(sql.query('SELECT'))).message).toBe('StarRocks answers: S3 refuses ***');
+  sql.close();
+});
+
 test('a password that StarRocks repeats in an error is masked', async () => {
   fe.password = secret;
   fe.answer = () => ({ error: `Getting syntax error: No viable statement for input '${secret}'` });

@@ -21,7 +21,14 @@ function base64Forms(secret: string): string[] {
   });
 }
 
+/** Matches a secret that ordinary text contains by chance: a few characters, or one word. */
+const LOOKS_LIKE_TEXT = /^(?:.{0,5}|[A-Z]?[a-z]{1,12}|[A-Z]{1,12})$/s;
+
 function encodedForms(secret: string): string[] {
+  // Masks in `/opt/***/fe` would spell the secret, and break the line for every reader. `findSecrets` still finds such a
+  // secret where the text calls it one.
+  if (LOOKS_LIKE_TEXT.test(secret.trim())) return [...base64Forms(secret), passwordHash(secret)];
+
   const url = encodeURIComponent(secret);
   const base64 = Buffer.from(secret).toString('base64');
   const lines = secret.includes('\n')
@@ -48,37 +55,20 @@ function encodedForms(secret: string): string[] {
 
 /**
  * Replaces each secret in a text with `***`. Also finds a secret that is escaped for JSON or SQL, URL-encoded, in
- * base64 or hashed, and the single lines of a multi-line secret. This is for the program's own texts: those of a
- * node need `createLogMasker`.
+ * base64 or hashed, and the single lines of a multi-line secret. This is for text that a person has typed: that of a
+ * node needs `createLogMasker`. Never call it on the program's own words, or on a value that has them.
  */
-export const redactText = (text: string, secrets: readonly string[]): string =>
-  createRedactor(secrets)(text);
-
-/** Returns a function that masks the secrets as `redactText` does, for use on many texts. */
-function createRedactor(secrets: readonly string[]): (text: string) => string {
+export function redactText(text: string, secrets: readonly string[]): string {
   const pattern = knownSecretsPattern(secrets);
-  return text => (pattern === null ? text : text.replace(pattern, MASK));
+  return pattern === null ? text : text.replace(pattern, MASK);
 }
 
 /** Matches each form of these secrets; null if there are none. */
 export function knownSecretsPattern(secrets: readonly string[]): RegExp | null {
-  const forms = [...new Set(secrets.flatMap(encodedForms))].filter(form => form !== '');
+  const forms = [...new Set(secrets.filter(secret => secret !== '').flatMap(encodedForms))];
   if (forms.length === 0) return null;
 
   // Longest first: a short form must not replace a part of a longer one and leave the rest visible.
   const alternatives = forms.sort((a, b) => b.length - a.length).map(RegExp.escape);
   return new RegExp(alternatives.join('|'), 'g');
-}
-
-/** Masks every secret in all strings of the data. Call it before rendering, because escaped text can hide a secret. */
-export function redactData<T>(data: T, secrets: readonly string[]): T;
-export function redactData(data: unknown, secrets: readonly string[]): unknown {
-  const redact = createRedactor(secrets);
-  const walk = (value: unknown): unknown => {
-    if (typeof value === 'string') return redact(value);
-    if (Array.isArray(value)) return value.map(walk);
-    if (typeof value !== 'object' || value === null) return value;
-    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, walk(item)]));
-  };
-  return walk(data);
 }

@@ -93,6 +93,7 @@ export class BackupConnections {
     this.sql = new ClusterSql({
       user,
       password: options.password,
+      secrets: options.secrets,
       query_port: fe_ports.query_port,
       timeoutMs: timeouts.query * 1000,
       // A restore compares the times of partitions with those of SHOW RESTORE, which 4.1 prints in UTC+8 in any session.

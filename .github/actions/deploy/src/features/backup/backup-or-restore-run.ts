@@ -1,5 +1,4 @@
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
-import { redactData } from '../../base/safe-text/redact.ts';
 import { sqlName } from '../../base/sql-name.ts';
 import { auditRecord, recordOfBegunTask } from '../../report/audit-record.ts';
 import type { ItemResult } from '../../report/item-result.ts';
@@ -118,7 +117,7 @@ export class BackupOrRestoreRun {
         steps: [...this.loadSteps, ...this.#steps.all],
         hosts: [],
       };
-      return await this.#keepAuditRecord(redactData(report, options.secrets));
+      return await this.#keepAuditRecord(report);
     } finally {
       await access.close();
     }

@@ -1,6 +1,5 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { DeployError, nullOnDeployError, type Problem } from '../../base/error.ts';
-import { redactData } from '../../base/safe-text/redact.ts';
 import { readOnlyView, requestIncludesHost } from '../../planner/world/cluster-view.ts';
 import { findReachedMachine, type World } from '../../planner/world/world.ts';
 import { desiredAndDeployedFileReaders } from '../../remote/repository/settings-diff.ts';
@@ -69,10 +68,8 @@ export async function readClusterHistory(
 
   return {
     runs: runsOfChosenHosts(runs, options.request),
-    ...redactData(
-      { events: events.filter(event => event.hosts.some(isChosen)), gaps },
-      options.secrets,
-    ),
+    events: events.filter(event => event.hosts.some(isChosen)),
+    gaps,
     problems: unreached.flatMap(([address, { problem }]) => (isChosen(address) ? problem : [])),
   };
 }
@@ -115,14 +112,15 @@ async function askCluster(
 
 /** Leaves out the machines that do not answer. */
 async function readTraces(
-  { desired }: RunOptions,
+  { desired, secrets }: RunOptions,
   machines: ClusterMachines,
   world: World,
 ): Promise<Map<string, MachineTraces>> {
   const entries = desired.cluster.hosts.map(async host => {
     const machine = findReachedMachine(world.hosts, host.address);
     const traces =
-      machine && (await nullOnDeployError(readMachineTraces(machines.connections, host, machine)));
+      machine &&
+      (await nullOnDeployError(readMachineTraces(machines.connections, host, machine, secrets)));
     return traces ? [[host.address, traces] as const] : [];
   });
   return new Map((await Promise.all(entries)).flat());

@@ -1,6 +1,7 @@
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
+import { redactText } from '../../base/safe-text/redact.ts';
 import type { ObservedMachine } from '../../planner/world/machines/observed-machine.ts';
 import { bootTimeMs } from '../../remote/machine/nodes/exits.ts';
 import { logFolderOf } from '../../remote/machine/observation/log-folder.ts';
@@ -40,6 +41,7 @@ export async function readMachineTraces(
   connections: Pick<MachineConnections, 'exec'>,
   host: CompiledHost,
   machine: ObservedMachine,
+  secrets: readonly string[] = [],
 ): Promise<MachineTraces> {
   const logFolder =
     host.fe === null || machine.last_deploy === null ? null : logFolderOf(host.fe, machine);
@@ -62,7 +64,7 @@ export async function readMachineTraces(
       kind,
       atMs: toLocalClock(Date.parse(time)),
       name,
-      value: value === '-' || holdsSecret(name, value) ? null : value,
+      value: value === '-' || holdsSecret(name, value) ? null : redactText(value, secrets),
       ...(user.join('') !== '' && { user: user.join(' ') }),
     })),
   );

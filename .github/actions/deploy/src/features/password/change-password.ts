@@ -1,12 +1,15 @@
 import { adviceForGitHub, quoteCommand } from '#compiler/base/command-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
-import { redactData } from '../../base/safe-text/redact.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { readDeclaredState } from '../../remote/repository/declared-state.ts';
-import { secretWithoutTrailingNewline, variableInUse } from '../../remote/repository/secrets.ts';
+import {
+  secretValuesToMask,
+  secretWithoutTrailingNewline,
+  variableInUse,
+} from '../../remote/repository/secrets.ts';
 import {
   type FeQueryOptions,
   type MachineRoute,
@@ -99,7 +102,7 @@ export async function changePassword(
   );
   const options = await prepareRun({ ...input, starrocksPassword }, env, onProgress, signal);
 
-  const secrets = [...options.secrets, newPassword];
+  const secrets = [...options.secrets, ...secretValuesToMask(options.desired, {}, [newPassword])];
   const report = await runPasswordChange(
     { ...options, secrets },
     {
@@ -170,6 +173,7 @@ export async function runPasswordChange(
   const login = {
     user: change.user,
     password: change.oldPassword,
+    secrets,
     query_port: fe_ports.query_port,
     timeoutMs: timeouts.query * 1000,
   };
@@ -187,7 +191,7 @@ export async function runPasswordChange(
     await awaitWithCancellationDeadline(signal, changeAndVerify(run), CANCELLED_PROBLEM, problem =>
       progress.problems.push(problem),
     );
-    const report = redactData(buildPasswordReport(run, started), secrets);
+    const report = buildPasswordReport(run, started);
     if (!progress.steps.hasBegun) return report;
 
     const record = auditRecord(report, provenance.repository, null);

@@ -149,24 +149,36 @@ export function readServiceSecrets(
 }
 
 /**
- * Matches the secret values from conf files that are safe to mask in reports. Masking a short value or a plain word
- * (`changeit`) would also hit ordinary text.
+ * Matches the secret values from conf files that are safe to mask. Masking a short value or plain words would also hit
+ * ordinary text.
  */
 const CAN_BE_MASKED = /^(?=.*[^a-z]).{8,}$/;
 
 /**
- * Returns the values to mask in reports and logs: the secrets in `env` that cluster.yaml names, and those in conf
- * files.
+ * Whether the compiled files have this text, as a name, an address, a path or a word. Nodes print those all the time,
+ * so the places of the masks would give a secret of that text away.
  */
-export function secretValuesToMask(desired: DesiredState, env: ProcessEnvironment): string[] {
+export const isInCompiledFiles = ({ cluster, filesByHost }: DesiredState, text: string): boolean =>
+  JSON.stringify(cluster).includes(text) ||
+  filesByHost.values().some(files => files.values().some(bytes => bytes.includes(text)));
+
+/**
+ * Returns the values to mask in text from outside: the secrets in `env` that cluster.yaml names, and those in conf
+ * files.
+ * @param others further secrets of this run
+ */
+export function secretValuesToMask(
+  desired: DesiredState,
+  env: ProcessEnvironment,
+  others: readonly string[] = [],
+): string[] {
   const { cluster } = desired;
   const names = secretVariablesOf(cluster).flatMap(name => [
     name,
     ownVariableName(name, cluster.cluster),
   ]);
-  const values = names
-    .map(name => secretWithoutTrailingNewline(env[name]))
-    .filter(value => value !== '');
+  const given = new Set([...others, ...names.map(name => secretWithoutTrailingNewline(env[name]))]);
+  const values = [...given].filter(value => !isInCompiledFiles(desired, value));
   return [...values, ...confSecrets(desired)];
 }
 

@@ -231,7 +231,7 @@ export function sqlAccessToFe(
   { address, forward }: MachineRoute,
   options: FeQueryOptions,
 ): FeConnectionSettings {
-  const { query_port, user, password, timeoutMs, session, volume, makesBackups } = options;
+  const { query_port, user, password, secrets, timeoutMs, session, volume, makesBackups } = options;
   const unreachable = (why: string) =>
     new SqlFailure('closed', `${hostPort(address, query_port)} cannot be reached: ${why}.`);
   const connect = () =>
@@ -243,7 +243,7 @@ export function sqlAccessToFe(
       throw error instanceof DeployError ? error : unreachable(errorMessageWithoutPeriod(error));
     });
 
-  return { connect, user, password, timeoutMs, session, volume, makesBackups };
+  return { connect, user, password, secrets, timeoutMs, session, volume, makesBackups };
 }
 
 /** Runs `work` in a session of one FE. @throws also if the FE does not answer everything within the limit */

@@ -34,7 +34,7 @@ export class ClientSession {
   #isClosed = false;
 
   constructor(
-    { frontends, query_port, user, password }: FrontendConnectionSettings,
+    { frontends, query_port, user, password, secrets }: FrontendConnectionSettings,
     isAway: IsFeStopped,
   ) {
     const routes = frontends.map(fe => this.#routeThatKeepsStream(fe));
@@ -48,6 +48,7 @@ export class ClientSession {
         query_port,
         user,
         password,
+        secrets,
         timeoutMs,
         session: writingVariables(timeoutMs),
       });

@@ -69,6 +69,7 @@ export function startSimulatedClients(
     frontends: machines.liveCluster.frontends(),
     query_port: cluster.fe_ports.query_port,
     ...sqlAccountOf(cluster, staysOpen ? null : options.password),
+    secrets: options.secrets,
   };
   const probes = new ClientProbes({
     ...access,

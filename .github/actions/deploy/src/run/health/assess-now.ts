@@ -1,6 +1,5 @@
 /** The assessment for the commands that otherwise ask no node how it is: `backup`, `restore`, `password` and `doctor`. */
 import { nullOnDeployError } from '../../base/error.ts';
-import { redactData } from '../../base/safe-text/redact.ts';
 import type { Assessment } from '../../diagnose/assessment/assessment.ts';
 import { FULL_DEPLOY } from '../../planner/world/cluster-view.ts';
 import { worsenedByAssessment } from '../../report/outcome-by-assessment.ts';
@@ -19,7 +18,7 @@ export async function assessNow(given: RunOptions): Promise<Assessment | null> {
   const look = async (): Promise<Assessment | null> => {
     const state = { ...newRunState(), world: await machines.connect() };
     await readReplicasForAssessment(options, machines, state);
-    return redactData(assessRun(options, state, []), options.secrets);
+    return assessRun(options, state, []);
   };
   try {
     return await nullOnDeployError(look());

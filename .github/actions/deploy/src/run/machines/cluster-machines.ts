@@ -155,7 +155,7 @@ export class ClusterMachines implements FleetOperations {
     this.liveCluster = new LiveCluster(
       cluster,
       this.connections,
-      sqlAccountOf(cluster, password),
+      { ...sqlAccountOf(cluster, password), secrets },
       volume,
     );
     this.#recovery =

@@ -1,7 +1,8 @@
-import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
+import { mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
+import { redactText } from '../../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import { mayHaveLostTablets } from '../../planner/plan/replica-needs.ts';
 import { type RunRequest, readOnlyView } from '../../planner/world/cluster-view.ts';
@@ -135,7 +136,7 @@ export async function hasDiscoveredMoreHostsToRemove(
  * run that may change the cluster reads only the settings and the loads, so that a deploy with nothing to do stays cheap.
  */
 export async function addFactsOfRunningNodes(
-  { desired, mode, dryRun }: RunOptions,
+  { desired, mode, dryRun, secrets }: RunOptions,
   machines: ClusterMachines,
   world: World,
 ): Promise<World> {
@@ -183,7 +184,10 @@ export async function addFactsOfRunningNodes(
     ...bucket,
     cluster: rows,
     ...((runningSettings !== null || hasEditedFiles(world)) && {
-      setting_drift_by_node: findSettingDrift(cluster, world, texts, runningSettings ?? {}),
+      setting_drift_by_node: withRunningValuesMasked(
+        findSettingDrift(cluster, world, texts, runningSettings ?? {}),
+        secrets,
+      ),
     }),
     vitals_by_node: Object.fromEntries(
       vitals.map(([key, fromSettings]) => [
@@ -193,6 +197,22 @@ export async function addFactsOfRunningNodes(
     ),
   };
 }
+
+type SettingDrift = NonNullable<World['setting_drift_by_node']>;
+
+/** A value is masked only after the comparison, because a mask would differ from the declared value. */
+const withRunningValuesMasked = (drift: SettingDrift, secrets: readonly string[]): SettingDrift =>
+  Object.fromEntries(
+    Object.entries(drift).map(([node, settings]) => [
+      node,
+      mapKnown(settings, list =>
+        list.map(setting => ({
+          ...setting,
+          running_value: redactText(setting.running_value, secrets),
+        })),
+      ),
+    ]),
+  );
 
 /**
  * Adds facts after a deploy that leaves work behind: what holds a drain, and those for the health checks of tables if

@@ -1,6 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type DeployError, makeProblem, nullOnDeployError } from '../../base/error.ts';
-import { redactData } from '../../base/safe-text/redact.ts';
+import { redactText } from '../../base/safe-text/redact.ts';
 import { isRunAlive } from '../../planner/verify/unfinished-runs.ts';
 import { type RunRequest, requestIncludesHost } from '../../planner/world/cluster-view.ts';
 import { newestOpenRuns } from '../../planner/world/runs/succession.ts';
@@ -57,7 +57,7 @@ export async function recordRun(
   state: RunState,
   report: () => RunReport,
 ): Promise<{ readonly record?: AuditRecord }> {
-  const { provenance, secrets, signal } = options;
+  const { provenance, signal } = options;
   const { cluster } = options.desired;
   const { hostsWithFreedLock } = state;
   const removedWhileUnreachable = unfinishedRemovals(cluster, state);
@@ -90,8 +90,8 @@ export async function recordRun(
   const recordHosts = new Set([...changedHosts, ...frontendHosts]);
 
   const record: AuditRecord = {
-    ...redactData(auditRecord(report(), provenance.repository, state.worldBefore), secrets),
-    ...(subject ? { subject: redactData(subject, secrets) } : {}),
+    ...auditRecord(report(), provenance.repository, state.worldBefore),
+    ...(subject ? { subject } : {}),
     ...(recordHosts.size > changedHosts.size && { changed_hosts: [...changedHosts] }),
     ...(removedWhileUnreachable.length > 0 && {
       removed_while_unreachable: removedWhileUnreachable,
@@ -108,8 +108,11 @@ export const subjectOfRun = async ({
   mode,
   provenance: { commit },
   generatedFolder,
+  secrets,
 }: RunOptions): Promise<string> =>
-  mode === 'deploy' && commit !== '' ? titleOfCommit(generatedFolder, commit) : '';
+  mode === 'deploy' && commit !== ''
+    ? redactText(await titleOfCommit(generatedFolder, commit), secrets)
+    : '';
 
 /** GitHub's merge commit has the title of its pull request in the body. */
 async function titleOfCommit(folder: string, commit: string): Promise<string> {

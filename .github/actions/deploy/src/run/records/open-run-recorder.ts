@@ -1,6 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { nullOnDeployError } from '../../base/error.ts';
-import { redactData } from '../../base/safe-text/redact.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 import { type RunEnding, RunTracker, scopeOfRequest } from '../../planner/plan/run-tracker.ts';
 import {
@@ -61,7 +60,7 @@ export class OpenRunRecorder {
       report,
     }: { readonly world: World; readonly plan: Plan; readonly report: RunReport },
   ): Promise<OpenRunRecorder> {
-    const { desired, request, mode, provenance, reason, authorization, secrets } = options;
+    const { desired, request, mode, provenance, authorization } = options;
     const subject = await subjectOfRun(options);
     const origin: RunOrigin = {
       ...provenance,
@@ -69,10 +68,8 @@ export class OpenRunRecorder {
       started: report.started,
       plan_digest: plan.digest,
       ...(authorization !== undefined && { authorization }),
-      ...redactData(
-        { ...(reason ? { why: reason } : {}), ...(subject ? { subject } : {}) },
-        secrets,
-      ),
+      ...(report.why ? { why: report.why } : {}),
+      ...(subject ? { subject } : {}),
       ...(report.headline ? { headline: report.headline } : {}),
     };
 

@@ -6,7 +6,7 @@
 import { plural } from '#compiler/base/message-text.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
-import { redactData } from '../../base/safe-text/redact.ts';
+import { redactText } from '../../base/safe-text/redact.ts';
 import type { SavedApproval } from '../../planner/due/due.ts';
 import { type Approval, desiredStateDigest } from '../../planner/plan/approval.ts';
 import { majority } from '../../planner/world/nodes/member-rows.ts';
@@ -131,7 +131,7 @@ export async function writeWindowRecord(
   saved: SavedApproval | null,
 ): Promise<void> {
   const steps = saved && waitingStepsOf(saved);
-  const { desired, provenance, reason, authorization, secrets } = options;
+  const { desired, provenance, reason, authorization } = options;
   const now = new Date().toISOString();
   const approved = steps?.approval.steps ?? [];
 
@@ -152,10 +152,9 @@ export async function writeWindowRecord(
     provenance,
   );
   const record: WindowRecord = {
-    ...redactData(
-      { ...summary, why: reason, ...(authorization !== undefined && { authorization }) },
-      secrets,
-    ),
+    ...summary,
+    why: reason && redactText(reason, options.secrets),
+    ...(authorization !== undefined && { authorization }),
     ...(provenance.uncommitted === true && { uncommitted: true }),
     headline: `leaves ${steps === null ? 'no step' : plural(approved.length, 'approved step')} for the restart window`,
     waiting_steps: steps,

@@ -1,5 +1,6 @@
 import type { Duplex, Readable } from 'node:stream';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
+import type { LogMasker } from '../../../base/safe-text/mask-logs.ts';
 import { connectionLostError } from '../../ssh/connection.ts';
 
 /** The arguments of a request by name. At most one of them is a list, because a shell function has only one "$@". */
@@ -74,6 +75,7 @@ interface PendingRequest {
 export class ShellRequestChannel {
   readonly #stream: Duplex;
   readonly #address: string;
+  readonly #mask: LogMasker;
   readonly #nonce: string;
   readonly #pendingRequests: PendingRequest[] = [];
   readonly #ended = Promise.withResolvers<void>();
@@ -86,10 +88,16 @@ export class ShellRequestChannel {
   #lastPingAtMs = Date.now();
   #wasPaused = false;
 
-  constructor(stream: Duplex, stderr: Readable, nonce: string, address: string) {
+  constructor(
+    stream: Duplex,
+    stderr: Readable,
+    nonce: string,
+    { address, mask }: { readonly address: string; readonly mask: LogMasker },
+  ) {
     this.#stream = stream;
     this.#nonce = nonce;
     this.#address = address;
+    this.#mask = mask;
     this.#pingTimer = setInterval(() => this.#ping(), PING_MS);
 
     stderr.on('data', (chunk: Buffer) => {
@@ -225,7 +233,7 @@ export class ShellRequestChannel {
   }
 
   #lostError(description: string): DeployError {
-    const stderr = this.#stderrText.trim();
+    const stderr = this.#mask(this.#stderrText).trim();
     const error = connectionLostError(this.#address, description);
     return stderr === ''
       ? error

@@ -124,7 +124,10 @@ export async function openMachineSession(
   const nonce = randomBytes(12).toString('hex');
   const { stream, stderr } = await connection.open(sessionCommand(nonce, host, context));
 
-  const channel = new ShellRequestChannel(stream, stderr, nonce, host.address);
+  const channel = new ShellRequestChannel(stream, stderr, nonce, {
+    address: host.address,
+    mask: createLogMasker(context.secrets),
+  });
   channel.send({ operationName: 'load', payload: Buffer.from(minifyScript(OBSERVE_SCRIPT)) });
   const ready = await channel.answer('the session was started', context.cluster.timeouts.query);
   if (ready.exitCode !== 0)

@@ -78,7 +78,7 @@ export async function streamLoad(
   const { Status, Message = `The answer to the load has the HTTP status ${answer.status}` } =
     fieldsOf(answer.body);
   if (!ACKNOWLEDGED_STATUSES.includes(Status))
-    throw new Error(createLogMasker([])(String(Message)));
+    throw new Error(createLogMasker(load.secrets ?? [])(String(Message)));
 }
 
 async function put(

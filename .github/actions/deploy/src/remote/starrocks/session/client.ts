@@ -1,8 +1,7 @@
 import type { Duplex, Readable } from 'node:stream';
 import { type Connection, createConnection } from 'mysql2';
 import { withDeadline } from '../../../base/async-limits.ts';
-import { createLogMasker } from '../../../base/safe-text/mask-logs.ts';
-import { redactText } from '../../../base/safe-text/redact.ts';
+import { createLogMasker, type LogMasker } from '../../../base/safe-text/mask-logs.ts';
 import { confirmChangeOver } from '../../ssh/change-guard.ts';
 import { collectTextRows, onShortRow } from './row-packets.ts';
 import { type SqlRow, unreadableAnswerError } from './rows.ts';
@@ -13,6 +12,8 @@ export interface SqlCredentials {
   readonly user: string;
   /** null if the user has no password. */
   readonly password: string | null;
+  /** The values to mask in the FE's errors and messages; by default the password. */
+  readonly secrets?: readonly string[] | undefined;
   /** Time limit of the login and of each statement, in milliseconds. */
   readonly queryTimeoutMs: number;
   /** `tls` for an FE that refuses plain text. */
@@ -44,10 +45,10 @@ export interface InteractiveSqlConnection extends SqlConnection {
   answer(sql: string): Promise<StatementResult>;
 }
 
-/** The user whom the hint of a SQL error names, and the secrets that its message masks. */
+/** The user whom the hint of a SQL error names, and the masker for the FE's texts. */
 interface ErrorContext {
   readonly user: string;
-  readonly secrets: readonly string[];
+  readonly mask: LogMasker;
 }
 
 /** mysql2 ends a login with one of these codes if the FE asks for an authentication plugin that mysql2 does not use. */
@@ -59,14 +60,14 @@ const LOGIN_METHOD_CODES: readonly unknown[] = [
 /**
  * Converts a mysql2 error and masks its secrets. Errors with `sqlMessage` come from the FE, others from the connection.
  */
-function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure {
+function toSqlFailure(error: Error, { mask, user }: ErrorContext): SqlFailure {
   if ('code' in error && LOGIN_METHOD_CODES.includes(error.code))
     return new SqlFailure(
       'login-method',
       `The FE asks ${user} for a login method that this program does not support.`,
     );
 
-  const message = createLogMasker(secrets)(error.message);
+  const message = mask(error.message);
   return 'sqlMessage' in error
     ? new SqlFailure(classifySqlError(error.message), `${STARROCKS_ANSWERS}${message}`, user)
     : new SqlFailure('closed', `The connection to the FE ended: ${message}`);
@@ -77,6 +78,12 @@ const STATEMENT_WITH_SHORT_ROWS = 'ADMIN SHOW REPLICA STATUS ';
 
 /** Matches reads, and settings of the session alone. Every other statement counts as a change of the cluster. */
 const CHANGES_NOTHING = /^(?:(?:ADMIN )?SHOW |SELECT |DESC |USE |SET CATALOG |SET [a-z_]+ = )/;
+
+const maskNamedSecrets = createLogMasker([]);
+
+/** A statement of this program has secrets only as the values of properties, and after SET PASSWORD. */
+const statementToShow = (sql: string): string =>
+  sql.startsWith('SET PASSWORD') ? 'SET PASSWORD' : maskNamedSecrets(sql);
 
 /** Sends the statements in one packet, and returns the rows of each. */
 function queryRows(
@@ -93,8 +100,7 @@ function queryRows(
       );
 
     const sql = statements.join('\n;');
-    const unreadable = (what: string) =>
-      reject(unreadableAnswerError(redactText(sql, context.secrets), what));
+    const unreadable = (what: string) => reject(unreadableAnswerError(statementToShow(sql), what));
     const query = connection.query(sql, error => {
       if (error !== null) return reject(toSqlFailure(error, context));
       if (answers.length !== statements.length)
@@ -109,7 +115,7 @@ function queryRows(
       if (hasCutRow) return unreadable('has a row with fewer values than columns');
       resolve(answers.map(({ rows }) => rows));
     });
-    const answers = collectTextRows(query);
+    const answers = collectTextRows(query, context.mask);
   });
 }
 
@@ -120,10 +126,9 @@ function queryRows(
  */
 export async function logInOverStream(
   stream: Duplex,
-  { user, password, queryTimeoutMs, transport = 'plain' }: SqlCredentials,
+  { user, password, secrets, queryTimeoutMs, transport = 'plain' }: SqlCredentials,
 ): Promise<InteractiveSqlConnection> {
-  const secrets = password === null ? [] : [password];
-  const context = { user, secrets };
+  const context = { user, mask: createLogMasker(secrets ?? [password ?? '']) };
   const connection = createConnection({
     stream,
     user,
@@ -175,8 +180,6 @@ export async function logInOverStream(
     throw error;
   }
 
-  const maskedText = (sql: string) =>
-    redactText(sql.startsWith('SET PASSWORD') ? 'SET PASSWORD' : sql, secrets);
   const send = async (statements: readonly string[], what: string): Promise<SqlRow[][]> => {
     if (!statements.every(sql => CHANGES_NOTHING.test(sql))) await confirmChangeOver(stream);
     return withTimeLimit(queryRows(connection, statements, context), what);
@@ -185,7 +188,7 @@ export async function logInOverStream(
   return {
     id: connection.threadId ?? 0,
     isClosed: () => stream.destroyed || stream.readableEnded,
-    query: async sql => (await send([sql], maskedText(sql)))[0] ?? [],
+    query: async sql => (await send([sql], statementToShow(sql)))[0] ?? [],
     queryTogether: statements => send(statements, `${statements.length} statements`),
     ping: () => withTimeLimit(sendPing(connection, context), 'a ping'),
     answer: sql => streamStatement({ connection, stream }, sql),

@@ -16,6 +16,8 @@ export interface SqlAccount {
   readonly user: string;
   /** The password that the user has or should get; null or '' for none. */
   readonly password: string | null;
+  /** The values to mask in the FE's errors and messages; by default the password. */
+  readonly secrets?: readonly string[] | undefined;
 }
 
 export const sqlAccountOf = (
@@ -122,11 +124,11 @@ export async function isRootWithoutPassword(access: FeConnectionSettings): Promi
 
 /** Returns null if the FE denies access. */
 async function tryLogin(
-  { connect, timeoutMs }: FeConnectionSettings,
+  { connect, timeoutMs, secrets }: FeConnectionSettings,
   account: SqlAccount,
 ): Promise<SqlConnection | null> {
   try {
-    return await connectSql(connect, { ...account, queryTimeoutMs: timeoutMs });
+    return await connectSql(connect, { ...account, secrets, queryTimeoutMs: timeoutMs });
   } catch (error) {
     if (error instanceof SqlFailure && error.kind === 'access-denied') return null;
     if (isPortClosed(error)) throw new SqlFailure('closed', "The FE's query_port is closed.");

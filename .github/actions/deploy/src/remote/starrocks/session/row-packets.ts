@@ -1,5 +1,5 @@
 import type { Query } from 'mysql2';
-import { createLogMasker } from '../../../base/safe-text/mask-logs.ts';
+import type { LogMasker } from '../../../base/safe-text/mask-logs.ts';
 import type { SqlRow } from './rows.ts';
 
 interface Packet {
@@ -26,8 +26,6 @@ export function onShortRow(query: Query, listener: () => void): void {
 /** The columns in which a node explains a failure, such as `ErrMsg`. They can quote a statement or a URL. */
 const MESSAGE_COLUMN = /msg$|message$|error$|reason|^status$/i;
 
-const maskMessage = createLogMasker([]);
-
 interface TextRows {
   readonly rows: SqlRow[];
   /** Whether a row had fewer values than columns. The others are NULL. */
@@ -39,7 +37,7 @@ interface TextRows {
  * All values stay text: types would round large ids and shift times into the runner's time zone.
  * @returns one answer for each result, complete when the query has ended
  */
-export function collectTextRows(query: Query): readonly TextRows[] {
+export function collectTextRows(query: Query, maskMessage: LogMasker): readonly TextRows[] {
   const answers: TextRows[] = [];
   let answer: TextRows = { rows: [], hasShortRow: false };
   let names: readonly string[] = [];

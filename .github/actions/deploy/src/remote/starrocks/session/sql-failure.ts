@@ -1,6 +1,6 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { DeployError, type Problem } from '../../../base/error.ts';
-import { redactText } from '../../../base/safe-text/redact.ts';
+import { createLogMasker } from '../../../base/safe-text/mask-logs.ts';
 
 /** The kind of a failure, as read from an error of StarRocks or of the connection to it. */
 export type SqlFailureKind =
@@ -130,7 +130,7 @@ export class SqlFailure extends DeployError {
 
   /** Returns the same failure with these secrets struck out. */
   without(secrets: readonly string[]): SqlFailure {
-    return new SqlFailure(this.kind, redactText(this.message, secrets), this.#user);
+    return new SqlFailure(this.kind, createLogMasker(secrets)(this.message), this.#user);
   }
 }
 
