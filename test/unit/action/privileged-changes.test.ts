@@ -163,7 +163,11 @@ describe('changed privileged files', () => {
   it('come before the plan in `review`', async () => {
     write(PROGRAM_PATH, `${programOf('1.1.0')} `);
     write('.github/operators', 'olga\nwill\n');
-    const ran = JSON.parse(JSON.stringify(await run(['review'])).replaceAll(VERSION, 'VERSION'));
+    const ran = JSON.parse(
+      JSON.stringify(await run(['review']))
+        .replaceAll(VERSION, 'VERSION')
+        .replace(base.slice(0, 7), 'BASE'),
+    );
     expect(ran).toMatchSnapshot({ code: 0 });
   });
 

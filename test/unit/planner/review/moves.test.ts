@@ -44,7 +44,7 @@ describe('the review of a move', () => {
   it('refuses to replace all addresses, and shows the hosts of the first of two commits that do it', () => {
     const review = reviewChange(sides(yaml(three), onNewMachines(fresh)));
     expect(review.problems.map(({ code }) => code)).toEqual(['E_FOUNDING_REFUSED']);
-    const screen = renderReviewSummaryScreen(review, 'never');
+    const screen = renderReviewSummaryScreen(review, 'never', 'main');
     expect(screen).toMatchSnapshot();
     const first = onNewMachines(review.problems[0]?.hint.match(/192[\d.]+\d/g) ?? []);
     expect([leftOver(yaml(three), first), leftOver(first, onNewMachines(fresh))]).toEqual([[], []]);

@@ -135,6 +135,7 @@ export function withoutWarningsOfPlan(report: RunReport, plan: RunReport | null)
 export function renderReviewSummaryScreen(
   { clusterName, headline, ...review }: Review,
   colour: ColourMode,
+  base: string,
 ): string {
   const waves = review.waves.map(toWaveReport);
   const notes = [
@@ -150,7 +151,7 @@ export function renderReviewSummaryScreen(
     isPlan: true,
     machineTable: [],
     notes,
-    whereToFindMore: '',
+    whereToFindMore: `Compared with ${base}.`,
   };
   return renderScreen(content, review.problems.length > 0 ? 'red' : 'bold', colour);
 }

@@ -1,9 +1,9 @@
 import { dirname, resolve } from 'node:path';
 import { quoteCommand } from '#compiler/base/command-text.ts';
-import { runProgram } from '../../base/run-program.ts';
 import { findPrivilegedChanges } from '../../features/install/privileged-changes.ts';
 import { DURING_UPDATE_VARIABLE } from '../../features/install/repository-update.ts';
 import { reviewChangesSinceCommit } from '../../remote/repository/compare-commits.ts';
+import { defaultReviewBase, namedReviewBase } from '../../remote/repository/review-base.ts';
 import { problemText } from '../../report/note-renderers.ts';
 import { NO_PRIVILEGED_CHANGES, privilegedChangesText } from '../../report/privileged-changes.ts';
 import { outcomeOfReview, reviewJson } from '../../report/review-json.ts';
@@ -22,7 +22,7 @@ export const REVIEW_COMMAND: CommandDefinition = {
   npmScriptDocs: [
     {
       description:
-        'shows what a deploy would do since the last commit, without contacting any machine',
+        'shows what a deploy of this branch, or on main of the uncommitted changes, would do, without contacting any machine',
     },
   ],
   clusterSelection: 'each',
@@ -30,8 +30,7 @@ export const REVIEW_COMMAND: CommandDefinition = {
     command
       .option(
         '--base <commit>',
-        'the commit whose generated/ the machines are assumed to run',
-        'HEAD',
+        'the commit whose generated/ the machines are assumed to run (default: where this branch left the default branch; on that branch, HEAD)',
       )
       .option(...SHARED_OPTIONS.generated)
       .option(...SHARED_OPTIONS.cluster)
@@ -44,7 +43,7 @@ interface ReviewOptions {
   readonly cluster: string;
   readonly generated: string;
   readonly knownHosts: string;
-  readonly base: string;
+  readonly base?: string;
   readonly json?: boolean;
 }
 
@@ -59,15 +58,15 @@ async function reviewInTerminal({
   knownHosts,
   json,
 }: ReviewOptions): Promise<number> {
-  const { stdout } = await runProgram('git', [
-    'rev-parse',
-    '--verify',
-    '--quiet',
-    `${base}^{commit}`,
-  ]);
+  // An update shows only its own changes, whatever else the branch has.
+  const isDuringUpdate = process.env[DURING_UPDATE_VARIABLE] !== undefined;
+  const baseName = base ?? (isDuringUpdate ? 'HEAD' : null);
+  const { commit, description } = await (baseName === null
+    ? defaultReviewBase()
+    : namedReviewBase(baseName));
+
   // Another folder, named with --generated, may belong to another cluster file.
   const isOwnFolder = resolve(generated) === resolve(dirname(cluster), 'generated');
-  const commit = stdout.trim() || base;
   const {
     found: review,
     isStale,
@@ -78,7 +77,6 @@ async function reviewInTerminal({
     knownHostsFile: knownHosts,
   });
 
-  const isDuringUpdate = process.env[DURING_UPDATE_VARIABLE] !== undefined;
   const privileged = isDuringUpdate
     ? NO_PRIVILEGED_CHANGES
     : await findPrivilegedChanges(commit, null, process.env);
@@ -86,7 +84,8 @@ async function reviewInTerminal({
   process.stdout.write(
     json === true
       ? reviewJson(review, { base: commit, isStale: isStale || forgery !== null, privileged })
-      : privilegedChangesText(privileged) + renderReviewSummaryScreen(review, terminalColour()),
+      : privilegedChangesText(privileged) +
+          renderReviewSummaryScreen(review, terminalColour(), description),
   );
   if (forgery !== null) printNotice(problemText(forgery));
   else if (isStale)
