@@ -50,12 +50,30 @@ export const GRACEFUL_RESTART_CONF_DEFAULTS = {
 const gracefulRestartLine = (key: keyof typeof GRACEFUL_RESTART_CONF_DEFAULTS): string =>
   `${key} = ${GRACEFUL_RESTART_CONF_DEFAULTS[key]}`;
 
+/** The first release whose FE can delete old log files when their disk fills (LogCleaner.java). */
+const FIRST_RELEASE_WITH_LOG_CLEANER = '4.0.3';
+
+const LOG_CLEANER = `# On a disk that is 90% full, the oldest log files go, except the audit log of the last three days.
+log_cleaner_disk_util_based_enable = true
+log_cleaner_disk_usage_threshold = 90
+log_cleaner_disk_usage_target = 85
+`;
+
+/** A user who has set the age of a log gets no cleaner, because it would delete files before that age. */
+const hasLogCleaner = (release: string, overrides: Readonly<Record<string, string>>): boolean =>
+  isAtLeast(release, FIRST_RELEASE_WITH_LOG_CLEANER) &&
+  !Object.keys(overrides).some(key => key.endsWith('_log_delete_age'));
+
 /**
  * Returns the default text of fe.conf.
  * @param java the user's JVM options; they come last, because the JVM uses the later of two conflicting options
  * @param release the StarRocks release, which determines the Java version in the image
  */
-const defaultFeConf = (java: string, release: string): string => `LOG_DIR = \${STARROCKS_HOME}/log
+const defaultFeConf = (
+  java: string,
+  release: string,
+  cleaner: string,
+): string => `LOG_DIR = \${STARROCKS_HOME}/log
 JAVA_OPTS = "-Dlog4j2.formatMsgNoLookups=true${UTF_8_OPTION} -Xmx\${FE_HEAP_MIB}m -XX:+UseG1GC -Xlog:gc*:\${LOG_DIR}/fe.gc.log:time:filecount=5,filesize=50M -XX:ErrorFile=\${LOG_DIR}/hs_err_pid%p.log${javaVersionOf(release) >= 18 ? SECURITY_MANAGER_OPTION : ''} -Djava.security.policy=\${STARROCKS_HOME}/conf/udf_security.policy${java}"
 
 run_mode = shared_nothing
@@ -83,14 +101,14 @@ profile_log_roll_size_mb = 256
 sys_log_roll_num = 10
 sys_log_delete_age = 7d
 audit_log_roll_num = 10
-audit_log_delete_age = 7d
+audit_log_delete_age = 30d
 dump_log_roll_num = 10
 dump_log_delete_age = 7d
 internal_log_roll_num = 10
 internal_log_delete_age = 7d
 big_query_log_roll_num = 10
 big_query_log_delete_age = 7d
-`;
+${cleaner}`;
 
 /**
  * The `--add-opens` JVM options from StarRocks' stock be.conf. Without them, Java UDFs and data lake catalogs fail on
@@ -173,7 +191,15 @@ export const renderFeConf = (
   overrides: Readonly<Record<string, string>>,
   javaOptions: string | null = null,
   release = RECOMMENDED_RELEASE,
-): string => withOverrides(defaultFeConf(withLeadingSpaces(javaOptions), release), overrides);
+): string =>
+  withOverrides(
+    defaultFeConf(
+      withLeadingSpaces(javaOptions),
+      release,
+      hasLogCleaner(release, overrides) ? LOG_CLEANER : '',
+    ),
+    overrides,
+  );
 
 export const renderBeConf = (
   overrides: Readonly<Record<string, string>>,

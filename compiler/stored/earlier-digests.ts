@@ -22,6 +22,14 @@ export const CONF_LINES_ADDED_AFTER_V020: ReadonlySet<string> = new Set([
   'label_keep_max_num = 20000',
   'graceful_exit_wait_for_frontend_heartbeat = true',
   'loop_count_wait_fragments_finish = 10',
+  'log_cleaner_disk_util_based_enable = true',
+  'log_cleaner_disk_usage_threshold = 90',
+  'log_cleaner_disk_usage_target = 85',
+]);
+
+/** Conf lines whose value has changed since release 0.2.0, each with the line that is still hashed in its place. */
+const CONF_LINES_OF_V020: ReadonlyMap<string, string> = new Map([
+  ['audit_log_delete_age = 30d', 'audit_log_delete_age = 7d'],
 ]);
 
 /** Scripts that have changed since release 0.2.0, each with the digest that it had then. */
@@ -135,7 +143,7 @@ export function toHashedLayout(path: string, text: string): string {
   const settings = new Map(
     linesWithoutCommentsOrBlanks(compilerPart)
       .filter(line => !CONF_LINES_ADDED_AFTER_V020.has(line))
-      .map(line => [/^[^\s=]+/.exec(line)?.[0] ?? line, line]),
+      .map(line => [/^[^\s=]+/.exec(line)?.[0] ?? line, CONF_LINES_OF_V020.get(line) ?? line]),
   );
 
   const takeLine = (key: string): string[] => {

@@ -276,7 +276,7 @@ describe('comparing a manually started FE container with the compiled one', () =
     const line = /^audit_log_delete_age = .*$/m;
     expect(differences(compiled.replace(line, ''), env)).toEqual([]);
     expect(differences(compiled.replace(line, 'audit_log_delete_age = 90d'), env)).toEqual([
-      'fe.conf: audit_log_delete_age is 90d instead of 7d',
+      'fe.conf: audit_log_delete_age is 90d instead of 30d',
     ]);
   });
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
+import { feDefault } from '#compiler/releases/known-settings.ts';
 import { cluster } from './sample.ts';
 
 const keysOf = (text: string): string[] =>
@@ -51,8 +52,24 @@ describe('the generated fe.conf and be.conf', () => {
     );
   });
 
+  it('keep no log for a shorter time than StarRocks does', () => {
+    const ages = [...renderFeConf({}).matchAll(/^(\w+_delete_age) = (.*)$/gm)];
+    expect(ages.map(([, name]) => name)).toContain('audit_log_delete_age');
+    for (const [, name = '', age] of ages) expect(age, name).toBe(feDefault(name, '4.1.8'));
+  });
+
+  it.each([
+    ['4.0.3', {}, true],
+    ['4.0.2', {}, false],
+    ['4.1.8', { audit_log_delete_age: '365d' }, false],
+  ])('of %s with %j delete old logs on a full disk: %s', (release, own, cleans) => {
+    const conf = renderFeConf(own, null, release);
+    expect(conf).toContain('\naudit_log_roll_num = 10\n');
+    expect(conf.includes('log_cleaner_disk_util_based_enable = true')).toBe(cleans);
+  });
+
   it('limit the size and number of all log files that StarRocks writes', () => {
-    for (const log of ['sys', 'audit', 'dump', 'internal', 'big_query']) {
+    for (const log of ['sys', 'dump', 'internal', 'big_query']) {
       expect(renderFeConf({})).toContain(`\n${log}_log_roll_num = 10\n`);
       expect(renderFeConf({})).toContain(`\n${log}_log_delete_age = 7d\n`);
     }

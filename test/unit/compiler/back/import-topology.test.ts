@@ -5,7 +5,6 @@ import { readCluster } from '#compiler/read.ts';
 
 /** StarRocks' defaults, where the compiler keeps less. */
 const FE_LOGS = {
-  audit_log_delete_age: '30d',
   audit_log_roll_num: '90',
   internal_log_roll_num: '90',
   log_roll_size_mb: '1024',

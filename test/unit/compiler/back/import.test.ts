@@ -47,7 +47,6 @@ defaults:
     log_roll_size_mb: 1024
     profile_log_roll_size_mb: 1024
     audit_log_roll_num: 90
-    audit_log_delete_age: 30d
     internal_log_roll_num: 90
   be_conf:
     sys_log_roll_mode: SIZE-MB-1024
@@ -100,7 +99,6 @@ defaults:
     log_roll_size_mb: 1024
     profile_log_roll_size_mb: 1024
     audit_log_roll_num: 90
-    audit_log_delete_age: 30d
     internal_log_roll_num: 90
   be_conf:
     sys_log_roll_mode: SIZE-MB-1024

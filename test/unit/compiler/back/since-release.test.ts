@@ -53,6 +53,7 @@ const INTENDED: Readonly<Record<string, readonly RegExp[]>> = {
   'Replicas catch up sooner after a restart.': [
     /^conf\/fe\/fe\.conf: \+tablet_sched_checker_interval_seconds = /,
   ],
+  "The audit log keeps StarRocks' 30 days.": [/^conf\/fe\/fe\.conf: [-+]audit_log_delete_age = /],
   'A retried load is recognised for longer.': [/^conf\/fe\/fe\.conf: \+label_keep_max_num = /],
   'Plugins of an FE survive a new container.': [
     /^docker-compose\.yml: \+ +- \.\/data\/fe\/plugins:/,

@@ -89,7 +89,6 @@ defaults:
     log_roll_size_mb: 1024
     profile_log_roll_size_mb: 1024
     audit_log_roll_num: 90
-    audit_log_delete_age: 30d
     internal_log_roll_num: 90
     qe_slow_log_ms: 777
     audit_log_modules: query
@@ -132,7 +131,6 @@ defaults:
     log_roll_size_mb: 1024
     profile_log_roll_size_mb: 1024
     audit_log_roll_num: 90
-    audit_log_delete_age: 30d
     internal_log_roll_num: 90
   be_conf:
     sys_log_roll_mode: SIZE-MB-1024
@@ -392,7 +390,6 @@ defaults:
     log_roll_size_mb: 1024
     profile_log_roll_size_mb: 1024
     audit_log_roll_num: 90
-    audit_log_delete_age: 30d
     internal_log_roll_num: 90
 hosts:
   - address: 10.0.0.11
@@ -516,6 +513,7 @@ describe('a value that the compiler would change', () => {
       'sys_log_level = WARNING\nsys_log_roll_num = 10\n',
     );
     expect(host.fe_conf).toEqual({
+      audit_log_delete_age: '7d',
       audit_log_enable_compress: false,
       audit_log_roll_num: 90,
       internal_log_roll_num: 90,

@@ -25,7 +25,7 @@ import type { DesiredState } from '../remote/repository/desired-state.ts';
  * decides where logs go and how they roll, so a difference there must not keep it from taking over a cluster.
  */
 const IGNORED_KEY =
-  /^(sys_log_|audit_log_|internal_log_|big_query_log_|dump_log_|profile_log_|log_roll_|LOG_DIR|DATE|JAVA_OPTS|JAVA_HOME)/;
+  /^(sys_log_|audit_log_|internal_log_|big_query_log_|dump_log_|profile_log_|log_roll_|log_cleaner_|LOG_DIR|DATE|JAVA_OPTS|JAVA_HOME)/;
 
 /**
  * The be.conf key of the folder to which queries spill. Its value is a path inside the container, so it is compared
