@@ -243,6 +243,7 @@ function isTrue(claim: Claim, truth: Truth): boolean {
     case 'begun-by':
       return run?.state === 'failed' || run?.actor === claim.actor;
     case 'blacklist-unread':
+    case 'backends-unread':
       return !isInPlainSight(site) || !isLed(site);
     case 'tablets-unread':
       return site.hidden.tablets || site.hidden.answers.includes(`${site.leader}/${FRONTEND}`);

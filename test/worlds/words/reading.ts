@@ -47,7 +47,8 @@ type Meaning =
         | 'setting-without-run'
         | 'not-checked'
         | 'blacklist-unread'
-        | 'tablets-unread';
+        | 'tablets-unread'
+        | 'backends-unread';
     }
   | { readonly kind: 'cannot-create'; readonly replicas: number }
   | { readonly kind: 'next-failure-stops-writes'; readonly tables: readonly string[] | null }
@@ -274,6 +275,10 @@ const OPENING: readonly Rule[] = [
     'The tablets could not be read, and may hide failing reads and writes',
     just({ kind: 'tablets-unread' }),
   ),
+  rule(
+    'No BE could be read, which may hide failing reads and writes',
+    just({ kind: 'backends-unread' }),
+  ),
   rule(`${CLUSTER} is degraded: (?<cause>.*)`, because),
   rule('Other (?<access>reads|writes) may fail too', ({ access }) => [
     clients(access as Access, 'flaky', 'others'),
@@ -357,11 +362,15 @@ const plainText = (text: string): string =>
 
 const oneLine = (text: string): string => text.replace(/\s+/g, ' ').trim();
 
-/** Returns the text by which a person decides: the first paragraph, the last one of a log, or all above a summary's advice. */
+/**
+ * Returns the text by which a person decides: the first paragraph, all above a summary's advice, or the last paragraph
+ * of a log that does not begin with a sentence about the cluster.
+ */
 function openingOf(form: Screen['form'], printed: string): string {
   const paragraphs = printed.trim().split(/\n\n+/);
+  const beginsWithResult = /^(?:analytics[ :]|It is not known )/.test(paragraphs[0] ?? '');
   if (form === 'terminal' || form === 'log')
-    return oneLine(paragraphs.at(form === 'log' ? -1 : 0) ?? '');
+    return oneLine(paragraphs.at(form === 'log' && !beginsWithResult ? -1 : 0) ?? '');
 
   const end = paragraphs.findIndex((text, at) => at > 0 && !/^[\w]/.test(text));
   const sentences = paragraphs
