@@ -14,7 +14,7 @@ const GOOD_OUTCOMES: readonly RunOutcome[] = ['converged', 'unchanged', 'changed
 
 /**
  * No command ends well while clients cannot read or write. A command that changes nothing does not either while they may
- * fail, or while a run has stopped halfway.
+ * fail, while no BE could be read, or while a run has stopped halfway.
  */
 export function worsenedByAssessment({
   mode,
@@ -37,6 +37,9 @@ export function worsenedByAssessment({
   if (isOutage) return mode === 'drift' ? 'differs' : 'failed';
   if (state === 'unknown' && reportsOnCluster(mode)) return 'differs';
   if (unfinished[0]?.state === 'running') return outcome;
+
+  const callsClusterWell = reportsOnCluster(mode) || mode === 'plan' || mode === 'deploy';
+  if (assessment.backends_unread === true && callsClusterWell) return 'differs';
   if (mode === 'diagnose') return verdict.length > 0 ? 'differs' : outcome;
 
   // Even a deploy without a step ends such a run.

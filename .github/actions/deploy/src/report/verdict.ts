@@ -65,7 +65,9 @@ export function hasChanges(report: RunReport): boolean {
     finding => needsDecision(finding) || finding.kind === 'backup-roles-missing',
   );
   const hasOnlyPostponedChanges =
-    (waiting.length > 0 || needsPerson) && steps.length === 0 && !hasError;
+    (waiting.length > 0 || needsPerson || report.assessment?.backends_unread === true) &&
+    steps.length === 0 &&
+    !hasError;
   return outcome === 'differs' && !hasOnlyPostponedChanges;
 }
 
@@ -253,13 +255,19 @@ function differsSentence(report: RunReport): string {
   if (onlyEndsUnfinishedRun)
     return `${cluster}: a deploy has no step left, and only ends that run.`;
 
+  const onlyLacksReadings =
+    headline === undefined &&
+    postponed === '' &&
+    assessment?.backends_unread === true &&
+    report.problems.length + report.diagnoses.length === 0 &&
+    firstFailingFinding(report) === undefined;
   const onlyNeedsDecision =
     headline === undefined &&
     postponed === '' &&
     firstFailingFinding(report) === undefined &&
     report.problems.length + report.diagnoses.length === 0 &&
     report.findings.some(needsDecision);
-  if (onlyNeedsDecision) return `${cluster}: a deploy has no step to take.`;
+  if (onlyNeedsDecision || onlyLacksReadings) return `${cluster}: a deploy has no step to take.`;
 
   const clause = headline ?? (postponed === '' ? firstReason(report) : 'nothing can be done now');
   return `${cluster}: ${clause.replace(/\.$/, '')}.${postponed}`;

@@ -101,6 +101,18 @@ it.each([
     ['2027-01-05 18:00:00..2027-01-05 19:00:00'],
     '2027-01-05 19:00:00',
   ],
+  [
+    'a stray partition in the future, and none for today',
+    'DATE',
+    ['2026-12-01..2026-12-02', '2036-02-01..2036-02-02'],
+    '2027-01-05',
+  ],
+  [
+    'a stray partition in the future, and one for today',
+    'DATE',
+    ['2027-01-05..2027-01-06', '2036-02-01..2036-02-02'],
+    '2027-01-06',
+  ],
   ['an archive', 'DATE', ['2025-01-01..2026-01-01'], null],
   [
     'a last partition without an end',

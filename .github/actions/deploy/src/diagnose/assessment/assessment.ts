@@ -8,6 +8,7 @@ import {
 } from '../../planner/verify/unfinished-runs.ts';
 import { heldBalanceDeviations } from '../../planner/verify/verify.ts';
 import { type ClusterView, wasNodeNeverDeployed } from '../../planner/world/cluster-view.ts';
+import { whyNoBackendWasRead } from '../../planner/world/health/unread-backends.ts';
 import { causesOfTrouble, causeWithoutFault } from './causes.ts';
 import {
   type ClientEffects,
@@ -66,6 +67,8 @@ export interface Assessment extends ClientEffects {
    * as during a maintenance. They are no trouble by themselves, and end a verdict if there is one.
    */
   readonly caveat?: string;
+  /** Set if the run's own queries to the BEs have failed, also after it had looked again. */
+  readonly backends_unread?: true;
   readonly nodes: readonly NodeTally[];
   readonly machines: readonly MachineState[];
   /** The worst that the loss of one more machine would cost. */
@@ -100,10 +103,22 @@ export function assessDeclaredCluster(view: ClusterView, advice?: KnownAdvice): 
   const causes = unfinished[0]?.state === 'running' ? [] : (advice?.ofDiagnoses ?? []);
   const [step] = [...causes, ...(work === null ? [] : [work]), ...(advice?.ofFindings ?? [])];
   return {
-    ...assessment,
+    ...(whyNoBackendWasRead(view.world) === null ? assessment : withUnreadBackends(assessment)),
     unfinished,
     leftovers: leftoversText(view),
     first_step: adviceOf(step ?? null),
+  };
+}
+
+const UNREAD_BACKENDS = 'No BE could be read, which may hide failing reads and writes.';
+
+function withUnreadBackends({ caveat, verdict, ...assessment }: Assessment): Assessment {
+  return {
+    ...assessment,
+    verdict: verdict.length === 0 ? [] : [...verdict, UNREAD_BACKENDS],
+    caveat: caveat === undefined ? UNREAD_BACKENDS : `${caveat} ${UNREAD_BACKENDS}`,
+    backends_unread: true,
+    survives_any_loss: false,
   };
 }
 

@@ -6,6 +6,7 @@ import { redactText } from '../../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import { mayHaveLostTablets } from '../../planner/plan/replica-needs.ts';
 import { type RunRequest, readOnlyView } from '../../planner/world/cluster-view.ts';
+import { whyNoBackendWasRead } from '../../planner/world/health/unread-backends.ts';
 import { vitalsFromSettings } from '../../planner/world/health/vitals.ts';
 import { loadRecordOf } from '../../planner/world/loads/load-record.ts';
 import { unreachableLeavingHosts } from '../../planner/world/machines/moved-machines.ts';
@@ -136,6 +137,19 @@ export async function hasDiscoveredMoreHostsToRemove(
  * run that may change the cluster reads only the settings and the loads, so that a deploy with nothing to do stays cheap.
  */
 export async function addFactsOfRunningNodes(
+  options: RunOptions,
+  machines: ClusterMachines,
+  observed: World,
+): Promise<World> {
+  const world = await readRunningNodes(options, machines, observed);
+  if (whyNoBackendWasRead(world) === null) return world;
+
+  // The rows, the nodes' answers or the blacklists were outdated. A query can itself put a BE on an FE's blacklist.
+  const current = await machines.observe(observed, { machines: [], probedHosts: 'all' });
+  return readRunningNodes(options, machines, current);
+}
+
+async function readRunningNodes(
   { desired, mode, dryRun, secrets }: RunOptions,
   machines: ClusterMachines,
   world: World,
@@ -219,10 +233,16 @@ const withRunningValuesMasked = (drift: SettingDrift, secrets: readonly string[]
  * tablets may be lost, or if tables keep fewer replicas than the new default.
  */
 export async function addFactsOfWorkLeft(
-  { desired }: RunOptions,
+  options: RunOptions,
   machines: ClusterMachines,
-  { before, after: observed }: { readonly before: World; readonly after: World },
+  { before, after: lastSeen }: { readonly before: World; readonly after: World },
 ): Promise<World> {
+  const { desired } = options;
+  // The steps may have cured what kept the BEs from being read.
+  const observed =
+    whyNoBackendWasRead(lastSeen) === null
+      ? lastSeen
+      : await addFactsOfRunningNodes(options, machines, lastSeen);
   const after = {
     ...observed,
     cluster: await machines.liveCluster.replicas.withDrains(observed.cluster),

@@ -1,11 +1,13 @@
 import {
   type KnownOrUnknown,
   knownValue,
+  unknownWithCause,
   unknownWithReason,
 } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type ClusterView, readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { hasUpgradeOverrides } from '../../../planner/world/disks/node-data.ts';
+import { BACKEND_QUERY_FAILED } from '../../../planner/world/health/unread-backends.ts';
 import {
   isProxyOrMonitoringService,
   nodeServicesOf,
@@ -110,7 +112,9 @@ export class LiveSettings {
       : route;
 
     return nodes.map(({ key, row }): SettingsOfNode => {
-      if (!settingsById.known) return [key, settingsById];
+      if (!route.known) return [key, route];
+      if (!settingsById.known)
+        return [key, unknownWithCause(BACKEND_QUERY_FAILED, settingsById.reason)];
 
       const settings = settingsById.value.get(row?.id ?? '');
       return [
