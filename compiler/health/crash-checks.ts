@@ -19,6 +19,9 @@ export const RECENT_EXIT_MS = 24 * 3_600_000;
 
 const RESET_COUNT = way`When the cause is fixed, ${command('restart')} resets the count.`;
 
+/** The check's own advice leads from an alert to `status`, which prints this. */
+const FIND_CAUSE = anyOf('Its log has the cause, right before each start.', RESET_COUNT);
+
 export const LACK_OF_MEMORY = way`Leave more memory to the machine: lower ${yamlKeyUnder('resources', 'memory')}, or \`fe_heap\` and \`mem_limit\` if they are set, and ${DEPLOY}.`;
 
 const judgeCrashes = (facts: NodeFacts): Trouble | null =>
@@ -27,7 +30,7 @@ const judgeCrashes = (facts: NodeFacts): Trouble | null =>
 
     const { node, restarts, lastAt, kernelLine } = crashes;
     const message = `The ${node} on ${facts.address} has exited ${restarts} times, and Docker last restarted it at ${lastAt} UTC.`;
-    if (kernelLine === null) return warning(message);
+    if (kernelLine === null) return { ...warning(message), advice: FIND_CAUSE };
 
     return {
       ...failure(`${message} The kernel killed it: "${kernelLine}".`),

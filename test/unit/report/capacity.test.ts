@@ -139,10 +139,10 @@ describe('status', () => {
         (_, index) => `Notice ${'x'.repeat(index + 1)}.`,
       );
       const [bare = '', full = ''] = [{}, capacity && { capacity }].map(more =>
-        renderRunSummaryScreen({ ...report, ...more, advice }, 'never'),
+        renderRunSummaryScreen({ ...report, ...more, advice }, 'never', { rows: 25 }),
       );
       expect(full.match(/^[✗!·] .*/gm)).toEqual(bare.match(/^[✗!·] .*/gm));
-      expect(full.trimEnd().split('\n').length).toBeLessThanOrEqual(21);
+      expect(full.trimEnd().split('\n').length).toBeLessThanOrEqual(22);
       return /^Disks:|--details/m.exec(full)?.[0];
     });
     expect([...new Set(screens)]).toEqual(['Disks:', '--details']);

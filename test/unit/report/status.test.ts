@@ -37,11 +37,6 @@ describe('while one machine is off and the other FEs do not answer in time', () 
       "analytics may fail reads and writes: the FE and the BE on 10.0.0.3 are down, and
       2 of 3 FEs are slow to answer. 2 of 3 FEs and 2 of 3 BEs run.
 
-      MACHINE   FE    BE    RELEASE  DISK  IF IT FAILS
-      10.0.0.1  slow  1     3.3.18   41 %  outage: 1 of 3 voting FEs left
-      10.0.0.2  slow  1     3.3.18   41 %  outage: 1 of 3 voting FEs left
-      10.0.0.3  down  down  3.3.18         it is down already
-
       ✗ 10.0.0.3: The machine does not answer over SSH: it is down, or its network is.
         Look at the machine’s console. If it is away for a while, set \`maintenance:
         true\` for it. If it is gone for good, replace its address in cluster.yaml with
@@ -51,6 +46,11 @@ describe('while one machine is off and the other FEs do not answer in time', () 
         | no answer within 20 s
         Look again in a minute. If it stays silent, read its \`logs\`, and run \`npm run
         repair -- restart --hosts 10.0.0.1 --service starrocks-fe\`.
+
+      MACHINE   FE    BE    RELEASE  DISK  IF IT FAILS
+      10.0.0.1  slow  1     3.3.18   41 %  outage: 1 of 3 voting FEs left
+      10.0.0.2  slow  1     3.3.18   41 %  outage: 1 of 3 voting FEs left
+      10.0.0.3  down  down  3.3.18         it is down already
       "
     `);
   });
@@ -62,11 +62,6 @@ describe('while one machine is off and the other FEs do not answer in time', () 
       "analytics may fail reads and writes: 3 of 3 FEs and 1 of 3 BEs do not answer. 0
       of 3 FEs and 2 of 3 BEs answer.
 
-      MACHINE   FE       BE       RELEASE  DISK  IF IT FAILS
-      10.0.0.1  unknown  1        ?              not known: no FE answers
-      10.0.0.2  unknown  1        ?              not known: no FE answers
-      10.0.0.3  unknown  unknown  ?              not known: no answer
-
       ✗ 10.0.0.3: The machine does not answer over SSH: it is down, or its network is.
         Look at the machine’s console. If it is away for a while, set \`maintenance:
         true\` for it. If it is gone for good, replace its address in cluster.yaml with
@@ -76,8 +71,11 @@ describe('while one machine is off and the other FEs do not answer in time', () 
         | no answer within 20 s
         Look again in a minute. If it stays silent, read its \`logs\`, and run \`npm run
         repair -- restart --hosts 10.0.0.1 --service starrocks-fe\`.
+      ✗ The cluster: expected the leader's rows, found no FE returned the leader's
+        rows.
+        Look again in a minute: FEs are slow to answer.
 
-      Not shown: 1 more message. --details shows everything.
+      --details shows everything.
       "
     `);
   });
@@ -106,16 +104,16 @@ it('status fails for one slow node in an otherwise healthy cluster', () => {
     "analytics may fail reads and writes: the BE on 10.0.0.2 is slow to answer. All 3
     FEs and 3 BEs run.
 
-    MACHINE   FE        BE    RELEASE  DISK  IF IT FAILS
-    10.0.0.1  leader    1     3.3.18   41 %  not known: a BE may be down
-    10.0.0.2  follower  slow  3.3.18   41 %  nothing stops
-    10.0.0.3  follower  1     3.3.18   41 %  not known: a BE may be down
-
     ✗ BE on 10.0.0.2: The node did not answer in time: it is busy, waits for a
       machine that is off, or hangs.
       | no answer within 20 s
       Look again in a minute. If it stays silent, read its \`logs\`, and run \`npm run
       repair -- restart --hosts 10.0.0.2 --service starrocks-be\`.
+
+    MACHINE   FE        BE    RELEASE  DISK  IF IT FAILS
+    10.0.0.1  leader    1     3.3.18   41 %  not known: a BE may be down
+    10.0.0.2  follower  slow  3.3.18   41 %  nothing stops
+    10.0.0.3  follower  1     3.3.18   41 %  not known: a BE may be down
     "
   `);
 });
@@ -134,15 +132,16 @@ describe('after `stop`', () => {
       "analytics cannot take reads or writes: 3 of 3 FEs and 3 of 3 BEs are down. 0 of
       3 FEs and 0 of 3 BEs run.
 
+      ✗ FE and BE on 10.0.0.1–3: Somebody stopped it, or the machine was restarted
+        while it was stopped.
+        | its container has exited
+        Run \`npm run repair -- start\`.
+
       MACHINE   FE    BE    RELEASE  DISK  IF IT FAILS
       10.0.0.1  down  down  ?              it is down already
       10.0.0.2  down  down  ?              it is down already
       10.0.0.3  down  down  ?              it is down already
 
-      ✗ FE and BE on 10.0.0.1–3: Somebody stopped it, or the machine was restarted
-        while it was stopped.
-        | its container has exited
-        Run \`npm run repair -- start\`.
       · A deploy starts 3 FEs and 3 BEs.
       "
     `);

@@ -101,7 +101,7 @@ test('the assessment shows both releases during an upgrade', () => {
     frontends: [frontend('10.0.0.11', { role: 'LEADER', version: '4.2.0-1234567' }), ...others],
   });
   expect(text).toMatch(/^StarRocks 4\.1\.8 and 4\.2\.0 at /);
-  expect(text).toMatch(/^10\.0\.0\.11 {2}leader {4}1 {3}4\.2\.0 4\.1\.8 /m);
+  expect(text).toMatch(/^10\.0\.0\.11 {2}leader {4}1 {3}FE 4\.2\.0, BE 4\.1\.8 /m);
 });
 
 test('the assessment counts compute nodes separately, and not as substitutes for BEs', () => {

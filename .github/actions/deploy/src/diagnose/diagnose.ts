@@ -42,7 +42,11 @@ import {
 import { missingDataDiskOf } from '../planner/world/disks/missing-mounts.ts';
 import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
 import { findClone } from '../planner/world/machines/cloned-machines.ts';
-import { hasMovedWithoutTablets } from '../planner/world/machines/moved-machines.ts';
+import {
+  hasMovedWithoutTablets,
+  movedNodes,
+  type NodeWithNewAddress,
+} from '../planner/world/machines/moved-machines.ts';
 import type {
   ObservedMachine,
   UnobservedCause,
@@ -379,6 +383,10 @@ function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   if (isNewNode(node) && !hasMovedWithoutTablets(view, node))
     return [{ node: node.key, ...NOT_DEPLOYED }];
 
+  // Whatever else the node shows follows from its new address, and only a whole deploy moves it.
+  const moved = movedNodes(view).find(candidate => candidate.node === node);
+  if (moved !== undefined && !hasMovedWithoutTablets(view, node)) return [diagnoseMovedNode(moved)];
+
   const matching = KNOWN_CAUSES.flatMap((knownCause): Diagnosis[] => {
     const { code, symptom, cause } = knownCause;
     const seen = symptom(evidence);
@@ -410,6 +418,14 @@ const NOT_DEPLOYED: Omit<Diagnosis, 'node'> = {
   cause: 'No deploy has reached it yet.',
   ...asTodo(way`Run ${command('deploy')}.`),
 };
+
+const diagnoseMovedNode = ({ node, row }: NodeWithNewAddress): Diagnosis => ({
+  node: node.key,
+  code: 'D_OLD_ADDRESS',
+  seen: `it is registered on ${row.host}`,
+  cause: 'Its machine has a new address, and StarRocks still has the old one.',
+  ...asTodo(way`${DEPLOY}: that registers it under the new address.`),
+});
 
 const afterChange = (diagnosis: Diagnosis, change: string): Diagnosis => ({
   ...diagnosis,

@@ -58,8 +58,10 @@ export function machineTable(
     lines.push(`${fixedColumns(cells)}${painted(first.trimStart())}`, ...rest.map(painted));
   }
 
+  const losesPartitions = machines.some(({ if_it_fails }) => if_it_fails.severity === 'partitions');
+  const exception = losesPartitions ? ' Only new partitions may not.' : '';
   if (assessment?.survives_any_loss === true)
-    lines.push(paint('green', 'StarRocks survives the loss of any one machine.'));
+    lines.push(paint('green', `StarRocks survives the loss of any one machine.${exception}`));
   return lines;
 }
 
@@ -70,12 +72,12 @@ function groupMachines(machines: readonly MachineState[]): MachineGroup[] {
   const isLarge = machines.length > MAX_UNGROUPED_MACHINES;
   const groups = Map.groupBy(
     machines,
-    ({ address, fe, nodes, compute_nodes, releases, if_it_fails, maintenance }) =>
+    ({ address, fe, nodes, compute_nodes, releases, releases_by_kind, if_it_fails, maintenance }) =>
       JSON.stringify([
         isLarge ? fe : address,
         nodes,
         compute_nodes,
-        releases,
+        releases_by_kind ?? releases,
         if_it_fails,
         maintenance,
       ]),
@@ -90,7 +92,7 @@ const LONGEST_NAME = 26;
 const MAX_UNGROUPED_MACHINES = 10;
 
 function cellsOf(group: MachineGroup): string[] {
-  const [{ fe, releases, if_it_fails, maintenance }] = group;
+  const [{ fe, if_it_fails, maintenance }] = group;
   const down = maintenance === true ? 'off' : 'down';
   const used = group.flatMap(({ disk_percent }) => disk_percent ?? []);
   const percent = used.length === 0 ? '' : `${Math.floor(Math.max(...used))} %`;
@@ -104,13 +106,21 @@ function cellsOf(group: MachineGroup): string[] {
     nodeCountsOf(group[0])
       .map(count => countText(count, down))
       .join(' + '),
-    releases.join(' ') || '?',
+    releasesText(group[0]),
     percent,
     maintenance === true && isMachineDown(group[0])
       ? 'it is in maintenance'
       : escapeControlCharacters(if_it_fails.why),
   ];
 }
+
+/** Returns `4.1.8`, or `FE 4.1.8, BE 4.1.9` if the machine's nodes differ. */
+const releasesText = ({ releases, releases_by_kind }: MachineState): string =>
+  releases_by_kind === undefined
+    ? releases.join(' ') || '?'
+    : Object.entries(releases_by_kind)
+        .map(([kind, ofKind]) => `${kind} ${ofKind.join(' ')}`)
+        .join(', ');
 
 /** Formats a machine's node count for the table, such as `1`, `1 CN`, `down`, `CN down`, `1 of 2` or `2, slow`. */
 function countText({ kind, count, alive, silent, idle }: NodeCount, down: 'down' | 'off'): string {

@@ -8,6 +8,7 @@ import { timelineLines } from './gantt.ts';
 import { interruptionText } from './interruption-text.ts';
 import { machineTable } from './machine-table.ts';
 import { unchangedNodeCountSentence } from './member-changes.ts';
+import { followsFromNewAddress } from './new-address.ts';
 import { nodeTable, type TableWidthLimit, UNLIMITED_TABLE_WIDTH } from './node-table.ts';
 import {
   diagnosisNote,
@@ -15,6 +16,7 @@ import {
   type Note,
   postponedChangeNotes,
   problemNote,
+  splitNodeKey,
   warningNote,
 } from './note.ts';
 import { renderNoteForLog } from './note-renderers.ts';
@@ -67,9 +69,20 @@ export function renderRunAsPlainText(
       escapeControlCharacters(text),
     );
 
+  const headlines = runHeadlines(report).map(asHeadline);
+  const troubles = [
+    logged([...unfinishedRunNotes(report), ...findingNotes(report)]),
+    report.statements?.map(escapeControlCharacters) ?? [],
+    logged(report.diagnoses.map(diagnosisNote)),
+    windowLines(report),
+    logged(postponedChangeNotes(report.waiting)),
+    logged(report.problems.map(problemNote)),
+  ];
+  // A look at a cluster in trouble begins with that trouble. The log of any other run ends with its result.
+  const beginsWithTrouble = verdict !== '' && reportsOnCluster(report.mode);
+
   const blocks = [
-    // A mail shows the beginning of this text, and a terminal its end.
-    verdict !== '' && reportsOnCluster(report.mode) ? [asHeadline(verdict)] : [],
+    ...(beginsWithTrouble ? [headlines, ...troubles] : []),
     report.steps.map(step => stepLine(step, paint)),
     timelineLines(report.timeline),
     report.timeline.length > 0 ? impactLines(report) : [],
@@ -87,18 +100,13 @@ export function renderRunAsPlainText(
       mysqlTable(report.proxies ?? []),
       mysqlTable(report.tools ?? []),
     ].filter(table => table !== ''),
-    logged([...unfinishedRunNotes(report), ...findingNotes(report)]),
-    report.statements?.map(escapeControlCharacters) ?? [],
-    logged(report.diagnoses.map(diagnosisNote)),
-    windowLines(report),
-    logged(postponedChangeNotes(report.waiting)),
-    logged(report.problems.map(problemNote)),
+    ...(beginsWithTrouble ? [] : troubles),
     report.advice.map(advice => paint('dim', escapeControlCharacters(advice))),
     [
       ...(report.interruption === undefined
         ? []
         : [escapeControlCharacters(interruptionText(report.interruption))]),
-      ...runHeadlines(report).map(asHeadline),
+      ...(beginsWithTrouble ? [] : headlines),
     ],
   ];
 
@@ -115,11 +123,18 @@ function stepLine(step: StepReport, paint: Paint): string {
   return `${outcome} ${title}: ${escapeControlCharacters(step.reason)}`;
 }
 
-/** A diagnosis further down gives the advice for a node that does not answer. */
+/** A diagnosis further down gives the advice for a failed health check, and for a node that is down or has a new address. */
 function findingNotes(report: RunReport): Note[] {
   const { diagnoses, cluster } = report;
-  const isDiagnosed = ({ kind, node }: Deviation): boolean =>
-    (kind === 'dead' || kind === 'silent') && diagnoses.some(diagnosis => diagnosis.node === node);
+  const hasDiagnosis = ({ node }: Deviation): boolean =>
+    node !== null &&
+    diagnoses.some(diagnosis => [node, splitNodeKey(node).host].includes(diagnosis.node));
+  const isDiagnosed = (finding: Deviation): boolean =>
+    (['dead', 'silent'].includes(finding.kind) && hasDiagnosis(finding)) ||
+    diagnoses.some(
+      ({ node, check }) => check === finding.kind && node === (finding.node ?? 'cluster'),
+    ) ||
+    followsFromNewAddress(report, finding);
 
   return mergedFindingNotes(
     ownFindings(report).map(finding => (isDiagnosed(finding) ? { ...finding, hint: '' } : finding)),

@@ -1,6 +1,6 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { joinWithAnd } from '#compiler/base/message-text.ts';
-import { type ColourMode, styledText, type TextStyle } from '#compiler/base/styled-text.ts';
+import { type ColourMode, styledText } from '#compiler/base/styled-text.ts';
 import { metadataObstacle } from '#compiler/releases/upgrade-path.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
@@ -9,7 +9,7 @@ import { causeText, type Diagnosis, isBlockedMachine } from '../diagnose/diagnos
 import { withoutLogPrefix, withoutNumbers } from '../diagnose/logs.ts';
 import { isOutage } from '../planner/plan/impact.ts';
 import type { Review } from '../planner/review/review.ts';
-import { type Deviation, isAboutHostOf } from '../planner/verify/deviation.ts';
+import { type Deviation, isAboutHostOf, isUnreadFact } from '../planner/verify/deviation.ts';
 import { roughDuration } from '../planner/verify/time-span.ts';
 import type { StepAction } from '../planner/world/step.ts';
 import { addressRangeText } from './addresses.ts';
@@ -17,6 +17,7 @@ import { canaryVerdictLines } from './canary-text.ts';
 import { capacityLines } from './capacity-text.ts';
 import { briefInterruptionText } from './interruption-text.ts';
 import { machineTable } from './machine-table.ts';
+import { followsFromNewAddress } from './new-address.ts';
 import {
   avoidRepeatingHostInNote,
   diagnosisNote,
@@ -29,9 +30,9 @@ import {
   splitNodeKey,
   warningNote,
 } from './note.ts';
-import { fitNotesToScreen, renderNoteForTerminal } from './note-renderers.ts';
 import { describeImpactOnClients, groupWavesIntoPhases, toWaveReport } from './phases.ts';
 import type { RunReport, WaveReport } from './run-report.ts';
+import { renderScreen, type ScreenContent, type TerminalSize } from './screen-layout.ts';
 import { firstLines, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
 import { uncommittedNotes } from './uncommitted.ts';
 import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
@@ -44,33 +45,14 @@ import {
   warningsBesideHeadline,
 } from './verdict.ts';
 
-/** The lines that a report may take on a 24-line terminal. The rest is for a question and the next shell prompt. */
-const SCREEN_LINES = 21;
 const MAX_PHASES = 6;
-/** The longest verdict must fit, because its last sentences tell of reads and of an unfinished run. */
-const MAX_HEADLINE_LINES = 8;
 
-interface ScreenContent {
-  /** The paragraphs of the result. */
-  readonly headlines: readonly string[];
-  /** The planned steps to list, grouped in waves; [] once any step has run. */
-  readonly waves: readonly WaveReport[];
-  /** Nobody says yes to a plan without all its warnings, so they may take more than one screen. */
-  readonly isPlan: boolean;
-  readonly machineTable: readonly string[];
-  /** The steps that wait for the restart window, below a sentence about them. */
-  readonly windowLines?: readonly string[];
-  readonly canary?: readonly string[];
-  /** Shown only if the notes leave room for it. */
-  readonly capacity?: readonly string[];
-  /** The errors, warnings and notices to show, the most important first, because the last ones may not fit. */
-  readonly notes: readonly Note[];
-  /** The last line, which says where to find what the screen leaves out; '' for none. */
-  readonly whereToFindMore: string;
-}
-
-/** Renders a run's report for an 80 × 24 terminal: the result, and the most important notes. */
-export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): string {
+/** Renders a run's report for one screen of a terminal: the result, and the most important notes. */
+export function renderRunSummaryScreen(
+  report: RunReport,
+  colour: ColourMode,
+  terminal: TerminalSize = {},
+): string {
   const { waves, statements } = report;
   const isPlan = isOpenPlan(report);
   const plan = isPlan ? waves : [];
@@ -84,15 +66,14 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
 
   const screen = renderScreen(
     {
-      headlines: [...runHeadlines(report), ...planBelowVerdict(report, plan)],
-      waves: plan,
+      ...planContent([...runHeadlines(report), ...planBelowVerdict(report, plan)], plan),
       isPlan,
       machineTable: machineTable(report, (style, text) => styledText(colour, style, text)),
       windowLines:
         VERB_DESCRIPTIONS[report.mode].isPreview || report.mode === 'deploy'
           ? windowLines(report)
           : [],
-      canary: canaryVerdictLines(report),
+      canary: splitCanaryLines(canaryVerdictLines(report)),
       capacity: capacityLines(report, 'screen'),
       notes: runNotes(report, plan),
       whereToFindMore: stopsNodes
@@ -101,8 +82,16 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
     },
     isFailedOutcome(report.outcome) ? 'red' : 'bold',
     colour,
+    terminal,
   );
   return `${script}${screen}`;
+}
+
+/** The figures begin with their header, which is the first indented line. */
+function splitCanaryLines(lines: readonly string[]): NonNullable<ScreenContent['canary']> {
+  const header = lines.findIndex(line => line.startsWith(' '));
+  const end = header < 0 ? lines.length : header;
+  return { verdict: lines.slice(0, end), figures: lines.slice(end) };
 }
 
 /** A verdict does not introduce the steps that `drift` lists below it. */
@@ -131,7 +120,10 @@ export function withoutWarningsOfPlan(report: RunReport, plan: RunReport | null)
   return { ...report, uncommitted, dangers: report.dangers.filter(isNew) };
 }
 
-/** Renders the result of `review`, a plan that is made without contacting any machine, for an 80 × 24 terminal. */
+/**
+ * Renders the result of `review`, a plan that is made without contacting any machine, for an 80 × 24 terminal.
+ * @param base names the commit with which the review has compared
+ */
 export function renderReviewSummaryScreen(
   { clusterName, headline, ...review }: Review,
   colour: ColourMode,
@@ -146,8 +138,7 @@ export function renderReviewSummaryScreen(
   ];
 
   const content = {
-    headlines: [`${clusterName}: ${headline}.`],
-    waves,
+    ...planContent([`${clusterName}: ${headline}.`], waves),
     isPlan: true,
     machineTable: [],
     notes,
@@ -178,11 +169,17 @@ function effectNotes(waves: readonly WaveReport[]): Note[] {
   ];
 }
 
-/** Keeps only the first diagnosis of each node, which is its most likely cause. */
+/** Keeps only the first diagnosis of each node, which is its most likely cause, unless the whole cluster has that cause. */
 const mostLikelyCauses = (diagnoses: RunReport['diagnoses']): RunReport['diagnoses'] =>
-  diagnoses.filter(
-    ({ node }, index) => diagnoses.findIndex(diagnosis => diagnosis.node === node) === index,
-  );
+  diagnoses
+    .filter(
+      ({ node }, index) => diagnoses.findIndex(diagnosis => diagnosis.node === node) === index,
+    )
+    .filter(
+      ({ node, cause }, _, kept) =>
+        node === 'cluster' ||
+        !kept.some(other => other.node === 'cluster' && other.cause === cause),
+    );
 
 /**
  * Turns a diagnosis into a short note without a code. If the diagnosis is about the whole machine, the message says what
@@ -247,15 +244,29 @@ function unexplainedFindingNotes(report: RunReport): Note[] {
     machines !== undefined &&
     areAllFrontendsDown(machines);
   const isLeaderExplained =
-    areFrontendsStopped || diagnoses.some(({ code }) => code === 'D_QUORUM_LOST');
+    areFrontendsStopped ||
+    diagnoses.some(({ code }) => code === 'D_QUORUM_LOST' || code === 'D_MAJORITY_LOST');
 
+  const clusterCause = diagnoses.find(({ node }) => node === 'cluster');
   const findings = ownFindings(report)
     .filter(({ node }) => node === null || !isDiagnosedHost(report, splitNodeKey(node).host))
+    .filter(({ node, kind }) => node !== null || kind !== clusterCause?.check)
+    .filter(finding => !followsFromNewAddress(report, finding))
     .filter(
       finding =>
         !(isLeaderExplained && finding.kind === 'unknown') && !isUndeployedChange(report, finding),
     );
-  return mergedFindingNotes(findings, 'The cluster');
+
+  // An unread fact has no repair but another look, so it must not push a table off the screen.
+  return [
+    ...mergedFindingNotes(
+      findings.filter(finding => !isUnreadFact(finding)),
+      'The cluster',
+    ),
+    ...mergedFindingNotes(findings.filter(isUnreadFact), 'The cluster').map(
+      (note): Note => ({ ...note, severity: 'notice' }),
+    ),
+  ];
 }
 
 /** Returns the notes of a run's screen, the most important first. */
@@ -293,7 +304,12 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
     ...causes.map(withNodesNamed),
     ...mergedProblemNotes(problems),
     ...deviationsOf('error'),
-    ...postponedChangeNotes(waiting.filter(({ host }) => !isDiagnosed(host))),
+    ...postponedChangeNotes(
+      waiting.filter(
+        ({ host, message }) =>
+          !isDiagnosed(host) && diagnoses.every(({ seen }) => seen !== message),
+      ),
+    ),
     ...warningsBesideHeadline(report).map(warningNote),
     // Leave out the effects of stopping the whole cluster, because the confirmation question names them.
     ...(stopsWholeCluster(report) ? [] : effectNotes(plan)),
@@ -309,54 +325,14 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
   ];
 }
 
-function renderScreen(
-  {
-    headlines,
-    waves,
-    isPlan,
-    machineTable: table,
-    windowLines: inWindow = [],
-    canary = [],
-    capacity = [],
-    notes,
-    whereToFindMore,
-  }: ScreenContent,
-  style: TextStyle,
-  colour: ColourMode,
-): string {
-  const paint = (textStyle: TextStyle, text: string) => styledText(colour, textStyle, text);
-  const paragraphs = headlines.with(-1, `${headlines.at(-1)}${durationSentence(waves)}`);
-
-  // Limit the lines of the result, the plan and the machine table, so that none pushes the rest off the screen.
-  const fixed = [
-    paragraphs
-      .flatMap(text => firstLines(MAX_HEADLINE_LINES, wrapText(text, 0)))
-      .map(line => paint(style, line)),
-    firstLines(MAX_PHASES + 2, phaseLines(waves)),
-    inWindow,
-    firstLines(canary.length === 0 ? 12 : 8, table),
-    canary,
-  ].filter(lines => lines.length > 0);
-
-  const room = isPlan
-    ? Number.POSITIVE_INFINITY
-    : SCREEN_LINES - fixed.flat().length - fixed.length - 2;
-  const rendered = notes.map(note => renderNoteForTerminal(note, colour));
-  const shown = fitNotesToScreen(rendered, room);
-  const spareLines = room - rendered.flat().length;
-  // The capacity may take the place of the footer.
-  const showsCapacity = spareLines >= 0 && capacity.length <= spareLines + 1;
-  const pointer = showsCapacity ? whereToFindMore : '--details also shows the capacity.';
-  const footer = spareLines >= 0 ? pointer : `${shown.omissionNotice}--details shows everything.`;
-
-  const blocks = [
-    ...fixed,
-    showsCapacity ? capacity : [],
-    shown.lines,
-    footer === '' ? [] : [paint('dim', footer)],
-  ].filter(lines => lines.length > 0);
-  return `${blocks.map(lines => lines.join('\n')).join('\n\n')}\n`;
-}
+/** Returns the headlines, which end with the duration of these waves, and the list of their phases. */
+const planContent = (
+  headlines: readonly string[],
+  waves: readonly WaveReport[],
+): Pick<ScreenContent, 'headlines' | 'phases'> => ({
+  headlines: headlines.with(-1, `${headlines.at(-1)}${durationSentence(waves)}`),
+  phases: firstLines(MAX_PHASES + 2, phaseLines(waves)),
+});
 
 /** Lists the phases of the window in their order; [] if no step waits. */
 export function windowLines({ window }: RunReport): string[] {

@@ -12,6 +12,8 @@ import {
   withBackendAddressesFromConfig,
 } from '#deploy/planner/world/nodes/renamed-members.ts';
 import type { World } from '#deploy/planner/world/world.ts';
+import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
+import { reportOf } from '../../../report/days.ts';
 import {
   cluster,
   deployed,
@@ -313,4 +315,14 @@ describe('several BEs of a machine whose address changes', () => {
     const ported = JSON.parse(JSON.stringify(wanted).replaceAll('9051', '9151'));
     expect(refused(moved({ before }), ported)).toContain(`E_BE_PORT_MOVED ${NEW}`);
   });
+});
+
+it('`status` names one cause and one whole deploy for the FE and the BE of a machine with a new address', () => {
+  const report = reportOf('status', desired, moved());
+  expect(report.diagnoses.map(({ code, ways_out }) => [code, ways_out])).toEqual(
+    Array(2).fill(['D_OLD_ADDRESS', [[{ run: 'deploy' }]]]),
+  );
+  expect(renderRunSummaryScreen(report, 'never').match(/^[✗!] .{22}/gm)).toEqual([
+    `✗ FE and BE on ${NEW}:`,
+  ]);
 });

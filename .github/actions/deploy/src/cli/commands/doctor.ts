@@ -506,7 +506,7 @@ async function checkCommitted({
   return localCheck(
     'all is committed',
     uncommitted === 0 ? 'ok' : 'warn',
-    uncommitted === 0 ? 'yes' : `${uncommitted} files are not`,
+    uncommitted === 0 ? 'yes' : `no, ${plural(uncommitted, 'file has', 'files have')} changes`,
     lineFix(
       `${localCommand('git', 'add', ...[cluster, generated, knownHosts].map(localPath))} && git commit`,
     ),

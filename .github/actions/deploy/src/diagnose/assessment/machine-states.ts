@@ -7,6 +7,7 @@ import {
   type BackendMember,
   type FrontendMember,
   isKnownToRun,
+  type Member,
   type NodeCondition,
 } from './members.ts';
 import { failureJudge, type MachineFailureImpact } from './next-failure.ts';
@@ -40,6 +41,8 @@ export interface MachineState {
   readonly compute_nodes?: NodeCount;
   /** The StarRocks releases that the machine's nodes run. There can be several during an upgrade. */
   readonly releases: readonly string[];
+  /** Only if there are several: which of them the FE, the BEs and the CNs run. */
+  readonly releases_by_kind?: Readonly<Record<string, readonly string[]>>;
   /** The usage of the fullest disk among the machine's running BEs, in percent. */
   readonly disk_percent: number | null;
   readonly if_it_fails: MachineFailureImpact;
@@ -59,6 +62,17 @@ export const isMachineDown = (machine: MachineState): boolean =>
 export const areAllFrontendsDown = (machines: readonly MachineState[]): boolean =>
   machines.every(({ fe }) => fe === null || fe === 'down');
 
+const releasesOf = (members: readonly Member[]): string[] => [
+  ...new Set(members.flatMap(({ row }) => row?.version ?? []).map(releaseWithoutBuild)),
+];
+
+const releasesByKind = (members: readonly Member[]): Record<string, string[]> =>
+  Object.fromEntries(
+    [...Map.groupBy(members, ({ kind }) => kind)]
+      .map(([kind, nodes]) => [kind, releasesOf(nodes)] as const)
+      .filter(([, releases]) => releases.length > 0),
+  );
+
 /** Returns a state for each machine. Machines with an FE come first, and each group is sorted by address. */
 export function machineStates(facts: AssessmentFacts, now: ClientEffects): MachineState[] {
   const declared = allMembers(facts).filter(({ isDeclared }) => isDeclared);
@@ -69,14 +83,15 @@ export function machineStates(facts: AssessmentFacts, now: ClientEffects): Machi
       const backends = members.filter(member => member.kind !== 'FE');
       const bes = countNodes('BE', backends);
       const cns = countNodes('CN', backends);
-      const versions = members.flatMap(({ row }) => row?.version ?? []);
+      const releases = releasesOf(members);
 
       return {
         address,
         fe: frontend === undefined ? null : frontendState(frontend, facts),
         nodes: bes ?? cns,
         ...(bes !== null && cns !== null && { compute_nodes: cns }),
-        releases: [...new Set(versions.map(releaseWithoutBuild))],
+        releases,
+        ...(releases.length > 1 && { releases_by_kind: releasesByKind(members) }),
         disk_percent: fullestDiskPercent(backends),
         if_it_fails: impactOfFailure(address),
         ...(members[0].isInMaintenance && { maintenance: true }),

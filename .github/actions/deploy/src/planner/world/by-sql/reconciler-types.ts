@@ -51,5 +51,7 @@ export interface SqlConfigDeviation {
   readonly kind: 'root-open' | 'wrong-location';
   readonly expected: string;
   readonly found: string;
+  /** One sentence that people read in place of `expected` and `found`. */
+  readonly message?: string;
   readonly hint: string;
 }

@@ -31,12 +31,14 @@ const ROOT_WITHOUT_PASSWORD: SqlConfigDeviation = {
   kind: 'root-open',
   expected: 'root with the configured password',
   found: 'root logs in with no password',
+  message: 'root logs in with no password, although cluster.yaml asks for one.',
   hint: 'Deploy again: it sets the password while root has none.',
 };
 
 const ROOT_WITH_BOOTSTRAP_PASSWORD: SqlConfigDeviation = {
   ...ROOT_WITHOUT_PASSWORD,
   found: 'root still has the password of the bootstrap, which only deploys know',
+  message: 'root still has the password of the bootstrap, which only deploys know.',
   hint: 'Deploy again: it sets the configured password.',
 };
 
