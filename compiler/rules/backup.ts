@@ -9,6 +9,7 @@ import {
   confLinesAsRecord,
   confValueText,
 } from '../schema/settings.ts';
+import { booleanValue, childNode } from '../source/node.ts';
 import {
   BAD_PATH_SEGMENT_MESSAGE,
   checkBucketSettings,
@@ -20,8 +21,15 @@ import {
 import { checkVolumeProperties } from './storage-volume.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
-export function backupSettingsOf({ backup }: UnvalidatedCluster): BackupSettings | null {
-  if (backup === undefined) return null;
+/** `backup: false` compiles to this entry of `accept_warnings` in cluster.json. */
+export const NO_BACKUP_CONSENT = 'no-backup';
+
+export const declinesBackups = ({ root }: UnvalidatedCluster): boolean =>
+  booleanValue(childNode(root, 'backup'))?.value === false;
+
+export function backupSettingsOf(cluster: UnvalidatedCluster): BackupSettings | null {
+  const { backup } = cluster;
+  if (backup === undefined || declinesBackups(cluster)) return null;
 
   const {
     location,
@@ -74,7 +82,18 @@ export function checkBackupSettings({
   backup,
   shared_data,
   starrocks,
+  root,
 }: UnvalidatedCluster): ClusterYamlFinding[] {
+  const flag = booleanValue(childNode(root, 'backup'));
+  if (flag?.value === true)
+    return [
+      {
+        code: 'E_BACKUP',
+        at: flag.at,
+        message: '`backup: true` names no bucket.',
+        hint: 'Write `location`, `properties` and `secrets` under `backup`, or `backup: false`.',
+      },
+    ];
   if (backup?.location === undefined) return [];
 
   const { at, value } = backup.location;

@@ -41,6 +41,7 @@ import {
 } from './cancellation.ts';
 import { type SimulatedClients, stopSimulatedClients } from './clients/simulate-clients.ts';
 import { keepWorseVerdict } from './health/keep-canary-verdict.ts';
+import { missingBackupWarnings } from './health/missing-backup.ts';
 import {
   collectLogs,
   diagnoseRun,
@@ -158,6 +159,7 @@ export async function executeRun(
       await catchDeployError(diagnoseRun(options, machines, state), addProblem);
 
     const record = await recordRun(options, machines, state, report);
+    updateRunState(state, { notes: await missingBackupWarnings(options, machines, state) });
     return { ...report(), ...record };
   } finally {
     clients.probes?.end();

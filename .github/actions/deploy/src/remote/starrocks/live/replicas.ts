@@ -18,6 +18,7 @@ import {
   readTabletCloneError,
   surveyTableReplication,
 } from '../replicas/table-replicas.ts';
+import { hasUserData } from '../replicas/user-data.ts';
 import type { SqlConnection } from '../session/client.ts';
 import { type LeaderConnections, listDataTables } from '../tablets/each-table.ts';
 import { type BackendHoldings, readMetadataGap } from '../tablets/metadata-gap.ts';
@@ -178,6 +179,11 @@ export class LiveReplicas {
         : this.#sweep(rows, surveyTableReplication),
     ]);
     return { tablet_health, table_replication };
+  }
+
+  /** Whether a table of a user has data. */
+  hasUserData(rows: ClusterStatusRows): Promise<KnownOrUnknown<boolean>> {
+    return this.#sweep(rows, ({ sql }) => hasUserData(sql));
   }
 
   /** Reads the rules for writes into the tables that the world lists. */
