@@ -32,7 +32,7 @@ function machineLines(screen: string): MachineLine[] {
   return rows
     .join('\n')
     .split(/\n(?=\S)/)
-    .filter(row => row !== '' && row !== SURVIVES)
+    .filter(row => row !== '' && !row.startsWith(SURVIVES))
     .map(row => ({
       machine: row.slice(0, role).trim(),
       role: row.slice(role, next).trim(),

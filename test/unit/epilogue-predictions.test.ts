@@ -15,7 +15,7 @@ MACHINE    FE        BE    RELEASE  DISK  IF IT FAILS
 10.0.0.11  leader    1     4.1.8    41 %  2 to 3 s without a
                                           leader
 10.0.0.12            1 CN  4.1.8          nothing stops
-${SURVIVES}
+${SURVIVES} Only new partitions may not.
 
 ! A warning.`;
   expect(predictionsOn(screen)).toEqual([
