@@ -1,10 +1,12 @@
-import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
+import { mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
+import { redactText } from '../../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import { mayHaveLostTablets } from '../../planner/plan/replica-needs.ts';
 import { type RunRequest, readOnlyView } from '../../planner/world/cluster-view.ts';
+import { whyNoBackendWasRead } from '../../planner/world/health/unread-backends.ts';
 import { vitalsFromSettings } from '../../planner/world/health/vitals.ts';
 import { loadRecordOf } from '../../planner/world/loads/load-record.ts';
 import { unreachableLeavingHosts } from '../../planner/world/machines/moved-machines.ts';
@@ -135,7 +137,20 @@ export async function hasDiscoveredMoreHostsToRemove(
  * run that may change the cluster reads only the settings and the loads, so that a deploy with nothing to do stays cheap.
  */
 export async function addFactsOfRunningNodes(
-  { desired, mode, dryRun }: RunOptions,
+  options: RunOptions,
+  machines: ClusterMachines,
+  observed: World,
+): Promise<World> {
+  const world = await readRunningNodes(options, machines, observed);
+  if (whyNoBackendWasRead(world) === null) return world;
+
+  // The rows, the nodes' answers or the blacklists were outdated. A query can itself put a BE on an FE's blacklist.
+  const current = await machines.observe(observed, { machines: [], probedHosts: 'all' });
+  return readRunningNodes(options, machines, current);
+}
+
+async function readRunningNodes(
+  { desired, mode, dryRun, secrets }: RunOptions,
   machines: ClusterMachines,
   world: World,
 ): Promise<World> {
@@ -183,7 +198,10 @@ export async function addFactsOfRunningNodes(
     ...bucket,
     cluster: rows,
     ...((runningSettings !== null || hasEditedFiles(world)) && {
-      setting_drift_by_node: findSettingDrift(cluster, world, texts, runningSettings ?? {}),
+      setting_drift_by_node: withRunningValuesMasked(
+        findSettingDrift(cluster, world, texts, runningSettings ?? {}),
+        secrets,
+      ),
     }),
     vitals_by_node: Object.fromEntries(
       vitals.map(([key, fromSettings]) => [
@@ -194,15 +212,37 @@ export async function addFactsOfRunningNodes(
   };
 }
 
+type SettingDrift = NonNullable<World['setting_drift_by_node']>;
+
+/** A value is masked only after the comparison, because a mask would differ from the declared value. */
+const withRunningValuesMasked = (drift: SettingDrift, secrets: readonly string[]): SettingDrift =>
+  Object.fromEntries(
+    Object.entries(drift).map(([node, settings]) => [
+      node,
+      mapKnown(settings, list =>
+        list.map(setting => ({
+          ...setting,
+          running_value: redactText(setting.running_value, secrets),
+        })),
+      ),
+    ]),
+  );
+
 /**
  * Adds facts after a deploy that leaves work behind: what holds a drain, and those for the health checks of tables if
  * tablets may be lost, or if tables keep fewer replicas than the new default.
  */
 export async function addFactsOfWorkLeft(
-  { desired }: RunOptions,
+  options: RunOptions,
   machines: ClusterMachines,
-  { before, after: observed }: { readonly before: World; readonly after: World },
+  { before, after: lastSeen }: { readonly before: World; readonly after: World },
 ): Promise<World> {
+  const { desired } = options;
+  // The steps may have cured what kept the BEs from being read.
+  const observed =
+    whyNoBackendWasRead(lastSeen) === null
+      ? lastSeen
+      : await addFactsOfRunningNodes(options, machines, lastSeen);
   const after = {
     ...observed,
     cluster: await machines.liveCluster.replicas.withDrains(observed.cluster),
