@@ -19,7 +19,7 @@ import {
   type PortRequest,
   readPreviousPorts,
 } from './ports/allocate.ts';
-import { backupSettingsOf } from './rules/backup.ts';
+import { backupSettingsOf, declinesBackups, NO_BACKUP_CONSENT } from './rules/backup.ts';
 import { canaryImageOf, canaryReleaseOn } from './rules/canary.ts';
 import { checkRules } from './rules/check-rules.ts';
 import { userConfLines } from './rules/conf.ts';
@@ -234,7 +234,10 @@ function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
     shared_data: sharedDataBucket(draft),
     backup: backupSettingsOf(draft),
     firewall: firewallOf(draft),
-    accept_warnings: [...new Set(settings.accept_warnings.filter(name => name !== null))],
+    accept_warnings: [
+      ...new Set(settings.accept_warnings.filter(name => name !== null)),
+      ...(declinesBackups(draft) ? [NO_BACKUP_CONSENT] : []),
+    ],
     user: deployUserOf(draft),
     password_env: declaredPasswordEnvName(draft),
     password_by_default: isPasswordByDefault(draft),

@@ -48,6 +48,11 @@ describe("root's password", () => {
     });
   });
 
+  it('is not masked by its value if the compiled files have that text anyway', async () => {
+    for (const name of ['starrocks-be', '10.0.0.2'])
+      expect((await prepared('true', name)).secrets).not.toContain(name);
+  });
+
   it('loses a trailing line break but keeps its spaces', async () => {
     for (const end of ['\n', '\r\n', '\n\n']) {
       const { password, secrets } = await prepared('true', ` of two words ${end}`);

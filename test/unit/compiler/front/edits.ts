@@ -83,6 +83,7 @@ export const TRIED: Readonly<Record<string, Tried>> = {
     ...bothWays('192.168.1.100', '192.168.1.101'),
   ],
   'shared_data.location': bothWays('hdfs://10.0.0.9:8020/a', 'hdfs://10.0.0.9:8020/b'),
+  backup: bothWays(undefined, false),
   'backup.location': bothWays('s3://backups/a', 's3://backups/b'),
   'backup.properties': bothWays(
     { 'aws.s3.region': 'eu-central-1' },

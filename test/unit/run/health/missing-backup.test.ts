@@ -10,6 +10,7 @@ import { hasUserData } from '#deploy/remote/starrocks/replicas/user-data.ts';
 import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { executeRun } from '#deploy/run/run.ts';
 import { cluster, deployed, withBackends } from '../../planner/plan/worlds.ts';
+import { three as hosts, side, yaml } from '../../planner/review/sides.ts';
 import { runOptions } from '../run-options.ts';
 
 afterEach(() => vi.restoreAllMocks());
@@ -47,6 +48,30 @@ describe.each(['status', 'drift', 'deploy'] as const)('`%s` without `backup`', m
     expect(await warningsOf(mode, false)).toEqual([]);
     expect(await warningsOf(mode, true)).toHaveLength(1);
   });
+});
+
+it('each line that the warning offers compiles, and ends the warning', async () => {
+  const [warning = ''] = await warningsOf('status', true);
+  const lines = warning.match(/(?<=`)backup: [^`]+/g) ?? [];
+  expect(lines).toHaveLength(2);
+
+  for (const line of lines) {
+    const filled = line.replace('BUCKET', 'backups').replace('REGION', 'eu-central-1');
+    const { backup, accept_warnings } = side(
+      `${yaml(hosts).replace(/version: [\d.]+/, 'version: 4.1.8')}${filled}\n`,
+    ).json;
+    const decided = {
+      ...three,
+      ...(backup && { backup }),
+      ...(accept_warnings && { accept_warnings }),
+    };
+    expect([line, backup !== undefined, await warningsOf('status', true, decided)]).toEqual([
+      line,
+      line !== 'backup: false',
+      [],
+    ]);
+  }
+  expect(() => side(`${yaml(hosts)}backup: true\n`)).toThrow();
 });
 
 it.each([

@@ -132,7 +132,7 @@ async function withReason(mode: Verb, options: TerminalOptions): Promise<Termina
 /** Renders the report: as one screen for a terminal, and in full for a file, a pipe, `--details` or `--wide`. */
 const reportText = (report: RunReport, { details, wide }: TerminalOptions): string =>
   process.stdout.isTTY && details !== true && wide !== true
-    ? renderRunSummaryScreen(report, terminalColour())
+    ? renderRunSummaryScreen(report, terminalColour(), process.stdout)
     : renderRunAsPlainText(report, terminalColour(), {
         // A terminal that does not know its size says 0.
         terminalWidth: process.stdout.isTTY

@@ -152,14 +152,11 @@ export async function prepareRun(
     parallelism: input.parallelism,
     onProgress,
     signal,
-    secrets: [
+    secrets: secretValuesToMask(desired, env, [
       ...keys.flatMap(key => key.secrets),
-      ...[input.starrocksPassword, password, input.githubToken].flatMap(secret =>
-        secret ? [secret] : [],
-      ),
-      ...secretValuesToMask(desired, env),
+      ...[input.starrocksPassword, password, input.githubToken].flatMap(secret => secret ?? []),
       ...Object.values(externalBackups?.secrets ?? {}),
-    ],
+    ]),
     counters: () => {
       const { requestsByOperation, ...totals } = counters;
       return { ...totals, ...requestsByOperation };
