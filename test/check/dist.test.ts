@@ -20,9 +20,9 @@ it.each(['index.cjs', 'licenses.txt'])(
 );
 
 it('the bundle loads no package from the repository in which it runs with the secrets', () => {
-  const loaded = [...readFileSync(built, 'utf8').matchAll(/(?<![\w'`])require\("([^"]+)"\)/g)].map(
-    ([, name = '']) => name,
-  );
+  const loaded = [
+    ...readFileSync(built, 'utf8').matchAll(/(?<![\w'`])(?:__)?require\("([^"]+)"\)/g),
+  ].map(([, name = '']) => name);
   expect(loaded).toContain('node:fs');
   expect(loaded.filter(name => !isBuiltin(name))).toEqual([]);
 });
