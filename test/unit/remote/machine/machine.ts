@@ -124,6 +124,8 @@ export class Machine {
     writeFileSync(join(bin, 'systemd-inhibit'), '#!/bin/sh\necho No inhibitors.\n', {
       mode: 0o755,
     });
+    // The machine has nftables without a table of ours, whatever this computer has.
+    this.fakeCommand('nft', 'exit 1');
     writeFileSync(this.#strayed, '');
     chmodSync(this.#strayed, 0o666);
     const hidden = commands === 'usual' ? [withoutOthers] : [];
