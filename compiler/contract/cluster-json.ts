@@ -185,8 +185,12 @@ export interface RegistryLogin {
 
 /** The packet filter of the machines. */
 export interface FirewallSettings {
-  /** The IP addresses and ranges that are admitted beside the cluster's machines. */
+  /** The IP addresses and ranges that reach a BE's HTTP port; absent if there are none. */
+  readonly loaders?: readonly string[];
+  /** Those that also reach the ports of readers. */
   readonly allow: readonly string[];
+  /** Those that reach every port; absent without that key. An empty list is the decision that nobody needs them. */
+  readonly trusted?: readonly string[];
   /** cluster.yaml has no key `firewall`, so a cluster that has run without a filter keeps its loaders. */
   readonly by_default?: true;
 }

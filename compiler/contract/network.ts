@@ -37,6 +37,18 @@ export function isInRange(address: string, range: string): boolean {
   return parsed.kind() === first.kind() && parsed.match(first, prefix);
 }
 
+/** Returns the length of a range's prefix in bits; that of the whole address if the text has none. */
+export function prefixOf(range: string): number {
+  const [address = '', prefix] = range.split('/');
+  return Number(prefix ?? (isIpv4(address) ? 32 : 128));
+}
+
+export const firstAddressOf = (range: string): string => range.replace(/\/.*/, '');
+
+/** Whether the outer address or range has every address of the inner one. */
+export const coversRange = (outer: string, inner: string): boolean =>
+  prefixOf(outer) <= prefixOf(inner) && isInRange(firstAddressOf(inner), outer);
+
 /**
  * Whether an address with this prefix can be a machine's. The first address of a network is the
  * network itself, and in IPv4 the last one is the broadcast address.

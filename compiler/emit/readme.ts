@@ -2,6 +2,7 @@ import { shortCommand } from '../base/command-text.ts';
 import { plural } from '../base/message-text.ts';
 import { hostPort } from '../contract/address.ts';
 import type { MonitoringKind } from '../contract/cluster-json.ts';
+import { ADMISSION_KEYS, admissionsOf } from '../firewall/admissions.ts';
 import { FIREWALL_FILE } from '../firewall/nftables.ts';
 import type { ClientProxy, Cluster, Host, MonitoringSettings } from '../model/cluster.ts';
 import { hasAlertmanagerConfig, monitoringEndpoint } from '../monitoring/containers.ts';
@@ -346,9 +347,11 @@ function packetFilterText({ firewall }: Cluster): string {
   if (firewall === null)
     return 'The machines have no packet filter, so only your own firewalls close the ports without a login.';
 
-  const allowed =
-    firewall.allow.length === 0 ? '' : ` and ${firewall.allow.map(markdownCodeSpan).join(', ')}`;
-  return `Each machine also has the packet filter of \`${FIREWALL_FILE}\`, which admits only the cluster's machines${allowed} to the ports without a login. Loaders without HAProxy and your own Prometheus need an entry in \`firewall.allow\`.`;
+  const admissions = admissionsOf(firewall);
+  const admitted = ADMISSION_KEYS.filter(key => admissions[key].length > 0).map(
+    key => ` \`firewall.${key}\` admits ${admissions[key].map(markdownCodeSpan).join(', ')}.`,
+  );
+  return `Each machine also has the packet filter of \`${FIREWALL_FILE}\`, which closes the ports without a login to other computers. Loaders without HAProxy and your own Prometheus need an entry in \`firewall.loaders\`.${admitted.join('')}`;
 }
 
 const proxyRow = (address: string, { port, http_port }: ClientProxy): string[] => [

@@ -1,16 +1,23 @@
 import { isIpv6 } from '../contract/address.ts';
 import type { ClusterJson } from '../contract/cluster-json.ts';
+import { ADMISSION_KEYS, admissionsOf } from './admissions.ts';
 import {
   declaredMemberAddresses,
   type FilterRules,
+  type PortWithoutLogin,
+  portsOfClients,
+  portsOpenedBy,
   portsWithoutLogin,
   sortedIpAddresses,
 } from './filter-rules.ts';
 
 export const FIREWALL_FILE = 'firewall.nft';
 
-/** The filter remembers a caller for this long, so that it also shows a weekly job. */
-export const REMEMBERED_DAYS = 8;
+/**
+ * The sets that remember callers, each with its time. Eight days also show a weekly job. A full set takes no new caller,
+ * so `latest` has all callers once more, and empties itself soon.
+ */
+const TIMEOUTS_BY_SET = { refused: '8d', seen: '8d', latest: '1h' };
 
 const FAMILIES = [
   { keyword: 'ip', type: 'ipv4_addr', suffix: 4, has: (address: string) => !isIpv6(address) },
@@ -23,11 +30,12 @@ const setOf = (values: readonly (string | number)[]): string => `{ ${values.join
  * Returns the table for `nft -f`. An `accept` in it ends only this chain, so the machine's own firewall still judges the
  * packet. The refusal is a reset, which a caller notices at once.
  */
-export function renderNftables({ closed, watched, members, allow }: FilterRules): string {
-  const sets = ['refused', 'seen'].flatMap(name =>
+export function renderNftables(rules: FilterRules): string {
+  const { closed, watched, members } = rules;
+  const sets = Object.entries(TIMEOUTS_BY_SET).flatMap(([name, timeout]) =>
     FAMILIES.map(
       ({ type, suffix }) =>
-        `set ${name}${suffix} { type ${type} . inet_service; size 1024; flags dynamic, timeout; timeout ${REMEMBERED_DAYS}d; }`,
+        `set ${name}${suffix} { type ${type} . inet_service; size 1024; flags dynamic, timeout; timeout ${timeout}; }`,
     ),
   );
 
@@ -36,7 +44,13 @@ export function renderNftables({ closed, watched, members, allow }: FilterRules)
     ...(members.some(has)
       ? [`${keyword} saddr ${setOf(members.filter(has))} accept comment "the cluster"`]
       : []),
-    ...allow.filter(has).map(range => `${keyword} saddr ${range} accept comment "firewall.allow"`),
+    ...ADMISSION_KEYS.flatMap(key => {
+      const ports = portsOpenedBy(key, rules);
+      return (ports.length === 0 ? [] : rules[key].filter(has)).map(
+        range =>
+          `${keyword} saddr ${range} tcp dport ${setOf(ports)} accept comment "firewall.${key}"`,
+      );
+    }),
   ]);
 
   // A rule that cannot add to a full set ends there, so the refusal must be another rule.
@@ -52,6 +66,7 @@ export function renderNftables({ closed, watched, members, allow }: FilterRules)
     'type filter hook input priority -1; policy accept;',
     'iifname "lo" accept',
     ...admissions,
+    ...remember('latest', portsOpenedBy('trusted', rules)),
     ...remember('seen', watched),
     ...remember('refused', closed),
     ...(closed.length === 0 ? [] : [`tcp dport ${setOf(closed)} reject with tcp reset`]),
@@ -70,20 +85,25 @@ export function renderFirewallFile(cluster: ClusterJson): string | null {
 
   const machinesByPorts = new Map<
     string,
-    { readonly closed: number[]; readonly addresses: string[] }
+    { readonly ports: PortWithoutLogin[]; readonly addresses: string[] }
   >();
   for (const host of cluster.hosts) {
-    const closed = portsWithoutLogin(cluster, host).map(({ port }) => port);
-    const group = machinesByPorts.get(String(closed)) ?? { closed, addresses: [] };
+    const ports = portsWithoutLogin(cluster, host);
+    const group = machinesByPorts.get(JSON.stringify(ports)) ?? { ports, addresses: [] };
     group.addresses.push(host.address);
-    if (closed.length > 0) machinesByPorts.set(String(closed), group);
+    if (ports.length > 0) machinesByPorts.set(JSON.stringify(ports), group);
   }
 
-  const { allow } = cluster.firewall;
   const members = sortedIpAddresses(declaredMemberAddresses(cluster));
-  const tables = [...machinesByPorts.values()].map(
-    ({ closed, addresses }) =>
-      `# On ${addresses.join(', ')}\n${renderNftables({ closed, watched: [], members, allow })}`,
-  );
+  const tables = [...machinesByPorts.values()].map(({ ports, addresses }) => {
+    const table = renderNftables({
+      closed: ports.map(({ port }) => port),
+      watched: [],
+      members,
+      ...admissionsOf(cluster.firewall),
+      ...portsOfClients(ports),
+    });
+    return `# On ${addresses.join(', ')}\n${table}`;
+  });
   return [HEADER, ...tables].join('\n');
 }

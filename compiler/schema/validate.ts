@@ -2,6 +2,7 @@ import type { DefinedError, ValidateFunction } from 'ajv';
 import { capitalize } from '../base/message-text.ts';
 import type { ClusterYamlFinding, DiagnosticCode } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
+import { hintForFirewall } from '../firewall/hint.ts';
 import { isNoneWord } from '../forms/clean-value.ts';
 import { childNode, listItems, type Span, toPlainData, type YamlNode } from '../source/node.ts';
 import { REQUIRED_TOP_LEVEL_KEYS_HINT } from '../source/yaml-errors.ts';
@@ -285,6 +286,8 @@ function describeValue(node: YamlNode): string {
 
 function hintForType(types: readonly string[], place: ErrorPlace): string {
   const { node, schema } = place;
+  if (place.keyPath === 'firewall') return hintForFirewall(node);
+
   const suggestion = suggestValue(node, schema);
   // For `fe: [observer]`, show the key too, or the hint would look like the text that is already there.
   const showsKey =

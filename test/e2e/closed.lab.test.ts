@@ -138,10 +138,11 @@ describeInLab('a cluster with every default, seen from outside', () => {
 
     const { outcome, dangers } = await cluster.run('diagnose');
     expect(outcome).toBe('converged');
+    // This computer has scanned the ports of nodes too, so it is named, and gets no line.
     expect(dangers.join()).toContain(
-      `${lab.host(1).address}, ${lab.host(2).address} has refused ${outsider} (8040, `,
+      `${lab.host(1).address}, ${lab.host(2).address} has refused 1 caller of ports that only nodes use: ${outsider} (8040, `,
     );
-    expect(dangers.join()).toContain(`\`firewall: { allow: [${outsider}] }\``);
+    expect(dangers.join()).not.toContain('`firewall: ');
   });
 
   it('stays closed when ufw reloads, and while machines boot', () =>
@@ -193,10 +194,24 @@ describeInLab('a cluster with every default, seen from outside', () => {
     expect(await must(lab.host(3), 'nft list tables; ls /etc')).not.toContain('starrocks');
   });
 
-  it('takes the load of an allowed host', async () => {
-    declare(3, { allow: [lab.subnet, outsider] });
+  it.each([
+    ['loaders', [8040]],
+    ['allow', [8040, 8060, 9060]],
+  ])('takes the load of a host in `%s`, which reaches only %j more', async (key, ports) => {
+    declare(3, { [key]: [outsider] });
     expect(await deployWithoutRestart()).toEqual(filterTitles(...lab.hosts.slice(0, 3)));
-    expect(await load(8030)).toBe('Success');
+
+    const { open } = await scanDuring(lab.hosts.slice(0, 3), async () =>
+      expect(await load(8030)).toBe('Success'),
+    );
+    expect(open).toEqual([...FOR_CLIENTS, ...ports].sort((a, b) => a - b));
+  });
+
+  it('opens every port to a host in `trusted`', async () => {
+    declare(3, { trusted: [lab.subnet, outsider] });
+    expect(await deployWithoutRestart()).toEqual(filterTitles(...lab.hosts.slice(0, 3)));
+    for (const port of OF_NODES)
+      expect(await takesConnection(lab.host(1).address, port)).toBe(true);
     expect((await cluster.run('diagnose')).dangers.join()).not.toContain('has refused');
   });
 

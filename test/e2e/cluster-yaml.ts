@@ -1,4 +1,5 @@
 import { stringify } from 'yaml';
+import type { Admissions } from '#compiler/firewall/admissions.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 
 type Yaml = Readonly<Record<string, unknown>>;
@@ -23,7 +24,7 @@ export interface ClusterOptions {
   /** `default` writes no line. Absent means false, so that the clients of a story can log in without a password. */
   readonly password?: boolean | 'default';
   /** `default` writes no line. Absent means false, so that a story can watch the nodes' ports from outside. */
-  readonly firewall?: boolean | 'default' | { readonly allow: readonly string[] };
+  readonly firewall?: boolean | 'default' | Partial<Admissions>;
   /** The hosts that form the cluster, the founding FE first; all hosts by default. */
   readonly hosts?: readonly Named[];
   /** Further keys of one host's entry. */

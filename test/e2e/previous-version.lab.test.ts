@@ -124,11 +124,7 @@ function story(): void {
       const run = (...words: string[]) =>
         outputIn({ folder, env, bundle: join(folder, PROGRAM) }, words);
       const deploy = await run('deploy', '--yes');
-      expect([deploy.exitCode, await isOpen(9020), await isOpen(9050)], deploy.stdall).toEqual([
-        2,
-        false,
-        false,
-      ]);
+      expect(deploy.exitCode, deploy.stdall).toBe(2);
 
       expect(await streamLoad(`${cluster.host(0).address}:8030`, 'sales.loaded', '0')).toBe(
         'Success',
@@ -138,13 +134,16 @@ function story(): void {
       expect(drift.exitCode, said).toBe(2);
       for (const text of [
         `${outsider} (8040)`,
-        `firewall: { allow: [${outsider}] }`,
+        `firewall: { loaders: [${outsider}] }`,
         'firewall: false',
         'password: false',
       ])
         expect(said).toContain(text);
 
-      await declare({ password: false, firewall: { allow: [outsider] } });
+      // This comes last, because no line is offered for a caller of these ports.
+      expect([await isOpen(9020), await isOpen(9050)]).toEqual([false, false]);
+
+      await declare({ password: false, firewall: { loaders: [outsider] } });
       await succeeds(['deploy', '--yes']);
       await succeeds(['plan']);
     });

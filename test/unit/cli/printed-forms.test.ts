@@ -29,7 +29,9 @@ it('each default that the manual prints as `none` or `all` compiles', () => {
     'databases',
     'scratch_tables',
     'open',
+    'loaders',
     'allow',
+    'trusted',
     'accept_warnings',
   ]);
   const said = ['databases: all', 'scratch_tables: none'].flatMap(line =>

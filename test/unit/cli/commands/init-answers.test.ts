@@ -68,7 +68,7 @@ it("`init --cluster` tries the first cluster's SSH port, and says what follows f
       `port: ${sshPort}`,
     );
     expect(readFileSync(join(home, 'clusters/staging/cluster.yaml'), 'utf8')).toMatch(
-      /allow:\s+- 10.0.5.0\/24\s+- 10.0.6.7/,
+      /loaders:\s+- 10.0.5.0\/24\s+- 10.0.6.7/,
     );
   } finally {
     await sandbox.stop();

@@ -1,4 +1,5 @@
 /** Edits of every key of cluster.yaml, and what the compiler makes of them. `npm run docs` tries them too. */
+import { parse } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import type {
   BeService,
@@ -6,12 +7,14 @@ import type {
   CompiledHost,
   FeService,
 } from '#compiler/contract/cluster-json.ts';
+import { admissionsOf } from '#compiler/firewall/admissions.ts';
 import {
   type KeyChangeImpact,
   type KeyChangeImpactKind,
   type SchemaKey,
   schemaKeys,
 } from '#compiler/schema/keys.ts';
+import type { BaseAndHeadConfigs } from '#deploy/planner/review/review.ts';
 import { isProxy } from '#deploy/planner/world/nodes/placement.ts';
 import { nodeKey } from '#deploy/planner/world/world.ts';
 
@@ -181,21 +184,24 @@ function withValue(tree: Tree, [step = '', ...rest]: readonly string[], value: V
   return { ...tree, [name]: [...entries.slice(0, -1), inside(entries.at(-1))] };
 }
 
-/** The digests.txt that a compile has left beside its cluster.json. */
-const digestsOf = new WeakMap<ClusterJson, string>();
+/** The files that a compile has left beside its cluster.json. */
+const textsOf = new WeakMap<ClusterJson, ReadonlyMap<string, string>>();
 
 function compiled(file: Tree, before: ClusterJson | null): ClusterJson {
   const left =
     before === null
       ? { previous: null }
-      : { previous: JSON.stringify(before), digestsFileText: digestsOf.get(before) ?? null };
+      : {
+          previous: JSON.stringify(before),
+          digestsFileText: textsOf.get(before)?.get('digests.txt') ?? null,
+        };
   const { clusterJson, files, diagnostics } = compile({
     file: 'cluster.yaml',
     text: JSON.stringify(file),
     ...left,
   });
   if (clusterJson === null) throw new Error(diagnostics.map(({ message }) => message).join('\n'));
-  digestsOf.set(clusterJson, files?.get('digests.txt')?.text ?? '');
+  textsOf.set(clusterJson, new Map([...(files ?? [])].map(([path, { text }]) => [path, text])));
   return clusterJson;
 }
 
@@ -203,6 +209,13 @@ export interface Edited {
   readonly before: ClusterJson;
   readonly after: ClusterJson;
 }
+
+export const pullRequestOf = ({ before, after }: Edited): BaseAndHeadConfigs => ({
+  base: before,
+  head: after,
+  baseTextsByPath: textsOf.get(before) ?? new Map(),
+  headTextsByPath: textsOf.get(after) ?? new Map(),
+});
 
 /** Most edits begin with the same file. */
 const beginnings = new Map<string, ClusterJson>();
@@ -218,26 +231,44 @@ export function edit(file: Tree, path: string, from: Value, to: Value): Edited {
 const compiledEdits = new Map<string, readonly Edited[]>();
 
 /** Every edit that is tried of a key: without other edits, its example is written and taken out again. */
-export function editsOf({
-  path,
-  name,
-  examples,
-  changeImpact: described,
-}: SchemaKey): readonly Edited[] {
+export function editsOf(key: SchemaKey): readonly Edited[] {
+  const { path, name, examples } = key;
   const tried = TRIED[path] ?? TRIED[name] ?? bothWays(undefined, examples[0]);
+  const edits =
+    compiledEdits.get(path) ??
+    filesFor(key).flatMap(file => tried.map(([from, to]) => edit(file, path, from, to)));
+  compiledEdits.set(path, edits);
+  return edits;
+}
+
+/** Writes out the default of a key, and takes it out again. Returns [] if the schema has only words for it. */
+export function editsOfDefault(key: SchemaKey): readonly Edited[] {
+  const value = key.default === 'none' && key.types.includes('array') ? [] : parseAsDefault(key);
+  const [file] = filesFor(key);
+  // A bucket cannot do without these two.
+  const isNeeded = ['backup.properties', 'backup.secrets'].includes(key.path);
+  return value === undefined || file === undefined || isNeeded
+    ? []
+    : bothWays(undefined, value).map(([from, to]) => edit(file, key.path, from, to));
+}
+
+function parseAsDefault({ default: text }: SchemaKey): Value {
+  if (text === null || !/^(true|false|-?\d+|\{\}|\[\])$/.test(text)) return undefined;
+  return parse(text);
+}
+
+function filesFor({ path, name, changeImpact: described }: SchemaKey): readonly Tree[] {
   const special = { shared_data: SHARED, backup: BACKED_UP, clients: PROXIED }[
     path.split('.')[0] ?? ''
   ];
   // Memory of one NUMA node needs a limit in bytes.
   const all = name === 'memory_nodes' ? [MEASURED] : [PLAIN, MEASURED];
   const usual = special === undefined ? all : [special];
-  const files =
-    described?.class === 'tools' ? [WATCHED] : described?.class === 'proxy' ? [PROXIED] : usual;
-  const edits =
-    compiledEdits.get(path) ??
-    files.flatMap(file => tried.map(([from, to]) => edit(file, path, from, to)));
-  compiledEdits.set(path, edits);
-  return edits;
+  return described?.class === 'tools'
+    ? [WATCHED]
+    : described?.class === 'proxy'
+      ? [PROXIED]
+      : usual;
 }
 
 const servicesOf = ({ fe, be }: CompiledHost): (FeService | BeService)[] => [
@@ -309,7 +340,8 @@ export function changeOf({ before, after }: Edited): Change {
   if (services !== null) return change('restart');
   if (toolsOf(before, false) !== toolsOf(after, false)) return change('tools');
   if (toolsOf(before, true) !== toolsOf(after, true)) return change('proxy');
-  const filterOf = ({ firewall }: ClusterJson) => JSON.stringify(firewall?.allow);
+  const filterOf = ({ firewall }: ClusterJson) =>
+    JSON.stringify(firewall && admissionsOf(firewall));
   if (hosts.length > 0 || filterOf(before) !== filterOf(after)) return change('refresh');
   return change(bySql(before) === bySql(after) ? 'none' : 'live');
 }

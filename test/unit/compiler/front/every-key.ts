@@ -10,7 +10,7 @@ monitoring: { host: 192.168.1.11, open: [grafana], ports: { prometheus: 19090, a
 backup: { location: "s3://backups/a", properties: { aws.s3.region: eu-central-1 }, secrets: { aws.s3.access_key: ID, aws.s3.secret_key: KEY } }
 default_replication_num: 3
 kafka_host: kafka.internal
-firewall: { allow: [10.0.5.0/24] }
+firewall: { loaders: [10.0.4.0/24], allow: [10.0.5.0/24], trusted: [10.0.9.2] }
 allow_outage: true
 max_unavailable: 34%
 interrupt_jobs: true

@@ -665,8 +665,9 @@ cluster-yaml:
       means: "The virtual IP in `clients.address` cannot move between these hosts."
       do: "Write a free IP address in their network, without a port."
     E_FIREWALL_ALLOW:
-      means: "An entry of `firewall.allow` is neither an IP address nor a range."
+      means: "An entry under `firewall` is no address or range, or admits nobody or everybody."
       do: "Write an address such as `10.0.5.7`, or a range such as `10.0.5.0/24`."
+      also: W_FIREWALL_ALLOW
     E_CLIENTS_HOST:
       means: "`clients.hosts` names something that is not a host."
       do: "Write addresses from `hosts`."

@@ -10,6 +10,7 @@ import {
   MISTYPED_ADDRESS_HINT,
   shortIpv6,
 } from '#compiler/contract/address.ts';
+import { POWERS_BY_KEY } from '#compiler/firewall/admissions.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../base/error.ts';
 import { readInputValue, splitMachineList } from '../base/input-kinds.ts';
@@ -41,7 +42,9 @@ export interface NewClusterOptions {
   readonly sshPort?: number;
   /** Folder on the machines for StarRocks and its data. */
   readonly data?: string;
-  /** The entries of `firewall.allow`, with commas between them. */
+  /** The entries of `firewall.loaders`, with commas between them. */
+  readonly loaders?: string;
+  /** The same for `firewall.allow`. */
   readonly allow?: string;
 }
 
@@ -87,7 +90,7 @@ export async function askForNewCluster(
         ...common,
         ...sshSettings(sshUser ?? 'root', sshPort ?? 22),
         ...deployDirSetting(data ?? DEFAULT_DATA_FOLDER),
-        ...firewallSetting(options.allow ?? ''),
+        ...firewallSetting(options),
       },
       hostKeys: [],
     };
@@ -116,7 +119,11 @@ export async function askForNewCluster(
       ...sshSettings(user, port),
       ...(ownPorts.length > 0 && { sshPorts: Object.fromEntries(ownPorts) }),
       ...deployDirSetting(data ?? (await askDataFolder(probe))),
-      ...firewallSetting(options.allow ?? (await askWhoLoads())),
+      ...firewallSetting(
+        (options.loaders ?? options.allow) === undefined
+          ? { loaders: await askWhoLoads() }
+          : options,
+      ),
     },
     hostKeys,
   };
@@ -130,9 +137,19 @@ export const givenFlags = ({
   sshUser,
   sshPort,
   data,
+  loaders,
   allow,
 }: NewClusterOptions): [flag: string, value: string][] =>
-  Object.entries({ name, hosts, version, 'ssh-user': sshUser, 'ssh-port': sshPort, data, allow })
+  Object.entries({
+    name,
+    hosts,
+    version,
+    'ssh-user': sshUser,
+    'ssh-port': sshPort,
+    data,
+    loaders,
+    allow,
+  })
     .filter(([, value]) => value !== undefined)
     .map(([option, value]) => [`--${option}`, String(value)]);
 
@@ -152,7 +169,8 @@ export const optionsForAnswers = ({
     sshUser: ssh?.user ?? 'root',
     ...(ssh?.port !== undefined && { sshPort: ssh.port }),
     data: deploy_dir ?? DEFAULT_DATA_FOLDER,
-    ...(firewall !== undefined && { allow: firewall.allow.join() }),
+    ...(firewall?.loaders && { loaders: firewall.loaders.join() }),
+    ...(firewall?.allow && { allow: firewall.allow.join() }),
   })
     .map(words => localCommand(...words))
     .join(' ');
@@ -304,19 +322,27 @@ function sshSettings(user: string, port: number): Pick<NewClusterSettings, 'ssh'
 const deployDirSetting = (data: string): Pick<NewClusterSettings, 'deploy_dir'> =>
   data === DEFAULT_DATA_FOLDER ? {} : { deploy_dir: data };
 
-const firewallSetting = (allow: string): Pick<NewClusterSettings, 'firewall'> =>
-  allow === '' ? {} : { firewall: { allow: splitList(allow) } };
+function firewallSetting({
+  loaders,
+  allow,
+}: NewClusterOptions): Pick<NewClusterSettings, 'firewall'> {
+  const firewall = {
+    ...(loaders && { loaders: splitList(loaders) }),
+    ...(allow && { allow: splitList(allow) }),
+  };
+  return Object.keys(firewall).length === 0 ? {} : { firewall };
+}
 
 /** Returns the addresses and ranges that the person types, with commas between them; '' for none. */
 async function askWhoLoads(): Promise<string> {
   printNotice(
-    'Other computers can use SQL. For Stream Load and readers such as Spark, the packet filter must admit them.',
+    `Other computers can use SQL. For Stream Load, the packet filter must admit them. They can then also ${POWERS_BY_KEY.loaders}.`,
   );
 
   for (;;) {
     const answer = await askWithDefault(
       'Who loads data? Addresses, or ranges such as 10.0.5.0/24',
-      '--allow',
+      '--loaders',
       'nobody',
     );
     if (answer === 'nobody') return '';

@@ -20,6 +20,22 @@ export function jobsOfLoadRecord<Job extends object>(
   });
 }
 
+/** Returns the record of a packet filter as format 2 has it. Format 1 has only `allow`, which opens every port there. */
+export const todaysFilterRecord = <Stored extends { readonly format?: unknown }>(
+  record: Stored,
+): Stored =>
+  record.format === 1
+    ? {
+        ...record,
+        format: 2,
+        loaders: [],
+        trusted: [],
+        loader_ports: [],
+        reader_ports: [],
+        allow_opens_all_ports: true,
+      }
+    : record;
+
 /** Whether the version that wrote this deployed.json keeps the list of open runs. Up to 0.10.0, the file had no format. */
 export const keepsOpenRuns = ({ format }: { readonly format?: number }): boolean =>
   format !== undefined;

@@ -1,19 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { describePacketFilters } from '#deploy/diagnose/packet-filters.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
-import { makePlan, type Plan } from '#deploy/planner/plan/plan.ts';
+import type { Plan } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { rolloutDangers } from '#deploy/planner/review/headline.ts';
-import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import { type RunRequest, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import {
-  type InstalledFilter,
-  type MachineNetwork,
-  rulesOfFilter,
-} from '#deploy/planner/world/firewall/packet-filter.ts';
-import { stepTitle } from '#deploy/planner/world/step.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { filterWithoutPorts, NO_CLUSTER } from '#deploy/planner/world/firewall/packet-filter.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
@@ -21,54 +14,34 @@ import {
   deployed,
   emptyWorld,
   everything,
-  type HostSketch,
   machineOf,
   meets,
   stopped,
   withBackends,
   withMachine,
 } from '../../plan/worlds.ts';
-
-const [A, B, C, D] = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4'] as const;
-const THREE: HostSketch[] = [{}, {}, {}];
-const FOUR: HostSketch[] = [...THREE, { fe: null }];
-const OF_NODES = [9010, 9020, 9050, 9070];
-const ALL = [8040, 8060, 9010, 9020, 9050, 9060, 9070];
-
-const byDefault = (sketches = THREE, more: Partial<ClusterJson> = {}) =>
-  cluster(sketches, { firewall: { allow: [], by_default: true }, ...more });
-const allowing = (...allow: string[]) => cluster(THREE, { firewall: { allow } });
-const unfiltered = cluster(THREE);
-
-const plan = (desired: ClusterJson, world: World, request: Partial<RunRequest> = {}) =>
-  makePlan(desired, world, { ...everything, ...request });
-const steps = ({ waves }: Plan) => waves.flatMap(wave => wave.steps);
-const titles = (made: Plan) => steps(made).map(stepTitle);
-const filtered = (...hosts: string[]) => hosts.map(host => `set the packet filter on ${host}`);
-const questions = (desired: ClusterJson, world: World) =>
-  verifyCluster(desired, null, world, new Set()).filter(({ needs_decision }) => needs_decision);
-
-function rulesOn(world: World, host: string) {
-  const { packet_filter } = machineOf(world, host);
-  return packet_filter && rulesOfFilter(packet_filter.filter);
-}
-
-const withNetwork = (world: World, host: string, network: Partial<MachineNetwork>): World =>
-  withMachine(world, host, machine => ({
-    ...machine,
-    network: { addresses: [host], connected: [], ...network },
-  }));
-
-const withFilter = (world: World, host: string, change: Partial<InstalledFilter>): World =>
-  withMachine(world, host, ({ packet_filter, ...machine }) => ({
-    ...machine,
-    ...(packet_filter && { packet_filter: { ...packet_filter, ...change } }),
-  }));
-
-const unreached = (world: World, host: string): World => ({
-  ...world,
-  hosts: { ...world.hosts, [host]: unknownWithReason('no answer') },
-});
+import {
+  A,
+  ALL,
+  allowing,
+  B,
+  byDefault,
+  C,
+  D,
+  FOUR,
+  filtered,
+  OF_NODES,
+  plan,
+  questions,
+  rulesOn,
+  steps,
+  THREE,
+  titles,
+  unfiltered,
+  unreached,
+  withFilter,
+  withNetwork,
+} from './filter-worlds.ts';
 
 /** At the start of each wave, and at the end, each filter admits each machine that has a row. */
 function expectNobodyCutOff(made: Plan): void {
@@ -79,6 +52,53 @@ function expectNobodyCutOff(made: Plan): void {
       expect(rulesOn(world, host)?.members, host).toEqual(expect.arrayContaining(members));
   }
 }
+
+/** Gives a machine the filter of another cluster. */
+const withFilterOf = (owner: string, world: World, host: string): World =>
+  withMachine(world, host, machine => ({
+    ...machine,
+    packet_filter: { filter: filterWithoutPorts(owner), is_intact: false, refused: [], seen: [] },
+  }));
+
+describe.each([
+  ['a saved ruleset', NO_CLUSTER],
+  ['a cluster that has left the machine', 'other'],
+])('a filter from %s', (_, owner) => {
+  it('is named, and removed for `firewall: false`', () => {
+    const world = withFilterOf(owner, deployed(unfiltered), C);
+    expect(describePacketFilters(readOnlyView(unfiltered, world))).toEqual([
+      expect.stringMatching(`on ${C} needs a deploy: .*saved ruleset`),
+    ]);
+
+    const made = plan(unfiltered, world);
+    expect(titles(made)).toEqual([`remove the packet filter on ${C}`]);
+    expect(describePacketFilters(readOnlyView(unfiltered, made.worldAfter))).toEqual([]);
+  });
+
+  it('is replaced by that of cluster.yaml in one step, so the ports stay closed', () => {
+    const made = plan(byDefault(), withFilterOf(owner, deployed(byDefault()), C));
+    expect([titles(made), rulesOn(made.worldAfter, C)?.closed]).toEqual([filtered(C), ALL]);
+  });
+});
+
+describe('a single machine with data, but without containers and without a filter,', () => {
+  const single = byDefault([{}]);
+  const bare = withMachine(
+    { ...deployed(single), cluster: unknownWithReason('no FE answers') },
+    A,
+    ({ packet_filter: _, ...machine }) => ({ ...machine, containers: [], listeners: [] }),
+  );
+
+  it('stays closed if it was reinstalled', () => {
+    const { worldAfter } = plan(single, withNetwork(bare, A, { has_stamped_data: true }));
+    expect([rulesOn(worldAfter, A)?.closed, questions(single, worldAfter)]).toEqual([ALL, []]);
+  });
+
+  it('keeps its loaders if the data comes from an import', () => {
+    const { worldAfter } = plan(single, withNetwork(bare, A, {}));
+    expect(rulesOn(worldAfter, A)?.closed).toEqual(OF_NODES);
+  });
+});
 
 describe('a new cluster', () => {
   it('has every port without a login closed before its first node starts', () => {
@@ -322,11 +342,12 @@ describe('changes', () => {
     ]);
   });
 
-  it('remove the filters for `firewall: false`, but not the filter of another cluster', () => {
-    const world = deployed(byDefault());
-    const filter = { ...rulesOn(world, C), cluster: 'other' } as InstalledFilter['filter'];
-    const made = plan(unfiltered, withFilter(world, C, { filter }));
-    expect(titles(made)).toEqual([A, B].map(host => `remove the packet filter on ${host}`));
+  it('remove the filters for `firewall: false`, but not the filter of another cluster that runs there', () => {
+    const machines = cluster([...THREE, { fe: null, be: 0, proxy: '' }]);
+    const world = withFilterOf('other', deployed({ ...machines, firewall: { allow: [] } }), D);
+    expect(titles(plan(machines, world))).toEqual(
+      [A, B, C].map(host => `remove the packet filter on ${host}`),
+    );
   });
 
   it('reach no machine by a repair command, which only loads a lost filter again', () => {
@@ -339,13 +360,7 @@ describe('changes', () => {
   it.each(['damaged', 'missing'])(
     'give a machine whose record is %s the filter of the others at a repair',
     fault => {
-      const filter = {
-        cluster: unfiltered.cluster,
-        closed: [],
-        watched: [],
-        machines: {},
-        allow: [],
-      };
+      const filter = filterWithoutPorts(unfiltered.cluster);
       const world =
         fault === 'damaged'
           ? withFilter(deployed(allowing('10.5.0.1')), B, { filter, is_intact: false })
@@ -392,13 +407,14 @@ describe('a cluster that has run without a filter', () => {
     expect(rulesOn(first, C)?.watched).toEqual([8040, 8060, 9020, 9060]);
 
     expect(questions(byDefault(), first)[0]?.message).toContain('Seen there: 10.5.0.7 (9020).');
+    expect(questions(byDefault(), first)[0]?.hint).toContain('`firewall: { trusted: [10.5.0.7] }`');
     expect(titles(plan(byDefault(), later))).toEqual([]);
     expect(questions(byDefault(), later)[0]?.hint).toMatch(
-      /`firewall: { allow: \["fd00::"\] }`.*`firewall: false`/,
+      /`firewall: { loaders: \["fd00::"\] }`.*`firewall: false`/,
     );
   });
 
-  it('prints a line that admits every caller, however many there are', () => {
+  it('prints a line that admits every caller, also those that the message leaves out', () => {
     const seen = Array.from({ length: 25 }, (_, index) => ({
       address: `10.5.0.${index + 1}`,
       port: 8040,
@@ -407,6 +423,27 @@ describe('a cluster that has run without a filter', () => {
     expect(questions(byDefault(), world)[0]?.hint).toContain(
       seen.map(({ address }) => address).join(', '),
     );
+  });
+
+  it('offers no line for a crowd, and leaves a port scan out of the line', () => {
+    const first = plan(byDefault(), old).worldAfter;
+    const calls = (count: number, port: number) =>
+      Array.from({ length: count }, (_, index) => ({ address: `10.5.0.${index + 1}`, port }));
+    const hintFor = (change: object) =>
+      questions(byDefault(), withFilter(first, A, change))[0]?.hint;
+
+    expect(hintFor({ seen: calls(150, 8040) })).not.toContain('10.5.0.');
+    expect(hintFor({ seen: calls(2, 8040), refused: calls(1, 9020) })).toMatch(
+      /`firewall: { loaders: \[10.5.0.2\] }`.*Left out.*10.5.0.1/,
+    );
+  });
+
+  it('keeps its loaders although its data has our stamp', () => {
+    const stamped = [A, B, C].reduce(
+      (world, host) => withNetwork(world, host, { has_stamped_data: true }),
+      old,
+    );
+    expect(rulesOn(plan(byDefault(), stamped).worldAfter, A)?.closed).toEqual(OF_NODES);
   });
 
   it('leaves the ports of loaders open on a new machine too, because a load may be sent there', () => {

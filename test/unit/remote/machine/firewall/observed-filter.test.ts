@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { NO_CLUSTER, rulesOfFilter } from '#deploy/planner/world/firewall/packet-filter.ts';
 import { filterFiles } from '#deploy/remote/machine/firewall/filter-files.ts';
 import { parseFilterFacts } from '#deploy/remote/machine/firewall/observed-filter.ts';
 import { cluster } from '../../../planner/plan/worlds.ts';
@@ -13,6 +14,7 @@ const parse = (facts: object, address = '10.0.0.1') =>
     addresses: '',
     connected: '',
     obstacle: null,
+    stamped: null,
     ...facts,
   });
 
@@ -23,6 +25,7 @@ describe('the addresses of a machine', () => {
     '4: docker0    inet 172.17.0.1/16 scope global docker0\\       valid_lft forever',
     '5: br-0123456789ab    inet 172.18.0.1/16 scope global br-0123456789ab\\       valid_lft forever',
     '6: tun0    inet 10.8.0.6 peer 10.8.0.5/32 scope global tun0\\       valid_lft forever',
+    '7: kube-ipvs0    inet 10.96.0.10/32 scope global kube-ipvs0\\       valid_lft forever',
     '2: eth0    inet6 fd00::1/64 scope global \\       valid_lft forever',
     '2: eth0    inet6 fd00::a:b/64 scope global temporary dynamic \\       valid_lft 86000sec',
   ].join('\n');
@@ -31,6 +34,7 @@ describe('the addresses of a machine', () => {
     expect(parse({ addresses }).network).toEqual({
       addresses: ['10.0.0.1', '10.1.0.1', '10.8.0.6'],
       connected: [],
+      bridges: ['172.17.0.0/16', '172.18.0.0/16'],
     });
     expect(parse({ addresses }, 'db-1').network?.addresses).toEqual([
       '10.0.0.1',
@@ -56,8 +60,10 @@ it('reads callers as old and new versions of ss print them, without loopback', (
 });
 
 describe('the record of a filter', () => {
-  /** Format 1, as machines have it. */
+  /** Both formats, as machines have them. */
   const RECORD =
+    '{"format":2,"cluster":"analytics","closed":[9020],"watched":[8040],"machines":{"db-1":["10.0.0.1"]},"loaders":["10.4.0.1"],"allow":["10.5.0.0/24"],"trusted":[],"loader_ports":[8040],"reader_ports":[],"is_undecided":true,"kept":[{"address":"10.5.0.7","port":9020}]}';
+  const RECORD_OF_FORMAT_1 =
     '{"format":1,"cluster":"analytics","closed":[9020],"watched":[8040],"machines":{"db-1":["10.0.0.1"]},"allow":["10.5.0.0/24"],"is_undecided":true}';
   const { format: _, ...filter } = JSON.parse(RECORD);
   const { script, iptables_six, iptables, nftables } = filterFiles(filter);
@@ -84,12 +90,48 @@ describe('the record of a filter', () => {
     expect(read(RECORD.replace('9020', '9021'), `${checksum}  -`, 'intact')?.is_intact).toBe(false);
   });
 
+  it('of format 1 keeps its meaning, also when a repair writes it again', () => {
+    const first = read(RECORD_OF_FORMAT_1, 'checksum of other files', 'intact');
+    expect(first?.is_intact).toBe(true);
+    expect(read(RECORD_OF_FORMAT_1, 'checksum of other files')?.is_intact).toBe(false);
+
+    const again = read(filterFiles(first?.filter ?? null).record)?.filter;
+    expect(again).toEqual(first?.filter);
+    expect(again && rulesOfFilter(again)).toMatchObject({
+      closed: [9020],
+      watched: [8040],
+      members: ['10.0.0.1'],
+      trusted: ['10.5.0.0/24'],
+      is_undecided: true,
+    });
+  });
+
+  it('has each caller once, also one that only the list of the latest has', () => {
+    const lines = ['latest 10.6.0.2 9020', 'latest 10.6.0.3 8040', 'latest 10.6.0.1 9020'];
+    expect(read(RECORD, checksum, 'bypassed', ...lines, 'refused 10.6.0.1 9020', 'full')).toEqual({
+      filter,
+      is_intact: false,
+      is_bypassed: true,
+      is_full: true,
+      refused: ['10.6.0.2', '10.6.0.1'].map(address => ({ address, port: 9020 })),
+      seen: [{ address: '10.6.0.3', port: 8040 }],
+    });
+  });
+
+  it('belongs to no cluster if only the kernel has the rules', () => {
+    expect(read('no-record')?.filter.cluster).toBe(NO_CLUSTER);
+  });
+
   it.each([
     '',
     '7',
     RECORD.slice(0, 40),
     RECORD.replace('10.0.0.1', '0.0.0.0/0 accept'),
     RECORD.replace('[9020]', '"x"'),
+    RECORD.replace('10.4.0.1', '10.4.0.1 accept'),
+    RECORD.replace('10.5.0.7', '10.5.0.7 accept'),
+    RECORD.replace('"loader_ports":[8040]', '"loader_ports":["1-65535"]'),
+    RECORD.replace('"format":2', '"format":3'),
   ])('gives no rule if it is damaged: %s', record =>
     expect(read(record, `${checksum}  -`, 'intact')).toMatchObject({
       is_intact: false,

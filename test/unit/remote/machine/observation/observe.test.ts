@@ -1107,7 +1107,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     await look(m);
     const limited = readFileSync(join(m.fake, 'limits'), 'utf8').split('\n').slice(0, -1);
     expect(new Set(limited.map(line => line.split(' ').slice(0, 2).join(' ')))).toEqual(
-      new Set(['8 docker', '3 dmesg', '3 find']),
+      new Set(['8 docker', '3 dmesg', '3 find', '5 nft']),
     );
     expect(limited.filter(line => line.startsWith('8 docker')).length).toBe(m.calls.length);
   });

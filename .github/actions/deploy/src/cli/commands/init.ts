@@ -90,9 +90,10 @@ export const INIT_COMMAND: CommandDefinition = {
       .option('--ssh-port <port>', 'SSH port of the machines')
       .option('--data <path>', 'folder on the machines for StarRocks and its data')
       .option(
-        '--allow <networks>',
+        '--loaders <networks>',
         'addresses and ranges of the computers that load data, separated by commas',
       )
+      .option('--allow <networks>', 'the same for readers that talk to the BEs, such as Spark')
       .option('--dry-run', 'show what would be written')
       .option('--yes', 'do not ask before writing'),
   run: (folder: string, options: InitOptions) =>

@@ -22,8 +22,8 @@ export interface NewClusterSettings {
   readonly ssh?: { readonly user?: string; readonly sudo?: true; readonly port?: number };
   /** The folder for StarRocks and its data, where it is not the default. */
   readonly deploy_dir?: string;
-  /** The computers that load data, if there are any. */
-  readonly firewall?: { readonly allow: readonly string[] };
+  /** The computers that load or read data, if there are any. */
+  readonly firewall?: { readonly loaders?: readonly string[]; readonly allow?: readonly string[] };
 }
 
 /** Returns the YAML comment lines that tell editors where the JSON schema of cluster.yaml is. */

@@ -8,11 +8,14 @@ import type {
   ClusterJson,
   CompiledHost,
 } from '#compiler/contract/cluster-json.ts';
+import { coversRange } from '#compiler/contract/network.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
+import { ADMISSION_KEYS, type AdmissionKey, POWERS_BY_KEY } from '#compiler/firewall/admissions.ts';
 import { isMonitoringTool } from '#compiler/monitoring/service-kinds.ts';
 import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
 import { REMOVE_ROOT_PASSWORD, ROOT_USER } from '../world/nodes/placement.ts';
 import { describeFileChanges, isKeyValueFile } from '../world/settings/describe-changes.ts';
+import { closedPortsText } from './locked-out.ts';
 
 /** A change in generated/, and all machines that have it. */
 export interface FileChange {
@@ -187,8 +190,11 @@ const settingsOfCluster = ({
   restart_window: restart_window ?? NONE,
   skip_metadata_image: skip_metadata_image ? version : NONE,
   accept_warnings: accept_warnings?.join(', ') ?? NONE,
-  firewall: String(firewall !== undefined),
+  firewall: firewall?.by_default ? BY_DEFAULT : String(firewall !== undefined),
+  'firewall.loaders': firewall?.loaders?.join(', ') || NONE,
   'firewall.allow': firewall?.allow.join(', ') || NONE,
+  'firewall.trusted':
+    firewall?.trusted?.length === 0 ? NOBODY : (firewall?.trusted?.join(', ') ?? NONE),
   'starrocks.user': user ?? ROOT_USER,
   'starrocks.password': password_by_default ? BY_DEFAULT : (password_env ?? NONE),
   ...(login !== undefined && {
@@ -210,8 +216,36 @@ function openTools(cluster: ClusterJson): Values {
   return { 'monitoring.open': kinds.toSorted().join(', ') || NONE };
 }
 
-/** Stands for a `starrocks.password` that cluster.yaml does not write. */
+/** Stands for a `starrocks.password` or `firewall` that cluster.yaml does not write. */
 const BY_DEFAULT = 'default';
+
+/** Stands for `trusted: []`, which takes the ports of nodes from the callers that an update has kept. */
+const NOBODY = '[]';
+
+/** A review cannot see whether a cluster without the key has run without a filter, and so has ports left open. */
+function firewallWarning({ oldValue, newValue }: BareChange): string | null {
+  if (newValue === 'false')
+    return 'The packet filters are removed: everybody who reaches a machine can then read and change the data without a login.';
+
+  return oldValue === BY_DEFAULT
+    ? closedPortsText('any port that is still open to everybody')
+    : null;
+}
+
+/** Names the entries that a key gains. The steps of the filters name those that lose a port. */
+function admissionWarning(key: AdmissionKey, { oldValue, newValue }: BareChange): string | null {
+  if (newValue === NOBODY && oldValue === NONE)
+    return 'Computers in `firewall.allow` lose any port of nodes that an update has left open to them.';
+
+  const rangesOf = (value: string) => (value === NONE || value === NOBODY ? [] : value.split(', '));
+  const before = rangesOf(oldValue);
+  const added = rangesOf(newValue).filter(range => !before.some(old => coversRange(old, range)));
+  return added.length === 0
+    ? null
+    : `Without a login, ${added.join(', ')} can then ${POWERS_BY_KEY[key]}.`;
+}
+
+const PASSWORDLESS_CLIENTS_FAIL = 'programs that log in without one fail from then on';
 
 function passwordWarning({
   oldValue,
@@ -227,14 +261,21 @@ function passwordWarning({
   }
   if (oldValue === NONE && newValue === BY_DEFAULT)
     return 'root has no password. No deploy sets one, and each ends with exit code 2, until cluster.yaml says `password: true` or `password: false` under `starrocks`.';
-  if (oldValue === NONE) return `The StarRocks password is taken from ${newValue}.`;
+  if (oldValue === NONE)
+    return `The StarRocks password is taken from ${newValue}. The deploy sets it, and ${PASSWORDLESS_CLIENTS_FAIL}.`;
 
   const [oldVariable, newVariable] = [oldValue, newValue].map(value =>
     value === BY_DEFAULT ? 'STARROCKS_PASSWORD' : value,
   );
-  return oldVariable === newVariable
-    ? null
-    : `The StarRocks password is taken from ${newVariable} instead of ${oldVariable}.`;
+  const sentences = [
+    ...(oldVariable === newVariable
+      ? []
+      : [`The StarRocks password is taken from ${newVariable} instead of ${oldVariable}.`]),
+    ...(oldValue === BY_DEFAULT
+      ? [`If root has no password yet, the deploy sets it, and ${PASSWORDLESS_CLIENTS_FAIL}.`]
+      : []),
+  ];
+  return sentences.join(' ') || null;
 }
 
 /** Says where backups go, and which variables hold the keys that are sent there. */
@@ -284,14 +325,13 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
     newValue === 'true'
       ? 'allow_outage is switched on: a deploy then runs steps that make the cluster unavailable, instead of refusing them.'
       : null,
-  firewall: ({ newValue }) =>
-    newValue === 'false'
-      ? 'The packet filters are removed: everybody who reaches a machine can then read and change the data without a login.'
-      : null,
-  'firewall.allow': ({ oldValue, newValue }) =>
-    newValue === NONE
-      ? null
-      : `The ports without a login are open to ${newValue}; before: ${oldValue}.`,
+  firewall: firewallWarning,
+  ...Object.fromEntries(
+    ADMISSION_KEYS.map(key => [
+      `firewall.${key}`,
+      (change: BareChange) => admissionWarning(key, change),
+    ]),
+  ),
   'monitoring.open': ({ oldValue, newValue }) =>
     newValue === NONE
       ? `Other computers no longer reach ${oldValue}, except through an SSH tunnel. To keep them open, write \`open: [${oldValue}]\` under \`monitoring\`.`

@@ -1,8 +1,13 @@
+import { mapKnown } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList, joinWithAnd } from '#compiler/base/message-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { admissionsOf, rangesReaching } from '#compiler/firewall/admissions.ts';
+import { hasAllowOpenedAllPorts } from '#compiler/stored/earlier-generated.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import { installedFilters, isNewMachine } from '../world/firewall/wanted-filters.ts';
 import type { Step, StepAction } from '../world/step.ts';
+import type { World } from '../world/world.ts';
+import { lockOutDangers } from './locked-out.ts';
 
 const MEMBER_ACTIONS: ReadonlySet<StepAction> = new Set(['found', 'join', 'add', 'drop', 'remove']);
 
@@ -12,8 +17,36 @@ export const withoutImpliedFilterSteps = (steps: readonly Step[]): readonly Step
     ? steps.filter(({ action }) => action !== 'filter')
     : steps;
 
+/** Gives the simulated machines the filters of the version that has compiled the base of a pull request. */
+export function withFiltersOfBase(
+  world: World,
+  baseTextsByPath: ReadonlyMap<string, string>,
+): World {
+  if (!hasAllowOpenedAllPorts(baseTextsByPath)) return world;
+
+  const hosts = Object.entries(world.hosts).map(([address, answer]) => [
+    address,
+    mapKnown(answer, ({ packet_filter: installed, ...machine }) => ({
+      ...machine,
+      ...(installed && {
+        packet_filter: {
+          ...installed,
+          filter: { ...installed.filter, allow_opens_all_ports: true },
+        },
+      }),
+    })),
+  ]);
+  return { ...world, hosts: Object.fromEntries(hosts) };
+}
+
+/** Warns of the clients and machines that the packet filters will refuse after these steps. */
+export const outdatedFilterDangers = (view: ClusterView, steps: readonly Step[]): string[] => [
+  ...lockOutDangers(view, steps),
+  ...absentMachineDangers(view, steps),
+];
+
 /** Warns if a new address joins while another one is away, because that one boots with its old packet filter. */
-export function outdatedFilterDangers(view: ClusterView, steps: readonly Step[]): string[] {
+function absentMachineDangers(view: ClusterView, steps: readonly Step[]): string[] {
   if (view.desired.firewall === undefined || installedFilters(view).size === 0) return [];
 
   const joining = steps.flatMap(({ action, host }) =>
@@ -38,12 +71,16 @@ export function outdatedFilterDangers(view: ClusterView, steps: readonly Step[])
 export function describeWayOfLoads({ firewall, hosts }: ClusterJson): string[] {
   if (firewall === undefined) return [];
 
+  const loaders = rangesReaching(admissionsOf(firewall), 'loaders');
+  if (loaders.some(range => range.endsWith('/0')))
+    return ["Stream Load works from everywhere: `firewall` opens the BEs' ports to everybody."];
+
   const proxyPort = hosts
     .flatMap(({ tools = [] }) => tools)
     .find(({ kind }) => kind === 'haproxy')?.http_port;
   const ways = [
     ...(proxyPort === undefined ? [] : [`through the proxy's port ${proxyPort}`]),
-    ...(firewall.allow.length === 0 ? [] : [`from ${abbreviateList(firewall.allow, 3)}`]),
+    ...(loaders.length === 0 ? [] : [`from ${abbreviateList(loaders, 3)}`]),
   ];
   if (ways.length > 0)
     return [
@@ -51,6 +88,6 @@ export function describeWayOfLoads({ firewall, hosts }: ClusterJson): string[] {
     ];
 
   return [
-    "The BEs' ports are closed to other computers. For Stream Load, list the loaders in `firewall: { allow: [...] }`, or add a proxy with `clients`.",
+    "The BEs' ports are closed to other computers. For Stream Load, add a proxy with `clients`, or list the loaders in `firewall: { loaders: [...] }`.",
   ];
 }

@@ -50,6 +50,7 @@ import {
 import { describeRemovedHosts, planHeadline, rolloutDangers } from './headline.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
 import { otherLeaderWarning } from './other-leader.ts';
+import { withFiltersOfBase } from './packet-filters.ts';
 import { removedDisksWarning, withRemovedDisksEmpty } from './removed-disks.ts';
 import { unknownSeriesWarning } from './unknown-release.ts';
 import { restartWindowNotice } from './window-notice.ts';
@@ -236,7 +237,10 @@ export interface Review {
 export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[] = []): Review {
   const { base, head, baseTextsByPath, headTextsByPath } = sides;
   const atBase = withRemovedDisksEmpty(simulateClusterAtBaseCommit(base, head), head);
-  const world = withLikelyReplicas(withSettings(atBase, sides), head);
+  const world = withLikelyReplicas(
+    withSettings(withFiltersOfBase(atBase, baseTextsByPath), sides),
+    head,
+  );
   const plan = makeLockablePlan(head, world, FULL_DEPLOY);
 
   // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as

@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { anyOf, byHand, DEPLOY, way, yamlLine } from '#compiler/base/way-out.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { ADMISSION_KEYS, admissionsOf } from '#compiler/firewall/admissions.ts';
 import {
   type ClusterView,
   requestIncludesHost,
@@ -19,9 +20,11 @@ import {
   faultsOfFilter,
   installedFilters,
   isNewMachine,
+  machinesWithStrayFilter,
   machinesWithUnknownAddresses,
   memberDifferenceOf,
   nodesByMachine,
+  STRAY_FILTER_TEXT,
   wantedFilterOf,
 } from '../../world/firewall/wanted-filters.ts';
 import { memoize } from '../../world/memoize.ts';
@@ -41,7 +44,8 @@ const filterStep = (host: string, filter: PacketFilter | null, reason: string): 
 /** Returns the machines that answered, and whose filter this run has not failed to change. */
 const changeableMachines = memoize((view: ClusterView): readonly string[] => {
   const { desired, world, progress, machines } = view;
-  if (desired.firewall === undefined && installedFilters(view).size === 0) return [];
+  const hasFilters = installedFilters(view).size + machinesWithStrayFilter(view).size > 0;
+  if (desired.firewall === undefined && !hasFilters) return [];
 
   const isChangeable = ({ address, maintenance }: CompiledHost): boolean =>
     !maintenance &&
@@ -95,13 +99,16 @@ const withFormerMachines = (filter: PacketFilter, installed: PacketFilter): Pack
 
 function declaredFilterStep(view: ClusterView, address: string): Step | null {
   const installed = installedFilters(view).get(address);
+  const wanted = wantedFilterOf(view, address);
+  if (wanted === null && machinesWithStrayFilter(view).has(address))
+    return filterStep(address, null, STRAY_FILTER_TEXT);
+
   if (view.desired.firewall === undefined) {
     // The filters that are left tell the next run that a new machine must still wait.
     if (installed === undefined || mustNewMachinesWait(view)) return null;
     return filterStep(address, null, 'cluster.yaml has `firewall: false`');
   }
 
-  const wanted = wantedFilterOf(view, address);
   if (wanted === null) return null;
 
   if (installed === undefined) {
@@ -121,14 +128,33 @@ function declaredFilterStep(view: ClusterView, address: string): Step | null {
 function changesOfDeclaration(installed: PacketFilter, wanted: PacketFilter): string[] {
   const newlyClosed = wanted.closed.filter(port => !installed.closed.includes(port));
   const newlyWatched = wanted.watched.filter(port => !installed.watched.includes(port));
-  const newlyAllowed = wanted.allow.filter(range => !installed.allow.includes(range));
-  const noLongerAllowed = installed.allow.filter(range => !wanted.allow.includes(range));
+
+  const admissionChanges = ADMISSION_KEYS.flatMap(key => {
+    const added = wanted[key].filter(range => !installed[key].includes(range));
+    const removed = installed[key].filter(range => !wanted[key].includes(range));
+    return [
+      ...(added.length > 0 ? [`\`${key}\` gains ${listed(added)}`] : []),
+      ...(removed.length > 0 ? [`\`${key}\` loses ${listed(removed)}`] : []),
+    ];
+  });
+
+  const keptBy = ({ kept = [] }: PacketFilter) => new Set(kept.map(({ address }) => address));
+  const keptBefore = keptBy(installed);
+  const keptNow = keptBy(wanted);
+  const newlyKept = [...keptNow.difference(keptBefore)];
+  const noLongerKept = [...keptBefore.difference(keptNow)].filter(
+    address => !wanted.trusted.includes(address),
+  );
 
   return [
     ...(newlyClosed.length > 0 ? [`it closes ${listed(newlyClosed)} to outsiders`] : []),
     ...(newlyWatched.length > 0 ? [`it watches ${listed(newlyWatched)}`] : []),
-    ...(newlyAllowed.length > 0 ? [`it admits ${listed(newlyAllowed)}`] : []),
-    ...(noLongerAllowed.length > 0 ? [`it no longer admits ${listed(noLongerAllowed)}`] : []),
+    ...(installed.allow_opens_all_ports ? ['an earlier version has written it'] : []),
+    ...admissionChanges,
+    ...(newlyKept.length > 0 ? [`it keeps all ports open to ${listed(newlyKept)}`] : []),
+    ...(noLongerKept.length > 0
+      ? [`it no longer keeps all ports open to ${listed(noLongerKept)}`]
+      : []),
   ];
 }
 
@@ -156,7 +182,7 @@ function upkeepStep(view: ClusterView, address: string): Step | null {
   return filterStep(address, withAllMembers, faults.join(', '));
 }
 
-/** Gives a machine that has lost its filter one like those of the others. Their `allow` was deployed, and so reviewed. */
+/** Gives a machine that has lost its filter one like those of the others. Their admissions were deployed, and so reviewed. */
 function lostFilterStep(view: ClusterView, address: string): Step | null {
   if (!requestIncludesHost(view.request, address) || hasObstacle(view, address)) return null;
 
@@ -168,7 +194,14 @@ function lostFilterStep(view: ClusterView, address: string): Step | null {
   )?.filter;
   if (model === undefined || model.is_undecided !== wanted.is_undecided) return null;
 
-  return filterStep(address, { ...wanted, allow: model.allow }, 'it is missing or was changed');
+  const { kept: _, ...ports } = wanted;
+  const filter = {
+    ...ports,
+    ...admissionsOf(model),
+    ...(model.kept && { kept: model.kept }),
+    ...(model.allow_opens_all_ports && { allow_opens_all_ports: model.allow_opens_all_ports }),
+  };
+  return filterStep(address, filter, 'it is missing or was changed');
 }
 
 /** Takes the machines and the ports that the cluster no longer has out of the filters. */
@@ -186,10 +219,12 @@ export function narrowFiltersRule(view: ClusterView): PlannerDecision | null {
     if (formerAddresses.length > 0)
       return filterStep(address, wanted, `it no longer admits ${listed(formerAddresses)}`);
 
-    const stateOf = ({ closed, watched, is_undecided }: PacketFilter) => [
-      closed,
-      watched,
-      is_undecided,
+    const stateOf = (filter: PacketFilter) => [
+      filter.closed,
+      filter.watched,
+      filter.loader_ports,
+      filter.reader_ports,
+      filter.is_undecided,
     ];
     const isCurrent = isDeepStrictEqual(stateOf(installed), stateOf(wanted));
     return isCurrent

@@ -1,5 +1,4 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
-import { compareAddresses } from '#compiler/contract/address.ts';
 import type { FilterObstacle, PortCaller } from './packet-filter.ts';
 
 /** The machine keeps its filter here, on the root disk: `deploy_dir` may be mounted after Docker has started. */
@@ -37,28 +36,11 @@ export const FILTER_OBSTACLES: Readonly<
 export const OPEN_ALL_PORTS_TEXT =
   'write `firewall: false` in cluster.yaml, which leaves the ports open';
 
-const MAX_NAMED_CALLERS = 20;
-
-const sortedAddressesOf = (callers: readonly PortCaller[]): string[] =>
-  [...new Set(callers.map(({ address }) => address))].sort(compareAddresses);
-
-/** Returns `10.0.5.7 (8040, 9060), 10.0.5.8 (8040)`. */
-export function callersText(callers: readonly PortCaller[]): string {
-  const callersByAddress = Map.groupBy(callers, ({ address }) => address);
-  const texts = sortedAddressesOf(callers).map(address => {
-    const ports = new Set(callersByAddress.get(address)?.map(({ port }) => port));
+/** Returns `10.0.5.7 (8040, 9060), 10.0.5.8 (8040)`. Of many callers, it names the first in the list. */
+export function callersText(callers: readonly PortCaller[], maxNamed = 8): string {
+  const texts = [...Map.groupBy(callers, ({ address }) => address)].map(([address, calls]) => {
+    const ports = new Set(calls.map(({ port }) => port));
     return `${address} (${[...ports].sort((a, b) => a - b).join(', ')})`;
   });
-  return abbreviateList(texts, MAX_NAMED_CALLERS);
-}
-
-/** Returns the value of `firewall` that admits these callers beside those that are allowed already. */
-export function firewallValueAdmitting(
-  allow: readonly string[],
-  callers: readonly PortCaller[],
-): string {
-  const ranges = [...allow, ...sortedAddressesOf(callers)];
-  // YAML takes a colon at the end of a plain text for the sign of a key.
-  const entries = ranges.map(range => (range.includes(':') ? `"${range}"` : range));
-  return entries.length === 0 ? 'true' : `{ allow: [${entries.join(', ')}] }`;
+  return abbreviateList(texts, maxNamed);
 }

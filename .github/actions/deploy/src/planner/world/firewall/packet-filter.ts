@@ -11,7 +11,26 @@ export interface PacketFilter extends Omit<FilterRules, 'members'> {
   readonly machines: AddressesByMachine;
   /** The cluster has run without a filter, and cluster.yaml does not say yet who may stay. */
   readonly is_undecided?: true;
+  /** The filter is one of version 0.12.0, whose `allow` opens every port, and no deploy has narrowed it yet. */
+  readonly allow_opens_all_ports?: true;
+  /** Computers in `allow` that were using a port of nodes when a deploy narrowed it. They count as `trusted`. */
+  readonly kept?: readonly PortCaller[];
 }
+
+/** The cluster of a filter that the kernel has, although the machine has no record. */
+export const NO_CLUSTER = '';
+
+export const filterWithoutPorts = (cluster: string): PacketFilter => ({
+  cluster,
+  closed: [],
+  watched: [],
+  machines: {},
+  loaders: [],
+  allow: [],
+  trusted: [],
+  loader_ports: [],
+  reader_ports: [],
+});
 
 /** A record that cannot be read stands for a filter without ports. The kernel may still have the rules. */
 export const isRecordLost = ({ closed, watched }: PacketFilter): boolean =>
@@ -27,7 +46,11 @@ export interface InstalledFilter {
   readonly filter: PacketFilter;
   /** The kernel has these rules and will get them at the next boot, and nobody has changed them. */
   readonly is_intact: boolean;
-  /** The callers of closed ports that the filter remembers. */
+  /** It is not intact, because an earlier rule of iptables lets callers pass. */
+  readonly is_bypassed?: true;
+  /** A list of callers is full, and keeps a new caller only for a short time. */
+  readonly is_full?: true;
+  /** The callers of closed ports that the filter remembers, the latest first. */
   readonly refused: readonly PortCaller[];
   /** The same for watched ports. */
   readonly seen: readonly PortCaller[];
@@ -40,8 +63,12 @@ export type FilterObstacle = 'no-program' | 'no-iproute' | 'no-boot' | 'temporar
 export interface MachineNetwork {
   /** The addresses from which it may connect to the other machines. */
   readonly addresses: readonly string[];
-  /** The callers that are connected to its nodes now. They are read only while a port without a login is open. */
+  /** The callers that are connected to its nodes now, without the members that its filter knows. */
   readonly connected: readonly PortCaller[];
+  /** The ranges of its bridges for containers and virtual machines; absent if it has none. */
+  readonly bridges?: readonly string[];
+  /** A data folder has the stamp of our start scripts, so its node does not come from an import. */
+  readonly has_stamped_data?: true;
   readonly obstacle?: FilterObstacle;
 }
 
@@ -49,7 +76,17 @@ export const memberAddressesOf = memoize((machines: AddressesByMachine): readonl
   sortedIpAddresses(Object.values(machines).flat()),
 );
 
+/** Returns the addresses and ranges that reach every port. */
+export const trustedRangesOf = (filter: PacketFilter): string[] => [
+  ...new Set([
+    ...filter.trusted,
+    ...(filter.allow_opens_all_ports ? filter.allow : []),
+    ...(filter.kept ?? []).map(({ address }) => address),
+  ]),
+];
+
 export const rulesOfFilter = (filter: PacketFilter): FilterRules => ({
   ...filter,
+  trusted: trustedRangesOf(filter),
   members: memberAddressesOf(filter.machines),
 });

@@ -1,12 +1,14 @@
 /** Says which packet filter each machine shall have now. The rules, `diagnose` and the reports all read it. */
 
 import { abbreviateList } from '#compiler/base/message-text.ts';
-import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
+import { compareAddresses, isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { isInRange } from '#compiler/contract/network.ts';
+import { type AdmissionKey, admissionsOf, rangesReaching } from '#compiler/firewall/admissions.ts';
 import {
   declaredMemberAddresses,
   type PortWithoutLogin,
+  portsOfClients,
   portsWithoutLogin,
 } from '#compiler/firewall/filter-rules.ts';
 import {
@@ -24,6 +26,7 @@ import {
   type InstalledFilter,
   isRecordLost,
   memberAddressesOf,
+  NO_CLUSTER,
   type PacketFilter,
   type PortCaller,
 } from './packet-filter.ts';
@@ -44,6 +47,29 @@ export const nodesByMachine = memoize(
     Map.groupBy([...allFrontends(view), ...allBackends(view)], ({ host }) => host.address),
 );
 
+/**
+ * Returns the machines whose kernel has a filter that belongs to no cluster there. It has no record, as when a saved
+ * ruleset has brought it back, or its cluster has left the machine to our nodes.
+ */
+export const machinesWithStrayFilter = memoize((view: ClusterView): ReadonlySet<string> => {
+  const addresses = [...view.machines].flatMap(([address, machine]) => {
+    const owner = machine.packet_filter?.filter.cluster ?? view.desired.cluster;
+    if (owner === view.desired.cluster) return [];
+
+    const hasOwnerLeft =
+      nodesByMachine(view).has(address) &&
+      machine.docker.known &&
+      machine.unlisted_containers === undefined &&
+      machine.neighbour_cluster === undefined &&
+      machine.foreign_starrocks.length === 0;
+    return owner === NO_CLUSTER || hasOwnerLeft ? address : [];
+  });
+  return new Set(addresses);
+});
+
+export const STRAY_FILTER_TEXT =
+  'it is left from a saved ruleset, such as /etc/nftables.conf, or from an earlier cluster';
+
 export const isNewMachine = (view: ClusterView, address: string): boolean =>
   nodesByMachine(view).get(address)?.every(wasNodeNeverDeployed) === true;
 
@@ -57,14 +83,29 @@ const deployedMachines = memoize((view: ClusterView): readonly string[] =>
 const isNewCluster = (view: ClusterView): boolean =>
   view.rows === null && deployedMachines(view).length === 0;
 
+/** The machine has the data of our nodes, and nothing that runs them. It has lost its filter with the rest of its system. */
+export function isReinstalled(view: ClusterView, address: string): boolean {
+  const machine = view.machines.get(address);
+  if (machine?.network?.has_stamped_data !== true) return false;
+
+  const { docker, unlisted_containers, containers, hand_made_containers, foreign_starrocks } =
+    machine;
+  return (
+    docker.known &&
+    unlisted_containers === undefined &&
+    containers.length + hand_made_containers.length + foreign_starrocks.length === 0
+  );
+}
+
 /** Whether the cluster has run without a filter, and cluster.yaml does not say yet whether its loaders may stay. */
 export const isFirewallUndecided = memoize((view: ClusterView): boolean => {
   if (view.desired.firewall?.by_default !== true || isNewCluster(view)) return false;
 
-  const filters = deployedMachines(view).flatMap(
-    address => installedFilters(view).get(address)?.filter ?? [],
-  );
-  return filters.every(isRecordLost) || filters.some(({ is_undecided }) => is_undecided);
+  const machines = deployedMachines(view);
+  const filters = machines.flatMap(address => installedFilters(view).get(address)?.filter ?? []);
+  if (!filters.every(isRecordLost)) return filters.some(({ is_undecided }) => is_undecided);
+
+  return machines.length === 0 || !machines.every(address => isReinstalled(view, address));
 });
 
 /**
@@ -149,30 +190,97 @@ export const machinesWithUnknownAddresses = memoize((view: ClusterView): readonl
   });
 });
 
-/** Leaves out the callers that the filters shall admit. */
-export function outsidersAmong(view: ClusterView, callers: readonly PortCaller[]): PortCaller[] {
+const portsByHost = memoize((desired: ClusterJson) =>
+  memoize((host: CompiledHost): readonly PortWithoutLogin[] => portsWithoutLogin(desired, host)),
+);
+
+const declaredPortsOf = (view: ClusterView, nodes: readonly ClusterNode[]): PortWithoutLogin[] =>
+  nodes.flatMap(({ host }) => portsByHost(view.desired)(host));
+
+/** A record of 0.12.0 does not say whose a port is, so `allow` keeps each one that cluster.yaml no longer names. */
+function recordedPortsOf(filter: PacketFilter | undefined): PortWithoutLogin[] {
+  if (filter === undefined) return [];
+
+  const keyOf = (port: number): AdmissionKey => {
+    if (filter.loader_ports.includes(port)) return 'loaders';
+    return filter.reader_ports.includes(port) || filter.allow_opens_all_ports ? 'allow' : 'trusted';
+  };
+  return [...filter.closed, ...filter.watched].map(port => ({ port, key: keyOf(port) }));
+}
+
+/** Returns each port once, the lowest first. The last entry of a port holds. */
+const distinctPorts = (ports: readonly PortWithoutLogin[]): PortWithoutLogin[] =>
+  [...new Map(ports.map(entry => [entry.port, entry])).values()].sort((a, b) => a.port - b.port);
+
+/** A caller of a port without a login whom cluster.yaml does not admit to it. */
+export interface OutsideCaller extends PortCaller, PortWithoutLogin {
+  /** The machine that it has called. */
+  readonly machine: string;
+}
+
+const memberSetOf = memoize((machines: AddressesByMachine) => new Set(memberAddressesOf(machines)));
+
+/** Leaves out those callers of a machine that its filter shall admit. */
+export function outsidersAmong(
+  view: ClusterView,
+  machine: string,
+  callers: readonly PortCaller[] = [],
+): OutsideCaller[] {
   if (callers.length === 0) return [];
 
-  const members = new Set(memberAddressesOf(admittedMachines(view)));
-  const { allow = [] } = view.desired.firewall ?? {};
-  return callers.filter(
-    ({ address }) => !members.has(address) && !allow.some(range => isInRange(address, range)),
-  );
+  const members = memberSetOf(admittedMachines(view));
+  const admissions = admissionsOf(view.desired.firewall);
+  const ports = distinctPorts([
+    ...recordedPortsOf(installedFilters(view).get(machine)?.filter),
+    ...declaredPortsOf(view, nodesByMachine(view).get(machine) ?? []),
+  ]);
+
+  return callers.flatMap(({ address, port }) => {
+    const key = ports.find(known => known.port === port)?.key;
+    if (key === undefined || members.has(address)) return [];
+
+    const isAdmitted = rangesReaching(admissions, key).some(range => isInRange(address, range));
+    return isAdmitted ? [] : { address, port, key, machine };
+  });
 }
+
+export const connectedOutsidersOf = (view: ClusterView, machine: string): OutsideCaller[] =>
+  outsidersAmong(view, machine, view.machines.get(machine)?.network?.connected);
 
 /** Returns the ports that an outsider was using when the filter came. It may change to another node at any time. */
 const portsOfOutsiders = memoize((view: ClusterView): ReadonlySet<number> => {
-  const ports = [...view.machines].flatMap(
-    ([address, { network }]) =>
+  const ports = [...view.machines.keys()].flatMap(
+    address =>
       installedFilters(view).get(address)?.filter.watched ??
-      outsidersAmong(view, network?.connected ?? []).map(({ port }) => port),
+      connectedOutsidersOf(view, address).map(({ port }) => port),
   );
   return new Set(ports);
 });
 
-const portsByHost = memoize((desired: ClusterJson) =>
-  memoize((host: CompiledHost): readonly PortWithoutLogin[] => portsWithoutLogin(desired, host)),
-);
+/**
+ * Returns the computers in `allow` that keep the ports of nodes on all machines, because they were using one when a
+ * deploy narrowed the filters of 0.12.0. That ends when cluster.yaml has the key `trusted`, or no longer allows them.
+ */
+export const keptCallers = memoize((view: ClusterView): readonly PortCaller[] => {
+  const { allow = [], trusted } = view.desired.firewall ?? {};
+  if (allow.length === 0 || trusted !== undefined) return [];
+
+  const isIn = (ranges: readonly string[]) => (caller: PortCaller) =>
+    ranges.some(range => isInRange(caller.address, range));
+  const callers = [...installedFilters(view)].flatMap(([machine, { filter }]) => [
+    ...(filter.kept ?? []),
+    ...(filter.allow_opens_all_ports
+      ? connectedOutsidersOf(view, machine).filter(isIn(filter.allow))
+      : []),
+  ]);
+
+  const distinct = new Map(
+    callers.map(({ address, port }) => [`${address} ${port}`, { address, port }]),
+  );
+  return [...distinct.values()]
+    .filter(isIn(allow))
+    .sort((a, b) => compareAddresses(a.address, b.address) || a.port - b.port);
+});
 
 /** Returns the filter that the machine shall have now; null if it shall have none. */
 export function wantedFilterOf(view: ClusterView, address: string): PacketFilter | null {
@@ -189,29 +297,31 @@ export function wantedFilterOf(view: ClusterView, address: string): PacketFilter
   // A node keeps its old ports until its restart, which may wait for weeks.
   const installed = installedFilters(view).get(address)?.filter;
   const mayHaveOldPorts = nodes.some(node => node.container !== null && !isContainerUpToDate(node));
-  const oldPorts = mayHaveOldPorts
-    ? [...(installed?.closed ?? []), ...(installed?.watched ?? [])]
-    : [];
-  const declared = nodes.flatMap(({ host }) => portsByHost(desired)(host));
-  const ports = [...new Set([...declared.map(({ port }) => port), ...oldPorts])].sort(
-    (a, b) => a - b,
-  );
+  const declared = declaredPortsOf(view, nodes);
+  const ports = distinctPorts([
+    ...(mayHaveOldPorts ? recordedPortsOf(installed) : []),
+    ...declared,
+  ]);
 
   const isUndecided = isFirewallUndecided(view);
-  const isForLoaders = (port: number) =>
-    declared.some(own => own.port === port && own.isForLoaders);
+  const isForClients = (port: number) =>
+    declared.some(own => own.port === port && own.key !== 'trusted');
   const staysOpen = (port: number): boolean =>
     isUndecided &&
     !installed?.closed.includes(port) &&
-    (isForLoaders(port) || portsOfOutsiders(view).has(port));
+    (isForClients(port) || portsOfOutsiders(view).has(port));
 
+  const numbers = ports.map(({ port }) => port);
+  const kept = keptCallers(view);
   return {
     cluster: desired.cluster,
-    closed: ports.filter(port => !staysOpen(port)),
-    watched: ports.filter(staysOpen),
+    closed: numbers.filter(port => !staysOpen(port)),
+    watched: numbers.filter(staysOpen),
     machines: admittedMachines(view),
-    allow: desired.firewall.allow,
+    ...admissionsOf(desired.firewall),
+    ...portsOfClients(ports),
     ...(isUndecided && { is_undecided: true }),
+    ...(kept.length > 0 && { kept }),
   };
 }
 
@@ -246,11 +356,14 @@ export const memberDifferenceOf = (
 /** Returns a clause for each reason why a filter does not do its work: it lets outsiders in, or keeps members out. */
 export function faultsOfFilter(
   view: ClusterView,
-  { filter, is_intact }: InstalledFilter,
+  { filter, is_intact, is_bypassed }: InstalledFilter,
 ): string[] {
   const { refusedMachines } = memberDifferenceOf(view, filter);
+  const damage = is_bypassed
+    ? 'an earlier rule of iptables lets callers pass'
+    : 'it is missing or was changed';
   return [
-    ...(is_intact ? [] : ['it is missing or was changed']),
+    ...(is_intact ? [] : [damage]),
     ...(refusedMachines.length > 0 ? [`it must admit ${abbreviateList(refusedMachines, 8)}`] : []),
   ];
 }

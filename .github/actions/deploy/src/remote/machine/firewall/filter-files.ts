@@ -1,11 +1,12 @@
 import { isIpv6 } from '#compiler/contract/address.ts';
-import type { FilterRules } from '#compiler/firewall/filter-rules.ts';
+import { ADMISSION_KEYS } from '#compiler/firewall/admissions.ts';
+import { type FilterRules, portsOpenedBy } from '#compiler/firewall/filter-rules.ts';
 import { renderNftables } from '#compiler/firewall/nftables.ts';
 import { type PacketFilter, rulesOfFilter } from '../../../planner/world/firewall/packet-filter.ts';
 import filterScript from './filter.sh';
 
 /** The number of the format of record.json. */
-export const FILTER_RECORD_FORMAT = 1;
+export const FILTER_RECORD_FORMAT = 2;
 
 /** The texts of the files in a machine's folder for the filter, by the names that write-filter.sh has for them. */
 type FilterFiles = Readonly<
@@ -31,10 +32,8 @@ export function filterFiles(filter: PacketFilter | null): FilterFiles {
  * Returns the rules of our chain for `iptables-restore`. A packet that returns from it meets the machine's own rules.
  * @param isOfFamily tells the addresses for iptables from those for ip6tables
  */
-function renderIptables(
-  { closed, watched, members, allow }: FilterRules,
-  isOfFamily: (range: string) => boolean,
-): string {
+function renderIptables(filterRules: FilterRules, isOfFamily: (range: string) => boolean): string {
+  const { closed, watched, members } = filterRules;
   const ports = [...closed, ...watched];
   const remember = (name: string, port: number): string =>
     `-p tcp --dport ${port} -m recent --set --name starrocks-${name}-${port}`;
@@ -43,7 +42,16 @@ function renderIptables(
     '-i lo -j RETURN',
     // iptables tries each address in turn, so other traffic leaves before them.
     `-p tcp ! --dport ${Math.min(...ports)}:${Math.max(...ports)} -j RETURN`,
-    ...[...members, ...allow].filter(isOfFamily).map(range => `-s ${range} -j RETURN`),
+    ...members.filter(isOfFamily).map(address => `-s ${address} -j RETURN`),
+    ...ADMISSION_KEYS.flatMap(key =>
+      filterRules[key]
+        .filter(isOfFamily)
+        .flatMap(range =>
+          portsOpenedBy(key, filterRules).map(
+            port => `-s ${range} -p tcp --dport ${port} -j RETURN`,
+          ),
+        ),
+    ),
     ...watched.map(port => remember('seen', port)),
     ...closed.flatMap(port => [
       remember('refused', port),

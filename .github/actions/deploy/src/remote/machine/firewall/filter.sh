@@ -2,7 +2,8 @@
 #
 #   filter.sh load       gives the rules to the kernel: as one table of nftables, or else as one chain of iptables
 #   filter.sh enable     lets systemd do that before Docker starts, and after each reload of the machine's own firewall
-#   filter.sh list       prints `intact` if both still hold, and `refused|seen ADDRESS PORT` for the callers it remembers
+#   filter.sh list       prints `intact` if both still hold, or `bypassed` if an earlier rule lets callers pass. Then it prints
+#                        `refused|seen|latest ADDRESS PORT` for the callers it remembers, the latest first, and `full` for a full list
 #   filter.sh remove     undoes all of it, and opens the ports
 LC_ALL=C
 export LC_ALL
@@ -57,7 +58,10 @@ load_nftables() {
 
 unload_nftables() { ! has_program nft || nft delete table "$table" 2>/dev/null || :; }
 
-# --- iptables. Only the file `iptables` says that it is in use, because a question to it would load its modules.
+# --- iptables. The file `iptables` says that it is in use. A question to iptables itself would load its modules.
+
+# The kernel shows the lists of callers for as long as it has our chain, also one from a saved ruleset.
+has_iptables_chain() { set -- /proc/net/xt_recent/starrocks-* && [ -e "$1" ]; }
 
 iptables_programs() { if [ -e /proc/net/if_inet6 ]; then echo iptables ip6tables; else echo iptables; fi; }
 
@@ -73,19 +77,51 @@ load_iptables() {
 }
 
 unload_iptables() {
-  [ -e "$here/iptables" ] || return 0
+  [ -e "$here/iptables" ] || has_iptables_chain || return 0
   for program in $(iptables_programs); do
     { printf '*filter\n:%s - [0:0]\n' "$chain" && jumps_of "$program" && printf '%s\n' "-X $chain" COMMIT; } |
       "$program-restore" -w --noflush || return 1
   done
-  rm "$here/iptables"
+  rm -f "$here/iptables"
 }
 
-# Prints our chain, our jump, and each rule before it that accepts packets.
+# Prints our chain and our jump.
 list_iptables() {
+  for program in $(iptables_programs); do "$program" -w -S "$chain" && jumps_of "$program"; done
+}
+
+# Succeeds if a rule before our jump may accept a packet to one of our ports, itself or in a chain that it jumps to.
+is_bypassed() {
   for program in $(iptables_programs); do
-    "$program" -w -S "$chain" && "$program" -w -S INPUT | sed -n "/^-A.*-j \(ACCEPT\|ufw\)/p; /-j $chain\$/{p;q}"
+    "$program" -w -S 2>/dev/null | awk -v ours="$chain" '
+      function value(rule, option) {
+        if (index(rule, " ! " option " ") || !match(rule, " " option " [^ ]+")) return ""
+        return substr(rule, RSTART + length(option) + 2, RLENGTH - length(option) - 2)
+      }
+      function is_for_others(rule,    port) {
+        port = value(rule, "--dport")
+        return value(rule, "-i") == "lo" || value(rule, "-p") !~ /^(tcp|6|all|0)?$/ || (port ~ /^[0-9]+$/ && !(port in ports))
+      }
+      function accepts(rule,    target, n) {
+        if (is_for_others(rule)) return 0
+        target = value(rule, "-j") value(rule, "-g")
+        if (target ~ /^(ACCEPT|NFQUEUE|QUEUE)$/) return 1
+        if (visited[target]++) return 0
+        for (n = 1; n <= count[target]; n++) if (accepts(rules[target, n])) return 1
+        return 0
+      }
+      $1 == "-A" { gsub(/"([^"\\]|\\.)*"/, "text"); rules[$2, ++count[$2]] = $0; if ($2 == ours) ports[value($0, "--dport")] }
+      END {
+        for (i = 1; i <= count["INPUT"]; i++) {
+          rule = rules["INPUT", i]
+          if (rule == "-A INPUT -j " ours) exit !passes
+          # A packet that leaves INPUT early meets its policy.
+          if (accepts(rule) || (!is_for_others(rule) && rule ~ / -j RETURN| -g /)) passes = 1
+        }
+        exit 1
+      }' && return 0
   done
+  return 1
 }
 
 # --- both
@@ -95,16 +131,39 @@ list_kernel() { if [ -e "$here/iptables" ]; then list_iptables; else nft -nn lis
 # checksum_of LISTING: leaves out the sets, whose callers come and go
 checksum_of() { printf '%s\n' "$1" | sed '/^[[:space:]]*set .*{$/,/^[[:space:]]*}$/d' | sha256sum; }
 
+# Both print `RANK KIND ADDRESS PORT`, where a later caller has a higher rank, and `0 full` for each full list.
+rank_iptables_callers() {
+  has_iptables_chain || return 0
+  awk -v size="$(cat /sys/module/xt_recent/parameters/ip_list_tot 2>/dev/null || echo 100)" '
+    { name = FILENAME; sub(/.*starrocks-/, "", name); split(name, part, "-"); print $5, part[1], substr($1, 5), part[2] }
+    FNR == size { print 0, "full" }' /proc/net/xt_recent/starrocks-*
+}
+
+# rank_nftables_callers LISTING
+rank_nftables_callers() {
+  printf '%s\n' "$1" | awk '
+    function part(time, unit) { return match(time, "[0-9]+" unit) ? substr(time, RSTART, RLENGTH) + 0 : 0 }
+    function seconds(time) {
+      sub(/[0-9]+ms/, "", time)
+      return ((part(time, "d") * 24 + part(time, "h")) * 60 + part(time, "m")) * 60 + part(time, "s")
+    }
+    $1 == "set" { kind = $2; sub(/[46]$/, "", kind); count = 0 }
+    $1 == "size" { size = $2 + 0 }
+    $1 == "timeout" { timeout = seconds($2) }
+    $1 == "chain" { exit }
+    {
+      for (i = 2; i < NF; i++) {
+        if ($i == "." && $(i + 1) ~ /^[0-9]/) caller = $(i - 1) " " ($(i + 1) + 0)
+        if ($i != "expires") continue
+        print seconds($(i + 1)) - timeout, kind, caller
+        if (++count == size) print 0, "full"
+      }
+    }'
+}
+
 # print_callers LISTING
 print_callers() {
-  if [ -e "$here/iptables" ]; then
-    grep -Hso '^src=[^ ]*' /proc/net/xt_recent/starrocks-* | sed 's/.*starrocks-\([a-z]*\)-\([0-9]*\):src=\(.*\)/\1 \3 \2/'
-  else
-    printf '%s\n' "$1" | awk '
-      $1 == "set" { kind = $2; sub(/[46]$/, "", kind) }
-      $1 == "chain" { exit }
-      { for (i = 2; i < NF; i++) if ($i == "." && $(i + 1) ~ /^[0-9]/) print kind, $(i - 1), $(i + 1) + 0 }'
-  fi
+  if [ -e "$here/iptables" ]; then rank_iptables_callers; else rank_nftables_callers "$1"; fi | sort -rn | sed 's/^[^ ]* //'
 }
 
 load_filter() {
@@ -138,9 +197,18 @@ enable_filter() {
   { has_units || install_units; } && systemctl start --job-mode=ignore-dependencies "$reload_unit"
 }
 
+# A saved ruleset can bring back the rules of the other program, which refuse each later machine.
+has_second_filter() {
+  if [ -e "$here/iptables" ]; then nft list table "$table" >/dev/null 2>&1; else has_iptables_chain; fi
+}
+
 list_filter() {
   listing=$(list_kernel)
-  if [ "$(checksum_of "$listing")" = "$(cat "$here/loaded" 2>/dev/null)" ] && { ! has_systemd || has_units; }; then echo intact; fi
+  if [ -e "$here/iptables" ] && is_bypassed; then
+    echo bypassed
+  elif [ "$(checksum_of "$listing")" = "$(cat "$here/loaded" 2>/dev/null)" ] && ! has_second_filter; then
+    if ! has_systemd || has_units; then echo intact; fi
+  fi
   print_callers "$listing"
 }
 

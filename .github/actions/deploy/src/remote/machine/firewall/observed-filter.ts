@@ -5,26 +5,31 @@ import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.
 import { isInRange, parseNetwork, plainAddress } from '#compiler/contract/network.ts';
 import { jsonField } from '#compiler/contract/read-cluster-json.ts';
 import { sha256 } from '#compiler/emit/sha256.ts';
-import type {
-  FilterObstacle,
-  InstalledFilter,
-  MachineNetwork,
-  PacketFilter,
-  PortCaller,
+import {
+  type FilterObstacle,
+  filterWithoutPorts,
+  type InstalledFilter,
+  type MachineNetwork,
+  NO_CLUSTER,
+  type PacketFilter,
+  type PortCaller,
 } from '../../../planner/world/firewall/packet-filter.ts';
 import type { ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
 import { memoize } from '../../../planner/world/memoize.ts';
+import { todaysFilterRecord } from '../../../stored/machine-records.ts';
 import { parseJsonOrNull } from '../session/command-output.ts';
 import { FILTER_RECORD_FORMAT, filterFiles } from './filter-files.ts';
 
 interface FilterFacts {
-  /** The record, the checksum of the other files, and the output of `filter.sh list`; null without a record. */
+  /** The record, the checksum of the other files, and the output of `filter.sh list`; `no-record` for rules without a record, and null without either. */
   readonly filter: string | null;
   /** The output of `ip -o address`. */
   readonly addresses: string;
   /** Lines `PORT CALLER`, with the caller as `ss` prints it. */
   readonly connected: string;
   readonly obstacle: string | null;
+  /** Not null if a data folder has a stamp. */
+  readonly stamped: string | null;
 }
 
 export function parseFilterFacts(
@@ -40,8 +45,8 @@ export function parseFilterFacts(
 
 interface FilterRecord {
   readonly filter: PacketFilter | null;
-  /** Of the other files that belong to this filter. */
-  readonly checksum: string;
+  /** Of the other files that belong to this filter; null if an earlier version has written them, which a deploy replaces. */
+  readonly checksum: string | null;
 }
 
 /** Each record lists all machines, and most machines have the same one. So a run reads each text once. */
@@ -53,56 +58,86 @@ function readRecord(desired: ClusterJson, text: string): FilterRecord {
   const known = knownRecords(desired).get(key);
   if (known !== undefined) return known;
 
-  const filter = parseRecord(text);
-  const { script, iptables_six, iptables, nftables } = filterFiles(filter);
-  const checksum = sha256(`${script}\n${iptables_six}\n${iptables}\n${nftables}\n`);
+  const stored = parseJsonOrNull<StoredFilter>(text);
+  const filter = validFilterOf(stored);
+  const checksum = stored?.format === FILTER_RECORD_FORMAT ? checksumOf(filter) : null;
   knownRecords(desired).set(key, { filter, checksum });
   return { filter, checksum };
 }
 
 function parseInstalledFilter(desired: ClusterJson, text: string): InstalledFilter {
-  const { cluster } = desired;
   const [record = '', ...lines] = text.split('\n');
   const { filter, checksum } = readRecord(desired, record);
   // A deploy replaces a damaged record with the filter of cluster.yaml.
   if (filter === null) {
-    const emptyFilter = { cluster, closed: [], watched: [], machines: {}, allow: [] };
-    return { filter: emptyFilter, is_intact: false, refused: [], seen: [] };
+    const owner = text === 'no-record' ? NO_CLUSTER : desired.cluster;
+    return { filter: filterWithoutPorts(owner), is_intact: false, refused: [], seen: [] };
   }
 
-  const hasOwnFiles = lines[0]?.startsWith(checksum) === true;
+  const hasOwnFiles = checksum === null || lines[0]?.startsWith(checksum) === true;
+  return {
+    filter,
+    is_intact: hasOwnFiles && lines[1] === 'intact',
+    ...(lines[1] === 'bypassed' && { is_bypassed: true }),
+    ...parseCallers(filter, lines),
+  };
+}
+
+function checksumOf(filter: PacketFilter | null): string {
+  const { script, iptables_six, iptables, nftables } = filterFiles(filter);
+  return sha256(`${script}\n${iptables_six}\n${iptables}\n${nftables}\n`);
+}
+
+/** Reads the output of `filter.sh list`. Most callers in `latest` are in one of the other lists too. */
+function parseCallers(
+  { watched }: PacketFilter,
+  lines: readonly string[],
+): Pick<InstalledFilter, 'refused' | 'seen' | 'is_full'> {
+  const entries = lines.map(line => {
+    const kindOfLatest = watched.includes(Number(line.split(' ')[2])) ? 'seen' : 'refused';
+    return line.replace(/^latest/, kindOfLatest);
+  });
   const callersOf = (kind: string): PortCaller[] =>
-    lines.flatMap(line => {
-      const [word, address = '', port = ''] = line.split(' ');
+    [...new Set(entries)].flatMap(entry => {
+      const [word, address = '', port = ''] = entry.split(' ');
       return word === kind ? callerOf(address, port) : [];
     });
 
   return {
-    filter,
-    is_intact: hasOwnFiles && lines[1] === 'intact',
+    ...(lines.includes('full') && { is_full: true }),
     refused: callersOf('refused'),
     seen: callersOf('seen'),
   };
 }
 
-/** The values of a record become rules again, so it counts only if each is a port or an address. */
-function parseRecord(text: string): PacketFilter | null {
-  const record = parseJsonOrNull<PacketFilter>(text);
-  if (record === null || jsonField(record, 'format') !== FILTER_RECORD_FORMAT) return null;
+type StoredFilter = PacketFilter & { readonly format?: unknown };
 
-  const { cluster, closed, watched, machines, allow, is_undecided } = record;
+/** The values of a record become rules again, so it counts only if each is a port or an address. */
+function validFilterOf(stored: StoredFilter | null): PacketFilter | null {
+  if (stored === null) return null;
+
+  const { format, ...filter } = todaysFilterRecord(stored);
+  if (format !== FILTER_RECORD_FORMAT) return null;
+
   const isListOf = (list: unknown, isValid: (entry: unknown) => boolean) =>
     Array.isArray(list) && list.every(isValid);
   const isRange = (entry: unknown) =>
     typeof entry === 'string' && parseNetwork(entry) !== undefined;
+  const isCaller = (entry: unknown) =>
+    isRange(jsonField(entry, 'address')) && Number.isInteger(jsonField(entry, 'port'));
 
+  const { cluster, closed, watched, loader_ports, reader_ports, machines, kept = [] } = filter;
+  const { loaders, allow, trusted } = filter;
   const isValid =
     typeof cluster === 'string' &&
-    [closed, watched].every(ports => isListOf(ports, Number.isInteger)) &&
-    [allow, ...Object.values(machines ?? [null])].every(ranges => isListOf(ranges, isRange));
-  return isValid
-    ? { cluster, closed, watched, machines, allow, ...(is_undecided && { is_undecided }) }
-    : null;
+    [closed, watched, loader_ports, reader_ports].every(ports =>
+      isListOf(ports, Number.isInteger),
+    ) &&
+    [loaders, allow, trusted, ...Object.values(machines ?? [null])].every(ranges =>
+      isListOf(ranges, isRange),
+    ) &&
+    isListOf(kept, isCaller);
+  return isValid ? filter : null;
 }
 
 function callerOf(address: string, port: string): PortCaller[] {
@@ -116,19 +151,30 @@ function callerOf(address: string, port: string): PortCaller[] {
 /** The bridges of containers and virtual machines lead to no other machine, and come and go. */
 const LOCAL_BRIDGE = /^(docker\d|docker_gwbridge|br-[0-9a-f]{12}|virbr\d+|podman\d+|lx[cd]br\d+)$/;
 
+/** Kubernetes puts the address of each Service here, and no packet comes from one. */
+const SERVICES_DEVICE = 'kube-ipvs0';
+
 function parseMachineNetwork(
   { address: declared }: CompiledHost,
   facts: FilterFacts,
 ): MachineNetwork {
   const isUsedByNodes = (address: string) =>
     isHostNameRatherThanIp(declared) || isIpv6(address) === isIpv6(declared);
-  const own = [...facts.addresses.matchAll(/^\d+: (\S+)\s+inet6? ([\da-f.:]+)(.*)$/gm)]
-    .map(([, device = '', address = '', flags = '']) => ({
+  const all = [...facts.addresses.matchAll(/^\d+: (\S+)\s+inet6? ([\da-f.:]+)(\/\d+)?(.*)$/gm)].map(
+    ([, device = '', address = '', prefix = '', flags = '']) => ({
       device,
       address,
+      prefix,
       isTemporary: /\btemporary\b/.test(flags),
-    }))
-    .filter(({ device, address }) => !LOCAL_BRIDGE.test(device) && isUsedByNodes(address));
+    }),
+  );
+  const own = all.filter(
+    ({ device, address }) =>
+      !LOCAL_BRIDGE.test(device) && device !== SERVICES_DEVICE && isUsedByNodes(address),
+  );
+  const bridges = all
+    .filter(({ device }) => LOCAL_BRIDGE.test(device))
+    .flatMap(({ address, prefix }) => parseNetwork(address + prefix)?.range ?? []);
 
   const connected = facts.connected.split('\n').flatMap(line => {
     const [port = '', caller = ''] = line.split(' ');
@@ -142,6 +188,8 @@ function parseMachineNetwork(
   return {
     addresses: own.flatMap(({ address, isTemporary }) => (isTemporary ? [] : address)),
     connected,
+    ...(bridges.length > 0 && { bridges }),
+    ...(facts.stamped !== null && { has_stamped_data: true }),
     ...(obstacle !== null && { obstacle }),
   };
 }

@@ -211,6 +211,7 @@ export function parseObservedMachine(
       addresses: facts.text('addresses'),
       connected: facts.text('connected'),
       obstacle: facts.find('no-filter'),
+      stamped: facts.find('stamped'),
     }),
     ...keepalivedOf(facts.text('keepalived')),
     ...diskFields(facts, host),

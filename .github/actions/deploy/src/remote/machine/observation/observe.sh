@@ -296,6 +296,7 @@ add_stamps() {
   stamp=$line
   [ -e "$2/member" ] || stamp=,$(find "${1%/image}/" -maxdepth 2 -printf '%Ts\n' 2>/dev/null | sort -n | tail -n 1)
   read_first_line "$1/starrocks-ha.stamp"
+  [ -z "$line" ] || has_stamped_data=yes
   fact_text="${fact_text}age $1$line_end$line,$stamp$line_end"
 }
 
@@ -745,19 +746,31 @@ report_filter_obstacle() {
   fi
 }
 
-# report_packet_filter PORTS: also reports who is connected to these ports, unless the filter has closed them all
+# A saved ruleset can bring back our table or chain. The kernel has the lists of callers for as long as it has the chain.
+has_filter_rules() {
+  set -- /proc/net/xt_recent/starrocks-*
+  [ -e "$1" ] || { has_program nft && timeout 5 nft list table inet starrocks_ha >/dev/null 2>&1; }
+}
+
+# report_packet_filter PORTS: also reports who is connected to these ports, except for the members in the filter's record
 report_packet_filter() {
   report_filter_obstacle
+  [ -z "$has_stamped_data" ] || fact stamped yes
   ! has_program ip || fact addresses "$(ip -o address show scope global 2>/dev/null)"
-  filter=${MACHINE_ROOT-}/etc/starrocks-ha/firewall line=''
+  filter=${MACHINE_ROOT-}/etc/starrocks-ha/firewall
   if [ -r "$filter/record.json" ]; then
     line=$(head -n 1 "$filter/record.json")
     fact filter "$line$line_end$({ cat "$filter/filter.sh" "$filter"/rules.* | sha256sum; timeout 5 sh "$filter/filter.sh" list; } 2>/dev/null)"
+  elif has_filter_rules; then
+    fact filter no-record
   fi
-  case $line in *'"watched":[]'*) return ;; esac
-  ! has_program ss || fact connected "$(ss -tn state established 2>/dev/null | awk -v wanted="$1" '
-    { sub(/.*:/, "", $3); sub(/:[0-9]+$/, "", $4) }
-    index(wanted, " " $3 " ") && !told[$3, $4]++ { print $3, $4 }')"
+  ! has_program ss || fact connected "$(ss -tn state established 2>/dev/null | awk -v wanted="$1" -v record="$filter/record.json" '
+    BEGIN {
+      if ((getline text <record) > 0 && match(text, /"machines":[^}]*/))
+        for (n = split(substr(text, RSTART, RLENGTH), words, "\""); n > 0; n--) members[words[n]]
+    }
+    { sub(/.*:/, "", $3); sub(/:[0-9]+$/, "", $4); plain = $4; gsub(/^\[?::ffff:|\[|\]/, "", plain) }
+    index(wanted, " " $3 " ") && !(plain in members) && !told[$3, $4]++ { print $3, $4 }')"
 }
 
 # StarRocks may also run outside of this tool's containers.
@@ -805,7 +818,7 @@ docker_seconds=8
 while read -r key uid _; do [ "$key" != Uid: ] || break; done </proc/self/status
 
 # Steps leave these for later steps.
-has_docker='' inspected='' file_hashes='' ports=' ' images='' mounted_files='' declared_storage=$line_end
+has_stamped_data='' has_docker='' inspected='' file_hashes='' ports=' ' images='' mounted_files='' declared_storage=$line_end
 # Lines `SERVICE NAME FOLDER` of what the containers mount, and lines `FILE FOLDER` of what a member lacks.
 data_mounts='' missing_data=''
 # locate_data sorts the folders of nodes whose data is on the move into these.

@@ -1,0 +1,111 @@
+/** Says who loses a port when the packet filters change. The review and the plan of a deploy both show it. */
+
+import { abbreviateList } from '#compiler/base/message-text.ts';
+import { coversRange } from '#compiler/contract/network.ts';
+import { ADMISSION_KEYS } from '#compiler/firewall/admissions.ts';
+import { type FilterRules, portsOpenedBy } from '#compiler/firewall/filter-rules.ts';
+import type { ClusterView } from '../world/cluster-view.ts';
+import { callersText } from '../world/firewall/filter-advice.ts';
+import { isRecordLost, type PacketFilter, rulesOfFilter } from '../world/firewall/packet-filter.ts';
+import {
+  connectedOutsidersOf,
+  installedFilters,
+  isNewMachine,
+  isReinstalled,
+} from '../world/firewall/wanted-filters.ts';
+import type { Step } from '../world/step.ts';
+
+interface FilterChange {
+  readonly machine: string;
+  /** Absent if the machine has no filter. */
+  readonly before: PacketFilter | undefined;
+  readonly after: FilterRules;
+}
+
+/** Returns the filters that the steps give to machines whose nodes may have clients. */
+function filterChangesOf(view: ClusterView, steps: readonly Step[]): FilterChange[] {
+  const lastFilters = new Map(
+    steps
+      .flatMap(({ operations }) => operations)
+      .flatMap(operation =>
+        operation.kind === 'writeFilter' ? [[operation.host, operation.filter] as const] : [],
+      ),
+  );
+
+  return [...lastFilters].flatMap(([machine, filter]) =>
+    filter === null || isNewMachine(view, machine) || isReinstalled(view, machine)
+      ? []
+      : {
+          machine,
+          before: installedFilters(view).get(machine)?.filter,
+          after: rulesOfFilter(filter),
+        },
+  );
+}
+
+/** Returns the closed ports that the whole of this address or range does not reach. */
+function portsRefusing(rules: FilterRules, range: string): number[] {
+  const opened = ADMISSION_KEYS.filter(key =>
+    rules[key].some(entry => coversRange(entry, range)),
+  ).flatMap(key => portsOpenedBy(key, rules));
+  return rules.closed.filter(port => !opened.includes(port));
+}
+
+const portsText = (ports: readonly number[]): string =>
+  abbreviateList([...new Set(ports)].sort((a, b) => a - b).map(String), 8);
+
+export function lockOutDangers(view: ClusterView, steps: readonly Step[]): string[] {
+  const changes = filterChangesOf(view, steps);
+  return [
+    ...describeClosedPorts(changes),
+    ...describeNarrowedEntries(changes),
+    ...describeCutConnections(view, changes),
+  ];
+}
+
+/** Names the ports of loaders and readers that were open to everybody. */
+function describeClosedPorts(changes: readonly FilterChange[]): string[] {
+  const ports = changes.flatMap(({ before, after }) =>
+    portsOpenedBy('allow', after).filter(
+      port => after.closed.includes(port) && (before?.watched.includes(port) ?? true),
+    ),
+  );
+  return ports.length === 0 ? [] : [closedPortsText(`the ports ${portsText(ports)}`)];
+}
+
+export const closedPortsText = (ports: string): string =>
+  `Loaders, readers and a Prometheus lose ${ports}, unless \`firewall\` lists them or they use the proxy.`;
+
+function describeNarrowedEntries(changes: readonly FilterChange[]): string[] {
+  const losses = changes.flatMap(({ before, after }) => {
+    if (before === undefined || isRecordLost(before)) return [];
+
+    const rules = rulesOfFilter(before);
+    return [...new Set(ADMISSION_KEYS.flatMap(key => rules[key]))].flatMap(range => {
+      const refusedBefore = portsRefusing(rules, range);
+      return portsRefusing(after, range)
+        .filter(port => rules.closed.includes(port) && !refusedBefore.includes(port))
+        .map(port => ({ address: range, port }));
+    });
+  });
+  if (losses.length === 0) return [];
+
+  const isUpdate = changes.some(
+    ({ before }) => before?.allow_opens_all_ports && before.allow.length > 0,
+  );
+  const advice = isUpdate
+    ? ' `firewall.allow` no longer opens the ports that only nodes use. Write a broker or another cluster into `firewall.trusted`.'
+    : '';
+  return [`These computers lose ports: ${callersText(losses)}.${advice}`];
+}
+
+function describeCutConnections(view: ClusterView, changes: readonly FilterChange[]): string[] {
+  const callers = changes.flatMap(({ machine, after }) =>
+    connectedOutsidersOf(view, machine).filter(({ address, port }) =>
+      portsRefusing(after, address).includes(port),
+    ),
+  );
+  return callers.length === 0
+    ? []
+    : [`The packet filters cut off callers that are connected now: ${callersText(callers)}.`];
+}
