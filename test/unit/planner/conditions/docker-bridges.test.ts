@@ -60,7 +60,9 @@ it.each<[Partial<ClusterJson>, string]>([
   [bucketAt('http://172.17.3.4:9000'), 'the bucket at 172.17.3.4'],
   [bucketAt('https://minio.corp'), 'the bucket at minio.corp'],
   [{ firewall: { allow: ['10.1.0.0/16', '172.17.8.0/24'] } }, 'clients at 172.17.8.0/24'],
-  [{ firewall: { allow: ['172.16.0.0/12'] } }, 'clients at 172.16.0.0/12'],
+  [{ firewall: { allow: [], loaders: ['172.17.8.5'] } }, 'clients at 172.17.8.5'],
+  // These may stand for the containers on that bridge.
+  [{ firewall: { allow: ['172.17.0.5', '172.17.0.0/16', '172.16.0.0/12'] } }, ''],
   [
     {
       firewall: { allow: ['0.0.0.0/0', 'fd00::/8', '172.18.0.1'] },

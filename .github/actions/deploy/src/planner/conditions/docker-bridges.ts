@@ -6,7 +6,8 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { isIpv4 } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { isInRange } from '#compiler/contract/network.ts';
+import { coversRange, firstAddressOf, isInRange, prefixOf } from '#compiler/contract/network.ts';
+import { admissionsOf, rangesReaching } from '#compiler/firewall/admissions.ts';
 import type { MachineCheckInput, MachineCondition } from './condition.ts';
 import { resolvedPeerIps } from './host-names.ts';
 import { type Route, routesFrom } from './routes.ts';
@@ -116,16 +117,20 @@ function hiddenBuckets(examined: MachineCheckInput, routes: readonly KernelRoute
   });
 }
 
-function hiddenClients({ fleet }: MachineCheckInput, routes: readonly KernelRoute[]): Hidden[] {
-  // A range that admits everybody says nothing about where clients are.
-  const ranges = (fleet.desired.firewall?.allow ?? []).filter(range => !range.endsWith('/0'));
-  const firstAddress = (range: string): string => range.replace(/\/.*/, '');
+/**
+ * Whether an entry of `firewall` may stand for the containers of a bridge: it has the bridge's whole range, or only
+ * addresses from its first 256, which Docker hands out first.
+ */
+const mayMeanContainers = (entry: string, { range }: KernelRoute): boolean =>
+  coversRange(entry, range) ||
+  (prefixOf(entry) >= 24 && isInRange(firstAddressOf(entry), `${firstAddressOf(range)}/24`));
 
-  return ranges.flatMap(allowed => {
-    const bridge =
-      bridgeThatHides(firstAddress(allowed), routes) ??
-      routes.find(route => isBridge(route) && isInRange(firstAddress(route.range), allowed));
-    return bridge === undefined ? [] : [{ bridge, text: `clients at ${allowed}` }];
+function hiddenClients({ fleet }: MachineCheckInput, routes: readonly KernelRoute[]): Hidden[] {
+  return rangesReaching(admissionsOf(fleet.desired.firewall), 'loaders').flatMap(entry => {
+    const bridge = bridgeThatHides(firstAddressOf(entry), routes);
+    return bridge === undefined || mayMeanContainers(entry, bridge)
+      ? []
+      : [{ bridge, text: `clients at ${entry}` }];
   });
 }
 
