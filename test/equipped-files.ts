@@ -40,6 +40,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'compiler/front/{as-saved,edit-class,forms,grammars,rewrite}',
   'features/backup/random-sequences',
   'planner/plan/rollout',
+  'planner/review/changes-nothing',
   'planner/rules/releases/{bad-release,canary}',
   'planner/rules/settings/skipped-entries',
   'planner/prove/refused-stops',
