@@ -251,6 +251,16 @@ describe('an S3 error gets a hint that fits its cause', () => {
     'The authorization header is malformed; the region is wrong; expecting &#39;home&#39;.';
   const skew = 'The difference between the request time and the server&#39;s time is too large.';
 
+  it('names the region for the answer of Garage, which speaks only of a scope', async () => {
+    const scope =
+      'Authorization header malformed, unexpected scope: 20270109/us-east-1/s3/aws4_request';
+    s3.fault = () => refusal(400, 'AuthorizationHeaderMalformed', scope, '<Region>garage</Region>');
+
+    await expect(clientOf(settingsOf('causes')).find('one')).rejects.toMatchObject({
+      problem: { hint: expect.stringContaining('`aws.s3.region: garage`') },
+    });
+  });
+
   // Answers of MinIO 2025-01-20, without the ids of their requests.
   it.each([
     [

@@ -54,8 +54,9 @@ const NEEDED_RIGHTS: Readonly<Record<BucketKey, string>> = {
   shared_data: 'The cluster needs to list, read, write and delete there.',
 };
 
+/** Garage speaks of the scope of the signature, which has the region in it. */
 const WRONG_REGION =
-  /^(AuthorizationHeaderMalformed: .*region|PermanentRedirect|IllegalLocationConstraint)/;
+  /^(AuthorizationHeaderMalformed: .*(region|unexpected scope)|PermanentRedirect|IllegalLocationConstraint)/;
 
 /** Returns what to do about a refused request. It names the keys only if the answer is about them. */
 export function storageRefusalHint(answer: StorageAnswer, key: BucketKey): string {
