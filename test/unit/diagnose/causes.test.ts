@@ -712,6 +712,15 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     /Capaticy/,
   ],
   [
+    'a disk too full for a clone, in the spelling of newer patches',
+    BE,
+    cursed(
+      'W20261226 07:48:48.996187 140123439064768 http_client.cpp:235] fail to write data to file, error=Capacity limit exceeded',
+    ),
+    'D_STORAGE_DISK',
+    /Capacity/,
+  ],
+  [
     'a BE that the kernel killed, and that Docker has started again',
     BE,
     { end: { status: 'running', exit_code: 0, oom_killed: true, restarts: 3 } },

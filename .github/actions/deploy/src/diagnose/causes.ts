@@ -322,12 +322,12 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   ),
   {
     code: 'D_STORAGE_DISK',
-    // `Capaticy` is StarRocks' own spelling.
+    // Older patches spell it `Capaticy`. A query with too large a column has that status too, so it counts only for a file.
     symptom: symptomOnlyForNodeKind(
       'be',
       anySymptom(
         logLineSymptom(
-          /No space left on device|reach capacity limit|exceed limit usage|Capaticy limit exceeded/i,
+          /No space left on device|reach capacity limit|exceed limit usage|write data to file.*Capa(?:cit|tic)y limit exceeded/i,
         ),
         fullStorageDiskSymptom,
       ),
