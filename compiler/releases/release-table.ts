@@ -153,6 +153,8 @@ export const FIRST_RELEASE_BY_FEATURE = {
   clusterSnapshots: '3.4.2',
   /** SHOW and SHOW PROC print times in UTC+8, whatever the time zone of the machine or the session. */
   timesInUtc8: '4.1.0',
+  /** They print times in the session's zone again (TimeUtils.longToTimeString). */
+  timesInSessionZoneAgain: '4.1.2',
   /**
    * A leader does not check loads against the disks of a BE that has joined under it (Backend.updateDisks). Seen in
    * `branch-4.1` of 2026-03-31.

@@ -97,9 +97,8 @@ describe('simulated compute nodes beside three BEs', () => {
       HasStoragePath: 'false',
       StatusCode: 'OK',
     });
-    // 4.1 shows all times in UTC+8.
     const ahead = Date.parse(`${after['LastStartTime']}Z`) - begun;
-    expect(Math.round(ahead / 3_600_000)).toBe(8);
+    expect(Math.abs(ahead)).toBeLessThan(60_000);
   });
 
   it('hold no tablets and are not counted as BEs', async () => {

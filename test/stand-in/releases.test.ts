@@ -150,7 +150,7 @@ describe('a simulated FE', () => {
     expect(later.filter(text => !recent.includes(text))).toEqual([]);
   });
 
-  it('shows times in the zone of the session, and from 4.1 on always in UTC+8', async () => {
+  it('shows times in the zone of the session, but in 4.1.0 and 4.1.1 always in UTC+8', async () => {
     const started = async (zone: string): Promise<number> => {
       const [row] = await one.sql('SHOW FRONTENDS', { first: [`SET time_zone = '${zone}'`] });
       return Date.parse(`${row?.['LastHeartbeat']}Z`) - Date.now();
@@ -158,7 +158,7 @@ describe('a simulated FE', () => {
     // Adding 0 turns minus zero into zero.
     const hours = (ms: number): number => Math.round(ms / 3_600_000) + 0;
     const seen: (readonly [string, number, number])[] = [];
-    for (const release of ['3.5.12', '4.1.0']) {
+    for (const release of ['3.5.12', '4.1.0', '4.1.2']) {
       await runs(release);
       await until(
         'a heartbeat has come',
@@ -169,6 +169,7 @@ describe('a simulated FE', () => {
     expect(seen).toEqual([
       ['3.5.12', 0, 9],
       ['4.1.0', 8, 8],
+      ['4.1.2', 0, 9],
     ]);
   });
 

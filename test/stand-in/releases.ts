@@ -69,9 +69,12 @@ export const readsMetadataOf = (release: string, writer: string): boolean =>
       isAtLeast(release, lowestRelease),
   );
 
-/** 4.1 prints the times of rows in its own zone and ignores the session's (SHOW FRONTENDS, BACKENDS, COMPUTE NODES). */
+/** 4.1.0 and 4.1.1 print the times of rows in their own zone and ignore the session's (SHOW FRONTENDS, BACKENDS, COMPUTE NODES). */
 export const zoneOfRows = (release: string, session: string): string =>
-  isAtLeast(release, FIRST_RELEASE_BY_FEATURE.timesInUtc8) ? 'Asia/Shanghai' : session;
+  isAtLeast(release, FIRST_RELEASE_BY_FEATURE.timesInUtc8) &&
+  !isAtLeast(release, FIRST_RELEASE_BY_FEATURE.timesInSessionZoneAgain)
+    ? 'Asia/Shanghai'
+    : session;
 
 /**
  * Returns whether heartbeats say if a node is registered as a BE or as a compute node, and nodes of the other kind refuse

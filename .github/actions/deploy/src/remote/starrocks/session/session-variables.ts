@@ -35,7 +35,7 @@ const usualVariables = (timeoutMs: number): SessionVariables => ({
   sql_dialect: 'DEFAULT',
   sql_mode: 'DEFAULT',
   sql_select_limit: 'DEFAULT',
-  // SHOW prints times in this zone up to StarRocks 4.0; 4.1 prints those of nodes in UTC+8 (observed).
+  // SHOW prints times in this zone; only StarRocks 4.1.0 and 4.1.1 print most of them in UTC+8.
   time_zone: "'+00:00'",
   // StarRocks would otherwise keep running a query after this client has given up.
   query_timeout: secondsOf(timeoutMs),
