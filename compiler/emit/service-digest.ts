@@ -1,6 +1,7 @@
 import { parse } from 'yaml';
 import type { CompiledHost, ServiceName } from '../contract/cluster-json.ts';
-import { isFeDefault } from '../releases/known-settings.ts';
+import { HOME_IN_DEFAULTS } from '../releases/known-settings.ts';
+import { certainDefault } from '../releases/live-settings.ts';
 import {
   linesWithoutCommentsOrBlanks,
   mountedFileDigest,
@@ -10,7 +11,7 @@ import {
 import { canonicalJson } from './declared-digests.ts';
 import { type EnvValues, envKeysOutsideDigest, withoutEnvKeys } from './env-files.ts';
 import type { MountedFile } from './mounted-file.ts';
-import { isConfFile } from './service-folders.ts';
+import { isConfFile, STARROCKS_ROOT } from './service-folders.ts';
 import { sha256 } from './sha256.ts';
 
 export interface ServiceDigestInputs {
@@ -104,9 +105,17 @@ const effectiveConfLines = (path: string, text: string, release: string): string
   linesWithoutCommentsOrBlanks(text)
     .filter(line => {
       const [, name = '', value = ''] = /^(\w+) = (.*)$/.exec(line) ?? [];
-      return path !== 'conf/fe/fe.conf' || isFeDefault(name, value, release) !== true;
+      return path !== 'conf/fe/fe.conf' || !repeatsFeDefault(name, value, release);
     })
     .sort();
+
+/** A line that the hash leaves out never reaches a running node, so no default of another patch may decide this. */
+function repeatsFeDefault(name: string, value: string, release: string): boolean {
+  const byDefault = certainDefault('fe', name, release);
+  return (
+    value === byDefault || value === byDefault?.replace(HOME_IN_DEFAULTS, `${STARROCKS_ROOT}/fe`)
+  );
+}
 
 type Volume = string | { readonly target: string };
 

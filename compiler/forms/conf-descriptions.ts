@@ -6,7 +6,8 @@ import {
   knownConfKeys,
 } from '../releases/known-settings.ts';
 import { settingDefault, takesEffectWithoutRestart } from '../releases/live-settings.ts';
-import { RECOMMENDED_RELEASE, seriesOf } from '../releases/release-table.ts';
+import { RECOMMENDED_RELEASE } from '../releases/release-table.ts';
+import { declarationIn } from '../releases/setting-table.ts';
 import { whyConfKeyIsForbidden } from '../rules/conf.ts';
 import { isCertainSecret } from '../rules/secret-detection.ts';
 
@@ -19,7 +20,7 @@ const KIND_SENTENCES: Readonly<Record<ConfValueKind, string>> = {
 
 function describeSetting(file: ConfFile, name: string): string {
   const node = file === 'fe_conf' ? 'fe' : 'be';
-  const kind = confValueKind(file, name);
+  const kind = confValueKind(file, name, RECOMMENDED_RELEASE);
   const byDefault = settingDefault(node, name, RECOMMENDED_RELEASE);
   const isLive = takesEffectWithoutRestart(node, name, RECOMMENDED_RELEASE);
 
@@ -27,7 +28,10 @@ function describeSetting(file: ConfFile, name: string): string {
     ...(byDefault ? [`the default is \`${byDefault}\``] : []),
     `a change needs ${isLive ? 'no' : 'a'} restart`,
   ];
-  const sentence = `In ${seriesOf(RECOMMENDED_RELEASE)}, ${facts.join(', and ')}.`;
+  const sentence =
+    declarationIn(node, name, RECOMMENDED_RELEASE) === undefined
+      ? `${RECOMMENDED_RELEASE} does not have it.`
+      : `In ${RECOMMENDED_RELEASE}, ${facts.join(', and ')}.`;
   return kind === undefined ? sentence : `${KIND_SENTENCES[kind]} ${sentence}`;
 }
 
@@ -36,7 +40,7 @@ export const confDescriptions = (
   file: ConfFile,
 ): Readonly<Record<string, { readonly description: string }>> =>
   Object.fromEntries(
-    [...knownConfKeys[file]]
+    [...knownConfKeys(file)]
       .filter(name => !whyConfKeyIsForbidden(name, file) && !isCertainSecret(name, 'any'))
       .toSorted()
       .map(name => [name, { description: describeSetting(file, name) }]),

@@ -7,7 +7,7 @@ import {
   type FePortName,
   fePortNames,
 } from '../ports/names.ts';
-import { knownConfKeys } from '../releases/known-settings.ts';
+import { isKnownConfKey } from '../releases/known-settings.ts';
 import { isReservedEnvName } from '../rules/environment.ts';
 import { normalizeToAscii, ZERO_WIDTH_CHARACTERS } from '../source/file-characters.ts';
 import { type PlainMapping, withoutEmptyValues } from './mapping.ts';
@@ -342,7 +342,7 @@ function confFileProblem({ file }: EnvFile): string {
 
 const isConfFileText = ({ values }: EnvFile): boolean =>
   values['LOCAL_HOST'] === undefined &&
-  Object.keys(values).some(key => knownConfKeys.fe_conf.has(key) || knownConfKeys.be_conf.has(key));
+  Object.keys(values).some(key => isKnownConfKey('fe_conf', key) || isKnownConfKey('be_conf', key));
 
 /**
  * Returns `fe`, `be`, `be-1` … for a service's env file, else undefined. Accepts `.env.txt`: Windows hides the `.txt`.

@@ -17,13 +17,6 @@ export const STOCK_MEM_LIMIT = `${BE_MEMORY_PERCENT_WITHOUT_FE}%`;
 export const LOG_RETENTION_KEY =
   /_log_(delete_age|roll_num|roll_interval|roll_mode)$|^(profile_)?log_roll_size_mb$/;
 
-/** Defaults of config.h that the table of live settings lacks. */
-const BE_LOG_DEFAULTS: ReadonlyMap<string, string> = new Map([
-  ['sys_log_level', 'INFO'],
-  ['sys_log_roll_mode', 'SIZE-MB-1024'],
-  ['sys_log_roll_num', '10'],
-]);
-
 /** A line of the compiled conf file that cluster.yaml may set, and whose value is not StarRocks' default. */
 interface ReplacedDefault {
   readonly name: string;
@@ -36,10 +29,7 @@ function replacedDefaults(kind: FeOrBe, release: string): ReplacedDefault[] {
   const text = (kind === 'fe' ? renderFeConf : renderBeConf)({}, null, release);
 
   return [...text.matchAll(/^(\w+) = (.*)$/gm)].flatMap(([, name = '', compiled = '']) => {
-    const stock =
-      settingDefault(kind, name, release) ??
-      (kind === 'be' ? BE_LOG_DEFAULTS.get(name) : null) ??
-      null;
+    const stock = settingDefault(kind, name, release);
     const isSettable = whyConfKeyIsForbidden(name, `${kind}_conf`) === undefined;
     return isSettable && stock !== compiled ? [{ name, stock, compiled }] : [];
   });

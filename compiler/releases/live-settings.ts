@@ -1,15 +1,11 @@
-import { feDefault } from './known-settings.ts';
-import table from './live-settings.json' with { type: 'json' };
-import { seriesOf } from './release-table.ts';
-
-/*
- * Settings of fe.conf and be.conf that StarRocks accepts while it runs, by series (`mutable` in Config.java of 3.3 to
- * 4.2, `CONF_m…` in config.h of 3.3 to 4.1). BE settings are listed with their defaults. A setting is listed only if
- * its type and default are the same in all patches of the series; any other needs a restart.
- */
-type Groups<Group> = Readonly<Record<string, Group>>;
-const fe: Groups<readonly string[]> = table.fe;
-const be: Groups<Readonly<Record<string, string>>> = table.be;
+import { HOME_IN_DEFAULTS } from './known-settings.ts';
+import { isOfSeriesOrLater, OLDEST_TESTED_SERIES, seriesOf } from './release-table.ts';
+import {
+  declarationIn,
+  isTabledRelease,
+  nearestTabledRelease,
+  supportedNames,
+} from './setting-table.ts';
 
 export type FeOrBe = 'fe' | 'be';
 
@@ -23,6 +19,7 @@ const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
     'arrow_token_cache_size',
     'background_refresh_metadata_interval_millis',
     'catalog_metadata_cache_size',
+    'connector_table_query_trigger_analyze_schedule_interval',
     'connector_table_query_trigger_task_schedule_interval',
     'enable_iceberg_metadata_disk_cache',
     'iceberg_metadata_cache_disk_path',
@@ -47,6 +44,7 @@ const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
     'star_client_list_timeout_seconds',
     'star_client_read_timeout_seconds',
     'star_client_write_timeout_seconds',
+    'statistic_external_predicate_columns_cache_ttl_sec',
     // A live change of the following settings takes only partial effect: open connections keep the old value, or one of
     // two places in StarRocks that use the setting keeps it.
     'heartbeat_timeout_second',
@@ -57,6 +55,8 @@ const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
     'catalog_trash_expire_second',
     'recover_with_empty_tablet',
     'tablet_sched_be_down_tolerate_time_s',
+    'enable_backup_snapshot_auto_clean',
+    'rejected_records_retained_days',
   ]),
   be: new Set([
     // The BE reports success for a live change of the following settings, but keeps the old value.
@@ -74,70 +74,65 @@ const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
     'pk_index_memtable_flush_threadpool_size',
     'pk_index_parallel_compaction_threadpool_size',
     'enable_resolve_hostname_to_ip_in_load_error_url',
+    'default_mv_resource_group_concurrency_limit',
+    'default_mv_resource_group_cpu_limit',
+    'default_mv_resource_group_memory_limit',
+    'default_mv_resource_group_spill_mem_limit_threshold',
+    'enable_lock_free_scan_task_queue',
+    'lake_partial_update_thread_pool_queue_size',
+    'pk_index_parallel_execution_threadpool_size',
+    'starlet_star_cache_write_overwrite',
+    'vector_index_build_max_cpu_ratio',
+    // A running BE takes only a few of the options in this setting.
+    'jemalloc_conf',
     // A running BE cannot lower these, or refuses the change in combination with some other settings.
     'update_compaction_num_threads_per_disk',
     'max_compaction_concurrency',
-    // This is a former name of a setting. After a live change, the object storage client keeps its old value.
-    'starlet_fslib_s3client_request_timeout_ms',
-    // A live change of this setting deletes data at once.
+    // A live change of these deletes data at once, or writes data that older releases cannot read.
     'trash_file_expire_time_sec',
+    'rejected_record_local_retention_hours',
+    'enable_binary_plain_delta_offset',
   ]),
 };
 /** Vacuum settings need a restart too, because a live change deletes files in the object storage at once. */
 const VACUUM = /^lake_.*vacuum/;
 
-/** For each series, the mutable settings with their defaults; the default is '' for an FE. */
-const mutableBySeries = {
-  fe: bySeries(fe, names => names.map(name => [name, ''])),
-  be: bySeries(be, Object.entries),
-};
-
-/** Unfolds groups whose key lists several series, such as `3.5 4.0`, into the settings of each series. */
-function bySeries<Group>(
-  groups: Groups<Group>,
-  settingsOf: (group: Group) => (readonly [name: string, byDefault: string])[],
-): Map<string, Map<string, string>> {
-  const settingsBySeries = new Map<string, Map<string, string>>();
-
-  for (const [seriesList, group] of Object.entries(groups)) {
-    for (const series of seriesList.split(' ')) {
-      const settings = settingsBySeries.get(series) ?? new Map<string, string>();
-      settingsBySeries.set(series, settings);
-      for (const [name, byDefault] of settingsOf(group)) settings.set(name, byDefault);
-    }
-  }
-
-  return settingsBySeries;
-}
+/**
+ * Whether we know which settings the series of this release takes while it runs. Without that, every setting needs a
+ * restart. `NEEDS_RESTART` does not cover the series before the oldest tested one.
+ */
+export const knowsLiveSettings = (release: string): boolean =>
+  isOfSeriesOrLater(release, OLDEST_TESTED_SERIES) &&
+  seriesOf(nearestTabledRelease(release)) === seriesOf(release);
 
 /**
  * Whether a running node of this release accepts a new value for the setting. An accepted value may still have no
  * effect: `takesEffectWithoutRestart` checks that too.
  */
 export const isMutableSetting = (node: FeOrBe, name: string, release: string): boolean =>
-  mutableBySeries[node].get(seriesOf(release))?.has(name) === true;
-
-/** Whether the table has the series of this release. Without that, every setting needs a restart. */
-export const knowsLiveSettings = (release: string): boolean =>
-  Object.values(mutableBySeries).every(settings => settings.has(seriesOf(release)));
+  knowsLiveSettings(release) && declarationIn(node, name, release)?.isMutable === true;
 
 /** Returns the names of all settings that a running node of this release accepts. */
-export const mutableSettings = (node: FeOrBe, release: string): string[] => [
-  ...(mutableBySeries[node].get(seriesOf(release))?.keys() ?? []),
-];
+export const mutableSettings = (node: FeOrBe, release: string): string[] =>
+  [...supportedNames(node)].filter(name => isMutableSetting(node, name, release));
 
 /** Whether a running node of this release can take over another value, with the same effect as a restart. */
 export const takesEffectWithoutRestart = (node: FeOrBe, name: string, release: string): boolean =>
   isMutableSetting(node, name, release) && !NEEDS_RESTART[node].has(name) && !VACUUM.test(name);
 
-/** Returns the value that a node of this release has without a line in its conf file; null if that is not known. */
-export const settingDefault = (node: FeOrBe, name: string, release: string): string | null =>
-  node === 'fe'
-    ? feDefault(name, release)
-    : (mutableBySeries.be.get(seriesOf(release))?.get(name) ?? null);
+/**
+ * Returns the value that a node of this release shows without a line in its conf file; null if that is not known. For a
+ * release that is not tabled, the nearest patch answers. So describe a node with this value, but never change one.
+ */
+export function settingDefault(node: FeOrBe, name: string, release: string): string | null {
+  const byDefault = declarationIn(node, name, release)?.byDefault ?? null;
+  // An FE shows its real folder.
+  return node === 'fe' && byDefault?.includes(HOME_IN_DEFAULTS) ? null : byDefault;
+}
 
-/** BE settings that hold a floating-point number. A BE stores the new text even if it refuses it as a number. */
-export const BE_FLOAT_SETTINGS: ReadonlySet<string> = new Set(table.be_double);
+/** Returns the default in the source of this very release; null if the release is not tabled, or the node computes it. */
+export const certainDefault = (node: FeOrBe, name: string, release: string): string | null =>
+  isTabledRelease(release) ? (declarationIn(node, name, release)?.byDefault ?? null) : null;
 
 /**
  * Settings that a node changes by itself, so a value other than the default does not prove that a person set it
@@ -147,6 +142,7 @@ export const BE_FLOAT_SETTINGS: ReadonlySet<string> = new Set(table.be_double);
 export const SETTINGS_NODES_CHANGE_THEMSELVES: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
   fe: new Set([
     'publish_version_max_threads',
+    'lake_vacuum_reset_partition_ids',
     'storage_usage_hard_limit_percent',
     'storage_usage_hard_limit_reserve_bytes',
   ]),
@@ -160,5 +156,7 @@ export const SETTINGS_NODES_CHANGE_THEMSELVES: Readonly<Record<FeOrBe, ReadonlyS
     'datacache_unified_instance_enable',
     'datacache_auto_adjust_enable',
     'enable_datacache_disk_auto_adjust',
+    'io_coalesce_lake_read_enable',
+    'jemalloc_conf',
   ]),
 };

@@ -1,41 +1,42 @@
 /** The kind of value that each SQL variable takes (SessionVariable.java and GlobalVariable.java, since 3.3). */
 
-import defaults from './variable-defaults.json' with { type: 'json' };
-import types from './variable-types.json' with { type: 'json' };
+import { KINDS_BY_TYPE } from './known-settings.ts';
+import { declarationIn, supportedDeclarations } from './setting-table.ts';
 
 /** `time` has its unit, as in `30s`. `words` are one or several, with commas between them. `text` may be anything. */
 export type VariableKind = 'truth' | 'whole' | 'number' | 'time' | 'zone' | 'words' | 'text';
 
-const DEFAULTS: ReadonlyMap<string, string> = new Map(Object.entries(defaults));
-
-/** Variables that SHOW VARIABLES hides or that 4.1 lacks, so that only their type in the source tells their kind. */
-const KINDS_BY_TYPE: ReadonlyMap<string, VariableKind> = new Map([
-  ...(['truth', 'whole', 'number'] as const).flatMap(kind =>
-    types[kind].map(name => [name, kind] as const),
-  ),
+/** Variables whose kind is not that of their field in the source. */
+const SPECIAL_KINDS: ReadonlyMap<string, VariableKind> = new Map([
   ['time_zone', 'zone'],
+  ['sql_mode', 'words'],
 ]);
 
-const KINDS_BY_DEFAULT: readonly (readonly [VariableKind, RegExp])[] = [
-  ['truth', /^(true|false)$/],
-  ['whole', /^-?\d+$/],
-  ['number', /^-?\d+\.\d+$/],
+const TEXT_KINDS_BY_DEFAULT: readonly (readonly [VariableKind, RegExp])[] = [
   ['time', /^\d+s$/],
   ['words', /^\w+$/],
 ];
 
-/** Returns the kind of a variable's default. An unknown variable takes any text, because a newer release may have it. */
-export function variableKind(name: string): VariableKind {
-  const kindByType = KINDS_BY_TYPE.get(name);
-  if (kindByType !== undefined) return kindByType;
+/** Without a release, or if it lacks the variable, the oldest supported declaration counts. */
+const declarationOf = (name: string, release?: string) =>
+  (release === undefined ? undefined : declarationIn('variable', name, release)) ??
+  supportedDeclarations('variable', name)[0];
 
-  const byDefault = DEFAULTS.get(name) ?? '';
-  return KINDS_BY_DEFAULT.find(([, pattern]) => pattern.test(byDefault))?.[0] ?? 'text';
+/** Returns the kind of a variable's values. An unknown variable takes any text, because a newer release may have it. */
+export function variableKind(name: string, release?: string): VariableKind {
+  const { type = 'text', byDefault } = declarationOf(name, release) ?? {};
+  const kindOfText = TEXT_KINDS_BY_DEFAULT.find(([, form]) => form.test(byDefault ?? ''))?.[0];
+  return SPECIAL_KINDS.get(name) ?? KINDS_BY_TYPE[type] ?? kindOfText ?? 'text';
 }
 
 /** Whether `default` is one of the words that a variable takes, as it is for `exec_mode`. */
 export const takesWordDefault = (name: string): boolean =>
-  DEFAULTS.get(name)?.toLowerCase() === 'default';
+  supportedDeclarations('variable', name).some(
+    ({ byDefault }) => byDefault?.toLowerCase() === 'default',
+  );
+
+export const isInt32Variable = (name: string, release?: string): boolean =>
+  declarationOf(name, release)?.type === 'int32';
 
 /**
  * The words of variables for which SET GLOBAL takes any text. With another `spill_mode`, each query that may spill
@@ -134,7 +135,6 @@ export const VARIABLE_RANGES: ReadonlyMap<string, readonly [least: number, most:
   string,
   [number, number]
 >([
-  ...types.int32.map((name): [string, [number, number]] => [name, [-(2 ** 31), 2 ** 31 - 1]]),
   ['chunk_size', [1, 65_535]],
   ['exec_mem_limit', [2 ** 21, Infinity]],
   ['insert_max_filter_ratio', [0, 1]],

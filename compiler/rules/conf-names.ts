@@ -1,40 +1,34 @@
-import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import {
   type ConfFile,
+  isKnownConfKey,
   knownConfKeys,
-  knownSqlVariables,
   NON_GLOBAL_VARIABLES,
-  sessionVariables,
 } from '../releases/known-settings.ts';
 import { IRREVERSIBLE_SETTINGS, isAtLeast, seriesOf } from '../releases/release-table.ts';
-import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
-import { isCompilerOwnedKey, whyConfKeyIsForbidden } from './conf.ts';
+import { isSupportedName, supportedNames } from '../releases/setting-table.ts';
+import { type ConfLine, confValueText } from '../schema/settings.ts';
+import { hintForLockOutKey, isCompilerOwnedKey, whyConfKeyIsForbidden } from './conf.ts';
+import { type ConfLineOfRelease, confLinesByRelease } from './node-releases.ts';
 import { isCertainSecret, suggestEnvName } from './secret-detection.ts';
 import { isStorageKey } from './storage-conf.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Warns of lines that belong elsewhere or are misspelt: StarRocks ignores every key that it does not know. */
-export const checkConfNames = ({ hosts, variables }: UnvalidatedCluster): ClusterYamlFinding[] => [
-  ...variables.flatMap(checkVariable),
-  ...checkKeyNames(distinctLines(hosts.flatMap(({ fe_conf }) => fe_conf)), 'fe_conf'),
-  ...checkKeyNames(distinctLines(hosts.flatMap(({ be_conf }) => be_conf)), 'be_conf'),
+export const checkConfNames = (draft: UnvalidatedCluster): ClusterYamlFinding[] => [
+  ...draft.variables.flatMap(checkVariable),
+  ...confLinesByRelease(draft).flatMap(checkKeyName),
 ];
 
-/**
- * Removes repeats of a line that many hosts inherit from `defaults`, because the spelling check of each line is slow.
- */
-const distinctLines = (lines: ConfLines): ConfLines => uniqueBy(lines, line => line.key.start);
+function checkKeyName({ name, key, file, release }: ConfLineOfRelease): ClusterYamlFinding[] {
+  if (!/^[a-z]/.test(name) || isCompilerOwnedKey(name) || isKnownConfKey(file, name, release))
+    return [];
 
-const checkKeyNames = (lines: ConfLines, file: ConfFile): ClusterYamlFinding[] =>
-  lines.flatMap(({ name, key }): ClusterYamlFinding[] => {
-    if (!/^[a-z]/.test(name) || isCompilerOwnedKey(name) || knownConfKeys[file].has(name))
-      return [];
-
-    const hint = hintForUnknownKey(name, file);
-    const message = `StarRocks ignores \`${name}\`: ${file.replace('_', '.')} has no such key.`;
-    return hint === undefined ? [] : [{ code: 'W_CONF_KEY', at: key, message, hint }];
-  });
+  const hint = hintForUnknownKey(name, file);
+  const message = `StarRocks ignores \`${name}\`: ${file.replace('_', '.')} has no such key.`;
+  return hint === undefined ? [] : [{ code: 'W_CONF_KEY', at: key, message, hint }];
+}
 
 /**
  * Returns a hint for a conf key that StarRocks does not know. Returns undefined if the key resembles nothing known,
@@ -42,23 +36,23 @@ const checkKeyNames = (lines: ConfLines, file: ConfFile): ClusterYamlFinding[] =
  */
 function hintForUnknownKey(name: string, file: ConfFile): string | undefined {
   if (NON_GLOBAL_VARIABLES.has(name)) return hintForFixedVariable(name);
-  if (sessionVariables.has(name))
-    return 'It is a SQL variable: write it under `variables`, at the top of the file.';
   if (file === 'be_conf' && isStorageKey(name))
     return 'Object storage is described once, under `shared_data`: move it there.';
 
   const otherFile = file === 'fe_conf' ? 'be_conf' : 'fe_conf';
-  if (knownConfKeys[otherFile].has(name)) return hintToMove(name, otherFile, otherFile);
+  if (isKnownConfKey(otherFile, name)) return hintToMove(name, otherFile, otherFile);
+  if (isSupportedName('variable', name))
+    return 'It is a SQL variable: write it under `variables`, at the top of the file.';
 
-  const nearest = nearestName(name, knownConfKeys[file]);
+  const nearest = nearestName(name, knownConfKeys(file));
   if (nearest === undefined) return undefined;
   return `Did you mean \`${nearest}\`? ${whyConfKeyIsForbidden(nearest, file)?.hint ?? ''}`.trim();
 }
 
 /** Sends a key to its own conf file, unless that would refuse it too. */
 function hintToMove(name: string, file: ConfFile, place: string): string {
-  const refusal = whyConfKeyIsForbidden(name, file);
-  if (refusal !== undefined) return refusal.hint;
+  const refusal = whyConfKeyIsForbidden(name, file)?.hint ?? hintForLockOutKey(name);
+  if (refusal !== undefined) return refusal;
   if (!isCertainSecret(name, 'any')) return `Write it under \`${place}\`.`;
 
   return isStorageKey(name)
@@ -89,7 +83,7 @@ function checkVariable({ name, key: at }: ConfLine): ClusterYamlFinding[] {
         hint: hintForFixedVariable(name),
       },
     ];
-  if (knownSqlVariables.has(name)) return [];
+  if (isSupportedName('variable', name)) return [];
 
   const message = `StarRocks has no variable \`${name}\`.`;
   const hint = hintForUnknownVariable(name);
@@ -106,12 +100,10 @@ function checkVariable({ name, key: at }: ConfLine): ClusterYamlFinding[] {
 }
 
 function hintForUnknownVariable(name: string): string | undefined {
-  const file = (['fe_conf', 'be_conf'] as const).find(confFile =>
-    knownConfKeys[confFile].has(name),
-  );
+  const file = (['fe_conf', 'be_conf'] as const).find(confFile => isKnownConfKey(confFile, name));
   if (file !== undefined) return hintToMove(name, file, `defaults.${file}`);
 
-  const nearest = nearestName(name.replace(/^(@@)?global[. ]/i, ''), knownSqlVariables);
+  const nearest = nearestName(name.replace(/^(@@)?global[. ]/i, ''), supportedNames('variable'));
   if (nearest === undefined) return undefined;
   return NON_GLOBAL_VARIABLES.has(nearest)
     ? hintForFixedVariable(nearest)

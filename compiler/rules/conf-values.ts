@@ -8,8 +8,9 @@ import {
   maxConfInteger,
 } from '../releases/known-settings.ts';
 import type { ConfMappingKind } from '../schema/keys.ts';
-import { type ConfLines, confValueText } from '../schema/settings.ts';
+import { type ConfLine, confValueText } from '../schema/settings.ts';
 import { isCompilerOwnedKey, MAX_CONF_VALUE_LENGTH } from './conf.ts';
+import { type ConfLineOfRelease, confLinesByRelease, wrongTypeFinding } from './node-releases.ts';
 import { parseSize } from './size.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
@@ -21,23 +22,35 @@ export interface ConfValueCheckResult {
 }
 
 /** Refuses values that StarRocks reads in another way than people, or with which a node does not start. */
-export const checkConfValues = ({
-  hosts,
-  shared_data,
-  backup,
-}: UnvalidatedCluster): ClusterYamlFinding[] => [
-  ...hosts.flatMap(({ fe_conf, be_conf }) => [
-    ...checkLines(fe_conf, 'fe_conf'),
-    ...checkLines(be_conf, 'be_conf'),
-  ]),
-  ...[shared_data, backup].flatMap(bucket => checkLines(bucket?.properties ?? [], 'volume')),
+export const checkConfValues = (draft: UnvalidatedCluster): ClusterYamlFinding[] => [
+  ...confLinesByRelease(draft).flatMap(checkConfLine),
+  ...[draft.shared_data, draft.backup]
+    .flatMap(bucket => bucket?.properties ?? [])
+    .flatMap(checkVolumeProperty),
 ];
 
-const checkLines = (lines: ConfLines, reader: ConfMappingKind): ClusterYamlFinding[] =>
-  lines.flatMap(({ name, value }) => {
-    const { problem } = readConfValue(name, confValueText(value), reader);
-    return problem === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...problem }];
-  });
+function checkConfLine({ name, value, file, release }: ConfLineOfRelease): ClusterYamlFinding[] {
+  const kind = confValueKind(file, name, release);
+  const result = readConfValue(name, confValueText(value), file, release);
+  // Values were corrected by their kind in the oldest release. If this release has another kind, a correction may be due.
+  const isUncorrected = result.correctedText !== undefined && kind !== confValueKind(file, name);
+  const problem = isUncorrected
+    ? {
+        message: `StarRocks does not read \`${name}: ${confValueText(value)}\` as you mean it.`,
+        hint: `Write \`${result.correctedText}\`.`,
+      }
+    : result.problem;
+  if (problem === undefined) return [];
+
+  return kind === undefined
+    ? [{ code: 'E_TYPE', at: value.at, ...problem }]
+    : [wrongTypeFinding({ at: value.at, ...problem }, release, 'W_CONF_KEY')];
+}
+
+function checkVolumeProperty({ name, value }: ConfLine): ClusterYamlFinding[] {
+  const { problem } = readConfValue(name, confValueText(value), 'volume');
+  return problem === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...problem }];
+}
 
 /** Keys whose values other rules check. */
 const CHECKED_BY_OTHER_RULES = /(_port|log_roll_(num|size_mb))$/;
@@ -50,6 +63,7 @@ export function readConfValue(
   name: string,
   text: string,
   reader: ConfMappingKind,
+  release?: string,
 ): ConfValueCheckResult {
   // `checkConf` already refuses a value that is too long.
   if (
@@ -60,7 +74,7 @@ export function readConfValue(
   )
     return {};
 
-  const kind = kindOf(name, reader);
+  const kind = kindOf(name, reader, release);
   if (kind === undefined || kind === 'truth')
     return readBoolean(name, text, reader, kind === 'truth');
 
@@ -75,7 +89,7 @@ export function readConfValue(
   if (correctedText !== undefined) {
     const hasLimits = reader !== 'volume' && kind === 'whole' && !CHECKED_BY_OTHER_RULES.test(name);
     const problem = hasLimits
-      ? whyIntegerIsOutOfRange(name, text, correctedText, reader)
+      ? whyIntegerIsOutOfRange(name, text, correctedText, { file: reader, release })
       : undefined;
     if (problem !== undefined) return { problem };
     return correctedText === text ? {} : { correctedText };
@@ -100,9 +114,9 @@ function whyIntegerIsOutOfRange(
   name: string,
   text: string,
   integer: string,
-  file: ConfFile,
+  { file, release }: { readonly file: ConfFile; readonly release: string | undefined },
 ): MessageAndHint | undefined {
-  const largest = maxConfInteger(file, name);
+  const largest = maxConfInteger(file, name, release);
   const smallest = -largest - 1n;
   const fits =
     NUMBER_FORMS.whole.pattern.test(integer) &&
@@ -119,9 +133,13 @@ function whyIntegerIsOutOfRange(
   };
 }
 
-function kindOf(name: string, reader: ConfMappingKind): ConfValueKind | undefined {
+function kindOf(
+  name: string,
+  reader: ConfMappingKind,
+  release?: string,
+): ConfValueKind | undefined {
   if (reader === 'volume') return /\.(enable|use)_/.test(name) ? 'truth' : undefined;
-  return confValueKind(reader, name);
+  return confValueKind(reader, name, release);
 }
 
 /**

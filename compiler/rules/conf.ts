@@ -94,6 +94,10 @@ const LOCK_OUT_KEYS: ReadonlyMap<string, MessageAndHint> = new Map(
   }),
 );
 
+/** Returns the hint for a key that must stay off, whatever else the file has; undefined for any other key. */
+export const hintForLockOutKey = (name: string): string | undefined =>
+  name === 'ssl_force_secure_transport' ? undefined : LOCK_OUT_KEYS.get(name)?.hint;
+
 const kindOf = (file: string): 'fe' | 'be' => (file === 'fe_conf' ? 'fe' : 'be');
 
 interface RetiredKey {

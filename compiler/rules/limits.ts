@@ -2,7 +2,7 @@
 
 import { abbreviateList } from '../base/message-text.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
-import { knownConfKeys, knownSqlVariables } from '../releases/known-settings.ts';
+import { isSupportedName } from '../releases/setting-table.ts';
 import { schemaKeys } from '../schema/keys.ts';
 import { EXPANSION_LIMIT_TEXT, isWithinExpansionLimit, sizeOfNode } from '../source/expansion.ts';
 import { childNode, FILE_START, listItems, type Span, type YamlNode } from '../source/node.ts';
@@ -60,9 +60,8 @@ const HAS_FREE_NAMES = /^extra_hosts$|_(env|files|secrets)$/;
 function checkUnknownKeyCount(root: YamlNode): ClusterYamlFinding[] {
   const ownKeys = new Set(schemaKeys().map(({ path }) => path.replace(/.*\./, '')));
   const isKnown = (name: string): boolean =>
-    [ownKeys, knownConfKeys.fe_conf, knownConfKeys.be_conf, knownSqlVariables].some(names =>
-      names.has(name),
-    );
+    ownKeys.has(name) ||
+    (['fe', 'be', 'variable'] as const).some(owner => isSupportedName(owner, name));
 
   const placesByName = new Map<string, Span>();
   const collect = (node: YamlNode): void => {

@@ -2,6 +2,7 @@ import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { normalizeValueOfKind, trimQuotesAndSeparators } from '../forms/value-kinds.ts';
 import {
+  isInt32Variable,
   SQL_MODES,
   takesWordDefault,
   UNCHECKED_VARIABLE_WORDS,
@@ -15,11 +16,12 @@ import { confValueText } from '../schema/settings.ts';
 import type { ListNode, ScalarNode } from '../source/node.ts';
 import { MAX_CONF_VALUE_LENGTH } from './conf.ts';
 import { type ConfValueCheckResult, plainNumberForKey } from './conf-values.ts';
+import { releaseOfCluster, wrongTypeFinding } from './node-releases.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Refuses values under `variables` that SET GLOBAL would refuse, or read in another way than people. */
-export const checkVariableValues = ({ variables }: UnvalidatedCluster): ClusterYamlFinding[] =>
-  variables.flatMap(({ name, value }) => {
+export const checkVariableValues = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
+  draft.variables.flatMap(({ name, value }) => {
     if (value.kind === 'list' && name === 'sql_mode') return checkListOfModes(value);
     if (value.kind === 'map') {
       const hint = 'Write each variable directly below `variables`, as `name: value`.';
@@ -36,7 +38,10 @@ export const checkVariableValues = ({ variables }: UnvalidatedCluster): ClusterY
     // The schema reports a missing value and a list.
     if (value.kind !== 'scalar' || value.value === null) return [];
 
-    const { problem } = readVariableValue(name, confValueText(value));
+    const release = releaseOfCluster(draft);
+    const { problem, isWrongType } = readVariableValue(name, confValueText(value), release);
+    if (problem !== undefined && isWrongType)
+      return [wrongTypeFinding({ at: value.at, ...problem }, release, 'W_VARIABLE')];
     if (problem !== undefined) return [{ code: 'E_TYPE', at: value.at, ...problem }];
     return name === 'sql_mode' ? warnOfUnknownMode(value) : [];
   });
@@ -105,9 +110,18 @@ const UNIT_TEXTS = {
   share: ' from 0 to 1',
 };
 
-/** Reads the value of a SQL variable by the kind of its default, with the forms of `fe_conf`. */
-export function readVariableValue(name: string, text: string): ConfValueCheckResult {
-  const kind = variableKind(name);
+interface VariableCheckResult extends ConfValueCheckResult {
+  /** Set if the problem follows from the type in the table of settings alone. */
+  readonly isWrongType?: boolean;
+}
+
+/** Reads the value of a SQL variable by its kind, with the forms of `fe_conf`. */
+export function readVariableValue(
+  name: string,
+  text: string,
+  release?: string,
+): VariableCheckResult {
+  const kind = variableKind(name, release);
   if (kind === 'text') return {};
 
   const refuse = (why: string, hint: string) => ({
@@ -132,8 +146,13 @@ export function readVariableValue(name: string, text: string): ConfValueCheckRes
 
   if (clean !== undefined) {
     const range = violatedRange(name, Number(clean));
-    if (range !== undefined)
-      return refuse(`is ${clean}, but must be ${range}`, `Write a number that is ${range}.`);
+    const refuseOutside = (limits: string) =>
+      refuse(`is ${clean}, but must be ${limits}`, `Write a number that is ${limits}.`);
+    if (range !== undefined) return refuseOutside(range);
+
+    const overflows = isInt32Variable(name, release) && Number(clean) !== (Number(clean) | 0);
+    if (overflows)
+      return { ...refuseOutside(`from ${-(2 ** 31)} to ${2 ** 31 - 1}`), isWrongType: true };
     return clean === text ? {} : { correctedText: clean };
   }
 
@@ -148,10 +167,11 @@ export function readVariableValue(name: string, text: string): ConfValueCheckRes
     withoutComment !== undefined &&
     withoutComment !== '' &&
     violatedRange(name, Number(withoutComment)) === undefined;
-  return refuse(
+  const refusal = refuse(
     `is ${expected}, not \`${text.slice(0, 60)}\``,
     isUsable ? `Write \`${withoutComment}\`.` : `Write ${expected}.`,
   );
+  return { ...refusal, isWrongType: kind !== 'zone' };
 }
 
 function cleanValue(

@@ -1,106 +1,92 @@
-/** `npm run release-tables`: writes the tables of compiler/releases from running nodes. */
+/** `npm run release-tables`: writes the tables of compiler/releases from the tags of StarRocks. */
 
 import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { isDeepStrictEqual, parseArgs } from 'node:util';
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
-import { type RunningRelease, readRunningRelease } from './running-release.ts';
-import { newlyLiveSettings, type Tables, withRelease } from './tables.ts';
+import { writeFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { RELEASE_SERIES } from '#compiler/releases/release-table.ts';
+import { tabledReleases } from '#compiler/releases/setting-table.ts';
+import { readDeclarations } from './declarations.ts';
+import {
+  newlyMutableSettings,
+  releasesAmong,
+  renderSettingTable,
+  withNewestPatches,
+} from './tables.ts';
 
-const USAGE = `npm run release-tables -- --host ADDRESS --fe-conf FILE [--port 9030] [--date 2027-01-31] [--java 21]
-It only reads from the FE, as root with the password in STARROCKS_PASSWORD. See test/docs/new-release.md.`;
+const USAGE = `npm run release-tables -- CLONE            writes the tables from a clone of StarRocks
+npm run release-tables -- --check URL      fails if that repository has a release that the tables lack
+See test/docs/new-release.md.`;
 
-const text = { type: 'string' } as const;
-const OPTIONS = {
-  host: text,
-  port: { ...text, default: '9030' },
-  'fe-conf': text,
-  date: text,
-  java: text,
-} as const;
+const git = (...words: string[]): string =>
+  execFileSync('git', words, { encoding: 'utf8', maxBuffer: 2 ** 26, stdio: 'pipe' });
 
-const pathOf = (table: string): string => `compiler/releases/${table}.json`;
-const readTable = <Name extends keyof Tables>(table: Name): Tables[Name] =>
-  JSON.parse(readFileSync(pathOf(table), 'utf8'));
+/** @throws if the repository lacks a release of the tables, which would then lose it */
+function releasesIn(repository: string): string[] {
+  const refs = git('ls-remote', '--tags', '--refs', '--', repository);
+  const releases = releasesAmong(refs.match(/(?<=\trefs\/tags\/).*/g) ?? []);
 
-const readTables = (): Tables => ({
-  'release-series': readTable('release-series'),
-  'fe-defaults': readTable('fe-defaults'),
-  'live-settings': readTable('live-settings'),
-  'conf-names': readTable('conf-names'),
-  'variable-types': readTable('variable-types'),
-  'variable-defaults': readTable('variable-defaults'),
-});
+  const lacking = tabledReleases().filter(release => !releases.includes(release));
+  if (lacking.length > 0)
+    throw new Error(`${repository} lacks the tags ${lacking.join(', ')}. Fetch all its tags.`);
+  return releases;
+}
 
-async function askNodes(host: string, port: number, feConf: string): Promise<RunningRelease> {
-  const connection = await createConnection({
-    host,
-    port,
-    user: 'root',
-    password: process.env['STARROCKS_PASSWORD'] ?? '',
-    typeCast: field => field.string('utf8') ?? '',
+function javaVersionIn(dockerfile: string): number {
+  const version = /^ENV JAVA_HOME=\S*java-(\d+)/m.exec(dockerfile)?.[1];
+  if (version === undefined) throw new Error("The FE's Dockerfile no longer names its JDK.");
+  return Number(version);
+}
+
+function writeTables(clone: string, releases: readonly string[], added: readonly string[]): void {
+  const read = (release: string, path: string): string =>
+    git('-C', clone, 'show', `refs/tags/${release}:${path}`);
+
+  const declarations = new Map(
+    releases.map(release => [release, readDeclarations(path => read(release, path))]),
+  );
+  const series = withNewestPatches(RELEASE_SERIES, releases, release => ({
+    newestPatchDate: git(
+      '-C',
+      clone,
+      'tag',
+      '--list',
+      '--format=%(creatordate:short)',
+      release,
+    ).trim(),
+    javaVersion: javaVersionIn(read(release, 'docker/dockerfiles/fe/fe-ubuntu.Dockerfile')),
+  }));
+
+  writeFileSync('compiler/releases/settings.yml', renderSettingTable(declarations));
+  writeFileSync('compiler/releases/release-series.json', `${JSON.stringify(series, null, 2)}\n`);
+
+  console.log(`The tables have ${releases.length} releases. New: ${added.join(', ') || 'none'}.`);
+  const mutable = newlyMutableSettings(declarations, added);
+  if (mutable.length > 0)
+    console.log(['Check whether these belong in NEEDS_RESTART:', ...mutable].join('\n  '));
+}
+
+function main(): void {
+  const { values, positionals } = parseArgs({
+    options: { check: { type: 'boolean' } },
+    allowPositionals: true,
   });
-  try {
-    const query = async (sql: string) =>
-      (await connection.query<RowDataPacket[]>({ sql, timeout: 60_000 }))[0];
-    return await readRunningRelease(query, feConf);
-  } finally {
-    connection.destroy();
-  }
-}
+  const [repository] = positionals;
+  if (repository === undefined || positionals.length > 1) throw new Error(USAGE);
 
-/** Returns the paths of the tables that have changed. */
-function writeChangedTables(before: Tables, after: Tables): string[] {
-  const changed = (Object.keys(after) as (keyof Tables)[]).filter(
-    name => !isDeepStrictEqual(before[name], after[name]),
-  );
-  for (const name of changed)
-    writeFileSync(pathOf(name), `${JSON.stringify(after[name], null, 2)}\n`);
+  const releases = releasesIn(repository);
+  const added = releases.filter(release => !tabledReleases().includes(release));
 
-  const paths = changed.map(pathOf);
-  if (paths.length > 0)
-    execFileSync('node_modules/.bin/biome', ['format', '--write', ...paths], { stdio: 'pipe' });
-  return paths;
-}
-
-function printList(heading: string, items: readonly string[]): void {
-  if (items.length > 0)
-    process.stdout.write(`\n${heading}\n${items.map(item => `  ${item}\n`).join('')}`);
-}
-
-async function main(): Promise<void> {
-  const { host, port, 'fe-conf': feConfPath, date, java } = parseArgs({ options: OPTIONS }).values;
-  if (host === undefined || feConfPath === undefined) throw new Error(USAGE);
-
-  const running = await askNodes(host, Number(port), readFileSync(feConfPath, 'utf8'));
-  const before = readTables();
-  const after = withRelease(before, running, {
-    date,
-    javaVersion: java === undefined ? undefined : Number(java),
-  });
-  const written = writeChangedTables(before, after);
-
-  process.stdout.write(
-    `The nodes run StarRocks ${running.release}.${written.length > 0 ? '' : ' No table changes.'}\n`,
-  );
-  printList('Written:', written);
-  printList(
-    'Newly live. Check whether each belongs in NEEDS_RESTART:',
-    newlyLiveSettings(before, after),
-  );
-  printList(
-    'The FE does not show these defaults, so they stay as they were. Compare them with Config.java:',
-    running.fe.filter(({ byDefault }) => byDefault === null).map(({ name }) => name),
-  );
-  if (running.be === null)
+  if (values.check !== true) writeTables(repository, releases, added);
+  else if (added.length === 0) console.log(`The tables have all ${releases.length} releases.`);
+  else
     throw new Error(
-      '\nNo BE is alive, so the settings of BEs are missing. Add one, and run again.',
+      `The tables lack StarRocks ${added.join(', ')}. Follow test/docs/new-release.md.`,
     );
 }
 
 try {
-  await main();
+  main();
 } catch (error) {
-  process.stderr.write(`${(error as Error).message}\n`);
+  console.error((error as Error).message);
   process.exitCode = 1;
 }

@@ -26,6 +26,7 @@ export async function buildStandIn(outDir: string): Promise<StandInBundles> {
     target: 'node26',
     format: 'cjs',
     banner: { js: '#!/usr/bin/env node' },
+    loader: { '.yml': 'text' },
     logLevel: 'error',
   });
   const path = (name: string): string => join(outDir, `${name}.cjs`);

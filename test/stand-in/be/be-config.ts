@@ -1,9 +1,5 @@
-import { confValueKind, knownConfKeys } from '#compiler/releases/known-settings.ts';
-import {
-  BE_FLOAT_SETTINGS,
-  mutableSettings,
-  settingDefault,
-} from '#compiler/releases/live-settings.ts';
+import { confValueKind, isKnownConfKey } from '#compiler/releases/known-settings.ts';
+import { mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
 import { scaled } from '../process/pace.ts';
 import { isAtLeast } from '../process/release.ts';
 import differing from '../transcripts/4.1/be-configs-that-differ.txt';
@@ -51,8 +47,7 @@ function typesOf(release: string): ReadonlyMap<string, Type> {
     ([, , since = '0', until]) =>
       isAtLeast(release, since) && (until === undefined || !isAtLeast(release, until)),
   );
-  const isWhole = (name: string) =>
-    /^(whole|number)$/.test(confValueKind('be_conf', name) ?? '') && !BE_FLOAT_SETTINGS.has(name);
+  const isWhole = (name: string) => confValueKind('be_conf', name, release) === 'whole';
   return new Map([
     ...mutableSettings('be', release).map(
       name => [name, isWhole(name) ? 'number' : 'text'] as const,
@@ -120,6 +115,7 @@ function dieOf(name: string, value: string | undefined): void {
 
 /** What a running BE takes live: the lines of its conf file, then what UPDATE information_schema.be_configs has changed. */
 export class LiveConfig {
+  readonly #release: string;
   readonly #values: Map<string, string>;
   readonly #known: ReadonlyMap<string, Type>;
   /** The lines of its conf file that StarRocks knows. */
@@ -127,11 +123,10 @@ export class LiveConfig {
 
   constructor(conf: ReadonlyMap<string, string>, release: string) {
     const names = mutableSettings('be', release);
+    this.#release = release;
     this.#known = typesOf(release);
-    this.#written = new Map([...conf].filter(([name]) => knownConfKeys.be_conf.has(name)));
-    this.#values = new Map(
-      names.map(name => [name, conf.get(name) ?? settingDefault('be', name, release) ?? '']),
-    );
+    this.#written = new Map([...conf].filter(([name]) => isKnownConfKey('be_conf', name)));
+    this.#values = new Map(names.map(name => [name, conf.get(name) ?? settingDefault('be', name, release) ?? '']));
     for (const [name, value] of conf) dieOf(name, value);
   }
 
@@ -146,10 +141,10 @@ export class LiveConfig {
     if (name === 'datacache_disk_size') return 'Local cache is not initialized';
     if (name === 'datacache_mem_size' && !/^\d+(\.\d+)?[%BKMGT]?$/i.test(value))
       return `Parse mem string: ${value}`;
-    const kind = confValueKind('be_conf', name);
-    const isNumber = (BE_FLOAT_SETTINGS.has(name) ? /^-?\d+(\.\d+)?$/ : /^-?\d+$/).test(value);
+    const kind = confValueKind('be_conf', name, this.#release);
+    const isNumber = (kind === 'number' ? /^-?\d+(\.\d+)?$/ : /^-?\d+$/).test(value);
     // It stores what it could read of a fraction, and then refuses it.
-    if (BE_FLOAT_SETTINGS.has(name) && !isNumber)
+    if (kind === 'number' && !isNumber)
       this.#values.set(name, String(Number.parseFloat(value) || 0));
     const isRead =
       kind === 'truth' ? /^(true|false|1|0)$/.test(value) : kind === 'memory' || !kind || isNumber;

@@ -1,4 +1,4 @@
-import { confValueKind, knownConfKeys } from '#compiler/releases/known-settings.ts';
+import { confValueKind, isKnownConfKey } from '#compiler/releases/known-settings.ts';
 import {
   isMutableSetting,
   mutableSettings,
@@ -95,7 +95,7 @@ const others = (release: string): (readonly [string, Key])[] =>
   mutableSettings('fe', release).flatMap(name => {
     const value = settingDefault('fe', name, release);
     if (value === null || Object.hasOwn(known, name)) return [];
-    const kind = confValueKind('fe_conf', name);
+    const kind = confValueKind('fe_conf', name, release);
     const type = kind === 'truth' ? 'boolean' : kind === 'whole' ? 'long' : 'String';
     return [[name, { type, value, mutable: true }]];
   });
@@ -108,7 +108,7 @@ const writtenAndFixed = (
   [...conf.keys()].flatMap(name =>
     Object.hasOwn(known, name) ||
     isMutableSetting('fe', name, release) ||
-    !knownConfKeys.fe_conf.has(name)
+    !isKnownConfKey('fe_conf', name)
       ? []
       : [[name, { type: 'String', value: '' }]],
   );

@@ -1,166 +1,149 @@
 import { describe, expect, it } from 'vitest';
-import { type Query, type Row, readRunningRelease } from '../../release-tables/running-release.ts';
-import { newlyLiveSettings, type Tables, withRelease } from '../../release-tables/tables.ts';
+import { readDeclarations } from '../../release-tables/declarations.ts';
+import { constantsIn, printConstant } from '../../release-tables/java-constants.ts';
+import {
+  newlyMutableSettings,
+  releasesAmong,
+  renderSettingTable,
+  withNewestPatches,
+} from '../../release-tables/tables.ts';
 
-const series = (name: string) =>
-  ({
-    name,
-    newestPatch: `${name}.0`,
-    newestPatchDate: '2026-11-27',
-    maintained: true,
-    javaVersion: 17,
-  }) as const;
-
-const TABLES: Tables = {
-  'release-series': [series('4.1'), series('4.2')],
-  'fe-defaults': {
-    http_port: '8030',
-    slow_ms: '5000',
-    threads: '*',
-    tmp_dir: '*/temp_dir',
-    spark_dir: '*/spark',
-  },
-  'live-settings': {
-    fe: { '4.1 4.2': ['slow_ms'] },
-    be: { '4.1 4.2': { flush_ms: '10' } },
-    be_double: [],
-  },
-  'conf-names': {
-    fe: [],
-    fe_int: [],
-    be_int32: ['flush_ms'],
-    be_numbers: [],
-    be_others: [],
-    session: [],
-  },
-  'variable-types': { truth: [], whole: [] },
-  'variable-defaults': { sql_auto_is_null: 'false' },
-};
-
-const feRow = (Key: string, Value: string, IsMutable = 'false', more: Row = {}): Row => ({
-  Key,
-  Value,
-  IsMutable,
-  AliasNames: '[]',
-  Type: 'String',
-  ...more,
-});
-
-/** A cluster of this release, whose answers can be replaced by the first words of their statements. */
-function cluster(release: string, replaced: Readonly<Record<string, readonly Row[]>> = {}): Query {
-  const node = { Alive: 'true', Version: `${release}-4f2a9c1`, BackendId: '10001' };
-  const answers: Readonly<Record<string, readonly Row[]>> = {
-    'SHOW FRONTENDS': [node],
-    'SHOW BACKENDS': [node],
-    'SHOW GLOBAL': [
-      { Variable_name: 'enable_news', Value: 'true' },
-      { Variable_name: 'SQL_AUTO_IS_NULL', Value: 'false' },
-    ],
-    'ADMIN SHOW': [
-      feRow('http_port', '18030'),
-      feRow('slow_ms', '3000', 'true'),
-      feRow('threads', '2'),
-      feRow('spark_dir', '/opt/starrocks/fe/log/spark'),
-      feRow('tmp_dir', '/opt/starrocks/fe/temp_dir'),
-      feRow('news_dir', '/opt/starrocks/fe/news'),
-      feRow('news_key', '******'),
-      feRow('news_limit', '7', 'true', { Type: 'int', AliasNames: '[old_limit]' }),
-    ],
-    'SELECT NAME': [
-      { NAME: 'flush_ms', TYPE: 'int32', MUTABLE: '1', DEFAULT: '20' },
-      { NAME: 'news_ratio', TYPE: 'double', MUTABLE: '1', DEFAULT: '0.5' },
-      { NAME: 'news_path', TYPE: 'string', MUTABLE: '0', DEFAULT: '' },
-    ],
-    ...replaced,
-  };
-  return async statement =>
-    Object.entries(answers).find(([start]) => statement.startsWith(start))?.[1] ?? [];
-}
-
-const ANNOUNCED = { date: '2027-03-01', javaVersion: 21 };
-const read = (query: Query) => readRunningRelease(query, '# slow_ms = 1\nhttp_port = 18030\n');
-const add = async (query: Query, tables = TABLES) =>
-  withRelease(tables, await read(query), ANNOUNCED);
-
-describe('the tables after a new series', () => {
-  it('have its row, its settings and its variables, and keep what older series have', async () => {
-    const tables = await add(cluster('4.3.0'));
-
-    expect(tables).toEqual({
-      ...TABLES,
-      'release-series': [
-        ...TABLES['release-series'],
-        { ...series('4.3'), newestPatchDate: '2027-03-01', javaVersion: 21 },
-      ],
-      'fe-defaults': {
-        ...TABLES['fe-defaults'],
-        slow_ms: { '4.1': '5000', '4.3': '3000' },
-        news_dir: '*/news',
-        news_limit: '7',
-      },
-      'live-settings': {
-        fe: { '4.1 4.2 4.3': ['slow_ms'], '4.3': ['news_limit'] },
-        be: { '4.1 4.2': { flush_ms: '10' }, '4.3': { flush_ms: '20', news_ratio: '0.5' } },
-        be_double: ['news_ratio'],
-      },
-      'conf-names': {
-        fe: ['news_key', 'old_limit'],
-        fe_int: ['news_limit'],
-        be_int32: ['flush_ms'],
-        be_numbers: ['news_ratio'],
-        be_others: ['news_path'],
-        session: ['enable_news'],
-      },
-      'variable-types': { truth: ['enable_news'], whole: [] },
-    });
-    expect(newlyLiveSettings(TABLES, tables)).toEqual(['fe: news_limit', 'be: news_ratio']);
-  });
-
-  it('are the same after a second run, also if the first one had no BE', async () => {
-    const whole = await add(cluster('4.3.0'));
-    const withoutBackend = await add(cluster('4.3.0', { 'SHOW BACKENDS': [] }));
-
-    expect(withoutBackend['live-settings'].be).toEqual(TABLES['live-settings'].be);
-    expect(await add(cluster('4.3.0'), withoutBackend)).toEqual(whole);
-    expect(await add(cluster('4.3.0'), whole)).toEqual(whole);
-  });
-});
-
-it('a new patch makes no setting live that older patches lack, and those with another default no longer are', async () => {
-  const tables = await add(cluster('4.1.10'));
-
-  expect(tables['release-series'].map(({ newestPatch }) => newestPatch)).toEqual([
-    '4.1.10',
-    '4.2.0',
-  ]);
-  expect(tables['fe-defaults']['slow_ms']).toEqual({ '4.1': null, '4.2': '5000' });
-  expect(tables['live-settings']).toMatchObject({
-    fe: { '4.2': ['slow_ms'] },
-    be: { '4.2': { flush_ms: '10' } },
-  });
-  expect(Object.keys({ ...tables['live-settings'].fe, ...tables['live-settings'].be })).toEqual([
-    '4.2',
-  ]);
-});
+/** Reads a release whose files have these texts, by their names without folder and extension. */
+const release = (files: Readonly<Record<string, string>>) =>
+  readDeclarations(path => files[/(\w+)\.\w+$/.exec(path)?.[1] ?? ''] ?? '');
 
 it.each([
-  [
-    'nodes of two releases',
-    { 'SHOW BACKENDS': [{ Alive: 'true', Version: '4.2.0-1' }] },
-    'must run one release',
-  ],
-  ['an empty answer', { 'SELECT NAME': [] }, 'has returned no rows'],
-  [
-    'a renamed column',
-    { 'SHOW GLOBAL': [{ Name: 'a', Value: '1' }] },
-    'no longer shows the column Variable_name',
-  ],
-])('no table is made from %s', async (_trouble, answers, message) => {
-  await expect(read(cluster('4.3.0', answers))).rejects.toThrow(message);
+  ['long', '3 * 24 * 3600', '259200'],
+  ['long', '10L * 1024 * 1024 * 1024', '10737418240'],
+  ['long', '10 * 1024 * 1024 * 1024', '-2147483648'],
+  ['long', '((1L << 31) - (1L << 10))', '2147482624'],
+  ['long', '1_000 + 2 * LIMIT', '1014'],
+  ['long', 'Long.MAX_VALUE', '9223372036854775807'],
+  ['int', '-1', '-1'],
+  ['double', '1', '1.0'],
+  ['double', '-0.5', '-0.5'],
+  ['double', '0.00005', '5.0E-5'],
+  ['float', '0.05f', '0.05'],
+  ['String', 'Config.STARROCKS_HOME_DIR + "/log"', '${STARROCKS_HOME}/log'],
+  ['String', 'Mode.AUTO.name()', 'AUTO'],
+  ['String[]', '{"a", "b"}', '[a, b]'],
+  ['long[]', '{}', '[]'],
+  ['int', 'Runtime.getRuntime().availableProcessors()', null],
+  ['int', 'max(50, LIMIT)', null],
+  ['int', 'LOOP', null],
+])('the Java %s `%s` is shown as %s', (type, expression, shown) => {
+  const constants = constantsIn('static final int LIMIT = 7; static int LOOP = Other.LOOP;');
+  expect(printConstant(expression, type, constants)).toBe(shown);
 });
 
-it('a new series needs its day and its JDK', async () => {
-  const running = await read(cluster('4.3.0'));
-  expect(() => withRelease(TABLES, running, { javaVersion: 21 })).toThrow('--date');
-  expect(() => withRelease(TABLES, running, { date: '2027-03-01' })).toThrow('--java');
+describe('the source of a release', () => {
+  it('gives the settings of the FE, without those in comments', () => {
+    const { fe } = release({
+      Config: `import com.starrocks.qe.Policies;
+        // @ConfField public static int gone = 1;
+        @ConfField(mutable = true, aliases = {"old_ms"}, comment = "see http://x; (really)")
+        @Deprecated
+        public static long slow_ms = 5 * 1000;
+        @ConfField(comment = "not mutable = true") public static String policy = Policies.Kind.usual().name();`,
+      Policies: 'static Kind usual() { return FAIR; }',
+    });
+
+    expect(Object.fromEntries(fe)).toEqual({
+      slow_ms: { type: 'int64', isMutable: true, byDefault: '5000' },
+      old_ms: { type: 'int64', isMutable: false, byDefault: '5000' },
+      policy: { type: 'text', isMutable: false, byDefault: 'FAIR' },
+    });
+  });
+
+  it('gives the settings of the BE, without those of its tests', () => {
+    const { be } = release({
+      config: `CONF_mInt32(workers, /* cores */ "8")
+        CONF_Alias(workers, threads);
+        #ifdef BE_TEST
+        CONF_mInt32(workers, "1");
+        #endif
+        CONF_Strings(schemes, "s3://, "
+          "oss://");
+        CONF_mString_enum(level, "INFO", "INFO,ERROR");`,
+    });
+
+    expect(Object.fromEntries(be)).toEqual({
+      workers: { type: 'int32', isMutable: true, byDefault: '8' },
+      threads: { type: 'int32', isMutable: false, byDefault: '8' },
+      schemes: { type: 'text', isMutable: false, byDefault: 's3://, oss://' },
+      level: { type: 'text', isMutable: true, byDefault: 'INFO' },
+    });
+  });
+
+  it('gives the variables under all their names', () => {
+    const { variable } = release({
+      SessionVariable: `static final String PRUNE = "prune";
+        @VarAttr(name = PRUNE + "_v2", alias = PRUNE) private boolean prune;`,
+      GlobalVariable:
+        '@VariableMgr.VarAttr(name = "license", flag = VariableMgr.READ_ONLY) static String l = "x";',
+    });
+
+    expect(Object.fromEntries(variable)).toEqual({
+      prune_v2: { type: 'truth', isMutable: true, byDefault: 'false' },
+      prune: { type: 'truth', isMutable: true, byDefault: 'false' },
+      license: { type: 'text', isMutable: false, byDefault: 'x' },
+    });
+  });
+
+  it.each([
+    [{ Config: '@ConfField public static Map<String, String> pairs = null;' }, 'Cannot read'],
+    [{ Config: '@ConfField public static Duration pause = null;' }, 'Duration is not known'],
+    [{ config: 'CONF_Int32(NAME_OF(x), "1");' }, 'Cannot read'],
+  ])('is refused if a declaration has a new form: %j', (files, error) => {
+    expect(() => release(files)).toThrow(error);
+  });
+});
+
+describe('the tables', () => {
+  const releases = new Map([
+    ['4.1.1', release({ config: 'CONF_Int32(a, "1"); CONF_mBool(b, "true");' })],
+    ['4.1.2', release({ config: 'CONF_Int32(a, "1");' })],
+    ['4.1.10', release({ config: 'CONF_mInt32(a, "2"); CONF_mBool(b, "true");' })],
+  ]);
+
+  it('list each patch that changes, removes or brings a setting', () => {
+    expect(renderSettingTable(releases).split('\n').slice(2)).toEqual([
+      'releases: ["4.1.1","4.1.2","4.1.10"]',
+      'be.a: [["4.1.1","int32",false,"1"],["4.1.10","int32",true,"2"]]',
+      'be.b: [["4.1.1","truth",true,"true"],["4.1.2"],["4.1.10","truth",true,"true"]]',
+      '',
+    ]);
+  });
+
+  it('name the settings that a new release is the first to accept live', () => {
+    expect(newlyMutableSettings(releases, ['4.1.10'])).toEqual(['be: a']);
+  });
+
+  it('have releases in the order of their numbers, and no other tag', () => {
+    const tags = ['4.1.10', '4.2.0-rc01', '4.1.9', '3.2.2-test', '2.4.0', 'v1'];
+    expect(releasesAmong(tags)).toEqual(['4.1.9', '4.1.10']);
+  });
+
+  it('get the newest patch of each series, and keep a row that is up to date', () => {
+    const facts = { newestPatchDate: '2027-02-01', javaVersion: 21 };
+    const row = (newestPatch: string) => ({
+      name: newestPatch.slice(0, 3),
+      newestPatch,
+      newestPatchDate: '2026-01-01',
+      maintained: false,
+      javaVersion: 17,
+    });
+
+    expect(
+      withNewestPatches(
+        [row('4.0.3'), row('4.1.1')],
+        ['4.0.3', '4.1.1', '4.1.2', '4.2.0'],
+        () => facts,
+      ),
+    ).toEqual([
+      row('4.0.3'),
+      { ...row('4.1.2'), ...facts, maintained: true },
+      { ...row('4.2.0'), ...facts, maintained: true },
+    ]);
+  });
 });

@@ -9,11 +9,11 @@ test.each([
   ['enable_query_queue_v2', 'true', '4.2.0', true],
   ['tablet_reshard_target_size', '10737418240', '4.1.8', true],
   ['plan_log_roll_num', '10', '4.1.8', true],
-  // Nobody knows whether 4.0 changed it already.
-  ['enable_query_queue_v2', 'false', '4.0.16', null],
+  ['enable_query_queue_v2', 'false', '4.0.16', true],
   ['lake_compaction_allow_partial_success', 'true', '3.5.21', true],
   // Patches of 3.5 have 3 or 8.
-  ['mv_plan_cache_thread_pool_size', '3', '3.5.21', null],
+  ['mv_plan_cache_thread_pool_size', '3', '3.5.21', false],
+  ['mv_plan_cache_thread_pool_size', '3', '3.5.2', true],
   ['mv_plan_cache_thread_pool_size', '8', '4.1.8', true],
   ['mysql_server_version', '5.1.0', '3.3.18', true],
   ['mysql_server_version', '8.0.33', '4.0.16', true],

@@ -25,7 +25,7 @@ export async function compilerOf(commit: string): Promise<typeof compile> {
       bundle: true,
       platform: 'node',
       format: 'cjs',
-      loader: { '.sh': 'text', '.lua': 'text' },
+      loader: { '.sh': 'text', '.lua': 'text', '.yml': 'text' },
     });
     return (await import(outfile)).default.compile;
   } finally {

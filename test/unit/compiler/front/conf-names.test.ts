@@ -34,7 +34,7 @@ describe('a numeric conf key', () => {
     ],
     [
       'be_conf: { chunk_reserved_bytes_limit: 20% }',
-      'a BE does not start with `20%`. | Write a number.',
+      'a BE does not start with `20%`. | Write a whole number.',
     ],
     ['fe_conf: { qe_max_connection: many }', 'an FE does not start with `many`.'],
   ])(

@@ -1,9 +1,6 @@
 import { expect, it } from 'vitest';
-import {
-  knownConfKeys,
-  knownSqlVariables,
-  NON_GLOBAL_VARIABLES,
-} from '#compiler/releases/known-settings.ts';
+import { knownConfKeys, NON_GLOBAL_VARIABLES } from '#compiler/releases/known-settings.ts';
+import { supportedNames } from '#compiler/releases/setting-table.ts';
 import { withBackup, withVersion } from './diagnose.ts';
 import { read } from './reading.ts';
 import { wayOut } from './to-the-end.ts';
@@ -13,10 +10,10 @@ type Place = (typeof PLACES)[number];
 
 const ALL_NAMES = [
   ...new Set([
-    ...knownSqlVariables,
+    ...supportedNames('variable'),
     ...NON_GLOBAL_VARIABLES,
-    ...knownConfKeys.fe_conf,
-    ...knownConfKeys.be_conf,
+    ...knownConfKeys('fe_conf'),
+    ...knownConfKeys('be_conf'),
   ]),
 ];
 

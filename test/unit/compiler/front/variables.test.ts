@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { formatClusterYamlWithoutVerifying } from '#compiler/forms/format.ts';
-import defaults from '#compiler/releases/variable-defaults.json' with { type: 'json' };
+import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
+import { supportedNames } from '#compiler/releases/setting-table.ts';
 import { variableKind, variableUnit } from '#compiler/releases/variable-kinds.ts';
 import { readVariableValue } from '#compiler/rules/variable-values.ts';
 import { diagnose, withLine } from './diagnose.ts';
@@ -95,9 +96,11 @@ describe('the value of a StarRocks system variable', () => {
   });
 
   it("is accepted unchanged if it is the variable's default", () => {
-    const read = Object.entries(defaults).map(
-      ([name, value]) => [name, readVariableValue(name, value)] as const,
-    );
+    const read = [...supportedNames('variable')].flatMap(name => {
+      const value = sqlVariableDefault(name, '4.1.8');
+      return value === undefined ? [] : [[name, readVariableValue(name, value, '4.1.8')] as const];
+    });
+    expect(read.length).toBeGreaterThan(500);
     expect(
       read.filter(
         ([, { correctedText, problem }]) => correctedText !== undefined || problem !== undefined,
@@ -106,7 +109,7 @@ describe('the value of a StarRocks system variable', () => {
   });
 
   it('is numeric for every variable that has a unit', () => {
-    const kinds = Object.keys(defaults).flatMap(name =>
+    const kinds = [...supportedNames('variable')].flatMap(name =>
       variableUnit(name) === undefined ? [] : variableKind(name),
     );
     expect(new Set(kinds)).toEqual(new Set(['whole', 'number']));

@@ -1,5 +1,6 @@
 import { releaseOn } from '#compiler/contract/canary.ts';
 import { declaresLoadLimit } from '../../planner/world/disks/load-limit.ts';
+import type { DefaultSourcesByNode } from '../../planner/world/settings/default-sources.ts';
 import {
   describeContainerDefinitionChanges,
   describeFileChanges,
@@ -41,10 +42,12 @@ export function desiredAndDeployedFileReaders(
 /**
  * Compares the conf, env and Compose files on the machines with those of this deploy. Hand edits are left out, so that they
  * turn no live change into a restart.
+ * @param answers of running nodes. Without them, a deleted line gets the default of the declared release
  */
 export function diffSettingsAgainstMachines(
   desired: DesiredState,
   world: World,
+  answers: DefaultSourcesByNode = {},
 ): Pick<
   World,
   | 'change_texts_by_conf'
@@ -72,7 +75,7 @@ export function diffSettingsAgainstMachines(
 
   return {
     ...(declaresLimit && { declares_load_limit: true }),
-    change_texts_by_conf: describeKeyValueFileChanges(cluster, declaredText, deployedText),
+    change_texts_by_conf: describeKeyValueFileChanges(cluster, declaredText, deployedText, answers),
     journal_skipping_by_fe: findJournalSkippingChanges(
       cluster,
       { declaredText, deployedText: textInPlace },
@@ -87,6 +90,7 @@ export function diffSettingsAgainstMachines(
       cluster,
       { declaredText, deployedText, recordedDigests },
       { hosts },
+      answers,
     ),
     memory_changes_by_node: findMemoryChanges(
       cluster,
@@ -101,6 +105,7 @@ function describeKeyValueFileChanges(
   cluster: DesiredState['cluster'],
   declaredText: MachineFileReader,
   deployedText: MachineFileReader,
+  answers: DefaultSourcesByNode,
 ): Record<string, string> {
   const changes: Record<string, string> = {};
 
@@ -113,7 +118,8 @@ function describeKeyValueFileChanges(
       if (before === undefined || after === undefined) continue;
 
       const release = releaseOn(cluster, address, service === 'starrocks-fe' ? 'fe' : 'be');
-      const change = describeFileChanges(path, release, before, after);
+      const answer = answers[nodeKey(address, service)];
+      const change = describeFileChanges(path, answer ?? release, before, after);
       if (change !== '') changes[`${address}/${path}`] = change;
     }
   }

@@ -4,6 +4,7 @@ import { envKeysOutsideDigest, withoutEnvKeys } from '#compiler/emit/env-files.t
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { nodeServicesOf } from '../nodes/placement.ts';
 import { nodeKey } from '../world.ts';
+import type { DefaultSources } from './default-sources.ts';
 import { diffLiveSettings } from './live-changes.ts';
 import { parseCompiledConf } from './parse-conf.ts';
 
@@ -22,10 +23,13 @@ const CHANGES_SHOWN = 3;
 export const describeSettingChanges = (before: string, after: string): string =>
   describeValueChanges(parseCompiledConf(before, {}), parseCompiledConf(after, {}));
 
-/** Like `describeSettingChanges`, for a machine's file. If only some lines need a restart, it says which. */
+/**
+ * Like `describeSettingChanges`, for a machine's file. If only some lines need a restart, it says which.
+ * @param release the declared one, or the answers of the running node
+ */
 export function describeFileChanges(
   path: string,
-  release: string,
+  release: string | DefaultSources,
   before: string,
   after: string,
 ): string {
@@ -35,7 +39,8 @@ export function describeFileChanges(
   }
 
   const node = path.endsWith('/fe.conf') ? 'fe' : 'be';
-  const live = diffLiveSettings(node, release, {
+  const defaults = typeof release === 'string' ? { release } : release;
+  const live = diffLiveSettings(node, defaults, {
     deployedConfText: before,
     declaredConfText: after,
     settingsBeingChanged: [],

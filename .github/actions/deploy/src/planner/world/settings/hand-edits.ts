@@ -151,7 +151,12 @@ export function handEditsInForce(
       const byDefault = setting?.defaultValue ?? settingDefault(kind, name, release) ?? undefined;
       if (runsWith(setting, declared ?? byDefault)) return [];
 
-      const live = valueForLiveSettingChange(kind, name, declared, release);
+      const live = valueForLiveSettingChange(
+        kind,
+        name,
+        declared ?? setting?.defaultValue,
+        release,
+      );
       const mayBeUndoneBySql =
         live !== null && current.every(currentLine => currentLine.name !== line.name);
       const isInForce =

@@ -14,8 +14,8 @@ import { digestInputsFromHostFolder } from '#compiler/emit/service-digest.ts';
 import { beEnvPrefix } from '#compiler/emit/service-folders.ts';
 import { confValueKind } from '#compiler/releases/known-settings.ts';
 import {
+  certainDefault,
   type FeOrBe,
-  settingDefault,
   takesEffectWithoutRestart,
 } from '#compiler/releases/live-settings.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
@@ -29,6 +29,7 @@ import {
   type World,
 } from '../world.ts';
 import { parseConfBoolean, toConfSyntax } from './conf-values.ts';
+import type { DefaultSources, DefaultSourcesByNode } from './default-sources.ts';
 import { parseCompiledConf } from './parse-conf.ts';
 
 /** Returns the text of a machine's file; undefined if there is none or it is not known. */
@@ -43,6 +44,7 @@ export function findLiveSettingChanges(
   desired: ClusterJson,
   texts: ConfSources,
   world: Pick<World, 'hosts'>,
+  answers: DefaultSourcesByNode = {},
 ): Readonly<Record<string, LiveSettingChange>> {
   const sources: DigestSources = { ...texts, releases: desired };
   const isSameOnAllFrontends = sameOnAllFrontendsPredicate(desired, texts.declaredText);
@@ -52,8 +54,11 @@ export function findLiveSettingChanges(
     for (const service of nodeServicesOf(host)) {
       const key = nodeKey(host.address, service.name);
       const container = findNodeContainer(world.hosts, key);
+      const defaults = answers[key] ?? { release: releaseOn(desired, host.address, service.kind) };
       const change =
-        container === undefined ? null : liveChangeOf(sources, { host, service }, container);
+        container === undefined
+          ? null
+          : liveChangeOf(sources, { host, service }, container, defaults);
       if (change === null) continue;
 
       const suitsOtherNodes =
@@ -100,8 +105,9 @@ function liveChangeOf(
   sources: DigestSources,
   node: DeclaredNode,
   container: Container,
+  defaults: DefaultSources,
 ): LiveSettingChange | null {
-  const { declaredText, deployedText, releases } = sources;
+  const { declaredText, deployedText } = sources;
   const { host, service } = node;
   const { settings_being_changed: settingsBeingChanged = [] } = container;
 
@@ -117,7 +123,7 @@ function liveChangeOf(
   const oldValues = withVariables(oldConf, oldEnv);
   const newValues = withVariables(newConf, newEnv);
   const diff = (deployedConfText: string, declaredConfText: string) =>
-    diffLiveSettings(service.kind, releaseOn(releases, host.address, service.kind), {
+    diffLiveSettings(service.kind, defaults, {
       deployedConfText,
       declaredConfText,
       settingsBeingChanged,
@@ -166,11 +172,10 @@ const belongsToSecret = ({ secrets = {} }: Service, setting: string): boolean =>
 /**
  * Returns the declared values that a node with an outdated container can take while it runs; {} for any other node. A
  * setting waits for the restart if it has the topic of a line that needs one, because the two may work only together.
- * @param release the one that the node runs
  */
 export function liveValuesOfOutdatedNode(
   { host, service, container }: DeclaredNode & { readonly container: Container | null },
-  release: string,
+  defaults: DefaultSources,
   { declaredText, deployedText }: Pick<ConfSources, 'declaredText' | 'deployedText'>,
 ): Readonly<Record<string, string>> {
   if (container === null || container.digest === service.digest) return {};
@@ -183,7 +188,7 @@ export function liveValuesOfOutdatedNode(
   const deployedConfText = confBy(deployedText);
   const declaredConfText = confBy(declaredText);
   const settingsBeingChanged = container.settings_being_changed ?? [];
-  const live = diffLiveSettings(service.kind, release, {
+  const live = diffLiveSettings(service.kind, defaults, {
     deployedConfText,
     declaredConfText,
     settingsBeingChanged,
@@ -252,7 +257,7 @@ export function sameOnAllFrontendsPredicate(
  */
 export function diffLiveSettings(
   node: FeOrBe,
-  release: string,
+  { release, shownDefaults }: DefaultSources,
   {
     deployedConfText,
     declaredConfText,
@@ -273,7 +278,12 @@ export function diffLiveSettings(
     names.flatMap(name => {
       const value = holdsSecret(name, deployed.get(name) ?? '')
         ? null
-        : valueForLiveSettingChange(node, name, declared.get(name), release);
+        : valueForLiveSettingChange(
+            node,
+            name,
+            declared.get(name) ?? shownDefaults?.get(name),
+            release,
+          );
       return value === null ? [] : [[name, value] as const];
     }),
   );
@@ -281,7 +291,7 @@ export function diffLiveSettings(
 
 /**
  * Returns the value that a running node is to get for a line of its conf file; null if that line needs a restart.
- * @param written undefined without a line, which means the default
+ * @param written undefined without a line, which means the default. If that is not certain, the node restarts
  */
 export const valueForLiveSettingChange = (
   node: FeOrBe,
@@ -313,11 +323,11 @@ function shownAs(
   written: string | undefined,
   release: string,
 ): string | null {
-  const byDefault = settingDefault(node, name, release);
+  const byDefault = certainDefault(node, name, release);
   const value = written ?? (byDefault == null ? null : toConfSyntax(byDefault));
   if (value === null) return null;
 
-  const kind = confValueKind(`${node}_conf`, name);
+  const kind = confValueKind(`${node}_conf`, name, release);
   const shown = kind === 'truth' ? String(parseConfBoolean(value)) : value;
   return PLAIN.test(shown) && (kind === undefined || FORMS[kind].test(shown)) ? shown : null;
 }

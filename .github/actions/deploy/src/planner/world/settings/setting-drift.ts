@@ -1,8 +1,10 @@
 import { type KnownOrUnknown, knownValue } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/base/message-text.ts';
+import { releaseOn } from '#compiler/contract/canary.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import {
+  certainDefault,
   SETTINGS_NODES_CHANGE_THEMSELVES,
   settingDefault,
 } from '#compiler/releases/live-settings.ts';
@@ -23,6 +25,7 @@ import { defaultReplicasOn } from '../replicas/replica-counts.ts';
 import { findNodeContainer, type SettingDrift, type World } from '../world.ts';
 import type { ConfTexts, RunningSetting } from './conf-sources.ts';
 import { confValueEqualsReportedValue, toConfSyntax } from './conf-values.ts';
+import type { DefaultSources, DefaultSourcesByNode } from './default-sources.ts';
 import { editedSettingNames, handEditsInForce } from './hand-edits.ts';
 import {
   confPath,
@@ -158,18 +161,61 @@ export type RunningSettings = Readonly<Record<string, KnownOrUnknown<readonly Ru
 export const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader): string =>
   texts(host.address, confPath(host, service.name)) ?? '';
 
-/** Returns the names of the settings in the compiled conf files of all BEs, and of the edited ones. */
+/** Returns the names of the BE settings that have a line, lose it, were edited, or may be half changed. */
 export const declaredBeSettingNames = (
   desired: ClusterJson,
   world: World,
   texts: ConfTexts,
 ): string[] => {
   const { backends } = readOnlyView(desired, world);
-  const confTexts = new Set(backends.map(node => confOf(node, texts.declaredText)));
+  const confTexts = new Set(
+    backends.flatMap(node => [confOf(node, texts.declaredText), confOf(node, texts.deployedText)]),
+  );
   const declaredNames = [...confTexts].flatMap(text => [...parseCompiledConf(text, {}).keys()]);
   const editedNames = backends.flatMap(node => editedSettingNames(node, texts));
-  return [...new Set([...declaredNames, ...editedNames])];
+  const changingNames = backends.flatMap(
+    ({ container }) => container?.settings_being_changed ?? [],
+  );
+  return [...new Set([...declaredNames, ...editedNames, ...changingNames])];
 };
+
+function defaultSourcesOf(
+  desired: ClusterJson,
+  node: ClusterNode,
+  running: RunningSettings,
+): Required<DefaultSources> {
+  const shown = running[node.key];
+  const defaults = (shown?.known === true ? shown.value : []).flatMap(({ name, defaultValue }) =>
+    defaultValue === undefined ? [] : [[name, defaultValue] as const],
+  );
+  return {
+    release: observedReleases(node).reported ?? declaredReleaseOf({ desired }, node),
+    shownDefaults: new Map(defaults),
+  };
+}
+
+/** Finds the nodes that run another release than the declared one, or report a default that the tables do not have. */
+export function findAnswersBeyondTables(
+  desired: ClusterJson,
+  world: World,
+  running: RunningSettings,
+): DefaultSourcesByNode {
+  const { frontends, backends } = readOnlyView(desired, world);
+
+  return Object.fromEntries(
+    [...frontends, ...backends].flatMap(node => {
+      const { kind } = node.service;
+      const declared = releaseOn(desired, node.host.address, kind);
+      const sources = defaultSourcesOf(desired, node, running);
+      const isAsInTables =
+        sources.release === declared &&
+        [...sources.shownDefaults].every(
+          ([name, value]) => value === certainDefault(kind, name, declared),
+        );
+      return isAsInTables ? [] : [[node.key, sources] as const];
+    }),
+  );
+}
 
 /** Compares the values of the running nodes with their declared conf files. */
 export function findSettingDrift(
@@ -203,11 +249,7 @@ export function findSettingDrift(
       const comparedSettings = settings.filter(
         ({ isImmutable, name }) => !isImmutable && !skippedNames.includes(name),
       );
-      const ahead = liveValuesOfOutdatedNode(
-        node,
-        observedReleases(node).reported ?? declaredReleaseOf({ desired }, node),
-        texts,
-      );
+      const ahead = liveValuesOfOutdatedNode(node, defaultSourcesOf(desired, node, running), texts);
       const differenceOf = (setting: RunningSetting): SettingDrift[] => {
         const value = ahead[setting.name];
         return value === undefined ? driftOf(setting) : undeployedValue(setting, value);
