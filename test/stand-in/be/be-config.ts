@@ -107,6 +107,12 @@ export const changedSettings = (conf: ReadonlyMap<string, string>): Setting[] =>
   ...alwaysDifferent,
 ];
 
+/** Returns a BE's default. `STANDIN_OWN_DEFAULT=tablet_max_versions=777` plays a build that differs from its release. */
+export function beDefault(name: string, release: string): string {
+  const [ownName, ownValue = ''] = process.env['STANDIN_OWN_DEFAULT']?.split('=') ?? [];
+  return name === ownName ? ownValue : (settingDefault('be', name, release) ?? '');
+}
+
 /** Plays a value that a BE takes, and of which it dies soon: `STANDIN_FATAL_SETTING=compact_threads=32`. */
 function dieOf(name: string, value: string | undefined): void {
   if (process.env['STANDIN_FATAL_SETTING'] === `${name}=${value}`)
@@ -126,7 +132,7 @@ export class LiveConfig {
     this.#release = release;
     this.#known = typesOf(release);
     this.#written = new Map([...conf].filter(([name]) => isKnownConfKey('be_conf', name)));
-    this.#values = new Map(names.map(name => [name, conf.get(name) ?? settingDefault('be', name, release) ?? '']));
+    this.#values = new Map(names.map(name => [name, conf.get(name) ?? beDefault(name, release)]));
     for (const [name, value] of conf) dieOf(name, value);
   }
 

@@ -1,5 +1,6 @@
-import { mutableSettings, settingDefault } from '#compiler/releases/live-settings.ts';
+import { mutableSettings } from '#compiler/releases/live-settings.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
+import { beDefault } from '../be/be-config.ts';
 import type { ConfigAnswer, ConfigQuestion } from '../be/heartbeat-message.ts';
 import { scaled } from '../process/pace.ts';
 import { askJsonLines } from '../wire/json-lines.ts';
@@ -41,7 +42,7 @@ export async function runningBeRows(fe: FrontendProcess, names: readonly string[
     const release = releaseWithoutBuild(version || fe.release);
     const answer = await ask(fe, String(id), { names: mutableSettings('be', release), set: {} });
     return Object.entries(answer?.values ?? {}).flatMap(([name, value]) => {
-      const byDefault = settingDefault('be', name, release) ?? '';
+      const byDefault = beDefault(name, release);
       return value !== byDefault || names.includes(name)
         ? [[String(id), name, value, byDefault]]
         : [];
