@@ -25,8 +25,12 @@ export interface ReleaseSeries {
  */
 export const RELEASE_SERIES: readonly ReleaseSeries[] = knownSeries;
 
-/** The release for a new cluster: its series has had several patches, and it can be downgraded. */
-export const RECOMMENDED_RELEASE = '4.1.8';
+/** The series for a new cluster: it has had several patches, and it can be downgraded. */
+const RECOMMENDED_SERIES = '4.1';
+
+/** The release for a new cluster. */
+export const RECOMMENDED_RELEASE: string =
+  RELEASE_SERIES.find(({ name }) => name === RECOMMENDED_SERIES)?.newestPatch ?? '';
 
 /** The oldest series with which we have tested this program. */
 export const OLDEST_TESTED_SERIES = '3.3';

@@ -27,7 +27,7 @@ const members = () => sandbox.hosts.slice(1, 4);
 
 beforeAll(async () => {
   const place = { network: IN_SANDBOX.slice(0, -1), first: 10, hosts: 5 };
-  sandbox = await Sandbox.start({ ...place, version: '4.1.7', env: { STANDIN_TABLES: 'none' } });
+  sandbox = await Sandbox.start({ ...place, version: '4.1.9', env: { STANDIN_TABLES: 'none' } });
   s3 = await startS3({ address: `${IN_SANDBOX}20`, bucket: 'backups', keys: BUCKET_KEYS });
   writeFileSync(
     join(sandbox.folder, '.gitconfig'),
@@ -187,7 +187,7 @@ describe('a cluster on one machine', () => {
 
 it('after `init --yes`, a deploy needs a password, or a line that does without one', async () => {
   const init = inSandbox(shBlock('ssh.md', '--ssh-user ubuntu')).replace('ubuntu', 'root');
-  await type(`${init.trim()} --ssh-port ${bastion().sshPort} --version 4.1.7 --yes`, {
+  await type(`${init.trim()} --ssh-port ${bastion().sshPort} --version 4.1.9 --yes`, {
     cwd: sandbox.folder,
   });
   edit({ defaults: { resources: SMALL } });
@@ -223,7 +223,7 @@ it('a deploy goes through a bastion', async () => {
 
 it('root gets a password', async () => {
   const seen = await follow('passwords.md', 'Give root a password', {
-    own: { starrocks: { version: '4.1.7' } },
+    own: { starrocks: { version: '4.1.9' } },
   });
   expect(comparable(seen)).not.toContain('anyone who reaches');
   await expect(sql('SELECT 1', '')).rejects.toThrow('Access denied');
@@ -237,8 +237,8 @@ it('a setting changes', async () => {
 });
 
 it.each([
-  ['an upgrade', '4.1.8', () => follow('upgrade.md', 'Rolling upgrade')],
-  ['a rollback', '4.1.7', () => follow('upgrade.md', 'Roll back')],
+  ['an upgrade', '4.1.10', () => follow('upgrade.md', 'Rolling upgrade')],
+  ['a rollback', '4.1.9', () => follow('upgrade.md', 'Roll back')],
 ])('%s ends with all FEs on %s', async (_what, release, change) => {
   await change();
   expect(await column('SHOW FRONTENDS', 'Version')).toEqual(

@@ -6,12 +6,12 @@ import { Project } from '../e2e/project.ts';
 import { AS_DECLARED } from '../e2e/result-sentences.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
 
-/** Each newest patch of two neighbouring series; 4.1.9 is the first to which 4.2 may go back. */
+/** Late patches of two neighbouring series, between which a cluster may go both ways. */
 export const PAIRS: readonly (readonly [older: string, newer: string])[] = [
   ['3.4.10', '3.5.20'],
   ['3.5.20', '4.0.16'],
   ['4.0.16', '4.1.8'],
-  ['4.1.9', '4.2.0'],
+  ['4.1.10', '4.2.2'],
 ];
 
 /** A wave of a change of the release, as `killedAt` finds it in what a run prints. */
