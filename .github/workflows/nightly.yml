@@ -66,9 +66,9 @@ jobs:
         # The newest patch of each series that gets fixes, and that of the series after it.
         pair:
           - { release: 3.5.21, next: 4.0.18 }
-          - { release: 4.0.18, next: 4.1.8 }
-          - { release: 4.1.8, next: 4.2.0 }
-          - { release: 4.2.0, next: '' }
+          - { release: 4.0.18, next: 4.1.10 }
+          - { release: 4.1.10, next: 4.2.2 }
+          - { release: 4.2.2, next: '' }
         # Balanced by test/real/story-minutes.json. A test checks that each needs at most half of its time limit.
         shard: [1/11, 2/11, 3/11, 4/11, 5/11, 6/11, 7/11, 8/11, 9/11, 10/11, 11/11]
     steps:
@@ -205,3 +205,22 @@ jobs:
       - name: Pull each default image of monitoring and proxies
         shell: bash
         run: jq -r '.properties.images.properties[].default // empty' compiler/schema/keys.json | xargs -n 1 docker pull
+
+  releases:
+    needs: scope
+    if: needs.scope.outputs.all == 'true' && inputs.part != 'stories'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version: '26'
+          package-manager-cache: false
+      - run: npm ci
+      - name: Check that the tables have each release of StarRocks
+        run: npm run release-tables -- --check https://github.com/StarRocks/starrocks

@@ -122,7 +122,7 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
       expect.arrayContaining([
         ...[1, 2, 3, 4].map(shard => expect.stringMatching(`^docker run .* --all ${shard}/4$`)),
         expect.stringMatching(
-          / npm run test:real -- --release 4.1.8 --next 4.2.0 --shard 2\/11 --report report$/,
+          / npm run test:real -- --release 4.1.10 --next 4.2.2 --shard 2\/11 --report report$/,
         ),
         expect.stringMatching(/ npm run test:real -- days --runs 3 /),
         'docker pull haproxy:3.4.8',

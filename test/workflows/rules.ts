@@ -47,6 +47,7 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'nightly.yml/days': { permissions: read },
   'nightly.yml/images': { permissions: read },
   'nightly.yml/laptops': { permissions: read },
+  'nightly.yml/releases': { permissions: read },
   'nightly.yml/scope': { permissions: read },
   'nightly.yml/starrocks': { permissions: read },
   'nightly.yml/table': { permissions: withRuns },
