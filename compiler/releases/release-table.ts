@@ -25,8 +25,12 @@ export interface ReleaseSeries {
  */
 export const RELEASE_SERIES: readonly ReleaseSeries[] = knownSeries;
 
-/** The release for a new cluster: its series has had several patches, and it can be downgraded. */
-export const RECOMMENDED_RELEASE = '4.1.8';
+/** The series for a new cluster: it has had several patches, and it can be downgraded. */
+const RECOMMENDED_SERIES = '4.1';
+
+/** The release for a new cluster. */
+export const RECOMMENDED_RELEASE: string =
+  RELEASE_SERIES.find(({ name }) => name === RECOMMENDED_SERIES)?.newestPatch ?? '';
 
 /** The oldest series with which we have tested this program. */
 export const OLDEST_TESTED_SERIES = '3.3';
@@ -153,6 +157,8 @@ export const FIRST_RELEASE_BY_FEATURE = {
   clusterSnapshots: '3.4.2',
   /** SHOW and SHOW PROC print times in UTC+8, whatever the time zone of the machine or the session. */
   timesInUtc8: '4.1.0',
+  /** They print times in the session's zone again (TimeUtils.longToTimeString). */
+  timesInSessionZoneAgain: '4.1.2',
   /**
    * A leader does not check loads against the disks of a BE that has joined under it (Backend.updateDisks). Seen in
    * `branch-4.1` of 2026-03-31.
