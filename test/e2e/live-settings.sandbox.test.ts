@@ -14,6 +14,7 @@ const env = {
   STANDIN_SPEED: '12',
   STANDIN_TABLETS: '60',
   STANDIN_FATAL_SETTING: 'compact_threads=32',
+  STANDIN_OWN_DEFAULT: 'object_storage_request_timeout_ms=777',
 };
 
 beforeAll(async () => {
@@ -80,6 +81,22 @@ describe('a setting that StarRocks can change at runtime', { timeout: 300_000 },
       'sets tablet_max_versions = 900 live on 3 BEs; restarts no node',
     ]);
     expect((await project.run('deploy')).outcome).toBe('unchanged');
+    expect(containers()).toEqual(before);
+  });
+
+  it('gets the default that the BEs report, and not that of the table, when its line is deleted', async () => {
+    const before = containers();
+    const others = ', fe_conf: { qe_slow_log_ms: 3000 }, be_conf: { tablet_max_versions: 900';
+    declare(`${others}, object_storage_request_timeout_ms: 30000 }`);
+    expect((await project.run('deploy')).problems).toEqual([]);
+    declare(`${others} }`);
+    expect((await project.run('deploy')).problems).toEqual([]);
+
+    const rows = await ask(
+      sandbox.host(0).address,
+      "SELECT NAME, VALUE FROM information_schema.be_configs WHERE NAME IN ('object_storage_request_timeout_ms')",
+    );
+    expect(rows?.map(row => row['VALUE'])).toEqual(['777', '777', '777']);
     expect(containers()).toEqual(before);
   });
 

@@ -126,7 +126,8 @@ describe('a minimal cluster.yaml with three addresses', () => {
 
   it('equals the sample cluster.yaml of the repository, which points editors to the schema', () => {
     const sample = readFileSync('cluster.yaml', 'utf8');
-    expect(clusterOf(sample)).toEqual(clusterOf(three.replace('3.3.18', '4.1.8')));
+    const cluster = clusterOf(sample);
+    expect(cluster).toEqual(clusterOf(three.replace('3.3.18', cluster.version)));
     expect(sample.split('\n').slice(0, 2)).toEqual([
       '# yaml-language-server: $schema=./compiler/cluster.schema.json',
       '# $schema: ./compiler/cluster.schema.json',

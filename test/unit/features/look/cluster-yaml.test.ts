@@ -311,7 +311,7 @@ test('import takes a setting that this program does not know only if the conf fi
   const described = (machines: InventoryByAddress) =>
     importRunningCluster({ ...seen, fe_settings: settings }, machines, null);
   expect(described({}).notes).toContain(
-    'The FEs may have their own brand_new, enable_http_auth: this program does not know the defaults of 4.1.8.',
+    'The FEs may have their own brand_new: this program does not know the defaults of 4.1.8.',
   );
   const conf = 'JAVA_OPTS="-Xmx4096m"\nbrand_new = 7\n';
   const { clusterYaml } = described({

@@ -15,6 +15,7 @@ import { growsToMoreReplicas } from '../../planner/world/replicas/replica-counts
 import { describeHandEdits, hasEditedFiles } from '../../planner/world/settings/hand-edits.ts';
 import {
   declaredBeSettingNames,
+  findAnswersBeyondTables,
   findSettingDrift,
 } from '../../planner/world/settings/setting-drift.ts';
 import { reachedMachines, type World } from '../../planner/world/world.ts';
@@ -191,8 +192,10 @@ async function readRunningNodes(
   const vitals = Object.entries(
     vitalsFromSettings(readOnlyView(cluster, world), texts, runningSettings ?? {}),
   );
+  const answers = findAnswersBeyondTables(cluster, world, runningSettings ?? {});
   return {
     ...withLoads,
+    ...(Object.keys(answers).length > 0 && diffSettingsAgainstMachines(desired, world, answers)),
     ...tableHealth,
     ...viewHealth,
     ...bucket,
