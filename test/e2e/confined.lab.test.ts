@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
+import { NODE_PROCESS } from '../lab/official-images.ts';
 import { hasRelease, unpackRelease } from '../old-release.ts';
 import { problemsOf } from './cluster.ts';
 import { runIn } from './command-line.ts';
@@ -123,7 +124,7 @@ function story(): void {
       const status = await printedIn(
         machine,
         container,
-        'grep -E "^(Uid|NoNewPrivs)" /proc/1/status',
+        `grep -E "^(Uid|NoNewPrivs)" ${NODE_PROCESS}/status`,
       );
       expect(status.join(' '), container).toMatch(/^Uid: 1000 .* NoNewPrivs: 1$/);
       const [, capabilities] = await printedIn(machine, container, 'grep ^CapBnd /proc/1/status');

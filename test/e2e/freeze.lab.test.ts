@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
+import { NODE_PROCESS } from '../lab/official-images.ts';
 import { becomes, column, problemsOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
@@ -71,7 +72,7 @@ describeInLab(
       for (const node of NODES) {
         const environment = await must(
           second,
-          `docker exec ${node} cat /proc/1/environ | tr '\\0' '\\n'`,
+          `docker exec ${node} sh -c 'cat ${NODE_PROCESS}/environ' | tr '\\0' '\\n'`,
         );
         expect(environment.match(/^(LAKE|VAULT)_KEY=.*/gm)?.toSorted(), node).toEqual([
           'LAKE_KEY=lake-7Kq2x',

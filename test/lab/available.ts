@@ -19,6 +19,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   'openssh-client': 'ssh ssh-keygen',
   'openssh-server': 'sshd',
   sudo: 'sudo',
+  tini: 'tini-static',
   'util-linux': 'nsenter unshare setpriv flock pivot_root',
 };
 

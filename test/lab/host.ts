@@ -216,10 +216,18 @@ class Host implements LabHost {
       ! cat /dev/zero 2>/dev/null >${path}/lab-filler`);
   }
 
-  async importImage({ file, name, config = {}, borrowsNode, linksTo }: Image): Promise<void> {
+  async importImage(image: Image): Promise<void> {
+    const { file, name, config = {}, borrowsNode, linksTo } = image;
     const docker = dockerOf(this);
     await shell`${docker} import ${instructionsOf(config).flatMap(line => ['--change', line])} ${file} ${name}`;
-    if (!borrowsNode && linksTo === undefined) return;
+    if (borrowsNode || linksTo !== undefined) await this.#linkIntoImage(image);
+    // Docker 20.10 takes no stop signal with `import`, but `commit` keeps that of a container.
+    if (config.StopSignal)
+      await shell`id=$(${docker} create --stop-signal ${config.StopSignal} ${name}) && ${docker} commit $id ${name} && ${docker} rm $id`;
+  }
+
+  async #linkIntoImage({ name, borrowsNode, linksTo }: Image): Promise<void> {
+    const docker = dockerOf(this);
     const { stdout } =
       await shell`${docker} image inspect --format ${'{{.GraphDriver.Data.UpperDir}}'} ${name}`;
     const layer = join(this.#machine.state, stdout.trim().replace('/var/lib/', ''));

@@ -10,6 +10,7 @@ export interface ImageConfig {
   readonly Cmd?: readonly string[] | null;
   readonly WorkingDir?: string;
   readonly User?: string;
+  readonly StopSignal?: string;
 }
 
 /** What `npm run test:real` tells the stories. */

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { buildImageTar } from '../stand-in/image.ts';
 import type { Image, Variables } from './host.ts';
 import type { Lab } from './lab.ts';
+import { officialNodeConfig } from './official-images.ts';
 import { isReal, type Kind, realImage } from './real-images.ts';
 import { shell } from './shell.ts';
 
@@ -34,7 +35,10 @@ export const importStandIn = (lab: Engines, version: string, env: Variables): Pr
   importBoth(lab, async (kind, file) => {
     await buildImageTar(kind, file, { version });
     if (kind === 'be') await allowFewFiles(file);
-    const config = { Env: Object.entries(env).map(([key, value]) => `${key}=${value}`) };
+    const config = {
+      ...officialNodeConfig(version),
+      Env: Object.entries(env).map(([key, value]) => `${key}=${value}`),
+    };
     return { file, name: imageOf(kind, version), config, borrowsNode: true };
   });
 
@@ -81,9 +85,10 @@ export async function importReleases(
 
 /** Gives the stand-in's images the name of another release, which is much faster than another import. */
 async function playRelease(lab: Lab, imported: string, version: string): Promise<void> {
+  const entrypoint = JSON.stringify(officialNodeConfig(version).Entrypoint ?? []);
   const commands = KINDS.map(
-    kind => `docker create --name player ${imageOf(kind, imported)} true &&
-      docker commit --change 'ENV STANDIN_VERSION=${version}' player ${imageOf(kind, version)} && docker rm player`,
+    kind => `docker create --name player --entrypoint '' ${imageOf(kind, imported)} true &&
+      docker commit --change 'ENTRYPOINT ${entrypoint}' --change 'ENV STANDIN_VERSION=${version}' player ${imageOf(kind, version)} && docker rm player`,
   );
   await Promise.all(
     lab.hosts.map(async host => {
