@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import {
   Agent,
   createServer,
@@ -42,7 +42,7 @@ beforeEach(() => {
 });
 
 afterEach(async () => {
-  const ended = once(proxy, 'close');
+  const ended = proxy.exitCode === null ? once(proxy, 'close') : null;
   killGroup(proxy.pid ?? Number.NaN);
   await ended;
   for (const server of servers.splice(0)) server.close().closeAllConnections();
@@ -64,9 +64,9 @@ async function startFe(address: string, { master = 'db-1', ms = 0 } = {}): Promi
 const knowNames = (lines: string): void => writeFileSync(join(folder, 'hosts'), lines);
 
 /** The proxy knows no names but those of `knowNames`. */
-function startProxy(frontends: readonly string[], names = ''): void {
+function startProxy(frontends: readonly string[], names = '', others: string[] = []): void {
   const own = host(PROXY, {
-    proxy: { address: null, port: 3306, http_port: 8080, hosts: [PROXY] },
+    proxy: { address: null, port: 3306, http_port: 8080, hosts: [PROXY, ...others] },
   });
   for (const file of haproxyFiles(cluster({ hosts: frontends.map(address => host(address)) }), own))
     writeFileSync(join(folder, basename(file.path)), file.text.replace('inter 5s', 'inter 200ms'));
@@ -122,6 +122,27 @@ describe.skipIf(!canRun)('HAProxy', () => {
       await expect.poll(servedBy, PATIENT).toBe(address);
     }
   });
+
+  it.each(['SIGUSR1', 'SIGTERM'] as const)(
+    'refuses new connections after %s, also if its files have just changed, and ends after the open ones',
+    async signal => {
+      await startFe(at(1));
+      startProxy([at(1)], '', [at(101)]);
+      await expect.poll(servedBy, PATIENT).toBe(at(1));
+      const client = connect(8080, PROXY);
+      client.write('GET /api/health HTTP/1.1\r\n');
+      await servedBy();
+
+      appendFileSync(join(folder, 'haproxy.cfg'), '# changed\n');
+      proxy.kill(signal);
+      await expect.poll(servedBy, PATIENT).toBe('nobody');
+      proxy.kill(signal);
+
+      client.write('host: proxy\r\nconnection: close\r\n\r\n');
+      expect(await text(client)).toContain(at(1));
+      await expect.poll(() => proxy.exitCode, PATIENT).not.toBeNull();
+    },
+  );
 });
 
 const LOAD = '/api/sales/orders/_stream_load';

@@ -1375,6 +1375,26 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     );
   });
 
+  it.each([
+    { kind: 'stop', verbs: ['stop'] },
+    { kind: 'restart', verbs: ['stop', 'start'] },
+  ] as const)(
+    'sends HAProxy a TERM first, because an old container ignores the stop signal of its image: $kind',
+    async ({ kind, verbs }) => {
+      const m = machine(shell);
+      const expected_digest = sha256('old');
+      m.container('starrocks-haproxy', expected_digest);
+      const s = await locked(m);
+      const before = m.calls.length;
+
+      await s.run({ kind, host: at, service: 'starrocks-haproxy', expected_digest });
+
+      expect(m.calls.slice(before).filter(call => !call.startsWith('inspect'))).toEqual(
+        ['kill|--signal|TERM', ...verbs].map(words => `${words}|starrocks-haproxy|`),
+      );
+    },
+  );
+
   it('writes the secrets of a service for its next start, where only this user can read them', async () => {
     const m = machine(shell);
     const withSecrets = {

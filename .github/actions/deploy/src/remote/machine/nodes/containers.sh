@@ -46,7 +46,7 @@ do_restart() {
   check_seen "$service" "$seen_digest"
   keep_secrets "$service"
   note_neighbours
-  if exits_by_itself "$state" "$exit_seconds"; then
+  if needs_own_stop "$service" "$state" "$exit_seconds"; then
     stop_container "$service" "$exit_seconds" && docker start "$service"
   else
     docker restart "$service"
@@ -265,10 +265,10 @@ retire_storage() (
   done
 )
 
-# stop_old_container SERVICE STATE EXIT_SECONDS: does what Compose cannot. It lets no FE end its queries, and replaces only
-# its own containers.
+# stop_old_container SERVICE STATE EXIT_SECONDS: does what Compose cannot. It lets no FE end its queries, sends only the
+# image's stop signal, and replaces only its own containers.
 stop_old_container() {
-  if exits_by_itself "$2" "$3"; then stop_container "$1" "$3"; fi
+  if needs_own_stop "$1" "$2" "$3"; then stop_container "$1" "$3"; fi
   [ "$2" != none ] && is_adopted "$1" || return 0
   { docker stop "$1" && docker rm "$1"; } || die "$1, which was made by hand, could not be replaced"
   set_record adopted "$1"
@@ -296,7 +296,7 @@ start_new_container() (
 # go_on_with_old_container EXIT_CODE SERVICE STATE EXIT_SECONDS: Compose could not make the new one
 go_on_with_old_container() {
   start_after_failed_move
-  if exits_by_itself "$3" "$4"; then docker start "$2" >/dev/null 2>&1; fi
+  if needs_own_stop "$2" "$3" "$4"; then docker start "$2" >/dev/null 2>&1; fi
   exit "$1"
 }
 
@@ -317,16 +317,22 @@ compose() {
 
 # --- stopping
 
-# exits_by_itself STATE EXIT_SECONDS: succeeds for a running FE that gets time to end its queries
-exits_by_itself() { [ "$1" = running ] && [ "${2:-0}" != 0 ]; }
+# needs_own_stop SERVICE STATE EXIT_SECONDS: succeeds for a running FE that gets time to end its queries, and a running HAProxy
+needs_own_stop() { [ "$2" = running ] && { [ "${3:-0}" != 0 ] || [ "$1" = starrocks-haproxy ]; }; }
 
 # stop_container SERVICE EXIT_SECONDS: an FE may use so many seconds to end by itself after its queries. That signal must
 # reach the FE alone: the shell that started it would end first.
 stop_container() (
-  [ "${2:-0}" != 0 ] || exec docker stop "$1"
-  # shellcheck disable=SC2016 # the container's shell expands it
-  ask_to_exit='fe=$(cat /opt/starrocks/fe/bin/fe.pid) && kill -USR1 "$fe" && while kill -0 "$fe"; do sleep 0.1; done'
-  timeout "$2" docker exec "$1" sh -c "$ask_to_exit" >/dev/null 2>&1
+  needs_own_stop "$1" running "$2" || exec docker stop "$1"
+  if [ "$1" = starrocks-haproxy ]; then
+    # A container that has run since 0.12.0 or earlier ignores the USR1 of `docker stop`. If its files have just changed, it
+    # also takes connections again after the first TERM.
+    docker kill --signal TERM "$1"
+  else
+    # shellcheck disable=SC2016 # the container's shell expands it
+    ask_to_exit='fe=$(cat /opt/starrocks/fe/bin/fe.pid) && kill -USR1 "$fe" && while kill -0 "$fe"; do sleep 0.1; done'
+    timeout "$2" docker exec "$1" sh -c "$ask_to_exit"
+  fi >/dev/null 2>&1
   # Docker starts a container again that ends by itself. A new entrypoint ignores TERM until it has set its trap, and
   # `docker stop` sends that signal only once, then waits for a minute. So send it again.
   while sleep 2; do docker kill --signal TERM "$1"; done >/dev/null 2>&1 9>&- &
