@@ -26,6 +26,12 @@ const VERDICT_TEXTS: Readonly<Record<CanaryVerdict, string>> = {
 /** The three columns after CRASHES have `failed/all`. */
 const HEADER = ['', 'UP', 'CRASHES', 'QUERIES', 'LOADS', 'COMPACTIONS', 'VERSIONS', 'MEMORY'];
 
+const NOT_COMPARED =
+  'Not compared on nodes without local tablets: compactions, versions, and whether loads get published.';
+
+const lacksLocalTablets = ({ process }: NodeFigures): boolean =>
+  process.known && process.value.without_local_tablets === true;
+
 /** After a promotion, the comparison is history. */
 const shownComparison = (report: RunReport): CanaryComparison | undefined =>
   hasBegunSteps(report) ? undefined : report.canary;
@@ -64,7 +70,7 @@ function verdictSentences(
   comparison: CanaryComparison,
   { findings, problems, waiting = [] }: RunReport,
 ): string {
-  const { version, hosts, verdict, reasons, accepted, others } = comparison;
+  const { version, hosts, verdict, reasons, accepted, nodes, others } = comparison;
   const messages = [
     ...findings.map(({ found }) => found),
     ...[...problems, ...waiting].map(({ message }) => message),
@@ -80,6 +86,7 @@ function verdictSentences(
       messages.every(message => !message.includes(sentence)),
     ),
     ...(unread.length === 0 ? [] : [`Not read: ${addressRangeText([...new Set(unread)])}.`]),
+    ...(nodes.some(lacksLocalTablets) ? [NOT_COMPARED] : []),
     'Counts are failed/all.',
   ].join(' ');
 }
@@ -102,15 +109,19 @@ function cellsOf(nodes: readonly NodeFigures[]): string[] {
 
   const highest = (figure: 'up_seconds' | 'tablet_versions' | 'memory_percent'): number =>
     Math.max(...processes.map(figures => figures[figure]));
-  const counts = (['queries', 'loads', 'compactions'] as const).map(work => {
+  const count = (work: 'queries' | 'loads' | 'compactions'): string => {
     const { failed, total } = sumOfCounts(processes.map(figures => figures[work]));
     return `${shortCount(failed)}/${shortCount(total)}`;
-  });
+  };
+  const tabletCells = processes.every(figures => figures.without_local_tablets)
+    ? ['-', '-']
+    : [count('compactions'), String(highest('tablet_versions'))];
   return [
     roughDuration(highest('up_seconds')),
     crashCell,
-    ...counts,
-    String(highest('tablet_versions')),
+    count('queries'),
+    count('loads'),
+    ...tabletCells,
     `${highest('memory_percent')} %`,
   ];
 }

@@ -8,6 +8,7 @@ import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { parseRecentExits } from '#deploy/remote/machine/nodes/exits.ts';
 import * as metrics from '#deploy/remote/starrocks/nodes/read-metrics.ts';
+import { canaryVerdictLines } from '#deploy/report/canary-text.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { keepWorseVerdict } from '#deploy/run/health/keep-canary-verdict.ts';
@@ -29,6 +30,7 @@ const [OTHER, CANARY] = ['10.0.0.1', '10.0.0.3'];
 const BE = 'starrocks-be';
 const [HOUR, DAY] = [60, 24 * 60];
 const GIB = 2 ** 30;
+const BUCKET = { location: 's3://analytics/starrocks', properties: {}, secrets: {} };
 
 const declared = (policy: Partial<ClusterJson>) =>
   cluster([{}, {}, {}], { version: '4.1.7', ...policy });
@@ -142,6 +144,20 @@ describe('status', () => {
     });
     expect(renderRunSummaryScreen(report, 'never')).toMatchSnapshot();
     expect(jobSummary(report)).toMatch(/^\| canary \| 3.h \| 0 \| 2\/12K \|/m);
+  });
+
+  it.each([
+    ['has the metrics of local tablets', METRICS.replace('rowset_num 12', 'rowset_num 900')],
+    ['lacks them', METRICS.replaceAll(/^.*(engine_requests|rowset_num).*\n/gm, '')],
+  ])('on object storage, says what it has not compared, if a node %s', async (_, metrics) => {
+    const desired = { ...withCanary, shared_data: BUCKET };
+    const world = await asked(desired, resting, { mode: 'status', metrics });
+    const report = { ...reportOf('status', desired, world), advice: [] };
+
+    expect(report.canary?.verdict).toBe('no-difference');
+    expect(canaryVerdictLines(report).join(' ')).toMatch(
+      /Not compared on nodes without local tablets: compactions, versions.* canary .* 2\/12K +3\/400 +- +- +25 %/,
+    );
   });
 
   it.each([

@@ -53,7 +53,7 @@ export async function compareRunningCanary(
   const { own, others, sinceMs } = nodesToCompare(view, canary);
   const limits = { sinceMs, timeoutMs: view.desired.timeouts.query * 1000 };
   const readings = [...own, ...others].filter(isAnswering).map(async node => {
-    const figures = await readProcess(machines, node, limits).catch(error =>
+    const figures = await readProcess(view, machines, node, limits).catch(error =>
       unknownWithReason(errorMessageWithoutPeriod(error)),
     );
     return [node.key, figures] as const;
@@ -63,6 +63,7 @@ export async function compareRunningCanary(
 
 /** Asks over HTTP, because a query about all BEs would hang while the canary crashes, and would count as its work. */
 async function readProcess(
+  view: ClusterView,
   { connections }: Pick<ClusterMachines, 'connections'>,
   node: BeNode,
   { sinceMs, timeoutMs }: { readonly sinceMs: number; readonly timeoutMs: number },
@@ -80,5 +81,5 @@ async function readProcess(
     ? unknownWithReason(
         'its log files are missing or unreadable, or `sys_log_level` hides warnings',
       )
-    : processFiguresOf(node, { samples, failedQueries, nowMs: Date.now() });
+    : processFiguresOf(view, node, { samples, failedQueries, nowMs: Date.now() });
 }

@@ -1,7 +1,7 @@
 /*
  * The figures by which a canary is compared, and where a BE or compute node reports them (starrocks_metrics.cpp,
  * system_metrics.cpp and work_group.cpp). Every start of the process resets its counters, so Docker counts the crashes.
- * No metric counts failed fragments, so the log does.
+ * No metric counts failed fragments, so the log does. Only the code for local tablets raises `REQUESTS` and `VERSIONS`.
  */
 import {
   type KnownOrUnknown,
@@ -10,7 +10,7 @@ import {
 } from '#compiler/base/known-or-unknown.ts';
 import type { MetricSample } from '#compiler/health/health-check.ts';
 import { parseStarRocksByteSize } from '../byte-sizes.ts';
-import type { BeNode } from '../cluster-view.ts';
+import { type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
 import type { ProcessFigures } from './canary-verdict.ts';
 
 /** Absent until the node has run a query. It has a sample for each resource group. */
@@ -25,9 +25,10 @@ const EXPLAINED_MEMORY = ['query', 'load', 'compaction', 'schema_change', 'clone
   .concat('storage_page_cache', 'datacache')
   .map(use => `starrocks_be_${use}_mem_bytes`);
 
-const REQUIRED_METRICS = [REQUESTS, TRANSACTIONS, VERSIONS, MEMORY];
+const PROCESS_METRICS = [TRANSACTIONS, MEMORY];
+const ALL_REQUIRED_METRICS = [REQUESTS, VERSIONS, ...PROCESS_METRICS];
 
-export const CANARY_METRIC_NAMES = [QUERIES, ...REQUIRED_METRICS, ...EXPLAINED_MEMORY];
+export const CANARY_METRIC_NAMES = [QUERIES, ...ALL_REQUIRED_METRICS, ...EXPLAINED_MEMORY];
 
 export interface ProcessReading {
   readonly samples: readonly MetricSample[];
@@ -37,12 +38,20 @@ export interface ProcessReading {
 }
 
 export function processFiguresOf(
-  { container, machine, row }: BeNode,
+  { desired }: Pick<ClusterView, 'desired'>,
+  node: BeNode,
   { samples, failedQueries, nowMs }: ProcessReading,
 ): KnownOrUnknown<ProcessFigures> {
+  const { container, machine, row } = node;
   if (container === null || machine === null) return unknownWithReason('it has no container');
-  const numbers = samples.filter(({ value }) => Number.isFinite(value));
-  const missing = REQUIRED_METRICS.find(wanted => numbers.every(({ name }) => name !== wanted));
+
+  const hasLocalTablets = desired.shared_data === undefined && !isComputeNode(node);
+  const required = hasLocalTablets ? ALL_REQUIRED_METRICS : PROCESS_METRICS;
+  const counted = [QUERIES, ...required, ...EXPLAINED_MEMORY];
+  const numbers = samples.filter(
+    ({ name, value }) => counted.includes(name) && Number.isFinite(value),
+  );
+  const missing = required.find(wanted => numbers.every(({ name }) => name !== wanted));
   if (missing !== undefined) return unknownWithReason(`its metrics lack ${missing}`);
 
   const sumOf = (names: readonly string[], type?: RegExp, status?: string): number =>
@@ -69,6 +78,7 @@ export function processFiguresOf(
     compactions: count(requests(/_compaction$/, 'failed'), requests(/_compaction$/, 'total')),
     tablet_versions: sumOf([VERSIONS]),
     memory_percent: Math.round((100 * unexplainedBytes) / limitBytes),
+    ...(!hasLocalTablets && { without_local_tablets: true }),
   });
 }
 

@@ -22,6 +22,11 @@ export interface ProcessFigures {
   readonly tablet_versions: number;
   /** The share of the memory limit that neither caches nor running work explain, from 0 to 100. */
   readonly memory_percent: number;
+  /**
+   * Set for a compute node, and for every node of a cluster on object storage. Such a node counts no publications, compactions
+   * or versions, so these figures are 0 whatever happens.
+   */
+  readonly without_local_tablets?: true;
 }
 
 export interface NodeFigures {
