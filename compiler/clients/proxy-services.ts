@@ -1,4 +1,4 @@
-import { hostPort, isHostNameRatherThanIp } from '../contract/address.ts';
+import { hostPort, isHostNameRatherThanIp, isIpv6 } from '../contract/address.ts';
 import {
   AUXILIARY_SERVICE_DATA_FOLDERS,
   type AuxiliaryServiceName,
@@ -91,6 +91,24 @@ frontend health
   monitor fail if { nbsrv(mysql) eq 0 }
 `;
 
+/** Returns the arguments of HAProxy's `bind` lines, with which it serves each network of its machine. */
+function listeners(ownAddress: string, virtualIp: string | null, port: number): string[] {
+  // A machine may resolve its own name to a loopback address.
+  if (isHostNameRatherThanIp(ownAddress)) return [`:${port}`];
+  // Hosts on loopback addresses share one machine.
+  if (ownAddress.startsWith('127.')) return [hostPort(ownAddress, port)];
+
+  return [
+    // A socket for IPv6 would keep HAProxy from starting on a machine that has IPv6 turned off.
+    isIpv6(ownAddress) ? `${hostPort('::', port)} v4v6` : `:${port}`,
+    // Earlier versions had only the next two. A reload that closed them would reset the connections in their queues.
+    hostPort(ownAddress, port),
+    // With `transparent`, HAProxy listens on an address that the machine does not have yet (IP_FREEBIND, without a
+    // capability).
+    ...(virtualIp === null ? [] : [`${hostPort(virtualIp, port)} transparent`]),
+  ];
+}
+
 /**
  * Returns the text of haproxy.cfg. HAProxy forwards MySQL connections as plain TCP, so a client's TLS ends at the FE.
  * @param ownAddress the machine that gets this file
@@ -114,15 +132,10 @@ function haproxyConfig(
     )
     .map(({ address: name }) => `  server ${name} ${hostPort(name, health)}\n`);
 
-  // With a host name, listen on all addresses: the machine may resolve its own name to a loopback address.
-  const listen = isHostNameRatherThanIp(ownAddress) ? '' : ownAddress;
-  // With `transparent`, HAProxy listens on an address that the machine does not have yet (IP_FREEBIND, without a
-  // capability).
-  const binds = (listenPort: number): string => {
-    const ownBind = `bind ${hostPort(listen, listenPort)}`;
-    if (address === null || listen === '') return ownBind;
-    return `${ownBind}\n  bind ${hostPort(address, listenPort)} transparent`;
-  };
+  const binds = (listenPort: number): string =>
+    listeners(ownAddress, address, listenPort)
+      .map(listener => `bind ${listener}`)
+      .join('\n  ');
 
   return `# ${GENERATED_NOTICE} HAProxy reads this file again when it changes.
 global

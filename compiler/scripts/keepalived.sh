@@ -31,6 +31,16 @@ router_id() { case $address in *:*) echo $((0x${address##*:} % 255 + 1)) ;; *) e
 # carriers ADDRESS: prints `INTERFACE PREFIX_LENGTH` for each interface of this machine that has it
 carriers() { ip -o address show | awk -v wanted="$1" '{ split($4, at, "/") } at[1] == wanted { print $2, at[2] }'; }
 
+# Prints the interface of the narrowest network of this machine that contains the virtual IP; nothing if there is none.
+interface_of_network() {
+  case $address in *:*) family=-6 ;; *) family=-4 ;; esac
+  ip "$family" route show match "$address" | awk -v preferred="$interface" '
+    $2 != "dev" || split($1, range, "/") != 2 { next }
+    { rank = 2 * range[2] + ($3 == preferred) }
+    rank > best + 0 { best = rank; found = $3 }
+    END { print found }'
+}
+
 # A keepalived that is killed leaves its address on the machine. That may be an earlier one than ADDRESS.
 release() {
   left=$address
@@ -51,7 +61,8 @@ find_peers() {
   ls peers
 }
 
-# Sets `own`, `interface` and `peers`. Fails, and says why, if keepalived cannot work here or would do harm.
+# Sets `own` with its `interface`, `peers`, and `clients_interface` for the virtual IP. Fails, and says why, if keepalived cannot
+# work here or would do harm.
 look_around() {
   interface=''
   for own in $(addresses_of "$(setting own)"); do
@@ -59,6 +70,10 @@ look_around() {
     [ -z "$interface" ] || break
   done
   peers=$(find_peers)
+  # An interface that is down has no routes, and must still be the one. Without any, a router may bring the address to `own`.
+  network_interface=$(interface_of_network)
+  last_network_interface=${network_interface:-$last_network_interface}
+  clients_interface=${last_network_interface:-$interface}
   if [ -z "$interface" ]; then
     echo "No interface of this machine has the address of $(setting own)."
   elif [ -z "$peers" ]; then
@@ -96,7 +111,7 @@ vrrp_instance clients {
 $peers
   }
   virtual_ipaddress {
-    $address/$(alone "$address")
+    $address/$(alone "$address") dev $clients_interface
   }
   track_file {
     haproxy
@@ -133,11 +148,16 @@ nap() {
   wait $!
 }
 
-# index_of INTERFACE: prints the kernel's number of it, which is another one after it was deleted and made anew
-index_of() { ip -o link show dev "$1" 2>/dev/null | cut -d : -f 1; }
+# Prints the kernel's numbers of both interfaces, and fails if one is missing. An interface has another number after it was
+# deleted and made anew.
+interface_numbers() {
+  for device in "$interface" "$clients_interface"; do
+    ip -o link show dev "$device" 2>/dev/null | grep -o '^[0-9][0-9]*' || return
+  done
+}
 
 start() {
-  watched=$interface index=$(index_of "$interface")
+  numbers=$(interface_numbers)
   configuration >keepalived.conf
   echo 1 >haproxy-fails
   echo INIT >vrrp-state
@@ -154,12 +174,9 @@ stop() {
   release
 }
 
-is_made_anew() {
-  present=$(index_of "$watched")
-  [ -n "$present" ] && [ "$present" != "$index" ]
-}
+is_made_anew() { present=$(interface_numbers) && [ "$present" != "$numbers" ]; }
 
-daemon='' watcher=''
+daemon='' watcher='' last_network_interface=''
 leave() {
   trap '' TERM
   [ -z "$daemon" ] || stop
@@ -181,9 +198,9 @@ while kill -0 "$daemon" 2>/dev/null; do
   [ "$seconds" -ge 30 ] || [ "$(cat "$settings")" != "$known" ] || is_made_anew || continue
   seconds=0 known=$(cat "$settings")
   look_around || continue
-  if [ "$(index_of "$interface")" != "$index" ]; then
+  if is_made_anew; then
     # A restart of the network does that to a bond or a VLAN. keepalived 2.2 never takes the address on the new interface.
-    echo "$interface is a new interface: keepalived starts again."
+    echo 'An interface is new: keepalived starts again.'
     stop
     start
   elif [ "$(configuration)" != "$(cat keepalived.conf)" ]; then

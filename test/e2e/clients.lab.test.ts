@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { blockVrrp, holdersOf, must } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
@@ -14,6 +15,7 @@ import { describeWith } from './with-programs.ts';
 import { CLIENT_DATABASE } from './writing-client.ts';
 
 const version = storyRelease();
+const HAPROXY = schema.properties.images.properties.haproxy.default;
 
 /** Each test continues from the last. */
 function story(): void {
@@ -23,7 +25,7 @@ function story(): void {
   let second: LabHost;
   let third: LabHost;
   let moving: Place;
-  const declared = { proxies: 2, moves: false, image: 'haproxy:3.4.8', connections: '4096' };
+  const declared = { proxies: 2, moves: false, image: HAPROXY, connections: '4096' };
 
   beforeAll(async () => {
     lab = await startLab({ hosts: 3, docker: true });
@@ -31,7 +33,7 @@ function story(): void {
     await Promise.all([importStarRocks(lab, version, { STANDIN_SPEED: '3' }), importProxies(lab)]);
     await Promise.all(
       lab.hosts.map(host =>
-        must(host, 'for n in 9 10; do docker tag haproxy:3.4.8 haproxy:3.4.$n; done'),
+        must(host, `for n in 9 10; do docker tag ${HAPROXY} haproxy:3.4.$n; done`),
       ),
     );
     cluster = new LabCluster(lab, { version });
@@ -68,6 +70,15 @@ function story(): void {
           1,
       ),
     );
+
+  /** Returns the numbers of the signals that Docker has sent to the proxies of this machine. */
+  const proxySignals = async (host: LabHost): Promise<string[]> => {
+    const filters = '--filter container=starrocks-haproxy --filter event=kill';
+    const format = `--format '{{.Actor.Attributes.signal}}'`;
+    const signals = await must(host, `docker events --since 0 --until 0s ${filters} ${format}`);
+    expect(signals.split('\n')).toEqual(expect.arrayContaining(['10', '15']));
+    return signals.split('\n');
+  };
 
   const errors = async (): Promise<string[]> =>
     (await cluster.run('status')).findings.flatMap(({ severity, found }) =>
@@ -108,7 +119,27 @@ function story(): void {
     expect(await answer.json()).toMatchObject({ Status: 'Success' });
   });
 
+  it('a loader in a second network of the machine loads through the proxy', async () => {
+    await must(first, 'ip address add 198.51.100.1/24 dev eth0');
+    await must(third, 'ip address add 198.51.100.3/24 dev eth0');
+    const answer = await must(
+      third,
+      `echo 0 | curl -sS --noproxy '*' -u root: -H 'Expect: 100-continue' -T - http://198.51.100.1:8080/api/${CLIENT_DATABASE}/stock/_stream_load`,
+    );
+    await must(first, 'ip address del 198.51.100.1/24 dev eth0');
+    await must(third, 'ip address del 198.51.100.3/24 dev eth0');
+    expect(JSON.parse(answer)).toMatchObject({ Status: 'Success' });
+  });
+
   it('the proxies are replaced one by one, so a client that knows both always reaches one', async () => {
+    // The first one ignores the stop signal of its image, as the script of 0.12.0 does.
+    await must(
+      first,
+      `cd ${first.deployDir}/conf/haproxy && sed -i.ours '/^trap/s/ USR1//' haproxy.sh && docker restart starrocks-haproxy`,
+    );
+    await becomes(() => isServed({ host: first.address, port: 3306 }), true);
+    await must(first, `cd ${first.deployDir}/conf/haproxy && mv haproxy.sh.ours haproxy.sh`);
+
     const both = [first, second].map(({ address: host }) => ({ host, port: 3306 }));
     const { failures } = await withClients(both, async () => {
       declare({ image: 'haproxy:3.4.9' });
@@ -117,6 +148,7 @@ function story(): void {
       );
     });
     expect(failures).toEqual([]);
+    for (const host of [first, second]) expect(await proxySignals(host)).not.toContain('9');
   });
 
   it('a deploy refuses a virtual IP that another machine already has', async () => {

@@ -364,6 +364,7 @@ describeOnMachines(
         inodes_free: expect.stringMatching(/^\d+$/),
         folder_entries: './',
         own_addresses: expect.anything(),
+        own_networks: expect.any(String),
         reverse_lookup: 'hangs',
         routes_beside_docker: expect.any(String),
         known_names: '',

@@ -23,31 +23,63 @@ const { root } = scratch(
   new Map<string, { text: string }>([...files, ['health', { text: 'HAProxy is well' }]]),
 );
 
-const STORY = `
+/** The nodes' network is on eth0, and that of the clients on eth1. */
+const SETUP = `
 plug() {
-  ip link add eth0 type veth peer name switch && ip address add 192.0.2.1/24 dev eth0
-  ip link set switch up && ip link set eth0 up
+  ip link add "$1" type veth peer name "switch-$1" && ip address add "$2" dev "$1"
+  ip link set "switch-$1" up && ip link set "$1" up
 }
 holds() {
-  timeout 40 sh -c 'until ip -o address | grep -qF 192.0.2.100/; do sleep 0.2; done' && echo "holds it $1"
+  timeout 40 sh -c "until ip -o address | grep -qF $address/; do sleep 0.2; done" &&
+    ip -o address show to "$address" | awk '{ print "holds it on", $2 }'
 }
-mount -t tmpfs none /run && ip link set lo up && plug && busybox httpd -p 8080 -h . || exit
-sh "$PWD/keepalived.sh" "$PWD" 192.0.2.100 >log 2>&1 &
-holds 'at first'
-ip link delete eth0
-timeout 40 sh -c 'until grep -q waits state; do sleep 0.2; done'
-plug
-holds again
+gives_up() {
+  timeout 40 sh -c "until grep -q waits state && ! ip -o address | grep -qF $address/; do sleep 0.2; done" && echo 'gives it up'
+}
+address=$1
+mount -t tmpfs none /run && ip link set lo up && busybox httpd -p 8080 -h . || exit
+plug eth0 192.0.2.1/24 && plug eth1 198.51.100.1/24 && ip route add default via 192.0.2.254 || exit
+mkdir /run/bin && for name in ip awk grep; do ln -s "$(command -v busybox)" /run/bin/$name; done
+PATH=/run/bin:$PATH sh "$PWD/keepalived.sh" "$PWD" "$address" >log 2>&1 &
 `;
+
+const linesOf = (virtualIp: string, story: string): string[] =>
+  spawnSync('unshare', [...ALONE, 'sh', '-c', `${SETUP}${story}`, 'sh', virtualIp], {
+    cwd: root,
+    encoding: 'utf8',
+  })
+    .stdout.trimEnd()
+    .split('\n');
 
 describeInLab('keepalived', () =>
   describeWith(['keepalived', 'busybox'], 'in its real program', () => {
-    it('takes the virtual IP again after its network interface was deleted and recreated', () => {
-      const { stdout } = spawnSync('unshare', [...ALONE, 'sh', '-c', STORY], {
-        cwd: root,
-        encoding: 'utf8',
-      });
-      expect(stdout).toBe('holds it at first\nholds it again\n');
+    it.each([
+      ['192.0.2.100', 'eth0', '192.0.2.1/24'],
+      ['198.51.100.100', 'eth1', '198.51.100.1/24'],
+    ])(
+      'puts %s on %s, also after that interface was deleted and recreated',
+      (virtualIp, device, own) => {
+        const story = `holds; ip link delete ${device}; gives_up; plug ${device} ${own}; holds`;
+        expect(linesOf(virtualIp, story)).toEqual([
+          `holds it on ${device}`,
+          'gives it up',
+          `holds it on ${device}`,
+        ]);
+      },
+    );
+
+    it("gives the virtual IP up while the clients' network has no link", () => {
+      const story =
+        'holds; ip link set switch-eth1 down; gives_up; ip link set switch-eth1 up; holds';
+      expect(linesOf('198.51.100.100', story)).toEqual([
+        'holds it on eth1',
+        'gives it up',
+        'holds it on eth1',
+      ]);
+    });
+
+    it("keeps a virtual IP that only a router can bring on the nodes' interface", () => {
+      expect(linesOf('203.0.113.100', 'holds')).toEqual(['holds it on eth0']);
     });
   }),
 );

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { haproxyFiles } from '#compiler/clients/proxy-services.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import { renderReadme } from '#compiler/emit/readme.ts';
@@ -73,13 +74,19 @@ describe('the HAProxy for clients', () => {
     expect(others.filter(([path, { text }]) => text !== before.get(path)?.text)).toEqual([]);
   });
 
-  it('binds to all interfaces on a host given by name, because the name may resolve to loopback there', () => {
-    const [first, ...rest] = proxied().hosts;
-    const named = cluster({ hosts: [{ ...(first ?? host('')), address: 'db-1' }, ...rest] });
-    const { text } = emitCluster(named).files.get('hosts/db-1/conf/haproxy/haproxy.cfg') ?? {
-      text: '',
-    };
-    expect(text).toContain('frontend mysql_clients\n  bind :3306\n');
+  it.each([
+    ['10.0.0.1', [':PORT', '10.0.0.1:PORT']],
+    ['fd00::1', ['[::]:PORT v4v6', '[fd00::1]:PORT']],
+    // The name may resolve to loopback there.
+    ['db-1', [':PORT']],
+    ['127.0.0.31', ['127.0.0.31:PORT']],
+  ])('listens in every network of the machine, unless it is on loopback: %s', (address, binds) => {
+    const config = haproxyFiles(cluster(), host(address, { proxy })).find(({ path }) =>
+      path.endsWith('haproxy.cfg'),
+    );
+    expect(config?.text.match(/(?<=^ {2}bind ).*/gm)).toEqual(
+      ['3306', '8080'].flatMap(port => binds.map(bind => bind.replace('PORT', port))),
+    );
   });
 
   it('needs no restart for a new FE, another port or a changed list of proxies', () => {

@@ -132,6 +132,7 @@ describe('doctor and a deploy', () => {
       'Prometheus reaches the nodes',
       'HAProxy reaches the FEs',
       'address of clients is free',
+      'address of clients is in a network of the machine',
     ];
     // folders.test.ts has machines with further disks.
     // closed-folders.test.ts has machines with real folders.

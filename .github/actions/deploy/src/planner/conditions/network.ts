@@ -24,6 +24,7 @@ import { FIREWALL_LETS_MACHINES_IN } from './firewall.ts';
 import { selfResolvedIp } from './host-names.ts';
 import { addToEtcHosts, CLOUD_INIT_HOSTS_TEMPLATE_PROBE } from './next-boot.ts';
 import { type Route, type RouteSource, routesFrom } from './routes.ts';
+import { VIRTUAL_IP_HAS_NETWORK } from './virtual-ip-network.ts';
 
 /** Advice for an SSH server that forwards no ports: text without its last full stop. */
 export const ALLOW_FORWARDING_HINT =
@@ -285,5 +286,6 @@ export const NETWORK_CONDITIONS: readonly MachineCondition[] = [
   PROMETHEUS_REACHES_NODES,
   HAPROXY_REACHES_FRONTENDS,
   VIRTUAL_IP_IS_FREE,
+  VIRTUAL_IP_HAS_NETWORK,
   FIREWALL_LETS_MACHINES_IN,
 ];

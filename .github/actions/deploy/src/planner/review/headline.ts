@@ -28,6 +28,7 @@ import {
 import type { World } from '../world/world.ts';
 import type { DeploySettingChange } from './config-changes.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
+import { openedProxyDangers } from './opened-proxies.ts';
 import { outdatedFilterDangers, withoutImpliedFilterSteps } from './packet-filters.ts';
 import { releaseClauses } from './release-clauses.ts';
 import { replicaDangers } from './replica-dangers.ts';
@@ -211,6 +212,7 @@ export function rolloutDangers(
     ...lostSettings(view, steps),
     ...replicaDangers(view, steps),
     ...outdatedFilterDangers(view, steps),
+    ...openedProxyDangers(view, steps),
   ];
 }
 
