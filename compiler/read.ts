@@ -65,6 +65,7 @@ import { decodeClusterFile } from './source/decode.ts';
 import type { YamlNode } from './source/node.ts';
 import { normalizeSource } from './source/normalize.ts';
 import { parseClusterYaml } from './source/parse.ts';
+import { keptProxyImages } from './stored/earlier-proxies.ts';
 
 export interface ClusterYamlReadResult {
   /** The validated cluster; null if any diagnostic is an error. */
@@ -81,7 +82,7 @@ export interface ClusterYamlReadResult {
  * Reads cluster.yaml, fills in every default and checks every rule.
  * @param input.file name of the file, for the diagnostics
  * @param input.text the file; pass bytes if it comes from a disk, because only they show a wrong encoding
- * @param input.previous parsed JSON of the previous cluster.json, or undefined; only its ports, host names and bucket are read
+ * @param input.previous parsed JSON of the previous cluster.json, or undefined; only its ports, host names, bucket and proxy images are read
  * @param input.wasNeverDeployed true if the ports of `previous` were never deployed, so they may still change
  * @param input.readPreviousConf returns the text of all previous conf and Compose files; a secret that is already in them is
  *   a warning instead of an error
@@ -150,7 +151,7 @@ export function readCluster(input: {
   if (diagnostics.some(({ severity }) => severity === 'error'))
     return { cluster: null, diagnostics, spellingFixes };
 
-  const cluster = clusterOf(draft, ports);
+  const cluster = clusterOf(draft, ports, input.previous);
   const hostSpans = draft.hosts.map(host => host.at);
   const conflicts = checkOtherClusters(
     { file: input.file, cluster },
@@ -201,13 +202,18 @@ function portRequest(draft: UnvalidatedCluster): PortRequest {
   };
 }
 
-function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
+function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts, previous: unknown): Cluster {
   const { cluster, starrocks, images, master_host, ...settings } = applyDefaults(
     CLUSTER_SCHEMA,
     draft,
   );
   const version = starrocks.version ?? '';
-  const allImages = imagesOf(images, version, draft);
+  const kept = keptProxyImages(previous);
+  const proxyImages = {
+    haproxy: draft.images.haproxy?.value ?? kept.haproxy ?? images.haproxy,
+    keepalived: draft.images.keepalived?.value ?? kept.keepalived ?? images.keepalived,
+  };
+  const allImages = imagesOf({ ...images, ...proxyImages }, version, draft);
 
   const programOn = (host: UnvalidatedHost): BeProgram => {
     const release = canaryReleaseOn(host, draft);

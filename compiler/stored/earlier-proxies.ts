@@ -1,4 +1,5 @@
 /** What the proxies of earlier versions did, and how to recognise them. */
+import type { ClusterJson } from '../contract/cluster-json.ts';
 
 /** The SHA-256 of haproxy.sh from 0.3.0 to 0.12.0. It reaches a machine together with haproxy.cfg. */
 const SCRIPTS_OF_ONE_NETWORK: readonly (string | undefined)[] = [
@@ -12,3 +13,24 @@ const SCRIPTS_OF_ONE_NETWORK: readonly (string | undefined)[] = [
  */
 export const listensInOneNetwork = (fileHashes: Readonly<Record<string, string>>): boolean =>
   SCRIPTS_OF_ONE_NETWORK.includes(fileHashes['conf/haproxy/haproxy.sh']);
+
+/** Add the old default here whenever a proxy gets a new one. */
+const EARLIER_DEFAULT_IMAGES = [
+  ['haproxy', 'haproxy:3.4.8'],
+  ['keepalived', 'osixia/keepalived:2.3.4'],
+] as const;
+
+/**
+ * Returns the earlier default images that the proxies of a cluster still run, without a registry. They stay the defaults of that
+ * cluster, because a new image would close the connections of its clients.
+ * @param previous the last cluster.json of any version
+ */
+export function keptProxyImages(previous: unknown): { haproxy?: string; keepalived?: string } {
+  const hosts = (previous as Pick<ClusterJson, 'hosts'> | undefined)?.hosts ?? [];
+  const tools = hosts.flatMap(host => host.tools ?? []);
+  return Object.fromEntries(
+    EARLIER_DEFAULT_IMAGES.filter(([, name]) =>
+      tools.some(tool => `/${tool?.image}`.endsWith(`/${name}`)),
+    ),
+  );
+}

@@ -171,6 +171,7 @@ defaults:
   extra_hosts: { hive: 10.0.0.9 }
   resources: { memory: 64G, fe_cpus: 4 }
 monitoring: { host: 10.0.0.3 }
+images: { prometheus: "prom/prometheus:v3.13.7", grafana: "grafana/grafana:13.3.3" }
 hosts:
   - { address: 10.0.0.1, be: none }
   - { address: 10.0.0.2, fe: observer, be: { count: 2 }, folders: { be_spill: /fast/spill } }

@@ -52,7 +52,7 @@ describe('the monitoring host', () => {
     expect(tools.map(({ name, image, port, data }) => [name, image, port, data])).toEqual([
       [
         'starrocks-prometheus',
-        'prom/prometheus:v3.13.7',
+        'prom/prometheus:v3.17.0',
         9090,
         '/opt/starrocks-ha/data/prometheus',
       ],
@@ -62,7 +62,7 @@ describe('the monitoring host', () => {
         9093,
         '/opt/starrocks-ha/data/alertmanager',
       ],
-      ['starrocks-grafana', 'grafana/grafana:13.3.3', 3000, '/opt/starrocks-ha/data/grafana'],
+      ['starrocks-grafana', 'grafana/grafana:13.4.1', 3000, '/opt/starrocks-ha/data/grafana'],
     ]);
     expect(Object.keys(servicesOf(watched()))).toEqual(tools.map(({ name }) => name));
     for (const { kind, digest } of tools)

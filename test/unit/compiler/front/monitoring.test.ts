@@ -16,9 +16,9 @@ describe('the `monitoring` setting of cluster.yaml', () => {
   it('needs only the address of a host, which need not run an FE or BE', () => {
     const watched = quiet(withHost(alone) + WATCHED);
     expect(watched?.images).toMatchObject({
-      prometheus: 'prom/prometheus:v3.13.7',
+      prometheus: 'prom/prometheus:v3.17.0',
       alertmanager: 'prom/alertmanager:v0.35.1',
-      grafana: 'grafana/grafana:13.3.3',
+      grafana: 'grafana/grafana:13.4.1',
     });
     expect(watched?.hosts.map(({ monitoring }) => monitoring)).toEqual([
       null,

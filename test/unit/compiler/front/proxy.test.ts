@@ -77,7 +77,7 @@ describe('clients.address', () => {
   it('takes its keepalived image from `images.registry`, unless `images.keepalived` is set', () => {
     const imageOf = (images: string) =>
       read(withLine(`images: { ${images} }`)).cluster?.images.keepalived;
-    expect(imageOf('registry: mirror.internal')).toBe('mirror.internal/osixia/keepalived:2.3.4');
+    expect(imageOf('registry: mirror.internal')).toBe('mirror.internal/osixia/keepalived:2.4.3');
     expect(imageOf('registry: mirror.internal, keepalived: own/vrrp:1')).toBe('own/vrrp:1');
   });
 });
