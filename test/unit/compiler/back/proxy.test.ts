@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { haproxyFiles } from '#compiler/clients/proxy-services.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
 import { renderReadme } from '#compiler/emit/readme.ts';
@@ -35,7 +36,7 @@ describe('the HAProxy for clients', () => {
       {
         kind: 'haproxy',
         name: 'starrocks-haproxy',
-        image: 'haproxy:3.4.8',
+        image: 'haproxy:3.5.2',
         digest: expect.stringMatching(/^[0-9a-f]{64}$/),
         port: 3306,
         http_port: 8080,
@@ -73,13 +74,19 @@ describe('the HAProxy for clients', () => {
     expect(others.filter(([path, { text }]) => text !== before.get(path)?.text)).toEqual([]);
   });
 
-  it('binds to all interfaces on a host given by name, because the name may resolve to loopback there', () => {
-    const [first, ...rest] = proxied().hosts;
-    const named = cluster({ hosts: [{ ...(first ?? host('')), address: 'db-1' }, ...rest] });
-    const { text } = emitCluster(named).files.get('hosts/db-1/conf/haproxy/haproxy.cfg') ?? {
-      text: '',
-    };
-    expect(text).toContain('frontend mysql_clients\n  bind :3306\n');
+  it.each([
+    ['10.0.0.1', [':PORT', '10.0.0.1:PORT']],
+    ['fd00::1', ['[::]:PORT v4v6', '[fd00::1]:PORT']],
+    // The name may resolve to loopback there.
+    ['db-1', [':PORT']],
+    ['127.0.0.31', ['127.0.0.31:PORT']],
+  ])('listens in every network of the machine, unless it is on loopback: %s', (address, binds) => {
+    const config = haproxyFiles(cluster(), host(address, { proxy })).find(({ path }) =>
+      path.endsWith('haproxy.cfg'),
+    );
+    expect(config?.text.match(/(?<=^ {2}bind ).*/gm)).toEqual(
+      ['3306', '8080'].flatMap(port => binds.map(bind => bind.replace('PORT', port))),
+    );
   });
 
   it('needs no restart for a new FE, another port or a changed list of proxies', () => {
@@ -174,7 +181,9 @@ describe('the floating client address (keepalived)', () => {
   });
 
   it('keeps the digests that 0.3.0 gave to HAProxy and keepalived, so that an update ends no connection', () => {
-    expect(emitCluster(moving).clusterJson.hosts[0]?.tools?.map(({ digest }) => digest)).toEqual([
+    const kept = { haproxy: 'haproxy:3.4.8', keepalived: 'osixia/keepalived:2.3.4' };
+    const updated = { ...moving, images: { ...moving.images, ...kept } };
+    expect(emitCluster(updated).clusterJson.hosts[0]?.tools?.map(({ digest }) => digest)).toEqual([
       'acd5b6a90d5d2beb0eda63d25cbc816c6270cb62524e4afc2682b43b98a10ffd',
       '604c91f5873e0eb1f0e54f86154d12659faf94e5fa8e932d8d3a6b5272d77522',
     ]);
