@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
 import { emitCluster } from '#compiler/emit/emit.ts';
-import { feDefault } from '#compiler/releases/known-settings.ts';
+import { isFeDefault } from '#compiler/releases/known-settings.ts';
 import { cluster } from './sample.ts';
 
 const keysOf = (text: string): string[] =>
@@ -55,7 +55,8 @@ describe('the generated fe.conf and be.conf', () => {
   it('keep no log for a shorter time than StarRocks does', () => {
     const ages = [...renderFeConf({}).matchAll(/^(\w+_delete_age) = (.*)$/gm)];
     expect(ages.map(([, name]) => name)).toContain('audit_log_delete_age');
-    for (const [, name = '', age] of ages) expect(age, name).toBe(feDefault(name, '4.1.8'));
+    for (const [, name = '', age] of ages)
+      expect(isFeDefault(name, age ?? '', '4.1.8'), name).toBe(true);
   });
 
   it.each([
