@@ -77,7 +77,9 @@ export function confValueKind(
   release?: string,
 ): ConfValueKind | undefined {
   const type = confDeclaration(file, name, release)?.type;
-  if (type === 'text' && file === 'be_conf' && MEMORY_KEY.test(name)) return 'memory';
+  // Two of these are numbers before 4.0, and must be corrected as amounts for the later releases.
+  const isText = type === 'text' || release === undefined;
+  if (isText && file === 'be_conf' && MEMORY_KEY.test(name)) return 'memory';
   return type && KINDS_BY_TYPE[type];
 }
 

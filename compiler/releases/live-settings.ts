@@ -30,6 +30,9 @@ const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
     'lake_compaction_simple_selector_min_versions',
     'lake_compaction_simple_selector_threshold_seconds',
     'lake_compaction_simple_selector_threshold_versions',
+    'jdbc_row_count_cache_expire_sec',
+    'jdbc_row_count_cache_max_size',
+    'jdbc_row_count_cache_refresh_sec',
     'metadata_journal_queue_size',
     'mv_plan_cache_max_size',
     'pipe_listener_interval_millis',
@@ -92,6 +95,10 @@ const NEEDS_RESTART: Readonly<Record<FeOrBe, ReadonlySet<string>>> = {
     'trash_file_expire_time_sec',
     'rejected_record_local_retention_hours',
     'enable_binary_plain_delta_offset',
+    'lake_enable_pk_preserve_txn_delete_order',
+    'lake_enable_protobuf_file_checksum',
+    // StarRocks does not support a change of this one while it publishes (config.h).
+    'lake_enable_txn_vlog_group',
   ]),
 };
 /** Vacuum settings need a restart too, because a live change deletes files in the object storage at once. */

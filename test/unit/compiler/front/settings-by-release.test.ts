@@ -101,3 +101,8 @@ describe.each(['3.5.21', '4.0.18', '4.1.10', '4.2.2'])('StarRocks %s', release =
     expect(fixed.filter(name => !NON_GLOBAL_VARIABLES.has(name))).toEqual([]);
   });
 });
+
+it('an amount of memory is corrected although its key was a number in an older release', () => {
+  expect(codesOfBeConf('block_cache_disk_size: 100GB', '4.1.8')).not.toContain('E_TYPE');
+  expect(codesOfBeConf('block_cache_disk_size: 100GB', '3.5.21')).toContain('E_TYPE');
+});
