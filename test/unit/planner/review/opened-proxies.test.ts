@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { PORTS_ARE_FREE } from '#deploy/planner/conditions/ports.ts';
 import { reviewChange } from '#deploy/planner/review/review.ts';
+import { parsePortListeners } from '#deploy/remote/machine/nodes/processes.ts';
+import { deployed, machineOf } from '../plan/worlds.ts';
 import { sides, three, yaml } from './sides.ts';
 
 /** The SHA-256 of haproxy.sh in version 0.12.0. */
@@ -43,4 +46,23 @@ it('a review says nothing of proxies that listen everywhere already', () => {
 
   expect(reviewOfUpdate(named).dangers).toEqual([]);
   expect(reviewChange(otherPort).dangers.join()).not.toContain('every network');
+});
+
+it("another program that has a proxy's port on 127.0.0.1 refuses the update, because the proxy would not start again", () => {
+  const { head } = sides(yaml(HOSTS, PROXIES), yaml(HOSTS, PROXIES));
+  const codeUnder = (installed: ClusterJson) => {
+    const [host] = head.hosts;
+    if (host === undefined) throw new Error('no host');
+    const machine = {
+      ...machineOf(deployed(installed), host.address),
+      listeners: parsePortListeners(host, '0100007F 13306 7\n', '', new Map()),
+    };
+    expect(machine.listeners.map(({ port }) => port)).toEqual([13306]);
+    const fleet = { desired: head, machines: new Map([[host.address, machine]]) };
+    const { refusalCode } = PORTS_ARE_FREE;
+    const examined = { host, machine, fleet } as Parameters<typeof PORTS_ARE_FREE.findFault>[0];
+    return typeof refusalCode === 'function' ? refusalCode(examined) : refusalCode;
+  };
+
+  expect([codeUnder(withEarlierProxies(head)), codeUnder(head)]).toEqual(['E_PORT_TAKEN', null]);
 });

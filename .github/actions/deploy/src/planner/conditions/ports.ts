@@ -5,6 +5,7 @@ import type {
   ClusterJson,
   FeService,
 } from '#compiler/contract/cluster-json.ts';
+import { listensInOneNetwork } from '#compiler/stored/earlier-proxies.ts';
 import type { ObservedMachine, PortListener } from '../world/machines/observed-machine.ts';
 import { allServicesOf, openedPorts, portsOfHost } from '../world/nodes/placement.ts';
 import {
@@ -67,9 +68,14 @@ export const PORTS_ARE_FREE: MachineCondition = {
   appliesTo: 'all',
   checkedBefore: 'anything',
   factCommands: null,
-  // A taken port of a proxy or of monitoring is only a warning, because the cluster works without them.
-  refusalCode: examined =>
-    takenPorts(examined).every(({ service }) => 'port' in service) ? null : 'E_PORT_TAKEN',
+  // A taken port of a proxy or of monitoring is only a warning, because the cluster works without them. But a proxy that
+  // listens in one network may serve clients beside that program, and would never start again with today's files.
+  refusalCode: examined => {
+    const hasEarlierProxy = listensInOneNetwork(examined.machine.file_hashes);
+    const isHarmless = ({ service }: TakenPort): boolean =>
+      'port' in service && !(service.kind === 'haproxy' && hasEarlierProxy);
+    return takenPorts(examined).every(isHarmless) ? null : 'E_PORT_TAKEN';
+  },
   findFault: examined => {
     const [first, ...more] = takenPorts(examined).map(
       ({ service, portName, listener: { port, owner_process } }) => ({
