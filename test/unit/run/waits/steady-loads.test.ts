@@ -1,11 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
-import { knownValue } from '#compiler/base/known-or-unknown.ts';
+import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { Problem } from '#deploy/base/error.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import type { OpenTransaction } from '#deploy/planner/world/replicas/drain-facts.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { isLongLoad } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import { isLongLoad, RunningLoadsWaiter } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import type { ObservationScope } from '#deploy/run/converge-types.ts';
 import { confirmStopAfterLongWait } from '#deploy/run/waits/after-long-wait.ts';
 import { RunningJobWaiter } from '#deploy/run/waits/job-waits.ts';
 import { runWave } from '#deploy/run/wave.ts';
@@ -14,8 +15,11 @@ import {
   cluster,
   deployed,
   everything,
+  tabletOn,
   withBlacklists,
+  withLateReplicas,
   withRows,
+  withTablets,
 } from '../../planner/plan/worlds.ts';
 
 const MINUTE = 60_000;
@@ -108,6 +112,48 @@ describe('two loaders that never pause together', () => {
   });
 });
 
+describe('a prepared load that is open when a BE is back', () => {
+  const prepared = overlappingLoads(MINUTE, 0).map(load => ({ ...load, is_prepared: true }));
+
+  /** Returns the answers that the next node gets, if the load commits after this time. */
+  async function answersTo(node: 'BE' | 'leader', commitsAfterMs: number, isOlder = false) {
+    const { steps, view } = turnOf(three, node);
+    const loads = new RunningLoadsWaiter({ limitMs: 0, minimumWaitMs: 0, pollMs: 0 });
+    await loads.wait(async () => (isOlder ? prepared : []));
+    await loads.waitAfterReturn(async () => prepared);
+
+    return new Clock().rule(async () => {
+      const commitsAtMs = Date.now() + commitsAfterMs;
+      const waiter = new RunningJobWaiter({
+        waitLimitMs: MINUTE,
+        mayInterruptJobs: false,
+        signal: new AbortController().signal,
+        onProgress: () => undefined,
+        readRunningJobs: async () => knownValue({ counts: new Map(), loads: [] }),
+        readLoadsWithoutBackend: () =>
+          loads.loadsWithoutBackend(async () => (Date.now() < commitsAtMs ? prepared : [])),
+      });
+
+      const answers = [await waiter.waitBeforeSteps(steps, view)];
+      while (answers.at(-1) === true) answers.push(await waiter.waitBeforeSteps(steps, view));
+      return answers;
+    });
+  }
+
+  it('keeps the next BE running for as long as it is open', async () => {
+    expect(await answersTo('BE', 60 * MINUTE)).toMatchObject([true, { code: 'E_JOBS_RUNNING' }]);
+  });
+
+  it.each([0, 30_000])('has the replicas read again if it commits after %i ms', async ms => {
+    expect(await answersTo('BE', ms)).toEqual([true, false]);
+  });
+
+  it('delays no leader, and no BE if it began before the blacklisting', async () => {
+    expect(await answersTo('leader', 60 * MINUTE)).toEqual([false]);
+    expect(await answersTo('BE', 60 * MINUTE, true)).toEqual([false]);
+  });
+});
+
 describe('a blacklisted BE that has waited long for its loads', () => {
   const { steps, view, progress } = turnOf(three, 'BE');
 
@@ -120,7 +166,8 @@ describe('a blacklisted BE that has waited long for its loads', () => {
     });
     const fleet = {
       run,
-      observe: async () => later,
+      observe: async (_: World, { replicas }: ObservationScope) =>
+        replicas === 'read' ? later : { ...later, replicas: NOT_READ },
       lockedHosts: new Set(Object.keys(later.hosts)),
     };
     const waiter = new RunningJobWaiter({
@@ -153,6 +200,17 @@ describe('a blacklisted BE that has waited long for its loads', () => {
       ...rows,
       backends: rows.backends.map((row, at) => ({ ...row, alive: at !== 2 })),
     }));
+    expect(await runStep(later)).toEqual([['E_GATE'], false]);
+  });
+
+  it('restarts although the writes since its blacklisting have outdated its own replicas', async () => {
+    expect(await runStep(withTablets(view.world, tabletOn([2, 3])))).toEqual([[], true]);
+  });
+
+  it.each([
+    ['a commit has outdated a replica on another BE', withTablets(view.world, tabletOn([1, 2]))],
+    ['the replicas cannot be read again', withLateReplicas(view.world)],
+  ])('keeps running if %s', async (_, later) => {
     expect(await runStep(later)).toEqual([['E_GATE'], false]);
   });
 

@@ -10,13 +10,19 @@ import {
   type ClusterView,
   type FeNode,
 } from '../../planner/world/cluster-view.ts';
+import { tabletsThatNeedBackend } from '../../planner/world/gates/needed-replicas.ts';
 import { reportedStartTime } from '../../planner/world/nodes/member-rows.ts';
 import { planProblem } from '../../planner/world/refusal.ts';
+import {
+  countTabletsIn,
+  type TabletGroup,
+  tablesOfGroups,
+} from '../../planner/world/replicas/replica-map.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
 import type { FleetOperations } from '../converge-types.ts';
-import type { RunningJobWaiter } from './job-waits.ts';
+import { backendsAtReplicaGate, type RunningJobWaiter } from './job-waits.ts';
 
-/** Waits for the jobs that have begun meanwhile, and checks that the other nodes have stayed up. Returns null if so. */
+/** Waits for the jobs that have begun meanwhile, and checks that the other nodes and their replicas are still there. Returns null if so. */
 export async function confirmStopAfterLongWait(
   steps: readonly Step[],
   view: ClusterView,
@@ -26,8 +32,17 @@ export async function confirmStopAfterLongWait(
   const jobsProblem = await jobWaiter.waitAfterLoads(steps, view);
   if (jobsProblem !== null) return jobsProblem;
 
-  const world = await fleet.observe(view.world, { machines: [], probedHosts: [], poll: ['rows'] });
-  const change = describeFailedNodes(steps, view, buildView({ ...view, world }));
+  const needsReplicas = backendsAtReplicaGate(steps, view).length > 0;
+  const world = await fleet.observe(view.world, {
+    machines: [],
+    probedHosts: [],
+    poll: ['rows'],
+    ...(needsReplicas && { replicas: 'read' }),
+  });
+  const now = buildView({ ...view, world });
+  const change =
+    describeFailedNodes(steps, view, now) ??
+    (needsReplicas ? describeLostReplicas(steps, view, now) : null);
   if (change === null) return null;
 
   return planProblem(
@@ -36,6 +51,29 @@ export async function confirmStopAfterLongWait(
     `The node was not stopped, because ${change} while the run waited for loads.`,
     way`The cluster changed during this run. ${RUN_AGAIN}.`,
   );
+}
+
+/** The gate itself would fail now, because each write since the blacklisting has outdated a replica of the stopping BEs. */
+function describeLostReplicas(
+  steps: readonly Step[],
+  before: ClusterView,
+  now: ClusterView,
+): string | null {
+  const { replicas } = now.world;
+  if (!replicas.known) return `the state of the replicas became unknown (${replicas.reason})`;
+
+  const endangered = endangeredTablets(steps, now);
+  if (countTabletsIn(endangered) <= countTabletsIn(endangeredTablets(steps, before))) return null;
+  return `tablets of ${abbreviateList(tablesOfGroups(endangered), 3)} lost a healthy replica on another BE`;
+}
+
+function endangeredTablets(steps: readonly Step[], view: ClusterView): TabletGroup[] {
+  const { replicas } = view.world;
+  const unhealthy = replicas.known ? replicas.value.unhealthy : [];
+  const stopping = backendsAtReplicaGate(steps, view);
+  return [
+    ...new Set(stopping.flatMap(node => tabletsThatNeedBackend(view, unhealthy, node, stopping))),
+  ];
 }
 
 function describeFailedNodes(

@@ -26,6 +26,7 @@ import {
 } from '../../planner/world/loads/jobs-running.ts';
 import { blacklistEntriesForBackend } from '../../planner/world/nodes/blacklists.ts';
 import { hasLostDisk, isDown, isServing } from '../../planner/world/nodes/node-state.ts';
+import type { OpenTransaction } from '../../planner/world/replicas/drain-facts.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
 import { isAtConnectionLimit, nodeKey, type World } from '../../planner/world/world.ts';
 import {
@@ -42,6 +43,8 @@ interface JobWaiterOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal'
     leader: string,
     counted: CountedLoads,
   ) => Promise<KnownOrUnknown<RunningJobs>>;
+  /** Reads the open loads that began while a BE was away. [] says that the last one has just ended, and null that there are none. */
+  readonly readLoadsWithoutBackend?: (leader: string) => Promise<readonly OpenTransaction[] | null>;
   /** How long a run waits for jobs before one restart. If it may interrupt them, all its waits share this time. */
   readonly waitLimitMs: number;
   /** Whether the run may restart nodes once `waitLimitMs` is used up, even if jobs still run. */
@@ -135,7 +138,17 @@ export class RunningJobWaiter {
     }
 
     const turn = this.#turnOf(steps);
-    let obstacle = await this.#readObstacle(leader, harm, turn);
+    const needsReplicas = harm !== 'no loads' && backendsAtReplicaGate(steps, view).length > 0;
+    let isGateOutdated = false;
+    const readObstacle = async (): Promise<Obstacle | null> => {
+      const loads = needsReplicas ? await this.#options.readLoadsWithoutBackend?.(leader) : null;
+      isGateOutdated ||= loads?.length === 0;
+      return this.#readObstacle(leader, harm, turn, loads ?? []);
+    };
+
+    let obstacle = await readObstacle();
+    // Such a load may have committed after the replicas were read.
+    if (isGateOutdated) return true;
     if (obstacle === null) return this.#goOn(turn);
 
     // A leader without a free connection cannot list its jobs, and its restart is the repair.
@@ -166,7 +179,7 @@ export class RunningJobWaiter {
 
       const pollStartMs = performance.now();
       await sleep(Math.min(pollMs, this.#timeLeftMs(obstacle, turn)));
-      obstacle = await this.#readObstacle(leader, harm, turn);
+      obstacle = await readObstacle();
 
       const spentMs = performance.now() - pollStartMs;
       turn.waitedMs += spentMs;
@@ -183,7 +196,12 @@ export class RunningJobWaiter {
   }
 
   /** Returns null if the stop would break nothing. */
-  async #readObstacle(leader: string, harm: HarmToJobs, turn: Turn): Promise<Obstacle | null> {
+  async #readObstacle(
+    leader: string,
+    harm: HarmToJobs,
+    turn: Turn,
+    loadsWithoutBackend: readonly OpenTransaction[],
+  ): Promise<Obstacle | null> {
     const { readRunningJobs, mayInterruptJobs } = this.#options;
     const isBlacklisted = harm === 'long jobs' || harm === 'no loads';
     const jobs = await readRunningJobs(leader, isBlacklisted ? 'long' : 'all');
@@ -194,9 +212,14 @@ export class RunningJobWaiter {
     const loads = harm === 'no loads' ? [] : (jobs.value.loads ?? []);
     if (jobs.value.loads !== null) turn.earlierLoadIds ??= new Set(loads.map(({ id }) => id));
     const protectsEveryLoad = harm === 'all jobs' && !mayInterruptJobs;
-    const protectedLoads = loads.filter(
-      load => protectsEveryLoad || (isLongLoad(load) && turn.earlierLoadIds?.has(load.id)),
-    );
+    const protectedLoads = [
+      ...loadsWithoutBackend,
+      ...loads
+        .filter(
+          load => protectsEveryLoad || (isLongLoad(load) && turn.earlierLoadIds?.has(load.id)),
+        )
+        .filter(load => loadsWithoutBackend.every(({ id }) => id !== load.id)),
+    ];
 
     const work = [
       ...[...counts].map(([kind, count]) => plural(count, kind)),
@@ -241,6 +264,7 @@ export function jobWaiterOfRun(
 
   return new RunningJobWaiter({
     readRunningJobs: (leader, counted) => liveCluster.members.runningJobs(leader, counted),
+    readLoadsWithoutBackend: leader => liveCluster.statements.loadsWithoutBackend(leader),
     onProgress,
     signal,
     // A person who gives the option has usually waited for these jobs already.
@@ -268,6 +292,15 @@ export async function waitBeforeScheduledRollout(
   return waiter.waitBeforeRollout(steps, readOnlyView(desired.cluster, world));
 }
 
+/** Returns the BEs that these steps may stop only because the tablets can spare them. */
+export function backendsAtReplicaGate(steps: readonly Step[], view: ClusterView): BeNode[] {
+  const gates = steps.flatMap(step => step.gates);
+  const keys = new Set(gates.flatMap(gate => (gate.kind === 'replicas-without' ? gate.nodes : [])));
+  return allBackends(view).filter(
+    node => keys.has(node.key) && !isDown(node) && !holdsNoTablets(node),
+  );
+}
+
 function stopsOnlyFrontends(steps: readonly Step[], view: ClusterView): boolean {
   const stoppedKeys = stoppedNodes(steps.flatMap(step => step.operations));
   return stoppedKeys.size === allFrontends(view).filter(({ key }) => stoppedKeys.has(key)).length;
@@ -276,7 +309,7 @@ function stopsOnlyFrontends(steps: readonly Step[], view: ClusterView): boolean 
 /**
  * The jobs that a stop would set back:
  * - `long jobs`: the steps blacklist each BE, and then wait for the open loads themselves. Only a load that is long
- *   already comes first. It may have begun while another BE was away, and then needs both BEs that are left.
+ *   already comes first, and one that began while another BE was away: it needs both BEs that are left.
  * - `no loads`: the steps have done that, and no new load uses their BEs.
  * - `all jobs`: a BE stops while new loads still choose it, although a blacklist could prevent that.
  * - `all jobs, unavoidably`: nothing keeps new loads away from the leader, or from a compute node without a blacklist, and

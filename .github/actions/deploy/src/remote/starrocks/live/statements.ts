@@ -5,6 +5,7 @@ import type { RaiseReplicasStatement } from '../../../planner/world/by-sql/table
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { statementWithRegisteredAddress } from '../../../planner/world/nodes/renamed-members.ts';
 import { isBackendAt } from '../../../planner/world/nodes/status-rows.ts';
+import type { OpenTransaction } from '../../../planner/world/replicas/drain-facts.ts';
 import { replicaCountStatements } from '../../../planner/world/replicas/replica-counts.ts';
 import type {
   BlacklistStatement,
@@ -14,9 +15,12 @@ import type {
 import type { World } from '../../../planner/world/world.ts';
 import { applyStatement, handLeadershipOver } from '../apply-statement.ts';
 import { sqlAccessToFe } from '../cluster-state.ts';
-import type { Database } from '../databases.ts';
 import { readOpenTransactions } from '../loads/open-transactions.ts';
-import { type ProgressAndAbortOptions, RunningLoadsWaiter } from '../loads/running-jobs.ts';
+import {
+  type LoadsReader,
+  type ProgressAndAbortOptions,
+  RunningLoadsWaiter,
+} from '../loads/running-jobs.ts';
 import { changeBlacklist } from '../nodes/blacklist.ts';
 import { showNewDisksToLeader } from '../nodes/new-disks.ts';
 import { replaceLeader } from '../nodes/replace-leader.ts';
@@ -126,18 +130,26 @@ export class LiveStatements {
     }
   }
 
-  #awaitLoads(
-    { is_node_back }: Extract<SqlStatement, { kind: 'awaitLoads' }>,
-    leader: string | null,
-    watcher?: ProgressAndAbortOptions,
-  ): Promise<void> {
-    const readLoads = async (databases: readonly Database[] | null) => {
+  /** See `RunningLoadsWaiter.loadsWithoutBackend`. */
+  loadsWithoutBackend(leader: string): Promise<readonly OpenTransaction[] | null> {
+    return this.runningLoadsWaiter.loadsWithoutBackend(this.#loadsReader(leader));
+  }
+
+  #loadsReader(leader: string | null): LoadsReader {
+    return async databases => {
       const answer = await this.#access.askLeader(leader, sql =>
         readOpenTransactions(sql, databases),
       );
       return answer.known ? answer.value : null;
     };
+  }
 
+  #awaitLoads(
+    { is_node_back }: Extract<SqlStatement, { kind: 'awaitLoads' }>,
+    leader: string | null,
+    watcher?: ProgressAndAbortOptions,
+  ): Promise<void> {
+    const readLoads = this.#loadsReader(leader);
     if (is_node_back === true) return this.runningLoadsWaiter.waitAfterReturn(readLoads, watcher);
 
     const { interrupt_jobs, timeouts } = this.#access.desired;

@@ -198,7 +198,7 @@ export interface ProgressAndAbortOptions {
 }
 
 /** Reads the open loads, or returns null if the leader does not answer. */
-type LoadsReader = (
+export type LoadsReader = (
   databases: readonly Database[] | null,
 ) => Promise<readonly OpenTransaction[] | null>;
 
@@ -217,6 +217,8 @@ export class RunningLoadsWaiter {
   readonly #timing: Timing;
   /** Transactions that were still open when an earlier wait timed out, by id. Waits for other BEs ignore them. */
   readonly #overdue = new Map<string, OpenTransaction>();
+  /** Loads that began while a BE was away, and outlasted the wait after its return. */
+  #loadsWithoutBackend: readonly OpenTransaction[] = [];
 
   constructor(
     timing: Timing = { limitMs: BE_STOP_SECONDS * 1000, minimumWaitMs: 1000, pollMs: 250 },
@@ -234,8 +236,22 @@ export class RunningLoadsWaiter {
     const overdueBefore = new Set(this.#overdue.keys());
     await this.wait(read, watcher);
 
-    for (const { id, is_prepared } of this.overdue)
-      if (!is_prepared && !overdueBefore.has(id)) this.#overdue.delete(id);
+    const outlasting = this.overdue.filter(({ id }) => !overdueBefore.has(id));
+    this.#loadsWithoutBackend = [...this.#loadsWithoutBackend, ...outlasting];
+    for (const { id, is_prepared } of outlasting) if (!is_prepared) this.#overdue.delete(id);
+  }
+
+  /**
+   * Returns the open loads that began without a BE, prepared or not: their commit will outdate its replicas. Returns []
+   * once after the last one has ended, and null from then on.
+   */
+  async loadsWithoutBackend(read: LoadsReader): Promise<readonly OpenTransaction[] | null> {
+    const before = this.#loadsWithoutBackend;
+    if (before.length === 0) return null;
+
+    const openIds = new Set(((await read(databasesOf(before))) ?? before).map(({ id }) => id));
+    this.#loadsWithoutBackend = before.filter(({ id }) => openIds.has(id));
+    return this.#loadsWithoutBackend;
   }
 
   /**
