@@ -16,9 +16,11 @@ import {
   deployed,
   everything,
   tabletOn,
+  tableWith,
   withBlacklists,
   withLateReplicas,
   withRows,
+  withTables,
   withTablets,
 } from '../../planner/plan/worlds.ts';
 
@@ -212,6 +214,12 @@ describe('a blacklisted BE that has waited long for its loads', () => {
     ['the replicas cannot be read again', withLateReplicas(view.world)],
   ])('keeps running if %s', async (_, later) => {
     expect(await runStep(later)).toEqual([['E_GATE'], false]);
+  });
+
+  it('keeps running if a table with one replica has got its first rows meanwhile', async () => {
+    const later = (more = {}) => withTables(view.world, tableWith('scratch.try', 1, more));
+    expect(await runStep(later({ is_empty: true }))).toEqual([[], true]);
+    expect(await runStep(later())).toEqual([['E_OUTAGE'], false]);
   });
 
   it('keeps running under a schema change that has begun meanwhile', async () => {

@@ -104,6 +104,9 @@ describe('a cluster that grows from one machine to three', () => {
     const saying = (pattern: RegExp) => expect.stringMatching(pattern);
 
     expect(raisesOf(world, three)).toEqual(['3 replicas for shop.empty']);
+    expect(plannedSteps(three, world).find(({ action }) => action === 'replicate')).toMatchObject({
+      operations: [{ statement: { only_if_empty: ['shop.empty'] } }],
+    });
     expect(makePlan(three, world, everything).postponed).toMatchObject([
       {
         code: 'E_OUTAGE',

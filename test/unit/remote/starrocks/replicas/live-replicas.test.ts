@@ -74,7 +74,7 @@ async function leaderIn(
     findRoute: (address: string) => ({ address, clock_skew_ms: 0, forward }),
     lookUp: async () => undefined,
   };
-  const { replicas } = new LiveCluster(
+  const { replicas, statements } = new LiveCluster(
     desired,
     routes,
     { user: 'root', password: null },
@@ -98,7 +98,7 @@ async function leaderIn(
     );
     return found.map(({ check, message }) => `${check.name}: ${message}`);
   };
-  return { fe, replicas, read, findings };
+  return { fe, replicas, statements, read, findings };
 }
 
 function unhealthyTables({ replicas }: World): string[] {
@@ -294,6 +294,50 @@ describe('a reading of the replicas', () => {
     expect(fe.statements).toEqual(
       ['`orders`', '/partitions', '`orders`'].map(part => expect.stringContaining(part)),
     );
+  });
+});
+
+describe('a table with one replica that was empty', () => {
+  async function leaderWithEmptyTables() {
+    const partitions = { version: '1' };
+    const leader = await leaderIn('healthy', {
+      instead: (sql, answer) => {
+        if (sql.startsWith('ALTER')) return [];
+        const thin = withColumn(answer, 'ReplicationNum', () => '1');
+        return withColumn(thin, 'VisibleVersion', () => partitions.version);
+      },
+    });
+    return { ...leader, partitions, world: await leader.read() };
+  }
+
+  it('shows its first rows at the next gate', async () => {
+    const { replicas, partitions, world } = await leaderWithEmptyTables();
+    const countEmpty = async () =>
+      mapKnown(
+        (await replicas.read(world, 'unhealthy')).table_replication,
+        tables => tables.filter(table => table.is_empty).length,
+      );
+
+    expect(await countEmpty()).toEqual(knownValue(4));
+    partitions.version = '2';
+    expect(await countEmpty()).toEqual(knownValue(0));
+  });
+
+  it.each([
+    ['1', 1],
+    ['2', 0],
+  ])('gets at the version %s this many statements without consent: %i', async (version, count) => {
+    const { statements, partitions, world, fe } = await leaderWithEmptyTables();
+    const tables = [tableWith('shop.rolled', 1, { is_empty: true })];
+
+    partitions.version = version;
+    await statements.apply(
+      { kind: 'raiseReplicas', tables, replicas: 3, only_if_empty: ['shop.rolled'] },
+      {},
+      world.cluster,
+    );
+
+    expect(fe.statements.filter(sql => sql.startsWith('ALTER'))).toHaveLength(count);
   });
 });
 

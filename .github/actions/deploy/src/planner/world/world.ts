@@ -62,7 +62,7 @@ export interface World {
   readonly memory_changes_by_node?: Readonly<Record<string, MemoryChange>>;
   /** Read only when a decision depends on it, and forgotten after each step: no stop rests on an older reading. */
   readonly replicas: KnownOrUnknown<ReplicaMap>;
-  /** Read once: for the health checks, or if a BE may have to stop or leave. */
+  /** Read once: for the health checks, or if a BE may have to stop or leave. Empty tables that need every BE are read with the replicas. */
   readonly table_replication: KnownOrUnknown<readonly TableReplication[]>;
   /**
    * Set if the cluster grows to more replicas in this run: `due` until the run has raised those of the existing tables,

@@ -2,6 +2,7 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { RUN_AGAIN, way } from '#compiler/base/way-out.ts';
 import type { Problem } from '../../base/error.ts';
+import { outageOfTables } from '../../planner/rules/restarts/outage.ts';
 import {
   allBackends,
   allFrontends,
@@ -43,7 +44,7 @@ export async function confirmStopAfterLongWait(
   const change =
     describeFailedNodes(steps, view, now) ??
     (needsReplicas ? describeLostReplicas(steps, view, now) : null);
-  if (change === null) return null;
+  if (change === null) return needsReplicas ? refuseNewOutage(view, now) : null;
 
   return planProblem(
     'E_GATE',
@@ -51,6 +52,15 @@ export async function confirmStopAfterLongWait(
     `The node was not stopped, because ${change} while the run waited for loads.`,
     way`The cluster changed during this run. ${RUN_AGAIN}.`,
   );
+}
+
+/** A table that was empty at the gate may have got its first rows from one of the awaited loads. */
+function refuseNewOutage(before: ClusterView, now: ClusterView): Problem | null {
+  const outage = outageOfTables(now);
+  if (outage === null || now.desired.allow_outage || outageOfTables(before) !== null) return null;
+
+  const message = `The node was not stopped, because that would now cause an outage of ${outage.of}.`;
+  return planProblem('E_OUTAGE', null, message, outage.advice);
 }
 
 /** The gate itself would fail now, because each write since the blacklisting has outdated a replica of the stopping BEs. */

@@ -14,6 +14,8 @@ export interface RaiseReplicasStatement {
   readonly kind: 'raiseReplicas';
   readonly tables: readonly TableReplication[];
   readonly replicas: number;
+  /** Names the tables whose loads the raise would fail. Each is skipped if it has got rows since the plan. */
+  readonly only_if_empty: readonly string[];
 }
 
 /** The copies leave this much of each disk free, which is more than StarRocks needs to take loads and to keep an FE up. */
@@ -42,6 +44,19 @@ const storedBytes = (backends: readonly BeNode[]): number =>
 /** Why a deploy does not raise a table. StarRocks raises no materialized view, and a colocated table only outside its group. */
 export type RaiseObstacle = 'view' | 'colocated' | 'machines' | 'outage' | 'room';
 
+/** A write needs its quorum of the new count at once, so loads may fail until the copies are there. */
+function needsConsent(
+  { desired, world }: Pick<ClusterView, 'desired' | 'world'>,
+  table: TableReplication,
+): boolean {
+  const rules = world.write_rules ?? UNSEEN_WRITE_RULES;
+  const quorum = quorumOfTable(rules, qualifiedTableName(table));
+  const keepsWriteQuorum =
+    rules.are_quorums_unread !== true &&
+    replicasForWrite(quorum, desired.default_replication_num) <= table.fewest_replicas;
+  return !desired.allow_outage && !keepsWriteQuorum;
+}
+
 /** Returns each table that lacks replicas, the smallest first, with its obstacle; null if a statement can raise it now. */
 export function obstaclesToRaise({
   desired,
@@ -57,13 +72,6 @@ export function obstaclesToRaise({
   const serving = backends.filter(node => !isComputeNode(node) && isServing(node));
   const machines = [...Map.groupBy(serving, ({ host }) => host.address).values()];
 
-  // A write needs its quorum of the new count at once, so loads may fail until the copies are there.
-  const rules = world.write_rules ?? UNSEEN_WRITE_RULES;
-  const keepsWriteQuorum = (table: TableReplication): boolean =>
-    rules.are_quorums_unread !== true &&
-    replicasForWrite(quorumOfTable(rules, qualifiedTableName(table)), replicas) <=
-      table.fewest_replicas;
-
   // StarRocks spreads the tablets evenly, so the smallest machine decides.
   let roomLeft = Math.max(
     0,
@@ -75,7 +83,7 @@ export function obstaclesToRaise({
     if (kind === 'view') return 'view';
     if (colocation_group !== null) return 'colocated';
     if (machines.length < replicas) return 'machines';
-    if (!desired.allow_outage && is_empty !== true && !keepsWriteQuorum(table)) return 'outage';
+    if (is_empty !== true && needsConsent({ desired, world }, table)) return 'outage';
 
     roomLeft -= bytes * (Math.max(replicas, most_replicas) - fewest_replicas);
     return roomLeft >= 0 ? null : 'room';
@@ -118,12 +126,13 @@ export const tableReplicasReconciler: SqlConfigReconciler<RaiseReplicasStatement
 
     const replicas = view.desired.default_replication_num;
     const names = abbreviateList(tables.map(qualifiedTableName), 3);
+    const only_if_empty = tables.filter(table => needsConsent(view, table)).map(qualifiedTableName);
     return [
       {
         waveTitle: tableReplicasReconciler.stepTitle,
         nodeOrHost: null,
         reason: `${plural(replicas, 'replica')} for ${names}`,
-        statement: { kind: 'raiseReplicas', tables, replicas },
+        statement: { kind: 'raiseReplicas', tables, replicas, only_if_empty },
       },
     ];
   },

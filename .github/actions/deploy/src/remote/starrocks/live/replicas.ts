@@ -16,6 +16,7 @@ import type { ListedDataTable } from '../replicas/replicas.ts';
 import {
   readTableReplication,
   readTabletCloneError,
+  rereadEmptyThinTables,
   surveyTableReplication,
 } from '../replicas/table-replicas.ts';
 import { hasUserData } from '../replicas/user-data.ts';
@@ -78,7 +79,7 @@ export class LiveReplicas {
 
   /** Reads the replicas of every table, as a gate needs them. */
   async read(
-    { cluster, table_replication: before }: World,
+    { cluster, table_replication: before, write_rules }: World,
     depth: ReplicaDepth,
   ): Promise<ReplicaFacts> {
     if (!cluster.known) return { replicas: NOT_READ, table_replication: before };
@@ -89,7 +90,11 @@ export class LiveReplicas {
     const replicas = await this.#sweep(rows, async leader => {
       const tables = await listDataTables(leader.sql);
       this.#tables = tables;
-      if (!before.known) table_replication = knownValue(await readTableReplication(leader, tables));
+      table_replication = knownValue(
+        before.known
+          ? await rereadEmptyThinTables(leader, tables, before.value, write_rules)
+          : await readTableReplication(leader, tables),
+      );
 
       if (await this.#needsCount(rows)) await this.#findSuspects(leader.sql);
       return readReplicaMap(leader, tables, await this.#sweepContext(leader.sql, rows), depth);

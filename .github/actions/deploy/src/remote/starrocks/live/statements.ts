@@ -7,6 +7,7 @@ import { statementWithRegisteredAddress } from '../../../planner/world/nodes/ren
 import { isBackendAt } from '../../../planner/world/nodes/status-rows.ts';
 import type { OpenTransaction } from '../../../planner/world/replicas/drain-facts.ts';
 import { replicaCountStatements } from '../../../planner/world/replicas/replica-counts.ts';
+import { qualifiedTableName } from '../../../planner/world/replicas/replica-map.ts';
 import type {
   BlacklistStatement,
   LoadStatement,
@@ -24,6 +25,7 @@ import {
 import { changeBlacklist } from '../nodes/blacklist.ts';
 import { showNewDisksToLeader } from '../nodes/new-disks.ts';
 import { replaceLeader } from '../nodes/replace-leader.ts';
+import { readEmptyTables } from '../replicas/table-replicas.ts';
 import { FeChoice } from '../session/fe-choice.ts';
 import {
   applyLiveSettings,
@@ -112,12 +114,21 @@ export class LiveStatements {
    * end of the run reads all tables again, and names those that are left.
    */
   async #raiseReplicas(
-    { tables, replicas }: RaiseReplicasStatement,
+    { tables, replicas, only_if_empty }: RaiseReplicasStatement,
     leader: string | null,
     watcher?: ProgressAndAbortOptions,
   ): Promise<void> {
+    const skipped = new Set(only_if_empty);
+    if (skipped.size > 0) {
+      const empty = await this.#access.sweepLeader(leader, connections =>
+        readEmptyTables(connections, only_if_empty),
+      );
+      for (const name of empty.known ? empty.value : []) skipped.delete(name);
+    }
+
     for (const table of tables) {
       if (watcher?.signal?.aborted === true) return;
+      if (skipped.has(qualifiedTableName(table))) continue;
 
       // The default for new partitions comes first, because only the existing partitions show that a table is left.
       const statements = replicaCountStatements(

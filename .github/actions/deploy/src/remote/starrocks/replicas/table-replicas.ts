@@ -3,7 +3,12 @@ import {
   type ColocationGroup,
   qualifiedTableName,
   type TableReplication,
+  tablesWithAtMostReplicas,
 } from '../../../planner/world/replicas/replica-map.ts';
+import {
+  tablesWritingEveryReplica,
+  type WriteRules,
+} from '../../../planner/world/replicas/write-rules.ts';
 import type { SqlConnection } from '../session/client.ts';
 import type { SqlRow } from '../session/rows.ts';
 import { emptyRowsOnNotFoundError } from '../session/sql-failure.ts';
@@ -67,6 +72,39 @@ export async function readTableReplication(
 
   const replications = await queryEachTable(leader, tables.filter(isTableOfUser), readTable, pace);
   return replications.flat().sort(byName);
+}
+
+/** Reads those tables again that need every BE, and let one stop only because they were empty. */
+export async function rereadEmptyThinTables(
+  leader: LeaderConnections,
+  listed: readonly ListedDataTable[],
+  before: readonly TableReplication[],
+  rules: WriteRules | undefined,
+): Promise<readonly TableReplication[]> {
+  const empty = before.filter(({ is_empty }) => is_empty === true);
+  const names = new Set([
+    ...tablesWithAtMostReplicas(empty, 1),
+    ...tablesWritingEveryReplica(empty, rules),
+  ]);
+  if (names.size === 0) return before;
+
+  const isDue = (table: ListedDataTable | TableReplication): boolean =>
+    names.has(qualifiedTableName(table));
+  const fresh = await readTableReplication(leader, listed.filter(isDue));
+  // A table that is gone for the moment keeps its entry, because a job may be about to create it again.
+  const freshByName = new Map(fresh.map(table => [qualifiedTableName(table), table]));
+  return before.map(table => freshByName.get(qualifiedTableName(table)) ?? table);
+}
+
+/** Names those of these tables that are empty now. */
+export async function readEmptyTables(
+  leader: LeaderConnections,
+  names: readonly string[],
+): Promise<string[]> {
+  const listed = await listDataTables(leader.sql);
+  const chosen = listed.filter(table => names.includes(qualifiedTableName(table)));
+  const tables = await readTableReplication(leader, chosen);
+  return tables.filter(({ is_empty }) => is_empty === true).map(qualifiedTableName);
 }
 
 /** A person waits for this sweep. The leader still works on one statement at a time, so writers get their turn. */
