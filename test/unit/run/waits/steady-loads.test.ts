@@ -57,7 +57,11 @@ const overlappingLoads = (intervalMs: number, elapsedMs: number): OpenTransactio
   });
 
 /** Asks as the deploy loop does, until the steps may begin or are refused. */
-async function waitBeside({ steps, view }: ReturnType<typeof turnOf>, intervalMs: number) {
+async function waitBeside(
+  { steps, view }: ReturnType<typeof turnOf>,
+  intervalMs: number,
+  isBackupRunning: (elapsedMs: number) => boolean = () => false,
+) {
   return new Clock().rule(async () => {
     const startedAtMs = Date.now();
     const waiter = new RunningJobWaiter({
@@ -68,7 +72,7 @@ async function waitBeside({ steps, view }: ReturnType<typeof turnOf>, intervalMs
       readRunningJobs: async (_, counted) => {
         const loads = overlappingLoads(intervalMs, Date.now() - startedAtMs);
         return knownValue({
-          counts: new Map(),
+          counts: new Map(isBackupRunning(Date.now() - startedAtMs) ? [['backup', 1]] : []),
           loads: counted === 'all' ? loads : loads.filter(isLongLoad),
         });
       },
@@ -104,6 +108,16 @@ describe('two loaders that never pause together', () => {
       expect(await waitBeside(turn, 8000)).toMatchObject({ code: null, minutes: 2 });
     },
   );
+
+  it('delay the leader for the loads that began while it waited for a backup', async () => {
+    const waited = await waitBeside(turnOf(three, 'leader'), 10 * MINUTE, ms => ms < 14 * MINUTE);
+    expect(waited).toMatchObject({ code: null, minutes: 23 });
+  });
+
+  it('do not keep the leader waiting beside short jobs that come again and again', async () => {
+    const waited = await waitBeside(turnOf(three, 'leader'), 10 * MINUTE, ms => ms % MINUTE < 5000);
+    expect(waited).toMatchObject({ code: null, minutes: 8 });
+  });
 
   it.each([
     ['a BE', turnOf(three, 'BE')],

@@ -70,8 +70,10 @@ interface Turn {
   /** The keys of the nodes that are to stop. */
   readonly nodes: string;
   readonly startedAtMs: number;
-  /** The ids of the loads that were open at the first reading. Later ones never hold the stop back for long. */
+  /** The ids of the loads that were open when the wait for loads began. Later ones never hold the stop back for long. */
   earlierLoadIds?: ReadonlySet<string>;
+  /** Whether other jobs, such as a backup, hold the stop back. The wait for the loads begins anew after them, but only once. */
+  otherJobs?: 'running' | 'ended';
   /** Counts towards the limit of the pause. */
   waitedMs: number;
   isOver: boolean;
@@ -210,6 +212,8 @@ export class RunningJobWaiter {
 
     const { counts } = jobs.value;
     const loads = harm === 'no loads' ? [] : (jobs.value.loads ?? []);
+    if (counts.size > 0) turn.otherJobs ??= 'running';
+    else if (turn.otherJobs === 'running' && !isBlacklisted) this.#waitForLoadsAnew(turn);
     if (jobs.value.loads !== null) turn.earlierLoadIds ??= new Set(loads.map(({ id }) => id));
     const protectsEveryLoad = harm === 'all jobs' && !mayInterruptJobs;
     const protectedLoads = [
@@ -227,6 +231,13 @@ export class RunningJobWaiter {
     ];
     if (work.length > 0) return { kind: 'work', text: work.join(', ') };
     return isBlacklisted || loads.length === 0 ? null : { kind: 'pause', text: loadsText(loads) };
+  }
+
+  #waitForLoadsAnew(turn: Turn): void {
+    turn.otherJobs = 'ended';
+    turn.waitedMs = 0;
+    delete turn.earlierLoadIds;
+    if (!this.#options.mayInterruptJobs) this.#remainingWaitMs = this.#options.waitLimitMs;
   }
 
   #timeLeftMs({ kind }: Obstacle, { waitedMs }: Turn): number {
