@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { type RunEnding, RunTracker } from '#deploy/planner/plan/run-tracker.ts';
 import { machineStep } from '#deploy/planner/rules/step-builders.ts';
-import { growsToMoreReplicas } from '#deploy/planner/world/replicas/replica-counts.ts';
+import { obstaclesToRaise } from '#deploy/planner/world/by-sql/table-replicas.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { dueReplicaRaise } from '#deploy/planner/world/replicas/replica-counts.ts';
 import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { withOpenRuns } from '#deploy/run/records/open-run-recorder.ts';
@@ -48,8 +51,9 @@ describe('a rolling restart that fails', () => {
 
 describe('a raise of replicas', () => {
   const thin = withTables(healthy, tableWith('shop.notes', 1));
-  const isDue = (world: World) =>
-    growsToMoreReplicas(desired, world, () => 'DEFAULT_REPLICATION_NUM=3\n');
+  const raiseIn = (world: World) =>
+    dueReplicaRaise(desired, world, () => 'DEFAULT_REPLICATION_NUM=3\n');
+  const isDue = (world: World) => raiseIn(world) !== null;
 
   /** Returns the cluster with a table of one replica, after a run that began in `before` and ended in `world`. */
   function thinAfter(mode: 'restart' | 'deploy', before: World, world = before): World {
@@ -66,6 +70,27 @@ describe('a raise of replicas', () => {
       true,
       true,
     ]);
+  });
+
+  it('never reaches a later table, although one is still left', () => {
+    const scratch = tableWith('shop.scratch', 2);
+    const later = withTables(left, tableWith('shop.notes', 2), scratch);
+    const continuing = { ...later, ...raiseIn(later) };
+
+    expect(obstaclesToRaise(readOnlyView(desired, continuing)).map(([{ table }]) => table)).toEqual(
+      ['notes'],
+    );
+    expect(raiseIn(thinAfter('deploy', continuing))?.tables_left_to_raise).toEqual(['shop.notes']);
+    expect(isDue(withTables(left, tableWith('shop.notes', 3), scratch))).toBe(false);
+  });
+
+  it('keeps its tables on record while they are unread', () => {
+    const unread: World = {
+      ...left,
+      ...raiseIn(left),
+      table_replication: unknownWithReason('late'),
+    };
+    expect(isDue(thinAfter('deploy', unread))).toBe(true);
   });
 
   it('ends when the tables have their replicas, so that a later table may have fewer', () => {

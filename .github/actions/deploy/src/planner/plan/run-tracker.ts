@@ -3,7 +3,8 @@ import type { Problem } from '../../base/error.ts';
 import { pendingVersionChange } from '../rules/releases/release-turns.ts';
 import { type RunRequest, readOnlyView } from '../world/cluster-view.ts';
 import { clusterJsonDigest } from '../world/deployed-state.ts';
-import { isReplicaRaiseOnRecord, mayLackReplicas } from '../world/replicas/replica-counts.ts';
+import { tablesToRaise, tablesToRaiseOnRecord } from '../world/replicas/replica-counts.ts';
+import { qualifiedTableName } from '../world/replicas/replica-map.ts';
 import type {
   LastLeader,
   OpenRun,
@@ -79,7 +80,7 @@ export class RunTracker {
   readonly #continued: OpenRun | undefined;
   readonly #doneBefore: number;
   readonly #desired: ClusterJson;
-  #isRaisingReplicas: boolean;
+  #tablesToRaise: readonly string[];
   #revision = 0;
   /** The titles of the first steps that change the cluster, until further steps begin. */
   #firstChanges: readonly string[] = [];
@@ -89,10 +90,9 @@ export class RunTracker {
   constructor({ desired, request, world, steps, origin }: TrackedRun) {
     const found = newestOpenRuns(desired.cluster, world.hosts);
     this.#desired = desired;
-    this.#isRaisingReplicas =
-      request.intent === 'converge'
-        ? world.replica_raise !== undefined
-        : isReplicaRaiseOnRecord(desired, world);
+    const endsRaise = request.intent === 'converge' && world.replica_raise === undefined;
+    this.#tablesToRaise = endsRaise ? [] : tablesToRaiseOnRecord(desired, world);
+    this.#noteTablesToRaise(world);
     this.#generation = (found?.generation ?? 0) + 1;
     // A run that plans twice finds itself.
     this.#found =
@@ -195,8 +195,7 @@ export class RunTracker {
   }
 
   end({ isComplete, faults, world }: RunEnding, now: string): OpenRuns {
-    if (world?.replica_raise !== undefined && !mayLackReplicas(this.#desired, world))
-      this.#isRaisingReplicas = false;
+    if (world != null) this.#noteTablesToRaise(world);
 
     if (!isComplete)
       return this.#own.has_changed_cluster && !this.#hasOnlyWaitedForJobs(faults)
@@ -215,6 +214,12 @@ export class RunTracker {
     return staysOpen && this.#own.has_changed_cluster
       ? this.#update({ has_ended: true }, now)
       : this.#list(this.#earlier);
+  }
+
+  #noteTablesToRaise(world: World): void {
+    if (world.replica_raise === undefined) return;
+    this.#tablesToRaise =
+      tablesToRaise(this.#desired, world)?.map(qualifiedTableName) ?? this.#tablesToRaise;
   }
 
   /** Such steps have stopped no node. The run has taken their BEs off the blacklist, or else it has a further fault. */
@@ -248,7 +253,7 @@ export class RunTracker {
       cluster: this.#desired.cluster,
       generation: this.#generation,
       revision: this.#revision,
-      ...(this.#isRaisingReplicas && { is_raising_replicas: true }),
+      ...(this.#tablesToRaise.length > 0 && { tables_to_raise: this.#tablesToRaise }),
       runs,
     };
   }

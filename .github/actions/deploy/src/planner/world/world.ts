@@ -69,6 +69,8 @@ export interface World {
    * and `sent` afterwards.
    */
   readonly replica_raise?: 'due' | 'sent';
+  /** Set if this run only continues the raise of an earlier deploy: the tables that were left, as `database.table`. */
+  readonly tables_left_to_raise?: readonly string[];
   /** Read with the replicas until that has succeeded, and again for the assessment at the end of a run. */
   readonly write_rules?: WriteRules;
   /** Settings with which BEs have written data that the declared release cannot read. */

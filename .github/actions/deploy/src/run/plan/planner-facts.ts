@@ -11,7 +11,7 @@ import { vitalsFromSettings } from '../../planner/world/health/vitals.ts';
 import { loadRecordOf } from '../../planner/world/loads/load-record.ts';
 import { unreachableLeavingHosts } from '../../planner/world/machines/moved-machines.ts';
 import { allServicesOf } from '../../planner/world/nodes/placement.ts';
-import { growsToMoreReplicas } from '../../planner/world/replicas/replica-counts.ts';
+import { dueReplicaRaise } from '../../planner/world/replicas/replica-counts.ts';
 import { describeHandEdits, hasEditedFiles } from '../../planner/world/settings/hand-edits.ts';
 import {
   declaredBeSettingNames,
@@ -84,15 +84,16 @@ export async function gatherFactsForPlanner(
 
   const mayPlan = options.mode !== 'logs' && options.mode !== 'unlock';
   const texts = desiredAndDeployedFileReaders(desired, withLeavingHosts);
-  const isGrowing = (known: World): boolean =>
-    options.request.intent === 'converge' &&
-    growsToMoreReplicas(cluster, known, texts.deployedText);
+  const raiseIn = (known: World) =>
+    options.request.intent === 'converge'
+      ? dueReplicaRaise(cluster, known, texts.deployedText)
+      : null;
   const needsReplicas =
-    mayPlan && (isGrowing(withLeavingHosts) || machines.planNeedsReplicas(withLeavingHosts));
+    mayPlan && (raiseIn(withLeavingHosts) !== null || machines.planNeedsReplicas(withLeavingHosts));
   const withTables = needsReplicas
     ? await machines.withReplicas(withLeavingHosts, 'read')
     : withLeavingHosts;
-  const world: World = isGrowing(withTables) ? { ...withTables, replica_raise: 'due' } : withTables;
+  const world: World = { ...withTables, ...raiseIn(withTables) };
 
   const unreachable = unreachableLeavingHosts(cluster.hosts, world);
   const unreachableNotes = unreachable.map(

@@ -4,7 +4,7 @@ import { backendDataBytes } from '../byte-sizes.ts';
 import { type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
 import { isServing } from '../nodes/node-state.ts';
 import { dataPathsOf } from '../nodes/placement.ts';
-import { tablesBelowDefaultReplicas } from '../replicas/replica-counts.ts';
+import { tablesToRaise } from '../replicas/replica-counts.ts';
 import { qualifiedTableName, type TableReplication } from '../replicas/replica-map.ts';
 import { quorumOfTable, replicasForWrite, UNSEEN_WRITE_RULES } from '../replicas/write-rules.ts';
 import type { World } from '../world.ts';
@@ -89,7 +89,7 @@ export function obstaclesToRaise({
     return roomLeft >= 0 ? null : 'room';
   };
 
-  return tablesBelowDefaultReplicas(desired, world.table_replication.value)
+  return (tablesToRaise(desired, world) ?? [])
     .toSorted((a, b) => (a.bytes ?? 0) - (b.bytes ?? 0))
     .map(table => [table, obstacleOf(table)]);
 }

@@ -10,7 +10,7 @@ import { newestOpenRuns } from '../runs/succession.ts';
 import type { MachineFileReader } from '../settings/live-changes.ts';
 import { parseCompiledConf } from '../settings/parse-conf.ts';
 import type { World } from '../world.ts';
-import { type TableReplication, tableNameForSql } from './replica-map.ts';
+import { qualifiedTableName, type TableReplication, tableNameForSql } from './replica-map.ts';
 
 /** Returns `default_replication_num` of the FE on this machine; undefined if its env file does not tell. */
 export function defaultReplicasOn(address: string, texts: MachineFileReader): number | undefined {
@@ -20,16 +20,54 @@ export function defaultReplicasOn(address: string, texts: MachineFileReader): nu
   return /^\d+$/.test(value ?? '') ? Number(value) : undefined;
 }
 
-export const isReplicaRaiseOnRecord = ({ cluster }: ClusterJson, { hosts }: World): boolean =>
-  newestOpenRuns(cluster, hosts)?.is_raising_replicas === true;
+export const tablesToRaiseOnRecord = (
+  { cluster }: ClusterJson,
+  { hosts }: World,
+): readonly string[] => newestOpenRuns(cluster, hosts)?.tables_to_raise ?? [];
 
-export const mayLackReplicas = (desired: ClusterJson, { table_replication }: World): boolean =>
-  !table_replication.known ||
-  tablesBelowDefaultReplicas(desired, table_replication.value).length > 0;
+export const isReplicaRaiseOnRecord = (desired: ClusterJson, world: World): boolean =>
+  tablesToRaiseOnRecord(desired, world).length > 0;
+
+type ReplicaRaise = Pick<World, 'replica_raise' | 'tables_left_to_raise'>;
+
+/** Returns the tables that the raise of this run covers, and that lack replicas; null if they are unread. */
+export function tablesToRaise(
+  desired: ClusterJson,
+  { table_replication, tables_left_to_raise }: World,
+): TableReplication[] | null {
+  if (!table_replication.known) return null;
+
+  const left = tables_left_to_raise && new Set(tables_left_to_raise);
+  return tablesBelowDefaultReplicas(desired, table_replication.value).filter(
+    table => left?.has(qualifiedTableName(table)) ?? true,
+  );
+}
+
+/**
+ * Returns the raise that a deploy owes; null if there is none. After the deploy that grows the cluster, it covers only
+ * the tables that were left: a later table has few replicas on purpose. While the tables are unread, it may be owed.
+ */
+export function dueReplicaRaise(
+  desired: ClusterJson,
+  world: World,
+  deployedText: MachineFileReader,
+): ReplicaRaise | null {
+  if (growsToMoreReplicas(desired, world, deployedText)) return { replica_raise: 'due' };
+  if (keepsTablesAsTheyAre(desired) || !isReplicaRaiseOnRecord(desired, world)) return null;
+
+  const raise: ReplicaRaise = {
+    replica_raise: 'due',
+    tables_left_to_raise: tablesToRaiseOnRecord(desired, world),
+  };
+  return tablesToRaise(desired, { ...world, ...raise })?.length === 0 ? null : raise;
+}
+
+const keepsTablesAsTheyAre = ({ shared_data, accept_warnings = [] }: ClusterJson): boolean =>
+  shared_data !== undefined || accept_warnings.includes(FEW_REPLICAS.name);
 
 /**
  * Whether an existing cluster grows to more replicas: cluster.yaml asks for more than some FE has given to new tables so
- * far, or than its BEs and any of its tables have, or an earlier deploy has left tables behind.
+ * far, or than its BEs and any of its tables have.
  * Accepting the warning `few-replicas` keeps the tables as they are.
  * While the tables are unread, this says whether it may grow.
  */
@@ -38,10 +76,9 @@ export function growsToMoreReplicas(
   world: World,
   deployedText: MachineFileReader,
 ): boolean {
-  const { shared_data, accept_warnings = [], default_replication_num: replicas } = desired;
+  const { default_replication_num: replicas } = desired;
   const { cluster, table_replication } = world;
-  if (shared_data !== undefined || accept_warnings.includes(FEW_REPLICAS.name)) return false;
-  if (isReplicaRaiseOnRecord(desired, world) && mayLackReplicas(desired, world)) return true;
+  if (keepsTablesAsTheyAre(desired)) return false;
   if (
     desired.hosts.some(
       ({ address }) => (defaultReplicasOn(address, deployedText) ?? Number.NaN) < replicas,

@@ -14,8 +14,8 @@ export interface OpenRuns {
   readonly generation: number;
   /** Rises with each write of one run. */
   readonly revision: number;
-  /** A deploy has begun to give the cluster more replicas, and some tables may still lack them. */
-  readonly is_raising_replicas?: true;
+  /** A deploy has begun to give the cluster more replicas, and these tables may still lack them, as `database.table`. */
+  readonly tables_to_raise?: readonly string[];
   /** Newest first. */
   readonly runs: readonly OpenRun[];
 }

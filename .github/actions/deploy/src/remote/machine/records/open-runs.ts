@@ -7,7 +7,10 @@ import { parseJsonOrNull } from '../session/command-output.ts';
 export function parseOpenRuns(text: string | null): Pick<ObservedMachine, 'open_runs'> {
   const list = parseJsonOrNull<OpenRuns>(text);
   const isList =
-    list?.format === 1 && areCounts(list.generation, list.revision) && Array.isArray(list.runs);
+    list?.format === 1 &&
+    areCounts(list.generation, list.revision) &&
+    Array.isArray(list.runs) &&
+    areTexts(list.tables_to_raise ?? []);
   return isList ? { open_runs: { ...list, runs: list.runs.filter(isOpenRun) } } : {};
 }
 
