@@ -49,10 +49,6 @@ export const isTableAccepted = (
 /** An entry cannot hold spaces or punctuation, so `*` takes their place. */
 const asPattern = (name: string): string => name.replace(/[^\w$\u00a1-\uffff-]+/g, '*');
 
-/** Returns an entry for each table, or one pattern for a database with more than three of these tables. */
+/** Returns an entry for each table. A pattern for its database would also accept the tables that are created later. */
 export const tableConsents = (tables: readonly TableName[]): string[] =>
-  [...Map.groupBy(tables, ({ database }) => asPattern(database))].flatMap(([database, members]) =>
-    (members.length > 3 ? ['*'] : members.map(({ table }) => asPattern(table))).map(
-      table => `${PREFIX}${database}.${table}`,
-    ),
-  );
+  tables.map(({ database, table }) => `${PREFIX}${asPattern(database)}.${asPattern(table)}`);

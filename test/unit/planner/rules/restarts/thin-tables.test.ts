@@ -99,9 +99,9 @@ it.each([
   expect(isTableAccepted([`few-replicas/${pattern}`], table)).toBe(matches);
 });
 
-it('the hint has one pattern for a database with many such tables', () => {
+it('the hint names each of many such tables, and accepts no later one', () => {
   const tables = ['a', 'b', 'c', 'd'].map(name => tableWith(`scratch.${name}`, 1));
-  expect(tableConsents(tables)).toEqual(['few-replicas/scratch.*']);
+  expect(tableConsents(tables)).toEqual(tables.map(({ table }) => `few-replicas/scratch.${table}`));
 });
 
 it.each([

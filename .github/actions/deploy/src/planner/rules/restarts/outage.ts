@@ -188,6 +188,8 @@ export function postponeRestartsCausingOutage(nodes: readonly ClusterNode[]): Ru
 
 const PLAN_AGAIN = way`If that is acceptable, ${DEPLOY} again. This run began without a leader, so its plan could not warn of them.`;
 
+const ENTRIES_SHOWN = 12;
+
 /** The narrowest way comes first. @param cure what the tables need to do without a BE */
 function adviceForTables(
   view: ClusterView,
@@ -199,8 +201,8 @@ function adviceForTables(
     { edit: 'set', key: 'accept_warnings', value: entries.join(', ') },
     `add ${abbreviateList(
       entries.map(entry => `\`${entry}\``),
-      6,
-    )} to \`accept_warnings\``,
+      ENTRIES_SHOWN,
+    )} to \`accept_warnings\`${entries.length > ENTRIES_SHOWN ? ', where `*` stands for any characters' : ''}`,
   );
   return anyOf(
     way`If these tables may fail while a BE restarts, ${acceptTables}.`,
