@@ -1,11 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
-import { knownValue } from '#compiler/base/known-or-unknown.ts';
+import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { Problem } from '#deploy/base/error.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import type { OpenTransaction } from '#deploy/planner/world/replicas/drain-facts.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { isLongLoad } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import { isLongLoad, RunningLoadsWaiter } from '#deploy/remote/starrocks/loads/running-jobs.ts';
+import type { ObservationScope } from '#deploy/run/converge-types.ts';
 import { confirmStopAfterLongWait } from '#deploy/run/waits/after-long-wait.ts';
 import { RunningJobWaiter } from '#deploy/run/waits/job-waits.ts';
 import { runWave } from '#deploy/run/wave.ts';
@@ -14,8 +15,13 @@ import {
   cluster,
   deployed,
   everything,
+  tabletOn,
+  tableWith,
   withBlacklists,
+  withLateReplicas,
   withRows,
+  withTables,
+  withTablets,
 } from '../../planner/plan/worlds.ts';
 
 const MINUTE = 60_000;
@@ -51,7 +57,11 @@ const overlappingLoads = (intervalMs: number, elapsedMs: number): OpenTransactio
   });
 
 /** Asks as the deploy loop does, until the steps may begin or are refused. */
-async function waitBeside({ steps, view }: ReturnType<typeof turnOf>, intervalMs: number) {
+async function waitBeside(
+  { steps, view }: ReturnType<typeof turnOf>,
+  intervalMs: number,
+  isBackupRunning: (elapsedMs: number) => boolean = () => false,
+) {
   return new Clock().rule(async () => {
     const startedAtMs = Date.now();
     const waiter = new RunningJobWaiter({
@@ -62,7 +72,7 @@ async function waitBeside({ steps, view }: ReturnType<typeof turnOf>, intervalMs
       readRunningJobs: async (_, counted) => {
         const loads = overlappingLoads(intervalMs, Date.now() - startedAtMs);
         return knownValue({
-          counts: new Map(),
+          counts: new Map(isBackupRunning(Date.now() - startedAtMs) ? [['backup', 1]] : []),
           loads: counted === 'all' ? loads : loads.filter(isLongLoad),
         });
       },
@@ -99,12 +109,64 @@ describe('two loaders that never pause together', () => {
     },
   );
 
+  it('delay the leader for the loads that began while it waited for a backup', async () => {
+    const waited = await waitBeside(turnOf(three, 'leader'), 10 * MINUTE, ms => ms < 14 * MINUTE);
+    expect(waited).toMatchObject({ code: null, minutes: 23 });
+  });
+
+  it('do not keep the leader waiting beside short jobs that come again and again', async () => {
+    const waited = await waitBeside(turnOf(three, 'leader'), 10 * MINUTE, ms => ms % MINUTE < 5000);
+    expect(waited).toMatchObject({ code: null, minutes: 8 });
+  });
+
   it.each([
     ['a BE', turnOf(three, 'BE')],
     ['the leader', turnOf(three, 'leader')],
     ['the only BE', turnOf(one, 'BE')],
   ])('keep %s running if an open load outlasts the limit', async (_, turn) => {
     expect(await waitBeside(turn, 600 * MINUTE)).toMatchObject({ code: 'E_JOBS_RUNNING' });
+  });
+});
+
+describe('a prepared load that is open when a BE is back', () => {
+  const prepared = overlappingLoads(MINUTE, 0).map(load => ({ ...load, is_prepared: true }));
+
+  /** Returns the answers that the next node gets, if the load commits after this time. */
+  async function answersTo(node: 'BE' | 'leader', commitsAfterMs: number, isOlder = false) {
+    const { steps, view } = turnOf(three, node);
+    const loads = new RunningLoadsWaiter({ limitMs: 0, minimumWaitMs: 0, pollMs: 0 });
+    await loads.wait(async () => (isOlder ? prepared : []));
+    await loads.waitAfterReturn(async () => prepared);
+
+    return new Clock().rule(async () => {
+      const commitsAtMs = Date.now() + commitsAfterMs;
+      const waiter = new RunningJobWaiter({
+        waitLimitMs: MINUTE,
+        mayInterruptJobs: false,
+        signal: new AbortController().signal,
+        onProgress: () => undefined,
+        readRunningJobs: async () => knownValue({ counts: new Map(), loads: [] }),
+        readLoadsWithoutBackend: () =>
+          loads.loadsWithoutBackend(async () => (Date.now() < commitsAtMs ? prepared : [])),
+      });
+
+      const answers = [await waiter.waitBeforeSteps(steps, view)];
+      while (answers.at(-1) === true) answers.push(await waiter.waitBeforeSteps(steps, view));
+      return answers;
+    });
+  }
+
+  it('keeps the next BE running for as long as it is open', async () => {
+    expect(await answersTo('BE', 60 * MINUTE)).toMatchObject([true, { code: 'E_JOBS_RUNNING' }]);
+  });
+
+  it.each([0, 30_000])('has the replicas read again if it commits after %i ms', async ms => {
+    expect(await answersTo('BE', ms)).toEqual([true, false]);
+  });
+
+  it('delays no leader, and no BE if it began before the blacklisting', async () => {
+    expect(await answersTo('leader', 60 * MINUTE)).toEqual([false]);
+    expect(await answersTo('BE', 60 * MINUTE, true)).toEqual([false]);
   });
 });
 
@@ -120,7 +182,8 @@ describe('a blacklisted BE that has waited long for its loads', () => {
     });
     const fleet = {
       run,
-      observe: async () => later,
+      observe: async (_: World, { replicas }: ObservationScope) =>
+        replicas === 'read' ? later : { ...later, replicas: NOT_READ },
       lockedHosts: new Set(Object.keys(later.hosts)),
     };
     const waiter = new RunningJobWaiter({
@@ -154,6 +217,23 @@ describe('a blacklisted BE that has waited long for its loads', () => {
       backends: rows.backends.map((row, at) => ({ ...row, alive: at !== 2 })),
     }));
     expect(await runStep(later)).toEqual([['E_GATE'], false]);
+  });
+
+  it('restarts although the writes since its blacklisting have outdated its own replicas', async () => {
+    expect(await runStep(withTablets(view.world, tabletOn([2, 3])))).toEqual([[], true]);
+  });
+
+  it.each([
+    ['a commit has outdated a replica on another BE', withTablets(view.world, tabletOn([1, 2]))],
+    ['the replicas cannot be read again', withLateReplicas(view.world)],
+  ])('keeps running if %s', async (_, later) => {
+    expect(await runStep(later)).toEqual([['E_GATE'], false]);
+  });
+
+  it('keeps running if a table with one replica has got its first rows meanwhile', async () => {
+    const later = (more = {}) => withTables(view.world, tableWith('scratch.try', 1, more));
+    expect(await runStep(later({ is_empty: true }))).toEqual([[], true]);
+    expect(await runStep(later())).toEqual([['E_OUTAGE'], false]);
   });
 
   it('keeps running under a schema change that has begun meanwhile', async () => {

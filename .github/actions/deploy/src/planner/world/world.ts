@@ -62,13 +62,15 @@ export interface World {
   readonly memory_changes_by_node?: Readonly<Record<string, MemoryChange>>;
   /** Read only when a decision depends on it, and forgotten after each step: no stop rests on an older reading. */
   readonly replicas: KnownOrUnknown<ReplicaMap>;
-  /** Read once: for the health checks, or if a BE may have to stop or leave. */
+  /** Read once: for the health checks, or if a BE may have to stop or leave. Empty tables that need every BE are read with the replicas. */
   readonly table_replication: KnownOrUnknown<readonly TableReplication[]>;
   /**
    * Set if the cluster grows to more replicas in this run: `due` until the run has raised those of the existing tables,
    * and `sent` afterwards.
    */
   readonly replica_raise?: 'due' | 'sent';
+  /** Set if this run only continues the raise of an earlier deploy: the tables that were left, as `database.table`. */
+  readonly tables_left_to_raise?: readonly string[];
   /** Read with the replicas until that has succeeded, and again for the assessment at the end of a run. */
   readonly write_rules?: WriteRules;
   /** Settings with which BEs have written data that the declared release cannot read. */

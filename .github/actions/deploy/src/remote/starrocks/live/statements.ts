@@ -5,7 +5,9 @@ import type { RaiseReplicasStatement } from '../../../planner/world/by-sql/table
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { statementWithRegisteredAddress } from '../../../planner/world/nodes/renamed-members.ts';
 import { isBackendAt } from '../../../planner/world/nodes/status-rows.ts';
+import type { OpenTransaction } from '../../../planner/world/replicas/drain-facts.ts';
 import { replicaCountStatements } from '../../../planner/world/replicas/replica-counts.ts';
+import { qualifiedTableName } from '../../../planner/world/replicas/replica-map.ts';
 import type {
   BlacklistStatement,
   LoadStatement,
@@ -14,12 +16,16 @@ import type {
 import type { World } from '../../../planner/world/world.ts';
 import { applyStatement, handLeadershipOver } from '../apply-statement.ts';
 import { sqlAccessToFe } from '../cluster-state.ts';
-import type { Database } from '../databases.ts';
 import { readOpenTransactions } from '../loads/open-transactions.ts';
-import { type ProgressAndAbortOptions, RunningLoadsWaiter } from '../loads/running-jobs.ts';
+import {
+  type LoadsReader,
+  type ProgressAndAbortOptions,
+  RunningLoadsWaiter,
+} from '../loads/running-jobs.ts';
 import { changeBlacklist } from '../nodes/blacklist.ts';
 import { showNewDisksToLeader } from '../nodes/new-disks.ts';
 import { replaceLeader } from '../nodes/replace-leader.ts';
+import { readEmptyTables } from '../replicas/table-replicas.ts';
 import { FeChoice } from '../session/fe-choice.ts';
 import {
   applyLiveSettings,
@@ -108,12 +114,21 @@ export class LiveStatements {
    * end of the run reads all tables again, and names those that are left.
    */
   async #raiseReplicas(
-    { tables, replicas }: RaiseReplicasStatement,
+    { tables, replicas, only_if_empty }: RaiseReplicasStatement,
     leader: string | null,
     watcher?: ProgressAndAbortOptions,
   ): Promise<void> {
+    const skipped = new Set(only_if_empty);
+    if (skipped.size > 0) {
+      const empty = await this.#access.sweepLeader(leader, connections =>
+        readEmptyTables(connections, only_if_empty),
+      );
+      for (const name of empty.known ? empty.value : []) skipped.delete(name);
+    }
+
     for (const table of tables) {
       if (watcher?.signal?.aborted === true) return;
+      if (skipped.has(qualifiedTableName(table))) continue;
 
       // The default for new partitions comes first, because only the existing partitions show that a table is left.
       const statements = replicaCountStatements(
@@ -126,18 +141,26 @@ export class LiveStatements {
     }
   }
 
-  #awaitLoads(
-    { is_node_back }: Extract<SqlStatement, { kind: 'awaitLoads' }>,
-    leader: string | null,
-    watcher?: ProgressAndAbortOptions,
-  ): Promise<void> {
-    const readLoads = async (databases: readonly Database[] | null) => {
+  /** See `RunningLoadsWaiter.loadsWithoutBackend`. */
+  loadsWithoutBackend(leader: string): Promise<readonly OpenTransaction[] | null> {
+    return this.runningLoadsWaiter.loadsWithoutBackend(this.#loadsReader(leader));
+  }
+
+  #loadsReader(leader: string | null): LoadsReader {
+    return async databases => {
       const answer = await this.#access.askLeader(leader, sql =>
         readOpenTransactions(sql, databases),
       );
       return answer.known ? answer.value : null;
     };
+  }
 
+  #awaitLoads(
+    { is_node_back }: Extract<SqlStatement, { kind: 'awaitLoads' }>,
+    leader: string | null,
+    watcher?: ProgressAndAbortOptions,
+  ): Promise<void> {
+    const readLoads = this.#loadsReader(leader);
     if (is_node_back === true) return this.runningLoadsWaiter.waitAfterReturn(readLoads, watcher);
 
     const { interrupt_jobs, timeouts } = this.#access.desired;
