@@ -405,6 +405,11 @@ describe('a secret', () => {
     );
   });
 
+  it("that is too short to be masked everywhere is masked after its name in a person's reason", async () => {
+    const report = await run('drift', running, { reason: 'set password=x7k2', secrets: ['x7k2'] });
+    expect(report.why).toBe('set password=***');
+  });
+
   it("is masked in a person's reason, and in a value that somebody has given to a node", async () => {
     const secret = 'pw-7Gk2x9';
     const settings = knownValue([

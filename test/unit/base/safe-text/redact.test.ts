@@ -63,13 +63,13 @@ test('any random secret is gone from the redacted text', async () => {
       fc.pre(
         !'***'.includes(one) && one.trim() !== '' && !before.includes('*') && !after.includes('*'),
       );
-      fc.pre(!one.includes('*') && one.trim().length >= 6 && /[^A-Za-z]/.test(one.trim()));
+      fc.pre(!one.includes('*') && one.trim().length >= 6);
       return !redactText(`${before}${one}${after}`, [one]).includes(one);
     }),
   );
 });
 
-test.each(['a', 'be', '9030', 'starrocks', 'Exception', 'ERROR'])(
+test.each(['a', 'be', '9030', 'ERROR'])(
   'the secret %j leaves ordinary text whole, and is masked where the text calls it a secret',
   word => {
     const mask = createLogMasker([word]);
@@ -78,5 +78,14 @@ test.each(['a', 'be', '9030', 'starrocks', 'Exception', 'ERROR'])(
     expect(mask(`CREATE USER x IDENTIFIED BY '${word}'`)).toBe("CREATE USER x IDENTIFIED BY '***'");
     expect(mask(`"aws.s3.secret_key" = "${word}"`)).toBe('"aws.s3.secret_key" = "***"');
     expect(redactText(`hash ${passwordHash(word)}`, [word])).toBe('hash ***');
+  },
+);
+
+test.each(['qzvkxwpmrtjd', 'Sesame', 'LETMEIN'])(
+  'the one-word secret %j is masked without a sign',
+  word => {
+    expect(createLogMasker([word])(`No viable statement for input '${word}'`)).toBe(
+      "No viable statement for input '***'",
+    );
   },
 );

@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import { createLogMasker } from '#deploy/base/safe-text/mask-logs.ts';
+import { passwordHash } from '#deploy/base/safe-text/password-hash.ts';
 import { secretValuesToMask } from '#deploy/remote/repository/secrets.ts';
 import { cluster } from '../../planner/plan/worlds.ts';
 
@@ -21,4 +23,14 @@ JAVA_OPTS = "-Xmx8g -Djavax.net.ssl.trustStorePassword=Trust-me-1"
     'abcd/EFGH+1234=',
     'Trust-me-1',
   ]);
+});
+
+it('a secret that is also one of our names leaves that name whole, but its hash is masked', () => {
+  const desired = { cluster: cluster([{}]), filesByHost: new Map() };
+  const mask = createLogMasker(secretValuesToMask(desired, {}, ['starrocks']));
+
+  expect(mask(`/opt/starrocks/fe has ${passwordHash('starrocks')}`)).toBe(
+    '/opt/starrocks/fe has ***',
+  );
+  expect(mask("IDENTIFIED BY 'starrocks'")).toBe("IDENTIFIED BY '***'");
 });

@@ -5,7 +5,7 @@ import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.t
 import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../base/error.ts';
-import { redactText } from '../base/safe-text/redact.ts';
+import { createLogMasker } from '../base/safe-text/mask-logs.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import type { Assessment } from '../diagnose/assessment/assessment.ts';
 import { unhealthyNodes } from '../diagnose/evidence.ts';
@@ -136,7 +136,7 @@ export function buildRunReport(
     run: options.provenance.run,
     actor: options.provenance.actor || null,
     ...(options.authorization !== undefined && { authorization: options.authorization }),
-    why: options.reason && redactText(options.reason, options.secrets ?? []),
+    why: options.reason && createLogMasker(options.secrets ?? [])(options.reason),
     started: state.started.toISOString(),
     ended: new Date().toISOString(),
     plan_digest: state.plan?.digest ?? null,

@@ -21,13 +21,19 @@ function base64Forms(secret: string): string[] {
   });
 }
 
-/** Matches a secret that ordinary text contains by chance: a few characters, or one word. */
-const LOOKS_LIKE_TEXT = /^(?:.{0,5}|[A-Z]?[a-z]{1,12}|[A-Z]{1,12})$/s;
+/** Ordinary text contains a shorter secret by chance. */
+const SHORTEST_MASKED_LENGTH = 6;
+
+/** Returns the forms of a secret that no text has by chance, however ordinary the secret is. */
+export const disguisedForms = (secret: string): string[] => [
+  ...base64Forms(secret),
+  passwordHash(secret),
+];
 
 function encodedForms(secret: string): string[] {
-  // Masks in `/opt/***/fe` would spell the secret, and break the line for every reader. `findSecrets` still finds such a
+  // Masks in `/opt/starrocks/***` would spell the secret, and break the line for every reader. `findSecrets` still finds such a
   // secret where the text calls it one.
-  if (LOOKS_LIKE_TEXT.test(secret.trim())) return [...base64Forms(secret), passwordHash(secret)];
+  if (secret.trim().length < SHORTEST_MASKED_LENGTH) return disguisedForms(secret);
 
   const url = encodeURIComponent(secret);
   const base64 = Buffer.from(secret).toString('base64');
@@ -55,8 +61,8 @@ function encodedForms(secret: string): string[] {
 
 /**
  * Replaces each secret in a text with `***`. Also finds a secret that is escaped for JSON or SQL, URL-encoded, in
- * base64 or hashed, and the single lines of a multi-line secret. This is for text that a person has typed: that of a
- * node needs `createLogMasker`. Never call it on the program's own words, or on a value that has them.
+ * base64 or hashed, and the single lines of a multi-line secret. This is for single values: a sentence of a node or
+ * a person needs `createLogMasker`. Never call it on the program's own words, or on a value that has them.
  */
 export function redactText(text: string, secrets: readonly string[]): string {
   const pattern = knownSecretsPattern(secrets);

@@ -51,7 +51,7 @@ export interface LogSearchResult {
  * oldest lines of the largest logs, and no others. A machine that fails does not stop the others.
  */
 export async function searchLogs(options: RunOptions, search: LogSearch): Promise<LogSearchResult> {
-  refuseSecretText(search.text, options.secrets);
+  refuseSecretText(search.text, options);
 
   const hosts = requestedHosts(options);
   await using machines = clusterMachinesForHosts(hosts, options);
@@ -226,9 +226,20 @@ const missingLogs = (
     )
     .filter(({ name }) => measuredLogs.every(log => log.name !== name));
 
-/** The text would be in the process list of every machine. */
-function refuseSecretText(text: string, secrets: readonly string[]): void {
-  if (redactText(text, secrets) === text) return;
+/**
+ * The text would be in the process list of every machine. `secrets` lacks those that are also names or paths, and a
+ * longer text may have such a one.
+ */
+function refuseSecretText(
+  text: string,
+  { secrets, password, service_secrets = {} }: RunOptions,
+): void {
+  const hasSecret =
+    [password, ...Object.values(service_secrets)].includes(text) ||
+    secrets.some(secret => text.includes(secret)) ||
+    redactText(text, secrets) !== text;
+  if (text === '' || !hasSecret) return;
+
   throw new DeployError({
     code: 'E_INPUT',
     message:

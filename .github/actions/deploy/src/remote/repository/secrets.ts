@@ -2,6 +2,7 @@ import { adviceForGitHub } from '#compiler/base/command-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { secretsIn } from '#compiler/rules/secret-detection.ts';
 import { DeployError } from '../../base/error.ts';
+import { disguisedForms } from '../../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../../base/verbs.ts';
 import { nodeServicesOf } from '../../planner/world/nodes/placement.ts';
 import { parseCompiledConf } from '../../planner/world/settings/parse-conf.ts';
@@ -164,7 +165,7 @@ export const isInCompiledFiles = ({ cluster, filesByHost }: DesiredState, text: 
 
 /**
  * Returns the values to mask in text from outside: the secrets in `env` that cluster.yaml names, and those in conf
- * files.
+ * files. Of a secret that the compiled files have anyway, it returns only the hash and the base64 forms.
  * @param others further secrets of this run
  */
 export function secretValuesToMask(
@@ -178,7 +179,9 @@ export function secretValuesToMask(
     ownVariableName(name, cluster.cluster),
   ]);
   const given = new Set([...others, ...names.map(name => secretWithoutTrailingNewline(env[name]))]);
-  const values = [...given].filter(value => !isInCompiledFiles(desired, value));
+  const values = [...given]
+    .filter(value => value !== '')
+    .flatMap(value => (isInCompiledFiles(desired, value) ? disguisedForms(value) : value));
   return [...values, ...confSecrets(desired)];
 }
 

@@ -1,6 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type DeployError, makeProblem, nullOnDeployError } from '../../base/error.ts';
-import { redactText } from '../../base/safe-text/redact.ts';
+import { createLogMasker } from '../../base/safe-text/mask-logs.ts';
 import { isRunAlive } from '../../planner/verify/unfinished-runs.ts';
 import { type RunRequest, requestIncludesHost } from '../../planner/world/cluster-view.ts';
 import { newestOpenRuns } from '../../planner/world/runs/succession.ts';
@@ -111,7 +111,7 @@ export const subjectOfRun = async ({
   secrets,
 }: RunOptions): Promise<string> =>
   mode === 'deploy' && commit !== ''
-    ? redactText(await titleOfCommit(generatedFolder, commit), secrets)
+    ? createLogMasker(secrets)(await titleOfCommit(generatedFolder, commit))
     : '';
 
 /** GitHub's merge commit has the title of its pull request in the body. */

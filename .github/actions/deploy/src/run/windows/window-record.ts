@@ -6,7 +6,7 @@
 import { plural } from '#compiler/base/message-text.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
-import { redactText } from '../../base/safe-text/redact.ts';
+import { createLogMasker } from '../../base/safe-text/mask-logs.ts';
 import type { SavedApproval } from '../../planner/due/due.ts';
 import { type Approval, desiredStateDigest } from '../../planner/plan/approval.ts';
 import { majority } from '../../planner/world/nodes/member-rows.ts';
@@ -153,7 +153,7 @@ export async function writeWindowRecord(
   );
   const record: WindowRecord = {
     ...summary,
-    why: reason && redactText(reason, options.secrets),
+    why: reason && createLogMasker(options.secrets)(reason),
     ...(authorization !== undefined && { authorization }),
     ...(provenance.uncommitted === true && { uncommitted: true }),
     headline: `leaves ${steps === null ? 'no step' : plural(approved.length, 'approved step')} for the restart window`,
