@@ -3,6 +3,7 @@ import { dirname, resolve } from 'node:path';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
 import { readInputValue } from '../base/input-kinds.ts';
+import { createLogMasker } from '../base/safe-text/mask-logs.ts';
 import { splitList } from '../base/split-list.ts';
 import {
   type Consent,
@@ -109,6 +110,11 @@ export async function prepareRun(
       : null;
   const service_secrets =
     externalBackups === null ? readServiceSecrets(desired.cluster, input, env) : {};
+  const secrets = secretValuesToMask(desired, env, [
+    ...keys.flatMap(key => key.secrets),
+    ...[input.starrocksPassword, password, input.githubToken].flatMap(secret => secret ?? []),
+    ...Object.values(externalBackups?.secrets ?? {}),
+  ]);
 
   const databases = splitList(input.databaseNames ?? '');
   const counters = newSshCounters();
@@ -129,7 +135,7 @@ export async function prepareRun(
     generatedFolder: input.generatedFolder,
     cloneFolder,
     headOfMain: limitMs => headOfMain(cloneFolder, env, input.githubToken, limitMs),
-    request: requestOf(input, desired),
+    request: requestOf(input, desired, secrets),
     approval: decodeApproval(input.encodedApproval),
     reason: requireReasonIfManualRun(input, env),
     ...(input.authorization !== undefined && { authorization: input.authorization }),
@@ -152,11 +158,7 @@ export async function prepareRun(
     parallelism: input.parallelism,
     onProgress,
     signal,
-    secrets: secretValuesToMask(desired, env, [
-      ...keys.flatMap(key => key.secrets),
-      ...[input.starrocksPassword, password, input.githubToken].flatMap(secret => secret ?? []),
-      ...Object.values(externalBackups?.secrets ?? {}),
-    ]),
+    secrets,
     counters: () => {
       const { requestsByOperation, ...totals } = counters;
       return { ...totals, ...requestsByOperation };
@@ -263,7 +265,7 @@ function passwordOf(
   return value;
 }
 
-function requestOf(
+export function requestOf(
   {
     mode,
     hosts,
@@ -274,6 +276,7 @@ function requestOf(
     revertsSecrets,
   }: RunInput,
   { cluster }: DesiredState,
+  secrets: readonly string[],
 ): RunRequest {
   const { intent } = VERB_DESCRIPTIONS[mode];
 
@@ -292,7 +295,10 @@ function requestOf(
     service: serviceOf(service, cluster),
     intent,
     ...(revertsSecrets === true && { revertsSecrets }),
-    ...(beforeRebootCommand.trim() !== '' && { commandBeforeReboot: beforeRebootCommand }),
+    ...(beforeRebootCommand.trim() !== '' && {
+      commandBeforeReboot: beforeRebootCommand,
+      maskedCommand: createLogMasker(secrets)(beforeRebootCommand),
+    }),
     ...(intent === 'recover' && { recovery: { lost: new Set(splitList(lostHosts)), acceptsLoss } }),
   };
 }

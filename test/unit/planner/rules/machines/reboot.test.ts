@@ -6,6 +6,7 @@ import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
+import { type RunInput, requestOf } from '#deploy/run/prepare-run.ts';
 import { cluster, deployed, plannedSteps, stopped, withMachine } from '../../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
@@ -72,6 +73,19 @@ describe('a reboot of machines', () => {
     expect(steps.find(step => step.action === 'command')?.operations).toEqual([
       { kind: 'runCommand', host: '10.0.0.2', command: commandBeforeReboot },
     ]);
+  });
+
+  it("shows the user's command without its secrets, and runs it with them", () => {
+    const beforeRebootCommand = 'docker login -p pw-7Gk2x9';
+    const input = { mode: 'reboot', hosts: ['10.0.0.2'], service: '', beforeRebootCommand };
+    const desired = { cluster: three, filesByHost: new Map() };
+    const request = requestOf(input as unknown as RunInput, desired, ['pw-7Gk2x9']);
+
+    const steps = plannedSteps(three, deployed(three), request);
+    expect(steps.find(step => step.action === 'command')).toMatchObject({
+      reason: 'docker login -p ***',
+      operations: [{ command: beforeRebootCommand }],
+    });
   });
 
   it('resumes where a killed run stopped, and reboots no machine twice', () => {

@@ -58,6 +58,8 @@ export interface RunRequest {
   readonly isWindowClosed?: boolean;
   /** Only for `reboot`: a shell command for each machine, before anything stops there. */
   readonly commandBeforeReboot?: string;
+  /** That command as plans and reports show it, with its secrets masked. */
+  readonly maskedCommand?: string;
   /** The person wants the secrets of this run even if an earlier run has replaced them. */
   readonly revertsSecrets?: true;
   /** Only for a backup: the routine loads of these databases pause. */

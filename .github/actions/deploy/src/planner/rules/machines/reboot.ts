@@ -372,12 +372,12 @@ function postponeUnsafeReboot(
 /** Runs the user's `before` command; null if there is none, or if it has run on this machine. */
 function runCommandBeforeReboot(view: ClusterView, reboot: MachineReboot): PlannerDecision | null {
   const { address, gates, outage, leaderToStop } = reboot;
-  const { commandBeforeReboot = '' } = view.request;
+  const { commandBeforeReboot = '', maskedCommand = '' } = view.request;
   if (commandBeforeReboot === '' || hasRunCommandOn(view, address)) return null;
 
   const operation: Operation = { kind: 'runCommand', host: address, command: commandBeforeReboot };
   // The command may restart Docker, and with it the nodes.
-  const step = machineStep(address, 'command', commandBeforeReboot, [operation], gates, outage);
+  const step = machineStep(address, 'command', maskedCommand, [operation], gates, outage);
   const steps = leaderToStop === null ? [step] : withLeaderStopped(leaderToStop, step);
   return runStepsDecisionOrNull('run your command', steps);
 }
