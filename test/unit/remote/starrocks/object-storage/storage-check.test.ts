@@ -5,6 +5,9 @@ import type { BucketKey } from '#compiler/contract/s3-endpoint.ts';
 import { checkStorage } from '#deploy/remote/starrocks/object-storage/storage-check.ts';
 import type { VolumeSettings } from '#deploy/remote/starrocks/object-storage/storage-volume.ts';
 
+const KEY_ID = 'AKIA7GK2X9';
+const SECRET_KEY = 'wJalr&XUtnFEMI/K7MDENG';
+
 let server: Server;
 let port: number;
 const requests: string[] = [];
@@ -21,6 +24,11 @@ beforeAll(async () => {
     const isByPath = request.url?.startsWith('/lake/');
     if (request.headers.host?.endsWith(isByPath ? 'only-by-name' : 'only-by-path'))
       response.statusCode = 403;
+    if (request.headers.host === 'talkative') {
+      response.statusCode = 403;
+      const message = `${'x'.repeat(280)} ${KEY_ID} ${SECRET_KEY.replace('&', '&amp;')}`;
+      response.write(`<Error><Code>AccessDenied</Code><Message>${message}</Message></Error>`);
+    }
     response.end();
   });
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve));
@@ -156,3 +164,23 @@ it('the storage check finds the host name of a bucket if no style is declared', 
   const found = await checkStorage(ask, settings, { key: 'shared_data', timeoutMs: 2000 });
   expect(found).toEqual({ isByPath: false, isByName: true });
 });
+
+it.each([
+  ['S3', {}],
+  [
+    'STS',
+    { 'aws.s3.iam_role_arn': 'arn:aws:iam::1:role/r', 'aws.s3.sts.endpoint': 'http://talkative' },
+  ],
+])(
+  'keys that %s repeats in an error are masked, also where the message is cut',
+  async (_, more) => {
+    const settings: VolumeSettings = {
+      location: 's3://lake/a',
+      properties: { 'aws.s3.endpoint': 'http://talkative', ...more },
+      secrets: { 'aws.s3.access_key': KEY_ID, 'aws.s3.secret_key': SECRET_KEY },
+    };
+    await expect(checkStorage(ask, settings, { key: 'backup', timeoutMs: 2000 })).rejects.toThrow(
+      'x *** ***)',
+    );
+  },
+);

@@ -14,6 +14,7 @@ import {
 } from '#compiler/contract/s3-endpoint.ts';
 import { withDeadline } from '../../../base/async-limits.ts';
 import { DeployError } from '../../../base/error.ts';
+import { redactText } from '../../../base/safe-text/redact.ts';
 import type { MachineRoute } from '../cluster-state.ts';
 import { limitOfConnection, runnerLimitError } from './runner-limits.ts';
 import {
@@ -89,7 +90,10 @@ export async function withStorageService<T>(
     endpoint,
     machine: route,
     open: () => open(endpoint),
-    send: async request => sendRequest(await open(request.url), request),
+    send: async request => ({
+      ...(await sendRequest(await open(request.url), request)),
+      secrets: secretsOf(request, settings),
+    }),
   };
 
   try {
@@ -103,6 +107,12 @@ export async function withStorageService<T>(
     for (const stream of streams) stream.destroy();
   }
 }
+
+/** The keys of a role are in no setting. A key that is also the bucket's name is left out, because masks would spell it. */
+const secretsOf = ({ keys }: StorageRequest, { secrets, location }: VolumeSettings): string[] =>
+  [keys?.accessKeyId, keys?.secretAccessKey, keys?.sessionToken, ...Object.values(secrets ?? {})]
+    .filter(value => value !== undefined)
+    .filter(value => !location.includes(value));
 
 function unreachableError(
   error: unknown,
@@ -335,7 +345,7 @@ async function assumeRole(
   if (isTransientResponse(answer)) throw new Error(refusal);
   throw new AssumeRoleDeniedError({
     code: 'E_STORAGE',
-    message: `The keys of the bucket cannot assume the role ${role}: ${refusal}.`,
+    message: `The keys of the bucket cannot assume the role ${redactText(role, answer.secrets ?? [])}: ${refusal}.`,
     hint: 'Check that the role trusts the owner of these keys, and `aws.s3.external_id`.',
   });
 }

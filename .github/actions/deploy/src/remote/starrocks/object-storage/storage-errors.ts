@@ -1,6 +1,7 @@
 /** Says why an object storage has refused a request or was not reached, and what to do about it. */
 
 import type { BucketKey } from '#compiler/contract/s3-endpoint.ts';
+import { redactText } from '../../../base/safe-text/redact.ts';
 
 /** The answer of an object storage to a request. */
 export interface StorageAnswer {
@@ -8,6 +9,8 @@ export interface StorageAnswer {
   readonly url: URL;
   readonly status: number;
   readonly body: string;
+  /** The values that the service may repeat in an error, and that no output may show. */
+  readonly secrets?: readonly string[];
 }
 
 const ENTITIES: Readonly<Record<string, string>> = {
@@ -23,8 +26,11 @@ export const unescapeXml = (xml: string): string =>
     code === undefined ? (ENTITIES[name] ?? entity) : String.fromCodePoint(Number(`0${code}`)),
   );
 
-const fieldOf = ({ body }: StorageAnswer, name: string): string =>
-  unescapeXml(new RegExp(`<${name}>([^<]{1,300})`).exec(body)?.[1] ?? '');
+/** Masks before it cuts, because a part of a secret cannot be recognised. */
+function fieldOf({ body }: StorageAnswer, name: string, secrets: readonly string[] = []): string {
+  const text = unescapeXml(new RegExp(`<${name}>([^<]+)`).exec(body)?.[1] ?? '');
+  return redactText(text, secrets).slice(0, 300);
+}
 
 /** Returns the code of an S3 error, such as `NoSuchBucket`; '' if the answer has none. */
 export const storageErrorCode = (answer: StorageAnswer): string => fieldOf(answer, 'Code');
@@ -34,7 +40,7 @@ export const storageErrorCode = (answer: StorageAnswer): string => fieldOf(answe
  * the response is left out, because it quotes the request with the access key's id.
  */
 export const storageErrorText = (answer: StorageAnswer): string =>
-  [storageErrorCode(answer), fieldOf(answer, 'Message')]
+  [storageErrorCode(answer), fieldOf(answer, 'Message', answer.secrets)]
     .filter(part => part !== '')
     .join(': ')
     .replace(/\.$/, '') || 'no reason given';
