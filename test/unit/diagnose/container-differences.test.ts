@@ -11,6 +11,7 @@ import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replicas/replica-map.ts
 import { parseCompiledConf } from '#deploy/planner/world/settings/parse-conf.ts';
 import { Compiled } from '../planner/world/compiled.ts';
 
+const SECRET = 'pw-7Gk2x9';
 const HOST = '10.0.0.1';
 const sample = new Compiled('default_replication_num: 1\n', {
   version: '3.3.18',
@@ -61,7 +62,7 @@ function differences(
     node_answers: {},
     upgrade_overrides_by_fe: {},
   };
-  const answer = compareUnmanagedContainersWithConfig(desired, world).hosts['10.0.0.1'];
+  const answer = compareUnmanagedContainersWithConfig(desired, world, [SECRET]).hosts['10.0.0.1'];
   return answer?.known === true
     ? (answer.value.hand_made_containers[0]?.conf_differences ?? [])
     : [];
@@ -119,6 +120,15 @@ describe('comparing a manually started FE container with the compiled one', () =
       'fe.conf: ssl_keystore_password is a secret instead of unset',
       'fe.conf: the JVM would lose -Dstore.password=***; keep it with `fe_java_options`',
       'it would lose the environment variable KEYSTORE; keep it with `fe_env`',
+    ]);
+  });
+
+  it('masks a secret of the run under any name', () => {
+    const options = `-Xmx\${FE_HEAP_MIB}m -Dlogin=${SECRET}`;
+    const other = `${compiled.replace('-Xmx${FE_HEAP_MIB}m', options)}\nx_login = ${SECRET}\n`;
+    expect(differences(other, env)).toEqual([
+      'fe.conf: x_login is *** instead of unset',
+      'fe.conf: the JVM would lose -Dlogin=***; keep it with `fe_java_options`',
     ]);
   });
 

@@ -119,6 +119,7 @@ describe('events without a run', () => {
     const facts = {
       view: readOnlyView(desired, world),
       texts,
+      secrets: [],
       runs: [...later, runAt(10)],
       tracesByAddress,
       nowMs,

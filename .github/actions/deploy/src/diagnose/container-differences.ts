@@ -13,6 +13,7 @@ import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import { memLimitOfContainer } from '#compiler/rules/memory.ts';
 import { holdsSecret, secretProperties } from '#compiler/rules/secret-detection.ts';
+import { redactText } from '../base/safe-text/redact.ts';
 import type { HandMadeContainer } from '../planner/world/machines/observed-machine.ts';
 import { isComputeService, nodeServicesOf } from '../planner/world/nodes/placement.ts';
 import { heapMib, javaOptionsOf } from '../planner/world/settings/java-options.ts';
@@ -41,7 +42,11 @@ const HARMLESS_JVM_OPTION =
  * Records for each manually started container how it differs from the container that a deploy would create. Compares
  * the conf files value by value, with variables expanded, and the containers' Docker settings.
  */
-export function compareUnmanagedContainersWithConfig(desired: DesiredState, world: World): World {
+export function compareUnmanagedContainersWithConfig(
+  desired: DesiredState,
+  world: World,
+  secrets: readonly string[],
+): World {
   const backendCount = desired.cluster.hosts.flatMap(({ be }) =>
     be.filter(service => !isComputeService(service)),
   ).length;
@@ -54,15 +59,20 @@ export function compareUnmanagedContainersWithConfig(desired: DesiredState, worl
     const hand_made_containers = answer.value.hand_made_containers.map(container => ({
       ...container,
       conf_differences: [
-        ...confDifferences(container, files, {
-          release: releaseOn(
-            desired.cluster,
+        ...confDifferences(
+          container,
+          files,
+          {
+            release: releaseOn(
+              desired.cluster,
+              address,
+              container.service === 'starrocks-fe' ? 'fe' : 'be',
+            ),
             address,
-            container.service === 'starrocks-fe' ? 'fe' : 'be',
-          ),
-          address,
-          backendCount,
-        }),
+            backendCount,
+          },
+          secrets,
+        ),
         ...containerDifferences(
           container,
           composeOf(files),
@@ -90,6 +100,7 @@ function confDifferences(
   container: HandMadeContainer,
   files: ReadonlyMap<string, Buffer>,
   context: Omit<SettingContext, 'kind'>,
+  secrets: readonly string[],
 ): string[] {
   const service = container.service as ServiceName;
   const name = service.replace('starrocks-', '');
@@ -124,7 +135,7 @@ function confDifferences(
     .filter(key => !(existing.has(key) && isSecretPlaceholder(compiled.get(key))))
     .map(
       key =>
-        `${kind}.conf: ${key} is ${maskedValue(key, existing)} instead of ${maskedValue(key, compiled)}`,
+        `${kind}.conf: ${key} is ${maskedValue(key, existing, secrets)} instead of ${maskedValue(key, compiled, secrets)}`,
     );
 
   const spillFolder = existing.get(SPILL_KEY) ?? '';
@@ -136,7 +147,7 @@ function confDifferences(
       ? []
       : describeSpillFolderMismatch(container, composeOf(files), spillFolder)),
     ...(kind === 'fe' ? heapDifference(heapMib(compiled), heapMib(existing)) : []),
-    ...lostOptionsDifference(kind, extraJvmOptions(kind, compiled, existing)),
+    ...lostOptionsDifference(kind, extraJvmOptions(kind, compiled, existing), secrets),
   ];
 }
 
@@ -149,8 +160,15 @@ const isSecretPlaceholder = (value = ''): boolean => value.startsWith('${SECRET_
 /**
  * Returns a conf value for a report, or the words `a secret`: more people read reports than the machines' conf files.
  */
-const maskedValue = (key: string, conf: ReadonlyMap<string, string>): string =>
-  conf.has(key) && holdsSecret(key, conf.get(key) ?? '') ? 'a secret' : (conf.get(key) ?? 'unset');
+function maskedValue(
+  key: string,
+  conf: ReadonlyMap<string, string>,
+  secrets: readonly string[],
+): string {
+  const value = conf.get(key);
+  if (value === undefined) return 'unset';
+  return holdsSecret(key, value) ? 'a secret' : redactText(value, secrets);
+}
 
 /**
  * Returns the JVM options that an existing node's conf has and the compiled conf lacks, such as those for Kerberos,
@@ -169,11 +187,17 @@ function extraJvmOptions(
   );
 }
 
-function lostOptionsDifference(kind: 'fe' | 'be', lost: readonly string[]): string[] {
+function lostOptionsDifference(
+  kind: 'fe' | 'be',
+  lost: readonly string[],
+  secrets: readonly string[],
+): string[] {
   if (lost.length === 0) return [];
 
   const masked = lost.map(option =>
-    secretProperties(option).length > 0 ? option.replace(/=.*/, '=***') : option,
+    secretProperties(option).length > 0
+      ? option.replace(/=.*/, '=***')
+      : redactText(option, secrets),
   );
   return [
     `${kind}.conf: the JVM would lose ${masked.join(' ')}; keep it with \`${kind}_java_options\``,

@@ -174,11 +174,31 @@ describe('a hand edit', () => {
       change: text => `${slowLog.change(text)}ssl_keystore_password = sesame\n`,
     });
     const texts = desiredAndDeployedFileReaders(plain.desired, world);
-    expect(describeHandEdits(plain.desired.cluster, world, texts)).toEqual([
+    expect(describeHandEdits(plain.desired.cluster, world, texts, [])).toEqual([
       expect.stringMatching(
         /qe_slow_log_ms = 8000, a change to ssl_keystore_password\..*starrocks-ha\/replaced\//,
       ),
     ]);
     expect(JSON.stringify(world.setting_drift_by_node)).not.toContain('sesame');
   });
+
+  it('is named without a secret of the run under any name', () => {
+    const world = edited({ ...slowLog, change: text => `${text}x_api_key = pw-7Gk2x9\n` });
+    const texts = desiredAndDeployedFileReaders(plain.desired, world);
+    expect(describeHandEdits(plain.desired.cluster, world, texts, ['pw-7Gk2x9'])).toEqual([
+      expect.stringContaining('differs from cluster.yaml: a change to x_api_key.'),
+    ]);
+  });
+});
+
+it("the reason of a restart shows no secret of the run from the machine's earlier files", () => {
+  const earlier = new Compiled(
+    'defaults: { fe_conf: { x_login: pw-7Gk2x9 }, fe_env: { LOGIN: pw-7Gk2x9 } }\n',
+  );
+  const changes = diffSettingsAgainstMachines(plain.desired, plain.runningAs(earlier), {}, [
+    'pw-7Gk2x9',
+  ]);
+
+  expect(changes.change_texts_by_conf?.[`${HOST}/conf/fe/fe.conf`]).toBe('a change to x_login');
+  expect(changes.definition_changes_by_node?.[`${HOST}/starrocks-fe`]).toBe('a change to LOGIN');
 });

@@ -45,6 +45,7 @@ export async function readClusterHistory(
   const events = findUnrecordedEvents({
     view: readOnlyView(cluster, world),
     texts: desiredAndDeployedFileReaders(options.desired, world),
+    secrets: options.secrets,
     runs,
     tracesByAddress,
     nowMs: Date.now(),

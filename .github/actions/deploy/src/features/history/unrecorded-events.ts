@@ -30,6 +30,7 @@ export interface UnrecordedEvent {
 export interface HistoryFacts {
   readonly view: ClusterView;
   readonly texts: ConfTexts;
+  readonly secrets: readonly string[];
   /** Newest first. */
   readonly runs: readonly StoredRecord[];
   readonly tracesByAddress: ReadonlyMap<string, MachineTraces>;
@@ -221,8 +222,11 @@ function earlierStarts(facts: HistoryFacts, node: ClusterNode): Sighting[] {
   );
 }
 
-const handEdits = ({ texts, tracesByAddress }: HistoryFacts, node: ClusterNode): Sighting[] =>
-  changesByHand(node, texts).map(({ path, changes }) => ({
+const handEdits = (
+  { texts, secrets, tracesByAddress }: HistoryFacts,
+  node: ClusterNode,
+): Sighting[] =>
+  changesByHand(node, texts, secrets).map(({ path, changes }) => ({
     text: `${path} on HOSTS was edited by hand: ${changes}`,
     host: node.host.address,
     atMs: tracesByAddress.get(node.host.address)?.writtenMsByPath.get(path) ?? null,

@@ -48,6 +48,7 @@ export function diffSettingsAgainstMachines(
   desired: DesiredState,
   world: World,
   answers: DefaultSourcesByNode = {},
+  secrets: readonly string[] = [],
 ): Pick<
   World,
   | 'change_texts_by_conf'
@@ -75,17 +76,26 @@ export function diffSettingsAgainstMachines(
 
   return {
     ...(declaresLimit && { declares_load_limit: true }),
-    change_texts_by_conf: describeKeyValueFileChanges(cluster, declaredText, deployedText, answers),
+    change_texts_by_conf: describeKeyValueFileChanges(
+      cluster,
+      { declaredText, deployedText },
+      answers,
+      secrets,
+    ),
     journal_skipping_by_fe: findJournalSkippingChanges(
       cluster,
       { declaredText, deployedText: textInPlace },
       { hosts },
     ),
     leader_settings_by_fe: findLeaderSettings(cluster, { declaredText, deployedText }, { hosts }),
-    definition_changes_by_node: describeContainerDefinitionChanges(cluster.hosts, {
-      declaredText,
-      deployedText,
-    }),
+    definition_changes_by_node: describeContainerDefinitionChanges(
+      cluster.hosts,
+      {
+        declaredText,
+        deployedText,
+      },
+      secrets,
+    ),
     live_changes_by_node: findLiveSettingChanges(
       cluster,
       { declaredText, deployedText, recordedDigests },
@@ -103,9 +113,9 @@ export function diffSettingsAgainstMachines(
 /** Returns a description of each conf or env file that changes, by `address/path`. */
 function describeKeyValueFileChanges(
   cluster: DesiredState['cluster'],
-  declaredText: MachineFileReader,
-  deployedText: MachineFileReader,
+  { declaredText, deployedText }: ReturnType<typeof desiredAndDeployedFileReaders>,
   answers: DefaultSourcesByNode,
+  secrets: readonly string[],
 ): Record<string, string> {
   const changes: Record<string, string> = {};
 
@@ -119,7 +129,7 @@ function describeKeyValueFileChanges(
 
       const release = releaseOn(cluster, address, service === 'starrocks-fe' ? 'fe' : 'be');
       const answer = answers[nodeKey(address, service)];
-      const change = describeFileChanges(path, answer ?? release, before, after);
+      const change = describeFileChanges(path, answer ?? release, before, after, secrets);
       if (change !== '') changes[`${address}/${path}`] = change;
     }
   }

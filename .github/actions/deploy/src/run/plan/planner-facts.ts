@@ -75,7 +75,7 @@ export async function gatherFactsForPlanner(
     {
       ...observed,
       ...formerHostFacts,
-      ...diffSettingsAgainstMachines(desired, observed),
+      ...diffSettingsAgainstMachines(desired, observed, {}, options.secrets),
       old_locations_by_host,
       irreversible_settings,
     },
@@ -100,7 +100,7 @@ export async function gatherFactsForPlanner(
       `${host.address} leaves the cluster while it is unreachable: ${reason}. If it gets power again, its containers start again: run ${removalCommand(host)} there.`,
   );
   const returnedNotes = returnedHosts.map(returnedHostNote);
-  const handEditNotes = mayPlan ? describeHandEdits(cluster, world, texts) : [];
+  const handEditNotes = mayPlan ? describeHandEdits(cluster, world, texts, options.secrets) : [];
   return {
     world,
     notes: [...unreachableNotes, ...returnedNotes, ...handEditNotes],
@@ -195,7 +195,8 @@ async function readRunningNodes(
   const answers = findAnswersBeyondTables(cluster, world, runningSettings ?? {});
   return {
     ...withLoads,
-    ...(Object.keys(answers).length > 0 && diffSettingsAgainstMachines(desired, world, answers)),
+    ...(Object.keys(answers).length > 0 &&
+      diffSettingsAgainstMachines(desired, world, answers, secrets)),
     ...tableHealth,
     ...viewHealth,
     ...bucket,

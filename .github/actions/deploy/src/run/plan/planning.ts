@@ -173,9 +173,12 @@ export async function withAdviceForShallowClone(
  * For the `adopt` command, adds to `world` how the conf files of manually started containers differ from the compiled
  * ones. For other commands, returns `world` unchanged.
  */
-export const compareConfWhenAdopting = ({ mode, desired }: RunOptions, world: World): World =>
+export const compareConfWhenAdopting = (
+  { mode, desired, secrets }: RunOptions,
+  world: World,
+): World =>
   VERB_DESCRIPTIONS[mode].intent === 'adopt'
-    ? compareUnmanagedContainersWithConfig(desired, world)
+    ? compareUnmanagedContainersWithConfig(desired, world, secrets)
     : world;
 
 const hasChangedSinceApproval = ({ approval, desired }: RunOptions): boolean =>

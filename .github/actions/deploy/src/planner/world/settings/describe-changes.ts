@@ -2,6 +2,7 @@ import { parseDocument } from 'yaml';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { envKeysOutsideDigest, withoutEnvKeys } from '#compiler/emit/env-files.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
+import { redactText } from '../../../base/safe-text/redact.ts';
 import { nodeServicesOf } from '../nodes/placement.ts';
 import { nodeKey } from '../world.ts';
 import type { DefaultSources } from './default-sources.ts';
@@ -20,8 +21,12 @@ const CHANGES_SHOWN = 3;
  * Names the settings that differ between two versions of a conf file or env file: `qe_max_connection 4096 → 4097`.
  * @returns '' if no setting differs
  */
-export const describeSettingChanges = (before: string, after: string): string =>
-  describeValueChanges(parseCompiledConf(before, {}), parseCompiledConf(after, {}));
+export const describeSettingChanges = (
+  before: string,
+  after: string,
+  secrets: readonly string[] = [],
+): string =>
+  describeValueChanges(parseCompiledConf(before, {}), parseCompiledConf(after, {}), secrets);
 
 /**
  * Like `describeSettingChanges`, for a machine's file. If only some lines need a restart, it says which.
@@ -32,10 +37,15 @@ export function describeFileChanges(
   release: string | DefaultSources,
   before: string,
   after: string,
+  secrets: readonly string[] = [],
 ): string {
   if (path.endsWith('.env')) {
     const unread = envKeysOutsideDigest(path);
-    return describeSettingChanges(withoutEnvKeys(before, unread), withoutEnvKeys(after, unread));
+    return describeSettingChanges(
+      withoutEnvKeys(before, unread),
+      withoutEnvKeys(after, unread),
+      secrets,
+    );
   }
 
   const node = path.endsWith('/fe.conf') ? 'fe' : 'be';
@@ -49,26 +59,30 @@ export function describeFileChanges(
   const describeChangesOf = (isIncluded: (name: string) => boolean): string => {
     const valuesIn = (text: string) =>
       new Map([...parseCompiledConf(text, {})].filter(([name]) => isIncluded(name)));
-    return describeValueChanges(valuesIn(before), valuesIn(after));
+    return describeValueChanges(valuesIn(before), valuesIn(after), secrets);
   };
   const liveChanges = describeChangesOf(name => name in live);
   const restartChanges = describeChangesOf(name => !(name in live));
 
   return liveChanges && restartChanges
     ? `${restartChanges} needs the restart, but ${liveChanges} does not`
-    : describeSettingChanges(before, after);
+    : describeSettingChanges(before, after, secrets);
 }
 
-/** Names the values that differ between two maps, such as `qe_max_connection 4096 → 4097`; '' if none does. */
+/**
+ * Names the values that differ between two maps, such as `qe_max_connection 4096 → 4097`; '' if none does.
+ * @param secrets a value with one of these is not shown, whatever its name is
+ */
 export function describeValueChanges(
   before: ReadonlyMap<string, string>,
   after: ReadonlyMap<string, string>,
+  secrets: readonly string[],
 ): string {
   const names = [...new Set([...before.keys(), ...after.keys()])].filter(
     name => before.get(name) !== after.get(name),
   );
   const changes = [
-    ...new Set(names.map(name => describeChange(name, before.get(name), after.get(name)))),
+    ...new Set(names.map(name => describeChange(name, before.get(name), after.get(name), secrets))),
   ];
 
   const moreNote =
@@ -102,6 +116,7 @@ function describeChange(
   variable: string,
   before: string | undefined,
   after: string | undefined,
+  secrets: readonly string[],
 ): string {
   const oldValue = withUnit(variable, before);
   const newValue = withUnit(variable, after);
@@ -110,7 +125,9 @@ function describeChange(
   if (name === 'be.storage') return `a change to ${name}`;
 
   const values = [oldValue ?? '', newValue ?? ''];
-  if (values.some(value => holdsSecret(name, value)) || values.join('').length > MAX_VALUES_LENGTH)
+  const isSecret = (value: string): boolean =>
+    holdsSecret(name, value) || redactText(value, secrets) !== value;
+  if (values.some(isSecret) || values.join('').length > MAX_VALUES_LENGTH)
     return `a change to ${name}`;
   if (oldValue === undefined) return `${name} = ${newValue}`;
   return `${name} ${oldValue} → ${newValue ?? 'default'}`;
@@ -134,6 +151,7 @@ export function describeContainerDefinitionChanges(
     deployedText,
     declaredText,
   }: { readonly deployedText: ReadDefinitionFile; readonly declaredText: ReadDefinitionFile },
+  secrets: readonly string[] = [],
 ): Readonly<Record<string, string>> {
   // Machines of the same shape have the same Compose file.
   const servicesByCompose = new Map<string, Keys>();
@@ -155,7 +173,7 @@ export function describeContainerDefinitionChanges(
       const newValues = valuesIn(after, name);
       if (oldValues === undefined || newValues === undefined) return [];
 
-      const change = describeValueChanges(oldValues, newValues);
+      const change = describeValueChanges(oldValues, newValues, secrets);
       return change === '' ? [] : [[nodeKey(host.address, name), change] as const];
     });
   });

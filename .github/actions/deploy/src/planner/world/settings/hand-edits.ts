@@ -79,6 +79,7 @@ function editedLines(
 export const changesByHand = (
   node: ClusterNode,
   texts: ConfTexts,
+  secrets: readonly string[],
 ): { path: string; changes: string }[] =>
   editedFilesOf(node).flatMap(file => {
     const lines = editedLines(node, file, file.current_text, texts);
@@ -92,15 +93,20 @@ export const changesByHand = (
       );
     return {
       path: file.path,
-      changes: describeValueChanges(valuesOf('declared'), valuesOf('edited')),
+      changes: describeValueChanges(valuesOf('declared'), valuesOf('edited'), secrets),
     };
   });
 
 /** Returns one sentence for each edited file, with its lines and the place of its copy. */
-export function describeHandEdits(desired: ClusterJson, world: World, texts: ConfTexts): string[] {
+export function describeHandEdits(
+  desired: ClusterJson,
+  world: World,
+  texts: ConfTexts,
+  secrets: readonly string[],
+): string[] {
   const { frontends, backends } = readOnlyView(desired, world);
   return [...frontends, ...backends].flatMap(node =>
-    changesByHand(node, texts).map(({ path, changes }) => {
+    changesByHand(node, texts, secrets).map(({ path, changes }) => {
       const { address, deploy_dir } = node.host;
       const isStartUnknown = editedFilesOf(node).some(
         file => file.path === path && file.is_start_unknown,
