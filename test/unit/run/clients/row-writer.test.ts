@@ -78,6 +78,7 @@ const access = {
   query_port: 9030,
   user: 'root',
   password: null,
+  secrets: ['pw-7Gk2x9'],
 };
 
 /** Lets the writer send so many INSERTs. The first one comes a second before the first load. */
@@ -186,4 +187,10 @@ it('the write check drops the tables that a killed run left, and only queries if
   const before = fe.statements.length;
   await dropLeftoverTestRows(access);
   expect(fe.statements.slice(before)).toEqual(["SHOW DATABASES LIKE 'starrocks_ha_write_check'"]);
+});
+
+it('a secret of the run is masked in the error of a load', async () => {
+  troubleAtBe = atFirst({ body: { Status: 'Fail', Message: 'S3 refuses pw-7Gk2x9' } });
+  await (await writes(2)).finish(5000);
+  expect(ends.loads[0]).toBe('S3 refuses ***');
 });

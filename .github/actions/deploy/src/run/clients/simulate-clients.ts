@@ -229,7 +229,7 @@ export class TestRowWriter {
    * which can reach every BE.
    */
   async #streamLoadRow(rowNumber: number): Promise<void> {
-    const { http_port: port, user, password } = this.#options;
+    const { http_port: port, user, password, secrets = [] } = this.#options;
     const { forward, ...fe } = await this.#feForLoads.open(async ({ address: host, forward }) => {
       return { host, port, stream: await forward(host, port), forward };
     });
@@ -241,6 +241,7 @@ export class TestRowWriter {
       csv: `${rowNumber}\n`,
       user,
       password,
+      secrets,
       signal,
     };
     await streamLoad(fe, forward, load).catch(error => {
