@@ -65,6 +65,16 @@ const hasLogCleaner = (release: string, overrides: Readonly<Record<string, strin
   !Object.keys(overrides).some(key => key.endsWith('_log_delete_age'));
 
 /**
+ * Returns how many files of each day the audit log keeps. Without the cleaner, only this number guards the disk: 30 days
+ * of two files are 15 GiB before compression. A user who sets the age of this log decides on its size.
+ */
+export const auditFilesPerDay = (
+  release: string,
+  overrides: Readonly<Record<string, string>>,
+): number =>
+  hasLogCleaner(release, overrides) || Object.hasOwn(overrides, 'audit_log_delete_age') ? 10 : 2;
+
+/**
  * Returns the default text of fe.conf.
  * @param java the user's JVM options; they come last, because the JVM uses the later of two conflicting options
  * @param release the StarRocks release, which determines the Java version in the image
@@ -72,7 +82,7 @@ const hasLogCleaner = (release: string, overrides: Readonly<Record<string, strin
 const defaultFeConf = (
   java: string,
   release: string,
-  cleaner: string,
+  overrides: Readonly<Record<string, string>>,
 ): string => `LOG_DIR = \${STARROCKS_HOME}/log
 JAVA_OPTS = "-Dlog4j2.formatMsgNoLookups=true${UTF_8_OPTION} -Xmx\${FE_HEAP_MIB}m -XX:+UseG1GC -Xlog:gc*:\${LOG_DIR}/fe.gc.log:time:filecount=5,filesize=50M -XX:ErrorFile=\${LOG_DIR}/hs_err_pid%p.log${javaVersionOf(release) >= 18 ? SECURITY_MANAGER_OPTION : ''} -Djava.security.policy=\${STARROCKS_HOME}/conf/udf_security.policy${java}"
 
@@ -100,7 +110,7 @@ log_roll_size_mb = 256
 profile_log_roll_size_mb = 256
 sys_log_roll_num = 10
 sys_log_delete_age = 7d
-audit_log_roll_num = 10
+audit_log_roll_num = ${auditFilesPerDay(release, overrides)}
 audit_log_delete_age = 30d
 dump_log_roll_num = 10
 dump_log_delete_age = 7d
@@ -108,7 +118,7 @@ internal_log_roll_num = 10
 internal_log_delete_age = 7d
 big_query_log_roll_num = 10
 big_query_log_delete_age = 7d
-${cleaner}`;
+${hasLogCleaner(release, overrides) ? LOG_CLEANER : ''}`;
 
 /**
  * The `--add-opens` JVM options from StarRocks' stock be.conf. Without them, Java UDFs and data lake catalogs fail on
@@ -192,14 +202,7 @@ export const renderFeConf = (
   javaOptions: string | null = null,
   release = RECOMMENDED_RELEASE,
 ): string =>
-  withOverrides(
-    defaultFeConf(
-      withLeadingSpaces(javaOptions),
-      release,
-      hasLogCleaner(release, overrides) ? LOG_CLEANER : '',
-    ),
-    overrides,
-  );
+  withOverrides(defaultFeConf(withLeadingSpaces(javaOptions), release, overrides), overrides);
 
 export const renderBeConf = (
   overrides: Readonly<Record<string, string>>,

@@ -30,6 +30,7 @@ export const CONF_LINES_ADDED_AFTER_V020: ReadonlySet<string> = new Set([
 /** Conf lines whose value has changed since release 0.2.0, each with the line that is still hashed in its place. */
 const CONF_LINES_OF_V020: ReadonlyMap<string, string> = new Map([
   ['audit_log_delete_age = 30d', 'audit_log_delete_age = 7d'],
+  ['audit_log_roll_num = 2', 'audit_log_roll_num = 10'],
 ]);
 
 /** Scripts that have changed since release 0.2.0, each with the digest that it had then. */

@@ -60,14 +60,18 @@ describe('the generated fe.conf and be.conf', () => {
   });
 
   it.each([
-    ['4.0.3', {}, true],
-    ['4.0.2', {}, false],
-    ['4.1.8', { audit_log_delete_age: '365d' }, false],
-  ])('of %s with %j delete old logs on a full disk: %s', (release, own, cleans) => {
-    const conf = renderFeConf(own, null, release);
-    expect(conf).toContain('\naudit_log_roll_num = 10\n');
-    expect(conf.includes('log_cleaner_disk_util_based_enable = true')).toBe(cleans);
-  });
+    ['4.0.3', {}, true, 10],
+    ['4.0.2', {}, false, 2],
+    ['4.1.8', { sys_log_delete_age: '14d' }, false, 2],
+    ['4.1.8', { audit_log_delete_age: '365d' }, false, 10],
+  ])(
+    'of %s with %j delete old logs on a full disk: %s, and keep %i audit files a day',
+    (release, own, cleans, files) => {
+      const conf = renderFeConf(own, null, release);
+      expect(conf).toContain(`\naudit_log_roll_num = ${files}\n`);
+      expect(conf.includes('log_cleaner_disk_util_based_enable = true')).toBe(cleans);
+    },
+  );
 
   it('limit the size and number of all log files that StarRocks writes', () => {
     for (const log of ['sys', 'dump', 'internal', 'big_query']) {

@@ -54,6 +54,9 @@ const INTENDED: Readonly<Record<string, readonly RegExp[]>> = {
     /^conf\/fe\/fe\.conf: \+tablet_sched_checker_interval_seconds = /,
   ],
   "The audit log keeps StarRocks' 30 days.": [/^conf\/fe\/fe\.conf: [-+]audit_log_delete_age = /],
+  'Without a cleaner, those 30 days cannot fill the disk.': [
+    /^conf\/fe\/fe\.conf: [-+]audit_log_roll_num = /,
+  ],
   'A retried load is recognised for longer.': [/^conf\/fe\/fe\.conf: \+label_keep_max_num = /],
   'Plugins of an FE survive a new container.': [
     /^docker-compose\.yml: \+ +- \.\/data\/fe\/plugins:/,

@@ -1,4 +1,4 @@
-import { renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
+import { auditFilesPerDay, renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
 import { replacedDefaultsNote, stockLogRetention } from '#compiler/import/stock-values.ts';
 import {
   type JvmOptionProblem,
@@ -47,11 +47,19 @@ export function importConf(
 ): ConfEntries | null {
   const { kind, isDefault = () => false } = node;
   const settings = { ...stockLogRetention(kind, context.release), ...node.settings };
-  const compiled = compiledConf(kind, context.release);
+  const compiled = new Map(compiledConf(kind, context.release));
+  const changedSettings = (): [string, string][] =>
+    Object.entries(settings).filter(([name, value]) =>
+      compiled.has(name) ? compiled.get(name) !== value : !isDefault(name, value),
+    );
 
-  const changed = Object.entries(settings).filter(([name, value]) =>
-    compiled.has(name) ? compiled.get(name) !== value : !isDefault(name, value),
-  );
+  // The compiler chooses this line by the user's other lines.
+  if (kind === 'fe') {
+    const files = auditFilesPerDay(context.release, Object.fromEntries(changedSettings()));
+    compiled.set('audit_log_roll_num', String(files));
+  }
+
+  const changed = changedSettings();
   const kept = changed.filter(
     ([name, value]) =>
       whyConfKeyIsForbidden(name, `${kind}_conf`) === undefined &&
