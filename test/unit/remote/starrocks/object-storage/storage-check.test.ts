@@ -24,7 +24,7 @@ beforeAll(async () => {
     const isByPath = request.url?.startsWith('/lake/');
     if (request.headers.host?.endsWith(isByPath ? 'only-by-name' : 'only-by-path'))
       response.statusCode = 403;
-    if (request.headers.host === 'talkative') {
+    if (request.headers.host?.endsWith('talkative')) {
       response.statusCode = 403;
       const message = `${'x'.repeat(280)} ${KEY_ID} ${SECRET_KEY.replace('&', '&amp;')}`;
       response.write(`<Error><Code>AccessDenied</Code><Message>${message}</Message></Error>`);
