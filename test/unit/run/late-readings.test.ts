@@ -36,7 +36,11 @@ async function run(mode: Verb, later: World): Promise<{ exitCode: number; result
 describe.each(['status', 'drift', 'diagnose', 'plan', 'deploy'] as const)('`%s`', mode => {
   it('neither ends with 0 nor says "as declared" while no BE can be read', async () => {
     const { exitCode, result } = await run(mode, running);
-    expect([exitCode, result]).toEqual([2, expect.stringContaining('No BE could be read')]);
+    expect([exitCode, result]).toEqual([
+      // Only a failure turns the job of a deploy red.
+      mode === 'deploy' ? 1 : 2,
+      expect.stringContaining('No BE could be read'),
+    ]);
     expect(result).not.toMatch(/as declared|is healthy|No reason/);
   });
 });

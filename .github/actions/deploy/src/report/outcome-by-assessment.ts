@@ -14,7 +14,7 @@ const GOOD_OUTCOMES: readonly RunOutcome[] = ['converged', 'unchanged', 'changed
 
 /**
  * No command ends well while clients cannot read or write. A command that changes nothing does not either while they may
- * fail, while no BE could be read, or while a run has stopped halfway.
+ * fail, or while a run has stopped halfway. Neither such a command nor a deploy does while no BE could be read.
  */
 export function worsenedByAssessment({
   mode,
@@ -29,7 +29,8 @@ export function worsenedByAssessment({
 
   // `differs` would leave the job of a deploy green. A plan keeps it, because its steps may be the cure.
   const isChange = VERB_DESCRIPTIONS[mode].kind === 'change' && dryRun !== true;
-  if (isOutage && isChange && outcome === 'differs') return 'failed';
+  const isBlindDeploy = isChange && mode === 'deploy' && assessment.backends_unread === true;
+  if (((isOutage && isChange) || isBlindDeploy) && outcome === 'differs') return 'failed';
   if (isOutage && mode === 'diagnose') return 'failed';
   if (!GOOD_OUTCOMES.includes(outcome)) return outcome;
 
@@ -39,7 +40,8 @@ export function worsenedByAssessment({
   if (unfinished[0]?.state === 'running') return outcome;
 
   const callsClusterWell = reportsOnCluster(mode) || mode === 'plan' || mode === 'deploy';
-  if (assessment.backends_unread === true && callsClusterWell) return 'differs';
+  if (assessment.backends_unread === true && callsClusterWell)
+    return isBlindDeploy ? 'failed' : 'differs';
   if (mode === 'diagnose') return verdict.length > 0 ? 'differs' : outcome;
 
   // Even a deploy without a step ends such a run.

@@ -3,6 +3,7 @@ import { abbreviateList, capitalize, joinWithAnd, plural } from '#compiler/base/
 import type { HealthLevel } from '#compiler/health/health-check.ts';
 import type { Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
+import { UNREAD_BACKENDS } from '../diagnose/assessment/assessment.ts';
 import { isMachineDown } from '../diagnose/assessment/machine-states.ts';
 import { causeText } from '../diagnose/diagnosis.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
@@ -478,7 +479,7 @@ export function hostOutcomeCountsText({ hosts }: Pick<RunReport, 'hosts'>): stri
  * Returns the first problem, diagnosis or error of a report as a sentence, prefixed with the machine that it is about.
  * @param title the text that is printed before the sentence; the prefix is left out if either already names the machine
  */
-function firstReason({ problems, diagnoses, findings }: RunReport, title = ''): string {
+function firstReason({ problems, diagnoses, findings, assessment }: RunReport, title = ''): string {
   const withPlace = (place: string | null, text: string): string =>
     place === null || indexOfAddress(`${title} ${text}`, place) >= 0 ? text : `${place}: ${text}`;
 
@@ -489,7 +490,8 @@ function firstReason({ problems, diagnoses, findings }: RunReport, title = ''): 
   if (diagnosis !== undefined) return withPlace(diagnosis.node, causeText(diagnosis));
 
   const finding = firstFailingFinding({ findings });
-  if (finding === undefined) return 'No reason was reported.';
+  if (finding === undefined)
+    return assessment?.backends_unread === true ? UNREAD_BACKENDS : 'No reason was reported.';
 
   const note = noteFromDeviation(finding, 'The cluster');
   return withPlace(affectedHostsText(note), note.message);

@@ -110,7 +110,7 @@ export function assessDeclaredCluster(view: ClusterView, advice?: KnownAdvice): 
   };
 }
 
-const UNREAD_BACKENDS = 'No BE could be read, which may hide failing reads and writes.';
+export const UNREAD_BACKENDS = 'No BE could be read, which may hide failing reads and writes.';
 
 function withUnreadBackends({ caveat, verdict, ...assessment }: Assessment): Assessment {
   return {
