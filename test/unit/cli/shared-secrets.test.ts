@@ -54,13 +54,13 @@ describe("a cluster's own variables", () => {
   it('win over the shared ones, and are masked', async () => {
     project.env = {
       ...shared,
-      STARROCKS_PASSWORD__EU_STAGING: 'own',
+      STARROCKS_PASSWORD__EU_STAGING: 'own-password',
       KEYSTORE_PASSWORD__EU_STAGING: 'own-keystore',
     };
     expect(await project.prepare('deploy')).toMatchObject({
-      password: 'own',
+      password: 'own-password',
       service_secrets: { KEYSTORE_PASSWORD: 'own-keystore' },
-      secrets: expect.arrayContaining(['own', 'own-keystore']),
+      secrets: expect.arrayContaining(['own-password', 'own-keystore']),
     });
   });
 
