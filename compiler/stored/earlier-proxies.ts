@@ -1,5 +1,5 @@
 /** What the proxies of earlier versions did, and how to recognise them. */
-import type { ClusterJson } from '../contract/cluster-json.ts';
+import { jsonField } from '../contract/read-cluster-json.ts';
 
 /** The SHA-256 of haproxy.sh from 0.3.0 to 0.12.0. It reaches a machine together with haproxy.cfg. */
 const SCRIPTS_OF_ONE_NETWORK: readonly (string | undefined)[] = [
@@ -23,14 +23,13 @@ const EARLIER_DEFAULT_IMAGES = [
 /**
  * Returns the earlier default images that the proxies of a cluster still run, without a registry. They stay the defaults of that
  * cluster, because a new image would close the connections of its clients.
- * @param previous the last cluster.json of any version
+ * @param previous the last cluster.json of any version, which may be damaged
  */
 export function keptProxyImages(previous: unknown): { haproxy?: string; keepalived?: string } {
-  const hosts = (previous as Pick<ClusterJson, 'hosts'> | undefined)?.hosts ?? [];
-  const tools = hosts.flatMap(host => host.tools ?? []);
+  const tools = [jsonField(previous, 'hosts')].flat().flatMap(host => jsonField(host, 'tools'));
   return Object.fromEntries(
     EARLIER_DEFAULT_IMAGES.filter(([, name]) =>
-      tools.some(tool => `/${tool?.image}`.endsWith(`/${name}`)),
+      tools.some(tool => `/${jsonField(tool, 'image')}`.endsWith(`/${name}`)),
     ),
   );
 }
