@@ -20,14 +20,14 @@ export function jobsOfLoadRecord<Job extends object>(
   });
 }
 
-/** Returns the record of a packet filter as format 2 has it. Format 1 has only `allow`, which opens every port there. */
-export const todaysFilterRecord = <Stored extends { readonly format?: unknown }>(
-  record: Stored,
-): Stored =>
-  record.format === 1
+/** Whether 0.12.0 has written this record of a packet filter. It has only `allow`, which opens every port there. */
+export const isEarlierFilterRecord = (record: object): boolean =>
+  !Object.hasOwn(record, 'loader_ports');
+
+export const todaysFilterRecord = <Stored extends object>(record: Stored): Stored =>
+  isEarlierFilterRecord(record)
     ? {
         ...record,
-        format: 2,
         loaders: [],
         trusted: [],
         loader_ports: [],

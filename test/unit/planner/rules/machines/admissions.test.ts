@@ -41,8 +41,8 @@ describe('a cluster of version 0.12.0 with `allow`', () => {
     const installed = machineOf(world, host).packet_filter?.filter;
     if (installed === undefined) throw new Error(`${host} has no filter.`);
 
-    const { format: _, ...filter } = todaysFilterRecord({ ...installed, format: 1 });
-    return withFilter(world, host, { filter });
+    const { loader_ports: _, ...record } = installed;
+    return withFilter(world, host, { filter: { ...installed, ...todaysFilterRecord(record) } });
   }, deployed(desired));
   const withBroker = withNetwork(old, B, { connected: calls('10.5.0.9', 9020, 9030) });
   const trustedOn = (world: World) => [A, B, C].map(host => rulesOn(world, host)?.trusted);

@@ -60,10 +60,10 @@ it('reads callers as old and new versions of ss print them, without loopback', (
 });
 
 describe('the record of a filter', () => {
-  /** Both formats, as machines have them. */
+  /** As machines have them. */
   const RECORD =
-    '{"format":2,"cluster":"analytics","closed":[9020],"watched":[8040],"machines":{"db-1":["10.0.0.1"]},"loaders":["10.4.0.1"],"allow":["10.5.0.0/24"],"trusted":[],"loader_ports":[8040],"reader_ports":[],"is_undecided":true,"kept":[{"address":"10.5.0.7","port":9020}]}';
-  const RECORD_OF_FORMAT_1 =
+    '{"format":1,"cluster":"analytics","closed":[9020],"watched":[8040],"machines":{"db-1":["10.0.0.1"]},"loaders":["10.4.0.1"],"allow":["10.5.0.0/24"],"trusted":[],"loader_ports":[8040],"reader_ports":[],"is_undecided":true,"kept":[{"address":"10.5.0.7","port":9020}]}';
+  const RECORD_OF_0_12 =
     '{"format":1,"cluster":"analytics","closed":[9020],"watched":[8040],"machines":{"db-1":["10.0.0.1"]},"allow":["10.5.0.0/24"],"is_undecided":true}';
   const { format: _, ...filter } = JSON.parse(RECORD);
   const { script, iptables_six, iptables, nftables } = filterFiles(filter);
@@ -90,10 +90,19 @@ describe('the record of a filter', () => {
     expect(read(RECORD.replace('9020', '9021'), `${checksum}  -`, 'intact')?.is_intact).toBe(false);
   });
 
-  it('of format 1 keeps its meaning, also when a repair writes it again', () => {
-    const first = read(RECORD_OF_FORMAT_1, 'checksum of other files', 'intact');
+  it('is written with the number and the fields that 0.12.0 needs to keep the ports closed', () => {
+    expect(JSON.parse(filterFiles(filter).record)).toMatchObject(JSON.parse(RECORD_OF_0_12));
+  });
+
+  it('stays with the cluster that it names, also if the rest cannot be read', () => {
+    expect(read('{"format":2,"cluster":"other"}')?.filter.cluster).toBe('other');
+    expect(read('{"format":2,"cluster":7}')?.filter.cluster).toBe(desired.cluster);
+  });
+
+  it('of 0.12.0 keeps its meaning, also when a repair writes it again', () => {
+    const first = read(RECORD_OF_0_12, 'checksum of other files', 'intact');
     expect(first?.is_intact).toBe(true);
-    expect(read(RECORD_OF_FORMAT_1, 'checksum of other files')?.is_intact).toBe(false);
+    expect(read(RECORD_OF_0_12, 'checksum of other files')?.is_intact).toBe(false);
 
     const again = read(filterFiles(first?.filter ?? null).record)?.filter;
     expect(again).toEqual(first?.filter);
@@ -131,7 +140,7 @@ describe('the record of a filter', () => {
     RECORD.replace('10.4.0.1', '10.4.0.1 accept'),
     RECORD.replace('10.5.0.7', '10.5.0.7 accept'),
     RECORD.replace('"loader_ports":[8040]', '"loader_ports":["1-65535"]'),
-    RECORD.replace('"format":2', '"format":3'),
+    RECORD.replace('"format":1', '"format":2'),
   ])('gives no rule if it is damaged: %s', record =>
     expect(read(record, `${checksum}  -`, 'intact')).toMatchObject({
       is_intact: false,

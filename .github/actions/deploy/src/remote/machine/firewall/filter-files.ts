@@ -5,8 +5,11 @@ import { renderNftables } from '#compiler/firewall/nftables.ts';
 import { type PacketFilter, rulesOfFilter } from '../../../planner/world/firewall/packet-filter.ts';
 import filterScript from './filter.sh';
 
-/** The number of the format of record.json. */
-export const FILTER_RECORD_FORMAT = 2;
+/**
+ * The number of the format of record.json. Version 0.12.0 takes a record with another number for a damaged one of its own
+ * cluster, and may then open the ports.
+ */
+export const FILTER_RECORD_FORMAT = 1;
 
 /** The texts of the files in a machine's folder for the filter, by the names that write-filter.sh has for them. */
 type FilterFiles = Readonly<

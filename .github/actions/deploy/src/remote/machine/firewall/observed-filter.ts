@@ -16,7 +16,7 @@ import {
 } from '../../../planner/world/firewall/packet-filter.ts';
 import type { ObservedMachine } from '../../../planner/world/machines/observed-machine.ts';
 import { memoize } from '../../../planner/world/memoize.ts';
-import { todaysFilterRecord } from '../../../stored/machine-records.ts';
+import { isEarlierFilterRecord, todaysFilterRecord } from '../../../stored/machine-records.ts';
 import { parseJsonOrNull } from '../session/command-output.ts';
 import { FILTER_RECORD_FORMAT, filterFiles } from './filter-files.ts';
 
@@ -44,6 +44,8 @@ export function parseFilterFacts(
 }
 
 interface FilterRecord {
+  /** The cluster that the record names, also if the rest cannot be read; ours if it names none. */
+  readonly owner: string;
   readonly filter: PacketFilter | null;
   /** Of the other files that belong to this filter; null if an earlier version has written them, which a deploy replaces. */
   readonly checksum: string | null;
@@ -60,18 +62,22 @@ function readRecord(desired: ClusterJson, text: string): FilterRecord {
 
   const stored = parseJsonOrNull<StoredFilter>(text);
   const filter = validFilterOf(stored);
-  const checksum = stored?.format === FILTER_RECORD_FORMAT ? checksumOf(filter) : null;
-  knownRecords(desired).set(key, { filter, checksum });
-  return { filter, checksum };
+  const record = {
+    owner: typeof stored?.cluster === 'string' ? stored.cluster : desired.cluster,
+    filter,
+    checksum: stored === null || isEarlierFilterRecord(stored) ? null : checksumOf(filter),
+  };
+  knownRecords(desired).set(key, record);
+  return record;
 }
 
 function parseInstalledFilter(desired: ClusterJson, text: string): InstalledFilter {
   const [record = '', ...lines] = text.split('\n');
-  const { filter, checksum } = readRecord(desired, record);
-  // A deploy replaces a damaged record with the filter of cluster.yaml.
+  const { owner, filter, checksum } = readRecord(desired, record);
+  // A deploy replaces a damaged record of its own cluster with the filter of cluster.yaml.
   if (filter === null) {
-    const owner = text === 'no-record' ? NO_CLUSTER : desired.cluster;
-    return { filter: filterWithoutPorts(owner), is_intact: false, refused: [], seen: [] };
+    const cluster = text === 'no-record' ? NO_CLUSTER : owner;
+    return { filter: filterWithoutPorts(cluster), is_intact: false, refused: [], seen: [] };
   }
 
   const hasOwnFiles = checksum === null || lines[0]?.startsWith(checksum) === true;
