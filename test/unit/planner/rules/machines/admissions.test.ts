@@ -90,6 +90,25 @@ describe('a cluster of version 0.12.0 with `allow`', () => {
     ]);
   });
 
+  it('keeps a connected caller although `trusted` names another one, until `allow` leaves it out', () => {
+    const trusting = (...allow: string[]) => admitting({ allow, trusted: ['10.9.0.1'] });
+    const updated = trusting('10.5.0.0/24');
+    const later = withNetwork(plan(updated, withBroker).worldAfter, B, {});
+    expect([trustedOn(later), titles(plan(updated, later))]).toEqual([
+      Array(3).fill(['10.9.0.1', '10.5.0.9']),
+      [],
+    ]);
+    expect(questions(updated, later)[0]?.hint).toMatch(
+      /NAT or tunnel.*trusted: \[10.9.0.1, 10.5.0.9\].*an `allow` that leaves it out/,
+    );
+
+    const { worldAfter } = plan(updated, plan(trusting('10.5.0.7'), later).worldAfter);
+    expect([trustedOn(worldAfter), questions(updated, worldAfter)]).toEqual([
+      Array(3).fill(['10.9.0.1']),
+      [],
+    ]);
+  });
+
   it('admits the broker again everywhere when the machine that it uses is back', () => {
     const { worldAfter } = plan(desired, unreached(withBroker, B));
     const back = {

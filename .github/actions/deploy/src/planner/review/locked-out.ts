@@ -94,7 +94,7 @@ function describeNarrowedEntries(changes: readonly FilterChange[]): string[] {
     ({ before }) => before?.allow_opens_all_ports && before.allow.length > 0,
   );
   const advice = isUpdate
-    ? ' `firewall.allow` no longer opens the ports that only nodes use. Write a broker or another cluster into `firewall.trusted`.'
+    ? ' `firewall.allow` no longer opens the ports that only nodes use. Write a broker, another cluster, and the NAT or tunnel addresses of your machines into `firewall.trusted`.'
     : '';
   return [`These computers lose ports: ${callersText(losses)}.${advice}`];
 }

@@ -105,9 +105,11 @@ function keptCallerDeviations(view: ClusterView): Deviation[] {
       found: `callers of the nodes' ports: ${callersText(kept)}`,
       message: `\`firewall.allow\` no longer opens the ports that only nodes use. They stay open to ${callersText(kept)}, who used them at the update.`,
       hint: [
-        `For a broker or another cluster, write ${lineOfOffer(view, offer)} into cluster.yaml, and deploy.`,
+        `For a broker, another cluster, or the NAT or tunnel address of one of your machines, write ${lineOfOffer(view, offer)} into cluster.yaml, and deploy.`,
         ...describePowers(offer),
-        'To close those ports, write `trusted: []` under `firewall`.',
+        view.desired.firewall?.trusted === undefined
+          ? 'To close those ports, write `trusted: []` under `firewall`.'
+          : 'To close those ports to a computer, deploy once with an `allow` that leaves it out.',
       ].join(' '),
     },
   ];

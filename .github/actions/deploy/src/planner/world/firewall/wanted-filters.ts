@@ -259,11 +259,12 @@ const portsOfOutsiders = memoize((view: ClusterView): ReadonlySet<number> => {
 
 /**
  * Returns the computers in `allow` that keep the ports of nodes on all machines, because they were using one when a
- * deploy narrowed the filters of 0.12.0. That ends when cluster.yaml has the key `trusted`, or no longer allows them.
+ * deploy narrowed the filters of 0.12.0. That ends for a computer that cluster.yaml trusts or no longer allows, and for
+ * all with `trusted: []`.
  */
 export const keptCallers = memoize((view: ClusterView): readonly PortCaller[] => {
   const { allow = [], trusted } = view.desired.firewall ?? {};
-  if (allow.length === 0 || trusted !== undefined) return [];
+  if (allow.length === 0 || trusted?.length === 0) return [];
 
   const isIn = (ranges: readonly string[]) => (caller: PortCaller) =>
     ranges.some(range => isInRange(caller.address, range));
@@ -278,7 +279,7 @@ export const keptCallers = memoize((view: ClusterView): readonly PortCaller[] =>
     callers.map(({ address, port }) => [`${address} ${port}`, { address, port }]),
   );
   return [...distinct.values()]
-    .filter(isIn(allow))
+    .filter(caller => isIn(allow)(caller) && !isIn(trusted ?? [])(caller))
     .sort((a, b) => compareAddresses(a.address, b.address) || a.port - b.port);
 });
 
