@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { NO_CLUSTER } from '#deploy/planner/world/firewall/packet-filter.ts';
+import { filterFiles } from '#deploy/remote/machine/firewall/filter-files.ts';
 import {
   parseObservedMachine,
   readMachineStateCommand,
@@ -32,6 +33,45 @@ describeOnMachines(shells, 'the facts for a packet filter with', shell => {
 
     machine.fakeCommand('nft', '[ "$*" = "list table inet starrocks_ha" ]');
     expect((await look()).packet_filter?.filter.cluster).toBe(NO_CLUSTER);
+  });
+
+  const writeList = (name: string, caller: string): void =>
+    write(
+      join(machine.root, 'proc/net/xt_recent', name),
+      `src=${caller} ttl: 64 last_seen: 4300 oldest_pkt: 1 4300\n`,
+    );
+
+  it.each(['starrocks-refused-9020', 'starrocks-seen-8040'])(
+    "show a chain of ours by the list %s, and not by the owner's lists",
+    async name => {
+      writeList('starrocks-sql', '10.6.0.1');
+      writeList('starrocks-refused-2x', '10.6.0.1');
+      expect((await look()).packet_filter).toBeUndefined();
+
+      writeList(name, '10.6.0.2');
+      expect((await look()).packet_filter?.filter.cluster).toBe(NO_CLUSTER);
+    },
+  );
+
+  it("take neither a second filter nor callers from the owner's lists", async () => {
+    const folder = join(machine.root, 'firewall');
+    write(join(folder, 'filter.sh'), filterFiles(null).script);
+    write(join(folder, 'rules.nft'), '');
+    const run = async (verb: string): Promise<string> =>
+      (await machine.exec(`sh '${folder}/filter.sh' ${verb}`)).stdout;
+    machine.fakeCommand('nft', 'case $1 in -f) cat >/dev/null ;; esac');
+    for (const program of ['iptables', 'ip6tables', 'iptables-restore', 'ip6tables-restore'])
+      machine.fakeCommand(program, 'exit 1');
+
+    await run('load');
+    writeList('starrocks-sql', '10.6.0.1');
+    expect(await run('list')).toBe('intact\n');
+
+    writeList('starrocks-refused-9020', '10.6.0.2');
+    expect(await run('list')).toBe('');
+
+    write(join(folder, 'iptables'), '');
+    expect(await run('list')).toBe('refused 10.6.0.2 9020\n');
   });
 
   it('show the connected callers behind a closed filter, but not its members', async () => {

@@ -15,6 +15,7 @@ unit=starrocks-ha-firewall.service
 reload_unit=starrocks-ha-firewall-reload.service
 # Tests set MACHINE_ROOT, and play a machine below that folder.
 units=${MACHINE_ROOT:-}/etc/systemd/system
+lists=${MACHINE_ROOT:-}/proc/net/xt_recent
 firewalls='nftables.service firewalld.service ufw.service netfilter-persistent.service iptables.service ip6tables.service'
 
 # This unit ends at once, so that each start of Docker or of a firewall runs it again.
@@ -61,7 +62,9 @@ unload_nftables() { ! has_program nft || nft delete table "$table" 2>/dev/null |
 # --- iptables. The file `iptables` says that it is in use. A question to iptables itself would load its modules.
 
 # The kernel shows the lists of callers for as long as it has our chain, also one from a saved ruleset.
-has_iptables_chain() { set -- /proc/net/xt_recent/starrocks-* && [ -e "$1" ]; }
+caller_lists() { (cd "$lists" 2>/dev/null && printf '%s\n' *) | grep -Ex 'starrocks-(refused|seen)-[0-9]+'; }
+
+has_iptables_chain() { caller_lists >/dev/null; }
 
 iptables_programs() { if [ -e /proc/net/if_inet6 ]; then echo iptables ip6tables; else echo iptables; fi; }
 
@@ -133,10 +136,11 @@ checksum_of() { printf '%s\n' "$1" | sed '/^[[:space:]]*set .*{$/,/^[[:space:]]*
 
 # Both print `RANK KIND ADDRESS PORT`, where a later caller has a higher rank, and `0 full` for each full list.
 rank_iptables_callers() {
-  has_iptables_chain || return 0
-  awk -v size="$(cat /sys/module/xt_recent/parameters/ip_list_tot 2>/dev/null || echo 100)" '
+  names=$(caller_lists) || return 0
+  # shellcheck disable=SC2086
+  (cd "$lists" && awk -v size="$(cat /sys/module/xt_recent/parameters/ip_list_tot 2>/dev/null || echo 100)" '
     { name = FILENAME; sub(/.*starrocks-/, "", name); split(name, part, "-"); print $5, part[1], substr($1, 5), part[2] }
-    FNR == size { print 0, "full" }' /proc/net/xt_recent/starrocks-*
+    FNR == size { print 0, "full" }' $names)
 }
 
 # rank_nftables_callers LISTING

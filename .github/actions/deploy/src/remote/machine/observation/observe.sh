@@ -748,8 +748,13 @@ report_filter_obstacle() {
 
 # A saved ruleset can bring back our table or chain. The kernel has the lists of callers for as long as it has the chain.
 has_filter_rules() {
-  set -- /proc/net/xt_recent/starrocks-*
-  [ -e "$1" ] || { has_program nft && timeout 5 nft list table inet starrocks_ha >/dev/null 2>&1; }
+  for list in "${MACHINE_ROOT-}"/proc/net/xt_recent/starrocks-*; do
+    case ${list##*/starrocks-} in
+      *-*[!0-9]*) ;;
+      refused-?* | seen-?*) return 0 ;;
+    esac
+  done
+  has_program nft && timeout 5 nft list table inet starrocks_ha >/dev/null 2>&1
 }
 
 # report_packet_filter PORTS: also reports who is connected to these ports, except for the members in the filter's record
