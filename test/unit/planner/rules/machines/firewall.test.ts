@@ -7,6 +7,7 @@ import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { rolloutDangers } from '#deploy/planner/review/headline.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { filterWithoutPorts, NO_CLUSTER } from '#deploy/planner/world/firewall/packet-filter.ts';
+import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
@@ -79,6 +80,20 @@ describe.each([
     const made = plan(byDefault(), withFilterOf(owner, deployed(byDefault()), C));
     expect([titles(made), rulesOn(made.worldAfter, C)?.closed]).toEqual([filtered(C), ALL]);
   });
+});
+
+it.each<Partial<ObservedMachine>>([
+  { foreign_starrocks: ['the container starrocks-be of the cluster other'] },
+  { unlisted_containers: 'error' },
+  { docker: { known: false, reason: 'it does not answer' } },
+])('a filter without a record stays where it may guard the nodes of others: %j', facts => {
+  const desired = cluster([...THREE, { fe: null, be: 0, proxy: '' }]);
+  const alone = withFilterOf(NO_CLUSTER, deployed(desired), D);
+  const shared = withMachine(alone, D, machine => ({ ...machine, ...facts }));
+
+  expect(titles(plan(desired, alone))).toEqual([`remove the packet filter on ${D}`]);
+  expect(titles(plan(desired, shared))).not.toContain(`remove the packet filter on ${D}`);
+  expect(describePacketFilters(readOnlyView(desired, shared))).toEqual([]);
 });
 
 describe('a single machine with data, but without containers and without a filter,', () => {

@@ -49,20 +49,20 @@ export const nodesByMachine = memoize(
 
 /**
  * Returns the machines whose kernel has a filter that belongs to no cluster there. It has no record, as when a saved
- * ruleset has brought it back, or its cluster has left the machine to our nodes.
+ * ruleset has brought it back, or its cluster has left the machine to our nodes. No other StarRocks may be there.
  */
 export const machinesWithStrayFilter = memoize((view: ClusterView): ReadonlySet<string> => {
   const addresses = [...view.machines].flatMap(([address, machine]) => {
     const owner = machine.packet_filter?.filter.cluster ?? view.desired.cluster;
     if (owner === view.desired.cluster) return [];
 
-    const hasOwnerLeft =
-      nodesByMachine(view).has(address) &&
+    const hasNoOtherNodes =
       machine.docker.known &&
       machine.unlisted_containers === undefined &&
       machine.neighbour_cluster === undefined &&
       machine.foreign_starrocks.length === 0;
-    return owner === NO_CLUSTER || hasOwnerLeft ? address : [];
+    const mayBeStray = owner === NO_CLUSTER || nodesByMachine(view).has(address);
+    return mayBeStray && hasNoOtherNodes ? address : [];
   });
   return new Set(addresses);
 });
