@@ -109,10 +109,28 @@ describe('a single machine with data, but without containers and without a filte
     expect([rulesOn(worldAfter, A)?.closed, questions(single, worldAfter)]).toEqual([ALL, []]);
   });
 
+  it('warns its loaders, because it may never have had a filter', () => {
+    const world = withNetwork(bare, A, { has_stamped_data: true });
+    expect(rolloutDangers(single, world, plan(single, world).waves).join()).toContain(
+      'lose the ports 8040, 8060, 9060',
+    );
+  });
+
   it('keeps its loaders if the data comes from an import', () => {
     const { worldAfter } = plan(single, withNetwork(bare, A, {}));
     expect(rulesOn(worldAfter, A)?.closed).toEqual(OF_NODES);
   });
+});
+
+it('a reinstalled machine gets its filter without a warning if the others have theirs', () => {
+  const world = withMachine(
+    withNetwork(deployed(byDefault()), C, { has_stamped_data: true }),
+    C,
+    ({ packet_filter: _, ...machine }) => ({ ...machine, containers: [], listeners: [] }),
+  );
+  const made = plan(byDefault(), world);
+  expect(rulesOn(made.worldAfter, C)?.closed).toEqual(ALL);
+  expect(rolloutDangers(byDefault(), world, made.waves).join()).not.toContain('lose the ports');
 });
 
 describe('a new cluster', () => {

@@ -32,8 +32,15 @@ function filterChangesOf(view: ClusterView, steps: readonly Step[]): FilterChang
       ),
   );
 
+  // Only the filters of other machines show that the ports were closed before the containers went.
+  const hasHadFilters = [...installedFilters(view).values()].some(
+    ({ filter }) => !isRecordLost(filter),
+  );
+  const hasNoClients = (machine: string): boolean =>
+    isNewMachine(view, machine) || (hasHadFilters && isReinstalled(view, machine));
+
   return [...lastFilters].flatMap(([machine, filter]) =>
-    filter === null || isNewMachine(view, machine) || isReinstalled(view, machine)
+    filter === null || hasNoClients(machine)
       ? []
       : {
           machine,

@@ -83,7 +83,10 @@ const deployedMachines = memoize((view: ClusterView): readonly string[] =>
 const isNewCluster = (view: ClusterView): boolean =>
   view.rows === null && deployedMachines(view).length === 0;
 
-/** The machine has the data of our nodes, and nothing that runs them. It has lost its filter with the rest of its system. */
+/**
+ * The machine has the data of our nodes, and nothing that runs them, as when it has lost its filter with the rest of its
+ * system. A machine that never had a filter looks the same after `docker compose down`.
+ */
 export function isReinstalled(view: ClusterView, address: string): boolean {
   const machine = view.machines.get(address);
   if (machine?.network?.has_stamped_data !== true) return false;
