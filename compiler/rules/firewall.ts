@@ -79,7 +79,7 @@ function checkEntry(key: AdmissionKey, { value, at }: Located<string>): ClusterY
     );
 
   if (KINDS_WITHOUT_CALLERS.includes(ipaddr.parse(address).range()))
-    return refuse('which is the address of no computer, and admits nobody', EXAMPLES_HINT);
+    return warn('which is the address of no computer, and admits nobody', EXAMPLES_HINT);
 
   // In a wide network, a machine may have such an address.
   const looksLikeNetwork = range === address && /(\.0|::)$/.test(address);

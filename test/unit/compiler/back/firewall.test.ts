@@ -91,10 +91,13 @@ describe.each(ADMISSION_KEYS)('an entry of `%s`', key => {
   const codesFor = (entry: string) =>
     diagnose(withLine(`firewall: { ${key}: ["${entry}"] }`)).map(said => said.split(' ')[1]);
 
-  it.each(['0.0.0.0', '0.0.0.0/32', '::', '255.255.255.255', '224.0.0.1', 'spark'])(
-    'is refused if it admits nobody: %s',
-    entry => expect(codesFor(entry)).toEqual(['E_FIREWALL_ALLOW']),
+  it.each(['0.0.0.0', '0.0.0.0/32', '::', '255.255.255.255', '224.0.0.1'])(
+    'gets a warning if it admits nobody: %s',
+    entry => expect(codesFor(entry)).toEqual(['W_FIREWALL_ALLOW']),
   );
+
+  it('is refused if it is a host name', () =>
+    expect(codesFor('spark')).toEqual(['E_FIREWALL_ALLOW']));
 
   it.each(['0.0.0.0/0', '::/0', '128.0.0.0/1', '2000::/3', '10.0.5.0', 'fd00:5::'])(
     'gets a warning if it admits everybody, or only the first address of a network: %s',
