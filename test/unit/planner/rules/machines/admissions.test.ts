@@ -41,8 +41,8 @@ describe('a cluster of version 0.12.0 with `allow`', () => {
     const installed = machineOf(world, host).packet_filter?.filter;
     if (installed === undefined) throw new Error(`${host} has no filter.`);
 
-    const { format: _, ...filter } = todaysFilterRecord({ ...installed, format: 1 });
-    return withFilter(world, host, { filter });
+    const { loader_ports: _, ...record } = installed;
+    return withFilter(world, host, { filter: { ...installed, ...todaysFilterRecord(record) } });
   }, deployed(desired));
   const withBroker = withNetwork(old, B, { connected: calls('10.5.0.9', 9020, 9030) });
   const trustedOn = (world: World) => [A, B, C].map(host => rulesOn(world, host)?.trusted);
@@ -86,6 +86,25 @@ describe('a cluster of version 0.12.0 with `allow`', () => {
     const { worldAfter } = plan(decided, plan(desired, withBroker).worldAfter);
     expect([trustedOn(worldAfter), questions(decided, worldAfter)]).toEqual([
       [trusted, trusted, trusted],
+      [],
+    ]);
+  });
+
+  it('keeps a connected caller although `trusted` names another one, until `allow` leaves it out', () => {
+    const trusting = (...allow: string[]) => admitting({ allow, trusted: ['10.9.0.1'] });
+    const updated = trusting('10.5.0.0/24');
+    const later = withNetwork(plan(updated, withBroker).worldAfter, B, {});
+    expect([trustedOn(later), titles(plan(updated, later))]).toEqual([
+      Array(3).fill(['10.9.0.1', '10.5.0.9']),
+      [],
+    ]);
+    expect(questions(updated, later)[0]?.hint).toMatch(
+      /NAT or tunnel.*trusted: \[10.9.0.1, 10.5.0.9\].*an `allow` that leaves it out/,
+    );
+
+    const { worldAfter } = plan(updated, plan(trusting('10.5.0.7'), later).worldAfter);
+    expect([trustedOn(worldAfter), questions(updated, worldAfter)]).toEqual([
+      Array(3).fill(['10.9.0.1']),
       [],
     ]);
   });

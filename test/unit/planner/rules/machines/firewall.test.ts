@@ -7,6 +7,7 @@ import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { rolloutDangers } from '#deploy/planner/review/headline.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { filterWithoutPorts, NO_CLUSTER } from '#deploy/planner/world/firewall/packet-filter.ts';
+import type { ObservedMachine } from '#deploy/planner/world/machines/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
@@ -81,6 +82,20 @@ describe.each([
   });
 });
 
+it.each<Partial<ObservedMachine>>([
+  { foreign_starrocks: ['the container starrocks-be of the cluster other'] },
+  { unlisted_containers: 'error' },
+  { docker: { known: false, reason: 'it does not answer' } },
+])('a filter without a record stays where it may guard the nodes of others: %j', facts => {
+  const desired = cluster([...THREE, { fe: null, be: 0, proxy: '' }]);
+  const alone = withFilterOf(NO_CLUSTER, deployed(desired), D);
+  const shared = withMachine(alone, D, machine => ({ ...machine, ...facts }));
+
+  expect(titles(plan(desired, alone))).toEqual([`remove the packet filter on ${D}`]);
+  expect(titles(plan(desired, shared))).not.toContain(`remove the packet filter on ${D}`);
+  expect(describePacketFilters(readOnlyView(desired, shared))).toEqual([]);
+});
+
 describe('a single machine with data, but without containers and without a filter,', () => {
   const single = byDefault([{}]);
   const bare = withMachine(
@@ -94,10 +109,28 @@ describe('a single machine with data, but without containers and without a filte
     expect([rulesOn(worldAfter, A)?.closed, questions(single, worldAfter)]).toEqual([ALL, []]);
   });
 
+  it('warns its loaders, because it may never have had a filter', () => {
+    const world = withNetwork(bare, A, { has_stamped_data: true });
+    expect(rolloutDangers(single, world, plan(single, world).waves).join()).toContain(
+      'lose the ports 8040, 8060, 9060',
+    );
+  });
+
   it('keeps its loaders if the data comes from an import', () => {
     const { worldAfter } = plan(single, withNetwork(bare, A, {}));
     expect(rulesOn(worldAfter, A)?.closed).toEqual(OF_NODES);
   });
+});
+
+it('a reinstalled machine gets its filter without a warning if the others have theirs', () => {
+  const world = withMachine(
+    withNetwork(deployed(byDefault()), C, { has_stamped_data: true }),
+    C,
+    ({ packet_filter: _, ...machine }) => ({ ...machine, containers: [], listeners: [] }),
+  );
+  const made = plan(byDefault(), world);
+  expect(rulesOn(made.worldAfter, C)?.closed).toEqual(ALL);
+  expect(rolloutDangers(byDefault(), world, made.waves).join()).not.toContain('lose the ports');
 });
 
 describe('a new cluster', () => {

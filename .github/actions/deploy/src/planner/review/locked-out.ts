@@ -32,8 +32,15 @@ function filterChangesOf(view: ClusterView, steps: readonly Step[]): FilterChang
       ),
   );
 
+  // Only the filters of other machines show that the ports were closed before the containers went.
+  const hasHadFilters = [...installedFilters(view).values()].some(
+    ({ filter }) => !isRecordLost(filter),
+  );
+  const hasNoClients = (machine: string): boolean =>
+    isNewMachine(view, machine) || (hasHadFilters && isReinstalled(view, machine));
+
   return [...lastFilters].flatMap(([machine, filter]) =>
-    filter === null || isNewMachine(view, machine) || isReinstalled(view, machine)
+    filter === null || hasNoClients(machine)
       ? []
       : {
           machine,
@@ -94,7 +101,7 @@ function describeNarrowedEntries(changes: readonly FilterChange[]): string[] {
     ({ before }) => before?.allow_opens_all_ports && before.allow.length > 0,
   );
   const advice = isUpdate
-    ? ' `firewall.allow` no longer opens the ports that only nodes use. Write a broker or another cluster into `firewall.trusted`.'
+    ? ' `firewall.allow` no longer opens the ports that only nodes use. Write a broker, another cluster, and the NAT or tunnel addresses of your machines into `firewall.trusted`.'
     : '';
   return [`These computers lose ports: ${callersText(losses)}.${advice}`];
 }

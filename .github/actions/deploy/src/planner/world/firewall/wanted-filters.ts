@@ -49,20 +49,20 @@ export const nodesByMachine = memoize(
 
 /**
  * Returns the machines whose kernel has a filter that belongs to no cluster there. It has no record, as when a saved
- * ruleset has brought it back, or its cluster has left the machine to our nodes.
+ * ruleset has brought it back, or its cluster has left the machine to our nodes. No other StarRocks may be there.
  */
 export const machinesWithStrayFilter = memoize((view: ClusterView): ReadonlySet<string> => {
   const addresses = [...view.machines].flatMap(([address, machine]) => {
     const owner = machine.packet_filter?.filter.cluster ?? view.desired.cluster;
     if (owner === view.desired.cluster) return [];
 
-    const hasOwnerLeft =
-      nodesByMachine(view).has(address) &&
+    const hasNoOtherNodes =
       machine.docker.known &&
       machine.unlisted_containers === undefined &&
       machine.neighbour_cluster === undefined &&
       machine.foreign_starrocks.length === 0;
-    return owner === NO_CLUSTER || hasOwnerLeft ? address : [];
+    const mayBeStray = owner === NO_CLUSTER || nodesByMachine(view).has(address);
+    return mayBeStray && hasNoOtherNodes ? address : [];
   });
   return new Set(addresses);
 });
@@ -83,7 +83,10 @@ const deployedMachines = memoize((view: ClusterView): readonly string[] =>
 const isNewCluster = (view: ClusterView): boolean =>
   view.rows === null && deployedMachines(view).length === 0;
 
-/** The machine has the data of our nodes, and nothing that runs them. It has lost its filter with the rest of its system. */
+/**
+ * The machine has the data of our nodes, and nothing that runs them, as when it has lost its filter with the rest of its
+ * system. A machine that never had a filter looks the same after `docker compose down`.
+ */
 export function isReinstalled(view: ClusterView, address: string): boolean {
   const machine = view.machines.get(address);
   if (machine?.network?.has_stamped_data !== true) return false;
@@ -259,11 +262,12 @@ const portsOfOutsiders = memoize((view: ClusterView): ReadonlySet<number> => {
 
 /**
  * Returns the computers in `allow` that keep the ports of nodes on all machines, because they were using one when a
- * deploy narrowed the filters of 0.12.0. That ends when cluster.yaml has the key `trusted`, or no longer allows them.
+ * deploy narrowed the filters of 0.12.0. That ends for a computer that cluster.yaml trusts or no longer allows, and for
+ * all with `trusted: []`.
  */
 export const keptCallers = memoize((view: ClusterView): readonly PortCaller[] => {
   const { allow = [], trusted } = view.desired.firewall ?? {};
-  if (allow.length === 0 || trusted !== undefined) return [];
+  if (allow.length === 0 || trusted?.length === 0) return [];
 
   const isIn = (ranges: readonly string[]) => (caller: PortCaller) =>
     ranges.some(range => isInRange(caller.address, range));
@@ -278,7 +282,7 @@ export const keptCallers = memoize((view: ClusterView): readonly PortCaller[] =>
     callers.map(({ address, port }) => [`${address} ${port}`, { address, port }]),
   );
   return [...distinct.values()]
-    .filter(isIn(allow))
+    .filter(caller => isIn(allow)(caller) && !isIn(trusted ?? [])(caller))
     .sort((a, b) => compareAddresses(a.address, b.address) || a.port - b.port);
 });
 
