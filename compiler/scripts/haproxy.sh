@@ -41,6 +41,8 @@ known=$(content) seconds=0
 while kill -0 "$proxy" 2>/dev/null; do
   sleep 1 &
   wait $!
+  # HAProxy ignores the signal while it starts or reloads.
+  [ -z "$is_leaving" ] || { leave 2>/dev/null; continue; }
   now=$(content) seconds=$(((seconds + 1) % 10))
   [ "$now" != "$known" ] || { [ "$seconds" = 0 ] && has_moved; } || continue
   known=$now addresses=$(look_up)
