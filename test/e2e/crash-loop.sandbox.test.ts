@@ -37,13 +37,13 @@ it('a BE in a crash loop is reported long before the timeout, with the cause and
   project.compile(yaml(''));
   expect((await project.run('deploy')).outcome).toBe('changed');
   // The first line needs a restart. The compiler knows the types of 4.1, which has the second key no more.
-  project.compile(yaml(', be_conf: { be_service_threads: 65, datacache_disk_high_level: 1.5 }'));
+  project.compile(yaml(', be_conf: { be_service_threads: 65, custom_build_limit: 1.5 }'));
   const { outcome, problems, diagnoses } = await project.run('deploy');
   expect([outcome, problems.map(one => one.code)]).toEqual(['failed', ['E_NOT_READY']]);
   expect(problems[0]?.message).toMatch(/starrocks-be stops soon after each start: \d+ times/);
   expect(problems[0]?.hint).toContain('The process does not understand a line of its conf.');
   expect(problems[0]?.detail?.join('\n')).toContain(
-    "Invalid value of config 'datacache_disk_high_level': ' 1.5'",
+    "Invalid value of config 'custom_build_limit': ' 1.5'",
   );
   expect(diagnoses[0]?.code).toBe('D_CONF');
 });

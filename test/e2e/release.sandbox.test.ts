@@ -78,7 +78,7 @@ describe(`a cluster that runs ${older}`, { timeout: 240_000 }, () => {
   it('stops an upgrade after the first BE if the new version does not start, and restores tablet balancing', async () => {
     cluster.declare({
       version: newer,
-      defaults: { be_conf: { datacache_disk_high_level: 1.5 } },
+      defaults: { be_conf: { custom_build_limit: 1.5 } },
       more: { timeouts: { be_ready: 20 } },
     });
     const before = await cluster.containers();

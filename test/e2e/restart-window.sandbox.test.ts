@@ -296,7 +296,7 @@ it('a person overrides the window, but only with a reason', async () => {
 });
 
 it('a rollout that fails at night is not tried again, and its repair at noon does not wait', async () => {
-  const be_conf = { datacache_disk_high_level: 1.5, datacache_disk_threads: 65 };
+  const be_conf = { custom_build_limit: 1.5, datacache_disk_threads: 65 };
   cluster.declare({
     defaults: { be_env: { ZONE: 'c' }, be_conf },
     more: { restart_window: WINDOW },

@@ -27,6 +27,8 @@ const known: readonly (readonly [names: string, type: Type, since?: string, unti
   ],
   ['default_rowset_type spill_local_storage_dir datacache_mem_size datacache_disk_size', 'text'],
   ['arrow_flight_port', 'number', '3.5.0'],
+  // No release has this key, so `compile` cannot refuse a wrong value. Stories need one with which a BE does not start.
+  ['custom_build_limit', 'number'],
   [
     'block_cache_disk_path block_cache_meta_path block_cache_engine datacache_auto_adjust_enable',
     'text',
