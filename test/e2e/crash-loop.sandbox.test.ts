@@ -36,7 +36,7 @@ const yaml = (conf: string): string =>
 it('a BE in a crash loop is reported long before the timeout, with the cause and the log line that shows it', async () => {
   project.compile(yaml(''));
   expect((await project.run('deploy')).outcome).toBe('changed');
-  // The first line needs a restart. The compiler knows the types of 4.1, which has the second key no more.
+  // The first line needs a restart. The compiler does not know the second key.
   project.compile(yaml(', be_conf: { be_service_threads: 65, custom_build_limit: 1.5 }'));
   const { outcome, problems, diagnoses } = await project.run('deploy');
   expect([outcome, problems.map(one => one.code)]).toEqual(['failed', ['E_NOT_READY']]);
