@@ -30,6 +30,7 @@ function changedRepository(program: string, folder: string, env: NodeJS.ProcessE
     execFileSync(file, words, { cwd, env, stdio: 'pipe' });
   const hosts = '192.0.2.1,192.0.2.2,192.0.2.3';
   run(tmpdir(), process.execPath, program, 'init', folder, '--name', 'shop', '--hosts', hosts);
+  run(folder, process.execPath, program, 'compile');
   run(folder, 'git', 'init', '-q', '-b', 'main');
   run(folder, 'git', 'add', '-A');
   run(folder, 'git', '-c', 'user.name=bench', '-c', 'user.email=', 'commit', '-qm', 'Start');
