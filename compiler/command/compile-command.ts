@@ -30,7 +30,12 @@ import {
   replaceCompiledFolder,
   resolveOutFolder,
 } from './compiled-folder.ts';
-import { type EarlierCompiles, hasNoGitHistory, readEarlierCompiles } from './earlier-compiles.ts';
+import {
+  type EarlierCompiles,
+  hasNoGitHistory,
+  readEarlierCompiles,
+  readTips,
+} from './earlier-compiles.ts';
 import { misnamedClusterFiles, otherClusters, repositoryRootOf } from './find-clusters.ts';
 import { writeMessage } from './fold-lines.ts';
 
@@ -114,9 +119,10 @@ export function readCompileContext({
   Required<
     Pick<Parameters<typeof compile>[0], 'wasNeverDeployed' | 'others' | 'readPreviousConf'>
   > {
+  const tips = readTips(out);
   return {
-    ...readEarlierCompiles(out),
-    wasNeverDeployed: hasNoGitHistory(out),
+    ...readEarlierCompiles(out, tips),
+    wasNeverDeployed: hasNoGitHistory(out, tips),
     others: otherClusters(cluster),
     readPreviousConf: () => readCompiledConf(out),
   };

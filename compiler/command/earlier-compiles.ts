@@ -1,5 +1,4 @@
 /** A compile keeps the ports and digests of earlier compiles. They are on the disk and, during a merge, in git. */
-import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, resolve, sep } from 'node:path';
 import { generatedHostFolderPath, splitHostFilePath } from '../contract/address.ts';
@@ -8,6 +7,7 @@ import { uniqueBy } from '../diagnostics/diagnostic.ts';
 import { DIGESTS_FILE } from '../emit/kept-digests.ts';
 import { filesOfLastCompile } from '../stale/difference.ts';
 import { readTextIfExists } from './compiled-folder.ts';
+import { DEFAULT_BRANCH_REFS, type GitObject, gitBytes, readGitObjects } from './git-objects.ts';
 
 export interface EarlierCompiles {
   /** A cluster.json with the ports to keep; null if there is none. It is broken only if git has no sound one either. */
@@ -28,13 +28,26 @@ const CLUSTER_JSON = 'cluster.json';
 const portsIn = (text: string | null): Ports | undefined =>
   readPreviousClusterJson(text).json as Ports | undefined;
 
+/** The newest commits of the branches that matter, and their cluster.json; null if git fails. */
+type Tips = ReadonlyMap<string, GitObject> | null;
+
+export function readTips(out: string): Tips {
+  const refs = ['HEAD', ...DEFAULT_BRANCH_REFS];
+  const files = refs.map(ref => `${ref}:./${CLUSTER_JSON}`);
+  try {
+    return readGitObjects(out, ['MERGE_HEAD', ...refs, ...files]);
+  } catch {
+    return null;
+  }
+}
+
 /** Reads what the next compile into the folder `out` builds on. During a merge, that is the output of both parents. */
-export function readEarlierCompiles(out: string): EarlierCompiles {
+export function readEarlierCompiles(out: string, tips: Tips = readTips(out)): EarlierCompiles {
   const onDisk = (name: string): string | null => readTextIfExists(join(out, name));
   const text = onDisk(CLUSTER_JSON);
   const lastPorts = portsIn(text);
 
-  const isMerging = git(out, 'rev-parse', '--verify', '--quiet', 'MERGE_HEAD') !== null;
+  const isMerging = tips?.has('MERGE_HEAD') === true;
   const hasConflicts = Boolean(git(out, 'ls-files', '--unmerged'));
   const isBroken = text !== null && lastPorts === undefined;
   let parents: readonly string[] = [];
@@ -54,9 +67,11 @@ export function readEarlierCompiles(out: string): EarlierCompiles {
   };
   if (firstPorts === undefined) return fromDisk;
 
-  const main = commitSharedWithMain(out, isMerging ? ['HEAD', 'MERGE_HEAD'] : ['HEAD']);
+  const main = commitSharedWithMain(out, tips);
+  const jsonOfMain =
+    tips?.get(`${main}:./${CLUSTER_JSON}`)?.bytes.toString() ?? fileAt(out, main, CLUSTER_JSON);
   const mergedPorts = furtherPorts.reduce(withNodesOf, firstPorts);
-  const ports = withPortsOfMain(mergedPorts, portsIn(fileAt(out, main, CLUSTER_JSON)));
+  const ports = withPortsOfMain(mergedPorts, portsIn(jsonOfMain));
   if (parents.length === 0) return { ...fromDisk, previous: JSON.stringify(ports) };
 
   // The first line that fits a node counts, and the machines run main.
@@ -146,25 +161,25 @@ function filesOfMergedCompiles(clusterJsons: readonly (string | null)[]): Map<st
  * Whether the folder is outside any git repository, or in one that has no commit yet. The compiler then treats the ports
  * in it as never deployed, and may change them. Returns false if git is missing or refuses to answer.
  */
-export function hasNoGitHistory(out: string): boolean {
+export function hasNoGitHistory(out: string, tips: Tips): boolean {
   const segments = resolve(out).split(sep);
   const ancestors = segments.map((_, index) => segments.slice(0, index + 1).join(sep));
   const isInRepository = ancestors.some(ancestor => existsSync(join(`${ancestor}${sep}`, '.git')));
-  if (!isInRepository) return true;
-
-  return (
-    git(out, 'rev-parse', '--verify', '--quiet', 'HEAD') === null &&
-    git(out, 'rev-parse', '--git-dir') !== null
-  );
+  return !isInRepository || tips?.has('HEAD') === false;
 }
 
-/** Returns the newest commit of the main branch that one of `heads` contains; HEAD if there is no such branch. */
-function commitSharedWithMain(out: string, heads: readonly string[]): string {
-  // The workflows deploy main. origin/HEAD exists only after `git clone`, and origin/main only after a push.
-  const base = (branch: string): string | null => git(out, 'merge-base', branch, ...heads);
-  return (
-    (base('origin/HEAD') ?? base('origin/main') ?? base('main') ?? base('master'))?.trim() ?? 'HEAD'
-  );
+/** Names the newest commit of the main branch that HEAD or the merge contains; HEAD if there is no such branch. */
+function commitSharedWithMain(out: string, tips: Tips): string {
+  const heads = ['HEAD', 'MERGE_HEAD'].flatMap(name => tips?.get(name)?.id ?? []);
+
+  for (const ref of DEFAULT_BRANCH_REFS) {
+    const tip = tips?.get(ref)?.id;
+    if (tip === undefined) continue;
+
+    const shared = heads.includes(tip) ? tip : git(out, 'merge-base', tip, ...heads)?.trim();
+    if (shared !== undefined) return shared === tip ? ref : shared;
+  }
+  return 'HEAD';
 }
 
 const fileAt = (out: string, revision: string, name: string): string | null =>
@@ -172,9 +187,9 @@ const fileAt = (out: string, revision: string, name: string): string | null =>
 
 /** Runs git in a folder. Returns its output, or null if it fails. */
 function git(folder: string, ...words: string[]): string | null {
-  const { status, stdout } = spawnSync('git', ['-C', folder, ...words], {
-    encoding: 'utf8',
-    maxBuffer: 2 ** 28,
-  });
-  return status === 0 ? stdout : null;
+  try {
+    return gitBytes(folder, words).toString();
+  } catch {
+    return null;
+  }
 }

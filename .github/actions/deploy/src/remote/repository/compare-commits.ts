@@ -353,17 +353,17 @@ export async function readGeneratedFilesAtCommit(
   generated: string,
 ): Promise<Map<string, string>> {
   if (!COMMIT.test(commit)) throw baseCommitError(commit, 'is not a commit id');
-  if (!(await hasCommit(clone, commit))) throw baseCommitError(commit, 'is not in this clone');
 
   const folder = `${commit}:./${withSlashes(generated)}`;
-  const tree = await runProgram('git', ['rev-parse', '--verify', '--quiet', folder], {
-    cwd: clone,
-  });
-  if (tree.exitCode !== 0) return new Map();
-
   try {
-    return readTextsOfTree(clone, tree.stdout.trim());
+    return readTextsOfTree(clone, folder);
   } catch (error) {
+    if (!(await hasCommit(clone, commit))) throw baseCommitError(commit, 'is not in this clone');
+
+    const tree = await runProgram('git', ['rev-parse', '--verify', '--quiet', folder], {
+      cwd: clone,
+    });
+    if (tree.exitCode !== 0) return new Map();
     throw baseCommitError(commit, `cannot be read: ${(error as Error).message}`);
   }
 }

@@ -1,5 +1,6 @@
 /** Chooses the commit with which `review` compares in a terminal. */
 
+import { DEFAULT_BRANCH_REFS } from '#compiler/command/git-objects.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 
@@ -10,14 +11,14 @@ export interface ReviewBase {
   readonly description: string;
 }
 
-/** Returns the output of git as one line; null if git fails or prints nothing. */
-async function gitLine(...args: string[]): Promise<string | null> {
+/** Returns the output of git without its last line break; null if git fails or prints nothing. */
+async function gitText(...args: string[]): Promise<string | null> {
   const { exitCode, stdout } = await runProgram('git', args);
   return (exitCode === 0 && stdout.trim()) || null;
 }
 
 const commitOf = (name: string): Promise<string | null> =>
-  gitLine('rev-parse', '--verify', '--quiet', '--end-of-options', `${name}^{commit}`);
+  gitText('rev-parse', '--verify', '--quiet', '--end-of-options', `${name}^{commit}`);
 
 const describedBase = (commit: string, what: string): ReviewBase => ({
   commit,
@@ -30,18 +31,24 @@ export async function namedReviewBase(name: string): Promise<ReviewBase> {
   return describedBase(commit, name === 'HEAD' ? 'the last commit' : `given as ${name}`);
 }
 
-/** The remote's branch comes first, because a pull request goes there, and the local one may be behind or ahead. */
-async function findDefaultBranch(): Promise<string | null> {
-  const ofRemote = await gitLine('symbolic-ref', '--quiet', 'refs/remotes/origin/HEAD');
-  const usual = ['refs/remotes/origin/', 'refs/heads/'].flatMap(prefix => [
-    `${prefix}main`,
-    `${prefix}master`,
-  ]);
+interface Branch {
+  readonly commit: string;
+  /** For origin/HEAD, the ref to which it points. */
+  readonly ref: string;
+  readonly isCheckedOut: boolean;
+}
 
-  for (const ref of ofRemote === null ? usual : [ofRemote, ...usual]) {
-    if ((await commitOf(ref)) !== null) return ref;
-  }
-  return null;
+/** Returns the local branches and those that may be the default branch, by their refs. */
+async function readBranches(): Promise<Map<string, Branch>> {
+  const format = '--format=%(refname):%(symref):%(objectname):%(HEAD)';
+  const lines = await gitText('for-each-ref', format, 'refs/heads', ...DEFAULT_BRANCH_REFS);
+
+  return new Map(
+    lines?.split('\n').map(line => {
+      const [ref = '', target, commit = '', mark] = line.split(':');
+      return [ref, { commit, ref: target || ref, isCheckedOut: mark === '*' }];
+    }),
+  );
 }
 
 /**
@@ -49,17 +56,20 @@ async function findDefaultBranch(): Promise<string | null> {
  * default branch itself, and where git cannot tell, returns the last commit.
  */
 export async function defaultReviewBase(): Promise<ReviewBase> {
-  const [lastCommit, defaultRef, ownRef] = await Promise.all([
-    namedReviewBase('HEAD'),
-    findDefaultBranch(),
-    gitLine('symbolic-ref', '--quiet', 'HEAD'),
-  ]);
-  if (defaultRef === null) return lastCommit;
+  const branches = await readBranches();
+  const ownBranch = branches.values().find(({ isCheckedOut }) => isCheckedOut);
+  const lastCommit =
+    ownBranch === undefined
+      ? await namedReviewBase('HEAD')
+      : describedBase(ownBranch.commit, 'the last commit');
+
+  const defaultRef = DEFAULT_BRANCH_REFS.flatMap(ref => branches.get(ref) ?? [])[0]?.ref;
+  if (defaultRef === undefined) return lastCommit;
+  if (ownBranch?.ref === defaultRef.replace('refs/remotes/origin/', 'refs/heads/'))
+    return lastCommit;
 
   const defaultBranch = defaultRef.replace(/^refs\/(?:remotes|heads)\//, '');
-  if (ownRef === defaultRef.replace(/^refs\/remotes\/origin\//, 'refs/heads/')) return lastCommit;
-
-  const forkPoint = await gitLine('merge-base', 'HEAD', defaultRef);
+  const forkPoint = await gitText('merge-base', 'HEAD', defaultRef);
   return forkPoint === null
     ? describedBase(
         lastCommit.commit,
