@@ -27,6 +27,7 @@ const known: readonly (readonly [names: string, type: Type, since?: string, unti
   ],
   ['default_rowset_type spill_local_storage_dir datacache_mem_size datacache_disk_size', 'text'],
   ['arrow_flight_port', 'number', '3.5.0'],
+  ['enable_http_auth', 'text', '4.1.3'],
   // No release has this key, so `compile` cannot refuse a wrong value. Stories need one with which a BE does not start.
   ['custom_build_limit', 'number'],
   [

@@ -1,3 +1,4 @@
+import { refusalOfRequest } from './http-login.ts';
 import { readFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type Server } from 'node:net';
@@ -143,14 +144,18 @@ async function main(): Promise<void> {
   for (const [at, step] of STEPS.entries())
     log('INFO', `${type} start step ${at + 1}: ${step} successfully`);
   await sleep(startMs);
-  const servers = await openPorts(be, port(conf, 'arrow_flight_port', -1)).catch(error =>
+  const servers = await openPorts(be, conf).catch(error =>
     fatal(`${type} start failed: ${String(error)}`),
   );
   onSigterm = () => be.exit.run(be, servers, log);
   log('INFO', `${type} started successfully`);
 }
 
-async function openPorts(be: BackendProcess, arrow: number): Promise<readonly Server[]> {
+async function openPorts(
+  be: BackendProcess,
+  conf: ReadonlyMap<string, string>,
+): Promise<readonly Server[]> {
+  const arrow = port(conf, 'arrow_flight_port', -1);
   const { be_port, brpc_port, starlet_port, http_port } = be.ports;
   const silent = [be_port, brpc_port, starlet_port, ...(arrow > 0 ? [arrow] : [])];
   const servers: Server[] = [];
@@ -158,7 +163,7 @@ async function openPorts(be: BackendProcess, arrow: number): Promise<readonly Se
     for (const number of [...silent, http_port]) {
       const server =
         number === http_port
-          ? httpServer(be)
+          ? httpServer(be, conf)
           : createServer(socket => void socket.on('error', () => {}).resume());
       await listen(server, number, address);
       servers.push(server);
@@ -167,11 +172,16 @@ async function openPorts(be: BackendProcess, arrow: number): Promise<readonly Se
   return [...servers, ...(await serveHeartbeats(be))];
 }
 
-function httpServer(be: BackendProcess): ReturnType<typeof createHttpServer> {
+function httpServer(
+  be: BackendProcess,
+  conf: ReadonlyMap<string, string>,
+): ReturnType<typeof createHttpServer> {
   return createHttpServer(async (request, response) => {
     const load = loadRequest(request);
     if (load !== null)
       return void response.end(await streamLoad(be, load, await text(request).catch(() => '')));
+    const refusal = await refusalOfRequest(be, conf, request);
+    if (refusal !== null) return void response.writeHead(refusal.status).end(refusal.body);
     const path = request.url?.split('?')[0];
     if (path === '/metrics') {
       response.writeHead(200, { 'Content-Type': 'text/plain; version=0.0.4' });

@@ -1,13 +1,20 @@
 import { addressOf } from '../process/host-names.ts';
 import { listenJsonLines, type Peer } from '../wire/json-lines.ts';
-import type { LoadRequest } from '../wire/load-request.ts';
+import type { BasicLogin, LoadRequest } from '../wire/load-request.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 import type { Image } from './metadata.ts';
 import { type Asker, executeForwarded, type Result } from './session.ts';
 import { SqlError } from './sql-error.ts';
-import { commitLoad } from './stream-load.ts';
+import { commitLoad, mayLogIn } from './stream-load.ts';
 
 export type RpcQuestion =
+  | {
+      readonly kind: 'login';
+      readonly cluster_id: string;
+      readonly login: BasicLogin;
+      /** The path needs the privilege OPERATE. Only root has it here. */
+      readonly operates: boolean;
+    }
   | {
       readonly kind: 'load';
       readonly cluster_id: string;
@@ -50,6 +57,11 @@ export async function serveRpc(fe: FrontendProcess): Promise<void> {
 
 async function answer(fe: FrontendProcess, peer: Peer, question: RpcQuestion): Promise<RpcAnswer> {
   const { replication } = fe;
+  if (question.kind === 'login')
+    return mayLogIn(fe, question.login) && (!question.operates || question.login.user === 'root')
+      ? { result: null, journal_index: 0 }
+      : { refused: true };
+
   const isMember =
     replication.state?.frontends.some(other => addressOf(other.host) === peer.address) === true;
   if (question.kind === 'load' && !replication.isLeader) return { notLeader: true };

@@ -313,6 +313,10 @@ const grammar: readonly Rule[] = [
       password_hash: passwordHash(password),
     }),
   ],
+  [
+    `ALTER USER ${account} IDENTIFIED WITH mysql_native_password AS '\\*([0-9a-f]{40})'`,
+    ([user = '', hash = '']) => ({ kind: 'setPassword', user, password_hash: hash.toLowerCase() }),
+  ],
   [`EXECUTE AS ${account} WITH NO REVERT`, ([user = '']) => ({ kind: 'executeAs', user })],
   [
     'SELECT (?:CURRENT_USER\\(\\)|CONCAT\\(CURRENT_USER\\(\\)\\)) AS who, CURRENT_ROLE\\(\\) AS roles',
