@@ -3,6 +3,7 @@
  * holds everything that a deploy needs, and no secret. Ports have StarRocks' own names.
  */
 
+import type { HttpLogin } from './http-login.ts';
 import type {
   BackupValues,
   BePorts,
@@ -107,6 +108,8 @@ export interface BeService extends Service {
   readonly ports: BePorts;
   /** The BE's memory limit as written in be.conf, such as `80%` or `50G`. */
   readonly mem_limit: string;
+  /** Absent if the node asks for a login only for loads. */
+  readonly http_login?: HttpLogin;
 }
 
 /** A monitoring or proxy service in the host's docker-compose.yml. Its container has the same labels as an FE or BE. */

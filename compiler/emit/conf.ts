@@ -3,6 +3,7 @@
  * which StarRocks fills in from each host's env file.
  */
 
+import { declarationIn } from '../releases/setting-table.ts';
 import { javaVersionOf } from '../releases/java.ts';
 import {
   FIRST_RELEASE_BY_FEATURE,
@@ -143,6 +144,21 @@ ${gracefulRestartLine('graceful_exit_wait_for_frontend_heartbeat')}
 ${gracefulRestartLine('loop_count_wait_fragments_finish')}
 `;
 
+/** Settings with which a loader can do nothing but load. be-entrypoint.sh switches the login off while it must wait. */
+export const HTTP_LOGIN_CONF_DEFAULTS = {
+  enable_http_auth: 'true',
+  allow_anonymous_health_probe: 'true',
+} as const;
+
+function httpLoginLines(release: string): string {
+  const lines = Object.entries(HTTP_LOGIN_CONF_DEFAULTS).flatMap(([key, value]) =>
+    declarationIn('be', key, release) === undefined ? [] : `${key} = ${value}\n`,
+  );
+  return lines.length === 0
+    ? ''
+    : `# Loaders reach be_http_port, which also serves the settings and the log.\n${lines.join('')}`;
+}
+
 const defaultBeConf = (
   java: string,
   release: string,
@@ -159,7 +175,7 @@ storage_root_path = \${BE_STORAGE_ROOT_PATH}
 mem_limit = \${BE_MEM_LIMIT}
 # ${SPILL[spill]}
 spill_local_storage_dir = \${STARROCKS_HOME}/${spill}
-${isAtLeast(release, FIRST_RELEASE_BY_FEATURE.beAwaitsHeartbeat) ? GRACEFUL_EXIT : ''}
+${isAtLeast(release, FIRST_RELEASE_BY_FEATURE.beAwaitsHeartbeat) ? GRACEFUL_EXIT : ''}${httpLoginLines(release)}
 sys_log_level = INFO
 sys_log_roll_mode = SIZE-MB-512
 sys_log_roll_num = 10

@@ -1,3 +1,4 @@
+import { httpLoginOf } from '../contract/http-login.ts';
 import {
   haproxyFiles,
   haproxyServices,
@@ -261,6 +262,11 @@ const compiledFe = (
   ...optionalServiceKeys(fe, host.resources.memory_nodes),
 });
 
+function httpLoginKey(be: Be): Pick<BeService, 'http_login'> {
+  const http_login = httpLoginOf(be);
+  return http_login === undefined ? {} : { http_login };
+}
+
 const compiledBe = (host: Host, be: Be, digests: DigestsByService): BeService => ({
   kind: 'be',
   name: beServiceName(be.index),
@@ -269,6 +275,7 @@ const compiledBe = (host: Host, be: Be, digests: DigestsByService): BeService =>
   digest: digests[beServiceName(be.index)] ?? '',
   ports: be.ports,
   mem_limit: be.mem_limit,
+  ...httpLoginKey(be),
   folders: beMountedFolders(host, be),
   ...optionalServiceKeys(be, be.memory_nodes),
 });

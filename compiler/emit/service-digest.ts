@@ -1,3 +1,4 @@
+import { HTTP_LOGIN_CONF_DEFAULTS, USER_CONF_SECTION_HEADING } from './conf.ts';
 import { parse } from 'yaml';
 import type { CompiledHost, ServiceName } from '../contract/cluster-json.ts';
 import { HOME_IN_DEFAULTS } from '../releases/known-settings.ts';
@@ -102,12 +103,23 @@ function effectiveEnvLines(path: string, text: string): string[] {
 }
 
 const effectiveConfLines = (path: string, text: string, release: string): string[] =>
-  linesWithoutCommentsOrBlanks(text)
+  linesWithoutCommentsOrBlanks(withoutDefaultLogin(text))
     .filter(line => {
       const [, name = '', value = ''] = /^(\w+) = (.*)$/.exec(line) ?? [];
       return path !== 'conf/fe/fe.conf' || !repeatsFeDefault(name, value, release);
     })
     .sort();
+
+const DEFAULT_LOGIN_LINE = new RegExp(
+  `^(${Object.keys(HTTP_LOGIN_CONF_DEFAULTS).join('|')}) = .*`,
+  'gm',
+);
+
+/** A running BE may lack the login that the compiler has written. So the same line in `be_conf` is a change. */
+function withoutDefaultLogin(text: string): string {
+  const [compilerPart = '', ...userPart] = text.split(USER_CONF_SECTION_HEADING);
+  return [compilerPart.replace(DEFAULT_LOGIN_LINE, ''), ...userPart].join('');
+}
 
 /** A line that the hash leaves out never reaches a running node, so no default of another patch may decide this. */
 function repeatsFeDefault(name: string, value: string, release: string): boolean {

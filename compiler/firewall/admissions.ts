@@ -24,3 +24,6 @@ export const POWERS_BY_KEY: Readonly<Record<AdmissionKey, string>> = {
   allow: "call the BEs' internal APIs, and change their settings",
   trusted: 'act as root',
 };
+
+/** Limits the powers of `loaders`, where the running BEs are not known. */
+export const UNLESS_LOGIN = 'on each BE that runs without `enable_http_auth`';

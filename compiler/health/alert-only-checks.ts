@@ -73,13 +73,13 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     whyItMatters:
       "A BE's tablets lack a replica then. Without a compute node, the others get its work, and must fill their caches.",
     advice: way`Run ${command('status')}: it names the cause, and the command that repairs only this node.`,
-    alert: ({ metricSelector }) => ({
+    alert: context => ({
       name: 'StarRocksBeDown',
       severity: 'critical',
-      expr: `${metricSelector('up', { role: 'be', maintenance: '' })} == 0`,
+      expr: `${context.metricSelector('up', { role: 'be', maintenance: '' })} == 0${context.backendsNeedLeader ? `\n  and on (cluster) ${leader(context)}` : ''}`,
       for: '5m',
       summary: '{{ $labels.service }} on {{ $labels.host }} has not answered for 5 minutes.',
-      comment: 'A BE with many tablets needs minutes to start.',
+      comment: `A BE with many tablets needs minutes to start.${context.backendsNeedLeader ? '\nWhile no FE leads, nobody can check the login for its metrics.' : ''}`,
     }),
   },
   {

@@ -279,6 +279,8 @@ export interface AlertContext {
   readonly lowestSettingValue: (name: string) => number;
   /** `accept_warnings` of cluster.yaml. */
   readonly acceptedWarnings: readonly string[];
+  /** Set if BEs ask for a login, and so give no metrics while no leader can check it. */
+  readonly backendsNeedLeader?: boolean;
 }
 
 /** Selects the nodes whose metrics have timed out. A process that is gone refuses the connection at once. */

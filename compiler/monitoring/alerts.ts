@@ -9,7 +9,7 @@ import {
 } from '../health/health-checks.ts';
 import { holdsFor } from '../health/storage-modes.ts';
 import type { Cluster } from '../model/cluster.ts';
-import { seriesSelector } from './prometheus.ts';
+import { hasBackendWithLogin, seriesSelector } from './prometheus.ts';
 
 /**
  * The metrics for the start of the last good backup, and of the last one that passed a test restore, in Unix seconds.
@@ -110,6 +110,8 @@ export function healthAlertRules({
     be: hosts.flatMap(({ be }) => be.map(({ conf }) => conf)),
   };
 
+  const backendsNeedLeader = hasBackendWithLogin({ hosts });
+
   return HEALTH_CHECKS.flatMap(check => {
     const isAccepted = accept_warnings.includes(check.name);
     if (check.alert === undefined || isAccepted || !holdsFor(check.modes, { shared_data }))
@@ -121,6 +123,7 @@ export function healthAlertRules({
       metricSelector: (metric, labels = {}, matchers = []) =>
         seriesSelector(metric, { cluster, ...labels }, matchers),
       acceptedWarnings: accept_warnings,
+      backendsNeedLeader,
       lowestSettingValue: name =>
         lowestValueIn(LEADER_SETTING_NAMES.has(name) ? confs.fe : subjectConfs, name),
     });

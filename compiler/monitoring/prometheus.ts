@@ -1,3 +1,4 @@
+import { httpLoginOf, METRICS_PASSWORD_FILE, METRICS_USER } from '../contract/http-login.ts';
 import { hostPort } from '../contract/address.ts';
 import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
 import { beServiceName } from '../emit/service-folders.ts';
@@ -27,19 +28,44 @@ const BY_HAND = `# To try it: prometheus --config.file=prometheus.yml
  * Returns prometheus.yml, a whole configuration. Its paths are relative to the file.
  * @param alertmanager host and port of the Alertmanager that the deploy runs; null for the copy in monitoring/
  */
-export const prometheusConfig = ({ name, backup }: Cluster, alertmanager: string | null): string =>
+export const prometheusConfig = (cluster: Cluster, alertmanager: string | null): string =>
   `# ${GENERATED_NOTICE}
 ${alertmanager === null ? BY_HAND : ''}global:
   evaluation_interval: 15s
 
 scrape_configs:
-  - job_name: ${JSON.stringify(`starrocks-${name}`)}
+${scrapeJobs(cluster, alertmanager === null ? 'own' : 'deployed')}
+rule_files: [alerts.yml${cluster.backup === null ? '' : ", 'backups*.yml'"}]
+${alertmanager === null ? '' : alerting(alertmanager)}`;
+
+export const hasBackendWithLogin = ({ hosts }: Pick<Cluster, 'hosts'>): boolean =>
+  hosts.some(({ be }) => be.some(node => httpLoginOf(node) !== undefined));
+
+const scrapeJob = (name: string): string => `  - job_name: ${JSON.stringify(name)}
     scrape_interval: 15s
     file_sd_configs:
       - files: [targets.yml]
+`;
 
-rule_files: [alerts.yml${backup === null ? '' : ", 'backups*.yml'"}]
-${alertmanager === null ? '' : alerting(alertmanager)}`;
+/** The login is a comment, because Prometheus would read no node while the file with the password is missing. */
+const LOGIN_OF_OWN_PROMETHEUS = `    # A BE with enable_http_auth needs a StarRocks user, which needs no privileges:
+    # basic_auth: { username: prometheus, password_file: /etc/prometheus/starrocks-password }
+`;
+
+/** The BEs have a job of their own, so that the FEs are read whatever happens to the login. Its series keep the one name. */
+const jobsWithLogin = (name: string): string => `${scrapeJob(name)}    relabel_configs:
+      - { source_labels: [role], regex: be, action: drop }
+${scrapeJob(`${name}-be`)}    basic_auth: { username: ${METRICS_USER}, password_file: ${METRICS_PASSWORD_FILE} }
+    relabel_configs:
+      - { source_labels: [role], regex: be, action: keep }
+      - { target_label: job, replacement: ${JSON.stringify(name)} }
+`;
+
+function scrapeJobs(cluster: Cluster, prometheus: 'own' | 'deployed'): string {
+  const name = `starrocks-${cluster.name}`;
+  if (!hasBackendWithLogin(cluster)) return scrapeJob(name);
+  return prometheus === 'own' ? scrapeJob(name) + LOGIN_OF_OWN_PROMETHEUS : jobsWithLogin(name);
+}
 
 const alerting = (alertmanager: string): string => `
 alerting:

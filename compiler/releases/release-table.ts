@@ -164,6 +164,8 @@ export const FIRST_RELEASE_BY_FEATURE = {
    * `branch-4.1` of 2026-03-31.
    */
   overlooksNewDisks: '4.1.0',
+  /** With `enable_http_auth`, a BE lets the leader check a login for each HTTP request (http_auth_response.cpp). */
+  beHttpLogin: '4.1.3',
   /** A routine load can start at given offsets, and still find new partitions (`property.kafka_partition_discovery`). */
   partitionDiscovery: '4.1.3',
   /**

@@ -9,7 +9,7 @@ import {
 import { IRREVERSIBLE_SETTINGS, isAtLeast, seriesOf } from '../releases/release-table.ts';
 import { isSupportedName, supportedNames } from '../releases/setting-table.ts';
 import { type ConfLine, confValueText } from '../schema/settings.ts';
-import { hintForLockOutKey, isCompilerOwnedKey, whyConfKeyIsForbidden } from './conf.ts';
+import { isCompilerOwnedKey, whyConfKeyIsForbidden } from './conf.ts';
 import { type ConfLineOfRelease, confLinesByRelease } from './node-releases.ts';
 import { isCertainSecret, suggestEnvName } from './secret-detection.ts';
 import { isStorageKey } from './storage-conf.ts';
@@ -51,7 +51,7 @@ function hintForUnknownKey(name: string, file: ConfFile): string | undefined {
 
 /** Sends a key to its own conf file, unless that would refuse it too. */
 function hintToMove(name: string, file: ConfFile, place: string): string {
-  const refusal = whyConfKeyIsForbidden(name, file)?.hint ?? hintForLockOutKey(name);
+  const refusal = whyConfKeyIsForbidden(name, file)?.hint;
   if (refusal !== undefined) return refusal;
   if (!isCertainSecret(name, 'any')) return `Write it under \`${place}\`.`;
 

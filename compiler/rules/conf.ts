@@ -88,15 +88,11 @@ const LOCK_OUT_KEYS: ReadonlyMap<string, MessageAndHint> = new Map(
     },
     enable_http_auth: {
       message:
-        'With `enable_http_auth` health checks and joining FEs need a password that no machine has: containers become unhealthy and no FE joins.',
-      hint: 'Delete the line, and let a firewall decide who reaches the HTTP ports.',
+        'With `enable_http_auth` on an FE, health checks and joining FEs need a password that no machine has: containers become unhealthy and no FE joins.',
+      hint: 'Delete the line. An FE asks for a login without it, except for its health and its metrics.',
     },
   }),
 );
-
-/** Returns the hint for a key that must stay off, whatever else the file has; undefined for any other key. */
-export const hintForLockOutKey = (name: string): string | undefined =>
-  name === 'ssl_force_secure_transport' ? undefined : LOCK_OUT_KEYS.get(name)?.hint;
 
 const kindOf = (file: string): 'fe' | 'be' => (file === 'fe_conf' ? 'fe' : 'be');
 
@@ -203,7 +199,7 @@ function checkLines(lines: ConfLines, context: Context): ClusterYamlFinding[] {
     const reason =
       refuseContainerPath(name, written, file) ??
       whyConfKeyIsForbidden(name, file) ??
-      refuseLockOut(name, written, lines);
+      (file === 'fe_conf' ? refuseLockOut(name, written, lines) : undefined);
     if (reason === undefined)
       return [
         ...checkValue(name, value, file),

@@ -3,7 +3,12 @@ import { isIpv4 } from '../contract/address.ts';
 import type { FirewallSettings } from '../contract/cluster-json.ts';
 import { type Network, parseNetwork, plainAddress, prefixOf } from '../contract/network.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
-import { ADMISSION_KEYS, type AdmissionKey, POWERS_BY_KEY } from '../firewall/admissions.ts';
+import {
+  ADMISSION_KEYS,
+  type AdmissionKey,
+  POWERS_BY_KEY,
+  UNLESS_LOGIN,
+} from '../firewall/admissions.ts';
 import { booleanValue, childNode, type Located } from '../source/node.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
@@ -74,7 +79,7 @@ function checkEntry(key: AdmissionKey, { value, at }: Located<string>): ClusterY
 
   if (isWiderThanPrivate(network))
     return warn(
-      `so ${prefixOf(range) === 0 ? 'everybody' : 'much of the internet'} can ${POWERS_BY_KEY[key]}, without a login`,
+      `so ${prefixOf(range) === 0 ? 'everybody' : 'much of the internet'} can ${POWERS_BY_KEY[key]}, without a login${key === 'loaders' ? ` ${UNLESS_LOGIN}` : ''}`,
       'List only the networks of your own computers.',
     );
 

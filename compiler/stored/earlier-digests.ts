@@ -25,6 +25,8 @@ export const CONF_LINES_ADDED_AFTER_V020: ReadonlySet<string> = new Set([
   'log_cleaner_disk_util_based_enable = true',
   'log_cleaner_disk_usage_threshold = 90',
   'log_cleaner_disk_usage_target = 85',
+  'enable_http_auth = true',
+  'allow_anonymous_health_probe = true',
 ]);
 
 /** Conf lines whose value has changed since release 0.2.0, each with the line that is still hashed in its place. */
@@ -43,6 +45,8 @@ const CHANGED_SCRIPTS: Readonly<Record<string, string>> = {
 const WHOLE_TEXTS: Readonly<Record<string, string>> = {
   // be-health-check
   '21375db70bd6d9feb91ad7716e8c89190a2752ca295684df45f63ab95b9c763f':
+    '90d69bac08a85c3570045dc0c9d54a6ed88f1b218932654bdc0ebc8f73e54c63',
+  '840cd91786a18e169a80d79473615918b0f5062b3aa9867711376b3c203dc6ea':
     '90d69bac08a85c3570045dc0c9d54a6ed88f1b218932654bdc0ebc8f73e54c63',
   // with-names
   ec4d9514da2a282fff9f83def969f64252e6ccc1ca3e390b619679cb8a382a5d:

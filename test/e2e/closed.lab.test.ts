@@ -3,10 +3,10 @@ import { query } from '../faults/ask.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { Lab, LabHost } from '../lab/lab.ts';
-import { scanDuring, takesConnection } from '../lab/port-scan.ts';
+import { listeningPorts, scanDuring, takesConnection } from '../lab/port-scan.ts';
 import { patience } from '../lab/real-images.ts';
-import { importProxies } from '../lab/tool-images.ts';
-import { codesOf, column, titlesOf } from './cluster.ts';
+import { importTools, importProxies } from '../lab/tool-images.ts';
+import { becomes, codesOf, column, titlesOf } from './cluster.ts';
 import type { ClusterOptions } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
@@ -62,7 +62,11 @@ describeInLab('a cluster with every default, seen from outside', () => {
   const load = (port: number) =>
     streamLoad(`${lab.host(0).address}:${port}`, 'sales.orders', `${++rows}`, PASSWORD);
 
-  function declare(machines: number, firewall: ClusterOptions['firewall'] = 'default'): void {
+  function declare(
+    machines: number,
+    firewall: ClusterOptions['firewall'] = 'default',
+    more = {},
+  ): void {
     cluster.declare({
       password: 'default',
       firewall,
@@ -72,6 +76,7 @@ describeInLab('a cluster with every default, seen from outside', () => {
       more: {
         clients: { hosts: [lab.host(0).address] },
         timeouts: { drain: patience(120_000) / 1000 },
+        ...more,
       },
     });
   }
@@ -205,6 +210,63 @@ describeInLab('a cluster with every default, seen from outside', () => {
       expect(await load(8030)).toBe('Success'),
     );
     expect(open).toEqual([...FOR_CLIENTS, ...ports].sort((a, b) => a - b));
+  });
+
+  it('lets such a host neither read nor change a setting of a BE', async () => {
+    for (const [method, path] of [
+      ['POST', '/api/update_config?max_compaction_concurrency=7'],
+      ['GET', '/varz'],
+      ['GET', '/greplog'],
+      ['GET', '/metrics'],
+    ] as const) {
+      const { status } = await fetch(`http://${lab.host(1).address}:8040${path}`, { method });
+      expect(status, path).toBe(401);
+    }
+  });
+
+  it('shows a second network only the ports of clients, and takes its load through the proxy', async () => {
+    const [machine, caller, address] = [lab.host(0), lab.host(3), '198.51.100.1'];
+    await must(machine, `ip address add ${address}/24 dev eth0`);
+    await must(caller, 'ip address add 198.51.100.4/24 dev eth0');
+
+    const open = [];
+    for (const port of (await listeningPorts(machine)).sort((a, b) => a - b)) {
+      const { code } = await caller.run(`timeout 5 bash -c 'exec 3<>/dev/tcp/${address}/${port}'`);
+      if (code === 0) open.push(port);
+    }
+    const answer = await must(
+      caller,
+      `echo 0 | curl -sS --noproxy '*' -u root:${PASSWORD} -H 'Expect: 100-continue' -T - http://${address}:8080/api/sales/orders/_stream_load`,
+    );
+    await must(machine, `ip address del ${address}/24 dev eth0`);
+
+    expect(open).toEqual(FOR_CLIENTS);
+    expect(JSON.parse(answer)).toMatchObject({ Status: 'Success' });
+  });
+
+  it("gives the Prometheus of `monitoring` a login of its own, with which it can't change a setting", async () => {
+    const host = lab.host(2);
+    await importTools(lab);
+    declare(3, 'default', { monitoring: { host: host.address } });
+    await cluster.deploy();
+
+    const curl = (words: string) => must(host, `curl -s -m 20 --noproxy '*' ${words}`);
+    const answering = async () => {
+      const query = `-d 'query=count by (job) (up == 1)' http://127.0.0.1:9090/api/v1/query`;
+      return JSON.parse(await curl(query)).data.result;
+    };
+    await becomes(answering, [
+      { metric: { job: 'starrocks-lab' }, value: [expect.any(Number), '6'] },
+    ]);
+
+    const password = `${host.deployDir}/conf/prometheus/password`;
+    const change = `-X POST http://${host.address}:8040/api/update_config?max_compaction_concurrency=7`;
+    expect(await must(host, `stat -c %a ${password}`)).toContain('600');
+    expect(await curl(`-u "starrocks_ha_metrics:$(cat ${password})" ${change}`)).toMatch(/denied/i);
+    expect(titlesOf(await cluster.run('drift'))).toEqual([]);
+
+    declare(3);
+    await cluster.deploy();
   });
 
   it('opens every port to a host in `trusted`', async () => {

@@ -163,10 +163,11 @@ describeInLab(`every feature, in the order of the seed ${SEED}`, () => {
     const groups: { targets: string[] }[] = parse(await must(host, `cat ${folder}/targets.yml`));
     const targets = groups.flatMap(group => group.targets);
     expect(targets).toHaveLength(3);
+    const login = `-u "starrocks_ha_metrics:$(cat ${folder}/password)"`;
     for (const target of targets)
-      expect(await must(host, `curl -sf -m 20 --noproxy '*' http://${target}/metrics`)).toContain(
-        'starrocks_',
-      );
+      expect(
+        await must(host, `curl -sf -m 20 --noproxy '*' ${login} http://${target}/metrics`),
+      ).toContain('starrocks_');
     if (added.has('backups'))
       expect(await must(host, `cat ${folder}/backups.yml`)).toContain('record:');
   }

@@ -141,12 +141,11 @@ describeInLab('the other accounts of a machine', () => {
             ),
           );
 
-        for (const target of ['8030/', '8030/log', '8030/api/show_proc?path=/'])
+        for (const target of ['8030/', '8030/log', '8030/api/show_proc?path=/', '8040/varz'])
           expect(await statusOf(target), target).toBe(401);
         for (const target of [
           '8030/metrics',
           '8030/api/show_meta_info?action=SHOW_DB_SIZE',
-          '8040/varz',
           '8060/status',
         ])
           expect(await statusOf(target), target).toBe(200);

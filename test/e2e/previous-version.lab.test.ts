@@ -1,4 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { Agent, get } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -51,14 +54,34 @@ function story(): void {
     return stdout;
   }
 
-  async function declare(decisions: Pick<ClusterOptions, 'password' | 'firewall'>): Promise<void> {
-    const text = clusterYaml(cluster, { version, ...decisions, more: { backup: s3.backup } });
-    writeFileSync(join(cluster.project.folder, 'cluster.yaml'), text);
+  async function declare(defaults: ClusterOptions['defaults'] = {}): Promise<void> {
+    const file = clusterYaml(cluster, {
+      version,
+      password: false,
+      firewall: { allow: [outsider] },
+      defaults,
+      more: { backup: s3.backup },
+    });
+    writeFileSync(join(cluster.project.folder, 'cluster.yaml'), file);
     await succeeds(['compile']);
     cluster.project.commit('Our cluster');
   }
 
-  /** Reads, inserts and loads while `work` runs, each once before and after it too. Returns the errors. */
+  /** Keeps its connections for longer than the story, as a Prometheus does. */
+  const scraper = new Agent({ keepAlive: true });
+  afterAll(() => scraper.destroy());
+
+  async function statusOfMetrics(index: number): Promise<number> {
+    const host = cluster.host(index).address;
+    const [response] = await once(
+      get({ host, port: 8040, path: '/metrics', agent: scraper }),
+      'response',
+    );
+    await text(response);
+    return response.statusCode;
+  }
+
+  /** Reads, inserts, loads, and asks the BEs as a reader and as a Prometheus while `work` runs, each once before and after it too. Returns the errors. */
   async function failuresDuring(work: () => Promise<void>): Promise<string[]> {
     const failures: string[] = [];
     let row = 0;
@@ -74,6 +97,10 @@ function story(): void {
         `${++row}`,
       );
       if (answer !== 'Success') failures.push(answer);
+
+      const index = (row / 2) % 3;
+      if (!(await takesConnection(cluster.host(index).address, 9060))) failures.push('be_port');
+      if ((await statusOfMetrics(index)) !== 200) failures.push('/metrics');
     };
 
     await request();
@@ -96,7 +123,7 @@ function story(): void {
     await succeeds(['init', '--name', 'lab', '--hosts', hosts, '--yes'], source).finally(() =>
       rmSync(source, { recursive: true }),
     );
-    await declare({ password: 'default', firewall: 'default' });
+    await declare();
     await succeeds(['deploy', '--yes']);
     await cluster.client();
     await sql(PATIENT_PLANNER);
@@ -108,7 +135,7 @@ function story(): void {
     await succeeds(['backup']);
   });
 
-  it('the update asks for two decisions, restarts no node, and fails no request of an outside client', async () => {
+  it('the update restarts no node, and fails no request of an outside client', async () => {
     await sql(
       'CREATE TABLE IF NOT EXISTS sales.loaded (id BIGINT) PROPERTIES ("replication_num" = "3")',
     );
@@ -120,40 +147,29 @@ function story(): void {
       expect(await succeeds(['--version'])).toContain(VERSION);
       cluster.project.commit('Update');
 
-      const { folder, env } = cluster.project;
-      const run = (...words: string[]) =>
-        outputIn({ folder, env, bundle: join(folder, PROGRAM) }, words);
-      const deploy = await run('deploy', '--yes');
-      expect(deploy.exitCode, deploy.stdall).toBe(2);
-
-      expect(await streamLoad(`${cluster.host(0).address}:8030`, 'sales.loaded', '0')).toBe(
-        'Success',
-      );
-      const drift = await run('drift');
-      const said = drift.stdall.replace(/\s+/g, ' ');
-      expect(drift.exitCode, said).toBe(2);
-      for (const text of [
-        `${outsider} (8040)`,
-        `firewall: { loaders: [${outsider}] }`,
-        'firewall: false',
-        'password: false',
-      ])
-        expect(said).toContain(text);
-
-      // This comes last, because no line is offered for a caller of these ports.
+      const deploy = await succeeds(['deploy', '--yes']);
+      expect(deploy.replace(/\s+/g, ' ')).toContain(`that would lock out ${outsider}`);
+      await succeeds(['drift']);
       expect([await isOpen(9020), await isOpen(9050)]).toEqual([false, false]);
-
-      await declare({ password: false, firewall: { loaders: [outsider] } });
-      await succeeds(['deploy', '--yes']);
-      await succeeds(['plan']);
     });
 
     expect([failures, before.length, await cluster.containers()]).toEqual([[], 6, before]);
     await cluster.expectAllRows();
   });
 
+  it('a BE asks the reader of its metrics for a login only once be_conf says so', async () => {
+    const { address } = cluster.host(1);
+    await succeeds(['restart', '--hosts', address, '--service', 'starrocks-be', '--yes']);
+    expect(await statusOfMetrics(1)).toBe(200);
+
+    await declare({ be_conf: { enable_http_auth: 'true' } });
+    expect(await succeeds(['deploy', '--yes'])).not.toContain('lock out');
+    for (const index of [0, 1, 2]) expect(await statusOfMetrics(index)).toBe(401);
+    expect(await streamLoad(`${address}:8030`, 'sales.loaded', '0')).toBe('Success');
+  });
+
   it('the history shows the first deploy', async () => {
-    expect((await succeeds(['history'])).match(/deploy: (changed|differs)/g)).toHaveLength(3);
+    expect((await succeeds(['history'])).match(/deploy: changed/g)).toHaveLength(3);
     expect(await succeeds(['history', '--details'])).toContain('bootstrap the cluster');
   });
 

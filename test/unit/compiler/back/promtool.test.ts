@@ -309,6 +309,12 @@ const cases: readonly Case[] = [
     minutes: [4, 5],
   },
   {
+    when: 'no leader checks the login for the metrics of a BE',
+    input: but(['up{', second, 'role="be"'], '0x120', but(['is_master'], null)),
+    alert: 'StarRocksNoLeader',
+    minutes: [0, 120],
+  },
+  {
     when: 'the leader does not hear a BE that answers',
     input: but(['be_node_num', 'alive'], '2x120'),
     alert: 'StarRocksBeWithoutHeartbeat',

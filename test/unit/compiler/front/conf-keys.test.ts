@@ -10,8 +10,8 @@ describe('a conf key that would lock the deploy out', () => {
   it.each([
     ['fe_conf', 'ssl_force_secure_transport', 'true', 'without a keystore'],
     ['fe_conf', 'enable_http_auth', 'true', 'no FE joins'],
-    ['be_conf', 'enable_http_auth', 'TRUE', 'no FE joins'],
-    ['be_conf', 'enable_http_auth', '1', 'no FE joins'],
+    ['fe_conf', 'enable_http_auth', 'TRUE', 'no FE joins'],
+    ['fe_conf', 'enable_http_auth', '1', 'no FE joins'],
   ])('%s: %s is refused as %s, and says why', (file, key, value, why) => {
     const findings = said('4.1.8', `${file}: { ${key}: ${value} }`);
     expect(findings).toEqual([
@@ -19,6 +19,10 @@ describe('a conf key that would lock the deploy out', () => {
         new RegExp(`E_CONF_KEY .*\`${key}\` .*${why}.* \\| (Delete the line|Write \`ssl_keystore)`),
       ),
     ]);
+  });
+
+  it('is accepted for a BE, whose health check needs no login', () => {
+    expect(said('4.1.8', 'be_conf: { enable_http_auth: true }')).toEqual([]);
   });
 
   it('is accepted if it forces TLS and the FE has a keystore, because the deploy then uses TLS', () => {

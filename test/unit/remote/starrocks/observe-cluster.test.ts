@@ -477,10 +477,12 @@ async function be(status: number, body: string, path = '/api/health'): Promise<{
 test.each([
   [200, '{"status": "OK","msg": "To Be Added"}', true],
   [500, '{"status": "OK"}', false],
+  [401, '{"status":"FAILED","code":"1","message":"missing Basic authorization"}', true],
+  [401, '<html>nginx</html>', false],
   [200, '<html>nginx</html>', false],
   [200, 'x'.repeat(200_000), false],
 ])(
-  'a BE counts as healthy only if /api/health returns 200 and status OK: %d %.40j',
+  'a BE counts as healthy only if /api/health returns 200 and status OK, or asks for its login: %d %.40j',
   async (status, body, value) => {
     const server = await be(status, body);
     expect(await probeNode('be', ask('10.88.0.12', server), 8040, options)).toEqual({

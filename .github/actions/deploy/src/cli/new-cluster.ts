@@ -1,3 +1,4 @@
+import { httpLoginOf } from '#compiler/contract/http-login.ts';
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { userInfo } from 'node:os';
@@ -121,7 +122,7 @@ export async function askForNewCluster(
       ...deployDirSetting(data ?? (await askDataFolder(probe))),
       ...firewallSetting(
         (options.loaders ?? options.allow) === undefined
-          ? { loaders: await askWhoLoads() }
+          ? { loaders: await askWhoLoads(common.version) }
           : options,
       ),
     },
@@ -334,9 +335,11 @@ function firewallSetting({
 }
 
 /** Returns the addresses and ranges that the person types, with commas between them; '' for none. */
-async function askWhoLoads(): Promise<string> {
+async function askWhoLoads(release: string): Promise<string> {
   printNotice(
-    `Other computers can use SQL. For Stream Load, the packet filter must admit them. They can then also ${POWERS_BY_KEY.loaders}.`,
+    httpLoginOf({ release, conf: {} }) === undefined
+      ? `Other computers can use SQL, and load through a proxy, which \`clients\` in cluster.yaml adds. For Stream Load without it, the packet filter must admit them. They can then also ${POWERS_BY_KEY.loaders}.`
+      : 'Other computers can use SQL. For Stream Load, the packet filter must admit them.',
   );
 
   for (;;) {

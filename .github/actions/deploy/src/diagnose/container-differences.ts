@@ -4,7 +4,7 @@ import { isHostNameRatherThanIp, isIpv6 } from '#compiler/contract/address.ts';
 import { releaseOn } from '#compiler/contract/canary.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { isInRange, parseNetwork } from '#compiler/contract/network.ts';
-import { GRACEFUL_RESTART_CONF_DEFAULTS } from '#compiler/emit/conf.ts';
+import { GRACEFUL_RESTART_CONF_DEFAULTS, HTTP_LOGIN_CONF_DEFAULTS } from '#compiler/emit/conf.ts';
 import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
 import { LOG_RETENTION_KEY, STOCK_MEM_LIMIT } from '#compiler/import/stock-values.ts';
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
@@ -241,7 +241,9 @@ const BE_DEFAULTS: Readonly<Record<string, string>> = {
   mem_limit: STOCK_MEM_LIMIT,
 };
 
-const RESTART_SETTINGS = new Map<string, string>(Object.entries(GRACEFUL_RESTART_CONF_DEFAULTS));
+const TUNED_SETTINGS = new Map<string, string>(
+  Object.entries({ ...GRACEFUL_RESTART_CONF_DEFAULTS, ...HTTP_LOGIN_CONF_DEFAULTS }),
+);
 
 /** Keys whose values are paths in the container. The folders on the machine are compared instead of these paths. */
 const FOLDER_KEYS = new Set(['meta_dir', 'storage_root_path']);
@@ -261,9 +263,9 @@ export function isEquivalentSetting(
   // This setting makes no difference: a deploy drops a decommissioned BE itself, whether or not StarRocks would.
   if (key === 'drop_backend_after_decommission') return true;
 
-  // This tool tunes some settings to make restarts smoother. They count as equal if the user has left them at their
-  // default, because the node then loses nothing by taking our value.
-  if (compiled !== undefined && compiled === RESTART_SETTINGS.get(key))
+  // This tool tunes some settings for smoother restarts, and for safety. They count as equal if the user has left them
+  // at their default, because the node then loses nothing by taking our value.
+  if (compiled !== undefined && compiled === TUNED_SETTINGS.get(key))
     return existing === undefined || existing === settingDefault(kind, key, release);
 
   // A node that is registered by name uses the address of that name, whatever the networks are.

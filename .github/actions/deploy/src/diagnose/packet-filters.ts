@@ -6,6 +6,7 @@ import { callersText } from '../planner/world/firewall/filter-advice.ts';
 import {
   callersOfNodePorts,
   describePowers,
+  describeProxyFirst,
   latestFirst,
   lineOfOffer,
   offerFor,
@@ -100,7 +101,8 @@ function describeWayIn(view: ClusterView, clients: readonly OutsideCaller[]): st
     ];
 
   return [
+    ...describeProxyFirst(view, offer),
     `To admit those that you know, write ${lineOfOffer(view, offer)} in cluster.yaml, and deploy.`,
-    ...describePowers(offer),
+    ...describePowers(view, offer),
   ];
 }

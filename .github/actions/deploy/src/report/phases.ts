@@ -206,6 +206,8 @@ const ACTION_PHRASES: Partial<Record<StepAction, string>> = {
   claim: 'write an owner file into the storage folders of',
   close: 'close the data folders on',
   reserve: 'set the limit for full disks in',
+  enrol: 'give a login to the Prometheus on',
+  exempt: 'note who reads the metrics of',
   readmit: 'end the blacklisting of',
   undrain: 'cancel the drain of',
   convert: 'take out, to change the role,',

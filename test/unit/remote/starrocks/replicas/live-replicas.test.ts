@@ -39,8 +39,8 @@ const ALL = ['shop.orders', 'shop.paired', 'shop.rolled', 'shop.totals'];
 interface Circumstances {
   /** The troubled BE's row; null if it has none. */
   readonly row?: Partial<BackendRow> | null;
-  /** Returns what each BE answers to GET /metrics. Without it, their ports are closed. */
-  readonly metrics?: (address: string) => string;
+  /** Returns what each BE answers to GET /metrics. Without it, their ports are closed. Null asks for a login. */
+  readonly metrics?: (address: string) => string | null;
   readonly querySeconds?: number;
   readonly instead?: (sql: string, recorded: Answer) => Answer | undefined;
 }
@@ -60,9 +60,10 @@ async function leaderIn(
   });
   onTestFinished(() => fe.close());
   const desired = { ...plain, timeouts: { ...plain.timeouts, query: querySeconds } };
-  const backend = createServer(({ headers }, response) =>
-    response.end(metrics?.(headers.host?.split(':')[0] ?? '')),
-  );
+  const backend = createServer(({ headers }, response) => {
+    const text = metrics?.(headers.host?.split(':')[0] ?? '');
+    response.writeHead(text === null ? 401 : 200).end(text);
+  });
   await once(backend.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void backend.close());
   const forward = async (_: string, port: number) => {
@@ -385,6 +386,28 @@ describe('a further reading of a large catalog', () => {
       counts: 1,
     });
   });
+
+  it.each([
+    [['0', '0', '0'], 0],
+    [['0', '1', '0'], 1],
+    [['0', '0'], 1],
+  ])(
+    'asks BEs with a login by SQL, and after the counters %j counts %i times',
+    async (values, counts) => {
+      const name = 'primary_key_table_error_state_total';
+      const rows = values.map((VALUE, at) => ({
+        BE_ID: `${10_001 + at}`,
+        NAME: name,
+        LABELS: '',
+        VALUE,
+      }));
+      const instead = (sql: string) => (sql.includes('be_metrics') ? rows : undefined);
+      expect(await secondReading('bad: marked', { metrics: () => null, instead })).toEqual({
+        tables: ALL,
+        counts,
+      });
+    },
+  );
 
   it('counts again if the views have too many tablets to ask for each', async () => {
     const instead = (_: string, answer: Answer) => withColumn(answer, 'ReplicaCount', () => '4000');

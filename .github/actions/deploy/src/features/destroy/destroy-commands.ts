@@ -140,7 +140,7 @@ function removeDeployDirCommands(host: CompiledHost): string[] {
 
   return [
     `cd ${deployDir}`,
-    'for name in conf/prometheus/backups.yml state/*/; do',
+    'for name in conf/prometheus/backups.yml conf/prometheus/password state/*/; do',
     `  ! is_own ${shellQuote(`${host.deploy_dir}/`)}"$name" || delete "\${name%/}"`,
     'done',
     `rmdir ${parentFolders.join(' ')} 2>/dev/null || :`,

@@ -126,6 +126,8 @@ const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
     'claim',
     'close',
     'reserve',
+    'enrol',
+    'exempt',
     'track',
     'note',
     'hold',

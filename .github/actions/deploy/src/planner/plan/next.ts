@@ -1,3 +1,7 @@
+import {
+  createMetricsLoginRule,
+  noteReadersWithoutLoginRule,
+} from '../rules/machines/http-login.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { asSkipped, mayChangeTheRest, withoutBlockedParts } from '../rules/blocked-parts.ts';
 import { closeFoldersRule } from '../rules/disks/close-folders.ts';
@@ -285,6 +289,9 @@ const UPDATE_THE_LEADER: readonly Rule[] = [
   unblacklistHealthyBackendsRule,
   sqlReconcileRule('password'),
   sqlReconcileRule('volume'),
+  // Until the deploy user exists, the run is root, who may create users.
+  createMetricsLoginRule,
+  noteReadersWithoutLoginRule,
   // The deploy user is created after the storage volume, because it gets a database for `--check-writes`.
   sqlReconcileRule('user'),
   updateBackendAddressesRule,
@@ -396,6 +403,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     awaitLeaderRule,
     unblacklistHealthyBackendsRule,
     awaitStartedNodesRule,
+    noteReadersWithoutLoginRule,
     replaceSkippedEntriesRule,
     restartSelectedNodesRule,
   ],
@@ -458,6 +466,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     awaitRebootedNodesRule,
     awaitProxiesRule,
     markRebootsDoneRule,
+    noteReadersWithoutLoginRule,
     rebootNextMachineRule,
   ],
 };

@@ -81,6 +81,8 @@ const SECONDS_BY_ACTION: Readonly<Record<StepAction, number>> = {
   claim: 0,
   close: 0,
   reserve: 0,
+  enrol: 0,
+  exempt: 0,
   track: 0,
   watch: 0,
   pause: 1,

@@ -215,6 +215,7 @@ const backendDataText = (data: BeData | undefined): string =>
     data?.lost_folders?.length ?? '',
     data?.blacklisted_on_fes ?? '',
     data?.is_unclaimed ?? '',
+    data?.readers_without_login ?? '',
   ]
     .map(String)
     .join('');
@@ -235,6 +236,7 @@ const machineText = ({
   reboot_phase,
   open_folders = [],
   packet_filter,
+  metrics_login,
 }: ObservedMachine): string =>
   [
     containers.map(containerText).join(','),
@@ -247,6 +249,6 @@ const machineText = ({
     Object.values(file_hashes).join(''),
     disks.filter(disk => disk.free_bytes === 0).length,
     reboot_phase,
-    open_folders.length,
+    `${open_folders.length}${metrics_login ?? ''}`,
     packet_filter === undefined ? '' : filterText(packet_filter),
   ].join(' ');

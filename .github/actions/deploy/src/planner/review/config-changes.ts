@@ -10,7 +10,12 @@ import type {
 } from '#compiler/contract/cluster-json.ts';
 import { coversRange } from '#compiler/contract/network.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
-import { ADMISSION_KEYS, type AdmissionKey, POWERS_BY_KEY } from '#compiler/firewall/admissions.ts';
+import {
+  ADMISSION_KEYS,
+  type AdmissionKey,
+  POWERS_BY_KEY,
+  UNLESS_LOGIN,
+} from '#compiler/firewall/admissions.ts';
 import { isMonitoringTool } from '#compiler/monitoring/service-kinds.ts';
 import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
 import { REMOVE_ROOT_PASSWORD, ROOT_USER } from '../world/nodes/placement.ts';
@@ -242,7 +247,7 @@ function admissionWarning(key: AdmissionKey, { oldValue, newValue }: BareChange)
   const added = rangesOf(newValue).filter(range => !before.some(old => coversRange(old, range)));
   return added.length === 0
     ? null
-    : `Without a login, ${added.join(', ')} can then ${POWERS_BY_KEY[key]}.`;
+    : `Without a login, ${added.join(', ')} can then ${POWERS_BY_KEY[key]}${key === 'loaders' ? `, ${UNLESS_LOGIN}` : ''}.`;
 }
 
 const PASSWORDLESS_CLIENTS_FAIL = 'programs that log in without one fail from then on';

@@ -32,6 +32,7 @@ export type DeviationKind =
   | SqlConfigDeviation['kind']
   | 'password-undecided'
   | 'ports-undecided'
+  | 'http-login'
   | 'backup-roles-missing'
   | 'no-new-backup'
   | 'no-proven-backup';

@@ -3,6 +3,7 @@ import { callersText } from '../world/firewall/filter-advice.ts';
 import {
   callersOfNodePorts,
   describePowers,
+  describeProxyFirst,
   latestFirst,
   lineOfOffer,
   type Offer,
@@ -87,8 +88,9 @@ function describeDecision(view: ClusterView, offer: Offer): string[] {
     ];
 
   return [
+    ...describeProxyFirst(view, offer),
     `Check who needs them, write one of two lines into cluster.yaml, and deploy. ${lineOfOffer(view, offer)} closes them to all others. \`firewall: false\` opens all ports.`,
-    ...describePowers(offer),
+    ...describePowers(view, offer),
   ];
 }
 
@@ -106,7 +108,7 @@ function keptCallerDeviations(view: ClusterView): Deviation[] {
       message: `\`firewall.allow\` no longer opens the ports that only nodes use. They stay open to ${callersText(kept)}, who used them at the update.`,
       hint: [
         `For a broker, another cluster, or the NAT or tunnel address of one of your machines, write ${lineOfOffer(view, offer)} into cluster.yaml, and deploy.`,
-        ...describePowers(offer),
+        ...describePowers(view, offer),
         view.desired.firewall?.trusted === undefined
           ? 'To close those ports, write `trusted: []` under `firewall`.'
           : 'To close those ports to a computer, deploy once with an `allow` that leaves it out.',

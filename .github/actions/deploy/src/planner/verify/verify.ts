@@ -1,3 +1,4 @@
+import { httpLoginDeviations } from './http-login.ts';
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { type Advice, anyOf, byHand, command, way } from '#compiler/base/way-out.ts';
 import type {
@@ -138,6 +139,7 @@ function deviationsWithRows(
     ...clusterWideDeviations(view, rows),
     ...undecidedPasswordDeviations(desired, rows),
     ...undecidedPortDeviations(view),
+    ...httpLoginDeviations(view),
     ...backupRoleDeviations(desired, rows),
     ...heldBalanceDeviations(desired, world),
     ...blacklistDeviations(view),

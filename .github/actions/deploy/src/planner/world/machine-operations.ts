@@ -20,6 +20,7 @@ import { loadRecordText, type StoredLoadRecord } from './loads/load-record.ts';
 import {
   type Container,
   foreignContainerPrefix,
+  type MetricsLogin,
   type ObservedMachine,
   type OverwrittenFile,
 } from './machines/observed-machine.ts';
@@ -281,6 +282,23 @@ export const machineOperations = {
         drain: { initial_tablet_count: tablet_count, elapsed_seconds: 0 },
       });
     },
+  }),
+  /** Make the BE start without the login of its HTTP port, for the sake of these addresses; [] ends that. */
+  writeReaders: kind<OnService & { readonly readers: readonly string[] }>({
+    nameInErrors: 'noting who reads the metrics of',
+    machineAfter: (machine, { service, readers }) => {
+      const { readers_without_login: _, ...data } = machine.be[service] ?? NO_DATA;
+      return withBe(
+        machine,
+        service,
+        readers.length === 0 ? data : { ...data, readers_without_login: readers },
+      );
+    },
+  }),
+  /** Give the machine's Prometheus the password of this run's `createMetricsUser`. */
+  writeMetricsLogin: kind<{ readonly login: MetricsLogin }>({
+    nameInErrors: 'saving the login of Prometheus',
+    machineAfter: (machine, { login }) => ({ ...machine, metrics_login: login }),
   }),
   /** Save on a BE's machine which FEs this tool may have asked to blacklist it; [] forgets them. */
   writeBlacklisted: kind<OnService & { readonly frontends: readonly string[] }>({

@@ -176,6 +176,11 @@ const sqlOperations = {
     nameInErrors: 'setting the limit for full disks',
     worldAfter: world => world,
   }),
+  /** Creates the user of Prometheus, or gives it a new password. `writeMetricsLogin` must follow. */
+  createMetricsUser: kind<object>({
+    nameInErrors: 'creating the user of Prometheus',
+    worldAfter: world => world,
+  }),
   /** Gives partitions the versions that the BEs have. Only while the FE takes no writes. */
   raiseVersions: kind<{ readonly partitions: readonly LaggingPartition[] }>({
     nameInErrors: 'raising the versions of partitions',

@@ -59,6 +59,8 @@ const TITLES = {
   claim: 'write an owner file into the storage folders of SERVICE on HOST',
   close: 'close the data folders on HOST to other accounts',
   reserve: 'set the limit for full disks on HOST',
+  enrol: 'give the Prometheus on HOST a login',
+  exempt: 'note who reads the metrics of SERVICE on HOST',
   track: 'save the progress of the reboot on HOST',
   command: 'run your command on HOST',
   reboot: 'reboot HOST',

@@ -1,3 +1,4 @@
+import { createMetricsUser } from './settings/metrics-user.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import { addressKind } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../../base/error.ts';
@@ -141,6 +142,9 @@ async function sendStatement(
       for (const [name, value] of settingsOfLimit(statement.limit))
         await queryIgnoring(sql, `ADMIN SET FRONTEND CONFIG ("${name}" = "${value}")`, 'partly');
       return;
+    case 'createMetricsUser':
+      await createMetricsUser(sql);
+      return;
     case 'createImage':
       await sql.query('ALTER SYSTEM CREATE IMAGE');
       return;
@@ -212,6 +216,9 @@ async function isDone(
       return accepted && (await readLeaderWritesImages(sql)) === statement.only_leader;
     case 'setLoadLimit':
       // This FE's values do not show whether the other FEs have them.
+      return accepted;
+    case 'createMetricsUser':
+      // No SHOW statement has the password.
       return accepted;
     case 'createImage':
       // No SHOW statement confirms a new metadata image. The later operation that needs its files waits for them.

@@ -62,6 +62,8 @@ export interface NodeQueryOptions
   readonly timeoutMs: number;
   /** Whether `observeCluster` tries root without a password, although the deploy user has logged in. */
   readonly triesRoot?: boolean;
+  /** Whether the cluster's Prometheus needs a StarRocks user. */
+  readonly needsMetricsUser?: boolean;
   /** The open sessions of this account. Without them, each question has a login of its own. */
   readonly sessions?: KeptSessions | undefined;
 }
@@ -343,8 +345,9 @@ async function readClusterRows(
   const { sql, deploy_user_missing } = session;
   const isDeployUser = options.user !== ROOT_USER && !deploy_user_missing;
   if (isDeployUser) await checkDeployRights(sql, options.user);
-  const missing_backup_roles =
-    isDeployUser && options.makesBackups ? await readMissingBackupRoles(sql) : [];
+  const needsRoles = isDeployUser && (options.makesBackups || options.needsMetricsUser);
+  const missingRoles = needsRoles ? await readMissingBackupRoles(sql) : [];
+  const missing_backup_roles = options.makesBackups ? missingRoles : [];
 
   const fes = await sql.query('SHOW FRONTENDS');
   // During an election the answer may be empty instead of an error (seen).
@@ -377,6 +380,8 @@ async function readClusterRows(
     root_lacks_password,
     ...(session.root_has_bootstrap_password && { root_has_bootstrap_password: true }),
     deploy_user_missing,
+    ...(options.needsMetricsUser &&
+      missingRoles.includes('user_admin') && { lacks_user_admin: true }),
     ...(missing_backup_roles.length > 0 && { missing_backup_roles }),
     ...(await readVolumeAndGlobalVariables(session, options)),
   };
@@ -435,5 +440,10 @@ async function answersHttp(
     { ...place, path: HEALTH_PATHS[kind] },
     HEALTH_BYTES,
   );
-  return status === 200 && (kind !== 'be' || /"status"\s*:\s*"OK"/i.test(body));
+  if (kind !== 'be') return status === 200;
+
+  // Some releases ask for a login here too, and no BE gets the password of a run.
+  return status === 401
+    ? body.includes('missing Basic authorization')
+    : status === 200 && /"status"\s*:\s*"OK"/i.test(body);
 }

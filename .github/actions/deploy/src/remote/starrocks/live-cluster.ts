@@ -1,3 +1,4 @@
+import { hostOfPrometheusWithLogin } from '../../planner/world/firewall/http-login.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { needsBackupRoles } from '../../planner/world/by-sql/backup-roles.ts';
 import type { MachineRoute } from './cluster-state.ts';
@@ -37,6 +38,7 @@ export class LiveCluster {
       timeoutMs: desired.timeouts.query * 1000,
       volume,
       makesBackups: needsBackupRoles(desired),
+      needsMetricsUser: hostOfPrometheusWithLogin(desired) !== undefined,
     };
     this.#access = new ClusterAccess(desired, routes, options);
 

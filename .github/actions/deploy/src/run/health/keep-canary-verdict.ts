@@ -16,7 +16,7 @@ import { compareRunningCanary } from './read-canary.ts';
  */
 export async function keepWorseVerdict(
   { desired: { cluster } }: Pick<RunOptions, 'desired'>,
-  machines: Pick<ClusterMachines, 'connections' | 'lockedHosts' | 'run' | 'notes'>,
+  machines: Pick<ClusterMachines, 'connections' | 'liveCluster' | 'lockedHosts' | 'run' | 'notes'>,
   { before, world }: { readonly before: World; readonly world: World },
   { waves }: Pick<Plan, 'waves'>,
 ): Promise<World> {

@@ -1,5 +1,6 @@
 import { type KnownOrUnknown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { Canary } from '#compiler/contract/cluster-json.ts';
+import type { MetricSample } from '#compiler/health/health-check.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import { hasReleaseChangeBegun } from '../../planner/due/now/what-runs-now.ts';
 import { isPromotionAhead } from '../../planner/rules/releases/canary-promotion.ts';
@@ -20,10 +21,16 @@ import {
   failedQueriesCommand,
   parseFailedQueries,
 } from '../../remote/machine/nodes/failed-queries.ts';
-import { readNodeMetrics } from '../../remote/starrocks/nodes/read-metrics.ts';
+import {
+  type BackendMetrics,
+  MetricsNeedLogin,
+  readNodeMetrics,
+} from '../../remote/starrocks/nodes/read-metrics.ts';
 import { errorMessageWithoutPeriod } from '../../remote/starrocks/session/sql-failure.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import type { RunOptions } from '../run-state.ts';
+
+type CanaryMachines = Pick<ClusterMachines, 'connections' | 'liveCluster'>;
 
 /**
  * Compares a running canary with the other nodes, for the commands that watch the cluster, and before a promotion. No
@@ -31,7 +38,7 @@ import type { RunOptions } from '../run-state.ts';
  */
 export async function readCanaryComparison(
   { desired, mode, request }: Pick<RunOptions, 'desired' | 'mode' | 'request'>,
-  machines: Pick<ClusterMachines, 'connections'>,
+  machines: CanaryMachines,
   world: World,
 ): Promise<Pick<World, 'canary_comparison'>> {
   const view = readOnlyView(desired.cluster, world);
@@ -48,32 +55,50 @@ export async function readCanaryComparison(
 export async function compareRunningCanary(
   view: ClusterView,
   canary: Canary,
-  machines: Pick<ClusterMachines, 'connections'>,
+  machines: CanaryMachines,
 ): Promise<CanaryComparison> {
   const { own, others, sinceMs } = nodesToCompare(view, canary);
-  const limits = { sinceMs, timeoutMs: view.desired.timeouts.query * 1000 };
+  let queried: Promise<KnownOrUnknown<BackendMetrics>> | undefined;
+  const queryMetrics = () =>
+    (queried ??= machines.liveCluster.vitals.queryBackendMetrics(view.world, CANARY_METRIC_NAMES));
+
   const readings = [...own, ...others].filter(isAnswering).map(async node => {
-    const figures = await readProcess(view, machines, node, limits).catch(error =>
-      unknownWithReason(errorMessageWithoutPeriod(error)),
+    const figures = await readProcess(view, machines, node, { sinceMs, queryMetrics }).catch(
+      error => unknownWithReason(errorMessageWithoutPeriod(error)),
     );
     return [node.key, figures] as const;
   });
   return compareCanary(view, canary, new Map(await Promise.all(readings)));
 }
 
-/** Asks over HTTP, because a query about all BEs would hang while the canary crashes, and would count as its work. */
+interface Reading {
+  readonly sinceMs: number;
+  /** Sends one query about all BEs, however often it is called. */
+  readonly queryMetrics: () => Promise<KnownOrUnknown<BackendMetrics>>;
+}
+
+/** Asks over HTTP where that needs no login, because a query about all BEs fails while the canary crashes. */
 async function readProcess(
   view: ClusterView,
   { connections }: Pick<ClusterMachines, 'connections'>,
   node: BeNode,
-  { sinceMs, timeoutMs }: { readonly sinceMs: number; readonly timeoutMs: number },
+  { sinceMs, queryMetrics }: Reading,
 ): Promise<KnownOrUnknown<ProcessFigures>> {
   const route = connections.findRoute(node.host.address);
   if (route === undefined) return unknownWithReason('its machine was not reached');
 
+  const samplesBySql = async (error: unknown): Promise<readonly MetricSample[]> => {
+    if (!(error instanceof MetricsNeedLogin)) throw error;
+
+    const metrics = await queryMetrics();
+    if (!metrics.known) throw new Error(metrics.reason);
+    return metrics.value.get(node.row?.id ?? '') ?? [];
+  };
+
+  const timeoutMs = view.desired.timeouts.query * 1000;
   const http_port = node.row?.http_port || node.service.ports.be_http_port;
   const [samples, { stdout }] = await Promise.all([
-    readNodeMetrics(route, CANARY_METRIC_NAMES, { timeoutMs, http_port }),
+    readNodeMetrics(route, CANARY_METRIC_NAMES, { timeoutMs, http_port }).catch(samplesBySql),
     connections.exec(node.host, failedQueriesCommand(node, sinceMs), timeoutMs),
   ]);
   const failedQueries = parseFailedQueries(stdout);

@@ -153,6 +153,10 @@ export interface BeData {
   readonly drain?: { readonly initial_tablet_count: number; readonly elapsed_seconds: number };
   /** Addresses of the FEs that a run has asked to blacklist the BE; absent once the run has removed the entries. */
   readonly blacklisted_on_fes?: readonly string[];
+  /** The node last started with `enable_http_auth`. */
+  readonly has_http_login?: true;
+  /** The addresses for whose sake the node starts without that setting; absent if there are none. */
+  readonly readers_without_login?: readonly string[];
 }
 
 /** A data folder whose disk has probably changed places with another one. */

@@ -1,5 +1,6 @@
 /** Finds the narrowest value of `firewall` that admits some callers. */
 
+import { doAllBackendsAskForLogin } from './http-login.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
 import { firstAddressOf, isInRange } from '#compiler/contract/network.ts';
 import {
@@ -45,10 +46,18 @@ export function lineOfOffer({ desired }: ClusterView, offer: Offer): string {
 }
 
 /** Says what the offered computers can do then, with a sentence for each key. */
-export const describePowers = (offer: Offer): string[] =>
-  ADMISSION_KEYS.filter(key => [...offer.values()].includes(key)).map(
-    key => `A computer in \`${key}\` can ${POWERS_BY_KEY[key]}, without a login.`,
+export const describePowers = (view: ClusterView, offer: Offer): string[] =>
+  ADMISSION_KEYS.filter(key => [...offer.values()].includes(key)).map(key =>
+    key === 'loaders' && doAllBackendsAskForLogin(view)
+      ? 'A computer in `loaders` can do only what its StarRocks login allows.'
+      : `A computer in \`${key}\` can ${POWERS_BY_KEY[key]}, without a login.`,
   );
+
+/** Returns the sentence that comes before an offer which would let a loader change settings; [] for any other offer. */
+export const describeProxyFirst = (view: ClusterView, offer: Offer): string[] =>
+  [...offer.values()].includes('loaders') && !doAllBackendsAskForLogin(view)
+    ? ['Best let loaders use the proxy of `clients`, which gives nothing away.']
+    : [];
 
 /** Merges lists that begin with their latest caller, so that the latest callers of each machine come first. */
 export const latestFirst = (lists: readonly (readonly OutsideCaller[])[]): OutsideCaller[] =>

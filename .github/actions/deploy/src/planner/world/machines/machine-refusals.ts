@@ -115,6 +115,8 @@ function whyRefused(
     case 'writeImageGuard':
     case 'writeCanary':
     case 'writeLoadLimit':
+    case 'writeReaders':
+    case 'writeMetricsLogin':
     case 'writeNewestRelease':
     case 'writeUncompared':
     case 'writeLoads':

@@ -1,7 +1,7 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { FolderDisk } from '#compiler/health/health-check.ts';
 import type { BeData, DataFolderCopy, FeData, MisplacedFolder } from '../disks/node-data.ts';
-import type { InstalledFilter, MachineNetwork } from '../firewall/packet-filter.ts';
+import type { InstalledFilter, MachineNetwork, PortCaller } from '../firewall/packet-filter.ts';
 import type { OpenRuns } from '../runs/open-runs.ts';
 
 /** The versions of Docker and Compose on a machine, or why Docker is unusable there, with advice in `fix` if needed. */
@@ -28,6 +28,9 @@ export type UnobservedCause = `E_${string}` | 'bastion' | 'no-forwarding' | 'sta
 /** The start of a container's entry in `foreign_starrocks`. */
 export const foreignContainerPrefix = (name: string): string => `the container ${name} `;
 
+/** `created`: StarRocks has a user with this password. */
+export type MetricsLogin = 'created' | 'password-only';
+
 /** Everything that one observation found on one machine. */
 export interface ObservedMachine {
   /** The machine's clock minus the runner's, in milliseconds; 0 if the answer's delay may explain the difference. */
@@ -43,6 +46,10 @@ export interface ObservedMachine {
   readonly edited_files?: readonly EditedFile[];
   /** Other machines that were unreachable when they were removed from the cluster, as earlier runs recorded here. */
   readonly hosts_removed_while_unreachable?: readonly string[];
+  /** Callers that keep a connection to a node, and mostly read from it. Absent if all BEs here ask for a login. */
+  readonly downloads?: readonly PortCaller[];
+  /** Absent if the machine has no password for its Prometheus. */
+  readonly metrics_login?: MetricsLogin;
   /** Digests of the compiled host folders that are completely uploaded to the machine's `.staged/` folder. */
   readonly staged_digests: readonly string[];
   /** Containers with this cluster's label, in any state. */

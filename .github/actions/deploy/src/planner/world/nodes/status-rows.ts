@@ -30,6 +30,8 @@ export interface ClusterStatusRows {
   readonly root_clients?: readonly string[];
   /** StarRocks denies access to the user of cluster.yaml, and the run has logged in as root. */
   readonly deploy_user_missing?: boolean;
+  /** The deploy user may not create the user of Prometheus. Absent if it may, or if the cluster needs none. */
+  readonly lacks_user_admin?: true;
   /** The roles that backups need and the deploy user lacks; absent if there are none. */
   readonly missing_backup_roles?: readonly BackupRole[];
   /**

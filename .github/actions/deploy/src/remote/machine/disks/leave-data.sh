@@ -35,7 +35,7 @@ do_removeContainer() {
 # with empty storage.
 do_retire() {
   take_arguments marker state_folder state_copy
-  rm -f "$state_folder/member" "$state_copy/member" "$state_folder/draining" || die "$state_folder/member cannot be removed"
+  rm -f "$state_folder/member" "$state_copy/member" "$state_folder/draining" "$state_folder/login" || die "$state_folder/member cannot be removed"
   for folder; do
     [ -e "$folder" ] || continue
     printf '%s\n' "$marker" | put "$folder.retired" || die "$folder.retired cannot be written"

@@ -178,6 +178,7 @@ export function parseBeData(
   };
   const owner_id = /^owner (.*)$/m.exec(text)?.[1];
   const blacklisted_on_fes = /^blacklisted (.+)$/m.exec(text)?.[1]?.split(' ');
+  const readers = /^readers format 1 ([\w.: -]+)$/m.exec(text)?.[1]?.split(' ');
 
   return [
     name,
@@ -193,6 +194,8 @@ export function parseBeData(
       ...(owner_id !== undefined && (owner_id === '' ? { is_unclaimed: true } : { owner_id })),
       ...(tablets === undefined ? {} : { drain }),
       ...(blacklisted_on_fes === undefined ? {} : { blacklisted_on_fes }),
+      ...(/^has-login$/m.test(text) && { has_http_login: true }),
+      ...(readers !== undefined && { readers_without_login: readers }),
     },
   ];
 }

@@ -106,7 +106,7 @@ function parseCallers(
   const callersOf = (kind: string): PortCaller[] =>
     [...new Set(entries)].flatMap(entry => {
       const [word, address = '', port = ''] = entry.split(' ');
-      return word === kind ? callerOf(address, port) : [];
+      return word === kind ? callerOf(address, port).filter(isRemote) : [];
     });
 
   return {
@@ -146,13 +146,20 @@ function validFilterOf(stored: StoredFilter | null): PacketFilter | null {
   return isValid ? filter : null;
 }
 
-function callerOf(address: string, port: string): PortCaller[] {
-  if (parseNetwork(address) === undefined) return [];
+const callerOf = (address: string, port: string): PortCaller[] =>
+  parseNetwork(address) === undefined
+    ? []
+    : [{ address: plainAddress(address), port: Number(port) }];
 
-  const plain = plainAddress(address);
-  const isLoopback = plain === '::1' || isInRange(plain, '127.0.0.0/8');
-  return isLoopback ? [] : [{ address: plain, port: Number(port) }];
-}
+const isRemote = ({ address }: PortCaller): boolean =>
+  address !== '::1' && !isInRange(address, '127.0.0.0/8');
+
+/** Reads lines `PORT CALLER`, with the caller as `ss` prints it. */
+export const parseSocketCallers = (text: string): PortCaller[] =>
+  text.split('\n').flatMap(line => {
+    const [port = '', caller = ''] = line.split(' ');
+    return callerOf(caller.replaceAll(/[[\]]|%.*/g, ''), port);
+  });
 
 /** The bridges of containers and virtual machines lead to no other machine, and come and go. */
 const LOCAL_BRIDGE = /^(docker\d|docker_gwbridge|br-[0-9a-f]{12}|virbr\d+|podman\d+|lx[cd]br\d+)$/;
@@ -182,10 +189,7 @@ function parseMachineNetwork(
     .filter(({ device }) => LOCAL_BRIDGE.test(device))
     .flatMap(({ address, prefix }) => parseNetwork(address + prefix)?.range ?? []);
 
-  const connected = facts.connected.split('\n').flatMap(line => {
-    const [port = '', caller = ''] = line.split(' ');
-    return callerOf(caller.replaceAll(/[[\]]|%.*/g, ''), port);
-  });
+  const connected = parseSocketCallers(facts.connected).filter(isRemote);
 
   const hasChangingAddress = isIpv6(declared) && own.some(({ isTemporary }) => isTemporary);
   const obstacle = hasChangingAddress

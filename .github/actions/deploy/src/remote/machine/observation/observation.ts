@@ -39,7 +39,7 @@ import {
   parseFeData,
   parseFormerDisks,
 } from '../disks/stored-data.ts';
-import { parseFilterFacts } from '../firewall/observed-filter.ts';
+import { parseFilterFacts, parseSocketCallers } from '../firewall/observed-filter.ts';
 import { whyDockerIsUnfit } from '../machines/unfit-docker.ts';
 import { withAgeOfAdopted, withHeldFiles, withOverwrittenFiles } from '../nodes/adopted-files.ts';
 import {
@@ -212,6 +212,13 @@ export function parseObservedMachine(
       connected: facts.text('connected'),
       obstacle: facts.find('no-filter'),
       stamped: facts.find('stamped'),
+    }),
+    ...(facts.text('downloads') !== '' && {
+      downloads: parseSocketCallers(facts.text('downloads')),
+    }),
+    ...(facts.has('metrics-login') && {
+      metrics_login:
+        facts.text('metrics-login') === 'format 1 created' ? 'created' : 'password-only',
     }),
     ...keepalivedOf(facts.text('keepalived')),
     ...diskFields(facts, host),

@@ -242,6 +242,7 @@ report_deploy_dir() {
   report_files
   report_state_notes
   report_virtual_ip
+  [ ! -s conf/prometheus/password ] || { read_first_line state/prometheus/login; fact metrics-login "$line"; }
   [ -n "$session_memory" ] || report_unreached_removals
   [ -n "$session_memory" ] || report_edited_files
   [ -n "$session_memory" ] || report_lock
@@ -377,6 +378,10 @@ describe_be() {
   [ -z "$line" ] || fact_text="${fact_text}drain $line $(date +%s)$line_end"
   read_first_line "$2/blacklisted"
   [ -z "$line" ] || fact_text="${fact_text}blacklisted $line$line_end"
+  add_lines "$2/readers" readers
+  # The start script of a compute node has a folder of its own.
+  case $2 in */cn) line=${2%/*}/be-cn ;; *) line=$2 ;; esac
+  if [ -e "$line/has-login" ]; then fact_text="${fact_text}has-login$line_end"; else has_open_backend=yes; fi
   service=$1 state=$2 state_copy=$3 name=storage folders_left=$4
   shift 4
   while [ "$folders_left" -gt 0 ]; do
@@ -778,6 +783,16 @@ report_packet_filter() {
     index(wanted, " " $3 " ") && !(plain in members) && !told[$3, $4]++ { print $3, $4 }')"
 }
 
+# report_downloads PORTS: reports the callers that rest on a connection over which they have fetched far more than they have
+# sent, as a Prometheus does between two scrapes. A loader sends more, and a BE that clones a tablet never rests.
+report_downloads() {
+  ! has_program ss || fact downloads "$(ss -tni state established 2>/dev/null | awk -v wanted="$1" '
+    function figure(name) { return match($0, " " name ":[0-9]+") ? substr($0, RSTART + length(name) + 2) + 0 : 0 }
+    /^[0-9]/ { port = $3; sub(/.*:/, "", port); caller = $4; sub(/:[0-9]+$/, "", caller); next }
+    index(wanted, " " port " ") && figure("lastsnd") > 200 && figure("bytes_acked") > 10 * figure("bytes_received") + 2000 &&
+      !told[port, caller]++ { print port, caller }')"
+}
+
 # StarRocks may also run outside of this tool's containers.
 report_starrocks_processes() {
   found=$(grep -lE 'com\.starrocks\.StarRocksF[E]|/be/lib/starrocks_b[e]' /proc/[0-9]*/cmdline 2>/dev/null)
@@ -823,7 +838,7 @@ docker_seconds=8
 while read -r key uid _; do [ "$key" != Uid: ] || break; done </proc/self/status
 
 # Steps leave these for later steps.
-has_stamped_data='' has_docker='' inspected='' file_hashes='' ports=' ' images='' mounted_files='' declared_storage=$line_end
+has_open_backend='' has_stamped_data='' has_docker='' inspected='' file_hashes='' ports=' ' images='' mounted_files='' declared_storage=$line_end
 # Lines `SERVICE NAME FOLDER` of what the containers mount, and lines `FILE FOLDER` of what a member lacks.
 data_mounts='' missing_data=''
 # locate_data sorts the folders of nodes whose data is on the move into these.
@@ -855,6 +870,7 @@ report_disks "$@"
 report_misplaced_data "$missing_data" "$disk_table"
 report_listeners "$ports"
 report_packet_filter "$ports"
+[ -z "$has_open_backend" ] || report_downloads "$ports"
 report_starrocks_processes
 report_boot
 report_machine

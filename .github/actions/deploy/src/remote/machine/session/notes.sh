@@ -41,6 +41,30 @@ do_writeLoadLimit() {
   printf 'format 1 %s\n' "$limit" | put "$file" || die "$file cannot be written"
 }
 
+# writeReaders [ADDRESS...]: without an address, removes the file. be-entrypoint.sh obeys it.
+do_writeReaders() {
+  take_arguments state_folder
+  file=$state_folder/readers
+  if [ $# -eq 0 ]; then
+    rm -f "$file" || die "$file cannot be removed"
+  else
+    close_new_deploy_dir
+    ! is_empty "$state_folder" || record_own "$state_folder/"
+    write "$file" "format 1 $*" || die "$file cannot be written"
+  fi
+}
+
+# writeMetricsLogin: Prometheus reads the password again for each scrape
+do_writeMetricsLogin() {
+  take_arguments login password
+  file=$dir/conf/prometheus/password
+  close_new_deploy_dir
+  { make_parent "$file" && (umask 077 && write "$file" "$password"); } || die "$file cannot be written"
+  record_own "$file"
+  ! is_empty "$dir/state/prometheus" || record_own "$dir/state/prometheus/"
+  write "$dir/state/prometheus/login" "format 1 $login" || die "$dir/state/prometheus/login cannot be written"
+}
+
 # writeNewestRelease LINE...: the record is a part of the metadata, so an older copy does not have it
 do_writeNewestRelease() {
   take_arguments meta

@@ -1,3 +1,4 @@
+import { NEW_METRICS_PASSWORD } from '../../starrocks/settings/metrics-user.ts';
 import { basename } from 'node:path';
 import { pack } from 'tar-stream';
 import {
@@ -142,6 +143,11 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
   }),
   writeImageGuard: ({ guard }) => ({ lines: guard === null ? [] : imageGuardLines(guard) }),
   writeLoadLimit: ({ limit }) => ({ limit: `${limit.percent} ${limit.reserve_bytes}` }),
+  writeReaders: ({ service, readers }, host) => ({
+    state_folder: serviceStateFolder(host, service),
+    readers,
+  }),
+  writeMetricsLogin: ({ login }) => ({ login, password: NEW_METRICS_PASSWORD }),
   writeNewestRelease: ({ release }, host) => ({
     meta: feFolderOnHost(host, 'meta'),
     lines: newestReleaseLines(release),
@@ -308,6 +314,8 @@ const ON_DEMAND_SCRIPT_BY_KIND: Readonly<Partial<Record<SessionOperation['kind']
   writeDrain: notesScript,
   writeImageGuard: notesScript,
   writeLoadLimit: notesScript,
+  writeReaders: notesScript,
+  writeMetricsLogin: notesScript,
   writeNewestRelease: notesScript,
   writeCanary: notesScript,
   writeRecovery: notesScript,

@@ -144,7 +144,7 @@ export class LiveReplicas {
   /** The first reading always counts: the leader keeps an error state for a while after its BE has restarted. */
   async #needsCount(rows: ClusterStatusRows): Promise<boolean> {
     if (!this.#hasCounted || !this.#readsViewsByTablet(rows)) return true;
-    return mayHaveReplicasInErrorState(this.#access, rows.backends);
+    return mayHaveReplicasInErrorState(this.#access, rows);
   }
 
   async #findSuspects(sql: SqlConnection): Promise<void> {

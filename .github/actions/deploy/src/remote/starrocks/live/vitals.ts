@@ -22,7 +22,7 @@ import type { ConfTexts } from '../../../planner/world/settings/conf-sources.ts'
 import type { NodeVitals, World } from '../../../planner/world/world.ts';
 import { type MachineRoute, queryFeOrFailureReason } from '../cluster-state.ts';
 import { readCertificateExpiry } from '../nodes/read-certificate.ts';
-import { readBeMetrics, readNodeMetrics } from '../nodes/read-metrics.ts';
+import { type BackendMetrics, readBeMetrics, readNodeMetrics } from '../nodes/read-metrics.ts';
 import { readUserConnections } from '../nodes/user-connections.ts';
 import { errorMessageWithoutPeriod } from '../session/sql-failure.ts';
 import { readBeSettings } from '../settings/read-settings.ts';
@@ -83,6 +83,17 @@ export class LiveVitals {
       ];
     });
     return Promise.all(readings);
+  }
+
+  /** Reads metrics of all living BEs with one query. */
+  async queryBackendMetrics(
+    world: World,
+    names: readonly string[],
+  ): Promise<KnownOrUnknown<BackendMetrics>> {
+    const route = this.#access.routeForBackendQuery(world);
+    return route.known
+      ? queryFeOrFailureReason(route.value, this.#access.options, sql => readBeMetrics(sql, names))
+      : route;
   }
 
   async #certificateDaysLeft(fe: MachineRoute): Promise<number> {

@@ -22,7 +22,10 @@ export function parseMetricSamples(text: string, names: readonly string[]): Metr
   }));
 }
 
-/** Reads metrics of one FE or BE over HTTP, which needs no login and works while all SQL connections are taken. */
+/** A BE would get the password in plain text, and send it on to the leader. So its metrics are read by SQL. */
+export class MetricsNeedLogin extends Error {}
+
+/** Reads metrics of one FE or BE over HTTP, which works while all SQL connections are taken. @throws MetricsNeedLogin */
 export const readNodeMetrics = (
   route: MachineRoute,
   names: readonly string[],
@@ -31,6 +34,7 @@ export const readNodeMetrics = (
   withStreamsToNodePort(route, options.http_port, options, async connect => {
     const place = { host: route.address, port: options.http_port, path: '/metrics' };
     const { status, body } = await httpGet(await connect(), place, MAX_METRICS_LENGTH);
+    if (status === 401) throw new MetricsNeedLogin('GET /metrics needs a login');
     if (status !== 200) throw new Error(`GET /metrics has the status ${status}`);
     return parseMetricSamples(body, names);
   });
@@ -41,11 +45,14 @@ const BE_PREFIX = 'starrocks_be_';
 export const beMetricsStatement = (names: readonly string[]): string =>
   `SELECT BE_ID, NAME, LABELS, VALUE FROM information_schema.be_metrics WHERE NAME IN (${names.map(name => `'${name.replace(BE_PREFIX, '')}'`).join(', ')})`;
 
-/** Reads metrics of all living BEs with one query, and returns them by BackendId. */
+/** Samples by BackendId. */
+export type BackendMetrics = ReadonlyMap<string, readonly MetricSample[]>;
+
+/** Reads metrics of all living BEs with one query. */
 export async function readBeMetrics(
   sql: SqlConnection,
   names: readonly string[],
-): Promise<ReadonlyMap<string, readonly MetricSample[]>> {
+): Promise<BackendMetrics> {
   const rowsById = Map.groupBy(
     await sql.query(beMetricsStatement(names)),
     row => row['BE_ID'] ?? '',
