@@ -17,8 +17,16 @@ export interface Heartbeat {
   readonly node_type?: NodeType;
   /** The sum of the versions of this BE's tables. A real BE gets a task to publish each one. */
   readonly versions?: number;
+  readonly published?: PublishedVersions;
   /** A real BE gets its rows from loads, and the order to drop a tablet as a task. */
   readonly orders?: TabletOrders;
+}
+
+/** The versions of the partitions that the leader has given to one BE. */
+export interface PublishedVersions {
+  /** Each recovery counts as having raised the leader's versions to those of the BEs. */
+  readonly recoveries: number;
+  readonly by_partition: Readonly<Record<string, number>>;
 }
 
 export interface HeldTablet {
@@ -55,6 +63,8 @@ export type HeartbeatAnswer =
       /** Paths of the disks that were empty when the BE started. */
       readonly empty: readonly string[];
       readonly held?: readonly HeldTablet[];
+      /** Ids of the partitions of which this BE has a higher version than `published`. */
+      readonly ahead?: readonly string[];
       /** A real BE tells its settings only in answer to a query. */
       readonly settings: readonly Setting[];
     };

@@ -1,3 +1,4 @@
+import { partitionsAheadOf } from './published-versions.ts';
 import { randomUUID } from 'node:crypto';
 import { isIP, type Server } from 'node:net';
 import { cpus } from 'node:os';
@@ -84,6 +85,7 @@ export function serveHeartbeats(be: BackendProcess): Promise<readonly Server[]> 
     const [disk] = be.storage;
     return {
       ...report(be),
+      ...(beat.published && disk && { ahead: partitionsAheadOf(disk.path, beat.published) }),
       ...(beat.orders && disk && { held: keepTablets(disk.path, beat.orders) }),
     };
   };

@@ -12,6 +12,8 @@ import type { WrittenTable } from './written-tables.ts';
 
 /** The state of a cluster: every FE has a copy, but only the leader changes it. */
 export interface ClusterState {
+  /** How often one FE was made the only member. */
+  readonly recoveries?: number;
   /** All FEs have the same. */
   readonly run_mode: RunMode;
   /** The first FE had `enable_table_name_case_insensitive`. */
@@ -121,6 +123,7 @@ export interface Backend {
   /** The process of the leader that knows the size and the medium of its disks. */
   readonly reported_to?: string;
   readonly held?: readonly HeldTablet[];
+  readonly ahead?: readonly string[];
 }
 
 export interface User {

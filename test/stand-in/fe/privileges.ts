@@ -116,6 +116,7 @@ function needOf(statement: Statement, name: string): Need {
     case 'showRestore':
       return onSystem('REPOSITORY');
     case 'quorumScript':
+    case 'versionScript':
     case 'snapshotsOn':
       return onSystem('OPERATE');
     case 'createVolume':

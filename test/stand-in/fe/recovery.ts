@@ -5,6 +5,7 @@ import type { FrontendProcess } from './frontend-process.ts';
 import { onSystem } from './privileges.ts';
 import { definedTables, tabletsOf } from './replicas.ts';
 import type { Identity } from './replication.ts';
+import type { Table } from './rows.ts';
 import { withTable } from './written-tables.ts';
 
 /** The rows of clients are in the FEs' state. With this variable the BEs store them too, so that they can be ahead. */
@@ -18,17 +19,30 @@ export function withOnlyFrontend(
   const alone = addFrontend({ ...state, frontends: [] }, name, host, edit_log_port, 'FOLLOWER');
   return {
     ...alone,
+    recoveries: (state.recoveries ?? 0) + 1,
     frontends: alone.frontends.map(fe => ({ ...fe, joined: true })),
-    backends: alone.backends.map(be => ({ ...be, alive: false, held: [] })),
+    backends: alone.backends.map(be => ({ ...be, alive: false, held: [], ahead: [] })),
   };
 }
+
+const writtenTables = ({ databases = {} }: ClusterState) =>
+  Object.entries(databases).flatMap(([database, tables]) =>
+    Object.entries(tables).map(([name, one]) => [`${database}.${name}`, one] as const),
+  );
 
 export function tabletOrdersFor(
   { replication, config }: FrontendProcess,
   be: Backend,
-): Pick<Heartbeat, 'orders'> {
-  if (!hasTabletsOnDisk) return {};
+): Pick<Heartbeat, 'orders' | 'published'> {
   const state = replication.state ?? emptyState;
+  if (!hasTabletsOnDisk) {
+    const versions = writtenTables(state).flatMap(([, { backends, partition }]) =>
+      backends.includes(be.id) && partition.version > 1 ? [[partition.id, partition.version]] : [],
+    );
+    return {
+      published: { recoveries: state.recoveries ?? 0, by_partition: Object.fromEntries(versions) },
+    };
+  }
   const tablets = definedTables(state).flatMap(defined => {
     const written = state.databases?.[defined.database]?.[defined.table];
     if (written?.backends.includes(be.id) !== true) return [];
@@ -53,6 +67,21 @@ const heldTablets = ({ backends }: ClusterState) =>
 export const reportedVersion = ({ backends }: ClusterState, be: number, tablet: number): number =>
   (backends.find(({ id }) => id === be)?.held?.find(({ id }) => id === tablet)?.rows.length ?? -1) +
   1;
+
+/** The output of the script that compares the versions of replicas with those of their partitions. */
+export function tablesBehindRows(state: ClusterState, leader: string): Table {
+  const alive = state.backends.filter(be => be.alive && be.kind === 'backend');
+  const behind = writtenTables(state).flatMap(([name, { id, partition, rows }]) => {
+    const isBehind = alive.some(
+      ({ ahead = [], held = [] }) =>
+        ahead.includes(String(partition.id)) ||
+        held.some(tablet => tablet.table_id === id && tablet.rows.length > rows.length),
+    );
+    return isBehind ? name : [];
+  });
+  const silent = alive.flatMap(({ host, reported_to }) => (reported_to === leader ? [] : host));
+  return { columns: ['result'], rows: [[JSON.stringify({ behind, silent, ledMs: 0 })]] };
+}
 
 export const RECOVERY_RULES: readonly CatalogRule[] = [
   [

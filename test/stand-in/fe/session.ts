@@ -1,3 +1,4 @@
+import { tablesBehindRows } from './recovery.ts';
 import { isIP } from 'node:net';
 import { now, ownZone, timeIn } from '../process/clock.ts';
 import { buildName } from '../process/release.ts';
@@ -94,6 +95,7 @@ const local: ReadonlySet<Statement['kind']> = new Set([
   'executeAs',
   'whoAmI',
   'quorumScript',
+  'versionScript',
   'nothing',
 ]);
 
@@ -206,6 +208,8 @@ async function answerHere(session: Session, statement: Statement): Promise<Resul
       return onBlacklist(fe.replication.state ?? emptyState, statement, ownZone);
     case 'quorumScript':
       return quorumScriptRows(fe.replication.state ?? emptyState);
+    case 'versionScript':
+      return tablesBehindRows(fe.replication.state ?? emptyState, processOf(fe));
     case 'showTablet':
       return tabletRow(fe.replication.state ?? emptyState, statement.id);
     case 'showRestore':

@@ -52,7 +52,7 @@ export type Statement =
   | { readonly kind: 'showProc'; readonly path: string }
   | { readonly kind: 'beSettings' | 'thinTables'; readonly limit: number }
   | { readonly kind: 'writeQuorums' }
-  | { readonly kind: 'quorumScript' }
+  | { readonly kind: 'quorumScript' | 'versionScript' }
   /** `but`: the status of rows that are not wanted. */
   | {
       readonly kind: 'replicaStatus';
@@ -284,6 +284,7 @@ const grammar: readonly Rule[] = [
   ],
   ['ADMIN EXECUTE ON FRONTEND .*(?:updatePathInfo|getNextId).*', () => ({ kind: 'nothing' })],
   ['ADMIN EXECUTE ON FRONTEND .*writeQuorum.*', () => ({ kind: 'quorumScript' })],
+  ['ADMIN EXECUTE ON FRONTEND .*nextVersion.*', () => ({ kind: 'versionScript' })],
   ['ALTER SYSTEM CREATE IMAGE', () => ({ kind: 'createImage' })],
   [
     `SET PASSWORD = PASSWORD ?\\( ?${str} ?\\)`,
