@@ -183,9 +183,11 @@ groups:
           runbook: .github/actions/deploy/docs/on-call.md#starrocksfedown
 
       # A BE with many tablets needs minutes to start.
+      # While no FE leads, nobody can check the login for its metrics.
       - alert: StarRocksBeDown
         expr: |-
           up{cluster="analytics", role="be", maintenance=""} == 0
+            and on (cluster) node_info{cluster="analytics", type="is_master"}
         for: 5m
         labels: { severity: critical }
         annotations:

@@ -9,5 +9,7 @@ scrape_configs:
     scrape_interval: 15s
     file_sd_configs:
       - files: [targets.yml]
+    # A BE with enable_http_auth needs a StarRocks user, which needs no privileges:
+    # basic_auth: { username: prometheus, password_file: /etc/prometheus/starrocks-password }
 
 rule_files: [alerts.yml]

@@ -95,6 +95,12 @@ interface Case {
   readonly cluster?: Cluster;
 }
 
+const WITH_LOGIN = cluster({
+  hosts: cluster().hosts.map(host => ({
+    ...host,
+    be: host.be.map(be => ({ ...be, release: '4.1.10' })),
+  })),
+});
 const LAKE = cluster({ shared_data: { location: 's3://lake', properties: {}, secrets: {} } });
 
 const withScore = (score: number): Input => ({
@@ -312,7 +318,15 @@ const cases: readonly Case[] = [
     when: 'no leader checks the login for the metrics of a BE',
     input: but(['up{', second, 'role="be"'], '0x120', but(['is_master'], null)),
     alert: 'StarRocksNoLeader',
-    minutes: [0, 120],
+    minutes: [0, 5],
+    cluster: WITH_LOGIN,
+  },
+  {
+    when: 'a BE with a login is down',
+    input: but(['up{', second, 'role="be"'], '0x120'),
+    alert: 'StarRocksBeDown',
+    minutes: [4, 5],
+    cluster: WITH_LOGIN,
   },
   {
     when: 'the leader does not hear a BE that answers',

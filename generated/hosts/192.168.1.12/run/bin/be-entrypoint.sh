@@ -87,6 +87,14 @@ note_started_files() { # note_started_files CONF_FILE
     cp "$ENV_FILE" "$STATE/started.new" && mv "$STATE"/started.{new,env}
 }
 
+# The login of the HTTP port waits while a deploy has noted readers that have none, unless cluster.yaml has the line itself.
+choose_login() { # choose_login be|cn
+  local conf=$ROOT/be/conf/$1.conf notes=$STATE
+  [[ $1 == be ]] || notes=$RUN/state/cn
+  [[ ! -e $notes/readers ]] || sed -i '/^# From cluster.yaml:$/,$ ! s/^enable_http_auth = true$/enable_http_auth = false/' "$conf"
+  if grep -qixE 'enable_http_auth = (true|1)' "$conf"; then touch "$STATE/has-login"; else rm -f "$STATE/has-login"; fi
+}
+
 remember() { # remember NAME TEXT
   local folder
   for folder in "$STATE" "$COPY"; do
@@ -349,6 +357,7 @@ main() {
   local kind=be
   [[ $BE_INDEX != cn ]] || kind=cn
   note_started_files "$RUN/conf/be/$kind.conf" || say "$STATE cannot be written: a deploy cannot tell which files this node has loaded"
+  choose_login "$kind" || say "$STATE cannot be written: a deploy cannot tell whether this node asks for a login"
   keep_functions || say "$STATE/udf cannot be written: the jars of Java functions stay in the container"
   if [[ $BE_INDEX == cn ]]; then
     say 'starting as a compute node'

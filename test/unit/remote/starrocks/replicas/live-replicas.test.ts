@@ -388,9 +388,9 @@ describe('a further reading of a large catalog', () => {
   });
 
   it.each([
-    [['0', '0', '0'], 0],
-    [['0', '1', '0'], 1],
-    [['0', '0'], 1],
+    [['0', '0', '0', '0'], 0],
+    [['0', '1', '0', '0'], 1],
+    [['0', '0', '0'], 1],
   ])(
     'asks BEs with a login by SQL, and after the counters %j counts %i times',
     async (values, counts) => {

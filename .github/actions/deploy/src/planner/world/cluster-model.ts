@@ -516,9 +516,11 @@ function withStorage(
   names: readonly ServiceName[],
   id: string,
 ): ObservedMachine {
-  const entries = names.map(
-    name => [name, { storage: 'whole', cluster_id: id, joined_cluster_id: id }] as const,
-  );
+  const entries = names.map(name => {
+    const readers_without_login = machine.be[name]?.readers_without_login;
+    const storage = { storage: 'whole', cluster_id: id, joined_cluster_id: id } as const;
+    return [name, { ...storage, ...(readers_without_login && { readers_without_login }) }] as const;
+  });
   return { ...machine, be: { ...machine.be, ...Object.fromEntries(entries) } };
 }
 

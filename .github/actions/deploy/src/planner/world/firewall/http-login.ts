@@ -46,7 +46,7 @@ export const readersWithoutLogin = memoize((view: ClusterView): readonly string[
     waiting.flatMap(node => [
       ...recordedReadersOf(node),
       ...(node.machine?.downloads ?? []).flatMap(({ address, port }) =>
-        port === node.row?.http_port ? address : [],
+        [node.service.ports.be_http_port, node.row?.http_port].includes(port) ? address : [],
       ),
     ]),
   );
