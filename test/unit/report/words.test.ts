@@ -26,6 +26,14 @@ const ONE_BE_DOWN = {
 it.each<[string, Partial<Scene>]>([
   ['each kind of table, and one of three BEs down', ONE_BE_DOWN],
   [
+    "a snapshot of the only FE's machine",
+    {
+      shape: 'two machines',
+      faults: [{ kind: 'node-restarts', at: 3 }],
+      commands: ['status', 'drift', 'diagnose', 'look', 'deploy'],
+    },
+  ],
+  [
     'a slow BE, which hides write_quorum',
     { tables: 'special', hidden: [{ kind: 'answer', at: 7 }] },
   ],

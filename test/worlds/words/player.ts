@@ -230,7 +230,12 @@ function withFault(site: Site, { kind, at }: Scene['faults'][number]): Site {
     case 'node-restarts': {
       const noticed = afterHeartbeats(withProcessEnded(site, node, { state: 'exited' }), MINUTE_MS);
       const started_at = new Date(noticed.nowMs).toISOString();
-      return withContainer(noticed, node, {
+      // Every other return of the only follower is from a snapshot of its machine.
+      const isFromSnapshot =
+        at % 2 === 1 &&
+        nodesOfKind(site, 'follower').every(one => one === node) &&
+        nodesOfKind(site, 'be').some(({ host }) => host !== node.host);
+      return withContainer({ ...noticed, ...(isFromSnapshot && { isFromSnapshot }) }, node, {
         state: 'running',
         health: 'starting',
         restarts: 1,

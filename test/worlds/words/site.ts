@@ -83,6 +83,8 @@ export interface Site {
   readonly heartbeats: Readonly<Record<string, Heartbeat>>;
   /** BackendIds of the BEs whose replicas have missed a write. */
   readonly lagging: readonly string[];
+  /** The machine of the only follower has come back from a snapshot, and the BEs have newer rows. */
+  readonly isFromSnapshot?: true;
   readonly hidden: Hidden;
   /** The records of runs on each machine. */
   readonly records: Readonly<Record<string, readonly string[]>>;

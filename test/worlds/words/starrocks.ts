@@ -240,6 +240,14 @@ const ANSWERS: readonly (readonly [RegExp, Answer])[] = [
         .map(([Key, Value]) => ({ Key, Value, AliasNames: '[]', IsMutable: 'true' })),
   ],
   [
+    /^ADMIN EXECUTE ON FRONTEND .*nextVersion/,
+    (site, session) =>
+      aboutTablets(site, session, () => {
+        const behind = site.isFromSnapshot ? site.tables.map(({ name }) => `shop.${name}`) : [];
+        return [{ result: JSON.stringify({ behind, silent: [], ledMs: 0 }) }];
+      }),
+  ],
+  [
     /^SHOW PROC '\/statistic'$/,
     (site, session) => aboutTablets(site, session, () => statisticRows(site)),
   ],

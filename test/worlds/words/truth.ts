@@ -41,7 +41,9 @@ function resultAtFrontend(site: Site, host: string, { tablets }: Table, needed: 
 
   if (holders.some(nodes => nodes.filter(node => isRunning(site, node)).length < needed))
     return 'fails';
-  return holders.flat().every(node => isRunning(site, node)) ? 'works' : 'flaky';
+  // Under older metadata, a query lacks rows, and a write is lost until the versions have caught up.
+  const isSound = !site.isFromSnapshot && holders.flat().every(node => isRunning(site, node));
+  return isSound ? 'works' : 'flaky';
 }
 
 function readResult(site: Site, table: Table): Result {

@@ -71,6 +71,8 @@ export class SimulatedCluster {
   readonly restartedFrontends = new Set<string>();
   /** Machines whose FE works and votes, but answers each login with an error until it restarts. */
   readonly frontendsRefusingSql = new Set<string>();
+  /** The only follower is back from a snapshot. The clients wait until the metadata has caught up, as the manual asks. */
+  isFromSnapshot = false;
   /** The machine whose FE replays no journal. */
   laggingFrontend: string | undefined;
   /** Two machines that do not reach each other. */
@@ -208,7 +210,8 @@ export class SimulatedCluster {
     const working = new Set(this.workingBackends.map(({ id }) => id));
     this.tablets.hear(backends, working);
     this.#goOnFromJournalOfVoters();
-    if (this.takesWrites) this.#write(working);
+    this.isFromSnapshot &&= this.tablets.tablesBehind.length > 0;
+    if (this.takesWrites && !this.isFromSnapshot) this.#write(working);
     this.#runLoadTasks();
     this.world = updateClusterRows(this.world, () => ({
       backends: backends.map(row => ({ ...row, tablet_num: this.tablets.countOn(row.id) })),

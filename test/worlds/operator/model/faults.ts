@@ -117,6 +117,23 @@ const cutsLeaderOff: Fault = (cluster, _, at) => {
     if (host !== follower && !away.has(host)) away.set(host, 'unreachable');
 };
 
+/** A snapshot of a disk shows by its stamp. That of the only follower's whole machine does not, and its FE starts. */
+const restoresSnapshot: Fault = (cluster, victim, at) => {
+  const { journal, tablets, voters } = cluster;
+  const [only, ...others] = voters;
+  const isWholeMachine =
+    only?.host === victim.host && others.length === 0 && victim.service !== FRONTEND;
+  if (!isWholeMachine)
+    return swapsData('gone', one => changeData(one, older, older))(cluster, victim, at);
+  if (!cluster.takesWrites) return;
+
+  const entry = journal.end - 1;
+  journal.cutAt(entry);
+  journal.append([victim.host]);
+  tablets.forgetAfter(entry);
+  cluster.isFromSnapshot = true;
+};
+
 const ofRandomWorlds =
   (kind: Damage['kind']): Fault =>
   (cluster, _, at) => {
@@ -146,7 +163,7 @@ const FAULTS: Readonly<Record<LastingFault, Fault>> = {
   'container-removed': ofRandomWorlds('container-removed'),
   'data-lost': swapsData('gone', emptyFolder),
   'disk-unmounted': swapsData('unmounted', emptyFolder),
-  'old-snapshot': swapsData('gone', victim => changeData(victim, older, older)),
+  'old-snapshot': restoresSnapshot,
   'older-copy-below-mount': swapsData('unmounted', victim => changeData(victim, older, older)),
   'data-of-other-cluster': swapsData('gone', victim =>
     changeData(

@@ -48,6 +48,7 @@ export function troublesOfNodes(cluster: SimulatedCluster): string[] {
         ? `the FE on ${host} refuses SQL`
         : [],
     ),
+    ...(cluster.isFromSnapshot ? ['the metadata is older than the data of the BEs'] : []),
     ...(cluster.takesWrites ? [] : ['the recovery has not ended']),
     ...(world.upgrade_overrides_by_fe[rows.leader ?? '']?.tablet_sched_disable_balance === 'true'
       ? ['balancing is off']

@@ -1,4 +1,4 @@
-import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
+import { knownValue, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import type { TabletTroubles } from '#compiler/health/health-check.ts';
 import type { BackendRow } from '#deploy/planner/world/nodes/status-rows.ts';
 import { NO_METADATA_GAP } from '#deploy/planner/world/recovery/recovery-facts.ts';
@@ -125,6 +125,15 @@ export class SimulatedTablets {
     }
   }
 
+  /** The tables of which a member has a version that the FE does not know. */
+  get tablesBehind(): string[] {
+    return tablesOf(
+      this.#tablets.filter(tablet =>
+        listed(tablet).some(one => one.exists && one.version > visible(tablet.table)),
+      ),
+    );
+  }
+
   raise(partitions: readonly LaggingPartition[]): void {
     for (const { id, be_version } of partitions)
       this.#tables.find(({ name }) => name === id)?.versions.push(be_version);
@@ -212,7 +221,7 @@ export class SimulatedTablets {
       });
     });
     return withTables(
-      withTablets(world, ...groups),
+      withTablets({ ...world, tables_behind_backends: knownValue(this.tablesBehind) }, ...groups),
       ...this.#tables.map(({ name }) => tableWith(name, this.wantedReplicas)),
     );
   }
