@@ -191,6 +191,8 @@ export interface FactsBySubject {
   readonly be: NodeFacts;
   readonly machine: MachineFacts;
   readonly cluster: ClusterFacts;
+  /** `database.table` of the tables of which the BEs have newer versions than the leader. */
+  readonly metadata: KnownOrUnknown<readonly string[]>;
   readonly load: KnownOrUnknown<StoppedLoad>;
   readonly view: KnownOrUnknown<StoppedView>;
 }

@@ -1,5 +1,6 @@
-/** The health checks for troubles that a manual recovery can leave behind. */
+/** The health checks for troubles that a manual recovery or a snapshot can leave behind. */
 
+import { abbreviateList } from '../base/message-text.ts';
 import { anyOf, byHand, command, manualWay, way } from '../base/way-out.ts';
 import {
   failure,
@@ -37,6 +38,31 @@ const TWO_LEADERS: HealthCheck<'fe'> = {
         : null,
     ),
 };
+
+export const OLDER_METADATA: HealthCheck<'metadata'> = {
+  name: 'older-metadata',
+  endangers: 'reads and writes',
+  subject: 'metadata',
+  modes: 'shared-nothing',
+  healthyStateText: 'metadata with every version that the BEs have',
+  failsWhen:
+    'when the BEs have versions of a table that the leader does not know, as after the FEs have come back from a snapshot',
+  whyItMatters: 'Queries lack the newest rows, and the BEs acknowledge new writes but ignore them.',
+  advice: manualWay(
+    'Run `docker stop starrocks-fe` on each FE machine at once. Then follow "The FEs are back from a snapshot" in the manual’s page "Disaster recovery".',
+  ),
+  judge: behind =>
+    judgeReading(behind, 'whether the metadata is as new as the data of the BEs', tables =>
+      tables.length === 0
+        ? null
+        : failure(
+            `The metadata is older than the BEs' data of ${abbreviateList(tables.toSorted(usersFirst), 3)}, as after a snapshot of an FE's machine was restored.`,
+          ),
+    ),
+};
+
+const usersFirst = (a: string, b: string): number =>
+  Number(a.startsWith('_statistics_.')) - Number(b.startsWith('_statistics_.'));
 
 const RECOVERY_SETTINGS = ['bdbje_reset_election_group', 'metadata_enable_recovery_mode'];
 
@@ -79,8 +105,9 @@ const NO_AUTHENTICATION: HealthCheck<'fe'> = {
     ),
 };
 
-export const RECOVERY_CHECKS: readonly HealthCheck<'fe'>[] = [
+export const RECOVERY_CHECKS: readonly HealthCheck[] = [
   TWO_LEADERS,
+  OLDER_METADATA,
   RECOVERY_SETTING,
   NO_AUTHENTICATION,
 ];

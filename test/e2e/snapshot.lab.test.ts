@@ -27,7 +27,7 @@ describeInLab(
       await becomes(async () => client.written >= wanted, true);
     }
 
-    it('`recover` names the command that compares them, which brings those writes back', async () => {
+    it('`status` fails with the cause, and its advice brings those writes back', async () => {
       const frontend = cluster.host(0);
       await cluster.deploy();
       const client = await cluster.client();
@@ -48,6 +48,22 @@ describeInLab(
       const refused = await repairIn(cluster, 'recover --reason snapshot');
       expect(codesOf(refused)).toEqual(['E_RECOVER']);
       const command = commandIn(refused.problems[0]?.hint);
+
+      // The deploy starts the FE, and sees the trouble only then.
+      const started = await cluster.run('deploy');
+      const status = await cluster.run('status');
+      for (const { outcome, findings } of [started, status])
+        expect([outcome, findings.map(({ kind }) => kind)]).toEqual([
+          'failed',
+          expect.arrayContaining(['older-metadata']),
+        ]);
+      for (const mode of ['deploy', 'restart'] as const)
+        expect(codesOf(await cluster.run(mode))).toEqual(['E_OLDER_METADATA']);
+
+      const { hint } = status.findings.find(({ kind }) => kind === 'older-metadata') ?? {};
+      expect(hint).toContain(`\`docker stop starrocks-fe\` on ${frontend.address}`);
+      expect(hint).toContain(command);
+      await must(frontend, 'docker stop starrocks-fe');
       let report = await repairIn(cluster, command);
       // StarRocks creates tables of its own in its first minutes.
       if (codesOf(report).includes('E_RECOVERY_LOSS')) {

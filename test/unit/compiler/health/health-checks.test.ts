@@ -336,6 +336,9 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     { version: '4.1.9', verdict, reasons: [] },
     found,
   ]),
+  ['metadata', 'with every version of the BEs', read([]), ''],
+  ['metadata', 'that is behind the BEs', read(['shop.a']), 'fail older-metadata'],
+  ['metadata', 'that was not compared', denied, 'unknown older-metadata'],
   ['cluster', 'whose tablets can all be read', tablets({}), ''],
   [
     'cluster',

@@ -157,6 +157,7 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
   'unreadable-tablets': story('wear', 'fail unreadable-tablets'),
   canary: story('canary-verdict', 'killed again and again'),
   'two-leaders': story('recover', 'fail two-leaders'),
+  'older-metadata': story('snapshot', 'older-metadata'),
   'recovery-setting': story('recover', 'fail recovery-setting'),
   'no-authentication': story('recover', 'warn no-authentication'),
   'routine-load-paused': story('kafka', 'shop.totals is paused'),

@@ -101,6 +101,9 @@ plan:
     E_RECOVER:
       means: "`recover` is unsafe: the cluster has or can elect a leader, or newer data may be out of reach."
       do: "Check [`--lost`](disaster-recovery.md), as the hint says."
+    E_OLDER_METADATA:
+      means: "The BEs have newer data than the metadata knows of, so they ignore new writes."
+      do: "See [the FEs are back from a snapshot](disaster-recovery.md#the-fes-are-back-from-a-snapshot)."
     E_RECOVERING:
       means: "A recovery is unfinished, so the cluster accepts no writes."
       do: "Run `starrocks-ha recover` again."

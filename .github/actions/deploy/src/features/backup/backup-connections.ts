@@ -1,3 +1,4 @@
+import { findOlderMetadataProblem } from '../../planner/world/recovery/older-metadata.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
@@ -147,6 +148,11 @@ export class BackupConnections {
     });
     if (rows.known) {
       this.#statusRows = rows.value;
+      // A backup would lack the newest rows, and its retention would delete the backups that have them.
+      const { tables_behind_backends: behind } =
+        await liveCluster.replicas.tablesBehindBackends(rows);
+      const problem = behind && findOlderMetadataProblem(behind);
+      if (problem !== undefined) throw new DeployError({ ...problem, step: mode });
       return refuseIfReleaseLogsBucketKeys(this.cluster.release, this.settings);
     }
 

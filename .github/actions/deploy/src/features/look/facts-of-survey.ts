@@ -21,7 +21,7 @@ import type { BackendRow } from '../../planner/world/nodes/status-rows.ts';
 import { UNSEEN_WRITE_RULES } from '../../planner/world/replicas/write-rules.ts';
 import type { InventoryByAddress } from '../../remote/machine/observation/inventory-types.ts';
 import type { ClusterSurvey, PortState } from '../../remote/starrocks/survey-types.ts';
-import { healthOfBackend, healthOfFrontends } from './survey-health.ts';
+import { healthOfBackend, healthOfFrontends, healthOfMetadata } from './survey-health.ts';
 
 /** StarRocks' default of `default_replication_num`. */
 const DEFAULT_REPLICAS = 3;
@@ -76,6 +76,7 @@ export function assessmentFactsOfSurvey(
     unreadableTables: [],
     hasUnreadBlacklist: Object.values(survey.blacklists_by_fe ?? {}).some(({ known }) => !known),
     health: [
+      ...healthOfMetadata(survey),
       ...healthOfFrontends(survey).flat(),
       ...survey.backends.flatMap(row => healthOfBackend(survey, row)),
     ],

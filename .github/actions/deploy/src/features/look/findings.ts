@@ -18,7 +18,7 @@ import type { ClusterSurvey, SettingValues } from '../../remote/starrocks/survey
 import { addressRangeText } from '../../report/addresses.ts';
 import { assessmentFactsOfSurvey } from './facts-of-survey.ts';
 import { hostsByRelease } from './members-by-machine.ts';
-import { healthOfBackend, healthOfFrontends } from './survey-health.ts';
+import { healthOfBackend, healthOfFrontends, healthOfMetadata } from './survey-health.ts';
 
 /** A fault or a risk that `look` has found. */
 export interface AssessmentFinding {
@@ -60,6 +60,7 @@ export function clusterFindings(
   return sortFindingsBySeverity([
     ...nodeFindings(survey, facts),
     ...quorumFindings(survey),
+    ...findingsOfHealthChecks(healthOfMetadata(survey)),
     ...tabletFindings(survey),
     ...healthOfFrontends(survey).flatMap(findingsOfHealthChecks),
     ...backendHealthFindings(survey),

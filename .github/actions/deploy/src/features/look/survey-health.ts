@@ -64,3 +64,6 @@ function disksInBytes(
   }
   return knownValue(disks);
 }
+
+export const healthOfMetadata = ({ tables_behind_backends = [] }: ClusterSurvey): JudgedCheck[] =>
+  judgeHealth('metadata', knownValue(tables_behind_backends));

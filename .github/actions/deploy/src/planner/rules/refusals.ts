@@ -1,3 +1,4 @@
+import { olderMetadataProblems } from '../world/recovery/older-metadata.ts';
 import {
   type Advice,
   anyOf,
@@ -485,7 +486,7 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
     addressChangeProblems,
     view => unableToLeadProblems(view),
   ],
-  start: [unfinishedRecoveryProblems, missingData, olderCopyProblems],
+  start: [unfinishedRecoveryProblems, olderMetadataProblems, missingData, olderCopyProblems],
   restart: [clocks],
   deploy: [
     // Only a deploy makes the cluster follow cluster.yaml, so only a deploy minds what that file cannot ask for.

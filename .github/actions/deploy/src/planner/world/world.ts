@@ -111,6 +111,8 @@ export interface World {
   readonly canary_comparison?: CanaryComparison;
   /** Absent without `shared_data`, and in a plan or a deploy, which may be the repair of the bucket. */
   readonly bucket?: BucketFacts;
+  /** The tables of which the BEs have newer versions than the leader. Absent without a leader, or without tablets on BEs. */
+  readonly tables_behind_backends?: KnownOrUnknown<readonly string[]>;
   /** Facts for the health checks of tablets. A run that may change the cluster reads them only at its end. */
   readonly tablet_health?: {
     readonly totals: KnownOrUnknown<TabletTotals>;

@@ -6,6 +6,8 @@ import type { WriteRules } from '../../planner/world/replicas/write-rules.ts';
 
 /** Everything that `surveyCluster` read from a running cluster over SQL, as plain data. */
 export interface ClusterSurvey {
+  /** The tables of which the BEs have newer versions than the leader; absent if none was found. */
+  readonly tables_behind_backends?: readonly string[];
   /** `address:query_port` of the FE that answered. */
   readonly answering_fe: string;
   readonly user: string;

@@ -1,3 +1,4 @@
+import { readTablesBehindBackends } from './recovery/tables-behind.ts';
 import type { Duplex } from 'node:stream';
 import {
   type KnownOrUnknown,
@@ -136,6 +137,12 @@ export async function surveyCluster(
       }),
     };
 
+    const hasTablets = !isShared && backends.some(row => row.tablet_num > 0);
+    const behind =
+      has_leader && hasTablets
+        ? await readTablesBehindBackends(work => reader.read(work), 0)
+        : null;
+
     // An old release lacks that table, and a user may lack the privilege. Neither says anything about the BEs.
     const isAnswered =
       beSettings.known ||
@@ -149,6 +156,7 @@ export async function surveyCluster(
     return {
       ...survey,
       ...(tables.length > 0 && { write_rules }),
+      ...(behind?.known && behind.value.length > 0 && { tables_behind_backends: behind.value }),
       ...(needsReplicas(survey) && { replicas: await readReplicas(scope, backends) }),
       doubtful_ports: await tryDoubtfulPorts(survey, isAnswered ? 'answered' : 'failed'),
     };

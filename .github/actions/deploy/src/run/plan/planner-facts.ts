@@ -167,7 +167,7 @@ async function readRunningNodes(
     ...loadRecordOf(world).jobs.map(({ kind }) => kind),
   ]);
 
-  const [runningSettings, measuredVitals, tableHealth, withLoads, viewHealth, bucket] =
+  const [runningSettings, measuredVitals, tableHealth, withLoads, viewHealth, bucket, age] =
     await Promise.all([
       hasLeader(world)
         ? machines.liveCluster.settings.runningSettings(
@@ -182,6 +182,10 @@ async function readRunningNodes(
       machines.withLoads(world, [...loadKinds]),
       watchesHealth ? machines.liveCluster.loads.viewHealth(world) : null,
       watchesHealth ? machines.liveCluster.probes.bucketHealth(world, bucketAccess) : null,
+      // These two are the way out, and must not wait.
+      mode === 'stop' || mode === 'recover'
+        ? null
+        : machines.liveCluster.replicas.tablesBehindBackends(world.cluster),
     ]);
 
   // After the tables, because two sweeps at once would hold the read lock of a database without a gap.
@@ -201,6 +205,7 @@ async function readRunningNodes(
     ...tableHealth,
     ...viewHealth,
     ...bucket,
+    ...age,
     cluster: rows,
     ...((runningSettings !== null || hasEditedFiles(world)) && {
       setting_drift_by_node: withRunningValuesMasked(
@@ -248,8 +253,12 @@ export async function addFactsOfWorkLeft(
     whyNoBackendWasRead(lastSeen) === null
       ? lastSeen
       : await addFactsOfRunningNodes(options, machines, lastSeen);
+  // A leader that this run has started may have come back from a snapshot.
+  const isLeaderUnchecked = !hasLeader(before) && options.mode !== 'recover';
   const after = {
     ...observed,
+    ...(isLeaderUnchecked &&
+      (await machines.liveCluster.replicas.tablesBehindBackends(observed.cluster))),
     cluster: await machines.liveCluster.replicas.withDrains(observed.cluster),
   };
   if (!after.cluster.known) return after;

@@ -320,8 +320,8 @@ const canElectWithoutRecovery = (
   !isLoneFollowerStuck(view, quorum, survivors);
 
 /**
- * Whether a person has stopped the only follower, and calls its newest metadata lost. No machine shows that
- * it has come back from a snapshot, and only a recovery compares its FE with the BEs.
+ * Whether a person has stopped the only follower, and calls its newest metadata lost. Only a running FE shows
+ * that it has come back from a snapshot.
  */
 const isLoneFollowerOutdated = (view: ClusterView, { voters }: Quorum): boolean =>
   voters.length === 1 &&

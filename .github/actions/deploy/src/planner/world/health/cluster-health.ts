@@ -1,3 +1,4 @@
+import { judgeAgeOfMetadata } from '../recovery/older-metadata.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import {
   type JudgedCheck,
@@ -44,6 +45,7 @@ export function healthFindingsOf(view: ClusterView): HealthFinding[] {
         ? []
         : judgeHealth('cluster', clusterFactsOf(view, tablet_health), desired)),
       ...(bucket === undefined ? [] : judgeHealth('bucket', bucket, desired)),
+      ...judgeAgeOfMetadata(view),
       ...judgeCanary(view),
       ...(stopped_loads === undefined ? [] : judgeLoads(stopped_loads, accepted)),
       ...(stopped_views === undefined ? [] : judgeViews(stopped_views, accepted)),

@@ -1,3 +1,4 @@
+import { readTablesBehindBackends } from '../recovery/tables-behind.ts';
 import {
   type KnownOrUnknown,
   knownValue,
@@ -75,6 +76,21 @@ export class LiveReplicas {
     holdings: BackendHoldings,
   ): Promise<KnownOrUnknown<MetadataGap>> {
     return this.#access.sweepLeader(leader, connections => readMetadataGap(connections, holdings));
+  }
+
+  /** Compares the versions of any leader with those that the BEs have reported to it, with one statement. */
+  async tablesBehindBackends(
+    cluster: World['cluster'],
+  ): Promise<Pick<World, 'tables_behind_backends'>> {
+    if (!cluster.known || this.#access.desired.shared_data !== undefined) return {};
+
+    const rows = cluster.value;
+    if (rows.leader === null || rows.backends.every(row => row.tablet_num === 0)) return {};
+    return {
+      tables_behind_backends: await readTablesBehindBackends(work =>
+        this.#sweep(rows, ({ sql }) => work(sql)),
+      ),
+    };
   }
 
   /** Reads the replicas of every table, as a gate needs them. */
