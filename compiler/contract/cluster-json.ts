@@ -251,6 +251,8 @@ export interface ClusterJson
    * For how long StarRocks waits for a BE that is down before it rebuilds that BE's replicas elsewhere. Absent for 900.
    */
   readonly be_awaited_seconds?: number;
+  /** Those of `LAKE_FORMAT_SWITCHES` that cluster.yaml switches off on every node; absent if there are none. */
+  readonly lake_formats_off?: readonly string[];
   /** In the order of cluster.yaml. */
   readonly hosts: readonly CompiledHost[];
 }

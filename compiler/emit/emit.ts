@@ -1,3 +1,4 @@
+import { LAKE_FORMAT_SWITCHES } from '../releases/lake-formats.ts';
 import { generatedHostFolderPath } from '../contract/address.ts';
 import {
   type ClusterJson,
@@ -91,6 +92,7 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
     ...(cluster.registry_login !== null && { registry_login: cluster.registry_login }),
     timeouts: cluster.timeouts,
     ...beAwaitedSeconds(cluster.hosts),
+    ...(cluster.shared_data !== null && lakeFormatsOff(cluster.hosts)),
     hosts,
   };
 }
@@ -106,4 +108,14 @@ function beAwaitedSeconds(hosts: readonly Host[]): Pick<ClusterJson, 'be_awaited
 
   const seconds = written.map(value => Number(value ?? DEFAULT_BE_DOWN_TOLERANCE_SECONDS));
   return { be_awaited_seconds: Math.min(...seconds) };
+}
+
+function lakeFormatsOff(hosts: readonly Host[]): Pick<ClusterJson, 'lake_formats_off'> {
+  const nodes = { fe: hosts.flatMap(({ fe }) => fe ?? []), be: hosts.flatMap(({ be }) => be) };
+  const off = (['fe', 'be'] as const).flatMap(kind =>
+    LAKE_FORMAT_SWITCHES[kind].filter(name =>
+      nodes[kind].every(({ conf }) => /^(false|0)$/i.test(conf[name] ?? '')),
+    ),
+  );
+  return off.length === 0 ? {} : { lake_formats_off: off };
 }

@@ -1,3 +1,4 @@
+import { lakeFormatObstacle } from './lake-formats.ts';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList, joinWithAnd } from '#compiler/base/message-text.ts';
 import {
@@ -298,7 +299,10 @@ function directChangeObstacles(
 
   return changes.flatMap(({ fromRelease, toRelease }) => {
     const obstacle = directVersionChangeObstacle(kind, fromRelease, toRelease);
-    if (obstacle === null || isOverruled(obstacle, view.desired.accept_warnings)) return [];
+    if (obstacle === null || isOverruled(obstacle, view.desired.accept_warnings)) {
+      const ofFormats = lakeFormatObstacle(view, kind, { fromRelease, toRelease });
+      return ofFormats === null ? [] : [{ fromRelease, toRelease, ...ofFormats }];
+    }
 
     const rollBack = kind === 'fe' ? adviceToRollBackWithoutLeader(view) : null;
     return [
