@@ -250,16 +250,23 @@ describeInLab('a cluster with every default, seen from outside', () => {
     declare(3, 'default', { monitoring: { host: host.address } });
     await cluster.deploy();
 
+    // The container has only a stand-in, so a real Prometheus reads the deployed files beside it.
+    const folder = `${host.deployDir}/conf/prometheus`;
+    const prometheus = await must(
+      host,
+      `prometheus --config.file=${folder}/prometheus.yml --storage.tsdb.path="$(mktemp -d)" --web.listen-address=127.0.0.1:19090 >/dev/null 2>&1 & echo $!`,
+    );
     const curl = (words: string) => must(host, `curl -s -m 20 --noproxy '*' ${words}`);
     const answering = async () => {
-      const query = `-d 'query=count by (job) (up == 1)' http://127.0.0.1:9090/api/v1/query`;
-      return JSON.parse(await curl(query)).data.result;
+      const query = `-d 'query=count by (job) (up == 1)' http://127.0.0.1:19090/api/v1/query`;
+      return JSON.parse(await curl(`--retry 20 --retry-connrefused ${query}`)).data.result;
     };
     await becomes(answering, [
       { metric: { job: 'starrocks-lab' }, value: [expect.any(Number), '6'] },
     ]);
+    await must(host, `kill ${prometheus}`);
 
-    const password = `${host.deployDir}/conf/prometheus/password`;
+    const password = `${folder}/password`;
     const change = `-X POST http://${host.address}:8040/api/update_config?max_compaction_concurrency=7`;
     expect(await must(host, `stat -c %a ${password}`)).toContain('600');
     expect(await curl(`-u "starrocks_ha_metrics:$(cat ${password})" ${change}`)).toMatch(/denied/i);
