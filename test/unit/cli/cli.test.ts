@@ -142,11 +142,14 @@ describe('without an SSH key', () => {
 describe('--help', () => {
   it('lists every command that is not hidden', () => {
     const { code, said } = command('--help');
+    const [, , described = '', named = ''] = said.split('\n\n');
     const listed = [
-      ...said.slice(said.indexOf('\nDescribe a cluster:')).matchAll(/^ {2}([a-z]+) /gm),
-    ].map(([, name]) => name);
+      ...(described.match(/(?<=^ {2})[a-z]+/gm) ?? []),
+      ...(named.match(/(?<=, |. {2})[a-z]+(?=,|$)/gm) ?? []),
+    ];
     const visible = COMMANDS.filter(({ group }) => group !== 'hidden').map(({ name }) => name);
-    expect([code, listed.toSorted()]).toEqual([0, [...visible, 'help'].toSorted()]);
+    expect([code, listed.toSorted()]).toEqual([0, visible.toSorted()]);
+    expect(listed.slice(0, 6)).toEqual(['init', 'compile', 'review', 'plan', 'deploy', 'status']);
     expect(listed).not.toContain('release-files');
   });
 

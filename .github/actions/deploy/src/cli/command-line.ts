@@ -25,12 +25,12 @@ import {
 import {
   addCommand,
   type CommandDefinition,
-  GROUP_HEADINGS,
   readOptionsByKind,
   runAndSetExitCode,
 } from './command.ts';
 import { COMMANDS } from './command-list.ts';
 import { noteWhetherJsonIsWanted, printJsonFailure } from './json-failure.ts';
+import { mainHelp } from './main-help.ts';
 import { processArgsWithSwallowedNpmFlags } from './npm-flags.ts';
 import { checkVersionForCommand } from './other-version.ts';
 import { withUsageHint } from './usage-error-hint.ts';
@@ -112,18 +112,14 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
     .addHelpText('after', RARE_OPTIONS_HELP)
     .addHelpText('afterAll', WHERE_THE_MANUAL_IS)
     .configureOutput({ outputError: (text, write) => printUsageError(text, program, write) })
-    .addHelpCommand(
-      new Command('help')
-        .argument('[command]')
-        .description('the options of a command')
-        .helpGroup(GROUP_HEADINGS.program),
-    );
+    .helpCommand('help [command]', 'the options of a command');
 
   for (const definition of definitions) addCommand(program, definition);
   addClusterNameOption(program);
   for (const command of program.commands) readOptionsByKind(command);
 
-  return program;
+  // Each command has inherited the configuration above, so this one holds only for the program's own help.
+  return program.configureHelp({ formatHelp: (_, help) => mainHelp(program, help, definitions) });
 }
 
 /**

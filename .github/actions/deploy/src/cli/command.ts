@@ -6,17 +6,7 @@ import { expandHome } from './home-path.ts';
 import { printJsonFailure } from './json-failure.ts';
 import { printNotice } from './output.ts';
 
-/** The headings in `--help`. */
-export const GROUP_HEADINGS = {
-  describe: 'Describe a cluster:',
-  deploy: 'Deploy it:',
-  look: 'Look at it:',
-  data: 'Keep its data safe:',
-  byHand: 'Do one thing by hand:',
-  program: 'This program:',
-} as const;
-
-export type CommandGroup = keyof typeof GROUP_HEADINGS;
+export type CommandGroup = 'describe' | 'deploy' | 'look' | 'data' | 'byHand' | 'program';
 
 /** A row in the manual's list of commands. */
 export interface CommandDocsRow {
@@ -34,7 +24,7 @@ export interface CommandDefinition {
   readonly name: string;
   /** The command's one-line description in `--help`. */
   readonly summary: string;
-  /** The heading under which `--help` lists the command. `hidden` leaves out a command that only programs call. */
+  /** The heading under which `--help` and the manual list the command. `hidden` leaves out a command that only programs call. */
   readonly group: CommandGroup | 'hidden';
   /**
    * If set, package.json gets the script `npm run NAME`, also in users' repositories, and the manual lists the command
@@ -73,7 +63,6 @@ export function addCommand(
   { name, summary, group, declareOptions, run }: CommandDefinition,
 ): void {
   const command = program.command(name, { hidden: group === 'hidden' }).description(summary);
-  if (group !== 'hidden') command.helpGroup(GROUP_HEADINGS[group]);
   declareOptions?.(command);
 
   // A script need not know which commands ask. Only those show the option in their help.
