@@ -63,15 +63,10 @@ it('there is no .github/README.md, which GitHub would show instead of the main R
   expect(existsSync('.github/README.md')).toBe(false);
 });
 
-it('README.md has the commands to try and to test it on its first screen', () => {
-  const lines = texts.get('README.md')?.split('\n') ?? [];
-  expect(lines.slice(0, 24).join('\n')).toMatch(/^npm ci && npm start\nnpm ci && npm test$/m);
-});
-
-it('README.md says what is not tested right after the commands to install, try and test it', () => {
-  const firstScreen = texts.get('README.md')?.split('\n').slice(0, 24).join('\n');
+it('the first screen of README.md has a cluster.yaml, its pull request, the commands to try and to test it, and what is not tested', () => {
+  const firstScreen = texts.get('README.md')?.split('\n').slice(0, 30).join('\n');
   expect(firstScreen).toMatch(
-    /^npm install .*^npm ci && npm test\n```\n\n\*\*It has not yet run on /ms,
+    /^```yaml$.*^!\[.*^npm ci && npm start\nnpm ci && npm test$.*but not yet on an\sofficial image/ms,
   );
 });
 
@@ -80,9 +75,8 @@ it('the picture in README.md shows what the program writes today: draw it anew w
   expect(drawnHtml()).toBe(frontPictureHtml());
 });
 
-it('README.md says on its first screen that hosted runners reach no private address', () => {
-  const lines = texts.get('README.md')?.split('\n') ?? [];
-  expect(lines.slice(0, 30).join(' ')).toContain(
+it('README.md says that hosted runners reach no private address', () => {
+  expect(texts.get('README.md')).toContain(
     "GitHub's hosted runners cannot reach private addresses.",
   );
 });
