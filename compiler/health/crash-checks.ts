@@ -2,6 +2,7 @@
 
 import { anyOf, command, DEPLOY, way, yamlKeyUnder } from '../base/way-out.ts';
 import {
+  type AlertContext,
   failure,
   type HealthCheck,
   judgeReading,
@@ -38,6 +39,12 @@ const judgeCrashes = (facts: NodeFacts): Trouble | null =>
     };
   });
 
+/** A BE with a login refuses each scrape while no FE leads, which looks like a crash. */
+const whileLed = ({ backendsNeedLeader, metricSelector }: AlertContext): string =>
+  backendsNeedLeader
+    ? `\n  and on (cluster) ${metricSelector('node_info', { type: 'is_master' })}`
+    : '';
+
 const crashCheck = (
   subject: 'fe' | 'be',
   alertName: string,
@@ -59,7 +66,7 @@ const crashCheck = (
   alert: context => ({
     name: alertName,
     severity: 'warning',
-    expr: `resets((${context.metricSelector('up', { ...target, maintenance: '' })}\n  unless ${timedOutScrapes(context, target)})[30m:15s]) >= ${MANY_RESTARTS}`,
+    expr: `resets((${context.metricSelector('up', { ...target, maintenance: '' })}\n  unless ${timedOutScrapes(context, target)}${subject === 'be' ? whileLed(context) : ''})[30m:15s]) >= ${MANY_RESTARTS}`,
     for: '1m',
     summary:
       '{{ $labels.service }} on {{ $labels.host }} has gone down {{ $value }} times in 30 minutes.',

@@ -322,6 +322,23 @@ const cases: readonly Case[] = [
     cluster: WITH_LOGIN,
   },
   {
+    when: 'three short elections keep a BE from checking the login',
+    input: but(
+      ['up{', second, 'role="be"'],
+      THREE_FAILURES,
+      but(['is_master'], '1x110 stale 1 stale 1 stale 1x5'),
+    ),
+    alert: null,
+    cluster: WITH_LOGIN,
+  },
+  {
+    when: 'a BE with a login crashes again and again',
+    input: but(['up{', second, 'role="be"'], '1 0 1 0 1 0 1x120'),
+    alert: 'StarRocksBeCrashes',
+    minutes: [5, 6],
+    cluster: WITH_LOGIN,
+  },
+  {
     when: 'a BE with a login is down',
     input: but(['up{', second, 'role="be"'], '0x120'),
     alert: 'StarRocksBeDown',
