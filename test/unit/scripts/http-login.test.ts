@@ -1,3 +1,5 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { renderBeConf } from '#compiler/emit/conf.ts';
 import { ContainerRoot } from './container.ts';
@@ -38,4 +40,24 @@ it.each([
 ])('the health check of a BE judges "%s"', async (message, code, verdict) => {
   container.program('bin/curl', `#!/bin/sh\necho 'curl: (${code}) ${message}' >&2\nexit ${code}\n`);
   expect(await container.start('be-health-check.sh').ended).toBe(verdict);
+});
+
+it.each([
+  ['a Prometheus between two scrapes', 0, 90_000, 300, '8040 10.0.9.9'],
+  ['no BE that stalls in a clone', 2_500_000, 90_000, 300, ''],
+  ['no loader', 0, 600, 90_000, ''],
+])('the readers of metrics include %s', (_, queued, sent, received, found) => {
+  const observe = readFileSync(
+    new URL(
+      '../../../.github/actions/deploy/src/remote/machine/observation/observe.sh',
+      import.meta.url,
+    ),
+    'utf8',
+  );
+  const script = `has_program() { :; }; fact() { printf %s "$2"; }; ss() { cat; }
+${/^report_downloads\(\) \{$.*?^\}$/ms.exec(observe)?.[0]}
+report_downloads ' 8040 '`;
+  const input = `0 ${queued} 10.0.0.1:8040 10.0.9.9:41000
+\t cubic bytes_acked:${sent} bytes_received:${received} lastsnd:900\n`;
+  expect(execFileSync('sh', ['-c', script], { input, encoding: 'utf8' })).toBe(found);
 });

@@ -784,13 +784,13 @@ report_packet_filter() {
 }
 
 # report_downloads PORTS: reports the callers that rest on a connection over which they have fetched far more than they have
-# sent, as a Prometheus does between two scrapes. A loader sends more, and a BE that clones a tablet never rests.
+# sent, as a Prometheus does between two scrapes. A loader sends more, and a BE that stalls in a clone has bytes queued.
 report_downloads() {
   ! has_program ss || fact downloads "$(ss -tni state established 2>/dev/null | awk -v wanted="$1" '
     function figure(name) { return match($0, " " name ":[0-9]+") ? substr($0, RSTART + length(name) + 2) + 0 : 0 }
-    /^[0-9]/ { port = $3; sub(/.*:/, "", port); caller = $4; sub(/:[0-9]+$/, "", caller); next }
-    index(wanted, " " port " ") && figure("lastsnd") > 200 && figure("bytes_acked") > 10 * figure("bytes_received") + 2000 &&
-      !told[port, caller]++ { print port, caller }')"
+    /^[0-9]/ { queued = $2; port = $3; sub(/.*:/, "", port); caller = $4; sub(/:[0-9]+$/, "", caller); next }
+    index(wanted, " " port " ") && queued == 0 && figure("lastsnd") > 200 &&
+      figure("bytes_acked") > 10 * figure("bytes_received") + 2000 && !told[port, caller]++ { print port, caller }')"
 }
 
 # StarRocks may also run outside of this tool's containers.
