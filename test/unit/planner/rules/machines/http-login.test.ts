@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { HttpLogin } from '#compiler/contract/http-login.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
+import { filesReplaceableWithoutRestart } from '#deploy/planner/rules/settings/without-restart.ts';
 import { httpLoginDeviations } from '#deploy/planner/verify/http-login.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -32,6 +33,16 @@ function withLogin(
   }));
   return { ...plain, hosts };
 }
+
+/** Gives the third machine a file that belongs to no single service. */
+const withSharedFile = (desired: ClusterJson, path: string): ClusterJson => ({
+  ...desired,
+  hosts: desired.hosts.map((host, index) =>
+    index === 2
+      ? { ...host, files: [...host.files, { path, sha256: 'new', mode: '0644', service: null }] }
+      : host,
+  ),
+});
 
 const three = withLogin([{}, {}, {}]);
 
@@ -104,6 +115,18 @@ describe('the login of the HTTP port in a running cluster', () => {
     expect(warnings(declared, after(declared, held))).toEqual([]);
   });
 
+  it.each(['be-entrypoint.sh', 'be-health-check.sh'])(
+    'has the %s of several BEs, although the FE beside them waits for its restart',
+    script => {
+      const desired = withSharedFile(withLogin([{}, {}, { fe_conf: 'x' }]), `run/bin/${script}`);
+      const view = readOnlyView(desired, meets(desired, held));
+      const [host, machine] = [desired.hosts[2], view.machines.get('10.0.0.3')];
+      expect(host && machine && filesReplaceableWithoutRestart(view, host, machine)).toEqual([
+        `run/bin/${script}`,
+      ]);
+    },
+  );
+
   it('is not taken from a BE that has it, whose reader has a login then', () => {
     const closed = withMachine(scraped, '10.0.0.2', machine => ({
       ...machine,
@@ -138,6 +161,34 @@ describe('the Prometheus of `monitoring`', () => {
   it('keeps no BE from the login after an update', () => {
     expect(notes(watched, earlier)).toEqual(['createMetricsUser', 'created']);
     expect(warnings(watched, after(watched, earlier))).toEqual([]);
+  });
+
+  it('sends the login before the first BE restarts', () => {
+    const path = 'conf/prometheus/prometheus.yml';
+    const changed = sketches.map(sketch => ({ ...sketch, be_conf: 'x' }));
+    const desired = withSharedFile(withLogin(changed), path);
+    const operations = plannedSteps(desired, meets(desired, earlier), everything).flatMap(
+      step => step.operations,
+    );
+    expect(operations.find(({ kind }) => kind === 'refresh' || kind === 'stop')).toMatchObject({
+      only_paths: [path],
+    });
+  });
+
+  it.each([
+    ['moved', withLogin([{ tools: 'a' }, {}, {}])],
+    ['removed', three],
+  ])('is no reader for whom they wait after it has been %s', (_, desired) => {
+    const updated = after(watched, earlier);
+    expect(warnings(desired, unread(after(desired, updated)))).toEqual([]);
+  });
+
+  it('blames no deploy user for a password that an earlier Prometheus has left', () => {
+    const left = withMachine(deployed(watched), '10.0.0.3', machine => ({
+      ...machine,
+      metrics_login: 'password-only',
+    }));
+    expect(warnings(watched, left)).toEqual([]);
   });
 
   it('keeps them from it while the deploy user may create no user, until it may', () => {

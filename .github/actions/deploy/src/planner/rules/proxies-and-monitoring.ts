@@ -92,7 +92,7 @@ function firstUnfailedStep(
 /**
  * Returns the upload of the host's compiled files, or [] if they are there. Earlier steps upload only for FEs and BEs.
  */
-const uploadIfMissing = (host: CompiledHost, machine: ObservedMachine): Operation[] =>
+export const uploadIfMissing = (host: CompiledHost, machine: ObservedMachine): Operation[] =>
   machine.staged_digests.includes(host.digest) ? [] : [uploadFilesOperation(host)];
 
 const refreshFilesSteps = (host: CompiledHost, machine: ObservedMachine): Step[] =>

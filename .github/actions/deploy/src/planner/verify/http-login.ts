@@ -8,7 +8,9 @@ import type { Deviation } from './deviation.ts';
 export function httpLoginDeviations(view: ClusterView): Deviation[] {
   const prometheus = hostOfPrometheusWithLogin(view.desired)?.address;
   const others = readersWithoutLogin(view).filter(address => address !== prometheus);
-  const lacksUser = view.machines.get(prometheus ?? '')?.metrics_login === 'password-only';
+  const lacksUser =
+    view.rows?.lacks_user_admin === true &&
+    view.machines.get(prometheus ?? '')?.metrics_login === 'password-only';
 
   return [
     ...(others.length === 0 ? [] : [foreignReadersDeviation(others)]),

@@ -1,19 +1,24 @@
 /** These rules let the BEs ask for a login on their HTTP port, without locking out anybody who reads their metrics. */
 
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { METRICS_USER } from '#compiler/contract/http-login.ts';
 import {
   type ClusterView,
   isSelectedAndReachable,
   requestIncludesHost,
+  staleFiles,
 } from '../../world/cluster-view.ts';
 import {
   awaitsDefaultLogin,
   hostOfPrometheusWithLogin,
   readersWithoutLogin,
   recordedReadersOf,
+  runsPrometheus,
 } from '../../world/firewall/http-login.ts';
+import type { ObservedMachine } from '../../world/machines/observed-machine.ts';
 import type { Operation } from '../../world/operation.ts';
 import type { PlannerDecision } from '../../world/step.ts';
+import { uploadIfMissing } from '../proxies-and-monitoring.ts';
 import { runStepsDecisionOrNull } from '../rule.ts';
 import { machineStep, nodeStep } from '../step-builders.ts';
 
@@ -22,9 +27,10 @@ import { machineStep, nodeStep } from '../step-builders.ts';
  * because Prometheus reads no BE without that file.
  */
 export function createMetricsLoginRule(view: ClusterView): PlannerDecision | null {
-  const host = hostOfPrometheusWithLogin(view.desired)?.address;
-  if (host === undefined || !requestIncludesHost(view.request, host)) return null;
+  const declared = hostOfPrometheusWithLogin(view.desired);
+  if (declared === undefined || !requestIncludesHost(view.request, declared.address)) return null;
 
+  const host = declared.address;
   const machine = view.machines.get(host);
   const login = view.rows?.lacks_user_admin ? 'password-only' : 'created';
   if (machine === undefined || [login, 'created'].includes(machine.metrics_login ?? ''))
@@ -35,11 +41,24 @@ export function createMetricsLoginRule(view: ClusterView): PlannerDecision | nul
     ...(login === 'created'
       ? [{ kind: 'sql', statement: { kind: 'createMetricsUser' } } as const]
       : []),
+    ...scrapeConfigOperations(declared, machine),
     { kind: 'writeMetricsLogin', host, login },
   ];
   return runStepsDecisionOrNull('give Prometheus a login', [
     machineStep(host, 'enrol', `it reads the BEs' metrics as ${METRICS_USER}`, operations),
   ]);
+}
+
+const SCRAPE_CONFIG = 'conf/prometheus/prometheus.yml';
+
+/** A running Prometheus must send the login before the first BE restarts. Its other files follow after the last one. */
+function scrapeConfigOperations(host: CompiledHost, machine: ObservedMachine): Operation[] {
+  if (!runsPrometheus(machine) || !staleFiles(host, machine).includes(SCRAPE_CONFIG)) return [];
+
+  return [
+    ...uploadIfMissing(host, machine),
+    { kind: 'refresh', host: host.address, digest: host.digest, only_paths: [SCRAPE_CONFIG] },
+  ];
 }
 
 /** Tells each BE's start script whether the login must wait. A reader of one BE needs all of them, also the new ones. */

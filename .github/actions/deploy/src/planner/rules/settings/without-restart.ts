@@ -198,6 +198,13 @@ function filesWithHandEdits({ world }: ClusterView, { address, files }: Compiled
     .map(({ path }) => path);
 }
 
+/** The scripts of BEs work with every earlier definition, and a new be.conf needs them for `enable_http_auth`. */
+const INDEPENDENT_SHARED_FILES: readonly string[] = [
+  APP_ENV_FILE_NAME,
+  'run/bin/be-entrypoint.sh',
+  'run/bin/be-health-check.sh',
+];
+
 /**
  * Returns the changed files that can be replaced now, because no service with a pending restart reads them. Docker may
  * restart such a service at any time, and it must then find the files of its old definition.
@@ -215,7 +222,7 @@ export function filesReplaceableWithoutRestart(
   if (stalePaths.length === 0 || outdatedServices === undefined) return stalePaths;
 
   const independentFiles = host.files.filter(({ path, service }) =>
-    service === null ? path === APP_ENV_FILE_NAME : !outdatedServices.has(service),
+    service === null ? INDEPENDENT_SHARED_FILES.includes(path) : !outdatedServices.has(service),
   );
   const independentPaths = new Set(independentFiles.map(({ path }) => path));
   return stalePaths.filter(path => independentPaths.has(path));

@@ -5,6 +5,7 @@ import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.
 import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import type { BeNode, ClusterView } from '../cluster-view.ts';
 import type { BeData } from '../disks/node-data.ts';
+import type { ObservedMachine } from '../machines/observed-machine.ts';
 import { memoize } from '../memoize.ts';
 import { releaseAt } from '../releases/running-release.ts';
 
@@ -30,6 +31,9 @@ export const hostOfPrometheusWithLogin = memoize(
       : undefined,
 );
 
+export const runsPrometheus = ({ containers }: ObservedMachine): boolean =>
+  containers.some(({ service }) => service === 'starrocks-prometheus');
+
 /** The leader checks each login. In an upgrade, the BEs get the new release first. */
 const canFrontendsCheckLogins = ({ frontends }: ClusterView): boolean =>
   frontends.every(node => {
@@ -51,13 +55,17 @@ export const readersWithoutLogin = memoize((view: ClusterView): readonly string[
     ]),
   );
 
+  // A Prometheus that `monitoring` has moved or removed reads until the end of that deploy. Its password stays.
   const prometheus = hostOfPrometheusWithLogin(view.desired)?.address;
-  if (prometheus !== undefined) {
-    const machine = view.machines.get(prometheus);
-    for (const address of [prometheus, ...(machine?.network?.addresses ?? [])])
-      readers.delete(address);
-    if (machine?.metrics_login !== 'created' || !canFrontendsCheckLogins(view))
-      readers.add(prometheus);
+  for (const [address, machine] of view.machines) {
+    const hasHadOurs = runsPrometheus(machine) || machine.metrics_login !== undefined;
+    if (address !== prometheus && !hasHadOurs) continue;
+
+    for (const own of [address, ...(machine.network?.addresses ?? [])]) readers.delete(own);
   }
+
+  const hasLogin = view.machines.get(prometheus ?? '')?.metrics_login === 'created';
+  if (prometheus !== undefined && !(hasLogin && canFrontendsCheckLogins(view)))
+    readers.add(prometheus);
   return [...readers].sort(compareAddresses);
 });
