@@ -137,7 +137,8 @@ groups:
       - alert: StarRocksBeCrashes
         expr: |-
           resets((up{cluster="analytics", role="be", maintenance=""}
-            unless (up{cluster="analytics", role="be"} == 0 and scrape_duration_seconds{cluster="analytics", role="be"} > 2))[30m:15s]) >= 3
+            unless (up{cluster="analytics", role="be"} == 0 and scrape_duration_seconds{cluster="analytics", role="be"} > 2)
+            and on (cluster) node_info{cluster="analytics", type="is_master"})[30m:15s]) >= 3
         for: 1m
         labels: { severity: warning }
         annotations:
