@@ -218,7 +218,7 @@ export class LiveReplicas {
     });
   }
 
-  /** For a decision to stop a BE, or to raise replicas. A mere look at the cluster sends no script. */
+  /** For a decision to stop a BE, or to raise replicas. A mere look at the cluster does without this script. */
   async completeWriteRules(world: World, rows: ClusterStatusRows): Promise<WriteRules> {
     const tables = world.table_replication.known ? world.table_replication.value : [];
     return withUnseenQuorums(await this.writeRules(world, rows), tables, work =>
