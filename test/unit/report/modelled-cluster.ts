@@ -71,6 +71,8 @@ export class ModelledCluster {
   world: World;
   /** Returns the jobs that StarRocks runs now. */
   runningJobs = (): RunningJobs => ({ counts: new Map(), loads: [] });
+  /** The tables of which the BEs have newer versions than the metadata. */
+  tablesBehind: readonly string[] = [];
   readonly #desired: DesiredState;
   readonly #isEdited: boolean;
   readonly #clock = new Clock();
@@ -145,7 +147,9 @@ export class ModelledCluster {
   #replaceMachines(): ModelFleet {
     const fleet = new ModelFleet(this.#desired.cluster, this.world, Object.keys(this.world.hosts));
     const machines = ClusterMachines.prototype;
-    vi.spyOn(machines, 'connect').mockResolvedValue(withCapacity(withColumns(this.world)));
+    vi.spyOn(machines, 'connect').mockResolvedValue(
+      this.world.cluster.known ? withCapacity(withColumns(this.world)) : this.world,
+    );
     vi.spyOn(machines, 'withReplicas').mockImplementation(async world => world);
     vi.spyOn(machines, 'observe').mockImplementation(last => {
       // The run has added facts to its first observation.
@@ -185,6 +189,9 @@ export class ModelledCluster {
       }));
       return { tablet_health: { ...tablet_health, troubles }, table_replication };
     });
+    vi.spyOn(LiveReplicas.prototype, 'tablesBehindBackends').mockImplementation(async rows =>
+      rows.known ? { tables_behind_backends: knownValue(this.tablesBehind) } : {},
+    );
     vi.spyOn(ClientProbes.prototype, 'watch').mockImplementation(watched => watched);
     vi.spyOn(ClientProbes.prototype, 'end').mockImplementation(() =>
       fleet.done.some(operation => serviceStoppedBy(operation) !== null) ? UNNOTICED : null,
