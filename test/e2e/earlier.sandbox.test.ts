@@ -125,12 +125,13 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)(
     });
 
     if (old.release === PREVIOUS_VERSION)
-      it('gets only three more statements from a deploy with nothing to do than before the update: the search for rows without a backup', async () => {
+      it('gets only four more statements from a deploy with nothing to do than before the update: the search for rows without a backup, and the age of the metadata', async () => {
         const sent = await statementsOf(() => project.run('deploy'));
         expect(sent).toContain('SHOW BACKENDS');
         expect(sent).toContain("SHOW PROC '/statistic'");
         expect(sent.filter(text => text.startsWith("SHOW PROC '/dbs"))).toHaveLength(3);
-        expect(sent.length, sent.join('\n')).toBeLessThanOrEqual(idleStatements.length + 3);
+        expect(sent.filter(text => text.startsWith('ADMIN EXECUTE')).length).toBeLessThanOrEqual(1);
+        expect(sent.length, sent.join('\n')).toBeLessThanOrEqual(idleStatements.length + 4);
       });
 
     // 0.2.0 wrote the same files for this cluster as this release.
