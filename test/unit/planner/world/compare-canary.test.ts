@@ -157,3 +157,16 @@ describe('in 3,000 random clusters', () => {
     expect(count(() => isWorse(10, between(3000, 100_000), between(0.005, 0.05)))).toBe(3000);
   });
 });
+
+it('a canary with too little work needs the same number at each look', () => {
+  const sentenceAfter = (minutes: number, ofClients: number) => {
+    const figures = { up_seconds: 60 * minutes, queries: of(0, 20 * minutes + ofClients) };
+    return compareWithOthers(node({ ...figures, loads: of(0, 0) }), [node({})], 3)[0]?.predicate;
+  };
+
+  expect([sentenceAfter(3, -59), sentenceAfter(30, 40), sentenceAfter(30, 100)]).toEqual([
+    'has run about 0 of the 100 queries and loads of clients that a verdict needs',
+    'has run about 40 of the 100 queries and loads of clients that a verdict needs',
+    undefined,
+  ]);
+});

@@ -162,10 +162,10 @@ function checkWork(
   const done = queries.total + loads.total;
   const idlePerMinute =
     ENOUGH_WORK.idlePerMinute + ENOUGH_WORK.idlePerMinuteAndFrontend * frontendCount;
-  const needed = ENOUGH_WORK.count + Math.floor((idlePerMinute * up_seconds) / 60);
-  return done >= needed
+  const ofClients = Math.max(0, done - Math.floor((idlePerMinute * up_seconds) / 60));
+  return ofClients >= ENOUGH_WORK.count
     ? []
     : undecided(
-        `has run ${formatCount(done)} of the ${formatCount(needed)} queries and loads that a verdict needs by now`,
+        `has run about ${ofClients} of the ${ENOUGH_WORK.count} queries and loads of clients that a verdict needs`,
       );
 }
