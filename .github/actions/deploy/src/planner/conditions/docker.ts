@@ -1,4 +1,5 @@
 import { formatBytes, gibibyte } from '#compiler/base/byte-size.ts';
+import { spellCommand } from '#compiler/base/command-text.ts';
 import { shellQuote } from '#compiler/base/shell-words.ts';
 import { compareReleases } from '#compiler/releases/release-table.ts';
 import { allServicesOf, nodeServicesOf } from '../world/nodes/placement.ts';
@@ -29,12 +30,19 @@ import {
 const linkUnlessAutomatic = (changes: readonly MachineChange[]): string =>
   changes.length === 0 ? `: ${DOCKER_INSTALL_URL}` : '';
 
+/** A plan has not asked for the machine's distribution, so only `doctor` can choose the packages. */
+const leftToDoctor = (todo: string): ConditionFix => ({
+  todo,
+  command: spellCommand('doctor --fix'),
+});
+
+const INSTALL_COMPOSE = 'Install the Compose plugin (v2) from where Docker Engine came';
+
 function updateCompose(examined: MachineCheckInput): ConditionFix {
+  if (examined.probeAnswer === undefined) return leftToDoctor(INSTALL_COMPOSE);
+
   const changes = installCompose(examined);
-  return automaticFix(
-    `Install the Compose plugin (v2) from where Docker Engine came${linkUnlessAutomatic(changes)}`,
-    changes,
-  );
+  return automaticFix(`${INSTALL_COMPOSE}${linkUnlessAutomatic(changes)}`, changes);
 }
 
 function repairDocker(examined: MachineCheckInput): ConditionFix {
@@ -57,13 +65,14 @@ function repairDocker(examined: MachineCheckInput): ConditionFix {
 const INSTALL_DOCKER = 'Install Docker Engine and the Compose plugin (v2)';
 
 function installDockerFix(examined: MachineCheckInput): ConditionFix {
+  if (examined.probeAnswer === undefined) return leftToDoctor(INSTALL_DOCKER);
+
   const { sourcePhrase, changes } = installDocker(examined);
   if (changes.length === 0)
     return { todo: `${INSTALL_DOCKER}${manualDockerAdvice(examined)}`, command: '' };
 
   const todo = `${INSTALL_DOCKER}${sourcePhrase}${modulesAdvice(examined)}`;
-  const { docker_conf: conf, docker_bridge_conf: bridge } =
-    examined.probeAnswer?.machineFacts ?? {};
+  const { docker_conf: conf, docker_bridge_conf: bridge } = examined.probeAnswer.machineFacts;
   if (conf === 'none' || bridge === 'blank') {
     const settings = writeDockerSettings(`${LIVE_RESTORE}, ${BRIDGE_SETTING}`);
     return {
