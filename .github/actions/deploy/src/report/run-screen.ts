@@ -251,6 +251,10 @@ function unexplainedFindingNotes(report: RunReport): Note[] {
   const findings = ownFindings(report)
     .filter(({ node }) => node === null || !isDiagnosedHost(report, splitNodeKey(node).host))
     .filter(({ node, kind }) => node !== null || kind !== clusterCause?.check)
+    .filter(
+      ({ health, found }) =>
+        health !== 'fail' || report.problems.every(({ message }) => message !== found),
+    )
     .filter(finding => !followsFromNewAddress(report, finding))
     .filter(
       finding =>
@@ -283,9 +287,12 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
     deviations.filter(({ severity }) => severity === level);
 
   // Skip problems of diagnosed machines, except those with detail lines, which have the log of a node.
-  const problems = report.problems.filter(
-    ({ host, detail = [] }) => !isDiagnosed(host) || detail.length > 0,
-  );
+  const problems = report.problems
+    .filter(({ host, detail = [] }) => !isDiagnosed(host) || detail.length > 0)
+    // A refusal may repeat the failure of a health check.
+    .filter(({ message }) =>
+      diagnoses.every(({ check, seen }) => check === undefined || seen !== message),
+    );
   // A diagnosis sees only what a failed step has left behind, so the step's own error comes before it.
   const failedTitles = new Set(
     steps.flatMap(({ title, outcome }) => (outcome === 'failed' ? title : [])),
@@ -307,7 +314,9 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
     ...postponedChangeNotes(
       waiting.filter(
         ({ host, message }) =>
-          !isDiagnosed(host) && diagnoses.every(({ seen }) => seen !== message),
+          !isDiagnosed(host) &&
+          diagnoses.every(({ seen }) => seen !== message) &&
+          report.findings.every(({ health, found }) => health !== 'fail' || found !== message),
       ),
     ),
     ...warningsBesideHeadline(report).map(warningNote),

@@ -33,7 +33,7 @@ function adviceToRecover(view: ClusterView): Advice {
 }
 
 const refusalOf = ({ message, check, advice = check.advice }: JudgedCheck): Refusal =>
-  planProblem('E_OLDER_METADATA', null, `${message} ${check.whyItMatters}`, advice);
+  planProblem('E_OLDER_METADATA', null, message, anyOf(check.whyItMatters, advice));
 
 const hasFailed = ({ level }: JudgedCheck): boolean => level === 'fail';
 
