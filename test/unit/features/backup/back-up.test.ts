@@ -3,6 +3,7 @@ import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
 import { parseBackupManifest } from '#deploy/features/backup/decide/manifest.ts';
 import { snapshotName } from '#deploy/features/backup/starrocks/snapshot-job.ts';
+import { LiveReplicas } from '#deploy/remote/starrocks/live/replicas.ts';
 import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { emptyMachine } from '../../planner/plan/worlds.ts';
 import {
@@ -334,6 +335,17 @@ it('a backup outwaits a rollout of three hours, and records the release that the
 
   expect([report.outcome, report.problems]).toEqual(['changed', []]);
   expect(JSON.stringify(await manifests())).toContain('4.1.9');
+});
+
+it('no backup is taken of metadata that is older than the data of the BEs', async () => {
+  vi.spyOn(LiveReplicas.prototype, 'tablesBehindBackends').mockResolvedValue({
+    tables_behind_backends: knownValue(['sales.orders']),
+  });
+  expect(await run()).toMatchObject({
+    outcome: 'refused',
+    problems: [{ code: 'E_OLDER_METADATA' }],
+  });
+  expect(await manifests()).toEqual([]);
 });
 
 it('the bucket keys are never sent to a StarRocks release that logs them', async () => {
