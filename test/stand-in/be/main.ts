@@ -179,7 +179,13 @@ function httpServer(
   return createHttpServer(async (request, response) => {
     const load = loadRequest(request);
     if (load !== null)
-      return void response.end(await streamLoad(be, load, await text(request).catch(() => '')));
+      return void response.end(
+        await streamLoad(
+          be,
+          load,
+          text(request).catch(() => ''),
+        ),
+      );
     const refusal = await refusalOfRequest(be, conf, request);
     if (refusal !== null) return void response.writeHead(refusal.status).end(refusal.body);
     const path = request.url?.split('?')[0];

@@ -3,8 +3,8 @@ import { endsGracefully } from '../releases.ts';
 import { majorityOf } from './cluster-state.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 
-/** min_graceful_exit_time_second and max_graceful_exit_time_second */
-const [leastMs, mostMs] = [scaled(15_000, 200), scaled(60_000, 1000)];
+/** min_graceful_exit_time_second and max_graceful_exit_time_second. A client may rely on more than the real 15 s. */
+const [leastMs, mostMs] = [scaled(15_000, 200), scaled(60_000, 25_000)];
 
 let isBegun = false;
 

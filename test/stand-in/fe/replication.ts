@@ -12,6 +12,7 @@ import {
 } from './cluster-state.ts';
 import { GROUP_HANDSHAKE, serveGroupRequest } from './group-service.ts';
 import { type Entry, isNewer, type Journal, type Position } from './journal.ts';
+import { withoutUnpreparedTransactions } from './open-loads.ts';
 
 /** The identity of this FE, from ROLE and VERSION. */
 export interface Identity {
@@ -450,7 +451,7 @@ export class Replication {
       await this.#pause(scaled(50, 20));
     try {
       // Write an entry of the own term first, because only then may a leader treat older entries as settled.
-      await this.change(state => ({ ...state }));
+      await this.change(withoutUnpreparedTransactions);
       if (!this.#isElected) throw new NoMajority('another FE was elected meanwhile');
     } catch {
       clearInterval(beats);

@@ -3,11 +3,13 @@ import { listenJsonLines, type Peer } from '../wire/json-lines.ts';
 import type { BasicLogin, LoadRequest } from '../wire/load-request.ts';
 import type { FrontendProcess } from './frontend-process.ts';
 import type { Image } from './metadata.ts';
+import { beginLoad } from './open-loads.ts';
 import { type Asker, executeForwarded, type Result } from './session.ts';
 import { SqlError } from './sql-error.ts';
 import { commitLoad, mayLogIn } from './stream-load.ts';
 
 export type RpcQuestion =
+  | { readonly kind: 'beginLoad'; readonly cluster_id: string; readonly load: LoadRequest }
   | {
       readonly kind: 'login';
       readonly cluster_id: string;
@@ -50,12 +52,20 @@ export type RpcAnswer =
 export async function serveRpc(fe: FrontendProcess): Promise<void> {
   await listenJsonLines(fe.addresses, fe.config.port('rpc_port'), peer => {
     peer.onMessage(message => {
-      void answer(fe, peer, message as RpcQuestion).then(reply => peer.send(reply));
+      const question = message as RpcQuestion;
+      if (question.kind !== 'beginLoad')
+        void answer(fe, peer, question).then(reply => peer.send(reply));
+      else if (fe.replication.isLeader) peer.onClose(beginLoad(question.load));
+      else peer.close();
     });
   });
 }
 
-async function answer(fe: FrontendProcess, peer: Peer, question: RpcQuestion): Promise<RpcAnswer> {
+async function answer(
+  fe: FrontendProcess,
+  peer: Peer,
+  question: Exclude<RpcQuestion, { kind: 'beginLoad' }>,
+): Promise<RpcAnswer> {
   const { replication } = fe;
   if (question.kind === 'login')
     return mayLogIn(fe, question.login) && (!question.operates || question.login.user === 'root')

@@ -36,7 +36,7 @@ const endOfRows = (status: number): Buffer => Buffer.from([0xfe, 0, 0, status, 0
 /** Clients that are connected, with the time of the last answer, in ms. One that has asked nothing yet is new. */
 type Clients = Map<Socket, 'new' | 'busy' | number>;
 
-/** What drivers ask first. During a graceful exit, every other answer ends the session (SqlUtils.isPreQuerySQL). */
+/** What drivers ask first. During a graceful exit, every other statement ends the session (SqlUtils.isPreQuerySQL). */
 const BEFORE_QUERIES = /^\s*(SET (?!PASSWORD\b|@\s*\w)|SELECT (@@|CONNECTION_ID\())/i;
 
 /** StarRocksFE.waitForDraining: unused connections end after so many ms. */
@@ -95,7 +95,8 @@ async function serve(
     clients.set(socket, 'busy');
     await command(session, stream, packet);
     clients.set(socket, Date.now());
-    if (isExiting() && !BEFORE_QUERIES.test(packet.subarray(1).toString('latin1')))
+    const isStatement = packet[0] === 0x03;
+    if (isExiting() && isStatement && !BEFORE_QUERIES.test(packet.subarray(1).toString('latin1')))
       return stream.end();
   }
 }

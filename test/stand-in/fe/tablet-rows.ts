@@ -2,6 +2,7 @@ import { now, timeIn } from '../process/clock.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { bucketRows, colocationRows } from './colocation.ts';
 import { transactionRow } from './held-drains.ts';
+import { runningTransactions } from './open-loads.ts';
 import { reportedVersion } from './recovery.ts';
 import {
   databasesOf,
@@ -70,6 +71,17 @@ export function tabletFolder(state: ClusterState, path: string, zone: string): T
   if (path === 'colocation_group') return colocationRows(state);
   const [, groupId] = /^colocation_group\/\d+\.(\d+)$/.exec(path) ?? [];
   if (groupId !== undefined) return bucketRows(state, Number(groupId));
+  if (path === 'stream_loads')
+    return table(
+      'Label Id DbName TableName State',
+      runningTransactions(state).map(one => [
+        one.label,
+        one.id,
+        one.database,
+        one.table,
+        one.is_loading ? 'LOADING' : 'PREPARED',
+      ]),
+    );
   if (path === 'transactions')
     return table(
       'DbId DbName',
@@ -79,7 +91,7 @@ export function tabletFolder(state: ClusterState, path: string, zone: string): T
   if (databaseId !== undefined) {
     // Any other write of the stand-in is over at once.
     const name = databasesOf(state)[Number(databaseId) - FIRST_DATABASE];
-    const open = (state.prepared ?? []).filter(one => one.database === name);
+    const open = runningTransactions(state).filter(one => one.database === name);
     if (id === undefined)
       return table(
         TRANSACTION,
