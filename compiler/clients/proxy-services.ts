@@ -11,6 +11,7 @@ import {
 import { GENERATED_NOTICE, type MountedFile, mountedFile } from '../emit/mounted-file.ts';
 import { sha256 } from '../emit/sha256.ts';
 import type { ClientProxy, Cluster, Host } from '../model/cluster.ts';
+import delayWrites from '../scripts/delay-writes.lua';
 import followLoads from '../scripts/follow-loads.lua';
 import haproxy from '../scripts/haproxy.sh';
 import keepalived from '../scripts/keepalived.sh';
@@ -65,7 +66,9 @@ export function haproxyFiles(
   // They must close before the IP moves to another machine, or their clients would wait for ever for an answer.
   const otherProxies =
     proxy.address === null ? proxy.hosts.filter(host => host !== ownAddress) : [];
+  // A deploy installs them in this order, so haproxy.cfg finds the files that it is the first to name.
   return [
+    mountedFile('conf/haproxy/delay-writes.lua', delayWrites),
     mountedFile('conf/haproxy/follow-loads.lua', followLoads),
     mountedFile('conf/haproxy/haproxy.cfg', haproxyConfig(cluster, ownAddress, proxy)),
     mountedFile('conf/haproxy/haproxy.sh', haproxy, HAPROXY_SERVICE),
@@ -144,8 +147,14 @@ global
   fd-hard-limit 50000
   stats socket unix@admin.sock mode 600 level admin expose-fd listeners
   lua-load "\${CONFIG}/leaders.lua"
-  # haproxy.sh does not watch the next file, so this line changes with it: ${sha256(followLoads).slice(0, 12)}
+  # haproxy.sh does not watch the next files, so this line changes with them: ${sha256(followLoads + delayWrites).slice(0, 12)}
   lua-load "\${CONFIG}/follow-loads.lua"
+  lua-load "\${CONFIG}/delay-writes.lua"
+  lua-load-per-thread "\${CONFIG}/delay-writes.lua"
+  # delay-writes.lua reads a file, which newer versions would hide from themselves. Older ones may not change their root.
+  .if version_atleast(3.5)
+    chroot /
+  .endif
   # An FE accepts 32 KB of headers, in which a load lists its columns.
   tune.bufsize 49152
 
@@ -166,6 +175,7 @@ defaults
 
 frontend mysql_clients
   ${binds(port)}
+  filter lua.delay_statements
   default_backend mysql
 
 frontend http_clients
@@ -175,6 +185,7 @@ frontend http_clients
   ${requestFilterLines().join('\n  ')}
   acl has_body req.hdr_val(content-length) gt 0
   acl has_body req.hdr(transfer-encoding) -m found
+  http-request lua.delay_load if load || transaction || load_state
   http-request lua.follow_load if { method PUT } load || { method PUT POST } transaction !has_body || { method GET } load_state !has_body
   use_backend loads if { var(txn.load_address) -m found }
   default_backend http

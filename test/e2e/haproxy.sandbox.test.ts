@@ -10,11 +10,12 @@ import {
   request,
   type Server,
 } from 'node:http';
-import { connect } from 'node:net';
+import { connect, createServer as createTcpServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { haproxyFiles } from '#compiler/clients/proxy-services.ts';
 import { killGroup } from '../sandbox/docker/container.ts';
 import { independentTests } from '../story-runner.ts';
@@ -316,6 +317,135 @@ describe.skipIf(!canRun)('HAProxy, for Stream Loads,', () => {
     const [first = [], second = []] = used;
     expect(used).toEqual([first, second, first, second]);
     expect(new Set([...first, ...second]).size).toBe(2);
+  });
+});
+
+/** Writes the file of a run, and waits until the proxy has read it. */
+async function delay(what: string, tables: readonly string[] = [], seconds = 60): Promise<void> {
+  const endsAt = Math.floor(Date.now() / 1000) + seconds;
+  writeFileSync(join(folder, 'delay'), [`${endsAt} ${what}`, ...tables, ''].join('\n'));
+  await sleep(200);
+}
+
+/** Sends all at once. Returns the names of those that have no answer a second after the first one, and a promise of all answers. */
+async function unanswered(requests: Readonly<Record<string, () => Promise<unknown>>>) {
+  const names = new Set(Object.keys(requests));
+  const answers = Object.entries(requests).map(([name, ask]) =>
+    ask().finally(() => names.delete(name)),
+  );
+  await Promise.race(answers);
+  await sleep(1000);
+  return { names: [...names], answers: Promise.all(answers) };
+}
+
+async function processId(): Promise<string | undefined> {
+  const socket = connect(join(folder, 'admin.sock'));
+  socket.write('show info\n');
+  return /^Pid: (\d+)/m.exec(await text(socket))?.[1];
+}
+
+/** Plays the port for SQL of an FE, which answers all bytes with themselves. */
+async function startEchoingFe(address: string): Promise<void> {
+  const server = createTcpServer(socket => socket.on('error', () => undefined).pipe(socket));
+  onTestFinished(() => void server.close());
+  await once(server.listen(9030, address), 'listening');
+}
+
+function sqlSession(): Socket {
+  const socket = connect(3306, PROXY).on('error', () => undefined);
+  onTestFinished(() => void socket.destroy());
+  return socket;
+}
+
+async function exchange(socket: Socket, packet: Buffer): Promise<void> {
+  socket.write(packet);
+  let length = 0;
+  for await (const chunk of socket.iterator({ destroyOnReturn: false })) {
+    length += chunk.length;
+    if (length >= packet.length) break;
+  }
+  expect(length).toBe(packet.length);
+}
+
+function statement(sql: string): Buffer {
+  const packet = Buffer.from(`\0\0\0\0\x03${sql}`);
+  packet.writeUIntLE(packet.length - 4, 0, 3);
+  return packet;
+}
+
+describe.skipIf(!canRun)('HAProxy, while a run changes the leader,', () => {
+  independentTests();
+
+  it('delays the loads into some tables, then all new loads, then all requests for the leader, and loses none', async () => {
+    await startBe(at(11));
+    await startFeThat(at(1), redirectTo(`${at(11)}:8040`));
+    await startServingProxy([at(1)]);
+    const step = (verb: string, db: string, table: string) => () =>
+      send({ method: 'POST', path: `/api/transaction/${verb}`, headers: { db, table } });
+    const requests = {
+      orders: () => send({}, '1\n'.repeat(100_000)),
+      encoded: () => send({ path: '/api/sales/%e8%ae%a2%20%E5%8D%95/_stream_load' }, '1'),
+      stock: () => send({ path: '/api/sales/stock/_stream_load' }, '1'),
+      'begin orders': step('begin', 'sales', 'Orders'),
+      'begin stock': step('begin', 'sales', 'stock'),
+      'begin logs': step('begin', 'logs', 'any'),
+      'rows of orders': () => send({ path: '/api/transaction/load' }, '1'),
+      'commit orders': step('commit', 'sales', 'orders'),
+      state: () => send({ method: 'GET', path: '/api/sales/get_load_state?label=a' }),
+      schema: () => send({ method: 'GET', path: '/api/sales/orders/_schema' }),
+    };
+
+    await delay('tables', ['sales/orders', `sales/${encodeURIComponent('订 单')}`, 'logs/']);
+    const first = await unanswered(requests);
+    expect(first.names).toEqual(['orders', 'encoded', 'begin orders', 'begin logs']);
+
+    await delay('loads');
+    const second = await unanswered(requests);
+    expect(second.names).toEqual(Object.keys(requests).slice(0, 6));
+
+    await delay('writes');
+    const third = await unanswered(requests);
+    expect(third.names).toEqual(Object.keys(requests).slice(0, -1));
+
+    rmSync(join(folder, 'delay'));
+    for (const { answers } of [first, second, third]) {
+      const [orders, ...others] = await answers;
+      expect(orders).toMatchObject({ body: { at: at(11), bytes: 200_000 } });
+      expect(others.slice(0, -1)).toMatchObject(Array(8).fill({ status: 200 }));
+    }
+  });
+
+  it('delays the statements that may write, also in sessions from before a reload, until the delay ends by itself', async () => {
+    await Promise.all([startFeThat(at(1), () => ({})), startEchoingFe(at(1))]);
+    await startServingProxy([at(1)]);
+    const insert = statement('INSERT INTO orders VALUES (1)');
+    const [old, inTransaction, afterTransaction] = [sqlSession(), sqlSession(), sqlSession()];
+    await exchange(old, insert);
+    await exchange(inTransaction, statement('BEGIN'));
+    for (const sql of ['BEGIN', 'COMMIT']) await exchange(afterTransaction, statement(sql));
+
+    const processBefore = await processId();
+    appendFileSync(join(folder, 'haproxy.cfg'), '# changed\n');
+    await expect.poll(processId, PATIENT).not.toBe(processBefore);
+
+    await delay('loads');
+    await exchange(old, insert);
+
+    await delay('writes', [], 5);
+    const inNewSession = (packet: Buffer) => () => exchange(sqlSession(), packet);
+    const { names, answers } = await unanswered({
+      old: () => exchange(old, insert),
+      'after a transaction': () => exchange(afterTransaction, insert),
+      large: inNewSession(statement(`insert into orders values ${'(1),'.repeat(100_000)}(1)`)),
+      'with a comment': inNewSession(statement('/* select */ CREATE TABLE t (id INT)')),
+      encrypted: inNewSession(Buffer.from([23, 3, 3, 0, 1, 42])),
+      'in a transaction': () => exchange(inTransaction, insert),
+      read: inNewSession(statement('/* driver */ (SELECT 1)')),
+      ping: inNewSession(Buffer.from([1, 0, 0, 0, 14])),
+      login: inNewSession(Buffer.from([2, 0, 0, 1, 3, 0])),
+    });
+    expect(names).toEqual(['old', 'after a transaction', 'large', 'with a comment', 'encrypted']);
+    await answers;
   });
 });
 
