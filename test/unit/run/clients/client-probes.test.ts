@@ -172,6 +172,28 @@ async function feBehindProxy(): Promise<FakeFe> {
   return fe;
 }
 
+it('while the run only waits, most new connections through the proxies send no statement', async () => {
+  const fe = await fakeFe(answers);
+  onTestFinished(() => fe.close());
+  let connections = 0;
+  const connect = () => {
+    connections += 1;
+    return fe.connect();
+  };
+  probes = new ClientProbes({
+    frontends: [{ address: FIRST, clock_skew_ms: 0, forward: () => first.connect() }],
+    query_port: 9030,
+    user: 'root',
+    password: null,
+    leaderAddress: FIRST,
+    proxies: [{ connect }],
+  });
+
+  await restart('starrocks-be');
+  await becomes(() => connections, 4);
+  expect([fe.statements, probes.end()?.connections?.failed]).toEqual([['SELECT 1'], 0]);
+});
+
 it("a new connection through the proxies keeps the cluster's variables, as an application does", async () => {
   expect((await feBehindProxy()).sessions).toEqual([]);
 });

@@ -38,25 +38,25 @@ function observationsInAMinute(
 }
 
 describe('a wait of one minute', () => {
-  it('for an image asks the FEs only three times', () => {
+  it('for an image asks the FEs only once', () => {
     const wait = awaitImageOn(healthy, healthy.frontends, 'the metadata');
 
-    expect(observationsInAMinute(wait, healthy)).toEqual({ nothing: 32, everything: 3 });
+    expect(observationsInAMinute(wait, healthy)).toEqual({ nothing: 34, everything: 1 });
   });
 
   it('for a node asks for no rows while its port is closed', () => {
     const view = readOnlyView(three, stopped(deployed(three), '10.0.0.1', 'starrocks-be'));
 
     expect(observationsInAMinute(awaitNodes(view, view.backends.slice(0, 1)), view)).toEqual({
-      nothing: 32,
-      everything: 3,
+      nothing: 34,
+      everything: 1,
     });
   });
 
   it('for a node that answers asks for the rows', () => {
     const wait = awaitNodes(healthy, healthy.backends.slice(0, 1));
 
-    expect(observationsInAMinute(wait, healthy)).toEqual({ rows: 32, everything: 3 });
+    expect(observationsInAMinute(wait, healthy)).toEqual({ rows: 34, everything: 1 });
   });
 
   it("for the FEs' settings asks for everything", () => {

@@ -84,6 +84,15 @@ export const serviceStoppedBy = (
 ): { readonly host: string; readonly service: ServiceName } | null =>
   stopsService(operation) ? { service: 'starrocks-fe', ...operation } : null;
 
+/** Whether the operation takes the leader role from the FE on this machine. */
+export function changesLeader(operation: Operation, leaderAddress: string): boolean {
+  if (operation.kind === 'sql')
+    return ['transferLeader', 'replaceLeader'].includes(operation.statement.kind);
+
+  const stopped = serviceStoppedBy(operation);
+  return stopped?.service === 'starrocks-fe' && stopped.host === leaderAddress;
+}
+
 /** Returns the world right after the operation. `worldAfterHeartbeats` adds how the cluster reacts. */
 export function worldAfterOperation(
   operation: Operation,

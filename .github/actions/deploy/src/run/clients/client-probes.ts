@@ -5,7 +5,7 @@ import {
   type ProbeStatementKind,
 } from '../../planner/verify/interruption.ts';
 import { isProxyOrMonitoringService } from '../../planner/world/nodes/placement.ts';
-import { type Operation, serviceStoppedBy } from '../../planner/world/operation.ts';
+import { changesLeader, type Operation, serviceStoppedBy } from '../../planner/world/operation.ts';
 import type { MachineRoute } from '../../remote/starrocks/cluster-state.ts';
 import type { ClientEndpoint } from '../../remote/starrocks/live/probes.ts';
 import {
@@ -30,12 +30,17 @@ interface ProbesOptions extends FrontendConnectionSettings {
   readonly leaderAddress: string;
   /** The proxies in front of the FEs, in the order in which a simulated client tries them. */
   readonly proxies: readonly ClientEndpoint[];
-  /** Replaces `CALM_INTERVAL_MS`. */
+  /** Replaces `CALM_INTERVAL_MS` and `QUIET_INTERVAL_MS`. */
   readonly calmIntervalMs?: number;
 }
 
-/** The interval between probes while the leader answers, and between reads at the BEs. Each is a line in an audit log. */
+/**
+ * The interval between the statements of each kind while the run stops a service, and for two more intervals. Each is a line
+ * in an audit log.
+ */
 const CALM_INTERVAL_MS = 2000;
+/** The interval while the run only waits. */
+const QUIET_INTERVAL_MS = 8000;
 /** The interval while the run stops or replaces the leader. */
 const WATCHFUL_INTERVAL_MS = 500;
 /** The interval while the leader does not answer. */
@@ -43,9 +48,7 @@ const URGENT_INTERVAL_MS = 200;
 /** The meter must hear several times a second that this process is awake. */
 const TICK_MS = 100;
 const ANSWER_MS = 3000;
-/**
- * The interval between test connections through a proxy. FEs log each connection.
- */
+/** The interval between test connections through a proxy. Most of them send a ping instead of a statement. */
 const CONNECT_MS = 500;
 /**
  * How long a test connection waits for each answer. A busy FE that has just started needs more than `ANSWER_MS` for its
@@ -55,14 +58,6 @@ const NEW_CLIENT_ANSWER_MS = 10_000;
 
 /** The two clients of one FE. A statement that waits for the leader must not hold up the other one. */
 type ProbedFrontend = Readonly<Record<ProbeKind, ProbeClient>>;
-
-function changesLeader(operation: Operation, leaderAddress: string): boolean {
-  if (operation.kind === 'sql')
-    return ['transferLeader', 'replaceLeader'].includes(operation.statement.kind);
-
-  const stopped = serviceStoppedBy(operation);
-  return stopped?.service === 'starrocks-fe' && stopped.host === leaderAddress;
-}
 
 /**
  * Simulates clients while a run changes nodes, and measures the interruptions that they see. Starts with the first
@@ -77,6 +72,10 @@ export class ClientProbes {
   /** Whether the leader has answered since the last regular probe began. */
   #hasLeaderAnswered = false;
   #isChangingLeader = false;
+  #runningStops = 0;
+  #lastStopEndedAtMs = Number.NEGATIVE_INFINITY;
+  #lastReadAtMs = Number.NEGATIVE_INFINITY;
+  #lastProxyQueryAtMs = Number.NEGATIVE_INFINITY;
   readonly #readSession: ClientSession;
   #pendingRead: Promise<unknown> | null = null;
   #meter: InterruptionMeter | null = null;
@@ -160,15 +159,26 @@ export class ClientProbes {
     if (stopped === null || isProxyOrMonitoringService(stopped.service)) return work();
 
     const meter = this.#startMeasuring();
-    if (stopped.service !== 'starrocks-fe') return work();
+    const isFrontend = stopped.service === 'starrocks-fe';
+    if (isFrontend) {
+      meter.beginStop(stopped.host);
+      this.#lastProbeAtMs = Number.NEGATIVE_INFINITY;
+    }
 
-    meter.beginStop(stopped.host);
-    this.#lastProbeAtMs = Number.NEGATIVE_INFINITY;
+    this.#runningStops += 1;
     try {
       await work();
     } finally {
-      meter.endStop(stopped.host);
+      this.#runningStops -= 1;
+      this.#lastStopEndedAtMs = performance.now();
+      if (isFrontend) meter.endStop(stopped.host);
     }
+  }
+
+  #intervalMs(now: number): number {
+    const calmMs = this.#calmIntervalMs;
+    const isNearStop = this.#runningStops > 0 || now - this.#lastStopEndedAtMs <= 2 * calmMs;
+    return isNearStop ? calmMs : (this.#options.calmIntervalMs ?? QUIET_INTERVAL_MS);
   }
 
   #startMeasuring(): InterruptionMeter {
@@ -183,8 +193,7 @@ export class ClientProbes {
       proxies.length === 0
         ? []
         : [setInterval(() => void this.#connectThroughProxy(meter), CONNECT_MS).unref()];
-    const readTimer = setInterval(() => this.#readFromBackends(), this.#calmIntervalMs).unref();
-    this.#timers = [probeTimer, readTimer, ...connectTimers];
+    this.#timers = [probeTimer, ...connectTimers];
 
     // Failures of an FE count only after its first answer.
     for (const frontend of this.#frontends) void this.#probeLeaderThrough(frontend, meter);
@@ -195,6 +204,7 @@ export class ClientProbes {
   }
 
   #readFromBackends(): void {
+    this.#lastReadAtMs = performance.now();
     const read = () => this.#readSession.ask(sql => sql.query(BACKEND_PROBE_SQL));
     this.#pendingRead ??= this.measure('be_reads', read).finally(() => {
       this.#pendingRead = null;
@@ -203,7 +213,10 @@ export class ClientProbes {
 
   async #connectThroughProxy(meter: InterruptionMeter): Promise<void> {
     const beginMs = performance.now();
-    const error = await tryAsNewClient(this.#options);
+    const isQueryDue = beginMs - this.#lastProxyQueryAtMs >= this.#intervalMs(beginMs);
+    if (isQueryDue) this.#lastProxyQueryAtMs = beginMs;
+
+    const error = await tryAsNewClient(this.#options, isQueryDue ? 'query' : 'ping');
     if (this.#result === null) meter.connected(error, { beginMs, endMs: performance.now() });
   }
 
@@ -212,7 +225,9 @@ export class ClientProbes {
     const now = performance.now();
     meter.tick(now);
 
-    const intervalMs = this.#isChangingLeader ? WATCHFUL_INTERVAL_MS : this.#calmIntervalMs;
+    if (now - this.#lastReadAtMs >= this.#intervalMs(now)) this.#readFromBackends();
+
+    const intervalMs = this.#isChangingLeader ? WATCHFUL_INTERVAL_MS : this.#intervalMs(now);
     if (now - this.#lastProbeAtMs < (this.#hasLeaderAnswered ? intervalMs : URGENT_INTERVAL_MS))
       return;
 
@@ -268,11 +283,14 @@ export class ClientProbes {
 }
 
 /**
- * Connects through one proxy after the other, until a query is answered. Like an application, it keeps the cluster's
+ * Connects through one proxy after the other, until a query or a ping is answered. Like an application, it keeps the cluster's
  * global variables, because their time limits decide whether a slow FE fails the query.
  * @returns the error at the last proxy; null if one has answered
  */
-function tryAsNewClient({ proxies, user, password }: ProbesOptions): Promise<string | null> {
+function tryAsNewClient(
+  { proxies, user, password }: ProbesOptions,
+  request: 'query' | 'ping',
+): Promise<string | null> {
   const queryThroughProxy = async ({ connect }: ClientEndpoint): Promise<void> => {
     const { sql } = await authenticateAtFe({
       connect,
@@ -280,7 +298,11 @@ function tryAsNewClient({ proxies, user, password }: ProbesOptions): Promise<str
       password,
       timeoutMs: NEW_CLIENT_ANSWER_MS,
     });
-    await sql.query(FE_PROBE_SQL).finally(() => sql.close());
+    try {
+      await (request === 'query' ? sql.query(FE_PROBE_SQL) : sql.ping?.());
+    } finally {
+      sql.close();
+    }
   };
 
   return connectToFirstReachable(proxies, queryThroughProxy, isPasswordError).then(

@@ -12,7 +12,7 @@ const PAUSE = { leastMs: 200, mostMs: 2000, shareOfWait: 1 / 2, shareOfLimit: 1 
 /** Each observation of a machine costs an SSH command. */
 const MACHINE_POLL_MS = 2000;
 /** A wait asks for everything this often, because it may end for a reason that its polls do not see. */
-const EVERYTHING_MS = 15_000;
+const EVERYTHING_MS = 30_000;
 
 /** Decides when a waiting run asks again, and for what. Times are milliseconds of a monotonic clock. */
 export class PollSchedule {
