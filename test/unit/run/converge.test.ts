@@ -76,6 +76,34 @@ describe('the deploy loop', () => {
     ]);
   });
 
+  it('counts that wait also if other steps run while the node starts', async () => {
+    const [from, to] = ['4.1.8', '4.1.10'].map(version => cluster([{}, {}, {}], { version })) as [
+      ClusterJson,
+      ClusterJson,
+    ];
+    const fleet = new ModelFleet(to, meets(to, deployed(from)));
+    const { observe, run } = fleet;
+    let [now, down, looksWhileDown] = [0, '', 0];
+    const clock = vi.spyOn(Date, 'now').mockImplementation(() => now);
+    fleet.run = operation => {
+      if (operation.kind === 'activate' && operation.service === 'starrocks-be')
+        [down, looksWhileDown] = [operation.host, 8];
+      return run(operation);
+    };
+    fleet.observe = async () => {
+      if (looksWhileDown === 0) return observe();
+      looksWhileDown--;
+      now += 1000;
+      return withBackends(fleet.world, down, { alive: false });
+    };
+
+    const { records } = await go(to, fleet).finally(() => clock.mockRestore());
+    const times = records
+      .filter(({ step }) => step.action === 'upgrade' && step.service === 'starrocks-be')
+      .map(({ startedAtMs, endedAtMs }) => Number(endedAtMs) - Number(startedAtMs));
+    expect(times).toEqual([8000, 8000, 8000]);
+  });
+
   it('starts the FE of a new machine before its BE, because others wait for it', async () => {
     const fleet = new ModelFleet(three, emptyWorld(three));
     await go(three, fleet);

@@ -22,6 +22,7 @@ import {
   type PostponedChange,
   type Step,
   stepTitle,
+  stoppedNodes,
 } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
@@ -103,6 +104,8 @@ class ConvergeLoop {
   readonly #optionalStepProblems: Problem[] = [];
   /** The index of the first record of the latest wave. */
   #latestWaveAt = 0;
+  /** The same for the latest wave that has stopped a node. */
+  #restartWaveAt: number | null = null;
   #world: World;
   /** Whether the last observation covered everything. A partial one may only switch tablet repair. */
   #isWorldFullyObserved = true;
@@ -280,13 +283,21 @@ class ConvergeLoop {
     return null;
   }
 
-  /** A step of the latest wave lasts for as long as the run waits for its node. */
+  /**
+   * A step of the latest wave lasts for as long as the run waits for its node. So does the latest restart, because other
+   * steps may run while its node starts.
+   */
   #addWaitToSteps(wait: Wait): void {
+    const isForStart =
+      (wait.limit_key === 'fe_ready' || wait.limit_key === 'be_ready') &&
+      wait.replica_obstacle === undefined;
+    const firstIndex = isForStart
+      ? (this.#restartWaveAt ?? this.#latestWaveAt)
+      : this.#latestWaveAt;
+
     for (const [index, record] of this.#records.entries()) {
       const isAwaited =
-        index >= this.#latestWaveAt &&
-        record.outcome === 'done' &&
-        isWaitForStep(wait, record.step);
+        index >= firstIndex && record.outcome === 'done' && isWaitForStep(wait, record.step);
       if (isAwaited) this.#records[index] = { ...record, endedAtMs: Date.now() };
     }
   }
@@ -321,6 +332,8 @@ class ConvergeLoop {
     if (repeatProblem !== null) return this.#result([repeatProblem]);
 
     this.#latestWaveAt = this.#records.length;
+    if (stoppedNodes(steps.flatMap(step => step.operations)).size > 0)
+      this.#restartWaveAt = this.#latestWaveAt;
     const problems = await runWave({
       steps,
       view,
