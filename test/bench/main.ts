@@ -1,6 +1,7 @@
 /**
  * `npm run bench [-- NAME …]`: the project's figures, as ratios and counts of one run. A few have a limit.
  */
+import { storyRelease, storyReleases } from '../e2e/played-releases.ts';
 import { aroundBackup } from './around-backup.ts';
 import { backUpManyTables } from './backup-tables.ts';
 import { checkBackup } from './check-backup.ts';
@@ -9,6 +10,7 @@ import { firstDeploy } from './first-deploy.ts';
 import { growth, refusals } from './growth.ts';
 import { largeCatalog, largeStatus } from './large-catalog.ts';
 import { growthOfRuns } from './large-cluster/times.ts';
+import { leaderTurn, rolloutCost } from './leader-turn.ts';
 import { patchUpgradeCost } from './patch-upgrade-cost.ts';
 import { replicaStates } from './replica-states.ts';
 import { startTimes } from './start-times.ts';
@@ -32,6 +34,9 @@ const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<s
   'replica-states': replicaStates,
   'patch-release': changeOfRelease,
   'patch-cost': patchUpgradeCost,
+  'leader-turn': leaderTurn,
+  'restart-cost': () => rolloutCost([storyRelease()]),
+  'upgrade-cost': () => rolloutCost(storyReleases()),
   'client-retry': clientRetry,
   'first-deploy': firstDeploy,
   logs: supportLogs,

@@ -10,14 +10,14 @@ import { auditedStatements, statementsByFrequency } from '../e2e/audit-log.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { storyReleases } from '../e2e/played-releases.ts';
 import { Project } from '../e2e/project.ts';
-import { CLIENT_DATABASE, WritingClient } from '../e2e/writing-client.ts';
+import { WritingClient } from '../e2e/writing-client.ts';
 import { labAvailable } from '../lab/available.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
 import { isReal } from '../lab/real-images.ts';
 import { importReleases } from '../lab/starrocks-images.ts';
 import { rounds } from './median.ts';
 import { bundleOfCommit } from './older-bundle.ts';
-import { failuresText, underSteadyClient } from './steady-client.ts';
+import { failuresText, isStatementOfClient, underSteadyClient } from './steady-client.ts';
 import { timed } from './waits.ts';
 
 /** The last release that logged in for each question, and asked for everything five times a second. */
@@ -27,9 +27,6 @@ const TARGETS = { shareOfStatements: 0.1, timesTheSteps: 1.25 };
 const LEAST_AGE_MS = 600_000;
 /** A restarted BE counts for others only after its second tablet report, and it reports once a minute. */
 const TWO_REPORTS_MS = 130_000;
-const STATEMENT_OF_CLIENT = new RegExp(
-  `^(INSERT INTO|SELECT COUNT\\(DISTINCT id\\) AS found FROM) ${CLIENT_DATABASE.slice(0, 12)}`,
-);
 
 interface Stage {
   readonly lab: Lab;
@@ -119,7 +116,7 @@ async function costOfChange(stage: Stage, program: string, version: string): Pro
   );
 
   const audited = await auditedStatements(stage.lab.hosts, beganAtMs);
-  const statements = audited.filter(statement => !STATEMENT_OF_CLIENT.test(statement));
+  const statements = audited.filter(statement => !isStatementOfClient(statement));
   if (statements.length === audited.length)
     throw new Error("The audit logs lack the client's statements.");
   return { statements, seconds, report, failures: failuresText(sent) };

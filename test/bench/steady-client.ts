@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Named } from '../e2e/cluster-yaml.ts';
+import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 
 export const KINDS = ['reads', 'INSERTs', 'loads'] as const;
 export type Kind = (typeof KINDS)[number];
@@ -16,21 +17,36 @@ export interface Sent {
   readonly error: string | null;
 }
 
+const FE_PORTS = { sql: 9030, http: 8030 };
+export const PROXY_PORTS = { sql: 3306, http: 8080 };
+
+const STATEMENT_OF_CLIENT = new RegExp(
+  `^(INSERT INTO|SELECT COUNT\\(DISTINCT id\\) AS found FROM) ${CLIENT_DATABASE.slice(0, 12)}`,
+);
+
+/** Whether the client has sent this statement of an audit log. */
+export const isStatementOfClient = (statement: string): boolean =>
+  STATEMENT_OF_CLIENT.test(statement);
+
 /** How long the client may need to be served, before and after the work. */
 const SERVED_MS = 60_000;
 
 /**
- * Runs `work` while a client sends three reads, three INSERTs and three Stream Loads a second to the tables of a
- * `WritingClient`. The client has a process of its own, so the pauses of a deploy in this one are not among its figures.
+ * Runs `work` while a client sends three reads, three INSERTs and three Stream Loads a second to the tables `orders` and `stock`,
+ * by default those of a `WritingClient`. The client has a process of its own, so the pauses of a deploy in this one are not among its figures.
  * @returns the result of `work`, and the statements that ended after it began
  */
 export async function underSteadyClient<T>(
   frontends: readonly Named[],
   work: () => Promise<T>,
+  { ports = FE_PORTS, database = CLIENT_DATABASE } = {},
 ): Promise<[result: T, sent: readonly Sent[]]> {
   const program = join(import.meta.dirname, 'steady-statements.ts');
   const client = fork(join(import.meta.dirname, '../../compiler/run.mjs'), [
     program,
+    database,
+    String(ports.sql),
+    String(ports.http),
     ...frontends.map(fe => fe.address),
   ]);
   const ended = once(client, 'exit');

@@ -1,5 +1,5 @@
 /**
- * `steady-statements.ts FE …`: the process of `underSteadyClient`. It repeats no statement, and shares no code with the
+ * `steady-statements.ts DATABASE SQL_PORT HTTP_PORT HOST …`: the process of `underSteadyClient`. It repeats no statement, and shares no code with the
  * probes of a deploy, whose figures it checks.
  */
 import { once } from 'node:events';
@@ -7,12 +7,11 @@ import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Connection, createConnection } from 'mysql2/promise';
-import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 import type { Kind, Sent } from './steady-client.ts';
 
 const EACH_MS = 1000 / 3;
 const ANSWER_MS = 20_000;
-const frontends = process.argv.slice(2);
+const [database, sqlPort, httpPort, ...frontends] = process.argv.slice(2);
 
 /** Stays with one FE until a connection to it breaks, as a driver does that knows all of them. */
 class Frontends {
@@ -34,7 +33,7 @@ class Frontends {
   }
 }
 
-/** Keeps its connection until that breaks, as a pool does. */
+/** Keeps its connection until that breaks, and tests it before each use, as the pool of the manual does. */
 function session(): (sql: string) => Promise<void> {
   const any = new Frontends();
   let connection: Connection | null = null;
@@ -47,13 +46,15 @@ function session(): (sql: string) => Promise<void> {
   const connect = async (host: string): Promise<Connection> => {
     const opened = await createConnection({
       host,
-      port: 9030,
+      port: Number(sqlPort),
       user: 'root',
       connectTimeout: ANSWER_MS,
     });
     return opened.on('error', () => drop(opened));
   };
   return async sql => {
+    const kept = connection;
+    await kept?.ping().catch(() => drop(kept));
     connection ??= await any.open(connect);
     const used = connection;
     await used.query({ sql, timeout: ANSWER_MS }).catch(error => {
@@ -82,8 +83,8 @@ async function put(
 function loader(): (row: number) => Promise<void> {
   const any = new Frontends();
   return async row => {
-    const path = `/api/${CLIENT_DATABASE}/stock/_stream_load`;
-    const first = await any.open(host => put(`http://${host}:8030${path}`, `${row}\n`));
+    const path = `/api/${database}/stock/_stream_load`;
+    const first = await any.open(host => put(`http://${host}:${httpPort}${path}`, `${row}\n`));
     const { answer } = first.location === undefined ? first : await put(first.location, `${row}\n`);
     const { Status, Message } = JSON.parse(answer);
     if (Status !== 'Success' && Status !== 'Publish Timeout') throw new Error(Message ?? answer);
@@ -106,8 +107,8 @@ process.on('disconnect', () => process.exit());
 const [read, insert] = [session(), session()];
 await Promise.all([
   keepSending('reads', row =>
-    read(`SELECT COUNT(DISTINCT id) AS found FROM ${CLIENT_DATABASE}.stock WHERE id <= ${row}`),
+    read(`SELECT COUNT(DISTINCT id) AS found FROM ${database}.stock WHERE id <= ${row}`),
   ),
-  keepSending('INSERTs', row => insert(`INSERT INTO ${CLIENT_DATABASE}.orders VALUES (${row})`)),
+  keepSending('INSERTs', row => insert(`INSERT INTO ${database}.orders VALUES (${row})`)),
   keepSending('loads', loader()),
 ]);

@@ -225,7 +225,7 @@ async function restartedByHand(lab: Lab): Promise<Measured> {
 }
 
 /** Returns whether the leader showed the BE alive again in time. */
-async function restarted(host: LabHost): Promise<boolean> {
+export async function restarted(host: LabHost): Promise<boolean> {
   const row = async () =>
     (await ask(host.address, 'SHOW BACKENDS'))?.find(({ IP }) => IP === host.address);
   const before = (await row())?.['LastStartTime'];
@@ -242,7 +242,7 @@ async function settle(lab: Lab): Promise<void> {
     throw new Error('The tablets stay unhealthy, although nobody writes.');
 }
 
-async function isHealthy(lab: Lab): Promise<boolean> {
+export async function isHealthy(lab: Lab): Promise<boolean> {
   const totals = parseTabletTotals((await ask(lab.host(0).address, SHOW_STATISTIC)) ?? []);
   return totals.known && totals.value.unhealthy === 0;
 }
@@ -255,7 +255,7 @@ function sentAtBackends({ report, sent }: Deployed): Sent[] {
   return sent.filter(({ end }) => changing(end) === 'starrocks-be');
 }
 
-function measuredLines(name: string, { isWhole, seconds, sent }: Measured): string[] {
+export function measuredLines(name: string, { isWhole, seconds, sent }: Measured): string[] {
   const failed = sent.filter(({ error }) => error !== null);
   const pauses = KINDS.map(kind => `${kind} ${longestPause(sent, kind).toFixed(1)} s`);
   const firsts = KINDS.flatMap(kind => failed.filter(one => one.kind === kind).slice(0, 3));
