@@ -3,6 +3,7 @@ import { shellLine } from '#compiler/base/shell-words.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import type { Plan } from '../planner/plan/plan.ts';
+import { stopsWholeCluster } from '../planner/rules/stop-gates.ts';
 import { overdueLoadNotes } from '../planner/verify/transaction-advice.ts';
 import {
   buildView,
@@ -15,12 +16,14 @@ import type { MachineOperation } from '../planner/world/machine-operations.ts';
 import { RolloutCounter } from '../planner/world/runs/rollout-counter.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
+import { ProxyWriteDelay } from '../remote/machine/proxies/write-delay.ts';
 import { feFolderOnHost } from '../remote/machine/session/requests.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import { type SimulatedClients, startSimulatedClients } from './clients/simulate-clients.ts';
 import { type ConvergeResult, converge } from './converge.ts';
 import type { StepRecord } from './converge-types.ts';
 import { FrontendFallback } from './frontend-fallback.ts';
+import { LeaderTurn } from './leader/leader-turn.ts';
 import type { ClusterMachines } from './machines/cluster-machines.ts';
 import type { OpenRunRecorder } from './records/open-run-recorder.ts';
 import { recordCommit, recordingCommitFirst } from './records/record-commit.ts';
@@ -69,13 +72,23 @@ export async function applyPlan(
       ),
   });
 
-  const { fleet, prepareBeforeSteps } = startSimulatedClients(
+  const { fleet: probedFleet, prepareBeforeSteps } = startSimulatedClients(
     options,
     machines,
     clients,
     repairedWorld,
   );
-  const jobWaiter = jobWaiterOfRun(options, machines);
+  const leaderTurn = new LeaderTurn(
+    {
+      hosts: stopsWholeCluster(request) ? [] : cluster.hosts,
+      cluster: liveCluster.members.leaderChange,
+      delay: new ProxyWriteDelay(machines.connections),
+      signal,
+    },
+    repairedWorld,
+  );
+  const fleet = leaderTurn.watch(probedFleet);
+  const jobWaiter = jobWaiterOfRun(options, machines, leaderTurn);
   const recordFallback = (digests: readonly string[]) => recorder.recordFallback(digests);
   const fallback =
     request.intent === 'converge'
@@ -114,11 +127,12 @@ export async function applyPlan(
       currentRequest: requestAtEachWave(options),
       tabletDetails,
     },
-  );
+  ).finally(() => leaderTurn.endDelay());
   const result = (await fallback?.afterDeploy(converged)) ?? converged;
 
   const notes = [
     ...jobWaiter.notes,
+    ...leaderTurn.notes,
     ...machines.notes,
     ...(signal.aborted ? [] : await showNewDisks(cluster, machines, result)),
     ...overdueLoadNotes(cluster, result.world, liveCluster.statements.runningLoadsWaiter.overdue),

@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { OpenTransaction } from '#deploy/planner/world/replicas/drain-facts.ts';
-import { readOpenTransactions } from '#deploy/remote/starrocks/loads/open-transactions.ts';
+import {
+  readOpenTransactions,
+  readUnfinishedTransactions,
+} from '#deploy/remote/starrocks/loads/open-transactions.ts';
 import {
   combineJobs,
   RunningLoadsWaiter,
@@ -173,6 +176,24 @@ it('the wait for running loads names the oldest one that is left', async () => {
   });
   expect(said).toEqual([
     expect.stringMatching(/^2 loads left, the oldest load_2 in shop \(since [\d:]{8} UTC\)$/),
+  ]);
+});
+
+it('a long Stream Load that has just committed is unfinished, and as young as its commit', async () => {
+  const frontends = recordedRows('healthy', 'SHOW FRONTENDS');
+  const committed = {
+    TransactionId: '1',
+    Label: 'load',
+    TransactionStatus: 'COMMITTED',
+    LoadJobSourceType: 'BACKEND_STREAMING',
+    PrepareTime: '2020-01-01 00:00:00',
+    CommitTime: frontends[0]?.['LastHeartbeat'],
+  };
+  const query = async (text: string) => (text === 'SHOW FRONTENDS' ? frontends : [committed]);
+
+  const sql = { query } as unknown as SqlConnection;
+  expect(await readUnfinishedTransactions(sql, [{ id: '10004', name: 'shop' }])).toMatchObject([
+    { is_streamed: true, is_prepared: false, age_seconds: expect.closeTo(0, -1) },
   ]);
 });
 

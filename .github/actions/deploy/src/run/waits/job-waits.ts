@@ -35,6 +35,8 @@ import {
   type RunningJobs,
 } from '../../remote/starrocks/loads/running-jobs.ts';
 import type { ConvergeOptions } from '../converge-types.ts';
+import type { LeaderTurn } from '../leader/leader-turn.ts';
+import { BRIEF_LOAD_SECONDS } from '../leader/long-loaders.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import type { RunOptions } from '../run-state.ts';
 
@@ -45,6 +47,8 @@ interface JobWaiterOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal'
   ) => Promise<KnownOrUnknown<RunningJobs>>;
   /** Reads the open loads that began while a BE was away. [] says that the last one has just ended, and null that there are none. */
   readonly readLoadsWithoutBackend?: (leader: string) => Promise<readonly OpenTransaction[] | null>;
+  /** Keeps new loads away from the leader, where proxies can do that. */
+  readonly leaderTurn?: Pick<LeaderTurn, 'delayLoaders' | 'endDelay'> | undefined;
   /** How long a run waits for jobs before one restart. If it may interrupt them, all its waits share this time. */
   readonly waitLimitMs: number;
   /** Whether the run may restart nodes once `waitLimitMs` is used up, even if jobs still run. */
@@ -69,6 +73,7 @@ const SCHEDULED_WAIT_SECONDS = 2 * 3600;
 interface Turn {
   /** The keys of the nodes that are to stop. */
   readonly nodes: string;
+  readonly steps: readonly Step[];
   readonly startedAtMs: number;
   /** The ids of the loads that were open when the wait for loads began. Later ones never hold the stop back for long. */
   earlierLoadIds?: ReadonlySet<string>;
@@ -76,15 +81,22 @@ interface Turn {
   otherJobs?: 'running' | 'ended';
   /** Counts towards the limit of the pause. */
   waitedMs: number;
+  /** The part of `waitedMs` until the last loads of delayed loaders had ended. Other loads get their pause after that. */
+  lastLoadsMs: number;
   isOver: boolean;
 }
 
 /** The reason why a stop waits. */
 interface Obstacle {
-  /** `work` fails the run if it outlasts the limit, and `unread` may be such work. `pause` is only a better moment. */
-  readonly kind: 'work' | 'unread' | 'pause';
+  /**
+   * `work` fails the run if it outlasts the limit, and `unread` may be such work. `pause` is only a better moment. So are
+   * `last loads`, but their end is certain to bring it, because their successors wait at the proxies.
+   */
+  readonly kind: 'work' | 'unread' | 'pause' | 'last loads';
   readonly text: string;
 }
+
+const mayFailRun = ({ kind }: Obstacle): boolean => kind === 'work' || kind === 'unread';
 
 /**
  * Delays node restarts while StarRocks runs jobs that a restart would make fail or start over. A stop waits for the loads
@@ -139,7 +151,7 @@ export class RunningJobWaiter {
       return false;
     }
 
-    const turn = this.#turnOf(steps);
+    const turn = await this.#turnOf(steps);
     const needsReplicas = harm !== 'no loads' && backendsAtReplicaGate(steps, view).length > 0;
     let isGateOutdated = false;
     const readObstacle = async (): Promise<Obstacle | null> => {
@@ -159,7 +171,7 @@ export class RunningJobWaiter {
       obstacle.kind === 'unread' &&
       (mayInterruptJobs || (isLeaderFull && stopsOnlyFrontends(steps, view)));
     if (this.#timeLeftMs(obstacle, turn) <= 0 || passesUnreadJobs) {
-      if (!mayInterruptJobs && !passesUnreadJobs && obstacle.kind !== 'pause')
+      if (!mayInterruptJobs && !passesUnreadJobs && mayFailRun(obstacle))
         return jobsRunningProblem(obstacle.text, waitLimitMs / 1000, isLeaderFull);
       this.#disturbedJobs.add(obstacle.text);
       return this.#goOn(turn);
@@ -172,10 +184,11 @@ export class RunningJobWaiter {
       performance.now() < roundEndsAtMs &&
       !signal.aborted
     ) {
-      const isForPause = obstacle.kind === 'pause';
-      const aim = isForPause
-        ? 'for a pause between the loads'
-        : `until these have finished: ${obstacle.text}`;
+      const isForPause = !mayFailRun(obstacle);
+      const aim =
+        obstacle.kind === 'pause'
+          ? 'for a pause between the loads'
+          : `until these have finished: ${obstacle.text}`;
       const activity = `waiting ${aim} ${sinceText(turn.startedAtMs)}`;
       onProgress({ host: null, service: null, activity });
 
@@ -190,10 +203,19 @@ export class RunningJobWaiter {
     return true;
   }
 
-  #turnOf(steps: readonly Step[]): Turn {
+  async #turnOf(steps: readonly Step[]): Promise<Turn> {
     const nodes = [...stoppedNodes(steps.flatMap(step => step.operations))].join();
-    if (this.#turn?.nodes !== nodes)
-      this.#turn = { nodes, startedAtMs: Date.now(), waitedMs: 0, isOver: false };
+    if (this.#turn?.nodes === nodes) return this.#turn;
+
+    await this.#options.leaderTurn?.endDelay();
+    this.#turn = {
+      nodes,
+      steps,
+      startedAtMs: Date.now(),
+      waitedMs: 0,
+      lastLoadsMs: 0,
+      isOver: false,
+    };
     return this.#turn;
   }
 
@@ -225,26 +247,53 @@ export class RunningJobWaiter {
         .filter(load => loadsWithoutBackend.every(({ id }) => id !== load.id)),
     ];
 
+    const isListed = jobs.value.loads !== null;
+    const lastLoads = isListed && !isBlacklisted ? await this.#delayLoaders(turn, loads) : null;
+    if (lastLoads?.length) turn.lastLoadsMs = turn.waitedMs;
+
     const work = [
       ...[...counts].map(([kind, count]) => plural(count, kind)),
       ...(protectedLoads.length === 0 ? [] : [loadsText(protectedLoads)]),
     ];
     if (work.length > 0) return { kind: 'work', text: work.join(', ') };
-    return isBlacklisted || loads.length === 0 ? null : { kind: 'pause', text: loadsText(loads) };
+    if (lastLoads?.length) return { kind: 'last loads', text: loadsText(lastLoads) };
+
+    // The proxies make the pause between brief loads themselves. One of the first loads may still become a long one.
+    const needsPause = ({ id, age_seconds }: OpenTransaction): boolean =>
+      lastLoads === null ||
+      age_seconds > BRIEF_LOAD_SECONDS ||
+      turn.earlierLoadIds?.has(id) === true;
+    const others = isBlacklisted ? [] : loads.filter(needsPause);
+    return others.length === 0 ? null : { kind: 'pause', text: loadsText(others) };
+  }
+
+  /** No loader waits for a backup or another job, after which the wait for loads begins anew. */
+  async #delayLoaders(
+    { steps, otherJobs }: Turn,
+    loads: readonly OpenTransaction[],
+  ): Promise<readonly OpenTransaction[] | null> {
+    const { leaderTurn } = this.#options;
+    if (otherJobs !== 'running') return (await leaderTurn?.delayLoaders(steps, loads)) ?? null;
+
+    await leaderTurn?.endDelay();
+    return null;
   }
 
   #waitForLoadsAnew(turn: Turn): void {
     turn.otherJobs = 'ended';
     turn.waitedMs = 0;
+    turn.lastLoadsMs = 0;
     delete turn.earlierLoadIds;
     if (!this.#options.mayInterruptJobs) this.#remainingWaitMs = this.#options.waitLimitMs;
   }
 
-  #timeLeftMs({ kind }: Obstacle, { waitedMs }: Turn): number {
-    if (kind !== 'pause') return this.#remainingWaitMs;
+  #timeLeftMs(obstacle: Obstacle, { waitedMs, lastLoadsMs }: Turn): number {
+    if (mayFailRun(obstacle)) return this.#remainingWaitMs;
 
-    const { mayInterruptJobs, pauseLimitMs = PAUSE_LIMIT_MS } = this.#options;
-    const leftMs = pauseLimitMs - waitedMs;
+    const { mayInterruptJobs, waitLimitMs, pauseLimitMs = PAUSE_LIMIT_MS } = this.#options;
+    // A loader may begin its last load just before the first loads end.
+    const leftMs =
+      (obstacle.kind === 'pause' ? lastLoadsMs + pauseLimitMs : 2 * waitLimitMs) - waitedMs;
     return mayInterruptJobs ? Math.min(leftMs, this.#remainingWaitMs) : leftMs;
   }
 
@@ -268,6 +317,7 @@ export class RunningJobWaiter {
 export function jobWaiterOfRun(
   { desired, request, windowUse, onProgress, signal }: RunOptions,
   { liveCluster }: Pick<ClusterMachines, 'liveCluster'>,
+  leaderTurn?: LeaderTurn,
 ): RunningJobWaiter {
   const { timeouts, interrupt_jobs = false } = desired.cluster;
   const isPatient = windowUse === 'only-waiting' && !interrupt_jobs;
@@ -276,6 +326,7 @@ export function jobWaiterOfRun(
   return new RunningJobWaiter({
     readRunningJobs: (leader, counted) => liveCluster.members.runningJobs(leader, counted),
     readLoadsWithoutBackend: leader => liveCluster.statements.loadsWithoutBackend(leader),
+    leaderTurn,
     onProgress,
     signal,
     // A person who gives the option has usually waited for these jobs already.
@@ -323,8 +374,8 @@ function stopsOnlyFrontends(steps: readonly Step[], view: ClusterView): boolean 
  *   already comes first, and one that began while another BE was away: it needs both BEs that are left.
  * - `no loads`: the steps have done that, and no new load uses their BEs.
  * - `all jobs`: a BE stops while new loads still choose it, although a blacklist could prevent that.
- * - `all jobs, unavoidably`: nothing keeps new loads away from the leader, or from a compute node without a blacklist, and
- *   they fail in an accepted outage anyway. Under loads that never pause, such a node could never restart.
+ * - `all jobs, unavoidably`: only a proxy keeps new loads away from the leader, nothing keeps them from a compute node without
+ *   a blacklist, and they fail in an accepted outage anyway. Under loads that never pause, such a node could never restart.
  */
 type HarmToJobs = 'long jobs' | 'no loads' | 'all jobs' | 'all jobs, unavoidably';
 

@@ -9,6 +9,9 @@ export interface OpenTransaction {
   readonly is_prepared: boolean;
   /** A task of a routine load, which StarRocks repeats if it fails. */
   readonly is_repeated?: true;
+  /** A Stream Load, with or without the transaction interface. */
+  readonly is_streamed?: true;
+  /** Since it began. For a committed transaction, since its commit. */
   readonly age_seconds: number;
   /** StarRocks aborts it after this time; null if the release does not tell. */
   readonly seconds_until_timeout: number | null;

@@ -18,10 +18,12 @@ import { type BlacklistKind, observeBlacklist } from '../nodes/blacklist.ts';
 import { readClientsOfRoot } from '../nodes/user-connections.ts';
 import { FeChoice } from '../session/fe-choice.ts';
 import type { ClusterAccess } from './cluster-access.ts';
+import { LiveLeaderChange } from './leader-change.ts';
 
 /** Reads the FEs' view of the cluster: its members, the blacklists, and the jobs that run. */
 export class LiveMembers {
   readonly #access: ClusterAccess;
+  readonly leaderChange: LiveLeaderChange;
   /** Every FE that has led during this run. */
   readonly #leadersDuringRun = new Set<string>();
   /** The address of each host name under which a node is registered; null for a name that could not be resolved. */
@@ -32,6 +34,7 @@ export class LiveMembers {
 
   constructor(access: ClusterAccess) {
     this.#access = access;
+    this.leaderChange = new LiveLeaderChange(access);
   }
 
   /** Reads the cluster's members as the leader lists them. Begins with the FE that answered last time. */

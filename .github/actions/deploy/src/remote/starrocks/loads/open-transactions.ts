@@ -6,12 +6,18 @@ import type { SqlConnection } from '../session/client.ts';
 import { parseFrontendRows, type SqlRow, SqlRowReader } from '../session/rows.ts';
 import { emptyRowsOnNotFoundError } from '../session/sql-failure.ts';
 
-/** Nobody has to wait for a committed transaction: its replicas are already chosen, and a majority of them is enough. */
-const UNCOMMITTED = new Set(['PREPARE', 'PREPARED']);
+/** No BE has to wait for a committed transaction: its replicas are already chosen, and a majority of them is enough. */
+const UNCOMMITTED = ['PREPARE', 'PREPARED'];
+
+const STREAM_LOAD_SOURCES = [
+  'BACKEND_STREAMING',
+  'FRONTEND_STREAMING',
+  'MULTI_STATEMENT_STREAMING',
+];
 
 /** On object storage, each compaction is a transaction too. StarRocks repeats one that a restart ends. */
-const isOpenLoad = (row: SqlRow): boolean =>
-  UNCOMMITTED.has(row['TransactionStatus'] ?? '') && row['LoadJobSourceType'] !== 'LAKE_COMPACTION';
+const isLoadIn = (states: readonly string[], row: SqlRow): boolean =>
+  states.includes(row['TransactionStatus'] ?? '') && row['LoadJobSourceType'] !== 'LAKE_COMPACTION';
 
 export const showRunningTransactionsStatement = ({ id }: Database): string =>
   `SHOW PROC '/transactions/${sanitizeNumericId(id)}/running'`;
@@ -21,9 +27,21 @@ export const showRunningTransactionsStatement = ({ id }: Database): string =>
  * @param databases null for all
  * @throws SqlFailure
  */
-export async function readOpenTransactions(
+export const readOpenTransactions = (
   sql: SqlConnection,
   databases: readonly Database[] | null,
+): Promise<OpenTransaction[]> => readTransactions(sql, databases, UNCOMMITTED);
+
+/** The same with the committed ones, whose clients get their answer from the leader only when the rows are visible. */
+export const readUnfinishedTransactions = (
+  sql: SqlConnection,
+  databases: readonly Database[] | null,
+): Promise<OpenTransaction[]> => readTransactions(sql, databases, [...UNCOMMITTED, 'COMMITTED']);
+
+async function readTransactions(
+  sql: SqlConnection,
+  databases: readonly Database[] | null,
+  states: readonly string[],
 ): Promise<OpenTransaction[]> {
   const open: { readonly database: Database; readonly row: SqlRow }[] = [];
   for (const database of databases ?? (await listDatabasesWithTransactions(sql))) {
@@ -31,7 +49,7 @@ export async function readOpenTransactions(
     const rows = await sql
       .query(showRunningTransactionsStatement(database))
       .catch(emptyRowsOnNotFoundError);
-    for (const row of rows) if (isOpenLoad(row)) open.push({ database, row });
+    for (const row of rows) if (isLoadIn(states, row)) open.push({ database, row });
   }
   if (open.length === 0) return [];
 
@@ -77,7 +95,10 @@ function parseTransaction(database: Database, row: SqlRow, now: number): OpenTra
     label: columns.text('Label'),
     is_prepared,
     ...(row['LoadJobSourceType'] === 'ROUTINE_LOAD_TASK' && { is_repeated: true }),
-    age_seconds: secondsSince('PrepareTime'),
+    ...(STREAM_LOAD_SOURCES.includes(row['LoadJobSourceType'] ?? '') && { is_streamed: true }),
+    age_seconds: secondsSince(
+      row['TransactionStatus'] === 'COMMITTED' ? 'CommitTime' : 'PrepareTime',
+    ),
     seconds_until_timeout: secondsLeft > 0 ? secondsLeft : null,
   };
 }

@@ -133,7 +133,7 @@ export async function readWritingLoads(
   );
 }
 
-const isAwaitedByClient = ({ is_repeated, database }: OpenTransaction): boolean =>
+export const isAwaitedByClient = ({ is_repeated, database }: OpenTransaction): boolean =>
   is_repeated !== true && ![STATISTICS_DATABASE, WRITE_CHECK_DATABASE].includes(database.name);
 
 /**
