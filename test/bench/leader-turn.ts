@@ -4,7 +4,7 @@ import { auditedStatements, statementsByFrequency } from '../e2e/audit-log.ts';
 import { clusterYaml } from '../e2e/cluster-yaml.ts';
 import { storyRelease } from '../e2e/played-releases.ts';
 import { Project } from '../e2e/project.ts';
-import { WritingClient } from '../e2e/writing-client.ts';
+import { CLIENT_DATABASE, WritingClient } from '../e2e/writing-client.ts';
 import { ask } from '../faults/ask.ts';
 import { labAvailable } from '../lab/available.ts';
 import { must } from '../lab/hardship.ts';
@@ -13,6 +13,7 @@ import { isReal } from '../lab/real-images.ts';
 import { importReleases, importStarRocks } from '../lab/starrocks-images.ts';
 import { importProxies } from '../lab/tool-images.ts';
 import { rounds } from './median.ts';
+import { besideOverlappingLoaders } from './overlapping-loaders.ts';
 import { isStatementOfClient, PROXY_PORTS, underSteadyClient } from './steady-client.ts';
 import { isHealthy, measuredLines, restarted } from './under-writes.ts';
 import { timed, until, waitForOwnTables } from './waits.ts';
@@ -29,7 +30,7 @@ interface Stage {
   readonly backends: readonly LabHost[];
 }
 
-/** A restart of the leader of three FEs and one BE, beside `docker restart` of the leader. */
+/** A restart of the leader of three FEs and one BE, beside `docker restart` of the leader. At the end, under long loads. */
 export const leaderTurn = (): AsyncGenerator<string> =>
   onCluster([storyRelease()], 1, async function* (stage) {
     const restartOnly = async (host: LabHost) =>
@@ -48,6 +49,15 @@ export const leaderTurn = (): AsyncGenerator<string> =>
         restartedFe(stage.lab, nextLeader),
       );
     }
+
+    const { address } = stage.lab.host(0);
+    const [[report, seconds], { transactions, failures }] = await besideOverlappingLoaders(
+      [address, address],
+      CLIENT_DATABASE,
+      async () => timed(restartOnly(await leaderOf(stage.lab))),
+    );
+    yield `beside two loaders that overlap: ${report.outcome} after ${seconds.toFixed(0)} s; ${failures.length} requests of ${transactions} transactions failed`;
+    yield* [...failures, ...report.dangers].map(line => `  ${line}`);
   });
 
 /**

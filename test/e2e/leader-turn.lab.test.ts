@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { RECOMMENDED_RELEASE, RELEASE_SERIES } from '#compiler/releases/release-table.ts';
+import { besideOverlappingLoaders } from '../bench/overlapping-loaders.ts';
 import { PROXY_PORTS, underSteadyClient } from '../bench/steady-client.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
@@ -20,9 +20,6 @@ const LAST_OF_3_5 = RELEASE_SERIES.find(({ name }) => name === '3.5')?.newestPat
 const RELEASES = isReal ? [storyRelease()] : [LAST_OF_3_5, RECOMMENDED_RELEASE, NEWEST_RELEASE];
 
 const DATABASE = 'shop';
-
-/** Longer than all clients would wait for a load. */
-const TRANSACTION_MS = 40_000;
 
 function story(version: string): void {
   let lab: Lab;
@@ -73,32 +70,6 @@ function story(version: string): void {
     return counted.flatMap(({ kind, error }) => (error === null ? [] : `${kind}: ${error}`));
   }
 
-  /** Commits one transaction after the other through a proxy. Returns the answers that are no success. */
-  async function keepLoading(
-    proxy: string,
-    table: string,
-    isOver: () => boolean,
-  ): Promise<string[]> {
-    const failures: string[] = [];
-    for (let round = 1; !isOver(); round += 1) {
-      const headers = {
-        authorization: `Basic ${btoa('root:')}`,
-        db: DATABASE,
-        table,
-        label: `${table}-${round}`,
-      };
-      for (const verb of ['begin', 'load', 'prepare', 'commit']) {
-        const request = verb === 'load' ? { method: 'PUT', body: '0\n' } : { method: 'POST' };
-        const url = `http://${proxy}:${PROXY_PORTS.http}/api/transaction/${verb}`;
-        const answer = await (await fetch(url, { ...request, headers })).text();
-        if (!/"Status": ?"OK"/.test(answer))
-          failures.push(`${verb} of ${headers.label}: ${answer}`);
-        if (verb === 'load' && !isOver()) await sleep(TRANSACTION_MS);
-      }
-    }
-    return failures;
-  }
-
   it('no Stream Load through a proxy fails while the leader restarts, and no statement unless its session is cut', async () => {
     const failures = await failuresDuring(async () => expect(await restartLeader()).toEqual([]));
 
@@ -111,15 +82,13 @@ function story(version: string): void {
   if (version !== storyRelease()) return;
 
   it('two loaders that never pause together delay that restart, and lose no transaction', async () => {
-    let isOver = false;
-    const first = keepLoading(cluster.host(0).address, 'orders', () => isOver);
-    await sleep(TRANSACTION_MS / 2);
-    const second = keepLoading(cluster.host(1).address, 'stock', () => isOver);
-
-    const warnings = await restartLeader().finally(() => {
-      isOver = true;
-    });
-    expect([...warnings, ...(await first), ...(await second)]).toEqual([]);
+    const proxies = [cluster.host(0).address, cluster.host(1).address] as const;
+    const [warnings, { failures }] = await besideOverlappingLoaders(
+      proxies,
+      DATABASE,
+      restartLeader,
+    );
+    expect([...warnings, ...failures]).toEqual([]);
   });
 
   it('INSERTs and Stream Loads fail while Docker alone restarts the leader', async () => {
