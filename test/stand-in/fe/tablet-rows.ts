@@ -79,7 +79,7 @@ export function tabletFolder(state: ClusterState, path: string, zone: string): T
         one.id,
         one.database,
         one.table,
-        one.is_loading ? 'LOADING' : 'PREPARED',
+        one.is_loading ? 'BEFORE_LOAD' : 'PREPARED',
       ]),
     );
   if (path === 'transactions')
