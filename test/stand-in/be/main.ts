@@ -1,4 +1,3 @@
-import { refusalOfRequest } from './http-login.ts';
 import { readFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type Server } from 'node:net';
@@ -17,6 +16,7 @@ import { changedSettings, judgeBeConf, LiveConfig } from './be-config.ts';
 import { Exit } from './exit.ts';
 import type { NodeType } from './heartbeat-message.ts';
 import { type BackendProcess, serveHeartbeats } from './heartbeat-server.ts';
+import { refusalOfRequest } from './http-login.ts';
 import { beMetrics } from './metrics.ts';
 import { openStorage, type StoragePath, testDisks } from './storage.ts';
 import { streamLoad } from './stream-load.ts';
