@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
-import { isReal, patience } from '../lab/real-images.ts';
+import { patience } from '../lab/real-images.ts';
 import { codesOf, problemsOf } from './cluster.ts';
 import { runIn } from './command-line.ts';
 import { epilogue } from './epilogue.ts';
@@ -67,9 +67,8 @@ describeInLab('a cluster that grows from one machine to three', () => {
     });
     expect([problemsOf(report), await commit]).toEqual([[], 'committed']);
 
-    // The stand-in keeps no rows of a transaction.
-    if (isReal)
-      expect(await sql(`SELECT id FROM sales.customers WHERE id = ${id}`)).toHaveLength(1);
+    const rows = await sql('SELECT * FROM sales.customers LIMIT 1000');
+    expect(rows.filter(row => row['id'] === String(id))).toHaveLength(1);
   }
 
   const firstBackend = () =>

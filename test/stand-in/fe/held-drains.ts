@@ -1,19 +1,22 @@
 /** What keeps replicas on a BE that drains: a prepared transaction of their table, and its colocation group. */
 
 import type { IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { now, timeIn } from '../process/clock.ts';
 import { scaled } from '../process/pace.ts';
 import type { Backend, ClusterState } from './cluster-state.ts';
 import type { FeConfig } from './fe-config.ts';
 import type { FrontendProcess } from './frontend-process.ts';
-import type { WrittenTable } from './written-tables.ts';
+import { alterTables, type WrittenTable } from './written-tables.ts';
 
-/** Of the transaction interface. It keeps no rows, so a commit only ends it. */
+/** Of the transaction interface. Unlike a real one, it survives every restart before it is prepared too. */
 export interface PreparedTransaction {
   readonly id: number;
   readonly label: string;
   readonly database: string;
   readonly table: string;
+  /** The first column of each line. A proxy sends an FE no body, so a load through it has none. */
+  readonly rows?: readonly number[];
   /** It has begun, and is not prepared yet. */
   readonly is_loading?: true;
   /** In ms. */
@@ -24,25 +27,39 @@ export interface PreparedTransaction {
 export async function answerTransaction(
   fe: FrontendProcess,
   verb: string,
-  { headers }: IncomingMessage,
+  request: IncomingMessage,
 ): Promise<string> {
   const [label = '', database = '', table = ''] = ['label', 'db', 'table'].map(name =>
-    headers[name]?.toString(),
+    request.headers[name]?.toString(),
   );
+  const failed = (Message: string) => JSON.stringify({ Status: 'FAILED', Message });
   const isMeant = (one: PreparedTransaction): boolean =>
     one.label === label && one.database === database;
-  if (verb !== 'begin' && fe.replication.state?.prepared?.some(isMeant) !== true) {
-    const Message = `class com.starrocks.common.StarRocksException: No transaction found with db[${database}] and label[${label}]`;
-    return JSON.stringify({ Status: 'FAILED', Message });
+  const open = fe.replication.state?.prepared?.find(isMeant);
+  if (verb !== 'begin' && open === undefined)
+    return failed(
+      `class com.starrocks.common.StarRocksException: No transaction found with db[${database}] and label[${label}]`,
+    );
+
+  const body = verb === 'load' ? await text(request).catch(() => '') : '';
+  const lines = body.split('\n').filter(Boolean);
+  const rows = [...(open?.rows ?? []), ...lines.map(line => Number.parseInt(line, 10))];
+  try {
+    await fe.replication.change((state, id) => {
+      const others = (state.prepared ?? []).filter(one => !isMeant(one));
+      const transaction = { id, label, database, table, rows, time: now() };
+      if (verb === 'begin' || open === undefined)
+        return { ...state, prepared: [...others, { ...transaction, is_loading: true }] };
+      if (verb === 'load') return { ...state, prepared: [...others, { ...open, rows }] };
+      if (verb === 'prepare') return { ...state, prepared: [...others, transaction] };
+
+      return (verb === 'commit' ? rows : [])
+        .map(row => ({ kind: 'insertRow', database, table: open.table, row }) as const)
+        .reduce<ClusterState>(alterTables, { ...state, prepared: others });
+    });
+  } catch (error) {
+    return failed(error instanceof Error ? error.message : String(error));
   }
-  await fe.replication.change((state, id) => {
-    const others = (state.prepared ?? []).filter(one => !isMeant(one));
-    const transaction = { id, label, database, table, time: now() };
-    if (verb === 'begin')
-      return { ...state, prepared: [...others, { ...transaction, is_loading: true }] };
-    if (verb === 'load') return state;
-    return { ...state, prepared: verb === 'prepare' ? [...others, transaction] : others };
-  });
   return JSON.stringify({ Label: label, Status: 'OK', Message: '' }, null, 2);
 }
 
