@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -44,14 +44,25 @@ interface Harness {
   readonly replaced: typeof REPLACED;
 }
 
-const onSite = (root: string, { folder, replaced }: Harness): Plugin => ({
+/** A harness may have its own clock.ts too. */
+const clockOf = ({ folder }: Harness): string =>
+  join(existsSync(join(folder, 'clock.ts')) ? folder : HERE, 'clock.ts');
+
+const onSite = (root: string, harness: Harness): Plugin => ({
   name: 'on-site',
   setup({ onLoad, onResolve }) {
+    const { folder, replaced } = harness;
     const sources = join(root, SOURCES);
     const text = JSON.stringify;
     const made = (contents: string) => ({ contents, resolveDir: HERE });
 
-    onResolve({ filter: /^#deploy\// }, ({ path }) => ({ path: path.replace('#deploy', sources) }));
+    // A harness may import a file that only later versions have.
+    onResolve({ filter: /^#deploy\// }, ({ path }) => {
+      const own = path.replace('#deploy', sources);
+      return {
+        path: existsSync(own) ? own : path.replace('#deploy', join(HERE, '../../..', SOURCES)),
+      };
+    });
     // The harness imports from this folder, which 0.11.0 and earlier do not have.
     onResolve({ filter: /^#compiler\/base\// }, ({ path }) => ({
       path: path.replace('#compiler', join(HERE, '../../../compiler')),
@@ -77,7 +88,7 @@ const onSite = (root: string, { folder, replaced }: Harness): Plugin => ({
     onResolve({ filter: /^node:timers\/promises$/ }, ({ path }) => ({ path, namespace: 'clock' }));
     onLoad({ filter: /./, namespace: 'clock' }, () =>
       made(
-        "import { timers } from './clock.ts'; export const { setTimeout, setImmediate } = timers;",
+        `import { timers } from ${text(clockOf(harness))}; export const { setTimeout, setImmediate } = timers;`,
       ),
     );
 
@@ -101,7 +112,7 @@ async function loadBundle<Exports>(harness: Harness, root: string): Promise<Expo
       platform: 'node',
       format: 'cjs',
       loader: { '.sh': 'text', '.lua': 'text', '.yml': 'text', '.md': 'text' },
-      inject: [join(HERE, 'clock.ts')],
+      inject: [clockOf(harness)],
       nodePaths: [join(HERE, '../../../node_modules')],
       plugins: [onSite(resolve(root), harness)],
       logLevel: 'error',

@@ -11,6 +11,7 @@ import {
   afterHeartbeats,
   isRunning,
   type Node,
+  nodesOf,
   nodesOfKind,
   type OpenRun,
   type Site,
@@ -41,23 +42,6 @@ const changed = (layout: Layout, kind: Change['kind']): ClusterJson =>
   kind === 'upgrade'
     ? declare(layout, { app: 'x' }, NEW_RELEASE)
     : declare(layout, { app: 'x', fe_conf: 'x', be_conf: 'x' });
-
-const nodesOf = ({ hosts }: ClusterJson): Node[] =>
-  hosts.flatMap(({ address: host, fe, be }, at) => [
-    ...(fe === null
-      ? []
-      : [{ key: `${host}/${fe.name}`, host, service: fe.name, kind: fe.role, id: '', index: 0 }]),
-    ...be.map(({ name: service }, index) => {
-      return {
-        key: `${host}/${service}`,
-        host,
-        service,
-        kind: 'be' as const,
-        id: `100${at}${index}`,
-        index,
-      };
-    }),
-  ]);
 
 /** A tablet has at most one replica on each machine. */
 function tablesOf({ tables }: Layout, nodes: readonly Node[], replicas: number): Table[] {

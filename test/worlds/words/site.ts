@@ -98,6 +98,23 @@ export interface Site {
   readonly run: OpenRun | null;
 }
 
+export const nodesOf = ({ hosts }: ClusterJson): Node[] =>
+  hosts.flatMap(({ address: host, fe, be }, at) => [
+    ...(fe === null
+      ? []
+      : [{ key: `${host}/${fe.name}`, host, service: fe.name, kind: fe.role, id: '', index: 0 }]),
+    ...be.map(({ name: service }, index) => {
+      return {
+        key: `${host}/${service}`,
+        host,
+        service,
+        kind: 'be' as const,
+        id: `100${at}${index}`,
+        index,
+      };
+    }),
+  ]);
+
 /** Returns the day, as `2026-12-01`, so many days from now. A table with daily partitions has only that of today. */
 export const dayOf = ({ nowMs }: Site, daysAhead: number): string =>
   new Date(nowMs + daysAhead * 86_400_000).toISOString().slice(0, 10);
