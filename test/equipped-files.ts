@@ -8,6 +8,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'features/install/{migrate,update,update-plan}',
   'report/words-of-0.10.0',
   'run/weeks',
+  'run/workloads',
   // They need programs that `.ci/run` installs, such as fish, OpenSSH, Java or Prometheus.
   'base/{pasted-commands,quote}',
   'cli/{completion,github-commands,trust,user-keys}',
