@@ -303,7 +303,8 @@ async function playDays(wanted: WantedDays): Promise<boolean> {
 let cause = '';
 
 async function runStory(file: string, ownReport: string, ending: AbortSignal): Promise<boolean> {
-  const kafka = file === fileOf('kafka') ? await fetchKafka(join(run.folder, 'kafka'), ending) : {};
+  const needsKafka = ['kafka', 'working-day'].map(fileOf).includes(file);
+  const kafka = needsKafka ? await fetchKafka(join(run.folder, 'kafka'), ending) : {};
   const evidence = await mkdtemp(
     join(report ?? tmpdir(), `starrocks-ha-${basename(file, '.lab.test.ts')}-`),
   );
