@@ -84,7 +84,7 @@ const anyTable = fc.constantFrom(
 
 /** A job that repeats is somewhere in its round when the change starts. */
 const underWay = (job: fc.Arbitrary<Omit<Job, 'firstAt'>>): fc.Arbitrary<Job> =>
-  fc.tuple(job, between(0, 99)).map(([{ ...one }, percent]) => ({
+  fc.tuple(job, between(0, 99)).map(([one, percent]) => ({
     ...one,
     firstAt: -Math.round(((one.lasts + (one.pause ?? 0)) * percent) / 100),
   }));

@@ -1,6 +1,7 @@
 /**
  * `npm run worlds:workloads -- --runs 20000 --seed N`: judges random days, and shrinks one for each topic of offences.
  * `--version 0.12.0` judges an earlier version, and `--day JSON` prints the screens of one day.
+ * `--seconds N` begins no day after that time.
  */
 import { parseArgs } from 'node:util';
 import { drawValues } from '../../draw.ts';
@@ -10,11 +11,14 @@ import { judgeDay, type Offence } from './judge.ts';
 import { loadDayPlayer, offencesOf, replayCommand, shrinkDay } from './search.ts';
 
 const text = { type: 'string' } as const;
-const { values } = parseArgs({ options: { runs: text, seed: text, version: text, day: text } });
+const { values } = parseArgs({
+  options: { runs: text, seed: text, seconds: text, version: text, day: text },
+});
 const runs = Number(values.runs ?? 1000);
 const seed = Number(values.seed ?? Date.now() % 2 ** 31);
-if (!Number.isSafeInteger(runs) || runs < 1 || !Number.isSafeInteger(seed))
-  throw new Error('--runs and --seed take whole numbers');
+const seconds = Number(values.seconds ?? Number.MAX_SAFE_INTEGER);
+if (![runs, seed, seconds].every(Number.isSafeInteger) || runs < 1)
+  throw new Error('--runs, --seed and --seconds take whole numbers');
 
 const print = (line: string) => process.stdout.write(`${line}\n`);
 const player = await loadDayPlayer(values.version as OldRelease | undefined);
@@ -38,8 +42,12 @@ const topicOf = ({ kind, why }: Offence): string =>
 async function search(): Promise<number> {
   const byTopic = new Map<string, { count: number; day: Day; kind: Offence['kind'] }>();
   const ends = new Map<string, number>();
+  let played = 0;
 
   for (const day of await drawValues(days, seed, runs)) {
+    if (process.uptime() > seconds) break;
+    played += 1;
+
     const trace = await player.playDay(day).catch(error => {
       throw new Error(`in ${replayCommand(day)}`, { cause: error });
     });
@@ -55,7 +63,9 @@ async function search(): Promise<number> {
     }
   }
 
-  print(`${runs} days from seed ${seed} in ${Math.round(process.cpuUsage().user / 1e6)} s of CPU`);
+  print(
+    `${played} days from seed ${seed} in ${Math.round(process.cpuUsage().user / 1e6)} s of CPU`,
+  );
   for (const [end, count] of ends) print(`${String(count).padStart(7)} with: ${end}`);
   for (const [topic, { count, day, kind }] of byTopic) {
     const shrunk = await shrinkDay(player, day, kind);

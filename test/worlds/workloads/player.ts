@@ -176,19 +176,21 @@ async function runOnce(
 
 async function operate(day: Day, screens: Screens): Promise<Run[]> {
   const runs: Run[] = [];
-  let [options, accepted]: (readonly string[])[] = [];
+  let options: readonly string[] = [];
+  let accepted: readonly string[] = [];
   while (runs.length < MOST_RUNS) {
-    const run = await runOnce(day, { options: options ?? [], accepted: accepted ?? [] }, screens);
+    const run: Run = await runOnce(day, { options, accepted }, screens);
     runs.push(run);
 
     const { firstWay: way, leavesDrain, exitCode } = run;
+    if (exitCode === 0 && !leavesDrain) break;
+
     if (way?.kind === 'option') options = [...run.options, way.name];
     else if (way?.kind === 'accept tables') accepted = [...run.accepted, ...way.entries];
     else if (way?.kind === 'wait, and run again')
       pass(currentScene().warehouse.busyUntilMs - elapsedMs());
     else if (leavesDrain) pass(DRAIN_PAUSE_MS);
     else break;
-    if (exitCode === 0 && !leavesDrain) break;
     pass(1000);
   }
   return runs;
