@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { mapKnown, NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { manualWay } from '#compiler/base/way-out.ts';
 import { STOPPED_LOAD } from '#compiler/health/load-check.ts';
+import { OLDER_METADATA } from '#compiler/health/recovery-checks.ts';
 import { nullOnDeployError, type Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { otherClusterProblems } from '../planner/conditions/access.ts';
@@ -69,6 +70,7 @@ import {
   hasDiscoveredMoreHostsToRemove,
   hasLeader,
   mayGoOnWithLeavingHosts,
+  readAgeOfMetadata,
 } from './plan/planner-facts.ts';
 import {
   checkLastDeployAndPlan,
@@ -325,8 +327,17 @@ async function change(run: Run, observed: World): Promise<void> {
     (hasWork && state.problems.length > 0) ||
     failuresAmongPostponedChanges(state.postponed).length > 0;
   const wasRefused = state.plan?.problems.length !== 0 || (hasFailed && state.records.length === 0);
-  if (!wasRefused && !VERB_DESCRIPTIONS[options.mode].skipsClusterVerification)
-    verifySelectedServices(run);
+  if (wasRefused) return;
+  if (VERB_DESCRIPTIONS[options.mode].skipsClusterVerification) reportOlderMetadata(run);
+  else verifySelectedServices(run);
+}
+
+/** Even a command that verifies nothing else must not end well while the BEs ignore writes. */
+function reportOlderMetadata({ options, state }: Run): void {
+  if (state.world?.tables_behind_backends === undefined) return;
+
+  const found = healthOf(options, state.world).filter(({ kind }) => kind === OLDER_METADATA.name);
+  updateRunState(state, { findings: [...found, ...state.findings] });
 }
 
 /** After a deploy that has ended halfway, the FEs may take turns to lead for seconds, and look well meanwhile. */
@@ -530,6 +541,13 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
       state,
       await cleanUpAfterEarlyEnd(options, machines, state.world ?? result.world, 'loads'),
     );
+  // A leader that this run has started may have come back from a snapshot.
+  if (result.problems.length === 0 && !hasLeader(world)) {
+    const after = state.world ?? result.world;
+    updateRunState(state, {
+      world: { ...after, ...(await readAgeOfMetadata(options.mode, machines, after)) },
+    });
+  }
   if (result.problems.length === 0 && intent === 'converge') {
     const after = state.world ?? result.world;
     updateRunState(state, {

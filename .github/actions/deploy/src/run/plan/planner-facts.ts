@@ -182,10 +182,7 @@ async function readRunningNodes(
       machines.withLoads(world, [...loadKinds]),
       watchesHealth ? machines.liveCluster.loads.viewHealth(world) : null,
       watchesHealth ? machines.liveCluster.probes.bucketHealth(world, bucketAccess) : null,
-      // These two are the way out, and must not wait.
-      mode === 'stop' || mode === 'recover'
-        ? null
-        : machines.liveCluster.replicas.tablesBehindBackends(world.cluster),
+      readAgeOfMetadata(mode, machines, world),
     ]);
 
   // After the tables, because two sweeps at once would hold the read lock of a database without a gap.
@@ -222,6 +219,16 @@ async function readRunningNodes(
   };
 }
 
+/** `stop` and `recover` are the way out of older metadata, so they neither wait for this fact nor fail on it. */
+export const readAgeOfMetadata = async (
+  mode: RunOptions['mode'],
+  machines: ClusterMachines,
+  { cluster }: World,
+): Promise<Pick<World, 'tables_behind_backends'>> =>
+  mode === 'stop' || mode === 'recover'
+    ? {}
+    : machines.liveCluster.replicas.tablesBehindBackends(cluster);
+
 type SettingDrift = NonNullable<World['setting_drift_by_node']>;
 
 /** A value is masked only after the comparison, because a mask would differ from the declared value. */
@@ -253,12 +260,8 @@ export async function addFactsOfWorkLeft(
     whyNoBackendWasRead(lastSeen) === null
       ? lastSeen
       : await addFactsOfRunningNodes(options, machines, lastSeen);
-  // A leader that this run has started may have come back from a snapshot.
-  const isLeaderUnchecked = !hasLeader(before) && options.mode !== 'recover';
   const after = {
     ...observed,
-    ...(isLeaderUnchecked &&
-      (await machines.liveCluster.replicas.tablesBehindBackends(observed.cluster))),
     cluster: await machines.liveCluster.replicas.withDrains(observed.cluster),
   };
   if (!after.cluster.known) return after;
