@@ -7,7 +7,7 @@ import type { OpenTransaction } from '#deploy/planner/world/replicas/drain-facts
 import type { World } from '#deploy/planner/world/world.ts';
 import { isLongLoad, RunningLoadsWaiter } from '#deploy/remote/starrocks/loads/running-jobs.ts';
 import type { ObservationScope } from '#deploy/run/converge-types.ts';
-import { confirmStopAfterLongWait } from '#deploy/run/waits/after-long-wait.ts';
+import { confirmStopAfterLoads } from '#deploy/run/waits/after-loads.ts';
 import { RunningJobWaiter } from '#deploy/run/waits/job-waits.ts';
 import { runWave } from '#deploy/run/wave.ts';
 import { Clock } from '../../../backup-model/clock.ts';
@@ -173,8 +173,9 @@ describe('a prepared load that is open when a BE is back', () => {
 describe('a blacklisted BE that has waited long for its loads', () => {
   const { steps, view, progress } = turnOf(three, 'BE');
 
-  /** Runs the step, during whose wait the world becomes `later`, and an ALTER job may begin and never end. */
-  async function runStep(later: World, counts = new Map<string, number>()) {
+  /** Runs the step, during whose wait the world becomes `later` for so many readings, and an ALTER job may begin and never end. */
+  async function runStep(later: World, counts = new Map<string, number>(), readings = Infinity) {
+    let readingsLeft = readings;
     const signal = new AbortController().signal;
     const clock = new Clock();
     const run = vi.fn(async ({ kind }: { kind: string }) => {
@@ -182,8 +183,10 @@ describe('a blacklisted BE that has waited long for its loads', () => {
     });
     const fleet = {
       run,
-      observe: async (_: World, { replicas }: ObservationScope) =>
-        replicas === 'read' ? later : { ...later, replicas: NOT_READ },
+      observe: async (_: World, { replicas }: ObservationScope) => {
+        const world = readingsLeft-- > 0 ? later : view.world;
+        return replicas === 'read' ? world : { ...world, replicas: NOT_READ };
+      },
       lockedHosts: new Set(Object.keys(later.hosts)),
     };
     const waiter = new RunningJobWaiter({
@@ -197,7 +200,7 @@ describe('a blacklisted BE that has waited long for its loads', () => {
       approved: null,
       signal,
       onProgress: () => undefined,
-      confirmStop: () => confirmStopAfterLongWait(steps, view, fleet, waiter),
+      confirmStop: () => confirmStopAfterLoads(steps, view, { fleet, jobWaiter: waiter, signal }),
     };
 
     const problems = await clock.rule(() =>
@@ -228,6 +231,11 @@ describe('a blacklisted BE that has waited long for its loads', () => {
     ['the replicas cannot be read again', withLateReplicas(view.world)],
   ])('keeps running if %s', async (_, later) => {
     expect(await runStep(later)).toEqual([['E_GATE'], false]);
+  });
+
+  it('restarts when a replica on another BE has only been late', async () => {
+    const later = withTablets(view.world, tabletOn([1, 2]));
+    expect(await runStep(later, new Map(), 3)).toEqual([[], true]);
   });
 
   it('keeps running if a table with one replica has got its first rows meanwhile', async () => {

@@ -28,7 +28,7 @@ import type { ClusterMachines } from './machines/cluster-machines.ts';
 import type { OpenRunRecorder } from './records/open-run-recorder.ts';
 import { recordCommit, recordingCommitFirst } from './records/record-commit.ts';
 import type { RunOptions } from './run-state.ts';
-import { confirmStopAfterLongWait } from './waits/after-long-wait.ts';
+import { confirmStopAfterLoads } from './waits/after-loads.ts';
 import { jobWaiterOfRun } from './waits/job-waits.ts';
 import { UnhealthyTabletMonitor, waitForTabletRepairs } from './waits/tablet-waits.ts';
 import { requestAtEachWave } from './windows/window-clock.ts';
@@ -122,8 +122,14 @@ export async function applyPlan(
       signal,
       waitBeforeSteps,
       // Several steps may ask at once, so each has its own time limit.
-      confirmStop: (steps, view) =>
-        confirmStopAfterLongWait(steps, view, machines, jobWaiterOfRun(options, machines)),
+      confirmStop: async (steps, view, waitBeganAtMs) =>
+        liveCluster.statements.runningLoadsWaiter.wasIdleSince(waitBeganAtMs)
+          ? null
+          : confirmStopAfterLoads(steps, view, {
+              fleet: machines,
+              jobWaiter: jobWaiterOfRun(options, machines),
+              signal,
+            }),
       currentRequest: requestAtEachWave(options),
       tabletDetails,
     },

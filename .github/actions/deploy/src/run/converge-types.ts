@@ -88,8 +88,12 @@ export interface ConvergeOptions {
     steps: readonly Step[],
     view: ClusterView,
   ) => Promise<boolean | Problem>;
-  /** Called in a step that has waited long for loads, before it stops its node. Returns a problem if it must not. */
-  readonly confirmStop?: (steps: readonly Step[], view: ClusterView) => Promise<Problem | null>;
+  /** Called in a step that has waited for loads, before it stops its node. Returns a problem if it must not. */
+  readonly confirmStop?: (
+    steps: readonly Step[],
+    view: ClusterView,
+    waitBeganAtMs: number,
+  ) => Promise<Problem | null>;
   /** Returns the request for the next decision, which changes when the restart window closes. */
   readonly currentRequest?: () => RunRequest;
   /** Adds details about unhealthy tablets to progress messages and problems. */

@@ -32,9 +32,6 @@ interface Wave {
   readonly options: ConvergeOptions;
 }
 
-/** The leader takes longer than this to notice that a node has died, so a shorter wait outdates no gate. */
-const LONG_WAIT_MS = 10_000;
-
 const isWaitBeforeStop = (operation: Operation): boolean =>
   operation.kind === 'sql' &&
   operation.statement.kind === 'awaitLoads' &&
@@ -135,9 +132,8 @@ export async function runWave({
     const startedAtMs = performance.now();
     await fleet.run(...call);
 
-    const hasWaitedLong = performance.now() - startedAtMs > LONG_WAIT_MS;
-    if (!isWaitBeforeStop(call[0]) || !hasWaitedLong || signal.aborted) return;
-    const problem = await options.confirmStop?.(steps, view);
+    if (!isWaitBeforeStop(call[0]) || signal.aborted) return;
+    const problem = await options.confirmStop?.(steps, view, startedAtMs);
     if (problem != null) throw new DeployError(problem);
   }
 

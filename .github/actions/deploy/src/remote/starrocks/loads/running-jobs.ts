@@ -219,6 +219,7 @@ export class RunningLoadsWaiter {
   readonly #overdue = new Map<string, OpenTransaction>();
   /** Loads that began while a BE was away, and outlasted the wait after its return. */
   #loadsWithoutBackend: readonly OpenTransaction[] = [];
+  #sawLoadAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     timing: Timing = { limitMs: BE_STOP_SECONDS * 1000, minimumWaitMs: 1000, pollMs: 250 },
@@ -231,7 +232,13 @@ export class RunningLoadsWaiter {
     return [...this.#overdue.values()];
   }
 
-  /** The same after a BE is back. No load fails if it outlasts this wait, because the next stop waits for it again. */
+  /** Whether the wait that began at this time has met no load, and has lasted little more than its minimum. */
+  wasIdleSince(beganAtMs: number): boolean {
+    const isPrompt = performance.now() - beganAtMs <= 2 * this.#timing.minimumWaitMs;
+    return isPrompt && this.#sawLoadAtMs < beganAtMs;
+  }
+
+  /** As `wait`, after a BE is back. No load fails if it outlasts this wait, because the next stop waits for it again. */
   async waitAfterReturn(read: LoadsReader, watcher?: ProgressAndAbortOptions): Promise<void> {
     const overdueBefore = new Set(this.#overdue.keys());
     await this.wait(read, watcher);
@@ -286,6 +293,7 @@ export class RunningLoadsWaiter {
       (isProtected(load) && elapsedMs() < (protectedMs ?? 0) && signal?.aborted !== true);
 
     let pending = (initial ?? []).filter(load => isProtected(load) || !this.#overdue.has(load.id));
+    if (pending.length > 0) this.#sawLoadAtMs = performance.now();
     while (pending.some(isAwaited)) {
       // A load that has lasted long is not asked about as often.
       await sleep(Math.min(Math.max(pollMs, elapsedMs() / 4), 8 * pollMs));

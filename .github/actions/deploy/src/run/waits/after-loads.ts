@@ -1,4 +1,5 @@
 /** A blacklisted BE may wait many minutes for its loads. The gates of its step were checked before that. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { RUN_AGAIN, way } from '#compiler/base/way-out.ts';
 import type { Problem } from '../../base/error.ts';
@@ -23,36 +24,58 @@ import { type Step, stoppedNodes } from '../../planner/world/step.ts';
 import type { FleetOperations } from '../converge-types.ts';
 import { backendsAtReplicaGate, type RunningJobWaiter } from './job-waits.ts';
 
+/** A replica may publish a write later than the others. Its BE tells the leader with its next report, within a minute. */
+const LATE_REPLICA = { limitMs: 90_000, pollMs: 2000 };
+
+interface Means {
+  readonly fleet: Pick<FleetOperations, 'observe'>;
+  readonly jobWaiter: Pick<RunningJobWaiter, 'waitAfterLoads'>;
+  readonly signal: AbortSignal;
+}
+
 /** Waits for the jobs that have begun meanwhile, and checks that the other nodes and their replicas are still there. Returns null if so. */
-export async function confirmStopAfterLongWait(
+export async function confirmStopAfterLoads(
   steps: readonly Step[],
   view: ClusterView,
-  fleet: Pick<FleetOperations, 'observe'>,
-  jobWaiter: Pick<RunningJobWaiter, 'waitAfterLoads'>,
+  { fleet, jobWaiter, signal }: Means,
 ): Promise<Problem | null> {
-  const jobsProblem = await jobWaiter.waitAfterLoads(steps, view);
-  if (jobsProblem !== null) return jobsProblem;
-
   const needsReplicas = backendsAtReplicaGate(steps, view).length > 0;
-  const world = await fleet.observe(view.world, {
-    machines: [],
-    probedHosts: [],
-    poll: ['rows'],
-    ...(needsReplicas && { replicas: 'read' }),
-  });
-  const now = buildView({ ...view, world });
-  const change =
-    describeFailedNodes(steps, view, now) ??
-    (needsReplicas ? describeLostReplicas(steps, view, now) : null);
-  if (change === null) return needsReplicas ? refuseNewOutage(view, now) : null;
+  let lagsSinceMs: number | undefined;
 
-  return planProblem(
+  // After a cancellation, the step starts no further operation.
+  while (!signal.aborted) {
+    const jobsProblem = await jobWaiter.waitAfterLoads(steps, view);
+    if (jobsProblem !== null) return jobsProblem;
+
+    const world = await fleet.observe(view.world, {
+      machines: [],
+      probedHosts: [],
+      poll: ['rows'],
+      ...(needsReplicas && { replicas: 'read' }),
+    });
+    const now = buildView({ ...view, world });
+    const failedNodes = describeFailedNodes(steps, view, now);
+    if (failedNodes !== null) return changedClusterProblem(failedNodes);
+    if (!needsReplicas) return null;
+
+    const lostReplicas = describeLostReplicas(steps, view, now);
+    if (lostReplicas === null) return refuseNewOutage(view, now);
+
+    lagsSinceMs ??= performance.now();
+    if (performance.now() - lagsSinceMs >= LATE_REPLICA.limitMs)
+      return changedClusterProblem(lostReplicas);
+    await sleep(Math.max(LATE_REPLICA.pollMs, (performance.now() - lagsSinceMs) / 2));
+  }
+  return null;
+}
+
+const changedClusterProblem = (change: string): Problem =>
+  planProblem(
     'E_GATE',
     null,
     `The node was not stopped, because ${change} while the run waited for loads.`,
     way`The cluster changed during this run. ${RUN_AGAIN}.`,
   );
-}
 
 /** A table that was empty at the gate may have got its first rows from one of the awaited loads. */
 function refuseNewOutage(before: ClusterView, now: ClusterView): Problem | null {
