@@ -33,6 +33,23 @@ const FAULTS_OF_0_12: [string, string, Day][] = [
   ['a table with rows has one replica', 'broad-consent', day({ thinTables: ['scratch'] })],
 ];
 
+const once = (kind: Job['kind'], firstAt: number, lasts: number): Job => ({
+  ...loader(lasts, firstAt),
+  kind,
+  pause: null,
+});
+
+const HARD_DAYS: [string, Day][] = [
+  [
+    'a backup begins while a BE waits some seconds for a load',
+    day({ jobs: [once('insert', -1, 10), once('backup', 5, 300)] }),
+  ],
+  [
+    'a schema change begins shortly before a long load ends',
+    day({ jobs: [once('insert', -130, 590), once('schema change', 450, 580)] }),
+  ],
+];
+
 let player: DayPlayer;
 beforeAll(async () => {
   player = await loadDayPlayer();
@@ -44,6 +61,10 @@ it('beside random workloads, each ordinary change finishes and breaks no job', a
 });
 
 it.each(FAULTS_OF_0_12)('a change finishes if %s', async (_name, _kind, hardDay) => {
+  expect(await offencesOf(player, hardDay)).toEqual([]);
+});
+
+it.each(HARD_DAYS)('a change finishes and breaks no job if %s', async (_name, hardDay) => {
   expect(await offencesOf(player, hardDay)).toEqual([]);
 });
 

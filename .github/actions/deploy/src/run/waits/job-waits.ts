@@ -107,6 +107,8 @@ export class RunningJobWaiter {
   #remainingWaitMs: number;
   #turn: Turn | null = null;
   readonly #disturbedJobs = new Set<string>();
+  /** The kinds of jobs besides loads that the wait for the next stop has met. */
+  readonly #metJobKinds = new Set<string>();
 
   constructor(options: JobWaiterOptions) {
     this.#options = options;
@@ -233,6 +235,7 @@ export class RunningJobWaiter {
       return { kind: 'unread', text: `any jobs that the leader did not show (${jobs.reason})` };
 
     const { counts } = jobs.value;
+    this.#giveTimeToNewJobs([...counts.keys()]);
     const loads = harm === 'no loads' ? [] : (jobs.value.loads ?? []);
     if (counts.size > 0) turn.otherJobs ??= 'running';
     else if (turn.otherJobs === 'running' && !isBlacklisted) this.#waitForLoadsAnew(turn);
@@ -297,9 +300,17 @@ export class RunningJobWaiter {
     return mayInterruptJobs ? Math.min(leftMs, this.#remainingWaitMs) : leftMs;
   }
 
+  /** A job that begins during the wait gets the whole time too. Each kind gets that once, so that the wait ends. */
+  #giveTimeToNewJobs(kinds: readonly string[]): void {
+    const isNew = kinds.some(kind => !this.#metJobKinds.has(kind));
+    if (isNew && !this.#options.mayInterruptJobs) this.#remainingWaitMs = this.#options.waitLimitMs;
+    for (const kind of kinds) this.#metJobKinds.add(kind);
+  }
+
   /** Lets the steps begin. The next steps get the whole time again, unless the run may interrupt jobs. */
   #goOn(turn: Turn): false {
     turn.isOver = true;
+    this.#metJobKinds.clear();
     if (!this.#options.mayInterruptJobs) this.#remainingWaitMs = this.#options.waitLimitMs;
     return false;
   }
