@@ -279,12 +279,14 @@ export class ClusterMachines implements FleetOperations {
     const peers = this.#keepalivedPeersOf(chosenAddresses);
     const machines = [...new Set([...chosenAddresses, ...peers.map(({ address }) => address)])];
     const asksFor = (answer: 'rows' | 'settings') => poll?.includes(answer) ?? true;
+    // Right after a step, the earlier answers of its machines are outdated.
+    const isAfterStep = replicas !== 'poll';
     const probedHosts = [...this.#hosts.values()]
       .filter(({ address }) => probedAddresses === 'all' || probedAddresses.includes(address))
       .map(host =>
-        poll === undefined || machines.includes(host.address)
+        poll === undefined || (isAfterStep && machines.includes(host.address))
           ? host
-          : withoutAnsweringFrontend(host, before),
+          : withoutAnsweringSqlPorts(host, before),
       );
 
     // Leave out the old state of the machines that are being observed again. Their nodes are queried at the same time,
@@ -546,13 +548,24 @@ export class ClusterMachines implements FleetOperations {
   }
 }
 
-/** Under a leader, the rows tell a wait all that it needs to know about an FE that has answered. */
-function withoutAnsweringFrontend(
+/**
+ * Leaves out the probes that cost statements. Under a leader, the rows tell a wait all that it needs to know about an FE that
+ * has answered, and no wait is for a proxy that has.
+ */
+function withoutAnsweringSqlPorts(
   host: CompiledHost,
   { cluster, node_answers }: World,
 ): CompiledHost {
-  const hasAnswered = isNodeResponding(node_answers, nodeKey(host.address, 'starrocks-fe'));
-  return cluster.known && hasAnswered ? { ...host, fe: null } : host;
+  const isSettled = (service: ServiceName): boolean =>
+    cluster.known && isNodeResponding(node_answers, nodeKey(host.address, service));
+
+  return {
+    ...host,
+    ...(isSettled('starrocks-fe') && { fe: null }),
+    ...(isSettled('starrocks-haproxy') && {
+      tools: (host.tools ?? []).filter(({ kind }) => kind !== 'haproxy'),
+    }),
+  };
 }
 
 const otherClusterAnswers = (host: string): DeployError =>
