@@ -64,6 +64,7 @@ import {
   booleanInput,
   emitWarningAnnotation,
   failJob,
+  hideFetchedSecretsInJobLog,
   invalidInputError,
   isActionInput,
   printToJobLog,
@@ -82,6 +83,7 @@ import { openSelfUpdatePullRequest, UpdateNotOfferedError } from './self-update.
 
 /** Runs this program as a step of a GitHub workflow: reads the step's inputs, and sets its outputs and job summary. */
 export async function runAsAction(): Promise<void> {
+  hideFetchedSecretsInJobLog();
   try {
     adviseOnCluster(null);
     await runMode(stepInput('mode'));

@@ -13,6 +13,7 @@ import {
 } from '@actions/core';
 import { DeployError } from '../base/error.ts';
 import { type InputKindName, readInputValue } from '../base/input-kinds.ts';
+import { onSecretFetched } from '../base/secret-sources.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { driftFailures } from '../report/drift-alert.ts';
 import { sentenceForJobLog } from '../report/github-advice.ts';
@@ -74,6 +75,9 @@ export function secretInput(name: InputName): string | null {
   setSecret(value);
   return value;
 }
+
+/** The runner knows only GitHub's own secrets, and none from a file or a command. */
+export const hideFetchedSecretsInJobLog = (): void => onSecretFetched(setSecret);
 
 export const booleanInput = (name: InputName): boolean => stepInput(name) === 'true';
 

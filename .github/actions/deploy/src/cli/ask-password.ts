@@ -1,5 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
+import { isSecretGiven } from '../base/secret-sources.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import {
   newPasswordEnvName,
@@ -9,7 +10,7 @@ import {
 import { ROOT_USER } from '../planner/world/nodes/placement.ts';
 import { readDeclaredState } from '../remote/repository/declared-state.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
-import { secretWithoutTrailingNewline, variableInUse } from '../remote/repository/secrets.ts';
+import { variableInUse } from '../remote/repository/secrets.ts';
 import { withStreamsToNodePort } from '../remote/starrocks/cluster-state.ts';
 import { reachableFes } from '../remote/starrocks/session/leader-session.ts';
 import { authenticateAtFe, isPasswordError } from '../remote/starrocks/session/login.ts';
@@ -56,7 +57,7 @@ export async function askStarRocksPassword(
   if (password_env === null) return null;
 
   const variable = variableInUse(password_env, cluster, process.env);
-  if (secretWithoutTrailingNewline(process.env[variable]) !== '') return null;
+  if (isSecretGiven(variable, process.env)) return null;
 
   const testLogin = attempt ?? (password => checkPassword(password, cluster, options));
   // Do not ask if a login without a password works: the StarRocks user has none yet.
@@ -101,7 +102,7 @@ export async function askNewPassword(
 
   const variable = variableInUse(name ?? newPasswordEnvName(password_env), cluster, process.env);
   const typedEarlier = typedPasswords.get(`${generated}\0new`);
-  const isInEnvironment = secretWithoutTrailingNewline(process.env[variable]) !== '';
+  const isInEnvironment = isSecretGiven(variable, process.env);
   if (isInEnvironment || typedEarlier !== undefined || !canPromptUser())
     return typedEarlier ?? null;
 

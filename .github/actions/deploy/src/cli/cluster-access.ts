@@ -2,10 +2,10 @@ import { quoteCommand } from '#compiler/base/command-text.ts';
 import { looksLikeMistypedAddress, shortIpv6, splitPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
+import { readSecret } from '../base/secret-sources.ts';
 import { splitList } from '../base/split-list.ts';
 import { type DesiredState, readDesiredState } from '../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../remote/repository/known-hosts-file.ts';
-import { secretWithoutTrailingNewline } from '../remote/repository/secrets.ts';
 import { ConnectionPool } from '../remote/ssh/connection-pool.ts';
 import { newSshCounters } from '../remote/ssh/counters.ts';
 import type { KnownHosts } from '../remote/ssh/known-hosts.ts';
@@ -191,7 +191,7 @@ export async function withPasswordPrompt<W extends PasswordPromptSubject, T>(
   work: (access: W & { readonly password: string | null }) => Promise<T>,
   variable = DEFAULT_PASSWORD_VARIABLE,
 ): Promise<T> {
-  let password = secretWithoutTrailingNewline(process.env[variable]) || null;
+  let password = readSecret(variable, process.env) || null;
   for (let promptCount = 0; ; promptCount += 1) {
     try {
       return await work({ ...login, password });

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { DeployError } from '../base/error.ts';
+import { readSecret } from '../base/secret-sources.ts';
 import { keyTypeOf } from '../remote/ssh/known-hosts.ts';
 import {
   isSupportedKey,
@@ -93,7 +94,7 @@ export async function loadChosenKey(
 ): Promise<PrivateKeyFile> {
   const key = new PrivateKeyFile(source, text, null, () => passphraseOf(text, source, variable));
   if (key.state === 'locked') await key.unlock();
-  if (key.state === 'closed') readPrivateKey(text, process.env[variable] || null);
+  if (key.state === 'closed') readPrivateKey(text, readSecret(variable, process.env) || null);
   return key;
 }
 
@@ -105,7 +106,7 @@ async function passphraseOf(
   source: string,
   variable = PASSPHRASE_VARIABLE,
 ): Promise<string | null> {
-  let passphrase = process.env[variable] || null;
+  let passphrase = readSecret(variable, process.env) || null;
   for (let promptCount = 0; needsPassphrase(key, passphrase); promptCount += 1) {
     if (promptCount === TRIES || !canPromptUser()) return null;
     passphrase = await promptForSecret(`Passphrase of ${source}: `, variable);

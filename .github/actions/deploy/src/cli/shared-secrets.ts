@@ -4,6 +4,7 @@ import { readTextIfExists } from '#compiler/command/compiled-folder.ts';
 import { findClusters, repositoryRootOf } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
+import { isSecretGiven } from '../base/secret-sources.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import {
   newPasswordEnvName,
@@ -61,7 +62,7 @@ function findSharedSecrets(mode: Verb, choice: ClusterChoice): SharedSecrets | n
 
   const isReadFromSharedName = (name: string): boolean =>
     sharedNames.has(name) &&
-    Boolean(process.env[name]) &&
+    isSecretGiven(name, process.env) &&
     variableInUse(name, cluster, process.env) === name;
   const variablesOfRun = [
     ...secretVariablesOf(cluster),

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { DeployError } from '../base/error.ts';
+import { readSecret } from '../base/secret-sources.ts';
 import { variableInUse } from '../remote/repository/secrets.ts';
 import { Keyring, unsupportedSshKeysSentence } from '../remote/ssh/credentials.ts';
 import {
@@ -56,8 +57,8 @@ async function findKeys(
   identity: string | undefined,
   variables: { key: string; passphrase: string },
 ): Promise<Keyring> {
-  const keyText = process.env[variables.key];
-  if (identity === undefined && keyText)
+  const keyText = identity === undefined ? readSecret(variables.key, process.env) : '';
+  if (keyText !== '')
     return forEveryServer(
       new Keyring([await loadChosenKey(keyText, variables.key, variables.passphrase)]),
     );

@@ -11,6 +11,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
+import { readSecret } from '../../base/secret-sources.ts';
 import type { Assessment } from '../../diagnose/assessment/assessment.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import {
@@ -34,7 +35,7 @@ import {
 } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
-import { secretWithoutTrailingNewline, variableInUse } from '../../remote/repository/secrets.ts';
+import { variableInUse } from '../../remote/repository/secrets.ts';
 import { countUncommittedFiles } from '../../remote/repository/working-tree.ts';
 import { describeKeys } from '../../remote/ssh/credentials.ts';
 import { readSshSettings } from '../../remote/ssh/ssh-config.ts';
@@ -422,15 +423,21 @@ function checkPassword(cluster: ClusterJson): MachineCheck {
   }
 
   const variable = variableInUse(cluster.password_env, cluster, process.env);
-  const isSet = secretWithoutTrailingNewline(process.env[variable]) !== '';
+  const name = `password of ${cluster.user ?? ROOT_USER}`;
+  let isSet: boolean;
+  try {
+    isSet = readSecret(variable, process.env) !== '';
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error;
+    return localCheck(name, 'fail', error.message, lineFix(error.problem.hint));
+  }
+
   // Under the default, a running cluster may have no password, and then works without the variable.
   const levelIfUnset = cluster.password_by_default ? 'warn' : 'fail';
-  return localCheck(
-    `password of ${cluster.user ?? ROOT_USER}`,
-    isSet ? 'ok' : levelIfUnset,
-    `${variable} is ${isSet ? '' : 'not '}set`,
-    { todo: 'A workflow reads the secret STARROCKS_PASSWORD.', command: `export ${variable}=…` },
-  );
+  return localCheck(name, isSet ? 'ok' : levelIfUnset, `${variable} is ${isSet ? '' : 'not '}set`, {
+    todo: 'A workflow reads the secret STARROCKS_PASSWORD.',
+    command: `export ${variable}=…`,
+  });
 }
 
 async function checkHostKeys(

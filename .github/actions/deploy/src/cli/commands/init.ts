@@ -24,6 +24,7 @@ import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
+import { GIT_IGNORE, gitIgnoreUpdates } from '../../features/install/git-ignore.ts';
 import {
   newClusterYaml,
   userOwnedStarterFiles,
@@ -159,7 +160,7 @@ async function writeRepository(
   const installSource = await detectInstallSource();
 
   const files = repositoryFiles(compiledClusterName(clusterYaml), release, installSource);
-  const ignoreFiles = prettierIgnoreUpdates(folder);
+  const ignoreFiles = new Map([...prettierIgnoreUpdates(folder), ...gitIgnoreUpdates(folder)]);
   const newFiles = [
     ...(hasOwnYaml ? [] : [[CLUSTER, clusterYaml] as const]),
     ...missingFiles(folder, files),
@@ -198,7 +199,7 @@ async function writeRepository(
   return 0;
 }
 
-/** Returns the files of a new repository, except cluster.yaml and the ignore files of prettier. */
+/** Returns the files of a new repository, except cluster.yaml and the ignore files. */
 function repositoryFiles(
   clusterName: string,
   { action, workflows }: ProgramRelease,
@@ -220,10 +221,12 @@ function repositoryFiles(
 function announceEditedIgnoreFiles(folder: string, ignoreFiles: TextsByPath): void {
   for (const path of ignoreFiles.keys()) {
     const belongsToUser = path.startsWith('../') || existsSync(join(folder, path));
+    const addition =
+      path === GIT_IGNORE
+        ? 'a line that keeps .env out of git'
+        : 'lines that keep prettier away from the new files';
     if (belongsToUser)
-      printText(
-        `${escapeControlCharacters(join(folder, path))} gets lines that keep prettier away from the new files.`,
-      );
+      printText(`${escapeControlCharacters(join(folder, path))} gets ${addition}.`);
   }
 }
 

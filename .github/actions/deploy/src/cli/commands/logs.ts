@@ -10,7 +10,12 @@ import followScript from '../../features/logs/follow.sh';
 import { allServicesOf } from '../../planner/world/nodes/placement.ts';
 import { inventoryMachines } from '../../remote/machine/observation/inventory.ts';
 import { runStreamedCommand } from '../../remote/machine/session/attached.ts';
-import { secretValuesToMask } from '../../remote/repository/secrets.ts';
+import type { DesiredState } from '../../remote/repository/desired-state.ts';
+import {
+  readClusterSecret,
+  readServiceSecrets,
+  secretValuesToMask,
+} from '../../remote/repository/secrets.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { problemText } from '../../report/note-renderers.ts';
 import { reportJson } from '../../report/run-report.ts';
@@ -66,6 +71,7 @@ async function followLogs(options: FollowOptions): Promise<number> {
   );
   if (sources.length === 0) throw unknownServiceError(allSources);
 
+  const secrets = desired === null ? [] : secretsInLogs(desired);
   const connections = await openSshPoolWithUserKeys(options, desired?.cluster);
   const ended = new AbortController();
   // Lift the listener limit: every followed log listens to this signal, and Node warns of a leak above ten.
@@ -75,7 +81,6 @@ async function followLogs(options: FollowOptions): Promise<number> {
   // Also stop when standard output is closed, as by `| head`.
   process.stdout.once('close', stop);
 
-  const secrets = desired === null ? [] : secretValuesToMask(desired, process.env);
   const labels = sources.map(
     ({ machine, serviceName }) =>
       `${machine.sshTarget.address} ${serviceName.replace(/^starrocks-/, '')}`,
@@ -348,4 +353,12 @@ async function printLastLines(options: LogsOptions): Promise<number> {
   if (report.logs.length > 0)
     printNotice('These are only their last lines. `--since 1d` reads a whole day.');
   return exitCodeOfReport(report);
+}
+
+/** Only a secret that has been read can be masked, so this reads those that a node may print. */
+function secretsInLogs(desired: DesiredState): string[] {
+  const { cluster } = desired;
+  if (cluster.password_env !== null) readClusterSecret(cluster.password_env, cluster, process.env);
+  readServiceSecrets(cluster, { mode: 'logs', dryRun: false }, process.env);
+  return secretValuesToMask(desired, process.env);
 }

@@ -49,6 +49,7 @@ import requirements from '../../../docs/requirements.md';
 import restarts from '../../../docs/restarts.md';
 import restore from '../../../docs/restore.md';
 import schedules from '../../../docs/schedules.md';
+import secrets from '../../../docs/secrets.md';
 import security from '../../../docs/security.md';
 import settings from '../../../docs/settings.md';
 import severalClusters from '../../../docs/several-clusters.md';
@@ -111,6 +112,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'restarts.md': restarts,
   'restore.md': restore,
   'schedules.md': schedules,
+  'secrets.md': secrets,
   'security.md': security,
   'firewall.md': firewall,
   'settings.md': settings,

@@ -27,24 +27,23 @@ export function prettierIgnoreUpdates(folder: string): TextsByPath {
       const prefix = withSlashes(relative(place, folder)).replace(/[\\*?[\]]/g, '\\$&');
       const oldText = readBytesIfExists(file)?.toString() ?? '';
       const patterns = OUR_PATHS.map(path => `${prefix && `/${prefix}`}/${path}`);
-      const text = withPatterns(oldText, patterns);
+      const text = withIgnorePatterns(oldText, patterns, 'starrocks-ha writes these files.');
       return text === oldText ? [] : [[withSlashes(relative(folder, file)), text] as const];
     }),
   );
 }
 
-/** A pattern that the owner has commented out or negated is not added again. */
-function withPatterns(text: string, patterns: readonly string[]): string {
+/** Appends patterns to an ignore file. A pattern that the owner has commented out or negated is not added again. */
+export function withIgnorePatterns(
+  text: string,
+  patterns: readonly string[],
+  comment: string,
+): string {
   const mentioned = new Set(text.split('\n').map(line => line.replace(/^[#!]/, '').trim()));
   const missing = patterns.filter(pattern => !mentioned.has(pattern));
   if (missing.length === 0) return text;
 
   const separator = text.endsWith('\n') ? [''] : ['', ''];
-  const lines = [
-    ...(text === '' ? [] : separator),
-    '# starrocks-ha writes these files.',
-    ...missing,
-    '',
-  ];
+  const lines = [...(text === '' ? [] : separator), `# ${comment}`, ...missing, ''];
   return text + lines.join(text.includes('\r\n') ? '\r\n' : '\n');
 }

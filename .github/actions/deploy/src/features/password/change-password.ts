@@ -1,15 +1,16 @@
 import { adviceForGitHub, quoteCommand } from '#compiler/base/command-text.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
+import {
+  isSecretGiven,
+  readSecret,
+  secretWithoutTrailingNewline,
+} from '../../base/secret-sources.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { readDeclaredState } from '../../remote/repository/declared-state.ts';
-import {
-  secretValuesToMask,
-  secretWithoutTrailingNewline,
-  variableInUse,
-} from '../../remote/repository/secrets.ts';
+import { secretValuesToMask, variableInUse } from '../../remote/repository/secrets.ts';
 import {
   type FeQueryOptions,
   type MachineRoute,
@@ -94,11 +95,11 @@ export async function changePassword(
 
   const oldVariable = variableInUse(password_env, cluster, env);
   const newVariable = variableInUse(envName ?? newPasswordEnvName(password_env), cluster, env);
-  const newPassword = readNewPassword(value ?? env[newVariable], newVariable);
+  const newPassword = readNewPassword(value ?? readSecret(newVariable, env), newVariable);
 
   // Use an empty old password if none is given, because the user may have no password yet.
   const starrocksPassword = secretWithoutTrailingNewline(
-    input.starrocksPassword ?? env[oldVariable],
+    input.starrocksPassword ?? readSecret(oldVariable, env),
   );
   const options = await prepareRun({ ...input, starrocksPassword }, env, onProgress, signal);
 
@@ -111,7 +112,7 @@ export async function changePassword(
       newPassword,
       oldPasswordEnvName: oldVariable,
       newPasswordEnvName: newVariable,
-      typed: { old: isTyped && !env[oldVariable], new: isTyped },
+      typed: { old: isTyped && !isSecretGiven(oldVariable, env), new: isTyped },
     },
   );
 

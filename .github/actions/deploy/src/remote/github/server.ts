@@ -1,5 +1,6 @@
 /** Chooses the GitHub server, the URL of its API, and the token that it may receive. */
 import { HttpClient } from '@actions/http-client';
+import { isSecretGiven, readSecret } from '../../base/secret-sources.ts';
 import type { ProcessEnvironment } from './client.ts';
 
 const GITHUB = 'github.com';
@@ -49,15 +50,15 @@ export function apiUrlOfServer(host: string, env: ProcessEnvironment): string {
  * Returns the token to send to a GitHub server, from the environment. Inside a workflow, GH_TOKEN and GITHUB_TOKEN go
  * only to the workflow's own server. For an Enterprise Server, the variables that the `gh` CLI uses come first (`gh
  * help environment`).
+ * @throws DeployError E_SECRET_MISSING
  */
 export function tokenForServer(host: string, env: ProcessEnvironment): string | null {
   const ownServer = serverOfRun(env);
-  const enterpriseToken = isHostedByGitHub(host)
-    ? ''
-    : env['GH_ENTERPRISE_TOKEN'] || env['GITHUB_ENTERPRISE_TOKEN'];
-  const generalToken =
-    ownServer === null || ownServer === host ? env['GH_TOKEN'] || env['GITHUB_TOKEN'] : '';
-  return enterpriseToken || generalToken || null;
+  const variable = [
+    ...(isHostedByGitHub(host) ? [] : ['GH_ENTERPRISE_TOKEN', 'GITHUB_ENTERPRISE_TOKEN']),
+    ...(ownServer === null || ownServer === host ? ['GH_TOKEN', 'GITHUB_TOKEN'] : []),
+  ].find(name => isSecretGiven(name, env));
+  return variable === undefined ? null : readSecret(variable, env);
 }
 
 /** Returns a shell command that exports the `gh` CLI's token for this server in the variable that this tool reads. */
