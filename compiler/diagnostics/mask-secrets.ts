@@ -100,10 +100,10 @@ const isFileWithSecret = (text: string): boolean =>
 const hasFormOfSecret = (word: string): boolean =>
   (!word.includes('=') && holdsSecret('', word)) || maskUrlPasswords(word) !== word;
 
-/** The value of `secrets`, `fe_secrets` or `be_secrets`: up to the brace that ends it, or else the rest of the line. */
-const SECRETS_VALUE = /(?<=secrets["']?\s{0,9}:)\s*(?:\{(?:\$\{+[^}]*\}+|[^}])*|.*)/g;
+/** The value of `secrets`, `fe_secrets`, `be_secrets` or `notify`: up to the brace that ends it, or else the rest of the line. */
+const SECRETS_VALUE = /(?<=(?:secrets|\bnotify)["']?\s{0,9}:)\s*(?:\{(?:\$\{+[^}]*\}+|[^}])*|.*)/g;
 
-const OPENS_SECRETS = /secrets["']?\s*:[\s{[]*(#.*)?$/;
+const OPENS_SECRETS = /(?:secrets|\bnotify)["']?\s*:[\s{[]*(#.*)?$/;
 
 function secretsMappingLeakStart(line: string): number {
   const starts = [...line.matchAll(SECRETS_VALUE)].map(

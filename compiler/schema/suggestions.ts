@@ -4,6 +4,7 @@ import {
   fileTextHasSecret,
   HIDDEN_VALUE,
   holdsSecret,
+  isEnvVariableName,
   secretProperties,
 } from '../rules/secret-detection.ts';
 import { type MapNode, textValue, type YamlNode } from '../source/node.ts';
@@ -24,6 +25,7 @@ export function previewValue(node: YamlNode, key = ''): string {
 
 function inlineValue(node: YamlNode, key: string): string {
   if (key === 'password') return 'true';
+  if (key === 'notify' && !isEnvVariableName(textValue(node)?.value ?? '')) return HIDDEN_VALUE;
   if (holdsSecret(key, node.kind === 'scalar' ? node.sourceText : '')) return HIDDEN_VALUE;
   if (node.kind === 'list') return `[${node.items.map(item => inlineValue(item, '')).join(', ')}]`;
   if (node.kind === 'map') {

@@ -1,4 +1,4 @@
-import { beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { unknownWithCause } from '#compiler/base/known-or-unknown.ts';
 import { prepareMachines } from '#deploy/cli/prepare-machines.ts';
 import { evaluateAllMachineConditions } from '#deploy/diagnose/machine-checks.ts';
@@ -8,6 +8,8 @@ import type {
   ExaminedMachine,
   MachineCheckResults,
 } from '#deploy/run/machines/machine-examiner.ts';
+import { ChatServer } from '../../chats/server.ts';
+import { Project } from '../../e2e/project.ts';
 import { desired, examined, wellMachine } from '../planner/conditions/examined.ts';
 import { cluster } from '../planner/plan/worlds.ts';
 import { atTerminal } from './terminal.ts';
@@ -32,6 +34,7 @@ const made: MachineChange[] = [];
 const preparer = (fails = '') => ({
   look: async () => machine({}),
   recordWarnings: () => [],
+  generatedFolder: 'none',
   make: async (
     _machine: Pick<ExaminedMachine, 'host' | 'machine'>,
     changes: readonly MachineChange[],
@@ -129,4 +132,25 @@ it('preparing machines reports a change that fails, and still makes the other ch
   await prepareMachines(preparer('systemctl'), lacking, { yes: true });
   expect(terminal.said).toContain('10.0.0.1: Let Docker start at boot: no space left');
   expect(made).toHaveLength(1);
+});
+
+it('preparing machines tells the team, also if a change fails', async () => {
+  await using chats = await ChatServer.start();
+  const project = new Project('');
+  onTestFinished(() => project.remove());
+  project.compile(
+    'cluster: shop\nstarrocks: { version: 4.1.8 }\nmaster_host: 10.0.0.1\nhosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]\nnotify: TEAM_WEBHOOK\n',
+  );
+  vi.stubEnv('TEAM_WEBHOOK', chats.addressOf('json'));
+  for (const name of ['no_proxy', 'NO_PROXY']) vi.stubEnv(name, '*');
+
+  for (const fails of ['', 'swappiness'])
+    await prepareMachines({ ...preparer(fails), generatedFolder: project.generated }, lacking, {
+      yes: true,
+    });
+
+  expect(chats.received.map(({ body }) => body)).toMatchObject([
+    { command: 'doctor --fix', outcome: 'changed', details: [expect.stringContaining('Docker')] },
+    { outcome: 'failed' },
+  ]);
 });

@@ -75,6 +75,7 @@ describe('a minimal cluster.yaml with three addresses', () => {
       max_unavailable: null,
       interrupt_jobs: false,
       restart_window: null,
+      notify: null,
       skip_metadata_image: null,
       variables: {},
       timeouts: {

@@ -1,5 +1,5 @@
 import { DeployError, type Problem } from '../base/error.ts';
-import { isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES } from '../base/verbs.ts';
+import { isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES, type Verb } from '../base/verbs.ts';
 import { backupContentsText, listBackups } from '../features/backup/list-backups.ts';
 import { destroyCommands } from '../features/destroy/destroy-commands.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
@@ -34,6 +34,7 @@ import { createLogProgressView } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { DRY_RUN_HEADING, NOTHING_CHANGED } from '../report/summary-opening.ts';
+import { issueWithToldIds, toldIdsInIssue } from '../report/told-findings.ts';
 import {
   failsWorkflowJob,
   hasChanges,
@@ -80,6 +81,7 @@ import { adviseOnCluster } from './place.ts';
 import { isWindowOpen, limitToWaitingSteps, warnOfWindowSchedule } from './restart-window.ts';
 import { runReviewMode } from './review.ts';
 import { openSelfUpdatePullRequest, UpdateNotOfferedError } from './self-update.ts';
+import { teamOfStep, tellTeamOfDrift } from './tell-team.ts';
 
 /** Runs this program as a step of a GitHub workflow: reads the step's inputs, and sets its outputs and job summary. */
 export async function runAsAction(): Promise<void> {
@@ -136,6 +138,13 @@ async function runMode(mode: string): Promise<void> {
       `must be one of ${[...OFFLINE_MODES.keys(), ...VERB_NAMES].join(', ')}`,
     );
 
+  await runVerb(verb).catch(async (error: unknown) => {
+    await teamOfStep(verb)?.tellOfError(verb, error);
+    throw error;
+  });
+}
+
+async function runVerb(verb: Verb): Promise<void> {
   adviseOnCluster(clusterFromStepInputs().clusterYamlPath);
   if (booleanInput('skip-until-set-up') && secretInput('ssh-key') === null)
     return reportMissingKey();
@@ -288,19 +297,20 @@ async function publishReport(report: RunReport, input: ClusterCommandInput): Pro
   const hasFailed = isRequest ? isPlanRefused(report) : failsWorkflowJob(report);
   if (hasFailed) failJob(runResultSentence(report));
   if (VERB_DESCRIPTIONS[report.mode].watchesDrift)
-    await keepDriftIssue(withoutChangesOnTime(report));
+    await keepDriftIssue(withoutChangesOnTime(report), await tellTeamOfDrift(report, input));
+  else await teamOfStep(report.mode)?.tellOfRun(report);
 }
 
 /**
  * Updates the GitHub issue that lists how the cluster differs from cluster.yaml. If there are differences and the issue
  * cannot be written, fails the job, because a green job would hide them.
  */
-async function keepDriftIssue(report: RunReport): Promise<void> {
+async function keepDriftIssue(report: RunReport, told: readonly string[] | null): Promise<void> {
   const token = secretInput('github-token');
   if (token === null) return;
 
   try {
-    printToJobLog(`${await publishDriftIssue(report, token, process.env)}\n`);
+    printToJobLog(`${await publishDriftIssue(report, token, process.env, told)}\n`);
   } catch (error) {
     if (!(error instanceof DeployError) || driftRows(report).length === 0)
       return emitWarningAnnotation(error);
@@ -388,6 +398,7 @@ async function printDestroyCommands(): Promise<void> {
 
 /**
  * Opens, updates or closes the GitHub issue that lists how the cluster differs from cluster.yaml.
+ * @param told the findings that have gone to the webhook of `notify`; null to keep those that the issue has
  * @returns a sentence for the log that says what was done
  * @throws DeployError E_GITHUB…
  */
@@ -395,6 +406,7 @@ export async function publishDriftIssue(
   report: RunReport,
   token: string,
   env: ProcessEnvironment,
+  told: readonly string[] | null = null,
 ): Promise<string> {
   const repository = env['GITHUB_REPOSITORY'];
   if (repository === undefined) return 'No issue was updated, because this is not a workflow run.';
@@ -407,7 +419,10 @@ export async function publishDriftIssue(
   const result = await syncIssue(
     github,
     driftIssueHtmlMarker(report.cluster),
-    before => driftIssueWithAlert(report, before, readOperators()?.logins ?? [], now),
+    before => {
+      const issue = driftIssueWithAlert(report, before, readOperators()?.logins ?? [], now);
+      return issue && issueWithToldIds(issue, told ?? toldIdsInIssue(before?.body ?? null));
+    },
     closingComment,
   );
   return `The drift issue: ${result}.`;

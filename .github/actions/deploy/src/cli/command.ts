@@ -5,6 +5,7 @@ import { problemText } from '../report/note-renderers.ts';
 import { expandHome } from './home-path.ts';
 import { printJsonFailure } from './json-failure.ts';
 import { printNotice } from './output.ts';
+import { tellTeamOfError } from './tell-team.ts';
 
 export type CommandGroup = 'describe' | 'deploy' | 'look' | 'data' | 'byHand' | 'program';
 
@@ -60,7 +61,7 @@ export const takesLocalPaths = (argument: Argument): boolean => PATH_ARGUMENTS.h
 
 export function addCommand(
   program: Command,
-  { name, summary, group, declareOptions, run }: CommandDefinition,
+  { name, summary, group, declareOptions, onlyReads, run }: CommandDefinition,
 ): void {
   const command = program.command(name, { hidden: group === 'hidden' }).description(summary);
   declareOptions?.(command);
@@ -75,7 +76,21 @@ export function addCommand(
     );
   }
 
-  command.action((...parsed) => runAndSetExitCode(() => run(...(parsed as never[]))));
+  command.action((...parsed) =>
+    runAndSetExitCode(async () => {
+      try {
+        return await run(...(parsed as never[]));
+      } catch (error) {
+        const options = command.opts();
+        await tellTeamOfError(
+          error,
+          { name, onlyReads: onlyReads?.(options, command.args) === true },
+          options,
+        );
+        throw error;
+      }
+    }),
+  );
 }
 
 /**

@@ -21,6 +21,7 @@ import type {
 } from '../run/machines/machine-examiner.ts';
 import { askYesNo, canPromptUser } from './ask.ts';
 import { printNotice } from './output.ts';
+import { teamInTerminal } from './tell-team.ts';
 
 const lacksItsAddress = ({ conditionResults }: ExaminedMachine): boolean =>
   conditionResults.some(
@@ -38,7 +39,7 @@ export const fixableProblems = ({ machines }: MachineCheckResults): AutoFixableC
       : [],
   );
 
-type Preparer = Pick<MachineExaminer, 'look' | 'make' | 'recordWarnings'>;
+type Preparer = Pick<MachineExaminer, 'look' | 'make' | 'recordWarnings' | 'generatedFolder'>;
 
 /**
  * Lists the fixes that the machines need, such as installing Docker, asks for confirmation once, and applies them.
@@ -90,6 +91,18 @@ export async function prepareMachines(
   );
   for (const line of notes.flatMap(note => renderNoteForTerminal(note, 'never'))) printNotice(line);
   for (const text of examiner.recordWarnings()) printNotice(`warning: ${text}`);
+
+  // The machines' own words are not masked, so they stay here.
+  const failedHosts = [...new Set([...hostsByError.values()].flat())];
+  await teamInTerminal(examiner.generatedFolder)?.tell({
+    command: 'doctor --fix',
+    outcome: failedHosts.length === 0 ? 'changed' : 'failed',
+    details: [`Plan: ${[...new Set(checksToFix.map(({ result }) => result.todo))].join('; ')}`],
+    verdict:
+      failedHosts.length === 0
+        ? `The changes are made on ${addressRangeText(hosts)}.`
+        : `A change failed on ${addressRangeText(failedHosts)}.`,
+  });
 
   const fixed = new Set(appliedFixes.flat());
   const opened = results.machines.filter(({ host }) =>

@@ -32,6 +32,7 @@ import { warnIfGitIsMissing } from './missing-git.ts';
 import { SHARED_OPTIONS, withReportOptions } from './options.ts';
 import { printNotice } from './output.ts';
 import { confirmSharedPassword, nameSharedSecrets } from './shared-secrets.ts';
+import { tellTeamOfReport } from './tell-team.ts';
 import { loadUserSshKeys } from './user-keys.ts';
 
 /** Callbacks by which a command customises `confirmAndRun`. */
@@ -72,6 +73,7 @@ export async function confirmAndRun(
     if (!isGiven) {
       // `askForConsent` has already printed the plan as text, so only `--json` still needs output.
       if (options.json === true) printReport(shownPlan, options);
+      if (!canPromptUser()) await tellTeamOfReport(shownPlan, options);
       return shownPlan;
     }
 
@@ -313,11 +315,13 @@ export async function runWithProgress(
       encodedApproval: approved,
       starrocksPassword: await askStarRocksPassword(mode, options),
     };
-    return await dispatchClusterCommand(input, {
+    const report = await dispatchClusterCommand(input, {
       env: process.env,
       onProgress: trackProgress(view),
       signal: cancel.signal,
     });
+    await tellTeamOfReport(report, options);
+    return report;
   } finally {
     setProgressHiderForPrompts(() => () => undefined);
     view.done();

@@ -65,7 +65,8 @@ function findSharedSecrets(mode: Verb, choice: ClusterChoice): SharedSecrets | n
     isSecretGiven(name, process.env) &&
     variableInUse(name, cluster, process.env) === name;
   const variablesOfRun = [
-    ...secretVariablesOf(cluster),
+    // No cluster stores the webhook, and clusters often share it.
+    ...secretVariablesOf(cluster).filter(name => name !== cluster.notify_env),
     ...(newPassword === null ? [] : [newPassword]),
   ];
   const variables = variablesOfRun.filter(isReadFromSharedName);

@@ -143,9 +143,12 @@ const unfinishedRows = ({ assessment }: RunReport): DriftRow[] =>
 export const driftKey = ({ place, stableId }: DriftRow): string =>
   `${place} ${stableId}`.slice(0, 160);
 
+export const isHealthCheckKey = (key: string): boolean =>
+  HEALTH_CHECKS.some(({ name }) => key.endsWith(` ${name}`));
+
 /** Whether a difference with this key may still be there, unseen because of this unread fact. */
 const mayHide = (unread: DriftRow, key: string): boolean =>
-  unread.stableId !== 'health-unread' || HEALTH_CHECKS.some(({ name }) => key.endsWith(` ${name}`));
+  unread.stableId !== 'health-unread' || isHealthCheckKey(key);
 
 /** Returns the keys of the issue's earlier differences that this check could not have seen. */
 export function keysHiddenByUnreadFacts(report: RunReport, before: string | null): string[] {
@@ -155,6 +158,8 @@ export function keysHiddenByUnreadFacts(report: RunReport, before: string | null
 
 /** The characters that the issue leaves free for the list of announced failures. */
 export const ALERT_STATE_LENGTH = 12_000;
+/** The same for the findings that have gone to the webhook of `notify`. */
+export const TOLD_STATE_LENGTH = 6000;
 
 const FIRST_SEEN_COMMENT = /<!-- starrocks-ha:seen ([A-Za-z0-9+/=]*) -->/;
 
@@ -238,7 +243,11 @@ export function driftIssue(
   ];
   return {
     title: issueTitle(report),
-    body: markdownPage(sections, GITHUB_TEXT_LIMIT - ALERT_STATE_LENGTH, 'the job summary has all'),
+    body: markdownPage(
+      sections,
+      GITHUB_TEXT_LIMIT - ALERT_STATE_LENGTH - TOLD_STATE_LENGTH,
+      'the job summary has all',
+    ),
   };
 }
 

@@ -37,6 +37,7 @@ import keysNodes from '../../../docs/keys-nodes.md';
 import leave from '../../../docs/leave.md';
 import machines from '../../../docs/machines.md';
 import monitoring from '../../../docs/monitoring.md';
+import notify from '../../../docs/notify.md';
 import objectStorage from '../../../docs/object-storage.md';
 import onCall from '../../../docs/on-call.md';
 import otherCi from '../../../docs/other-ci.md';
@@ -100,6 +101,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'leave.md': leave,
   'machines.md': machines,
   'monitoring.md': monitoring,
+  'notify.md': notify,
   'object-storage.md': objectStorage,
   'on-call.md': onCall,
   'other-ci.md': otherCi,

@@ -140,6 +140,12 @@ export async function syncIssue(
   return result === 'unchanged' ? 'updated' : result;
 }
 
+/** Returns the text of the open issue with this marker; null if there is none. */
+export async function readOpenIssueBody(github: GitHub, marker: string): Promise<string | null> {
+  const issue = await findOwnIssue(github, marker);
+  return issue?.state === 'open' ? issue.body : null;
+}
+
 async function updateIssue(
   github: GitHub,
   issue: Issue,

@@ -117,6 +117,10 @@ export class MachineExaminer {
     this.#machines = clusterMachinesForHosts(this.#hosts, options);
   }
 
+  get generatedFolder(): string {
+    return this.#options.generatedFolder;
+  }
+
   /** Runs the checks of `doctor`. */
   async look(): Promise<MachineCheckResults> {
     const machines = reachedMachines(await this.#machines.observeMachines());
