@@ -23,6 +23,7 @@ import { checkMonitoring } from './monitoring.ts';
 import { checkConfPorts, checkEphemeralPorts } from './ports.ts';
 import { checkProxy } from './proxy.ts';
 import { checkRestartWindow } from './restart-window.ts';
+import { checkSecretManagerReferences } from './secret-references.ts';
 import { checkConfSecrets, checkPassword } from './secret-variables.ts';
 import { checkSharedData } from './shared-data.ts';
 import { checkSsh } from './ssh.ts';
@@ -41,6 +42,8 @@ import { checkValueCharacters } from './value-characters.ts';
 import { checkVariableValues } from './variable-values.ts';
 
 const RULES: readonly ((draft: UnvalidatedCluster, previous: unknown) => ClusterYamlFinding[])[] = [
+  // It comes first, because other rules would take a reference for the secret itself.
+  checkSecretManagerReferences,
   checkHostAddresses,
   checkBracketedIpv6,
   checkIpv6,

@@ -4,6 +4,7 @@ import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.t
 import { DeployError } from '../base/error.ts';
 import { readInputValue } from '../base/input-kinds.ts';
 import { createLogMasker } from '../base/safe-text/mask-logs.ts';
+import { readSecret, secretWithoutTrailingNewline } from '../base/secret-sources.ts';
 import { splitList } from '../base/split-list.ts';
 import {
   type Consent,
@@ -25,7 +26,6 @@ import { headOfMain, readProvenance } from '../remote/repository/provenance.ts';
 import {
   readServiceSecrets,
   secretValuesToMask,
-  secretWithoutTrailingNewline,
   variableInUse,
 } from '../remote/repository/secrets.ts';
 import { newSshCounters } from '../remote/ssh/counters.ts';
@@ -251,7 +251,7 @@ function passwordOf(
   if (cluster.password_env === null || given === '') return null;
 
   const variable = variableInUse(cluster.password_env, cluster, env);
-  const value = secretWithoutTrailingNewline(given ?? env[variable]);
+  const value = secretWithoutTrailingNewline(given ?? readSecret(variable, env));
   if (!value && cluster.password_by_default) return null;
   if (!value) throw emptyPasswordVariableError(variable);
   if (/[\r\n]/.test(value)) {

@@ -3,15 +3,17 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { secretsIn } from '#compiler/rules/secret-detection.ts';
 import { DeployError } from '../../base/error.ts';
 import { disguisedForms } from '../../base/safe-text/redact.ts';
+import {
+  fetchedSecrets,
+  readSecret,
+  secretWithoutTrailingNewline,
+  sourceVariablesOf,
+} from '../../base/secret-sources.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../../base/verbs.ts';
 import { nodeServicesOf } from '../../planner/world/nodes/placement.ts';
 import { parseCompiledConf } from '../../planner/world/settings/parse-conf.ts';
 import type { ProcessEnvironment } from '../github/client.ts';
 import type { DesiredState } from './desired-state.ts';
-
-/** Returns a secret without the trailing line break that `echo` and editors add; '' if it is unset. */
-export const secretWithoutTrailingNewline = (saved: string | undefined): string =>
-  saved?.replace(/[\r\n]+$/, '') ?? '';
 
 /** Returns the name of a variable for one cluster alone: `STARROCKS_PASSWORD__STAGING`. */
 export const ownVariableName = (name: string, cluster: string): string =>
@@ -27,15 +29,15 @@ export function variableInUse(
   env: ProcessEnvironment,
 ): string {
   const own = ownVariableName(name, cluster);
-  return env[own] === undefined ? name : own;
+  return sourceVariablesOf(own).some(variable => env[variable] !== undefined) ? own : name;
 }
 
-/** Reads a secret of a cluster from the environment; '' if it is unset. */
+/** Reads a secret of a cluster from its variable, file or command; '' if it is unset. @throws DeployError E_SECRET_MISSING */
 export const readClusterSecret = (
   name: string,
   cluster: Pick<ClusterJson, 'cluster'>,
   env: ProcessEnvironment,
-): string => secretWithoutTrailingNewline(env[variableInUse(name, cluster, env)]);
+): string => readSecret(variableInUse(name, cluster, env), env);
 
 /** Returns the environment variables that cluster.yaml names for secrets, except that of the StarRocks password. */
 const secretVariablesByUse = ({ hosts, registry_login, shared_data, backup }: ClusterJson) => ({
@@ -101,9 +103,19 @@ export function secretVariablesUsedBy(run: RunKind, cluster: ClusterJson): strin
   ];
 }
 
+/** Returns the variables that a run can do without, but compares with the cluster, or masks in the nodes' logs. */
+function optionalVariablesOf({ mode }: RunKind, cluster: ClusterJson): string[] {
+  const { inConf, ofVolume, ofBackup } = secretVariablesByUse(cluster);
+  const { kind, examinesCluster, deploysFiles, startsServices } = VERB_DESCRIPTIONS[mode];
+
+  if (kind === 'observe' || examinesCluster) return [...inConf, ...ofVolume, ...ofBackup];
+  return deploysFiles || startsServices ? [...inConf, ...ofVolume] : [];
+}
+
 /**
  * Reads the secrets that this run requires from the environment variables that cluster.yaml names. A run that requires
- * none gets those of the nodes, the storage volume and the backups, if they are set.
+ * none gets those of the nodes, the storage volume and the backups, if they are set. It fetches them from a file or a
+ * command only if it has a use for them.
  * @throws DeployError E_SECRET_MISSING, E_INPUT
  */
 export function readServiceSecrets(
@@ -112,15 +124,18 @@ export function readServiceSecrets(
   env: ProcessEnvironment,
 ): Readonly<Record<string, string>> {
   const { inConf, ofVolume, ofBackup } = secretVariablesByUse(cluster);
-  const readSecret = (name: string) => [name, readClusterSecret(name, cluster, env)] as const;
+  const readEntry = (name: string) => [name, readClusterSecret(name, cluster, env)] as const;
 
   const required = requiredVariablesOf(run, cluster);
   if (required === null) {
-    const optional = [...inConf, ...ofVolume, ...ofBackup].map(readSecret);
+    const used = optionalVariablesOf(run, cluster);
+    const optional = [...inConf, ...ofVolume, ...ofBackup]
+      .filter(name => used.includes(name) || env[variableInUse(name, cluster, env)])
+      .map(readEntry);
     return Object.fromEntries(optional.filter(([, value]) => value !== ''));
   }
 
-  const values = [...new Set(required)].map(readSecret);
+  const values = [...new Set(required)].map(readEntry);
   const missing = values
     .filter(([, value]) => value === '')
     .map(([name]) => variableInUse(name, cluster, env));
@@ -164,8 +179,9 @@ export const isInCompiledFiles = ({ cluster, filesByHost }: DesiredState, text: 
   filesByHost.values().some(files => files.values().some(bytes => bytes.includes(text)));
 
 /**
- * Returns the values to mask in text from outside: the secrets in `env` that cluster.yaml names, and those in conf
- * files. Of a secret that the compiled files have anyway, it returns only the hash and the base64 forms.
+ * Returns the values to mask in text from outside: the secrets in `env` that cluster.yaml names, those that files
+ * and commands have given so far, and those in conf files. Of a secret that the compiled files have anyway, it returns
+ * only the hash and the base64 forms.
  * @param others further secrets of this run
  */
 export function secretValuesToMask(
@@ -178,7 +194,11 @@ export function secretValuesToMask(
     name,
     ownVariableName(name, cluster.cluster),
   ]);
-  const given = new Set([...others, ...names.map(name => secretWithoutTrailingNewline(env[name]))]);
+  const given = new Set([
+    ...others,
+    ...fetchedSecrets(env),
+    ...names.map(name => secretWithoutTrailingNewline(env[name])),
+  ]);
   const values = [...given]
     .filter(value => value !== '')
     .flatMap(value => (isInCompiledFiles(desired, value) ? disguisedForms(value) : value));
