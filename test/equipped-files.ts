@@ -20,6 +20,9 @@ export const EQUIPPED_FILES: readonly string[] = [
   // They start this program, npm or git many times.
   'action/{action,compile-branch,privileged-changes}',
   'cli/{choose-clusters,cli,commands/import-options,laptop,npm-flags}',
+  'cli/{commands/init-ignore,tell-team}',
+  'features/notify/team',
+  'remote/webhook/post-message',
   'compiler/back/{format-command,known-ports,main,merges}',
   'features/install/launcher',
   'remote/repository/{base-digests,deployed-history}',

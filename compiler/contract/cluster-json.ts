@@ -237,6 +237,8 @@ export interface ClusterJson
   readonly interrupt_jobs?: boolean;
   /** As cluster.yaml has it; absent if a deploy may restart nodes at any time. */
   readonly restart_window?: string;
+  /** The environment variable with the address of the team's webhook; absent if runs send no messages. */
+  readonly notify_env?: string;
   /** The change to `version` asks for no image of the metadata. Absent if it does. */
   readonly skip_metadata_image?: true;
   /** Names of the health checks whose warnings are not shown; absent if there are none. */

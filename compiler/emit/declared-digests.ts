@@ -18,6 +18,7 @@ const KEYS_WITHOUT_RESTART = {
     'max_unavailable',
     'interrupt_jobs',
     'restart_window',
+    'notify',
     'skip_metadata_image',
     'accept_warnings',
     'timeouts',

@@ -85,6 +85,7 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
     }),
     ...(cluster.interrupt_jobs && { interrupt_jobs: true }),
     ...(cluster.restart_window !== null && { restart_window: cluster.restart_window }),
+    ...(cluster.notify !== null && { notify_env: cluster.notify }),
     ...(cluster.skip_metadata_image === cluster.version && { skip_metadata_image: true as const }),
     ...(cluster.accept_warnings.length > 0 && { accept_warnings: cluster.accept_warnings }),
     ...(Object.keys(cluster.variables).length > 0 && { variables: cluster.variables }),

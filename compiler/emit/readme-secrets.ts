@@ -28,7 +28,13 @@ function passwords({ user, password_env }: Cluster): ListedSecret[] {
   ];
 }
 
-function variables({ hosts, registry_login, shared_data, backup }: Cluster): ListedSecret[] {
+function variables({
+  hosts,
+  registry_login,
+  shared_data,
+  backup,
+  notify,
+}: Cluster): ListedSecret[] {
   const thenRun = (words: string): string =>
     `Make a new one, give it to the variable, run ${run(words)}, and revoke the old one.`;
 
@@ -57,6 +63,11 @@ function variables({ hosts, registry_login, shared_data, backup }: Cluster): Lis
       places: registry_login === null ? [] : [registry_login.password_env],
       what: '`images.login`',
       howToChange: 'Change it at the registry, and give it to the variable. No machine keeps it.',
+    },
+    {
+      places: notify === null ? [] : [notify],
+      what: 'the webhook of `notify`',
+      howToChange: 'Make a new webhook, give its address to the variable, and delete the old one.',
     },
   ];
 }

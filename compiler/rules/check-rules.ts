@@ -20,6 +20,7 @@ import { checkLogLevel, checkLogRetention } from './logs.ts';
 import { checkMemory } from './memory.ts';
 import { checkMistypedAddresses } from './mistyped-addresses.ts';
 import { checkMonitoring } from './monitoring.ts';
+import { checkNotify } from './notify.ts';
 import { checkConfPorts, checkEphemeralPorts } from './ports.ts';
 import { checkProxy } from './proxy.ts';
 import { checkRestartWindow } from './restart-window.ts';
@@ -53,6 +54,7 @@ const RULES: readonly ((draft: UnvalidatedCluster, previous: unknown) => Cluster
   checkReplication,
   checkMaxUnavailable,
   checkRestartWindow,
+  checkNotify,
   checkSharedData,
   checkBackupSettings,
   checkBackupDatabases,

@@ -71,6 +71,7 @@ const EXPLAINED_IN: Readonly<Record<string, string>> = {
   max_unavailable: '[racks](be-restarts.md#restart-a-rack-at-a-time)',
   interrupt_jobs: '[running jobs](restarts.md#running-jobs)',
   restart_window: '[windows](windows.md)',
+  notify: '[messages](notify.md)',
   skip_metadata_image: '[bad releases](upgrade.md#if-a-release-is-bad)',
   accept_warnings: '[health checks](health-checks.md#accept-a-warning)',
   variables: '[variables](settings.md#global-variables)',

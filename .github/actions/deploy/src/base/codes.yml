@@ -488,7 +488,7 @@ runs:
       means: "A backup is damaged, a restore lacks rows, or `--check-writes` misses an acknowledged row."
       do: "For a backup: make a new one, restore an older one with `--from`, and look for the bucket's lifecycle rules. For lost writes: keep the logs, and check your own tables."
     E_SECRET_MISSING:
-      means: "The run lacks an environment variable with a secret, or a workflow does not pass it."
+      means: "The run lacks an environment variable with a secret, its [file or command](secrets.md) has failed, or a workflow does not pass it."
       do: "Set the variable. On GitHub, [store the secret and pass it](github.md#secrets)."
     E_SETTING:
       means: "A setting could not be applied to a running node."

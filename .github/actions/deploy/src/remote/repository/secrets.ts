@@ -49,13 +49,23 @@ const secretVariablesByUse = ({ hosts, registry_login, shared_data, backup }: Cl
 
 /** Returns all environment variables that cluster.yaml names for secrets. */
 export const secretVariablesOf = (cluster: ClusterJson): string[] => [
-  ...new Set([cluster.password_env ?? [], ...Object.values(secretVariablesByUse(cluster))].flat()),
+  ...new Set(
+    [
+      cluster.password_env ?? [],
+      ...Object.values(secretVariablesByUse(cluster)),
+      cluster.notify_env ?? [],
+    ].flat(),
+  ),
 ];
 
 interface RunKind {
   readonly mode: Verb;
   readonly dryRun: boolean;
 }
+
+/** Whether a run can have something to tell the webhook of `notify`. */
+export const mayTellTeam = ({ mode, dryRun }: RunKind): boolean =>
+  !dryRun && VERB_DESCRIPTIONS[mode].kind !== 'observe';
 
 /**
  * Returns the variables without which a run refuses to begin, except that of the StarRocks password.
@@ -87,6 +97,7 @@ export function secretVariablesNeededBy(run: RunKind, cluster: ClusterJson): str
     ...(requiredVariablesOf(run, cluster) ?? []),
     ...(isPreview || appliesWholeClusterYaml ? ofVolume : []),
     ...(watchesDrift ? ofBackup : []),
+    ...(cluster.notify_env !== undefined && mayTellTeam(run) ? [cluster.notify_env] : []),
   ];
 }
 
