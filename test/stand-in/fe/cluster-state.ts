@@ -25,6 +25,7 @@ export interface ClusterState {
   readonly roles: Readonly<Record<string, readonly string[]>>;
   /** The roles that were granted to a role. */
   readonly roles_of_roles?: Readonly<Record<string, readonly string[]>>;
+  readonly role_comments?: Readonly<Record<string, string>>;
   readonly groups?: Readonly<Record<string, ResourceGroup>>;
   /** Global variables that somebody has set. */
   readonly variables?: Readonly<Record<string, string>>;
@@ -131,6 +132,8 @@ export interface User {
   readonly roles: readonly string[];
   /** Those of `roles` that are in force at a login. */
   readonly default_roles: readonly string[];
+  /** Set for a user of LDAP: its distinguished name, or ''. */
+  readonly ldap?: string | undefined;
   /** `%` if absent. */
   readonly host?: string;
   readonly properties?: Readonly<Record<string, string>>;

@@ -1,3 +1,4 @@
+import { withObjects } from './accounts.ts';
 import {
   asks,
   type CatalogRule,
@@ -9,10 +10,10 @@ import {
   table,
 } from './catalog-rule.ts';
 import type { ClusterState } from './cluster-state.ts';
-import { onSystem } from './privileges.ts';
+import { type Need, onSystem } from './privileges.ts';
 import { databasesOf } from './replicas.ts';
 import type { Table } from './rows.ts';
-import { analyzing } from './sql-error.ts';
+import { analyzing, SqlError } from './sql-error.ts';
 
 export interface ResourceGroup {
   readonly properties: Readonly<Record<string, string>>;
@@ -122,6 +123,24 @@ export const withoutClassified = (state: ClusterState, database: string): Cluste
   ),
 });
 
+/** Privileges belong to the group's id, so they go with it. */
+function withoutGroup(state: ClusterState, name: string): ClusterState {
+  const { [name]: _, ...groups } = state.groups ?? {};
+  return withObjects({ ...state, groups }, on => (on === `RESOURCE GROUP ${name}` ? null : on));
+}
+
+function groupOf(state: ClusterState, name: string): ResourceGroup {
+  const group = state.groups?.[name];
+  if (group === undefined) throw new SqlError(`RESOURCE_GROUP(${name}) does not exist`);
+  return group;
+}
+
+const onGroup = (word: string | undefined, privilege: string): Need => ({
+  on: `RESOURCE GROUP ${plain(word)}`,
+  all: 'ALL RESOURCE GROUPS',
+  privileges: [privilege],
+});
+
 export const GROUP_RULES: readonly CatalogRule[] = [
   [
     'SHOW( VERBOSE)? RESOURCE GROUPS ALL',
@@ -129,9 +148,29 @@ export const GROUP_RULES: readonly CatalogRule[] = [
       asks(onSystem(), state => groupRows(state, verbose === undefined ? ONLY_VERBOSE : [])),
   ],
   [
-    `(CREATE|ALTER) RESOURCE GROUP (?:IF NOT EXISTS )?(${NAME})(?: (?:TO|ADD) (.+?))?(?: WITH ?(\\(.+))?`,
-    ([verb, word, classifiers, properties]) =>
-      changes(onSystem('CREATE RESOURCE GROUP'), state => {
+    `DROP RESOURCE GROUP (${NAME})`,
+    ([word]) =>
+      changes(onGroup(word, 'DROP'), state => {
+        groupOf(state, plain(word));
+        return withoutGroup(state, plain(word));
+      }),
+  ],
+  [
+    `ALTER RESOURCE GROUP (${NAME}) DROP ALL`,
+    ([word]) =>
+      changes(onGroup(word, 'ALTER'), state => ({
+        ...state,
+        groups: {
+          ...state.groups,
+          [plain(word)]: { ...groupOf(state, plain(word)), classifiers: [] },
+        },
+      })),
+  ],
+  [
+    `(CREATE|ALTER) RESOURCE GROUP (?:IF NOT EXISTS |(OR REPLACE) )?(${NAME})(?: (?:TO|ADD) (.+?))?(?: WITH ?(\\(.+))?`,
+    ([verb, replaces, word, classifiers, properties]) =>
+      changes(onSystem('CREATE RESOURCE GROUP'), found => {
+        const state = replaces === undefined ? found : withoutGroup(found, plain(word));
         const before = groupsOf(state)[plain(word)];
         if (verb === 'CREATE' && before !== undefined) return state;
         const group = {
