@@ -19,6 +19,7 @@ import {
   type PortRequest,
   readPreviousPorts,
 } from './ports/allocate.ts';
+import { declaredAccountsOf } from './rules/accounts.ts';
 import { backupSettingsOf, declinesBackups, NO_BACKUP_CONSENT } from './rules/backup.ts';
 import { canaryImageOf, canaryReleaseOn } from './rules/canary.ts';
 import { checkRules } from './rules/check-rules.ts';
@@ -240,6 +241,7 @@ function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts, previous: u
     shared_data: sharedDataBucket(draft),
     backup: backupSettingsOf(draft),
     firewall: firewallOf(draft),
+    accounts: declaredAccountsOf(draft),
     accept_warnings: [
       ...new Set(settings.accept_warnings.filter(name => name !== null)),
       ...(declinesBackups(draft) ? [NO_BACKUP_CONSENT] : []),

@@ -4,6 +4,7 @@
  */
 
 import type { HttpLogin } from './http-login.ts';
+import type { DeclaredAccounts } from '../accounts/declared-accounts.ts';
 import type {
   BackupValues,
   BePorts,
@@ -245,6 +246,8 @@ export interface ClusterJson
   readonly accept_warnings?: readonly string[];
   /** Global variables of SQL, by name; absent if cluster.yaml has none. */
   readonly variables?: Readonly<Record<string, string>>;
+  /** Absent if cluster.yaml declares no user, role or resource group. */
+  readonly accounts?: DeclaredAccounts;
   /** If true, the deploy sends the Docker images to the machines over SSH. Absent if the machines pull them. */
   readonly images_over_ssh?: true;
   /** The login for pulling images; absent if the machines use their own Docker login. */

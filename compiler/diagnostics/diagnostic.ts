@@ -42,6 +42,7 @@ export const DIAGNOSTIC_TITLES = {
   E_CANARY: 'Canary that cannot run, or has no way back',
   E_IMAGE: 'Image without an exact version',
   E_PASSWORD: 'Password in the file',
+  E_PRIVILEGE: 'Unknown privilege',
   E_CONF_SECRET: 'Secret in the file, which a variable can hold',
   E_PORT_COLLISION: 'Two services on one port',
   E_PORT_PLACE: 'FE port of one host',

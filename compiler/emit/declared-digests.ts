@@ -26,6 +26,7 @@ const KEYS_WITHOUT_RESTART = {
     'clients',
     'backup',
     'variables',
+    'accounts',
   ],
   host: ['ssh', 'maintenance', 'labels', 'disks_lost', 'root_disk'],
 } as const;

@@ -89,6 +89,7 @@ function buildClusterJson(cluster: Cluster, hosts: readonly CompiledHost[]): Clu
     ...(cluster.skip_metadata_image === cluster.version && { skip_metadata_image: true as const }),
     ...(cluster.accept_warnings.length > 0 && { accept_warnings: cluster.accept_warnings }),
     ...(Object.keys(cluster.variables).length > 0 && { variables: cluster.variables }),
+    ...(cluster.accounts !== null && { accounts: cluster.accounts }),
     ...(cluster.images.over_ssh && { images_over_ssh: true as const }),
     ...(cluster.registry_login !== null && { registry_login: cluster.registry_login }),
     timeouts: cluster.timeouts,

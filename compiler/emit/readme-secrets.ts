@@ -33,6 +33,7 @@ function variables({
   registry_login,
   shared_data,
   backup,
+  accounts,
   notify,
 }: Cluster): ListedSecret[] {
   const thenRun = (words: string): string =>
@@ -58,6 +59,13 @@ function variables({
       places: Object.values(backup?.secrets ?? {}),
       what: '`backup.secrets`',
       howToChange: `${thenRun('backup')} Keep the old secret key: it decrypts the metadata of older backups.`,
+    },
+    {
+      places: (accounts?.users ?? []).flatMap(({ login }) =>
+        'password_env' in login ? login.password_env : [],
+      ),
+      what: 'the passwords of `accounts.users`',
+      howToChange: `Give the variable a new one, and run ${run('deploy')}.`,
     },
     {
       places: registry_login === null ? [] : [registry_login.password_env],

@@ -1,3 +1,4 @@
+import type { DeclaredAccounts } from '../accounts/declared-accounts.ts';
 import type {
   BackupSettings,
   BeIndex,
@@ -18,7 +19,7 @@ import type {
 } from '../schema/cluster-yaml.ts';
 
 type ReplacedClusterKey =
-  'cluster' | 'starrocks' | 'master_host' | 'images' | 'accept_warnings' | 'firewall';
+  'cluster' | 'starrocks' | 'master_host' | 'images' | 'accept_warnings' | 'firewall' | 'accounts';
 type ClusterJsonKey = 'version' | 'canary' | 'master_host' | 'fe_ports' | 'password_env';
 
 /**
@@ -39,6 +40,8 @@ export interface Cluster
   readonly accept_warnings: readonly string[];
   /** The packet filter of the machines; null if they have none. */
   readonly firewall: FirewallSettings | null;
+  /** Null if cluster.yaml declares no user, role or resource group. */
+  readonly accounts: DeclaredAccounts | null;
   /** The StarRocks user for deploys. */
   readonly user: string;
   readonly images: {

@@ -1,5 +1,6 @@
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { checkAcceptedWarnings } from './accepted-warnings.ts';
+import { checkAccounts } from './accounts.ts';
 import { checkHostAddresses } from './addresses.ts';
 import { checkBackupDatabases, checkBackupSettings } from './backup.ts';
 import { checkCanary } from './canary.ts';
@@ -67,6 +68,7 @@ const RULES: readonly ((draft: UnvalidatedCluster, previous: unknown) => Cluster
   checkImages,
   checkCanary,
   checkPassword,
+  checkAccounts,
   checkServices,
   checkMemory,
   checkContainerLimits,

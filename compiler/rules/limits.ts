@@ -54,7 +54,7 @@ function checkExpandedDefaults(root: YamlNode): ClusterYamlFinding[] {
 }
 
 /** Mappings whose keys the user chooses. */
-const HAS_FREE_NAMES = /^extra_hosts$|_(env|files|secrets)$/;
+const HAS_FREE_NAMES = /^(accounts|extra_hosts)$|_(env|files|secrets)$/;
 
 /** Refuses a file with too many different unknown keys, for each of which the rules would search a similar one. */
 function checkUnknownKeyCount(root: YamlNode): ClusterYamlFinding[] {

@@ -35,7 +35,7 @@ const RELAXED_KEYS: ReadonlyMap<string, RegExp> = new Map([
   ['login', REFUSED_IN_LOGIN],
   ['ssh.user', REFUSED_IN_SSH_USER],
   ['bastion.user', REFUSED_IN_SSH_USER],
-  // The schema has the grammar of these names, and they reach StarRocks only between backquotes.
+  // The schema or a rule has the grammar of these names, and they reach StarRocks only between quotes.
   ...SQL_NAME_KEYS.map(key => [key, /\p{Cc}/u] as const),
   ['fe_env', /\p{Cc}/u],
   ['be_env', /\p{Cc}/u],

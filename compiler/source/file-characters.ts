@@ -123,7 +123,7 @@ const FOREIGN_CHARACTERS = /[^\t-\r -~]/gu;
 export const EMBEDDED_FILE_KEYS: readonly string[] = ['fe_files', 'be_files', 'alertmanager_files'];
 
 /** Keys whose entries name databases or tables. */
-export const SQL_NAME_KEYS: readonly string[] = ['databases', 'scratch_tables'];
+export const SQL_NAME_KEYS: readonly string[] = ['databases', 'scratch_tables', 'accounts'];
 
 /**
  * Finds characters that cluster.yaml may not contain. Comments, names of anchors and of databases, and the text of files

@@ -75,6 +75,10 @@ const EXPLAINED_IN: Readonly<Record<string, string>> = {
   skip_metadata_image: '[bad releases](upgrade.md#if-a-release-is-bad)',
   accept_warnings: '[health checks](health-checks.md#accept-a-warning)',
   variables: '[variables](settings.md#global-variables)',
+  accounts: '[accounts](accounts.md)',
+  'accounts.roles': '[privileges](accounts.md#privileges)',
+  'accounts.users': '[users](accounts.md#users)',
+  'accounts.resource_groups': '[resource groups](accounts.md#resource-groups)',
   'images.over_ssh': '[images](containers.md#machines-without-a-registry-air-gapped)',
   'timeouts.jobs': '[running jobs](restarts.md#running-jobs)',
   'timeouts.drain': '[drains](machines.md#drain-a-be-decommission)',
@@ -235,6 +239,7 @@ const PAGES: readonly KeyPage[] = [
       { heading: 'Backups', keys: /^backup\b/ },
       { heading: 'Monitoring', keys: /^monitoring\b/ },
       { heading: 'Clients', keys: /^clients\b/ },
+      { heading: 'Accounts', keys: /^accounts\b/ },
     ],
   },
 ];

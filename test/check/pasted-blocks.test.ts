@@ -48,7 +48,6 @@ const NOT_RUN: readonly (readonly [string, string, string])[] = [
     'systemctl enable',
     'no machine of the tests runs systemd; a story runs the command of the unit',
   ],
-  ['settings.md', 'users.sql', NEEDS_REAL_USERS],
 ];
 
 const blocks = ['README.md', ...manualPages().map(path => basename(path))].flatMap(page =>

@@ -9,8 +9,6 @@ const RECOVERY = "only `recover` sends or advises it, and it is taken from StarR
 
 /** Statements of the program that no real StarRocks has answered in a transcript, each with the reason. */
 const UNRECORDED: Readonly<Record<string, string>> = {
-  'ADMIN EXECUTE ON FRONTEND …':
-    'the stories `shared-disk`, `no-leader`, `snapshot` and `lagging-survivor` each try one of the scripts',
   'ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME …': OBJECT_STORAGE,
   'ALTER STORAGE VOLUME … COMMENT = …, SET (…)': OBJECT_STORAGE,
   'ALTER PIPE … RETRY ALL': 'no real cluster has had a pipe',

@@ -17,6 +17,7 @@ import { COMMANDS } from '#deploy/cli/command-list.ts';
 
 /** The kinds that `clean-form.ts` and the rules read, without a list of forms. */
 const KINDS_WITH_OWN_READER = [
+  'accounts',
   'addresses',
   'environment',
   'files',

@@ -330,6 +330,7 @@ export function changeOf({ before, after }: Edited): Change {
       of.password_env,
       of.shared_data,
       of.variables,
+      of.accounts,
       of.hosts.map(({ location }) => location),
     ]);
   const services = named(anew);

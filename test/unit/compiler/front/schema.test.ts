@@ -93,6 +93,7 @@ describe('the JSON schema of cluster.yaml', () => {
       'skip_metadata_image',
       'accept_warnings',
       'variables',
+      'accounts',
       'notify',
       'timeouts',
     ]);

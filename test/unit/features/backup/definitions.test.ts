@@ -4,19 +4,14 @@ import {
   grantChanges,
   loginSettingChanges,
   NO_ACCOUNTS,
-  readAccounts,
   readLoginSettings,
   userAndRoleChanges,
 } from '#deploy/features/backup/definitions/accounts.ts';
 import { readDefinitions } from '#deploy/features/backup/definitions/definitions.ts';
-import { grantStatement, parseGrantRows } from '#deploy/features/backup/definitions/grants.ts';
 import { quotaChanges, sqlBlacklistChanges } from '#deploy/features/backup/definitions/limits.ts';
 import { listNameOnlyObjects } from '#deploy/features/backup/definitions/name-only-objects.ts';
 import { routineLoadResult } from '#deploy/features/backup/definitions/recreate-load.ts';
-import {
-  readResourceGroups,
-  resourceGroupChanges,
-} from '#deploy/features/backup/definitions/resource-groups.ts';
+import { resourceGroupChanges } from '#deploy/features/backup/definitions/resource-groups.ts';
 import { readRoutineLoads } from '#deploy/features/backup/definitions/routine-loads.ts';
 import {
   createSqlErrorCollector,
@@ -28,6 +23,9 @@ import {
   showCreateTable,
 } from '#deploy/features/backup/definitions/tables-and-views.ts';
 import { createViewSqlChange } from '#deploy/features/backup/definitions/views.ts';
+import { grantStatement, parseGrantRows } from '#deploy/remote/starrocks/accounts/grants.ts';
+import { readResourceGroups } from '#deploy/remote/starrocks/accounts/resource-groups.ts';
+import { readAccounts } from '#deploy/remote/starrocks/accounts/users-and-roles.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/session/rows.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import { readGlobalVariables } from '#deploy/remote/starrocks/settings/global-variables.ts';

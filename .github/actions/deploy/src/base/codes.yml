@@ -511,6 +511,12 @@ runs:
     E_STORAGE:
       means: "A bucket cannot be written or read, or lacks an object."
       do: "Fix the endpoint, region, keys or rights. For a lost object, look for lifecycle rules."
+    E_ACCOUNT:
+      means: "StarRocks refused a change of [`accounts`](accounts.md), or did not show them. The deploy has made the other changes."
+      do: "Correct the line as the message says, and deploy again."
+    E_GRANT_WAITS:
+      means: "A privilege of [`accounts`](accounts.md#privileges) is on a database, table or other object that does not exist."
+      do: "Create the object and deploy, or correct its name."
     E_VARIABLE:
       means: "StarRocks lacks a variable of [`variables`](settings.md#global-variables), refuses its value, or shows it in another form."
       do: "Correct the line as the message says."
@@ -741,6 +747,9 @@ cluster-yaml:
       means: "A password appears, or seems to appear, where a variable name belongs."
       do: "Write the name, and change the password if it was in git."
       also: W_PASSWORD_NAME
+    E_PRIVILEGE:
+      means: "StarRocks' grammar, or this release, has no such [privilege](accounts.md#privileges)."
+      do: "Write it as the hint says."
     E_PORT_COLLISION:
       means: "Two services of a machine have the same port."
       do: "Change one of them."

@@ -75,7 +75,7 @@ export function groupWavesIntoPhases(waves: readonly WaveReport[]): PlanPhase[] 
   let pendingTitles: string[] = [];
   let pendingSeconds = 0;
 
-  for (const wave of waves) {
+  for (const wave of waves.flatMap(withAccountStepsApart)) {
     if (hasOnlyActions(wave, HIDDEN_ACTIONS)) continue;
 
     if (hasOnlyActions(wave, SUPPORTING_ACTIONS)) {
@@ -112,6 +112,17 @@ export function groupWavesIntoPhases(waves: readonly WaveReport[]): PlanPhase[] 
 
   return groups.map(phaseOf);
 }
+
+const ACCOUNT_ACTIONS: ReadonlySet<StepAction> = new Set(['grant', 'revoke']);
+
+export const changesAccounts = (waves: readonly WaveReport[]): boolean =>
+  waves.some(wave => hasOnlyActions(wave, ACCOUNT_ACTIONS));
+
+/** Each step on accounts gets a phase of its own, because only its title says who gains or loses what. */
+const withAccountStepsApart = (wave: WaveReport): WaveReport[] =>
+  hasOnlyActions(wave, ACCOUNT_ACTIONS)
+    ? wave.steps.map(step => ({ ...wave, title: step.title, steps: [step] }))
+    : [wave];
 
 const hasOnlyActions = ({ steps }: WaveReport, actions: ReadonlySet<StepAction>): boolean =>
   steps.every(({ action }) => actions.has(action));

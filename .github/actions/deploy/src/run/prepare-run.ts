@@ -35,6 +35,7 @@ import { decodeApproval } from './inputs/approval.ts';
 import { selectHostsByAddress } from './inputs/chosen-hosts.ts';
 import { emptyPasswordVariableError } from './inputs/missing-password.ts';
 import { rejectInputsNotTaken } from './inputs/verb-inputs.ts';
+import { readAccountPasswords } from './plan/manage-accounts.ts';
 import type { RunOptions, WindowUse } from './run-state.ts';
 
 /** The inputs of a run, from command-line options or from a workflow step, before they are validated. */
@@ -153,6 +154,7 @@ export async function prepareRun(
     },
     password,
     service_secrets,
+    account_passwords: readAccountPasswords(desired.cluster, input, env),
     ...(externalBackups !== null && { externalBackups }),
     ...(databases.length > 0 && { databases }),
     parallelism: input.parallelism,

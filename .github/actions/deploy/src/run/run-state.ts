@@ -49,6 +49,8 @@ export interface RunOptions extends ClusterMachinesOptions {
   readonly databases?: readonly string[];
   /** `restore`: the backups of another cluster, to read instead of those in cluster.yaml. */
   readonly externalBackups?: ExternalBackupSource;
+  /** The passwords of `accounts.users` that this run has, by their variables. No machine gets them. */
+  readonly account_passwords?: ReadonlyMap<string, string>;
   readonly counters?: () => Readonly<Record<string, number>>;
 }
 

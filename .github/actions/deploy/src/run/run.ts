@@ -63,6 +63,7 @@ import {
   withAdviceForGoneMachine,
 } from './machines/unreached-problems.ts';
 import { buildRunReport } from './make-report.ts';
+import { manageAccounts } from './plan/manage-accounts.ts';
 import {
   addFactsOfRunningNodes,
   addFactsOfWorkLeft,
@@ -353,9 +354,11 @@ function mustWatchNewLeader({ desired, request }: RunOptions, world: World): boo
 async function observe({ options, machines, state }: Run): Promise<World> {
   const { desired, request, onProgress } = options;
   onProgress({ host: null, service: null, activity: 'observing' });
-  const connected = await machines.connect(
-    await findRemovedGlobalVariables(options.generatedFolder, desired.cluster),
-  );
+  const [history] = await Promise.all([
+    findRemovedGlobalVariables(options.generatedFolder, desired.cluster),
+    manageAccounts(options, machines),
+  ]);
+  const connected = await machines.connect(history);
 
   const unreached = new Map(
     [...machines.unreached].filter(([address]) => request.recovery?.lost.has(address) !== true),
@@ -475,6 +478,7 @@ async function lockAndApply(run: Run, before: World, firstPlan: Plan): Promise<r
   if (problems.length > 0) return problems;
 
   // Another run may have changed the cluster before this one got the locks, so plan and check the plan's safety again.
+  machines.liveCluster.accounts.forget();
   const world = compareConfWhenAdopting(
     options,
     await lockAndObserve(options, machines, before, firstPlan),

@@ -51,16 +51,19 @@ export const IMPORT_COMMAND: CommandDefinition = {
         .option('--out <file>', 'where to write; - prints', 'cluster.yaml')
         .option('--force', 'overwrite an existing file')
         .option('--yes', 'do not ask about unknown host keys, and trust none of them'),
-    ).option(
-      '--from <address>',
-      'a running cluster instead of files: ADDRESS or ADDRESS:QUERY_PORT of an FE',
-    ),
+    )
+      .option(
+        '--from <address>',
+        'a running cluster instead of files: ADDRESS or ADDRESS:QUERY_PORT of an FE',
+      )
+      .option('--accounts', 'with --from: also write its users, roles and resource groups'),
   run: importCluster,
 };
 
 interface ImportFromOptions extends ImportOptions, LookOptions {
   /** The address of an FE of the running cluster to import. */
   readonly from?: string;
+  readonly accounts?: boolean;
   readonly yes?: boolean;
   /** The name that `--cluster` or `--cluster-name` gives. */
   readonly clusterName?: string;
@@ -90,7 +93,7 @@ function importCluster(
 function whyOptionHasNoEffect(name: string, { from, ssh }: ImportFromOptions): string | null {
   const isForSshLogin = name === 'known-hosts' || name === 'identity';
   if (from === undefined)
-    return isForSshLogin || name === 'user' || name === 'no-ssh' ? 'without --from' : null;
+    return isForSshLogin || ['user', 'no-ssh', 'accounts'].includes(name) ? 'without --from' : null;
   if (name === 'version') return 'with --from, which asks StarRocks for its release';
   return isForSshLogin && !ssh ? 'with --no-ssh' : null;
 }

@@ -15,8 +15,12 @@ import type {
   RunningNode,
 } from '../../remote/machine/observation/inventory-types.ts';
 import type { KnownHosts } from '../../remote/ssh/known-hosts.ts';
+import { surveyAccounts } from '../../remote/starrocks/accounts/survey-accounts.ts';
 import { SURVEY_LIMITS, surveyCluster } from '../../remote/starrocks/survey.ts';
-import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
+import type {
+  ClusterSurvey,
+  FeAddressAndCredentials,
+} from '../../remote/starrocks/survey-types.ts';
 import { outcomeOfInspection } from '../../report/outcome-by-assessment.ts';
 import { parseFeAddress, withPasswordPrompt } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
@@ -99,18 +103,22 @@ function exitCodeOfAssessment({ findings, assessment }: ClusterAssessment): numb
  */
 export async function inspectCluster(
   address: string,
-  options: LookOptions,
+  options: LookOptions & { readonly accounts?: boolean },
   readHostKeys = defaultKnownHosts,
 ): Promise<InspectedCluster> {
   const login = { ...parseFeAddress(address), user: options.user };
   printProgress(
     `Asking ${login.host} for the cluster, for at most ${SURVEY_LIMITS.totalMs / 1000} s …`,
   );
-  const cluster = await withPasswordPrompt(login, access => surveyCluster(access)).catch(
-    async error => {
-      throw (await explainClosedFePort(error, login.host, options, readHostKeys)) ?? error;
-    },
-  );
+  const survey = async (access: FeAddressAndCredentials): Promise<ClusterSurvey> => ({
+    ...(await surveyCluster(access)),
+    ...(options.accounts === true && {
+      accounts: await surveyAccounts(access, SURVEY_LIMITS.statementMs),
+    }),
+  });
+  const cluster = await withPasswordPrompt(login, survey).catch(async error => {
+    throw (await explainClosedFePort(error, login.host, options, readHostKeys)) ?? error;
+  });
 
   const { frontends, backends, compute_nodes } = cluster;
   const addresses = [

@@ -1,4 +1,5 @@
 import { SqlFailure } from '../../remote/starrocks/session/sql-failure.ts';
+import { sqlRefusalReason } from '../../remote/starrocks/session/sql-refusal.ts';
 import type { BackupOrRestoreRun } from './backup-or-restore-run.ts';
 import { readSnapshotInfo, snapshotPartitionVersions } from './bucket/snapshot-info.ts';
 import { checkBackupFilesAfterRestore } from './check-backups.ts';
@@ -15,11 +16,7 @@ import {
 } from './decide/compare-table.ts';
 import type { Backup } from './decide/manifest.ts';
 import type { RestorePlan } from './decide/restore-plan.ts';
-import {
-  executeSqlChanges,
-  type RejectedSqlChange,
-  sqlRefusalReason,
-} from './definitions/sql-changes.ts';
+import { executeSqlChanges, type RejectedSqlChange } from './definitions/sql-changes.ts';
 import {
   changesToDisablePartitionExpiry,
   type PartitionExpiry,

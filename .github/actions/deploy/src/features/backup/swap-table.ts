@@ -1,5 +1,7 @@
 import { joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { sqlName } from '../../base/sql-name.ts';
+import { grantStatement, isGrantOnTable } from '../../remote/starrocks/accounts/grants.ts';
+import { readAccounts } from '../../remote/starrocks/accounts/users-and-roles.ts';
 import { listDatabases, readExistingTables } from '../../remote/starrocks/databases.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/session/sql-failure.ts';
 import type { ItemResult } from '../../report/item-result.ts';
@@ -12,8 +14,6 @@ import {
 } from './decide/decide-swap.ts';
 import type { RoutineLoad } from './decide/routine-load.ts';
 import { openResult } from './decide/verdict.ts';
-import { readAccounts } from './definitions/accounts.ts';
-import { grantStatement, isGrantOnTable } from './definitions/grants.ts';
 import { routineLoadResult } from './definitions/recreate-load.ts';
 import { readRoutineLoads } from './definitions/routine-loads.ts';
 import { executeSqlChanges, rejectedSqlChangeMessage } from './definitions/sql-changes.ts';

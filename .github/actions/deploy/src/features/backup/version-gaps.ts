@@ -4,11 +4,11 @@
  * of that load, and publishes no later one. RestoreJob.java resets the counter only where it overwrites a partition.
  */
 import { SqlFailure } from '../../remote/starrocks/session/sql-failure.ts';
+import { isSqlRefusal, sqlRefusalReason } from '../../remote/starrocks/session/sql-refusal.ts';
 import { setVersionStatement } from '../../remote/starrocks/tablets/metadata-gap.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { RestorePlan } from './decide/restore-plan.ts';
 import { openResult } from './decide/verdict.ts';
-import { isSqlRefusal, sqlRefusalReason } from './definitions/sql-changes.ts';
 import { type BackupSql, resultOrSqlFailure } from './starrocks/backup-sql.ts';
 import { type BackupOrRestoreJobContext, waitForNextPoll } from './starrocks/copy-database.ts';
 import { readUnpublishedPartitions, type UnpublishedPartition } from './starrocks/partitions.ts';

@@ -22,6 +22,7 @@ import type {
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { importedHostEntry } from './host-entry.ts';
+import { importedAccounts } from './imported-accounts.ts';
 import { isPinnedImage } from './imported-zone.ts';
 import { hostsByRelease, membersByMachine } from './members-by-machine.ts';
 
@@ -67,6 +68,9 @@ export function importRunningCluster(
     shared_data: storage ?? undefined,
     ...imagesOf(machines, release, addNote),
     ...variablesOf(cluster, addNote),
+    accounts:
+      cluster.accounts &&
+      importedAccounts(cluster.accounts, { release, loginUser: cluster.user }, addNote),
   };
 
   const imported = writeClusterYaml({

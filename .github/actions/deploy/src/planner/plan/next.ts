@@ -3,6 +3,7 @@ import {
   noteReadersWithoutLoginRule,
 } from '../rules/machines/http-login.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
+import { postponeAccountChangesRule } from '../rules/accounts.ts';
 import { asSkipped, mayChangeTheRest, withoutBlockedParts } from '../rules/blocked-parts.ts';
 import { closeFoldersRule } from '../rules/disks/close-folders.ts';
 import {
@@ -321,6 +322,13 @@ const START_AND_ADD_NODES: readonly Rule[] = [
   renameOldDataFoldersRule,
 ];
 
+/** Comes before all that may take long or wait for a window. A resource group needs the BEs, whose cores limit it. */
+const UPDATE_ACCOUNTS: readonly Rule[] = [
+  sqlReconcileRule('revoke'),
+  sqlReconcileRule('grant'),
+  postponeAccountChangesRule,
+];
+
 /** Removes FEs and dead BEs, and applies the roles, settings and labels that need no rolling restart. */
 const CHANGE_MEMBERS: readonly Rule[] = [
   removeDeadFrontendsRule,
@@ -388,6 +396,7 @@ const DEPLOY_PHASES = [
   GET_A_LEADER,
   UPDATE_THE_LEADER,
   START_AND_ADD_NODES,
+  UPDATE_ACCOUNTS,
   CHANGE_MEMBERS,
   ROLL_OUT,
   FINISH,

@@ -73,6 +73,8 @@ const SECONDS_BY_ACTION: Readonly<Record<StepAction, number>> = {
   password: 1,
   user: 1,
   volume: 2,
+  grant: 1,
+  revoke: 1,
   variables: 1,
   replicate: 1,
   aside: 1,

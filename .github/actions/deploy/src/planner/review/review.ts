@@ -49,6 +49,7 @@ import {
 } from './config-changes.ts';
 import { describeRemovedHosts, planHeadline, rolloutDangers } from './headline.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
+import { newAdministratorWarnings } from './new-administrators.ts';
 import { otherLeaderWarning } from './other-leader.ts';
 import { withFiltersOfBase } from './packet-filters.ts';
 import { removedDisksWarning, withRemovedDisksEmpty } from './removed-disks.ts';
@@ -287,6 +288,7 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
     timeline: planTimeline(plan.waves),
     dangers: [
       ...trust,
+      ...newAdministratorWarnings(steps),
       ...(isAccepted ? restartWindowNotice(head, world) : []),
       ...booleanSpellingWarnings(sides),
       ...settings.flatMap(setting => setting.dangerWarning ?? []),

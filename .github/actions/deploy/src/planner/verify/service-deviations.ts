@@ -37,6 +37,7 @@ import {
   type World,
 } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
+import { uncomparedLoginDeviations } from './unread-accounts.ts';
 
 /** Returns a deviation for each BE that an FE has blacklisted. Its row stays alive, so nothing else shows that. */
 export const blacklistDeviations = (view: ClusterView): Deviation[] =>
@@ -136,12 +137,13 @@ export const manuallyChangedSettingWarnings = (view: ClusterView): Deviation[] =
     },
   );
 
-/** Returns a warning for running settings and global variables that could not be read, and so were not compared. */
+/** Returns a warning for running settings, global variables and logins that could not be read, and so were not compared. */
 export const unreadableSettingDeviations = (view: ClusterView): Deviation[] => [
   ...unreadNodeSettingDeviations(view),
   ...(view.desired.variables !== undefined && view.rows?.variables === undefined
     ? [UNREAD_VARIABLES]
     : []),
+  ...uncomparedLoginDeviations(view),
 ];
 
 const UNREAD_VARIABLES: Deviation = {

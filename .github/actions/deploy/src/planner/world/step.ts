@@ -173,6 +173,10 @@ export function stepTitle(
   step: Pick<Step, 'action' | 'host' | 'service'> & Partial<Pick<Step, 'operations'>>,
 ): string {
   const { action, host, service, operations = [] } = step;
+  // The title of a step on accounts holds people's names, in which HOST is no placeholder.
+  const [first] = operations;
+  if (first?.kind === 'sql' && 'account_changes' in first.statement) return first.statement.title;
+
   const [title = TITLES[action]] = operations.flatMap(
     operation => specialTitle(action, operation) ?? [],
   );

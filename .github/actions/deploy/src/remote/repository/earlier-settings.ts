@@ -99,6 +99,10 @@ export async function findRemovedGlobalVariables(
   return oldValues.size === 0 ? {} : { old_values_by_variable: Object.fromEntries(oldValues) };
 }
 
+/** @param generated the compiled folder, inside a clone */
+export const hasEverDeclaredAccounts = async (generated: string): Promise<boolean> =>
+  (await commitsChangingPath(generated, 'cluster.json', '-G^  "accounts": ', 1)).length > 0;
+
 /**
  * Before a downgrade, finds the settings with which BEs have written data that the declared release cannot read. A
  * setting counts if it is on now or was ever in cluster.yaml, because the data stays.

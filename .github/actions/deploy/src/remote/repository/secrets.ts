@@ -13,6 +13,7 @@ import { VERB_DESCRIPTIONS, type Verb } from '../../base/verbs.ts';
 import { nodeServicesOf } from '../../planner/world/nodes/placement.ts';
 import { parseCompiledConf } from '../../planner/world/settings/parse-conf.ts';
 import type { ProcessEnvironment } from '../github/client.ts';
+import { accountVariablesOf, comparesAccounts } from './account-passwords.ts';
 import type { DesiredState } from './desired-state.ts';
 
 /** Returns the name of a variable for one cluster alone: `STARROCKS_PASSWORD__STAGING`. */
@@ -56,6 +57,7 @@ export const secretVariablesOf = (cluster: ClusterJson): string[] => [
       cluster.notify_env ?? [],
     ].flat(),
   ),
+  ...accountVariablesOf(cluster),
 ];
 
 interface RunKind {
@@ -95,7 +97,7 @@ export function secretVariablesNeededBy(run: RunKind, cluster: ClusterJson): str
   return [
     ...(cluster.password_env === null || cluster.password_by_default ? [] : [cluster.password_env]),
     ...(requiredVariablesOf(run, cluster) ?? []),
-    ...(isPreview || appliesWholeClusterYaml ? ofVolume : []),
+    ...(isPreview || appliesWholeClusterYaml ? [...ofVolume, ...accountVariablesOf(cluster)] : []),
     ...(watchesDrift ? ofBackup : []),
     ...(cluster.notify_env !== undefined && mayTellTeam(run) ? [cluster.notify_env] : []),
   ];
@@ -111,6 +113,7 @@ export function secretVariablesUsedBy(run: RunKind, cluster: ClusterJson): strin
     ...(cluster.password_env !== null && cluster.password_by_default ? [cluster.password_env] : []),
     ...(isPreview || startsServices ? inConf : []),
     ...(watchesDrift ? ofVolume : []),
+    ...(comparesAccounts(run.mode) ? accountVariablesOf(cluster) : []),
   ];
 }
 
@@ -200,7 +203,8 @@ export function secretValuesToMask(
   env: ProcessEnvironment,
   others: readonly string[] = [],
 ): string[] {
-  const { cluster } = desired;
+  // The passwords of `accounts` reach no node, and a thousand masks would slow every connection.
+  const { accounts: _, ...cluster } = desired.cluster;
   const names = secretVariablesOf(cluster).flatMap(name => [
     name,
     ownVariableName(name, cluster.cluster),

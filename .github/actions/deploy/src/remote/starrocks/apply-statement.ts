@@ -45,6 +45,8 @@ type PersistentStatement = Exclude<
       readonly kind:
         | 'setSettings'
         | 'raiseReplicas'
+        | 'grantAccess'
+        | 'revokeAccess'
         | 'awaitLoads'
         | 'pauseLoads'
         | 'resumeLoads'

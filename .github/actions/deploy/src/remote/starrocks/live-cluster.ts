@@ -1,7 +1,9 @@
 import { hostOfPrometheusWithLogin } from '../../planner/world/firewall/http-login.ts';
+import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { needsBackupRoles } from '../../planner/world/by-sql/backup-roles.ts';
 import type { MachineRoute } from './cluster-state.ts';
+import { LiveAccounts } from './live/accounts.ts';
 import { ClusterAccess, type ClusterRoutes } from './live/cluster-access.ts';
 import { LiveLoads } from './live/loads.ts';
 import { LiveMembers } from './live/members.ts';
@@ -16,6 +18,7 @@ import type { SqlAccount } from './session/login.ts';
 /** The StarRocks cluster that runs on the machines, with one part for each kind of work. */
 export class LiveCluster {
   readonly #access: ClusterAccess;
+  readonly accounts: LiveAccounts;
   readonly loads: LiveLoads;
   readonly members: LiveMembers;
   readonly probes: LiveProbes;
@@ -42,6 +45,7 @@ export class LiveCluster {
     };
     this.#access = new ClusterAccess(desired, routes, options);
 
+    this.accounts = new LiveAccounts(this.#access);
     this.loads = new LiveLoads(this.#access);
     this.members = new LiveMembers(this.#access);
     this.probes = new LiveProbes(this.#access);
@@ -61,8 +65,11 @@ export class LiveCluster {
     this.#access.sessions.closeAt(address);
   }
 
-  /** Reads the cluster's members, as `LiveMembers.readRows` does. */
-  readRows(before: Parameters<LiveMembers['readRows']>[0]): ReturnType<LiveMembers['readRows']> {
-    return this.members.readRows(before);
+  /** Reads the cluster's members, as `LiveMembers.readRows` does, and its accounts if the run manages them. */
+  async readRows(
+    before: Parameters<LiveMembers['readRows']>[0],
+  ): ReturnType<LiveMembers['readRows']> {
+    const rows = await this.members.readRows(before);
+    return rows.known ? knownValue(await this.accounts.addTo(rows.value)) : rows;
   }
 }

@@ -1,5 +1,6 @@
 import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
 import type { StoppedLoad, StoppedView } from '#compiler/health/health-check.ts';
+import type { AccountsWithGroups } from '../../planner/world/accounts/account-types.ts';
 import type { BackendRow, FrontendRow } from '../../planner/world/nodes/status-rows.ts';
 import type { ReplicaMap, TableReplication } from '../../planner/world/replicas/replica-map.ts';
 import type { WriteRules } from '../../planner/world/replicas/write-rules.ts';
@@ -42,6 +43,8 @@ export interface ClusterSurvey {
   readonly fe_setting_aliases: SettingValues;
   /** Global variables that differ from those of a new cluster. */
   readonly variables?: KnownOrUnknown<SettingValues>;
+  /** Read only for `import --accounts`. */
+  readonly accounts?: AccountsWithGroups;
   /** Settings of each BE that differ from StarRocks' defaults, by BackendId. */
   readonly be_settings: KnownOrUnknown<Readonly<Record<string, SettingValues>>>;
   /** By `address:port`, how the nodes whose rows are in doubt have met this computer. Other nodes were not tried. */

@@ -471,6 +471,8 @@ export class ClusterMachines implements FleetOperations {
       );
     }
 
+    if ('account_changes' in statement)
+      return this.liveCluster.accounts.apply(statement, this.#signal);
     if (statement.kind === 'raiseCounters') return this.#raiseCounters(statement.counters);
 
     try {

@@ -1,20 +1,21 @@
 import type { RoutineLoad } from '../../features/backup/decide/routine-load.ts';
-import { LOCKED_PASSWORD_HASH, type SqlUser } from '../../features/backup/definitions/accounts.ts';
+import { LOCKED_PASSWORD_HASH } from '../../features/backup/definitions/accounts.ts';
 import {
   type ClusterDefinitions,
   NO_DEFINITIONS,
 } from '../../features/backup/definitions/definitions.ts';
+import type { ViewDefinition } from '../../features/backup/definitions/views.ts';
 import {
   type Grantee,
+  type ResourceGroup,
+  type SqlUser,
+} from '../../planner/world/accounts/account-types.ts';
+import {
   parseGrantRows,
   parseUserName,
   userIdentitySql,
-} from '../../features/backup/definitions/grants.ts';
-import {
-  propertiesOf,
-  type ResourceGroup,
-} from '../../features/backup/definitions/resource-groups.ts';
-import type { ViewDefinition } from '../../features/backup/definitions/views.ts';
+} from '../../remote/starrocks/accounts/grants.ts';
+import { propertiesOf } from '../../remote/starrocks/accounts/resource-groups.ts';
 import { sqlTokens } from '../../remote/starrocks/session/split-statements.ts';
 
 /**

@@ -1,43 +1,21 @@
-import { sqlName } from '../../../base/sql-name.ts';
-import { propertyList, sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
-import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
+import { PUBLIC_ROLE, type UserName } from '#compiler/accounts/privileges.ts';
+import type { Accounts, Grantee, SqlUser } from '../../../planner/world/accounts/account-types.ts';
 import {
-  type Grant,
-  type Grantee,
-  granteeSql,
   grantStatement,
   isUnambiguous,
-  type ParsedGrants,
-  parseGrantRows,
-  parseUserName,
   rightText,
-  type UserName,
   userIdentitySql,
-} from './grants.ts';
-import { isSqlRefusal, type Queryable, type Session, type SqlChange } from './sql-changes.ts';
-
-export interface SqlRole {
-  readonly name: string;
-  /** The role's comment; '' if it has none. */
-  readonly comment: string;
-  /** The other roles that were granted to this role. */
-  readonly roles: readonly string[];
-}
-
-export interface SqlUser extends UserName {
-  /** How the user logs in. StarRocks shows no password, and no hash of one. */
-  readonly login: 'open' | 'password' | { readonly plugin: string; readonly as: string | null };
-  readonly roles: readonly string[];
-}
-
-export interface Accounts {
-  /** The roles that are not built in, and `public`. */
-  readonly roles: readonly SqlRole[];
-  readonly users: readonly SqlUser[];
-  readonly grants: readonly Grant[];
-  /** Grants that a restore cannot recreate, in the words of SHOW GRANTS. */
-  readonly otherRights: readonly string[];
-}
+} from '../../../remote/starrocks/accounts/grants.ts';
+import {
+  createRoleStatement,
+  createUserStatement,
+  defaultRolesStatement,
+  grantRoleStatement,
+  textOrNull,
+} from '../../../remote/starrocks/accounts/users-and-roles.ts';
+import { propertyList, sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
+import { isSqlRefusal } from '../../../remote/starrocks/session/sql-refusal.ts';
+import { type Session, type SqlChange } from './sql-changes.ts';
 
 /** The default roles and properties with which a user's sessions start. */
 export interface LoginSettings {
@@ -49,69 +27,6 @@ export interface LoginSettings {
 }
 
 export const NO_ACCOUNTS: Accounts = { roles: [], users: [], grants: [], otherRights: [] };
-
-/** The only built-in role to which privileges can be granted. */
-const PUBLIC_ROLE = 'public';
-
-const valueOrNull = (text = 'NULL'): string | null =>
-  text === 'NULL' || text === '' ? null : text;
-
-/** Reads all roles and users with their rights. @throws SqlFailure */
-export async function readAccounts(sql: Queryable): Promise<Accounts> {
-  const grantsOfEach: ParsedGrants[] = [];
-  /** Adds the grants of a user or a role to `grantsOfEach`. @returns the roles that it has */
-  const readGrantsOf = async (
-    granteeText: string,
-    grantee: Grantee,
-  ): Promise<readonly string[]> => {
-    const parsed = parseGrantRows(await sql.query(`SHOW GRANTS FOR ${granteeText}`), grantee);
-    grantsOfEach.push(parsed);
-    return parsed.roles;
-  };
-
-  const roles: SqlRole[] = [];
-  for (const { Name: name = '', Builtin: builtin = 'false', Comment: comment } of await sql.query(
-    'SHOW ROLES',
-  )) {
-    if (builtin.toLowerCase() === 'true' && name !== PUBLIC_ROLE) continue;
-
-    const role = { role: name };
-    roles.push({
-      name,
-      comment: valueOrNull(comment) ?? '',
-      roles: await readGrantsOf(granteeSql(role), role),
-    });
-  }
-
-  const users: SqlUser[] = [];
-  for (const row of await sql.query('SHOW ALL AUTHENTICATION')) {
-    const identity = row['UserIdentity'] ?? '';
-    const user = parseUserName(identity);
-    if (user === null)
-      grantsOfEach.push({ roles: [], grants: [], unparsedGrants: [`all rights of ${identity}`] });
-    else
-      users.push({
-        ...user,
-        login: loginOf(row),
-        roles: await readGrantsOf(userIdentitySql(user), { user }),
-      });
-  }
-
-  return {
-    roles,
-    users,
-    grants: grantsOfEach.flatMap(({ grants }) => grants),
-    otherRights: grantsOfEach.flatMap(({ unparsedGrants }) => unparsedGrants),
-  };
-}
-
-function loginOf(row: SqlRow): SqlUser['login'] {
-  const plugin = valueOrNull(row['AuthPlugin'])?.toLowerCase() ?? NATIVE_PLUGIN;
-  if (plugin !== NATIVE_PLUGIN) return { plugin, as: valueOrNull(row['UserForAuthPlugin']) };
-  return row['Password'] === 'No' ? 'open' : 'password';
-}
-
-const NATIVE_PLUGIN = 'mysql_native_password';
 
 /**
  * Reads the default roles and properties of users. Closes the session of `sql`, so nothing else may use it meanwhile.
@@ -127,7 +42,7 @@ export async function readLoginSettings(
     const user = { name, host, isDomain };
     const rows = await sql.query(`SHOW PROPERTY FOR ${sqlLiteral(name)}`);
     const properties = rows.flatMap(({ Key: key = '', Value: value }) =>
-      valueOrNull(value) === null ? [] : [[key, value]],
+      textOrNull(value) === null ? [] : [[key, value]],
     );
 
     // Skip the lookup of active roles for root: its roles cannot be changed, so all of them count as active.
@@ -168,16 +83,8 @@ async function rolesAtLogin(sql: Session, user: UserName): Promise<string[] | nu
 /** A hash that matches no password, so a user with it cannot log in. */
 export const LOCKED_PASSWORD_HASH = `*${'0'.repeat(40)}`;
 
-function userStatement(user: SqlUser): string {
-  const { login } = user;
-  const create = `CREATE USER IF NOT EXISTS ${userIdentitySql(user)}`;
-  if (login === 'open') return create;
-
-  const { plugin, as } =
-    login === 'password' ? { plugin: NATIVE_PLUGIN, as: LOCKED_PASSWORD_HASH } : login;
-  const asClause = as === null ? '' : ` AS ${sqlLiteral(as)}`;
-  return `${create} IDENTIFIED WITH ${sqlName(plugin)}${asClause}`;
-}
+const restoreUserStatement = ({ login, ...user }: SqlUser): string =>
+  createUserStatement(user, login === 'password' ? { hash: LOCKED_PASSWORD_HASH } : login);
 
 /** How a restored user logs in who had a password. */
 export const LOCKED = 'with a password that nobody knows';
@@ -195,11 +102,10 @@ const granteeName = (grantee: Grantee): string =>
 export function userAndRoleChanges(wanted: Accounts, present: Accounts): SqlChange[] {
   const roleChanges = wanted.roles.map(({ name, comment }): SqlChange => {
     const what = granteeName({ role: name });
-    const commentClause = comment === '' ? '' : ` COMMENT ${sqlLiteral(comment)}`;
     const exists = present.roles.some(role => role.name === name);
     return {
       what,
-      statements: exists ? [] : [`CREATE ROLE IF NOT EXISTS ${sqlName(name)}${commentClause}`],
+      statements: exists ? [] : [createRoleStatement(name, comment)],
       ...(name !== PUBLIC_ROLE && {
         gainedRight: { verb: 'create', grantee: what, loginOrRight: '' },
       }),
@@ -212,7 +118,7 @@ export function userAndRoleChanges(wanted: Accounts, present: Accounts): SqlChan
     const gainedRight = { verb: 'create', grantee, loginOrRight: loginText(user) } as const;
     return {
       what: `the user ${grantee}`,
-      statements: existingUsers.has(grantee) ? [] : [userStatement(user)],
+      statements: existingUsers.has(grantee) ? [] : [restoreUserStatement(user)],
       ...(!isRoot(user) && { gainedRight }),
     };
   });
@@ -238,7 +144,7 @@ function rightChanges({ roles, users, grants }: Accounts): SqlChange[] {
 
   const membershipChanges = (grantedRoles: readonly string[], grantee: Grantee): SqlChange[] =>
     grantedRoles.map(role =>
-      rightChange(`GRANT ${sqlName(role)} TO ${granteeSql(grantee)}`, grantee, `the role ${role}`),
+      rightChange(grantRoleStatement(role, grantee), grantee, `the role ${role}`),
     );
 
   return [
@@ -317,6 +223,3 @@ const propertyStatement = (user: UserName, key: string, value: string): string =
   key === 'max_user_connections'
     ? `SET PROPERTY FOR ${sqlLiteral(user.name)} ${propertyList({ [key]: value })}`
     : `ALTER USER ${userIdentitySql(user)} SET PROPERTIES (${propertyList({ [key]: value })})`;
-
-export const defaultRolesStatement = (user: UserName, roles: readonly string[]): string =>
-  `SET DEFAULT ROLE ${roles.map(role => sqlLiteral(role)).join(', ')} TO ${userIdentitySql(user)}`;

@@ -1,5 +1,11 @@
 import { joinWithAnd, plural } from '#compiler/base/message-text.ts';
 import { sqlName } from '../../../base/sql-name.ts';
+import { userIdentitySql } from '../../../remote/starrocks/accounts/grants.ts';
+import { readResourceGroups } from '../../../remote/starrocks/accounts/resource-groups.ts';
+import {
+  defaultRolesStatement,
+  readAccounts,
+} from '../../../remote/starrocks/accounts/users-and-roles.ts';
 import {
   listDatabases,
   readDataTables,
@@ -12,22 +18,19 @@ import {
 import type { ItemResult } from '../../../report/item-result.ts';
 import { openResult } from '../decide/verdict.ts';
 import {
-  defaultRolesStatement,
   grantChanges,
   LOCKED,
   loginSettingChanges,
   NO_ACCOUNTS,
-  readAccounts,
   readLoginSettings,
   userAndRoleChanges,
 } from './accounts.ts';
 import { type ClusterDefinitions, unreadableDefinitionText } from './definitions.ts';
 import { type GainedRight, gainSentences } from './gained-rights.ts';
-import { userIdentitySql } from './grants.ts';
 import { quotaChanges, sqlBlacklistChanges } from './limits.ts';
 import { listNameOnlyObjects } from './name-only-objects.ts';
 import { routineLoadResult } from './recreate-load.ts';
-import { readResourceGroups, resourceGroupChanges } from './resource-groups.ts';
+import { resourceGroupChanges } from './resource-groups.ts';
 import {
   createSqlErrorCollector,
   executeSqlChangesWithRetry,

@@ -1,3 +1,11 @@
+import {
+  type Accounts,
+  type Grant,
+  type ResourceGroup,
+} from '../../../planner/world/accounts/account-types.ts';
+import { isGrantOnTable, userIdentitySql } from '../../../remote/starrocks/accounts/grants.ts';
+import { readResourceGroups } from '../../../remote/starrocks/accounts/resource-groups.ts';
+import { readAccounts } from '../../../remote/starrocks/accounts/users-and-roles.ts';
 import { listUserDatabases } from '../../../remote/starrocks/databases.ts';
 import {
   parseDataTables,
@@ -5,21 +13,10 @@ import {
 } from '../../../remote/starrocks/replicas/replicas.ts';
 import { readGlobalVariables } from '../../../remote/starrocks/settings/global-variables.ts';
 import type { RoutineLoad } from '../decide/routine-load.ts';
-import {
-  type Accounts,
-  type LoginSettings,
-  NO_ACCOUNTS,
-  readAccounts,
-  readLoginSettings,
-} from './accounts.ts';
-import { type Grant, isGrantOnTable, userIdentitySql } from './grants.ts';
+import { type LoginSettings, NO_ACCOUNTS, readLoginSettings } from './accounts.ts';
 import { type Quota, readQuotas, readSqlBlacklist } from './limits.ts';
 import { listNameOnlyObjects } from './name-only-objects.ts';
-import {
-  filterClassifiersByDatabase,
-  type ResourceGroup,
-  readResourceGroups,
-} from './resource-groups.ts';
+import { filterClassifiersByDatabase } from './resource-groups.ts';
 import { readRoutineLoads } from './routine-loads.ts';
 import {
   type Attempt,

@@ -1,4 +1,5 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
+import { grantStatement } from '../../../remote/starrocks/accounts/grants.ts';
 import { readExistingTables } from '../../../remote/starrocks/databases.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
 import { BACKUP_FILE_NAMES, type BackupManifest } from '../decide/manifest.ts';
@@ -18,7 +19,6 @@ import {
   definitionsOfTable,
   NO_DEFINITIONS,
 } from './definitions.ts';
-import { grantStatement } from './grants.ts';
 import type { Session } from './sql-changes.ts';
 import type { TableSettings } from './tables-and-views.ts';
 import { namesakesOfBareNames, viewLabel } from './views.ts';

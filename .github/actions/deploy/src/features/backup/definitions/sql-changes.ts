@@ -1,9 +1,5 @@
 import type { ClusterSql } from '../../../remote/starrocks/session/cluster-sql.ts';
-import {
-  bareStarRocksErrorText,
-  isTransientFault,
-  SqlFailure,
-} from '../../../remote/starrocks/session/sql-failure.ts';
+import { isSqlRefusal, sqlRefusalReason } from '../../../remote/starrocks/session/sql-refusal.ts';
 import type { GainedRight } from './gained-rights.ts';
 
 export type Queryable = Pick<ClusterSql, 'query'>;
@@ -52,16 +48,6 @@ export async function executeSqlChangesWithRetry(
   const hasPartlySucceeded = rejections.length > 0 && rejections.length < changes.length;
   return hasPartlySucceeded ? executeSqlChangesWithRetry(sql, rejections) : rejections;
 }
-
-/**
- * Whether StarRocks rejected this particular statement, so that the caller can go on with the next one. Any other
- * error, such as a lost connection, would make the next statement fail too.
- */
-export const isSqlRefusal = (error: unknown): error is SqlFailure =>
-  error instanceof SqlFailure && !isTransientFault(error.kind);
-
-export const sqlRefusalReason = ({ message }: SqlFailure): string =>
-  bareStarRocksErrorText(message).replace(/^Getting analyzing error.*?Detail message: /s, '');
 
 export const rejectedSqlChangeMessage = ({ what, why }: RejectedSqlChange): string =>
   `StarRocks refused ${what}: ${why}.`;

@@ -4,9 +4,9 @@ import { listDatabases, readDataTables } from '../../../remote/starrocks/databas
 import { sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
 import { emptyRowsOnNotFoundError } from '../../../remote/starrocks/session/sql-failure.ts';
+import { isSqlRefusal } from '../../../remote/starrocks/session/sql-refusal.ts';
 import { type LiveTable, type PartitionVersion, shortDigest } from '../decide/compare-table.ts';
 import type { TableSchema } from '../decide/manifest.ts';
-import { isSqlRefusal } from '../definitions/sql-changes.ts';
 import { type BackupSql, scan } from './backup-sql.ts';
 
 type Partitions = LiveTable['partitions'];

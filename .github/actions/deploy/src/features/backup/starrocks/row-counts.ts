@@ -1,5 +1,6 @@
 import { sqlName } from '../../../base/sql-name.ts';
 import { SqlFailure } from '../../../remote/starrocks/session/sql-failure.ts';
+import { sqlRefusalReason } from '../../../remote/starrocks/session/sql-refusal.ts';
 import {
   EMPTY_PARTITION_VERSION,
   isRowCountStillValid,
@@ -9,7 +10,6 @@ import {
   type PartitionVersionsByTable,
   type RowCounts,
 } from '../decide/compare-table.ts';
-import { sqlRefusalReason } from '../definitions/sql-changes.ts';
 import type { TableName } from '../definitions/tables-and-views.ts';
 import { type BackupSql, isTooSlow, resultOrSqlFailure, scan } from './backup-sql.ts';
 import { readPartitions } from './partitions.ts';

@@ -3,6 +3,11 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { endpointPropertyOf, volumeEndpointOf } from '#compiler/contract/s3-endpoint.ts';
 import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
 import { normalizeSqlMode } from '#compiler/releases/variable-kinds.ts';
+import {
+  ACCOUNT_MANAGER_ROLE,
+  type ManagedAccounts,
+  managedAccountsOf,
+} from '../accounts/manager-rights.ts';
 import { updateBackendRow, updateClusterRows } from '../build-world.ts';
 import {
   type ClusterNode,
@@ -17,6 +22,7 @@ import { releaseAt } from '../releases/running-release.ts';
 import { confValueEqualsReportedValue } from '../settings/conf-values.ts';
 import { isHeldByOutdatedKeys } from '../settings/outdated-secrets.ts';
 import { type World, wantedLocationLabel } from '../world.ts';
+import { grantAccessReconciler, revokeAccessReconciler } from './accounts.ts';
 import { BACKUP_ROLES, needsBackupRoles } from './backup-roles.ts';
 import type {
   SqlConfigDeviation,
@@ -86,7 +92,10 @@ const rootPasswordReconciler: SqlConfigReconciler<{ readonly kind: 'setRootPassw
 /**
  * Creates the StarRocks user that cluster.yaml names, with the rights that a deploy needs. The run does this as root.
  */
-const deployUserReconciler: SqlConfigReconciler<{ readonly kind: 'createUser' }> = {
+const deployUserReconciler: SqlConfigReconciler<{
+  readonly kind: 'createUser';
+  readonly manages?: ManagedAccounts;
+}> = {
   kind: 'createUser',
   stepTitle: 'create the StarRocks user for deploys',
   nameInErrors: 'creating the user',
@@ -96,13 +105,15 @@ const deployUserReconciler: SqlConfigReconciler<{ readonly kind: 'createUser' }>
     const roles = needsBackupRoles(desired)
       ? `, and for backups the roles ${joinWithAnd(BACKUP_ROLES)}`
       : '';
-    const reason = `${desired.user} does not exist yet, or has another password. A new user gets root's password${roles}`;
+    const manages = managedAccountsOf(desired);
+    const forAccounts = manages ? `, and for \`accounts\` the role ${ACCOUNT_MANAGER_ROLE}` : '';
+    const reason = `${desired.user} does not exist yet, or has another password. A new user gets root's password${roles}${forAccounts}`;
     return [
       {
         waveTitle: deployUserReconciler.stepTitle,
         nodeOrHost: null,
         reason,
-        statement: { kind: 'createUser' },
+        statement: { kind: 'createUser', ...(manages && { manages }) },
       },
     ];
   },
@@ -362,6 +373,8 @@ export const SQL_RECONCILERS_BY_ACTION = {
   label: locationLabelReconciler,
   variables: globalVariablesReconciler,
   replicate: tableReplicasReconciler,
+  grant: grantAccessReconciler,
+  revoke: revokeAccessReconciler,
 };
 
 export type SqlStepAction = keyof typeof SQL_RECONCILERS_BY_ACTION;

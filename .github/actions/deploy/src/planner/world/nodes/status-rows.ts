@@ -1,4 +1,5 @@
 import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
+import type { ObservedAccounts } from '../accounts/observed-accounts.ts';
 import type { BackupRole } from '../by-sql/backup-roles.ts';
 import type { DrainFacts } from '../replicas/drain-facts.ts';
 
@@ -42,6 +43,10 @@ export interface ClusterStatusRows {
    * Global variables that cluster.yaml names, or once named. Absent if there are none, or if they could not be read.
    */
   readonly variables?: Readonly<Record<string, GlobalVariable>>;
+  /** Absent if cluster.yaml has never declared an account, and in runs that do not compare them. */
+  readonly accounts?: KnownOrUnknown<ObservedAccounts>;
+  /** The titles of the steps on accounts that a simulation has taken. No observation has them. */
+  readonly simulated_account_steps?: readonly string[];
 }
 
 export interface GlobalVariable {

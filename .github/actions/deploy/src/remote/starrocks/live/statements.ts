@@ -58,7 +58,7 @@ export class LiveStatements {
    * @throws DeployError E_NO_FE, or the error of the statement
    */
   async apply(
-    statement: Exclude<SqlStatement, LoadStatement>,
+    statement: Exclude<SqlStatement, LoadStatement | { readonly account_changes: unknown }>,
     watcher?: ProgressAndAbortOptions,
     freshRows: World['cluster'] = NOT_READ,
   ): Promise<void> {

@@ -1,5 +1,11 @@
+import { DEPLOY_USER_ROLE } from '#compiler/accounts/declared-accounts.ts';
 import { DeployError } from '../../../base/error.ts';
 import { passwordHash } from '../../../base/safe-text/password-hash.ts';
+import {
+  ACCOUNT_MANAGER_ROLE,
+  GROUP_MANAGER_RIGHTS,
+  type ManagedAccounts,
+} from '../../../planner/world/accounts/manager-rights.ts';
 import { BACKUP_ROLES, type BackupRole } from '../../../planner/world/by-sql/backup-roles.ts';
 import { LEADER_PROBE_SQL } from '../probe-statements.ts';
 import type { SqlConnection } from '../session/client.ts';
@@ -11,7 +17,7 @@ import { WRITE_CHECK_DATABASE } from '../write-check-tables.ts';
  * The StarRocks role that this tool creates for its deploy user. It gets every privilege that a deploy needs except
  * NODE, which comes only with the built-in role cluster_admin.
  */
-const ROLE = 'starrocks_ha';
+const ROLE = DEPLOY_USER_ROLE;
 
 /** The StarRocks user that is created for deploys, so that they need not log in as root. */
 interface NewUser {
@@ -22,6 +28,7 @@ interface NewUser {
   readonly isSharedData: boolean;
   /** Whether the user also gets the roles for backups. */
   readonly makesBackups?: boolean | undefined;
+  readonly manages?: ManagedAccounts | undefined;
 }
 
 /**
@@ -33,6 +40,7 @@ export const createUserStatements = ({
   identifiedClause,
   isSharedData,
   makesBackups,
+  manages,
 }: NewUser): string[] => [
   `CREATE ROLE IF NOT EXISTS ${ROLE}`,
   `GRANT OPERATE ON SYSTEM TO ROLE ${ROLE}`,
@@ -43,10 +51,25 @@ export const createUserStatements = ({
         `GRANT ALTER ON ALL STORAGE VOLUMES TO ROLE ${ROLE}`,
       ]
     : []),
+  ...(manages === 'resource groups too' ? GROUP_MANAGER_RIGHTS : []).map(
+    right => `GRANT ${right} TO ROLE ${ROLE}`,
+  ),
   `CREATE DATABASE IF NOT EXISTS ${WRITE_CHECK_DATABASE}`,
   `GRANT CREATE TABLE ON DATABASE ${WRITE_CHECK_DATABASE} TO ROLE ${ROLE}`,
   `GRANT SELECT, INSERT, DROP ON ALL TABLES IN DATABASE ${WRITE_CHECK_DATABASE} TO ROLE ${ROLE}`,
-  `CREATE USER '${user}' IDENTIFIED ${identifiedClause} DEFAULT ROLE ${['cluster_admin', ROLE, ...(makesBackups ? BACKUP_ROLES : [])].join(', ')}`,
+  `CREATE USER '${user}' IDENTIFIED ${identifiedClause} DEFAULT ROLE ${rolesOfNewUser({ makesBackups, manages }).join(', ')}`,
+];
+
+const rolesOfNewUser = ({
+  makesBackups,
+  manages,
+}: Pick<NewUser, 'makesBackups' | 'manages'>): string[] => [
+  ...new Set([
+    'cluster_admin',
+    ROLE,
+    ...(makesBackups ? BACKUP_ROLES : []),
+    ...(manages === undefined ? [] : [ACCOUNT_MANAGER_ROLE]),
+  ]),
 ];
 
 /**

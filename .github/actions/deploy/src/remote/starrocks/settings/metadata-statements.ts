@@ -19,11 +19,11 @@ import { readGlobalVariables, setGlobalVariables } from './global-variables.ts';
 /**
  * The statements that set something that StarRocks stores in its metadata, such as a password or a global variable.
  * Settings of running nodes are not stored, and go through `applyLiveSettings` instead. Each table gets
- * statements of its own for its replicas.
+ * statements of its own for its replicas, and so does each account.
  */
 type StoredStatement = Exclude<
   SqlReconcilerStatement,
-  { readonly kind: 'setSettings' | 'raiseReplicas' }
+  { readonly kind: 'setSettings' | 'raiseReplicas' | 'grantAccess' | 'revokeAccess' }
 >;
 
 /**
@@ -57,9 +57,15 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
   },
   createUser: {
     isDone: ({ deploy_user_missing }) => !deploy_user_missing,
-    send: async (sql, { user, password, volume, makesBackups }) =>
+    send: async (sql, { user, password, volume, makesBackups }, { manages }) =>
       password &&
-      createDeployUser(sql, { user, password, isSharedData: volume !== undefined, makesBackups }),
+      createDeployUser(sql, {
+        user,
+        password,
+        isSharedData: volume !== undefined,
+        makesBackups,
+        manages,
+      }),
   },
   setVolume: {
     read: async ({ sql }, { volume }) =>

@@ -1,36 +1,9 @@
+import { type GrantTarget, livesInDatabase, type UserName } from '#compiler/accounts/privileges.ts';
 import { sqlName } from '../../../base/sql-name.ts';
-import { sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
-import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
-
-export interface UserName {
-  readonly name: string;
-  readonly host: string;
-  /** True if `host` is a domain name that StarRocks resolves, as in `'ann'@['example.com']`. */
-  readonly isDomain: boolean;
-}
-
-export type Grantee = { readonly role: string } | { readonly user: UserName };
-
-/** The object that a privilege is granted on. */
-export interface GrantTarget {
-  /** The kind of object as GRANT names it, such as `TABLE`, `ALL VIEWS` or `SYSTEM`. */
-  readonly kind: string;
-  /** Absent if the object belongs to no database, or to all of them. */
-  readonly database?: string;
-  readonly name?: string;
-  /** Types of the arguments of a function. */
-  readonly takes?: string;
-  readonly user?: UserName;
-}
-
-/** One privilege on one object. */
-export interface Grant {
-  readonly privilege: string;
-  readonly on: GrantTarget;
-  readonly to: Grantee;
-  /** True if the privilege was granted WITH GRANT OPTION. */
-  readonly mayPassOn: boolean;
-}
+import type { Grant, Grantee } from '../../../planner/world/accounts/account-types.ts';
+import type { HeldRights } from '../../../planner/world/accounts/observed-accounts.ts';
+import { sqlLiteral } from '../session/quoting.ts';
+import type { SqlRow } from '../session/rows.ts';
 
 /** The rows of SHOW GRANTS FOR a user or a role, as data. */
 export interface ParsedGrants {
@@ -65,7 +38,7 @@ export function parseGrantRows(rows: readonly SqlRow[], grantee: Grantee): Parse
     const roleList = /^GRANT '(\w+(?:', '\w+)*)' TO /.exec(text)?.[1];
     // Keep a grant on an external catalog only as text. SHOW GRANTS omits the catalog from the statement, so sending it
     // would grant rights on StarRocks' internal tables.
-    const isExternal = !/^(NULL|default(_catalog)?)?$/.test(catalog);
+    const isExternal = isExternalCatalog(catalog);
     const grants = isExternal ? null : parseGrants(text, grantee);
 
     if (roleList !== undefined) parsed.roles.push(...roleList.split("', '"));
@@ -76,12 +49,46 @@ export function parseGrantRows(rows: readonly SqlRow[], grantee: Grantee): Parse
   return parsed;
 }
 
+const isExternalCatalog = (catalog: string): boolean =>
+  !/^(NULL|default(_catalog)?)?$/.test(catalog);
+
+/**
+ * Returns the rights that a deploy compares with cluster.yaml. ALTER and DROP on ALL DATABASES count as rights on
+ * databases, although they may be on pipes: `revokeStatements` takes both away.
+ */
+export function parseHeldRights(rows: readonly SqlRow[], grantee: Grantee): HeldRights {
+  const internalRows = rows.filter(({ Catalog: catalog = '' }) => !isExternalCatalog(catalog));
+  const { roles, grants, unparsedGrants } = parseGrantRows(internalRows, grantee);
+
+  const readings = unparsedGrants.map(
+    text => [text, parseGrants(text, grantee, ALL_DATABASES)] as const,
+  );
+  const unreadable_grants = readings.flatMap(([text, found]) => (found === null ? text : []));
+  return {
+    roles,
+    rights: [...grants, ...readings.flatMap(([, found]) => found ?? [])].map(
+      ({ to: _, ...right }) => right,
+    ),
+    ...(unreadable_grants.length > 0 && { unreadable_grants }),
+  };
+}
+
+const ALL_DATABASES: GrantTarget = { kind: 'ALL DATABASES' };
+
 const GRANT = /^GRANT ([A-Z_ ,]+?) ON (.+) TO (?:ROLE|USER) \S+( WITH GRANT OPTION)?$/s;
 
-function parseGrants(text: string, grantee: Grantee): Grant[] | null {
+/** @param ifAmbiguous the object of a grant that may be on all databases or on all pipes */
+function parseGrants(
+  text: string,
+  grantee: Grantee,
+  ifAmbiguous: GrantTarget | null = null,
+): Grant[] | null {
   const [, privilegeList = '', object = '', grantOption] = GRANT.exec(text) ?? [];
   const privileges = privilegeList.split(', ');
-  const target = object === 'ALL DATABASES' ? databasesOrPipes(privileges) : parseTarget(object);
+  const target =
+    object === 'ALL DATABASES'
+      ? (databasesOrPipes(privileges) ?? ifAmbiguous)
+      : parseTarget(object);
   if (target === null) return null;
 
   const mayPassOn = grantOption !== undefined;
@@ -111,9 +118,7 @@ export function isUnambiguous({
  */
 function databasesOrPipes(privileges: readonly string[]): GrantTarget | null {
   if (privileges.includes('USAGE')) return { kind: 'ALL PIPES' };
-  return privileges.some(privilege => /^CREATE /.test(privilege))
-    ? { kind: 'ALL DATABASES' }
-    : null;
+  return privileges.some(privilege => /^CREATE /.test(privilege)) ? ALL_DATABASES : null;
 }
 
 const IN_DATABASES = 'ALL (?:TABLES|VIEWS|MATERIALIZED VIEWS|FUNCTIONS|PIPES)';
@@ -123,14 +128,15 @@ const IN_DATABASES = 'ALL (?:TABLES|VIEWS|MATERIALIZED VIEWS|FUNCTIONS|PIPES)';
  * a database has no dot and no space.
  */
 const TARGETS = [
-  '(?<kind>SYSTEM|ALL (?:CATALOGS|USERS|RESOURCES|RESOURCE GROUPS|GLOBAL FUNCTIONS|STORAGE VOLUMES|WAREHOUSES))',
+  '(?<kind>SYSTEM|ALL (?:CATALOGS|USERS|RESOURCES|RESOURCE GROUPS|GLOBAL FUNCTIONS|STORAGE VOLUMES|WAREHOUSES|AI FUNCTIONS|AI PROVIDERS))',
   `(?<kind>${IN_DATABASES}) IN ALL DATABASES`,
   `(?<kind>${IN_DATABASES}) +IN DATABASE (?<database>\\S+)`,
   '(?<kind>DATABASE) (?<database>\\S+)',
   '(?<kind>TABLE|VIEW|MATERIALIZED VIEW|PIPE) (?<database>[^. ]+)\\.(?<name>.+)',
   '(?<kind>FUNCTION) (?<name>\\w+)\\((?<takes>[\\w ,<>()]*)\\) in DATABASE (?<database>\\S+)',
   '(?<kind>GLOBAL FUNCTION) (?<name>\\w+)\\((?<takes>[\\w ,<>()]*)\\)',
-  '(?<kind>CATALOG|RESOURCE GROUP|RESOURCE|STORAGE VOLUME|WAREHOUSE) (?<name>.+)',
+  '(?<kind>CATALOG|RESOURCE GROUP|RESOURCE|STORAGE VOLUME|WAREHOUSE|AI FUNCTION) (?<name>.+)',
+  "(?<kind>AI PROVIDER) '(?<name>[^'\\\\]+)'",
 ].map(form => new RegExp(`^${form}$`, 's'));
 
 function parseTarget(text: string): GrantTarget | null {
@@ -143,7 +149,7 @@ function parseTarget(text: string): GrantTarget | null {
 
 function targetText({ kind, database, name, takes, user }: GrantTarget): string {
   if (user !== undefined) return `${kind} ${userIdentitySql(user)}`;
-  if (new RegExp(IN_DATABASES).test(kind)) {
+  if (kind.startsWith('ALL ') && livesInDatabase(kind)) {
     const place = database === undefined ? 'ALL DATABASES' : `DATABASE ${sqlName(database)}`;
     return `${kind} IN ${place}`;
   }
@@ -161,6 +167,13 @@ export const rightText = ({ privilege, on, mayPassOn }: Grant): string =>
 
 export const grantStatement = ({ privilege, on, to, mayPassOn }: Grant): string =>
   `GRANT ${privilege} ON ${targetText(on)} TO ${granteeSql(to)}${mayPassOn ? ' WITH GRANT OPTION' : ''}`;
+
+export function revokeStatements({ privilege, on, to }: Grant): string[] {
+  const mayBeOnPipes = on.kind === ALL_DATABASES.kind && ['ALTER', 'DROP'].includes(privilege);
+  return [on, ...(mayBeOnPipes ? [{ kind: 'ALL PIPES' }] : [])].map(
+    target => `REVOKE ${privilege} ON ${targetText(target)} FROM ${granteeSql(to)}`,
+  );
+}
 
 /** Whether the right was granted on this table by its name. */
 export const isGrantOnTable = ({ on }: Grant, database: string, table: string): boolean =>
