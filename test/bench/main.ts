@@ -11,6 +11,7 @@ import { growth, refusals } from './growth.ts';
 import { largeCatalog, largeStatus } from './large-catalog.ts';
 import { growthOfRuns } from './large-cluster/times.ts';
 import { leaderTurn, rolloutCost } from './leader-turn.ts';
+import { manyAccounts } from './many-accounts.ts';
 import { patchUpgradeCost } from './patch-upgrade-cost.ts';
 import { replicaStates } from './replica-states.ts';
 import { startTimes } from './start-times.ts';
@@ -44,6 +45,7 @@ const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<s
   'backup-tables': backUpManyTables,
   backup: aroundBackup,
   'with-data': withData,
+  accounts: manyAccounts,
 };
 
 const wanted = process.argv.slice(2);

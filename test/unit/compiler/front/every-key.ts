@@ -18,6 +18,7 @@ restart_window: Mon-Fri 02:00-05:00 Europe/Berlin
 notify: TEAM_WEBHOOK
 skip_metadata_image: 4.1.8
 variables: { query_timeout: 600 }
+accounts: { roles: { analyst: [OPERATE ON SYSTEM] }, users: { ann: { ldap: true } }, resource_groups: { bi: { users: [ann], cpu_weight: 4, mem_limit: 30% } } }
 timeouts: { ssh: 1, query: 2, pull: 3, fe_ready: 4, be_ready: 5, image: 8, jobs: 9, drain: 7, lock: 6 }
 defaults:
   fe: none

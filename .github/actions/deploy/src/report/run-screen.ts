@@ -30,7 +30,12 @@ import {
   splitNodeKey,
   warningNote,
 } from './note.ts';
-import { describeImpactOnClients, groupWavesIntoPhases, toWaveReport } from './phases.ts';
+import {
+  changesAccounts,
+  describeImpactOnClients,
+  groupWavesIntoPhases,
+  toWaveReport,
+} from './phases.ts';
 import type { RunReport, WaveReport } from './run-report.ts';
 import { renderScreen, type ScreenContent, type TerminalSize } from './screen-layout.ts';
 import { firstLines, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
@@ -340,7 +345,10 @@ const planContent = (
   waves: readonly WaveReport[],
 ): Pick<ScreenContent, 'headlines' | 'phases'> => ({
   headlines: headlines.with(-1, `${headlines.at(-1)}${durationSentence(waves)}`),
-  phases: firstLines(MAX_PHASES + 2, phaseLines(waves)),
+  // A person must see every loss of an account before agreeing to it.
+  phases: changesAccounts(waves)
+    ? phaseLines(waves, Number.POSITIVE_INFINITY)
+    : firstLines(MAX_PHASES + 2, phaseLines(waves)),
 });
 
 /** Lists the phases of the window in their order; [] if no step waits. */
@@ -351,15 +359,13 @@ export function windowLines({ window }: RunReport): string[] {
   return [...wrapText(heading, 0), ...firstLines(MAX_PHASES + 2, phaseLines(window.waves))];
 }
 
-function phaseLines(waves: readonly WaveReport[]): string[] {
+function phaseLines(waves: readonly WaveReport[], limit = MAX_PHASES): string[] {
   const phases = groupWavesIntoPhases(waves);
-  const lines = phases.slice(0, MAX_PHASES).flatMap(({ title, hosts }, index) => {
+  const lines = phases.slice(0, limit).flatMap(({ title, hosts }, index) => {
     const where = hosts.length < 2 ? '' : `: ${addressRangeText(hosts)}`;
     return wrapWithHangingIndent(`  ${index + 1}. `, `${title}${where}`);
   });
-  return phases.length > MAX_PHASES
-    ? [...lines, `  … and ${phases.length - MAX_PHASES} more`]
-    : lines;
+  return phases.length > limit ? [...lines, `  … and ${phases.length - limit} more`] : lines;
 }
 
 /** Returns a sentence with the expected duration. It excludes uploads and image pulls, whose time is unpredictable. */

@@ -1,5 +1,6 @@
 /** The pages of the user manual. They are installed in a user's repository at the same paths as in this project. */
 
+import accounts from '../../../docs/accounts.md';
 import action from '../../../docs/action.md';
 import approvals from '../../../docs/approvals.md';
 import backup from '../../../docs/backup.md';
@@ -118,6 +119,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'security.md': security,
   'firewall.md': firewall,
   'settings.md': settings,
+  'accounts.md': accounts,
   'several-clusters.md': severalClusters,
   'ssh.md': ssh,
   'troubleshooting.md': troubleshooting,
