@@ -3,7 +3,6 @@
  * holds everything that a deploy needs, and no secret. Ports have StarRocks' own names.
  */
 
-import type { HttpLogin } from './http-login.ts';
 import type { DeclaredAccounts } from '../accounts/declared-accounts.ts';
 import type {
   BackupValues,
@@ -13,6 +12,7 @@ import type {
   HostValues,
   SharedDataValues,
 } from '../schema/cluster-yaml.ts';
+import type { HttpLogin } from './http-login.ts';
 
 /**
  * The name of a Compose service and of its container. `starrocks-be-1` and so on are additional BEs on one host, and

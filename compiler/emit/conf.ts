@@ -3,13 +3,13 @@
  * which StarRocks fills in from each host's env file.
  */
 
-import { declarationIn } from '../releases/setting-table.ts';
 import { javaVersionOf } from '../releases/java.ts';
 import {
   FIRST_RELEASE_BY_FEATURE,
   isAtLeast,
   RECOMMENDED_RELEASE,
 } from '../releases/release-table.ts';
+import { declarationIn } from '../releases/setting-table.ts';
 import { GENERATED_NOTICE } from './mounted-file.ts';
 
 /** Seconds that a BE or compute node gets from SIGTERM until Docker kills it. */

@@ -1,4 +1,3 @@
-import { LAKE_FORMAT_SWITCHES } from '../releases/lake-formats.ts';
 import { generatedHostFolderPath } from '../contract/address.ts';
 import {
   type ClusterJson,
@@ -9,6 +8,7 @@ import { countOfBackends } from '../contract/max-unavailable.ts';
 import { FIREWALL_FILE, renderFirewallFile } from '../firewall/nftables.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { standaloneMonitoringFiles } from '../monitoring/standalone-files.ts';
+import { LAKE_FORMAT_SWITCHES } from '../releases/lake-formats.ts';
 import { GIT_FILES } from './git-files.ts';
 import { createHostFolderRenderer, type EmittedFile } from './host-folder.ts';
 import {

@@ -1,4 +1,3 @@
-import { httpLoginOf } from '../contract/http-login.ts';
 import {
   haproxyFiles,
   haproxyServices,
@@ -16,6 +15,7 @@ import {
   type FeService,
   type ServiceName,
 } from '../contract/cluster-json.ts';
+import { httpLoginOf } from '../contract/http-login.ts';
 import type { Be, Cluster, Fe, Host } from '../model/cluster.ts';
 import { monitoringMounts, monitoringServices } from '../monitoring/containers.ts';
 import { auxiliaryServiceName, auxiliaryServicesOnHost } from '../monitoring/service-kinds.ts';

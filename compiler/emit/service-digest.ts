@@ -1,4 +1,3 @@
-import { HTTP_LOGIN_CONF_DEFAULTS, USER_CONF_SECTION_HEADING } from './conf.ts';
 import { parse } from 'yaml';
 import type { CompiledHost, ServiceName } from '../contract/cluster-json.ts';
 import { HOME_IN_DEFAULTS } from '../releases/known-settings.ts';
@@ -9,6 +8,7 @@ import {
   toHashedLayout,
   withoutConfinement,
 } from '../stored/earlier-digests.ts';
+import { HTTP_LOGIN_CONF_DEFAULTS, USER_CONF_SECTION_HEADING } from './conf.ts';
 import { canonicalJson } from './declared-digests.ts';
 import { type EnvValues, envKeysOutsideDigest, withoutEnvKeys } from './env-files.ts';
 import type { MountedFile } from './mounted-file.ts';

@@ -1,5 +1,5 @@
-import { httpLoginOf, METRICS_PASSWORD_FILE, METRICS_USER } from '../contract/http-login.ts';
 import { hostPort } from '../contract/address.ts';
+import { httpLoginOf, METRICS_PASSWORD_FILE, METRICS_USER } from '../contract/http-login.ts';
 import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
 import { beServiceName } from '../emit/service-folders.ts';
 import type { Cluster, Host } from '../model/cluster.ts';

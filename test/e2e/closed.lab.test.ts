@@ -5,7 +5,7 @@ import { must } from '../lab/hardship.ts';
 import type { Lab, LabHost } from '../lab/lab.ts';
 import { listeningPorts, scanDuring, takesConnection } from '../lab/port-scan.ts';
 import { patience } from '../lab/real-images.ts';
-import { importTools, importProxies } from '../lab/tool-images.ts';
+import { importProxies, importTools } from '../lab/tool-images.ts';
 import { becomes, codesOf, column, titlesOf } from './cluster.ts';
 import type { ClusterOptions } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';

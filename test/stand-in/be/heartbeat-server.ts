@@ -1,4 +1,3 @@
-import { partitionsAheadOf } from './published-versions.ts';
 import { randomUUID } from 'node:crypto';
 import { isIP, type Server } from 'node:net';
 import { cpus } from 'node:os';
@@ -19,6 +18,7 @@ import type {
 } from './heartbeat-message.ts';
 import { SHUTTING_DOWN } from './heartbeat-message.ts';
 import { beSamples } from './metrics.ts';
+import { partitionsAheadOf } from './published-versions.ts';
 import { disksOf, readClusterId, type StoragePath, writeClusterId } from './storage.ts';
 import { keepTablets } from './tablet-files.ts';
 

@@ -1,4 +1,3 @@
-import { tablesBehindRows } from './recovery.ts';
 import { isIP } from 'node:net';
 import { now, ownZone, timeIn } from '../process/clock.ts';
 import { buildName } from '../process/release.ts';
@@ -25,7 +24,7 @@ import { commandOf, connections, killQuery, waitIn } from './kill.ts';
 import { refuseIfBlacklisted } from './limits.ts';
 import { partitionRows, storedCounts } from './partition-rows.ts';
 import { activeRoles, authorize, seesVolumes } from './privileges.ts';
-import { hasTabletsOnDisk } from './recovery.ts';
+import { hasTabletsOnDisk, tablesBehindRows } from './recovery.ts';
 import { databaseFolder, replicaStatusRows, statisticRows } from './replicas.ts';
 import { NoMajority } from './replication.ts';
 import { checkRepository, repositoryRows } from './repositories.ts';

@@ -1,4 +1,3 @@
-import { httpLoginOf } from '#compiler/contract/http-login.ts';
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { userInfo } from 'node:os';
@@ -11,6 +10,7 @@ import {
   MISTYPED_ADDRESS_HINT,
   shortIpv6,
 } from '#compiler/contract/address.ts';
+import { httpLoginOf } from '#compiler/contract/http-login.ts';
 import { POWERS_BY_KEY } from '#compiler/firewall/admissions.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../base/error.ts';

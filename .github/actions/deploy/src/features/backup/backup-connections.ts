@@ -1,4 +1,3 @@
-import { findOlderMetadataProblem } from '../../planner/world/recovery/older-metadata.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
@@ -7,6 +6,7 @@ import { DeployError } from '../../base/error.ts';
 import { loadRecordOf } from '../../planner/world/loads/load-record.ts';
 import { ROOT_USER } from '../../planner/world/nodes/placement.ts';
 import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts';
+import { findOlderMetadataProblem } from '../../planner/world/recovery/older-metadata.ts';
 import { reachedMachines, type World } from '../../planner/world/world.ts';
 import { readRestoreRecords } from '../../remote/machine/records/history.ts';
 import { checkStorage } from '../../remote/starrocks/object-storage/storage-check.ts';

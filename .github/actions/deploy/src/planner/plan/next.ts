@@ -1,7 +1,3 @@
-import {
-  createMetricsLoginRule,
-  noteReadersWithoutLoginRule,
-} from '../rules/machines/http-login.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { postponeAccountChangesRule } from '../rules/accounts.ts';
 import { asSkipped, mayChangeTheRest, withoutBlockedParts } from '../rules/blocked-parts.ts';
@@ -20,6 +16,10 @@ import {
   narrowFiltersRule,
   postponeOpenPortsRule,
 } from '../rules/machines/firewall.ts';
+import {
+  createMetricsLoginRule,
+  noteReadersWithoutLoginRule,
+} from '../rules/machines/http-login.ts';
 import { updateBackendAddressesRule } from '../rules/machines/new-address.ts';
 import { uploadFilesAndPullImagesRule } from '../rules/machines/prepare.ts';
 import {

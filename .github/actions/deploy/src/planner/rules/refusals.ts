@@ -1,4 +1,3 @@
-import { olderMetadataProblems } from '../world/recovery/older-metadata.ts';
 import {
   type Advice,
   anyOf,
@@ -57,6 +56,7 @@ import {
 } from '../world/nodes/placement.ts';
 import { machineAddressOfMember } from '../world/nodes/renamed-members.ts';
 import { didForeignStarRocksAnswer, undeclaredMembers } from '../world/nodes/unmatched-members.ts';
+import { olderMetadataProblems } from '../world/recovery/older-metadata.ts';
 import { planProblem, type Refusal, startProblem } from '../world/refusal.ts';
 import type { World } from '../world/world.ts';
 import {

@@ -1,4 +1,3 @@
-import { httpLoginDeviations } from './http-login.ts';
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { type Advice, anyOf, byHand, command, way } from '#compiler/base/way-out.ts';
 import type {
@@ -54,6 +53,7 @@ import { backupRoleDeviations } from './backups.ts';
 import type { Deviation } from './deviation.ts';
 import { drainDeviation } from './drains.ts';
 import { healthDeviations } from './health-deviations.ts';
+import { httpLoginDeviations } from './http-login.ts';
 import { undecidedPortDeviations } from './open-ports.ts';
 import { undecidedPasswordDeviations } from './open-root.ts';
 import {

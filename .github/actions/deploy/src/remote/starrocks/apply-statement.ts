@@ -1,4 +1,3 @@
-import { createMetricsUser } from './settings/metrics-user.ts';
 import { hostPort } from '#compiler/contract/address.ts';
 import { addressKind } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../../base/error.ts';
@@ -35,6 +34,7 @@ import {
   changesClusterMetadata,
   metadataStatementHandlerFor,
 } from './settings/metadata-statements.ts';
+import { createMetricsUser } from './settings/metrics-user.ts';
 import { readLeaderWritesImages, readUpgradeSettings } from './settings/read-settings.ts';
 import { setVersionStatement } from './tablets/metadata-gap.ts';
 

@@ -1,7 +1,7 @@
-import { hostOfPrometheusWithLogin } from '../../planner/world/firewall/http-login.ts';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { needsBackupRoles } from '../../planner/world/by-sql/backup-roles.ts';
+import { hostOfPrometheusWithLogin } from '../../planner/world/firewall/http-login.ts';
 import type { MachineRoute } from './cluster-state.ts';
 import { LiveAccounts } from './live/accounts.ts';
 import { ClusterAccess, type ClusterRoutes } from './live/cluster-access.ts';

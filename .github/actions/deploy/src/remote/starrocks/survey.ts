@@ -1,4 +1,3 @@
-import { readTablesBehindBackends } from './recovery/tables-behind.ts';
 import type { Duplex } from 'node:stream';
 import {
   type KnownOrUnknown,
@@ -21,6 +20,7 @@ import { LIST_VIEW_REFRESHES, parseStoppedViews } from './loads/read-load-jobs.t
 import { LIST_ROUTINE_LOADS, parseStoppedLoads } from './loads/routine-load-rows.ts';
 import { type BlacklistKind, readBlacklist } from './nodes/blacklist.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import { readTablesBehindBackends } from './recovery/tables-behind.ts';
 import { readWriteRules } from './replicas/read-write-rules.ts';
 import { surveyTableReplication } from './replicas/table-replicas.ts';
 import { connectSql, type SqlConnection, type SqlCredentials } from './session/client.ts';

@@ -5,10 +5,10 @@ import {
   NO_DEFINITIONS,
 } from '../../features/backup/definitions/definitions.ts';
 import type { ViewDefinition } from '../../features/backup/definitions/views.ts';
-import {
-  type Grantee,
-  type ResourceGroup,
-  type SqlUser,
+import type {
+  Grantee,
+  ResourceGroup,
+  SqlUser,
 } from '../../planner/world/accounts/account-types.ts';
 import {
   parseGrantRows,

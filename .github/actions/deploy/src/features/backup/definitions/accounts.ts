@@ -15,7 +15,7 @@ import {
 } from '../../../remote/starrocks/accounts/users-and-roles.ts';
 import { propertyList, sqlLiteral } from '../../../remote/starrocks/session/quoting.ts';
 import { isSqlRefusal } from '../../../remote/starrocks/session/sql-refusal.ts';
-import { type Session, type SqlChange } from './sql-changes.ts';
+import type { Session, SqlChange } from './sql-changes.ts';
 
 /** The default roles and properties with which a user's sessions start. */
 export interface LoginSettings {

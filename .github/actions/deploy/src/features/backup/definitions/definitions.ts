@@ -1,7 +1,7 @@
-import {
-  type Accounts,
-  type Grant,
-  type ResourceGroup,
+import type {
+  Accounts,
+  Grant,
+  ResourceGroup,
 } from '../../../planner/world/accounts/account-types.ts';
 import { isGrantOnTable, userIdentitySql } from '../../../remote/starrocks/accounts/grants.ts';
 import { readResourceGroups } from '../../../remote/starrocks/accounts/resource-groups.ts';

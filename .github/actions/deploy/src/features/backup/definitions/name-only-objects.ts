@@ -1,7 +1,7 @@
 import { sqlName } from '../../../base/sql-name.ts';
 import type { SqlRow } from '../../../remote/starrocks/session/rows.ts';
 import { isSqlRefusal } from '../../../remote/starrocks/session/sql-refusal.ts';
-import { type Attempt, type NamedDefinition, type Queryable } from './sql-changes.ts';
+import type { Attempt, NamedDefinition, Queryable } from './sql-changes.ts';
 
 /** A kind of object in the plural, the statement that lists it, and the name of a row; false for a row to skip. */
 type Listing = readonly [kinds: string, statement: string, nameOf: (row: SqlRow) => string | false];

@@ -5,7 +5,7 @@ import type { Database } from '../../../remote/starrocks/databases.ts';
 import { showTablesStatement } from '../../../remote/starrocks/replicas/replicas.ts';
 import { isSqlRefusal } from '../../../remote/starrocks/session/sql-refusal.ts';
 import { showFunctionsStatement } from '../definitions/name-only-objects.ts';
-import { type Queryable } from '../definitions/sql-changes.ts';
+import type { Queryable } from '../definitions/sql-changes.ts';
 import { showCreateTable } from '../definitions/tables-and-views.ts';
 import { hasMaskedSecret, viewWithoutSecrets } from '../definitions/views.ts';
 

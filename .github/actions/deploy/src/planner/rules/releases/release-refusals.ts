@@ -1,4 +1,3 @@
-import { lakeFormatObstacle } from './lake-formats.ts';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList, joinWithAnd } from '#compiler/base/message-text.ts';
 import {
@@ -52,6 +51,7 @@ import {
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { postponeChanges, type Rule } from '../rule.ts';
 import { promotionProblems } from './canary-promotion.ts';
+import { lakeFormatObstacle } from './lake-formats.ts';
 import type { VersionChange } from './release-turns.ts';
 import {
   isNewerThanDeclared,

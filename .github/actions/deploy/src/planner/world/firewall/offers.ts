@@ -1,6 +1,5 @@
 /** Finds the narrowest value of `firewall` that admits some callers. */
 
-import { doAllBackendsAskForLogin } from './http-login.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
 import { firstAddressOf, isInRange } from '#compiler/contract/network.ts';
 import {
@@ -10,6 +9,7 @@ import {
   POWERS_BY_KEY,
 } from '#compiler/firewall/admissions.ts';
 import type { ClusterView } from '../cluster-view.ts';
+import { doAllBackendsAskForLogin } from './http-login.ts';
 import type { OutsideCaller } from './wanted-filters.ts';
 
 /** The narrowest key for each address or range that is to be admitted. */

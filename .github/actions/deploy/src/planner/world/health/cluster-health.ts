@@ -1,4 +1,3 @@
-import { judgeAgeOfMetadata } from '../recovery/older-metadata.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import {
   type JudgedCheck,
@@ -8,6 +7,7 @@ import {
 } from '#compiler/health/health-checks.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
+import { judgeAgeOfMetadata } from '../recovery/older-metadata.ts';
 import {
   clusterFactsOf,
   frontendFactsOf,

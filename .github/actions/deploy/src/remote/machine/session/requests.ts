@@ -1,4 +1,3 @@
-import { NEW_METRICS_PASSWORD } from '../../starrocks/settings/metrics-user.ts';
 import { basename } from 'node:path';
 import { pack } from 'tar-stream';
 import {
@@ -19,6 +18,7 @@ import { nodeServicesOf, serviceStateFolder } from '../../../planner/world/nodes
 import { stopsService } from '../../../planner/world/operation.ts';
 import { UPGRADE_SETTING_NAMES } from '../../../planner/world/releases/upgrade-overrides.ts';
 import { nodeKey } from '../../../planner/world/world.ts';
+import { NEW_METRICS_PASSWORD } from '../../starrocks/settings/metrics-user.ts';
 import leaveDataScript from '../disks/leave-data.sh';
 import moveDataScript from '../disks/move-data.sh';
 import { filterFiles } from '../firewall/filter-files.ts';

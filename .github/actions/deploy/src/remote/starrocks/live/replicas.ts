@@ -1,4 +1,3 @@
-import { readTablesBehindBackends } from '../recovery/tables-behind.ts';
 import {
   type KnownOrUnknown,
   knownValue,
@@ -12,6 +11,7 @@ import { qualifiedTableName, tablesOfGroups } from '../../../planner/world/repli
 import type { WriteRules } from '../../../planner/world/replicas/write-rules.ts';
 import type { World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason } from '../cluster-state.ts';
+import { readTablesBehindBackends } from '../recovery/tables-behind.ts';
 import { readWriteRules, withUnseenQuorums } from '../replicas/read-write-rules.ts';
 import type { ListedDataTable } from '../replicas/replicas.ts';
 import {
