@@ -48,7 +48,8 @@ const scrapeJob = (name: string): string => `  - job_name: ${JSON.stringify(name
 `;
 
 /** The login is a comment, because Prometheus would read no node while the file with the password is missing. */
-const LOGIN_OF_OWN_PROMETHEUS = `    # A BE with enable_http_auth needs a StarRocks user, which needs no privileges:
+const LOGIN_OF_OWN_PROMETHEUS = `
+    # A BE with enable_http_auth needs a StarRocks user, which needs no privileges:
     # basic_auth: { username: prometheus, password_file: /etc/prometheus/starrocks-password }
 `;
 
@@ -64,7 +65,9 @@ ${scrapeJob(`${name}-be`)}    basic_auth: { username: ${METRICS_USER}, password_
 function scrapeJobs(cluster: Cluster, prometheus: 'own' | 'deployed'): string {
   const name = `starrocks-${cluster.name}`;
   if (!hasBackendWithLogin(cluster)) return scrapeJob(name);
-  return prometheus === 'own' ? scrapeJob(name) + LOGIN_OF_OWN_PROMETHEUS : jobsWithLogin(name);
+  return prometheus === 'own'
+    ? scrapeJob(name).trimEnd() + LOGIN_OF_OWN_PROMETHEUS
+    : jobsWithLogin(name);
 }
 
 const alerting = (alertmanager: string): string => `

@@ -6,7 +6,7 @@ import { type FeNode, readOnlyView } from '#deploy/planner/world/cluster-view.ts
 import {
   whyNodeCouldNotStart,
   whyNodeDoesNotCount,
-} from '#deploy/planner/world/health/cluster-health.ts';
+} from '#deploy/planner/world/health/frontend-failures.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { emptyMachine } from '../plan/worlds.ts';
 import { desired, feRow, host, one, rows, three, two, withFe, world } from '../verify/cluster.ts';

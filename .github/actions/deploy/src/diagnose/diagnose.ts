@@ -40,7 +40,8 @@ import {
   wasNodeNeverDeployed,
 } from '../planner/world/cluster-view.ts';
 import { missingDataDiskOf } from '../planner/world/disks/missing-mounts.ts';
-import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
+import { healthFindingsOf } from '../planner/world/health/cluster-health.ts';
+import { whyNodeDoesNotCount } from '../planner/world/health/frontend-failures.ts';
 import { findClone } from '../planner/world/machines/cloned-machines.ts';
 import {
   hasMovedWithoutTablets,

@@ -52,7 +52,7 @@ const readBy = (world: World, address: string, port = 8040): World =>
 const unread = (world: World): World =>
   withMachine(world, '10.0.0.2', ({ downloads: _, ...machine }) => machine);
 
-const deployed = (desired: ClusterJson, world: World): World =>
+const afterDeploy = (desired: ClusterJson, world: World): World =>
   simulateRun(desired, meets(desired, world), everything).worldAfter;
 
 /** Returns what a run notes on each machine, and the operations that make the login of Prometheus. */
@@ -76,7 +76,7 @@ const onAll = (readers: string): string[] => ALL.map(address => `${address}: ${r
 
 describe('the login of the HTTP port in a running cluster', () => {
   const scraped = readBy(deployed(three), READER);
-  const held = unread(deployed(three, scraped));
+  const held = unread(afterDeploy(three, scraped));
 
   it('needs no step and no warning while nobody reads the metrics', () => {
     expect([notes(three, deployed(three)), warnings(three, deployed(three))]).toEqual([[], []]);
@@ -112,7 +112,7 @@ describe('the login of the HTTP port in a running cluster', () => {
   it('waits no longer once be_conf asks for it', () => {
     const declared = withLogin([{}, {}, {}], 'declared');
     expect(notes(declared, readBy(held, READER))).toEqual(onAll(''));
-    expect(warnings(declared, deployed(declared, held))).toEqual([]);
+    expect(warnings(declared, afterDeploy(declared, held))).toEqual([]);
   });
 
   it.each(['be-entrypoint.sh', 'be-health-check.sh'])(
@@ -160,7 +160,7 @@ describe('the Prometheus of `monitoring`', () => {
 
   it('keeps no BE from the login after an update', () => {
     expect(notes(watched, earlier)).toEqual(['createMetricsUser', 'created']);
-    expect(warnings(watched, deployed(watched, earlier))).toEqual([]);
+    expect(warnings(watched, afterDeploy(watched, earlier))).toEqual([]);
   });
 
   it('sends the login before the first BE restarts', () => {
@@ -179,8 +179,8 @@ describe('the Prometheus of `monitoring`', () => {
     ['moved', withLogin([{ tools: 'a' }, {}, {}])],
     ['removed', three],
   ])('is no reader for whom they wait after it has been %s', (_, desired) => {
-    const updated = deployed(watched, earlier);
-    expect(warnings(desired, unread(deployed(desired, updated)))).toEqual([]);
+    const updated = afterDeploy(watched, earlier);
+    expect(warnings(desired, unread(afterDeploy(desired, updated)))).toEqual([]);
   });
 
   it('blames no deploy user for a password that an earlier Prometheus has left', () => {
@@ -196,7 +196,7 @@ describe('the Prometheus of `monitoring`', () => {
     const unable = withRows(earlier, rows => ({ ...rows, lacks_user_admin: true }));
     expect(notes(withUser, unable)).toEqual(['password-only', ...onAll('10.0.0.3')]);
 
-    const waiting = deployed(withUser, unable);
+    const waiting = afterDeploy(withUser, unable);
     expect(notes(withUser, waiting)).toEqual([]);
     expect(warnings(withUser, waiting)).toEqual([
       expect.stringContaining("GRANT user_admin TO 'deploy'"),

@@ -9,7 +9,8 @@ import {
   isComputeNode,
   wasNodeNeverDeployed,
 } from '../../planner/world/cluster-view.ts';
-import { type HealthFinding, healthFindingsOf } from '../../planner/world/health/cluster-health.ts';
+import { healthFindingsOf } from '../../planner/world/health/cluster-health.ts';
+import type { HealthFinding } from '../../planner/world/health/health-finding.ts';
 import {
   blacklistEntriesForBackend,
   blacklistOfFrontend,

@@ -1,6 +1,6 @@
 /** The facts of an assessment, in one form for a cluster of cluster.yaml and for one that `look` has surveyed. */
 import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
-import type { HealthFinding } from '../../planner/world/health/cluster-health.ts';
+import type { HealthFinding } from '../../planner/world/health/health-finding.ts';
 import type { Quorum } from '../../planner/world/nodes/quorum.ts';
 import type { BackendRow, FrontendRow } from '../../planner/world/nodes/status-rows.ts';
 import type { TabletTotals } from '../../planner/world/replicas/replica-map.ts';

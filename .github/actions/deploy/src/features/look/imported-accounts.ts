@@ -111,10 +111,10 @@ export function importedAccounts(
   });
   const byName = <T extends { readonly name: string }, V>(
     items: readonly T[],
-    valueOf: (item: T) => V,
+    describe: (item: T) => V,
   ) =>
     Object.fromEntries(
-      items.toSorted((a, b) => (a.name < b.name ? -1 : 1)).map(item => [item.name, valueOf(item)]),
+      items.toSorted((a, b) => (a.name < b.name ? -1 : 1)).map(item => [item.name, describe(item)]),
     );
 
   return {

@@ -12,7 +12,7 @@ import {
 } from '../world/cluster-view.ts';
 import type { GateNodes } from '../world/gates/gate-subjects.ts';
 import { findStopObstacle } from '../world/gates/stopping-backends.ts';
-import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
+import { whyNodeDoesNotCount } from '../world/health/frontend-failures.ts';
 import {
   blacklistEntriesForBackend,
   frontendsWithUnknownBlacklist,

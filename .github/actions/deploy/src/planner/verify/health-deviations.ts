@@ -1,6 +1,7 @@
 import { anyOf } from '#compiler/base/way-out.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
-import { type HealthFinding, healthFindingsOf } from '../world/health/cluster-health.ts';
+import { healthFindingsOf } from '../world/health/cluster-health.ts';
+import type { HealthFinding } from '../world/health/health-finding.ts';
 import type { Deviation } from './deviation.ts';
 
 /** Returns what the health checks find. A failure is an error; a warning and an unreadable fact are warnings. */

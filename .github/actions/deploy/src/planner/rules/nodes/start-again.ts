@@ -8,7 +8,7 @@ import {
 } from '../../world/cluster-view.ts';
 import { describeHungMount, missingMountsOf } from '../../world/disks/missing-mounts.ts';
 import { findOlderCopy } from '../../world/disks/older-copies.ts';
-import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../../world/health/cluster-health.ts';
+import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../../world/health/frontend-failures.ts';
 import { isClockConfirmed, timekeepersOf } from '../../world/machines/clocks.ts';
 import { adviceForAbsentMachine } from '../../world/nodes/node-advice.ts';
 import { isDown } from '../../world/nodes/node-state.ts';

@@ -22,7 +22,7 @@ import {
   observedReleases,
 } from '../../world/cluster-view.ts';
 import { revertOfPendingMove } from '../../world/disks/data-moves.ts';
-import { whyNodeCouldNotStart } from '../../world/health/cluster-health.ts';
+import { whyNodeCouldNotStart } from '../../world/health/frontend-failures.ts';
 import { formerAddress, formerVariable, movedNodes } from '../../world/machines/moved-machines.ts';
 import {
   adviceToFindMetadata,

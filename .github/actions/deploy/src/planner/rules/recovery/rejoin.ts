@@ -28,7 +28,7 @@ import {
 } from '../../world/cluster-view.ts';
 import { revertOfChangedFolders } from '../../world/disks/data-moves.ts';
 import { type SafetyGate, whyGateFails } from '../../world/gates/gates.ts';
-import { whyNodeCouldNotStart } from '../../world/health/cluster-health.ts';
+import { whyNodeCouldNotStart } from '../../world/health/frontend-failures.ts';
 import {
   adviceForAbsentMachine,
   adviceForOtherFrontends,

@@ -9,7 +9,7 @@ import {
 } from '../../world/cluster-view.ts';
 import { pendingDataMoves } from '../../world/disks/data-moves.ts';
 import type { SafetyGate } from '../../world/gates/gates.ts';
-import { whyNodeDoesNotCount } from '../../world/health/cluster-health.ts';
+import { whyNodeDoesNotCount } from '../../world/health/frontend-failures.ts';
 import type { Operation } from '../../world/operation.ts';
 import { staleFilesOf } from '../../world/settings/hand-edits.ts';
 import { handEditsOfNode } from '../../world/settings/setting-drift.ts';

@@ -14,7 +14,7 @@ import {
 } from '../../world/cluster-view.ts';
 import { needsDataCopyBeforeRestart } from '../../world/disks/data-moves.ts';
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../../world/gates/gates.ts';
-import { whyNodeDoesNotCount } from '../../world/health/cluster-health.ts';
+import { whyNodeDoesNotCount } from '../../world/health/frontend-failures.ts';
 import { isDown, isServing } from '../../world/nodes/node-state.ts';
 import { canSpareOneOf } from '../../world/nodes/quorum.ts';
 import { withGracefulExit } from '../../world/operation.ts';

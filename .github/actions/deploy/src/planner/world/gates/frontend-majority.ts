@@ -1,7 +1,7 @@
 import { abbreviateList, plural } from '#compiler/base/message-text.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { allBackends, allFrontends } from '../cluster-view.ts';
-import { whyNodeDoesNotCount } from '../health/cluster-health.ts';
+import { whyNodeDoesNotCount } from '../health/frontend-failures.ts';
 import { isDown, isDownOrDead, isServing } from '../nodes/node-state.ts';
 import type { Vote, Voter } from '../nodes/quorum.ts';
 import { namedRoleOf, quorumOf } from '../nodes/quorum.ts';

@@ -24,7 +24,7 @@ import {
   isComputeNode,
   isFrontend,
 } from '../cluster-view.ts';
-import { whyNodeDoesNotCount } from '../health/cluster-health.ts';
+import { whyNodeDoesNotCount } from '../health/frontend-failures.ts';
 import { isMachineSilent } from '../machines/silent-machine.ts';
 import { canRejoin, placeOfNode, rejoinCommand } from '../refusal.ts';
 import { blacklistEntriesForBackend } from './blacklists.ts';

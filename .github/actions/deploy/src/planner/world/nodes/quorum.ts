@@ -1,6 +1,6 @@
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { allFrontends, wasNodeNeverDeployed } from '../cluster-view.ts';
-import { whyNodeDoesNotCount } from '../health/cluster-health.ts';
+import { whyNodeDoesNotCount } from '../health/frontend-failures.ts';
 import { findOriginal, formerAddress, movedFrom } from '../machines/moved-machines.ts';
 import { memoize } from '../memoize.ts';
 import {
