@@ -100,7 +100,9 @@ function checkVariable({ name, key: at }: ConfLine): ClusterYamlFinding[] {
 }
 
 function hintForUnknownVariable(name: string): string | undefined {
-  const file = (['fe_conf', 'be_conf'] as const).find(confFile => isKnownConfKey(confFile, name));
+  const files = (['fe_conf', 'be_conf'] as const).filter(file => isKnownConfKey(file, name));
+  // An FE has `enable_http_auth` too, but only a BE may switch it on.
+  const file = name === 'enable_http_auth' ? files.at(-1) : files[0];
   if (file !== undefined) return hintToMove(name, file, `defaults.${file}`);
 
   const nearest = nearestName(name.replace(/^(@@)?global[. ]/i, ''), supportedNames('variable'));

@@ -57,8 +57,8 @@ describeInLab(
           'failed',
           expect.arrayContaining(['older-metadata']),
         ]);
-      for (const mode of ['deploy', 'restart'] as const)
-        expect(codesOf(await cluster.run(mode))).toEqual(['E_OLDER_METADATA']);
+      for (const words of ['deploy', 'restart --reason snapshot'])
+        expect(codesOf(await repairIn(cluster, words))).toEqual(['E_OLDER_METADATA']);
 
       const { hint } = status.findings.find(({ kind }) => kind === 'older-metadata') ?? {};
       expect(hint).toContain(`\`docker stop starrocks-fe\` on ${frontend.address}`);

@@ -78,7 +78,7 @@ describe('a privilege', () => {
     expect([countIn('3.5.5'), countIn('3.5.6')]).toEqual([7, 8]);
   });
 
-  it('is refused, or becomes one statement with the grantee that cluster.yaml names', () => {
+  it('is refused, or becomes one statement with the grantee that cluster.yaml names', async () => {
     const piece = fc.constantFrom(
       ...[
         '`',
@@ -110,7 +110,7 @@ describe('a privilege', () => {
       'USAGE ON RESOURCE "a#"',
     ];
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...forms), text, (form, inserted) => {
         for (const right of parseRights(form.replace('#', () => inserted)).rights ?? []) {
           const statement = grantStatement({ ...right, to: { role: 'analyst' } });

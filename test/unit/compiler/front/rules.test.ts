@@ -393,7 +393,7 @@ describe('a cluster.yaml that breaks a validation rule', () => {
 
 /** What a person may set although the compiler has a value for it. */
 const FREE =
-  /log_(level|roll_num|roll_mode|roll_size_mb|delete_age|enable_compress)$|^(tablet_sched_checker|graceful_exit|loop_count|label_keep|log_cleaner)_/;
+  /log_(level|roll_num|roll_mode|roll_size_mb|delete_age|enable_compress)$|^(tablet_sched_checker|graceful_exit|loop_count|label_keep|log_cleaner)_|^enable_http_auth$/;
 
 const compiled = [
   ...[...renderFeConf({}).matchAll(/^([a-z]\w*) = /gm)].map(

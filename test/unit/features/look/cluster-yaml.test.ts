@@ -318,7 +318,7 @@ test('import takes a setting that this program does not know only if the conf fi
     '10.0.0.11': knownValue(machine(node('fe', { confText: conf }))),
   });
   expect(body(clusterYaml)).toContain('\n      brand_new: 7\n');
-  expect(clusterYaml).not.toContain('enable_http_auth');
+  expect(body(clusterYaml)).not.toContain('enable_http_auth');
 });
 
 test("import keeps a setting's older name from the conf file, and notes settings that exist only in memory", () => {

@@ -37,7 +37,9 @@ describe('the review of a cluster on object storage', () => {
     ));
 
   it('advises a copy instead of a backup before a new series, and neither before a patch', () => {
-    const text = textOf(lake({ version: '4.1.8' }));
+    const text = textOf(
+      `${lake({ version: '4.1.8' })}defaults: { be_conf: { lake_enable_pk_preserve_txn_delete_order: false } }\n`,
+    );
     expect([text.includes('copy the snapshot and the data'), text.includes('back up')]).toEqual([
       true,
       false,

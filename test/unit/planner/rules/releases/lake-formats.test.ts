@@ -35,7 +35,10 @@ it('changes the release once cluster.yaml has the advised line', () => {
   const text = `cluster: lake
 starrocks: { version: 4.1.10 }
 master_host: 10.0.0.1
-shared_data: { location: "s3://lake/a", properties: { aws.s3.region: eu-west-1 } }
+shared_data:
+  location: s3://lake/a
+  properties: { aws.s3.region: eu-west-1 }
+  secrets: { aws.s3.access_key: S3_ID, aws.s3.secret_key: S3_KEY }
 defaults: { be_conf: { lake_enable_txn_vlog_group: false } }
 hosts: [10.0.0.1]
 `;

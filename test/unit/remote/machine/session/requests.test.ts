@@ -26,6 +26,7 @@ const FIELDS = {
   folders: [],
   copies: [],
   peers: [],
+  readers: [],
   frontends: [],
   endpoints: [],
   services: [],

@@ -87,6 +87,7 @@ describe('a prepared transaction', () => {
       database: { id: '11154', name: 'live' },
       label: 'flink-b7f1b768-02b2-4497-9dbd-d9070bb58456',
       is_prepared: true,
+      is_streamed: true,
       age_seconds: 820,
       seconds_until_timeout: 86_400 - 819,
     };
